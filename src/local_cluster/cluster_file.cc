@@ -40,6 +40,7 @@ bool ParseProcess(std::string_view line, ClusterProcess* process) {
   process->name = pairs["name"];
   process->shard = pairs["shard"];
   process->endpoint = pairs["endpoint"];
+  process->mongo_endpoint = pairs["mongo"];
   process->join = pairs["join"] == "1";
   return !process->name.empty() && !process->endpoint.empty() && ParseRole(pairs["role"], &process->role) &&
          absl::SimpleAtoi(pairs["replica"], &process->replica) &&
@@ -77,6 +78,14 @@ std::vector<std::string> ClusterFile::Endpoints(Role role) const {
     if (process.role == role) endpoints.push_back(process.endpoint);
   }
   return endpoints;
+}
+
+std::string ClusterFile::MongoUri() const {
+  std::string hosts;
+  for (const ClusterProcess& process : processes) {
+    if (!process.mongo_endpoint.empty()) StrAppend(&hosts, hosts.empty() ? "" : ",", process.mongo_endpoint);
+  }
+  return hosts.empty() ? "" : StrCat("mongodb://", hosts, Tls().empty() ? "/" : "/?tls=true");
 }
 
 std::vector<ClusterProcess*> ClusterFile::OfShard(std::string_view shard) {
@@ -172,7 +181,7 @@ absl::Status ClusterFile::Save(const std::filesystem::path& directory) const {
   for (const ClusterProcess& p : processes) {
     StrAppend(&text, "process name=", p.name, " role=", RoleName(p.role), " shard=", p.shard, " replica=", p.replica,
               " endpoint=", p.endpoint, " pid=", p.process.pid, " started=", p.process.started, p.join ? " join=1" : "",
-              "\n");
+              p.mongo_endpoint.empty() ? "" : " mongo=", p.mongo_endpoint, "\n");
   }
   for (const auto& [role, list] : flags) {
     for (const std::string& flag : list) StrAppend(&text, "flag role=", RoleName(role), " ", flag, "\n");

@@ -5,6 +5,8 @@
 //   process name=s1-a role=shard shard=s1 replica=1 endpoint=127.0.0.1:12017 pid=4711 started=889120
 //   flag role=shard --log-level=debug
 //
+// A proxy with a port for MongoDB drivers also has mongo=127.0.0.1:12018. Older versions ignore that word.
+//
 // With a network of its own (network_namespaces.h) the cluster has format 2 and one more line:
 //
 //   network name=3f9a1c subnet=198.18.7.0/24
@@ -31,11 +33,12 @@ std::string_view RoleName(Role role);
 struct ClusterProcess {
   std::string name;  // "m1", "s1-a", "p1"
   Role role = Role::kProxy;
-  std::string shard;     // "s1"; shards only
-  uint64_t replica = 0;  // from 1; metadata nodes and shards
-  std::string endpoint;  // host:port, kept for restarts
-  ProcessId process;     // as last started
-  bool join = false;     // shards: this replica was added to an existing group
+  std::string shard;                // "s1"; shards only
+  uint64_t replica = 0;             // from 1; metadata nodes and shards
+  std::string endpoint;             // host:port, kept for restarts
+  ProcessId process;                // as last started
+  bool join = false;                // shards: this replica was added to an existing group
+  std::string mongo_endpoint = {};  // proxies: host:port for MongoDB drivers, kept for restarts; empty: none
 };
 
 struct ClusterNetwork {
@@ -56,6 +59,8 @@ struct ClusterFile {
   ClusterProcess* Find(std::string_view name);
   const ClusterProcess* Find(std::string_view name) const;
   std::vector<std::string> Endpoints(Role role) const;
+  // "mongodb://127.0.0.1:12018,127.0.0.1:12019/". Empty if no proxy has a port for MongoDB drivers.
+  std::string MongoUri() const;
   // The replicas of a shard. Empty if there is no such shard.
   std::vector<ClusterProcess*> OfShard(std::string_view shard);
 

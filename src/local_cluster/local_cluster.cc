@@ -93,13 +93,41 @@ void AddReplicas(const std::string& shard, int replicas, ClusterFile* file) {
   }
 }
 
+// Free ports that no process of the cluster has. The ports of a stopped process only look free.
+absl::StatusOr<std::vector<uint16_t>> ChooseNewPorts(const ClusterFile& file, size_t n) {
+  Random random(Random::SystemSeed());
+  TERRANE_ASSIGN_OR_RETURN(std::vector<uint16_t> ports, ChooseFreePorts(n + 2 * file.processes.size(), random));
+  std::erase_if(ports, [&](uint16_t port) {
+    const std::string suffix = StrCat(":", port);
+    return std::any_of(file.processes.begin(), file.processes.end(), [&](const ClusterProcess& process) {
+      return process.endpoint.ends_with(suffix) || process.mongo_endpoint.ends_with(suffix);
+    });
+  });
+  ports.resize(n);
+  return ports;
+}
+
+// Leaves out running proxies, because they would not listen there.
+absl::Status ChooseMongoEndpoints(ClusterFile* file) {
+  std::vector<ClusterProcess*> without;
+  for (ClusterProcess& process : file->processes) {
+    if (process.role != Role::kProxy || !process.mongo_endpoint.empty()) continue;
+    if (State(process.process) == ProcessState::kStopped) without.push_back(&process);
+  }
+  TERRANE_ASSIGN_OR_RETURN(const std::vector<uint16_t> ports, ChooseNewPorts(*file, without.size()));
+  for (size_t i = 0; i < ports.size(); ++i) {
+    const std::string& endpoint = without[i]->endpoint;
+    without[i]->mongo_endpoint = StrCat(endpoint.substr(0, endpoint.rfind(':')), ":", ports[i]);
+  }
+  return absl::OkStatus();
+}
+
 absl::Status ChooseEndpoints(ClusterFile* file) {
   std::vector<ClusterProcess*> without;
   for (ClusterProcess& process : file->processes) {
     if (process.endpoint.empty()) without.push_back(&process);
   }
-  Random random(Random::SystemSeed());
-  TERRANE_ASSIGN_OR_RETURN(const std::vector<uint16_t> ports, ChooseFreePorts(without.size(), random));
+  TERRANE_ASSIGN_OR_RETURN(const std::vector<uint16_t> ports, ChooseNewPorts(*file, without.size()));
   for (size_t i = 0; i < ports.size(); ++i) {
     std::string address = "127.0.0.1";
     if (file->network) {
@@ -274,6 +302,7 @@ std::vector<std::string> LocalCluster::CommandOf(const ClusterFile& file, const 
   }
   if (process.role == Role::kShard) command.push_back("--name=" + process.shard);
   if (process.join) command.push_back("--join");
+  if (!process.mongo_endpoint.empty()) command.push_back("--mongo-listen=" + process.mongo_endpoint);
   if (file.network) command.push_back("--insecure");  // this network has no route to others
   if (process.role != Role::kMetadata) command.push_back("--metadata=" + metadata);
   std::vector<std::string> detours;
@@ -339,6 +368,7 @@ absl::Status LocalCluster::StartAll() {
   const bool is_new = absl::IsNotFound(file.status());
   if (is_new) file = NewCluster();
   TERRANE_RETURN_IF_ERROR(file.status());
+  if (options_.mongo) TERRANE_RETURN_IF_ERROR(ChooseMongoEndpoints(&*file));
   std::vector<ClusterProcess> launched;
   // If this process is killed here, the next start must find what exists. So the file is written before the first
   // process starts, and again after each one.
@@ -482,6 +512,11 @@ absl::StatusOr<ProcessInfo> LocalCluster::Process(std::string_view name) const {
 std::vector<std::string> LocalCluster::ProxyEndpoints() const {
   absl::StatusOr<ClusterFile> file = ClusterFile::Load(options_.directory);
   return file.ok() ? file->Endpoints(Role::kProxy) : std::vector<std::string>();
+}
+
+std::string LocalCluster::MongoUri() const {
+  absl::StatusOr<ClusterFile> file = ClusterFile::Load(options_.directory);
+  return file.ok() ? file->MongoUri() : "";
 }
 
 rpc::TlsFiles LocalCluster::Tls() const {

@@ -40,6 +40,8 @@ struct LocalClusterOptions {
   // Gives each process its own network namespace (network_namespaces.h), so that its cable can be pulled. Only used
   // when the cluster is created.
   bool netns = false;
+  // Gives a port for MongoDB drivers to each proxy that is started and has none. The port is kept for restarts.
+  bool mongo = false;
   std::string log_level = "info";
   // PEM files of all processes and of their clients. The certificate is for 127.0.0.1. Only used when the cluster is
   // created.
@@ -87,6 +89,8 @@ class LocalCluster {
   const std::filesystem::path& directory() const { return options_.directory; }
   std::vector<ProcessInfo> Processes() const;
   std::vector<std::string> ProxyEndpoints() const;
+  // The connection string for MongoDB drivers. Empty: no proxy has a port for them.
+  std::string MongoUri() const;
   // The PEM files that a client needs. Empty: no TLS.
   rpc::TlsFiles Tls() const;
   // nullopt: the processes have no network of their own.

@@ -30,6 +30,7 @@ std::string ProcessJson(const ProcessInfo& info) {
   object.Add("endpoint", info.process.endpoint).Add("state", ProcessStateName(info.state));
   object.Add("pid", static_cast<int64_t>(info.state == ProcessState::kStopped ? 0 : info.process.process.pid));
   if (info.process.role == Role::kShard) object.Add("shard", info.process.shard);
+  if (!info.process.mongo_endpoint.empty()) object.Add("mongo_endpoint", info.process.mongo_endpoint);
   object.Add("directory", info.directory.native());
   return object.Finish();
 }
@@ -43,6 +44,7 @@ void PrintJson(const Cli& cli, const LocalCluster& cluster, double seconds) {
   if (const std::optional<ClusterNetwork> network = cluster.Network()) {
     object.Add("network", network->subnet).Add("namespaces", network->Namespaces().NamespaceOf("*"));
   }
+  if (const std::string uri = cluster.MongoUri(); !uri.empty()) object.Add("mongo_uri", uri);
   if (seconds >= 0) object.Add("seconds", seconds);
   object.AddRaw("proxies", JsonArray(proxies)).AddRaw("processes", JsonArray(processes));
   cli.Line(object.Finish());
@@ -77,6 +79,18 @@ std::string Ignored(const LocalClusterOptions& options, const LocalCluster& clus
   add("--proxies", options.proxies, CountProcesses(cluster, Role::kProxy));
   if (options.netns && !cluster.Network()) StrAppend(&ignored, ignored.empty() ? "" : ", ", "--netns");
   return ignored;
+}
+
+void PrintMongoUri(const Cli& cli, const LocalCluster& cluster) {
+  if (const std::string uri = cluster.MongoUri(); !uri.empty()) cli.Line("  mongo   " + uri);
+}
+
+void NoteProxiesWithoutMongo(const Cli& cli, const LocalCluster& cluster) {
+  for (const ProcessInfo& info : cluster.Processes()) {
+    if (info.process.role != Role::kProxy || !info.process.mongo_endpoint.empty()) continue;
+    cli.Line(StrCat("  note    ", info.process.name, " already runs without a MongoDB port. Stop it and repeat this",
+                    " command: terrane cluster stop ", info.process.name, " --dir ", cli.directory));
+  }
 }
 
 absl::StatusOr<int> RunStart(Cli& cli, const StartOptions& options) {
@@ -128,6 +142,7 @@ absl::StatusOr<int> RunStart(Cli& cli, const StartOptions& options) {
   for (const std::string& proxy : cluster->ProxyEndpoints()) {
     cli.Line(absl::StrFormat("  proxy   %-22s try: terrane status --dir %s", proxy, dir));
   }
+  PrintMongoUri(cli, *cluster);
   if (const std::optional<ClusterNetwork> network = cluster->Network()) {
     cli.Line(
         absl::StrFormat("  network %-22s pull a cable: terrane cluster unplug NAME --dir %s", network->subnet, dir));
@@ -136,6 +151,7 @@ absl::StatusOr<int> RunStart(Cli& cli, const StartOptions& options) {
   }
   cli.Line(absl::StrFormat("  logs    %-22s stop: terrane cluster stop --dir %s", dir + "/*/log", dir));
   if (!ignored.empty()) cli.Line("  note    the cluster exists already, so this has no effect: " + ignored);
+  if (options.cluster.mongo) NoteProxiesWithoutMongo(cli, *cluster);
   return kExitOk;
 }
 
@@ -164,6 +180,7 @@ absl::StatusOr<int> RunClusterStatus(Cli& cli, const ProcessOptions&) {
                              info.process.endpoint, ProcessStateName(info.state).data(),
                              stopped ? "" : StrCat("pid ", info.process.process.pid)));
   }
+  PrintMongoUri(cli, *cluster);
   return kExitOk;
 }
 
@@ -220,6 +237,7 @@ void AddClusterCommands(Command& root, Cli& cli) {
   command.Add("--proxies", &start->cluster.proxies, 1, "For a new cluster: how many proxies (default 1)");
   command.Add("--netns", &start->cluster.netns,
               "For a new cluster: a network namespace for each process, to test failures; needs root and iproute2");
+  command.Add("--mongo", &start->cluster.mongo, "Give each proxy a port for MongoDB drivers; restarts keep it");
   command.Add("--log-level", &start->cluster.log_level, "Log level of all processes (default info)").Type("LEVEL");
   command.Add("--wait", &start->wait, "How long the cluster may take until it serves (default 30s)");
 

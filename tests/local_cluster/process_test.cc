@@ -127,6 +127,22 @@ TEST_F(ProcessTest, ClusterFileWithANetworkIsOfAFormatThatOlderVersionsRefuse) {
   EXPECT_EQ(read.processes.size(), 1u);
 }
 
+TEST_F(ProcessTest, KeepsMongoEndpointsInTheFormatOfOlderVersions) {
+  std::ofstream(directory_ / "cluster")
+      << "format=1 cluster=x\n"
+         "process name=p1 role=proxy replica=0 endpoint=127.0.0.1:1 pid=0 started=0\n"
+         "process name=p2 role=proxy replica=0 endpoint=127.0.0.1:2 pid=0 started=0\n";
+  ClusterFile file = ClusterFile::Load(directory_).value();
+  EXPECT_EQ(file.MongoUri(), "");
+  file.Find("p1")->mongo_endpoint = "127.0.0.1:3";
+  file.Find("p2")->mongo_endpoint = "127.0.0.1:4";
+  ASSERT_TRUE(file.Save(directory_).ok());
+  EXPECT_THAT(ReadWholeFile(directory_ / "cluster").value(), HasSubstr("format=1 "));
+  EXPECT_EQ(ClusterFile::Load(directory_)->MongoUri(), "mongodb://127.0.0.1:3,127.0.0.1:4/");
+  file.SetTls({.ca = "ca.pem"});
+  EXPECT_EQ(file.MongoUri(), "mongodb://127.0.0.1:3,127.0.0.1:4/?tls=true");
+}
+
 TEST_F(ProcessTest, ANetworkNamespaceThatIsNotThereIsNamed) {
   SpawnOptions options = Shell("exit 0");
   options.network_namespace = directory_ / "nowhere";
