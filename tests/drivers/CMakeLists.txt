@@ -1,0 +1,19 @@
+# Unchanged MongoDB clients against a local cluster (run_drivers.py).
+set(packages ${CMAKE_CURRENT_BINARY_DIR}/npm)
+add_test(NAME drivers.InstallsLockedPackages COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install.sh ${packages})
+set_tests_properties(drivers.InstallsLockedPackages PROPERTIES TIMEOUT 600 FIXTURES_SETUP driver_packages LABELS cluster)
+
+set(with_python KeepsMongoPortsOverRestarts PyMongoSurvivesMovesAndFailovers AppliesWritesOnceWhenProxyIsKilled)
+set(with_node OldestNodeDriverSurvivesMovesAndFailovers NewestNodeDriverSurvivesMovesAndFailovers
+              MongooseSurvivesMovesAndFailovers MongoshSurvivesMovesAndFailovers MongoshShowsAndChangesTheCluster)
+foreach(name ${with_python} ${with_node})
+  add_test(NAME drivers.${name}
+           COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/run_drivers.py $<TARGET_FILE:terrane> ${packages} ${name})
+  set_tests_properties(drivers.${name} PROPERTIES TIMEOUT 300 RUN_SERIAL TRUE LABELS cluster)
+endforeach()
+list(TRANSFORM with_node PREPEND drivers.)
+set_tests_properties(${with_node} PROPERTIES FIXTURES_REQUIRED driver_packages)
+# The locked Node.js runs only on x86-64.
+if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+  set_tests_properties(drivers.InstallsLockedPackages ${with_node} PROPERTIES DISABLED TRUE)
+endif()
