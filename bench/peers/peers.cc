@@ -105,6 +105,7 @@ absl::Status BenchPeers(const BenchOptions& options, Table* table) {
       for (int round = 0; round < options.Rounds(); ++round) {
         for (size_t i = 0; i < systems.size(); ++i) {
           if (writes && systems[i]->info().kind == SystemKind::kEcho) continue;
+          if (clients > systems[i]->info().most_clients) continue;
           auto load = Measure(options, systems[i].get(), clients, writes);
           TERRANE_RETURN_IF_ERROR(Annotate(load.status(), systems[i]->info().name));
           rounds[i].push_back(*load);

@@ -26,17 +26,19 @@ constexpr std::chrono::milliseconds kBetweenLooks(20);
 absl::StatusOr<std::unique_ptr<ServeProcess>> ServeProcess::Start(const BenchOptions& options,
                                                                   const std::string& name) {
   Random random(Random::SystemSeed());
-  TERRANE_ASSIGN_OR_RETURN(const std::vector<uint16_t> ports, local_cluster::ChooseFreePorts(1, random));
+  TERRANE_ASSIGN_OR_RETURN(const std::vector<uint16_t> ports, local_cluster::ChooseFreePorts(2, random));
   const std::string address = StrCat("127.0.0.1:", ports.front());
+  const std::string mongo_address = StrCat("127.0.0.1:", ports.back());
   const std::filesystem::path directory = options.directory / name;
   std::filesystem::create_directories(directory);
   local_cluster::SpawnOptions node;
-  node.arguments = {options.programs / "terrane-node", "--dir", directory, "--listen", address};
+  node.arguments = {
+      options.programs / "terrane-node", "--dir", directory, "--listen", address, "--mongo-listen", mongo_address};
   node.output = options.directory / (name + ".output");
   node.working_directory = directory;
   node.tied_to_thread = true;
   TERRANE_ASSIGN_OR_RETURN(const local_cluster::ProcessId process, local_cluster::Spawn(node));
-  std::unique_ptr<ServeProcess> started(new ServeProcess(address, process));
+  std::unique_ptr<ServeProcess> started(new ServeProcess(address, mongo_address, process));
   const auto limit = std::chrono::steady_clock::now() + kStarts;
   while (!local_cluster::CheckHealth(address, kStarts).ok()) {
     if (std::chrono::steady_clock::now() > limit || local_cluster::State(process) == ProcessState::kStopped) {

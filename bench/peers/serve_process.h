@@ -23,13 +23,15 @@ class ServeProcess {
   ~ServeProcess();
 
   const std::string& address() const { return address_; }
+  const std::string& mongo_address() const { return mongo_address_; }
   double CpuSeconds() const;  // used so far
 
  private:
-  ServeProcess(std::string address, local_cluster::ProcessId process)
-      : address_(std::move(address)), process_(process) {}
+  ServeProcess(std::string address, std::string mongo_address, local_cluster::ProcessId process)
+      : address_(std::move(address)), mongo_address_(std::move(mongo_address)), process_(process) {}
 
   const std::string address_;
+  const std::string mongo_address_;
   const local_cluster::ProcessId process_;
 };
 

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <limits>
 #include <memory>
 #include <string>
 
@@ -24,8 +25,9 @@ enum class SystemKind { kTerrane, kPeer, kEcho };
 
 struct SystemInfo {
   SystemKind kind = SystemKind::kPeer;
-  std::string name;      // with the version
-  std::string settings;  // in a few words
+  std::string name;                                    // with the version
+  std::string settings;                                // in a few words
+  int most_clients = std::numeric_limits<int>::max();  // loads with more clients leave it out
 };
 
 // A running system, filled with the documents. The processes end with the object.

@@ -12,7 +12,8 @@ namespace terrane::bench {
 
 using Systems = std::vector<std::unique_ptr<System>>;
 
-// A cluster with one shard of one replica, through its proxy, and a node of `terrane serve`.
+// A cluster with one shard of one replica, through its proxy, and a node of `terrane serve`. Each with the C++
+// client and with the MongoDB protocol.
 absl::StatusOr<Systems> StartTerrane(const BenchOptions& options);
 // PostgreSQL directly with prepared statements, and through pgbouncer without.
 absl::StatusOr<Systems> StartPostgres(const BenchOptions& options);

@@ -4,6 +4,7 @@
 #include "common/status.h"
 #include "common/version.h"
 #include "document/builder.h"
+#include "mongo_connection.h"
 #include "point_documents.h"
 #include "process_usage.h"
 #include "serve_process.h"
@@ -71,16 +72,47 @@ class Node : public System {
   const std::unique_ptr<ServeProcess> process_;
 };
 
+// The servers and the collection of another system, reached by the MongoDB protocol.
+class Gateway : public System {
+ public:
+  // Use this object only while `servers` exists.
+  Gateway(const System* servers, std::string endpoint)
+      : servers_(servers),
+        endpoint_(std::move(endpoint)),
+        info_{.kind = SystemKind::kTerrane,
+              .name = servers->info().name + ", OP_MSG",
+              .settings = "the same servers by the MongoDB protocol; with lsid, inserts with txnNumber",
+              .most_clients = 16} {}
+  const SystemInfo& info() const override { return info_; }
+  absl::StatusOr<std::unique_ptr<Connection>> Connect() override { return ConnectByMongoProtocol(endpoint_); }
+  double CpuSeconds() const override { return servers_->CpuSeconds(); }
+
+ private:
+  const System* const servers_;
+  const std::string endpoint_;
+  const SystemInfo info_;
+};
+
 }  // namespace
 
 absl::StatusOr<Systems> StartTerrane(const BenchOptions& options) {
-  TERRANE_ASSIGN_OR_RETURN(auto cluster, StartCluster(options, "peers-terrane", 1));
+  TERRANE_ASSIGN_OR_RETURN(auto cluster,
+                           local_cluster::LocalCluster::Start({.directory = options.directory / "peers-terrane",
+                                                               .shards = 1,
+                                                               .mongo = true,
+                                                               .tied = true,
+                                                               .programs = options.programs}));
+  TERRANE_ASSIGN_OR_RETURN(const local_cluster::ProcessInfo proxy, cluster->Process("p1"));
   TERRANE_RETURN_IF_ERROR(FillPointCollection(cluster->ProxyEndpoints().front()));
   TERRANE_ASSIGN_OR_RETURN(auto node, ServeProcess::Start(options, "peers-serve"));
   TERRANE_RETURN_IF_ERROR(FillPointCollection(node->address()));
+  const std::string mongo_of_node = node->mongo_address();
   Systems systems;
   systems.push_back(std::make_unique<Terrane>(options, std::move(cluster)));
   systems.push_back(std::make_unique<Node>(options, std::move(node)));
+  // In this order no server has two turns in a row, so none begins with the compactions of its last turn.
+  systems.push_back(std::make_unique<Gateway>(systems[0].get(), proxy.process.mongo_endpoint));
+  systems.push_back(std::make_unique<Gateway>(systems[1].get(), mongo_of_node));
   return systems;
 }
 
