@@ -1,2 +1,5 @@
 terrane_library(tools DEPS local_cluster document formats version)
+# libmongoc is loaded at run time (mongoc_library.h).
+target_include_directories(tools SYSTEM PRIVATE ${MONGOC_INCLUDE_DIRS})
+target_link_libraries(tools PRIVATE PkgConfig::BSON ${CMAKE_DL_LIBS})
 terrane_program(terrane SOURCES mains/terrane.cc DEPS tools)

@@ -17,6 +17,11 @@ namespace terrane::tools {
 Argument::Argument(std::string name, Value value, std::string type, std::string help, Take take)
     : name_(std::move(name)), value_(value), type_(std::move(type)), help_(std::move(help)), take_(std::move(take)) {}
 
+Argument& Argument::RequiredWithout(std::string option) {
+  alternative_ = std::move(option);
+  return Required();
+}
+
 Argument& Argument::Required() {
   required_ = true;
   return *this;
@@ -365,6 +370,7 @@ absl::Status ReadWords(const Command& command, const std::vector<std::string>& w
   }
   for (const std::unique_ptr<Argument>& argument : command.arguments()) {
     if (!argument->required() || given.contains(argument.get())) continue;
+    if (given.contains(FindOption(command, argument->alternative()))) continue;
     return InvalidArgument(argument->IsOption() ? argument->name() : absl::AsciiStrToUpper(argument->name()),
                            " is missing. Usage: ", UsageLine(command));
   }

@@ -39,6 +39,8 @@ class Argument {
   Argument(std::string name, Value value, std::string type, std::string help, Take take);
 
   Argument& Required();
+  // Required, except if this option is given.
+  Argument& RequiredWithout(std::string option);
   // Another spelling that is accepted but not shown by --help.
   Argument& Alias(std::string name);
   // Not shown by --help.
@@ -63,13 +65,14 @@ class Argument {
   Value value() const { return value_; }
   const std::string& help() const { return help_; }
   bool required() const { return required_; }
+  const std::string& alternative() const { return alternative_; }  // of RequiredWithout
   bool hidden() const { return hidden_; }
   bool takes_rest() const { return takes_rest_; }
 
  private:
   std::string name_;
   Value value_;
-  std::string type_, help_;
+  std::string type_, help_, alternative_;
   Take take_;
   std::vector<std::string> aliases_, choices_;
   bool required_ = false, hidden_ = false, takes_rest_ = false;

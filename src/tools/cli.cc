@@ -5,6 +5,7 @@
 
 #include <iostream>
 
+#include "absl/strings/str_replace.h"
 #include "common/process.h"
 #include "common/version.h"
 #include "tools/cli_command.h"
@@ -20,8 +21,18 @@ int ExitCodeOf(const absl::Status& status) {
   return absl::IsInvalidArgument(status) || absl::IsNotFound(status) ? kExitUsage : kExitFailure;
 }
 
+// Errors quote misplaced words, and a connection string may contain a password.
+std::string WithoutConnectionStrings(std::string message, const std::vector<std::string>& words) {
+  for (const std::string& word : words) {
+    const size_t start = std::min(word.find("mongodb://"), word.find("mongodb+srv://"));
+    if (start == std::string::npos || word.find_first_of("@?", start) == std::string::npos) continue;
+    absl::StrReplaceAll({{word.substr(start), "mongodb://..."}}, &message);
+  }
+  return message;
+}
+
 int Fail(const Cli& cli, const absl::Status& status) {
-  const std::string_view message = MessageOf(status);
+  const std::string message = WithoutConnectionStrings(std::string(MessageOf(status)), cli.words);
   if (cli.json) {
     JsonObject error;
     error.Add("error", message).Add("code", FromAbsl(absl::StatusCodeToString(status.code())));

@@ -6,6 +6,7 @@
 #include "common/process.h"
 #include "common/units.h"
 #include "tools/cli_command.h"
+#include "tools/cli_import_from.h"
 #include "tools/importer.h"
 #include "tools/interrupt.h"
 #include "tools/json.h"
@@ -27,6 +28,9 @@ struct ImportArguments {
   std::string separator, columns, types;
   bool create = false, decimal_comma = false;
   int workers = 4;
+  std::optional<std::string> from;
+  bool compare_only = false;
+  int64_t show = 0;  // 0: not given
 };
 
 absl::StatusOr<FileFormat> FormatOf(const ImportArguments& arguments) {
@@ -172,7 +176,38 @@ void PrintResult(const Cli& cli, const ImportProgress& done, double seconds, con
   cli.Line(text);
 }
 
+absl::StatusOr<int> RunImportFrom(Cli& cli, const ImportArguments& arguments) {
+  const std::pair<const char*, bool> for_files[] = {
+      {"FILE", !arguments.file.empty()},           {"--format", !arguments.format.empty()},
+      {"--encoding", !arguments.encoding.empty()}, {"--rejected", !arguments.rejected.empty()},
+      {"--types", !arguments.types.empty()},       {"--separator", !arguments.separator.empty()},
+      {"--columns", !arguments.columns.empty()},   {"--decimal-comma", arguments.decimal_comma}};
+  for (const auto& [name, given] : for_files) {
+    if (given) return InvalidArgument("--from reads a server and takes no ", name);
+  }
+  if (!arguments.resume.empty()) return InvalidArgument("--from takes no --resume; the same command resumes by itself");
+  if (!arguments.shard_key.empty()) {
+    return InvalidArgument(
+        "--from takes no --shard-key. First run: terrane collection create COLLECTION --shard-key KEY");
+  }
+  if (arguments.compare_only && !arguments.mode.empty()) {
+    return InvalidArgument("--compare-only writes nothing and takes no --mode");
+  }
+  CopyOptions options{.compare_only = arguments.compare_only};
+  TERRANE_ASSIGN_OR_RETURN(options.import, OptionsOf(cli, arguments));
+  if (arguments.show > 0) options.named = arguments.show;
+  return ImportFromServer(cli, *arguments.from, arguments.collection, std::move(options));
+}
+
 absl::StatusOr<int> RunImport(Cli& cli, const ImportArguments& arguments) {
+  for (const std::string& word : {arguments.collection, arguments.file}) {
+    if (word.starts_with("mongodb://") || word.starts_with("mongodb+srv://")) {
+      return InvalidArgument("to copy from a server: terrane import [DATABASE[.COLLECTION]] --from URI");
+    }
+  }
+  if (arguments.from) return RunImportFrom(cli, arguments);
+  if (arguments.compare_only) return InvalidArgument("--compare-only needs --from");
+  if (arguments.show > 0) return InvalidArgument("--show needs --from");
   formats::InputOptions reading;
   TERRANE_ASSIGN_OR_RETURN(reading.format, FormatOf(arguments));
   TERRANE_ASSIGN_OR_RETURN(reading.csv, CsvOptionsOf(arguments, reading.format));
@@ -233,16 +268,29 @@ absl::StatusOr<int> RunImport(Cli& cli, const ImportArguments& arguments) {
 
 void AddImportCommand(Command& root, Cli& cli) {
   auto arguments = std::make_shared<ImportArguments>();
-  Command& command = AddCommand(root, cli, "import", "Insert the documents of a file; exit code 1 if some were refused",
-                                arguments, RunImport);
+  Command& command =
+      AddCommand(root, cli, "import", "Insert the documents of a file or of MongoDB; exit code 1 if some were refused",
+                 arguments, RunImport);
   command.Example("terrane import shop.orders orders.json");
   command.Example("terrane import shop.customers customers.csv --types zip:string");
   command.Example("terrane import shop.orders orders.json --create --shard-key '{\"customer\": \"hashed\"}'");
-  command.Add("collection", &arguments->collection, kCollectionHelp).Required();
+  command.Example("terrane import shop --from mongodb://db1:27017");
+  command.Add("collection", &arguments->collection, kCollectionHelp).RequiredWithout("--from");
   command
       .Add("file", &arguments->file,
            "JSON, BSON, CSV or TSV, also compressed with gzip or zstd; - reads standard input")
-      .Required();
+      .RequiredWithout("--from");
+  command.Add("--from", "URI",
+              "In place of FILE: copy from mongodb://... with indexes, then compare. COLLECTION may be a database, or "
+              "left out for all. Repeat the command to resume. The password may be in TERRANE_SOURCE_PASSWORD",
+              [arguments](const std::string& uri) {
+                arguments->from = uri;
+                return absl::OkStatus();
+              });
+  command.Add("--compare-only", &arguments->compare_only,
+              "With --from: only compare; exit code 1 if something differs");
+  command.Add("--show", &arguments->show, 1,
+              "With --from: name this many documents for each kind of difference (default 20)");
   command.Add("--format", &arguments->format, "json, bson, csv or tsv (default: by the file's name, else json)");
   command.Add("--encoding", &arguments->encoding,
               "Encoding of text without a byte-order mark, such as windows-1252 (default utf-8)");

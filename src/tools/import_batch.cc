@@ -58,6 +58,7 @@ class BatchWriter {
   struct Sent {
     const Item* item;
     bool has_own_id;
+    std::string conflict;  // the error of its insert, if its key or a unique value exists
   };
 
   void Convert(const Item& item) {
@@ -97,13 +98,13 @@ class BatchWriter {
 
   absl::Status Insert() {
     // The _ids are fixed, so a document of an earlier attempt can be recognized without a retry record.
-    const bool insert = options_.mode == ImportMode::kInsert;
+    const bool insert = options_.mode != ImportMode::kUpsert;
     TERRANE_ASSIGN_OR_RETURN(
         const client::InsertResult result,
         client_.Insert(options_.collection, documents_,
                        {.deadline = options_.deadline, .without_retry_records = insert, .without_ids = true}));
     counts_.documents += result.inserted;
-    const bool earlier_import = options_.resumed || !insert;
+    const bool earlier_import = options_.resumed || options_.mode != ImportMode::kInsert;
     std::set<std::string> ours;
     if (result.sent_again && !earlier_import) {
       compares_with_itself_ = true;
@@ -118,6 +119,7 @@ class BatchWriter {
       const bool perhaps_ours = compares_with_itself_ && exists && ours.insert(document::WithId(documents_[i])).second;
       if (exists && (earlier_import || perhaps_ours)) {
         there.push_back(i);
+        sent_[i].conflict = error.message();
       } else {
         Refuse(i, error.message());
       }
@@ -137,7 +139,7 @@ class BatchWriter {
   }
 
   // Handles documents whose keys exist in the collection. Equal ones count as unchanged; the others replace the stored
-  // ones, or are refused.
+  // ones, are left out, or are refused.
   absl::Status Compare(const std::vector<size_t>& there) {
     std::unordered_map<std::string, std::vector<size_t>> own;  // by the document as it would be stored
     for (const size_t i : there) {
@@ -159,19 +161,35 @@ class BatchWriter {
     }
     const std::unique_ptr<client::Cursor> cursor =
         client_.Find(options_.collection, {.filter = filter.Finish(), .idle_deadline = options_.deadline});
+    std::set<std::string> different;  // keys of stored documents
     while (true) {
       TERRANE_ASSIGN_OR_RETURN(const std::optional<std::string> stored, cursor->Next());
       if (!stored) break;
       const auto found = own.find(*stored);
-      if (found == own.end()) continue;
+      if (found == own.end()) {
+        different.insert(KeyOf(*stored));
+        continue;
+      }
       for (size_t i = 0; i < found->second.size(); ++i) Unchanged();
       own.erase(found);
     }
     std::vector<size_t> others;
     for (const auto& [document, same] : own) others.insert(others.end(), same.begin(), same.end());
     if (options_.mode == ImportMode::kUpsert) return Replace(others);
-    for (const size_t i : others) Refuse(i, "another document with this _id is there already");
+    for (const size_t i : others) {
+      if (options_.mode == ImportMode::kInsert) {
+        Refuse(i, "another document with this _id is there already");
+      } else if (different.contains(KeyOf(documents_[i]))) {
+        Unchanged();
+      } else {
+        Refuse(i, sent_[i].conflict);
+      }
+    }
     return absl::OkStatus();
+  }
+
+  std::string KeyOf(std::string_view bson) const {
+    return options_.shard_key.EncodeFromDocument(bson).value_or("") + document::EncodeIdFromDocument(bson).value_or("");
   }
 
   absl::Status Replace(const std::vector<size_t>& documents) {
@@ -194,7 +212,8 @@ class BatchWriter {
         std::lock_guard lock(mutex);
         if (status.ok()) {
           ++counts_.documents;
-        } else if (absl::IsInvalidArgument(status) || absl::IsFailedPrecondition(status)) {
+        } else if (absl::IsInvalidArgument(status) || absl::IsFailedPrecondition(status) ||
+                   absl::IsAlreadyExists(status)) {
           Refuse(i, MessageOf(status));
         } else {
           failed = status;

@@ -18,6 +18,7 @@ namespace terrane::tools {
 enum class ImportMode {
   kInsert,  // it is refused
   kUpsert,  // it replaces the stored one; if the file has several, the last one counts
+  kKeep,    // the stored one stays, even if it differs, and counts as unchanged
 };
 
 struct ImportOptions {

@@ -41,6 +41,12 @@ void ProgressLine::Update(std::string_view text) {
   }
 }
 
+void ProgressLine::Erase() {
+  if (drawn_ == 0) return;
+  Draw("");
+  out_ << "\r" << std::flush;
+}
+
 void ProgressLine::Keep(std::string_view text) {
   if (!shown_) return;
   if (terminal_) {

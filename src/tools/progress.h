@@ -23,6 +23,8 @@ class ProgressLine {
   void Update(std::string_view text);
   // Shows the text now and starts a new line, so that the text stays.
   void Keep(std::string_view text);
+  // Removes the redrawn line from a terminal.
+  void Erase();
 
  private:
   void Draw(std::string_view text);

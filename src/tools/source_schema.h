@@ -1,0 +1,21 @@
+// Translates the options and indexes of a MongoDB collection, and names what Terrane lacks. Pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "terrane/v1/cluster.pb.h"
+
+namespace terrane::tools {
+
+struct SourceSchema {
+  std::vector<v1::Index> indexes;       // without that of `_id`
+  std::vector<std::string> not_copied;  // sentences for people
+  std::vector<std::string> notes;       // about changes that do not affect results
+};
+
+// `options` comes from listCollections, `indexes` from listIndexes. All are valid BSON.
+SourceSchema TranslateSchema(std::string_view options, const std::vector<std::string>& indexes);
+
+}  // namespace terrane::tools
