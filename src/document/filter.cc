@@ -327,7 +327,9 @@ absl::StatusOr<NodePtr> ParseLogical(const Field& field, const ExpressionsAllowe
 }
 
 absl::StatusOr<NodePtr> ParseField(const Field& field, const ExpressionsAllowed* expressions) {
-  if (!field.name.empty() && field.name[0] == '$') {
+  const bool of_reference = field.name == "$ref" || field.name == "$id" || field.name == "$db";
+  if (field.name.starts_with('$') && !of_reference) {
+    if (field.name == "$comment") return MakeNode(Kind::kAnd);
     if (field.name == "$and" || field.name == "$or" || field.name == "$nor") return ParseLogical(field, expressions);
     if (field.name == "$expr") return ParseExpression(field.value, expressions);
     constexpr std::string_view kOfFields[] = {"$not",   "$eq",   "$ne",  "$gt",       "$gte",    "$lt",

@@ -47,6 +47,9 @@ TEST(FilterTest, EqualityComparesNumbersByValueAndObjectsByOrder) {
       {R"({"a": {}})", R"({"a": {}})", true},
       {R"({"a": 1, "b": 2})", R"({"a": 1, "b": 2})", true},
       {R"({"a": 1, "b": 2})", R"({"a": 1, "b": 3})", false},
+      {R"({"a": [{"$ref": "c", "$id": 5}]})", R"({"a": {"$elemMatch": {"$id": 5}}})", true},
+      {R"({"a": 1})", R"({"a": 1, "$comment": "x"})", true},
+      {R"({"a": 2})", R"({"a": 1, "$comment": "x"})", false},
       {R"({"a": {"$ref": "c", "$id": 5}})", R"({"a": {"$ref": "c", "$id": 5}})", true},
       {R"({"a": {"$numberDouble": "NaN"}})", R"({"a": {"$numberDouble": "NaN"}})", true},
   });
