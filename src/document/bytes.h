@@ -1,4 +1,4 @@
-// Internal: little-endian numbers in BSON, big-endian numbers in keys, and writing of elements.
+// Little-endian numbers in BSON, big-endian numbers in keys, and writing of elements.
 #pragma once
 
 #include <bit>

@@ -70,7 +70,7 @@ std::string IndexKey::DefaultName() const {
   });
 }
 
-std::string IndexKey::Describe(std::string_view values) const {
+std::string IndexKey::Decode(std::string_view values) const {
   Builder described;
   std::string bytes(values);
   for (const Part& part : parts_) {
@@ -86,7 +86,11 @@ std::string IndexKey::Describe(std::string_view values) const {
       for (char& byte : bytes) byte = static_cast<char>(~byte);
     }
   }
-  return ToRelaxedJson(described.Finish());
+  return described.Finish();
+}
+
+std::string IndexKey::Describe(std::string_view values) const {
+  return ToRelaxedJson(Decode(values));
 }
 
 }  // namespace terrane::document

@@ -68,7 +68,9 @@ class IndexKey {
   const std::vector<Part>& parts() const { return parts_; }
   // "customer_1_total_-1"
   std::string DefaultName() const;
-  // The values of an entry for people: {"customer": "c-17", "total": 12.5}.
+  // The values of an entry as BSON. Numbers may have other types than in the document.
+  std::string Decode(std::string_view values) const;
+  // The same for people: {"customer": "c-17", "total": 12.5}.
   std::string Describe(std::string_view values) const;
 
   struct Entries {

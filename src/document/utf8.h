@@ -1,4 +1,4 @@
-// Internal: checks UTF-8.
+// Checks UTF-8.
 #pragma once
 
 #include <string_view>

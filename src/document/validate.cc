@@ -40,7 +40,7 @@ bool IsArrayKey(std::string_view name, size_t index) {
 class Walk {
  public:
   // `top` may be null.
-  explicit Walk(TopLevel* top) : top_(top) {}
+  explicit Walk(TopLevel* top, size_t most_levels = kMaxNesting) : top_(top), most_levels_(most_levels) {}
 
   absl::Status Run(std::string_view bson) {
     TERRANE_RETURN_IF_ERROR(Enter(bson, "", false));
@@ -70,7 +70,7 @@ class Walk {
 
   // `bytes` are those of the document or array: length, content, NUL.
   absl::Status Enter(std::string_view bytes, std::string_view name, bool is_array) {
-    if (levels_.size() >= kMaxNesting) return Fail(name, "nested deeper than ", kMaxNesting, " levels");
+    if (levels_.size() >= most_levels_) return Fail(name, "nested deeper than ", kMaxNesting, " levels");
     if (bytes.size() < 5 || LoadLittle<uint32_t>(bytes) != bytes.size()) {
       return Fail(name, "length ", LoadLittle<uint32_t>(bytes), " does not agree with its ", bytes.size(), " bytes");
     }
@@ -145,6 +145,7 @@ class Walk {
   }
 
   TopLevel* const top_;
+  const size_t most_levels_;
   absl::InlinedVector<Level, 8> levels_;
 };
 
@@ -170,6 +171,10 @@ absl::Status CheckSize(std::string_view bson) {
 absl::Status ValidateStructure(std::string_view bson) {
   TERRANE_RETURN_IF_ERROR(CheckSize(bson));
   return Walk(nullptr).Run(bson);
+}
+
+absl::Status ValidateEnvelope(std::string_view bson) {
+  return Walk(nullptr, kMaxNesting + 20).Run(bson);
 }
 
 absl::Status ValidateDocument(std::string_view bson) {

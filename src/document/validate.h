@@ -15,6 +15,9 @@ namespace terrane::document {
 // booleans are 0 or 1, and array keys are "0", "1", ... in order.
 absl::Status ValidateStructure(std::string_view bson);
 
+// For a message that wraps documents. Like ValidateStructure, but of any size and with 20 levels more.
+absl::Status ValidateEnvelope(std::string_view bson);
+
 // For documents to store. Like ValidateStructure, and in addition no field name may occur twice at the top level, and
 // `_id` must not be an array, a regular expression or undefined.
 absl::Status ValidateDocument(std::string_view bson);

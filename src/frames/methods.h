@@ -30,6 +30,7 @@ class ShardGetRequest;
 class ShardInsertRequest;
 class ShardModifyManyRequest;
 class ShardModifyRequest;
+class ShardModifyUnshardedRequest;
 class ShardScanRequest;
 class ShardSortedRequest;
 class UpdateManyRequest;
@@ -67,6 +68,8 @@ template <>
 inline constexpr uint16_t kMethodOf<v1::ShardSortedRequest> = 11;
 template <>
 inline constexpr uint16_t kMethodOf<v1::ShardFindFirstRequest> = 12;
+template <>
+inline constexpr uint16_t kMethodOf<v1::ShardModifyUnshardedRequest> = 13;
 template <>
 inline constexpr uint16_t kMethodOf<v1::FindOneRequest> = 32;
 template <>

@@ -77,6 +77,10 @@ class Server::Listener final : public Loop::Watcher, public std::enable_shared_f
         if (errno != EAGAIN && errno != EINTR && errno != ECONNABORTED) Rest();
         return;
       }
+      if (server_.options().serve) {
+        server_.Serve(fd, server_.options().tls != nullptr);
+        continue;
+      }
       const auto newcomer = std::make_shared<Newcomer>(&server_, &loop_, fd_, fd);
       if (!server_.Welcome(&loop_, newcomer)) return;
       loop_.Watch(fd, EPOLLIN | EPOLLET, newcomer);
@@ -130,6 +134,7 @@ void Server::Serve(int fd, bool encrypted) {
   Loop& loop = options_.loops->Next();
   loop.Post([this, &loop, fd, encrypted] {
     Stream stream = encrypted ? Stream(fd, options_.tls->Accept()) : Stream(fd);
+    if (options_.serve) return options_.serve(this, &loop, std::move(stream));
     const auto connection = std::make_shared<ServerConnection>(this, &loop, std::move(stream));
     if (Welcome(&loop, connection)) connection->Begin();
   });

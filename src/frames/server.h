@@ -28,6 +28,8 @@ class Guest {
   virtual void Leave() = 0;
 };
 
+class Server;
+
 struct ServerOptions {
   // All of these must outlive the server.
   Loops* loops = nullptr;
@@ -38,6 +40,8 @@ struct ServerOptions {
   // Takes a connection of another protocol: the listening socket and the connected one, from which nothing was read. Runs
   // on a loop, so it must not block.
   std::function<void(int listener, int connection)> pass_on;
+  // Set: the port belongs to another protocol alone. Gets each connection on its loop, and must call Welcome for it.
+  std::function<void(Server*, Loop*, Stream)> serve;
 };
 
 // Thread-safe.

@@ -88,7 +88,7 @@ class CollectionsService final : public v1::Collections::CallbackService {
   grpc::ServerUnaryReactor* DropIndex(grpc::CallbackServerContext* context, const v1::DropIndexRequest* request,
                                       v1::DropIndexResponse*) override {
     return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
-      return metadata::DropIndex(node_, *request, call.DeadlineOr(kDefaultDeadline));
+      return metadata::DropIndex(node_, backend_.indexes(), *request, call.DeadlineOr(kDefaultDeadline));
     });
   }
   grpc::ServerUnaryReactor* ListIndexes(grpc::CallbackServerContext* context, const v1::ListIndexesRequest* request,

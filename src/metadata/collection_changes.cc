@@ -7,6 +7,7 @@
 #include "metadata/collection_backend.h"
 #include "metadata/collection_creation.h"
 #include "metadata/collection_frontend.h"
+#include "metadata/index_frontend.h"
 #include "metadata/node.h"
 #include "metadata/shard_reports.h"
 #include "rpc/status.h"
@@ -30,7 +31,8 @@ std::string Roomiest(const Node& node, const std::vector<std::string>& shards) {
 absl::Status NotEmpty(const std::string& name, const v1::ChunkDigest& digest) {
   const std::string what =
       digest.documents().count() > 0
-          ? StrCat(name, " has ", digest.documents().count(), " documents, so it")
+          ? StrCat(name, " has ", digest.documents().count(),
+                   digest.documents().count() == 1 ? " document" : " documents", ", so it")
           : StrCat(name, " had documents within the last half hour, which could be written again. It");
   return rpc::WithReason(FailedPrecondition(what, " can only be sharded by {\"_id\": 1}"), v1::ErrorDetail::NOT_EMPTY);
 }
@@ -51,6 +53,33 @@ absl::Status CheckEmpty(Node& node, const std::string& name, MonotonicTime deadl
   const v1::ChunkDigest digest = SumOf(PartsOf(*report->second, chunk->copy_id(), chunk->range()));
   const bool empty = digest.documents().count() == 0 && digest.retries().count() == 0;
   return empty ? absl::OkStatus() : NotEmpty(name, digest);
+}
+
+// Shards do not know names, so a proxy that has not heard of a rename uses the wrong collection. And a replaced collection
+// accepts writes until its shards have dropped it. The rename is committed, so it does not wait long for either.
+void AwaitRename(Node& node, const std::string& to, uint64_t revision, MonotonicTime deadline) {
+  const MonotonicTime until = std::min<MonotonicTime>(deadline, node.clock()->Now() + std::chrono::seconds(3));
+  node.proxies().AwaitConfirmations(revision, until - node.clock()->Now());
+  node.machine().WaitUntil(until, [&](const State& state) {
+    return std::ranges::none_of(state.collections(), [&](const auto& entry) {
+      return entry.second.record.state() == v1::Collection::DROPPING && entry.second.record.name() == to;
+    });
+  });
+}
+
+// After a split, a unique index would compare only the documents of one chunk.
+absl::Status CheckIndexesAllowSplits(Node& node, const std::string& name) {
+  v1::Collection sharded = node.Read([&](const State& state) {
+    const auto* entry = state.FindCollection(name);
+    return entry != nullptr && entry->record.unsharded() ? entry->record : v1::Collection();
+  });
+  sharded.clear_unsharded();
+  for (const v1::Index& index : sharded.indexes()) {
+    if (index.state() == v1::Index::FAILED || CheckUnique(sharded, index).ok()) continue;
+    return FailedPrecondition(name, " has the unique index ", index.name(), ", which does not contain the shard key. ",
+                              "Several shards cannot enforce it; drop it first");
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -84,6 +113,7 @@ absl::StatusOr<v1::RenameCollectionResponse> RenameCollection(Node& node, const 
   auto result = node.Commit(std::move(command), deadline);
   if (absl::IsNotFound(result.status())) return NoSuchCollection(node, request.name());
   TERRANE_RETURN_IF_ERROR(result.status());
+  if (request.name() != request.to()) AwaitRename(node, request.to(), result->revision(), deadline);
   v1::RenameCollectionResponse response;
   *response.mutable_collection() = result->collection();
   return response;
@@ -112,7 +142,10 @@ absl::StatusOr<v1::CreateCollectionResponse> ShardCollection(Node& node, Collect
                              SplitPoints(request.chunks(), request.split_points(), pattern, shards.size()));
     shard->mutable_split_points()->Add(points.begin(), points.end());
   }
+  std::unique_lock no_index_meanwhile(node.sharding_mutex());
+  if (by_id) TERRANE_RETURN_IF_ERROR(CheckIndexesAllowSplits(node, request.name()));
   auto result = node.Commit(std::move(command), deadline);
+  no_index_meanwhile.unlock();
   if (absl::IsNotFound(result.status())) return NoSuchCollection(node, request.name());
   TERRANE_RETURN_IF_ERROR(result.status());
   auto made = AwaitCreation(node, backend, result->collection(), "", deadline);

@@ -1,6 +1,7 @@
 #include "metadata/index_backend.h"
 
 #include <algorithm>
+#include <condition_variable>
 #include <map>
 #include <mutex>
 #include <set>
@@ -16,7 +17,7 @@ namespace terrane::metadata {
 namespace {
 
 constexpr std::chrono::seconds kSetIndexesTimeout(5);
-constexpr std::chrono::milliseconds kShortestAsk(20);
+constexpr std::chrono::milliseconds kShortestAsk(2);
 constexpr std::chrono::milliseconds kLongestAsk(500);
 
 using Copy = std::pair<std::string, uint32_t>;  // shard, copy id
@@ -73,6 +74,12 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
     std::vector<uint32_t> changed;
     node_->Read([&](const State& state) {
       std::erase_if(done_, [&](const auto& done) { return state.FindCollection(CollectionId(done.first)) == nullptr; });
+      {
+        std::lock_guard lock(mutex_);
+        std::erase_if(told_,
+                      [&](const auto& told) { return state.FindCollection(CollectionId(told.first)) == nullptr; });
+        told_changed_.notify_all();
+      }
       for (const auto& [id, entry] : state.collections()) {
         if (entry.record.next_index_id() == 0 || entry.record.state() != v1::Collection::READY) continue;
         const bool building = std::ranges::any_of(
@@ -88,6 +95,15 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
     std::lock_guard lock(mutex_);
     const auto found = progress_.find(collection.value());
     return found == progress_.end() ? std::nullopt : std::optional(found->second);
+  }
+
+  void AwaitShards(CollectionId collection, uint64_t revision, MonotonicTime deadline) {
+    std::unique_lock lock(mutex_);
+    told_.try_emplace(collection.value());
+    told_changed_.wait_for(lock, deadline - node_->clock()->Now(), [&] {
+      const auto told = told_.find(collection.value());
+      return told == told_.end() || told->second >= revision;
+    });
   }
 
  private:
@@ -170,6 +186,9 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
     if (!building.errors.empty()) progress.waiting = building.errors.begin()->second;
     std::lock_guard lock(mutex_);
     progress_[id] = std::move(progress);
+    if (!building.asked.empty() || !building.errors.empty()) return;
+    told_[id] = building.schema_revision;
+    told_changed_.notify_all();
   }
 
   void Pause(uint32_t id, Building* building) {
@@ -235,6 +254,8 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
   std::map<uint32_t, uint64_t> done_;  // the revision at which all copies had the indexes
   mutable std::mutex mutex_;
   std::map<uint32_t, IndexProgress> progress_;
+  std::map<uint32_t, uint64_t> told_;  // the last revision that all copies know; they may still be building
+  std::condition_variable told_changed_;
   Timer timer_;
   Executor executor_;
 };
@@ -254,6 +275,9 @@ void IndexBackend::Changed() {
 }
 std::optional<IndexProgress> IndexBackend::Progress(CollectionId collection) const {
   return loop_->Progress(collection);
+}
+void IndexBackend::AwaitShards(CollectionId collection, uint64_t schema_revision, MonotonicTime deadline) const {
+  loop_->AwaitShards(collection, schema_revision, deadline);
 }
 void IndexBackend::Stop() {
   loop_->Stop();

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "common/clock.h"
 #include "common/ids.h"
 
 namespace terrane::metadata {
@@ -19,7 +20,7 @@ struct IndexProgress {
   std::string waiting;  // an error that keeps a shard from building; empty: none
 };
 
-// Thread-safe. Only Stop blocks. `node` must outlive this object.
+// Thread-safe. Only AwaitShards and Stop block. `node` must outlive this object.
 class IndexBackend {
  public:
   explicit IndexBackend(Node* node);
@@ -30,6 +31,8 @@ class IndexBackend {
   // Call it when collections or chunks have changed.
   void Changed();
   std::optional<IndexProgress> Progress(CollectionId collection) const;
+  // Returns when all copies know the indexes of this revision, when the collection is gone, or at the deadline.
+  void AwaitShards(CollectionId collection, uint64_t schema_revision, MonotonicTime deadline) const;
   void Stop();
 
  private:

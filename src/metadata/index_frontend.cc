@@ -15,6 +15,7 @@
 namespace terrane::metadata {
 namespace {
 
+constexpr std::chrono::seconds kDropPatience(3);
 constexpr size_t kMaxIndexName = 120;
 constexpr int kMaxIndexes = 64;  // of a collection; each costs every write a little
 
@@ -52,7 +53,15 @@ absl::StatusOr<v1::Index> Complete(v1::Index index) {
   return index;
 }
 
-// Documents with equal values must be in one chunk, where they can be compared.
+std::optional<v1::Collection> Find(Node& node, const std::string& name) {
+  return node.Read([&](const State& state) {
+    const auto* entry = state.FindCollection(name);
+    return entry == nullptr ? std::nullopt : std::optional(entry->record);
+  });
+}
+
+}  // namespace
+
 absl::Status CheckUnique(const v1::Collection& collection, const v1::Index& index) {
   if (!index.unique() || collection.unsharded()) return absl::OkStatus();
   TERRANE_ASSIGN_OR_RETURN(const auto pattern, document::ShardKeyPattern::Parse(collection.shard_key()));
@@ -65,23 +74,17 @@ absl::Status CheckUnique(const v1::Collection& collection, const v1::Index& inde
   return absl::OkStatus();
 }
 
-std::optional<v1::Collection> Find(Node& node, const std::string& name) {
-  return node.Read([&](const State& state) {
-    const auto* entry = state.FindCollection(name);
-    return entry == nullptr ? std::nullopt : std::optional(entry->record);
-  });
-}
-
-}  // namespace
-
 absl::StatusOr<v1::CreateIndexResponse> CreateIndex(Node& node, const v1::CreateIndexRequest& request,
                                                     MonotonicTime deadline) {
   TERRANE_ASSIGN_OR_RETURN(const v1::Index index, Complete(request.index()));
+  std::shared_lock not_sharded_meanwhile(node.sharding_mutex());
   TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
   const std::optional<v1::Collection> collection = Find(node, request.collection());
   if (!collection) return NoSuchCollection(node, request.collection());
   TERRANE_RETURN_IF_ERROR(CheckUnique(*collection, index));
-  if (collection->indexes_size() >= kMaxIndexes) {
+  const bool known =
+      std::ranges::any_of(collection->indexes(), [&](const v1::Index& one) { return one.name() == index.name(); });
+  if (!known && collection->indexes_size() >= kMaxIndexes) {
     return FailedPrecondition(request.collection(), " has ", kMaxIndexes, " indexes, which is the limit");
   }
   v1::MetadataCommand command;
@@ -94,14 +97,19 @@ absl::StatusOr<v1::CreateIndexResponse> CreateIndex(Node& node, const v1::Create
   return response;
 }
 
-absl::Status DropIndex(Node& node, const v1::DropIndexRequest& request, MonotonicTime deadline) {
+absl::Status DropIndex(Node& node, const IndexBackend& backend, const v1::DropIndexRequest& request,
+                       MonotonicTime deadline) {
   TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
   if (!Find(node, request.collection())) return NoSuchCollection(node, request.collection());
   v1::MetadataCommand command;
   command.set_request_id(request.request_id().empty() ? NewUniqueBytes() : request.request_id());
   command.mutable_drop_index()->set_collection(request.collection());
   command.mutable_drop_index()->set_name(request.name());
-  return node.Commit(std::move(command), deadline).status();
+  TERRANE_ASSIGN_OR_RETURN(const v1::CommandResult result, node.Commit(std::move(command), deadline));
+  // A unique index refuses writes until its shard has dropped it. A shard that is away does that later.
+  backend.AwaitShards(CollectionId(result.collection().id()), result.collection().schema_revision(),
+                      std::min<MonotonicTime>(deadline, node.clock()->Now() + kDropPatience));
+  return absl::OkStatus();
 }
 
 absl::StatusOr<v1::ListIndexesResponse> ListIndexes(Node& node, const IndexBackend& backend,

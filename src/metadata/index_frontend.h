@@ -11,12 +11,16 @@ namespace terrane::metadata {
 class IndexBackend;
 class Node;
 
+// kInvalidArgument: the index is unique, but documents with equal values can be in different chunks of the collection.
+absl::Status CheckUnique(const v1::Collection& collection, const v1::Index& index);
+
 // Returns when the index is registered. kInvalidArgument: the definition is wrong, or the index cannot be unique because
 // documents with the same value can be on different shards. kAlreadyExists with INDEX_CONFLICT.
 absl::StatusOr<v1::CreateIndexResponse> CreateIndex(Node& node, const v1::CreateIndexRequest& request,
                                                     MonotonicTime deadline);
-// kNotFound with NO_SUCH_INDEX.
-absl::Status DropIndex(Node& node, const v1::DropIndexRequest& request, MonotonicTime deadline);
+// Returns when the shards have dropped it too, or after 3 s. kNotFound with NO_SUCH_INDEX.
+absl::Status DropIndex(Node& node, const IndexBackend& backend, const v1::DropIndexRequest& request,
+                       MonotonicTime deadline);
 absl::StatusOr<v1::ListIndexesResponse> ListIndexes(Node& node, const IndexBackend& backend,
                                                     const v1::ListIndexesRequest& request, MonotonicTime deadline);
 

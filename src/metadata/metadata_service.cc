@@ -114,7 +114,7 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
                                                   const v1::WatchRequest* request) override {
     return rpc::RunStream<v1::WatchEvent>(
         context, &executor_,
-        [this, from = Revision(request->from_revision()),
+        [this, from = Revision(request->from_revision()), name = request->watcher(),
          proxy = DescribeProxy(request->endpoint(), request->feature_level(), context->peer())](
             std::shared_ptr<EventStream> stream) {
           // After the barrier, the first event is at least as new as anything that the subscriber has seen at other
@@ -138,12 +138,20 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
             std::lock_guard lock(mutex_);
             watchers_.insert(watcher);
           }
-          node_.proxies().Add(watcher.get(), proxy);
+          node_.proxies().Add(watcher.get(), proxy, name, from.value());
           // This node may have lost the lead since the barrier, and ended all watchers before this one was added.
           if (auto status = node_.CheckLeader(); !status.ok()) return watcher->End(status);
           watcher->Start(node_, from);
           node_.PublishMembers();
         });
+  }
+
+  grpc::ServerUnaryReactor* ConfirmRoutes(grpc::CallbackServerContext* context, const v1::ConfirmRoutesRequest* request,
+                                          v1::ConfirmRoutesResponse*) override {
+    return rpc::RunUnary(context, nullptr, [=, this](const rpc::Call&, const rpc::Done& done) {
+      node_.proxies().Confirm(request->watcher(), request->revision());
+      done(absl::OkStatus());
+    });
   }
 
   grpc::ServerUnaryReactor* GetRoutes(grpc::CallbackServerContext* context, const v1::GetRoutesRequest* request,

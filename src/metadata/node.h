@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <shared_mutex>
 #include <string>
 #include <vector>
 
@@ -91,8 +92,12 @@ class Node : public migration::MetadataGateway {
   std::string Setting(const std::string& name) override;
   void Propose(Term term, v1::MetadataCommand command,
                std::function<void(absl::StatusOr<v1::CommandResult>)> done) override;
+  // Held from the check to the commit: alone while a collection is sharded, shared while an index is created. So no sharded
+  // collection gets a unique index without its key.
+  std::shared_mutex& sharding_mutex() { return sharding_mutex_; }
 
  private:
+  std::shared_mutex sharding_mutex_;
   const Options options_;
   MetadataStateMachine* const machine_;
   std::atomic<replication::ReplicatedLog*> log_ = nullptr;

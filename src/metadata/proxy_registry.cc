@@ -20,11 +20,27 @@ std::string HostOfPeer(const std::string& peer) {
 
 }  // namespace
 
+void ProxyRegistry::Confirm(const std::string& watcher, uint64_t revision) {
+  std::lock_guard lock(mutex_);
+  for (auto& [stream, proxy] : proxies_) {
+    if (proxy.watcher == watcher) proxy.revision = std::max(proxy.revision, revision);
+  }
+  changed_.notify_all();
+}
+
+void ProxyRegistry::AwaitConfirmations(uint64_t revision, std::chrono::nanoseconds patience) {
+  const auto lags = [revision](const auto& entry) {
+    return !entry.second.watcher.empty() && entry.second.revision < revision;
+  };
+  std::unique_lock lock(mutex_);
+  changed_.wait_for(lock, patience, [&] { return std::none_of(proxies_.begin(), proxies_.end(), lags); });
+}
+
 std::vector<v1::ProxyInfo> ProxyRegistry::List() const {
   std::vector<v1::ProxyInfo> list;
   {
     std::lock_guard lock(mutex_);
-    for (const auto& [stream, proxy] : proxies_) list.push_back(proxy);
+    for (const auto& [stream, proxy] : proxies_) list.push_back(proxy.info);
   }
   std::sort(list.begin(), list.end(), [](const auto& a, const auto& b) { return a.endpoint() < b.endpoint(); });
   return list;

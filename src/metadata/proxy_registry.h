@@ -1,6 +1,8 @@
 // The proxies that are connected to this node. Kept in memory: they connect to a new leader within a moment.
 #pragma once
 
+#include <chrono>
+#include <condition_variable>
 #include <map>
 #include <mutex>
 #include <string>
@@ -13,20 +15,31 @@ namespace terrane::metadata {
 // Thread-safe.
 class ProxyRegistry {
  public:
-  void Add(const void* stream, v1::ProxyInfo proxy) {
+  // `watcher` and `revision` are those of the proxy's request for routes.
+  void Add(const void* stream, v1::ProxyInfo proxy, std::string watcher, uint64_t revision) {
     std::lock_guard lock(mutex_);
-    proxies_[stream] = std::move(proxy);
+    proxies_[stream] = {std::move(proxy), std::move(watcher), revision};
   }
   void Remove(const void* stream) {
     std::lock_guard lock(mutex_);
     proxies_.erase(stream);
+    changed_.notify_all();
   }
+  void Confirm(const std::string& watcher, uint64_t revision);
+  // Blocks until all connected proxies know the change of collections that has this revision, at most for `patience`.
+  void AwaitConfirmations(uint64_t revision, std::chrono::nanoseconds patience);
   // Sorted by endpoint.
   std::vector<v1::ProxyInfo> List() const;
 
  private:
+  struct Proxy {
+    v1::ProxyInfo info;
+    std::string watcher;    // empty: an older proxy, which confirms nothing
+    uint64_t revision = 0;  // the proxy knows at least this one
+  };
   mutable std::mutex mutex_;
-  std::map<const void*, v1::ProxyInfo> proxies_;  // by their stream of routes
+  std::condition_variable changed_;
+  std::map<const void*, Proxy> proxies_;  // by their stream of routes
 };
 
 // What a proxy says about itself in its request for routes. `peer` is the address from which it is connected, as gRPC

@@ -137,6 +137,8 @@ class NodeImpl final : public Node {
 
   std::string address() const override { return listener_->listens(); }
 
+  proxy::ProxyServer* proxy() override { return proxy_.get(); }
+
   std::string Greeting() const override {
     const bool everywhere = HostOf(options_.listen) != "127.0.0.1" && HostOf(options_.listen) != "localhost";
     std::string text = StrCat("node ", file_.number, " of cluster ", file_.cluster, " serves at ", file_.address,

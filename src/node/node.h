@@ -47,6 +47,8 @@ class Node {
   virtual ~Node() = default;  // calls Stop()
 
   virtual std::string address() const = 0;
+  // Valid until Stop.
+  virtual proxy::ProxyServer* proxy() = 0;
   // What a person should know now, in a few lines.
   virtual std::string Greeting() const = 0;
   // Hands leadership on, refuses new requests and stops the roles. Blocks. May be called twice.

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "common/status.h"
-#include "document/builder.h"
 #include "document/expression.h"
 #include "document/extended_json.h"
 #include "document/filter.h"
@@ -57,7 +56,9 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
     evaluation_.emplace(now_ms, static_cast<uint64_t>(now_ms));
     TERRANE_ASSIGN_OR_RETURN(const FilterPlan keys, PlanFilter(context_.collection->pattern, pipeline->filter()));
     const query::Pipeline::Split split = pipeline->SplitForShards();
-    run_ = std::make_unique<query::Run>(split.merge, query::RunSettings{.check = [this] { return StillWanted(); }},
+    const auto seed = static_cast<uint64_t>(context_.clock().Now().count());
+    run_ = std::make_unique<query::Run>(split.merge,
+                                        query::RunSettings{.seed = seed, .check = [this] { return StillWanted(); }},
                                         [this](std::string_view document) { Add(document); });
     MakeWalk(keys, split.shard.ToBson());
     return absl::OkStatus();
@@ -105,17 +106,18 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
 
   absl::Status StillWanted() const {
     if (context_.caller != nullptr && context_.caller->cancelled()) return absl::CancelledError("the caller went away");
-    return absl::OkStatus();
+    return not_added_;
   }
 
   void Add(std::string_view document) {
+    if (bytes_ > query::kMostResultsAtOnce) return not_added_.Update(query::TooManyResults());
     std::string result;
     if (projection_.keeps_everything()) {
       result = std::string(document);
     } else if (auto projected = projection_.Apply(document, matched_, &*evaluation_); projected.ok()) {
       result = *std::move(projected);
     } else {
-      if (not_projected_.ok()) not_projected_ = rpc::WithReason(projected.status(), v1::ErrorDetail::BAD_FILTER);
+      if (not_added_.ok()) not_added_ = rpc::WithReason(projected.status(), v1::ErrorDetail::BAD_FILTER);
       return;
     }
     bytes_ += static_cast<int64_t>(result.size());
@@ -126,8 +128,14 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
     for (const std::string& document : page.documents()) {
       if (!run_->wants_more()) break;
       error_ = run_->Add(document);
-      if (error_.ok()) error_ = not_projected_;
+      if (error_.ok()) error_ = not_added_;
       if (!error_.ok()) return go_on(false);
+    }
+    if (!memory_.Resize(run_->memory_bytes())) {
+      error_ = absl::ResourceExhaustedError(
+          "all pipelines and sorts of this proxy together need more memory than max-pipeline-bytes allows; "
+          "try again later, set a limit, or create an index for the sort order");
+      return go_on(false);
     }
     const bool more = run_->wants_more();
     const MonotonicTime now = context_.clock().Now();
@@ -151,7 +159,7 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
     while (bytes_ < kAnswerBytes) {
       const absl::StatusOr<bool> more = run_->Next();
       if (!more.ok()) return stream_->Finish(more.status());
-      if (!not_projected_.ok()) return stream_->Finish(not_projected_);
+      if (!not_added_.ok()) return stream_->Finish(not_added_);
       if (!*more) return stream_->WriteAndFinish(std::move(answer_), absl::OkStatus());
     }
     Write([self = shared_from_this()](bool ok) {
@@ -169,12 +177,13 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
   std::shared_ptr<AggregateWalk> walk_;
   const std::shared_ptr<PageWindow> window_ = std::make_shared<PageWindow>(kAnswersInFlight);
   // One task at a time uses what follows.
+  Budget::Share memory_{context_.environment->pipeline_memory};  // of run_
   std::unique_ptr<query::Run> run_;
   v1::FindResponse answer_;                         // the results that are not sent yet
   int64_t bytes_ = 0;                               // of answer_
   absl::Status error_;                              // of the part that runs here
   std::optional<document::Evaluation> evaluation_;  // for the projection
-  absl::Status not_projected_;                      // the first error of the projection
+  absl::Status not_added_;                          // why the first result is missing in answer_
   MonotonicTime last_written_ = context_.clock().Now();
 };
 
@@ -182,26 +191,6 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
 
 void RunAggregate(StatementContext context, const v1::AggregateRequest& request, std::shared_ptr<FindStream> stream) {
   std::make_shared<AggregateStatement>(std::move(context), request, std::move(stream))->Run(request);
-}
-
-absl::StatusOr<std::string> DistinctPipeline(std::string_view field, std::string_view filter) {
-  using document::ArrayBuilder;
-  using document::Builder;
-  if (field.empty() || field.starts_with('$') || field.find('\0') != field.npos) {
-    return InvalidArgument("field: \"", field, "\" is not the name of a field");
-  }
-  const auto stage = [](std::string_view name, const auto& operand) { return Builder().Append(name, operand); };
-  ArrayBuilder stages;
-  if (!filter.empty()) stages.Add(stage("$match", document::Value::Document(filter)));
-  // An empty array has no values, but null is one.
-  const Builder there = Builder().Append("v", Builder().Append("$exists", true));
-  stages.Add(stage("$project", Builder().Append("_id", 0).Append("v", StrCat("$", field))));
-  stages.Add(stage("$unwind", Builder().Append("path", "$v").Append("preserveNullAndEmptyArrays", true)));
-  stages.Add(stage("$match", there));
-  stages.Add(stage("$group", Builder().Append("_id", "$v")));
-  stages.Add(stage("$sort", Builder().Append("_id", 1)));
-  stages.Add(stage("$project", Builder().Append("_id", 0).Append("v", "$_id")));
-  return stages.Finish();
 }
 
 }  // namespace terrane::proxy

@@ -16,9 +16,9 @@ Operation::Kind OperationKind(v1::ShardModifyRequest::Kind kind) {
                                                    : Operation::UPDATE;
 }
 
-absl::Status PrepareInsert(const document::ShardKeyPattern& pattern, const v1::BulkWriteRequest& request,
+absl::Status PrepareInsert(const OpenCollection& collection, const v1::BulkWriteRequest& request,
                            const std::string& document, const v1::RetryId& retry, BulkPart* part) {
-  TERRANE_ASSIGN_OR_RETURN(NewDocument made, MakeNewDocument(pattern, request.format(), document, retry));
+  TERRANE_ASSIGN_OR_RETURN(NewDocument made, MakeNewDocument(collection.pattern, request.format(), document, retry));
   part->inserted_id = IdOf(made.document);
   part->operation.set_kind(Operation::INSERT);
   part->operation.mutable_key()->set_shard_key(std::move(made.shard_key));
@@ -27,18 +27,18 @@ absl::Status PrepareInsert(const document::ShardKeyPattern& pattern, const v1::B
   return absl::OkStatus();
 }
 
-absl::StatusOr<Modification> PlanOperation(const document::ShardKeyPattern& pattern, v1::DocumentFormat format,
+absl::StatusOr<Modification> PlanOperation(const OpenCollection& collection, v1::DocumentFormat format,
                                            const v1::BulkOperation& operation, int64_t now_ms) {
   switch (operation.operation_case()) {
     case v1::BulkOperation::kUpdate:
-      return PlanModification(pattern, v1::ShardModifyRequest::UPDATE, format, operation.update().filter(),
+      return PlanModification(collection, v1::ShardModifyRequest::UPDATE, format, operation.update().filter(),
                               operation.update().update(), operation.update().multi(), operation.update().upsert(),
                               now_ms);
     case v1::BulkOperation::kReplace:
-      return PlanModification(pattern, v1::ShardModifyRequest::REPLACE, format, operation.replace().filter(),
+      return PlanModification(collection, v1::ShardModifyRequest::REPLACE, format, operation.replace().filter(),
                               operation.replace().replacement(), false, operation.replace().upsert(), now_ms);
     case v1::BulkOperation::kRemove:
-      return PlanModification(pattern, v1::ShardModifyRequest::DELETE, format, operation.remove().filter(), "",
+      return PlanModification(collection, v1::ShardModifyRequest::DELETE, format, operation.remove().filter(), "",
                               operation.remove().multi(), false, now_ms);
     case v1::BulkOperation::kInsert:
     case v1::BulkOperation::OPERATION_NOT_SET:
@@ -47,12 +47,12 @@ absl::StatusOr<Modification> PlanOperation(const document::ShardKeyPattern& patt
   return InvalidArgument("the operation is empty or unknown; expected insert, update, replace or remove");
 }
 
-absl::Status Prepare(const document::ShardKeyPattern& pattern, const v1::BulkWriteRequest& request,
-                     const v1::RetryId& retry, int64_t now_ms, BulkPart* part) {
+absl::Status Prepare(const OpenCollection& collection, const v1::BulkWriteRequest& request, const v1::RetryId& retry,
+                     int64_t now_ms, BulkPart* part) {
   const v1::BulkOperation& operation = request.operations(part->index);
   part->operation.set_statement(retry.statement());
-  if (operation.has_insert()) return PrepareInsert(pattern, request, operation.insert(), retry, part);
-  TERRANE_ASSIGN_OR_RETURN(Modification m, PlanOperation(pattern, request.format(), operation, now_ms));
+  if (operation.has_insert()) return PrepareInsert(collection, request, operation.insert(), retry, part);
+  TERRANE_ASSIGN_OR_RETURN(Modification m, PlanOperation(collection, request.format(), operation, now_ms));
   if (!m.plan.full_key()) {
     m.retry = retry;
     m.durable = request.durable();
@@ -72,13 +72,13 @@ absl::Status Prepare(const document::ShardKeyPattern& pattern, const v1::BulkWri
 
 }  // namespace
 
-BulkPart PrepareBulkPart(const document::ShardKeyPattern& pattern, const v1::BulkWriteRequest& request, int index,
+BulkPart PrepareBulkPart(const OpenCollection& collection, const v1::BulkWriteRequest& request, int index,
                          const v1::RetryId& first, int64_t now_ms) {
   v1::RetryId retry = first;
   retry.set_statement(first.statement() + index);
   BulkPart part;
   part.index = index;
-  part.bad = Prepare(pattern, request, retry, now_ms, &part);
+  part.bad = Prepare(collection, request, retry, now_ms, &part);
   return part;
 }
 

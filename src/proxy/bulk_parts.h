@@ -25,7 +25,7 @@ struct BulkPart {
 };
 
 // Prepares operation `index`. `retry` is that of the first operation, `now_ms` is $$NOW in filters.
-BulkPart PrepareBulkPart(const document::ShardKeyPattern& pattern, const v1::BulkWriteRequest& request, int index,
+BulkPart PrepareBulkPart(const OpenCollection& collection, const v1::BulkWriteRequest& request, int index,
                          const v1::RetryId& retry, int64_t now_ms);
 
 }  // namespace terrane::proxy

@@ -154,7 +154,7 @@ class BulkStatement : public std::enable_shared_from_this<BulkStatement> {
     while (next_ < request_.operations_size() && window.size() < kWindowOperations && statements < kWindowStatements &&
            bytes < kParallelLanes * kCallBytes) {
       bytes += request_.operations(next_).ByteSizeLong();
-      window.push_back(PrepareBulkPart(context_.collection->pattern, request_, next_++, retry_, now_ms_));
+      window.push_back(PrepareBulkPart(*context_.collection, request_, next_++, retry_, now_ms_));
       if (window.back().statement) ++statements;
     }
     return window;

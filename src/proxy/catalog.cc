@@ -45,10 +45,11 @@ absl::StatusOr<std::shared_ptr<const OpenCollection>> Catalog::Known(std::string
   {
     std::shared_lock lock(mutex_);
     auto it = open_.find(routes->id);
-    if (it != open_.end()) return it->second;
+    if (it != open_.end() && it->second->unsharded == routes->unsharded) return it->second;
   }
   auto collection = std::make_shared<OpenCollection>();
   collection->id = routes->id;
+  collection->unsharded = routes->unsharded;
   if (!routes->shard_key.empty()) {
     auto pattern = document::ShardKeyPattern::Parse(routes->shard_key);
     if (!pattern.ok())
@@ -56,7 +57,7 @@ absl::StatusOr<std::shared_ptr<const OpenCollection>> Catalog::Known(std::string
     collection->pattern = *std::move(pattern);
   }
   std::unique_lock lock(mutex_);
-  return open_.emplace(routes->id, std::move(collection)).first->second;
+  return open_.insert_or_assign(routes->id, std::move(collection)).first->second;
 }
 
 }  // namespace terrane::proxy

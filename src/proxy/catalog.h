@@ -19,6 +19,7 @@ namespace terrane::proxy {
 struct OpenCollection {
   CollectionId id;
   document::ShardKeyPattern pattern;
+  bool unsharded = false;
 };
 
 // Thread-safe.
@@ -42,8 +43,8 @@ class Catalog {
   const routing::RouteTable* const table_;
   RouteRefresher* const refresher_;
   std::shared_mutex mutex_;
-  // By id, because ids are never used again and shard keys never change. Entries of dropped collections stay; they are
-  // few and small.
+  // By id, because ids are never used again and shard keys never change. An entry is replaced when its collection is
+  // sharded. Entries of dropped collections stay; they are few and small.
   std::map<CollectionId, std::shared_ptr<const OpenCollection>> open_;
 };
 

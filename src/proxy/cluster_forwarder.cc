@@ -1,6 +1,7 @@
 #include "proxy/cluster_forwarder.h"
 
 #include "common/status.h"
+#include "proxy/entrance.h"
 #include "rpc/stream.h"
 #include "rpc/unary.h"
 #include "terrane/v1/cluster.grpc.pb.h"
@@ -13,10 +14,6 @@ constexpr std::chrono::hours kCheckDeadline{1};
 constexpr std::chrono::hours kSplitDeadline{1};  // it reads the whole chunk
 constexpr std::chrono::seconds kAttemptTimeout{5};
 constexpr std::chrono::hours kAllTheTime{24 * 365};  // so only the deadline limits the call
-
-// Metadata of calls that a proxy has passed on. Without it, two nodes that have both roles could pass a call to each
-// other for ever.
-constexpr const char* kPassedOnKey = "terrane-passed-on";
 
 bool IsPassedOn(const grpc::CallbackServerContext& context) {
   return context.client_metadata().contains(kPassedOnKey);

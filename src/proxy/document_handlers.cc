@@ -6,6 +6,7 @@
 #include "common/status.h"
 #include "document/extended_json.h"
 #include "proxy/bulk_statement.h"
+#include "proxy/distinct_pipeline.h"
 #include "proxy/find_and_modify_statement.h"
 #include "proxy/find_plan.h"
 #include "proxy/insert_statement.h"
@@ -175,8 +176,8 @@ void DocumentHandlers::Update(const Call& call, const v1::UpdateRequest* request
                               Done done) const {
   Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
     auto plan =
-        PlanModification(statement.collection->pattern, v1::ShardModifyRequest::UPDATE, request->format(),
-                         request->filter(), request->update(), request->multi(), request->upsert(), statement.NowMs());
+        PlanModification(*statement.collection, v1::ShardModifyRequest::UPDATE, request->format(), request->filter(),
+                         request->update(), request->multi(), request->upsert(), statement.NowMs());
     Modify(std::move(statement), std::move(plan), *request, response, std::move(done));
   });
 }
@@ -185,8 +186,8 @@ void DocumentHandlers::Replace(const Call& call, const v1::ReplaceRequest* reque
                                Done done) const {
   Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
     auto plan =
-        PlanModification(statement.collection->pattern, v1::ShardModifyRequest::REPLACE, request->format(),
-                         request->filter(), request->replacement(), false, request->upsert(), statement.NowMs());
+        PlanModification(*statement.collection, v1::ShardModifyRequest::REPLACE, request->format(), request->filter(),
+                         request->replacement(), false, request->upsert(), statement.NowMs());
     Modify(std::move(statement), std::move(plan), *request, response, std::move(done));
   });
 }
@@ -194,7 +195,7 @@ void DocumentHandlers::Replace(const Call& call, const v1::ReplaceRequest* reque
 void DocumentHandlers::Delete(const Call& call, const v1::DeleteRequest* request, v1::DeleteResponse* response,
                               Done done) const {
   Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
-    auto plan = PlanModification(statement.collection->pattern, v1::ShardModifyRequest::DELETE, request->format(),
+    auto plan = PlanModification(*statement.collection, v1::ShardModifyRequest::DELETE, request->format(),
                                  request->filter(), "", request->multi(), false, statement.NowMs());
     if (absl::Status bad = AddOptions(*statement.environment, *request, &plan); !bad.ok()) return done(bad);
     RunModification(std::move(statement), *std::move(plan),
@@ -208,7 +209,7 @@ void DocumentHandlers::Delete(const Call& call, const v1::DeleteRequest* request
 void DocumentHandlers::UpdateMany(const Call& call, const v1::UpdateManyRequest* request,
                                   v1::UpdateManyResponse* response, Done done) const {
   Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
-    auto plan = PlanModification(statement.collection->pattern, v1::ShardModifyRequest::UPDATE, request->format(),
+    auto plan = PlanModification(*statement.collection, v1::ShardModifyRequest::UPDATE, request->format(),
                                  request->filter(), request->update(), true, request->upsert(), statement.NowMs());
     Step(std::move(statement), std::move(plan), *request,
          [request, response, done = std::move(done)](absl::Status status, StepAnswer answer) {
@@ -224,7 +225,7 @@ void DocumentHandlers::UpdateMany(const Call& call, const v1::UpdateManyRequest*
 void DocumentHandlers::DeleteMany(const Call& call, const v1::DeleteManyRequest* request,
                                   v1::DeleteManyResponse* response, Done done) const {
   Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
-    auto plan = PlanModification(statement.collection->pattern, v1::ShardModifyRequest::DELETE, request->format(),
+    auto plan = PlanModification(*statement.collection, v1::ShardModifyRequest::DELETE, request->format(),
                                  request->filter(), "", true, false, statement.NowMs());
     Step(std::move(statement), std::move(plan), *request,
          [response, done = std::move(done)](absl::Status status, StepAnswer answer) {
@@ -238,7 +239,7 @@ void DocumentHandlers::DeleteMany(const Call& call, const v1::DeleteManyRequest*
 void DocumentHandlers::FindAndModify(const Call& call, const v1::FindAndModifyRequest* request,
                                      v1::FindAndModifyResponse* response, Done done) const {
   Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
-    auto plan = PlanFindAndModify(statement.collection->pattern, *request, statement.NowMs());
+    auto plan = PlanFindAndModify(*statement.collection, *request, statement.NowMs());
     if (absl::Status bad = AddOptions(*statement.environment, *request, &plan); !bad.ok()) return done(std::move(bad));
     RunFindAndModify(std::move(statement), *std::move(plan), *request, response, std::move(done));
   });

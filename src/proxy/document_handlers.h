@@ -5,11 +5,12 @@
 #include <string_view>
 
 #include "frames/methods.h"
-#include "proxy/read_statements.h"
-#include "proxy/statement.h"
+#include "proxy/find_stream.h"
 #include "terrane/v1/documents.pb.h"
 
 namespace terrane::proxy {
+
+struct StatementEnvironment;
 
 // Thread-safe. Call, request and response must live until `done` is called.
 class DocumentHandlers {

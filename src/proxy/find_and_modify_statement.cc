@@ -57,7 +57,8 @@ void FillIn(const Modification& m, const v1::ReturnedDocument& returned, v1::Sha
   request->set_now_ms(m.plan.now_ms);
 }
 
-void Answer(v1::ShardFindAndModifyResponse& from, v1::DocumentFormat format, v1::FindAndModifyResponse* to) {
+template <typename ShardResponse>
+void Answer(ShardResponse& from, v1::DocumentFormat format, v1::FindAndModifyResponse* to) {
   to->set_matched(from.matched());
   to->set_modified(from.modified());
   to->set_deleted(from.deleted());
@@ -118,7 +119,7 @@ class SortedChange : public std::enable_shared_from_this<SortedChange> {
 
 }  // namespace
 
-absl::StatusOr<Modification> PlanFindAndModify(const document::ShardKeyPattern& pattern,
+absl::StatusOr<Modification> PlanFindAndModify(const OpenCollection& collection,
                                                const v1::FindAndModifyRequest& request, int64_t now_ms) {
   v1::ShardModifyRequest::Kind kind = v1::ShardModifyRequest::UPDATE;
   switch (request.change_case()) {
@@ -137,7 +138,8 @@ absl::StatusOr<Modification> PlanFindAndModify(const document::ShardKeyPattern& 
       return InvalidArgument("there is no change; set update, replacement or remove");
   }
   const std::string& change = kind == v1::ShardModifyRequest::REPLACE ? request.replacement() : request.update();
-  return PlanModification(pattern, kind, request.format(), request.filter(), change, false, request.upsert(), now_ms);
+  return PlanModification(collection, kind, request.format(), request.filter(), change, false, request.upsert(),
+                          now_ms);
 }
 
 void RunFindAndModify(StatementContext context, Modification m, const v1::FindAndModifyRequest& request,
@@ -167,6 +169,18 @@ void RunFindAndModify(StatementContext context, Modification m, const v1::FindAn
       done(NameTooOldShard(status, kWhat));
     };
     return call->Start();
+  }
+
+  if (context.collection->unsharded && (m.upsert || !sort.empty())) {
+    v1::ShardModifyRequest options;
+    *options.mutable_returned() = std::move(returned);
+    options.set_sort(std::move(sort));
+    return ModifyUnsharded(
+        context, m, std::move(options),
+        [response, format = request.format(), done = std::move(done)](const absl::Status& status, auto& changed) {
+          if (status.ok()) Answer(changed, format, response);
+          done(status);
+        });
   }
 
   if (!sort.empty()) {

@@ -13,7 +13,7 @@ namespace terrane::proxy {
 
 // Parses the filter and the change. `now_ms` is $$NOW in the filter. kInvalidArgument: one of them is wrong, or they do not
 // fit together.
-absl::StatusOr<Modification> PlanFindAndModify(const document::ShardKeyPattern& pattern,
+absl::StatusOr<Modification> PlanFindAndModify(const OpenCollection& collection,
                                                const v1::FindAndModifyRequest& request, int64_t now_ms);
 
 // Changes one document and puts it into the response. Request and response must live until `done` is called: once, on
@@ -22,6 +22,7 @@ absl::StatusOr<Modification> PlanFindAndModify(const document::ShardKeyPattern& 
 // If the filter does not contain the shard key, the chunks are asked one after another, with the limits that
 // RunModification describes. With a sort order all of them are asked first, and then the first match is changed. A repeated
 // write finds its retry record in any chunk; but if it runs while an earlier attempt still runs, both can change a document.
+// That cannot happen in an unsharded collection.
 void RunFindAndModify(StatementContext context, Modification modification, const v1::FindAndModifyRequest& request,
                       v1::FindAndModifyResponse* response, std::function<void(absl::Status)> done);
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/logging.h"
+#include "common/random.h"
 #include "common/status.h"
 #include "rpc/retry_policy.h"
 #include "terrane/v1/metadata.grpc.pb.h"
@@ -16,6 +17,17 @@ constexpr std::chrono::seconds kRefreshTimeout{2};
 constexpr rpc::RetryPolicy kReconnect{.first = std::chrono::milliseconds(20),
                                       .greatest = std::chrono::milliseconds(200)};
 constexpr MonotonicTime kForEver = std::chrono::hours(24 * 365 * 100);
+
+// If this fails, a rename takes longer. An older metadata service does not know it.
+void Confirm(v1::Metadata::Stub& stub, const std::string& watcher, uint64_t revision) {
+  grpc::ClientContext context;
+  context.set_deadline(std::chrono::system_clock::now() + std::chrono::milliseconds(500));
+  v1::ConfirmRoutesRequest request;
+  v1::ConfirmRoutesResponse response;
+  request.set_watcher(watcher);
+  request.set_revision(revision);
+  stub.ConfirmRoutes(&context, request, &response).IgnoreError();
+}
 
 }  // namespace
 
@@ -118,6 +130,7 @@ absl::Status MetadataWatcher::WatchOnce(const std::string& endpoint) {
   }
   v1::WatchRequest request;
   request.set_from_revision(table_->Get()->revision().value());
+  request.set_watcher(NewUniqueBytes());
   request.set_endpoint(endpoint_);
   request.set_feature_level(feature_level_);
   const auto stub = v1::Metadata::NewStub(channel);
@@ -126,6 +139,7 @@ absl::Status MetadataWatcher::WatchOnce(const std::string& endpoint) {
   while (reader->Read(&event)) {
     if (event.metadata_size() > 0) on_nodes_({event.metadata().begin(), event.metadata().end()});
     table_->Apply(event);
+    if (event.collections_size() > 0) Confirm(*stub, request.watcher(), event.revision());
   }
   const absl::Status status = rpc::FromGrpc(reader->Finish());
   std::lock_guard lock(mutex_);

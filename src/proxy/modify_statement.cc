@@ -8,6 +8,7 @@
 #include "document/validate.h"
 #include "proxy/modify_many_statement.h"
 #include "proxy/page_walk.h"
+#include "proxy/too_old.h"
 #include "rpc/status.h"
 
 namespace terrane::proxy {
@@ -45,6 +46,14 @@ void ModifyFirst(const StatementContext& context, Modification modification, Mod
   walk->Start();
 }
 
+ModifyResult ResultOf(const absl::Status& status, v1::ShardModifyResponse& response) {
+  if (!status.ok()) return {};
+  return {.matched = response.matched(),
+          .modified = response.modified(),
+          .deleted = response.deleted(),
+          .upserted_id = std::move(*response.mutable_upserted_id())};
+}
+
 absl::Status CheckUpdate(v1::ShardModifyRequest::Kind kind, std::string_view update) {
   if (kind == v1::ShardModifyRequest::DELETE) return absl::OkStatus();
   auto parsed =
@@ -63,16 +72,15 @@ absl::Status CheckUpdate(v1::ShardModifyRequest::Kind kind, std::string_view upd
 
 }  // namespace
 
-absl::StatusOr<Modification> PlanModification(const document::ShardKeyPattern& pattern,
-                                              v1::ShardModifyRequest::Kind kind, v1::DocumentFormat format,
-                                              std::string_view filter, std::string_view update, bool multi, bool upsert,
-                                              int64_t now_ms) {
+absl::StatusOr<Modification> PlanModification(const OpenCollection& collection, v1::ShardModifyRequest::Kind kind,
+                                              v1::DocumentFormat format, std::string_view filter,
+                                              std::string_view update, bool multi, bool upsert, int64_t now_ms) {
   Modification m;
   m.kind = kind;
   m.multi = multi;
   m.upsert = upsert;
   TERRANE_ASSIGN_OR_RETURN(m.filter, ToBson(format, filter, "filter", v1::ErrorDetail::BAD_FILTER));
-  TERRANE_ASSIGN_OR_RETURN(m.plan, PlanFilter(pattern, m.filter, now_ms));
+  TERRANE_ASSIGN_OR_RETURN(m.plan, PlanFilter(collection.pattern, m.filter, now_ms));
   if (kind == v1::ShardModifyRequest::REPLACE) {
     TERRANE_ASSIGN_OR_RETURN(m.update, ToBson(format, update, "replacement", v1::ErrorDetail::BAD_DOCUMENT));
   } else if (kind == v1::ShardModifyRequest::UPDATE) {
@@ -87,15 +95,43 @@ absl::StatusOr<Modification> PlanModification(const document::ShardKeyPattern& p
                                            "not say which document to insert"),
                            v1::ErrorDetail::BAD_FILTER);
   }
-  if (upsert && !m.plan.shard_key) {
-    return rpc::WithReason(InvalidArgument("an upsert needs the full shard key ", pattern.ToString(),
+  if (upsert && !m.plan.shard_key && !collection.unsharded) {
+    return rpc::WithReason(InvalidArgument("an upsert needs the full shard key ", collection.pattern.ToString(),
                                            " in its filter, each field with one value"),
                            v1::ErrorDetail::SHARD_KEY_MISSING);
   }
   return m;
 }
 
+void ModifyUnsharded(const StatementContext& context, const Modification& m, v1::ShardModifyRequest options,
+                     std::function<void(const absl::Status&, v1::ShardModifyResponse&)> done) {
+  using UnshardedCall = ShardCall<v1::ShardModifyUnshardedRequest, v1::ShardModifyResponse>;
+  auto call = std::make_shared<UnshardedCall>(context.environment->calls, context.Scope(), "", /*write=*/true,
+                                              kModifyUnsharded);
+  v1::ShardModifyRequest& change = *call->request.mutable_change();
+  change = std::move(options);
+  change.set_kind(m.kind);
+  change.set_filter(m.filter);
+  change.set_update(m.update);
+  change.set_upsert(m.upsert);
+  *change.mutable_retry() = m.retry;
+  change.set_durable(m.durable);
+  change.set_now_ms(m.plan.now_ms);
+  call->fits = [](const routing::ChunkRoute& route) { return route.range == KeyRange(); };
+  call->then = [done = std::move(done)](CallEnd end, const absl::Status& status, UnshardedCall& call) {
+    done(end == CallEnd::kReplan ? Unavailable("the collection was sharded meanwhile; send the request again")
+                                 : NameTooOldShard(status, "this change of an unsharded collection"),
+         call.response);
+  };
+  call->Start();
+}
+
 void ModifyOne(const StatementContext& context, const Modification& m, ModifyDone done) {
+  if (!m.plan.shard_key) {
+    return ModifyUnsharded(context, m, {}, [done = std::move(done)](const absl::Status& status, auto& response) {
+      done(status, ResultOf(status, response));
+    });
+  }
   auto call = std::make_shared<ModifyCall>(context.environment->calls, context.Scope(), *m.plan.shard_key,
                                            /*write=*/true, kModify);
   call->request.mutable_key()->set_shard_key(*m.plan.shard_key);
@@ -109,21 +145,14 @@ void ModifyOne(const StatementContext& context, const Modification& m, ModifyDon
   call->request.set_durable(m.durable);
   call->request.set_now_ms(m.plan.now_ms);
   call->then = [done = std::move(done)](CallEnd, const absl::Status& status, ModifyCall& call) {
-    ModifyResult result;
-    if (status.ok()) {
-      result = {.matched = call.response.matched(),
-                .modified = call.response.modified(),
-                .deleted = call.response.deleted(),
-                .upserted_id = std::move(*call.response.mutable_upserted_id())};
-    }
-    done(status, std::move(result));
+    done(status, ResultOf(status, call.response));
   };
   call->Start();
 }
 
 void RunModification(StatementContext context, Modification modification, ModifyDone done) {
   if (!modification.multi) {
-    if (modification.plan.shard_key) return ModifyOne(context, modification, std::move(done));
+    if (modification.plan.shard_key || modification.upsert) return ModifyOne(context, modification, std::move(done));
     return ModifyFirst(context, std::move(modification), std::move(done));
   }
   StatementProgress everything;

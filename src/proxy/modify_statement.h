@@ -30,14 +30,18 @@ struct ModifyResult {
 };
 
 // Parses the request. Does not set `retry` and `durable`. `now_ms` is $$NOW in the filter. kInvalidArgument: the filter,
-// update or new document is wrong, or that of an upsert lacks the full shard key or contains $expr.
-absl::StatusOr<Modification> PlanModification(const document::ShardKeyPattern& pattern,
-                                              v1::ShardModifyRequest::Kind kind, v1::DocumentFormat format,
-                                              std::string_view filter, std::string_view update, bool multi, bool upsert,
-                                              int64_t now_ms);
+// update or new document is wrong, or that of an upsert contains $expr or lacks the key of a sharded collection.
+absl::StatusOr<Modification> PlanModification(const OpenCollection& collection, v1::ShardModifyRequest::Kind kind,
+                                              v1::DocumentFormat format, std::string_view filter,
+                                              std::string_view update, bool multi, bool upsert, int64_t now_ms);
+
+// Changes the first match in an unsharded collection, or inserts a document. The shard chooses it, so a repeated write
+// never changes a second one. `options` may have `returned` and `sort`.
+void ModifyUnsharded(const StatementContext& context, const Modification& modification, v1::ShardModifyRequest options,
+                     std::function<void(const absl::Status&, v1::ShardModifyResponse&)> done);
 
 // Changes the document that the filter's shard key names, or the shard key and the _id; or inserts one (`upsert`).
-// REQUIRES: modification.plan.shard_key
+// REQUIRES: modification.plan.shard_key, or the collection is unsharded
 void ModifyOne(const StatementContext& context, const Modification& modification,
                std::function<void(absl::Status, ModifyResult)> done);
 

@@ -23,6 +23,7 @@ class ProxyHost {
   struct Options {
     HoldLimits holds;
     std::chrono::milliseconds default_deadline{10'000};  // for requests without a deadline
+    int64_t max_pipeline_bytes = 1 << 30;                // of all running pipelines and sorts
     rpc::ChannelOptions channels;                        // to the shards
     int connections = 1;                                 // to each replica of a shard
     Clock* clock = Clock::System();
@@ -39,11 +40,13 @@ class ProxyHost {
   void Interrupt();
 
   routing::RouteTable* table() { return &table_; }
+  Catalog* catalog() { return catalog_.get(); }
   Holds* holds() { return &holds_; }
   const DocumentHandlers* documents() const { return &documents_; }
 
  private:
   const Options options_;
+  Budget pipeline_memory_{options_.max_pipeline_bytes};
   routing::RouteTable table_;
   ShardLinks links_;
   Holds holds_;

@@ -6,22 +6,11 @@
 #include <string>
 #include <string_view>
 
+#include "proxy/find_stream.h"
 #include "proxy/statement.h"
 #include "terrane/v1/documents.pb.h"
 
 namespace terrane::proxy {
-
-// Where the pages of a Find go. Thread-safe; never blocks. Must be finished, even after a cancellation.
-class FindStream {
- public:
-  virtual ~FindStream() = default;
-  virtual const frames::Call& call() const = 0;
-  // Calls then(true) when the page is on its way to the client, or then(false) when it will not be sent.
-  virtual void WriteThen(v1::FindResponse page, std::function<void(bool)> then) = 0;
-  // Sends the last page and ends the stream. If the status is not OK, the page is not sent.
-  virtual void WriteAndFinish(v1::FindResponse page, absl::Status status) = 0;
-  virtual void Finish(absl::Status status) = 0;
-};
 
 // Sends all pages and ends the stream. At most two pages are in memory: the next one is requested while one is being
 // sent. If the client gave no deadline, `context.deadline` is for the first page, and each further page has the same
@@ -46,9 +35,5 @@ void RunExplain(StatementContext context, const v1::ExplainRequest& request, v1:
 // Runs a pipeline: its first part on the shards, the rest here, on the environment's executor. The time limits are those
 // of RunFind.
 void RunAggregate(StatementContext context, const v1::AggregateRequest& request, std::shared_ptr<FindStream> stream);
-
-// The pipeline that finds the different values of a field, as {v: VALUE}, in order. kInvalidArgument: the field's name is
-// wrong.
-absl::StatusOr<std::string> DistinctPipeline(std::string_view field, std::string_view filter);
 
 }  // namespace terrane::proxy

@@ -151,6 +151,8 @@ inline constexpr ShardMethod<v1::ShardInsertRequest, v1::ShardInsertResponse> kI
     &ShardStub::async_interface::Insert;
 inline constexpr ShardMethod<v1::ShardModifyRequest, v1::ShardModifyResponse> kModify =
     &ShardStub::async_interface::Modify;
+inline constexpr ShardMethod<v1::ShardModifyUnshardedRequest, v1::ShardModifyResponse> kModifyUnsharded =
+    &ShardStub::async_interface::ModifyUnsharded;
 inline constexpr ShardMethod<v1::ShardModifyManyRequest, v1::ShardModifyManyResponse> kModifyMany =
     &ShardStub::async_interface::ModifyMany;
 inline constexpr ShardMethod<v1::ShardFindAndModifyRequest, v1::ShardFindAndModifyResponse> kFindAndModify =

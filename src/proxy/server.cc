@@ -12,6 +12,7 @@
 #include "common/timer.h"
 #include "proxy/cluster_forwarder.h"
 #include "proxy/document_service.h"
+#include "proxy/entrance.h"
 #include "proxy/metadata_watcher.h"
 #include "proxy/proxy_host.h"
 #include "proxy/transport_report.h"
@@ -57,6 +58,7 @@ class ProxyServerImpl final : public ProxyServer {
                          .requests = options_.max_held_requests,
                          .bytes = options_.max_held_bytes},
                .default_deadline = options_.default_deadline,
+               .max_pipeline_bytes = options_.max_pipeline_bytes,
                .channels = Channels(),
                .connections = kConnectionsPerShard,
                .executor = &workers_,
@@ -102,6 +104,17 @@ class ProxyServerImpl final : public ProxyServer {
   }
 
   std::string address() const override { return server_->address(); }
+
+  Entrance entrance() override {
+    return {.loops = own_loops_ ? own_loops_.get() : options_.listener->loops(),
+            .documents = host_.documents(),
+            .catalog = host_.catalog(),
+            .routes = host_.table(),
+            .refresher = watcher_.get(),
+            .metadata = &metadata_,
+            .default_deadline = options_.default_deadline,
+            .interrupt = [this] { Interrupt(); }};
+  }
 
   void Interrupt() override {
     metadata_.Cancel();

@@ -21,6 +21,8 @@ class SharedListener;
 
 namespace terrane::proxy {
 
+struct Entrance;
+
 struct ProxyServerOptions {
   std::string listen = "127.0.0.1:0";      // port 0: any free port
   std::vector<std::string> metadata;       // endpoints of terrane-meta; at least one. The proxy learns of others
@@ -34,6 +36,8 @@ struct ProxyServerOptions {
   std::chrono::milliseconds max_hold{5'000};
   int64_t max_held_requests = 10'000;
   int64_t max_held_bytes = 64 << 20;
+  // Memory for all running pipelines and sorts together.
+  int64_t max_pipeline_bytes = 1 << 30;
   // In a process with several roles: its common server, and the admin services of its metadata node, if it has one. Null:
   // this proxy has its own address.
   rpc::SharedListener* listener = nullptr;
@@ -50,6 +54,8 @@ class ProxyServer {
 
   // The host:port on which it listens.
   virtual std::string address() const = 0;
+  // For front ends of other protocols (entrance.h). Stop them before this server.
+  virtual Entrance entrance() = 0;
   // Answers running requests with UNAVAILABLE, soon. With a common server, call it before the server is shut down, and
   // Stop afterwards.
   virtual void Interrupt() = 0;

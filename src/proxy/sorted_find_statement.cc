@@ -73,6 +73,7 @@ class SortedFind : public std::enable_shared_from_this<SortedFind> {
   absl::Status Plan(const v1::FindRequest& request) {
     if (limit_ < 0) return InvalidArgument("limit is ", limit_, "; it cannot be negative");
     if (skip_ < 0) return InvalidArgument("skip is ", skip_, "; it cannot be negative");
+    if (limit_ > INT64_MAX - skip_) limit_ = 0;  // no collection has so many documents
     if (request.ordered()) return InvalidArgument("a find cannot have both `sort` and `ordered`");
     TERRANE_ASSIGN_OR_RETURN(plan_, PlanFind(context_, request));
     TERRANE_ASSIGN_OR_RETURN(sort_, ToBson(format_, request.sort(), "sort", v1::ErrorDetail::BAD_FILTER));

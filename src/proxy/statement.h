@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "common/budget.h"
 #include "common/clock.h"
 #include "common/executor.h"
 #include "proxy/catalog.h"
@@ -39,7 +40,8 @@ struct StatementEnvironment {
   Catalog* catalog;
   ProxySession* session;
   std::chrono::milliseconds default_deadline;
-  Executor* executor = nullptr;  // for long computations
+  Executor* executor = nullptr;       // for long computations
+  Budget* pipeline_memory = nullptr;  // for what all running pipelines and sorts keep; null: no limit
 };
 
 // Belongs to one request.

@@ -29,6 +29,14 @@ namespace terrane::query {
 // like also send the keys of their order.
 inline constexpr size_t kMaxPartialBytes = 2 * document::kMaxDocumentBytes;
 
+// A run cannot pause within a call, and $unwind can multiply a document. A caller that holds more results than this must end
+// the run with TooManyResults, because they would not fit into a message.
+inline constexpr int64_t kMostResultsAtOnce = int64_t{63} << 20;
+inline absl::Status TooManyResults() {
+  return absl::ResourceExhaustedError(
+      "the pipeline makes more than 63 MiB of results at once; remove large fields before $unwind");
+}
+
 struct RunSettings {
   // For all stages together. If they need more, the run ends with kResourceExhausted, which names stage and limit.
   int64_t max_memory_bytes = 100'000'000;

@@ -102,6 +102,7 @@ std::shared_ptr<const ChunkMap> ChunkMap::With(const v1::WatchEvent& event) cons
     collection->id = id;
     collection->name = message.name();
     collection->shard_key = message.shard_key();
+    collection->unsharded = message.unsharded();
     collection->epoch = message.epoch();
     collection->replaces = CollectionId(message.replaces());
     forget_name(id);  // it may have got another one

@@ -20,6 +20,7 @@ struct CollectionRoutes {
   CollectionId id;
   std::string name;
   std::string shard_key;  // BSON
+  bool unsharded = false;
   uint64_t epoch = 0;
   CollectionId replaces;  // the empty collection that gave way to this one, which has another shard key
   ChunkRoutes chunks;

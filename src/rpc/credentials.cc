@@ -101,6 +101,16 @@ absl::StatusOr<std::shared_ptr<const frames::Tls>> TlsOfClient(const TlsFiles& f
   return frames::Tls::ForClient({pem.certificate, pem.key, pem.ca});
 }
 
+absl::StatusOr<std::shared_ptr<const frames::Tls>> TlsOfServer(const TlsFiles& files) {
+  if (files.empty()) return nullptr;
+  TERRANE_ASSIGN_OR_RETURN(const TlsPem pem, ReadTls(files));
+  using Peers = frames::Tls::Peers;
+  const Peers peers = files.ca.empty() || files.clients == ClientCertificates::kIgnored ? Peers::kAreNotAsked
+                      : files.clients == ClientCertificates::kOptional                  ? Peers::kMayHaveCertificate
+                                                                                        : Peers::kMustHaveCertificate;
+  return frames::Tls::ForServer({pem.certificate, pem.key, pem.ca}, peers);
+}
+
 bool IsCertificateFor(const std::string& file, const std::string& host) {
   const absl::StatusOr<std::string> pem = ReadWholeFile(file);
   const std::vector<X509Ptr> chain = pem.ok() ? CertificatesIn(*pem) : std::vector<X509Ptr>();

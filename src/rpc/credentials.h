@@ -41,6 +41,8 @@ absl::StatusOr<TlsPem> ReadTls(const TlsFiles& files);
 
 // For connections of frames to servers; null: without TLS.
 absl::StatusOr<std::shared_ptr<const frames::Tls>> TlsOfClient(const TlsFiles& files);
+// The same for the connections that a server accepts.
+absl::StatusOr<std::shared_ptr<const frames::Tls>> TlsOfServer(const TlsFiles& files);
 
 // Whether clients that connect to this host name or address accept the certificate in the PEM file.
 bool IsCertificateFor(const std::string& file, const std::string& host);

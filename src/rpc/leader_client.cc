@@ -34,6 +34,7 @@ absl::Status LeaderClient::Call(MonotonicTime deadline, const Attempt& attempt,
   Backoff backoff(kPolicy);
   absl::Status last = Unavailable("no endpoint of ", service_, " is configured");
   const MonotonicTime began = Clock::System()->Now();
+  if (began >= deadline) return Unavailable("the deadline passed before ", service_, " was asked");
   int hints = 0;
   bool unsure = false;  // a request that may have an effect was sent
   for (;;) {

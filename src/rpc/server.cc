@@ -120,15 +120,7 @@ absl::StatusOr<std::unique_ptr<frames::Server>> ServeFrames(const ServerOptions&
                                  parameters.fd = connection;
                                  others->HandleNewConnection(&parameters);
                                }};
-  if (!options.tls.empty()) {
-    TERRANE_ASSIGN_OR_RETURN(const TlsPem pem, ReadTls(options.tls));
-    using Peers = frames::Tls::Peers;
-    const Peers peers = options.tls.ca.empty() || options.tls.clients == ClientCertificates::kIgnored
-                            ? Peers::kAreNotAsked
-                        : options.tls.clients == ClientCertificates::kOptional ? Peers::kMayHaveCertificate
-                                                                               : Peers::kMustHaveCertificate;
-    TERRANE_ASSIGN_OR_RETURN(server.tls, frames::Tls::ForServer({pem.certificate, pem.key, pem.ca}, peers));
-  }
+  TERRANE_ASSIGN_OR_RETURN(server.tls, TlsOfServer(options.tls));
   return std::make_unique<frames::Server>(std::move(server), std::move(port.sockets));
 }
 

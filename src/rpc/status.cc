@@ -128,6 +128,10 @@ grpc::Status ToGrpc(const absl::Status& status) {
   std::string message = CleanMessage(MessageOf(status));
   auto detail = DetailOf(status);
   if (!detail) return grpc::Status(code, message);
+  if (detail->has_duplicate() && detail->ByteSizeLong() > kMaxDetailBytes) {
+    detail->mutable_duplicate()->clear_key();
+    detail->mutable_duplicate()->clear_values();
+  }
   if (detail->ByteSizeLong() > kMaxDetailBytes) detail->mutable_route()->clear_range();
   v1::RpcStatus rich;
   rich.set_code(static_cast<int>(code));

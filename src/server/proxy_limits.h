@@ -12,6 +12,8 @@ inline void DefineProxyLimits(CommandLine* line, proxy::ProxyServerOptions* opti
   line->Add("max-held-requests", &options->max_held_requests, 0, INT64_MAX,
             "How many requests may wait for such chunks");
   line->AddBytes("max-held-bytes", &options->max_held_bytes, "How many bytes these requests may have");
+  line->AddBytes("max-pipeline-bytes", &options->max_pipeline_bytes,
+                 "Memory for all running pipelines and sorts together");
 }
 
 }  // namespace terrane::server

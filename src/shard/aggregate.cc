@@ -38,9 +38,14 @@ absl::Status ReadPath::AggregatePage(const CallState& call, const View& view, co
   TERRANE_ASSIGN_OR_RETURN(
       auto cursor, CandidatesAfter(*core_, *view, CopyId(request.route().copy_id()), range, filter, request.resume()));
   int64_t result_bytes = 0;
-  query::Run run(pipeline, {.check = [&] { return call.Check(*core_->clock); }}, [&](std::string_view document) {
-    response->add_documents(std::string(document));
+  // Each statement, range and page gets other random numbers.
+  const uint64_t seed = std::hash<std::string>()(StrCat(pipeline.now_ms(), core_->clock->Now().count(), range.min));
+  const auto check = [&] {
+    return result_bytes > query::kMostResultsAtOnce ? query::TooManyResults() : call.Check(*core_->clock);
+  };
+  query::Run run(pipeline, {.seed = seed, .check = check}, [&](std::string_view document) {
     result_bytes += static_cast<int64_t>(document.size());
+    if (result_bytes <= query::kMostResultsAtOnce) response->add_documents(std::string(document));
   });
   int64_t scanned = 0;
   int64_t visited = 0;
@@ -56,7 +61,8 @@ absl::Status ReadPath::AggregatePage(const CallState& call, const View& view, co
     break;
   }
   TERRANE_RETURN_IF_ERROR(cursor->status());
-  return run.Finish();
+  TERRANE_RETURN_IF_ERROR(run.Finish());
+  return check();
 }
 
 }  // namespace terrane::shard

@@ -1,9 +1,10 @@
 // Runs several operations on documents of one chunk, in their order and as one log entry. A unique index can refuse a
 // change when it is applied. Then each change has an entry of its own, and the call ends before an operation that would
-// build on one. The proxy sends the rest again.
+// build on one. The proxy sends the rest again. Ordered inserts would then need a call each, so they are tried together.
 //
 // An operation sees what the operations before it have changed. A repeated call must not let an operation find what a
 // later one has changed. So operations that find nothing leave a retry record too.
+#include <algorithm>
 #include <map>
 #include <optional>
 
@@ -114,9 +115,11 @@ class BulkOperation : public WriteOperation {
     Finish(absl::OkStatus());
   }
 
-  // A unique index was built after Decide, and has refused the only entry because of one of its changes. So nothing is
-  // changed yet, and from now on each change gets an entry of its own. This reads the store, so it needs a worker.
+  // A unique index has refused the only entry because of one of its changes, so nothing is changed yet. Ordered inserts
+  // try their first half next. Other changes get an entry each: their index was built after Decide. This reads the store, so
+  // it needs a worker.
   void DecideAgain() {
+    most_together_ = response_.outcomes_size() / 2;
     response_.Clear();
     documents_.clear();
     outcome_of_.clear();
@@ -126,12 +129,15 @@ class BulkOperation : public WriteOperation {
 
   // Sets the outcomes and makes entries of the changes. An error is one of the whole call.
   absl::Status Decide(const storage::ReadView& view, std::vector<v1::ShardEntry>* entries) {
-    each_alone_ = EachAlone();
+    const auto inserts = [](const BulkPart& part) { return part.kind() == BulkPart::INSERT; };
+    const bool together =
+        request_.ordered() && most_together_ > 1 && std::ranges::all_of(request_.operations(), inserts);
+    each_alone_ = !together && EachAlone();
     v1::RetryId retry;
     retry.set_session(request_.session());
     size_t bytes = 0;
     for (const BulkPart& part : request_.operations()) {
-      if (bytes >= kMaxEntryBytes) return absl::OkStatus();
+      if (bytes >= kMaxEntryBytes || (together && response_.outcomes_size() == most_together_)) return absl::OkStatus();
       if (each_alone_ && request_.ordered() && !entries->empty()) return absl::OkStatus();
       TERRANE_RETURN_IF_ERROR(call_.Check(*core_.clock));
       retry.set_statement(part.statement());
@@ -225,7 +231,8 @@ class BulkOperation : public WriteOperation {
   std::vector<std::string_view> keys_;                                           // of the documents
   std::map<std::pair<std::string_view, std::string_view>, Document> documents_;  // by shard key and id
   bool each_alone_ = false;
-  std::vector<int> outcome_of_;  // for each entry, the index of its first change's outcome
+  int most_together_ = request_.operations_size();  // of ordered inserts
+  std::vector<int> outcome_of_;                     // for each entry, the index of its first change's outcome
 };
 
 }  // namespace

@@ -39,6 +39,10 @@ class DocumentService final : public v1::ShardDocuments::CallbackService {
                              v1::ShardModifyResponse* response) override {
     return Run(context, request, response, writes_, &WritePath::Modify);
   }
+  ServerUnaryReactor* ModifyUnsharded(CallbackServerContext* context, const v1::ShardModifyUnshardedRequest* request,
+                                      v1::ShardModifyResponse* response) override {
+    return Run(context, request, response, writes_, &WritePath::ModifyUnsharded);
+  }
   ServerUnaryReactor* ModifyMany(CallbackServerContext* context, const v1::ShardModifyManyRequest* request,
                                  v1::ShardModifyManyResponse* response) override {
     return Run(context, request, response, writes_, &WritePath::ModifyMany);
@@ -165,6 +169,8 @@ void AddDocumentMethods(const Core* core, ReadPath* reads, WritePath* writes, fr
         // Without an id it searches, and that needs the disk.
         return !request.key().id().empty() && request.update().size() <= kSmallBytes;
       });
+  add(
+      writes, &WritePath::ModifyUnsharded, +[](const v1::ShardModifyUnshardedRequest&) { return false; });
   add(
       writes, &WritePath::ModifyMany, +[](const v1::ShardModifyManyRequest&) { return false; });
   add(

@@ -12,6 +12,21 @@
 namespace terrane::shard {
 namespace v1 = terrane::v1;
 
+namespace {
+
+// Only documents that are in the index expire.
+std::string FilterOfExpired(const CopyIndex& index, WallTime now) {
+  using document::Builder;
+  const v1::Index& definition = index.record.definition();
+  const auto before = document::Value::Date(now.count() - definition.expire_after_seconds() * 1000);
+  document::ArrayBuilder conditions;
+  conditions.Add(Builder().Append(index.key->parts()[0].path, Builder().Append("$lte", before)));
+  if (!definition.filter().empty()) conditions.AddDocument(definition.filter());
+  return Builder().Append("$and", conditions).Finish();
+}
+
+}  // namespace
+
 void Expiry::Run(WallTime now, const std::function<bool()>& stopping) {
   const auto all = core_.applier->AllIndexes();
   if (all->empty() || !core_.proposer->ServingTerm().ok()) return;
@@ -19,10 +34,10 @@ void Expiry::Run(WallTime now, const std::function<bool()>& stopping) {
   for (const auto& [copy, indexes] : *all) {
     for (const CopyIndex& index : indexes->indexes) {
       if (!index.record.definition().has_expire_after_seconds() || !index.HasAll()) continue;
-      const int64_t before_ms = now.count() - index.record.definition().expire_after_seconds() * 1000;
+      const std::string filter = FilterOfExpired(index, now);
       for (const OwnedChunk* chunk : ownership->OfCopy(copy)) {
         if (chunk->state != ChunkState::kOwned || stopping()) continue;
-        const absl::Status status = Expire(*chunk, index.key->parts()[0].path, before_ms, stopping);
+        const absl::Status status = Expire(*chunk, filter, stopping);
         if (status.ok() || absl::IsUnavailable(status) || absl::IsAborted(status))
           continue;  // the next round tries again
         LogWarn("shard", "could not delete expired documents; trying again later",
@@ -32,8 +47,7 @@ void Expiry::Run(WallTime now, const std::function<bool()>& stopping) {
   }
 }
 
-absl::Status Expiry::Expire(const OwnedChunk& chunk, std::string_view path, int64_t before_ms,
-                            const std::function<bool()>& stopping) {
+absl::Status Expiry::Expire(const OwnedChunk& chunk, const std::string& filter, const std::function<bool()>& stopping) {
   struct Call {
     v1::ShardModifyManyRequest request;
     v1::ShardModifyManyResponse response;
@@ -48,9 +62,7 @@ absl::Status Expiry::Expire(const OwnedChunk& chunk, std::string_view path, int6
     route->set_token(chunk.token.value());
     *route->mutable_range() = ToProto(chunk.range);
     call->request.set_kind(v1::ShardModifyRequest::DELETE);
-    call->request.set_filter(document::Builder()
-                                 .Append(path, document::Builder().Append("$lte", document::Value::Date(before_ms)))
-                                 .Finish());
+    call->request.set_filter(filter);
     call->request.set_resume(resume);
     writes_.ModifyMany({}, &call->request, &call->response,
                        [call](absl::Status status) { call->done.set_value(std::move(status)); });

@@ -19,8 +19,7 @@ class Expiry {
   void Run(WallTime now, const std::function<bool()>& stopping);
 
  private:
-  absl::Status Expire(const OwnedChunk& chunk, std::string_view path, int64_t before_ms,
-                      const std::function<bool()>& stopping);
+  absl::Status Expire(const OwnedChunk& chunk, const std::string& filter, const std::function<bool()>& stopping);
 
   const Core& core_;
   WritePath& writes_;

@@ -6,6 +6,7 @@
 #include "document/filter.h"
 #include "document/sort_order.h"
 #include "shard/candidates.h"
+#include "shard/first_in_order.h"
 #include "shard/read_path.h"
 #include "shard/request_gate.h"
 #include "shard/request_query.h"
@@ -46,7 +47,9 @@ absl::Status ReadPath::FindFirstInPage(const CallState& call, const View& view, 
   }
   TERRANE_ASSIGN_OR_RETURN(const document::Filter filter, ParseFilter(request.filter(), request.now_ms()));
   TERRANE_ASSIGN_OR_RETURN(const document::SortOrder order, document::SortOrder::Parse(request.sort()));
-  TERRANE_ASSIGN_OR_RETURN(auto cursor, CandidatesAfter(*core_, *view, copy, range, filter, request.resume()));
+  TERRANE_ASSIGN_OR_RETURN(auto cursor, request.resume().empty()
+                                            ? CandidatesForFirst(*core_, call, *view, copy, range, filter, order)
+                                            : CandidatesAfter(*core_, *view, copy, range, filter, request.resume()));
   size_t searched = 0;
   int visited = 0;
   for (; cursor->Valid(); cursor->Next()) {

@@ -312,9 +312,14 @@ absl::Status CheckIndexable(const IndexesOfCopy* indexes, std::string_view docum
 }
 
 absl::Status DuplicateValues(const CopyIndex& index, std::string_view values) {
-  return rpc::WithReason(absl::AlreadyExistsError(StrCat("another document has the same value in the ", index.Name(),
+  v1::ErrorDetail detail;
+  detail.set_reason(v1::ErrorDetail::DUPLICATE_KEY);
+  detail.mutable_duplicate()->set_index(index.record.definition().name());
+  detail.mutable_duplicate()->set_key(index.record.definition().key());
+  detail.mutable_duplicate()->set_values(index.key->Decode(values));
+  return rpc::WithDetail(absl::AlreadyExistsError(StrCat("another document has the same value in the ", index.Name(),
                                                          ": ", index.key->Describe(values))),
-                         v1::ErrorDetail::DUPLICATE_KEY);
+                         detail);
 }
 
 }  // namespace terrane::shard

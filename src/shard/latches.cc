@@ -21,8 +21,8 @@ LatchName Name(Kind kind, CopyId copy, std::string_view first, std::string_view 
 LatchName DocumentLatch(CopyId copy, std::string_view shard_key, std::string_view id) {
   return Name(Kind::kDocument, copy, shard_key, id);
 }
-LatchName SelectionLatch(CopyId copy, std::string_view shard_key) {
-  return Name(Kind::kSelection, copy, shard_key, "");
+LatchName SelectionLatch(CopyId copy, std::string_view among) {
+  return Name(Kind::kSelection, copy, among, "");
 }
 LatchName StatementLatch(CopyId copy, std::string_view session, int64_t statement) {
   return Name(Kind::kStatement, copy, session,

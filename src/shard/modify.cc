@@ -3,6 +3,7 @@
 
 #include "common/status.h"
 #include "document/sort_order.h"
+#include "shard/first_in_order.h"
 #include "shard/write_operation.h"
 #include "shard/write_path.h"
 
@@ -24,6 +25,14 @@ class ModifyOperation : public WriteOperation {
         shard_key_(request->key().shard_key()),
         id_(request->key().id()) {}
 
+  // Chooses the document in the whole collection.
+  ModifyOperation(const Core* core, CallState call, const v1::ShardModifyUnshardedRequest* request,
+                  v1::ShardModifyResponse* response, DoneCallback done)
+      : WriteOperation(core, std::move(call), &request->route(), std::move(done)),
+        request_(request->change()),
+        response_(*response),
+        anywhere_(true) {}
+
   void Start() {
     const size_t bytes = request_.kind() == v1::ShardModifyRequest::DELETE ? 0 : request_.update().size() + 1;
     if (absl::Status status = Admit(bytes); !status.ok()) return Finish(status);
@@ -38,14 +47,18 @@ class ModifyOperation : public WriteOperation {
     if (!id_.empty()) return LatchDocument();
     // The request names no document, so this operation chooses one. Attempts of the same write choose one after the
     // other, so that a retry finds the document that the first attempt has changed (trap T67).
-    core_.latches->Acquire({SelectionLatch(copy(), shard_key_)}, [self = Self()](Latches::Hold hold) {
+    const std::string_view among = anywhere_ ? request_.filter() : shard_key_;
+    core_.latches->Acquire({SelectionLatch(copy(), among)}, [self = Self()](Latches::Hold hold) {
       self->selection_ = std::move(hold);
       self->AfterEarlyWrites([self] { self->Select(); });
     });
   }
 
  private:
-  absl::Status CheckOwned() const override { return CheckKeys(core_, route_, {&shard_key_, 1}, true); }
+  absl::Status CheckOwned() const override {
+    const std::string_view key = shard_key_;
+    return anywhere_ ? CheckRange(core_, route_, KeyRange(), true) : CheckKeys(core_, route_, {&key, 1}, true);
+  }
 
   std::shared_ptr<ModifyOperation> Self() { return std::static_pointer_cast<ModifyOperation>(shared_from_this()); }
 
@@ -63,7 +76,7 @@ class ModifyOperation : public WriteOperation {
 
   // Chooses a document and sets id_. If there is nothing to write, ends the operation and leaves id_ empty.
   absl::Status TrySelect() {
-    if (++selections_ > kMaxSelections) return Unavailable("the documents under this shard key change too fast");
+    if (++selections_ > kMaxSelections) return Unavailable("the matching documents change too fast");
     TERRANE_ASSIGN_OR_RETURN(const Ground ground, Stand());
     if (request_.has_retry()) {
       const CopyId copies[] = {copy()};
@@ -71,14 +84,14 @@ class ModifyOperation : public WriteOperation {
           const auto records, ground.view->FindRetry(copies, request_.retry().session(), request_.retry().statement()));
       for (const storage::FoundRetry& found : records) {
         v1::RetryRecord record;
-        if (found.shard_key != shard_key_ || !record.ParseFromString(found.record)) continue;
+        if ((!anywhere_ && found.shard_key != shard_key_) || !record.ParseFromString(found.record)) continue;
         TERRANE_RETURN_IF_ERROR(CheckKind(record, modification_.write_kind(), modification_.returns()));
         Repeat(record);
         End(absl::OkStatus());
         return absl::OkStatus();
       }
     }
-    auto cursor = ground.view->Documents(copy(), RangeOfKey(shard_key_));
+    TERRANE_ASSIGN_OR_RETURN(const auto cursor, Choices(*ground.view));
     for (int visited = 1; cursor->Valid(); cursor->Next(), ++visited) {
       if (visited % kCheckEvery == 0) TERRANE_RETURN_IF_ERROR(call_.Check(*core_.clock));
       if (!modification_.Matches(cursor->document())) continue;
@@ -88,7 +101,8 @@ class ModifyOperation : public WriteOperation {
         if (!id_.empty() && place >= place_) continue;
         place_ = std::move(place);
       }
-      id_ = std::string(cursor->id());
+      shard_key_ = cursor->shard_key();
+      id_ = cursor->id();
       if (in_key_order) return absl::OkStatus();
     }
     TERRANE_RETURN_IF_ERROR(cursor->status());
@@ -97,9 +111,17 @@ class ModifyOperation : public WriteOperation {
       End(absl::OkStatus());
       return absl::OkStatus();
     }
-    TERRANE_ASSIGN_OR_RETURN(upsert_, modification_.Upsert(shard_key_, core_.clock->Wall().count()));
+    std::optional<std::string_view> required_key;
+    if (!anywhere_) required_key = shard_key_;
+    TERRANE_ASSIGN_OR_RETURN(upsert_, modification_.Upsert(required_key, core_.clock->Wall().count()));
+    TERRANE_ASSIGN_OR_RETURN(shard_key_, modification_.pattern().EncodeFromDocument(*upsert_));
     TERRANE_ASSIGN_OR_RETURN(id_, document::EncodeIdFromDocument(*upsert_));
     return absl::OkStatus();
+  }
+
+  absl::StatusOr<std::unique_ptr<storage::DocumentCursor>> Choices(const storage::ReadView& view) const {
+    if (!anywhere_) return view.Documents(copy(), RangeOfKey(shard_key_));
+    return CandidatesForFirst(core_, call_, view, copy(), KeyRange(), modification_.filter(), order_);
   }
 
   void LatchDocument() {
@@ -147,7 +169,7 @@ class ModifyOperation : public WriteOperation {
     }
     TERRANE_ASSIGN_OR_RETURN(const auto old, view.GetDocument(copy(), shard_key_, id_));
     v1::Change change;
-    change.set_shard_key(std::string(shard_key_));
+    change.set_shard_key(shard_key_);
     change.set_id(id_);
     // If a search has found the document, a repeated write begins with a search too.
     change.set_named(!request_.key().id().empty() && request_.sort_key().empty());
@@ -202,7 +224,8 @@ class ModifyOperation : public WriteOperation {
 
   const v1::ShardModifyRequest& request_;
   v1::ShardModifyResponse& response_;
-  const std::string_view shard_key_;
+  const bool anywhere_ = false;  // the request names no shard key, so shard_key_ is chosen together with id_
+  std::string shard_key_;
   std::string id_;
   Modification modification_;
   document::SortOrder order_;  // without parts: by id
@@ -217,6 +240,16 @@ class ModifyOperation : public WriteOperation {
 
 void WritePath::Modify(CallState call, const v1::ShardModifyRequest* request, v1::ShardModifyResponse* response,
                        DoneCallback done) {
+  std::make_shared<ModifyOperation>(core_, std::move(call), request, response, std::move(done))->Start();
+}
+
+void WritePath::ModifyUnsharded(CallState call, const v1::ShardModifyUnshardedRequest* request,
+                                v1::ShardModifyResponse* response, DoneCallback done) {
+  if (absl::Status status = CheckAnswersLevel(*core_); !status.ok()) return done(std::move(status));
+  const v1::KeyRange& range = request->route().range();
+  if (!range.min().empty() || !range.unbounded() || request->change().has_key()) {
+    return done(InvalidArgument("a change of an unsharded collection names no key, and its route covers all keys"));
+  }
   std::make_shared<ModifyOperation>(core_, std::move(call), request, response, std::move(done))->Start();
 }
 

@@ -243,11 +243,11 @@ absl::Status Modification::Change(std::string_view document, std::string_view sh
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::string> Modification::Upsert(std::string_view shard_key, int64_t wall_ms) const {
+absl::StatusOr<std::string> Modification::Upsert(std::optional<std::string_view> shard_key, int64_t wall_ms) const {
   auto made = update_.ApplyAsUpsert(filter_, wall_ms, pattern_.paths());
   if (!made.ok()) return rpc::WithReason(made.status(), v1::ErrorDetail::BAD_UPDATE);
   std::string document = document::WithId(*made);
-  TERRANE_RETURN_IF_ERROR(CheckShardKey(document, shard_key));
+  if (shard_key) TERRANE_RETURN_IF_ERROR(CheckShardKey(document, *shard_key));
   TERRANE_RETURN_IF_ERROR(CheckIndexable(indexes_.get(), document));
   return document;
 }
@@ -256,12 +256,18 @@ absl::Status Modification::Insert(std::string document, std::string_view id, boo
                                   v1::RetryRecord* counts) const {
   TERRANE_ASSIGN_OR_RETURN(const std::string own_id, document::EncodeIdFromDocument(document));
   if (own_id != id) return InvalidArgument("the upserted document has another _id than the request");
+  std::string named_id = document::Builder().Append("_id", *document::FindDirect(document, "_id")).Finish();
   if (id_is_taken) {
-    return rpc::WithReason(absl::AlreadyExistsError("a document with this _id is there, but the filter excludes it"),
-                           v1::ErrorDetail::DUPLICATE_KEY);
+    v1::ErrorDetail detail;
+    detail.set_reason(v1::ErrorDetail::DUPLICATE_KEY);
+    detail.mutable_duplicate()->set_index("_id_");
+    detail.mutable_duplicate()->set_key(document::Builder().Append("_id", 1).Finish());
+    detail.mutable_duplicate()->set_values(std::move(named_id));
+    return rpc::WithDetail(absl::AlreadyExistsError("a document with this _id is there, but the filter excludes it"),
+                           detail);
   }
   counts->set_inserted(1);
-  counts->set_upserted_id(document::Builder().Append("_id", *document::FindDirect(document, "_id")).Finish());
+  counts->set_upserted_id(std::move(named_id));
   TERRANE_RETURN_IF_ERROR(SetAnswer(std::nullopt, document, counts));
   change->set_document(std::move(document));
   return absl::OkStatus();

@@ -25,7 +25,9 @@ class WritePath {
               terrane::v1::ShardModifyResponse* response, DoneCallback done);
   void ModifyMany(CallState call, const terrane::v1::ShardModifyManyRequest* request,
                   terrane::v1::ShardModifyManyResponse* response, DoneCallback done);
-  // These two need the feature level kAnswersLevel; before that they return kFailedPrecondition.
+  // These three need the feature level kAnswersLevel; before that they return kFailedPrecondition.
+  void ModifyUnsharded(CallState call, const terrane::v1::ShardModifyUnshardedRequest* request,
+                       terrane::v1::ShardModifyResponse* response, DoneCallback done);
   void FindAndModify(CallState call, const terrane::v1::ShardFindAndModifyRequest* request,
                      terrane::v1::ShardFindAndModifyResponse* response, DoneCallback done);
   void Bulk(CallState call, const terrane::v1::ShardBulkRequest* request, terrane::v1::ShardBulkResponse* response,

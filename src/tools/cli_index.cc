@@ -86,7 +86,8 @@ absl::StatusOr<int> CreateIndex(Cli& cli, const IndexOptions& options) {
   index->set_sparse(options.sparse);
   index->set_hidden(options.hidden);
   if (options.expire_after) {
-    index->set_expire_after_seconds(std::chrono::duration_cast<std::chrono::seconds>(*options.expire_after).count());
+    // Rounded up, so that nothing expires early.
+    index->set_expire_after_seconds(std::chrono::ceil<std::chrono::seconds>(*options.expire_after).count());
   }
   TERRANE_ASSIGN_OR_RETURN(std::unique_ptr<client::Client> client, cli.Connect());
   const auto response = client->CreateIndex(std::move(request), cli.Call());

@@ -1,0 +1,34 @@
+// What a front end for another protocol can use of a proxy. The proxy owns all of it. Everything is thread-safe.
+#pragma once
+
+#include <chrono>
+#include <functional>
+
+#include "frames/loop.h"
+#include "proxy/catalog.h"
+#include "proxy/document_handlers.h"
+#include "proxy/route_refresher.h"
+#include "routing/route_table.h"
+
+namespace terrane::rpc {
+class LeaderClient;
+}
+
+namespace terrane::proxy {
+
+// Metadata of admin calls that a proxy has passed on. Without it, two nodes that have both roles could pass a call to
+// each other for ever.
+inline constexpr const char* kPassedOnKey = "terrane-passed-on";
+
+struct Entrance {
+  frames::Loops* loops = nullptr;  // requests that begin on these change no threads
+  const DocumentHandlers* documents = nullptr;
+  Catalog* catalog = nullptr;
+  const routing::RouteTable* routes = nullptr;
+  RouteRefresher* refresher = nullptr;
+  rpc::LeaderClient* metadata = nullptr;  // for the admin services
+  std::chrono::milliseconds default_deadline{};
+  std::function<void()> interrupt;  // ProxyServer::Interrupt
+};
+
+}  // namespace terrane::proxy

@@ -1,0 +1,23 @@
+// The way of results from a statement to its client.
+#pragma once
+
+#include <functional>
+
+#include "frames/call.h"
+#include "terrane/v1/documents.pb.h"
+
+namespace terrane::proxy {
+
+// Where the pages of a Find go. Thread-safe; never blocks. Must be finished, even after a cancellation.
+class FindStream {
+ public:
+  virtual ~FindStream() = default;
+  virtual const frames::Call& call() const = 0;
+  // Calls then(true) when the page is on its way to the client, or then(false) when it will not be sent.
+  virtual void WriteThen(v1::FindResponse page, std::function<void(bool)> then) = 0;
+  // Sends the last page and ends the stream. If the status is not OK, the page is not sent.
+  virtual void WriteAndFinish(v1::FindResponse page, absl::Status status) = 0;
+  virtual void Finish(absl::Status status) = 0;
+};
+
+}  // namespace terrane::proxy
