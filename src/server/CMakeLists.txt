@@ -8,7 +8,11 @@ if(NOT TERRANE_SANITIZE)
   target_link_libraries(server_main PUBLIC PkgConfig::JEMALLOC)  # sanitizers have allocators of their own
 endif()
 
+add_library(proxy_program STATIC mongo_port.cc proxy_program.cc)
+target_link_libraries(proxy_program PUBLIC server_main mongo)
+terrane_whole(proxy_program)
+
 terrane_program(terrane-meta SOURCES meta_main.cc DEPS server_main metadata)
 terrane_program(terrane-shard SOURCES shard_main.cc DEPS server_main shard)
-terrane_program(terrane-proxy SOURCES proxy_main.cc DEPS server_main proxy)
-terrane_program(terrane-node SOURCES node_main.cc DEPS server_main node)
+terrane_program(terrane-proxy SOURCES proxy_main.cc DEPS proxy_program)
+terrane_program(terrane-node SOURCES node_main.cc DEPS proxy_program node)

@@ -5,6 +5,7 @@
 #include "node/node.h"
 #include "server/advertise.h"
 #include "server/background.h"
+#include "server/mongo_port.h"
 #include "server/proxy_limits.h"
 #include "server/server_main.h"
 #include "server/shard_limits.h"
@@ -31,6 +32,8 @@ int main(int argc, char** argv) {
   options.shard_server.store_memory = UsualStoreMemory(MemoryForThisProcess());
   server::DefineShardLimits(&line, &options.shard_server);
   server::DefineProxyLimits(&line, &options.proxy);
+  server::MongoPort mongo("127.0.0.1:27017", {});
+  mongo.Define(&line);
   server::TestDisk disk;  // of the shard's replica
   disk.Define(&line);
   int64_t feature_level = kFeatureLevel;
@@ -65,7 +68,8 @@ int main(int argc, char** argv) {
     options.metadata.feature_level = options.shard_server.feature_level = options.proxy.feature_level =
         static_cast<uint32_t>(feature_level);
     options.start_again = [] { server::StartAgain(); };
+    TERRANE_RETURN_IF_ERROR(mongo.Listen(common));
     TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<node::Node> node, node::Node::Start(std::move(options)));
-    return server::RunningServer{node->address(), [node] { node->Stop(); }, node->Greeting()};
+    return mongo.Serve(node->proxy(), {node->address(), [node] { node->Stop(); }, node->Greeting()});
   });
 }

@@ -27,6 +27,7 @@ ARROWS = {
     "migration": ["rpc"],
     "metadata": ["replication", "migration", "document"],
     "proxy": ["query", "routing", "rpc"],
+    "mongo": ["proxy"],
     "client": ["document", "rpc"],
     "local_cluster": ["client"],
     "node": ["metadata", "shard", "proxy", "client", "local_cluster"],

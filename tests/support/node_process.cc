@@ -34,9 +34,11 @@ absl::Status NodeProcess::Start(bool names_address) {
   options.working_directory = directory_;
   options.tied_to_thread = true;
   TERRANE_ASSIGN_OR_RETURN(process_, local_cluster::Spawn(options));
-  const bool serves =
-      Await([&] { return !Runs() || local_cluster::CheckHealth(address_, std::chrono::milliseconds(500)).ok(); },
-            std::chrono::seconds(30));
+  const auto ready = [&] {
+    if (address_.ends_with(":0")) return std::filesystem::exists(directory_ / "endpoint");
+    return local_cluster::CheckHealth(address_, std::chrono::milliseconds(500)).ok();
+  };
+  const bool serves = Await([&] { return !Runs() || ready(); }, std::chrono::seconds(30));
   if (serves && Runs()) return absl::OkStatus();
   return Unavailable("the node in ", directory_.native(), " does not serve: ", Output());
 }

@@ -1,0 +1,96 @@
+// aggregate, with the stages that only drivers and their tools use.
+#include <algorithm>
+
+#include "mongo/commands.h"
+#include "mongo/local_pipeline.h"
+#include "mongo/reading.h"
+#include "mongo/report_stages.h"
+#include "mongo/variables.h"
+#include "query/pipeline.h"
+
+namespace terrane::mongo {
+namespace {
+
+// Gives each document a random number, and keeps those with the least.
+absl::Status AddSample(ValueView operand, ArrayBuilder* stages) {
+  Arguments fields("$sample", operand.type() == Type::kDocument ? operand.AsDocument() : kEmptyDocument);
+  fields.Require("size");
+  const int64_t size = fields.Count("size").value_or(0);
+  TERRANE_RETURN_IF_ERROR(fields.Finish());
+  if (size == 0) return Error(Code::kBadValue, "field '$sample.size' must be 1 or greater");
+  stages->Add(Object("$replaceWith", Object("r", Object("$rand", Builder())).Append("d", "$$ROOT")));
+  stages->Add(Object("$sort", Object("r", 1))).Add(Object("$limit", size)).Add(Object("$replaceWith", "$d"));
+  return absl::OkStatus();
+}
+
+// Returns the stages that the query engine runs. Sets `report` if the first stage makes documents of its own.
+absl::StatusOr<std::string> TranslateStages(std::string_view given, Field* report) {
+  const std::vector<std::string_view> known = query::StageNames();
+  ArrayBuilder stages;
+  for (const Field& element : Fields(given)) {
+    if (element.value.type() != Type::kDocument)
+      return Error(Code::kTypeMismatch, "Each element of the 'pipeline' array must be an object");
+    if (static_cast<size_t>(stages.size()) > query::kMaxStages) break;  // the engine refuses them
+    const Field stage = FirstField(element.value.AsDocument());
+    if (stage.element.size() + kEmptyDocument.size() != element.value.bytes().size()) {
+      return Error(Code::kBadValue, "A pipeline stage specification object must contain exactly one field.");
+    }
+    if (IsReportStage(stage.name)) {
+      if (element.name != "0")
+        return Error(Code::kBadValue, stage.name, " is only valid as the first stage in a pipeline");
+      *report = stage;
+    } else if (stage.name == "$sample") {
+      TERRANE_RETURN_IF_ERROR(AddSample(stage.value, &stages));
+    } else if (std::find(known.begin(), known.end(), stage.name) != known.end()) {
+      stages.Add(element.value);
+    } else {
+      return Error(Code::kUnrecognizedStage, "Unrecognized pipeline stage name: '", stage.name, "'");
+    }
+  }
+  return stages.Finish();
+}
+
+// Whether these are the stages of countDocuments({}).
+bool CountsEverything(std::string_view stages) {
+  const Builder group = Object("_id", 1).Append("n", Object("$sum", 1));
+  return stages == ArrayBuilder().Add(Object("$match", Builder())).Add(Object("$group", group)).Finish();
+}
+
+}  // namespace
+
+Task Aggregate(Command& command) {
+  Arguments& arguments = command.arguments;
+  if (arguments.Flag("explain")) co_return co_await Explain(command);
+  const bool of_database = command.value.IsNumber();
+  if (of_database) {
+    command.collection = StrCat(command.request.database, ".$cmd.aggregate");
+  } else {
+    command.ReadCollection();
+  }
+  arguments.Require("pipeline");
+  const std::string given = Variables(command.variables, &arguments).InPipeline(arguments.Array("pipeline"));
+  const CursorOptions options = ReadCursorOptions(command);
+  arguments.Ignore({"hint", "allowDiskUse", "bypassDocumentValidation"});
+  arguments.RefuseCollation();
+  TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
+  Field report;
+  const absl::StatusOr<std::string> stages = TranslateStages(given, &report);
+  if (!stages.ok()) co_return stages.status();
+
+  Documents documents;
+  if (!report.name.empty()) {
+    TERRANE_CO_RETURN_IF_ERROR(co_await Report(command, report, &documents));
+    TERRANE_CO_RETURN_IF_ERROR(co_await RunLocally(command, *stages, &documents));
+  } else if (of_database) {
+    co_return Error(Code::kInvalidNamespace, "{aggregate: 1} is not valid for this pipeline; a collection is required");
+  } else if (CountsEverything(*stages)) {
+    int64_t count = 0;
+    TERRANE_CO_RETURN_IF_ERROR(co_await CountMatches(command, v1::FindRequest::default_instance(), &count));
+    if (count > 0) documents.push_back(Object("_id", 1).Append("n", Narrow(count)).Finish());
+  } else {
+    co_return co_await AnswerWithPipeline(command, *stages, options);
+  }
+  co_return co_await AnswerWithDocuments(command, documents, options);
+}
+
+}  // namespace terrane::mongo

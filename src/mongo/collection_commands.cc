@@ -1,0 +1,106 @@
+// create, drop, dropDatabase, renameCollection and listCollections.
+#include "mongo/admin.h"
+#include "mongo/commands.h"
+#include "mongo/config_collections.h"
+#include "mongo/index_specs.h"
+#include "mongo/local_pipeline.h"
+#include "mongo/reading.h"
+
+namespace terrane::mongo {
+namespace {
+
+// Full names.
+std::vector<std::string> CollectionsIn(const routing::ChunkMap& map, std::string_view database) {
+  std::vector<std::string> names = map.CollectionNames();
+  std::erase_if(names, [&](const std::string& name) { return DatabaseOf(name) != database; });
+  return names;
+}
+
+}  // namespace
+
+Task Create(Command& command) {
+  Arguments& arguments = command.arguments;
+  command.ReadCollection();
+  arguments.Refuse({"capped", "clusteredIndex", "validator", "timeseries", "viewOn", "pipeline", "expireAfterSeconds",
+                    "encryptedFields", "changeStreamPreAndPostImages"});
+  arguments.Ignore({"size", "max", "validationLevel", "validationAction", "storageEngine", "indexOptionDefaults",
+                    "idIndex", "autoIndexId", "flags"});
+  arguments.RefuseCollation();
+  TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
+  const absl::Status status = co_await CreateUnsharded(command);
+  co_return absl::IsAlreadyExists(status)
+      ? Error(Code::kNamespaceExists, "Collection ", command.collection, " already exists.")
+      : status;
+}
+
+Task Drop(Command& command) {
+  command.ReadCollection();
+  TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
+  std::vector<v1::Index> indexes;
+  absl::Status status = co_await FetchIndexes(command, &indexes);
+  v1::DropCollectionRequest request;
+  v1::DropCollectionResponse response;
+  request.set_name(command.collection);
+  if (status.ok()) status = co_await ChangeCollections(command, request, &response);
+  if (IsMissingCollection(status)) co_return Error(Code::kNamespaceNotFound, "ns not found");
+  command.reply.Append("nIndexesWas", static_cast<int32_t>(indexes.size())).Append("ns", command.collection);
+  co_return status;
+}
+
+Task DropDatabase(Command& command) {
+  TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
+  TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
+  const std::vector<std::string> names = CollectionsIn(*command.shared.proxy.routes->Get(), command.request.database);
+  for (const std::string& name : names) {
+    v1::DropCollectionRequest request;
+    v1::DropCollectionResponse response;
+    request.set_name(name);
+    const absl::Status status = co_await CallAdmin(command, request, &response);
+    if (!status.ok() && !IsMissingCollection(status)) co_return status;
+  }
+  command.reply.Append("dropped", command.request.database);
+  co_return co_await RefreshRoutes(command);
+}
+
+Task RenameCollection(Command& command) {
+  Arguments& arguments = command.arguments;
+  v1::RenameCollectionRequest request;
+  v1::RenameCollectionResponse response;
+  arguments.Require("to");
+  request.set_name(std::string(arguments.Text(command.name)));
+  request.set_to(std::string(arguments.Text("to")));
+  request.set_replace(arguments.Flag("dropTarget"));
+  arguments.Ignore({"stayTemp"});
+  if (request.name() == request.to())
+    arguments.Fail(Error(Code::kIllegalOperation, "cannot rename a collection to itself"));
+  arguments.Fail(CheckNamespace(request.name()));
+  arguments.Fail(CheckNewName(request.to()));
+  TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
+  co_return co_await ChangeCollections(command, request, &response);
+}
+
+Task ListCollections(Command& command) {
+  Arguments& arguments = command.arguments;
+  const std::string_view filter = arguments.Document("filter");
+  const bool name_only = arguments.Flag("nameOnly");
+  const CursorOptions options = ReadCursorOptions(command, INT64_MAX);
+  arguments.Ignore({"authorizedCollections"});
+  TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
+  TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
+  const auto map = command.shared.proxy.routes->Get();
+  Documents listed;
+  for (const std::string& name : CollectionsIn(*map, command.request.database)) {
+    Builder entry = Object("name", name.substr(command.request.database.size() + 1)).Append("type", "collection");
+    if (!name_only) {
+      entry.Append("options", Builder())
+          .Append("info", Object("readOnly", false).Append("uuid", UuidOf(map->FindCollection(name)->id)));
+      entry.AppendDocument("idIndex", SpecOf(IdIndex()));
+    }
+    listed.push_back(entry.Finish());
+  }
+  TERRANE_CO_RETURN_IF_ERROR(KeepMatches(filter, &listed));
+  command.collection = StrCat(command.request.database, ".$cmd.listCollections");
+  co_return co_await AnswerWithDocuments(command, listed, options);
+}
+
+}  // namespace terrane::mongo

@@ -1,0 +1,96 @@
+// One command of a client while it runs: its fields, the options that all commands have, and its answer.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "mongo/arguments.h"
+#include "mongo/shared.h"
+#include "mongo/task.h"
+#include "mongo/wire.h"
+
+namespace terrane::mongo {
+
+// Use it on the loop of its connection only.
+class Command {
+ public:
+  // The bytes of the request must outlive this object.
+  Command(Shared* shared, Peer* peer, Request request);
+
+  // Reads sessions, concerns, read preference and maxTimeMS into the fields below.
+  absl::Status ReadCommonOptions();
+  // Sets `collection` from the command's value. Mistakes go to `arguments`.
+  void ReadCollection();
+  // The documents of an array, which may have come as a sequence. There must be at least one.
+  std::vector<std::string_view> Statements(std::string_view field);
+
+  // Gives a write the RetryId of the statement with this index, if the client may send the command again.
+  template <typename Write>
+  void SetRetry(size_t index, Write* write) const {
+    if (!transaction_number) return;
+    write->mutable_retry()->set_session(session.data(), session.size());
+    write->mutable_retry()->set_statement((*transaction_number << kIndexBits) + static_cast<int64_t>(index));
+  }
+
+  // Awaits one of the proxy's handlers.
+  template <typename In, typename Out>
+  auto Call(void (proxy::DocumentHandlers::*handler)(const frames::Call&, const In*, Out*, frames::Done) const,
+            const In& in, Out* out) {
+    return UntilDone([this, handler, &in, out](frames::Done done) {
+      (shared.proxy.documents->*handler)(*call_, &in, out, std::move(done));
+    });
+  }
+  // Runs a function that may block.
+  Task OnWorker(const std::function<absl::Status()>& work);
+  // Waits a tenth of the time that the command has run, from 1 to 200 ms. Fails if the command should end.
+  Task PauseBeforeAskingAgain();
+  MonotonicTime DeadlineOr(std::chrono::nanoseconds otherwise) const { return call_->DeadlineOr(otherwise); }
+
+  // Makes the command end soon; perhaps during this call.
+  void Cancel();
+  bool cancelled() const { return call_->cancelled(); }
+
+  // The document for the client, when the command has ended with this status.
+  std::string Answer(absl::Status status);
+
+  Shared& shared;
+  Peer& peer;
+  const Request request;
+  const std::string_view name;
+  const ValueView value;  // of the first field
+  const MonotonicTime began = Clock::System()->Now();
+  Arguments arguments;
+  std::string collection;  // database.collection
+  std::string variables;   // BSON with the values of `let`, or empty
+
+  std::string_view session;                   // 16 bytes; empty: none
+  std::optional<int64_t> transaction_number;  // set: a retryable write, which has a session
+  std::optional<std::chrono::milliseconds> max_time;
+  v1::ReadOptions read;
+  v1::Durability durable = v1::MAJORITY;
+
+  bool only_reads = false;            // so it is cancelled when its client goes away
+  std::shared_ptr<Results> awaited;   // Cancel abandons these
+  Builder reply;                      // without `ok`
+  std::optional<std::string> labels;  // array for errorLabels; nullopt: those that fit the error
+  bool close_connection = false;      // instead of an answer
+
+ private:
+  static constexpr int kIndexBits = 17;
+  static_assert(kMaxStatements < 1 << kIndexBits);
+
+  void ReadSession();
+
+  std::optional<frames::Call> call_{std::in_place, std::nullopt};  // always set
+};
+
+// InvalidNamespace: a collection with this name, database.collection, cannot exist.
+absl::Status CheckNamespace(std::string_view name);
+// The 16 bytes of an lsid.
+absl::StatusOr<std::string_view> SessionOf(std::string_view lsid);
+
+}  // namespace terrane::mongo

@@ -1,0 +1,71 @@
+// The commands, by their files. Each reads its fields from command.arguments and fills command.reply. Those that return a
+// status do not wait for anything.
+#pragma once
+
+#include "mongo/command.h"
+
+namespace terrane::mongo {
+
+// read_commands.cc
+Task Find(Command& command);
+Task GetMore(Command& command);
+absl::Status KillCursors(Command& command);
+Task Count(Command& command);
+Task Distinct(Command& command);
+
+// aggregate_command.cc, explain_command.cc
+Task Aggregate(Command& command);
+Task Explain(Command& command);
+
+// write_commands.cc
+Task Insert(Command& command);
+Task Update(Command& command);
+Task Delete(Command& command);
+Task FindAndModify(Command& command);
+
+// collection_commands.cc
+Task Create(Command& command);
+Task Drop(Command& command);
+Task DropDatabase(Command& command);
+Task RenameCollection(Command& command);
+Task ListCollections(Command& command);
+
+// index_commands.cc
+Task CreateIndexes(Command& command);
+Task ListIndexes(Command& command);
+Task DropIndexes(Command& command);
+
+// size_commands.cc
+Task ListDatabases(Command& command);
+Task DbStats(Command& command);
+Task CollStats(Command& command);
+
+// sharding_commands.cc
+Task ShardCollection(Command& command);
+Task Split(Command& command);
+Task MoveChunk(Command& command);
+Task MoveCollection(Command& command);
+Task ListShards(Command& command);
+absl::Status EnableSharding(Command& command);
+absl::Status BalancerStatus(Command& command);
+
+// session_commands.cc
+absl::Status Hello(Command& command);
+absl::Status ConnectionStatus(Command& command);
+absl::Status UsersInfo(Command& command);
+absl::Status WhatsMyUri(Command& command);
+absl::Status StartSession(Command& command);
+absl::Status EndSessions(Command& command);
+absl::Status KillSessions(Command& command);
+absl::Status KillAllSessions(Command& command);
+
+// server_commands.cc
+absl::Status BuildInfo(Command& command);
+absl::Status HostInfo(Command& command);
+absl::Status ServerStatus(Command& command);
+absl::Status GetParameter(Command& command);
+absl::Status GetLog(Command& command);
+absl::Status GetCmdLineOpts(Command& command);
+absl::Status ListCommands(Command& command);
+
+}  // namespace terrane::mongo

@@ -1,0 +1,61 @@
+#include "mongo/concerns.h"
+
+#include <algorithm>
+
+#include "mongo/arguments.h"
+
+namespace terrane::mongo {
+
+absl::Status ReadOptionsOf(std::string_view preference, std::string_view concern, v1::ReadOptions* read) {
+  if (preference.empty() && concern.empty()) return absl::OkStatus();
+  Arguments of_preference("$readPreference", preference);
+  Arguments of_concern("readConcern", concern);
+  const std::string_view mode = of_preference.Text("mode");
+  const std::string_view level = of_concern.Text("level");
+  TERRANE_RETURN_IF_ERROR(of_preference.status());
+  TERRANE_RETURN_IF_ERROR(of_concern.status());
+  const bool any_replica = mode == "secondary" || mode == "secondaryPreferred" || mode == "nearest";
+  if (!any_replica && !mode.empty() && mode != "primary" && mode != "primaryPreferred") {
+    return Error(Code::kFailedToParse, "$readPreference.mode is '", mode,
+                 "'; expected primary, primaryPreferred, secondary, secondaryPreferred or nearest");
+  }
+  const bool local = level == "local" || level == "available";
+  if (!local && !level.empty() && level != "majority" && level != "linearizable") {
+    return Error(Code::kInvalidOptions, "readConcern level '", level,
+                 "' is not supported; expected local, available, majority or linearizable");
+  }
+  if (of_concern.Any("atClusterTime"))
+    return Error(Code::kInvalidOptions, "readConcern.atClusterTime is not supported");
+  // A linearizable read sees every acknowledged write, whatever its time.
+  if (level == "linearizable" || of_concern.Any("afterClusterTime")) return absl::OkStatus();
+  if (any_replica) {
+    const int64_t seconds = of_preference.Any("maxStalenessSeconds").value_or(ValueView()).ToInt64().value_or(0);
+    read->set_mode(v1::FOLLOWER);
+    read->set_max_staleness_ms(std::clamp<int64_t>(seconds, 0, INT32_MAX) * 1000);
+  } else if (local) {
+    read->set_mode(v1::LOCAL);
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<v1::Durability> DurabilityOf(std::string_view concern) {
+  constexpr int64_t kMostReplicas = 5;
+  if (concern.empty()) return v1::MAJORITY;
+  Arguments fields("writeConcern", concern);
+  const std::optional<ValueView> w = fields.Any("w");
+  if (!w) return v1::MAJORITY;
+  if (w->type() == Type::kString) {
+    if (w->AsString() == "majority") return v1::MAJORITY;
+    return Error(Code::kUnknownReplWriteConcern, "writeConcern.w is '", w->AsString(),
+                 "'; expected a number or 'majority'");
+  }
+  const std::optional<int64_t> replicas = fields.Count("w");
+  TERRANE_RETURN_IF_ERROR(fields.status());
+  if (replicas > kMostReplicas) {
+    return Error(Code::kUnsatisfiableWriteConcern, "writeConcern.w is ", *replicas, ", but a shard has at most ",
+                 kMostReplicas, " replicas");
+  }
+  return replicas <= 1 ? v1::LEADER : v1::MAJORITY;
+}
+
+}  // namespace terrane::mongo

@@ -1,0 +1,216 @@
+#include "mongo/connection.h"
+
+#include <netdb.h>
+#include <netinet/tcp.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+
+#include <utility>
+
+#include "common/logging.h"
+#include "mongo/command.h"
+
+namespace terrane::mongo {
+namespace {
+
+// A message that is not whole after this time never will be.
+constexpr std::chrono::seconds kTimeForAMessage(120);
+// Each connection may have this much of requests, whatever the others have.
+constexpr size_t kOwnBytes = size_t{256} << 10;
+
+std::string PeerAddress(int fd) {
+  sockaddr_storage address{};
+  socklen_t size = sizeof address;
+  auto* const any = reinterpret_cast<sockaddr*>(&address);
+  char host[NI_MAXHOST];
+  char port[NI_MAXSERV];
+  if (getpeername(fd, any, &size) != 0 ||
+      getnameinfo(any, size, host, sizeof host, port, sizeof port, NI_NUMERICHOST | NI_NUMERICSERV) != 0) {
+    return "unknown";
+  }
+  return address.ss_family == AF_INET6 ? StrCat("[", host, "]:", port) : StrCat(host, ":", port);
+}
+
+class Connection final : public frames::Loop::Watcher,
+                         public frames::Guest,
+                         public std::enable_shared_from_this<Connection> {
+ public:
+  Connection(Shared* shared, frames::Server* server, frames::Loop* loop, frames::Stream stream)
+      : shared_(*shared), server_(*server), loop_(*loop), stream_(std::move(stream)) {
+    // An application may pause for a while before it reads a large answer.
+    const auto patience = static_cast<int>(std::chrono::milliseconds(kTimeForAMessage).count());
+    setsockopt(stream_->fd(), IPPROTO_TCP, TCP_USER_TIMEOUT, &patience, sizeof patience);
+    peer_.id = ++shared_.connections_made;
+    peer_.address = PeerAddress(stream_->fd());
+    std::lock_guard lock(shared_.peers_mutex);
+    shared_.peers.insert(&peer_);
+  }
+  ~Connection() override {
+    std::lock_guard lock(shared_.peers_mutex);
+    shared_.peers.erase(&peer_);
+  }
+
+  void Begin() { loop_.Watch(stream_->fd(), events_, shared_from_this()); }
+
+  void OnReady(uint32_t events) override {
+    if (command_ == nullptr) {
+      if (output_.empty()) Read();
+      return Advance();
+    }
+    // Writes without an answer may wait in the socket of a client that has closed it.
+    const bool awaits_answer = command_->request.wants_answer;
+    if ((events & (EPOLLERR | EPOLLHUP | EPOLLRDHUP)) != 0) return Leave();
+    WatchFor(awaits_answer ? uint32_t{EPOLLRDHUP} : 0);
+  }
+
+  void OnTime() override {
+    alarm_set_ = false;
+    if (!stream_ || !incomplete_since_) return;
+    if (Clock::System()->Now() < *incomplete_since_ + kTimeForAMessage) return AwaitRest();
+    Refuse(absl::DeadlineExceededError("the client has sent only a part of a message"));
+  }
+
+  void CancelAll() override {
+    if (command_ != nullptr) command_->Cancel();
+  }
+
+  // A running write continues, as it does in MongoDB.
+  void Leave() override {
+    if (!stream_) return;
+    loop_.Forget(stream_->fd());
+    stream_.reset();
+    if (command_ != nullptr && command_->only_reads) command_->Cancel();
+  }
+
+ private:
+  void Refuse(const absl::Status& why) {
+    LogInfo("mongo", "closing a connection", {{"client", peer_.address}, {"status", why}});
+    Leave();
+  }
+
+  void WatchFor(uint32_t events) {
+    if (std::exchange(events_, events) != events) loop_.Change(stream_->fd(), events);
+  }
+
+  // TLS yields one whole record here and keeps nothing back, so the socket tells when there is more.
+  void Read() {
+    const int got = stream_->Read(loop_.scratch(), frames::Loop::kScratchBytes);
+    if (got < 0) return Leave();
+    handshake_writes_ = got == 0 && stream_->wants_write();
+    input_.append(loop_.scratch(), static_cast<size_t>(got));
+    shared_.bytes_in.fetch_add(got, std::memory_order_relaxed);
+    if (input_.size() > kOwnBytes && !input_memory_.Resize(static_cast<int64_t>(input_.size()))) {
+      Refuse(absl::ResourceExhaustedError("the large messages of all clients need too much memory"));
+    }
+  }
+
+  // Returns whether the whole answer has left.
+  bool Write() {
+    while (sent_ < output_.size()) {
+      const int sent = stream_->Write(std::string_view(output_).substr(sent_));
+      if (sent < 0) Leave();
+      if (sent <= 0) {
+        output_memory_.Force(static_cast<int64_t>(output_.size()));
+        return false;
+      }
+      sent_ += static_cast<size_t>(sent);
+      shared_.bytes_out.fetch_add(sent, std::memory_order_relaxed);
+    }
+    std::string().swap(output_);
+    output_memory_.Force(0);
+    sent_ = 0;
+    return true;
+  }
+
+  // Sends the answer, and begins commands until one must wait.
+  void Advance() {
+    if (std::exchange(advancing_, true)) return;
+    while (stream_ && command_ == nullptr && Write() && BeginNext()) continue;
+    advancing_ = false;
+    if (stream_ && command_ == nullptr) WatchFor(output_.empty() && !handshake_writes_ ? EPOLLIN : EPOLLOUT);
+  }
+
+  // Returns false if there is no whole message.
+  bool BeginNext() {
+    const std::string_view rest = std::string_view(input_).substr(used_);
+    const absl::StatusOr<size_t> size = rest.size() < kHeaderBytes ? kHeaderBytes : MessageSize(rest);
+    if (size.ok() && rest.size() < *size) {
+      DropUsedInput();
+      if (!input_.empty()) AwaitRest();
+      return false;
+    }
+    absl::StatusOr<Request> request = size.ok() ? ParseRequest(rest.substr(0, *size)) : size.status();
+    if (!request.ok()) {
+      Refuse(request.status());
+      return false;
+    }
+    used_ += *size;
+    incomplete_since_.reset();
+    Run(*std::move(request));
+    return true;
+  }
+
+  void DropUsedInput() {
+    constexpr size_t kKeptBytes = 4096;
+    if (used_ == 0) return;
+    input_.erase(0, std::exchange(used_, 0));
+    if (input_.capacity() > kKeptBytes) input_.shrink_to_fit();
+    input_memory_.Force(0);
+  }
+
+  void AwaitRest() {
+    if (!incomplete_since_) incomplete_since_ = Clock::System()->Now();
+    if (!std::exchange(alarm_set_, true)) loop_.WakeAt(*incomplete_since_ + kTimeForAMessage, weak_from_this());
+  }
+
+  Detached Run(Request request) {
+    const std::shared_ptr<Connection> alive = shared_from_this();
+    Command command(&shared_, &peer_, std::move(request));
+    const bool admitted = server_.BeginRequest();
+    absl::Status status;
+    if (admitted) {
+      command_ = &command;
+      status = co_await shared_.run(command);
+      command_ = nullptr;
+      peer_.running.store(nullptr, std::memory_order_relaxed);
+    } else {
+      status = Error(Code::kShutdownInProgress, "this proxy is shutting down");
+    }
+    if (command.close_connection) Leave();
+    if (command.request.wants_answer) {
+      output_ = MakeAnswer(command.request, static_cast<int32_t>(++answers_), command.Answer(std::move(status)));
+    }
+    Advance();
+    if (admitted) server_.EndRequest();
+  }
+
+  Shared& shared_;
+  frames::Server& server_;
+  frames::Loop& loop_;
+  std::optional<frames::Stream> stream_;  // nullopt: closed
+  Peer peer_;
+  uint32_t events_ = EPOLLIN;
+  bool handshake_writes_ = false;  // TLS must write before it can read
+  bool advancing_ = false;
+  Command* command_ = nullptr;  // the running one
+
+  std::string input_;  // does not change while a command runs, which refers to it
+  size_t used_ = 0;    // bytes of input_ whose commands have begun
+  Budget::Share input_memory_{&shared_.request_memory};
+  std::optional<MonotonicTime> incomplete_since_;
+  bool alarm_set_ = false;
+
+  std::string output_;  // one answer
+  size_t sent_ = 0;
+  Budget::Share output_memory_{&shared_.answer_memory};
+  uint32_t answers_ = 0;
+};
+
+}  // namespace
+
+void ServeConnection(Shared* shared, frames::Server* server, frames::Loop* loop, frames::Stream stream) {
+  const auto connection = std::make_shared<Connection>(shared, server, loop, std::move(stream));
+  if (server->Welcome(loop, connection)) connection->Begin();
+}
+
+}  // namespace terrane::mongo

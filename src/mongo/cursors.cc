@@ -1,0 +1,76 @@
+#include "mongo/cursors.h"
+
+#include <utility>
+
+#include "mongo/errors.h"
+
+namespace terrane::mongo {
+
+Cursor::~Cursor() {
+  if (results != nullptr) results->Abandon(absl::CancelledError());
+}
+
+absl::StatusOr<int64_t> Cursors::Add(std::shared_ptr<Cursor> cursor, MonotonicTime now) {
+  std::lock_guard lock(mutex_);
+  if (entries_.size() >= kMost) {
+    return Error(Code::kExceededMemoryLimit, "this proxy has ", kMost,
+                 " open cursors; close those that are not read to their end");
+  }
+  int64_t id = 0;
+  // JavaScript turns smaller numbers into doubles.
+  while (id == 0 || entries_.contains(id)) id = random_.Between(int64_t{1} << 54, INT64_MAX);
+  entries_[id] = {std::move(cursor), now};
+  return id;
+}
+
+absl::StatusOr<std::shared_ptr<Cursor>> Cursors::Borrow(int64_t id, std::string_view collection) {
+  std::lock_guard lock(mutex_);
+  const auto found = entries_.find(id);
+  if (found == entries_.end()) return Error(Code::kCursorNotFound, "cursor id ", id, " not found");
+  Entry& entry = found->second;
+  if (entry.cursor->collection != collection) {
+    return Error(Code::kUnauthorized, "cursor id ", id, " belongs to ", entry.cursor->collection, ", not to ",
+                 collection);
+  }
+  if (!std::exchange(entry.idle_since, std::nullopt))
+    return Error(Code::kCursorInUse, "cursor id ", id, " is already in use");
+  return entry.cursor;
+}
+
+void Cursors::GiveBack(int64_t id, MonotonicTime now) {
+  std::lock_guard lock(mutex_);
+  if (const auto found = entries_.find(id); found != entries_.end()) found->second.idle_since = now;
+}
+
+bool Cursors::Kill(int64_t id) {
+  std::unique_lock lock(mutex_);
+  const auto removed = entries_.extract(id);
+  lock.unlock();
+  return !removed.empty();
+}
+
+void Cursors::RemoveIf(const std::function<bool(const Entry&)>& condition) {
+  std::map<int64_t, Entry> removed;
+  std::lock_guard lock(mutex_);
+  for (auto next = entries_.begin(); next != entries_.end();) {
+    const auto entry = next++;
+    if (condition(entry->second)) removed.insert(entries_.extract(entry));
+  }
+}
+
+void Cursors::KillIf(const std::function<bool(const Cursor&)>& condition) {
+  RemoveIf([&](const Entry& entry) { return condition(*entry.cursor); });
+}
+
+void Cursors::Expire(MonotonicTime now) {
+  RemoveIf([now](const Entry& entry) {
+    return entry.idle_since && now - *entry.idle_since > (entry.cursor->never_expires ? kLongestIdleTime : kIdleTime);
+  });
+}
+
+int64_t Cursors::size() {
+  std::lock_guard lock(mutex_);
+  return static_cast<int64_t>(entries_.size());
+}
+
+}  // namespace terrane::mongo

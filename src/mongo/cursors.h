@@ -1,0 +1,63 @@
+// The open cursors of a proxy. They belong to no connection, because a driver may continue on any.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+
+#include "common/clock.h"
+#include "common/random.h"
+#include "mongo/results.h"
+
+namespace terrane::mongo {
+
+// Only the command that has borrowed a cursor changes it. The destructor ends its statement.
+struct Cursor {
+  Cursor() = default;
+  Cursor(const Cursor&) = delete;
+  ~Cursor();
+
+  std::string collection;  // this field and the next two do not change after Cursors::Add
+  std::string session;
+  bool never_expires = false;
+  std::shared_ptr<Results> results;
+  // Set: `results` has only the beginning of a find, and this request reads the rest. So a cursor that its client
+  // forgets after the first batch holds no pages.
+  std::optional<v1::FindRequest> rest;
+  std::optional<std::chrono::nanoseconds> time_left;  // of maxTimeMS, which counts only while a command waits
+};
+
+// Thread-safe.
+class Cursors {
+ public:
+  static constexpr size_t kMost = 100'000;
+  static constexpr std::chrono::minutes kIdleTime{10};
+  static constexpr std::chrono::hours kLongestIdleTime{24};  // with noCursorTimeout
+
+  // Returns the id of the new cursor, which is random and positive.
+  absl::StatusOr<int64_t> Add(std::shared_ptr<Cursor> cursor, MonotonicTime now);
+  // No other command gets the cursor until GiveBack.
+  absl::StatusOr<std::shared_ptr<Cursor>> Borrow(int64_t id, std::string_view collection);
+  void GiveBack(int64_t id, MonotonicTime now);
+  // A borrowed cursor ends after its batch. False: there is no such cursor.
+  bool Kill(int64_t id);
+  void KillIf(const std::function<bool(const Cursor&)>& condition);
+  void Expire(MonotonicTime now);
+  int64_t size();
+
+ private:
+  struct Entry {
+    std::shared_ptr<Cursor> cursor;
+    std::optional<MonotonicTime> idle_since;  // nullopt: it is borrowed
+  };
+  void RemoveIf(const std::function<bool(const Entry&)>& condition);
+
+  std::mutex mutex_;  // no cursor is destroyed under it, because that resumes its statement
+  Random random_{Random::SystemSeed()};
+  std::map<int64_t, Entry> entries_;
+};
+
+}  // namespace terrane::mongo

@@ -1,0 +1,209 @@
+#include "mongo/errors.h"
+
+#include <string>
+
+#include "absl/strings/cord.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
+#include "document/extended_json.h"
+#include "document/utf8.h"
+#include "rpc/status.h"
+
+namespace terrane::mongo {
+namespace {
+
+constexpr const char* kCodePayload = "terrane/mongo-code";
+constexpr size_t kLongestMessage = 2000;
+
+constexpr std::pair<int32_t, std::string_view> kCodeNames[] = {{1, "InternalError"},
+                                                               {2, "BadValue"},
+                                                               {6, "HostUnreachable"},
+                                                               {9, "FailedToParse"},
+                                                               {13, "Unauthorized"},
+                                                               {14, "TypeMismatch"},
+                                                               {16, "InvalidLength"},
+                                                               {20, "IllegalOperation"},
+                                                               {22, "InvalidBSON"},
+                                                               {26, "NamespaceNotFound"},
+                                                               {27, "IndexNotFound"},
+                                                               {40, "ConflictingUpdateOperators"},
+                                                               {43, "CursorNotFound"},
+                                                               {48, "NamespaceExists"},
+                                                               {50, "MaxTimeMSExpired"},
+                                                               {52, "DollarPrefixedFieldName"},
+                                                               {53, "InvalidIdField"},
+                                                               {59, "CommandNotFound"},
+                                                               {61, "ShardKeyNotFound"},
+                                                               {66, "ImmutableField"},
+                                                               {67, "CannotCreateIndex"},
+                                                               {70, "ShardNotFound"},
+                                                               {72, "InvalidOptions"},
+                                                               {73, "InvalidNamespace"},
+                                                               {79, "UnknownReplWriteConcern"},
+                                                               {85, "IndexOptionsConflict"},
+                                                               {86, "IndexKeySpecsConflict"},
+                                                               {91, "ShutdownInProgress"},
+                                                               {96, "OperationFailed"},
+                                                               {100, "UnsatisfiableWriteConcern"},
+                                                               {115, "CommandNotSupported"},
+                                                               {117, "ConflictingOperationInProgress"},
+                                                               {118, "NamespaceNotSharded"},
+                                                               {146, "ExceededMemoryLimit"},
+                                                               {171, "CannotIndexParallelArrays"},
+                                                               {175, "QueryPlanKilled"},
+                                                               {186, "ClientMetadataCannotBeMutated"},
+                                                               {225, "TransactionTooOld"},
+                                                               {237, "CursorKilled"},
+                                                               {238, "NotImplemented"},
+                                                               {263, "OperationNotSupportedInTransaction"},
+                                                               {276, "IndexBuildAborted"},
+                                                               {292, "CursorInUse"},
+                                                               {322, "APIVersionError"},
+                                                               {323, "APIStrictError"},
+                                                               {334, "MechanismUnavailable"},
+                                                               {352, "UnsupportedOpQueryCommand"},
+                                                               {10334, "BSONObjectTooLarge"},
+                                                               {11000, "DuplicateKey"},
+                                                               {14031, "OutOfDiskSpace"}};
+
+std::string NameOf(Code code) {
+  for (const auto& [number, name] : kCodeNames) {
+    if (number == static_cast<int32_t>(code)) return std::string(name);
+  }
+  return StrCat("Location", static_cast<int32_t>(code));
+}
+
+// All mistakes in updates have one reason, so only their messages tell them apart.
+Code CodeOfBadUpdate(std::string_view message) {
+  const auto has = [message](std::string_view part) { return message.find(part) != message.npos; };
+  if (message.ends_with("which is immutable")) return Code::kImmutableField;
+  if (message.starts_with("after the update: document has")) return Code::kBsonObjectTooLarge;
+  if (has("would create a conflict at")) return Code::kConflictingUpdateOperators;
+  const bool computes =
+      message.starts_with("cannot $inc") || message.starts_with("cannot $mul") || message.starts_with("cannot $pop");
+  if (computes && has("it is of type")) return Code::kTypeMismatch;
+  return message.starts_with("cannot ") ? Code::kBadValue : Code::kFailedToParse;
+}
+
+Code CodeOfCanonical(absl::StatusCode code) {
+  switch (code) {
+    case absl::StatusCode::kInvalidArgument:
+    case absl::StatusCode::kOutOfRange:
+      return Code::kBadValue;
+    case absl::StatusCode::kUnavailable:
+    case absl::StatusCode::kDeadlineExceeded:
+      return Code::kHostUnreachable;
+    case absl::StatusCode::kCancelled:  // if the client is still there, the proxy has cancelled
+      return Code::kShutdownInProgress;
+    case absl::StatusCode::kResourceExhausted:
+      return Code::kExceededMemoryLimit;
+    case absl::StatusCode::kUnimplemented:
+      return Code::kNotImplemented;
+    case absl::StatusCode::kFailedPrecondition:
+      return Code::kIllegalOperation;
+    case absl::StatusCode::kInternal:
+    case absl::StatusCode::kDataLoss:
+      return Code::kInternalError;
+    default:
+      return Code::kOperationFailed;
+  }
+}
+
+// Drivers refuse an answer with a string that is not UTF-8.
+std::string Presentable(std::string_view message) {
+  if (message.size() > kLongestMessage) {
+    size_t end = kLongestMessage;
+    while (end > 0 && (message[end] & 0xc0) == 0x80) --end;
+    message = message.substr(0, end);
+  }
+  return document::IsUtf8(message) ? std::string(message) : absl::CHexEscape(ToAbsl(message));
+}
+
+// Applications search this text, so it is MongoDB's to the letter.
+void AppendDuplicate(const v1::ErrorDetail::Duplicate& duplicate, std::string_view collection, Builder* out) {
+  std::string values;
+  for (const Field& field : Fields(duplicate.values())) {
+    StrAppend(&values, values.empty() ? "" : ", ", field.name, ": ",
+              field.value.type() == Type::kObjectId
+                  ? StrCat("ObjectId('", absl::BytesToHexString(ToAbsl(field.value.AsObjectId())), "')")
+                  : document::ToRelaxedJson(field.value));
+  }
+  out->Append("errmsg", Presentable(StrCat("E11000 duplicate key error collection: ", collection,
+                                           " index: ", duplicate.index(), " dup key: { ", values, " }")));
+  if (!duplicate.key().empty()) out->AppendDocument("keyPattern", duplicate.key());
+  if (!duplicate.values().empty()) out->AppendDocument("keyValue", duplicate.values());
+}
+
+}  // namespace
+
+absl::Status WithCode(absl::Status status, Code code) {
+  status.SetPayload(kCodePayload, absl::Cord(StrCat(static_cast<int32_t>(code))));
+  return status;
+}
+
+Code CodeOf(const absl::Status& error) {
+  int32_t given = 0;
+  const auto payload = error.GetPayload(kCodePayload);
+  if (payload && absl::SimpleAtoi(std::string(*payload), &given)) return static_cast<Code>(given);
+  if (MessageOf(error).find("field '_id': must not be of type") != std::string_view::npos) return Code::kInvalidIdField;
+  using Detail = v1::ErrorDetail;
+  switch (rpc::ReasonOf(error)) {
+    case Detail::NO_SUCH_COLLECTION:
+      return Code::kNamespaceNotFound;
+    case Detail::COLLECTION_EXISTS:
+      return Code::kNamespaceExists;
+    case Detail::DUPLICATE_KEY:
+      return Code::kDuplicateKey;
+    case Detail::BAD_UPDATE:
+      return CodeOfBadUpdate(MessageOf(error));
+    case Detail::SHARD_KEY_MISSING:
+      return Code::kShardKeyNotFound;
+    case Detail::SHARD_KEY_CHANGED:
+      return Code::kImmutableField;
+    case Detail::DOCUMENT_TOO_LARGE:
+      return Code::kBsonObjectTooLarge;
+    case Detail::NO_SUCH_SHARD:
+      return Code::kShardNotFound;
+    case Detail::MIGRATION_CONFLICT:
+      return Code::kConflictingOperationInProgress;
+    case Detail::DISK_RESERVE:
+      return Code::kOutOfDiskSpace;
+    case Detail::NOT_SUPPORTED:
+      return Code::kNotImplemented;
+    case Detail::NO_SUCH_INDEX:
+      return Code::kIndexNotFound;
+    case Detail::INDEX_CONFLICT:
+      return Code::kIndexOptionsConflict;
+    case Detail::NOT_INDEXABLE:
+      return Code::kCannotIndexParallelArrays;
+    default:
+      return CodeOfCanonical(error.code());
+  }
+}
+
+bool IsRetryable(Code code) {
+  return code == Code::kHostUnreachable || code == Code::kShutdownInProgress;
+}
+
+bool IsMissingCollection(const absl::Status& status) {
+  return absl::IsNotFound(status) && rpc::ReasonOf(status) == v1::ErrorDetail::NO_SUCH_COLLECTION;
+}
+
+void AppendError(const absl::Status& error, std::string_view collection, std::string_view inserted, Builder* out) {
+  const Code code = CodeOf(error);
+  out->Append("code", static_cast<int32_t>(code)).Append("codeName", NameOf(code));
+  std::optional<v1::ErrorDetail> detail = rpc::DetailOf(error);
+  if (!detail || detail->reason() != v1::ErrorDetail::DUPLICATE_KEY) {
+    out->Append("errmsg", Presentable(MessageOf(error)));
+    return;
+  }
+  if (!detail->has_duplicate()) {
+    v1::ErrorDetail::Duplicate* duplicate = detail->mutable_duplicate();
+    duplicate->set_index("_id_");
+    duplicate->set_key(Object("_id", 1).Finish());
+    if (const auto id = FindDirect(inserted, "_id")) duplicate->set_values(Object("_id", *id).Finish());
+  }
+  AppendDuplicate(detail->duplicate(), collection, out);
+}
+
+}  // namespace terrane::mongo

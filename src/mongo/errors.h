@@ -1,0 +1,86 @@
+// MongoDB's error codes, and which of them each error of Terrane gets. Drivers act on codes and labels only. Pure.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+#include <utility>
+
+#include "common/status.h"
+#include "mongo/bson.h"
+
+namespace terrane::mongo {
+
+enum class Code : int32_t {
+  kInternalError = 1,
+  kBadValue = 2,
+  kHostUnreachable = 6,
+  kFailedToParse = 9,
+  kUnauthorized = 13,
+  kTypeMismatch = 14,
+  kInvalidLength = 16,
+  kIllegalOperation = 20,
+  kInvalidBson = 22,
+  kNamespaceNotFound = 26,
+  kIndexNotFound = 27,
+  kConflictingUpdateOperators = 40,
+  kCursorNotFound = 43,
+  kNamespaceExists = 48,
+  kMaxTimeMsExpired = 50,
+  kDollarPrefixedFieldName = 52,
+  kInvalidIdField = 53,
+  kCommandNotFound = 59,
+  kShardKeyNotFound = 61,
+  kImmutableField = 66,
+  kCannotCreateIndex = 67,
+  kShardNotFound = 70,
+  kInvalidOptions = 72,
+  kInvalidNamespace = 73,
+  kUnknownReplWriteConcern = 79,
+  kIndexOptionsConflict = 85,
+  kIndexKeySpecsConflict = 86,
+  kShutdownInProgress = 91,
+  kOperationFailed = 96,
+  kUnsatisfiableWriteConcern = 100,
+  kCommandNotSupported = 115,
+  kConflictingOperationInProgress = 117,
+  kNamespaceNotSharded = 118,
+  kExceededMemoryLimit = 146,
+  kCannotIndexParallelArrays = 171,
+  kQueryPlanKilled = 175,
+  kClientMetadataCannotBeMutated = 186,
+  kTransactionTooOld = 225,
+  kCursorKilled = 237,
+  kNotImplemented = 238,
+  kOperationNotSupportedInTransaction = 263,
+  kIndexBuildAborted = 276,
+  kCursorInUse = 292,
+  kApiVersionError = 322,
+  kApiStrictError = 323,
+  kMechanismUnavailable = 334,
+  kUnsupportedOpQueryCommand = 352,
+  kBsonObjectTooLarge = 10334,
+  kDuplicateKey = 11000,
+  kOutOfDiskSpace = 14031,
+  kUnrecognizedStage = 40324,
+  kMissingField = 40414,
+  kUnknownField = 40415,
+};
+
+// Returns the error with exactly this code. OK stays OK.
+absl::Status WithCode(absl::Status status, Code code);
+template <typename... Args>
+absl::Status Error(Code code, Args&&... args) {
+  return WithCode(InvalidArgument(std::forward<Args>(args)...), code);
+}
+
+// The code that WithCode gave to the error, or else the one that fits its reason.
+Code CodeOf(const absl::Status& error);
+// Whether drivers may send a command again after this error.
+bool IsRetryable(Code code);
+bool IsMissingCollection(const absl::Status& status);
+
+// Appends `code`, `codeName` and `errmsg`; for a duplicate also `keyPattern` and `keyValue`. `collection` is the one that
+// was written to. `inserted` is the document of an insert, or empty.
+void AppendError(const absl::Status& error, std::string_view collection, std::string_view inserted, Builder* out);
+
+}  // namespace terrane::mongo

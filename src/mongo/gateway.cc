@@ -1,0 +1,103 @@
+#include "mongo/gateway.h"
+
+#include <unistd.h>
+
+#include <future>
+#include <utility>
+
+#include "common/endpoint.h"
+#include "frames/server.h"
+#include "frames/sockets.h"
+#include "mongo/connection.h"
+#include "mongo/dispatch.h"
+
+namespace terrane::mongo {
+namespace {
+
+constexpr std::chrono::seconds kGraceForCommands(1);
+constexpr std::chrono::seconds kBetweenSweeps(30);
+
+// Forgets idle cursors and sessions.
+class Sweeper final : public frames::Loop::Watcher, public std::enable_shared_from_this<Sweeper> {
+ public:
+  explicit Sweeper(Shared* shared) : shared_(*shared) {}
+  void OnReady(uint32_t) override {}
+  void OnTime() override {
+    const MonotonicTime now = Clock::System()->Now();
+    shared_.cursors.Expire(now);
+    shared_.sessions.Expire(now);
+    frames::Loop::Current()->WakeAt(now + kBetweenSweeps, weak_from_this());
+  }
+
+ private:
+  Shared& shared_;
+};
+
+// Returns when each loop has finished what it was doing, and what was posted to it.
+void AwaitLoops(frames::Loops& loops) {
+  for (size_t i = 0; i < loops.size(); ++i) {
+    const auto reached = std::make_shared<std::promise<void>>();
+    const std::future<void> future = reached->get_future();
+    loops[i].Post([reached] { reached->set_value(); });
+    future.wait();
+  }
+}
+
+class GatewayImpl final : public Gateway {
+ public:
+  GatewayImpl(GatewayOptions options, std::shared_ptr<const frames::Tls> tls, frames::OpenPort port)
+      : options_(std::move(options)), tls_(std::move(tls)), port_(std::move(port)) {}
+  ~GatewayImpl() override { Stop(); }
+
+  std::string address() const override {
+    return StrCat(options_.listen.substr(0, options_.listen.rfind(':') + 1), port_.port);
+  }
+
+  void Serve(proxy::ProxyServer* proxy) override {
+    shared_.proxy = proxy->entrance();
+    shared_.address = address();
+    shared_.version = options_.version;
+    shared_.commit = options_.commit;
+    shared_.run = options_.run ? options_.run : Dispatch;
+    shared_.proxy.loops->Next().Post([sweeper = sweeper_] { sweeper->OnTime(); });
+    frames::ServerOptions server{
+        .loops = shared_.proxy.loops, .tls = tls_, .serve = std::bind_front(ServeConnection, &shared_)};
+    server_ = std::make_unique<frames::Server>(std::move(server), std::exchange(port_.sockets, {}));
+  }
+
+  void Stop() override {
+    for (const int fd : std::exchange(port_.sockets, {})) close(fd);
+    if (server_ == nullptr) return;
+    const Timer::Id interrupt = shared_.timer.After(kGraceForCommands, shared_.proxy.interrupt);
+    server_->Shutdown(Clock::System()->Now() + kGraceForCommands);
+    shared_.cursors.KillIf([](const Cursor&) { return true; });
+    shared_.statements.AwaitNone(std::chrono::hours(24));
+    shared_.timer.Cancel(interrupt);
+    shared_.timer.Stop();
+    shared_.workers.Stop();
+    sweeper_.reset();
+    AwaitLoops(*shared_.proxy.loops);
+    server_.reset();
+  }
+
+ private:
+  const GatewayOptions options_;
+  const std::shared_ptr<const frames::Tls> tls_;
+  frames::OpenPort port_;  // the server takes its sockets
+  Shared shared_;
+  std::shared_ptr<Sweeper> sweeper_ = std::make_shared<Sweeper>(&shared_);
+  std::unique_ptr<frames::Server> server_;
+};
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<Gateway>> Gateway::Listen(GatewayOptions options) {
+  if (!options.listen.ends_with(":0")) TERRANE_RETURN_IF_ERROR(CheckEndpoint(options.listen));
+  if (options.listen.starts_with("unix:")) return InvalidArgument("expected host:port, not a socket file");
+  TERRANE_RETURN_IF_ERROR(rpc::CheckListenAddress(options.listen, options.tls, options.insecure));
+  TERRANE_ASSIGN_OR_RETURN(auto tls, rpc::TlsOfServer(options.tls));
+  TERRANE_ASSIGN_OR_RETURN(frames::OpenPort port, frames::Listen(options.listen));
+  return std::make_unique<GatewayImpl>(std::move(options), std::move(tls), std::move(port));
+}
+
+}  // namespace terrane::mongo

@@ -1,0 +1,41 @@
+// Lets MongoDB's drivers use a proxy. The gateway poses as the router of a sharded cluster (mongos), and turns commands
+// into the statements of the gRPC API. It has no query engine and no retries of its own. docs/mongodb.md is its manual.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "mongo/task.h"
+#include "proxy/server.h"
+#include "rpc/credentials.h"
+
+namespace terrane::mongo {
+
+class Command;
+
+struct GatewayOptions {
+  std::string listen;  // host:port; port 0: any free port
+  rpc::TlsFiles tls;
+  bool insecure = false;  // allows listening on other than loopback addresses without TLS
+  std::string version;    // this one and the next: of Terrane
+  std::string commit;
+  // Runs each command in the place of Dispatch (dispatch.h). For tests that let commands fail.
+  std::function<Task(Command&)> run;
+};
+
+class Gateway {
+ public:
+  // Takes the port; clients wait until Serve. kInvalidArgument: an option is wrong. kUnavailable: the address is in use.
+  static absl::StatusOr<std::unique_ptr<Gateway>> Listen(GatewayOptions options);
+  virtual ~Gateway() = default;  // calls Stop()
+
+  virtual std::string address() const = 0;
+  // Call it once. The proxy must run until Stop has returned.
+  virtual void Serve(proxy::ProxyServer* proxy) = 0;
+  // Refuses new commands and gives running ones a second to end; then it interrupts the proxy. Blocks. May be called twice.
+  virtual void Stop() = 0;
+};
+
+}  // namespace terrane::mongo

@@ -1,0 +1,214 @@
+// createIndexes, listIndexes and dropIndexes. MongoDB has no failed indexes, so drivers do not see them.
+#include <algorithm>
+
+#include "document/extended_json.h"
+#include "mongo/admin.h"
+#include "mongo/commands.h"
+#include "mongo/index_specs.h"
+#include "mongo/reading.h"
+#include "rpc/status.h"
+
+namespace terrane::mongo {
+namespace {
+
+using Indexes = std::vector<v1::Index>;
+
+bool HasFailed(const v1::Index& index) {
+  return index.state() == v1::Index::FAILED;
+}
+
+const v1::Index* IndexNamed(const Indexes& indexes, std::string_view name) {
+  const auto found =
+      std::find_if(indexes.begin(), indexes.end(), [&](const v1::Index& index) { return index.name() == name; });
+  return found == indexes.end() ? nullptr : &*found;
+}
+
+Task DropNamed(Command& command, const std::vector<std::string>& names) {
+  for (const std::string& name : names) {
+    v1::DropIndexRequest request;
+    v1::DropIndexResponse response;
+    request.set_collection(command.collection);
+    request.set_name(name);
+    const absl::Status status = co_await CallAdmin(command, request, &response);
+    if (!status.ok() && !absl::IsNotFound(status)) co_return status;
+  }
+  co_return absl::OkStatus();
+}
+
+// Failed indexes would be in the way of new attempts.
+std::vector<std::string> FailedAttempts(const Indexes& present, const Indexes& wanted) {
+  std::vector<std::string> names;
+  for (const v1::Index& old : present) {
+    const auto collides = [&](const v1::Index& index) {
+      return index.name() == old.name() || SameKey(index.key(), old.key());
+    };
+    if (HasFailed(old) && std::any_of(wanted.begin(), wanted.end(), collides)) names.push_back(old.name());
+  }
+  return names;
+}
+
+// Gives each wanted index its name, and lists those that are new.
+Task Register(Command& command, const Indexes& present, Indexes& wanted, std::vector<std::string>* added) {
+  for (v1::Index& index : wanted) {
+    const v1::Index* const namesake = IndexNamed(present, index.name());
+    if (namesake != nullptr && SpecOf(*namesake) == SpecOf(index)) continue;
+    if (namesake != nullptr) {
+      const bool same_entries = SameKey(namesake->key(), index.key()) && namesake->unique() == index.unique() &&
+                                namesake->sparse() == index.sparse() && namesake->filter() == index.filter();
+      co_return Error(
+          same_entries ? Code::kIndexOptionsConflict : Code::kIndexKeySpecsConflict,
+          "An existing index has the same name as the requested index, but a different key or different options: ",
+          document::ToRelaxedJson(SpecOf(*namesake)));
+    }
+    v1::CreateIndexRequest request;
+    v1::CreateIndexResponse response;
+    request.set_collection(command.collection);
+    *request.mutable_index() = index;
+    const absl::Status status = co_await CallAdmin(command, request, &response);
+    if (!status.ok()) co_return absl::IsInvalidArgument(status) ? WithCode(status, Code::kCannotCreateIndex) : status;
+    index = response.index();
+    if (IndexNamed(present, index.name()) == nullptr) added->push_back(index.name());
+  }
+  co_return absl::OkStatus();
+}
+
+absl::Status WhyFailed(const v1::Index& index) {
+  // The shards give only a sentence (shard/index_steps.cc).
+  constexpr std::string_view kDuplicate = "two documents have the same value: ";
+  const std::string_view problem = index.problem();
+  if (!problem.starts_with(kDuplicate))
+    return Error(Code::kCannotCreateIndex, "Index build failed: ", index.name(), ": ", problem);
+  v1::ErrorDetail detail;
+  detail.set_reason(v1::ErrorDetail::DUPLICATE_KEY);
+  detail.mutable_duplicate()->set_index(index.name());
+  detail.mutable_duplicate()->set_key(index.key());
+  detail.mutable_duplicate()->set_values(document::DocumentFromJson(problem.substr(kDuplicate.size())).value_or(""));
+  return rpc::WithDetail(absl::AlreadyExistsError(index.problem()), detail);
+}
+
+// Returns whether all wanted indexes are ready.
+absl::StatusOr<bool> AreBuilt(const Indexes& present, const Indexes& wanted) {
+  bool all = true;
+  for (const v1::Index& index : wanted) {
+    const v1::Index* const now = IndexNamed(present, index.name());
+    if (now == nullptr)
+      return Error(Code::kIndexBuildAborted, "index ", index.name(), " was dropped while it was built");
+    if (HasFailed(*now)) return WhyFailed(*now);
+    all = all && now->state() == v1::Index::READY;
+  }
+  return all;
+}
+
+Task AwaitBuilds(Command& command, const Indexes& wanted) {
+  while (true) {
+    Indexes present;
+    const absl::Status fetched = co_await FetchIndexes(command, &present);
+    if (!fetched.ok() && !IsMissingCollection(fetched)) co_return fetched;
+    const absl::StatusOr<bool> built = AreBuilt(present, wanted);
+    if (!built.ok() || *built) co_return built.status();
+    TERRANE_CO_RETURN_IF_ERROR(co_await command.PauseBeforeAskingAgain());
+  }
+}
+
+// Builds all indexes or none.
+Task BuildIndexes(Command& command, Indexes& wanted) {
+  Indexes present;
+  TERRANE_CO_RETURN_IF_ERROR(co_await FetchIndexes(command, &present));
+  const std::vector<std::string> failed = FailedAttempts(present, wanted);
+  TERRANE_CO_RETURN_IF_ERROR(co_await DropNamed(command, failed));
+  std::erase_if(present, HasFailed);
+  std::vector<std::string> added;
+  absl::Status status = co_await Register(command, present, wanted, &added);
+  if (status.ok()) status = co_await AwaitBuilds(command, wanted);
+  if (!status.ok()) {
+    // After a drop, the names may belong to the indexes of another client.
+    const bool dropped = IsMissingCollection(status) || CodeOf(status) == Code::kIndexBuildAborted;
+    if (!IsRetryable(CodeOf(status)) && !dropped) TERRANE_CO_RETURN_IF_ERROR(co_await DropNamed(command, added));
+    co_return status;
+  }
+  command.reply.Append("numIndexesBefore", static_cast<int32_t>(present.size()));
+  command.reply.Append("numIndexesAfter", static_cast<int32_t>(present.size() + added.size()));
+  if (added.empty()) command.reply.Append("note", "all indexes already exist");
+  co_return status;
+}
+
+// `chosen` is a name, a key, "*" or an array of names.
+absl::Status ChooseIndexes(const Indexes& present, ValueView chosen, std::vector<std::string>* names) {
+  if (chosen.type() == Type::kArray) {
+    for (const Field& one : Fields(chosen.AsDocument()))
+      TERRANE_RETURN_IF_ERROR(ChooseIndexes(present, one.value, names));
+    return absl::OkStatus();
+  }
+  const bool by_name = chosen.type() == Type::kString;
+  if (!by_name && chosen.type() != Type::kDocument)
+    return Error(Code::kTypeMismatch, "field 'dropIndexes.index' must be a name, a key or an array of names");
+  const bool all = by_name && chosen.AsString() == "*";
+  int found = 0;
+  for (size_t i = all ? 1 : 0; i < present.size(); ++i) {
+    if (!all && !(by_name ? present[i].name() == chosen.AsString() : SameKey(present[i].key(), chosen.AsDocument())))
+      continue;
+    if (i == 0) return Error(Code::kInvalidOptions, "cannot drop _id index");
+    if (std::find(names->begin(), names->end(), present[i].name()) == names->end()) names->push_back(present[i].name());
+    ++found;
+  }
+  if (all || found == 1) return absl::OkStatus();
+  if (found > 1) return Error(Code::kBadValue, found, " indexes have this key; name one of them");
+  return by_name ? Error(Code::kIndexNotFound, "index not found with name [", chosen.AsString(), "]")
+                 : Error(Code::kIndexNotFound, "can't find index with key: ", document::ToRelaxedJson(chosen));
+}
+
+}  // namespace
+
+Task CreateIndexes(Command& command) {
+  command.ReadCollection();
+  const std::vector<std::string_view> specs = command.Statements("indexes");
+  const bool lenient = command.arguments.Flag("ignoreUnknownIndexOptions");
+  command.arguments.Ignore({"commitQuorum"});
+  TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
+  Indexes wanted;
+  for (const std::string_view spec : specs) {
+    absl::StatusOr<v1::Index> index = ReadSpec(spec, lenient);
+    if (!index.ok()) co_return index.status();
+    wanted.push_back(*std::move(index));
+  }
+  // Another client may drop the collection, and begin to create it again, before the indexes are registered.
+  constexpr int kAttempts = 3;
+  for (int attempt = 1;; ++attempt) {
+    std::shared_ptr<const proxy::OpenCollection> collection;
+    TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
+    TERRANE_CO_RETURN_IF_ERROR(co_await Open(command, IfMissing::kCreate, &collection));
+    const absl::Status status = co_await BuildIndexes(command, wanted);
+    if (attempt == kAttempts || (!IsMissingCollection(status) && !absl::IsFailedPrecondition(status))) co_return status;
+  }
+}
+
+Task ListIndexes(Command& command) {
+  command.ReadCollection();
+  const CursorOptions options = ReadCursorOptions(command, INT64_MAX);
+  TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
+  Indexes present;
+  const absl::Status status = co_await FetchIndexes(command, &present);
+  if (IsMissingCollection(status)) co_return Error(Code::kNamespaceNotFound, "ns does not exist: ", command.collection);
+  TERRANE_CO_RETURN_IF_ERROR(status);
+  Documents specs;
+  for (const v1::Index& index : present) {
+    if (!HasFailed(index)) specs.push_back(SpecOf(index));
+  }
+  co_return co_await AnswerWithDocuments(command, specs, options);
+}
+
+Task DropIndexes(Command& command) {
+  command.ReadCollection();
+  command.arguments.Require("index");
+  TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
+  Indexes present;
+  const absl::Status status = co_await FetchIndexes(command, &present);
+  if (IsMissingCollection(status)) co_return Error(Code::kNamespaceNotFound, "ns not found ", command.collection);
+  TERRANE_CO_RETURN_IF_ERROR(status);
+  std::vector<std::string> names;
+  TERRANE_CO_RETURN_IF_ERROR(ChooseIndexes(present, *command.arguments.Any("index"), &names));
+  command.reply.Append("nIndexesWas", static_cast<int32_t>(present.size()));
+  co_return co_await DropNamed(command, names);
+}
+
+}  // namespace terrane::mongo

@@ -1,0 +1,100 @@
+// find, getMore, killCursors, count and distinct.
+#include <algorithm>
+
+#include "mongo/commands.h"
+#include "mongo/find_options.h"
+#include "mongo/local_pipeline.h"
+#include "mongo/reading.h"
+#include "mongo/variables.h"
+#include "proxy/distinct_pipeline.h"
+
+namespace terrane::mongo {
+
+Task Find(Command& command) {
+  Arguments& arguments = command.arguments;
+  command.ReadCollection();
+  Variables variables(command.variables, &arguments);
+  v1::FindRequest find;
+  find.set_collection(command.collection);
+  find.set_filter(variables.InFilter(arguments.Document("filter")));
+  find.set_projection(variables.InProjection(arguments.Document("projection")));
+  find.set_sort(ReadSort(arguments));
+  find.set_hint(ReadHint(arguments));
+  find.set_skip(arguments.Count("skip").value_or(0));
+  find.set_limit(arguments.Count("limit").value_or(0));
+  if (command.read.mode() != v1::LINEARIZABLE) *find.mutable_read() = command.read;
+  CursorOptions options;
+  options.single_batch = arguments.Flag("singleBatch");
+  options.batch_size =
+      arguments.Count("batchSize").value_or(options.single_batch && find.limit() > 0 ? find.limit() : kUsualFirstBatch);
+  options.never_expires = arguments.Flag("noCursorTimeout");
+  arguments.Ignore({"allowDiskUse", "allowPartialResults", "oplogReplay"});
+  arguments.Refuse({"tailable", "awaitData", "min", "max", "returnKey", "showRecordId"});
+  arguments.RefuseCollation();
+  TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
+  co_return co_await AnswerWithFind(command, find, options);
+}
+
+Task GetMore(Command& command) {
+  if (command.value.type() != Type::kInt64)
+    co_return Error(Code::kTypeMismatch, "getMore needs the id of a cursor, of type long");
+  command.arguments.Require("collection");
+  command.collection = StrCat(command.request.database, ".", command.arguments.Text("collection"));
+  int64_t batch_size = command.arguments.Count("batchSize").value_or(0);
+  if (batch_size == 0) batch_size = INT64_MAX;
+  TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
+  co_return co_await AnswerWithMore(command, command.value.AsInt64(), batch_size);
+}
+
+absl::Status KillCursors(Command& command) {
+  command.arguments.Require("cursors");
+  const std::string_view ids = command.arguments.Array("cursors");
+  TERRANE_RETURN_IF_ERROR(command.arguments.Finish());
+  ArrayBuilder killed;
+  ArrayBuilder not_found;
+  for (const Field& element : Fields(ids)) {
+    const std::optional<int64_t> id = element.value.ToInt64();
+    if (!id) return Error(Code::kTypeMismatch, "field 'killCursors.cursors.", element.name, "' must be of type long");
+    (command.shared.cursors.Kill(*id) ? killed : not_found).Add(*id);
+  }
+  command.reply.Append("cursorsKilled", killed).Append("cursorsNotFound", not_found);
+  command.reply.Append("cursorsAlive", ArrayBuilder()).Append("cursorsUnknown", ArrayBuilder());
+  return absl::OkStatus();
+}
+
+Task Count(Command& command) {
+  Arguments& arguments = command.arguments;
+  command.ReadCollection();
+  v1::FindRequest find;
+  find.set_filter(std::string(arguments.Document("query")));
+  find.set_skip(arguments.Count("skip").value_or(0));
+  const int64_t limit = arguments.Any("limit").value_or(ValueView()).ToInt64().value_or(0);  // its sign does not matter
+  find.set_limit(limit < 0 ? -std::max(limit, -INT64_MAX) : arguments.Count("limit").value_or(0));
+  arguments.Ignore({"hint", "fields"});
+  arguments.RefuseCollation();
+  TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
+  int64_t count = 0;
+  TERRANE_CO_RETURN_IF_ERROR(co_await CountMatches(command, find, &count));
+  command.reply.Append("n", Narrow(count));
+  co_return absl::OkStatus();
+}
+
+Task Distinct(Command& command) {
+  Arguments& arguments = command.arguments;
+  command.ReadCollection();
+  arguments.Require("key");
+  const absl::StatusOr<std::string> pipeline =
+      proxy::DistinctPipeline(arguments.Text("key"), arguments.Document("query"));
+  arguments.Fail(pipeline.status());
+  arguments.Ignore({"hint"});
+  arguments.RefuseCollation();
+  TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
+  Documents results;
+  TERRANE_CO_RETURN_IF_ERROR(co_await ReadAll(command, *pipeline, &results));
+  ArrayBuilder values;
+  for (const std::string& result : results) values.Add(FirstField(result).value);
+  command.reply.Append("values", values);
+  co_return absl::OkStatus();
+}
+
+}  // namespace terrane::mongo

@@ -1,0 +1,283 @@
+#include "mongo/reading.h"
+
+#include <utility>
+
+#include "document/bytes.h"
+#include "document/filter.h"
+#include "mongo/admin.h"
+#include "mongo/config_collections.h"
+#include "mongo/local_pipeline.h"
+
+namespace terrane::mongo {
+namespace {
+
+// Sets the results of a cursor.
+using StartCursor = std::function<void(Cursor*)>;
+
+Results& NewResults(Shared& shared, Cursor* cursor) {
+  cursor->results = std::make_shared<Results>(&shared.cursor_memory, &shared.statements);
+  return *cursor->results;
+}
+
+void StartFind(Shared& shared, v1::FindRequest find, Cursor* cursor) {
+  Results& results = NewResults(shared, cursor);
+  results.find = std::move(find);
+  shared.proxy.documents->Find(&results.find, cursor->results);
+}
+
+StartCursor StartPipeline(Command& command, std::string_view pipeline) {
+  return [&command, pipeline](Cursor* cursor) {
+    v1::AggregateRequest& request = NewResults(command.shared, cursor).aggregate;
+    request.set_collection(command.collection);
+    request.set_pipeline(std::string(pipeline));
+    *request.mutable_read() = command.read;
+    command.shared.proxy.documents->Aggregate(&request, cursor->results);
+  };
+}
+
+// Returns false if the cursor has no more documents.
+bool StartRest(Shared& shared, Cursor* cursor) {
+  std::optional<v1::FindRequest> rest = std::exchange(cursor->rest, std::nullopt);
+  if (rest) rest->set_resume_token(cursor->results->TokenAtLimit());
+  if (!rest || rest->resume_token().empty()) return false;
+  StartFind(shared, *std::move(rest), cursor);
+  return true;
+}
+
+Task AwaitPage(Command& command, Cursor* cursor) {
+  if (command.cancelled()) co_return absl::CancelledError("the proxy is shutting down");
+  const MonotonicTime began = Clock::System()->Now();
+  Timer::Id alarm = 0;
+  if (cursor->time_left) {
+    alarm = command.shared.timer.After(*cursor->time_left, [results = cursor->results] {
+      results->Abandon(Error(Code::kMaxTimeMsExpired, "operation exceeded time limit"));
+    });
+  }
+  command.awaited = cursor->results;
+  const absl::Status status =
+      co_await UntilDone([&](frames::Done done) { cursor->results->WhenMore(std::move(done)); });
+  command.awaited.reset();
+  if (cursor->time_left) {
+    command.shared.timer.Cancel(alarm);
+    *cursor->time_left -= Clock::System()->Now() - began;
+  }
+  co_return status;
+}
+
+// Leaves cursor->results null if the batch is the last one.
+Task FillBatch(Command& command, Cursor* cursor, Batch* batch) {
+  constexpr size_t kSmallBatchBytes = size_t{256} << 10;
+  Budget& budget = command.shared.answer_memory;
+  Budget::Share memory(&budget);
+  while (true) {
+    if (batch->may_be_short && budget.used() > budget.limit() / 2) batch->most_bytes = kSmallBatchBytes;
+    const absl::StatusOr<Results::Filled> filled = cursor->results->Fill(batch);
+    if (batch->bytes > 2 * kSmallBatchBytes && !memory.Resize(static_cast<int64_t>(batch->bytes))) {
+      co_return Error(Code::kExceededMemoryLimit, "too many large answers wait for their clients; try again later");
+    }
+    if (!filled.ok() || *filled == Results::Filled::kFull) co_return filled.status();
+    if (*filled == Results::Filled::kWaiting) {
+      TERRANE_CO_RETURN_IF_ERROR(co_await AwaitPage(command, cursor));
+    } else if (!StartRest(command.shared, cursor)) {
+      cursor->results.reset();
+      co_return absl::OkStatus();
+    }
+  }
+}
+
+Task FillFirstBatch(Command& command, const StartCursor& start, Cursor* cursor, Batch* batch) {
+  cursor->time_left = command.max_time;
+  while (true) {
+    start(cursor);
+    const absl::Status status = co_await FillBatch(command, cursor, batch);
+    if (!WasReplaced(command, status)) co_return status;
+    cursor->results->Abandon(status);
+    batch->documents.clear();
+    batch->bytes = 0;
+  }
+}
+
+void AppendBatch(Command& command, std::string_view name, const Documents& documents, int64_t id) {
+  const auto head = [](Type type, std::string_view field, std::string* out) {
+    document::AppendElementHead(static_cast<uint8_t>(type), field, out);
+  };
+  size_t bytes = command.collection.size() + 64;
+  for (const std::string& one : documents) bytes += one.size() + 10;
+  std::string cursor;
+  cursor.reserve(bytes);
+  document::OpenDocument(&cursor);
+  head(Type::kArray, name, &cursor);
+  const size_t array = document::OpenDocument(&cursor);
+  for (size_t i = 0; i < documents.size(); ++i) {
+    head(Type::kDocument, std::to_string(i), &cursor);
+    cursor += documents[i];
+  }
+  document::CloseDocument(array, &cursor);
+  head(Type::kInt64, "id", &cursor);
+  document::AppendLittle(id, &cursor);
+  head(Type::kString, "ns", &cursor);
+  cursor += Value::String(command.collection).view().bytes();
+  document::CloseDocument(0, &cursor);
+  command.reply.Append("cursor", ValueView(Type::kDocument, cursor));
+}
+
+absl::Status CheckCursorMemory(const Budget& memory) {
+  if (memory.used() <= memory.limit()) return absl::OkStatus();
+  return Error(Code::kExceededMemoryLimit, "the open cursors of this proxy hold more than ", memory.limit() >> 20,
+               " MiB; close those that are not read to their end");
+}
+
+Task AnswerWithCursor(Command& command, const StartCursor& start, const CursorOptions& options) {
+  auto cursor = std::make_shared<Cursor>();
+  Batch batch{.most_documents = options.batch_size, .may_be_short = !options.single_batch};
+  TERRANE_CO_RETURN_IF_ERROR(co_await FillFirstBatch(command, start, cursor.get(), &batch));
+  absl::StatusOr<int64_t> id = 0;
+  if (cursor->results != nullptr && !options.single_batch) {
+    TERRANE_CO_RETURN_IF_ERROR(CheckCursorMemory(command.shared.cursor_memory));
+    cursor->collection = command.collection;
+    cursor->session = command.session;
+    cursor->never_expires = options.never_expires;
+    id = command.shared.cursors.Add(cursor, Clock::System()->Now());
+  }
+  if (id.ok()) AppendBatch(command, "firstBatch", batch.documents, *id);
+  co_return id.status();
+}
+
+// Needs no cursor.
+Task AnswerWithFirstMatch(Command& command, const v1::FindRequest& find) {
+  v1::FindOneRequest request;
+  request.set_collection(find.collection());
+  request.set_filter(find.filter());
+  request.set_projection(find.projection());
+  if (find.has_read()) *request.mutable_read() = find.read();
+  request.set_in_steps(true);
+  while (true) {
+    v1::FindOneResponse response;
+    const absl::Status status = co_await command.Call(&proxy::DocumentHandlers::FindOne, request, &response);
+    if (!status.ok() && !WasReplaced(command, status)) co_return status;
+    if (status.ok() && response.resume_token().empty()) {
+      Documents found;
+      if (response.found()) found.push_back(std::move(*response.mutable_document()));
+      AppendBatch(command, "firstBatch", found, 0);
+      co_return status;
+    }
+    request.set_resume_token(response.resume_token());
+  }
+}
+
+Task AnswerWithMatches(Command& command, const v1::FindRequest& find, const CursorOptions& options) {
+  const StartCursor start = [&](Cursor* cursor) {
+    v1::FindRequest first = find;
+    const int64_t wanted = options.batch_size + 1;  // one more tells whether the cursor stays open
+    // A sort without an index cannot resume.
+    if (find.sort().empty() && (find.limit() == 0 || find.limit() > wanted)) {
+      first.set_limit(wanted);
+      cursor->rest = find;
+      cursor->rest->clear_skip();
+      if (find.limit() != 0) cursor->rest->set_limit(find.limit() - wanted);
+    }
+    StartFind(command.shared, std::move(first), cursor);
+  };
+  co_return co_await AnswerWithCursor(command, start, options);
+}
+
+// For a collection that no shard stores. It shows the cluster, or is empty; mistakes in the pipeline are still reported.
+Task ReadUnstored(Command& command, std::string_view pipeline, Documents* results) {
+  if (IsConfig(command.collection)) TERRANE_CO_RETURN_IF_ERROR(co_await ReadConfig(command, results));
+  co_return co_await RunLocally(command, pipeline, results);
+}
+
+}  // namespace
+
+CursorOptions ReadCursorOptions(Command& command, int64_t usual_batch_size) {
+  Arguments fields("cursor", command.arguments.Document("cursor"));
+  const CursorOptions options{.batch_size = fields.Count("batchSize").value_or(usual_batch_size)};
+  command.arguments.Fail(fields.Finish());
+  return options;
+}
+
+Task AnswerWithFind(Command& command, const v1::FindRequest& find, const CursorOptions& options) {
+  const bool one =
+      find.limit() == 1 && options.batch_size > 0 && find.skip() == 0 && find.sort().empty() && find.hint().empty();
+  Task stored = one ? AnswerWithFirstMatch(command, find) : AnswerWithMatches(command, find, options);
+  const absl::Status status = co_await std::move(stored);
+  if (!IsMissingCollection(status)) co_return status;
+  ArrayBuilder stages = StagesOfFind(find);
+  if (IsConfig(command.collection) && !find.projection().empty())
+    stages.Add(Builder().AppendDocument("$project", find.projection()));
+  const std::string pipeline = stages.Finish();
+  Documents documents;
+  TERRANE_CO_RETURN_IF_ERROR(co_await ReadUnstored(command, pipeline, &documents));
+  co_return co_await AnswerWithDocuments(command, documents, options);
+}
+
+Task AnswerWithPipeline(Command& command, std::string_view pipeline, const CursorOptions& options) {
+  const StartCursor start = StartPipeline(command, pipeline);
+  const absl::Status status = co_await AnswerWithCursor(command, start, options);
+  if (!IsMissingCollection(status)) co_return status;
+  Documents documents;
+  TERRANE_CO_RETURN_IF_ERROR(co_await ReadUnstored(command, pipeline, &documents));
+  co_return co_await AnswerWithDocuments(command, documents, options);
+}
+
+Task AnswerWithDocuments(Command& command, Documents& documents, const CursorOptions& options) {
+  const StartCursor start = [&](Cursor* cursor) {
+    v1::FindResponse page;
+    for (std::string& one : documents) page.add_documents(std::move(one));
+    NewResults(command.shared, cursor).WriteAndFinish(std::move(page), absl::OkStatus());
+  };
+  co_return co_await AnswerWithCursor(command, start, options);
+}
+
+Task AnswerWithMore(Command& command, int64_t id, int64_t batch_size) {
+  Cursors& cursors = command.shared.cursors;
+  const absl::StatusOr<std::shared_ptr<Cursor>> borrowed = cursors.Borrow(id, command.collection);
+  if (!borrowed.ok()) co_return borrowed.status();
+  Cursor* const cursor = borrowed->get();
+  Batch batch{.most_documents = batch_size};
+  absl::Status status = cursor->rest ? CheckCursorMemory(command.shared.cursor_memory) : absl::OkStatus();
+  if (status.ok()) status = co_await FillBatch(command, cursor, &batch);
+  const bool stays_open = status.ok() && cursor->results != nullptr;
+  if (stays_open) {
+    cursors.GiveBack(id, Clock::System()->Now());
+  } else {
+    cursors.Kill(id);
+  }
+  if (status.ok()) AppendBatch(command, "nextBatch", batch.documents, stays_open ? id : 0);
+  const bool gone = IsMissingCollection(status) || MessageOf(status).starts_with("the resume token is not one of this");
+  co_return gone ? Error(Code::kQueryPlanKilled, "collection ", command.collection, " was dropped or renamed") : status;
+}
+
+Task ReadAll(Command& command, std::string_view pipeline, Documents* results) {
+  const StartCursor start = StartPipeline(command, pipeline);
+  Cursor cursor;
+  Batch batch{.may_be_short = false};
+  const absl::Status status = co_await FillFirstBatch(command, start, &cursor, &batch);
+  if (IsMissingCollection(status)) co_return co_await ReadUnstored(command, pipeline, results);
+  if (status.ok() && cursor.results != nullptr) {
+    co_return Error(Code::kBsonObjectTooLarge, "the result of ", command.name,
+                    " has more than 16 MiB; use an aggregation with $group");
+  }
+  *results = std::move(batch.documents);
+  co_return status;
+}
+
+Task CountMatches(Command& command, const v1::FindRequest& find, int64_t* count) {
+  ArrayBuilder stages = StagesOfFind(find);
+  if (stages.size() == 0) {  // the shards know this number without reading documents
+    v1::CountRequest request;
+    v1::CountResponse response;
+    request.set_collection(command.collection);
+    *request.mutable_read() = command.read;
+    const absl::Status status = co_await command.Call(&proxy::DocumentHandlers::Count, request, &response);
+    *count = response.count();
+    if (!IsMissingCollection(status)) co_return status;
+  }
+  const std::string pipeline = stages.Add(Object("$count", "n")).Finish();
+  Documents results;
+  const absl::Status status = co_await ReadAll(command, pipeline, &results);
+  *count = results.empty() ? 0 : FirstField(results.front()).value.ToInt64().value_or(0);
+  co_return status;
+}
+
+}  // namespace terrane::mongo

@@ -1,0 +1,37 @@
+// Starts finds and aggregations, and answers with their documents in batches.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string_view>
+
+#include "mongo/command.h"
+
+namespace terrane::mongo {
+
+inline constexpr int64_t kUsualFirstBatch = 101;
+
+struct CursorOptions {
+  int64_t batch_size = kUsualFirstBatch;
+  bool single_batch = false;
+  bool never_expires = false;
+};
+// Reads the field `cursor` of the command: {batchSize}.
+CursorOptions ReadCursorOptions(Command& command, int64_t usual_batch_size = kUsualFirstBatch);
+
+// Each of these answers with the first batch of command.collection. A missing collection is an empty one.
+Task AnswerWithFind(Command& command, const v1::FindRequest& find, const CursorOptions& options);
+Task AnswerWithPipeline(Command& command, std::string_view pipeline, const CursorOptions& options);
+Task AnswerWithDocuments(Command& command, Documents& documents, const CursorOptions& options);
+
+// Answers with the next batch of an open cursor.
+Task AnswerWithMore(Command& command, int64_t id, int64_t batch_size);
+
+// Runs a pipeline over command.collection to its end. BSONObjectTooLarge: the results do not fit into one answer.
+Task ReadAll(Command& command, std::string_view pipeline, Documents* results);
+
+// How many documents this find would return.
+Task CountMatches(Command& command, const v1::FindRequest& find, int64_t* count);
+
+}  // namespace terrane::mongo

@@ -1,0 +1,98 @@
+#include "mongo/report_stages.h"
+
+#include "mongo/admin.h"
+#include "mongo/index_specs.h"
+#include "mongo/sizes.h"
+
+namespace terrane::mongo {
+namespace {
+
+Task ReportSizes(Command& command, std::string_view options, Documents* documents) {
+  Arguments fields("$collStats", options);
+  Arguments of_storage("storageStats", fields.Document("storageStats"));
+  const int64_t scale = ReadScale(of_storage);
+  fields.Fail(of_storage.status());
+  fields.Ignore({"count", "latencyStats", "queryExecStats"});
+  TERRANE_CO_RETURN_IF_ERROR(fields.Finish());
+  CollectionSizes sizes;
+  TERRANE_CO_RETURN_IF_ERROR(co_await MeasureCollection(command, &sizes));
+  for (const auto& [shard, size] : sizes.shards) {
+    Builder report = Object("ns", command.collection).Append("shard", shard).Append("host", command.shared.address);
+    report.Append("localTime", Value::Date(Clock::System()->Wall().count()));
+    if (fields.Any("storageStats")) report.Append("storageStats", StorageStats(size, sizes.indexes, scale));
+    if (fields.Any("count")) report.Append("count", Narrow(size.documents));
+    documents->push_back(report.Finish());
+  }
+  co_return absl::OkStatus();
+}
+
+Task ReportIndexes(Command& command, Documents* documents) {
+  std::vector<v1::Index> indexes;
+  const absl::Status status = co_await FetchIndexes(command, &indexes);
+  for (const v1::Index& index : indexes) {
+    if (index.state() == v1::Index::FAILED) continue;
+    Builder report =
+        Object("name", index.name()).AppendDocument("key", index.key()).Append("host", command.shared.address);
+    report.AppendDocument("spec", SpecOf(index));
+    if (index.state() == v1::Index::BUILDING) report.Append("building", true);
+    documents->push_back(report.Finish());
+  }
+  co_return IsMissingCollection(status) ? absl::OkStatus() : status;
+}
+
+Task ReportDistribution(Command& command, Documents* documents) {
+  v1::ListChunksRequest request;
+  v1::ListChunksResponse response;
+  TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, request, &response));
+  const auto routes = command.shared.proxy.routes->Get();
+  std::map<std::string, std::map<std::string, Size>> collections;
+  for (const v1::ChunkInfo& chunk : response.chunks()) {
+    const routing::CollectionRoutes* collection = routes->FindCollection(chunk.collection());
+    if (collection == nullptr || collection->unsharded || !chunk.has_digest()) continue;
+    collections[chunk.collection()][chunk.chunk().shard()].Add(chunk);
+  }
+  for (const auto& [name, sizes] : collections) {
+    ArrayBuilder shards;
+    for (const auto& [shard, size] : sizes) {
+      shards.Add(Object("shardName", shard)
+                     .Append("numOwnedDocuments", Narrow(size.documents))
+                     .Append("ownedSizeBytes", Narrow(size.bytes)));
+    }
+    documents->push_back(Object("ns", name).Append("shards", shards).Finish());
+  }
+  co_return absl::OkStatus();
+}
+
+// The commands of drivers that run on this proxy.
+void ReportCommands(Shared& shared, Documents* documents) {
+  std::lock_guard lock(shared.peers_mutex);
+  for (const Peer* peer : shared.peers) {
+    const char* const name = peer->running.load(std::memory_order_relaxed);
+    if (name == nullptr) continue;
+    const MonotonicTime since = peer->running_since.load(std::memory_order_relaxed);
+    const int64_t microseconds = (Clock::System()->Now() - since) / std::chrono::microseconds(1);
+    Builder report = Object("type", "op").Append("host", shared.address).Append("desc", StrCat("conn", peer->id));
+    report.Append("connectionId", peer->id).Append("client", peer->address).Append("appName", peer->application);
+    report.Append("active", true).Append("op", "command").Append("command", Object(name, 1));
+    report.Append("secs_running", microseconds / 1'000'000).Append("microsecs_running", microseconds);
+    documents->push_back(report.Finish());
+  }
+}
+
+}  // namespace
+
+bool IsReportStage(std::string_view name) {
+  return name == "$collStats" || name == "$indexStats" || name == "$currentOp" || name == "$shardedDataDistribution";
+}
+
+Task Report(Command& command, const Field& stage, Documents* documents) {
+  if (stage.value.type() != Type::kDocument)
+    co_return Error(Code::kTypeMismatch, stage.name, " needs an object, such as {}");
+  if (stage.name == "$collStats") co_return co_await ReportSizes(command, stage.value.AsDocument(), documents);
+  if (stage.name == "$indexStats") co_return co_await ReportIndexes(command, documents);
+  if (stage.name == "$shardedDataDistribution") co_return co_await ReportDistribution(command, documents);
+  ReportCommands(command.shared, documents);
+  co_return absl::OkStatus();
+}
+
+}  // namespace terrane::mongo

@@ -1,0 +1,77 @@
+// The documents of a running find or aggregation that the client has not fetched yet. The statement pauses while two
+// pages wait here.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <mutex>
+#include <string>
+#include <vector>
+
+#include "common/budget.h"
+#include "common/call_counter.h"
+#include "mongo/bson.h"
+#include "proxy/find_stream.h"
+
+namespace terrane::mongo {
+
+// The documents of one answer.
+struct Batch {
+  int64_t most_documents = INT64_MAX;
+  size_t most_bytes = size_t{16} << 20;  // the first document may have more
+  bool may_be_short = true;              // the client fetches the rest later
+  Documents documents;
+  size_t bytes = 0;
+};
+
+// Thread-safe.
+class Results final : public proxy::FindStream {
+ public:
+  // `running` counts this object until its statement has finished. Both must live until then, and until Abandon.
+  Results(Budget* memory, CallCounter* running);
+
+  // The statement refers to its request, so the request lives here.
+  v1::FindRequest find;
+  v1::AggregateRequest aggregate;
+
+  enum class Filled {
+    kFull,     // more documents may follow
+    kWaiting,  // the next page has not arrived
+    kEnded,    // the batch has the last document
+  };
+  // Moves documents into the batch. An error is that of the statement, or the reason given to Abandon.
+  absl::StatusOr<Filled> Fill(Batch* batch);
+  // Calls `done` when Fill no longer returns kWaiting. One caller at a time.
+  void WhenMore(frames::Done done);
+  // Ends the statement and frees the documents.
+  void Abandon(absl::Status why);
+  // After kEnded: the resume token, if the find has ended at its limit. Empty: there are no more matches.
+  std::string TokenAtLimit();
+
+  const frames::Call& call() const override { return call_; }
+  void WriteThen(v1::FindResponse page, std::function<void(bool)> then) override;
+  void WriteAndFinish(v1::FindResponse page, absl::Status status) override;
+  void Finish(absl::Status status) override { WriteAndFinish({}, std::move(status)); }
+
+ private:
+  struct Page {
+    v1::FindResponse response;
+    std::function<void(bool)> taken;  // null for the last page
+    int next = 0;                     // the first document that is still here; there is at least one
+  };
+  // REQUIRES: mutex_. Returns false if the page is not needed.
+  bool Keep(v1::FindResponse* response, const std::function<void(bool)>& taken);
+
+  frames::Call call_{std::nullopt};
+  std::mutex mutex_;
+  CallCounter* running_;  // null: the statement has finished
+  Budget::Share memory_;
+  std::deque<Page> pages_;
+  int64_t bytes_ = 0;     // of pages_
+  int64_t received_ = 0;  // documents
+  std::string token_;     // of the last page
+  absl::Status error_;
+  frames::Done waiter_;
+};
+
+}  // namespace terrane::mongo

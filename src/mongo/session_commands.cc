@@ -1,0 +1,107 @@
+// The handshake, and the commands about connections and sessions.
+#include <set>
+#include <utility>
+
+#include "common/logging.h"
+#include "document/extended_json.h"
+#include "document/limits.h"
+#include "mongo/commands.h"
+#include "mongo/versions.h"
+
+namespace terrane::mongo {
+namespace {
+
+constexpr int32_t kSessionMinutes = Sessions::kLifetime.count();
+
+absl::Status Introduce(Command& command, std::string_view client) {
+  constexpr size_t kLongestDescription = 1024;
+  if (client.size() > kLongestDescription)
+    return Error(Code::kBadValue, "field 'client' has more than ", kLongestDescription, " bytes");
+  if (std::exchange(command.peer.introduced, true)) {
+    return Error(Code::kClientMetadataCannotBeMutated,
+                 "The client metadata document may only be sent in the first hello");
+  }
+  LogInfo("mongo", "a driver has connected",
+          {{"client", command.peer.address}, {"about", document::ToRelaxedJson(client)}});
+  const std::optional<ValueView> name = document::FindField(client, "application.name");
+  std::lock_guard lock(command.shared.peers_mutex);
+  if (name && name->type() == Type::kString) command.peer.application = name->AsString();
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::set<std::string_view>> NamedSessions(Command& command) {
+  std::set<std::string_view> sessions;
+  for (const std::string_view lsid : command.arguments.DocumentList(command.name)) {
+    TERRANE_ASSIGN_OR_RETURN(const std::string_view session, SessionOf(lsid));
+    sessions.insert(session);
+  }
+  TERRANE_RETURN_IF_ERROR(command.arguments.status());
+  return sessions;
+}
+
+}  // namespace
+
+absl::Status Hello(Command& command) {
+  if (const std::string_view client = command.arguments.Document("client"); !client.empty())
+    TERRANE_RETURN_IF_ERROR(Introduce(command, client));
+  Builder& reply = command.reply;
+  reply.Append(command.name == "hello" ? "isWritablePrimary" : "ismaster", true);
+  if (command.arguments.Flag("helloOk")) reply.Append("helloOk", true);
+  reply.Append("msg", "isdbgrid");  // so drivers take this server for a mongos
+  reply.Append("maxBsonObjectSize", static_cast<int32_t>(document::kMaxDocumentBytes));
+  reply.Append("maxMessageSizeBytes", kMaxMessageBytes).Append("maxWriteBatchSize", kMaxStatements);
+  reply.Append("localTime", Value::Date(Clock::System()->Wall().count()));
+  reply.Append("logicalSessionTimeoutMinutes", kSessionMinutes).Append("connectionId", command.peer.id);
+  reply.Append("minWireVersion", kLeastWireVersion)
+      .Append("maxWireVersion", kGreatestWireVersion)
+      .Append("readOnly", false);
+  if (command.arguments.Flag("loadBalanced")) reply.Append("serviceId", Value::ObjectId(command.shared.service_id));
+  return command.arguments.status();
+}
+
+absl::Status ConnectionStatus(Command& command) {
+  Builder users = Object("authenticatedUsers", ArrayBuilder()).Append("authenticatedUserRoles", ArrayBuilder());
+  if (command.arguments.Flag("showPrivileges")) users.Append("authenticatedUserPrivileges", ArrayBuilder());
+  command.reply.Append("authInfo", users);
+  return command.arguments.status();
+}
+
+absl::Status UsersInfo(Command& command) {
+  command.reply.Append("users", ArrayBuilder());
+  return absl::OkStatus();
+}
+
+absl::Status WhatsMyUri(Command& command) {
+  command.reply.Append("you", command.peer.address);
+  return absl::OkStatus();
+}
+
+absl::Status StartSession(Command& command) {
+  command.reply.Append("id", Object("id", Value::Binary(NewUniqueBytes(), /*subtype=*/4)))
+      .Append("timeoutMinutes", kSessionMinutes);
+  return absl::OkStatus();
+}
+
+absl::Status EndSessions(Command& command) {
+  TERRANE_ASSIGN_OR_RETURN(const auto sessions, NamedSessions(command));
+  for (const std::string_view session : sessions) command.shared.sessions.End(session);
+  command.shared.cursors.KillIf([&](const Cursor& cursor) { return sessions.contains(cursor.session); });
+  return absl::OkStatus();
+}
+
+absl::Status KillSessions(Command& command) {
+  TERRANE_ASSIGN_OR_RETURN(const auto sessions, NamedSessions(command));
+  if (sessions.empty()) return KillAllSessions(command);
+  command.shared.cursors.KillIf([&](const Cursor& cursor) { return sessions.contains(cursor.session); });
+  return absl::OkStatus();
+}
+
+absl::Status KillAllSessions(Command& command) {
+  // A list of users names no session, because there are no users.
+  const bool all = command.arguments.DocumentList(command.name).empty();
+  TERRANE_RETURN_IF_ERROR(command.arguments.status());
+  if (all) command.shared.cursors.KillIf([](const Cursor& cursor) { return !cursor.session.empty(); });
+  return absl::OkStatus();
+}
+
+}  // namespace terrane::mongo

@@ -1,0 +1,178 @@
+// The commands of mongosh's `sh`. They split and move the real chunks.
+#include "mongo/admin.h"
+#include "mongo/chunk_bounds.h"
+#include "mongo/commands.h"
+#include "mongo/config_collections.h"
+#include "mongo/index_specs.h"
+
+namespace terrane::mongo {
+namespace {
+
+// These commands have the full name of the collection as their value.
+void ReadFullName(Command& command) {
+  command.collection = command.arguments.Text(command.name);
+  command.arguments.Fail(CheckNamespace(command.collection));
+}
+
+Task OpenWithNewRoutes(Command& command, std::shared_ptr<const proxy::OpenCollection>* collection) {
+  TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
+  TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
+  co_return co_await Open(command, IfMissing::kFail, collection);
+}
+
+// An encoded key in the chunk that `find` or `bounds` names.
+absl::StatusOr<std::string> KeyInChunk(Command& command, const proxy::OpenCollection& collection) {
+  const std::string_view find = command.arguments.Document("find");
+  const std::vector<std::string_view> bounds = command.arguments.DocumentList("bounds");
+  TERRANE_RETURN_IF_ERROR(command.arguments.status());
+  if (bounds.size() != (find.empty() ? 2 : 0))
+    return Error(Code::kBadValue, command.name, " needs either find, or bounds: [min, max]");
+  if (!find.empty()) {
+    TERRANE_ASSIGN_OR_RETURN(const document::Filter filter, document::Filter::Parse(find));
+    if (auto key = collection.pattern.FilterTargets(filter).shard_key) return *std::move(key);
+    return Error(Code::kShardKeyNotFound, "find must have a value for each field of the shard key ",
+                 collection.pattern.ToString());
+  }
+  TERRANE_ASSIGN_OR_RETURN(std::string min, ReadBound(collection.pattern, bounds[0]));
+  const auto map = command.shared.proxy.routes->Get();
+  const routing::ChunkRoute* route = map->Find(collection.id, min);
+  if (route != nullptr && route->range.min == min &&
+      SameKey(ShowBound(collection.pattern, route->range.max), bounds[1]))
+    return min;
+  return Error(Code::kBadValue, "no chunk has these bounds; config.chunks lists them");
+}
+
+absl::Status CheckSharded(const Command& command, const proxy::OpenCollection& collection) {
+  if (!collection.unsharded) return absl::OkStatus();
+  return Error(Code::kNamespaceNotSharded, command.collection,
+               " is not sharded; use shardCollection or moveCollection");
+}
+
+// Ends when the move has ended, so that the chunk is free for the next one.
+Task Move(Command& command, CollectionId collection, const std::string& key, std::string_view to) {
+  const auto map = command.shared.proxy.routes->Get();
+  if (const routing::ChunkRoute* route = map->Find(collection, key); route != nullptr && route->shard == to)
+    co_return absl::OkStatus();
+  v1::MoveChunkRequest request;
+  v1::MoveChunkResponse begun;
+  request.set_collection(command.collection);
+  request.set_key(key);
+  request.set_target(std::string(to));
+  TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, request, &begun));
+  v1::ShowMigrationRequest show;
+  v1::ShowMigrationResponse shown;
+  show.set_id(begun.migration().id());
+  while (shown.migration().stage() != v1::Migration::DONE) {
+    TERRANE_CO_RETURN_IF_ERROR(co_await command.PauseBeforeAskingAgain());
+    TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, show, &shown));
+    if (shown.migration().stage() == v1::Migration::ABORTED) {
+      co_return Error(Code::kOperationFailed, "move ", show.id(), " was aborted: ", shown.migration().reason());
+    }
+  }
+  command.reply.Append("millis", Narrow((Clock::System()->Now() - command.began) / std::chrono::milliseconds(1)));
+  command.reply.Append("move", Narrow(static_cast<int64_t>(show.id())));
+  co_return absl::OkStatus();
+}
+
+}  // namespace
+
+Task ShardCollection(Command& command) {
+  Arguments& arguments = command.arguments;
+  ReadFullName(command);
+  arguments.Fail(CheckNewName(command.collection));
+  arguments.Require("key");
+  v1::CreateCollectionRequest create;
+  create.set_name(command.collection);
+  create.set_shard_key(std::string(arguments.Document("key")));
+  create.set_chunks(
+      static_cast<int32_t>(std::min<int64_t>(arguments.Count("numInitialChunks").value_or(0), INT32_MAX)));
+  if (create.shard_key().empty())
+    arguments.Fail(Error(Code::kBadValue, "field 'shardCollection.key' needs at least one field"));
+  if (arguments.Flag("unique")) {
+    arguments.Fail(Error(Code::kNotImplemented,
+                         "option 'unique' of shardCollection is not supported; create a unique index afterwards"));
+  }
+  arguments.Refuse({"timeseries", "presplitHashedZones"});
+  arguments.RefuseCollation();
+  TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
+  command.reply.Append("collectionsharded", command.collection);
+  v1::CreateCollectionResponse response;
+  const absl::Status created = co_await ChangeCollections(command, create, &response);
+  if (!absl::IsAlreadyExists(created)) co_return created;
+  v1::ShardCollectionRequest shard;
+  shard.set_name(create.name());
+  shard.set_shard_key(create.shard_key());
+  shard.set_chunks(create.chunks());
+  co_return co_await ChangeCollections(command, shard, &response);
+}
+
+Task Split(Command& command) {
+  ReadFullName(command);
+  const std::string_view middle = command.arguments.Document("middle");
+  if (middle.empty()) command.arguments.Ignore({"find", "bounds"});  // KeyInChunk reads them
+  std::shared_ptr<const proxy::OpenCollection> collection;
+  TERRANE_CO_RETURN_IF_ERROR(co_await OpenWithNewRoutes(command, &collection));
+  TERRANE_CO_RETURN_IF_ERROR(CheckSharded(command, *collection));
+  const absl::StatusOr<std::string> key =
+      middle.empty() ? KeyInChunk(command, *collection) : ReadBound(collection->pattern, middle);
+  if (!key.ok()) co_return key.status();
+  if (!middle.empty() && key->empty())
+    co_return Error(Code::kBadValue, "middle is the least key, where a chunk begins already");
+  v1::SplitChunkRequest request;
+  v1::SplitChunkResponse response;
+  request.set_collection(command.collection);
+  request.set_key(*key);
+  if (!middle.empty()) request.set_at(*key);
+  co_return co_await CallAdmin(command, request, &response);
+}
+
+Task MoveChunk(Command& command) {
+  ReadFullName(command);
+  command.arguments.Require("to");
+  const std::string_view to = command.arguments.Text("to");
+  command.arguments.Ignore({"find", "bounds"});  // KeyInChunk reads them
+  command.arguments.Ignore({"_secondaryThrottle", "_waitForDelete", "forceJumbo"});
+  std::shared_ptr<const proxy::OpenCollection> collection;
+  TERRANE_CO_RETURN_IF_ERROR(co_await OpenWithNewRoutes(command, &collection));
+  TERRANE_CO_RETURN_IF_ERROR(CheckSharded(command, *collection));
+  const absl::StatusOr<std::string> key = KeyInChunk(command, *collection);
+  if (!key.ok()) co_return key.status();
+  co_return co_await Move(command, collection->id, *key, to);
+}
+
+Task MoveCollection(Command& command) {
+  ReadFullName(command);
+  command.arguments.Require("toShard");
+  const std::string_view to = command.arguments.Text("toShard");
+  std::shared_ptr<const proxy::OpenCollection> collection;
+  TERRANE_CO_RETURN_IF_ERROR(co_await OpenWithNewRoutes(command, &collection));
+  if (!collection->unsharded)
+    co_return Error(Code::kIllegalOperation, command.collection, " is sharded; move its chunks with moveChunk");
+  const std::string least_key;
+  co_return co_await Move(command, collection->id, least_key, to);
+}
+
+Task ListShards(Command& command) {
+  command.collection = "config.shards";
+  Documents documents;
+  TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
+  TERRANE_CO_RETURN_IF_ERROR(co_await ReadConfig(command, &documents));
+  ArrayBuilder shards;
+  for (const std::string& shard : documents) shards.AddDocument(shard);
+  command.reply.Append("shards", shards);
+  co_return absl::OkStatus();
+}
+
+// Every database can have sharded collections.
+absl::Status EnableSharding(Command& command) {
+  command.arguments.Refuse({"primaryShard"});
+  return command.arguments.Finish();
+}
+
+// Terrane moves chunks only when it is told to.
+absl::Status BalancerStatus(Command& command) {
+  command.reply.Append("mode", "off").Append("inBalancerRound", false).Append("numBalancerRounds", int64_t{0});
+  return absl::OkStatus();
+}
+
+}  // namespace terrane::mongo

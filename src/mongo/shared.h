@@ -1,0 +1,66 @@
+// What all connections of a gateway share. Everything is thread-safe.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <functional>
+#include <mutex>
+#include <set>
+#include <string>
+
+#include "common/budget.h"
+#include "common/executor.h"
+#include "common/timer.h"
+#include "document/object_id.h"
+#include "mongo/cursors.h"
+#include "mongo/sessions.h"
+#include "mongo/task.h"
+#include "proxy/entrance.h"
+
+namespace terrane::mongo {
+
+class Command;
+
+// What a command does, as serverStatus counts it.
+enum class Kind { kInsert, kQuery, kUpdate, kDelete, kGetMore, kCommand };
+inline constexpr std::array<std::string_view, 6> kKindNames = {"insert", "query",   "update",
+                                                               "delete", "getmore", "command"};
+
+// The other end of a connection.
+struct Peer {
+  int32_t id = 0;
+  std::string address;
+  bool introduced = false;                    // it has described itself in a hello
+  std::string application;                    // written under Shared::peers_mutex
+  std::atomic<const char*> running{nullptr};  // name of its command; null: there is none
+  std::atomic<MonotonicTime> running_since{};
+};
+
+struct Shared {
+  proxy::Entrance proxy;
+  std::string address;  // on which the gateway listens
+  std::string version;  // this one and the next: of Terrane
+  std::string commit;
+  std::function<Task(Command&)> run;
+  const std::string service_id = document::GenerateObjectId();
+  const MonotonicTime started = Clock::System()->Now();
+
+  Budget request_memory{int64_t{512} << 20};  // for large requests
+  Budget answer_memory{
+      int64_t{512} << 20};  // for batches that are being filled, and answers that wait for their client
+  Budget cursor_memory{int64_t{1} << 30};
+  CallCounter statements{""};  // that fill cursors
+  Cursors cursors;
+  Sessions sessions;
+  Timer timer;
+  Executor workers{"mongo", 8};  // for calls to the metadata service
+
+  std::mutex peers_mutex;
+  std::set<const Peer*> peers;
+  std::atomic<int32_t> connections_made{0};
+  std::array<std::atomic<int64_t>, kKindNames.size()> commands{};
+  std::atomic<int64_t> bytes_in{0};
+  std::atomic<int64_t> bytes_out{0};
+};
+
+}  // namespace terrane::mongo

@@ -1,0 +1,88 @@
+// listDatabases, dbStats and collStats. A database exists while it has a collection.
+#include "mongo/admin.h"
+#include "mongo/commands.h"
+#include "mongo/config_collections.h"
+#include "mongo/local_pipeline.h"
+#include "mongo/sizes.h"
+
+namespace terrane::mongo {
+namespace {
+
+struct DatabaseSize : Size {
+  int64_t collections = 0;
+  int64_t indexes = 0;
+};
+
+// The chunks of shards that do not answer are left out.
+Task MeasureDatabases(Command& command, std::map<std::string, DatabaseSize>* databases) {
+  v1::ListCollectionsRequest request;
+  v1::ListCollectionsResponse response;
+  TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, request, &response));
+  for (const v1::CollectionInfo& info : response.collections()) {
+    DatabaseSize& size = (*databases)[std::string(DatabaseOf(info.collection().name()))];
+    ++size.collections;
+    size.indexes += 1 + info.collection().indexes_size();
+    size.documents += info.documents();
+    size.bytes += info.bytes();
+  }
+  co_return absl::OkStatus();
+}
+
+}  // namespace
+
+Task ListDatabases(Command& command) {
+  const std::string_view filter = command.arguments.Document("filter");
+  const bool name_only = command.arguments.Flag("nameOnly");
+  command.arguments.Ignore({"authorizedDatabases"});
+  TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
+  std::map<std::string, DatabaseSize> databases;
+  TERRANE_CO_RETURN_IF_ERROR(co_await MeasureDatabases(command, &databases));
+  Documents entries;
+  for (const auto& [name, size] : databases) {
+    entries.push_back(Object("name", name).Append("sizeOnDisk", size.bytes).Append("empty", false).Finish());
+  }
+  TERRANE_CO_RETURN_IF_ERROR(KeepMatches(filter, &entries));
+  ArrayBuilder listed;
+  int64_t bytes = 0;
+  for (const std::string& entry : entries) {
+    listed.AddDocument(name_only ? Builder().AppendElement(FirstField(entry).element).Finish() : entry);
+    bytes += FindDirect(entry, "sizeOnDisk")->AsInt64();
+  }
+  command.reply.Append("databases", listed);
+  if (!name_only) command.reply.Append("totalSize", bytes).Append("totalSizeMb", bytes >> 20);
+  co_return absl::OkStatus();
+}
+
+Task DbStats(Command& command) {
+  const int64_t scale = ReadScale(command.arguments);
+  TERRANE_CO_RETURN_IF_ERROR(command.arguments.status());
+  std::map<std::string, DatabaseSize> databases;
+  TERRANE_CO_RETURN_IF_ERROR(co_await MeasureDatabases(command, &databases));
+  const DatabaseSize& size = databases[std::string(command.request.database)];
+  const Value bytes = Narrow(size.bytes / scale);
+  Builder& reply = command.reply;
+  reply.Append("db", command.request.database).Append("collections", Narrow(size.collections)).Append("views", 0);
+  reply.Append("objects", Narrow(size.documents)).Append("avgObjSize", Narrow(size.Average()));
+  reply.Append("dataSize", bytes).Append("storageSize", bytes).Append("totalSize", bytes);
+  reply.Append("indexes", Narrow(size.indexes)).Append("indexSize", 0).Append("scaleFactor", Narrow(scale));
+  co_return absl::OkStatus();
+}
+
+Task CollStats(Command& command) {
+  command.ReadCollection();
+  const int64_t scale = ReadScale(command.arguments);
+  TERRANE_CO_RETURN_IF_ERROR(command.arguments.status());
+  CollectionSizes sizes;
+  std::shared_ptr<const proxy::OpenCollection> collection;
+  absl::Status status = co_await Open(command, IfMissing::kFail, &collection);
+  if (status.ok()) status = co_await MeasureCollection(command, &sizes);
+  if (!status.ok() && !IsMissingCollection(status)) co_return status;
+  Builder shards;
+  for (const auto& [shard, size] : sizes.shards) shards.Append(shard, StorageStats(size, sizes.indexes, scale));
+  command.reply = StorageStats(sizes.total, sizes.indexes, scale);
+  command.reply.Append("ns", command.collection).Append("sharded", collection != nullptr && !collection->unsharded);
+  command.reply.Append("nchunks", Narrow(sizes.total.chunks)).Append("shards", shards);
+  co_return absl::OkStatus();
+}
+
+}  // namespace terrane::mongo

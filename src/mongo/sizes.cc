@@ -1,0 +1,42 @@
+#include "mongo/sizes.h"
+
+#include "mongo/admin.h"
+#include "mongo/index_specs.h"
+
+namespace terrane::mongo {
+
+Task MeasureCollection(Command& command, CollectionSizes* sizes) {
+  TERRANE_CO_RETURN_IF_ERROR(co_await FetchIndexes(command, &sizes->indexes));
+  std::erase_if(sizes->indexes, [](const v1::Index& index) { return index.state() == v1::Index::FAILED; });
+  v1::ListChunksRequest request;
+  v1::ListChunksResponse response;
+  request.set_collection(command.collection);
+  TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, request, &response));
+  for (const v1::ChunkInfo& chunk : response.chunks()) {
+    if (!chunk.has_digest()) co_return Unavailable("shard ", chunk.chunk().shard(), " does not answer");
+    sizes->total.Add(chunk);
+    sizes->shards[chunk.chunk().shard()].Add(chunk);
+  }
+  co_return absl::OkStatus();
+}
+
+int64_t ReadScale(Arguments& arguments) {
+  const int64_t scale = arguments.Count("scale").value_or(1);
+  if (scale == 0) arguments.Fail(Error(Code::kBadValue, "scale must be 1 or greater"));
+  return scale;
+}
+
+Builder StorageStats(const Size& size, const std::vector<v1::Index>& indexes, int64_t scale) {
+  Builder index_sizes;
+  for (const v1::Index& index : indexes) index_sizes.Append(index.name(), 0);
+  const Value bytes = Narrow(size.bytes / scale);
+  Builder stats =
+      Object("count", Narrow(size.documents)).Append("size", bytes).Append("avgObjSize", Narrow(size.Average()));
+  stats.Append("storageSize", bytes).Append("totalSize", bytes).Append("capped", false);
+  stats.Append("nindexes", static_cast<int32_t>(indexes.size()))
+      .Append("indexSizes", index_sizes)
+      .Append("totalIndexSize", 0);
+  return stats.Append("scaleFactor", Narrow(scale));
+}
+
+}  // namespace terrane::mongo

@@ -1,0 +1,41 @@
+// The sizes of collections, from the running digests of their chunks. They count documents and keys before compression.
+// The shards do not measure indexes, so those have the size 0.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "mongo/command.h"
+#include "terrane/v1/cluster.pb.h"
+
+namespace terrane::mongo {
+
+struct Size {
+  void Add(const v1::ChunkInfo& chunk) {
+    documents += chunk.digest().documents().count();
+    bytes += chunk.digest().documents().bytes();
+    ++chunks;
+  }
+  int64_t Average() const { return documents == 0 ? 0 : bytes / documents; }
+
+  int64_t documents = 0;
+  int64_t bytes = 0;
+  int64_t chunks = 0;
+};
+
+struct CollectionSizes {
+  Size total;
+  std::map<std::string, Size> shards;
+  std::vector<v1::Index> indexes;
+};
+
+// Of command.collection. kUnavailable: one of its shards does not answer.
+Task MeasureCollection(Command& command, CollectionSizes* sizes);
+
+// The field `scale`, by which sizes are divided.
+int64_t ReadScale(Arguments& arguments);
+// The fields that collStats and $collStats have in common.
+Builder StorageStats(const Size& size, const std::vector<v1::Index>& indexes, int64_t scale);
+
+}  // namespace terrane::mongo

@@ -1,0 +1,38 @@
+// The option `let` of commands. Its variables are computed once, and their values take their places in expressions.
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "mongo/command.h"
+
+namespace terrane::mongo {
+
+// Sets command.variables.
+Task ComputeVariables(Command& command, std::string_view let);
+
+// Pure.
+class Variables {
+ public:
+  // `values`: the computed variables. Mistakes go to `arguments`, which must outlive this object.
+  Variables(std::string_view values, Arguments* arguments);
+
+  std::string InFilter(std::string_view filter);
+  std::string InProjection(std::string_view projection);
+  std::string InPipeline(std::string_view stages);
+
+ private:
+  Value InExpression(ValueView expression);
+  // `op` defines variables of its own, which hide ours in one of its operands.
+  Value InScope(std::string_view op, ValueView operands);
+  Value InText(ValueView text);
+
+  Arguments& arguments_;
+  std::map<std::string, Value, std::less<>> values_;
+  std::map<std::string_view, int> hidden_;  // by how many enclosing operators
+  size_t added_bytes_ = 0;
+};
+
+}  // namespace terrane::mongo

@@ -1,0 +1,161 @@
+#include "mongo/wire.h"
+
+#include "common/crc32c.h"
+#include "document/bytes.h"
+#include "document/utf8.h"
+#include "document/validate.h"
+#include "mongo/errors.h"
+
+namespace terrane::mongo {
+namespace {
+
+using document::AppendLittle;
+using document::LoadLittle;
+
+constexpr int32_t kOpReply = 1;
+constexpr int32_t kOpQuery = 2004;
+constexpr int32_t kOpMsg = 2013;
+constexpr uint32_t kChecksumPresent = 1;
+constexpr uint32_t kMoreToCome = 2;
+constexpr uint32_t kUnknownRequiredFlags = 0xfffc;
+constexpr size_t kMostSequences = 8;
+
+// Removes a document or a sequence from the beginning of `rest`. Both begin with their size.
+absl::StatusOr<std::string_view> TakeSized(std::string_view* rest) {
+  const size_t size = LoadLittle<uint32_t>(*rest);
+  if (size < 5 || size > rest->size()) {
+    return InvalidArgument("a part of the message claims ", size, " bytes, but ", rest->size(), " are left");
+  }
+  const std::string_view taken = rest->substr(0, size);
+  rest->remove_prefix(size);
+  return taken;
+}
+
+absl::StatusOr<std::string_view> TakeName(std::string_view* rest) {
+  const std::string_view name = rest->substr(0, rest->find('\0'));
+  if (name.size() == rest->size() || !document::IsUtf8(name))
+    return InvalidArgument("a name has no end, or is not UTF-8");
+  rest->remove_prefix(name.size() + 1);
+  return name;
+}
+
+void CheckBson(std::string_view bson, Request* request) {
+  if (absl::Status bad = document::ValidateEnvelope(bson); !bad.ok()) {
+    request->problem.Update(WithCode(std::move(bad), Code::kInvalidBson));
+  }
+}
+
+absl::Status ReadSequence(std::string_view rest, Request* request) {
+  if (request->sequences.size() == kMostSequences) return InvalidArgument("the message has too many sections");
+  Sequence& sequence = request->sequences.emplace_back();
+  TERRANE_ASSIGN_OR_RETURN(sequence.name, TakeName(&rest));
+  while (!rest.empty() && request->problem.ok()) {
+    TERRANE_ASSIGN_OR_RETURN(sequence.documents.emplace_back(), TakeSized(&rest));
+    CheckBson(sequence.documents.back(), request);
+    if (sequence.documents.size() > kMaxStatements) {
+      request->problem = Error(Code::kInvalidLength, sequence.name, " has more than ", kMaxStatements, " elements");
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ReadMsg(std::string_view message, Request* request) {
+  const auto flags = LoadLittle<uint32_t>(message, kHeaderBytes);
+  if ((flags & kUnknownRequiredFlags) != 0) return InvalidArgument("the message has unknown flags: ", flags);
+  request->wants_answer = (flags & kMoreToCome) == 0;
+  if ((flags & kChecksumPresent) != 0) {
+    const auto checksum = LoadLittle<uint32_t>(message, message.size() - 4);
+    message.remove_suffix(4);
+    if (Crc32c(message) != checksum) return InvalidArgument("the message has a wrong checksum");
+  }
+  std::string_view rest = message.substr(kHeaderBytes + 4);
+  while (!rest.empty()) {
+    const auto kind = static_cast<uint8_t>(rest.front());
+    rest.remove_prefix(1);
+    TERRANE_ASSIGN_OR_RETURN(const std::string_view section, TakeSized(&rest));
+    if (kind == 1) {
+      TERRANE_RETURN_IF_ERROR(ReadSequence(section.substr(4), request));
+    } else if (kind == 0 && request->command.empty()) {
+      request->command = section;
+    } else {
+      return InvalidArgument("the message has a second command, or a section of an unknown kind");
+    }
+  }
+  if (request->command.empty()) return InvalidArgument("the message has no command");
+  CheckBson(request->command, request);
+  if (!request->problem.ok()) return absl::OkStatus();
+  if (const auto database = FindDirect(request->command, "$db"); database && database->type() == Type::kString) {
+    request->database = database->AsString();
+  } else {
+    request->problem = Error(Code::kMissingField, "the command needs the name of a database in $db");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ReadQuery(std::string_view message, Request* request) {
+  constexpr std::string_view kCommands = ".$cmd";
+  request->is_query = true;
+  std::string_view rest = message.substr(kHeaderBytes + 4);
+  TERRANE_ASSIGN_OR_RETURN(const std::string_view name, TakeName(&rest));
+  rest.remove_prefix(std::min<size_t>(rest.size(), 8));  // how many to skip and to return
+  TERRANE_ASSIGN_OR_RETURN(request->command, TakeSized(&rest));
+  CheckBson(request->command, request);
+  if (!name.ends_with(kCommands)) {
+    request->problem = Error(Code::kUnsupportedOpQueryCommand, "OP_QUERY can only carry commands; use a newer driver");
+  }
+  if (!request->problem.ok()) return absl::OkStatus();
+  request->database = name.substr(0, name.size() - kCommands.size());
+  if (const auto inner = FindDirect(request->command, "$query"); inner && inner->type() == Type::kDocument) {
+    request->command = inner->AsDocument();
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<size_t> MessageSize(std::string_view header) {
+  constexpr size_t kShortest = kHeaderBytes + 4 + 1 + kEmptyDocument.size();
+  const size_t size = LoadLittle<uint32_t>(header);
+  const auto operation = LoadLittle<int32_t>(header, 12);
+  if (operation != kOpMsg && operation != kOpQuery) {
+    return InvalidArgument(
+        "the message is neither OP_MSG nor OP_QUERY; the client may expect TLS, or speak another protocol");
+  }
+  if (size < kShortest || size > kMaxMessageBytes) {
+    return InvalidArgument("the message has ", size, " bytes; expected ", kShortest, " to ", kMaxMessageBytes);
+  }
+  return size;
+}
+
+absl::StatusOr<Request> ParseRequest(std::string_view message) {
+  TERRANE_ASSIGN_OR_RETURN(const size_t size, MessageSize(message));
+  if (size != message.size()) return InvalidArgument("the message claims ", size, " bytes, but has ", message.size());
+  Request request;
+  request.id = LoadLittle<int32_t>(message, 4);
+  TERRANE_RETURN_IF_ERROR(LoadLittle<int32_t>(message, 12) == kOpMsg ? ReadMsg(message, &request)
+                                                                     : ReadQuery(message, &request));
+  if (!request.problem.ok()) {
+    request.command = kEmptyDocument;
+    request.sequences.clear();
+  }
+  return request;
+}
+
+std::string MakeAnswer(const Request& request, int32_t id, std::string_view document) {
+  const size_t size = kHeaderBytes + (request.is_query ? 20 : 5) + document.size();
+  std::string message;
+  message.reserve(size);
+  for (const int32_t word : {static_cast<int32_t>(size), id, request.id, request.is_query ? kOpReply : kOpMsg}) {
+    AppendLittle(word, &message);
+  }
+  if (request.is_query) {
+    // Flags, no cursor (two words), the position of the first document, the number of documents.
+    for (const int32_t word : {8, 0, 0, 0, 1}) AppendLittle(word, &message);
+  } else {
+    message.append(5, '\0');  // no flags, and a section of kind 0
+  }
+  message.append(document);
+  return message;
+}
+
+}  // namespace terrane::mongo

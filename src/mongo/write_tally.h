@@ -1,0 +1,39 @@
+// Adds up the results of the statements of an insert, update or delete. Pure.
+#pragma once
+
+#include <string_view>
+
+#include "mongo/errors.h"
+#include "terrane/v1/documents.pb.h"
+
+namespace terrane::mongo {
+
+class WriteTally {
+ public:
+  // `collection` must outlive this object.
+  WriteTally(std::string_view collection, bool ordered) : collection_(collection), ordered_(ordered) {}
+
+  bool ordered() const { return ordered_; }
+  // Whether no further statement may run.
+  bool stopped() const { return ordered_ && errors_.size() > 0; }
+
+  // For inserted and deleted documents.
+  void Count(int64_t documents) { documents_ += documents; }
+  // `upserted_id`: {_id: ..}, or empty.
+  void CountUpdate(size_t index, int64_t matched, int64_t modified, std::string_view upserted_id);
+  // `inserted`: the document of an insert.
+  void Fail(size_t index, const absl::Status& error, std::string_view inserted = {});
+
+  void AppendTo(bool of_update, Builder* reply) const;
+
+ private:
+  const std::string_view collection_;
+  const bool ordered_;
+  int64_t documents_ = 0;
+  int64_t modified_ = 0;
+  ArrayBuilder upserted_;
+  ArrayBuilder errors_;
+  size_t error_bytes_ = 0;
+};
+
+}  // namespace terrane::mongo

@@ -1,0 +1,33 @@
+// The setting mongo-listen, and the gateway that it starts beside a proxy.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "mongo/gateway.h"
+#include "server/server_main.h"
+
+namespace terrane::server {
+
+class MongoPort {
+ public:
+  // `usual`: the address if the setting is not given, or "off".
+  MongoPort(std::string usual, mongo::GatewayOptions options)
+      : usual_(std::move(usual)), options_(std::move(options)) {}
+
+  void Define(CommandLine* line);
+  // Takes the port before the server starts, so that a wrong setting leaves no traces. If the usual address is in use, the
+  // server starts without a gateway.
+  absl::Status Listen(const CommonSettings& common);
+  // Serves drivers until `server` is stopped, and adds a line to its greeting, if it has one.
+  RunningServer Serve(proxy::ProxyServer* proxy, RunningServer server);
+
+ private:
+  const std::string usual_;
+  mongo::GatewayOptions options_;
+  std::filesystem::path endpoint_file_;
+  bool usual_is_taken_ = false;
+  std::shared_ptr<mongo::Gateway> gateway_;
+};
+
+}  // namespace terrane::server

@@ -1,0 +1,37 @@
+#include "server/proxy_program.h"
+
+#include "common/version.h"
+#include "server/mongo_port.h"
+#include "server/proxy_limits.h"
+#include "server/server_main.h"
+
+namespace terrane::server {
+
+int RunProxyProgram(int argc, char** argv, mongo::GatewayOptions gateway) {
+  CommonSettings common;
+  proxy::ProxyServerOptions options;
+  CommandLine line("terrane-proxy", "The stateless query router of Terrane", VersionLine("terrane-proxy"));
+  common.Define(&line);
+  line.Add("metadata", &options.metadata, "Endpoints of the metadata service: host:port,...");
+  line.Require("metadata");
+  DefineProxyLimits(&line, &options);
+  MongoPort mongo("off", std::move(gateway));
+  mongo.Define(&line);
+  int64_t feature_level = kFeatureLevel;
+  DefineFeatureLevel(&line, &feature_level);
+  if (std::optional<int> exit = line.Parse(argc, argv)) return *exit;
+
+  return Serve("terrane-proxy", common, [&]() -> absl::StatusOr<RunningServer> {
+    TERRANE_RETURN_IF_ERROR(CheckEndpoints("--metadata", options.metadata));
+    options.listen = common.listen;
+    options.directory = common.directory;
+    options.feature_level = static_cast<uint32_t>(feature_level);
+    options.tls = common.tls;
+    options.insecure = common.insecure;
+    TERRANE_RETURN_IF_ERROR(mongo.Listen(common));
+    TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<proxy::ProxyServer> server, proxy::ProxyServer::Start(std::move(options)));
+    return mongo.Serve(server.get(), {server->address(), [server] { server->Stop(); }});
+  });
+}
+
+}  // namespace terrane::server

@@ -1,0 +1,201 @@
+// The shapes and codes of answers.
+#include <iterator>
+#include <thread>
+
+#include "gateway_fixture.h"
+#include "mongo/dispatch.h"
+
+namespace terrane::mongo {
+namespace {
+
+constexpr std::string_view kSession = "'lsid': {'id': {'$uuid': '00112233-4455-4677-8899-aabbccddeeff'}}";
+
+TEST_F(GatewayTest, GreetsWithTheTypesThatStrictDriversNeed) {
+  Start();
+  client_->Send(OpQuery("admin.$cmd", Bson("{'ismaster': true, 'helloOk': true, 'client': {'driver': {}}}")));
+  const std::string hello = client_->Receive().value_or("");
+  ASSERT_THAT(Json(hello), ::testing::StartsWith("{'ismaster': true, 'helloOk': true, 'msg': 'isdbgrid'"));
+  for (const char* name :
+       {"maxWireVersion", "minWireVersion", "maxBsonObjectSize", "maxMessageSizeBytes", "connectionId"}) {
+    EXPECT_EQ(FindDirect(hello, name)->type(), Type::kInt32) << name;
+  }
+  EXPECT_EQ(FindDirect(hello, "ok")->type(), Type::kDouble);
+  EXPECT_THAT(Run("{'hello': 1, 'loadBalanced': true}"), HasSubstr("'serviceId': {'$oid'"));
+  EXPECT_THAT(Run("{'hello': 1, 'client': {'driver': {}}}"), HasSubstr("'code': 186"));
+}
+
+TEST_F(GatewayTest, AnswersEachCommandInItsShape) {
+  Start();
+  const std::pair<std::string_view, std::string_view> conversation[] = {
+      {"{'find': 'c'}", "{'cursor': {'firstBatch': [], 'id': 0, 'ns': 't.c'}, 'ok': 1.0}"},
+      {"{'count': 'c'}", "{'n': 0,"},
+      {"{'delete': 'c', 'deletes': [{'q': {}, 'limit': 0}]}", "{'n': 0,"},
+      {"{'drop': 'c'}", "'code': 26, 'codeName': 'NamespaceNotFound', 'errmsg': 'ns not found'"},
+      {"{'insert': 'c', 'documents': [{'_id': 1, 'm': 1}, {'_id': 1}, {'_id': 2}]}",
+       "{'n': 1, 'writeErrors': [{'index': 1, 'code': 11000, 'codeName': 'DuplicateKey', 'errmsg': 'E11000 duplicate "
+       "key "
+       "error collection: t.c index: _id_ dup key: { _id: 1 }', 'keyPattern': {'_id': 1}, 'keyValue': {'_id': 1}}], "
+       "'ok': 1.0}"},
+      {"{'insert': 'c', 'documents': [{'_id': 1}, {'_id': 2, 'm': 1}], 'ordered': false}",
+       "{'n': 1, 'writeErrors': [{'index': 0"},
+      {"{'createIndexes': 'c', 'indexes': [{'key': {'a': 1}}, {'key': {'m': 1}, 'unique': true}]}",
+       "index: m_1 dup key: { m: 1 }"},
+      {"{'listIndexes': 'c'}", "'firstBatch': [{'v': 2, 'key': {'_id': 1}, 'name': '_id_'}]"},
+      {"{'update': 'c', 'updates': [{'q': {}, 'u': [{'$set': {'m': '$_id'}}], 'multi': true}, {'q': {'m': 3}, 'u': "
+       "{'$set': {'_id': 3}}, 'upsert': true}]}",
+       "{'n': 3, 'nModified': 1, 'upserted': [{'index': 1, '_id': 3}], 'ok': 1.0}"},
+      {"{'createIndexes': 'c', 'indexes': [{'key': {'m': 1.0}, 'unique': true}]}",
+       "{'numIndexesBefore': 1, 'numIndexesAfter': 2"},
+      {"{'findAndModify': 'c', 'query': {'m': 1}, 'update': {'m': 2}}",
+       "'keyPattern': {'m': 1}, 'keyValue': {'m': 2}}"},
+      {"{'findandmodify': 'c', 'sort': {'m': -1}, 'remove': true}",
+       "{'lastErrorObject': {'n': 1}, 'value': {'_id': 3, 'm': 3}"},
+      {"{'find': 'c', 'filter': {'$expr': {'$eq': ['$m', '$$x']}}, 'let': {'x': {'$add': [1, 1]}}}",
+       "[{'_id': 2, 'm': 2}]"},
+      {"{'distinct': 'c', 'key': 'm'}", "{'values': [1, 2]"},
+      {"{'count': 'c', 'skip': 1}", "{'n': 1,"},
+      {"{'aggregate': 'c', 'pipeline': [{'$match': {}}, {'$group': {'_id': 1, 'n': {'$sum': 1}}}]}",
+       "[{'_id': 1, 'n': 2}]"},
+      {"{'aggregate': 'c', 'pipeline': [{'$sample': {'size': 1}}, {'$count': 'n'}]}", "[{'n': 1}]"},
+      {"{'aggregate': 'c', 'pipeline': [{'$collStats': {'count': {}}}]}", "'count': 2"},
+      {"{'aggregate': 'c', 'pipeline': [{'$indexStats': {}}]}", "'name': 'm_1'"},
+      {"{'aggregate': 1, 'pipeline': [{'$currentOp': {}}]}", "'command': {'aggregate': 1}"},
+      {"{'find': 'c', 'sort': {'$natural': -1}, 'projection': {'m': 0}}", "[{'_id': 2}, {'_id': 1}]"},
+      {"{'explain': {'find': 'c', 'filter': {'m': 1}}}", "'stage': 'IXSCAN', 'indexName': 'm_1'"},
+      {"{'explain': {'delete': 'c', 'deletes': [{'q': {'z': 1}}]}}", "'stage': 'COLLSCAN'"},
+      {"{'collStats': 'c'}", "{'count': 2,"},
+      {"{'dbStats': 1}", "'collections': 1, 'views': 0, 'objects': 2"},
+      {"{'dropIndexes': 'c', 'index': {'m': 1}}", "{'nIndexesWas': 2"},
+      {"{'renameCollection': 't.c', 'to': 't.d'}", "{'ok': 1.0}"},
+      {"{'listCollections': 1, 'nameOnly': true, 'filter': {'name': {'$regex': '^[cd]'}}}",
+       "[{'name': 'd', 'type': 'collection'}]"},
+      {"{'listDatabases': 1, 'nameOnly': true}", "{'databases': [{'name': 't'}]"},
+      {"{'dropDatabase': 1}", "{'dropped': 't'"},
+      {"{'listDatabases': 1}", "{'databases': [], 'totalSize': 0"},
+      {"{'buildinfo': 1}", "'versionArray': [7, 0, 0, 0]"},
+      {"{'hostInfo': 1}", "'os': {'type': 'Linux'"},
+      {"{'getParameter': '*'}", "{'featureCompatibilityVersion': {'version': '7.0'}"},
+      {"{'connectionStatus': 1, 'showPrivileges': true}", "'authenticatedUserPrivileges': []"},
+      {"{'whatsmyuri': 1}", "{'you': '127.0.0.1:"},
+      {"{'startSession': 1}", "'timeoutMinutes': 30"},
+  };
+  for (const auto& [command, answer] : conversation)
+    EXPECT_THAT(Run(command), HasSubstr(std::string(answer))) << command;
+}
+
+TEST_F(GatewayTest, RefusesByNameAndCode) {
+  Start();
+  Fill(1);
+  const std::tuple<std::string_view, int, std::string> refusals[] = {
+      {"{'configureFailPoint': 'failCommand', 'mode': 'off'}", 59, "configureFailPoint"},
+      {"{'collMod': 'c'}", 115, "collMod"},
+      {"{'saslStart': 1}", 334, "no users"},
+      {"{'insert': 'c', 'documents': [{}], 'autocommit': false}", 263, "transactions"},
+      {"{'find': 'c', 'collation': {'locale': 'de'}}", 238, "collation"},
+      {"{'find': 'c', 'filtre': {}}", 40415, "find.filtre"},
+      {"{'find': 'c', 'limit': 'x'}", 14, "find.limit"},
+      {"{'find': 'c', 'skip': -1}", 2, "find.skip"},
+      {"{'find': 'missing', 'filter': {'$where': '1'}}", 2, "$where"},
+      {"{'find': 'c', 'readConcern': {'level': 'snapshot'}}", 72, "snapshot"},
+      {"{'find': 1}", 73, "collection"},
+      {"{'find': 'c', 'apiVersion': '2'}", 322, "apiVersion"},
+      {"{'dbStats': 1, 'apiVersion': '1', 'apiStrict': true}", 323, "dbStats"},
+      {"{'getMore': {'$numberLong': '5'}, 'collection': 'c'}", 43, "5"},
+      {"{'aggregate': 'c', 'pipeline': [{'$x': 1}]}", 40324, "Unrecognized pipeline stage name: '$x'"},
+      {"{'create': 'c'}", 48, "t.c"},
+      {"{'create': 'v', 'validator': {'a': 1}}", 238, "validator"},
+      {"{'create': 'shards', '$db': 'config'}", 73, "config"},
+      {"{'createIndexes': 'c', 'indexes': [{'key': {'a': 'text'}}]}", 238, "text"},
+      {"{'dropIndexes': 'c', 'index': 'a_1'}", 27, "a_1"},
+      {"{'listIndexes': 'missing'}", 26, "t.missing"},
+      {"{'insert': 'c', 'documents': []}", 16, "insert.documents"},
+      {"{'insert': 'c', 'documents': [{'_id': {'$a': 1}}]}", 52, "$a"},
+      {"{'insert': 'c', 'documents': [{'_id': [1]}]}", 53, "array"},
+      {"{'findAndModify': 'c', 'update': {'$set': {'_id': 7}}}", 66, "_id"},
+      {"{'findAndModify': 'c', 'update': {'$inc': {'pad': 1}}}", 14, "pad"},
+      {"{'findAndModify': 'c', 'update': {'$set': {'a': 1, 'a.b': 1}}}", 40, "a.b"},
+      {"{'findAndModify': 'c', 'update': {'$sett': {'a': 1}}}", 9, "$sett"},
+      {"{'split': 't.c', 'middle': {'_id': 1}}", 118, "t.c"},
+      {"{'moveCollection': 't.c', 'toShard': 's9'}", 70, "s9"},
+  };
+  for (const auto& [command, code, name] : refusals) {
+    EXPECT_THAT(Run(command), AllOf(HasSubstr(StrCat("'code': ", code, ",")), HasSubstr(name))) << command;
+  }
+  EXPECT_THAT(Run("{'find': 'c'}"), HasSubstr("[{'_id': 0, 'n': 0, 'pad': ''}]"));
+}
+
+TEST_F(GatewayTest, RepeatsTheFirstAnswerThroughAnotherProxyAfterAMove) {
+  Start({.shards = 2, .proxies = 2});
+  WireClient other(Address("p2"));
+  const std::string_view writes[] = {
+      "'insert': 'c', 'documents': [{'_id': 1, 'n': 0}]",
+      "'insert': 'c', 'documents': [{'n': 0}, {'n': 0}, {'_id': 1}]",
+      "'update': 'c', 'updates': [{'q': {'n': 0}, 'u': {'$inc': {'n': 1}}}]",
+      "'update': 'c', 'updates': [{'q': {'n': 7}, 'u': {'$inc': {'n': 1}}, 'upsert': true}, {'q': {'_id': 1}, 'u': "
+      "{'$inc': {'n': 1}}}]",
+      "'findAndModify': 'c', 'query': {'n': 20}, 'update': {'$inc': {'n': 1}}, 'upsert': true, 'new': true",
+      "'findAndModify': 'c', 'sort': {'n': -1}, 'remove': true",
+      "'delete': 'c', 'deletes': [{'q': {}, 'limit': 1}]"};
+  int number = 0;
+  for (const std::string_view write : writes) {
+    const std::string command = StrCat("{", write, ", ", kSession, ", 'txnNumber': ", ++number, "}");
+    const std::string first = Run(command);
+    const std::string documents = Run("{'find': 'c'}");
+    Do(StrCat("{'moveCollection': 't.c', 'toShard': 's", number % 2 + 1, "'}"));
+    EXPECT_EQ(other.Run(command), first) << write;
+    EXPECT_EQ(Run("{'find': 'c'}"), documents) << write;
+  }
+  EXPECT_THAT(Run("{'distinct': 'c', 'key': 'n'}"), HasSubstr("[0, 8]"));
+  EXPECT_THAT(Run(StrCat("{", writes[0], ", ", kSession, ", 'txnNumber': 1}")), HasSubstr("'code': 225"));
+}
+
+TEST_F(GatewayTest, RefusesARetryableChangeThatCouldChooseTwoDocuments) {
+  Start();
+  Do("{'shardCollection': 't.c', 'key': {'n': 'hashed'}}");
+  Fill(3);
+  const auto remove = [&](std::string_view filter, std::string_view more) {
+    return Run(StrCat("{'delete': 'c', 'deletes': [{'q': ", filter, ", 'limit': 1}], ", kSession, more, "}"));
+  };
+  EXPECT_THAT(remove("{'pad': ''}", ", 'txnNumber': 1"), HasSubstr("'code': 61"));
+  EXPECT_THAT(remove("{'n': 0}", ", 'txnNumber': 2"), HasSubstr("{'n': 1"));
+  EXPECT_THAT(remove("{'_id': 1}", ", 'txnNumber': 3"), HasSubstr("{'n': 1"));
+  EXPECT_THAT(remove("{'pad': ''}", ""), HasSubstr("{'n': 1"));
+}
+
+TEST_F(GatewayTest, TellsDriversWhetherToRetryWhenAShardIsSilent) {
+  Start({.shards = 1, .flags = {{local_cluster::Role::kProxy, {"--default-deadline=1s"}}}});
+  Fill(1);
+  ASSERT_TRUE(cluster_->processes().Pause("s1-a").ok());
+  const std::string insert = "{'insert': 'c', 'documents': [{}]";
+  EXPECT_THAT(Run(StrCat(insert, ", ", kSession, ", 'txnNumber': 1}")),
+              AllOf(HasSubstr("'code': 6,"), HasSubstr("'errorLabels': ['RetryableWriteError']")));
+  EXPECT_THAT(Run(insert + "}"), AllOf(HasSubstr("'code': 6,"), Not(HasSubstr("errorLabels"))));
+  EXPECT_THAT(Run(insert + ", 'maxTimeMS': 50}"), HasSubstr("'code': 50,"));
+  EXPECT_THAT(Run("{'find': 'c', 'maxTimeMS': 50}"), HasSubstr("'code': 50,"));
+}
+
+TEST_F(GatewayTest, CreatesACollectionOnceWhenManyClientsWriteToIt) {
+  Start({.shards = 2, .proxies = 2});
+  std::vector<std::jthread> clients(12);
+  for (size_t i = 0; i < clients.size(); ++i) {
+    clients[i] = std::jthread([&, i] {
+      WireClient client(Address(i % 2 == 0 ? "p1" : "p2"));
+      if (i % 3 == 0) {
+        EXPECT_THAT(client.Run("{'createIndexes': 'c', 'indexes': [{'key': {'a': 1}}]}"), HasSubstr("'ok': 1.0"));
+      }
+      EXPECT_EQ(client.Run("{'insert': 'c', 'documents': [{}]}"), "{'n': 1, 'ok': 1.0}");
+    });
+  }
+  clients.clear();
+  EXPECT_EQ(Run("{'count': 'c'}"), "{'n': 12, 'ok': 1.0}");
+}
+
+TEST(ManualTest, NamesEveryCommand) {
+  std::ifstream file(TERRANE_SOURCE_DIR "/docs/mongodb.md");
+  const std::string page(std::istreambuf_iterator<char>(file), {});
+  for (const std::string_view name : CommandNames()) EXPECT_NE(page.find(StrCat("`", name, "`")), page.npos) << name;
+}
+
+}  // namespace
+
+}  // namespace terrane::mongo
