@@ -53,14 +53,19 @@ class Connection final : public frames::Loop::Watcher,
   void Begin() { loop_.Watch(stream_->fd(), events_, shared_from_this()); }
 
   void OnReady(uint32_t events) override {
+    if (resumes_at_round_end_) return;
     if (command_ == nullptr) {
       if (output_.empty()) Read();
       return Advance();
     }
     // Writes without an answer may wait in the socket of a client that has closed it.
-    const bool awaits_answer = command_->request.wants_answer;
-    if ((events & (EPOLLERR | EPOLLHUP | EPOLLRDHUP)) != 0) return Leave();
-    WatchFor(awaits_answer ? uint32_t{EPOLLRDHUP} : 0);
+    if (!command_->request.wants_answer) return WatchFor(EPOLLONESHOT);
+    (events & (EPOLLERR | EPOLLHUP | EPOLLRDHUP)) != 0 ? Leave() : WatchFor(EPOLLRDHUP);
+  }
+
+  void OnRoundEnd() override {
+    resumes_at_round_end_ = false;
+    Advance();
   }
 
   void OnTime() override {
@@ -77,6 +82,7 @@ class Connection final : public frames::Loop::Watcher,
   // A running write continues, as it does in MongoDB.
   void Leave() override {
     if (!stream_) return;
+    if (resumes_at_round_end_ && !output_.empty()) stream_->Write(output_);  // the server stops
     loop_.Forget(stream_->fd());
     stream_.reset();
     if (command_ != nullptr && command_->only_reads) command_->Cancel();
@@ -122,12 +128,10 @@ class Connection final : public frames::Loop::Watcher,
     return true;
   }
 
-  // Sends the answer, and begins commands until one must wait.
+  // Sends the answer, then begins the next command.
   void Advance() {
-    if (std::exchange(advancing_, true)) return;
-    while (stream_ && command_ == nullptr && Write() && BeginNext()) continue;
-    advancing_ = false;
-    if (stream_ && command_ == nullptr) WatchFor(output_.empty() && !handshake_writes_ ? EPOLLIN : EPOLLOUT);
+    if (!stream_ || (Write() && BeginNext())) return;
+    if (stream_) WatchFor(output_.empty() && !handshake_writes_ ? EPOLLIN : EPOLLOUT);
   }
 
   // Returns false if there is no whole message.
@@ -180,7 +184,9 @@ class Connection final : public frames::Loop::Watcher,
     if (command.request.wants_answer) {
       output_ = MakeAnswer(command.request, static_cast<int32_t>(++answers_), command.Answer(std::move(status)));
     }
-    Advance();
+    // The commands of all ready connections run first, and then their answers leave. That costs less than taking turns.
+    resumes_at_round_end_ = true;
+    loop_.AtRoundEnd(alive);
     if (admitted) server_.EndRequest();
   }
 
@@ -191,7 +197,7 @@ class Connection final : public frames::Loop::Watcher,
   Peer peer_;
   uint32_t events_ = EPOLLIN;
   bool handshake_writes_ = false;  // TLS must write before it can read
-  bool advancing_ = false;
+  bool resumes_at_round_end_ = false;
   Command* command_ = nullptr;  // the running one
 
   std::string input_;  // does not change while a command runs, which refers to it

@@ -76,6 +76,8 @@ class GatewayImpl final : public Gateway {
     shared_.timer.Stop();
     shared_.workers.Stop();
     sweeper_.reset();
+    // The second time, the rounds of the first time have ended, and have released their connections.
+    AwaitLoops(*shared_.proxy.loops);
     AwaitLoops(*shared_.proxy.loops);
     server_.reset();
   }
