@@ -8,6 +8,7 @@
 #include "document/extended_json.h"
 #include "document/filter.h"
 #include "document/filter_parts.h"
+#include "document/key_encoding.h"
 #include "document/update_request.h"
 #include "document/validate.h"
 #include "rpc/status.h"
@@ -31,6 +32,18 @@ bool OnlyKeys(std::string_view bson, const document::ShardKeyPattern& pattern) {
   }
   const bool id_in_key = std::ranges::find(pattern.paths(), "_id") != pattern.paths().end();
   return fields == pattern.paths().size() + (id_in_key ? 0 : 1);
+}
+
+// The value of the most frequent filter, {_id: value}, if that alone says where the document is.
+std::optional<document::ValueView> LoneId(std::string_view bson, const document::ShardKeyPattern& pattern) {
+  const document::Fields::Iterator first = document::Fields(bson).begin();
+  const bool lone = first != std::default_sentinel && first->name == "_id" &&
+                    first->element.size() + kEmptyBson.size() == bson.size();
+  if (!lone || pattern.paths().size() != 1 || pattern.paths().front() != "_id") return std::nullopt;
+  using enum document::Type;
+  const document::Type type = first->value.type();
+  const bool plain = type == kObjectId || type == kString || type == kInt32 || type == kInt64 || type == kBinary;
+  return plain && document::ValidateStructure(bson).ok() ? std::optional(first->value) : std::nullopt;
 }
 
 // Builds FilterPlan::range_filters.
@@ -82,6 +95,12 @@ absl::StatusOr<FilterPlan> PlanFilter(const document::ShardKeyPattern& pattern, 
   FilterPlan plan;
   if (filter.empty() || filter == kEmptyBson) {
     plan.ranges.push_back(KeyRange());
+    return plan;
+  }
+  if (const std::optional<document::ValueView> id = LoneId(filter, pattern)) {
+    plan.shard_key = pattern.EncodeField(0, *id);
+    plan.id = document::EncodeId(*id);
+    plan.ranges.push_back({*plan.shard_key, document::PrefixEnd(*plan.shard_key)});
     return plan;
   }
   auto parsed = document::Filter::Parse(filter, now_ms);

@@ -123,6 +123,7 @@ absl::Status Applier::Commit(Position applied) {
   if (applied <= store_->AppliedPosition()) return absl::OkStatus();
   const bool visible = SaveOwnership(&ownership_, batch_.get());
   const bool indexes_changed = indexes_.Save(ownership_, batch_.get());
+  if (indexes_changed) index_changes_ |= 1;
   if (hybrid_time_ != saved_hybrid_time_) SaveHybridTime(hybrid_time_, batch_.get());
   TERRANE_RETURN_IF_ERROR(batch_->Commit(applied));
   saved_hybrid_time_ = hybrid_time_;

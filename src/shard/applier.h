@@ -61,6 +61,8 @@ class Applier : public replication::StateMachine {
   // The indexes of a copy after the last batch that changed them; null if it has none. Also for the next function.
   std::shared_ptr<const IndexesOfCopy> IndexesOf(CopyId copy) const;
   std::shared_ptr<const Indexes::Map> AllIndexes() const;
+  // Grows with each change of indexes. It is odd while the store may have a change that IndexesOf does not show yet.
+  uint64_t IndexChanges() const { return index_changes_.load(); }
 
   const std::string& shard() const { return options_.shard; }
   // The feature level to which the log was raised. No entry above it may be proposed.
@@ -136,6 +138,7 @@ class Applier : public replication::StateMachine {
   std::vector<std::pair<CopyId, KeyRange>> scheduled_drops_;
   std::vector<std::string_view> keys_;  // reused memory
 
+  std::atomic<uint64_t> index_changes_{0};  // written by the apply thread
   mutable std::mutex view_mutex_;
   std::shared_ptr<const Ownership> view_;
   std::shared_ptr<const Indexes::Map> index_view_ = std::make_shared<const Indexes::Map>();

@@ -102,6 +102,7 @@ void Applier::PublishIndexes() {
   auto view = std::make_shared<const Indexes::Map>(indexes_.View());
   std::lock_guard lock(view_mutex_);
   index_view_.swap(view);
+  index_changes_ = (index_changes_ | 1) + 1;
 }
 
 }  // namespace terrane::shard

@@ -169,11 +169,13 @@ std::unique_ptr<storage::DocumentCursor> Candidates(const storage::ReadView& vie
 
 absl::StatusOr<std::unique_ptr<storage::DocumentCursor>> CandidatesAfter(
     const Core& core, const storage::ReadView& view, CopyId copy, const KeyRange& range, const document::Filter& filter,
-    std::string_view resume, std::string_view hint, v1::SearchPlan* plan) {
+    std::string_view resume, std::string_view hint, v1::SearchPlan* plan, SearchMemory* memory) {
+  SearchMemory own;
+  auto& [index_changes, pattern] = memory != nullptr ? *memory : own;
   // If the copy has moved away since the ownership was checked, its shard key is no longer known here. The view still
   // contains it, so read the whole range.
-  const auto pattern = PatternOf(core, copy);
-  TERRANE_ASSIGN_OR_RETURN(auto indexes, IndexesIn(core, view, copy));
+  if (!pattern.ok()) pattern = PatternOf(core, copy);
+  TERRANE_ASSIGN_OR_RETURN(auto indexes, IndexesIn(core, view, copy, index_changes));
   TERRANE_ASSIGN_OR_RETURN(indexes, WithHint(std::move(indexes), hint));
   auto cursor = pattern.ok() ? Candidates(view, copy, range, *pattern, filter, indexes.get(), plan)
                              : view.Documents(copy, range, /*for_scan=*/true);

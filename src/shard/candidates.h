@@ -27,10 +27,17 @@ std::unique_ptr<storage::DocumentCursor> Candidates(const storage::ReadView& vie
                                                     const document::Filter& filter, const IndexesOfCopy* indexes,
                                                     terrane::v1::SearchPlan* plan = nullptr);
 
-// The same for a page of a read: the cursor begins after the document that `resume` names, and uses the indexes of the
+// What a search of several chunks of one collection finds out only once.
+struct SearchMemory {
+  std::optional<uint64_t> index_changes;                                       // for IndexesIn
+  absl::StatusOr<document::ShardKeyPattern> pattern = absl::UnknownError("");  // until it is read
+};
+
+// Like Candidates, for a page of a read: the cursor begins after the document that `resume` names, and uses the indexes of the
 // view, or only the one that `hint` names (WithHint).
 absl::StatusOr<std::unique_ptr<storage::DocumentCursor>> CandidatesAfter(
     const Core& core, const storage::ReadView& view, CopyId copy, const KeyRange& range, const document::Filter& filter,
-    std::string_view resume, std::string_view hint = {}, terrane::v1::SearchPlan* plan = nullptr);
+    std::string_view resume, std::string_view hint = {}, terrane::v1::SearchPlan* plan = nullptr,
+    SearchMemory* memory = nullptr);
 
 }  // namespace terrane::shard

@@ -89,9 +89,10 @@ void ExplainUse(const IndexPlan& plan, size_t visited, v1::SearchPlan* explained
 }  // namespace
 
 absl::StatusOr<std::shared_ptr<const IndexesOfCopy>> IndexesIn(const Core& core, const storage::ReadView& view,
-                                                               CopyId copy) {
+                                                               CopyId copy, std::optional<uint64_t> changes_before) {
   const std::shared_ptr<const IndexesOfCopy> latest = core.applier->IndexesOf(copy);
   if (latest == nullptr || latest->indexes.empty()) return nullptr;
+  if (changes_before == core.applier->IndexChanges() && *changes_before % 2 == 0) return latest;
   TERRANE_ASSIGN_OR_RETURN(const auto record, view.GetState(IndexesRecord(copy)));
   if (!record) return nullptr;
   if (*record == latest->saved) return latest;

@@ -23,9 +23,11 @@ inline constexpr size_t kMostLookups = 50'000;
 inline constexpr size_t kFewLookups = 64;
 
 // The indexes as of the view; null if there are none. An index that was built or dropped since then lacks entries in the
-// view, or has them no more, so the latest state would not do.
+// view, or has them no more, so the latest state would not do. `changes_before`: Applier::IndexChanges before a leader took the
+// view. It saves a read if nothing has changed since.
 absl::StatusOr<std::shared_ptr<const IndexesOfCopy>> IndexesIn(const Core& core, const storage::ReadView& view,
-                                                               CopyId copy);
+                                                               CopyId copy,
+                                                               std::optional<uint64_t> changes_before = std::nullopt);
 // Only the index that a request names; "$natural" means none. An empty hint changes nothing. kInvalidArgument with
 // BAD_FILTER: there is no such index, or it is not complete. `indexes` may be null.
 absl::StatusOr<std::shared_ptr<const IndexesOfCopy>> WithHint(std::shared_ptr<const IndexesOfCopy> indexes,

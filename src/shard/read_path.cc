@@ -145,6 +145,7 @@ struct ReadPath::ScanPage {
   int64_t bytes = 0;    // of the documents in the answer
   int64_t scanned = 0;  // bytes
   int64_t visited = 0;  // documents
+  SearchMemory memory;
 };
 
 void ReadPath::Scan(const CallState& call, const v1::ShardScanRequest* request, v1::ShardScanResponse* response,
@@ -160,6 +161,7 @@ void ReadPath::Scan(const CallState& call, const v1::ShardScanRequest* request, 
   if (!projection.ok()) return done(projection.status());
   const std::shared_ptr<ScanPage> page(new ScanPage{request, response, *std::move(filter), *std::move(projection),
                                                     document::Evaluation(request->now_ms(), SeedOf(*request))});
+  if (request->read().mode() != v1::FOLLOWER) page->memory.index_changes = core_->applier->IndexChanges();
   ScanChunk(call, &request->route(), *std::move(range), page, std::move(done));
 }
 
@@ -187,7 +189,7 @@ absl::StatusOr<bool> ReadPath::AddToPage(const CallState& call, const View& view
   v1::ShardScanResponse* const response = page->response;
   const std::string_view resume = response->next_begun() == 0 ? std::string_view(request.resume()) : "";
   TERRANE_ASSIGN_OR_RETURN(auto cursor, CandidatesAfter(*core_, *view, CopyId(route.copy_id()), range, page->filter,
-                                                        resume, request.hint()));
+                                                        resume, request.hint(), nullptr, &page->memory));
   const int64_t page_bytes =
       request.page_bytes() == 0 ? kDefaultPageBytes : std::min(request.page_bytes(), kMaxPageBytes);
   const bool everything = request.filter().empty();

@@ -26,6 +26,20 @@ TEST(PlanFilterTest, TheFullKeyNeedsNoFilterAtTheShard) {
   EXPECT_TRUE(plan.ranges[0].Contains(*plan.shard_key));
 }
 
+TEST(PlanFilterTest, ALoneIdHasTheSameKeysAsAComparison) {
+  using document::Value;
+  for (const ShardKeyPattern& pattern : {ShardKeyPattern(), Pattern(Builder().Append("_id", 1))}) {
+    for (const Value& id :
+         {Value::Int64(-7), Value::String("a"), Value::ObjectId(std::string(12, '\xff')), Value::Binary("b", 4)}) {
+      const auto lone = *PlanFilter(pattern, Builder().Append("_id", id).Finish());
+      const auto compared = *PlanFilter(pattern, Builder().Append("_id", Builder().Append("$eq", id)).Finish());
+      EXPECT_EQ(std::tie(lone.shard_key, lone.id, lone.ranges),
+                std::tie(compared.shard_key, compared.id, compared.ranges));
+    }
+    EXPECT_FALSE(PlanFilter(pattern, Builder().Append("_id", "not UTF-8: \xff").Finish()).ok());
+  }
+}
+
 TEST(PlanFilterTest, OtherConditionsGoAlong) {
   const auto plan = *PlanFilter(ShardKeyPattern(), Builder().Append("_id", 7).Append("state", "paid").Finish());
   EXPECT_TRUE(plan.full_key());
