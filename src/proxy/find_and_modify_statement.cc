@@ -171,23 +171,23 @@ void RunFindAndModify(StatementContext context, Modification m, const v1::FindAn
     return call->Start();
   }
 
-  if (context.collection->unsharded && (m.upsert || !sort.empty())) {
+  std::shared_ptr<SortedChange> sorted;
+  if (!sort.empty() && !m.upsert)
+    sorted = std::make_shared<SortedChange>(context, m, returned, sort, request.format(), response, done);
+  if (context.collection->unsharded && (m.upsert || sorted != nullptr)) {
     v1::ShardModifyRequest options;
     *options.mutable_returned() = std::move(returned);
     options.set_sort(std::move(sort));
-    return ModifyUnsharded(
-        context, m, std::move(options),
-        [response, format = request.format(), done = std::move(done)](const absl::Status& status, auto& changed) {
-          if (status.ok()) Answer(changed, format, response);
-          done(status);
-        });
+    return ModifyUnsharded(context, m, std::move(options),
+                           [sorted, response, format = request.format(), done = std::move(done)](
+                               const absl::Status& status, auto& changed) {
+                             if (absl::IsUnimplemented(status) && sorted != nullptr)
+                               return sorted->Search();  // an older shard
+                             if (status.ok()) Answer(changed, format, response);
+                             done(status);
+                           });
   }
-
-  if (!sort.empty()) {
-    return std::make_shared<SortedChange>(std::move(context), std::move(m), std::move(returned), std::move(sort),
-                                          request.format(), response, std::move(done))
-        ->Search();
-  }
+  if (sorted != nullptr) return sorted->Search();
 
   auto walk = std::make_shared<FindAndModifyWalk>(
       context.environment->calls, context.collection->id, [deadline = context.deadline] { return deadline; },

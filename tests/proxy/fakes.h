@@ -110,6 +110,11 @@ class FakeMetadata final : public v1::Metadata::CallbackService {
     *event.add_collections() = collection;
     Tell(std::move(event), tell);
   }
+  // For proxies that start later.
+  void MarkUnsharded(uint32_t id) {
+    std::lock_guard lock(mutex_);
+    collections_[id].set_unsharded(true);
+  }
   void SetChunk(const v1::Route& route, bool tell = true) {
     std::lock_guard lock(mutex_);
     v1::Chunk chunk;

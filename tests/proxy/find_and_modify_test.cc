@@ -104,6 +104,26 @@ TEST_F(FindAndModifyTest, ChangesTheFirstDocumentOfAllChunksInASortOrder) {
   EXPECT_EQ(IdOf(Run(request)), "a");
 }
 
+// The fake shards do not have the method ModifyUnsharded.
+TEST_F(FindAndModifyTest, SortsAnUnshardedCollectionOfAnOlderShard) {
+  v1::Route whole = Route("", std::nullopt, 30, 1, "a");
+  whole.set_collection_id(kOrders + 1);
+  metadata_.AddCollection(kOrders + 1, "shop.jobs", ById(1));
+  metadata_.MarkUnsharded(kOrders + 1);
+  metadata_.SetChunk(whole);
+  {
+    std::lock_guard lock(world_.mutex);
+    a_.owned = {{whole}};
+  }
+  StartProxy({});
+  auto request = RequestOf(Number(0));
+  request.set_collection("shop.jobs");
+  request.set_sort(ById(-1));
+  EXPECT_EQ(IdOf(Run(request)), "x");
+  request.set_upsert(true);
+  EXPECT_EQ(rpc::ReasonOf(Run(request).status()), v1::ErrorDetail::NOT_SUPPORTED);
+}
+
 TEST_F(FindAndModifyTest, SearchesAgainWhenTheFirstDocumentIsChangedMeanwhile) {
   const struct {
     const char* name;
