@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <set>
 
 #include "common/process.h"
 #include "tools/interrupt.h"
@@ -76,6 +77,22 @@ struct CopyTotals {
   }
 };
 
+// Names the collections of the copied databases that the source does not have.
+absl::Status NoteOwnCollections(Cli& cli, client::Client& target, const std::vector<SourceCollection>& copied) {
+  const auto database = [](const std::string& name) { return name.substr(0, name.find('.')); };
+  std::set<std::string> known;  // collections and their databases
+  for (const SourceCollection& collection : copied)
+    known.insert({collection.FullName(), database(collection.FullName())});
+  TERRANE_ASSIGN_OR_RETURN(const v1::ListCollectionsResponse list, target.ListCollections(cli.Call()));
+  for (const v1::CollectionInfo& info : list.collections()) {
+    const std::string& name = info.collection().name();
+    if (known.contains(name) || !known.contains(database(name))) continue;
+    const CopyResult result{.notes = {"the collection is only here"}};
+    cli.json ? cli.Line(CopyJson(name, result, 0)) : PrintCopy(cli, name, result, /*compare_only=*/true, 0);
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::StatusOr<int> ImportFromServer(Cli& cli, const std::string& uri, const std::string& selection,
@@ -109,6 +126,7 @@ absl::StatusOr<int> ImportFromServer(Cli& cli, const std::string& uri, const std
     cli.out.flush();
     totals.Add(*result);
   }
+  if (selection.find('.') == selection.npos) TERRANE_RETURN_IF_ERROR(NoteOwnCollections(cli, *target, collections));
   if (!cli.json) totals.Print(cli);
   return totals.differences + totals.not_copied == 0 ? kExitOk : kExitFailure;
 }

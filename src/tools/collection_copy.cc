@@ -119,6 +119,11 @@ class CollectionCopy {
     for (const v1::CollectionInfo& info : list.collections()) {
       if (info.collection().name() != name_) continue;
       stored_ = info.documents();
+      for (const v1::Index& own : info.collection().indexes()) {
+        if (std::ranges::any_of(indexes_, [&](const v1::Index& index) { return IndexesAgree(own, index); })) continue;
+        result_.notes.push_back(StrCat("index ", own.name(), " is only here",
+                                       own.has_expire_after_seconds() ? ", and deletes expired documents" : ""));
+      }
       return UseShardKeyOf(info.collection());
     }
     if (options_.compare_only) return NotFound("it does not exist here");

@@ -61,6 +61,17 @@ class Copying(TwoDatabases):
         self.copy.drop_index("by_mail")
         self.assertIn("not copied  index by_mail", self.run_import("--compare-only", code=1))
 
+    def test_names_collections_and_indexes_that_only_the_target_has(self) -> None:
+        self.original.insert_one({})
+        self.copy.create_index("seen", expireAfterSeconds=0)
+        self.target.mongo.shop.old.insert_one({})
+        self.target.mongo.blog.posts.insert_one({})
+        output = self.run_import()
+        self.assertIn("index seen_1 is only here, and deletes expired documents", output)
+        self.assertIn("shop.old: skipped\n  note        the collection is only here", output)
+        self.assertNotIn("blog", output)
+        self.assertNotIn("shop.old", self.run_import("shop.orders"))
+
     def test_names_differences_and_repairs_them_only_with_upsert(self) -> None:
         self.original.insert_many([{"_id": i, "n": 1} for i in range(100)])
         self.assertIn("does not exist here", self.run_import("--compare-only", code=1))
