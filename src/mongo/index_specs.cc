@@ -25,6 +25,7 @@ absl::StatusOr<v1::Index> ReadSpec(std::string_view spec, bool ignore_unknown_op
       return Error(Code::kNotImplemented, "indexes of type '", part.value.AsString(), "' are not supported (field '",
                    part.name, "')");
     }
+    if (part.name.ends_with("$**")) return Error(Code::kNotImplemented, "wildcard indexes are not supported");
     const int sign = part.value.IsNumber() ? document::Compare(part.value, Value::Int32(0)) : 0;
     if (sign == 0) return Error(Code::kCannotCreateIndex, "index field '", part.name, "' must be 1 or -1");
     key.Append(part.name, sign > 0 ? 1 : -1);

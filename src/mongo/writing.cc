@@ -44,6 +44,13 @@ absl::Status ErrorOf(const Result& result) {
   return rpc::WithDetail(absl::Status(static_cast<absl::StatusCode>(result.code()), result.message()), result.detail());
 }
 
+// A collection that is gone may have been renamed, with a part of the changes. So the client must not hear that nothing
+// has matched.
+absl::Status AfterChanges(const absl::Status& status) {
+  if (!IsMissingCollection(status)) return status;
+  return Error(Code::kQueryPlanKilled, "the collection was dropped or renamed after a part of the changes");
+}
+
 class Writer {
  public:
   Writer(Command* command, std::span<const Statement> statements, WriteTally* tally)
@@ -180,7 +187,8 @@ class Writer {
     request.set_collection(command_.collection);
     do {
       request.set_resume_token(response->resume_token());
-      TERRANE_CO_RETURN_IF_ERROR(co_await command_.Call(handler, request, response));
+      const absl::Status status = co_await command_.Call(handler, request, response);
+      if (!status.ok()) co_return request.resume_token().empty() ? status : AfterChanges(status);
     } while (!response->resume_token().empty());
     co_return absl::OkStatus();
   }

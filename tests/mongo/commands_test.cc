@@ -106,6 +106,7 @@ TEST_F(GatewayTest, RefusesByNameAndCode) {
       {"{'create': 'v', 'validator': {'a': 1}}", 238, "validator"},
       {"{'create': 'shards', '$db': 'config'}", 73, "config"},
       {"{'createIndexes': 'c', 'indexes': [{'key': {'a': 'text'}}]}", 238, "text"},
+      {"{'createIndexes': 'c', 'indexes': [{'key': {'$**': 1}}]}", 238, "wildcard"},
       {"{'dropIndexes': 'c', 'index': 'a_1'}", 27, "a_1"},
       {"{'listIndexes': 'missing'}", 26, "t.missing"},
       {"{'insert': 'c', 'documents': []}", 16, "insert.documents"},
@@ -172,6 +173,16 @@ TEST_F(GatewayTest, TellsDriversWhetherToRetryWhenAShardIsSilent) {
   EXPECT_THAT(Run(insert + "}"), AllOf(HasSubstr("'code': 6,"), Not(HasSubstr("errorLabels"))));
   EXPECT_THAT(Run(insert + ", 'maxTimeMS': 50}"), HasSubstr("'code': 50,"));
   EXPECT_THAT(Run("{'find': 'c', 'maxTimeMS': 50}"), HasSubstr("'code': 50,"));
+}
+
+TEST_F(GatewayTest, ReportsAChangeOfManyDocumentsThatARenameHasCutOff) {
+  Start({.shards = 1, .flags = {{local_cluster::Role::kShard, {"--test-sync-delay=150ms"}}}});
+  Fill(30'000);  // deleting them needs 60 syncs
+  WireClient deleter(Address());
+  deleter.Send(OpMsg(CommandSection(Bson("{'delete': 'c', 'deletes': [{'q': {}, 'limit': 0}]}"))));
+  ASSERT_TRUE(testing::Await([&] { return NumberAt(client_->Call("{'count': 'c'}"), "n") < 30'000; }));
+  Do("{'renameCollection': 't.c', 'to': 't.d'}");
+  EXPECT_THAT(Json(deleter.Receive().value_or("")), HasSubstr("'code': 175"));
 }
 
 TEST_F(GatewayTest, CreatesACollectionOnceWhenManyClientsWriteToIt) {
