@@ -117,7 +117,7 @@ void ModifyUnsharded(const StatementContext& context, const Modification& m, v1:
   *change.mutable_retry() = m.retry;
   change.set_durable(m.durable);
   change.set_now_ms(m.plan.now_ms);
-  call->fits = [](const routing::ChunkRoute& route) { return route.range == KeyRange(); };
+  call->fits = [](const routing::ChunkRoute& route) { return route.range.min.empty() && !route.range.max; };
   call->then = [done = std::move(done)](CallEnd end, const absl::Status& status, UnshardedCall& call) {
     done(end == CallEnd::kReplan ? Unavailable("the collection was sharded meanwhile; send the request again")
                                  : NameTooOldShard(status, "this change of an unsharded collection"),
