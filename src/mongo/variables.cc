@@ -78,9 +78,9 @@ Value Variables::InScope(std::string_view op, ValueView operands) {
   if (op == "$reduce") names.emplace_back("value");
   return Value::Document(WithValues(operands.AsDocument(), [&](const Field& operand) {
     if (operand.name != "in" && operand.name != "cond") return InExpression(operand.value);
-    for (const std::string_view name : names) ++hidden_[name];
+    for (const std::string_view name : names) hidden_.insert(name);
     Value changed = InExpression(operand.value);
-    for (const std::string_view name : names) --hidden_[name];
+    for (const std::string_view name : names) hidden_.erase(hidden_.find(name));
     return changed;
   }));
 }
@@ -90,7 +90,7 @@ Value Variables::InText(ValueView text) {
   const std::string_view path = text.AsString().substr(2);
   const std::string_view name = path.substr(0, path.find('.'));
   const auto found = values_.find(name);
-  if (found == values_.end() || hidden_[name] > 0) return Value(text);
+  if (found == values_.end() || hidden_.contains(name)) return Value(text);
   added_bytes_ += found->second.view().bytes().size();
   if (added_bytes_ > document::kMaxDocumentBytes) {
     arguments_.Fail(Error(Code::kBsonObjectTooLarge, "let: all uses of the variables together have more than 16 MiB"));

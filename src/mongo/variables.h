@@ -2,9 +2,9 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "mongo/command.h"
 
@@ -31,7 +31,7 @@ class Variables {
 
   Arguments& arguments_;
   std::map<std::string, Value, std::less<>> values_;
-  std::map<std::string_view, int> hidden_;  // by how many enclosing operators
+  std::multiset<std::string_view> hidden_;  // the variables of the enclosing operators; empty between calls
   size_t added_bytes_ = 0;
 };
 
