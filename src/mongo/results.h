@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/statusor.h"
 #include "common/budget.h"
 #include "common/call_counter.h"
 #include "mongo/bson.h"
