@@ -132,8 +132,8 @@ TEST_F(GatewayTest, RepeatsTheFirstAnswerThroughAnotherProxyAfterAMove) {
       "'insert': 'c', 'documents': [{'_id': 1, 'n': 0}]",
       "'insert': 'c', 'documents': [{'n': 0}, {'n': 0}, {'_id': 1}]",
       "'update': 'c', 'updates': [{'q': {'n': 0}, 'u': {'$inc': {'n': 1}}}]",
-      "'update': 'c', 'updates': [{'q': {'n': 7}, 'u': {'$inc': {'n': 1}}, 'upsert': true}, {'q': {'_id': 1}, 'u': "
-      "{'$inc': {'n': 1}}}]",
+      ("'update': 'c', 'updates': [{'q': {'n': 7}, 'u': {'$inc': {'n': 1}}, 'upsert': true}, {'q': {'_id': 1}, 'u': "
+       "{'$inc': {'n': 1}}}]"),
       "'findAndModify': 'c', 'query': {'n': 20}, 'update': {'$inc': {'n': 1}}, 'upsert': true, 'new': true",
       "'findAndModify': 'c', 'sort': {'n': -1}, 'remove': true",
       "'delete': 'c', 'deletes': [{'q': {}, 'limit': 1}]"};

@@ -10,31 +10,32 @@ namespace {
 
 // The strings in capitals stand for random values.
 constexpr std::string_view kForms[] = {
-    "{'find': 'c', 'filter': 'FILTER', 'projection': 'PROJECTION', 'sort': 'SORT', 'skip': 1, 'limit': 9, 'batchSize': "
-    "1}",
-    "{'find': 'c', 'filter': {'$expr': {'$eq': ['$a', '$$x.a']}}, 'let': {'x': 'ANY'}, 'hint': {'$natural': -1}, "
-    "'maxTimeMS': 3}",
+    ("{'find': 'c', 'filter': 'FILTER', 'projection': 'PROJECTION', 'sort': 'SORT', 'skip': 1, 'limit': 9, "
+     "'batchSize': "
+     "1}"),
+    ("{'find': 'c', 'filter': {'$expr': {'$eq': ['$a', '$$x.a']}}, 'let': {'x': 'ANY'}, 'hint': {'$natural': -1}, "
+     "'maxTimeMS': 3}"),
     "{'find': 'chunks', 'filter': 'FILTER', 'projection': 'PROJECTION', '$db': 'config'}",
-    "{'find': 'c', 'batchSize': 1, '$readPreference': {'mode': 'nearest', 'maxStalenessSeconds': 'ANY'}, "
-    "'readConcern': {'level': 'local'}}",
+    ("{'find': 'c', 'batchSize': 1, '$readPreference': {'mode': 'nearest', 'maxStalenessSeconds': 'ANY'}, "
+     "'readConcern': {'level': 'local'}}"),
     "{'getMore': 'CURSOR', 'collection': 'c', 'batchSize': 2}",
     "{'killCursors': 'c', 'cursors': ['CURSOR']}",
     "{'insert': 'c', 'documents': ['DOCUMENT', 'DOCUMENT', {}], 'ordered': false, 'writeConcern': {'w': 1}}",
     "{'insert': 'c', 'documents': ['DOCUMENT', 'DOCUMENT'], 'lsid': {'id': 'UUID'}, 'txnNumber': 1}",
     "{'update': 'c', 'updates': [{'q': 'FILTER', 'u': 'UPDATE', 'upsert': true}, {'q': 'FILTER', 'u': 'UPDATE'}]}",
-    "{'update': 'c', 'updates': [{'q': 'FILTER', 'u': {'$set': {'a.$[a]': 'ANY'}}, 'multi': true, 'arrayFilters': "
-    "['FILTER']}]}",
+    ("{'update': 'c', 'updates': [{'q': 'FILTER', 'u': {'$set': {'a.$[a]': 'ANY'}}, 'multi': true, 'arrayFilters': "
+     "['FILTER']}]}"),
     "{'delete': 'c', 'deletes': [{'q': 'FILTER', 'limit': 1, 'collation': {'locale': 'simple'}}]}",
-    "{'findAndModify': 'c', 'query': 'FILTER', 'sort': 'SORT', 'update': 'UPDATE', 'fields': 'PROJECTION', 'upsert': "
-    "true, 'new': true}",
+    ("{'findAndModify': 'c', 'query': 'FILTER', 'sort': 'SORT', 'update': 'UPDATE', 'fields': 'PROJECTION', 'upsert': "
+     "true, 'new': true}"),
     "{'aggregate': 'c', 'pipeline': 'PIPELINE', 'cursor': {'batchSize': 1}, 'let': {'x': 1, 'this': 2}}",
     "{'aggregate': 'c', 'pipeline': [{'$collStats': {'storageStats': {'scale': 2}}}, {'$sample': {'size': 1}}]}",
     "{'count': 'c', 'query': 'FILTER', 'limit': 2}",
     "{'distinct': 'c', 'key': 'a.0.b', 'query': 'FILTER'}",
     "{'explain': {'find': 'c', 'filter': 'FILTER', 'sort': 'SORT'}, 'verbosity': 'executionStats'}",
     "{'explain': {'update': 'c', 'updates': [{'q': 'FILTER'}]}}",
-    "{'createIndexes': 'c', 'indexes': [{'key': 'SORT', 'name': 'i', 'unique': true, 'partialFilterExpression': "
-    "'FILTER'}]}",
+    ("{'createIndexes': 'c', 'indexes': [{'key': 'SORT', 'name': 'i', 'unique': true, 'partialFilterExpression': "
+     "'FILTER'}]}"),
     "{'dropIndexes': 'c', 'index': ['i']}",
     "{'listCollections': 1, 'filter': 'FILTER', 'cursor': {'batchSize': 0}}",
     "{'shardCollection': 't.c', 'key': {'a': 'hashed'}}",
