@@ -7,6 +7,11 @@
 
 namespace terrane::server {
 
+void MongoPort::Release() {
+  std::error_code ignored;
+  if (gateway_ != nullptr) std::filesystem::remove(std::exchange(endpoint_file_, {}), ignored);
+}
+
 void MongoPort::Define(CommandLine* line) {
   const auto take = [this](const std::string& address) {
     options_.listen = address;
@@ -54,9 +59,8 @@ RunningServer MongoPort::Serve(proxy::ProxyServer* proxy, RunningServer server) 
     StrAppend(&server.greeting, "  drivers mongodb://", address, options_.tls.empty() ? "" : "/?tls=true", "\n");
   server.stop = [this, stop = std::move(server.stop)] {
     gateway_->Stop();
+    Release();
     stop();
-    std::error_code ignored;
-    std::filesystem::remove(endpoint_file_, ignored);
   };
   return server;
 }

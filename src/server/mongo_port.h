@@ -14,6 +14,7 @@ class MongoPort {
   // `usual`: the address if the setting is not given, or "off".
   MongoPort(std::string usual, mongo::GatewayOptions options)
       : usual_(std::move(usual)), options_(std::move(options)) {}
+  ~MongoPort() { Release(); }
 
   void Define(CommandLine* line);
   // Takes the port before the server starts, so that a wrong setting leaves no traces. If the usual address is in use, the
@@ -23,6 +24,9 @@ class MongoPort {
   RunningServer Serve(proxy::ProxyServer* proxy, RunningServer server);
 
  private:
+  // Removes the file with the address, once.
+  void Release();
+
   const std::string usual_;
   mongo::GatewayOptions options_;
   std::filesystem::path endpoint_file_;
