@@ -1,5 +1,7 @@
 #include "node/node.h"
 
+#include <unistd.h>
+
 #include <atomic>
 #include <thread>
 
@@ -10,6 +12,7 @@
 #include "common/process.h"
 #include "common/random.h"
 #include "common/status.h"
+#include "frames/sockets.h"
 #include "node/adopt.h"
 #include "node/enter_groups.h"
 #include "node/join_plan.h"
@@ -253,8 +256,14 @@ class NodeImpl final : public Node {
     if (options_.shard.find_first_not_of(kNameCharacters) != std::string::npos || options_.shard.size() > kNameLength) {
       return InvalidArgument("--shard: the name may have up to ", kNameLength, " letters, digits, - and _");
     }
-    return rpc::Server::Start({.address = options_.listen, .tls = options_.tls, .insecure = options_.insecure}, {})
-        .status();
+    TERRANE_RETURN_IF_ERROR(rpc::CheckListenAddress(options_.listen, options_.tls, options_.insecure));
+    TERRANE_RETURN_IF_ERROR(rpc::TlsOfServer(options_.tls).status());
+    if (options_.listen.starts_with("unix:")) return rpc::Server::Start({.address = options_.listen}, {}).status();
+    // Only a socket: a server would tell health checks that this node serves.
+    const absl::StatusOr<frames::OpenPort> port = frames::Listen(options_.listen);
+    if (!port.ok()) return Unavailable("cannot listen on ", options_.listen, "; is the port in use?");
+    for (const int fd : port->sockets) close(fd);
+    return absl::OkStatus();
   }
 
   // The groups keep the number of this node before it talks to them, so no other node can have it.
