@@ -2,12 +2,13 @@
 
 # Headers for applications. They include no other headers of Terrane, except those that protoc writes.
 set(TERRANE_CLIENT_HEADERS
-    client/client.h common/key_range.h common/status.h common/strings.h common/units.h document/builder.h
+    client/client.h client/transaction.h
+    common/key_range.h common/status.h common/strings.h common/units.h document/builder.h
     document/extended_json.h document/filter.h document/object_id.h document/projection.h document/shard_key.h
     document/update.h document/value.h rpc/status.h)
 
 # The API, what it imports, and the message that carries details of errors.
-set(TERRANE_CLIENT_PROTOS cluster common documents frames metadata_state rpc_status)
+set(TERRANE_CLIENT_PROTOS cluster common documents frames metadata_state rpc_status transactions)
 
 set(TERRANE_CLIENT_LIBRARIES
     absl::flat_hash_map absl::status absl::statusor absl::str_format absl::strings absl::synchronization absl::time

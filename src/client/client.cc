@@ -2,9 +2,11 @@
 
 #include "client/bulk.h"
 #include "client/caller.h"
+#include "client/conversions.h"
 #include "client/cursor.h"
 #include "client/session.h"
 #include "client/steps.h"
+#include "client/transaction_calls.h"
 #include "common/endpoint.h"
 #include "terrane/v1/cluster.grpc.pb.h"
 #include "terrane/v1/documents.grpc.pb.h"
@@ -133,6 +135,21 @@ class GrpcClient : public Client {
     }
     TERRANE_RETURN_IF_ERROR(done.status());
     return done->deleted();
+  }
+
+  absl::Status RunTransaction(const std::function<absl::Status(Transaction&)>& body,
+                              TransactionOptions options) override {
+    return transactions_.Run(body, options);
+  }
+  absl::StatusOr<std::unique_ptr<Transaction>> BeginTransaction(CallOptions options) override {
+    return transactions_.Begin(std::move(options));
+  }
+  absl::StatusOr<v1::ApplyResponse> Apply(const std::vector<v1::ApplyOperation>& operations,
+                                          CallOptions options) override {
+    v1::ApplyRequest request;
+    request.mutable_operations()->Add(operations.begin(), operations.end());
+    *request.mutable_retry() = RetryOf(options, std::max(1, request.operations_size()));
+    return transactions_.Apply(request, options);
   }
 
   absl::StatusOr<int64_t> Count(std::string_view collection, std::string_view filter, CallOptions options) override {
@@ -295,35 +312,11 @@ class GrpcClient : public Client {
   absl::StatusOr<FindAndModifyResult> FindAndModify(std::string_view collection, std::string_view filter,
                                                     const DocumentChange& change,
                                                     FindAndModifyOptions options) override {
-    v1::FindAndModifyRequest request;
-    request.set_collection(std::string(collection));
-    request.set_filter(std::string(filter));
-    switch (change.kind) {
-      case DocumentChange::Kind::kUpdate:
-        request.set_update(change.document);
-        break;
-      case DocumentChange::Kind::kReplace:
-        request.set_replacement(change.document);
-        break;
-      case DocumentChange::Kind::kDelete:
-        request.set_remove(true);
-        break;
-    }
-    request.set_return_new(options.return_new);
-    request.set_projection(std::move(options.projection));
-    request.set_sort(std::move(options.sort));
-    request.set_upsert(options.upsert);
+    v1::FindAndModifyRequest request = FindAndModifyRequestOf(collection, filter, change, options);
     *request.mutable_retry() = RetryOf(options.call);
-    request.set_durable(options.call.durable);
     TERRANE_ASSIGN_OR_RETURN(v1::FindAndModifyResponse response,
                              AskNewest(&DocumentsStub::StubInterface::FindAndModify, request, options.call));
-    FindAndModifyResult result{.document = std::nullopt,
-                               .matched = response.matched(),
-                               .modified = response.modified(),
-                               .deleted = response.deleted(),
-                               .upserted_id = std::move(*response.mutable_upserted_id())};
-    if (response.found()) result.document = std::move(*response.mutable_document());
-    return result;
+    return FindAndModifyResultOf(std::move(response));
   }
 
   absl::StatusOr<BulkWriteResult> BulkWrite(std::string_view collection,
@@ -412,6 +405,7 @@ class GrpcClient : public Client {
 
   Caller caller_;
   Session session_;
+  TransactionCalls transactions_{&caller_};
 };
 
 }  // namespace
@@ -496,6 +490,16 @@ absl::StatusOr<FindAndModifyResult> Client::FindAndModify(std::string_view, std:
 absl::StatusOr<BulkWriteResult> Client::BulkWrite(std::string_view, const std::vector<v1::BulkOperation>&,
                                                   BulkWriteOptions) {
   return absl::UnimplementedError("this client has no BulkWrite");
+}
+
+absl::Status Client::RunTransaction(const std::function<absl::Status(Transaction&)>&, TransactionOptions) {
+  return absl::UnimplementedError("this client has no RunTransaction");
+}
+absl::StatusOr<std::unique_ptr<Transaction>> Client::BeginTransaction(CallOptions) {
+  return absl::UnimplementedError("this client has no BeginTransaction");
+}
+absl::StatusOr<v1::ApplyResponse> Client::Apply(const std::vector<v1::ApplyOperation>&, CallOptions) {
+  return absl::UnimplementedError("this client has no Apply");
 }
 
 absl::StatusOr<std::unique_ptr<Client>> Client::Connect(Options options) {

@@ -37,6 +37,7 @@
 #include "common/status.h"
 #include "terrane/v1/cluster.pb.h"
 #include "terrane/v1/documents.pb.h"
+#include "terrane/v1/transactions.pb.h"
 
 namespace terrane::client {
 
@@ -170,6 +171,13 @@ struct FindOptions {
   std::string hint{};  // name of the index to use, if it helps; "$natural": none; empty: the shards choose
 };
 
+class Transaction;  // client/transaction.h
+
+struct TransactionOptions {
+  std::chrono::milliseconds patience{120'000};  // no attempt begins later than this
+  CallOptions call{};                           // `deadline` and `cancelled`, for each statement and for the commit
+};
+
 // The documents of a find, one after the other. Not thread-safe. A broken stream is resumed after the last document.
 class Cursor {
  public:
@@ -298,6 +306,16 @@ class Client {
   virtual absl::StatusOr<BulkWriteResult> BulkWrite(std::string_view collection,
                                                     const std::vector<terrane::v1::BulkOperation>& operations,
                                                     BulkWriteOptions options = {});
+
+  // Runs `body` in a transaction, and commits if it returns OK. Runs it again if the transaction was aborted, for example by
+  // a conflict. So the body must have no other effects. Asks again while the outcome of the commit is unknown.
+  virtual absl::Status RunTransaction(const std::function<absl::Status(Transaction&)>& body,
+                                      TransactionOptions options = {});
+  // A transaction that the caller commits and repeats by itself. It begins with its first statement.
+  virtual absl::StatusOr<std::unique_ptr<Transaction>> BeginTransaction(CallOptions options = {});
+  // Runs the operations in their order as one transaction, in one call. ErrorDetail.operation names one that has failed.
+  virtual absl::StatusOr<terrane::v1::ApplyResponse> Apply(const std::vector<terrane::v1::ApplyOperation>& operations,
+                                                           CallOptions options = {});
 };
 
 }  // namespace terrane::client

@@ -11,6 +11,14 @@
 
 namespace terrane {
 
+// The difference of two timestamps that lie this far apart.
+constexpr uint64_t HybridSpan(std::chrono::milliseconds span) {
+  return static_cast<uint64_t>(span.count()) << 16;
+}
+constexpr WallTime WallOfHybrid(uint64_t time) {
+  return WallTime(time >> 16);
+}
+
 // Thread-safe; never blocks.
 class HybridClock {
  public:

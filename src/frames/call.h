@@ -5,6 +5,7 @@
 #include <atomic>
 #include <chrono>
 #include <functional>
+#include <memory>
 #include <optional>
 
 #include "absl/status/status.h"
@@ -47,12 +48,20 @@ class Call {
   void NoteResent() const { resent_.fetch_add(1, std::memory_order_relaxed); }
   int64_t resent() const { return resent_.load(std::memory_order_relaxed); }
 
+  // What a handler passes on to all work of the call, such as its transaction. Attach it before that work begins.
+  struct Attachment {
+    virtual ~Attachment() = default;
+  };
+  void Attach(std::shared_ptr<Attachment> attachment) const { attachment_ = std::move(attachment); }
+  const std::shared_ptr<Attachment>& attachment() const { return attachment_; }
+
  private:
   const Clock& clock_;
   std::optional<MonotonicTime> deadline_;
   const std::optional<std::chrono::milliseconds> step_timeout_;
   std::atomic<bool> cancelled_{false};
   mutable std::atomic<int64_t> resent_{0};
+  mutable std::shared_ptr<Attachment> attachment_;
 };
 
 }  // namespace terrane::frames

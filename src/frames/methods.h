@@ -12,7 +12,10 @@
 #include "frames/call.h"
 
 namespace terrane::v1 {
+class AbortRequest;
+class ApplyRequest;
 class BulkWriteRequest;
+class CommitRequest;
 class CountRequest;
 class DeleteManyRequest;
 class DeleteRequest;
@@ -22,7 +25,9 @@ class InsertRequest;
 class ReplaceRequest;
 class ShardAggregateRequest;
 class ShardBulkRequest;
+class ShardCommitRequest;
 class ShardCountRequest;
+class ShardEvaluateRequest;
 class ShardExplainRequest;
 class ShardFindAndModifyRequest;
 class ShardFindFirstRequest;
@@ -33,6 +38,7 @@ class ShardModifyRequest;
 class ShardModifyUnshardedRequest;
 class ShardScanRequest;
 class ShardSortedRequest;
+class StatementRequest;
 class UpdateManyRequest;
 class UpdateRequest;
 }  // namespace terrane::v1
@@ -71,6 +77,10 @@ inline constexpr uint16_t kMethodOf<v1::ShardFindFirstRequest> = 12;
 template <>
 inline constexpr uint16_t kMethodOf<v1::ShardModifyUnshardedRequest> = 13;
 template <>
+inline constexpr uint16_t kMethodOf<v1::ShardEvaluateRequest> = 14;
+template <>
+inline constexpr uint16_t kMethodOf<v1::ShardCommitRequest> = 15;
+template <>
 inline constexpr uint16_t kMethodOf<v1::FindOneRequest> = 32;
 template <>
 inline constexpr uint16_t kMethodOf<v1::InsertRequest> = 33;
@@ -90,6 +100,14 @@ template <>
 inline constexpr uint16_t kMethodOf<v1::FindAndModifyRequest> = 40;
 template <>
 inline constexpr uint16_t kMethodOf<v1::BulkWriteRequest> = 41;
+template <>
+inline constexpr uint16_t kMethodOf<v1::StatementRequest> = 42;
+template <>
+inline constexpr uint16_t kMethodOf<v1::CommitRequest> = 43;
+template <>
+inline constexpr uint16_t kMethodOf<v1::AbortRequest> = 44;
+template <>
+inline constexpr uint16_t kMethodOf<v1::ApplyRequest> = 45;
 
 // Fill it before the server starts; afterwards it is thread-safe.
 class Methods {

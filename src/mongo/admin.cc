@@ -82,9 +82,11 @@ Task Open(Command& command, IfMissing if_missing, std::shared_ptr<const proxy::O
   for (int creations = 0;; ++creations) {
     absl::Status status = co_await UntilDone([&](frames::Done done) {
       proxy.catalog->Open(command.collection, command.DeadlineOr(proxy.default_deadline),
-                          [collection, done = std::move(done)](auto opened) {
+                          [&, done = std::move(done)](auto opened) {
                             *collection = opened.value_or(nullptr);
-                            done(opened.status());
+                            // A statement that creates its collection has not read that it is missing.
+                            const bool reads = command.transaction != nullptr && if_missing == IfMissing::kFail;
+                            done(reads ? command.transaction->NoteOpened(command.collection, opened) : opened.status());
                           });
     });
     if (if_missing == IfMissing::kFail || !IsMissingCollection(status) || creations == kMostCreations) co_return status;

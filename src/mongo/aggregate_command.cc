@@ -60,7 +60,8 @@ bool CountsEverything(std::string_view stages) {
 
 Task Aggregate(Command& command) {
   Arguments& arguments = command.arguments;
-  if (arguments.Flag("explain")) co_return co_await Explain(command);
+  if (command.transaction != nullptr) arguments.Refuse({"explain"});
+  if (command.transaction == nullptr && arguments.Flag("explain")) co_return co_await Explain(command);
   const bool of_database = command.value.IsNumber();
   if (of_database) {
     command.collection = StrCat(command.request.database, ".$cmd.aggregate");
@@ -79,6 +80,8 @@ Task Aggregate(Command& command) {
 
   Documents documents;
   if (!report.name.empty()) {
+    if (command.transaction != nullptr)
+      co_return Error(Code::kOperationNotSupportedInTransaction, report.name, " cannot run at a snapshot");
     TERRANE_CO_RETURN_IF_ERROR(co_await Report(command, report, &documents));
     TERRANE_CO_RETURN_IF_ERROR(co_await RunLocally(command, *stages, &documents));
   } else if (of_database) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "mongo/cluster_time.h"
 #include "mongo/concerns.h"
 
 namespace terrane::mongo {
@@ -34,12 +35,57 @@ void Command::ReadSession() {
   }
 }
 
-absl::Status Command::ReadCommonOptions() {
-  arguments.Ignore({name, "$db", "$clusterTime", "comment", "apiDeprecationErrors"});
-  if (arguments.Any("autocommit") || arguments.Any("startTransaction")) {
-    return Error(Code::kOperationNotSupportedInTransaction, "transactions are not supported");
+void Command::ReadTimes() {
+  const std::string_view concern = arguments.Document("readConcern");
+  // The clock ignores a time that is far ahead.
+  const uint64_t seen = std::max(HybridTimeOf(FindDirect(arguments.Document("$clusterTime"), "clusterTime")),
+                                 HybridTimeOf(FindDirect(concern, "afterClusterTime")));
+  if (seen != 0) shared.proxy.hybrid_clock->ObserveForeign(seen);
+  if (concern.empty() || Arguments("readConcern", concern).Text("level") != "snapshot") return;
+  const std::optional<ValueView> at = FindDirect(concern, "atClusterTime");
+  snapshot_time = HybridTimeOf(at);
+  if (at && snapshot_time == 0U)
+    arguments.Fail(Error(Code::kInvalidOptions, "readConcern.atClusterTime must be a timestamp after 0"));
+}
+
+absl::Status Command::ReadTransaction() {
+  if (!arguments.Any("autocommit") && !arguments.Any("startTransaction")) return absl::OkStatus();
+  starts_transaction = arguments.Any("startTransaction").has_value();
+  if (!transaction_number || arguments.Flag("autocommit", true) || !arguments.Flag("startTransaction", true)) {
+    return Error(Code::kInvalidOptions,
+                 "a command in a transaction needs lsid, txnNumber and autocommit: false; the first one also "
+                 "startTransaction: true");
   }
+  TERRANE_RETURN_IF_ERROR(shared.sessions.Advance(session, *transaction_number, began));
+  transaction_id.emplace().set_session(session.data(), session.size());
+  transaction_id->set_statement(((*transaction_number + 1) << kIndexBits) - 1);
+  transaction_number.reset();
+  const std::string_view concern = arguments.Document("readConcern");
+  if (!concern.empty() && !starts_transaction)
+    return Error(Code::kInvalidOptions, "Only the first command in a transaction may specify a readConcern");
+  const std::string_view level = Arguments("readConcern", concern).Text("level");
+  if (level == "linearizable" || level == "available" || std::exchange(snapshot_time, std::nullopt) > 0U) {
+    return Error(Code::kInvalidOptions,
+                 "the readConcern of a transaction must be local, majority or snapshot, without atClusterTime");
+  }
+  if (work() == Work::kStatementOfTransaction && !arguments.Document("writeConcern").empty()) {
+    return Error(Code::kInvalidOptions, "writeConcern is not allowed within a multi-statement transaction");
+  }
+  return absl::OkStatus();
+}
+
+Work Command::work() {
+  if (!arguments.Any("txnNumber")) return Work::kOther;
+  if (!arguments.Any("autocommit")) return Work::kRetryableWrite;
+  return name == "commitTransaction" || name == "abortTransaction" ? Work::kEndOfTransaction
+                                                                   : Work::kStatementOfTransaction;
+}
+
+absl::Status Command::ReadCommonOptions() {
+  arguments.Ignore({name, "$db", "comment", "apiDeprecationErrors"});
   ReadSession();
+  ReadTimes();
+  if (arguments.status().ok()) TERRANE_RETURN_IF_ERROR(ReadTransaction());
   if (const std::optional<int64_t> ms = arguments.Count("maxTimeMS"); ms > 0) {
     max_time = std::chrono::milliseconds(std::min<int64_t>(*ms, INT32_MAX));
     call_.emplace(began + *max_time);
@@ -113,16 +159,18 @@ std::string Command::Answer(absl::Status status) {
       Clock::System()->Now() + kLastAttempt >= began + *max_time) {
     status = Error(Code::kMaxTimeMsExpired, "operation exceeded time limit: ", MessageOf(status));
   }
+  if (snapshot_time && absl::IsAborted(status))
+    status = Error(Code::kSnapshotTooOld, "the snapshot is no longer available: ", MessageOf(status));
   if (status.ok()) {
     reply.Append("ok", 1.0);
   } else {
     reply = Object("ok", 0.0);
     AppendError(status, collection, "", &reply);
-    const bool retryable_write = arguments.Any("txnNumber") && !arguments.Any("autocommit");
-    if (!labels && retryable_write && IsRetryable(CodeOf(status)))
-      labels = ArrayBuilder().Add("RetryableWriteError").Finish();
+    const std::string_view label = LabelOf(status, work());
+    if (!labels && !label.empty()) labels = ArrayBuilder().Add(label).Finish();
   }
   if (labels) reply.AppendArray("errorLabels", *labels);
+  if (arguments.Any("lsid")) AppendClusterTime(std::max<uint64_t>(shared.proxy.hybrid_clock->Latest(), 1), &reply);
   return reply.Finish();
 }
 

@@ -44,6 +44,15 @@ class Command {
       (shared.proxy.documents->*handler)(*call_, &in, out, std::move(done));
     });
   }
+  const frames::Call& call() const { return *call_; }
+  // From now on, calls and cursors belong to this transaction.
+  void Join(std::shared_ptr<proxy::Transaction> joined) {
+    transaction = std::move(joined);
+    call_->Attach(transaction->ForCall());
+  }
+  // What the command is to a driver that decides about retries.
+  Work work();
+
   // Runs a function that may block.
   Task OnWorker(const std::function<absl::Status()>& work);
   // Waits a tenth of the time that the command has run, from 1 to 200 ms. Fails if the command should end.
@@ -69,6 +78,10 @@ class Command {
 
   std::string_view session;                   // 16 bytes; empty: none
   std::optional<int64_t> transaction_number;  // set: a retryable write, which has a session
+  std::optional<v1::RetryId> transaction_id;  // set instead of the number: the command is a part of a transaction
+  bool starts_transaction = false;
+  std::optional<uint64_t> snapshot_time;            // set: read concern snapshot; 0: the present
+  std::shared_ptr<proxy::Transaction> transaction;  // also of a single read at a snapshot; null: none
   std::optional<std::chrono::milliseconds> max_time;
   v1::ReadOptions read;
   v1::Durability durable = v1::MAJORITY;
@@ -81,9 +94,11 @@ class Command {
 
  private:
   static constexpr int kIndexBits = 17;
-  static_assert(kMaxStatements < 1 << kIndexBits);
+  static_assert(kMaxStatements < (1 << kIndexBits) - 1);  // the last index is that of a transaction
 
   void ReadSession();
+  absl::Status ReadTransaction();
+  void ReadTimes();
 
   std::optional<frames::Call> call_{std::in_place, std::nullopt};  // always set
 };

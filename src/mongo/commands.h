@@ -59,6 +59,12 @@ absl::Status EndSessions(Command& command);
 absl::Status KillSessions(Command& command);
 absl::Status KillAllSessions(Command& command);
 
+// transaction_commands.cc
+// Runs a command with `autocommit: false` when it is its turn in its transaction.
+Task RunInTransaction(Command& command, const std::function<Task()>& statement);
+Task CommitTransaction(Command& command);
+Task AbortTransaction(Command& command);
+
 // server_commands.cc
 absl::Status BuildInfo(Command& command);
 absl::Status HostInfo(Command& command);

@@ -20,12 +20,12 @@ absl::Status ReadOptionsOf(std::string_view preference, std::string_view concern
                  "'; expected primary, primaryPreferred, secondary, secondaryPreferred or nearest");
   }
   const bool local = level == "local" || level == "available";
-  if (!local && !level.empty() && level != "majority" && level != "linearizable") {
+  if (!local && !level.empty() && level != "majority" && level != "linearizable" && level != "snapshot") {
     return Error(Code::kInvalidOptions, "readConcern level '", level,
-                 "' is not supported; expected local, available, majority or linearizable");
+                 "' is not supported; expected local, available, majority, linearizable or snapshot");
   }
-  if (of_concern.Any("atClusterTime"))
-    return Error(Code::kInvalidOptions, "readConcern.atClusterTime is not supported");
+  if (of_concern.Any("atClusterTime") && level != "snapshot")
+    return Error(Code::kInvalidOptions, "readConcern.atClusterTime needs the level snapshot");
   // A linearizable read sees every acknowledged write, whatever its time.
   if (level == "linearizable" || of_concern.Any("afterClusterTime")) return absl::OkStatus();
   if (any_replica) {

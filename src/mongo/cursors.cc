@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/transaction_limits.h"
 #include "mongo/errors.h"
 
 namespace terrane::mongo {
@@ -19,6 +20,7 @@ absl::StatusOr<int64_t> Cursors::Add(std::shared_ptr<Cursor> cursor, MonotonicTi
   int64_t id = 0;
   // JavaScript turns smaller numbers into doubles.
   while (id == 0 || entries_.contains(id)) id = random_.Between(int64_t{1} << 54, INT64_MAX);
+  if (cursor->in_transaction) of_transactions_.emplace(cursor->session, id);
   entries_[id] = {std::move(cursor), now};
   return id;
 }
@@ -45,6 +47,7 @@ void Cursors::GiveBack(int64_t id, MonotonicTime now) {
 bool Cursors::Kill(int64_t id) {
   std::unique_lock lock(mutex_);
   const auto removed = entries_.extract(id);
+  if (!removed.empty()) of_transactions_.erase({removed.mapped().cursor->session, id});
   lock.unlock();
   return !removed.empty();
 }
@@ -54,7 +57,9 @@ void Cursors::RemoveIf(const std::function<bool(const Entry&)>& condition) {
   std::lock_guard lock(mutex_);
   for (auto next = entries_.begin(); next != entries_.end();) {
     const auto entry = next++;
-    if (condition(entry->second)) removed.insert(entries_.extract(entry));
+    if (!condition(entry->second)) continue;
+    of_transactions_.erase({entry->second.cursor->session, entry->first});
+    removed.insert(entries_.extract(entry));
   }
 }
 
@@ -62,9 +67,19 @@ void Cursors::KillIf(const std::function<bool(const Cursor&)>& condition) {
   RemoveIf([&](const Entry& entry) { return condition(*entry.cursor); });
 }
 
+void Cursors::KillOfTransaction(std::string_view session) {
+  std::map<int64_t, Entry> removed;
+  std::lock_guard lock(mutex_);
+  auto next = of_transactions_.lower_bound({std::string(session), 0});
+  for (; next != of_transactions_.end() && next->first == session; next = of_transactions_.erase(next))
+    removed.insert(entries_.extract(next->second));
+}
+
 void Cursors::Expire(MonotonicTime now) {
   RemoveIf([now](const Entry& entry) {
-    return entry.idle_since && now - *entry.idle_since > (entry.cursor->never_expires ? kLongestIdleTime : kIdleTime);
+    const std::chrono::seconds limit = entry.cursor->never_expires ? kLongestIdleTime : kIdleTime;
+    return entry.idle_since &&
+           now - *entry.idle_since > (entry.cursor->snapshot != nullptr ? kTransactionLifetime : limit);
   });
 }
 

@@ -6,11 +6,13 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "common/clock.h"
 #include "common/random.h"
 #include "mongo/results.h"
+#include "proxy/transaction.h"
 
 namespace terrane::mongo {
 
@@ -20,9 +22,11 @@ struct Cursor {
   Cursor(const Cursor&) = delete;
   ~Cursor();
 
-  std::string collection;  // this field and the next two do not change after Cursors::Add
+  std::string collection;  // this field and the next four do not change after Cursors::Add
   std::string session;
   bool never_expires = false;
+  bool in_transaction = false;
+  std::shared_ptr<proxy::InTransaction> snapshot;  // null: it reads the latest documents
   std::shared_ptr<Results> results;
   // Set: `results` has only the beginning of a find, and this request reads the rest. So a cursor that its client
   // forgets after the first batch holds no pages.
@@ -45,6 +49,8 @@ class Cursors {
   // A borrowed cursor ends after its batch. False: there is no such cursor.
   bool Kill(int64_t id);
   void KillIf(const std::function<bool(const Cursor&)>& condition);
+  // Ends the cursors that transactions of this session have opened.
+  void KillOfTransaction(std::string_view session);
   void Expire(MonotonicTime now);
   int64_t size();
 
@@ -58,6 +64,7 @@ class Cursors {
   std::mutex mutex_;  // no cursor is destroyed under it, because that resumes its statement
   Random random_{Random::SystemSeed()};
   std::map<int64_t, Entry> entries_;
+  std::set<std::pair<std::string, int64_t>> of_transactions_;  // session and id of the entries with in_transaction
 };
 
 }  // namespace terrane::mongo

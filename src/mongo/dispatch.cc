@@ -8,10 +8,12 @@
 namespace terrane::mongo {
 namespace {
 
-constexpr unsigned kStable = 1;     // part of version 1 of MongoDB's stable API
-constexpr unsigned kReads = 2;      // changes nothing, so it can end when its client has gone
-constexpr unsigned kRetryable = 4;  // may have a txnNumber
-constexpr unsigned kSequences = 8;  // may have documents beside it
+constexpr unsigned kStable = 1;      // part of version 1 of MongoDB's stable API
+constexpr unsigned kReads = 2;       // changes nothing, so it can end when its client has gone
+constexpr unsigned kRetryable = 4;   // may have a txnNumber
+constexpr unsigned kSequences = 8;   // may have documents beside it
+constexpr unsigned kStatement = 16;  // may be a statement of a transaction
+constexpr unsigned kSnapshot = 32;   // may read at a snapshot outside of a transaction
 
 struct KnownCommand {
   std::string_view name;
@@ -31,21 +33,23 @@ Task Acknowledge(Command&) {
 
 // The most frequent ones come first.
 constexpr KnownCommand kKnownCommands[] = {
-    {"find", Find, kStable | kReads, Kind::kQuery},
-    {"insert", Insert, kStable | kRetryable | kSequences, Kind::kInsert},
-    {"update", Update, kStable | kRetryable | kSequences, Kind::kUpdate},
-    {"delete", Delete, kStable | kRetryable | kSequences, Kind::kDelete},
-    {"getMore", GetMore, kStable | kReads, Kind::kGetMore},
-    {"findAndModify", FindAndModify, kStable | kRetryable},
-    {"aggregate", Aggregate, kStable | kReads},
+    {"find", Find, kStable | kReads | kStatement | kSnapshot, Kind::kQuery},
+    {"insert", Insert, kStable | kRetryable | kSequences | kStatement, Kind::kInsert},
+    {"update", Update, kStable | kRetryable | kSequences | kStatement, Kind::kUpdate},
+    {"delete", Delete, kStable | kRetryable | kSequences | kStatement, Kind::kDelete},
+    {"getMore", GetMore, kStable | kReads | kStatement, Kind::kGetMore},
+    {"findAndModify", FindAndModify, kStable | kRetryable | kStatement},
+    {"commitTransaction", CommitTransaction, kStable},
+    {"abortTransaction", AbortTransaction, kStable},
+    {"aggregate", Aggregate, kStable | kReads | kStatement | kSnapshot},
     {"count", Count, kStable | kReads},
-    {"distinct", Distinct, kReads},
+    {"distinct", Distinct, kReads | kStatement | kSnapshot},
     {"explain", Explain, kStable | kReads},
-    {"killCursors", AtOnce<KillCursors>, kStable},
-    {"hello", AtOnce<Hello>, kStable},
-    {"isMaster", AtOnce<Hello>, kStable},
+    {"killCursors", AtOnce<KillCursors>, kStable | kStatement},
+    {"hello", AtOnce<Hello>, kStable | kStatement},
+    {"isMaster", AtOnce<Hello>, kStable | kStatement},
     {"ping", Acknowledge, kStable},
-    {"create", Create, kStable},
+    {"create", Create, kStable | kStatement},
     {"drop", Drop, kStable},
     {"dropDatabase", DropDatabase, kStable},
     {"renameCollection", RenameCollection},
@@ -86,11 +90,10 @@ constexpr std::pair<std::string_view, std::string_view> kOldSpellings[] = {
 
 // MongoDB has these.
 constexpr std::string_view kMissingCommands[] = {
-    "abortTransaction",  "addShard", "balancerStart",   "balancerStop",      "bulkWrite",           "collMod",
-    "commitTransaction", "compact",  "convertToCapped", "createRole",        "createSearchIndexes", "createUser",
-    "dropUser",          "fsync",    "killOp",          "mapReduce",         "mergeChunks",         "movePrimary",
-    "moveRange",         "profile",  "removeShard",     "reshardCollection", "setParameter",        "updateUser",
-    "validate"};
+    "addShard",        "balancerStart",     "balancerStop",        "bulkWrite",   "collMod",   "compact",
+    "convertToCapped", "createRole",        "createSearchIndexes", "createUser",  "dropUser",  "fsync",
+    "killOp",          "mapReduce",         "mergeChunks",         "movePrimary", "moveRange", "profile",
+    "removeShard",     "reshardCollection", "setParameter",        "updateUser",  "validate"};
 
 const KnownCommand* LookUp(std::string_view name) {
   for (const KnownCommand& known : kKnownCommands) {
@@ -133,6 +136,16 @@ absl::Status Admit(Command& command, const KnownCommand* known) {
     return Error(Code::kBadValue, command.name, " needs '", command.request.sequences.front().name,
                  "' in the command, not in a section beside it");
   }
+  if (command.transaction_id && command.work() == Work::kStatementOfTransaction &&
+      ((known->traits & kStatement) == 0 || database == "config")) {
+    return Error(Code::kOperationNotSupportedInTransaction, "Cannot run '", command.name, "' ",
+                 database == "config" ? "on the database config " : "", "in a multi-document transaction.");
+  }
+  if (command.snapshot_time && (known->traits & kSnapshot) == 0) {
+    return Error(Code::kInvalidOptions,
+                 "readConcern level snapshot is for transactions, find, aggregate and distinct, not for ",
+                 command.name);
+  }
   if (!command.transaction_number) return absl::OkStatus();
   if ((known->traits & kRetryable) == 0)
     return Error(Code::kInvalidOptions, "txnNumber is for retryable writes, not for ", command.name);
@@ -144,16 +157,31 @@ Task RunWithVariables(Command& command, const KnownCommand& known) {
   co_return co_await known.run(command);
 }
 
-}  // namespace
-
-Task Dispatch(Command& command) {
-  const KnownCommand* const known = LookUp(command.name);
-  if (absl::Status refused = Admit(command, known); !refused.ok()) return Ended(std::move(refused));
-  command.only_reads = (known->traits & kReads) != 0;
+Task RunAdmitted(Command& command, const KnownCommand* known) {
+  command.only_reads = (known->traits & kReads) != 0 || command.transaction != nullptr;
   command.shared.commands[static_cast<size_t>(known->kind)].fetch_add(1, std::memory_order_relaxed);
   command.peer.running_since.store(command.began, std::memory_order_relaxed);
   command.peer.running.store(known->name.data(), std::memory_order_relaxed);
   return command.arguments.Any("let") ? RunWithVariables(command, *known) : known->run(command);
+}
+
+// A refused statement ends its transaction like any other that fails.
+Task RunAsStatement(Command& command, const KnownCommand* known, absl::Status admitted) {
+  const std::function<Task()> statement = [&] { return admitted.ok() ? RunAdmitted(command, known) : Ended(admitted); };
+  co_return co_await RunInTransaction(command, statement);
+}
+
+}  // namespace
+
+Task Dispatch(Command& command) {
+  const KnownCommand* const known = LookUp(command.name);
+  absl::Status admitted = Admit(command, known);
+  if (command.transaction_id && command.work() == Work::kStatementOfTransaction)
+    return RunAsStatement(command, known, std::move(admitted));
+  if (!admitted.ok()) return Ended(std::move(admitted));
+  if (command.snapshot_time)
+    command.Join(command.shared.proxy.transactions->Unlisted({.time = *command.snapshot_time}));
+  return RunAdmitted(command, known);
 }
 
 std::vector<std::string_view> CommandNames() {

@@ -45,6 +45,7 @@ constexpr std::pair<int32_t, std::string_view> kCodeNames[] = {{1, "InternalErro
                                                                {91, "ShutdownInProgress"},
                                                                {96, "OperationFailed"},
                                                                {100, "UnsatisfiableWriteConcern"},
+                                                               {112, "WriteConflict"},
                                                                {115, "CommandNotSupported"},
                                                                {117, "ConflictingOperationInProgress"},
                                                                {118, "NamespaceNotSharded"},
@@ -55,6 +56,11 @@ constexpr std::pair<int32_t, std::string_view> kCodeNames[] = {{1, "InternalErro
                                                                {225, "TransactionTooOld"},
                                                                {237, "CursorKilled"},
                                                                {238, "NotImplemented"},
+                                                               {239, "SnapshotTooOld"},
+                                                               {246, "SnapshotUnavailable"},
+                                                               {251, "NoSuchTransaction"},
+                                                               {256, "TransactionCommitted"},
+                                                               {257, "TransactionTooLarge"},
                                                                {263, "OperationNotSupportedInTransaction"},
                                                                {276, "IndexBuildAborted"},
                                                                {292, "CursorInUse"},
@@ -176,6 +182,17 @@ Code CodeOf(const absl::Status& error) {
       return Code::kIndexOptionsConflict;
     case Detail::NOT_INDEXABLE:
       return Code::kCannotIndexParallelArrays;
+    case Detail::WRITE_CONFLICT:
+      return Code::kWriteConflict;
+    case Detail::SNAPSHOT_UNAVAILABLE:
+      return Code::kSnapshotUnavailable;
+    case Detail::NO_SUCH_TRANSACTION:
+    case Detail::OUTCOME_FORGOTTEN:
+      return Code::kNoSuchTransaction;
+    case Detail::TRANSACTION_TOO_LARGE:
+      return Code::kTransactionTooLarge;
+    case Detail::NOT_IN_TRANSACTION:
+      return Code::kOperationNotSupportedInTransaction;
     default:
       return CodeOfCanonical(error.code());
   }
@@ -183,6 +200,17 @@ Code CodeOf(const absl::Status& error) {
 
 bool IsRetryable(Code code) {
   return code == Code::kHostUnreachable || code == Code::kShutdownInProgress;
+}
+
+std::string_view LabelOf(const absl::Status& error, Work work) {
+  constexpr std::string_view kWholeTransaction = "TransientTransactionError";
+  const Code code = CodeOf(error);
+  // After a forgotten outcome, the driver might run a committed transaction again.
+  if (work == Work::kOther || rpc::ReasonOf(error) == v1::ErrorDetail::OUTCOME_FORGOTTEN) return "";
+  if (IsRetryable(code)) return work == Work::kStatementOfTransaction ? kWholeTransaction : "RetryableWriteError";
+  const bool aborted =
+      code == Code::kWriteConflict || code == Code::kSnapshotUnavailable || code == Code::kNoSuchTransaction;
+  return aborted && work != Work::kRetryableWrite ? kWholeTransaction : "";
 }
 
 bool IsMissingCollection(const absl::Status& status) {

@@ -41,6 +41,7 @@ enum class Code : int32_t {
   kShutdownInProgress = 91,
   kOperationFailed = 96,
   kUnsatisfiableWriteConcern = 100,
+  kWriteConflict = 112,
   kCommandNotSupported = 115,
   kConflictingOperationInProgress = 117,
   kNamespaceNotSharded = 118,
@@ -51,6 +52,11 @@ enum class Code : int32_t {
   kTransactionTooOld = 225,
   kCursorKilled = 237,
   kNotImplemented = 238,
+  kSnapshotTooOld = 239,
+  kSnapshotUnavailable = 246,
+  kNoSuchTransaction = 251,
+  kTransactionCommitted = 256,
+  kTransactionTooLarge = 257,
   kOperationNotSupportedInTransaction = 263,
   kIndexBuildAborted = 276,
   kCursorInUse = 292,
@@ -77,6 +83,10 @@ absl::Status Error(Code code, Args&&... args) {
 Code CodeOf(const absl::Status& error);
 // Whether drivers may send a command again after this error.
 bool IsRetryable(Code code);
+enum class Work { kOther, kRetryableWrite, kStatementOfTransaction, kEndOfTransaction };
+// The label that tells a driver what it may repeat after this error. Empty: nothing.
+std::string_view LabelOf(const absl::Status& error, Work work);
+
 bool IsMissingCollection(const absl::Status& status);
 
 // Appends `code`, `codeName` and `errmsg`; for a duplicate also `keyPattern` and `keyValue`. `collection` is the one that

@@ -94,6 +94,7 @@ Task Distinct(Command& command) {
   ArrayBuilder values;
   for (const std::string& result : results) values.Add(FirstField(result).value);
   command.reply.Append("values", values);
+  if (command.snapshot_time) command.reply.Append("atClusterTime", SnapshotTimeOf(command));
   co_return absl::OkStatus();
 }
 

@@ -5,6 +5,7 @@
 #include "document/bytes.h"
 #include "document/filter.h"
 #include "mongo/admin.h"
+#include "mongo/cluster_time.h"
 #include "mongo/config_collections.h"
 #include "mongo/local_pipeline.h"
 
@@ -16,6 +17,7 @@ using StartCursor = std::function<void(Cursor*)>;
 
 Results& NewResults(Shared& shared, Cursor* cursor) {
   cursor->results = std::make_shared<Results>(&shared.cursor_memory, &shared.statements);
+  cursor->results->call().Attach(cursor->snapshot);
   return *cursor->results;
 }
 
@@ -87,6 +89,7 @@ Task FillBatch(Command& command, Cursor* cursor, Batch* batch) {
 
 Task FillFirstBatch(Command& command, const StartCursor& start, Cursor* cursor, Batch* batch) {
   cursor->time_left = command.max_time;
+  if (command.transaction != nullptr) cursor->snapshot = command.transaction->ForCursor();
   while (true) {
     start(cursor);
     const absl::Status status = co_await FillBatch(command, cursor, batch);
@@ -117,6 +120,10 @@ void AppendBatch(Command& command, std::string_view name, const Documents& docum
   document::AppendLittle(id, &cursor);
   head(Type::kString, "ns", &cursor);
   cursor += Value::String(command.collection).view().bytes();
+  if (command.snapshot_time) {
+    head(Type::kTimestamp, "atClusterTime", &cursor);
+    cursor += SnapshotTimeOf(command).view().bytes();
+  }
   document::CloseDocument(0, &cursor);
   command.reply.Append("cursor", ValueView(Type::kDocument, cursor));
 }
@@ -136,6 +143,7 @@ Task AnswerWithCursor(Command& command, const StartCursor& start, const CursorOp
     TERRANE_CO_RETURN_IF_ERROR(CheckCursorMemory(command.shared.cursor_memory));
     cursor->collection = command.collection;
     cursor->session = command.session;
+    cursor->in_transaction = command.transaction_id.has_value();
     cursor->never_expires = options.never_expires;
     id = command.shared.cursors.Add(cursor, Clock::System()->Now());
   }
@@ -189,6 +197,13 @@ Task ReadUnstored(Command& command, std::string_view pipeline, Documents* result
 
 }  // namespace
 
+Value SnapshotTimeOf(const Command& command) {
+  const uint64_t time = command.transaction->time();
+  // Without a collection, no shard has chosen a time.
+  return TimestampOf(
+      time != 0 ? time : std::max(command.shared.proxy.hybrid_clock->Latest(), HybridSpan(Clock::System()->Wall())));
+}
+
 CursorOptions ReadCursorOptions(Command& command, int64_t usual_batch_size) {
   Arguments fields("cursor", command.arguments.Document("cursor"));
   const CursorOptions options{.batch_size = fields.Count("batchSize").value_or(usual_batch_size)};
@@ -234,6 +249,11 @@ Task AnswerWithMore(Command& command, int64_t id, int64_t batch_size) {
   const absl::StatusOr<std::shared_ptr<Cursor>> borrowed = cursors.Borrow(id, command.collection);
   if (!borrowed.ok()) co_return borrowed.status();
   Cursor* const cursor = borrowed->get();
+  if (command.transaction != (cursor->in_transaction ? cursor->snapshot->transaction : nullptr)) {
+    cursors.GiveBack(id, Clock::System()->Now());
+    co_return Error(Code::kInvalidOptions,
+                    "getMore must run in the transaction that has opened the cursor, or in none if none has");
+  }
   Batch batch{.most_documents = batch_size};
   absl::Status status = cursor->rest ? CheckCursorMemory(command.shared.cursor_memory) : absl::OkStatus();
   if (status.ok()) status = co_await FillBatch(command, cursor, &batch);

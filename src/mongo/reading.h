@@ -34,4 +34,7 @@ Task ReadAll(Command& command, std::string_view pipeline, Documents* results);
 // How many documents this find would return.
 Task CountMatches(Command& command, const v1::FindRequest& find, int64_t* count);
 
+// For `atClusterTime` in the answer to a read at a snapshot.
+Value SnapshotTimeOf(const Command& command);
+
 }  // namespace terrane::mongo

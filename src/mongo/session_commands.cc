@@ -85,6 +85,7 @@ absl::Status StartSession(Command& command) {
 absl::Status EndSessions(Command& command) {
   TERRANE_ASSIGN_OR_RETURN(const auto sessions, NamedSessions(command));
   for (const std::string_view session : sessions) command.shared.sessions.End(session);
+  for (const std::string_view session : sessions) command.shared.proxy.transactions->EndSessions(session);
   command.shared.cursors.KillIf([&](const Cursor& cursor) { return sessions.contains(cursor.session); });
   return absl::OkStatus();
 }
@@ -92,6 +93,7 @@ absl::Status EndSessions(Command& command) {
 absl::Status KillSessions(Command& command) {
   TERRANE_ASSIGN_OR_RETURN(const auto sessions, NamedSessions(command));
   if (sessions.empty()) return KillAllSessions(command);
+  for (const std::string_view session : sessions) command.shared.proxy.transactions->EndSessions(session);
   command.shared.cursors.KillIf([&](const Cursor& cursor) { return sessions.contains(cursor.session); });
   return absl::OkStatus();
 }
@@ -100,6 +102,7 @@ absl::Status KillAllSessions(Command& command) {
   // A list of users names no session, because there are no users.
   const bool all = command.arguments.DocumentList(command.name).empty();
   TERRANE_RETURN_IF_ERROR(command.arguments.status());
+  if (all) command.shared.proxy.transactions->EndSessions(std::nullopt);
   if (all) command.shared.cursors.KillIf([](const Cursor& cursor) { return !cursor.session.empty(); });
   return absl::OkStatus();
 }

@@ -88,10 +88,11 @@ Task WriteStatements(Command& command, std::string_view field,
   const std::vector<std::string_view> given = command.Statements(field);
   std::vector<v1::BulkOperation> statements(given.size());
   for (size_t i = 0; i < given.size(); ++i) TERRANE_CO_RETURN_IF_ERROR(read(given[i], variables, &statements[i]));
-  WriteTally tally(command.collection, command.arguments.Flag("ordered", true));
+  WriteTally tally(command.collection, command.arguments.Flag("ordered", true) || command.transaction != nullptr);
   command.arguments.Ignore({"bypassDocumentValidation", "bypassEmptyTsReplacement"});
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   TERRANE_CO_RETURN_IF_ERROR(co_await RunWrites(command, statements, &tally));
+  if (command.transaction != nullptr && tally.stopped()) command.transaction->Fail(tally.first_error());
   tally.AppendTo(command.name == "update", &command.reply);
   co_return absl::OkStatus();
 }

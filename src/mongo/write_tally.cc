@@ -13,6 +13,7 @@ void WriteTally::CountUpdate(size_t index, int64_t matched, int64_t modified, st
 void WriteTally::Fail(size_t index, const absl::Status& error, std::string_view inserted) {
   // Further errors have only their codes, so that those of 100,000 statements fit into an answer.
   constexpr size_t kDetailedBytes = size_t{4} << 20;
+  first_error_.Update(error);
   Builder described = Object("index", static_cast<int32_t>(index));
   if (error_bytes_ < kDetailedBytes) {
     AppendError(error, collection_, inserted, &described);

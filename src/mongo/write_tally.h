@@ -17,6 +17,7 @@ class WriteTally {
   // Whether no further statement may run.
   bool stopped() const { return ordered_ && errors_.size() > 0; }
 
+  const absl::Status& first_error() const { return first_error_; }
   // For inserted and deleted documents.
   void Count(int64_t documents) { documents_ += documents; }
   // `upserted_id`: {_id: ..}, or empty.
@@ -33,6 +34,7 @@ class WriteTally {
   int64_t modified_ = 0;
   ArrayBuilder upserted_;
   ArrayBuilder errors_;
+  absl::Status first_error_;
   size_t error_bytes_ = 0;
 };
 

@@ -4,7 +4,7 @@
 
 #include "document/update_request.h"
 #include "mongo/admin.h"
-#include "rpc/status.h"
+#include "rpc/part_status.h"
 
 namespace terrane::mongo {
 namespace {
@@ -37,11 +37,6 @@ absl::Status CheckId(const Statement& statement) {
     return Error(Code::kDollarPrefixedFieldName, "_id fields may not contain '$'-prefixed fields: ", field.name);
   }
   return absl::OkStatus();
-}
-
-template <typename Result>
-absl::Status ErrorOf(const Result& result) {
-  return rpc::WithDetail(absl::Status(static_cast<absl::StatusCode>(result.code()), result.message()), result.detail());
 }
 
 // A collection that is gone may have been renamed, with a part of the changes. So the client must not hear that nothing
@@ -128,7 +123,7 @@ class Writer {
     TERRANE_CO_RETURN_IF_ERROR(co_await command_.Call(&Handlers::Insert, request, &response));
     tally_.Count(response.inserted());
     for (const v1::WriteError& error : response.errors())
-      TERRANE_CO_RETURN_IF_ERROR(FailInPart(error.index(), ErrorOf(error)));
+      TERRANE_CO_RETURN_IF_ERROR(FailInPart(error.index(), rpc::StatusOfPart(error)));
     next_ += part.size();
     co_return absl::OkStatus();
   }
@@ -142,7 +137,7 @@ class Writer {
     for (const v1::BulkResult& result : response.results()) {
       const size_t index = next_ + static_cast<size_t>(result.index());
       if (result.code() != 0) {
-        TERRANE_CO_RETURN_IF_ERROR(FailInPart(result.index(), ErrorOf(result)));
+        TERRANE_CO_RETURN_IF_ERROR(FailInPart(result.index(), rpc::StatusOfPart(result)));
       } else if (statements_[index].has_insert() || statements_[index].has_remove()) {
         tally_.Count(statements_[index].has_insert() ? 1 : result.deleted());
       } else {

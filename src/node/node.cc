@@ -245,6 +245,7 @@ class NodeImpl final : public Node {
     options.directory = options_.directory;
     options.tls = options_.tls;
     options.listener = listener_.get();
+    options.hybrid_clock = &hybrid_;
     if (metadata_) options.local_admin = metadata_->admin_services();
     TERRANE_ASSIGN_OR_RETURN(proxy_, proxy::ProxyServer::Start(std::move(options)));
     return absl::OkStatus();
@@ -339,7 +340,7 @@ class NodeImpl final : public Node {
   const NodeOptions options_;
   NodeFile file_;  // const after Start
   HybridClock hybrid_{Clock::System()};
-  CallCounter requests_{"/terrane.v1.Documents/"};
+  CallCounter requests_{"/terrane.v1.Documents/", "/terrane.v1.Transactions/"};
   replication::TransportSwitch peers_;
   std::unique_ptr<rpc::SharedListener> listener_;
   std::unique_ptr<metadata::MetadataServer> metadata_;

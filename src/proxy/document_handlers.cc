@@ -113,7 +113,10 @@ void DocumentHandlers::Open(const Call& call, std::string_view collection, Done 
   const MonotonicTime deadline = statement.deadline;
   environment_->catalog->Open(
       collection, deadline,
-      [fn = std::move(fn), statement = std::move(statement), done = std::move(done)](auto opened) mutable {
+      [collection, fn = std::move(fn), statement = std::move(statement), done = std::move(done)](auto opened) mutable {
+        if (const auto in = InTransaction::Of(*statement.caller)) {
+          if (absl::Status other = in->transaction->NoteOpened(collection, opened); !other.ok()) return done(other);
+        }
         if (!opened.ok()) return done(opened.status());
         statement.collection = *std::move(opened);
         fn(std::move(statement), std::move(done));

@@ -4,10 +4,12 @@
 #include <chrono>
 #include <functional>
 
+#include "common/hybrid_clock.h"
 #include "frames/loop.h"
 #include "proxy/catalog.h"
 #include "proxy/document_handlers.h"
 #include "proxy/route_refresher.h"
+#include "proxy/transactions.h"
 #include "routing/route_table.h"
 
 namespace terrane::rpc {
@@ -23,6 +25,8 @@ inline constexpr const char* kPassedOnKey = "terrane-passed-on";
 struct Entrance {
   frames::Loops* loops = nullptr;  // requests that begin on these change no threads
   const DocumentHandlers* documents = nullptr;
+  Transactions* transactions = nullptr;
+  HybridClock* hybrid_clock = nullptr;  // requests to shards carry its time
   Catalog* catalog = nullptr;
   const routing::RouteTable* routes = nullptr;
   RouteRefresher* refresher = nullptr;

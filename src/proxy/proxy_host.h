@@ -13,6 +13,7 @@
 #include "proxy/routed_call.h"
 #include "proxy/shard_links.h"
 #include "proxy/statement.h"
+#include "proxy/transaction_handlers.h"
 #include "routing/route_table.h"
 
 namespace terrane::proxy {
@@ -24,6 +25,7 @@ class ProxyHost {
     HoldLimits holds;
     std::chrono::milliseconds default_deadline{10'000};  // for requests without a deadline
     int64_t max_pipeline_bytes = 1 << 30;                // of all running pipelines and sorts
+    int64_t max_transaction_bytes = 256 << 20;           // of all open transactions
     rpc::ChannelOptions channels;                        // to the shards
     int connections = 1;                                 // to each replica of a shard
     Clock* clock = Clock::System();
@@ -43,6 +45,8 @@ class ProxyHost {
   Catalog* catalog() { return catalog_.get(); }
   Holds* holds() { return &holds_; }
   const DocumentHandlers* documents() const { return &documents_; }
+  Transactions* transactions() { return &transactions_; }
+  const TransactionHandlers* transaction_handlers() const { return &transaction_handlers_; }
 
  private:
   const Options options_;
@@ -56,6 +60,8 @@ class ProxyHost {
   CallEnvironment calls_{};
   StatementEnvironment statements_{};
   const DocumentHandlers documents_{&statements_};
+  Transactions transactions_{&statements_, options_.max_transaction_bytes};
+  const TransactionHandlers transaction_handlers_{&statements_, &transactions_};
 };
 
 }  // namespace terrane::proxy

@@ -50,6 +50,8 @@ bool MayBeApplied(const absl::Status& status, const std::optional<ErrorDetail>& 
     case ErrorDetail::CHUNK_FENCED:
     case ErrorDetail::ROUTE_AHEAD:
     case ErrorDetail::NOT_LEADER:
+    case ErrorDetail::WRITE_CONFLICT:
+    case ErrorDetail::SNAPSHOT_UNAVAILABLE:
       return false;
     default:
       return !rpc::NothingWasSent(status);

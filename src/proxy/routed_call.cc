@@ -52,6 +52,19 @@ void CallsInFlight::CancelAll() {
   }
 }
 
+void RoutedCall::Start() {
+  if (scope_.caller == nullptr || scope_.caller->attachment() == nullptr) return Attempt();
+  evaluated_ = std::make_unique<EvaluatedCall>(InTransaction::Of(*scope_.caller), scope_.collection, write_);
+  evaluated_->Begin([self = shared_from_this()] { self->Attempt(); });
+}
+
+void RoutedCall::Evaluate(uint16_t method, const google::protobuf::MessageLite& request,
+                          const routing::DocumentNames& names, google::protobuf::MessageLite* response,
+                          std::function<void(absl::Status)> then) {
+  if (absl::Status over = evaluated_->Wrap(method, request, names, response); !over.ok()) return then(over);
+  transmission_->Send(kEvaluate, evaluated_->request, &evaluated_->response, std::move(then));
+}
+
 void RoutedCall::Attempt() {
   // A request that came by gRPC or has waited is on a thread without connections for frames.
   if (environment_->frames != nullptr && !environment_->frames->HasPeersHere()) {
@@ -107,7 +120,8 @@ void RoutedCall::AttemptAgain() {
 }
 
 void RoutedCall::End(CallEnd end, absl::Status status) {
-  Ended(end, ForApplication(status));
+  status = ForApplication(status);
+  Ended(end, in_transaction() ? evaluated_->End(std::move(status)) : std::move(status));
 }
 
 void RoutedCall::Answered(absl::Status status) {
@@ -115,8 +129,10 @@ void RoutedCall::Answered(absl::Status status) {
   if (frames::IsBroken(status)) ++broken_connections_;
   if (status.ok()) {
     if (!AnyReplica()) link_->Answered(endpoint_);
-    return End(CallEnd::kAnswered, absl::OkStatus());
+    const absl::StatusOr<bool> accepted = in_transaction() ? evaluated_->Accept(route_) : true;
+    return accepted.value_or(true) ? End(CallEnd::kAnswered, accepted.status()) : Attempt();
   }
+  maybe_applied_ = maybe_applied_ || MayBeApplied(status, rpc::DetailOf(status));
   // A write may have happened. The client repeats it with its RetryId.
   if (environment_->in_flight->ended()) {
     return End(CallEnd::kAnswered,
@@ -128,7 +144,6 @@ void RoutedCall::Answered(absl::Status status) {
   if (cancelled) status = Unavailable("the request was interrupted: ", MessageOf(status));
   auto detail = rpc::DetailOf(status);
   last_error_ = status;
-  maybe_applied_ = maybe_applied_ || MayBeApplied(status, detail);
   // All requests may be repeated: every write carries a RetryId (document_service.h), or is an insert whose caller knows
   // that an earlier attempt may have inserted the documents.
   switch (Decide(status, detail, /*repeatable=*/true, link_->replicated())) {
@@ -182,7 +197,7 @@ void RoutedCall::Answered(absl::Status status) {
 }
 
 HoldQueue::Request RoutedCall::HeldRequest() {
-  return {scope_.deadline, Bytes(), write_,
+  return {scope_.deadline, Bytes(), write_ || in_transaction(),
           [self = shared_from_this()](const absl::Status& status) { self->Resume(status); }};
 }
 

@@ -15,6 +15,7 @@
 #include "common/clock.h"
 #include "common/ids.h"
 #include "common/timer.h"
+#include "proxy/evaluated_call.h"
 #include "proxy/holds.h"
 #include "proxy/route_refresher.h"
 #include "proxy/shard_links.h"
@@ -87,7 +88,7 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   virtual ~RoutedCall() = default;
 
   // Does not block. The call keeps itself alive until it ends.
-  void Start() { Attempt(); }
+  void Start();
 
   // Whether a shard may have applied the request in an attempt that got an error. Read it when the call has ended.
   bool maybe_applied() const { return maybe_applied_; }
@@ -109,6 +110,10 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   virtual void Ended(CallEnd end, absl::Status status) = 0;
 
   const CallScope& scope() const { return scope_; }
+  bool in_transaction() const { return evaluated_ != nullptr; }
+  // As Transmit, for a statement of a transaction.
+  void Evaluate(uint16_t method, const google::protobuf::MessageLite& request, const routing::DocumentNames& names,
+                google::protobuf::MessageLite* response, std::function<void(absl::Status)> then);
 
  private:
   void Attempt();
@@ -128,6 +133,7 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   const std::string key_;
   const bool write_;
   rpc::Backoff backoff_;
+  std::unique_ptr<EvaluatedCall> evaluated_;  // null: the call is not in a transaction
   bool maybe_applied_ = false;
   int quick_retries_ = 0;
   size_t replicas_tried_ = 0;  // replicas already tried for a read that any of them may answer
@@ -169,6 +175,10 @@ inline constexpr ShardMethod<v1::ShardExplainRequest, v1::ShardExplainResponse> 
     &ShardStub::async_interface::Explain;
 inline constexpr ShardMethod<v1::ShardAggregateRequest, v1::ShardAggregateResponse> kAggregate =
     &ShardStub::async_interface::Aggregate;
+inline constexpr ShardMethod<v1::ShardEvaluateRequest, v1::ShardEvaluateResponse> kEvaluate =
+    &ShardStub::async_interface::Evaluate;
+inline constexpr ShardMethod<v1::ShardCommitRequest, v1::ShardCommitResponse> kCommit =
+    &ShardStub::async_interface::Commit;
 
 inline void ToProto(CollectionId collection, const routing::ChunkRoute& route, v1::Route* wire) {
   wire->set_collection_id(collection.value());
@@ -199,10 +209,14 @@ class ShardCall final : public RoutedCall {
                 std::function<void(absl::Status)> done) override {
     ToProto(scope().collection, route, request.mutable_route());
     response.Clear();
+    if (in_transaction()) {
+      return Evaluate(frames::kMethodOf<Request>, request, routing::NamedDocuments(request), &response,
+                      std::move(done));
+    }
     transmission->Send(method_, request, &response, std::move(done));
   }
   bool AnyReplica() const override {
-    if constexpr (requires { request.read(); }) return request.read().mode() == v1::FOLLOWER;
+    if constexpr (requires { request.read(); }) return request.read().mode() == v1::FOLLOWER && !in_transaction();
     return false;
   }
   bool Fits(const routing::ChunkRoute& route) const override { return !fits || fits(route); }

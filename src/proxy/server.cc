@@ -59,6 +59,7 @@ class ProxyServerImpl final : public ProxyServer {
                          .bytes = options_.max_held_bytes},
                .default_deadline = options_.default_deadline,
                .max_pipeline_bytes = options_.max_pipeline_bytes,
+               .max_transaction_bytes = options_.max_transaction_bytes,
                .channels = Channels(),
                .connections = kConnectionsPerShard,
                .executor = &workers_,
@@ -84,6 +85,8 @@ class ProxyServerImpl final : public ProxyServer {
     host_.Start(watcher_.get(), frames_.get());
     host_.documents()->AddTo(&methods_);
     services_.push_back(MakeDocumentService(host_.documents()));
+    host_.transaction_handlers()->AddTo(&methods_);
+    services_.push_back(host_.transaction_handlers()->MakeService());
     const auto complete_status = [this](v1::StatusResponse* status) { AddTransports(*frames_, status); };
     for (auto& service : MakeClusterForwarders(&metadata_, &admin_, &slow_, options_.local_admin, complete_status))
       services_.push_back(std::move(service));
@@ -108,6 +111,8 @@ class ProxyServerImpl final : public ProxyServer {
   Entrance entrance() override {
     return {.loops = own_loops_ ? own_loops_.get() : options_.listener->loops(),
             .documents = host_.documents(),
+            .transactions = host_.transactions(),
+            .hybrid_clock = &hybrid_,
             .catalog = host_.catalog(),
             .routes = host_.table(),
             .refresher = watcher_.get(),
@@ -142,7 +147,9 @@ class ProxyServerImpl final : public ProxyServer {
   }
 
   const ProxyServerOptions options_;
-  HybridClock hybrid_{Clock::System()};  // the greatest time that a client or shard has named
+  HybridClock own_hybrid_{Clock::System()};
+  // The greatest time that a client or shard has named.
+  HybridClock& hybrid_ = options_.hybrid_clock != nullptr ? *options_.hybrid_clock : own_hybrid_;
   Timer timer_;
   Executor workers_;
   Executor admin_;

@@ -10,6 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "common/feature_level.h"
+#include "common/hybrid_clock.h"
 #include "rpc/credentials.h"
 
 namespace grpc {
@@ -38,9 +39,11 @@ struct ProxyServerOptions {
   int64_t max_held_bytes = 64 << 20;
   // Memory for all running pipelines and sorts together.
   int64_t max_pipeline_bytes = 1 << 30;
+  int64_t max_transaction_bytes = 256 << 20;
   // In a process with several roles: its common server, and the admin services of its metadata node, if it has one. Null:
   // this proxy has its own address.
   rpc::SharedListener* listener = nullptr;
+  HybridClock* hybrid_clock = nullptr;  // of the process, whose shard gets calls without frames; null: its own
   std::vector<grpc::Service*> local_admin;
 };
 

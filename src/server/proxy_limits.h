@@ -14,6 +14,7 @@ inline void DefineProxyLimits(CommandLine* line, proxy::ProxyServerOptions* opti
   line->AddBytes("max-held-bytes", &options->max_held_bytes, "How many bytes these requests may have");
   line->AddBytes("max-pipeline-bytes", &options->max_pipeline_bytes,
                  "Memory for all running pipelines and sorts together");
+  line->AddBytes("max-transaction-bytes", &options->max_transaction_bytes, "Memory for all open transactions together");
 }
 
 }  // namespace terrane::server

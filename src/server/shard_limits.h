@@ -17,6 +17,8 @@ inline void DefineShardLimits(CommandLine* line, shard::ShardServerOptions* opti
       "of the disk, from 256MiB to 1GiB");
   line->AddBytes("checkpoint-rate", &options->checkpoint_bytes_per_second,
                  "Bytes per second for sending checkpoints to other replicas; 0: no limit");
+  line->AddBytes("history-bytes", &options->history_bytes,
+                 "Memory for old versions of documents, which transactions read");
   // A process that has the machine for itself begins with a share of its memory.
   const std::string usual = options->store_memory.share_of.bytes == 0 ? "64MiB" : "a third of the memory";
   const auto take_cache = [options](const std::string& text) {

@@ -34,6 +34,7 @@ absl::Status Applier::Load() {
   TERRANE_ASSIGN_OR_RETURN(hybrid_time_, LoadHybridTime(*view));
   saved_hybrid_time_ = hybrid_time_;
   hybrid_->ObserveOwn(hybrid_time_);
+  history_.Reset(hybrid_time_);
   ownership_.TakeChanges();
   TERRANE_ASSIGN_OR_RETURN(indexes_, Indexes::Load(*view, ownership_));
   PublishIndexes();
@@ -89,7 +90,8 @@ absl::Status Applier::Apply(std::span<const CommittedEntry> batch, std::span<App
       TERRANE_RETURN_IF_ERROR(Commit(Position(batch[i].position.value() - 1)));
     }
     hybrid_time_ = std::max(hybrid_time_, entry.hybrid_time());
-    hybrid_->ObserveOwn(hybrid_time_);
+    entry_time_ = std::max(entry_time_, entry.hybrid_time());
+    hybrid_->ObserveOwn(entry_time_);
     if (ingests) {
       TERRANE_RETURN_IF_ERROR(ApplyIngest(batch[i].position, entry, &results[i]));
       TERRANE_RETURN_IF_ERROR(Commit(batch[i].position));
@@ -101,6 +103,7 @@ absl::Status Applier::Apply(std::span<const CommittedEntry> batch, std::span<App
   TERRANE_RETURN_IF_ERROR(Commit(batch.back().position));
   batch_.reset();
   ScheduleDrops();
+  history_.Expire(entry_time_);
   return TrimOplog();
 }
 
@@ -198,6 +201,7 @@ absl::Status Applier::InstallCheckpoint(const std::filesystem::path& directory) 
 }
 
 void Applier::OnLeaderStart(Term term) {
+  hybrid_->ObserveOwn(hybrid_time_);  // earlier leaders may have served reads at all reserved times
   if (options_.on_leader_start) options_.on_leader_start(term);
 }
 

@@ -26,6 +26,7 @@
 #include "common/hybrid_clock.h"
 #include "ownership/ownership.h"
 #include "replication/state_machine.h"
+#include "shard/history.h"
 #include "shard/indexes.h"
 #include "storage/store.h"
 #include "terrane/v1/shard_log.pb.h"
@@ -46,6 +47,7 @@ class Applier : public replication::StateMachine {
     std::function<absl::Status(CopyId, std::span<const storage::SegmentFile>)> provide_files;
     std::function<void(Term)> on_leader_stop;
     uint32_t feature_level = kFeatureLevel;  // of this program; other values are for tests
+    size_t history_bytes = History::kUsualBytes;
   };
 
   // Loads the stored state. kDataLoss: a record is damaged. kFailedPrecondition: the state belongs to a newer program.
@@ -64,6 +66,7 @@ class Applier : public replication::StateMachine {
   // Grows with each change of indexes. It is odd while the store may have a change that IndexesOf does not show yet.
   uint64_t IndexChanges() const { return index_changes_.load(); }
 
+  const History& history() const { return history_; }
   const std::string& shard() const { return options_.shard; }
   // The feature level to which the log was raised. No entry above it may be proposed.
   uint32_t feature_level() const { return feature_level_.load(std::memory_order_relaxed); }
@@ -111,6 +114,10 @@ class Applier : public replication::StateMachine {
 
   // apply_changes.cc
   absl::Status ApplyWrite(Position position, terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
+  absl::Status ApplyTransaction(Position position, terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
+  // Sets the result's status if the gate or a unique index refuses the write.
+  absl::Status AdmitWrite(const terrane::v1::WriteEntry* write, replication::ApplyResult* result);
+  absl::Status WriteChanges(terrane::v1::WriteEntry* write);
   absl::Status ApplyImportBatch(Position position, terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
   absl::Status ApplyExpireRetries(Position position, terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
   // Writes one change and updates the chunk's digest.
@@ -128,11 +135,13 @@ class Applier : public replication::StateMachine {
   const Options options_;
   storage::Store* const store_;
   HybridClock* const hybrid_;
+  History history_{options_.history_bytes};
 
   // Used only on the apply thread:
   Ownership ownership_;
   Indexes indexes_;
-  uint64_t hybrid_time_ = 0;        // the greatest one of the applied entries
+  uint64_t hybrid_time_ = 0;        // the greatest one that the applied entries have or reserve
+  uint64_t entry_time_ = 0;         // of the last applied entry
   uint64_t saved_hybrid_time_ = 0;  // the value in the store
   std::unique_ptr<storage::ApplyBatch> batch_;
   std::vector<std::pair<CopyId, KeyRange>> scheduled_drops_;

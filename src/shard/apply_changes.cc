@@ -9,8 +9,7 @@ namespace terrane::shard {
 namespace v1 = terrane::v1;
 using replication::ApplyResult;
 
-absl::Status Applier::ApplyWrite(Position position, v1::ShardEntry* entry, ApplyResult* result) {
-  v1::WriteEntry* write = entry->mutable_write();
+absl::Status Applier::AdmitWrite(const v1::WriteEntry* write, ApplyResult* result) {
   const CopyId copy(write->copy_id());
   keys_.clear();
   for (const v1::Change& change : write->changes()) keys_.push_back(change.shard_key());
@@ -20,12 +19,11 @@ absl::Status Applier::ApplyWrite(Position position, v1::ShardEntry* entry, Apply
     result->status = ToStatus(verdict, options_.shard);
     return absl::OkStatus();
   }
-  absl::Status duplicate;
-  TERRANE_RETURN_IF_ERROR(FindDuplicates(copy, *write, &duplicate));
-  if (!duplicate.ok()) {
-    result->status = std::move(duplicate);
-    return absl::OkStatus();
-  }
+  return FindDuplicates(copy, *write, &result->status);
+}
+
+absl::Status Applier::WriteChanges(v1::WriteEntry* write) {
+  const CopyId copy(write->copy_id());
   OwnedChunk* chunk = nullptr;
   for (v1::Change& change : *write->mutable_changes()) {
     if (chunk == nullptr || !chunk->range.Contains(change.shard_key())) chunk = ownership_.At(copy, change.shard_key());
@@ -33,6 +31,28 @@ absl::Status Applier::ApplyWrite(Position position, v1::ShardEntry* entry, Apply
     // The targets of moves read the oplog, and this says nothing about their copies.
     change.clear_added();
   }
+  return absl::OkStatus();
+}
+
+absl::Status Applier::ApplyTransaction(Position position, v1::ShardEntry* entry, ApplyResult* result) {
+  v1::OplogEntry oplog;
+  oplog.set_hybrid_time(entry->hybrid_time());
+  oplog.mutable_parts()->Swap(entry->mutable_transaction()->mutable_parts());
+  // A unique index contains the shard key, so equal values cannot lie in two parts.
+  for (const v1::WriteEntry& part : oplog.parts()) {
+    TERRANE_RETURN_IF_ERROR(AdmitWrite(&part, result));
+    if (!result->status.ok()) return absl::OkStatus();
+  }
+  for (v1::WriteEntry& part : *oplog.mutable_parts()) TERRANE_RETURN_IF_ERROR(WriteChanges(&part));
+  WriteOplog(position, oplog);
+  return absl::OkStatus();
+}
+
+absl::Status Applier::ApplyWrite(Position position, v1::ShardEntry* entry, ApplyResult* result) {
+  v1::WriteEntry* write = entry->mutable_write();
+  TERRANE_RETURN_IF_ERROR(AdmitWrite(write, result));
+  if (!result->status.ok()) return absl::OkStatus();
+  TERRANE_RETURN_IF_ERROR(WriteChanges(write));
   v1::OplogEntry oplog;
   oplog.set_hybrid_time(entry->hybrid_time());
   oplog.set_collection_id(write->collection_id());
@@ -127,6 +147,8 @@ absl::Status Applier::WriteChange(OwnedChunk* chunk, const v1::Change& change) {
     indexes_.Replace(copy, {change.shard_key(), change.id()}, old,
                      change.deleted() ? std::nullopt : std::optional<std::string_view>(change.document()),
                      batch_.get());
+    if (chunk->state == ChunkState::kOwned)
+      history_.Record(copy, {change.shard_key(), change.id()}, entry_time_, std::move(old));
   }
   if (!change.retry().empty()) TERRANE_RETURN_IF_ERROR(WriteRetry(copy, change, &removed, &added));
   // `removed` contains negative numbers, so add it.

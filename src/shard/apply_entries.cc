@@ -29,6 +29,12 @@ absl::Status Applier::ApplyEntry(Position position, v1::ShardEntry* entry, Apply
   switch (entry->entry_case()) {
     case v1::ShardEntry::kWrite:
       return ApplyWrite(position, entry, result);
+    case v1::ShardEntry::kTransaction:
+      return ApplyTransaction(position, entry, result);
+    case v1::ShardEntry::kReserveTime:
+      hybrid_time_ = std::max(hybrid_time_, entry->reserve_time().until());
+      history_.TurnOn(entry_time_);
+      break;
     case v1::ShardEntry::kImportBatch:
       return ApplyImportBatch(position, entry, result);
     case v1::ShardEntry::kExpireRetries:
@@ -156,6 +162,7 @@ void Applier::ApplyRelease(Position position, const v1::ShardEntry& entry, Apply
 
 void Applier::ApplyComplete(Position position, const v1::CompleteEntry& entry, ApplyResult* result) {
   EntryResult outcome = ownership_.ApplyComplete(entry, position);
+  if (outcome.outcome == Outcome::kApplied) history_.NoteArrival(CopyId(entry.copy_id()), entry_time_);
   // The leader has taken over the source's time before it proposed K (ImportTail), so the entry's own time is later. An
   // older leader has not.
   if (outcome.outcome == Outcome::kApplied) hybrid_->ObserveForeign(entry.source_hybrid_time());

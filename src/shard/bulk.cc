@@ -54,7 +54,7 @@ class BulkOperation : public WriteOperation {
     for (const BulkPart& part : request_.operations()) {
       latches.push_back(DocumentLatch(copy(), part.key().shard_key(), part.key().id()));
     }
-    core_.latches->Acquire(std::move(latches), [self = Self()](Latches::Hold hold) {
+    Acquire(std::move(latches), [self = Self()](Latches::Hold hold) {
       self->hold_ = std::move(hold);
       self->Latched();
     });

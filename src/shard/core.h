@@ -19,6 +19,9 @@
 
 namespace terrane::shard {
 
+class TransactionPath;
+class TransactionStatement;
+
 // What this replica has served since it started; for statistics.
 struct OperationCounts {
   std::atomic<uint64_t> reads{0};
@@ -36,6 +39,7 @@ struct Core {
   EarlyWrites* early_writes = nullptr;
   Executor* executor = nullptr;  // runs requests
   OperationCounts* counts = nullptr;
+  TransactionPath* transactions = nullptr;
   // Called when a request knows a newer owner than this shard. Makes the shard ask the metadata service. Must not
   // block.
   std::function<void()> ask_metadata;
@@ -56,6 +60,7 @@ struct CallState {
   // False: this thread must not block. An operation on a single document that needs the disk ends with kAborted and has
   // changed nothing. Repeat it on a worker.
   bool may_block = true;
+  TransactionStatement* statement = nullptr;  // set: the operation is a part of a transaction
   storage::Reach reach() const { return may_block ? storage::Reach::kDisk : storage::Reach::kMemory; }
 
   // Returns kDeadlineExceeded or kCancelled if the client no longer waits. Call it before work and during long work.

@@ -2,7 +2,9 @@
 
 #include "common/status.h"
 #include "frames/methods.h"
+#include "rpc/transaction_errors.h"
 #include "rpc/unary.h"
+#include "shard/transaction_path.h"
 #include "terrane/v1/shard.grpc.pb.h"
 
 namespace terrane::shard {
@@ -83,6 +85,14 @@ class DocumentService final : public v1::ShardDocuments::CallbackService {
                                 v1::ShardAggregateResponse* response) override {
     return Run(context, request, response, reads_, &ReadPath::Aggregate);
   }
+  ServerUnaryReactor* Evaluate(CallbackServerContext* context, const v1::ShardEvaluateRequest* request,
+                               v1::ShardEvaluateResponse* response) override {
+    return Run(context, request, response, *core_.transactions, &TransactionPath::Evaluate);
+  }
+  ServerUnaryReactor* Commit(CallbackServerContext* context, const v1::ShardCommitRequest* request,
+                             v1::ShardCommitResponse* response) override {
+    return Run(context, request, response, *core_.transactions, &TransactionPath::Commit);
+  }
 
  private:
   template <typename Path, typename Method, typename Request, typename Response>
@@ -118,7 +128,7 @@ void RunHere(const Core& core, Path* path, void (Path::*method)(State, const Req
   CallState state = StateOf(call);
   state.may_block = false;
   (path->*method)(state, request, response, [=, &core, &call, done = std::move(done)](absl::Status status) {
-    if (!absl::IsAborted(status)) return done(std::move(status));
+    if (!absl::IsAborted(status) || rpc::MayRunAgain(status)) return done(std::move(status));
     response->Clear();
     RunLater(core, path, method, call, request, response, done);
   });
@@ -179,6 +189,12 @@ void AddDocumentMethods(const Core* core, ReadPath* reads, WritePath* writes, fr
       });
   add(
       writes, &WritePath::Bulk, +[](const v1::ShardBulkRequest&) { return false; });
+  add(
+      core->transactions, &TransactionPath::Evaluate,
+      +[](const v1::ShardEvaluateRequest& request) { return request.ByteSizeLong() <= kSmallBytes; });
+  add(
+      core->transactions, &TransactionPath::Commit,
+      +[](const v1::ShardCommitRequest& request) { return request.ByteSizeLong() <= kSmallBytes; });
 }
 
 }  // namespace terrane::shard

@@ -40,6 +40,9 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
     case Entry::kIndexRange:
     case Entry::kEndIndexCheck:
       return 3;
+    case Entry::kReserveTime:
+    case Entry::kTransaction:
+      return kTransactionsLevel;
   }
   return kFirstFeatureLevel;
 }

@@ -27,7 +27,7 @@ class InsertOperation : public WriteOperation {
     for (const v1::Change& document : request_.documents()) {
       latches.push_back(DocumentLatch(copy(), document.shard_key(), document.id()));
     }
-    core_.latches->Acquire(std::move(latches), [self = Self()](Latches::Hold hold) {
+    Acquire(std::move(latches), [self = Self()](Latches::Hold hold) {
       self->hold_ = std::move(hold);
       self->Latched();
     });

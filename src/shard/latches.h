@@ -50,6 +50,13 @@ class Latches {
     Hold& operator=(Hold&& other) noexcept;
     ~Hold() { Release(); }
     void Release();
+    // Takes over the latches of another Hold. This one must come from Acquire.
+    void Join(Hold other) {
+      if (std::exchange(other.latches_, nullptr) != nullptr)
+        names_.insert(names_.end(), other.names_.begin(), other.names_.end());
+    }
+    // In order, until Join is called.
+    const std::vector<LatchName>& names() const { return names_; }
 
    private:
     Latches* latches_ = nullptr;

@@ -48,7 +48,7 @@ class ModifyOperation : public WriteOperation {
     // The request names no document, so this operation chooses one. Attempts of the same write choose one after the
     // other, so that a retry finds the document that the first attempt has changed (trap T67).
     const std::string_view among = anywhere_ ? request_.filter() : shard_key_;
-    core_.latches->Acquire({SelectionLatch(copy(), among)}, [self = Self()](Latches::Hold hold) {
+    Acquire({SelectionLatch(copy(), among)}, [self = Self()](Latches::Hold hold) {
       self->selection_ = std::move(hold);
       self->AfterEarlyWrites([self] { self->Select(); });
     });
@@ -125,7 +125,7 @@ class ModifyOperation : public WriteOperation {
   }
 
   void LatchDocument() {
-    core_.latches->Acquire({DocumentLatch(copy(), shard_key_, id_)}, [self = Self()](Latches::Hold hold) {
+    Acquire({DocumentLatch(copy(), shard_key_, id_)}, [self = Self()](Latches::Hold hold) {
       self->hold_ = std::move(hold);
       self->Latched();
     });

@@ -40,11 +40,11 @@ class ModifyManyOperation : public WriteOperation {
     if (absl::Status status = Prepare(); !status.ok()) return Finish(status);
     if (request_.limit() == 0 || !request_.has_retry()) return LookAfterEarlyWrites();
     // With a limit, the first attempt chooses the documents. A repeated attempt must find that choice (trap T67).
-    core_.latches->Acquire({StatementLatch(copy(), request_.retry().session(), request_.retry().statement())},
-                           [self = Self()](Latches::Hold hold) {
-                             self->statement_ = std::move(hold);
-                             self->LookAfterEarlyWrites();
-                           });
+    Acquire({StatementLatch(copy(), request_.retry().session(), request_.retry().statement())},
+            [self = Self()](Latches::Hold hold) {
+              self->statement_ = std::move(hold);
+              self->LookAfterEarlyWrites();
+            });
   }
 
  private:
@@ -80,7 +80,7 @@ class ModifyManyOperation : public WriteOperation {
     if (absl::Status status = FindCandidates(); !status.ok()) return End(status);
     std::vector<LatchName> latches;
     for (const Key& key : candidates_) latches.push_back(DocumentLatch(copy(), key.first, key.second));
-    core_.latches->Acquire(std::move(latches), [self = Self()](Latches::Hold hold) {
+    Acquire(std::move(latches), [self = Self()](Latches::Hold hold) {
       self->hold_ = std::move(hold);
       self->Latched();
     });

@@ -1,5 +1,6 @@
 #include "shard/proposer.h"
 
+#include <algorithm>
 #include <condition_variable>
 #include <memory>
 #include <optional>
@@ -27,6 +28,14 @@ void AppendHybridTime(uint64_t time, std::string* bytes) {
   bytes->push_back(static_cast<char>(time));
 }
 
+// False also for an entry that is neither a write nor a transaction.
+template <typename Condition>
+bool AllWrites(const v1::ShardEntry& entry, Condition holds) {
+  if (entry.has_write()) return holds(entry.write());
+  return entry.has_transaction() &&
+         std::all_of(entry.transaction().parts().begin(), entry.transaction().parts().end(), holds);
+}
+
 }  // namespace
 
 absl::StatusOr<Term> Proposer::ServingTerm() const {
@@ -43,6 +52,22 @@ absl::Status Proposer::TakeOverTime(uint64_t time) {
                                             " ms ahead of the target's; the limit is ", HybridClock::kMaxAhead.count(),
                                             " ms: set the clocks of their machines"),
                          v1::ErrorDetail::CLOCK_AHEAD);
+}
+
+absl::StatusOr<uint64_t> Proposer::ReadTime(uint64_t asked) {
+  std::lock_guard lock(order_);  // so each entry with an earlier time is counted already
+  if (asked == 0) return hybrid_->Next();
+  if (hybrid_->ObserveForeign(asked)) return asked;
+  return rpc::WithReason(FailedPrecondition("the time of the snapshot is ", hybrid_->Ahead(asked).count(),
+                                            " ms ahead of the clock of shard ", applier_->shard(), "; the limit is ",
+                                            HybridClock::kMaxAhead.count(), " ms: set the clocks of the machines"),
+                         v1::ErrorDetail::CLOCK_AHEAD);
+}
+
+bool Proposer::AwaitUpTo(uint64_t time, std::function<void()> then) {
+  if (!in_flight_.Await(time, std::move(then))) return false;
+  log()->Hurry();
+  return true;
 }
 
 absl::Status Proposer::CheckKnows(uint32_t feature_level, std::string_view what) const {
@@ -68,9 +93,21 @@ void Proposer::Propose(Term term, v1::ShardEntry entry, std::function<void(Propo
   std::string bytes;
   bytes.reserve(entry.ByteSizeLong() + 12);
   entry.AppendToString(&bytes);
-  const bool changes_gate = !entry.has_write() || !Serves(entry.write());
+  const auto served = [this](const v1::WriteEntry& write) { return Serves(write); };
+  const auto certain = [this](const v1::WriteEntry& write) { return !MayMeetDuplicate(write) && Serves(write); };
+  const bool changes_gate = !entry.has_reserve_time() && !AllWrites(entry, served);
   std::lock_guard lock(order_);
-  AppendHybridTime(hybrid_->Next(), &bytes);
+  const uint64_t time = hybrid_->Next();
+  AppendHybridTime(time, &bytes);
+  if (entry.has_reserve_time()) {
+    reserved_until_ = std::max(reserved_until_, entry.reserve_time().until());
+  } else if (time <= reserved_until_) {
+    in_flight_.Begin(time);
+    done = [this, time, done = std::move(done)](ProposeResult result) {
+      done(std::move(result));
+      if (in_flight_.End(time)) log()->Hurry();
+    };
+  }
   if (changes_gate) {
     ++gate_changes_;
     done = [this, done = std::move(done)](ProposeResult result) {
@@ -78,7 +115,7 @@ void Proposer::Propose(Term term, v1::ShardEntry entry, std::function<void(Propo
       done(std::move(result));
     };
     early = {};
-  } else if (early.tell && (gate_changes_ > 0 || MayMeetDuplicate(entry.write()) || !Serves(entry.write()))) {
+  } else if (early.tell && (gate_changes_ > 0 || !AllWrites(entry, certain))) {
     // Check gate_changes_ before the view: an entry is counted until its effect is in the view.
     early = {};
   }

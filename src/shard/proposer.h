@@ -16,6 +16,7 @@
 #include "ownership/ownership.h"
 #include "replication/replicated_log.h"
 #include "shard/applier.h"
+#include "shard/times_in_flight.h"
 #include "terrane/v1/shard_log.pb.h"
 
 namespace terrane::shard {
@@ -54,6 +55,15 @@ class Proposer {
   // so before it logs what the source has written: a new owner must never write an earlier time than the old one did.
   // kFailedPrecondition: that time is too far ahead of this replica's clock.
   absl::Status TakeOverTime(uint64_t time);
+
+  // Returns the time at which a transaction reads: `asked`, or the present for 0. All entries that are proposed from now on
+  // get later times. kFailedPrecondition: `asked` is too far ahead of this replica's clock.
+  absl::StatusOr<uint64_t> ReadTime(uint64_t asked);
+  // False: all entries up to `time` are applied. Otherwise calls `then` on the apply thread when they are, or when this
+  // replica no longer leads. The time must be reserved in this term (time_reservation.h).
+  bool AwaitUpTo(uint64_t time, std::function<void()> then);
+  // Whether an entry such as a fence is proposed, but not applied yet.
+  bool GateMayChange() const { return gate_changes_ > 0; }
 
   // The wall clock, but never earlier than the times in the log (HybridClock::Wall).
   WallTime LogWall() { return hybrid_->Wall(); }
@@ -99,6 +109,10 @@ class Proposer {
   // only under order_; decreased after the ownership is published. A new leader begins with 0, because it has applied
   // all entries of older terms.
   std::atomic<int64_t> gate_changes_{0};
+  // in_flight_ has the entries up to this time. No transaction reads at a later time before another reservation is applied,
+  // and with it all entries before it. Guarded by order_.
+  uint64_t reserved_until_ = 0;
+  TimesInFlight in_flight_;
 };
 
 }  // namespace terrane::shard

@@ -15,6 +15,7 @@
 #include "shard/candidates.h"
 #include "shard/request_gate.h"
 #include "shard/request_query.h"
+#include "shard/transaction_statement.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -57,12 +58,24 @@ absl::Status ReadPath::MayRead(const v1::ReadOptions& read) const {
 
 void ReadPath::Begin(const CallState& call, const v1::Route* route, KeyRange range, const v1::ReadOptions& read,
                      std::function<void(absl::StatusOr<View>)> then) {
+  if (call.statement != nullptr) return LookInTransaction(call, route, range, std::move(then));
   if (read.mode() == v1::FOLLOWER || !core_->early_writes->Any()) return Look(call, route, range, read, then);
   // Clients must see their writes that were answered early, so wait until those are applied.
   core_->early_writes->WhenEnded([this, call, route, range = std::move(range), read, then = std::move(then)] {
     if (core_->executor->Post([=, this] { Look(call, route, range, read, then); })) return;
     then(Unavailable("the server is overloaded or stopping"));
   });
+}
+
+void ReadPath::LookInTransaction(const CallState& call, const v1::Route* route, const KeyRange& range,
+                                 std::function<void(absl::StatusOr<View>)> then) {
+  Look(call, route, range, v1::ReadOptions::default_instance(),
+       [this, statement = call.statement, route, range, then = std::move(then)](absl::StatusOr<View> view) {
+         if (!view.ok()) return then(view.status());
+         // The new owner takes over the time of the write fence, and no later one. So a snapshot waits there like a write.
+         if (absl::Status fenced = CheckRange(*core_, *route, range, /*write=*/true); !fenced.ok()) return then(fenced);
+         then(statement->Overlay(*std::move(view), CopyId(route->copy_id())));
+       });
 }
 
 void ReadPath::Look(const CallState& call, const v1::Route* route, KeyRange range, const v1::ReadOptions& read,
@@ -108,7 +121,7 @@ void ReadPath::Get(const CallState& call, const v1::ShardGetRequest* request, v1
   const CopyId copy(request->route().copy_id());
   const bool current =
       !core_->early_writes->Any() || !core_->latches->Holds(DocumentLatch(copy, key, request->key().id()));
-  const auto read = current ? &ReadPath::Look : &ReadPath::Begin;
+  const auto read = current && call.statement == nullptr ? &ReadPath::Look : &ReadPath::Begin;
   (this->*read)(call, &request->route(), RangeOfKey(key), request->read(),
                 [this, request, response, done = std::move(done)](absl::StatusOr<View> view) {
                   done(view.ok() ? ReadOne(*view, *request, response) : view.status());
@@ -161,7 +174,8 @@ void ReadPath::Scan(const CallState& call, const v1::ShardScanRequest* request, 
   if (!projection.ok()) return done(projection.status());
   const std::shared_ptr<ScanPage> page(new ScanPage{request, response, *std::move(filter), *std::move(projection),
                                                     document::Evaluation(request->now_ms(), SeedOf(*request))});
-  if (request->read().mode() != v1::FOLLOWER) page->memory.index_changes = core_->applier->IndexChanges();
+  if (request->read().mode() != v1::FOLLOWER && call.statement == nullptr)
+    page->memory.index_changes = core_->applier->IndexChanges();
   ScanChunk(call, &request->route(), *std::move(range), page, std::move(done));
 }
 
@@ -237,7 +251,7 @@ absl::Status ReadPath::CountPage(const CallState& call, const View& view, const 
                                  const v1::ShardCountRequest& request, v1::ShardCountResponse* response) {
   const CopyId copy(request.route().copy_id());
   const bool everything = request.filter().empty();
-  if (everything && request.resume().empty()) {
+  if (everything && request.resume().empty() && call.statement == nullptr) {
     // For whole chunks, the running digests contain the number of documents. They come from the same view.
     TERRANE_ASSIGN_OR_RETURN(const Ownership ownership, LoadOwnership(*view));
     int64_t count = 0;

@@ -48,6 +48,8 @@ class ReadPath {
   absl::Status MayRead(const terrane::v1::ReadOptions& read) const;
   void Begin(const CallState& call, const terrane::v1::Route* route, KeyRange range,
              const terrane::v1::ReadOptions& read, std::function<void(absl::StatusOr<View>)> then);
+  void LookInTransaction(const CallState& call, const terrane::v1::Route* route, const KeyRange& range,
+                         std::function<void(absl::StatusOr<View>)> then);
   void Look(const CallState& call, const terrane::v1::Route* route, KeyRange range,
             const terrane::v1::ReadOptions& read, std::function<void(absl::StatusOr<View>)> then);
 

@@ -206,6 +206,7 @@ class ShardServerImpl final : public ShardServer {
     if (options_.on_rejoin) host.store.on_damage = [this](const absl::Status& why) { return TakeOverDamage(why); };
     host.clock = &clock_;
     host.hybrid = hybrid_;
+    host.history_bytes = static_cast<size_t>(options_.history_bytes);
     host.feature_level = options_.feature_level;
     host.leader_endpoint = [this] { return LeaderEndpoint(); };
     host.on_serving = [this](Term) {

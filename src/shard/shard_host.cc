@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/status.h"
+#include "shard/transaction_path.h"
 
 namespace terrane::shard {
 
@@ -25,6 +26,7 @@ absl::StatusOr<std::unique_ptr<ShardHost>> ShardHost::Open(Options options) {
   applier.on_leader_stop = host->options_.on_leader_stop;
   applier.provide_files = host->options_.provide_files;
   applier.feature_level = host->options_.feature_level;
+  applier.history_bytes = host->options_.history_bytes;
   TERRANE_ASSIGN_OR_RETURN(host->applier_, Applier::Open(std::move(applier), core.store, host->hybrid_));
   host->proposer_ = std::make_unique<Proposer>(host->hybrid_, host->applier_.get(), host->options_.leader_endpoint);
   core.executor = host->options_.given_executor;
@@ -43,6 +45,13 @@ absl::StatusOr<std::unique_ptr<ShardHost>> ShardHost::Open(Options options) {
   core.retry_lifetime = host->options_.retry_lifetime;
   host->reads_ = std::make_unique<ReadPath>(&core);
   host->writes_ = std::make_unique<WritePath>(&core);
+  Timer* timer = host->options_.given_timer;
+  if (timer == nullptr) {
+    host->timer_ = std::make_unique<Timer>();
+    timer = host->timer_.get();
+  }
+  host->transactions_ = std::make_unique<TransactionPath>(&core, host->reads_.get(), host->writes_.get(), timer);
+  core.transactions = host->transactions_.get();
   return host;
 }
 
@@ -65,6 +74,7 @@ void ShardHost::UseLog(replication::ReplicatedLog* log) {
 
 void ShardHost::Stop() {
   core_.store->Interrupt();
+  (timer_ != nullptr ? *timer_ : *options_.given_timer).Stop();  // ends all claims
   // First the queued requests run until they end or propose an entry. Then the log answers the proposals.
   core_.executor->Stop();
   if (used_log_ != nullptr) used_log_->Stop();

@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "common/executor.h"
+#include "common/timer.h"
 #include "replication/replicated_log.h"
 #include "shard/core.h"
 #include "shard/read_path.h"
@@ -37,6 +38,8 @@ class ShardHost {
     storage::Store* given_store = nullptr;
     Executor* given_executor = nullptr;
     uint32_t feature_level = kFeatureLevel;
+    size_t history_bytes = History::kUsualBytes;
+    Timer* given_timer = nullptr;  // as given_executor
   };
 
   // Opens the store and loads the state. Returns the errors of storage::Store::Open.
@@ -78,6 +81,8 @@ class ShardHost {
   Core core_;
   std::unique_ptr<ReadPath> reads_;
   std::unique_ptr<WritePath> writes_;
+  std::unique_ptr<Timer> timer_;  // null: a given one
+  std::unique_ptr<TransactionPath> transactions_;
   replication::ReplicatedLog* used_log_ = nullptr;
   std::unique_ptr<replication::ReplicatedLog> log_;  // declared last, so destroyed first: it calls all of the above
 };

@@ -57,7 +57,8 @@ absl::Status ReadPath::SortedPage(const CallState& call, const View& view, const
     ranges.push_back(FromProto(other.range()));
     // Like for the first chunk, this comes after the view was taken. Only a request for this chunk alone can wait for a
     // switch, or tell the proxy the new owner.
-    if (other.copy_id() != request.route().copy_id() || !CheckRange(*core_, other, ranges.back(), false).ok()) {
+    if (other.copy_id() != request.route().copy_id() ||
+        !CheckRange(*core_, other, ranges.back(), call.statement != nullptr).ok()) {
       response->set_not_together(true);
       return absl::OkStatus();
     }

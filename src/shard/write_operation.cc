@@ -10,6 +10,7 @@
 #include "rpc/status.h"
 #include "shard/candidates.h"
 #include "shard/request_query.h"
+#include "shard/transaction_statement.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -44,6 +45,9 @@ absl::StatusOr<WriteOperation::Ground> WriteOperation::Stand() {
   TERRANE_RETURN_IF_ERROR(CheckOwned());
   if (!view.ok()) return Unavailable("the copy is being removed");
   unconfirmed_ = term;
+  if (call_.statement != nullptr) {
+    TERRANE_ASSIGN_OR_RETURN(*view, call_.statement->Overlay(*view, copy()));
+  }
   return Ground{term, *std::move(view)};
 }
 
@@ -59,6 +63,7 @@ v1::ShardEntry WriteOperation::NewEntry() const {
 void WriteOperation::Propose(Term term, std::vector<v1::ShardEntry> entries,
                              std::function<void(std::vector<ProposeResult>)> then,
                              std::optional<v1::Durability> durable) {
+  if (call_.statement != nullptr) return then(call_.statement->Collect(std::move(entries)));
   struct Answers {
     std::vector<ProposeResult> results;
     size_t missing;
@@ -94,7 +99,7 @@ void WriteOperation::Propose(Term term, std::vector<v1::ShardEntry> entries,
 }
 
 void WriteOperation::AfterEarlyWrites(std::function<void()> then) {
-  if (!core_.early_writes->Any()) return then();
+  if (call_.statement != nullptr || !core_.early_writes->Any()) return then();
   core_.early_writes->WhenEnded([self = shared_from_this(), then = std::move(then)] {
     if (!self->core_.executor->Post(then)) self->Finish(Unavailable("the server is overloaded or stopping"));
   });
@@ -135,7 +140,8 @@ absl::Status WriteOperation::CheckKind(const v1::RetryRecord& record, WriteKind 
                            : record.deleted() > 0                                  ? WriteKind::kDelete
                            : record.inserted() > 0 && record.upserted_id().empty() ? WriteKind::kInsert
                                                                                    : WriteKind::kUpdate;
-  if (stored == kind && record.has_answer() == returns) return absl::OkStatus();
+  if (stored == kind && record.has_answer() == returns && record.decision() == v1::RetryRecord::NO_TRANSACTION)
+    return absl::OkStatus();
   return InvalidArgument("this retry id was used for another write. Take a new one for each write");
 }
 

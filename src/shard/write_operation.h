@@ -50,6 +50,11 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
   absl::Status Admit(size_t bytes);
   absl::Status CheckSpace(size_t bytes) const;
 
+  // As Latches::Acquire. A statement of a transaction needs no latches.
+  void Acquire(std::vector<LatchName> names, std::function<void(Latches::Hold)> then) const {
+    call_.statement != nullptr ? then({}) : core_.latches->Acquire(std::move(names), std::move(then));
+  }
+
   // Call it with the latches held. Returns the term for proposals and a view of the applied state, which contains all
   // earlier writes to the latched documents. The ownership is checked after taking the view: part of the copy may have
   // moved away while this write waited for its latches, and its documents would look deleted.

@@ -27,11 +27,16 @@ class OperationReader {
   OperationReader(std::string_view text, int64_t line, int64_t column)
       : text_(text), line_(line), column_(column), json_(text, line, column) {}
 
-  absl::StatusOr<v1::BulkOperation> Read() {
+  // `options`: null if the operation may have none.
+  absl::StatusOr<v1::BulkOperation> Read(v1::ApplyOperation* options = nullptr) {
     TERRANE_RETURN_IF_ERROR(json_.ReadValue());
     if (json_.tokens()[0].kind != TokenKind::kObject)
       return Error(0, StrCat("expected {\"NAME\": ..} with ", kOperations));
-    const std::vector<JsonMember> members = document::MembersOf(json_, 0);
+    fields_ = document::MembersOf(json_, 0);
+    if (options != nullptr) TERRANE_RETURN_IF_ERROR(TakeOptions(options));
+    const std::vector<JsonMember> members = fields_;
+    if (members.size() > 1 && options != nullptr)
+      return Error(0, StrCat("expected only \"collection\", \"mustMatch\" and one of ", kOperations));
     if (members.size() != 1) return Error(0, StrCat("expected one name, which is ", kOperations));
     const JsonMember& one = members[0];
     v1::BulkOperation operation;
@@ -54,14 +59,14 @@ class OperationReader {
       v1::BulkOperation::Update* update = to->mutable_update();
       TERRANE_RETURN_IF_ERROR(Take("filter", JsonMode::kQuery, update->mutable_filter()));
       TERRANE_RETURN_IF_ERROR(TakeUpdate(update->mutable_update()));
-      TERRANE_ASSIGN_OR_RETURN(const bool upsert, TakeUpsert());
+      TERRANE_ASSIGN_OR_RETURN(const bool upsert, TakeFlag("upsert"));
       update->set_upsert(upsert);
       update->set_multi(one.name == "updateMany");
     } else if (one.name == "replaceOne") {
       v1::BulkOperation::Replace* replace = to->mutable_replace();
       TERRANE_RETURN_IF_ERROR(Take("filter", JsonMode::kQuery, replace->mutable_filter()));
       TERRANE_RETURN_IF_ERROR(Take("replacement", JsonMode::kDocument, replace->mutable_replacement()));
-      TERRANE_ASSIGN_OR_RETURN(const bool upsert, TakeUpsert());
+      TERRANE_ASSIGN_OR_RETURN(const bool upsert, TakeFlag("upsert"));
       replace->set_upsert(upsert);
     } else if (one.name == "deleteOne" || one.name == "deleteMany") {
       TERRANE_RETURN_IF_ERROR(Take("filter", JsonMode::kQuery, to->mutable_remove()->mutable_filter()));
@@ -71,6 +76,18 @@ class OperationReader {
     }
     if (fields_.empty()) return absl::OkStatus();
     return Error(fields_[0].name_token, StrCat(one.name, " has no option \"", fields_[0].name, "\""));
+  }
+
+  absl::Status TakeOptions(v1::ApplyOperation* options) {
+    TERRANE_ASSIGN_OR_RETURN(const bool must_match, TakeFlag("mustMatch"));
+    options->set_must_match(must_match);
+    const std::optional<JsonMember> collection = Find("collection");
+    if (!collection) return absl::OkStatus();
+    const document::JsonToken& name = json_.tokens()[collection->value];
+    if (name.kind != TokenKind::kString)
+      return Error(collection->value, "collection must be a text such as \"bank.accounts\"");
+    options->set_collection(std::string(json_.TextOf(name)));
+    return absl::OkStatus();
   }
 
   // Removes the field from those that are left.
@@ -120,12 +137,12 @@ class OperationReader {
     return value.ok() ? std::move(value) : Error(member.value, StrCat(member.name, ": ", MessageOf(value.status())));
   }
 
-  absl::StatusOr<bool> TakeUpsert() {
-    const std::optional<JsonMember> field = Find("upsert");
+  absl::StatusOr<bool> TakeFlag(std::string_view name) {
+    const std::optional<JsonMember> field = Find(name);
     if (!field) return false;
     const TokenKind kind = json_.tokens()[field->value].kind;
     if (kind == TokenKind::kTrue || kind == TokenKind::kFalse) return kind == TokenKind::kTrue;
-    return Error(field->value, "upsert must be true or false");
+    return Error(field->value, StrCat(name, " must be true or false"));
   }
 
   // Converts the text of a value.
@@ -155,6 +172,12 @@ class OperationReader {
 
 absl::StatusOr<v1::BulkOperation> ReadBulkOperation(std::string_view json, int64_t line, int64_t column) {
   return OperationReader(json, line, column).Read();
+}
+
+absl::StatusOr<v1::ApplyOperation> ReadApplyOperation(std::string_view json, int64_t line, int64_t column) {
+  v1::ApplyOperation result;
+  TERRANE_ASSIGN_OR_RETURN(*result.mutable_operation(), OperationReader(json, line, column).Read(&result));
+  return result;
 }
 
 }  // namespace terrane::tools

@@ -10,12 +10,14 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
-#include "terrane/v1/documents.pb.h"
+#include "terrane/v1/transactions.pb.h"
 
 namespace terrane::tools {
 
 // Reads one operation; its documents become BSON. `line` and `column` are its place in the file, from 1. Errors name
 // the place of what is wrong.
 absl::StatusOr<v1::BulkOperation> ReadBulkOperation(std::string_view json, int64_t line, int64_t column);
+// The same for `terrane apply`, whose operations may have "collection" and "mustMatch" beside their name.
+absl::StatusOr<v1::ApplyOperation> ReadApplyOperation(std::string_view json, int64_t line, int64_t column);
 
 }  // namespace terrane::tools

@@ -84,6 +84,7 @@ void AddImportCommand(Command& root, Cli& cli);
 void AddExportCommand(Command& root, Cli& cli);
 void AddDocumentCommands(Command& root, Cli& cli);
 void AddBulkCommand(Command& root, Cli& cli);
+void AddApplyCommand(Command& root, Cli& cli);
 void AddCompletionCommands(Command& root, Cli& cli);
 // Adds commands that only later versions have. They are refused with an explanation.
 void AddRefusedCommands(Command& root, Cli& cli);

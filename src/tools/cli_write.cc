@@ -27,6 +27,10 @@ void AddWriteOptions(Command& command, WriteArguments& arguments) {
            "has it. Then it can be lost with the leader")
       .Type("majority|leader")
       .OneOf({"majority", "leader"});
+  AddRetryOption(command, arguments);
+}
+
+void AddRetryOption(Command& command, WriteArguments& arguments) {
   command
       .Add("--retry-id", &arguments.retry_id,
            "Within 20 minutes, a command can be repeated with the same UUID and has only one effect")

@@ -17,6 +17,8 @@ struct WriteArguments {
 
 // Adds --durable and --retry-id.
 void AddWriteOptions(Command& command, WriteArguments& arguments);
+// Adds only --retry-id.
+void AddRetryOption(Command& command, WriteArguments& arguments);
 
 // Returns the options for all calls of this command. The calls end when the command is interrupted, so there must be an
 // InterruptWatch.

@@ -4,6 +4,7 @@
 
 #include "common/status.h"
 #include "ownership/convert.h"
+#include "ownership/oplog_parts.h"
 #include "rpc/status.h"
 
 namespace terrane::shard {
@@ -98,7 +99,7 @@ namespace {
 
 // Keeps only what belongs to copy and range. Returns whether anything is left.
 bool FilterEntry(const v1::ReadOplogRequest& request, const KeyRange& range, v1::OplogEntry* entry) {
-  if (entry->copy_id() != request.copy_id()) return false;
+  if (!KeepOnlyCopy(request.copy_id(), entry)) return false;
   if (entry->origin() != 0 && entry->origin() == request.move().migration_id()) return false;
   auto* changes = entry->mutable_changes();
   auto outside = [&](const v1::Change& change) { return !range.Contains(change.shard_key()); };

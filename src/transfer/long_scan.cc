@@ -4,6 +4,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "common/status.h"
+#include "ownership/oplog_parts.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -101,7 +102,7 @@ absl::Status LongScan::VisitChanges(const storage::ReadView& later, const Wanted
     if (!entry.ParseFromArray(cursor->entry().data(), static_cast<int>(cursor->entry().size()))) {
       return DataLoss("oplog entry ", cursor->position().value(), " cannot be read");
     }
-    if (entry.copy_id() != copy_.value()) continue;
+    if (!KeepOnlyCopy(copy_.value(), &entry)) continue;
     if (entry.has_ingest()) {
       return MakeStatus(absl::StatusCode::kOutOfRange, "oplog entry ", cursor->position().value(),
                         " added a segment, whose documents are not in the oplog");

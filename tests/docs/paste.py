@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Pastes the commands of a page into a shell, as a reader does, and checks what they print.
 
-usage: paste.py SOURCE DIRECTORY-OF-PROGRAMS PAGE      PAGE: README.md, docs/replicas.md
+usage: paste.py SOURCE DIRECTORY-OF-PROGRAMS PAGE      PAGE: one that EXPECTED names
 """
 import os
 import re
@@ -33,6 +33,7 @@ EXPECTED = {
         r"replica +endpoint +role",
         r"cluster \S+ is stopped",
     ],
+    "docs/transactions.md": [r"committed 2 operations: inserted 1, matched 1, modified 1"],
 }[PAGE]
 
 

@@ -16,7 +16,7 @@ v1::FindResponse PageOf(int documents) {
 
 TEST(CursorsTest, LetsAStatementContinueOnlyWhenItsPageIsFetched) {
   Budget memory(1000);
-  CallCounter running("");
+  CallCounter running{""};
   Results results(&memory, &running);
   std::optional<bool> continues;
   results.WriteThen(PageOf(3), [&](bool wanted) { continues = wanted; });
@@ -35,7 +35,7 @@ TEST(CursorsTest, LetsAStatementContinueOnlyWhenItsPageIsFetched) {
 TEST(CursorsTest, EndsTheStatementOfACursorThatIsIdleForTenMinutes) {
   using std::chrono::minutes;
   Budget memory(1000);
-  CallCounter running("");
+  CallCounter running{""};
   std::optional<bool> continues;
   Cursors cursors;
   auto cursor = std::make_shared<Cursor>();

@@ -1,0 +1,14 @@
+// The limits of one transaction. Proxies, shards and clients must agree on them.
+#pragma once
+
+#include <chrono>
+#include <cstddef>
+
+namespace terrane {
+
+inline constexpr std::chrono::seconds kTransactionLifetime{60};
+// Of the changed documents with their keys. The largest document fits, and the commit stays one log entry.
+inline constexpr size_t kTransactionBytes = size_t{20} << 20;
+inline constexpr size_t kTransactionDocuments = 10'000;
+
+}  // namespace terrane

@@ -1,0 +1,33 @@
+// Hybrid times as the timestamps that drivers carry from proxy to proxy. The order is the same. Pure.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+
+#include "mongo/bson.h"
+
+namespace terrane::mongo {
+
+inline constexpr uint64_t kHybridSecond = uint64_t{1000} << 16;
+
+inline Value TimestampOf(uint64_t time) {
+  return Value::Timestamp(static_cast<uint32_t>(time / kHybridSecond), static_cast<uint32_t>(time % kHybridSecond));
+}
+
+// 0: the value is no timestamp.
+inline uint64_t HybridTimeOf(std::optional<ValueView> value) {
+  if (!value || value->type() != Type::kTimestamp) return 0;
+  return (value->AsTimestamp() >> 32) * kHybridSecond +
+         std::min<uint64_t>(value->AsTimestamp() & UINT32_MAX, kHybridSecond - 1);
+}
+
+inline void AppendClusterTime(uint64_t time, Builder* reply) {
+  static const std::string unsigned_time =
+      Object("hash", Value::Binary(std::string(20, '\0'), 0)).Append("keyId", int64_t{0}).Finish();
+  const Value timestamp = TimestampOf(time);
+  reply->Append("$clusterTime", Object("clusterTime", timestamp).AppendDocument("signature", unsigned_time));
+  reply->Append("operationTime", timestamp);
+}
+
+}  // namespace terrane::mongo

@@ -1,0 +1,65 @@
+// commitTransaction, abortTransaction, and what surrounds the statements of a transaction.
+#include "mongo/commands.h"
+#include "rpc/status.h"
+
+namespace terrane::mongo {
+namespace {
+
+absl::Status ReadEndOfTransaction(Command& command) {
+  if (command.request.database != "admin")
+    return Error(Code::kUnauthorized, command.name, " may only be run against the admin database.");
+  if (!command.transaction_id || command.starts_transaction)
+    return Error(Code::kInvalidOptions, command.name, " must be run within a transaction");
+  command.arguments.Ignore({"recoveryToken"});
+  return command.arguments.Finish();
+}
+
+// For the errors of a transaction that is no longer open.
+absl::Status WithCommittedCode(absl::Status status) {
+  return absl::IsFailedPrecondition(status) ? WithCode(status, Code::kTransactionCommitted) : std::move(status);
+}
+
+}  // namespace
+
+Task RunInTransaction(Command& command, const std::function<Task()>& statement) {
+  proxy::Transactions& transactions = *command.shared.proxy.transactions;
+  const auto found = command.starts_transaction ? transactions.Begin(*command.transaction_id)
+                                                : transactions.Find(*command.transaction_id);
+  if (!found.ok())
+    co_return command.starts_transaction ? WithCode(found.status(), Code::kConflictingOperationInProgress)
+                                         : found.status();
+  proxy::Transaction& transaction = **found;
+  absl::Status status =
+      co_await UntilDone([&](frames::Done done) { transaction.BeginStatement(std::nullopt, std::move(done)); });
+  if (!status.ok()) co_return WithCommittedCode(status);
+  command.Join(*found);
+  status = co_await statement();
+  // The client has not got the recovery token, so it could not ask another proxy for the outcome of a commit.
+  if (command.cancelled()) status.Update(absl::CancelledError("the client went away during a statement"));
+  status = transaction.EndStatement(status);
+  transactions.Trim();
+  command.reply.Append("recoveryToken", Object("outcomeAt", Value::Binary(transaction.RecoveryToken(), 0)));
+  co_return status;
+}
+
+Task CommitTransaction(Command& command) {
+  const std::optional<ValueView> given = FindDirect(command.arguments.Document("recoveryToken"), "outcomeAt");
+  const std::string_view token = given && given->type() == Type::kBinary ? given->AsBinary() : "";
+  TERRANE_CO_RETURN_IF_ERROR(ReadEndOfTransaction(command));
+  const absl::Status status = co_await UntilDone([&](frames::Done done) {
+    command.shared.proxy.transactions->Commit(command.call(), *command.transaction_id, token, std::move(done));
+  });
+  command.shared.cursors.KillOfTransaction(command.session);
+  co_return status;
+}
+
+Task AbortTransaction(Command& command) {
+  TERRANE_CO_RETURN_IF_ERROR(ReadEndOfTransaction(command));
+  const absl::Status status = co_await UntilDone([&](frames::Done done) {
+    command.shared.proxy.transactions->Abort(command.call(), *command.transaction_id, std::move(done));
+  });
+  command.shared.cursors.KillOfTransaction(command.session);
+  co_return WithCommittedCode(status);
+}
+
+}  // namespace terrane::mongo

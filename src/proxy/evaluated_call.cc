@@ -1,0 +1,110 @@
+#include "proxy/evaluated_call.h"
+
+#include <algorithm>
+
+#include "common/transaction_limits.h"
+#include "proxy/statement.h"
+#include "proxy/too_old.h"
+#include "rpc/transaction_errors.h"
+
+namespace terrane::proxy {
+namespace {
+
+// OK if a change on `shard` can be committed together with the primary document.
+absl::Status CheckSameShard(const routing::ChunkMap& map, const v1::RecoveryToken& primary, CollectionId collection,
+                            const ShardName& shard) {
+  const routing::ChunkRoute* const home =
+      map.Find(CollectionId(primary.collection_id()), primary.primary().shard_key());
+  if (home != nullptr && home->shard == shard) return absl::OkStatus();
+  const routing::CollectionRoutes* const first = map.FindCollection(CollectionId(primary.collection_id()));
+  const routing::CollectionRoutes* const second = map.FindCollection(collection);
+  if (home == nullptr || second == nullptr)
+    return rpc::SnapshotUnavailable("a collection was dropped after the transaction began");
+  return rpc::WithReason(
+      FailedPrecondition(
+          "a transaction can change documents on only one shard, and this one would change ", first->name, " on ",
+          home->shard, " and ", second->name, " on ", shard,
+          "; nothing was written. Keep the documents in "
+          "unsharded collections of one database, or under one shard key value of one collection, or bring "
+          "their chunks to one shard with `terrane chunk move`"),
+      v1::ErrorDetail::NOT_IN_TRANSACTION);
+}
+
+}  // namespace
+
+absl::Status EvaluatedCall::Wrap(uint16_t method, const google::protobuf::MessageLite& inner,
+                                 const routing::DocumentNames& names, google::protobuf::MessageLite* result) {
+  result_ = result;
+  request.Clear();
+  response.Clear();
+  *request.mutable_transaction() = transaction_.id_;
+  request.set_method(method);
+  inner.SerializeToString(request.mutable_request());
+  std::lock_guard lock(transaction_.mutex_);
+  TERRANE_RETURN_IF_ERROR(transaction_.CheckOpen());
+  request.set_time(transaction_.time_);
+  if (transaction_.time_ == 0) request.mutable_claims()->Add(transaction_.claims_.begin(), transaction_.claims_.end());
+  const routing::DocumentNames all;
+  transaction_.changes_.AddTo(collection_, with_all_own_ ? all : names, statement_->step, &request);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<bool> EvaluatedCall::Accept(const routing::ChunkRoute& route) {
+  if (!result_->ParseFromString(response.response())) return Internal("the shard's answer cannot be read");
+  std::lock_guard lock(transaction_.mutex_);
+  TERRANE_RETURN_IF_ERROR(transaction_.CheckOpen());
+  const auto collides = [this](const v1::EvaluatedChange& change) {
+    return transaction_.changes_.MayCollide(collection_, change);
+  };
+  if (request.own_is_partial() &&
+      (response.needs_all_own() || std::any_of(response.changes().begin(), response.changes().end(), collides))) {
+    with_all_own_ = true;
+    return false;
+  }
+  transaction_.time_ = response.time();
+  if (transaction_.names_ == nullptr) transaction_.names_ = transaction_.environment_.calls->table->Get();
+  if (!request.claims().empty()) transaction_.claimed_at_.emplace(collection_, route.range.min);
+  if (!response.changes().empty()) TERRANE_RETURN_IF_ERROR(AddChanges(route));
+  return true;
+}
+
+absl::Status EvaluatedCall::AddChanges(const routing::ChunkRoute& route) {
+  v1::RecoveryToken& primary = transaction_.primary_;
+  if (primary.has_primary()) {
+    const auto map = transaction_.environment_.calls->table->Get();
+    // The chunk may have moved since the answer, together with the primary document. The commit will find that out.
+    const routing::ChunkRoute* const now = map->Find(collection_, response.changes(0).shard_key());
+    TERRANE_RETURN_IF_ERROR(CheckSameShard(*map, primary, collection_, now != nullptr ? now->shard : route.shard));
+  } else {
+    primary.set_collection_id(collection_.value());
+    primary.mutable_primary()->set_shard_key(response.changes(0).shard_key());
+    primary.mutable_primary()->set_id(response.changes(0).id());
+  }
+  WriteSet& changes = transaction_.changes_;
+  for (v1::EvaluatedChange& change : *response.mutable_changes()) {
+    transaction_.NoteClaim(change.claim());
+    changes.Put(collection_, &change);
+  }
+  transaction_.memory_.Force(static_cast<int64_t>(changes.MemoryBytes()));
+  if (changes.bytes() <= kTransactionBytes && changes.documents() <= kTransactionDocuments) return absl::OkStatus();
+  const std::string limit =
+      changes.bytes() > kTransactionBytes ? StrCat(kTransactionBytes >> 20, " MiB of") : StrCat(kTransactionDocuments);
+  return rpc::WithReason(
+      absl::ResourceExhaustedError(StrCat("the transaction changes more than ", limit,
+                                          " documents; nothing was written. Divide it into smaller ones")),
+      v1::ErrorDetail::TRANSACTION_TOO_LARGE);
+}
+
+absl::Status EvaluatedCall::End(absl::Status status) {
+  if (!status.ok()) {
+    status = NameTooOldShard(status, "transactions");
+    if (absl::IsNotFound(status) && transaction_.time() != 0)
+      status = rpc::SnapshotUnavailable("a collection was dropped after the transaction began");
+    // A read may fail only because its cursor was closed. Before the snapshot, a dropped collection is just a missing one.
+    if (write_ && !absl::IsNotFound(status)) transaction_.Fail(status);
+  }
+  transaction_.shard_calls_.Pass();
+  return status;
+}
+
+}  // namespace terrane::proxy

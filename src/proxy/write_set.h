@@ -1,0 +1,62 @@
+// The changes of an open transaction. Pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/status/statusor.h"
+#include "routing/chunk_map.h"
+#include "routing/named_documents.h"
+
+namespace terrane::proxy {
+
+class WriteSet {
+ public:
+  // Counts the changes so far. A cursor sees the step at which it was opened, so it never meets a document twice.
+  using Step = uint64_t;
+  static constexpr Step kLatest = UINT64_MAX;
+
+  // Keeps what is visible now, until Unpin.
+  Step Pin() { return *pinned_.insert(step_); }
+  void Unpin(Step step) { pinned_.erase(pinned_.find(step)); }
+
+  // Takes the document out of `change`.
+  void Put(CollectionId collection, v1::EvaluatedChange* change);
+  // Whether another document of this set has had one of the change's unique values.
+  bool MayCollide(CollectionId collection, const v1::EvaluatedChange& change) const;
+  // Sets `own` and `own_is_partial`. Without `names`, the request gets all changes of the collection.
+  void AddTo(CollectionId collection, const routing::DocumentNames& names, Step step,
+             v1::ShardEvaluateRequest* request) const;
+  // Sets the parts of a commit. False: not all documents are on this shard.
+  bool AddTo(const routing::ChunkMap& map, std::string_view shard, v1::ShardCommitRequest* request) const;
+  void Clear();
+
+  size_t documents() const { return documents_.size(); }
+  // Of the keys, and of all versions that are kept.
+  size_t bytes() const { return bytes_; }
+  // The same with this object's own structures.
+  size_t MemoryBytes() const { return bytes_ + documents_.size() * 192 + unique_values_.size() * 32; }
+
+ private:
+  using Key = std::tuple<CollectionId, std::string, std::string>;  // with encoded shard key and id
+  using KeyView = std::tuple<CollectionId, std::string_view, std::string_view>;
+  struct Version {
+    Step step = 0;
+    std::string document;  // empty: deleted
+  };
+
+  static void Describe(const Key& key, const Version& version, v1::Change* change);
+
+  std::map<Key, std::vector<Version>, std::less<>> documents_;  // the oldest version first; at least one
+  absl::flat_hash_map<uint64_t, const Key*> unique_values_;     // with the document that has taken each one last
+  std::multiset<Step> pinned_;
+  Step step_ = 0;
+  size_t bytes_ = 0;
+};
+
+}  // namespace terrane::proxy

@@ -1,0 +1,38 @@
+// The errors after which a transaction has written nothing and may be run again. Pure.
+#pragma once
+
+#include "common/status.h"
+#include "rpc/status.h"
+
+namespace terrane::rpc {
+
+// `claim` names the document for its shard; 0: unknown.
+inline absl::Status WriteConflict(std::string_view why, uint64_t claim = 0) {
+  v1::ErrorDetail detail;
+  detail.set_reason(v1::ErrorDetail::WRITE_CONFLICT);
+  detail.set_claim(claim);
+  return WithDetail(Aborted("write conflict: ", why, "; run the transaction again"), detail);
+}
+
+inline absl::Status SnapshotUnavailable(std::string_view why) {
+  return WithReason(Aborted(why, "; run the transaction again"), v1::ErrorDetail::SNAPSHOT_UNAVAILABLE);
+}
+
+inline absl::Status NoSuchTransaction(std::string_view why) {
+  return WithReason(Aborted("the transaction has been aborted: ", why), v1::ErrorDetail::NO_SUCH_TRANSACTION);
+}
+
+// Whether the status is one of these three.
+inline bool MayRunAgain(const absl::Status& status) {
+  if (!absl::IsAborted(status)) return false;
+  const v1::ErrorDetail::Reason reason = ReasonOf(status);
+  return reason == v1::ErrorDetail::WRITE_CONFLICT || reason == v1::ErrorDetail::SNAPSHOT_UNAVAILABLE ||
+         reason == v1::ErrorDetail::NO_SUCH_TRANSACTION;
+}
+
+// Whether a call has ended without saying what became of its request.
+inline bool IsUnanswered(const absl::Status& status) {
+  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) || absl::IsCancelled(status);
+}
+
+}  // namespace terrane::rpc

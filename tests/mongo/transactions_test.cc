@@ -1,0 +1,132 @@
+#include "transaction_fixture.h"
+
+namespace terrane::mongo {
+namespace {
+
+TEST_F(DriverTransactionsTest, LetsOnlyTheFirstOfTwoWritersOfADocumentCommit) {
+  Start();
+  Fill(3);
+  auto first = Begin(), second = Begin(), third = Begin();
+  EXPECT_EQ(first.Try(Setting(0, 0)), "ok");  // the value that it has
+  EXPECT_EQ(second.Try(Setting(1, 7)), "ok");
+  EXPECT_EQ(second.Try(Setting(0, 7)), "ok");
+  EXPECT_EQ(third.Try("{'find': 'c'}"), "ok");
+  EXPECT_EQ(first.Commit(), "ok");
+  EXPECT_EQ(second.Commit(), kConflict);
+  EXPECT_EQ(third.Try(Setting(0, 7)), kConflict);
+  EXPECT_EQ(third.Commit(), kAborted);
+  EXPECT_EQ(Stored("{'n': 7}"), 0);
+}
+
+TEST_F(DriverTransactionsTest, TellsDuplicatesInTheSnapshotFromConflictsAboutUniqueValues) {
+  Start();
+  Fill(3);
+  Do("{'createIndexes': 'c', 'indexes': [{'key': {'n': 1}, 'name': 'n', 'unique': true}]}");
+  auto swap = Begin(), stored = Begin(), own = Begin(), early = Begin(), late = Begin();
+  for (const auto& [id, n] : {std::pair(1, 9), {2, -1}, {1, -2}, {5, 9}}) EXPECT_EQ(swap.Try(Setting(id, n)), "ok");
+  EXPECT_EQ(stored.Try(Setting(6, 0)), "writeError 11000");
+  EXPECT_EQ(stored.Commit(), kAborted);
+  EXPECT_EQ(own.Try(Inserting("{'n': 4}")), "ok");
+  EXPECT_EQ(own.Try(Inserting("{'n': 5}, {'n': 4}")), "writeError 11000");
+  EXPECT_EQ(early.Try(Inserting("{'n': 9}")), "ok");
+  EXPECT_EQ(late.Try("{'find': 'c'}"), "ok");
+  EXPECT_EQ(swap.Commit(), "ok");
+  EXPECT_EQ(early.Commit(), kConflict);
+  EXPECT_EQ(late.Try(Inserting("{'n': 9}")), kConflict);
+  EXPECT_EQ(Stored(), 4);
+  EXPECT_EQ(cluster_->Terrane({"check"}).exit, 0);
+}
+
+TEST_F(DriverTransactionsTest, FindsTheOutcomeAtAnotherProxyAfterItsCollectionHasMoved) {
+  Start({.shards = 2, .proxies = 2});
+  WireClient other(Address("p2"));
+  auto committed = Begin(), open = Begin(), overtaken = Begin();
+  EXPECT_EQ(committed.Try(Setting(1, 1)), "ok");
+  EXPECT_EQ(committed.Commit(), "ok");
+  EXPECT_EQ(open.Try(Setting(2, 1)), "ok");
+  EXPECT_EQ(open.Commit(&other), kAborted);
+  EXPECT_EQ(open.Commit(), kAborted);
+  EXPECT_EQ(overtaken.Try(Setting(3, 1)), "ok");
+  const bool on_first = cluster_->client().ListChunks("t.c")->chunks(0).chunk().shard() == "s1";
+  Do(StrCat("{'moveCollection': 't.c', '$db': 'admin', 'toShard': '", on_first ? "s2" : "s1", "'}"));
+  EXPECT_EQ(committed.Commit(&other), "ok");
+  EXPECT_EQ(overtaken.Commit(), kNoSnapshot);
+  EXPECT_EQ(Stored(), 1);
+  EXPECT_EQ(NumberAt(other.Call("{'drop': 'c'}"), "ok"), 1);
+  EXPECT_EQ(committed.Commit(&other), "251");  // a driver must not run it again
+}
+
+TEST_F(DriverTransactionsTest, HidesLaterOwnChangesFromACursorAndClosesItAtTheEnd) {
+  Start();
+  Fill(10);
+  auto transaction = Begin();
+  EXPECT_EQ(transaction.Try(Setting(5, 111)), "ok");
+  const int64_t cursor = NumberAt(transaction.Call("{'find': 'c', 'batchSize': 1}"), "cursor.id");
+  const std::string more = StrCat("{'getMore': {'$numberLong': '", cursor, "'}, 'collection': 'c', 'batchSize': 6}");
+  EXPECT_EQ(transaction.Try(Setting(5, 222)), "ok");
+  EXPECT_EQ(NumberAt(client_->Call(more), "code"), 72);
+  EXPECT_THAT(Json(transaction.Call(more)), HasSubstr("'n': 111"));
+  EXPECT_EQ(transaction.Commit(), "ok");
+  EXPECT_EQ(NumberAt(client_->Call(more), "code"), 43);
+  EXPECT_EQ(Stored("{'n': 222}"), 1);
+}
+
+TEST_F(DriverTransactionsTest, AbortsWhenACollectionThatItHasReadAsMissingGetsDocuments) {
+  Start();
+  auto first = Begin(), second = Begin(), third = Begin();
+  for (auto* transaction : {&first, &second, &third}) EXPECT_EQ(transaction->Try("{'find': 'c'}"), "ok");
+  EXPECT_EQ(first.Try(Setting(1, 1)), "ok");
+  EXPECT_EQ(first.Commit(), "ok");
+  EXPECT_EQ(second.Try(Setting(1, 2)), "ok");
+  EXPECT_EQ(second.Commit(), kAborted);
+  EXPECT_EQ(third.Try(Inserting("{'_id': 1}")), kConflict);
+}
+
+TEST_F(DriverTransactionsTest, AbortsWhenACollectionIsDroppedOrRenamedAfterTheSnapshot) {
+  Start();
+  for (const char* name : {"c", "dropped", "renamed"}) Do(Inserting("{}", name));
+  auto reader = Begin(), other_reader = Begin(), writer = Begin();
+  for (auto* transaction : {&reader, &other_reader, &writer}) EXPECT_EQ(transaction->Try(Inserting("{}")), "ok");
+  EXPECT_EQ(writer.Try(Inserting("{}", "dropped")), "ok");
+  Do("{'drop': 'dropped'}");
+  Do("{'renameCollection': 't.renamed', 'to': 't.new', '$db': 'admin'}");
+  EXPECT_EQ(reader.Try("{'find': 'dropped'}"), kNoSnapshot);
+  EXPECT_EQ(other_reader.Try("{'find': 'new'}"), kNoSnapshot);
+  EXPECT_EQ(writer.Commit(), kNoSnapshot);
+  EXPECT_EQ(Stored(), 1);
+}
+
+TEST_F(DriverTransactionsTest, RefusesWithoutALabelWhatNoRepetitionCanDo) {
+  Start();
+  Fill(10'001);
+  const auto updating = [](int documents, size_t bytes) {
+    return StrCat("{'update': 'c', 'updates': [{'q': {'_id': {'$lt': ", documents, "}}, 'u': {'$set': {'x': '",
+                  std::string(bytes, 'x'), "'}}, 'multi': true}]}");
+  };
+  EXPECT_EQ(Begin().Try(updating(10'001, 1)), "257");
+  EXPECT_EQ(Begin().Try(updating(21, 1 << 20)), "257");
+  EXPECT_EQ(Begin().Try("{'drop': 'c'}"), "263");
+  EXPECT_EQ(Stored("{'x': {'$exists': true}}"), 0);
+  auto largest = Begin();
+  EXPECT_EQ(largest.Try(updating(10'000, 2000)), "ok");
+  EXPECT_EQ(largest.Commit(), "ok");
+  EXPECT_EQ(Stored("{'x': {'$exists': true}}"), 10'000);
+}
+
+TEST_F(DriverTransactionsTest, ReadsAtTheTimeOfAnEarlierSnapshot) {
+  Start();
+  Do(Setting(1, 111));
+  const std::string first = client_->Call("{'find': 'c', 'readConcern': {'level': 'snapshot'}}");
+  const auto time = document::FindField(first, "cursor.atClusterTime");
+  ASSERT_TRUE(time) << Json(first);
+  Do(Setting(1, 222));
+  const auto at = [this](ValueView when) {
+    return Run(StrCat("{'find': 'c', 'readConcern': ",
+                      Json(Object("level", "snapshot").Append("atClusterTime", when).Finish()), "}"));
+  };
+  EXPECT_THAT(at(*time), HasSubstr("'n': 111"));
+  EXPECT_THAT(at(Value::Timestamp(1, 1)), HasSubstr("SnapshotTooOld"));
+}
+
+}  // namespace
+}  // namespace terrane::mongo
