@@ -24,11 +24,17 @@ struct Section {
 };
 
 constexpr Section kSections[] = {
-    {"requests", BenchRequests}, {"slow-syncs", BenchSlowSyncs},
-    {"replicas", BenchReplicas}, {"raft-host", BenchRaftHost},
-    {"move", BenchMove},         {"pauses", BenchPauses},
-    {"failover", BenchFailover}, {"idle", BenchIdle},
-    {"peers", BenchPeers, true}, {"queries", BenchQueries, true},
+    {"requests", BenchRequests},
+    {"slow-syncs", BenchSlowSyncs},
+    {"replicas", BenchReplicas},
+    {"raft-host", BenchRaftHost},
+    {"move", BenchMove},
+    {"pauses", BenchPauses},
+    {"failover", BenchFailover},
+    {"idle", BenchIdle},
+    {"peers", BenchPeers, true},
+    {"queries", BenchQueries, true},
+    {"transactions", BenchTransactions, true},
 };
 
 bool Contains(const std::vector<std::string>& names, const std::string& name) {
@@ -58,12 +64,13 @@ int Main(int argc, char** argv) {
   CommandLine command_line("terrane-bench", "Measures Terrane against limits that are measured in the same run.",
                            VersionLine("terrane-bench"));
   command_line.Add("quick", &options.quick, "short runs, to see that everything works");
+  command_line.Add("sections", &names,
+                   "only these: requests, slow-syncs, replicas, raft-host, move, pauses, failover, idle, peers, "
+                   "queries, transactions");
   command_line.Add(
-      "sections", &names,
-      "only these: requests, slow-syncs, replicas, raft-host, move, pauses, failover, idle, peers, queries");
-  command_line.Add("peers", &peers,
-                   "also the sections peers and queries, which measure other databases beside Terrane; `./dev bench` "
-                   "installs them");
+      "peers", &peers,
+      "also the sections peers, queries and transactions, which measure other databases beside Terrane; `./dev bench` "
+      "installs them");
   command_line.Add("dir", &directory, "where data goes (default: a new directory under /tmp)");
   command_line.Add("report", &report, "file to write");
   if (const auto code = command_line.Parse(argc, argv)) return *code;

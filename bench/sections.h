@@ -56,6 +56,8 @@ absl::Status BenchIdle(const BenchOptions& options, Table* table);
 absl::Status BenchPeers(const BenchOptions& options, Table* table);
 // Finds by an index and groups of a whole collection, in `terrane serve` and PostgreSQL. Also in peers/.
 absl::Status BenchQueries(const BenchOptions& options, Table* table);
+// Transactions of two updates beside single updates, and one contended counter; also in PostgreSQL.
+absl::Status BenchTransactions(const BenchOptions& options, Table* table);
 // OK if the sections in peers/ find the programs that they need. The error says how to get them.
 absl::Status CheckPeers();
 

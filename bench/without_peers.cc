@@ -16,4 +16,8 @@ absl::Status BenchQueries(const BenchOptions&, Table*) {
   return CheckPeers();
 }
 
+absl::Status BenchTransactions(const BenchOptions&, Table*) {
+  return CheckPeers();
+}
+
 }  // namespace terrane::bench
