@@ -35,20 +35,18 @@ if ((${#cpp[@]})); then
       included[$(dirname "$file")/$name]=1
     done < <(sed -nE 's/^#include "([^"]+)"$/\1/p' "$file")
   done
-  alone=() together=()
+  inputs=() together=()
   for file in "${cpp[@]}"; do
     name=${file#src/}
     name=${name#tests/}
     if [[ $file == *.h && -n ${included[$name]:-}${included[$file]:-} ]]; then
       together+=("${name//./\\.}")
     else
-      alone+=("$file")
+      inputs+=("$file")
     fi
   done
   headers=$(IFS='|'; echo "${together[*]:-none}")
-  printf '%s\0' "${alone[@]}" |
-    xargs -0 -n 1 -P "$(nproc)" clang-tidy -p "$BUILD" --quiet --header-filter="(^|/)($headers)\$" \
-      2> >(grep -v ' generated\.$' >&2) || failed=1
+  tests/lint/tidy.py "$BUILD" "(^|/)($headers)\$" "${inputs[@]}" || failed=1
 fi
 if ((${#python[@]})); then
   flake8 --max-line-length 140 "${python[@]}" || failed=1
