@@ -3,9 +3,11 @@ set(packages ${CMAKE_CURRENT_BINARY_DIR}/npm)
 add_test(NAME drivers.InstallsLockedPackages COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install.sh ${packages})
 set_tests_properties(drivers.InstallsLockedPackages PROPERTIES TIMEOUT 600 FIXTURES_SETUP driver_packages LABELS cluster)
 
-set(with_python KeepsMongoPortsOverRestarts PyMongoSurvivesMovesAndFailovers AppliesWritesOnceWhenProxyIsKilled)
+set(with_python KeepsMongoPortsOverRestarts PyMongoSurvivesMovesAndFailovers AppliesWritesOnceWhenProxyIsKilled
+                PyMongoTransactionsSurviveMovesAndFailovers RepeatsCommitAtAnotherProxy)
 set(with_node OldestNodeDriverSurvivesMovesAndFailovers NewestNodeDriverSurvivesMovesAndFailovers
-              MongooseSurvivesMovesAndFailovers MongoshSurvivesMovesAndFailovers MongoshShowsAndChangesTheCluster)
+              MongooseSurvivesMovesAndFailovers MongoshSurvivesMovesAndFailovers MongoshShowsAndChangesTheCluster
+              NodeTransactionsSurviveMovesAndFailovers)
 foreach(name ${with_python} ${with_node})
   add_test(NAME drivers.${name}
            COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/run_drivers.py $<TARGET_FILE:terrane> ${packages} ${name})

@@ -59,13 +59,14 @@ class Cluster:
         status = json.loads(self.run("status", "--json", exit_codes=(0, 1)))  # 1: a replica is down
         return str(next(one for one in status["shards"] if one["name"] == shard)["leader_endpoint"])
 
-    def kill_leader(self, shard: str) -> None:
-        """Returns when another replica leads."""
+    def kill_leader(self, shard: str) -> str:
+        """Returns the name of the killed process when another replica leads."""
         old = wait_until(lambda: self.leader(shard), f"{shard} has a leader")
         name = next(process["name"] for process in self.ask("cluster", "status")["processes"] if process["endpoint"] == old)
         print(f"killing {name}", flush=True)
         self.run("cluster", "kill", name)
         wait_until(lambda: self.leader(shard) not in ("", old), f"{shard} has a new leader")
+        return str(name)
 
     def print_logs(self) -> None:
         for log in sorted([*self.directory.glob("*/log"), *self.directory.glob("*/stdout")]):

@@ -1,8 +1,21 @@
 #include "fail_point.h"
 
+#include "absl/algorithm/container.h"
 #include "mongo/dispatch.h"
 
 namespace terrane::mongo {
+namespace {
+
+// Whether mongos labels this error as transient. LabelOf() knows only the codes that Terrane produces.
+bool IsTransientAtMongos(int64_t code, Work work) {
+  constexpr int64_t kLockAndSnapshotErrors[] = {24, 239, 250, 267};
+  constexpr int64_t kNetworkAndElectionErrors[] = {7, 89, 189, 262, 9001, 10107, 11600, 11602, 13435, 13436};
+  if (work != Work::kStatementOfTransaction && work != Work::kEndOfTransaction) return false;
+  return absl::c_linear_search(kLockAndSnapshotErrors, code) ||
+         (work == Work::kStatementOfTransaction && absl::c_linear_search(kNetworkAndElectionErrors, code));
+}
+
+}  // namespace
 
 absl::Status FailPoint::Configure(Command& command) {
   Arguments& arguments = command.arguments;
@@ -50,8 +63,11 @@ Task FailPoint::Run(Command& command) {
   command.close_connection = data.Flag("closeConnection");
   if (command.close_connection) co_return absl::OkStatus();
   if (data.Any("errorLabels")) command.labels = data.Array("errorLabels");
-  if (const auto code = data.Count("errorCode"))
+  if (const auto code = data.Count("errorCode")) {
+    if (!command.labels && IsTransientAtMongos(*code, command.work()))
+      command.labels = ArrayBuilder().Add("TransientTransactionError").Finish();
     co_return Error(static_cast<Code>(*code), "Failing command via 'failCommand' failpoint");
+  }
   TERRANE_CO_RETURN_IF_ERROR(co_await Dispatch(command));
   if (const auto error = data.Any("writeConcernError")) command.reply.Append("writeConcernError", *error);
   co_return absl::OkStatus();
