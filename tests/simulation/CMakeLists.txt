@@ -23,10 +23,12 @@ add_library(system_simulation_support STATIC system.cc system_clients.cc system_
                                              system_operation.cc system_proxy.cc system_raft.cc system_serve.cc
                                              system_shard.cc system_shard_export.cc system_shard_indexes.cc
                                              system_shard_steps.cc
-                                             system_simulation.cc system_store.cc system_world.cc)
+                                             system_simulation.cc system_statement.cc system_store.cc
+                                             system_transaction_ledger.cc system_transaction_plan.cc
+                                             system_transactions.cc system_world.cc)
 target_include_directories(system_simulation_support PUBLIC ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(system_simulation_support PUBLIC raft_simulation_support support_storage shard metadata migration
-                                                       proxy)
+                                                       proxy support_faults)
 
 add_executable(system_simulate system_simulate.cc)
 target_link_libraries(system_simulate PRIVATE system_simulation_support)

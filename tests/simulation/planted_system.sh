@@ -1,41 +1,62 @@
 #!/usr/bin/env bash
-# Shows that the simulation of the whole system can fail: each patch in planted_system/ puts one mistake into a copy of
-# the tree, and each must be found within SEEDS seeds. By hand, not part of `./dev test`: it builds the simulator anew.
+# Shows that the simulation of the whole system can fail. Each patch in planted_system/ has one mistake, which must be
+# found within SEEDS seeds. Run it by hand; it is not part of `./dev test`.
 #
-# Found at seed: T48 315, T53 5, T54 142, T57 2, T70 2, T76 10, proxy_forgets_the_retry_id 3,
-# read_forgets_early_writes 1, T20_update_does_not_ask 3.
+# Only copies of the patched files are compiled, and linked ahead of the release build's libraries. So a patch may change
+# only .cc files.
 #
 # usage: planted_system.sh [PATCH...]    environment: SEEDS (3000), WORK (a temporary directory; kept if it is given)
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 seeds=${SEEDS:-3000}
-work=${WORK:-$(mktemp -d)}
+work=$(realpath "${WORK:-$(mktemp -d)}")
 [[ -n ${WORK:-} ]] || trap 'rm -rf "$work"' EXIT
-tree=$work/tree
-mkdir -p "$tree"
-(cd "$root" && git ls-files -z | xargs -0 cp --parents -t "$tree")
 export GIT_CEILING_DIRECTORIES=$work
+# The last one belongs to tests/mutation/traps.py, and lies in the path of requests.
+[[ $# != 0 ]] || set -- "$root"/tests/simulation/planted_system/*.patch "$root/tests/mutation/traps/T20_update_does_not_ask.patch"
+mapfile -t patches < <(realpath "$@")
 
+mkdir -p "$work"
+[[ -f $root/build/release/build.ninja ]] || (cd "$root" && cmake --preset release >/dev/null)
+cd "$root/build/release"
+ninja system_simulate >"$work/build.log" || { tail -20 "$work/build.log"; exit 1; }
+ninja -t commands system_simulate >"$work/commands"
+link=$(tail -1 "$work/commands")
+declare -A recompiled
+
+# compile COMMAND SOURCE OBJECT FLAGS: with the compiler and the options of one of ninja's commands.
+compile() {
+  eval "${1%% -MD *} -g0 -w $4 -c '$2' -o '$3'"
+}
+
+# build PATCH DIRECTORY
 build() {
-  (cd "$tree" && { [[ -d build/release ]] || cmake --preset release; } && ninja -C build/release system_simulate) \
-    >"$work/build.log" 2>&1 || { tail -20 "$work/build.log"; return 1; }
+  local files file command library patched="" libraries=""
+  mapfile -t files < <(sed -n 's|^+++ b/||p' "$1")
+  (cd "$root" && cp --parents -t "$2" "${files[@]}" && cd "$2" && git apply "$1") || return
+  for file in "${files[@]}"; do
+    if ! command=$(grep -m1 -- " -c .*/$file$" "$work/commands"); then
+      # The library is one compilation unit, so its other files may have inlined the correct code. -fPIC forbids that.
+      command=$(grep -m1 -- " -c .*/${file%/*}/CMakeFiles/.*/Unity/" "$work/commands") || return
+      library=$work/$(basename "${file%/*}").o
+      [[ -n ${recompiled[$library]:-} ]] || compile "$command" "${command##* -c }" "$library" "-O1 -fPIC" || return
+      recompiled[$library]=yes
+      [[ $libraries == *"$library"* ]] || libraries+=" '$library'"
+    fi
+    compile "$command" "$2/$file" "$2/$file.o" -O1 || return
+    patched+=" '$2/$file.o'"
+  done
+  eval "${link/ -o bin\/system_simulate/ -Wl,--allow-multiple-definition $patched $libraries -o \'$2/simulate\'}"
 }
 
 failed=0
-patches=("$@")
-if [[ ${#patches[@]} == 0 ]]; then
-  patches=("$root"/tests/simulation/planted_system/*.patch)
-  # One of the mistakes for tests/mutation/traps.py, in the path of requests.
-  patches+=("$root/tests/mutation/traps/T20_update_does_not_ask.patch")
-fi
 for patch in "${patches[@]}"; do
-  patch=$(realpath "$patch")
   name=$(basename "$patch" .patch)
-  (cd "$tree" && git apply "$patch")
-  if ! build; then
+  mkdir -p "$work/$name"
+  if ! build "$patch" "$work/$name"; then
     echo "FAIL: $name: does not build"
     failed=1
-  elif timeout 900 "$tree/build/release/bin/system_simulate" --seeds "$seeds" >"$work/$name.log" 2>&1; then
+  elif timeout 900 "$work/$name/simulate" --seeds "$seeds" >"$work/$name.log" 2>&1; then
     echo "FAIL: $name: not found in $seeds seeds"
     failed=1
   elif grep -q FAILED "$work/$name.log"; then
@@ -44,6 +65,5 @@ for patch in "${patches[@]}"; do
     echo "FAIL: $name: the simulator died without a verdict"
     failed=1
   fi
-  (cd "$tree" && git apply -R "$patch")
 done
 exit "$failed"

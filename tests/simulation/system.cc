@@ -118,6 +118,8 @@ SystemResult SimulatedSystem::Run() {
   }
   run_until([this] { return ClientsWentOn(); }, kPatience, "a client makes no progress after the faults ended");
   stopping = true;
+  run_until([this] { return transactions.WentOn(); }, kPatience, "a client commits nothing after the faults ended");
+  run_until([this] { return transactions.Stopped(); }, kPatience, "a transaction does not end after the faults did");
   run_until(
       [this] { return std::all_of(clients.begin(), clients.end(), [](const Client& client) { return !client.busy; }); },
       kPatience, "an operation does not end after the faults did");
@@ -137,7 +139,9 @@ SystemResult SimulatedSystem::Run() {
       ++answers;
     });
   }
-  run_until([&] { return answers == keys.size(); }, kPatience, "the last reads do not end");
+  bool judged = false;
+  if (!world.failed()) transactions.Judge([&judged] { judged = true; });
+  run_until([&] { return judged && answers == keys.size(); }, kPatience, "the last reads do not end");
   run_until([this] { return MetaLeader() != nullptr; }, kPatience, "no metadata node leads after the faults ended");
   if (!world.failed()) ledger.CheckAtEnd();
   SystemResult result;

@@ -13,6 +13,7 @@
 #include "simulation/system_operation.h"
 #include "simulation/system_proxy.h"
 #include "simulation/system_shard.h"
+#include "simulation/system_transactions.h"
 #include "simulation/system_world.h"
 #include "support/memory_store.h"
 
@@ -87,7 +88,7 @@ struct SimulatedSystem {
   void EndFaults();
   RaftReplica* SomeReplica();
   RaftReplica* LeaderOf(const RaftGroup& group);
-  // A step of a move was applied for the first time in the group: faults are aimed at such moments.
+  // A step of a move or a commit was applied for the first time in the group: faults are aimed at such moments.
   void Aim(const RaftGroup& group);
   // Kills it, or stops it for a while, within so much time.
   void StrikeWithin(RaftReplica* victim, Time most);
@@ -109,6 +110,7 @@ struct SimulatedSystem {
   std::vector<std::unique_ptr<Proxy>> proxies;
   std::unique_ptr<Bystander> bystander;
   std::vector<Client> clients;
+  TransactionWorkload transactions{this};
 
   // What the seed chose.
   Time rest_until{0};  // clients and operators do nothing before
@@ -118,6 +120,9 @@ struct SimulatedSystem {
   uint64_t abort_permille = 0;
   uint64_t split_permille = 0;
   uint64_t index_permille = 0;
+  uint64_t commit_fault_permille = 0;  // a commit reaches its shard late, or its answer is lost
+  size_t history_bytes = shard::History::kUsualBytes;
+  bool outcomes_expire = false;  // within the run
   Time think_max{30ms};
   Time fault_pause_max{500ms};
 

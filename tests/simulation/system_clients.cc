@@ -54,6 +54,7 @@ void SimulatedSystem::SetUp() {
       return AskMetadata(command, [this](const v1::CommandResult&) {
         ready = true;
         for (Client& client : clients) NextOperation(&client);
+        if (options.transactions) transactions.Start();
         if (options.moves) bystander->After(100ms, [this] { OperatorActs(); });
         if (index_permille > 0) AdvanceIndexes();
       });
@@ -234,6 +235,7 @@ void SimulatedSystem::Scanned(Client* client, uint64_t sequence,
   if (!IsAnswer(client, sequence, documents.status())) return;
   std::map<std::string, std::string> found;
   for (const std::string& document : *documents) {
+    if (IsOfTransactions(NameOf(KeyOfDocument(document)))) continue;
     if (!found.emplace(KeyOfDocument(document), document).second) return world.Fail("a scan returns a document twice");
     if (!client->tickets.contains(KeyOfDocument(document)))
       return world.Fail("a find returns a document without the field");

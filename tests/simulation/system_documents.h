@@ -16,6 +16,10 @@ std::string ShardKeySpec();
 std::string KeyOf(std::string_view name);
 std::string NameOf(std::string_view key);
 std::string KeyOfDocument(std::string_view document);
+// Transactions have other documents in the same collection (system_statement.h).
+inline bool IsOfTransactions(std::string_view name) {
+  return name.size() == 2;
+}
 
 // BSON.
 std::string FilterOf(std::string_view name);

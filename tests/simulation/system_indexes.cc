@@ -27,7 +27,7 @@ v1::Index MakeIndex(const std::string& field) {
 }  // namespace
 
 void SimulatedSystem::ChangeIndexes(std::function<void()> then) {
-  const char* const names[] = {"version", "values", "unique"};
+  const char* const names[] = {"version", "values", "balance", "unique"};
   const std::string name = names[world.random().Below(std::size(names))];
   const v1::Collection& record = MetaLeader()->state().FindCollection(CollectionId(collection))->record;
   bool exists = false;

@@ -142,8 +142,16 @@ void SystemLedger::ShardApplied(ShardReplica& replica, Position position, const 
                                 const replication::ApplyResult& result) {
   World& world = system_.world;
   world.Note(position.value() * 31 + static_cast<uint64_t>(entry.entry_case()));
+  if (entry.has_reserve_time()) return world.Probe("time reserved");
+  if (entry.has_transaction()) {
+    if (!result.status.ok()) return world.Probe("commit refused at apply");
+    if (world.Chance(200)) system_.Aim(replica.group());
+    return system_.transactions.Applied(entry);
+  }
+  if (entry.has_expire_retries()) return world.Probe("outcomes expired");
   if (entry.has_write()) {
     if (!result.status.ok()) return world.Probe("write refused at apply");
+    system_.transactions.Applied(entry);
     return WriteApplied(entry.write(), entry.hybrid_time());
   }
   const auto* outcome = std::any_cast<shard::EntryResult>(&result.value);
@@ -171,6 +179,7 @@ void SystemLedger::ShardApplied(ShardReplica& replica, Position position, const 
 void SystemLedger::WriteApplied(const v1::WriteEntry& write, uint64_t time) {
   for (const v1::Change& change : write.changes()) {
     const std::string name = NameOf(change.shard_key());
+    if (IsOfTransactions(name)) continue;
     Key& key = keys_[change.shard_key()];
     if (time <= key.time) Fail(StrCat(name, " is written at ", time, ", and was at ", key.time, " before"));
     key.time = std::max(key.time, time);

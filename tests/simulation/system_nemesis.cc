@@ -1,7 +1,9 @@
 // What goes wrong in the simulated system, and how it ends.
 #include <algorithm>
 
+#include "ownership/convert.h"
 #include "simulation/system.h"
+#include "simulation/system_documents.h"
 
 namespace terrane::simulation {
 
@@ -17,6 +19,13 @@ void SimulatedSystem::ChooseWeather() {
     // Much is copied again, and slowly.
     damage_permille = 300;
     slow_proposal_permille = 150;
+  }
+  commit_fault_permille = world.Chance(400) ? world.random().Below(200) : 0;
+  if (world.Chance(200)) history_bytes = 500 + world.random().Below(4000);
+  outcomes_expire = world.Chance(200);
+  if (world.Chance(300)) {
+    // The clocks differ by more than a change of leader or owner takes.
+    for (const auto& replica : shard_replicas) replica->JumpWall(world.random().Between(-180, 180));
   }
   think_max = world.Chance(700) ? 100ms : 20ms;
   fault_pause_max = world.Chance(500) ? 700ms : 250ms;
@@ -55,8 +64,10 @@ void SimulatedSystem::NextFault() {
     return;
   }
   if (choice < 75) {
-    if (victim->alive() && !victim->paused() && victim->core()->IsLeader()) victim->Transfer();
-    return;
+    if (&victim->group() != &meta_group) transactions.Glance(shard::ToProto(KeyRange{KeyOf("a"), KeyOf("z")}));
+    return world.After(world.Between(0ms, 8ms), [victim] {
+      if (victim->alive() && !victim->paused() && victim->core()->IsLeader()) victim->Transfer();
+    });
   }
   if (choice < 85) return victim->SlowDisk(world.now() + world.Between(100ms, 900ms));
   if (choice < 88) {
@@ -170,7 +181,7 @@ void SimulatedSystem::ForgottenPromise(const RaftGroup& group) {
 
 void SimulatedSystem::Aim(const RaftGroup& group) {
   if (!faults || !world.Chance(aim_permille)) return;
-  world.Probe("fault aimed at a step of a move");
+  world.Probe("fault aimed at a step of a move or a commit");
   // Of its own group, the coordinator, or another shard: the other side of the move, perhaps.
   const RaftGroup* struck = &group;
   const uint64_t choice = world.random().Below(4);

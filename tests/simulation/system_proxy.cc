@@ -12,6 +12,22 @@ namespace {
 
 constexpr Time kRefreshTimeout = 2s;
 
+void DeliverCommit(ShardReplica* replica, const Message& request, Time timeout, ShardReplica::Reply<Message> reply) {
+  SimulatedSystem& system = replica->system();
+  Time delay{0};
+  // If one of several chunks moves meanwhile, the repetition is refused although the first attempt may have committed.
+  const bool several = static_cast<const v1::ShardCommitRequest&>(*request).parts_size() > 1;
+  if (system.faults && system.world.Chance(system.commit_fault_permille * (several ? 8 : 1))) {
+    system.world.Probe("commit delayed, or its answer lost");
+    if (system.world.Chance(400)) {
+      delay = system.world.Between(5ms, 1500ms);
+    } else {
+      reply = [](const absl::StatusOr<Message>&) {};
+    }
+  }
+  replica->After(delay, [=] { replica->Serve(frames::kMethodOf<v1::ShardCommitRequest>, *request, timeout, reply); });
+}
+
 }  // namespace
 
 // A request to a replica. The product has one peer for each connection; here each request has its own, so that requests
@@ -33,8 +49,11 @@ class Proxy::Attempt final : public frames::Peer, public std::enable_shared_from
     const Time timeout = deadline - proxy_.Now();
     proxy_.world().Call<Message>(
         &proxy_, &replica_, "request", timeout,
-        [&replica = replica_, method, sent, timeout](auto reply) {
-          replica.Serve(method, *sent, timeout, std::move(reply));
+        [&replica = replica_, method, sent, timeout, arrived = std::make_shared<bool>()](auto reply) {
+          if (method != frames::kMethodOf<v1::ShardCommitRequest>)
+            return replica.Serve(method, *sent, timeout, std::move(reply));
+          // The proxy takes the refusal of its only attempt as final. It may, because TCP delivers nothing twice.
+          if (!std::exchange(*arrived, true)) DeliverCommit(&replica, sent, timeout, std::move(reply));
         },
         [self = shared_from_this(), call](absl::StatusOr<Message> answer) {
           self->proxy_.attempts_.erase(self->number_);
@@ -103,6 +122,7 @@ void Proxy::OnBoot() {
   host_->Start(this, this);
   methods_ = {};
   host_->documents()->AddTo(&methods_);
+  host_->transaction_handlers()->AddTo(&methods_);
   refreshing_ = false;
   std::vector<std::string> endpoints;
   for (const auto& node : system_.meta_nodes) endpoints.push_back(node->name());
@@ -143,6 +163,11 @@ void Proxy::Serve(uint16_t method, const google::protobuf::MessageLite& request,
 void Proxy::Find(const v1::FindRequest& request, Time timeout, Pages::Done reply) {
   auto pages = std::make_shared<Pages>(this, request, timeout, std::move(reply));
   host_->documents()->Find(pages->request(), pages);
+}
+
+uint64_t Proxy::SnapshotOf(const v1::RetryId& transaction) {
+  const auto found = host_->transactions()->Find(transaction);
+  return found.ok() ? (*found)->time() : 0;
 }
 
 // Counts what the proxy makes of an answer.

@@ -21,12 +21,14 @@ class Proxy final : public Process, public proxy::RouteRefresher, public frames:
  public:
   Proxy(SimulatedSystem* system, std::string name);
 
-  // A request of the document API. `reply` is called once, unless the proxy dies.
+  // A request for documents or transactions. `reply` is called once, unless the proxy dies.
   void Serve(uint16_t method, const google::protobuf::MessageLite& request, Time timeout,
              std::function<void(absl::StatusOr<Message>)> reply);
   // The documents of all pages.
   void Find(const v1::FindRequest& request, Time timeout,
             std::function<void(absl::StatusOr<std::vector<std::string>>)> reply);
+  // The hybrid time at which a transaction reads. 0: it has none here.
+  uint64_t SnapshotOf(const v1::RetryId& transaction);
   void OnWatchEvent(uint64_t stream, uint64_t number, const v1::WatchEvent& event);
 
   void OnKill() override;

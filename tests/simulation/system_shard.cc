@@ -29,6 +29,7 @@ ShardReplica::ShardReplica(SimulatedSystem* system, RaftGroup* group, std::strin
 Position ShardReplica::OpenMachine() {
   hybrid_ = std::make_unique<HybridClock>(this);
   executor_ = std::make_unique<SimulatedExecutor>(this);
+  timer_ = std::make_unique<SimulatedTimer>(this);
   shard::ShardHost::Options options;
   options.shard = shard();
   options.clock = this;
@@ -45,6 +46,9 @@ Position ShardReplica::OpenMachine() {
   options.hybrid = hybrid_.get();
   options.given_store = &store_;
   options.given_executor = executor_.get();
+  options.given_timer = timer_.get();
+  options.history_bytes = system_.history_bytes;
+  if (system_.outcomes_expire) options.retry_lifetime = 800ms;
   auto host = shard::ShardHost::Open(std::move(options));
   if (!host.ok()) world().Fail(StrCat(name(), " does not open: ", host.status().ToString()));
   host_ = *std::move(host);
@@ -80,6 +84,9 @@ void ShardReplica::Serve(uint16_t method, const google::protobuf::MessageLite& r
     const shard::Verdict verdict =
         applier()->View()->CheckKey(shard::RouteOf(modify->route()), modify->key().shard_key(), /*write=*/true);
     if (verdict.kind == shard::Verdict::Kind::kServeByProof) world().Probe("served by proof");
+  }
+  if (const auto* statement = dynamic_cast<const v1::ShardEvaluateRequest*>(&request)) {
+    if (!statement->claims().empty()) world().Probe("repeated transaction claimed documents");
   }
   if (method == frames::kMethodOf<v1::ShardGetRequest> && HasLease()) world().Probe("read under the lease");
   simulation::Serve(*this, methods_, method, request, timeout,
@@ -135,6 +142,34 @@ void ShardReplica::Upkeep() {
   const uint64_t applied = store_.AppliedPosition().value();
   if (applied > kKeptOplog) applier()->AllowOplogTrim(Position(applied - kKeptOplog));
   ReapTasks();
+  if (system_.outcomes_expire && Serving()) ExpireTransactionOutcomes();
+}
+
+// The records of plain writes and of batches stay, because clients may repeat those only while the records live.
+void ShardReplica::ExpireTransactionOutcomes() {
+  const int64_t now_ms = host_->proposer().LogWall().count();
+  const auto ownership = applier()->View();
+  for (const shard::OwnedChunk* chunk : ownership->All()) {
+    const auto view = store_.View(chunk->copy);
+    if (chunk->state != shard::ChunkState::kOwned || !view.ok()) continue;
+    v1::ShardEntry entry;
+    v1::ExpireRetries* expire = entry.mutable_expire_retries();
+    expire->set_copy_id(chunk->copy.value());
+    *expire->mutable_range() = shard::ToProto(chunk->range);
+    expire->set_before_ms(now_ms);
+    for (const auto cursor = (*view)->Retries(chunk->copy, chunk->range); cursor->Valid(); cursor->Next()) {
+      v1::RetryRecord record;
+      record.ParseFromString(std::string(cursor->record()));
+      const bool of_batch = cursor->id() != cursor->shard_key();
+      if (record.decision() == v1::RetryRecord::NO_TRANSACTION || of_batch || record.expires_ms() >= now_ms) continue;
+      v1::Change* change = expire->add_removed();
+      change->set_shard_key(std::string(cursor->shard_key()));
+      change->set_id(std::string(cursor->id()));
+      change->set_retry(std::string(cursor->record()));
+      change->set_retry_removed(true);
+    }
+    if (!expire->removed().empty()) host_->proposer().Propose(entry, [](const absl::StatusOr<EntryResult>&) {});
+  }
 }
 
 void ShardReplica::FirstApplied(const raft::Entry& entry, const replication::ApplyResult& result) {

@@ -1,6 +1,6 @@
 // A replica of a shard of the simulated system: the product's ShardHost with its requests for documents, above a store
 // in memory and a simulated log. Written anew, because the product's have threads: move service, export service,
-// splitter and outcome watch.
+// splitter, retention and outcome watch.
 #pragma once
 
 #include <functional>
@@ -107,6 +107,8 @@ class ShardReplica final : public RaftReplica {
   void SetIndexes(const v1::SetIndexes& entry, Reply<migration::StepAnswer> reply);
   void BuildIndexes();
 
+  void ExpireTransactionOutcomes();
+
   void WatchOutcomes();
   void AskForOutcome(const shard::OwnedChunk& chunk);
   void Beat();
@@ -119,6 +121,7 @@ class ShardReplica final : public RaftReplica {
   // Of this life.
   std::unique_ptr<HybridClock> hybrid_;
   std::unique_ptr<SimulatedExecutor> executor_;
+  std::unique_ptr<SimulatedTimer> timer_;
   std::unique_ptr<shard::ShardHost> host_;
   frames::Methods methods_;
   std::map<CopyId, std::shared_ptr<ImportTask>> imports_;

@@ -28,7 +28,8 @@ void ShardReplica::SetIndexes(const v1::SetIndexes& entry, Reply<migration::Step
 
 void ShardReplica::BuildIndexes() {
   After(world().Between(2ms, 40ms), [this] { BuildIndexes(); });
-  if (system_.index_permille == 0 || !Serving() || indexing_) return;
+  const bool needs_level = system_.index_permille > 0 || system_.options.transactions;
+  if (!needs_level || !Serving() || indexing_) return;
   shard::Proposer& proposer = host_->proposer();
   if (proposer.SetClusterLevel(kFeatureLevel); !proposer.Knows(kFeatureLevel)) {
     v1::ShardEntry raise;

@@ -155,6 +155,7 @@ void ShardReplica::HandleStep(const migration::StepRequest& request, Reply<StepA
             Step(std::move(entry), step.entry().move(), std::move(reply));
           },
           [&](const v1::FenceStep& step) {
+            system_.transactions.Glance(step.entry().range());
             *entry.mutable_fence() = step.entry();
             Step(std::move(entry), step.entry().move(), std::move(reply));
           },

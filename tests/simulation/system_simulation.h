@@ -2,13 +2,13 @@
 // metadata state with its coordinator, proxies and clients, in one thread and virtual time. Equal seeds give equal
 // runs.
 //
-// Real: proxy::ProxyHost and shard::ShardHost, which serve all requests for documents; raft::Core; the export of
+// Real: proxy::ProxyHost and shard::ShardHost, which serve all requests for documents and transactions; raft::Core; the export of
 // segments, oplog and hashes; fetching of segments, ImportTail, RepairRange, EntryForOutcome; metadata::State;
 // migration::CoordinatorLoop with NextStep and all stages. Simulated: clocks, timers, workers, connections, the store
 // and the log below Raft. Written anew, because the product's have threads: the hosts of the other parts
 // (system_raft.h, system_shard.h, system_import.h, system_metadata.h, and the routes in system_proxy.h).
 //
-// What is checked is in system_ledger.h. docs/testing.md tells how to work with it.
+// What is checked is in system_ledger.h and system_transaction_ledger.h. docs/testing.md tells how to work with it.
 #pragma once
 
 #include <cstdint>
@@ -22,6 +22,7 @@ struct SystemOptions {
   uint64_t seed = 1;
   int64_t fault_ms = 2500;  // virtual time before the faults end
   bool moves = true;
+  bool transactions = true;
   bool faults = true;
   bool trace = false;  // what happens, on stderr
   // The hash after each event is put at the end of `record`; a run that differs from `expect` fails where it does.

@@ -40,6 +40,8 @@ TEST_P(SystemSimulation, HoldsItsPromisesAndEveryMoveEnds) {
   EXPECT_GT(probes.Count("write acknowledged"), 50 * kSeedsEach);
   EXPECT_GT(probes.Count("replica killed"), 2 * kSeedsEach);
   EXPECT_GT(probes.Count("move committed"), kSeedsEach);
+  EXPECT_EQ(probes.Count("history checked for snapshot isolation"), kSeedsEach);
+  EXPECT_GT(probes.Count("transaction committed"), 5 * kSeedsEach);
   if (kSeedsEach < 100) return;
   // Those that so many seeds meet ten times or more; others are too rare for that, and a longer run lists them.
   for (const char* name :
@@ -47,6 +49,13 @@ TEST_P(SystemSimulation, HoldsItsPromisesAndEveryMoveEnds) {
         "move committed after an ended attempt", "a retry found its record", "checkpoint installed",
         "segment file fetched at apply", "range repaired", "chunk split", "proxy held and released by a commit",
         "proxy held and released by the end of an attempt", "served by proof"}) {
+    EXPECT_GT(probes.Count(name), 0u) << name;
+  }
+  for (const char* name :
+       {"accounts summed in a transaction", "write conflict", "repeated transaction claimed documents",
+        "snapshot unavailable", "changes on two shards refused", "commit changed several chunks",
+        "commit recovered at another proxy", "two commits at once", "shard stored an abort", "outcome forgotten",
+        "batch committed", "batch acknowledged again", "plain write among transactions"}) {
     EXPECT_GT(probes.Count(name), 0u) << name;
   }
 }

@@ -14,7 +14,7 @@ target_include_directories(support_replication PUBLIC ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(support_replication PUBLIC replication proto)
 
 # What judges histories, and faults on the way between processes.
-add_library(support_faults STATIC fault_network.cc fault_pipe.cc fault_proxy.cc history.cc linearizability.cc linearizability_search.cc linearizability_translate.cc)
+add_library(support_faults STATIC fault_network.cc fault_pipe.cc fault_proxy.cc history.cc isolation.cc linearizability.cc linearizability_search.cc linearizability_translate.cc)
 target_include_directories(support_faults PUBLIC ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(support_faults PUBLIC common)
 

@@ -1,0 +1,177 @@
+#include "simulation/system_transaction_ledger.h"
+
+#include <algorithm>
+
+#include "simulation/system_documents.h"
+
+namespace terrane::simulation {
+namespace {
+
+using testing::TransactionOutcome;
+using Kind = Statement::Kind;
+
+std::string LabelOf(const v1::RetryId& id) {
+  return StrCat(id.session().substr(0, id.session().find(' ')), "/", id.statement());
+}
+
+int64_t SumOfAccounts(const Contents& contents) {
+  int64_t sum = 0;
+  for (const auto& [name, content] : contents) {
+    if (IsAccount(name) && !content.empty()) sum += content[0];
+  }
+  return sum;
+}
+
+}  // namespace
+
+void TransactionLedger::Fail(const TransactionRecord& record, std::string_view what) {
+  world_.Fail(StrCat(LabelOf(record.id), " ", what));
+}
+
+TransactionRecord* TransactionLedger::Begin(const v1::RetryId& id) {
+  return &(records_[LabelOf(id)] = {.id = id, .began = world_.now()});
+}
+
+void TransactionLedger::Told(TransactionRecord* record, TransactionOutcome outcome) {
+  if (outcome == TransactionOutcome::kUnknown || outcome == record->outcome) return;
+  if (record->outcome != TransactionOutcome::kUnknown) return Fail(*record, "is reported as committed and as aborted");
+  record->outcome = outcome;
+  record->ended = world_.now();
+}
+
+void TransactionLedger::Applied(const v1::ShardEntry& entry) {
+  Commit commit{.time = entry.hybrid_time()};
+  v1::RetryRecord outcome;
+  const auto collect = [&](const v1::WriteEntry& write) {
+    for (const v1::Change& change : write.changes()) {
+      const std::string name = NameOf(change.shard_key());
+      if (!IsOfTransactions(name)) continue;
+      if (!change.retry().empty()) outcome.ParseFromString(change.retry());
+      if (change.deleted() || !change.document().empty()) commit.changes[name] = ContentOf(change.document());
+    }
+  };
+  collect(entry.write());
+  for (const v1::WriteEntry& part : entry.transaction().parts()) collect(part);
+  if (outcome.decision() == v1::RetryRecord::ABORTED) world_.Probe("shard stored an abort");
+  if (entry.transaction().parts_size() > 1) world_.Probe("commit changed several chunks");
+  if (commit.changes.empty()) return;
+  const std::string writer = LabelOf(outcome.id());
+  for (const auto& [name, content] : commit.changes) {
+    if (world_.tracing()) world_.Trace(StrCat(writer, " writes ", name, " at ", commit.time));
+    auto& versions = versions_[name];
+    if (versions.lower_bound(commit.time) != versions.end()) {
+      world_.Fail(StrCat(writer, " writes ", name, " at an earlier time than the write before"));
+    }
+    versions[commit.time] = {content, writer};
+  }
+  commits_.emplace(writer, std::move(commit));
+}
+
+void TransactionLedger::CheckAtEnd(const Contents& last) {
+  CheckLists(last);
+  if (SumOfAccounts(last) != 0) world_.Fail(StrCat("the accounts add up to ", SumOfAccounts(last), " at the end"));
+  for (const auto& [label, record] : records_) CheckSums(record);
+  for (const auto& [label, record] : records_) CheckAgainstLog(record);
+  for (const auto& [name, content] : last) {
+    if (content != ContentAt(name, UINT64_MAX)) world_.Fail(StrCat("the last write of ", name, " is lost"));
+  }
+}
+
+void TransactionLedger::CheckLists(const Contents& last) {
+  testing::ListHistory history{.final_lists = last};
+  std::erase_if(history.final_lists, [](const auto& document) { return IsAccount(document.first); });
+  for (const auto& [label, record] : records_) {
+    std::vector<testing::ListAccess> accesses;
+    for (const Statement& statement : record.statements) {
+      if (statement.kind == Kind::kAppend) accesses.push_back({statement.name, true, {statement.value}});
+      for (const auto& [name, content] : statement.seen) {
+        if (!IsAccount(name)) accesses.push_back({name, false, content});
+      }
+    }
+    history.transactions.push_back({label, record.outcome, std::move(accesses)});
+  }
+  if (const std::string anomaly = FindIsolationAnomaly(history); !anomaly.empty()) world_.Fail(anomaly);
+  world_.Probe("history checked for snapshot isolation");
+}
+
+void TransactionLedger::CheckSums(const TransactionRecord& record) {
+  int64_t added = 0;
+  for (const Statement& statement : record.statements) {
+    if (statement.writes() && IsAccount(statement.name)) added += statement.value;
+    if (statement.kind != Kind::kScanAll && statement.kind != Kind::kFindAccounts) continue;
+    const int64_t sum = SumOfAccounts(statement.seen);
+    if (sum != added) Fail(record, StrCat("sees accounts that add up to ", sum, "; expected ", added));
+    world_.Probe("accounts summed in a transaction");
+  }
+}
+
+void TransactionLedger::CheckAgainstLog(const TransactionRecord& record) {
+  const std::string label = LabelOf(record.id);
+  const uint64_t time = SnapshotOf(record);
+  const Contents changes = Replay(record, time);
+  const auto commit = commits_.find(label);
+  if (commit == commits_.end()) {
+    if (record.outcome == TransactionOutcome::kCommitted && !changes.empty())
+      Fail(record, "is acknowledged and in no log");
+    return CheckFresh(record, time);
+  }
+  if (commits_.count(label) > 1) Fail(record, "is applied twice");
+  if (record.outcome == TransactionOutcome::kAborted)
+    Fail(record, "is applied, and its client heard that it is aborted");
+  if (commit->second.changes != changes) Fail(record, "has written something else than its statements say");
+  if (commit->second.time <= time) Fail(record, "commits at a time before its snapshot");
+  if (world_.failed()) return;
+  for (const auto& [name, content] : changes) {
+    const std::string& next = versions_[name].upper_bound(time)->second.writer;
+    if (next != label) Fail(record, StrCat("commits, although ", next, " has written ", name, " since its snapshot"));
+  }
+  CheckFresh(record, time);
+}
+
+// Batches and plain operations do not tell their time. This finds one that fits.
+uint64_t TransactionLedger::SnapshotOf(const TransactionRecord& record) {
+  if (record.snapshot != 0 || record.statements.empty()) return record.snapshot;
+  if (const auto commit = commits_.find(LabelOf(record.id)); commit != commits_.end()) return commit->second.time - 1;
+  const Statement& first = record.statements.front();
+  if (first.writes()) return UINT64_MAX;
+  for (const auto& [time, version] : versions_[first.name]) {
+    if (version.content == first.seen.at(first.name)) return time;
+  }
+  return 0;
+}
+
+void TransactionLedger::CheckFresh(const TransactionRecord& record, uint64_t time) {
+  if (record.statements.empty()) return;
+  const Statement& first = record.statements.front();
+  if (first.kind != Kind::kGet && !first.writes()) return;
+  for (const auto& [written, version] : versions_[first.name]) {
+    if (written <= time || records_.at(version.writer).ended >= record.began) continue;
+    Fail(record, StrCat("misses ", version.writer, " in ", first.name, ", which was acknowledged before it began"));
+  }
+}
+
+Contents TransactionLedger::Replay(const TransactionRecord& record, uint64_t time) {
+  Contents own;
+  const auto expected = [&](const std::string& name) { return own.contains(name) ? own[name] : ContentAt(name, time); };
+  const auto exists = [&](const std::string& name) { return !expected(name).empty(); };
+  for (const Statement& statement : record.statements) {
+    for (const auto& [name, content] : statement.seen) {
+      if (content != expected(name))
+        Fail(record, StrCat("reads another version of ", name, " than that at its time ", time));
+    }
+    if (statement.kind == Kind::kCountAccounts &&
+        statement.value != std::ranges::count_if(statement.Covered(), exists)) {
+      Fail(record, StrCat("counts other accounts than those at its time ", time));
+    }
+    if (statement.writes()) own.insert_or_assign(statement.name, statement.Change(expected(statement.name)));
+  }
+  return own;
+}
+
+Content TransactionLedger::ContentAt(const std::string& name, uint64_t time) {
+  const auto& versions = versions_[name];
+  const auto later = versions.upper_bound(time);
+  return later == versions.begin() ? Content() : std::prev(later)->second.content;
+}
+
+}  // namespace terrane::simulation
