@@ -92,7 +92,15 @@ absl::Status Command::ReadCommonOptions() {
   }
   TERRANE_RETURN_IF_ERROR(
       ReadOptionsOf(arguments.Document("$readPreference"), arguments.Document("readConcern"), &read));
-  TERRANE_ASSIGN_OR_RETURN(durable, DurabilityOf(arguments.Document("writeConcern")));
+  const absl::StatusOr<v1::Durability> asked = DurabilityOf(arguments.Document("writeConcern"));
+  if (!asked.ok() && transaction_id && CodeOf(asked.status()) == Code::kUnsatisfiableWriteConcern) {
+    // As in MongoDB, the transaction ends all the same.
+    Builder error;
+    AppendError(asked.status(), "", "", &error);
+    reply.Append("writeConcernError", error);
+    return arguments.status();
+  }
+  TERRANE_ASSIGN_OR_RETURN(durable, asked);
   return arguments.status();
 }
 

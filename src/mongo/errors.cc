@@ -70,6 +70,7 @@ constexpr std::pair<int32_t, std::string_view> kCodeNames[] = {{1, "InternalErro
                                                                {352, "UnsupportedOpQueryCommand"},
                                                                {10334, "BSONObjectTooLarge"},
                                                                {11000, "DuplicateKey"},
+                                                               {11601, "Interrupted"},
                                                                {14031, "OutOfDiskSpace"}};
 
 std::string NameOf(Code code) {

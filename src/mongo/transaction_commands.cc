@@ -23,7 +23,7 @@ absl::Status WithCommittedCode(absl::Status status) {
 
 Task RunInTransaction(Command& command, const std::function<Task()>& statement) {
   proxy::Transactions& transactions = *command.shared.proxy.transactions;
-  const auto found = command.starts_transaction ? transactions.Begin(*command.transaction_id)
+  const auto found = command.starts_transaction ? transactions.Begin(*command.transaction_id, /*with_intents=*/true)
                                                 : transactions.Find(*command.transaction_id);
   if (!found.ok())
     co_return command.starts_transaction ? WithCode(found.status(), Code::kConflictingOperationInProgress)

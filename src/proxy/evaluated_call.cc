@@ -82,6 +82,11 @@ absl::Status EvaluatedCall::AddChanges(const routing::ChunkRoute& route) {
   }
   WriteSet& changes = transaction_.changes_;
   for (v1::EvaluatedChange& change : *response.mutable_changes()) {
+    // A transaction with claims has priority.
+    if (!transaction_.intents_.Take(change.claim(), *transaction_.environment_.calls->clock) &&
+        !transaction_.claimed_at_) {
+      return rpc::WriteConflict("another open transaction has changed the same document", change.claim());
+    }
     transaction_.NoteClaim(change.claim());
     changes.Put(collection_, &change);
   }

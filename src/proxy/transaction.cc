@@ -22,6 +22,7 @@ Transaction::Transaction(const StatementEnvironment* environment, Options option
       shard_calls_(environment->calls->timer),
       time_(options.time),
       memory_(options.memory),
+      intents_(options.intents),
       claims_(std::move(options.claims)) {}
 
 uint64_t Transaction::time() const {
@@ -75,6 +76,7 @@ void Transaction::Close(State state, const absl::Status& why) {
   failure_ = why;
   if (const auto detail = rpc::DetailOf(why)) NoteClaim(detail->claim());
   changes_.Clear();
+  intents_.Release();
   memory_.Force(0);
   names_.reset();
   missing_.clear();

@@ -16,6 +16,7 @@
 #include "common/budget.h"
 #include "frames/call.h"
 #include "proxy/catalog.h"
+#include "proxy/intents.h"
 #include "proxy/turns.h"
 #include "proxy/write_set.h"
 
@@ -48,6 +49,7 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
     uint64_t time = 0;             // of the snapshot; 0: the first shard chooses it
     std::vector<uint64_t> claims;  // ClaimsForRepeat of the attempt before
     Budget* memory = nullptr;
+    Intents* intents = nullptr;
   };
   Transaction(const StatementEnvironment* environment, Options options);
 
@@ -126,6 +128,7 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   uint64_t time_;
   WriteSet changes_;
   Budget::Share memory_;
+  Intents::Holder intents_;
   v1::RecoveryToken primary_;  // only collection and document; never changes once it has them
   // The names of collections when the time was chosen. Null before that, and after the end.
   std::shared_ptr<const routing::ChunkMap> names_;

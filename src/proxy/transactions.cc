@@ -34,12 +34,12 @@ std::shared_ptr<Transaction> Transactions::Unlisted(Transaction::Options options
   return std::make_shared<Transaction>(&environment_, std::move(options));
 }
 
-absl::StatusOr<std::shared_ptr<Transaction>> Transactions::Begin(const v1::RetryId& id) {
+absl::StatusOr<std::shared_ptr<Transaction>> Transactions::Begin(const v1::RetryId& id, bool with_intents) {
   std::unique_lock lock(mutex_);
   const auto [found, is_new] = by_session_.try_emplace(id.session());
   if (is_new) found->second = entries_.emplace(entries_.end());
   Entry& entry = *found->second;
-  Transaction::Options options{.id = id};
+  Transaction::Options options{.id = id, .intents = with_intents ? &intents_ : nullptr};
   const std::shared_ptr<Transaction> before = entry.transaction;
   if (before != nullptr) {
     if (id.statement() <= before->id().statement())

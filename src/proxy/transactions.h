@@ -21,7 +21,7 @@ class Transactions {
       : environment_(*environment), memory_(most_bytes) {}
 
   // Aborts the session's open transaction. kFailedPrecondition: the session has used this number or a greater one.
-  absl::StatusOr<std::shared_ptr<Transaction>> Begin(const v1::RetryId& id);
+  absl::StatusOr<std::shared_ptr<Transaction>> Begin(const v1::RetryId& id, bool with_intents = false);
   // NO_SUCH_TRANSACTION if it is not known here.
   absl::StatusOr<std::shared_ptr<Transaction>> Find(const v1::RetryId& id);
   // A transaction that belongs to no session: a batch, or a single read at a time.
@@ -50,6 +50,7 @@ class Transactions {
 
   const StatementEnvironment& environment_;
   Budget memory_;  // for changes
+  Intents intents_;
   std::mutex mutex_;
   Entries entries_;  // the one that was idle longest comes first
   absl::flat_hash_map<std::string, Entries::iterator> by_session_;

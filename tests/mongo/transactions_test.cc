@@ -4,9 +4,10 @@ namespace terrane::mongo {
 namespace {
 
 TEST_F(DriverTransactionsTest, LetsOnlyTheFirstOfTwoWritersOfADocumentCommit) {
-  Start();
+  Start({.shards = 1, .proxies = 2});
   Fill(3);
-  auto first = Begin(), second = Begin(), third = Begin();
+  WireClient other(Address("p2"));
+  auto first = Begin(), second = WireTransaction(&other), third = Begin();
   EXPECT_EQ(first.Try(Setting(0, 0)), "ok");  // the value that it has
   EXPECT_EQ(second.Try(Setting(1, 7)), "ok");
   EXPECT_EQ(second.Try(Setting(0, 7)), "ok");
@@ -16,6 +17,16 @@ TEST_F(DriverTransactionsTest, LetsOnlyTheFirstOfTwoWritersOfADocumentCommit) {
   EXPECT_EQ(third.Try(Setting(0, 7)), kConflict);
   EXPECT_EQ(third.Commit(), kAborted);
   EXPECT_EQ(Stored("{'n': 7}"), 0);
+}
+
+TEST_F(DriverTransactionsTest, FailsTheStatementOfASecondWriterAtTheSameProxyUntilTheFirstSeemsForgotten) {
+  Start();
+  auto first = Begin();
+  EXPECT_TRUE(
+      testing::Await([&] { return first.Try(Setting(0, 1)) == "ok" && Begin().Try(Setting(0, 2)) == kConflict; }));
+  EXPECT_EQ(first.Try("{'abortTransaction': 1, '$db': 'admin'}"), "ok");
+  EXPECT_EQ(Begin().Try(Setting(0, 3)), "ok");
+  EXPECT_TRUE(testing::Await([&] { return Begin().Try(Setting(0, 4)) == "ok"; }));
 }
 
 TEST_F(DriverTransactionsTest, TellsDuplicatesInTheSnapshotFromConflictsAboutUniqueValues) {
