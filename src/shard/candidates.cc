@@ -122,6 +122,53 @@ class IdsCursor final : public SkippingCursor {
   const std::vector<std::string> ids_;
 };
 
+std::optional<IndexPlan> IndexFor(const document::Targets& targets, const document::Filter& filter,
+                                  const IndexesOfCopy* indexes) {
+  return indexes == nullptr || targets.shard_key || targets.ids ? std::nullopt : ChooseIndex(*indexes, filter);
+}
+
+// Whether a plan for one copy of a collection is also that for another one.
+bool PlanAlike(const IndexesOfCopy* some, const IndexesOfCopy* others) {
+  const auto state = [](const CopyIndex& index) {
+    return std::tuple(index.id(), index.HasAll(), index.record.arrays());
+  };
+  return some != nullptr && others != nullptr && some->schema_revision == others->schema_revision &&
+         std::ranges::equal(some->indexes, others->indexes, {}, state, state);
+}
+
+std::unique_ptr<storage::DocumentCursor> CursorFor(const storage::ReadView& view, CopyId copy, const KeyRange& range,
+                                                   const document::Targets& targets, bool has_indexes,
+                                                   const std::optional<IndexPlan>& chosen, v1::SearchPlan* plan) {
+  std::vector<KeyRange> ranges;
+  for (const KeyRange& target : targets.ranges) {
+    KeyRange common = target.Intersect(range);
+    if (!common.Empty()) ranges.push_back(std::move(common));
+  }
+  // Nothing can match, so use an empty range.
+  if (ranges.empty()) return view.Documents(copy, {range.min, range.min}, /*for_scan=*/true);
+  const auto explain = [plan](const char* why) {
+    if (plan != nullptr) plan->set_why(why);
+  };
+  if (targets.shard_key || targets.ids) {
+    explain(targets.shard_key ? "the filter names the shard key" : "the filter names _id");
+  } else if (!has_indexes) {
+    explain("there is no index");
+  } else if (chosen) {
+    if (auto cursor = LookUp(view, copy, range, *chosen, plan)) return cursor;
+  } else {
+    explain("the filter has no condition that an index could use");
+  }
+  std::unique_ptr<storage::DocumentCursor> cursor;
+  if (ranges.size() == 1) {
+    cursor = view.Documents(copy, ranges[0], /*for_scan=*/!targets.ids || !targets.shard_key);
+  } else {
+    const KeyRange all{ranges.front().min, ranges.back().max};
+    cursor = std::make_unique<RangesCursor>(view.Documents(copy, all), std::move(ranges));
+  }
+  if (targets.ids) cursor = std::make_unique<IdsCursor>(std::move(cursor), *targets.ids);
+  return cursor;
+}
+
 }  // namespace
 
 absl::StatusOr<document::ShardKeyPattern> PatternOf(const Core& core, CopyId copy) {
@@ -136,49 +183,27 @@ std::unique_ptr<storage::DocumentCursor> Candidates(const storage::ReadView& vie
                                                     const document::ShardKeyPattern& pattern,
                                                     const document::Filter& filter, const IndexesOfCopy* indexes,
                                                     v1::SearchPlan* plan) {
-  document::Targets targets = pattern.FilterTargets(filter);
-  std::vector<KeyRange> ranges;
-  for (const KeyRange& target : targets.ranges) {
-    KeyRange common = target.Intersect(range);
-    if (!common.Empty()) ranges.push_back(std::move(common));
-  }
-  // Nothing can match, so use an empty range.
-  if (ranges.empty()) return view.Documents(copy, {range.min, range.min}, /*for_scan=*/true);
-  const auto explain = [plan](const char* why) {
-    if (plan != nullptr) plan->set_why(why);
-  };
-  if (targets.shard_key || targets.ids) {
-    explain(targets.shard_key ? "the filter names the shard key" : "the filter names _id");
-  } else if (indexes == nullptr) {
-    explain("there is no index");
-  } else if (const std::optional<IndexPlan> chosen = ChooseIndex(*indexes, filter)) {
-    if (auto cursor = LookUp(view, copy, range, *chosen, plan)) return cursor;
-  } else {
-    explain("the filter has no condition that an index could use");
-  }
-  std::unique_ptr<storage::DocumentCursor> cursor;
-  if (ranges.size() == 1) {
-    cursor = view.Documents(copy, ranges[0], /*for_scan=*/!targets.ids || !targets.shard_key);
-  } else {
-    const KeyRange all{ranges.front().min, ranges.back().max};
-    cursor = std::make_unique<RangesCursor>(view.Documents(copy, all), std::move(ranges));
-  }
-  if (targets.ids) cursor = std::make_unique<IdsCursor>(std::move(cursor), *std::move(targets.ids));
-  return cursor;
+  const document::Targets targets = pattern.FilterTargets(filter);
+  return CursorFor(view, copy, range, targets, indexes != nullptr, IndexFor(targets, filter, indexes), plan);
 }
 
 absl::StatusOr<std::unique_ptr<storage::DocumentCursor>> CandidatesAfter(
     const Core& core, const storage::ReadView& view, CopyId copy, const KeyRange& range, const document::Filter& filter,
     std::string_view resume, std::string_view hint, v1::SearchPlan* plan, SearchMemory* memory) {
   SearchMemory own;
-  auto& [index_changes, pattern] = memory != nullptr ? *memory : own;
+  auto& [index_changes, pattern, targets, planned, chosen] = memory != nullptr ? *memory : own;
   // If the copy has moved away since the ownership was checked, its shard key is no longer known here. The view still
   // contains it, so read the whole range.
   if (!pattern.ok()) pattern = PatternOf(core, copy);
   TERRANE_ASSIGN_OR_RETURN(auto indexes, IndexesIn(core, view, copy, index_changes));
   TERRANE_ASSIGN_OR_RETURN(indexes, WithHint(std::move(indexes), hint));
-  auto cursor = pattern.ok() ? Candidates(view, copy, range, *pattern, filter, indexes.get(), plan)
-                             : view.Documents(copy, range, /*for_scan=*/true);
+  if (pattern.ok() && !targets) targets = pattern->FilterTargets(filter);
+  if (targets && !PlanAlike(planned.get(), indexes.get())) {
+    planned = std::move(indexes);
+    chosen = IndexFor(*targets, filter, planned.get());
+  }
+  auto cursor = targets ? CursorFor(view, copy, range, *targets, planned != nullptr, chosen, plan)
+                        : view.Documents(copy, range, /*for_scan=*/true);
   if (!resume.empty()) {
     TERRANE_ASSIGN_OR_RETURN(const routing::ResumeKey from, DecodeResume(resume));
     cursor->SeekAfter(from.shard_key, from.id);

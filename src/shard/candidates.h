@@ -18,6 +18,15 @@ namespace terrane::shard {
 // Returns the shard key of the copy's collection. kUnavailable: the copy is no longer on this shard.
 absl::StatusOr<document::ShardKeyPattern> PatternOf(const Core& core, CopyId copy);
 
+// What a search of several chunks of one collection finds out only once.
+struct SearchMemory {
+  std::optional<uint64_t> index_changes;                                       // for IndexesIn
+  absl::StatusOr<document::ShardKeyPattern> pattern = absl::UnknownError("");  // until it is read
+  std::optional<document::Targets> targets;
+  std::shared_ptr<const IndexesOfCopy> indexes;  // among which `chosen` was chosen; null: there are none
+  std::optional<IndexPlan> chosen;
+};
+
 // Returns a cursor over the documents whose shard keys the filter allows, in key order. If the filter names keys ({_id:
 // {$in: [..]}}), looks up each of them instead of scanning the documents in between. The same for `_id`s, and for the
 // values of an index, if it leads to few documents (index_lookup.h). `indexes` are those of the view, or null. The view
@@ -26,12 +35,6 @@ std::unique_ptr<storage::DocumentCursor> Candidates(const storage::ReadView& vie
                                                     const document::ShardKeyPattern& pattern,
                                                     const document::Filter& filter, const IndexesOfCopy* indexes,
                                                     terrane::v1::SearchPlan* plan = nullptr);
-
-// What a search of several chunks of one collection finds out only once.
-struct SearchMemory {
-  std::optional<uint64_t> index_changes;                                       // for IndexesIn
-  absl::StatusOr<document::ShardKeyPattern> pattern = absl::UnknownError("");  // until it is read
-};
 
 // Like Candidates, for a page of a read: the cursor begins after the document that `resume` names, and uses the indexes of the
 // view, or only the one that `hint` names (WithHint).

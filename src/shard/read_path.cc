@@ -59,7 +59,8 @@ absl::Status ReadPath::MayRead(const v1::ReadOptions& read) const {
 void ReadPath::Begin(const CallState& call, const v1::Route* route, KeyRange range, const v1::ReadOptions& read,
                      std::function<void(absl::StatusOr<View>)> then) {
   if (call.statement != nullptr) return LookInTransaction(call, route, range, std::move(then));
-  if (read.mode() == v1::FOLLOWER || !core_->early_writes->Any()) return Look(call, route, range, read, then);
+  if (read.mode() == v1::FOLLOWER || !core_->early_writes->Any())
+    return Look(call, route, std::move(range), read, std::move(then));
   // Clients must see their writes that were answered early, so wait until those are applied.
   core_->early_writes->WhenEnded([this, call, route, range = std::move(range), read, then = std::move(then)] {
     if (core_->executor->Post([=, this] { Look(call, route, range, read, then); })) return;
@@ -78,6 +79,15 @@ void ReadPath::LookInTransaction(const CallState& call, const v1::Route* route, 
        });
 }
 
+// A reference only keeps a whole copy from being removed. A part that has moved away may be removed at once. So check
+// the ownership again after taking the view.
+absl::StatusOr<ReadPath::View> ReadPath::ViewOf(const CallState& call, const v1::Route& route, const KeyRange& range,
+                                                storage::CopyReferences held) const {
+  View view = core_->store->View(std::move(held), call.reach());
+  TERRANE_RETURN_IF_ERROR(CheckRange(*core_, route, range, false));
+  return view;
+}
+
 void ReadPath::Look(const CallState& call, const v1::Route* route, KeyRange range, const v1::ReadOptions& read,
                     std::function<void(absl::StatusOr<View>)> then) {
   if (absl::Status status = call.Check(*core_->clock); !status.ok()) return then(status);
@@ -86,25 +96,18 @@ void ReadPath::Look(const CallState& call, const v1::Route* route, KeyRange rang
   auto references = core_->store->Reference(CopyId(route->copy_id()));
   if (absl::Status status = CheckRange(*core_, *route, range, false); !status.ok()) return then(status);
   if (!references.ok()) return then(Unavailable("the copy is being removed"));
-  // A reference only keeps a whole copy from being removed. A part that has moved away may be removed at once. So check
-  // the ownership again after taking the view.
-  const auto serve = [this, reach = call.reach(), route, range, then](storage::CopyReferences held) {
-    auto view = core_->store->View(std::move(held), reach);
-    absl::Status status = CheckRange(*core_, *route, range, false);
-    status.ok() ? then(std::move(view)) : then(std::move(status));
-  };
-  if (read.mode() != v1::LINEARIZABLE) return serve(*std::move(references));
+  if (read.mode() != v1::LINEARIZABLE) return then(ViewOf(call, *route, range, *std::move(references)));
   const auto term = core_->proposer->ServingTerm();
   if (!term.ok()) return then(term.status());
   replication::ReplicatedLog* log = core_->proposer->log();
-  if (log->HasLease() && log->Leader().term == *term) return serve(*std::move(references));
+  if (log->HasLease() && log->Leader().term == *term) return then(ViewOf(call, *route, range, *std::move(references)));
   auto held = std::make_shared<storage::CopyReferences>(*std::move(references));
-  log->ReadIndex([this, call, held, serve, then](absl::Status status) {
+  log->ReadIndex([this, call, held, route, range, then](absl::Status status) {
     if (!status.ok()) return then(status);
-    auto go_on = [this, call, held, serve, then] {
+    auto go_on = [this, call, held, route, range, then] {
       if (absl::Status status = call.Check(*core_->clock); !status.ok()) return then(status);
-      // ReadIndex may have waited for a fence that this replica had not applied, so serve() checks the ownership again.
-      serve(std::move(*held));
+      // ReadIndex may have waited for a fence that this replica had not applied, so ViewOf checks the ownership again.
+      then(ViewOf(call, *route, range, std::move(*held)));
     };
     if (!core_->executor->Post(go_on)) then(Unavailable("the server is overloaded or stopping"));
   });
@@ -182,7 +185,7 @@ void ReadPath::Scan(const CallState& call, const v1::ShardScanRequest* request, 
 void ReadPath::ScanChunk(const CallState& call, const v1::Route* route, KeyRange range, std::shared_ptr<ScanPage> page,
                          DoneCallback done) {
   Begin(call, route, range, page->request->read(),
-        [this, call, route, range, page, done = std::move(done)](const absl::StatusOr<View>& view) {
+        [this, call, route, range, page, done = std::move(done)](const absl::StatusOr<View>& view) mutable {
           const v1::ShardScanRequest& request = *page->request;
           v1::ShardScanResponse* const response = page->response;
           const bool is_first = route == &request.route();
@@ -193,7 +196,7 @@ void ReadPath::ScanChunk(const CallState& call, const v1::Route* route, KeyRange
             return done(has_room.status());
           }
           const v1::Route* const next = &request.next(response->next_begun());
-          ScanChunk(call, next, FromProto(next->range()), page, done);
+          ScanChunk(call, next, FromProto(next->range()), page, std::move(done));
         });
 }
 

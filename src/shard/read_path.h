@@ -50,6 +50,8 @@ class ReadPath {
              const terrane::v1::ReadOptions& read, std::function<void(absl::StatusOr<View>)> then);
   void LookInTransaction(const CallState& call, const terrane::v1::Route* route, const KeyRange& range,
                          std::function<void(absl::StatusOr<View>)> then);
+  absl::StatusOr<View> ViewOf(const CallState& call, const terrane::v1::Route& route, const KeyRange& range,
+                              storage::CopyReferences held) const;
   void Look(const CallState& call, const terrane::v1::Route* route, KeyRange range,
             const terrane::v1::ReadOptions& read, std::function<void(absl::StatusOr<View>)> then);
 

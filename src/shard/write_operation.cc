@@ -126,6 +126,10 @@ absl::Status WriteOperation::StillLeads(Term term) const {
 }
 
 std::string WriteOperation::NewRetry(const v1::RetryId& id, v1::RetryRecord counts) const {
+  if (call_.statement != nullptr) {  // it is not stored, and only says whether the document has matched
+    counts.clear_answer();
+    return counts.SerializeAsString();
+  }
   *counts.mutable_id() = id;
   // Other leaders decide by their own clocks when the record expires. So a slow clock here must not shorten its life
   // (trap T44).
