@@ -16,3 +16,7 @@ foreach(target proto proto_services)
   set_target_properties(${target} PROPERTIES OUTPUT_NAME terrane_${target})
   target_compile_options(${target} PRIVATE -w -O1)
 endforeach()
+# The messages of each request.
+foreach(stem common documents shard shard_log transactions)
+  set_source_files_properties(${generated_dir}/terrane/v1/${stem}.pb.cc PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Release>:-O2>)
+endforeach()

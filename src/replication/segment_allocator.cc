@@ -54,7 +54,8 @@ absl::Status SegmentAllocator::Make(uint64_t id, uint64_t bytes) {
   temporary += ".new";
   {
     TERRANE_ASSIGN_OR_RETURN(auto file, file_system_->Open(temporary, OpenMode::kCreate));
-    const std::string zeros(std::min<uint64_t>(bytes, 1 << 20), '\0');
+    // Linux keeps what one write brings as one unit of its cache, and each later sync goes through the whole unit.
+    const std::string zeros(std::min<uint64_t>(bytes, 32 << 10), '\0');
     for (uint64_t at = 0; at < bytes;) {
       const uint64_t n = std::min<uint64_t>(zeros.size(), bytes - at);
       TERRANE_RETURN_IF_ERROR(file->Write(at, std::string_view(zeros).substr(0, n)));

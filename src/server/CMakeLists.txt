@@ -13,6 +13,6 @@ target_link_libraries(proxy_program PUBLIC server_main mongo)
 terrane_whole(proxy_program)
 
 terrane_program(terrane-meta SOURCES meta_main.cc DEPS server_main metadata)
-terrane_program(terrane-shard SOURCES shard_main.cc DEPS server_main shard)
+terrane_program(terrane-shard SOURCES shard_main.cc huge_pages.cc DEPS server_main shard)
 terrane_program(terrane-proxy SOURCES proxy_main.cc DEPS proxy_program)
-terrane_program(terrane-node SOURCES node_main.cc DEPS proxy_program node)
+terrane_program(terrane-node SOURCES node_main.cc huge_pages.cc DEPS proxy_program node)

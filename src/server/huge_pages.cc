@@ -1,0 +1,7 @@
+// Settings of jemalloc for the programs that have a store. The variable MALLOC_CONF overrides them.
+//
+// Searches in RocksDB's memory touch many pages, and huge ones save a tenth of the CPU time of a write. Each arena takes
+// some MiB at once then, so there are few.
+extern "C" {
+const char* malloc_conf = "thp:always,narenas:4";
+}
