@@ -8,7 +8,7 @@
 namespace terrane::document {
 namespace {
 
-struct Case {
+struct TransformCase {
   const char* doc;
   const char* stage;
   const char* expected;
@@ -24,8 +24,8 @@ std::string Outcome(std::string_view doc, std::string_view stage) {
   return result.ok() ? ToCanonicalJson(*result) : ErrorOf(result);
 }
 
-void Check(std::initializer_list<Case> cases) {
-  for (const Case& c : cases) {
+void Check(std::initializer_list<TransformCase> cases) {
+  for (const TransformCase& c : cases) {
     const std::string expected = c.expected[0] == '{' ? ToCanonicalJson(Doc(c.expected)) : c.expected;
     EXPECT_EQ(Outcome(c.doc, c.stage), expected) << c.doc << " with " << c.stage;
   }
