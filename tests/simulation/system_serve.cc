@@ -21,14 +21,15 @@ struct Served {
 
 }  // namespace
 
-void Serve(const Process& process, const frames::Methods& methods, uint16_t method,
+void Serve(Process& process, const frames::Methods& methods, uint16_t method,
            const google::protobuf::MessageLite& request, Time timeout,
            std::function<void(absl::StatusOr<Message>)> reply) {
   const frames::Methods::Method* found = methods.Find(method);
   if (found == nullptr) return reply(absl::UnimplementedError("there is no such method"));
   auto served = std::make_shared<Served>(process, *found, request, timeout);
   found->run(served->call, *served->request, served->response.get(),
-             [served, reply = std::move(reply)](const absl::Status& status) {
+             [&world = process.world(), served, reply = std::move(reply)](const absl::Status& status) {
+               if (served->request == nullptr) return world.Fail("a server answers a request twice");
                served->request.reset();
                Message response = std::move(served->response);
                status.ok() ? reply(std::move(response)) : reply(status);

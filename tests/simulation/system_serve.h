@@ -18,7 +18,7 @@ using Message = std::shared_ptr<google::protobuf::MessageLite>;
 
 // Runs the method with this number on its own copy of the request. `reply` is called once, unless the process dies.
 // After that, request and response are gone, as in a real server.
-void Serve(const Process& process, const frames::Methods& methods, uint16_t method,
+void Serve(Process& process, const frames::Methods& methods, uint16_t method,
            const google::protobuf::MessageLite& request, Time timeout,
            std::function<void(absl::StatusOr<Message>)> reply);
 

@@ -56,6 +56,7 @@ void TransactionLedger::Applied(const v1::ShardEntry& entry) {
   if (entry.transaction().parts_size() > 1) world_.Probe("commit changed several chunks");
   if (commit.changes.empty()) return;
   const std::string writer = LabelOf(outcome.id());
+  if (!records_.contains(writer)) return world_.Fail("a write in the log lacks the retry id of its client");
   for (const auto& [name, content] : commit.changes) {
     if (world_.tracing()) world_.Trace(StrCat(writer, " writes ", name, " at ", commit.time));
     auto& versions = versions_[name];
