@@ -123,9 +123,10 @@ absl::Status TransactionCalls::Run(const std::function<absl::Status(Transaction&
 }
 
 absl::StatusOr<v1::ApplyResponse> TransactionCalls::Apply(const v1::ApplyRequest& request, const CallOptions& options) {
+  // Another proxy would begin with the first operation, so a long batch needs all of its time at one.
+  const Repeat repeat = request.operations_size() > 100 ? Repeat::kWhenUnavailable : Repeat::kWhenSilent;
   bool received = false;
-  auto response =
-      caller_.Call<v1::Transactions>(&TransactionsStub::Apply, request, options, Repeat::kWhenSilent, &received);
+  auto response = caller_.Call<v1::Transactions>(&TransactionsStub::Apply, request, options, repeat, &received);
   if (received && rpc::IsUnanswered(response.status()))
     return rpc::WithReason(response.status(), v1::ErrorDetail::OUTCOME_UNKNOWN);
   return response;

@@ -168,7 +168,8 @@ std::string Command::Answer(absl::Status status) {
     status = Error(Code::kMaxTimeMsExpired, "operation exceeded time limit: ", MessageOf(status));
   }
   if (snapshot_time && absl::IsAborted(status))
-    status = Error(Code::kSnapshotTooOld, "the snapshot is no longer available: ", MessageOf(status));
+    status = Error(Code::kSnapshotTooOld,
+                   "the snapshot is no longer available: ", MessageOf(status).substr(0, MessageOf(status).rfind(';')));
   if (status.ok()) {
     reply.Append("ok", 1.0);
   } else {

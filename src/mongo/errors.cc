@@ -152,7 +152,8 @@ Code CodeOf(const absl::Status& error) {
   int32_t given = 0;
   const auto payload = error.GetPayload(kCodePayload);
   if (payload && absl::SimpleAtoi(std::string(*payload), &given)) return static_cast<Code>(given);
-  if (MessageOf(error).find("field '_id': must not be of type") != std::string_view::npos) return Code::kInvalidIdField;
+  if (!absl::IsAborted(error) && MessageOf(error).find("field '_id': must not be of type") != std::string_view::npos)
+    return Code::kInvalidIdField;
   using Detail = v1::ErrorDetail;
   switch (rpc::ReasonOf(error)) {
     case Detail::NO_SUCH_COLLECTION:

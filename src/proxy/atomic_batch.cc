@@ -161,7 +161,10 @@ class AtomicBatch : public std::enable_shared_from_this<AtomicBatch> {
   }
 
   void Unanswered(const absl::Status& last) {
-    done_(rpc::WithReason(Unavailable("the batch has not ended in time: ", MessageOf(last)),
+    done_(rpc::WithReason(Unavailable("the batch has not ended in time: ", MessageOf(last),
+                                      request_.operations_size() > 100
+                                          ? ". A long batch needs a longer deadline, or filters with shard key and _id"
+                                          : ""),
                           v1::ErrorDetail::OUTCOME_UNKNOWN));
   }
 

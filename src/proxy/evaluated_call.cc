@@ -74,7 +74,16 @@ absl::Status EvaluatedCall::AddChanges(const routing::ChunkRoute& route) {
     const auto map = transaction_.environment_.calls->table->Get();
     // The chunk may have moved since the answer, together with the primary document. The commit will find that out.
     const routing::ChunkRoute* const now = map->Find(collection_, response.changes(0).shard_key());
-    TERRANE_RETURN_IF_ERROR(CheckSameShard(*map, primary, collection_, now != nullptr ? now->shard : route.shard));
+    const absl::Status same = CheckSameShard(*map, primary, collection_, now != nullptr ? now->shard : route.shard);
+    if (absl::IsFailedPrecondition(same) && transaction_.changes_.documents() == 0) {
+      return rpc::WithReason(
+          FailedPrecondition("a batch runs on one shard, which the first shard key in its operations chooses, and this "
+                             "change lies on another one, ",
+                             route.shard,
+                             ". Begin with an operation that names the shard key of a document that it changes"),
+          v1::ErrorDetail::NOT_IN_TRANSACTION);
+    }
+    TERRANE_RETURN_IF_ERROR(same);
   } else {
     primary.set_collection_id(collection_.value());
     primary.mutable_primary()->set_shard_key(response.changes(0).shard_key());

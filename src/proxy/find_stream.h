@@ -8,7 +8,8 @@
 
 namespace terrane::proxy {
 
-// Where the pages of a Find go. Thread-safe; never blocks. Must be finished, even after a cancellation.
+// Where the pages of a Find go. Thread-safe; never blocks. Must be finished, even after a cancellation. Only the first
+// end counts.
 class FindStream {
  public:
   virtual ~FindStream() = default;

@@ -17,6 +17,7 @@ void ProxyHost::Start(RouteRefresher* refresher, frames::PeerFinder* frames) {
       in_flight_.CancelAtOtherLeaders(link, leader);
     });
     holds_.OnRoutes(*map);
+    name_changes_.OnRoutes(map, options_.clock->Wall());
   });
   holds_.OnLongHold([refresher] { refresher->RefreshIfIdle(); });
   catalog_ = std::make_unique<Catalog>(&table_, refresher);
@@ -29,7 +30,8 @@ void ProxyHost::Start(RouteRefresher* refresher, frames::PeerFinder* frames) {
             .in_flight = &in_flight_,
             .frames = frames,
             .retries = {.random = options_.random}};
-  statements_ = {&calls_, catalog_.get(), &session_, options_.default_deadline, options_.executor, &pipeline_memory_};
+  statements_ = {&calls_,           catalog_.get(),    &session_,     options_.default_deadline,
+                 options_.executor, &pipeline_memory_, &name_changes_};
 }
 
 void ProxyHost::Interrupt() {

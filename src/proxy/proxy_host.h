@@ -52,6 +52,7 @@ class ProxyHost {
   const Options options_;
   Budget pipeline_memory_{options_.max_pipeline_bytes};
   routing::RouteTable table_;
+  NameChanges name_changes_;
   ShardLinks links_;
   Holds holds_;
   CallsInFlight in_flight_;

@@ -11,6 +11,7 @@
 #include "common/clock.h"
 #include "common/executor.h"
 #include "proxy/catalog.h"
+#include "proxy/name_changes.h"
 #include "proxy/routed_call.h"
 #include "terrane/v1/common.pb.h"
 
@@ -42,6 +43,7 @@ struct StatementEnvironment {
   std::chrono::milliseconds default_deadline;
   Executor* executor = nullptr;       // for long computations
   Budget* pipeline_memory = nullptr;  // for what all running pipelines and sorts keep; null: no limit
+  const NameChanges* name_changes = nullptr;
 };
 
 // Belongs to one request.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/hybrid_clock.h"
 #include "common/transaction_limits.h"
 #include "proxy/statement.h"
 #include "rpc/transaction_errors.h"
@@ -128,6 +129,11 @@ absl::Status Transaction::NoteOpened(std::string_view name,
   std::lock_guard lock(mutex_);
   if (opened.ok() && missing_.contains(name)) missing_has_come_ = true;
   if (names_ == nullptr) {
+    if (state_ == State::kOpen && time_ != 0 &&
+        environment_.name_changes->MayHaveChangedAfter(name, WallOfHybrid(time_))) {
+      return rpc::SnapshotUnavailable(
+          StrCat("its time is too long ago, or collection ", name, " was dropped or renamed since"));
+    }
     if (!opened.ok() && state_ == State::kOpen) missing_.emplace(name);
     return opened.status();
   }

@@ -11,8 +11,10 @@ namespace {
 // Takes all pages of a stream for one answer.
 class AllPages final : public FindStream {
  public:
-  AllPages(const frames::Call* call, v1::FindResponse* response, frames::Done done)
-      : call_(*call), response_(*response), done_(std::move(done)) {}
+  AllPages(const frames::Call& call, const Clock* clock, v1::FindResponse* response, frames::Done done)
+      : call_(call.deadline(), std::nullopt, clock), response_(*response), done_(std::move(done)) {
+    call_.Attach(call.attachment());
+  }
 
   const frames::Call& call() const override { return call_; }
   void WriteThen(v1::FindResponse page, std::function<void(bool)> then) override { then(Take(&page)); }
@@ -21,6 +23,7 @@ class AllPages final : public FindStream {
     Finish(std::move(status));
   }
   void Finish(absl::Status status) override {
+    if (finished_.exchange(true)) return;
     if (too_large_)
       status = absl::ResourceExhaustedError(
           "the results of a statement have more than 16 MiB; read them in parts, with a limit");
@@ -29,6 +32,7 @@ class AllPages final : public FindStream {
 
  private:
   bool Take(v1::FindResponse* page) {
+    if (finished_ || too_large_) return false;
     for (std::string& document : *page->mutable_documents()) {
       bytes_ += document.size();
       too_large_ = bytes_ > (size_t{16} << 20) && !response_.documents().empty();
@@ -39,24 +43,27 @@ class AllPages final : public FindStream {
     return true;
   }
 
-  const frames::Call& call_;
+  const frames::Call call_;  // its own, because a statement may use it after the answer
   v1::FindResponse& response_;
   const frames::Done done_;
   size_t bytes_ = 0;
   bool too_large_ = false;
+  std::atomic<bool> finished_ = false;  // a statement may finish its stream twice
 };
 
-void RunStatement(const DocumentHandlers& documents, const frames::Call& call, const v1::StatementRequest& in,
+void RunStatement(const StatementEnvironment* environment, const frames::Call& call, const v1::StatementRequest& in,
                   v1::StatementResponse* out, frames::Done done) {
   using Request = v1::StatementRequest;
+  const DocumentHandlers documents(environment);
   switch (in.statement_case()) {
     case Request::kInsert:
       return documents.Insert(call, &in.insert(), out->mutable_insert(), std::move(done));
     case Request::kFind:
-      return documents.Find(&in.find(), std::make_shared<AllPages>(&call, out->mutable_find(), std::move(done)));
+      return documents.Find(&in.find(), std::make_shared<AllPages>(call, environment->calls->clock, out->mutable_find(),
+                                                                   std::move(done)));
     case Request::kAggregate:
-      return documents.Aggregate(&in.aggregate(),
-                                 std::make_shared<AllPages>(&call, out->mutable_find(), std::move(done)));
+      return documents.Aggregate(&in.aggregate(), std::make_shared<AllPages>(call, environment->calls->clock,
+                                                                             out->mutable_find(), std::move(done)));
     case Request::kFindOne:
       return documents.FindOne(call, &in.find_one(), out->mutable_find_one(), std::move(done));
     case Request::kUpdate:
@@ -133,15 +140,14 @@ void TransactionHandlers::Run(const frames::Call& call, const v1::StatementReque
   call.Attach(transaction->ForCall());  // keeps it alive
   transaction->BeginStatement(request->index(), [=, this, &call, done = std::move(done)](absl::Status open) mutable {
     if (!open.ok()) return done(std::move(open));
-    RunStatement(DocumentHandlers(environment_), call, *request, response,
-                 [=, this, &call, done = std::move(done)](absl::Status status) {
-                   status.Update(FirstFailedPart(*response));
-                   if (call.cancelled()) status.Update(absl::CancelledError("the client went away during a statement"));
-                   status = transaction->EndStatement(std::move(status));
-                   response->set_recovery_token(transaction->RecoveryToken());
-                   transactions_->Trim();
-                   done(std::move(status));
-                 });
+    RunStatement(environment_, call, *request, response, [=, this, &call, done = std::move(done)](absl::Status status) {
+      status.Update(FirstFailedPart(*response));
+      if (call.cancelled()) status.Update(absl::CancelledError("the client went away during a statement"));
+      status = transaction->EndStatement(std::move(status));
+      response->set_recovery_token(transaction->RecoveryToken());
+      transactions_->Trim();
+      done(std::move(status));
+    });
   });
 }
 

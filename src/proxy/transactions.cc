@@ -42,6 +42,7 @@ absl::StatusOr<std::shared_ptr<Transaction>> Transactions::Begin(const v1::Retry
   Transaction::Options options{.id = id, .intents = with_intents ? &intents_ : nullptr};
   const std::shared_ptr<Transaction> before = entry.transaction;
   if (before != nullptr) {
+    if (id.statement() == before->id().statement()) before->Fail(Aborted("its first statement has come twice"));
     if (id.statement() <= before->id().statement())
       return FailedPrecondition("the session has begun a transaction with this number or a greater one before");
     static const absl::Status replaced = Aborted("its session has begun another one");

@@ -152,6 +152,9 @@ class BulkOperation : public WriteOperation {
         record.emplace();
         status = Run(part, *document, &change, &*record);
         if (absl::IsUnavailable(status)) return status;  // the copy is being removed
+        // A document that stays as it is takes memory too.
+        if (document->now && !document->touched && change.document().empty() && !change.deleted())
+          bytes += document->now->size();
         if (status.ok()) {
           document->touched = true;
           change.set_shard_key(part.key().shard_key());

@@ -36,7 +36,8 @@ class OperationReader {
     if (options != nullptr) TERRANE_RETURN_IF_ERROR(TakeOptions(options));
     const std::vector<JsonMember> members = fields_;
     if (members.size() > 1 && options != nullptr)
-      return Error(0, StrCat("expected only \"collection\", \"mustMatch\" and one of ", kOperations));
+      return Error(0, StrCat("there are both \"", members[0].name, "\" and \"", members[1].name,
+                             "\"; expected only \"collection\", \"mustMatch\" and one of ", kOperations));
     if (members.size() != 1) return Error(0, StrCat("expected one name, which is ", kOperations));
     const JsonMember& one = members[0];
     v1::BulkOperation operation;

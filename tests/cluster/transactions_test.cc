@@ -66,6 +66,8 @@ TEST_F(TransactionsTest, RunsEachKindOfStatementOverSeveralChunks) {
   EXPECT_EQ(transaction->Find("t.c", {.limit = 1, .sort = Bson(R"({"n": -1})")}).value().at(0),
             Bson(R"({"_id": 8, "n": 9})"));
   EXPECT_EQ(transaction->Aggregate("t.c", Bson(R"({"0": {"$skip": 2}})")).value().size(), 7);
+  for (const int limit : {0, 1, 5})
+    EXPECT_EQ(transaction->Find("t.c", {.limit = limit}).value().size(), limit == 0 ? 9 : limit);
   EXPECT_EQ(transaction->Count("t.c").value(), 9);
   EXPECT_EQ(cluster_->client().Count("t.c").value(), 0);
   EXPECT_EQ(transaction->Commit(), absl::OkStatus());
@@ -74,6 +76,17 @@ TEST_F(TransactionsTest, RunsEachKindOfStatementOverSeveralChunks) {
   ASSERT_TRUE(cluster_->processes().Kill("s1-a").ok());
   ASSERT_TRUE(cluster_->processes().Restart("s1-a").ok());
   EXPECT_EQ(cluster_->client().Count("t.c", "", {.deadline = std::chrono::seconds(30)}).value(), 9);
+}
+
+TEST_F(TransactionsTest, RefusesAFindWhoseResultsExceedOneAnswer) {
+  Start({.shards = 1});
+  CreateLoad();
+  Load(18 << 20);
+  for (const std::string& sort : {std::string(), Bson(R"({"_id": -1})")}) {
+    const auto transaction = *cluster_->client().BeginTransaction({.deadline = std::chrono::seconds(60)});
+    EXPECT_EQ(transaction->Find("test.load", {.limit = 500, .sort = sort}).value().size(), 500);
+    EXPECT_TRUE(absl::IsResourceExhausted(transaction->Find("test.load", {.sort = sort}).status()));
+  }
 }
 
 TEST_F(TransactionsTest, GetsThroughAgainstAWriterThatChangesTheDocumentDuringEachAttempt) {

@@ -124,6 +124,17 @@ TEST_F(DriverTransactionsTest, RefusesWithoutALabelWhatNoRepetitionCanDo) {
   EXPECT_EQ(Stored("{'x': {'$exists': true}}"), 10'000);
 }
 
+TEST_F(DriverTransactionsTest, CountsDocumentsThatItSetsToTheSameValueAgainstItsLimit) {
+  Start();
+  Fill(70);
+  Do(StrCat("{'update': 'c', 'updates': [{'q': {}, 'multi': true, 'u': {'$set': {'x': '", std::string(1 << 20, 'x'),
+            "'}}}]}"));
+  std::string updates;
+  for (int id = 0; id < 70; ++id)
+    StrAppend(&updates, id == 0 ? "" : ", ", "{'q': {'_id': ", id, "}, 'u': {'$inc': {'n': 0}}}");
+  EXPECT_EQ(Begin().Try(StrCat("{'update': 'c', 'updates': [", updates, "]}")), "257");
+}
+
 TEST_F(DriverTransactionsTest, ReadsAtTheTimeOfAnEarlierSnapshot) {
   Start();
   Do(Setting(1, 111));
@@ -137,6 +148,10 @@ TEST_F(DriverTransactionsTest, ReadsAtTheTimeOfAnEarlierSnapshot) {
   };
   EXPECT_THAT(at(*time), HasSubstr("'n': 111"));
   EXPECT_THAT(at(Value::Timestamp(1, 1)), HasSubstr("SnapshotTooOld"));
+  Do("{'drop': 'c'}");
+  EXPECT_THAT(at(*time), HasSubstr("dropped or renamed"));
+  Do(Setting(1, 333));
+  EXPECT_THAT(at(*time), HasSubstr("dropped or renamed"));
 }
 
 }  // namespace

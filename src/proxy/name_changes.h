@@ -1,0 +1,48 @@
+// When this proxy has learned that a collection was dropped or renamed. A read at an earlier time would otherwise take the
+// name's present meaning for that of its snapshot.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <utility>
+
+#include "common/clock.h"
+#include "common/transaction_limits.h"
+#include "routing/chunk_map.h"
+
+namespace terrane::proxy {
+
+// Thread-safe.
+class NameChanges {
+ public:
+  void OnRoutes(const std::shared_ptr<const routing::ChunkMap>& map, WallTime now) {
+    std::lock_guard lock(mutex_);
+    const auto before = std::exchange(last_, map);
+    if (before == nullptr) known_since_ = now;
+    if (before == nullptr || before->revision() == map->revision()) return;
+    known_since_ = std::max<WallTime>(known_since_, now - 2 * kTransactionLifetime);
+    std::erase_if(changed_, [this](const auto& change) { return change.second < known_since_; });
+    for (const std::string& name : before->CollectionNames()) {
+      const routing::CollectionRoutes* const same = map->FindCollection(before->FindCollection(name)->id);
+      if (same != nullptr && same->name == name) continue;
+      changed_[name] = now;
+      if (same != nullptr) changed_[same->name] = now;
+    }
+  }
+
+  bool MayHaveChangedAfter(std::string_view name, WallTime time) const {
+    std::lock_guard lock(mutex_);
+    const auto change = changed_.find(name);
+    return time < (change != changed_.end() ? change->second : known_since_);
+  }
+
+ private:
+  mutable std::mutex mutex_;
+  std::shared_ptr<const routing::ChunkMap> last_;
+  WallTime known_since_{};
+  std::map<std::string, WallTime, std::less<>> changed_;
+};
+
+}  // namespace terrane::proxy
