@@ -45,6 +45,10 @@ class WriteSet {
  private:
   using Key = std::tuple<CollectionId, std::string, std::string>;  // with encoded shard key and id
   using KeyView = std::tuple<CollectionId, std::string_view, std::string_view>;
+  struct KeyOrder {
+    using is_transparent = void;
+    bool operator()(const KeyView& a, const KeyView& b) const { return a < b; }
+  };
   struct Version {
     Step step = 0;
     std::string document;  // empty: deleted
@@ -52,8 +56,8 @@ class WriteSet {
 
   static void Describe(const Key& key, const Version& version, v1::Change* change);
 
-  std::map<Key, std::vector<Version>, std::less<>> documents_;  // the oldest version first; at least one
-  absl::flat_hash_map<uint64_t, const Key*> unique_values_;     // with the document that has taken each one last
+  std::map<Key, std::vector<Version>, KeyOrder> documents_;  // the oldest version first; at least one
+  absl::flat_hash_map<uint64_t, const Key*> unique_values_;  // with the document that has taken each one last
   std::multiset<Step> pinned_;
   Step step_ = 0;
   size_t bytes_ = 0;

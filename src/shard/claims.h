@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/status/status.h"
 #include "common/clock.h"
 #include "common/timer.h"
 #include "shard/latches.h"

@@ -4,6 +4,7 @@
 
 #include "common/hybrid_clock.h"
 #include "common/random.h"
+#include "common/strings.h"
 #include "rpc/status.h"
 
 namespace terrane::shard {
