@@ -20,8 +20,12 @@ class Connection {
   virtual absl::Status Read(int64_t id) = 0;
   // Inserts the document; it is durable on return.
   virtual absl::Status Write(int64_t id) = 0;
-  // Adds 1 to the field `v` of a document. This one and the next exist if SystemInfo::transactions says so.
+  // Adds 1 to the field `v` of a document. This one and the next two exist if SystemInfo::transactions says so.
   virtual absl::Status Increment(int64_t /*id*/) { return absl::UnimplementedError("no updates"); }
+  // The same for two documents, both or none, in one request.
+  virtual absl::Status IncrementAtOnce(int64_t /*first*/, int64_t /*second*/) {
+    return absl::UnimplementedError("no batches");
+  }
   // The same for each id, one statement at a time, in a transaction with snapshot isolation. Returns the number of tries.
   virtual absl::StatusOr<int> IncrementTogether(const std::vector<int64_t>& /*ids*/) {
     return absl::UnimplementedError("no transactions");

@@ -23,6 +23,17 @@ class ProxyConnection : public Connection {
   }
   absl::Status Write(int64_t id) override { return client_->Insert(kPointCollection, {PointDocument(id)}).status(); }
   absl::Status Increment(int64_t id) override { return IncrementBy(*client_, id); }
+  absl::Status IncrementAtOnce(int64_t first, int64_t second) override {
+    std::vector<v1::ApplyOperation> operations;
+    for (const int64_t id : {first, second}) {
+      v1::ApplyOperation& one = operations.emplace_back();
+      one.set_collection(kPointCollection);
+      one.set_must_match(true);
+      one.mutable_operation()->mutable_update()->set_filter(document::Builder().Append("_id", id).Finish());
+      one.mutable_operation()->mutable_update()->set_update(increment_);
+    }
+    return client_->Apply(operations).status();
+  }
   absl::StatusOr<int> IncrementTogether(const std::vector<int64_t>& ids) override {
     int tries = 0;
     TERRANE_RETURN_IF_ERROR(client_->RunTransaction([&](client::Transaction& transaction) {
@@ -35,13 +46,13 @@ class ProxyConnection : public Connection {
 
  private:
   template <typename Writer>
-  static absl::Status IncrementBy(Writer& writer, int64_t id) {
-    static const std::string update = document::Builder().Append("$inc", document::Builder().Append("v", 1)).Finish();
-    TERRANE_ASSIGN_OR_RETURN(const auto result,
-                             writer.Update(kPointCollection, document::Builder().Append("_id", id).Finish(), update));
+  absl::Status IncrementBy(Writer& writer, int64_t id) {
+    TERRANE_ASSIGN_OR_RETURN(
+        const auto result, writer.Update(kPointCollection, document::Builder().Append("_id", id).Finish(), increment_));
     return result.modified == 1 ? absl::OkStatus() : NotFound("document ", id, " is gone");
   }
 
+  const std::string increment_ = document::Builder().Append("$inc", document::Builder().Append("v", 1)).Finish();
   const std::unique_ptr<client::Client> client_;
 };
 

@@ -12,9 +12,9 @@
 namespace terrane::bench {
 namespace {
 
-enum Workload { kSingleUpdate, kTwoUpdates, kOneCounter };
-constexpr std::array<const char*, 3> kWorkloadNames = {"single update", "transaction of two updates",
-                                                       "one contended counter"};
+enum Workload { kSingleUpdate, kTwoUpdates, kTwoAtOnce, kOneCounter };
+constexpr std::array<const char*, 4> kWorkloadNames = {"single update", "transaction of two updates",
+                                                       "the same in one request", "one contended counter"};
 constexpr int kTransactionClients = 16;
 
 struct TransactionRounds {
@@ -32,8 +32,9 @@ absl::Status AddRound(const BenchOptions& options, System* system, Workload work
     Connection& connection = *connections[static_cast<size_t>(number)];
     if (workload == kSingleUpdate) return connection.Increment(IdToRead(number, sequence));
     std::vector<int64_t> ids = {0};
-    if (workload == kTwoUpdates) ids = {IdToRead(number, 2 * sequence), IdToRead(number, 2 * sequence + 1)};
+    if (workload != kOneCounter) ids = {IdToRead(number, 2 * sequence), IdToRead(number, 2 * sequence + 1)};
     std::ranges::sort(ids);  // or PostgreSQL would meet deadlocks
+    if (workload == kTwoAtOnce) return connection.IncrementAtOnce(ids[0], ids[1]);
     const absl::StatusOr<int> tries = connection.IncrementTogether(ids);
     ++rounds->transactions;
     rounds->tries += tries.value_or(0);
@@ -62,14 +63,14 @@ absl::Status BenchTransactions(const BenchOptions& all_options, Table* table) {
 
   std::vector<std::array<TransactionRounds, kWorkloadNames.size()>> rounds(systems.size());
   for (int round = 0; round < options.Rounds(); ++round) {
-    for (const Workload workload : {kSingleUpdate, kTwoUpdates, kOneCounter}) {
+    for (const Workload workload : {kSingleUpdate, kTwoUpdates, kTwoAtOnce, kOneCounter}) {
       for (size_t i = 0; i < systems.size(); ++i) {
         TERRANE_RETURN_IF_ERROR(
             Annotate(AddRound(options, systems[i].get(), workload, &rounds[i][workload]), systems[i]->info().name));
       }
     }
   }
-  for (const Workload workload : {kSingleUpdate, kTwoUpdates, kOneCounter}) {
+  for (const Workload workload : {kSingleUpdate, kTwoUpdates, kTwoAtOnce, kOneCounter}) {
     std::vector<Measurement> measurements;
     for (size_t i = 0; i < systems.size(); ++i)
       measurements.push_back({systems[i]->info(), MedianOf(rounds[i][workload].loads)});
@@ -80,8 +81,10 @@ absl::Status BenchTransactions(const BenchOptions& all_options, Table* table) {
     const auto rate = [&](Workload workload) { return MedianOf(rounds[i][workload].loads).calls_per_second; };
     const TransactionRounds& counter = rounds[i][kOneCounter];
     const double tries = static_cast<double>(counter.tries) / static_cast<double>(counter.transactions);
-    table->Add({kWorkloadNames[kTwoUpdates], systems[i]->info().name, rate(kTwoUpdates), "/s", rate(kSingleUpdate),
-                "single updates", ""});
+    for (const Workload two : {kTwoUpdates, kTwoAtOnce}) {
+      table->Add(
+          {kWorkloadNames[two], systems[i]->info().name, rate(two), "/s", rate(kSingleUpdate), "single updates", ""});
+    }
     table->Add({kWorkloadNames[kOneCounter], systems[i]->info().name, tries, "tries each", std::nullopt, "", ""});
   }
   return absl::OkStatus();

@@ -43,7 +43,7 @@ class AtomicBatch : public std::enable_shared_from_this<AtomicBatch> {
     NextBulk(first);
     environment_.catalog->Open(bulk_.collection(), deadline_, [self = shared_from_this(), first](const auto& opened) {
       if (!opened.ok()) return self->done_(OfOperation(first, opened.status()));
-      self->OnWorker([self, first, collection = *opened] { self->ChooseKeyIn(*collection, first); });
+      self->Continue([self, first, collection = *opened] { self->ChooseKeyIn(*collection, first); });
     });
   }
 
@@ -108,8 +108,7 @@ class AtomicBatch : public std::enable_shared_from_this<AtomicBatch> {
     NextBulk(first);
     DocumentHandlers(&environment_)
         .BulkWrite(call_, &bulk_, &results_, [self = shared_from_this(), first](const absl::Status& status) {
-          // Also so that the stack does not grow with the number of collections.
-          self->OnWorker([self, first, status] {
+          self->Continue([self, first, status] {
             const absl::Status all = status.ok() ? self->Count(first) : OfOperation(first, status);
             all.ok() ? self->RunFrom(first + self->results_.results_size()) : self->Failed(all);
           });
@@ -168,7 +167,10 @@ class AtomicBatch : public std::enable_shared_from_this<AtomicBatch> {
                           v1::ErrorDetail::OUTCOME_UNKNOWN));
   }
 
-  void OnWorker(std::function<void()> step) {
+  // A long batch continues on a worker. So it does not delay other requests, and its stack stays small.
+  void Continue(std::function<void()> step) {
+    constexpr int kFewOperations = 8;
+    if (request_.operations_size() <= kFewOperations) return step();
     if (!environment_.executor->Post(std::move(step))) Unanswered(Unavailable("the proxy is overloaded or stopping"));
   }
 

@@ -18,6 +18,8 @@ namespace v1 = terrane::v1;
 
 namespace {
 
+constexpr size_t kFewNamed = 4;  // a statement about more documents goes to a worker
+
 // Its callbacks keep it alive.
 class StatementRun : public std::enable_shared_from_this<StatementRun> {
  public:
@@ -42,7 +44,7 @@ class StatementRun : public std::enable_shared_from_this<StatementRun> {
 
   void Start() {
     if (!run_) return done_(absl::UnimplementedError("this shard cannot run such a statement in a transaction"));
-    if (!call_.may_block && (named_.size() != 1 || !request_.claims().empty()))
+    if (!call_.may_block && (named_.empty() || named_.size() > kFewNamed || !request_.claims().empty()))
       return done_(Aborted("this takes longer"));
     const absl::StatusOr<Term> term = core_.proposer->ServingTerm();
     if (!term.ok()) return done_(term.status());
