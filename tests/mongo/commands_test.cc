@@ -137,13 +137,15 @@ TEST_F(GatewayTest, RepeatsTheFirstAnswerThroughAnotherProxyAfterAMove) {
       "'findAndModify': 'c', 'query': {'n': 20}, 'update': {'$inc': {'n': 1}}, 'upsert': true, 'new': true",
       "'findAndModify': 'c', 'sort': {'n': -1}, 'remove': true",
       "'delete': 'c', 'deletes': [{'q': {}, 'limit': 1}]"};
+  // The times at the end of a reply advance with every command.
+  const auto without_times = [](const std::string& reply) { return reply.substr(0, reply.find("'$clusterTime'")); };
   int number = 0;
   for (const std::string_view write : writes) {
     const std::string command = StrCat("{", write, ", ", kSession, ", 'txnNumber': ", ++number, "}");
     const std::string first = Run(command);
     const std::string documents = Run("{'find': 'c'}");
     Do(StrCat("{'moveCollection': 't.c', 'toShard': 's", number % 2 + 1, "'}"));
-    EXPECT_EQ(other.Run(command), first) << write;
+    EXPECT_EQ(without_times(other.Run(command)), without_times(first)) << write;
     EXPECT_EQ(Run("{'find': 'c'}"), documents) << write;
   }
   EXPECT_THAT(Run("{'distinct': 'c', 'key': 'n'}"), HasSubstr("[0, 8]"));
