@@ -40,6 +40,8 @@ void Connection::Watch() {
 
 void Connection::OnReady(uint32_t events) {
   const std::shared_ptr<Connection> self = shared_from_this();
+  // No read would notice the end, and epoll would report it again and again.
+  if (paused_ && (events & (EPOLLERR | EPOLLHUP)) != 0) return Close();
   // With TLS, a write may wait for a read and the other way round.
   wants_out_ = false;
   if ((events & EPOLLOUT) != 0 || stream_.encrypted()) Flush();
@@ -65,8 +67,7 @@ void Connection::ReadLater() {
   // Encrypted bytes may wait within TLS, where epoll does not see them.
   if (!stream_.encrypted()) return;
   loop_->Post([self = shared_from_this()] {
-    self->Read();
-    self->Watch();
+    if (!self->closed_) self->OnReady(EPOLLIN);
   });
 }
 

@@ -37,6 +37,8 @@ class Connection : public Loop::Watcher, public std::enable_shared_from_this<Con
   void Drop(uint32_t call) { outbox_.Drop(call); }
   // What is not sent yet.
   size_t waiting_bytes() const { return outbox_.bytes(); }
+  // What has come of messages that are not whole yet.
+  size_t partial_bytes() const { return inbox_.bytes(); }
   // While paused, the connection reads nothing, so the other side has to wait.
   void Pause(bool paused);
   Loop* loop() const { return loop_; }

@@ -44,6 +44,8 @@ absl::Status Inbox::Join(Header header, std::string_view payload) {
     on_message_(header, payload);
     return absl::OkStatus();
   }
+  // So the limits of bytes also limit the number of begun messages.
+  if (header.more && payload.size() != kPieceBytes) return InvalidArgument("a frame that is continued must be full");
   std::string& whole = begun == joined_.end() ? joined_[header.call] : begun->second;
   if (whole.size() + payload.size() > kMessageBytes || joined_bytes_ + payload.size() > 2 * kMessageBytes) {
     return InvalidArgument("a message is larger than ", kMessageBytes, " bytes");

@@ -68,6 +68,8 @@ std::string_view Outbox::Next() {
 
 void Outbox::Written(size_t bytes) {
   written_ += bytes;
+  // Next frees the written bytes only when nothing waits, which may never happen on a busy connection.
+  if (written_ >= kKeepBytes && written_ >= ready_.size() / 2) ready_.erase(0, std::exchange(written_, 0));
 }
 
 }  // namespace terrane::frames

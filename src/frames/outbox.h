@@ -30,6 +30,8 @@ class Outbox {
 
   // All that waits.
   size_t bytes() const { return ready_.size() - written_ + long_bytes_; }
+  // What this object has allocated for it.
+  size_t MemoryBytes() const { return ready_.capacity() + long_bytes_; }
 
  private:
   struct Long {

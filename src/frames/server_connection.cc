@@ -10,6 +10,22 @@ namespace {
 // A client that sends more requests at once, or does not read its answers, has to wait.
 constexpr size_t kRunningBytes = kMessageBytes;
 constexpr size_t kWaitingBytes = kMessageBytes / 2;
+// Each of them may get a large answer. A proxy sends the requests of all its clients, so it has no such limit.
+constexpr int kRunningOfAnApplication = 16;
+
+// Each connection may have this much of partial messages and of answers, whatever the others have.
+constexpr size_t kOwnBytes = size_t{256} << 10;
+// For the rest, all connections of the process share these two budgets.
+constexpr int64_t kSharedBytes = int64_t{512} << 20;
+Budget partial_messages(kSharedBytes);
+Budget waiting_answers(kSharedBytes);
+
+// A message that is not whole after this time never will be.
+constexpr std::chrono::seconds kTimeForAMessage(120);
+
+int64_t BeyondOwn(size_t bytes) {
+  return bytes > kOwnBytes ? static_cast<int64_t>(bytes - kOwnBytes) : 0;
+}
 
 // Methods of applications; smaller numbers are for calls between servers.
 constexpr uint16_t kFirstOfApplications = 32;
@@ -22,11 +38,12 @@ std::optional<MonotonicTime> DeadlineIn(const Header& header) {
 }  // namespace
 
 struct ServerConnection::Running {
-  Running(std::shared_ptr<ServerConnection> its_connection, const Header& header, const Methods::Method& method)
+  Running(std::shared_ptr<ServerConnection> its_connection, const Header& header, const Methods::Method& method,
+          std::optional<MonotonicTime> deadline)
       : connection(std::move(its_connection)),
         id(header.call),
         counted(header.method >= kFirstOfApplications),
-        call(DeadlineIn(header)),
+        call(deadline),
         request(method.request->New()),
         response(method.response->New()) {}
 
@@ -39,6 +56,12 @@ struct ServerConnection::Running {
   const std::unique_ptr<MessageLite> response;
 };
 
+ServerConnection::ServerConnection(Server* server, Loop* loop, Stream stream)
+    : Connection(loop, std::move(stream)),
+      server_(*server),
+      partial_memory_(&partial_messages),
+      answer_memory_(&waiting_answers) {}
+
 void ServerConnection::Begin() {
   Open();
   SendBytes(kGreeting);
@@ -46,12 +69,25 @@ void ServerConnection::Begin() {
 
 void ServerConnection::OnReady(uint32_t events) {
   Connection::OnReady(events);
-  PauseIfFull();
+  Regulate();
 }
 
 void ServerConnection::OnRoundEnd() {
   Connection::OnRoundEnd();
-  PauseIfFull();
+  Regulate();
+}
+
+void ServerConnection::OnTime() {
+  alarm_set_ = false;
+  if (closed() || !partial_since_) return;
+  Clock::System()->Now() < *partial_since_ + kTimeForAMessage ? AwaitRest() : Close();
+}
+
+void ServerConnection::OnClosed() {
+  queued_.clear();
+  partial_memory_.Force(0);
+  answer_memory_.Force(0);
+  CancelAll();
 }
 
 uint64_t ServerConnection::Time() const {
@@ -63,13 +99,22 @@ void ServerConnection::CancelAll() {
 }
 
 void ServerConnection::OnMessage(const Header& header, std::string_view payload) {
-  if (header.kind == Kind::kRequest) return Begin(header, payload);
+  partial_since_.reset();
+  if (header.kind == Kind::kRequest) {
+    if (queued_.empty() && HasRoom()) return Begin(header, payload, DeadlineIn(header));
+    return queued_.push_back({header, std::string(payload), DeadlineIn(header)});
+  }
   if (header.kind != Kind::kCancel) return Close();
   const auto running = running_.find(header.call);
   if (running != running_.end()) running->second->call.MarkCancelled();
 }
 
-void ServerConnection::Begin(const Header& header, std::string_view payload) {
+bool ServerConnection::HasRoom() const {
+  return running_bytes_ <= kRunningBytes && waiting_bytes() <= kWaitingBytes &&
+         running_of_applications_ < kRunningOfAnApplication;
+}
+
+void ServerConnection::Begin(const Header& header, std::string_view payload, std::optional<MonotonicTime> deadline) {
   const Methods::Method* method = server_.options().methods->Find(header.method);
   const auto refuse = [&](const absl::Status& why) {
     Send({.kind = Kind::kError, .call = header.call, .time = Time()}, EncodeError(why));
@@ -80,8 +125,8 @@ void ServerConnection::Begin(const Header& header, std::string_view payload) {
   if (header.time != 0 && server_.options().hybrid_clock != nullptr) {
     server_.options().hybrid_clock->ObserveForeign(header.time);
   }
-  auto running =
-      std::make_unique<Running>(std::static_pointer_cast<ServerConnection>(shared_from_this()), header, *method);
+  auto running = std::make_unique<Running>(std::static_pointer_cast<ServerConnection>(shared_from_this()), header,
+                                           *method, deadline);
   running->bytes = payload.size();
   if (!running->request->ParseFromArray(payload.data(), static_cast<int>(payload.size()))) {
     server_.EndRequest();
@@ -90,6 +135,7 @@ void ServerConnection::Begin(const Header& header, std::string_view payload) {
   }
   if (running->counted && server_.options().counter != nullptr) server_.options().counter->Begin();
   running_bytes_ += running->bytes;
+  if (running->counted) ++running_of_applications_;
   running_.emplace(header.call, running.get());
   Running* const raw = running.release();  // Done owns it
   method->run(raw->call, *raw->request, raw->response.get(), [raw](absl::Status status) {
@@ -107,22 +153,47 @@ void ServerConnection::Begin(const Header& header, std::string_view payload) {
 void ServerConnection::Answer(const Running& running, const absl::Status& status) {
   running_.erase(running.id);
   running_bytes_ -= running.bytes;
+  if (running.counted) --running_of_applications_;
   if (!closed()) {
-    Header header{.call = running.id, .number = static_cast<uint32_t>(running.call.resent()), .time = Time()};
-    if (status.ok() && running.response->ByteSizeLong() <= kMessageBytes) {
+    Header header{.kind = Kind::kError,
+                  .call = running.id,
+                  .number = static_cast<uint32_t>(running.call.resent()),
+                  .time = Time()};
+    const size_t bytes = status.ok() ? running.response->ByteSizeLong() : 0;
+    if (!status.ok()) {
+      Send(header, EncodeError(status));
+    } else if (bytes > kMessageBytes) {
+      Send(header, EncodeError(absl::ResourceExhaustedError("the answer is too large")));
+    } else if (bytes > kOwnBytes && !answer_memory_.Resize(BeyondOwn(waiting_bytes() + bytes))) {
+      // Like after a broken connection, a write may have happened.
+      Send(header, EncodeError(Unavailable("too many large answers wait for their clients; try again later")));
+    } else {
       header.kind = Kind::kAnswer;
       Send(header, *running.response);
-    } else {
-      header.kind = Kind::kError;
-      Send(header, EncodeError(status.ok() ? absl::ResourceExhaustedError("the answer is too large") : status));
     }
   }
   if (running.counted && server_.options().counter != nullptr) server_.options().counter->End();
   server_.EndRequest();
 }
 
-void ServerConnection::PauseIfFull() {
-  Pause(running_bytes_ > kRunningBytes || waiting_bytes() > kWaitingBytes);
+void ServerConnection::Regulate() {
+  while (!queued_.empty() && HasRoom()) {
+    const Queued next = std::move(queued_.front());
+    queued_.pop_front();
+    Begin(next.header, next.payload, next.deadline);
+  }
+  if (closed()) return;
+  answer_memory_.Force(BeyondOwn(waiting_bytes()));
+  if (!partial_memory_.Resize(BeyondOwn(partial_bytes()))) return Close();
+  const bool full = !queued_.empty() || running_bytes_ > kRunningBytes || waiting_bytes() > kWaitingBytes;
+  Pause(full);
+  if (full || partial_bytes() == 0) return partial_since_.reset();
+  AwaitRest();
+}
+
+void ServerConnection::AwaitRest() {
+  if (!partial_since_) partial_since_ = Clock::System()->Now();
+  if (!std::exchange(alarm_set_, true)) loop()->WakeAt(*partial_since_ + kTimeForAMessage, weak_from_this());
 }
 
 }  // namespace terrane::frames

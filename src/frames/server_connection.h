@@ -2,10 +2,14 @@
 #pragma once
 
 #include <cstdint>
+#include <list>
 #include <memory>
+#include <optional>
+#include <string>
 #include <string_view>
 
 #include "absl/container/flat_hash_map.h"
+#include "common/budget.h"
 #include "frames/connection.h"
 #include "frames/server.h"
 
@@ -13,7 +17,7 @@ namespace terrane::frames {
 
 class ServerConnection final : public Connection, public Guest {
  public:
-  ServerConnection(Server* server, Loop* loop, Stream stream) : Connection(loop, std::move(stream)), server_(*server) {}
+  ServerConnection(Server* server, Loop* loop, Stream stream);
   // Sends the greeting and begins to read.
   void Begin();
   void CancelAll() override;
@@ -21,20 +25,35 @@ class ServerConnection final : public Connection, public Guest {
 
   void OnReady(uint32_t events) override;
   void OnRoundEnd() override;
+  void OnTime() override;
 
  private:
   struct Running;
+  struct Queued {
+    Header header;
+    std::string payload;
+    std::optional<MonotonicTime> deadline;
+  };
 
   void OnMessage(const Header& header, std::string_view payload) override;
-  void OnClosed() override { CancelAll(); }
-  void Begin(const Header& header, std::string_view payload);
+  void OnClosed() override;
+  bool HasRoom() const;
+  void Begin(const Header& header, std::string_view payload, std::optional<MonotonicTime> deadline);
   void Answer(const Running& running, const absl::Status& status);
   uint64_t Time() const;
-  void PauseIfFull();
+  // Call it after reading and writing. Begins queued requests, and pauses or closes a connection that needs too much.
+  void Regulate();
+  void AwaitRest();
 
   Server& server_;
   absl::flat_hash_map<uint32_t, Running*> running_;  // by call
   size_t running_bytes_ = 0;                         // of their requests
+  int running_of_applications_ = 0;
+  std::list<Queued> queued_;  // read when there was no room; the connection is paused until all have begun
+  Budget::Share partial_memory_;
+  Budget::Share answer_memory_;
+  std::optional<MonotonicTime> partial_since_;  // no message has become whole since then
+  bool alarm_set_ = false;
 };
 
 }  // namespace terrane::frames

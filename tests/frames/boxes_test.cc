@@ -93,5 +93,28 @@ TEST(BoxesTest, RefusesMessagesWithoutEnd) {
   EXPECT_EQ(taken, kMessageBytes + kPieceBytes);
 }
 
+TEST(BoxesTest, RefusesContinuedFramesThatAreNotFull) {
+  Inbox inbox([](const Header&, std::string_view) {});
+  std::string empty(kHeaderBytes, '\0');
+  PutHeader({.more = true, .call = 1}, empty.data());
+  EXPECT_FALSE(inbox.Take(empty).ok());
+}
+
+TEST(BoxesTest, FreesWhatIsWrittenAlthoughMoreAlwaysWaits) {
+  for (const size_t size : {kPieceBytes / 2, 3 * kPieceBytes}) {
+    const std::string payload(size, 'x');
+    size_t arrived = 0;
+    Inbox inbox([&](const Header&, std::string_view message) { arrived += message == payload ? 1 : 0; });
+    Outbox outbox;
+    for (uint32_t call = 0; arrived < 300;) {
+      while (outbox.bytes() < 4 * size) outbox.Add({.call = ++call}, payload);
+      const std::string_view part = outbox.Next().substr(0, 10'000);
+      ASSERT_TRUE(inbox.Take(part).ok());
+      outbox.Written(part.size());
+    }
+    EXPECT_LT(outbox.MemoryBytes(), size_t{3} << 20) << size;
+  }
+}
+
 }  // namespace
 }  // namespace terrane::frames
