@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "document/expression_node.h"
+#include "document/reference.h"
 
 namespace terrane::document::expression {
 namespace {
@@ -78,7 +79,7 @@ absl::Status SplitPath(std::string_view path, std::string_view text, std::vector
     const size_t dot = std::min(path.find('.', start), path.size());
     const std::string_view name = path.substr(start, dot - start);
     if (name.empty()) return wrong("has an empty component; write {$literal: ..} for a text that begins with $");
-    if (name.starts_with('$')) return wrong("has a component that begins with $; $getField reads such fields");
+    if (IsReservedInPath(name, start)) return wrong("has a component that begins with $; $getField reads such fields");
     names->emplace_back(name);
     start = dot + 1;
   }

@@ -5,7 +5,9 @@
 
 #include "common/status.h"
 #include "document/filter_node.h"
+#include "document/limits.h"
 #include "document/projection_tree.h"
+#include "document/reference.h"
 
 namespace terrane::document {
 namespace {
@@ -33,13 +35,17 @@ class ProjectionParser {
   }
 
   absl::Status AddLeaf(std::string_view path, ProjectionNode leaf) {
+    // The tree gets a level for each component, and its users are recursive.
+    if (std::ranges::count(path, '.') >= kMaxNesting)
+      return InvalidArgument(subject_, " path '", path.substr(0, 20), "...' is deeper than ", kMaxNesting, " levels");
     ProjectionNode* node = &tree_.root;
     bool is_new = false;
     for (size_t start = 0; start <= path.size();) {
       const size_t dot = std::min(path.find('.', start), path.size());
       const std::string_view component = path.substr(start, dot - start);
       if (component.empty()) return InvalidArgument(subject_, " path '", path, "' has an empty component");
-      if (component[0] == '$') return InvalidArgument(subject_, ": '", component, "' in '", path, "' is not supported");
+      if (IsReservedInPath(component, start))
+        return InvalidArgument(subject_, ": '", component, "' in '", path, "' is not supported");
       if (node->kind != NodeKind::kInner) return InvalidArgument(subject_, " path '", path, "' lies in another one");
       ProjectionNode* child = const_cast<ProjectionNode*>(node->Child(component));
       is_new = child == nullptr;
@@ -71,7 +77,7 @@ class ProjectionParser {
       if (style_ != ProjectionStyle::kAddFields && (value.type() == Type::kBool || value.IsNumber())) {
         const bool keep = value.type() == Type::kBool ? value.AsBool() : !Equal(value, Value::Int32(0));
         TERRANE_RETURN_IF_ERROR(ParseFlag(path, keep));
-      } else if (value.type() == Type::kDocument && !FirstName(value).starts_with('$')) {
+      } else if (value.type() == Type::kDocument && !FirstName(value).starts_with('$') && !SetsEmptyObject(value)) {
         if (FirstName(value).empty()) return Wrong(path, " needs 1 or 0, not a value of type object");
         TERRANE_RETURN_IF_ERROR(ParseFields(value.AsDocument(), path + "."));
       } else {
@@ -79,6 +85,10 @@ class ProjectionParser {
       }
     }
     return absl::OkStatus();
+  }
+
+  bool SetsEmptyObject(ValueView object) const {
+    return style_ == ProjectionStyle::kAddFields && Fields(object.AsDocument()).begin() == std::default_sentinel;
   }
 
   absl::Status Decide(std::string_view path, bool keep) {

@@ -7,6 +7,7 @@
 #include "document/builder.h"
 #include "document/extended_json.h"
 #include "document/key_encoding.h"
+#include "document/reference.h"
 #include "document/validate.h"
 
 namespace terrane::document {
@@ -20,7 +21,8 @@ absl::Status CheckSortPath(std::string_view path, const SortParts& earlier) {
   for (size_t start = 0; start <= path.size();) {
     const size_t dot = std::min(path.find('.', start), path.size());
     if (dot == start) return InvalidArgument("sort path '", path, "' has an empty component");
-    if (path[start] == '$') return InvalidArgument("sort path '", path, "' has a component that begins with $");
+    if (IsReservedInPath(path.substr(start, dot - start), start))
+      return InvalidArgument("sort path '", path, "' has a component that begins with $");
     start = dot + 1;
   }
   if (std::ranges::find(earlier, path, &SortOrder::Part::path) != earlier.end()) {

@@ -71,7 +71,8 @@ absl::StatusOr<Transform> Transform::Parse(std::string_view stage, ValueView ope
     if (stage == "$unset") {
       TERRANE_ASSIGN_OR_RETURN(node->tree, ParseUnset(operand));
     } else {
-      if (operand.type() != Type::kDocument || Fields(operand.AsDocument()).begin() == std::default_sentinel) {
+      if (operand.type() != Type::kDocument ||
+          (stage == "$project" && Fields(operand.AsDocument()).begin() == std::default_sentinel)) {
         return InvalidArgument("stage ", stage, " needs an object with at least one field");
       }
       const ProjectionStyle style = stage == "$project" ? ProjectionStyle::kProject : ProjectionStyle::kAddFields;

@@ -119,7 +119,8 @@ absl::Status CheckUpdatePath(std::string_view op, std::string_view path, bool po
     if (part.empty()) return InvalidArgument(op, ": path '", path, "' has an empty component");
     if (++depth > kMaxNesting) return InvalidArgument(op, ": path is deeper than ", kMaxNesting, " levels");
     start = dot + 1;
-    if (part[0] != '$') continue;
+    // At the top level of a document, such a name would look like an operator.
+    if (part[0] != '$' || (depth > 1 && part != "$" && !part.starts_with("$["))) continue;
     const bool elements = part.starts_with("$[") && part.ends_with(']');
     if (!positional || (part != "$" && !elements)) {
       return InvalidArgument(op, ": '", part, "' in path '", path, "' is not supported");

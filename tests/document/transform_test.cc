@@ -31,6 +31,13 @@ void Check(std::initializer_list<TransformCase> cases) {
   }
 }
 
+TEST(TransformTest, SetsEmptyObjectsAndNothing) {
+  Check({
+      {R"({"a": {"b": 1}})", R"({"$set": {"a": {}, "c": {"d": {}}}})", R"({"a": {}, "c": {"d": {}}})"},
+      {R"({"a": 1})", R"({"$set": {}})", R"({"a": 1})"},
+  });
+}
+
 TEST(TransformTest, ProjectKeepsLeavesOutAndComputes) {
   Check({
       {R"({"_id": 1, "a": 2, "b": 3})", R"({"$project": {"b": 1}})", R"({"_id": 1, "b": 3})"},
