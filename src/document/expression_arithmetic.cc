@@ -1,4 +1,5 @@
 // $add $subtract $multiply $divide $mod. Null or a missing field makes the result null.
+#include <algorithm>
 #include <cmath>
 
 #include "document/expression_decimal.h"
@@ -31,7 +32,9 @@ Result SubtractFromDate(const Call& call) {
   if (IsDate(call[1])) {
     other = call[1]->AsDateMs();
   } else if (IsNumber(call[1])) {
-    other = ToWhole(ToDecimal(*call[1]));
+    NumberSum rounded;  // as in $add
+    rounded.Add(*call[1]);
+    other = rounded.Milliseconds();
   } else {
     return call.Wrong("can subtract a number or a date from a date, not a value of type ", TypeText(call[1]));
   }
@@ -50,9 +53,13 @@ Result AddAll(const Call& call) {
   }
   NumberSum sum;
   bool has_date = false;
+  const bool has_decimal = std::ranges::any_of(
+      call.operands(), [](const Operand& value) { return value && value->type() == Type::kDecimal128; });
   for (const Operand& value : call.operands()) {
     if (IsNullish(value)) return Call::Null();
-    if (value->IsNumber()) {
+    if (has_decimal && value->type() == Type::kDouble) {
+      sum.Add(Value::Decimal(ToDecimal(*value)));  // with 15 digits; $sum takes all
+    } else if (value->IsNumber()) {
       sum.Add(*value);
     } else if (!IsDate(value)) {
       return call.Wrong("needs numbers and dates, not a value of type ", TypeText(value));

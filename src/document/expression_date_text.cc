@@ -59,7 +59,7 @@ std::optional<std::string> FormatPart(const LocalTime& time, char specifier) {
     case 'z':
       return OffsetText(time.offset);
     case 'Z':
-      return absl::StrFormat("%+d", time.offset / 60);
+      return absl::StrFormat("%d", time.offset / 60);
     default:
       return std::nullopt;
   }

@@ -71,7 +71,8 @@ std::optional<int64_t> FromLocal(absl::CivilSecond second, int64_t millisecond, 
   // Far from what a date can hold, Abseil's civil times would overflow.
   constexpr int64_t kLastYear = 290'000'000;
   if (second.year() > kLastYear || second.year() < -kLastYear) return std::nullopt;
-  const absl::Time time = absl::FromCivil(second, zone);
+  // A time that the change to summer time skips has the offset from before the change.
+  const absl::Time time = zone.At(second).pre;
   return absl::ToUnixSeconds(time) * kMsOfSecond + millisecond;
 }
 

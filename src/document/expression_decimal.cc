@@ -146,8 +146,10 @@ Decimal128 Remainder(Decimal128 dividend, Decimal128 divisor) {
 
 Decimal128 RoundTo(Decimal128 value, int place, Rounding rounding) {
   DecimalParts parts = TakeApart(value);
-  if (parts.kind != Kind::kFinite || parts.exponent >= -place) return value;
-  DropDigits(-place - parts.exponent, rounding, &parts);
+  if (parts.kind != Kind::kFinite) return value;
+  if (parts.exponent < -place) DropDigits(-place - parts.exponent, rounding, &parts);
+  // 2.5 with two places is 2.50.
+  for (; parts.exponent > -place && parts.coefficient < kTenTo33; --parts.exponent) parts.coefficient *= 10;
   return Assemble(parts);
 }
 

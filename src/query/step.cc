@@ -86,6 +86,20 @@ bool HaveSameInput(const Accumulator& a, ValueView a_spec, const Accumulator& b,
   return is_plain(a) && is_plain(b) && a_input.type() == b_input.type() && a_input.bytes() == b_input.bytes();
 }
 
+// As in MongoDB, a missing value counts as null if `_id` is an object with only one field.
+absl::StatusOr<document::Expression> ParseGroupId(ValueView id) {
+  absl::StatusOr<document::Expression> parsed = document::Expression::Parse(id);
+  if (!parsed.ok() || id.type() != Type::kDocument) return parsed;
+  const Fields fields(id.AsDocument());
+  if (fields.begin() == fields.end() || ++fields.begin() != fields.end()) return parsed;
+  const Field only = *fields.begin();
+  if (only.name.starts_with('$')) return parsed;
+  const document::Builder or_null =
+      document::Builder().Append("$ifNull", document::ArrayBuilder().Add(only.value).Add(ValueView()));
+  const std::string object = document::Builder().Append(only.name, or_null).Finish();
+  return document::Expression::Parse(ValueView(Type::kDocument, object));
+}
+
 absl::StatusOr<Group> ParseGroup(ValueView operand) {
   if (operand.type() != Type::kDocument) return NeedsObject(operand);
   std::optional<document::Expression> id;
@@ -96,7 +110,7 @@ absl::StatusOr<Group> ParseGroup(ValueView operand) {
     if (!names.insert(std::string(field.name)).second)
       return InvalidArgument("field '", field.name, "' is there twice");
     if (field.name == "_id") {
-      absl::StatusOr<document::Expression> parsed = document::Expression::Parse(field.value);
+      absl::StatusOr<document::Expression> parsed = ParseGroupId(field.value);
       if (!parsed.ok()) return Annotate(parsed.status(), "field '_id'");
       id = *std::move(parsed);
       continue;

@@ -90,6 +90,8 @@ TEST(ExpressionNumbersTest, RoundingIsHalfToEven) {
       {"{}", R"({"$round": [{"$numberLong": "9223372036854775807"}, -1]})",
        "expression operator $round gives a number that does not fit into a long"},
       {"{}", R"({"$round": [{"$numberDecimal": "2.345"}, 2]})", R"({"$numberDecimal": "2.34"})"},
+      {"{}", R"({"$round": [{"$numberDecimal": "2.5"}, 2]})", R"({"$numberDecimal": "2.50"})"},
+      {"{}", R"({"$add": [{"$numberDecimal": "1"}, 0.1]})", R"({"$numberDecimal": "1.100000000000000"})"},
       {"{}", R"({"$round": [1, 101]})", "expression operator $round needs a whole number from -20 to 100 as the place"},
       {"{}", R"({"$trunc": [7.85, 1]})", "7.8"},
       {"{}", R"({"$trunc": [-7.85]})", "-7.0"},

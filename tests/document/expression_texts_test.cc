@@ -137,7 +137,7 @@ TEST(ExpressionTextsTest, DatesAreWrittenAndRead) {
       {kDates, R"({"$dateToString": {"date": "$d", "format": "%H:%M:%S:%L%z", "timezone": "America/New_York"}})",
        R"("03:15:39:736-0500")"},
       {kDates, R"({"$dateToString": {"date": "$d", "format": "%Y/%j %w %u %U %V %G %Z %% %b %B"}})",
-       R"("2014/001 4 3 00 01 2014 +0 % Jan January")"},
+       R"("2014/001 4 3 00 01 2014 0 % Jan January")"},
       {"{}", R"({"$dateToString": {"date": "$d", "onNull": "never"}})", R"("never")"},
       {kDates, R"({"$dateToString": {"date": "$d", "format": "%q"}})",
        "expression operator $dateToString has a format with the unknown specifier %q"},
@@ -176,6 +176,10 @@ TEST(ExpressionTextsTest, DatesAreWrittenAndRead) {
 
 TEST(ExpressionTextsTest, DatesAreCalculatedByTheCalendar) {
   Check({
+      {"{}", R"({"$dateFromString": {"dateString": "2024-03-31T02:30:00", "timezone": "Europe/Berlin"}})",
+       R"({"$date": "2024-03-31T01:30:00Z"})"},
+      {"{}", R"({"$subtract": [{"$date": "2024-01-01T00:00:00.005Z"}, 1.5]})",
+       R"({"$date": "2024-01-01T00:00:00.003Z"})"},
       {"{}", R"({"$dateAdd": {"startDate": {"$date": "2021-01-31T12:10:05Z"}, "unit": "month", "amount": 1}})",
        R"({"$date": "2021-02-28T12:10:05Z"})"},
       {"{}", R"({"$dateAdd": {"startDate": {"$date": "2020-12-31T00:00:00Z"}, "unit": "quarter", "amount": 1}})",

@@ -154,5 +154,20 @@ TEST(RunTest, TheCallerCanEndLongWork) {
   EXPECT_LT(results, 2000u);
 }
 
+TEST(RunTest, GroupsAMissingValueWithNullWhenTheIdHasOneField) {
+  CheckPipelines({
+      {R"([{"a": null}, {}])", R"([{"$group": {"_id": {"p": "$a"}, "n": {"$sum": 1}}}])",
+       R"([{"_id": {"p": null}, "n": 2}])"},
+      {"[{}]", R"([{"$group": {"_id": {"p": "$a", "q": "$b"}}}])", R"([{"_id": {}}])"},
+  });
+}
+
+TEST(RunTest, ReadsTheFieldsOfReferences) {
+  constexpr const char* kDocuments = R"([{"r": {"$ref": "c", "$id": 2}}, {"r": {"$ref": "c", "$id": 1}}])";
+  CheckPipelines(
+      {{kDocuments, R"([{"$sort": {"r.$id": 1}}, {"$project": {"r.$id": 1}}, {"$project": {"i": "$r.$id"}}])",
+        R"([{"i": 1}, {"i": 2}])"}});
+}
+
 }  // namespace
 }  // namespace terrane::query

@@ -72,7 +72,7 @@ TEST(StagesTest, GroupsFollowTheEqualityOfValues) {
       // A missing field counts as null, but not inside an object.
       {R"([{}, {"a": null}])", R"([{"$group": {"_id": "$a", "n": {"$count": {}}}}])", R"([{"_id": null, "n": 2}])"},
       {R"([{}, {"a": null}])", R"([{"$group": {"_id": {"k": "$a"}, "n": {"$count": {}}}}])",
-       R"([{"_id": {}, "n": 1}, {"_id": {"k": null}, "n": 1}])"},
+       R"([{"_id": {"k": null}, "n": 2}])"},
       {R"([{"a": {"$numberDouble": "NaN"}}, {"a": {"$numberDecimal": "NaN"}}, {"a": {"$numberDouble": "-0.0"}},
            {"a": 0}])",
        R"([{"$group": {"_id": "$a"}}])", R"([{"_id": {"$numberDouble": "NaN"}}, {"_id": {"$numberDouble": "-0.0"}}])"},
