@@ -14,6 +14,7 @@ namespace terrane::document {
 struct FieldSearch {
   std::vector<std::string> points;  // the possible encodings
   std::optional<KeyRange> range;    // otherwise: a range of them
+  std::optional<KeyRange> gap;      // a part of that range without matches
 };
 // `arrays`: the field can be or lie in an array, so different elements can meet different conditions.
 FieldSearch SearchField(const Filter& filter, std::string_view path, bool arrays);
@@ -25,5 +26,7 @@ KeyRange Inverted(const KeyRange& range);
 
 // "items" of "items.sku".
 std::string_view FirstComponent(std::string_view path);
+// Whether a component of the path may be a position in an array.
+bool HasNumber(std::string_view path);
 
 }  // namespace terrane::document

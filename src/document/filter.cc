@@ -6,6 +6,7 @@
 
 #include "common/status.h"
 #include "document/filter_node.h"
+#include "document/reference.h"
 #include "document/validate.h"
 
 namespace terrane::document {
@@ -327,8 +328,7 @@ absl::StatusOr<NodePtr> ParseLogical(const Field& field, const ExpressionsAllowe
 }
 
 absl::StatusOr<NodePtr> ParseField(const Field& field, const ExpressionsAllowed* expressions) {
-  const bool of_reference = field.name == "$ref" || field.name == "$id" || field.name == "$db";
-  if (field.name.starts_with('$') && !of_reference) {
+  if (field.name.starts_with('$') && !IsFieldOfReference(field.name)) {
     if (field.name == "$comment") return MakeNode(Kind::kAnd);
     if (field.name == "$and" || field.name == "$or" || field.name == "$nor") return ParseLogical(field, expressions);
     if (field.name == "$expr") return ParseExpression(field.value, expressions);
@@ -345,70 +345,13 @@ absl::StatusOr<NodePtr> ParseField(const Field& field, const ExpressionsAllowed*
   return MakeNode(Kind::kEqual, field.name, field.value);
 }
 
-bool IsListOfValues(const FieldCondition& condition) {
-  return condition.op == FieldCondition::Op::kEqual || condition.op == FieldCondition::Op::kIn;
-}
-
-void Collect(const FilterNode& node, std::vector<FieldCondition>* out);
-
-// If every alternative names values of a field, a match has one of all these values.
-void CollectAlternatives(const FilterNode& any, std::vector<FieldCondition>* out) {
-  std::vector<std::vector<FieldCondition>> alternatives;
-  for (const NodePtr& child : any.children) Collect(*child, &alternatives.emplace_back());
-  for (const FieldCondition& first : alternatives[0]) {
-    if (!IsListOfValues(first)) continue;
-    FieldCondition all{.path = first.path, .op = FieldCondition::Op::kIn};
-    const bool everywhere = std::ranges::all_of(alternatives, [&](const std::vector<FieldCondition>& alternative) {
-      const auto same = std::ranges::find_if(alternative, [&](const FieldCondition& condition) {
-        return condition.path == first.path && IsListOfValues(condition);
-      });
-      if (same == alternative.end()) return false;
-      all.values.insert(all.values.end(), same->values.begin(), same->values.end());
-      return true;
-    });
-    if (everywhere) out->push_back(std::move(all));
-  }
-}
-
-// Adds the conditions that every match meets.
-void Collect(const FilterNode& node, std::vector<FieldCondition>* out) {
-  using Op = FieldCondition::Op;
-  auto add = [&](Op op) { out->push_back({.path = node.path, .op = op, .values = node.values}); };
-  switch (node.kind) {
-    case Kind::kAnd:
-      for (const NodePtr& child : node.children) Collect(*child, out);
-      return;
-    case Kind::kOr:
-      if (node.children.size() == 1) return Collect(*node.children[0], out);
-      return CollectAlternatives(node, out);
-    case Kind::kEqual:
-      return add(Op::kEqual);
-    case Kind::kGreater:
-      return add(Op::kGreater);
-    case Kind::kGreaterOrEqual:
-      return add(Op::kGreaterOrEqual);
-    case Kind::kLess:
-      return add(Op::kLess);
-    case Kind::kLessOrEqual:
-      return add(Op::kLessOrEqual);
-    case Kind::kIn:
-      if (node.children.empty()) add(Op::kIn);
-      return;
-    case Kind::kExpression:
-      out->insert(out->end(), node.proven.begin(), node.proven.end());
-      return;
-    default:
-      return;
-  }
-}
-
 }  // namespace
 
 bool HoldsOperators(ValueView value) {
   if (value.type() != Type::kDocument) return false;
   auto first = Fields(value.AsDocument()).begin();
   if (first == std::default_sentinel || first->name.empty() || first->name[0] != '$') return false;
-  return first->name != "$ref" && first->name != "$id" && first->name != "$db";
+  return !IsFieldOfReference(first->name);
 }
 
 absl::StatusOr<std::unique_ptr<FilterNode>> ParseFieldOperators(std::string_view path, std::string_view bson) {
@@ -441,7 +384,7 @@ absl::StatusOr<Filter> Filter::Parse(std::string_view bson, std::optional<int64_
   const ExpressionsAllowed expressions{.now_ms = now_ms};
   TERRANE_ASSIGN_OR_RETURN(NodePtr root, ParseFilterDocument(bson, &expressions));
   auto conditions = std::make_shared<std::vector<FieldCondition>>();
-  Collect(*root, conditions.get());
+  CollectConditions(*root, conditions.get());
   Filter filter;
   filter.has_expressions_ = HasExpressions(*root);
   filter.root_ = std::move(root);

@@ -36,7 +36,7 @@ struct FieldCondition {
   enum class Op { kEqual, kGreater, kGreaterOrEqual, kLess, kLessOrEqual, kIn };
   std::string path;
   Op op;
-  std::vector<Value> values;  // one value; for kIn any number, but no regular expression
+  std::vector<Value> values;  // one value; for kIn any number, with the meaning of $in
 };
 
 class Filter {

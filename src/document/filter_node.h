@@ -82,6 +82,13 @@ absl::StatusOr<std::unique_ptr<FilterNode>> ParseFieldOperators(std::string_view
 // Whether the value is a document with operators: its first name begins with $ and is not one of a DBRef.
 bool HoldsOperators(ValueView value);
 
+// Adds the conditions that every match meets.
+void CollectConditions(const FilterNode& node, std::vector<FieldCondition>* out);
+// Whether strings that are not among the condition's values can meet it, because one of these is a regular expression.
+bool ListsRegex(const FieldCondition& condition);
+// With what all strings begin that the regular expression matches: "ab" for /^ab.*c/. May be shorter than possible.
+std::string LiteralPrefix(ValueView regex);
+
 absl::StatusOr<std::unique_ptr<FilterNode>> MakeRegexNode(std::string_view path, std::string_view pattern,
                                                           std::string_view options);
 bool RegexMatches(const FilterNode& node, ValueView value);

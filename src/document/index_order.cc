@@ -11,15 +11,6 @@ namespace {
 // More parts cost more to merge than they save.
 constexpr size_t kMostScans = 200;
 
-bool HasNumber(std::string_view path) {
-  while (!path.empty()) {
-    const std::string_view component = path.substr(0, path.find('.'));
-    if (!component.empty() && std::ranges::all_of(component, [](char c) { return c >= '0' && c <= '9'; })) return true;
-    path.remove_prefix(std::min(path.size(), component.size() + 1));
-  }
-  return false;
-}
-
 // With arrays, an entry has the values of one element, and the order takes the element that comes first. That is an entry
 // of the scans only if no condition concerns the elements of the same array. The order counts elements by their number in
 // a path, an index does not.
@@ -73,7 +64,7 @@ std::optional<IndexOrder> IndexKey::OrderFor(const Filter& filter, const SortOrd
       field.range = KeyRange{least, PrefixEnd(greatest)};
     }
     if (field.range) {
-      result.bounded = true;
+      result.bounded = !field.gap;  // a scan would read through the gap
       bounds = first->descending ? Inverted(*field.range) : *field.range;
     }
   }

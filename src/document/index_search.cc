@@ -73,12 +73,36 @@ bool Implies(const FieldCondition& condition, Op op, ValueView operand) {
   return Meets(bound, op, operand) || (condition.op == op && Equal(bound, operand));
 }
 
+// A regular expression matches strings, and also a stored regular expression that equals it.
+FieldSearch SearchRegex(ValueView regex) {
+  constexpr size_t kEndOfString = 2;
+  const std::string prefix = LiteralPrefix(regex);
+  if (prefix.empty()) return {};
+  std::string strings = EncodeKey(Value::String(prefix));
+  strings.resize(strings.size() - kEndOfString);
+  const std::string itself = EncodeKey(regex);
+  return {.range = KeyRange{strings, PrefixEnd(itself)}, .gap = KeyRange{*PrefixEnd(strings), itself}};
+}
+
+// The ranges of the search, in the order of the index.
+std::vector<KeyRange> RangesOf(const FieldSearch& field, bool descending) {
+  std::vector<KeyRange> ranges = {*field.range};
+  if (field.gap) ranges = {{field.range->min, field.gap->min}, {*field.gap->max, field.range->max}};
+  if (!descending) return ranges;
+  for (KeyRange& range : ranges) range = Inverted(range);
+  std::ranges::reverse(ranges);
+  return ranges;
+}
+
 }  // namespace
 
 FieldSearch SearchField(const Filter& filter, std::string_view path, bool arrays) {
   FieldSearch search;
+  FieldSearch by_regex;
   for (const FieldCondition& condition : filter.conditions()) {
-    if (condition.path != path || condition.values.empty()) continue;
+    if (condition.path != path) continue;
+    if (condition.values.empty()) return {.range = KeyRange{"", ""}};  // {$in: []}
+    if (ListsRegex(condition) && condition.values.size() == 1) by_regex = SearchRegex(condition.values[0]);
     // A missing field has an entry with null. All other values that these comparisons could mean are left to other
     // indexes, or to a scan.
     const bool null = IsPoint(condition) && std::ranges::all_of(condition.values, [](const Value& value) {
@@ -99,7 +123,7 @@ FieldSearch SearchField(const Filter& filter, std::string_view path, bool arrays
     search.points.clear();
     for (const Value& value : condition.values) search.points.push_back(EncodeKey(value));
   }
-  return search;
+  return search.points.empty() && !search.range ? by_regex : search;
 }
 
 std::string Inverted(std::string bytes) {
@@ -108,6 +132,7 @@ std::string Inverted(std::string bytes) {
 }
 
 KeyRange Inverted(const KeyRange& range) {
+  if (range.Empty()) return range;
   KeyRange result;
   if (range.max) result.min = PrefixEnd(Inverted(*range.max)).value_or(std::string(1, '\xff'));
   result.max = range.min.empty() ? std::nullopt : PrefixEnd(Inverted(range.min));
@@ -116,6 +141,15 @@ KeyRange Inverted(const KeyRange& range) {
 
 std::string_view FirstComponent(std::string_view path) {
   return path.substr(0, path.find('.'));
+}
+
+bool HasNumber(std::string_view path) {
+  while (!path.empty()) {
+    const std::string_view component = path.substr(0, path.find('.'));
+    if (!component.empty() && std::ranges::all_of(component, [](char c) { return c >= '0' && c <= '9'; })) return true;
+    path.remove_prefix(std::min(path.size(), component.size() + 1));
+  }
+  return false;
 }
 
 absl::Status IndexKey::ParseNeeded(std::string_view filter, std::vector<Needed>* needed) {
@@ -178,7 +212,7 @@ std::optional<IndexSearch> IndexKey::SearchFor(const Filter& filter, bool arrays
   if (filter.conditions().empty() || !HasAllMatches(filter)) return std::nullopt;
   IndexSearch search;
   std::vector<std::string> prefixes = {""};
-  KeyRange last;
+  std::vector<KeyRange> last = {KeyRange()};
   for (size_t i = 0; i < parts_.size(); ++i) {
     // Conditions on two fields of an array's documents can be met by different elements, but an entry has both values of
     // one element.
@@ -196,7 +230,7 @@ std::optional<IndexSearch> IndexKey::SearchFor(const Filter& filter, bool arrays
     }
     if (field.points.empty()) {
       if (!field.range) break;
-      last = parts_[i].descending ? Inverted(*field.range) : *field.range;
+      last = RangesOf(field, parts_[i].descending);
       search.bounded = true;
       break;
     }
@@ -214,8 +248,10 @@ std::optional<IndexSearch> IndexKey::SearchFor(const Filter& filter, bool arrays
   }
   if (search.pinned == 0 && !search.bounded) return std::nullopt;
   for (const std::string& prefix : prefixes) {
-    KeyRange range{prefix + last.min, last.max ? std::optional(prefix + *last.max) : PrefixEnd(prefix)};
-    if (!range.Empty()) search.ranges.push_back(std::move(range));
+    for (const KeyRange& rest : last) {
+      KeyRange range{prefix + rest.min, rest.max ? std::optional(prefix + *rest.max) : PrefixEnd(prefix)};
+      if (!range.Empty()) search.ranges.push_back(std::move(range));
+    }
   }
   return search;
 }

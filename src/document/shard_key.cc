@@ -11,6 +11,7 @@
 #include "document/bytes.h"
 #include "document/condition_range.h"
 #include "document/extended_json.h"
+#include "document/filter_node.h"
 #include "document/key_encoding.h"
 #include "document/validate.h"
 
@@ -75,7 +76,7 @@ FieldTargets TargetsOf(const Filter& filter, std::string_view path) {
   using Op = FieldCondition::Op;
   FieldTargets targets;
   for (const FieldCondition& condition : filter.conditions()) {
-    if (condition.path != path) continue;
+    if (condition.path != path || ListsRegex(condition)) continue;
     if (condition.op != Op::kEqual && condition.op != Op::kIn) {
       targets.range = targets.range.Intersect(EncodedRange(condition));
       continue;

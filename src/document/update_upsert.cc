@@ -4,6 +4,7 @@
 
 #include "common/status.h"
 #include "document/bytes.h"
+#include "document/filter_node.h"
 #include "document/update_plan.h"
 
 namespace terrane::document {
@@ -52,6 +53,7 @@ absl::StatusOr<std::string> SeedFromFilter(const Filter& filter, bool replaces, 
   for (const FieldCondition& condition : filter.conditions()) {
     const std::string_view path = condition.path;
     if (condition.op != Op::kEqual && (condition.op != Op::kIn || condition.values.size() != 1)) continue;
+    if (ListsRegex(condition)) continue;
     if (replaces && path.starts_with("_id.")) {
       return InvalidArgument("upsert: the filter names '", path, "', but must name '_id' as a whole");
     }

@@ -139,6 +139,50 @@ TEST(IndexKeyTest, AnIndexThatLacksMatchesIsNotUsed) {
   EXPECT_TRUE(sparse->SearchFor(*Filter::Parse(Doc(R"({"a": 1})")), false).has_value());
 }
 
+TEST(IndexKeyTest, ServesConditionsThatOtherOperatorsImply) {
+  struct Case {
+    const char* filter;
+    const char* doc;
+    bool read;  // the document has an entry in the ranges
+  };
+  constexpr const char* kStoredRegex = R"({"a": {"b": {"$regularExpression": {"pattern": "^ab", "options": ""}}}})";
+  for (const Case& c : std::initializer_list<Case>{
+           {R"({"a": {"$elemMatch": {"b": 5, "c": 1}}})", R"({"a": [{"b": 4}, {"b": 5}]})", true},
+           {R"({"a": {"$elemMatch": {"b": 5, "c": 1}}})", R"({"a": [{"b": 4}]})", false},
+           {R"({"a.b": {"$elemMatch": {"$gt": 5}}})", R"({"a": {"b": [1, 6]}})", true},
+           {R"({"a.b": {"$elemMatch": {"$gt": 5}}})", R"({"a": {"b": [1, 5]}})", false},
+           {R"({"a.b": {"$in": []}})", R"({"a": {"b": 1}})", false},
+           {R"({"a.b": {"$regex": "^ab"}})", R"({"a": {"b": "ab"}})", true},
+           {R"({"a.b": {"$regex": "^ab"}})", R"({"a": {"b": "abz"}})", true},
+           {R"({"a.b": {"$regex": "^ab"}})", R"({"a": {"b": "ac"}})", false},
+           {R"({"a.b": {"$regex": "^ab"}})", R"({"a": {"b": "a"}})", false},
+           {R"({"a.b": {"$regex": "^ab"}})", kStoredRegex, true},
+           {R"({"a.b": {"$regex": "^ab*"}})", R"({"a": {"b": "a"}})", true},
+           {R"({"a.b": {"$regex": "^ab{0}"}})", R"({"a": {"b": "a"}})", true},
+           {R"({"a.b": {"$regex": "^a\u00e4?"}})", R"({"a": {"b": "a"}})", true},
+           {R"({"a.b": {"$regex": "^a\\.b"}})", R"({"a": {"b": "a.b"}})", true},
+           {R"({"a.b": {"$regex": "^a\\.b"}})", R"({"a": {"b": "axb"}})", false},
+           {R"({"a.b": {"$regex": "^a\\d"}})", R"({"a": {"b": "a1"}})", true},
+       }) {
+    for (const char* key : {R"({"a.b": 1})", R"({"a.b": -1})"}) {
+      SCOPED_TRACE(StrCat(key, " with ", c.filter, " for ", c.doc));
+      const IndexKey index = IndexKey::Parse(Doc(key)).value();
+      const std::optional<IndexSearch> search = index.SearchFor(Filter::Parse(Doc(c.filter)).value(), true);
+      ASSERT_TRUE(search);
+      const IndexKey::Entries entries = index.EntriesOf(Doc(c.doc)).value();
+      const auto in_ranges = [&](const std::string& values) {
+        return std::ranges::any_of(search->ranges, [&](const KeyRange& range) { return range.Contains(values); });
+      };
+      EXPECT_EQ(std::ranges::any_of(entries.values, in_ranges), c.read);
+    }
+  }
+  for (const char* filter :
+       {R"({"a": {"$regex": "b"}})", R"({"a": {"$regex": "^a|b"}})", R"({"a": {"$regex": "^a?"}})",
+        R"({"a": {"$regex": "^a", "$options": "i"}})", R"({"a": {"$regex": "^a", "$options": "m"}})"}) {
+    EXPECT_FALSE(IndexKey::Parse(Doc(R"({"a": 1})"))->SearchFor(Filter::Parse(Doc(filter)).value(), false)) << filter;
+  }
+}
+
 // Random documents and filters: each document that matches has an entry in the ranges of the search.
 class RandomSearch {
  public:

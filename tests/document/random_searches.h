@@ -21,7 +21,8 @@ class RandomSearches {
   std::string Scalar() {
     if (random_.OneIn(2)) return OneOf({"1", "2"});  // so that values meet often
     return OneOf({"1", "2", "3", "1.0", "2.5", R"({"$numberDecimal": "2"})", R"({"$numberDouble": "NaN"})", "null",
-                  R"("x")", R"("y")", "true", R"({"$date": {"$numberLong": "5"}})", R"({"$undefined": true})"});
+                  R"("x")", R"("xy")", R"("y")", "true", R"({"$date": {"$numberLong": "5"}})",
+                  R"({"$undefined": true})"});
   }
   std::string Any(int depth) {
     const uint64_t choice = random_.Below(10);
@@ -66,7 +67,16 @@ class RandomSearches {
     const std::string path = OneOf({"a", "b", "a.b"});
     return StrCat("{\"", path, "\": ", OneOf({R"({"$exists": true})", R"({"$gte": 2})", R"({"$lt": 3})", "1"}), "}");
   }
+  // One that an index can serve only by what it implies.
+  std::string ImpliedCondition() {
+    if (random_.OneIn(3))
+      return StrCat(R"("$regex": ")", OneOf({"^x", "^xy", "^xy?", "^x.", "^x|y", "^xy*$", "y"}), "\"");
+    if (random_.OneIn(8)) return R"("$in": [])";
+    if (random_.OneIn(3)) return StrCat(R"("$elemMatch": {)", Condition(), "}");
+    return StrCat(R"("$elemMatch": {")", OneOf({"b", "c"}), R"(": {)", Condition(), "}}");
+  }
   std::string Condition() {
+    if (random_.OneIn(8)) return ImpliedCondition();
     const std::string op =
         OneOf({"$eq", "$gt", "$gte", "$gte", "$lt", "$lte", "$lte", "$in", "$exists", "$ne", "$nin", "$elemMatch"});
     if (op == "$exists") return random_.OneIn(2) ? R"("$exists": true)" : R"("$exists": false)";
@@ -79,6 +89,7 @@ class RandomSearches {
     if (depth > 0 && choice < 2) {
       return StrCat("{\"", choice == 0 ? "$or" : "$and", "\": [", Filter(depth - 1), ", ", Filter(depth - 1), "]}");
     }
+    if (items_ && random_.OneIn(3)) return StrCat(R"({"a": {)", ImpliedCondition(), "}}");
     if (items_) return StrCat(R"({"a.b": )", Scalar(), R"(, "a.c": )", Scalar(), "}");
     std::string text;
     const std::string certain = OneOf({"a", "a", "b", "a.b", "a.c"});

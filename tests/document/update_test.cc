@@ -78,6 +78,20 @@ TEST(UpdateTest, UntouchedFieldsKeepTheirBytes) {
   EXPECT_EQ(*nothing->Apply(doc), doc);
 }
 
+TEST(UpdateTest, ChangesInnerFieldsWhoseNamesBeginWithADollar) {
+  Check({
+      {R"({"r": {"$ref": "c", "$id": 1}})", R"({"$set": {"r.$id": 2}})", R"({"r": {"$ref": "c", "$id": 2}})"},
+      {R"({"a": {"b": 1}})", R"({"$unset": {"a.$*._id": 1}})", R"({"a": {"b": 1}})"},
+  });
+}
+
+TEST(UpdateTest, UpsertStoresNothingThatTheFilterOnlyImplies) {
+  const auto filter =
+      Filter::Parse(Doc(R"({"a": {"$elemMatch": {"b": 1}}, "c": {"$elemMatch": {"$eq": 1}}, "d": {"$regex": "^x"}})"));
+  const auto inserted = Update::Parse(Doc(R"({"$set": {"e": 1}})"))->ApplyAsUpsert(filter.value(), kNow);
+  EXPECT_EQ(ToRelaxedJson(inserted.value()), R"({"e": 1})");
+}
+
 TEST(UpdateTest, Unset) {
   Check({
       {R"({"a": 1, "b": 2})", R"({"$unset": {"a": ""}})", R"({"b": 2})"},
@@ -262,7 +276,7 @@ TEST(UpdateTest, RefusesByName) {
       {R"({})", R"({"b": 2, "$set": {"a": 1}})",
        "update operator $set is mixed with the fields of a replacement document"},
       {R"({})", R"({"$set": 5})", "$set needs an object, not a value of type int"},
-      {R"({})", R"({"$set": {"a.$x": 1}})", "$set: '$x' in path 'a.$x' is not supported"},
+      {R"({})", R"({"$set": {"$x.a": 1}})", "$set: '$x' in path '$x.a' is not supported"},
       {R"({})", R"({"$set": {"a..b": 1}})", "$set: path 'a..b' has an empty component"},
       {R"({})", R"({"$set": {"": 1}})", "$set: path '' has an empty component"},
       {R"({})", R"({"$set": {"a.b": 1}, "$inc": {"a": 1}})", "updating the path 'a.b' would create a conflict at 'a'"},
