@@ -4,6 +4,7 @@
 #include "query/run.h"
 #include "rpc/status.h"
 #include "shard/candidates.h"
+#include "shard/page_time.h"
 #include "shard/read_path.h"
 #include "shard/request_gate.h"
 
@@ -48,13 +49,15 @@ absl::Status ReadPath::AggregatePage(const CallState& call, const View& view, co
     if (result_bytes <= query::kMostResultsAtOnce) response->add_documents(std::string(document));
   });
   int64_t scanned = 0;
-  int64_t visited = 0;
+  PageTime time(call, core_->clock);
   response->set_done(true);
   for (; cursor->Valid() && run.wants_more(); cursor->Next()) {
-    if (++visited % kCheckEvery == 0) TERRANE_RETURN_IF_ERROR(call.Check(*core_->clock));
+    TERRANE_RETURN_IF_ERROR(time.Visit(call));
     TERRANE_RETURN_IF_ERROR(run.Add(cursor->document()));
     scanned += static_cast<int64_t>(cursor->document().size());
-    if (scanned < kMostScannedBytes && result_bytes < kResultBytes && run.memory_bytes() < kMostHeldBytes) continue;
+    if (scanned < kMostScannedBytes && result_bytes < kResultBytes && run.memory_bytes() < kMostHeldBytes &&
+        !time.over())
+      continue;
     response->set_resume(EncodeResume(cursor->shard_key(), cursor->id()));
     cursor->Next();
     response->set_done(!cursor->Valid() && cursor->status().ok());

@@ -12,6 +12,7 @@
 
 #include "common/status.h"
 #include "shard/candidates.h"
+#include "shard/page_time.h"
 #include "shard/write_operation.h"
 #include "shard/write_path.h"
 
@@ -106,9 +107,9 @@ class ModifyManyOperation : public WriteOperation {
     if (from_) cursor->SeekAfter(from_->first, from_->second);
     size_t bytes = 0;
     size_t scanned = 0;
-    int visited = 0;
+    PageTime time(call_, core_.clock);
     for (; cursor->Valid(); cursor->Next()) {
-      if (++visited % kCheckEvery == 0) TERRANE_RETURN_IF_ERROR(call_.Check(*core_.clock));
+      TERRANE_RETURN_IF_ERROR(time.Visit(call_));
       scanned += cursor->document().size();
       last_ = Key(cursor->shard_key(), cursor->id());
       if (modification_.Matches(cursor->document())) {
@@ -116,7 +117,8 @@ class ModifyManyOperation : public WriteOperation {
         bytes += cursor->document().size();
       }
       const bool limit_reached = left_ > 0 && candidates_.size() >= static_cast<size_t>(left_);
-      if (limit_reached || candidates_.size() >= kPageDocuments || bytes >= kPageBytes || scanned >= kMaxScannedBytes) {
+      if (limit_reached || candidates_.size() >= kPageDocuments || bytes >= kPageBytes || scanned >= kMaxScannedBytes ||
+          time.over()) {
         return cursor->status();
       }
     }

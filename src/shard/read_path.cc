@@ -13,6 +13,7 @@
 #include "ownership/state_records.h"
 #include "rpc/status.h"
 #include "shard/candidates.h"
+#include "shard/page_time.h"
 #include "shard/request_gate.h"
 #include "shard/request_query.h"
 #include "shard/transaction_statement.h"
@@ -158,9 +159,9 @@ struct ReadPath::ScanPage {
   document::Filter filter;
   document::Projection projection;
   document::Evaluation evaluation;
+  PageTime time;
   int64_t bytes = 0;    // of the documents in the answer
   int64_t scanned = 0;  // bytes
-  int64_t visited = 0;  // documents
   SearchMemory memory;
 };
 
@@ -176,7 +177,8 @@ void ReadPath::Scan(const CallState& call, const v1::ShardScanRequest* request, 
   auto projection = ParseProjection(request->projection(), request->now_ms());
   if (!projection.ok()) return done(projection.status());
   const std::shared_ptr<ScanPage> page(new ScanPage{request, response, *std::move(filter), *std::move(projection),
-                                                    document::Evaluation(request->now_ms(), SeedOf(*request))});
+                                                    document::Evaluation(request->now_ms(), SeedOf(*request)),
+                                                    PageTime(call, core_->clock)});
   if (request->read().mode() != v1::FOLLOWER && call.statement == nullptr)
     page->memory.index_changes = core_->applier->IndexChanges();
   ScanChunk(call, &request->route(), *std::move(range), page, std::move(done));
@@ -211,10 +213,10 @@ absl::StatusOr<bool> ReadPath::AddToPage(const CallState& call, const View& view
       request.page_bytes() == 0 ? kDefaultPageBytes : std::min(request.page_bytes(), kMaxPageBytes);
   const bool everything = request.filter().empty();
   for (; cursor->Valid(); cursor->Next()) {
-    if (++page->visited % kCheckEvery == 0) TERRANE_RETURN_IF_ERROR(call.Check(*core_->clock));
+    TERRANE_RETURN_IF_ERROR(page->time.Visit(call));
     const std::string_view document = cursor->document();
     page->scanned += static_cast<int64_t>(document.size());
-    if (!call.may_block && (page->visited > kFewDocuments || page->scanned > kFewBytes)) {
+    if (!call.may_block && (page->time.visited() > kFewDocuments || page->scanned > kFewBytes)) {
       return Aborted("this takes longer");
     }
     if (everything || page->filter.Matches(document)) {
@@ -227,7 +229,7 @@ absl::StatusOr<bool> ReadPath::AddToPage(const CallState& call, const View& view
       }
     }
     const bool limit_reached = request.limit() > 0 && response->documents_size() >= request.limit();
-    if (limit_reached || page->bytes >= page_bytes || page->scanned >= kMaxReadBytes) {
+    if (limit_reached || page->bytes >= page_bytes || page->scanned >= kMaxReadBytes || page->time.over()) {
       response->set_resume(EncodeResume(cursor->shard_key(), cursor->id()));
       cursor->Next();
       response->set_done(!cursor->Valid() && cursor->status().ok());
@@ -273,12 +275,12 @@ absl::Status ReadPath::CountPage(const CallState& call, const View& view, const 
   TERRANE_ASSIGN_OR_RETURN(const document::Filter filter, ParseFilter(request.filter(), request.now_ms()));
   TERRANE_ASSIGN_OR_RETURN(auto cursor, CandidatesAfter(*core_, *view, copy, range, filter, request.resume()));
   int64_t scanned = 0;
-  int64_t visited = 0;
+  PageTime time(call, core_->clock);
   for (; cursor->Valid(); cursor->Next()) {
-    if (++visited % kCheckEvery == 0) TERRANE_RETURN_IF_ERROR(call.Check(*core_->clock));
+    TERRANE_RETURN_IF_ERROR(time.Visit(call));
     if (everything || filter.Matches(cursor->document())) response->set_count(response->count() + 1);
     scanned += static_cast<int64_t>(cursor->document().size());
-    if (scanned >= kMaxReadBytes) {
+    if (scanned >= kMaxReadBytes || time.over()) {
       response->set_resume(EncodeResume(cursor->shard_key(), cursor->id()));
       return cursor->status();
     }

@@ -10,6 +10,7 @@
 #include "ownership/convert.h"
 #include "rpc/status.h"
 #include "shard/candidates.h"
+#include "shard/page_time.h"
 #include "shard/read_path.h"
 #include "shard/request_gate.h"
 #include "shard/request_query.h"
@@ -103,8 +104,9 @@ absl::Status ReadPath::SortedPage(const CallState& call, const View& view, const
   SortedSource& source = *opened.source;
   int64_t bytes = 0;
   int64_t read = 0;
-  for (int64_t visited = 1; source.Valid(); ++visited, source.Next()) {
-    if (visited % kCheckEvery == 0) TERRANE_RETURN_IF_ERROR(call.Check(*core_->clock));
+  PageTime time(call, core_->clock);
+  for (; source.Valid(); source.Next()) {
+    TERRANE_RETURN_IF_ERROR(time.Visit(call));
     TERRANE_ASSIGN_OR_RETURN(std::optional<std::string> document, source.Document());
     if (document) {
       read += static_cast<int64_t>(document->size());
@@ -116,7 +118,7 @@ absl::Status ReadPath::SortedPage(const CallState& call, const View& view, const
       }
     }
     if ((request.limit() > 0 && response->documents_size() >= request.limit()) || bytes >= page_bytes ||
-        read >= kMostSortedBytes || visited >= kMostSortedPlaces) {
+        read >= kMostSortedBytes || time.visited() >= kMostSortedPlaces || time.over()) {
       SetPlace(source.place(), response->mutable_reached());
       source.Next();
       if (source.Valid() || !source.status().ok()) return source.status();

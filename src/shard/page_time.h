@@ -1,0 +1,40 @@
+// Ends a page of a search by time. Limits of bytes are not enough, because a filter can take long for each document.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+
+#include "shard/core.h"
+
+namespace terrane::shard {
+
+// Use it on one thread at a time.
+class PageTime {
+ public:
+  // The page gets a second, or half of the time that the caller waits.
+  PageTime(const CallState& call, const Clock* clock) : clock_(*clock) {
+    const MonotonicTime now = clock->Now();
+    end_ = now + std::chrono::seconds(1);
+    if (call.deadline) end_ = std::min(end_, now + (*call.deadline - now) / 2);
+  }
+
+  // Call it for each document. Returns the error of CallState::Check.
+  absl::Status Visit(const CallState& call) {
+    if (++visited_ % kCheckEvery != 0) return absl::OkStatus();
+    absl::Status status = call.Check(clock_);
+    over_ = clock_.Now() >= end_;
+    return status;
+  }
+  int64_t visited() const { return visited_; }
+  // Whether the page should end with this document.
+  bool over() const { return over_; }
+
+ private:
+  const Clock& clock_;
+  MonotonicTime end_;
+  int64_t visited_ = 0;
+  bool over_ = false;
+};
+
+}  // namespace terrane::shard

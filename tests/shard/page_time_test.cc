@@ -1,0 +1,86 @@
+// A page of a slow search ends in time, and the next one continues it.
+#include "query/pipeline.h"
+#include "shard_fixture.h"
+#include "support/clocks.h"
+
+namespace terrane::shard {
+namespace {
+
+namespace v1 = terrane::v1;
+
+class PageTimeTest : public ShardFixture {
+ protected:
+  static constexpr int kDocuments = 1000;
+
+  void SetUp() override {
+    clock_ = &shifted_;
+    Open();
+    CreateWholeChunk();
+    std::vector<std::string> documents;
+    documents.reserve(kDocuments);
+    for (int id = 0; id < kDocuments; ++id)
+      documents.push_back(StrCat(R"({"k": "a", "_id": )", id, R"(, "n": )", id, "}"));
+    v1::ShardInsertResponse response;
+    ASSERT_TRUE(Insert(InsertOf(documents, RouteTo()), &response).ok());
+  }
+  // Each time the search looks at the call, two seconds have passed.
+  CallState Slow() {
+    return {.deadline = shifted_.Now() + std::chrono::seconds(100), .cancelled = [this] {
+              shifted_.monotonic = shifted_.monotonic.load() + std::chrono::seconds(2);
+              return false;
+            }};
+  }
+  // Returns the pages.
+  template <typename Response, typename Request, typename Ask>
+  std::vector<Response> Pages(Request request, Ask ask) {
+    *request.mutable_route() = RouteTo();
+    std::vector<Response> pages;
+    do {
+      const absl::Status status = ask(request, &pages.emplace_back());
+      EXPECT_EQ(status, absl::OkStatus());
+      if (!status.ok()) break;
+      request.set_resume(pages.back().resume());
+    } while (!pages.back().done());
+    EXPECT_GT(pages.size(), 1);
+    return pages;
+  }
+
+  const std::string last_ = Json(StrCat(R"({"n": )", kDocuments - 1, "}"));
+  testing::ShiftedClock shifted_;
+};
+
+TEST_F(PageTimeTest, EndsPagesOfScansCountsAndPipelines) {
+  v1::ShardScanRequest scan;
+  scan.set_filter(last_);
+  const auto scanned = Pages<v1::ShardScanResponse>(
+      scan, [&](const auto& in, auto* out) { return Read(&ReadPath::Scan, in, out, Slow()); });
+  EXPECT_EQ(scanned.back().documents_size(), 1);
+
+  v1::ShardCountRequest count;
+  count.set_filter(Json(R"({"n": {"$gte": 0}})"));
+  int64_t counted = 0;
+  for (const auto& page : Pages<v1::ShardCountResponse>(
+           count, [&](const auto&in, auto*out) { return Read(&ReadPath::Count, in, out, Slow()); }))
+    counted += page.count();
+  EXPECT_EQ(counted, kDocuments);
+
+  v1::ShardAggregateRequest aggregate;
+  aggregate.set_pipeline(query::Pipeline().ToBson());
+  int results = 0;
+  for (const auto& page : Pages<v1::ShardAggregateResponse>(
+           aggregate, [&](const auto&in, auto*out) { return Read(&ReadPath::Aggregate, in, out, Slow()); }))
+    results += page.documents_size();
+  EXPECT_EQ(results, kDocuments);
+}
+
+TEST_F(PageTimeTest, EndsPagesOfChanges) {
+  v1::ShardModifyManyRequest remove;
+  remove.set_kind(v1::ShardModifyRequest::DELETE);
+  remove.set_filter(last_);
+  const auto pages = Pages<v1::ShardModifyManyResponse>(
+      remove, [&](const auto& in, auto* out) { return Write(&WritePath::ModifyMany, in, out, Slow()); });
+  EXPECT_EQ(pages.back().deleted(), 1);
+}
+
+}  // namespace
+}  // namespace terrane::shard
