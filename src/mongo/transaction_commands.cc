@@ -38,7 +38,9 @@ Task RunInTransaction(Command& command, const std::function<Task()>& statement) 
   if (command.cancelled()) status.Update(absl::CancelledError("the client went away during a statement"));
   status = transaction.EndStatement(status);
   transactions.Trim();
-  command.reply.Append("recoveryToken", Object("outcomeAt", Value::Binary(transaction.RecoveryToken(), 0)));
+  // A driver keeps the token of the answer that it reads last. If statements run side by side, that may be an earlier one.
+  if (const std::string token = transaction.RecoveryToken(); !token.empty())
+    command.reply.Append("recoveryToken", Object("outcomeAt", Value::Binary(token, 0)));
   co_return status;
 }
 

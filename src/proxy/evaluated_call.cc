@@ -62,8 +62,8 @@ absl::StatusOr<bool> EvaluatedCall::Accept(const routing::ChunkRoute& route) {
     return false;
   }
   transaction_.time_ = response.time();
-  if (transaction_.names_ == nullptr) transaction_.names_ = transaction_.environment_.calls->table->Get();
   if (!request.claims().empty()) transaction_.claimed_at_.emplace(collection_, route.range.min);
+  TERRANE_RETURN_IF_ERROR(transaction_.FixNames());
   if (!response.changes().empty()) TERRANE_RETURN_IF_ERROR(AddChanges(route));
   return true;
 }

@@ -8,6 +8,13 @@
 #include "rpc/transaction_errors.h"
 
 namespace terrane::proxy {
+namespace {
+
+absl::Status NameHasChanged(std::string_view name) {
+  return rpc::SnapshotUnavailable(StrCat("collection ", name, " was dropped or renamed after the transaction began"));
+}
+
+}  // namespace
 
 InTransaction::~InTransaction() {
   if (step == 0 || step == WriteSet::kLatest) return;
@@ -80,6 +87,7 @@ void Transaction::Close(State state, const absl::Status& why) {
   intents_.Release();
   memory_.Force(0);
   names_.reset();
+  opened_early_.clear();
   missing_.clear();
 }
 
@@ -135,12 +143,25 @@ absl::Status Transaction::NoteOpened(std::string_view name,
           StrCat("its time is too long ago, or collection ", name, " was dropped or renamed since"));
     }
     if (!opened.ok() && state_ == State::kOpen) missing_.emplace(name);
+    if (opened.ok() && state_ == State::kOpen) opened_early_.insert_or_assign(std::string(name), (*opened)->id);
     return opened.status();
   }
   // A collection that was created later has neither name nor id in this map. Its history shows it as empty.
   const routing::CollectionRoutes* const by_id = opened.ok() ? names_->FindCollection((*opened)->id) : nullptr;
   if (names_->FindCollection(name) == by_id) return opened.status();
-  return rpc::SnapshotUnavailable(StrCat("collection ", name, " was dropped or renamed after the transaction began"));
+  return NameHasChanged(name);
+}
+
+absl::Status Transaction::FixNames() {
+  if (names_ != nullptr) return absl::OkStatus();
+  auto names = environment_.calls->table->Get();
+  for (const auto& [name, id] : opened_early_) {
+    const routing::CollectionRoutes* const now = names->FindCollection(name);
+    if (now == nullptr || now->id != id) return NameHasChanged(name);
+  }
+  names_ = std::move(names);
+  opened_early_.clear();
+  return absl::OkStatus();
 }
 
 }  // namespace terrane::proxy

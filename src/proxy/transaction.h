@@ -6,6 +6,7 @@
 // Once a commit may have reached the shard, only an outcome that the shard has stored ends `committing`.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -101,8 +102,9 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   friend struct InTransaction;
   enum class State { kOpen, kCommitting, kCommitted, kAborted };
 
-  // REQUIRES: mutex_, as do the next three.
+  // REQUIRES: mutex_, as do the next four.
   absl::Status CheckOpen();
+  absl::Status FixNames();
   void Close(State state, const absl::Status& why);
   void NoteClaim(uint64_t claim);
   v1::RecoveryToken Token() const;
@@ -132,6 +134,8 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   v1::RecoveryToken primary_;  // only collection and document; never changes once it has them
   // The names of collections when the time was chosen. Null before that, and after the end.
   std::shared_ptr<const routing::ChunkMap> names_;
+  // What names meant to the statements before that. names_ must agree with it.
+  std::map<std::string, CollectionId, std::less<>> opened_early_;
   // Names that had no collection before the time was chosen. The commit checks that they had no documents at that time.
   std::set<std::string, std::less<>> missing_;
   bool missing_has_come_ = false;  // one of them has a collection now

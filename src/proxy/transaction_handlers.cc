@@ -51,6 +51,27 @@ class AllPages final : public FindStream {
   std::atomic<bool> finished_ = false;  // a statement may finish its stream twice
 };
 
+// A bulk answers after about a second and says where to continue. A statement must run all operations, or a commit would
+// store only a part.
+void RunWholeBulk(const StatementEnvironment* environment, const frames::Call& call, const v1::BulkWriteRequest& whole,
+                  v1::BulkWriteResponse* results, frames::Done done) {
+  const int first = results->results_size();
+  const auto step =
+      std::make_shared<std::pair<v1::BulkWriteRequest, v1::BulkWriteResponse>>(whole, v1::BulkWriteResponse());
+  step->first.mutable_operations()->DeleteSubrange(0, first);
+  if (whole.has_retry()) step->first.mutable_retry()->set_statement(whole.retry().statement() + first);
+  DocumentHandlers(environment)
+      .BulkWrite(call, &step->first, &step->second,
+                 [=, &call, &whole, done = std::move(done)](const absl::Status& status) {
+                   for (v1::BulkResult& result : *step->second.mutable_results()) {
+                     result.set_index(first + result.index());
+                     *results->add_results() = std::move(result);
+                   }
+                   if (!status.ok() || step->second.next() == 0) return done(status);
+                   RunWholeBulk(environment, call, whole, results, done);
+                 });
+}
+
 void RunStatement(const StatementEnvironment* environment, const frames::Call& call, const v1::StatementRequest& in,
                   v1::StatementResponse* out, frames::Done done) {
   using Request = v1::StatementRequest;
@@ -79,7 +100,7 @@ void RunStatement(const StatementEnvironment* environment, const frames::Call& c
     case Request::kFindAndModify:
       return documents.FindAndModify(call, &in.find_and_modify(), out->mutable_find_and_modify(), std::move(done));
     case Request::kBulkWrite:
-      return documents.BulkWrite(call, &in.bulk_write(), out->mutable_bulk_write(), std::move(done));
+      return RunWholeBulk(environment, call, in.bulk_write(), out->mutable_bulk_write(), std::move(done));
     case Request::STATEMENT_NOT_SET:
       break;
   }

@@ -1,6 +1,7 @@
 // Runs several operations on documents of one chunk, in their order and as one log entry. A unique index can refuse a
 // change when it is applied. Then each change has an entry of its own, and the call ends before an operation that would
 // build on one. The proxy sends the rest again. Ordered inserts would then need a call each, so they are tried together.
+// So are all ordered operations of a transaction, whose statement checks the changes one after the other.
 //
 // An operation sees what the operations before it have changed. A repeated call must not let an operation find what a
 // later one has changed. So operations that find nothing leave a retry record too.
@@ -115,8 +116,8 @@ class BulkOperation : public WriteOperation {
     Finish(absl::OkStatus());
   }
 
-  // A unique index has refused the only entry because of one of its changes, so nothing is changed yet. Ordered inserts
-  // try their first half next. Other changes get an entry each: their index was built after Decide. This reads the store, so
+  // A unique index has refused the only entry because of one of its changes, so nothing is changed yet. Those that were
+  // tried together try their first half next. Other changes get an entry each: their index was built after Decide. This reads the store, so
   // it needs a worker.
   void DecideAgain() {
     most_together_ = response_.outcomes_size() / 2;
@@ -130,8 +131,8 @@ class BulkOperation : public WriteOperation {
   // Sets the outcomes and makes entries of the changes. An error is one of the whole call.
   absl::Status Decide(const storage::ReadView& view, std::vector<v1::ShardEntry>* entries) {
     const auto inserts = [](const BulkPart& part) { return part.kind() == BulkPart::INSERT; };
-    const bool together =
-        request_.ordered() && most_together_ > 1 && std::ranges::all_of(request_.operations(), inserts);
+    const bool together = request_.ordered() && most_together_ > 1 &&
+                          (call_.statement != nullptr || std::ranges::all_of(request_.operations(), inserts));
     each_alone_ = !together && EachAlone();
     v1::RetryId retry;
     retry.set_session(request_.session());
@@ -234,7 +235,7 @@ class BulkOperation : public WriteOperation {
   std::vector<std::string_view> keys_;                                           // of the documents
   std::map<std::pair<std::string_view, std::string_view>, Document> documents_;  // by shard key and id
   bool each_alone_ = false;
-  int most_together_ = request_.operations_size();  // of ordered inserts
+  int most_together_ = request_.operations_size();  // of those that are tried together
   std::vector<int> outcome_of_;                     // for each entry, the index of its first change's outcome
 };
 

@@ -6,7 +6,9 @@
 
 #include "client/transaction.h"
 #include "replica_set.h"
+#include "rpc/channel.h"
 #include "rpc/transaction_errors.h"
+#include "terrane/v1/transactions.grpc.pb.h"
 
 namespace terrane::testing {
 namespace {
@@ -192,6 +194,30 @@ TEST_F(TransactionsTest, RepeatsBatchesAfterConflictsAndMovesWithoutTheClientsHe
   writers.clear();
   EXPECT_EQ(CounterOf(cluster_->client(), "t.a"), 2 * batches);
   Do({"check"});
+}
+
+TEST_F(TransactionsTest, RunsAllOperationsOfABulkThatTakesLongerThanOneStep) {
+  StartWithCounters({.shards = 1, .network = true});
+  constexpr int kOperations = 30;
+  cluster_->network().SetDirection("p1", "s1-a", {.delay = std::chrono::milliseconds(50)});
+  v1::StatementRequest statement;
+  statement.mutable_transaction()->set_session(std::string(16, 's'));
+  statement.mutable_bulk_write()->set_collection("t.a");
+  for (int i = 0; i < kOperations; ++i)
+    statement.mutable_bulk_write()->add_operations()->mutable_update()->set_update(Bson(R"({"$inc": {"n": 1}})"));
+  const auto stub = v1::Transactions::NewStub(rpc::MakeChannel(cluster_->Endpoint("p1")));
+  grpc::ClientContext run;
+  v1::StatementResponse answer;
+  ASSERT_EQ(stub->Run(&run, statement, &answer).error_message(), "");
+  ASSERT_EQ(answer.bulk_write().results_size(), kOperations);
+  EXPECT_EQ(answer.bulk_write().results(kOperations - 1).index(), kOperations - 1);
+  v1::CommitRequest commit;
+  *commit.mutable_transaction() = statement.transaction();
+  commit.set_recovery_token(answer.recovery_token());
+  grpc::ClientContext end;
+  v1::CommitResponse committed;
+  ASSERT_EQ(stub->Commit(&end, commit, &committed).error_message(), "");
+  EXPECT_EQ(CounterOf(cluster_->client(), "t.a"), kOperations);
 }
 
 }  // namespace

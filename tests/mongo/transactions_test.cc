@@ -1,3 +1,5 @@
+#include <thread>
+
 #include "transaction_fixture.h"
 
 namespace terrane::mongo {
@@ -152,6 +154,58 @@ TEST_F(DriverTransactionsTest, ReadsAtTheTimeOfAnEarlierSnapshot) {
   EXPECT_THAT(at(*time), HasSubstr("dropped or renamed"));
   Do(Setting(1, 333));
   EXPECT_THAT(at(*time), HasSubstr("dropped or renamed"));
+}
+
+TEST_F(DriverTransactionsTest, AbortsWhenACollectionIsRenamedDuringTheFirstStatement) {
+  Start({.shards = 1, .network = true});
+  Fill(1);
+  constexpr int64_t kFilterBytes = 100'000;
+  const int64_t before = cluster_->network().Passed("p1", "s1-a");
+  cluster_->network().Block("s1-a", "p1");
+  auto reader = Begin();
+  std::jthread statement([&] {
+    EXPECT_EQ(reader.Try(StrCat("{'find': 'c', 'filter': {'pad': {'$ne': '", std::string(kFilterBytes, 'x'), "'}}}")),
+              kNoSnapshot);
+  });
+  EXPECT_TRUE(testing::Await([&] { return cluster_->network().Passed("p1", "s1-a") > before + kFilterBytes; }));
+  EXPECT_EQ(cluster_->Terrane({"collection", "rename", "t.c", "t.d"}).exit, 0);
+  // This makes sure that the proxy knows the new name.
+  EXPECT_THAT(WireClient(Address()).Run("{'listCollections': 1, 'nameOnly': true}"), HasSubstr("'name': 'd'"));
+  cluster_->network().Heal();
+}
+
+TEST_F(DriverTransactionsTest, SendsTheUpdatesOfABulkTogetherDespiteAUniqueIndex) {
+  Start({.shards = 1, .network = true});
+  constexpr int kDocuments = 300;
+  Fill(kDocuments);
+  Do("{'createIndexes': 'c', 'indexes': [{'key': {'n': 1}, 'unique': true}]}");
+  const auto updating = [](const std::vector<std::pair<int, int>>& changes) {
+    std::string updates;
+    for (const auto& [id, n] : changes)
+      updates += StrCat(updates.empty() ? "" : ", ", "{'q': {'_id': ", id, "}, 'u': {'$set': {'n': ", n, "}}}");
+    return StrCat("{'update': 'c', 'updates': [", updates, "]}");
+  };
+  // Each document takes the value that the one before it has just freed.
+  std::vector<std::pair<int, int>> shifts;
+  shifts.reserve(kDocuments);
+  for (int id = 0; id < kDocuments; ++id) shifts.emplace_back(id, 1 - id);
+  const int64_t before = cluster_->network().Passed("p1", "s1-a");
+  auto shift = Begin();
+  EXPECT_EQ(shift.Try(updating(shifts)), "ok");
+  EXPECT_EQ(shift.Commit(), "ok");
+  EXPECT_LT(cluster_->network().Passed("p1", "s1-a") - before, 1000 * kDocuments);
+  // The value of document 1 becomes free too late for document 0.
+  EXPECT_THAT(Json(Begin().Call(updating({{5, 50}, {6, 60}, {0, 0}, {1, 70}}))),
+              HasSubstr("'writeErrors': [{'index': 2, 'code': 11000"));
+  EXPECT_EQ(cluster_->Terrane({"check"}).exit, 0);
+}
+
+TEST_F(DriverTransactionsTest, GivesNoRecoveryTokenBeforeTheFirstChange) {
+  Start();
+  Fill(1);
+  auto transaction = Begin();
+  EXPECT_FALSE(FindDirect(transaction.Call("{'find': 'c'}"), "recoveryToken"));
+  EXPECT_TRUE(FindDirect(transaction.Call(Setting(0, 1)), "recoveryToken"));
 }
 
 }  // namespace
