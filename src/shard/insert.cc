@@ -1,5 +1,5 @@
 // Inserts documents of one chunk.
-#include "absl/container/flat_hash_set.h"
+#include "absl/container/flat_hash_map.h"
 #include "common/status.h"
 #include "document/limits.h"
 #include "rpc/status.h"
@@ -75,7 +75,7 @@ class InsertOperation : public WriteOperation {
   // Sets the outcomes that are known without a log entry: repeated and duplicate documents. Adds entries for the
   // others.
   absl::Status Decide(const storage::ReadView& view, std::vector<v1::ShardEntry>* entries) {
-    absl::flat_hash_set<std::pair<std::string_view, std::string_view>> seen;
+    absl::flat_hash_map<std::pair<std::string_view, std::string_view>, int> seen;  // the last document with each key
     seen.reserve(static_cast<size_t>(request_.documents_size()));
     std::vector<storage::ReadView::DocumentName> names;
     names.reserve(static_cast<size_t>(request_.documents_size()));
@@ -100,16 +100,19 @@ class InsertOperation : public WriteOperation {
           continue;
         }
       }
-      if (there[static_cast<size_t>(i)] || !seen.emplace(document.shard_key(), document.id()).second) {
-        outcome->set_code(static_cast<int32_t>(absl::StatusCode::kAlreadyExists));
-        outcome->set_message("a document with this _id under this shard key is there already");
-        outcome->mutable_detail()->set_reason(v1::ErrorDetail::DUPLICATE_KEY);
+      if (there[static_cast<size_t>(i)]) {
+        SetDuplicateId(outcome);
         continue;
       }
       if (const absl::Status bad = CheckIndexable(indexes.get(), document.document()); !bad.ok()) {
         outcome->set_code(static_cast<int32_t>(bad.code()));
         outcome->set_message(std::string(MessageOf(bad)));
         outcome->mutable_detail()->set_reason(v1::ErrorDetail::NOT_INDEXABLE);
+        continue;
+      }
+      if (const auto [last, is_new] = seen.try_emplace({document.shard_key(), document.id()}, i); !is_new) {
+        SetDuplicateId(outcome);
+        if (call_.statement == nullptr) next_with_key_[std::exchange(last->second, i)] = i;
         continue;
       }
       if (entries->empty() || each_alone || entry_bytes + document.document().size() > kMaxEntryBytes) {
@@ -122,6 +125,12 @@ class InsertOperation : public WriteOperation {
       entry_of_.back().push_back(i);
     }
     return absl::OkStatus();
+  }
+
+  static void SetDuplicateId(v1::WriteOutcome* outcome) {
+    outcome->set_code(static_cast<int32_t>(absl::StatusCode::kAlreadyExists));
+    outcome->set_message("a document with this _id under this shard key is there already");
+    outcome->mutable_detail()->set_reason(v1::ErrorDetail::DUPLICATE_KEY);
   }
 
   // Adds the document with this index to an entry.
@@ -142,12 +151,12 @@ class InsertOperation : public WriteOperation {
   }
 
   void Applied(const std::vector<ProposeResult>& results) {
-    std::vector<int> refused_together;
+    std::vector<int> to_send;
     for (size_t i = 0; i < results.size(); ++i) {
       const absl::Status status = core_.proposer->StatusOf(results[i]);
       const bool duplicate = absl::IsAlreadyExists(status);  // a unique index has refused the entry
       if (duplicate && entry_of_[i].size() > 1) {
-        refused_together.insert(refused_together.end(), entry_of_[i].begin(), entry_of_[i].end());
+        to_send.insert(to_send.end(), entry_of_[i].begin(), entry_of_[i].end());
         continue;
       }
       any_applied_ = any_applied_ || status.ok() || duplicate;
@@ -158,16 +167,20 @@ class InsertOperation : public WriteOperation {
         outcome->set_code(static_cast<int32_t>(status.code()));
         outcome->set_message(std::string(MessageOf(status)));
         if (auto detail = rpc::DetailOf(status)) *outcome->mutable_detail() = *std::move(detail);
+        if (const auto next = next_with_key_.find(document); duplicate && next != next_with_key_.end()) {
+          response_.mutable_outcomes(next->second)->Clear();
+          to_send.push_back(next->second);
+        }
       }
     }
-    if (!refused_together.empty()) return SendEachAlone(refused_together);
+    if (!to_send.empty()) return SendEachAlone(to_send);
     // The call fails only if no entry is known to be applied. Otherwise it succeeds, and each document has its own
     // outcome.
     Finish(any_applied_ ? absl::OkStatus() : first_error_);
   }
 
-  // A unique index was built after Decide, and has refused these documents because of one of them. The documents are
-  // still latched, so what Decide has found out about them holds.
+  // A unique index was built after Decide, and has refused these documents because of one of them. Or it has
+  // refused the earlier documents with their keys. The documents are still latched, so what Decide has found out holds.
   void SendEachAlone(const std::vector<int>& documents) {
     std::vector<v1::ShardEntry> entries;
     entry_of_.clear();
@@ -184,6 +197,8 @@ class InsertOperation : public WriteOperation {
   Term term_;
   std::vector<std::string_view> keys_;      // of the documents
   std::vector<std::vector<int>> entry_of_;  // for each entry, the indexes of its documents
+  // For a document, the next one with its key. That is a duplicate only if the earlier one is stored.
+  absl::flat_hash_map<int, int> next_with_key_;
   bool any_applied_ = false;
   absl::Status first_error_;
 };
