@@ -56,6 +56,32 @@ bool CountsEverything(std::string_view stages) {
   return stages == ArrayBuilder().Add(Object("$match", Builder())).Add(Object("$group", group)).Finish();
 }
 
+// The find that does the same as stages of the form [$match] $sort [$skip] [$limit]. It can read the order of an index.
+std::optional<v1::FindRequest> AsSortedFind(const Command& command, std::string_view stages) {
+  const Fields elements(stages);
+  auto next = elements.begin();
+  const auto take = [&](std::string_view name) -> std::optional<ValueView> {
+    if (next == elements.end()) return std::nullopt;
+    const std::optional<ValueView> operand = FindDirect(next->value.AsDocument(), name);
+    if (operand) ++next;
+    return operand;
+  };
+  const auto filter = take("$match");
+  const auto sort = take("$sort");
+  const auto skip = take("$skip");
+  const auto limit = take("$limit");
+  // The errors of a wrong pipeline name the stage.
+  if (!sort || next != elements.end() || !query::Pipeline::Parse(stages, /*now_ms=*/1).ok()) return std::nullopt;
+  v1::FindRequest find;
+  find.set_collection(command.collection);
+  if (filter) find.set_filter(std::string(filter->AsDocument()));
+  find.set_sort(std::string(sort->AsDocument()));
+  if (skip) find.set_skip(skip->ToInt64().value_or(0));
+  if (limit) find.set_limit(limit->ToInt64().value_or(0));
+  *find.mutable_read() = command.read;
+  return find;
+}
+
 }  // namespace
 
 Task Aggregate(Command& command) {
@@ -90,6 +116,8 @@ Task Aggregate(Command& command) {
     int64_t count = 0;
     TERRANE_CO_RETURN_IF_ERROR(co_await CountMatches(command, v1::FindRequest::default_instance(), &count));
     if (count > 0) documents.push_back(Object("_id", 1).Append("n", Narrow(count)).Finish());
+  } else if (const std::optional<v1::FindRequest> find = AsSortedFind(command, *stages)) {
+    co_return co_await AnswerWithFind(command, *find, options);
   } else {
     co_return co_await AnswerWithPipeline(command, *stages, options);
   }

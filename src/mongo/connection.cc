@@ -110,20 +110,27 @@ class Connection final : public frames::Loop::Watcher,
     }
   }
 
+  // Reads are refused at the limit of the budget. Other answers, such as that of a findAndModify, come too late for that.
+  void KeepOutput() {
+    if (std::exchange(output_waits_, true)) return;
+    output_memory_.Force(static_cast<int64_t>(output_.size()));
+    if (output_.size() > kOwnBytes && shared_.answer_memory.used() > 2 * shared_.answer_memory.limit())
+      Refuse(absl::ResourceExhaustedError("too many large answers wait for their clients"));
+  }
+
   // Returns whether the whole answer has left.
   bool Write() {
     while (sent_ < output_.size()) {
       const int sent = stream_->Write(std::string_view(output_).substr(sent_));
       if (sent < 0) Leave();
-      if (sent <= 0) {
-        output_memory_.Force(static_cast<int64_t>(output_.size()));
-        return false;
-      }
+      if (sent == 0) KeepOutput();
+      if (sent <= 0) return false;
       sent_ += static_cast<size_t>(sent);
       shared_.bytes_out.fetch_add(sent, std::memory_order_relaxed);
     }
     std::string().swap(output_);
     output_memory_.Force(0);
+    output_waits_ = false;
     sent_ = 0;
     return true;
   }
@@ -208,6 +215,7 @@ class Connection final : public frames::Loop::Watcher,
 
   std::string output_;  // one answer
   size_t sent_ = 0;
+  bool output_waits_ = false;  // and output_memory_ counts it
   Budget::Share output_memory_{&shared_.answer_memory};
   uint32_t answers_ = 0;
 };

@@ -51,7 +51,8 @@ std::vector<std::string> FailedAttempts(const Indexes& present, const Indexes& w
 Task Register(Command& command, const Indexes& present, Indexes& wanted, std::vector<std::string>* added) {
   for (v1::Index& index : wanted) {
     const v1::Index* const namesake = IndexNamed(present, index.name());
-    if (namesake != nullptr && SpecOf(*namesake) == SpecOf(index)) continue;
+    // Drivers differ in the types of numbers in a filter.
+    if (namesake != nullptr && SameKey(SpecOf(*namesake), SpecOf(index))) continue;
     if (namesake != nullptr) {
       const bool same_entries = SameKey(namesake->key(), index.key()) && namesake->unique() == index.unique() &&
                                 namesake->sparse() == index.sparse() && namesake->filter() == index.filter();

@@ -66,17 +66,22 @@ Task AwaitPage(Command& command, Cursor* cursor) {
   co_return status;
 }
 
+constexpr size_t kSmallBatchBytes = size_t{256} << 10;
+
+// Takes the memory for an answer of this size, unless the answer is small.
+absl::Status ReserveAnswer(size_t bytes, Budget::Share* memory) {
+  if (bytes <= 2 * kSmallBatchBytes || memory->Resize(static_cast<int64_t>(bytes))) return absl::OkStatus();
+  return Error(Code::kExceededMemoryLimit, "too many large answers wait for their clients; try again later");
+}
+
 // Leaves cursor->results null if the batch is the last one.
 Task FillBatch(Command& command, Cursor* cursor, Batch* batch) {
-  constexpr size_t kSmallBatchBytes = size_t{256} << 10;
   Budget& budget = command.shared.answer_memory;
   Budget::Share memory(&budget);
   while (true) {
     if (batch->may_be_short && budget.used() > budget.limit() / 2) batch->most_bytes = kSmallBatchBytes;
     const absl::StatusOr<Results::Filled> filled = cursor->results->Fill(batch);
-    if (batch->bytes > 2 * kSmallBatchBytes && !memory.Resize(static_cast<int64_t>(batch->bytes))) {
-      co_return Error(Code::kExceededMemoryLimit, "too many large answers wait for their clients; try again later");
-    }
+    TERRANE_CO_RETURN_IF_ERROR(ReserveAnswer(batch->bytes, &memory));
     if (!filled.ok() || *filled == Results::Filled::kFull) co_return filled.status();
     if (*filled == Results::Filled::kWaiting) {
       TERRANE_CO_RETURN_IF_ERROR(co_await AwaitPage(command, cursor));
@@ -164,6 +169,8 @@ Task AnswerWithFirstMatch(Command& command, const v1::FindRequest& find) {
     const absl::Status status = co_await command.Call(&proxy::DocumentHandlers::FindOne, request, &response);
     if (!status.ok() && !WasReplaced(command, status)) co_return status;
     if (status.ok() && response.resume_token().empty()) {
+      Budget::Share memory(&command.shared.answer_memory);
+      TERRANE_CO_RETURN_IF_ERROR(ReserveAnswer(response.document().size(), &memory));
       Documents found;
       if (response.found()) found.push_back(std::move(*response.mutable_document()));
       AppendBatch(command, "firstBatch", found, 0);

@@ -85,7 +85,8 @@ TEST_F(GatewayTest, EndsACursorWithAnErrorWhenItsCollectionIsDropped) {
 TEST_F(GatewayTest, LimitsTheMemoryOfAllSortsTogether) {
   Start({.shards = 1, .flags = {{local_cluster::Role::kProxy, {"--max-pipeline-bytes=12MiB"}}}});
   Fill(800, 10'000);
-  const std::string sort = "{'aggregate': 'c', 'pipeline': [{'$sort': {'n': 1}}], 'cursor': {'batchSize': 1}}";
+  const std::string sort =
+      "{'aggregate': 'c', 'pipeline': [{'$sort': {'n': 1}}, {'$unset': 'n'}], 'cursor': {'batchSize': 1}}";
   const int64_t cursor = NumberAt(client_->Call(sort), "cursor.id");
   ASSERT_GT(cursor, 0);
   EXPECT_THAT(Run(sort), AllOf(HasSubstr("'code': 146"), HasSubstr("max-pipeline-bytes")));

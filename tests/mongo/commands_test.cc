@@ -209,6 +209,41 @@ TEST(ManualTest, NamesEveryCommand) {
   for (const std::string_view name : CommandNames()) EXPECT_NE(page.find(StrCat("`", name, "`")), page.npos) << name;
 }
 
+TEST_F(GatewayTest, StoresALaterDocumentWithTheIdOfOneThatAnIndexHasRefused) {
+  Start();
+  Do("{'insert': 'c', 'documents': [{'_id': 0, 'a': 1}]}");
+  Do("{'createIndexes': 'c', 'indexes': [{'key': {'a': 1}, 'unique': true}, {'key': {'x': 1, 'y': 1}}]}");
+  const std::string answer = client_->Call(
+      "{'insert': 'c', 'ordered': false, 'documents': [{'_id': 1, 'a': 1}, {'_id': 1, 'a': 1}, {'_id': 1, 'a': 2}, "
+      "{'_id': 1, 'a': 3}, {'_id': 2, 'x': [1], 'y': [1]}, {'_id': 2, 'a': 4}]}");
+  EXPECT_EQ(NumberAt(answer, "n"), 2) << Json(answer);
+  EXPECT_THAT(Run("{'find': 'c'}"), HasSubstr("[{'_id': 0, 'a': 1}, {'_id': 1, 'a': 2}, {'_id': 2, 'a': 4}]"));
+}
+
+TEST_F(GatewayTest, TakesAnIndexForTheSameWhenItsFilterHasOtherTypesOfNumbers) {
+  Start();
+  for (const char* one : {"1", "1.0"})
+    Do(StrCat("{'createIndexes': 'c', 'indexes': [{'key': {'a': 1}, 'name': 'a', 'partialFilterExpression': {'b': ",
+              one, "}}]}"));
+}
+
+TEST_F(GatewayTest, SortsAPipelineWithoutMemoryWhenTheDocumentsAreStoredInItsOrder) {
+  Start();
+  for (int id = 0; id < 9; ++id) {
+    const std::string document = Object("_id", id).Append("pad", std::string(15'000'000, 'x')).Finish();
+    client_->Send(OpMsg(CommandSection(Bson("{'insert': 'c'}")) + SequenceSection("documents", document)));
+    ASSERT_EQ(NumberAt(client_->Receive().value_or(""), "n"), 1);
+  }
+  const std::string answer = client_->Call(
+      "{'aggregate': 'c', 'pipeline': [{'$match': {'_id': {'$lt': 8}}}, {'$sort': {'_id': -1}}, {'$skip': 1}], "
+      "'cursor': {}}");
+  const std::optional<ValueView> batch = document::FindField(answer, "cursor.firstBatch");
+  ASSERT_TRUE(batch) << Json(answer);
+  EXPECT_EQ(NumberAt(batch->AsDocument(), "0._id"), 6);
+  EXPECT_THAT(Run("{'aggregate': 'c', 'pipeline': [{'$sort': {'_id': 1}}, {'$limit': 0}]}"),
+              HasSubstr("stage 2, $limit"));
+}
+
 }  // namespace
 
 }  // namespace terrane::mongo

@@ -142,6 +142,19 @@ TEST(MongoPortTest, StopsCleanlyWithOpenCursorsAndRunningWrites) {
   EXPECT_GE(NumberAt(WireClient(address()).Call("{'count': 'c'}"), "n"), acknowledged);
 }
 
+TEST_F(GatewayTest, LimitsTheSingleDocumentsThatClientsDoNotRead) {
+  Start();
+  Fill(1, 15'000'000);
+  const std::string find = "{'find': 'c', 'filter': {'_id': 0}, 'limit': 1}";
+  std::list<WireClient> clients;
+  while (NumberAt(client_->Call(find), "code") != 146) {
+    ASSERT_LT(clients.size(), 60);
+    clients.emplace_back(Address()).Send(OpMsg(CommandSection(Bson(find))));
+  }
+  clients.clear();
+  EXPECT_TRUE(testing::Await([&] { return NumberAt(client_->Call(find), "ok") == 1; }));
+}
+
 }  // namespace
 
 }  // namespace terrane::mongo
