@@ -11,3 +11,4 @@ add_test(NAME build.WrongArrowsFail
          COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/wrong_arrows.py ${CMAKE_CXX_COMPILER} ${CMAKE_SOURCE_DIR}
                  ${include_dir})
 set_tests_properties(build.WrongArrowsFail PROPERTIES TIMEOUT 300)
+add_test(NAME build.PlantedMistakesFitTheCode COMMAND ${CMAKE_SOURCE_DIR}/tests/mutation/patches_apply.sh)
