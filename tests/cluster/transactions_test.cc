@@ -1,5 +1,6 @@
 // Transactions of the C++ client and `terrane apply`, on real processes.
 #include <gmock/gmock.h>
+#include <grpcpp/channel.h>
 #include <gtest/gtest.h>
 
 #include <thread>

@@ -230,7 +230,7 @@ TEST_F(GatewayTest, TakesAnIndexForTheSameWhenItsFilterHasOtherTypesOfNumbers) {
 TEST_F(GatewayTest, SortsAPipelineWithoutMemoryWhenTheDocumentsAreStoredInItsOrder) {
   Start();
   for (int id = 0; id < 9; ++id) {
-    const std::string document = Object("_id", id).Append("pad", std::string(15'000'000, 'x')).Finish();
+    const std::string document = Object("_id", id).Append("pad", std::string(size_t{15} << 20, 'x')).Finish();
     client_->Send(OpMsg(CommandSection(Bson("{'insert': 'c'}")) + SequenceSection("documents", document)));
     ASSERT_EQ(NumberAt(client_->Receive().value_or(""), "n"), 1);
   }
