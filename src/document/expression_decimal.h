@@ -21,7 +21,7 @@ Decimal128 Divide(Decimal128 dividend, Decimal128 divisor);
 Decimal128 Remainder(Decimal128 dividend, Decimal128 divisor);
 
 enum class Rounding { kHalfEven, kDown, kFloor, kCeiling };
-// Removes the digits after `place` decimal places; with a negative place also those before the point.
+// Removes the digits after `place` decimal places; with a negative place also those before the point. Pads with 0.
 Decimal128 RoundTo(Decimal128 value, int place, Rounding rounding);
 
 Decimal128 TimesTenTo(Decimal128 value, int exponent);

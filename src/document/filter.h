@@ -36,7 +36,7 @@ struct FieldCondition {
   enum class Op { kEqual, kGreater, kGreaterOrEqual, kLess, kLessOrEqual, kIn };
   std::string path;
   Op op;
-  std::vector<Value> values;  // one value; for kIn any number, with the meaning of $in
+  std::vector<Value> values;  // one value; for kIn any number, as in $in: a regular expression matches strings
 };
 
 class Filter {

@@ -31,7 +31,7 @@ class SortOrder {
   };
 
   // `bson` is {a: 1, "b.c": -1}. kInvalidArgument names the field: there is no field or more than 32, a value is neither
-  // 1 nor -1, a part of a path is empty or begins with $, or a path is there twice.
+  // 1 nor -1, a part of a path is empty or reserved (reference.h), or a path is there twice.
   static absl::StatusOr<SortOrder> Parse(std::string_view bson);
   SortOrder() = default;
   explicit SortOrder(std::vector<Part> parts) : parts_(std::move(parts)) {}

@@ -48,7 +48,7 @@ struct PathNode {
   std::map<std::string_view, std::unique_ptr<PathNode>, PathPartLess> children;
 };
 
-// kInvalidArgument: a part of the path is empty or begins with $. With `positional`, $, $[] and $[name] are allowed
+// kInvalidArgument: a part is empty, or the first begins with $. With `positional`, $, $[] and $[name] are allowed
 // after the first part, but $ only once and before the others.
 absl::Status CheckUpdatePath(std::string_view op, std::string_view path, bool positional);
 

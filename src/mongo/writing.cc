@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "document/reference.h"
 #include "document/update_request.h"
 #include "mongo/admin.h"
 #include "rpc/part_status.h"
@@ -33,7 +34,7 @@ absl::Status CheckId(const Statement& statement) {
   const std::optional<ValueView> id = FindDirect(statement.insert(), "_id");
   if (!id || id->type() != Type::kDocument) return absl::OkStatus();
   for (const Field& field : Fields(id->AsDocument())) {
-    if (!field.name.starts_with('$') || field.name == "$ref" || field.name == "$id" || field.name == "$db") continue;
+    if (!field.name.starts_with('$') || document::IsFieldOfReference(field.name)) continue;
     return Error(Code::kDollarPrefixedFieldName, "_id fields may not contain '$'-prefixed fields: ", field.name);
   }
   return absl::OkStatus();
