@@ -23,6 +23,7 @@ constexpr int kManyDocuments = 60'000;
 class ChangeManyTest : public ::testing::Test {
  protected:
   void Start(MiniClusterOptions options) {
+    options.disk_faults = true;
     auto cluster = MiniCluster::Start(std::move(options));
     ASSERT_TRUE(cluster.ok()) << cluster.status();
     cluster_ = *std::move(cluster);
@@ -38,6 +39,14 @@ class ChangeManyTest : public ::testing::Test {
       ASSERT_TRUE(inserted.ok()) << inserted.status();
       ASSERT_TRUE(inserted->errors.empty());
       batch.clear();
+    }
+  }
+
+  // A statement needs at least 30 syncs, one after the other. With slow disks it has several steps on any machine.
+  void SetSlowDisks(bool slow) {
+    for (const local_cluster::ProcessInfo& info : cluster_->processes().Processes()) {
+      if (info.process.role != local_cluster::Role::kShard) continue;
+      cluster_->disk(info.process.name).Set(slow ? "sync log delay 100ms" : "");
     }
   }
 
@@ -111,9 +120,11 @@ TEST_F(ChangeManyTest, T21_CountsEachDocumentOnceDespiteFailoverSplitAndMove) {
       }
       case 2:
         kill("p1");
+        SetSlowDisks(false);
         break;
     }
   };
+  SetSlowDisks(true);
   const auto updated = cluster_->client().UpdateMany(kCollection, "", Json("{\"$inc\": {\"n\": 1}}"),
                                                      {.idle_deadline = milliseconds(30'000), .progress = trouble});
   for (std::thread& killer : killers) killer.join();
@@ -140,21 +151,25 @@ TEST_F(ChangeManyTest, T21_RepeatsKilledCommandsAndResumesInterruptedOnes) {
                                            "--multi",
                                            "--retry-id",
                                            "f47ac10b-58cc-4372-a567-0e02b2c3d479"};
+  SetSlowDisks(true);
   const local_cluster::ProcessId lost = Begin(update);
   ASSERT_TRUE(Await([&] { return Count("{\"n\": 1}") > 0; }));
   local_cluster::Signal(lost, SIGKILL);
   ASSERT_TRUE(local_cluster::WaitForEnd(lost, milliseconds(10'000)));
   EXPECT_LT(Count("{\"n\": 1}"), kManyDocuments) << "it was done before it was killed";
+  SetSlowDisks(false);
   const local_cluster::ProcessId repeated = Begin(update);
   ASSERT_TRUE(local_cluster::WaitForEnd(repeated, milliseconds(60'000)));
   EXPECT_EQ(local_cluster::ExitCodeOf(repeated), 0) << ReadWholeFile(Output()).value();
   EXPECT_EQ(Count("{\"n\": 1}"), kManyDocuments);
 
   std::filesystem::remove(Output());
+  SetSlowDisks(true);
   const local_cluster::ProcessId interrupted = Begin({"delete", kCollection, "{\"n\": 1}", "--multi"});
   ASSERT_TRUE(Await([&] { return Count("{}") < kManyDocuments; }));
   local_cluster::Signal(interrupted, SIGINT);
   ASSERT_TRUE(local_cluster::WaitForEnd(interrupted, milliseconds(10'000)));
+  SetSlowDisks(false);
   EXPECT_EQ(local_cluster::ExitCodeOf(interrupted), 128 + SIGINT);
   const std::string said = ReadWholeFile(Output()).value();
   EXPECT_THAT(said, ::testing::ContainsRegex("error: interrupted\n[0-9]+ documents were deleted."));
