@@ -32,6 +32,8 @@ constexpr Section kSections[] = {
     {"pauses", BenchPauses},
     {"failover", BenchFailover},
     {"idle", BenchIdle},
+    {"security", BenchSecurity},
+    {"overload", BenchOverload},
     {"peers", BenchPeers, true},
     {"queries", BenchQueries, true},
     {"transactions", BenchTransactions, true},
@@ -64,9 +66,10 @@ int Main(int argc, char** argv) {
   CommandLine command_line("terrane-bench", "Measures Terrane against limits that are measured in the same run.",
                            VersionLine("terrane-bench"));
   command_line.Add("quick", &options.quick, "short runs, to see that everything works");
-  command_line.Add("sections", &names,
-                   "only these: requests, slow-syncs, replicas, raft-host, move, pauses, failover, idle, peers, "
-                   "queries, transactions");
+  command_line.Add(
+      "sections", &names,
+      "only these: requests, slow-syncs, replicas, raft-host, move, pauses, failover, idle, security, overload, peers, "
+      "queries, transactions");
   command_line.Add(
       "peers", &peers,
       "also the sections peers, queries and transactions, which measure other databases beside Terrane; `./dev bench` "

@@ -51,6 +51,10 @@ absl::Status BenchPauses(const BenchOptions& options, Table* table);
 absl::Status BenchFailover(const BenchOptions& options, Table* table);
 // CPU and memory of an idle cluster of three shards.
 absl::Status BenchIdle(const BenchOptions& options, Table* table);
+// Point reads and durable writes through the proxy with TLS, and with TLS and users, against a cluster without both.
+absl::Status BenchSecurity(const BenchOptions& options, Table* table);
+// `terrane serve` on one core gets three times the reads, and then the writes, that it can serve.
+absl::Status BenchOverload(const BenchOptions& options, Table* table);
 // Point reads and durable writes of Terrane, PostgreSQL and bare echoes, at 1, 16 and 64 clients, and the import of a file
 // beside COPY. In peers/; the program without that folder only returns an error.
 absl::Status BenchPeers(const BenchOptions& options, Table* table);

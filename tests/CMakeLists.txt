@@ -1,11 +1,11 @@
 add_subdirectory(support)
-foreach(name support_test common document query routing frames rpc raft replication storage ownership transfer shard
+foreach(name support_test common document query routing frames rpc access web raft replication storage ownership transfer shard
              migration metadata proxy mongo client local_cluster node formats tools)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${name}/CMakeLists.txt)
     add_subdirectory(${name})
   endif()
 endforeach()
-foreach(name fuzz simulation cluster build lint clients drivers import_from packaging docs)
+foreach(name fuzz simulation cluster build lint clients drivers production import_from packaging docs)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${name}/CMakeLists.txt)
     add_subdirectory(${name})
   endif()

@@ -15,6 +15,12 @@ constexpr std::chrono::milliseconds kLookForCancel{100};
 // How often a proxy that has never answered is examined, and how long that may take if the proxy does not answer.
 constexpr std::chrono::seconds kExamination(1);
 
+// Whether the request has certainly had no effect, so that even one without a RetryId can be sent again.
+bool WasNotBegun(const absl::Status& status) {
+  return rpc::NothingWasSent(status) || absl::IsUnauthenticated(status) ||
+         rpc::ReasonOf(status) == v1::ErrorDetail::OVERLOADED;
+}
+
 }  // namespace
 
 CancelWatch::CancelWatch(Timer* timer, grpc::ClientContext* context, const std::function<bool()>& cancelled) {
@@ -41,11 +47,19 @@ void CancelWatch::Look(Timer* timer, const std::shared_ptr<State>& state) {
 }
 
 Caller::Caller(const Options& options)
-    : deadline_(options.deadline), absent_patience_(options.absent_patience), tls_(TlsOf(options)) {
+    : deadline_(options.deadline),
+      absent_patience_(options.absent_patience),
+      tls_(TlsOf(options)),
+      login_(options.user.empty() ? nullptr : std::make_shared<Login>(options.user, options.password)) {
   rpc::ChannelOptions channel_options;
   channel_options.tls = tls_;
   channel_options.reads_always = false;
   channel_options.hybrid_clock = &hybrid_;
+  channel_options.add_headers = [login = login_, is_node = options.is_node](auto* headers) {
+    if (is_node) headers->emplace(rpc::kNodeKey, "1");
+    if (const auto token = login == nullptr ? nullptr : login->token())
+      headers->emplace(rpc::kAuthorizationKey, StrCat(rpc::kBearer, *token));
+  };
   const absl::StatusOr<std::shared_ptr<const frames::Tls>> tls = rpc::TlsOfClient(tls_);
   for (const std::string& endpoint : options.proxies) {
     proxies_.push_back(std::make_unique<Proxy>());
@@ -67,12 +81,52 @@ size_t Caller::ChooseProxy(MonotonicTime deadline) {
     NextProxy(proxy);
     proxy = current_.load(std::memory_order_relaxed);
   }
+  // A silent proxy must leave time for the next one.
+  if (login_ != nullptr) login_->Renew(Of(proxy).channel.get(), AttemptEnd(deadline, 0));
   return proxy;
+}
+
+absl::Status Caller::Send(const InFrame& in_frame, const ByGrpc& by_grpc, const CallOptions& options, Repeat repeat,
+                          bool* received) {
+  const MonotonicTime begun = Clock::System()->Now();
+  const MonotonicTime deadline = begun + DeadlineOf(options);
+  Attempts attempts(this);
+  size_t late = 0;
+  while (true) {
+    const size_t proxy = ChooseProxy(deadline);
+    const MonotonicTime end = repeat == Repeat::kWhenSilent ? AttemptEnd(deadline, late) : deadline;
+    bool cancelled_here = false;
+    std::optional<absl::Status> answer = in_frame ? in_frame(proxy, end, &cancelled_here) : std::nullopt;
+    if (!answer) {
+      grpc::ClientContext context;
+      context.set_deadline(rpc::SystemDeadline(end));
+      std::optional<CancelWatch> watch;
+      if (options.cancelled) watch.emplace(timer(), &context, options.cancelled);
+      answer = rpc::FromGrpc(by_grpc(Channel(proxy), &context));
+      cancelled_here = watch && watch->has_cancelled();
+      watch.reset();
+      NoteResent(context);
+    }
+    if (answer->ok()) return absl::OkStatus();
+    const absl::Status status = cancelled_here ? *answer : ErrorOfProxy(*std::move(answer));
+    if (received != nullptr && !WasNotBegun(status)) *received = true;
+    const bool forgotten = received != nullptr && *received && Clock::System()->Now() - begun > rpc::kRetryIdProtects;
+    const bool timed_out = absl::IsDeadlineExceeded(status) && end < deadline;
+    if (attempts.Again(status, proxy, deadline, repeat != Repeat::kNever && !forgotten, timed_out)) {
+      late += timed_out ? 1 : 0;
+      continue;
+    }
+    // OVERLOADED would say that nothing has happened, but an earlier attempt may have been carried out.
+    const bool unknown =
+        received != nullptr && *received && rpc::ReasonOf(attempts.error()) == v1::ErrorDetail::OVERLOADED;
+    return unknown ? rpc::WithReason(attempts.error(), v1::ErrorDetail::OUTCOME_UNKNOWN) : attempts.error();
+  }
 }
 
 absl::Status Caller::NoteStatus(const absl::Status& status, size_t index) {
   Proxy& proxy = *proxies_[index % proxies_.size()];
   const std::string name = "proxy " + proxy.endpoint;
+  if (absl::IsUnauthenticated(status) && login_ != nullptr) return login_->Explain(status);
   if (absl::IsUnimplemented(status) && status.message().empty()) {
     return absl::UnimplementedError(name + " does not know this request: it is not a proxy, or its version is too old");
   }
@@ -122,7 +176,8 @@ bool Attempts::Again(const absl::Status& answer, size_t proxy, MonotonicTime dea
   const absl::Status status = caller_.NoteStatus(answer, proxy);
   error_ = GivenUp(status);
   absent_ = absent_ && rpc::NobodyListens(answer);
-  const bool helps = rpc::NothingWasSent(answer) || (repeatable && (absl::IsUnavailable(answer) || timed_out));
+  const bool helps =
+      WasNotBegun(answer) ? !absl::IsUnauthenticated(status) : repeatable && (absl::IsUnavailable(answer) || timed_out);
   if (!helps) return false;
   if (const absl::Status hopeless = caller_.Hopeless(); !hopeless.ok()) {
     error_ = hopeless;

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "client/client.h"
+#include "client/login.h"
 #include "common/clock.h"
 #include "common/hybrid_clock.h"
 #include "common/timer.h"
@@ -82,7 +83,8 @@ class Caller {
     return rpc::BoundedWait(options.deadline.value_or(deadline_));
   }
   // Returns the proxy for the next call. This is the same one as before, unless it has not answered or NextProxy was
-  // called for it. If there are several proxies, looks for a connected one, until `deadline` at the latest.
+  // called for it. If there are several proxies, looks for a connected one, until `deadline` at the latest. Logs in
+  // there if that is due.
   size_t ChooseProxy(MonotonicTime deadline);
   std::shared_ptr<grpc::Channel> Channel(size_t proxy) const { return Of(proxy).channel; }
   size_t CurrentProxy() const { return current_.load(std::memory_order_relaxed); }
@@ -103,6 +105,12 @@ class Caller {
                                                                                Response*),
                                 const Request& request, const CallOptions& options,
                                 Repeat repeat = Repeat::kWhenUnavailable, bool* received = nullptr);
+
+  // The same for a call that `by_grpc` makes. `in_frame` is as CallInFrame; null: the call has no frame.
+  using InFrame = std::function<std::optional<absl::Status>(size_t proxy, MonotonicTime end, bool* cancelled)>;
+  using ByGrpc = std::function<grpc::Status(const std::shared_ptr<grpc::Channel>&, grpc::ClientContext*)>;
+  absl::Status Send(const InFrame& in_frame, const ByGrpc& by_grpc, const CallOptions& options, Repeat repeat,
+                    bool* received = nullptr);
 
   // For the timeouts of streams and for cancellation. Created on first use.
   Timer* timer();
@@ -137,6 +145,7 @@ class Caller {
   const std::chrono::milliseconds deadline_;
   const std::optional<std::chrono::milliseconds> absent_patience_;
   const rpc::TlsFiles tls_;
+  const std::shared_ptr<Login> login_;  // null: the client has no user
   // Of the answers so far. With it a write gets a later time than all that this client has seen, at any proxy.
   HybridClock hybrid_{Clock::System()};
   std::vector<std::unique_ptr<Proxy>> proxies_;
@@ -179,7 +188,8 @@ std::optional<absl::Status> Caller::CallInFrame(size_t proxy, const Request& req
   frames::BlockingClient* const frames = Of(proxy).frames.get();
   if (frames == nullptr) return std::nullopt;
   std::optional<frames::BlockingClient::Answer> answer =
-      frames->Call(frames::kMethodOf<Request>, request, response, {end, &options.cancelled});
+      frames->Call(frames::kMethodOf<Request>, request, response,
+                   {end, &options.cancelled, login_ == nullptr ? nullptr : login_->token()});
   if (!answer) return std::nullopt;
   *cancelled = answer->cancelled;
   retries_ += answer->resent;
@@ -191,37 +201,16 @@ absl::StatusOr<Response> Caller::Call(grpc::Status (Service::StubInterface::*met
                                                                                      const Request&, Response*),
                                       const Request& request, const CallOptions& options, Repeat repeat,
                                       bool* received) {
-  const MonotonicTime begun = Clock::System()->Now();
-  const MonotonicTime deadline = begun + DeadlineOf(options);
-  Attempts attempts(this);
-  size_t late = 0;
-  while (true) {
-    const size_t proxy = ChooseProxy(deadline);
-    const MonotonicTime end = repeat == Repeat::kWhenSilent ? AttemptEnd(deadline, late) : deadline;
-    Response response;
-    bool cancelled_here = false;
-    std::optional<absl::Status> answer = CallInFrame(proxy, request, &response, end, options, &cancelled_here);
-    if (!answer) {
-      const std::unique_ptr<typename Service::Stub> stub = Service::NewStub(Channel(proxy));
-      grpc::ClientContext context;
-      context.set_deadline(rpc::SystemDeadline(end));
-      typename Service::StubInterface& interface = *stub;
-      std::optional<CancelWatch> watch;
-      if (options.cancelled) watch.emplace(timer(), &context, options.cancelled);
-      answer = rpc::FromGrpc((interface.*method)(&context, request, &response));
-      cancelled_here = watch && watch->has_cancelled();
-      watch.reset();
-      NoteResent(context);
-    }
-    if (answer->ok()) return response;
-    const absl::Status status = cancelled_here ? *answer : ErrorOfProxy(*std::move(answer));
-    if (received != nullptr && !rpc::NothingWasSent(status)) *received = true;
-    const bool forgotten = received != nullptr && *received && Clock::System()->Now() - begun > rpc::kRetryIdProtects;
-    const bool timed_out = absl::IsDeadlineExceeded(status) && end < deadline;
-    if (!attempts.Again(status, proxy, deadline, repeat != Repeat::kNever && !forgotten, timed_out))
-      return attempts.error();
-    if (timed_out) ++late;
-  }
+  Response response;
+  const auto in_frame = [&](size_t proxy, MonotonicTime end, bool* cancelled) {
+    return CallInFrame(proxy, request, &response, end, options, cancelled);
+  };
+  const auto by_grpc = [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext* context) {
+    const std::unique_ptr<typename Service::StubInterface> stub = Service::NewStub(channel);
+    return (stub.get()->*method)(context, request, &response);
+  };
+  TERRANE_RETURN_IF_ERROR(Send(std::cref(in_frame), std::cref(by_grpc), options, repeat, received));
+  return response;
 }
 
 }  // namespace terrane::client

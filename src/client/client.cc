@@ -8,6 +8,7 @@
 #include "client/steps.h"
 #include "client/transaction_calls.h"
 #include "common/endpoint.h"
+#include "rpc/any_method.h"
 #include "terrane/v1/cluster.grpc.pb.h"
 #include "terrane/v1/documents.grpc.pb.h"
 
@@ -330,6 +331,29 @@ class GrpcClient : public Client {
     });
   }
 
+  absl::Status Administer(const google::protobuf::Message& request, google::protobuf::Message* response,
+                          CallOptions options, bool once) override {
+    const std::unique_ptr<google::protobuf::Message> with_id(request.New());
+    with_id->CopyFrom(request);
+    rpc::FillRequestId(with_id.get());
+    const auto by_grpc = [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext* context) {
+      return rpc::CallMethod(channel.get(), context, *with_id, response);
+    };
+    return caller_.Send(nullptr, by_grpc, options, once ? Repeat::kNever : Repeat::kWhenUnavailable);
+  }
+
+  absl::Status ReadStream(const google::protobuf::Message& request, google::protobuf::Message* part,
+                          const std::function<absl::Status()>& take, CallOptions options) override {
+    absl::Status taken;
+    const auto by_grpc = [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext* context) {
+      const grpc::Status status =
+          rpc::ReadMethod(channel.get(), context, request, part, [&] { return (taken = take()).ok(); });
+      return taken.ok() ? status : grpc::Status::OK;
+    };
+    TERRANE_RETURN_IF_ERROR(caller_.Send(nullptr, by_grpc, options, Repeat::kNever));
+    return taken;
+  }
+
  private:
   // A change of collections, which takes effect once however often it is sent.
   template <typename Request, typename Response>
@@ -502,6 +526,14 @@ absl::StatusOr<v1::ApplyResponse> Client::Apply(const std::vector<v1::ApplyOpera
   return absl::UnimplementedError("this client has no Apply");
 }
 
+absl::Status Client::Administer(const google::protobuf::Message&, google::protobuf::Message*, CallOptions, bool) {
+  return absl::UnimplementedError("this client has no Administer");
+}
+absl::Status Client::ReadStream(const google::protobuf::Message&, google::protobuf::Message*,
+                                const std::function<absl::Status()>&, CallOptions) {
+  return absl::UnimplementedError("this client has no ReadStream");
+}
+
 absl::StatusOr<std::unique_ptr<Client>> Client::Connect(Options options) {
   std::vector<std::string> proxies;
   for (const std::string& list : options.proxies) {
@@ -512,6 +544,8 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Connect(Options options) {
   options.proxies = std::move(proxies);
   TERRANE_RETURN_IF_ERROR(rpc::ReadTls(TlsOf(options)).status());
   if (options.deadline <= std::chrono::milliseconds(0)) return InvalidArgument("the deadline must be positive");
+  if (options.user.empty() != options.password.empty())
+    return InvalidArgument("a login needs both a user and a password");
   return std::make_unique<GrpcClient>(options);
 }
 

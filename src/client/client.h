@@ -20,6 +20,8 @@
 //   kAlreadyExists
 //   kFailedPrecondition              the same, or waiting does not help to connect: a name does not resolve, only one
 //                                    side uses TLS, or one side does not accept the other's certificate
+//   kUnauthenticated,                the login has failed or is missing, or the user's roles do not allow the call
+//   kPermissionDenied
 //
 // Thread-safe. Calls block until the answer or the deadline. The client must outlive its cursors.
 #pragma once
@@ -52,6 +54,11 @@ struct Options {
   std::string tls_key_file{};
   // If set, calls give up after this time if all proxies refuse connections because they are not running.
   std::optional<std::chrono::milliseconds> absent_patience{};
+  // For a cluster with users, unless the certificate names one. The client logs in with SCRAM-SHA-256, so it never sends
+  // the password. A password that is not ASCII must be in the form that SASLprep gives it, which is mostly NFKC.
+  std::string user{};
+  std::string password{};
+  bool is_node = false;  // for Terrane's own nodes, which need no user
 };
 
 // Options of one call. Unset fields take the client's defaults.
@@ -316,6 +323,14 @@ class Client {
   // Runs the operations in their order as one transaction, in one call. ErrorDetail.operation names one that has failed.
   virtual absl::StatusOr<terrane::v1::ApplyResponse> Apply(const std::vector<terrane::v1::ApplyOperation>& operations,
                                                            CallOptions options = {});
+
+  // Calls the method of an admin service that takes this type of request, such as Users.Create (access.proto). A call with
+  // a `request_id` gets one if it is empty. It is repeated while the proxies are unavailable, unless `once` is set.
+  virtual absl::Status Administer(const google::protobuf::Message& request, google::protobuf::Message* response,
+                                  CallOptions options = {}, bool once = false);
+  // The same for a stream, which is not repeated. Reads each message into `part` and calls `take`, whose error ends the call.
+  virtual absl::Status ReadStream(const google::protobuf::Message& request, google::protobuf::Message* part,
+                                  const std::function<absl::Status()>& take, CallOptions options = {});
 };
 
 }  // namespace terrane::client

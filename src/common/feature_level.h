@@ -9,6 +9,7 @@
 //   level 3  collections that are not sharded, renaming, indexes; retry records with the answer of a find-and-modify, or of an
 //            operation that found nothing
 //   level 4  transactions
+//   level 5  users
 //
 // To add an entry: raise kFeatureLevel once in each version that adds any, and give the entry its level in LevelOf() of
 // shard/entry_level.h or metadata/command_level.h. New meaning is always a new kind of entry. A new field of an old kind
@@ -22,12 +23,14 @@
 
 namespace terrane {
 
-inline constexpr uint32_t kFeatureLevel = 4;
+inline constexpr uint32_t kFeatureLevel = 5;
 // Of programs that do not name a level.
 inline constexpr uint32_t kFirstFeatureLevel = 1;
 // From this level on, all replicas know what find-and-modify and bulk writes add to retry records.
 inline constexpr uint32_t kAnswersLevel = 3;
 inline constexpr uint32_t kTransactionsLevel = 4;
+// Proxies of a smaller level would let clients in without a login.
+inline constexpr uint32_t kUsersLevel = 5;
 
 // The level that a field of a message stands for; 0 means that the program does not name one.
 inline uint32_t LevelFrom(uint32_t field) {

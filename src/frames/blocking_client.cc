@@ -78,20 +78,20 @@ class Exchange {
 
 }  // namespace
 
-std::optional<Stream> BlockingClient::Connection(MonotonicTime deadline) {
+std::optional<BlockingClient::Idle> BlockingClient::Connection(MonotonicTime deadline) {
   const MonotonicTime now = Clock::System()->Now();
   {
     std::lock_guard lock(mutex_);
     while (!idle_.empty()) {
       Idle last = std::move(idle_.back());
       idle_.pop_back();
-      if (now - last.since < kTrusted || !HasEnded(last.stream)) return std::move(last.stream);
+      if (now - last.since < kTrusted || !HasEnded(last.stream)) return last;
     }
     if (now < try_again_) return std::nullopt;
   }
   absl::StatusOr<Stream> made =
       OpenStream(options_.address, options_.tls.get(), options_.host, std::min(deadline, now + kConnects));
-  if (made.ok()) return std::move(made.value());
+  if (made.ok()) return Idle{std::move(made.value()), now, nullptr};
   std::lock_guard lock(mutex_);
   try_again_ = Clock::System()->Now() + PauseAfter(made.status());
   return std::nullopt;
@@ -102,8 +102,8 @@ std::optional<BlockingClient::Answer> BlockingClient::Call(uint16_t method,
                                                            google::protobuf::MessageLite* response,
                                                            const CallOptions& options) {
   if (request.ByteSizeLong() > kMessageBytes) return std::nullopt;  // gRPC has a good error for it
-  std::optional<Stream> stream = Connection(options.deadline);
-  if (!stream) return std::nullopt;
+  std::optional<Idle> connection = Connection(options.deadline);
+  if (!connection) return std::nullopt;
   Answer result;
   std::optional<Header> answer;
   Inbox inbox([&](const Header& header, std::string_view payload) {
@@ -118,6 +118,8 @@ std::optional<BlockingClient::Answer> BlockingClient::Call(uint16_t method,
     }
   });
   Outbox outbox;
+  if (connection->token != options.token)
+    outbox.Add({.kind = Kind::kToken}, options.token == nullptr ? std::string_view() : *options.token);
   const auto left = std::chrono::ceil<std::chrono::milliseconds>(options.deadline - Clock::System()->Now());
   outbox.Add({.kind = Kind::kRequest,
               .method = method,
@@ -125,14 +127,14 @@ std::optional<BlockingClient::Answer> BlockingClient::Call(uint16_t method,
               .number = static_cast<uint32_t>(std::clamp<int64_t>(left.count(), 1, UINT32_MAX)),
               .time = options_.hybrid_clock == nullptr ? 0 : options_.hybrid_clock->Latest()},
              request);
-  Answer ended = Exchange(&*stream, options).Run(&outbox, &inbox, answer);
+  Answer ended = Exchange(&connection->stream, options).Run(&outbox, &inbox, answer);
   if (!ended.status.ok()) return ended;  // closes the connection, so the server can stop the request
   if (absl::IsUnimplemented(result.status)) return std::nullopt;  // the server has the method in gRPC, if at all
   result.resent = answer->number;
   if (answer->time != 0 && options_.hybrid_clock != nullptr) options_.hybrid_clock->ObserveForeign(answer->time);
   const MonotonicTime now = Clock::System()->Now();
   std::lock_guard lock(mutex_);
-  idle_.push_back({*std::move(stream), now});
+  idle_.push_back({std::move(connection->stream), now, options.token});
   while (now - idle_.front().since > kKept) idle_.pop_front();
   return result;
 }

@@ -33,6 +33,7 @@ class BlockingClient {
   struct CallOptions {
     MonotonicTime deadline;
     const std::function<bool()>* cancelled = nullptr;  // null: it cannot be cancelled
+    std::shared_ptr<const std::string> token;          // of a login; null: none
   };
   struct Answer {
     absl::Status status;
@@ -48,8 +49,9 @@ class BlockingClient {
   struct Idle {
     Stream stream;
     MonotonicTime since;
+    std::shared_ptr<const std::string> token;  // the last one that was sent on it
   };
-  std::optional<Stream> Connection(MonotonicTime deadline);
+  std::optional<Idle> Connection(MonotonicTime deadline);
 
   const Options options_;
   std::mutex mutex_;

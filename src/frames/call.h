@@ -7,6 +7,8 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "common/clock.h"
@@ -19,6 +21,21 @@ using Done = std::function<void(absl::Status)>;
 // How much earlier than its client a server gives up, so that the client still gets the reason.
 inline std::chrono::nanoseconds AnswerTime(std::chrono::nanoseconds left) {
   return std::clamp<std::chrono::nanoseconds>(left / 20, std::chrono::nanoseconds(0), std::chrono::milliseconds(50));
+}
+
+// What a gate keeps about a request that it has admitted (frames/gate.h).
+class Visit {
+ public:
+  virtual ~Visit() = default;
+  // Called once. Returns the status for the client.
+  virtual absl::Status End(absl::Status status) = 0;
+};
+
+// "00c0ffee00000017", as logs and `terrane operations` write the id of a request.
+inline std::string RequestIdText(uint64_t id) {
+  std::string text(16, '0');
+  for (size_t i = text.size(); id != 0; id >>= 4) text[--i] = "0123456789abcdef"[id & 15];
+  return text;
 }
 
 // Thread-safe.
@@ -55,6 +72,19 @@ class Call {
   void Attach(std::shared_ptr<Attachment> attachment) const { attachment_ = std::move(attachment); }
   const std::shared_ptr<Attachment>& attachment() const { return attachment_; }
 
+  // Names the request in logs, also in those of the shards. 0: it has no id. Set it before the work begins.
+  uint64_t id() const { return id_; }
+  void SetId(uint64_t id) const { id_ = id; }
+  // For the gate.
+  void Begin(std::unique_ptr<Visit> visit) { visit_ = std::move(visit); }
+  // Null: no gate watches this call.
+  const Visit* visit() const { return visit_.get(); }
+  // For the code that answers the client. Returns the status to send.
+  absl::Status End(absl::Status status) {
+    const std::unique_ptr<Visit> visit = std::move(visit_);
+    return visit == nullptr ? std::move(status) : visit->End(std::move(status));
+  }
+
  private:
   const Clock& clock_;
   std::optional<MonotonicTime> deadline_;
@@ -62,6 +92,8 @@ class Call {
   std::atomic<bool> cancelled_{false};
   mutable std::atomic<int64_t> resent_{0};
   mutable std::shared_ptr<Attachment> attachment_;
+  mutable uint64_t id_ = 0;
+  std::unique_ptr<Visit> visit_;
 };
 
 }  // namespace terrane::frames

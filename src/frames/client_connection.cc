@@ -31,6 +31,7 @@ void ClientConnection::OnMessage(const Header& header, std::string_view payload)
       return End(header.call, Refused(), {});
     case Kind::kRequest:
     case Kind::kCancel:
+    case Kind::kToken:
       return Close();
   }
 }

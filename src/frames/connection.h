@@ -42,6 +42,7 @@ class Connection : public Loop::Watcher, public std::enable_shared_from_this<Con
   // While paused, the connection reads nothing, so the other side has to wait.
   void Pause(bool paused);
   Loop* loop() const { return loop_; }
+  const Stream& stream() const { return stream_; }
 
  private:
   void Read();

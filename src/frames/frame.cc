@@ -40,7 +40,7 @@ std::optional<Header> TakeHeader(const char* from) {
   header.call = TakeAt<uint32_t>(from, 4);
   const auto kind = TakeAt<uint8_t>(from, 8);
   const auto more = TakeAt<uint8_t>(from, 9);
-  if (kind < 1 || kind > static_cast<uint8_t>(Kind::kCancel) || more > 1 || header.bytes > kPieceBytes) {
+  if (kind < 1 || kind > static_cast<uint8_t>(Kind::kToken) || more > 1 || header.bytes > kPieceBytes) {
     return std::nullopt;
   }
   header.kind = static_cast<Kind>(kind);

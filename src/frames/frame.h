@@ -30,6 +30,7 @@ enum class Kind : uint8_t {
   kError = 3,    // the payload is a FrameError
   kRefusal = 4,  // the server is shutting down and has not begun the request; no payload
   kCancel = 5,   // the client no longer waits for the call; no payload
+  kToken = 6,    // the payload is the token of a login, for all later requests of the connection; there is no answer
 };
 
 struct Header {

@@ -117,6 +117,28 @@ void Loop::RunRoundEnd() {
   if (at_round_end_.empty()) at_round_end_.swap(now);  // keeps the memory
 }
 
+bool Loop::LagsBehind(std::chrono::nanoseconds limit) {
+  constexpr int kLimitsOfPatience = 4;
+  long_round_ = limit;
+  if (!long_rounds_since_) return false;
+  const MonotonicTime now = Clock::System()->Now();
+  return now - round_began_ > limit && now - *long_rounds_since_ > kLimitsOfPatience * limit;
+}
+
+int Loop::Wait(epoll_event* events) {
+  if (long_round_.count() == 0) return epoll_wait(epoll_, events, kEvents, TimeToWait());
+  const bool was_long = round_began_.count() != 0 && Clock::System()->Now() - round_began_ > long_round_;
+  int ready = was_long ? epoll_wait(epoll_, events, kEvents, 0) : 0;
+  if (ready > 0) {
+    if (!long_rounds_since_) long_rounds_since_ = round_began_;
+  } else {
+    long_rounds_since_.reset();
+    ready = epoll_wait(epoll_, events, kEvents, TimeToWait());
+  }
+  round_began_ = Clock::System()->Now();
+  return ready;
+}
+
 void Loop::Run() {
   current_loop = this;
   epoll_event events[kEvents];
@@ -125,7 +147,7 @@ void Loop::Run() {
     RunTasks();
     RunRoundEnd();
     sleeping_ = true;  // before the last look for tasks, so a later one wakes the loop
-    const int ready = epoll_wait(epoll_, events, kEvents, TimeToWait());
+    const int ready = Wait(events);
     sleeping_ = false;
     for (int i = 0; i < ready; ++i) {
       const uint64_t mark = events[i].data.u64;

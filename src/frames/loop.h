@@ -6,11 +6,14 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "common/clock.h"
+
+struct epoll_event;
 
 namespace terrane::frames {
 
@@ -49,6 +52,11 @@ class Loop {
   void AtRoundEnd(std::shared_ptr<Watcher> watcher) { at_round_end_.push_back(std::move(watcher)); }
   void WakeAt(MonotonicTime time, std::weak_ptr<Watcher> watcher);
 
+  // Whether requests arrive faster than this loop can run them: this round has already lasted longer than `limit`, like
+  // all rounds for a while before it. Refusing the rest of the round then keeps the wait in the sockets short. A single long
+  // round does not count. Always pass the same limit.
+  bool LagsBehind(std::chrono::nanoseconds limit);
+
   // Memory for reading from sockets.
   static constexpr size_t kScratchBytes = size_t{128} * 1024;
   char* scratch() { return scratch_.data(); }
@@ -68,6 +76,8 @@ class Loop {
   void RunRoundEnd();
   // Calls the watchers whose time has come.
   void RunAlarms();
+  // Waits for sockets, and measures the round that ends here.
+  int Wait(epoll_event* events);
   // How long to wait for sockets, in ms; -1: there is no limit.
   int TimeToWait();
 
@@ -81,6 +91,9 @@ class Loop {
   std::vector<std::shared_ptr<Watcher>> at_round_end_;
   std::vector<Alarm> alarms_;  // a heap, the earliest first
   std::vector<char> scratch_ = std::vector<char>(kScratchBytes);
+  std::chrono::nanoseconds long_round_{0};  // the limit of LagsBehind; 0: rounds are not measured
+  MonotonicTime round_began_{0};
+  std::optional<MonotonicTime> long_rounds_since_;  // all rounds since then were long, and followed each other at once
   std::thread thread_;
 };
 

@@ -11,6 +11,7 @@
 
 #include "common/call_counter.h"
 #include "common/hybrid_clock.h"
+#include "frames/gate.h"
 #include "frames/loop.h"
 #include "frames/methods.h"
 #include "frames/stream.h"
@@ -34,6 +35,7 @@ struct ServerOptions {
   // All of these must outlive the server.
   Loops* loops = nullptr;
   const Methods* methods = nullptr;
+  Gate* gate = nullptr;                 // null: all requests run
   HybridClock* hybrid_clock = nullptr;  // null: frames carry no times
   CallCounter* counter = nullptr;       // counts the running requests of applications; null: none are counted
   std::shared_ptr<const Tls> tls;       // null: unencrypted connections only; else encrypted ones only

@@ -29,6 +29,12 @@ int64_t BeyondOwn(size_t bytes) {
 
 // Methods of applications; smaller numbers are for calls between servers.
 constexpr uint16_t kFirstOfApplications = 32;
+constexpr size_t kLongestToken = 1024;
+
+// These free what earlier requests hold, so they run also when the server is overloaded.
+bool EndsTransaction(uint16_t method) {
+  return method == kMethodOf<v1::CommitRequest> || method == kMethodOf<v1::AbortRequest>;
+}
 
 std::optional<MonotonicTime> DeadlineIn(const Header& header) {
   if (header.number == 0) return std::nullopt;
@@ -38,9 +44,10 @@ std::optional<MonotonicTime> DeadlineIn(const Header& header) {
 }  // namespace
 
 struct ServerConnection::Running {
-  Running(std::shared_ptr<ServerConnection> its_connection, const Header& header, const Methods::Method& method,
+  Running(std::shared_ptr<ServerConnection> its_connection, const Header& header, const Methods::Method& its_method,
           std::optional<MonotonicTime> deadline)
       : connection(std::move(its_connection)),
+        method(its_method),
         id(header.call),
         counted(header.method >= kFirstOfApplications),
         call(deadline),
@@ -48,6 +55,7 @@ struct ServerConnection::Running {
         response(method.response->New()) {}
 
   const std::shared_ptr<ServerConnection> connection;
+  const Methods::Method& method;
   const uint32_t id;
   const bool counted;
   size_t bytes = 0;
@@ -104,6 +112,10 @@ void ServerConnection::OnMessage(const Header& header, std::string_view payload)
     if (queued_.empty() && HasRoom()) return Begin(header, payload, DeadlineIn(header));
     return queued_.push_back({header, std::string(payload), DeadlineIn(header)});
   }
+  if (header.kind == Kind::kToken && payload.size() <= kLongestToken) {
+    origin().token = payload;
+    return origin().proof.reset();
+  }
   if (header.kind != Kind::kCancel) return Close();
   const auto running = running_.find(header.call);
   if (running != running_.end()) running->second->call.MarkCancelled();
@@ -121,6 +133,11 @@ void ServerConnection::Begin(const Header& header, std::string_view payload, std
   };
   if (method == nullptr) return refuse(absl::UnimplementedError("this server does not know the method"));
   if (running_.contains(header.call)) return Close();  // the client breaks the rules
+  if (Gate* const gate = server_.options().gate;
+      gate != nullptr && header.method >= kFirstOfApplications && !EndsTransaction(header.method)) {
+    const std::string* const refusal = gate->RefusalWhenOverloaded();
+    if (refusal != nullptr) return Send({.kind = Kind::kError, .call = header.call}, *refusal);
+  }
   if (!server_.BeginRequest()) return Send({.kind = Kind::kRefusal, .call = header.call, .time = Time()});
   if (header.time != 0 && server_.options().hybrid_clock != nullptr) {
     server_.options().hybrid_clock->ObserveForeign(header.time);
@@ -137,16 +154,42 @@ void ServerConnection::Begin(const Header& header, std::string_view payload, std
   running_bytes_ += running->bytes;
   if (running->counted) ++running_of_applications_;
   running_.emplace(header.call, running.get());
-  Running* const raw = running.release();  // Done owns it
-  method->run(raw->call, *raw->request, raw->response.get(), [raw](absl::Status status) {
-    Loop* const loop = raw->connection->loop();
-    if (Loop::Current() == loop) {
-      const std::unique_ptr<Running> owned(raw);
-      return owned->connection->Answer(*owned, status);
-    }
-    loop->Post([owned = std::shared_ptr<Running>(raw), status = std::move(status)] {
-      owned->connection->Answer(*owned, status);
-    });
+  Admit(running.release());
+}
+
+Origin& ServerConnection::origin() {
+  if (!origin_) origin_ = stream().origin();
+  return *origin_;
+}
+
+Arrival ServerConnection::ArrivalOf(const Running& running) {
+  return {&origin(), running.counted ? kFrameOfApplication : kFrameOfProxy, running.request.get()};
+}
+
+void ServerConnection::Admit(Running* running) {
+  Gate* const gate = server_.options().gate;
+  if (gate == nullptr || gate->Ready(ArrivalOf(*running))) return Enter(running, absl::OkStatus());
+  gate->AwaitReady(running->call, [this, running](const absl::Status& ready) {
+    loop()->Post([this, running, ready] { Enter(running, ready); });
+  });
+}
+
+void ServerConnection::Enter(Running* running, const absl::Status& ready) {
+  Gate* const gate = server_.options().gate;
+  absl::Status admitted = ready.ok() && gate != nullptr ? gate->Enter(ArrivalOf(*running), &running->call) : ready;
+  if (!admitted.ok()) return End(running, std::move(admitted));
+  running->method.run(running->call, *running->request, running->response.get(),
+                      [running](absl::Status status) { End(running, std::move(status)); });
+}
+
+void ServerConnection::End(Running* running, absl::Status status) {
+  Loop* const loop = running->connection->loop();
+  if (Loop::Current() == loop) {
+    const std::unique_ptr<Running> owned(running);
+    return owned->connection->Answer(*owned, owned->call.End(std::move(status)));
+  }
+  loop->Post([owned = std::shared_ptr<Running>(running), status = std::move(status)] {
+    owned->connection->Answer(*owned, owned->call.End(status));
   });
 }
 

@@ -39,6 +39,12 @@ class ServerConnection final : public Connection, public Guest {
   void OnClosed() override;
   bool HasRoom() const;
   void Begin(const Header& header, std::string_view payload, std::optional<MonotonicTime> deadline);
+  // Passes the request through the gate, and runs it. Both own `running` until it is answered.
+  void Admit(Running* running);
+  void Enter(Running* running, const absl::Status& ready);
+  static void End(Running* running, absl::Status status);
+  Arrival ArrivalOf(const Running& running);
+  Origin& origin();
   void Answer(const Running& running, const absl::Status& status);
   uint64_t Time() const;
   // Call it after reading and writing. Begins queued requests, and pauses or closes a connection that needs too much.
@@ -46,6 +52,7 @@ class ServerConnection final : public Connection, public Guest {
   void AwaitRest();
 
   Server& server_;
+  std::optional<Origin> origin_;                     // set with the first message
   absl::flat_hash_map<uint32_t, Running*> running_;  // by call
   size_t running_bytes_ = 0;                         // of their requests
   int running_of_applications_ = 0;

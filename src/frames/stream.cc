@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <openssl/err.h>
@@ -9,6 +10,8 @@
 #include <unistd.h>
 
 #include <utility>
+
+#include "common/strings.h"
 
 namespace terrane::frames {
 namespace {
@@ -43,6 +46,27 @@ BIO* SocketOf(int fd) {
   return bio;
 }
 
+std::string PeerAddress(int fd) {
+  sockaddr_storage address{};
+  socklen_t size = sizeof address;
+  auto* const any = reinterpret_cast<sockaddr*>(&address);
+  char host[NI_MAXHOST];
+  char port[NI_MAXSERV];
+  if (getpeername(fd, any, &size) != 0 ||
+      getnameinfo(any, size, host, sizeof host, port, sizeof port, NI_NUMERICHOST | NI_NUMERICSERV) != 0) {
+    return "unknown";
+  }
+  return address.ss_family == AF_INET6 ? StrCat("[", host, "]:", port) : StrCat(host, ":", port);
+}
+
+std::string TextOfEntry(const X509_NAME_ENTRY* entry) {
+  unsigned char* bytes = nullptr;
+  const int size = ASN1_STRING_to_UTF8(&bytes, X509_NAME_ENTRY_get_data(entry));
+  std::string text(bytes, bytes + std::max(size, 0));
+  OPENSSL_free(bytes);
+  return text;
+}
+
 }  // namespace
 
 void PrepareSocket(int fd) {
@@ -54,6 +78,29 @@ void PrepareSocket(int fd) {
   SetOption(fd, IPPROTO_TCP, TCP_KEEPINTVL, 1);
   SetOption(fd, IPPROTO_TCP, TCP_KEEPCNT, 3);
   SetOption(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, 8000);
+}
+
+Certificate SubjectOf(const X509* certificate) {
+  Certificate subject;
+  const X509_NAME* const name = X509_get_subject_name(certificate);
+  for (int i = 0; i < X509_NAME_entry_count(name); ++i) {
+    const X509_NAME_ENTRY* const entry = X509_NAME_get_entry(name, i);
+    const int kind = OBJ_obj2nid(X509_NAME_ENTRY_get_object(entry));
+    const std::string text = TextOfEntry(entry);
+    if (kind == NID_commonName) subject.name = text;
+    if (kind != NID_organizationalUnitName || subject.holder != Holder::kUnnamed) continue;
+    for (size_t holder = 1; holder < kHolderNames.size(); ++holder) {
+      if (text == StrCat("terrane-", kHolderNames[holder])) subject.holder = static_cast<Holder>(holder);
+    }
+  }
+  return subject;
+}
+
+Origin Stream::origin() const {
+  Origin origin{.address = PeerAddress(fd_)};
+  const X509* const certificate = ssl_ == nullptr ? nullptr : SSL_get0_peer_certificate(ssl_.get());
+  if (certificate != nullptr) origin.certificate = SubjectOf(certificate);
+  return origin;
 }
 
 Stream::Stream(int fd, SslPtr ssl) : fd_(fd), ssl_(std::move(ssl)) {

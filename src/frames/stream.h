@@ -7,6 +7,8 @@
 #include <memory>
 #include <string_view>
 
+#include "frames/origin.h"
+
 namespace terrane::frames {
 
 using SslPtr = std::unique_ptr<SSL, decltype(&SSL_free)>;
@@ -15,6 +17,9 @@ using SslPtr = std::unique_ptr<SSL, decltype(&SSL_free)>;
 // once: otherwise the kernel may hold them back for 40 ms. It notices a vanished machine after 8 s, with requests under
 // way or without.
 void PrepareSocket(int fd);
+
+// The name and the holder in the subject of a certificate.
+Certificate SubjectOf(const X509* certificate);
 
 // Movable. Use it on one thread at a time. The destructor closes the connection.
 class Stream {
@@ -35,6 +40,8 @@ class Stream {
   // Whether bytes can wait here that the socket no longer has.
   bool encrypted() const { return ssl_ != nullptr; }
   int fd() const { return fd_; }
+  // The address and certificate of the other side. Call it after the first bytes were read.
+  Origin origin() const;
 
  private:
   int Result(int moved);

@@ -62,6 +62,10 @@ absl::StatusOr<std::shared_ptr<const Tls>> Tls::ForServer(const TlsText& text, P
   if (peers != Peers::kAreNotAsked) mode = SSL_VERIFY_PEER;
   if (peers == Peers::kMustHaveCertificate) mode |= SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
   SSL_CTX_set_verify(context.get(), mode, nullptr);
+  // A resumed session would not show its certificate again, which may have expired since.
+  SSL_CTX_set_session_cache_mode(context.get(), SSL_SESS_CACHE_OFF);
+  SSL_CTX_set_options(context.get(), SSL_OP_NO_TICKET);
+  SSL_CTX_set_num_tickets(context.get(), 0);
   return std::shared_ptr<const Tls>(new Tls(std::move(context)));
 }
 
@@ -71,13 +75,19 @@ absl::StatusOr<std::shared_ptr<const Tls>> Tls::ForClient(const TlsText& text) {
   return std::shared_ptr<const Tls>(new Tls(std::move(context)));
 }
 
+std::shared_ptr<const Tls> Tls::Following(std::function<std::shared_ptr<const Tls>()> current) {
+  return std::shared_ptr<const Tls>(new Tls(ContextPtr(nullptr, SSL_CTX_free), std::move(current)));
+}
+
 SslPtr Tls::Accept() const {
+  if (current_) return current_()->Accept();
   SslPtr session(SSL_new(context_.get()), SSL_free);
   SSL_set_accept_state(session.get());
   return session;
 }
 
 SslPtr Tls::Connect(const std::string& host) const {
+  if (current_) return current_()->Connect(host);
   SslPtr session(SSL_new(context_.get()), SSL_free);
   SSL_set_connect_state(session.get());
   X509_VERIFY_PARAM* const expected = SSL_get0_param(session.get());

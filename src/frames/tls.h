@@ -3,6 +3,7 @@
 
 #include <openssl/ssl.h>
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -23,6 +24,8 @@ class Tls {
   enum class Peers { kMustHaveCertificate, kMayHaveCertificate, kAreNotAsked };
   static absl::StatusOr<std::shared_ptr<const Tls>> ForServer(const TlsText& text, Peers peers);
   static absl::StatusOr<std::shared_ptr<const Tls>> ForClient(const TlsText& text);
+  // Asks `current` for each new session, so that certificates can be renewed.
+  static std::shared_ptr<const Tls> Following(std::function<std::shared_ptr<const Tls>()> current);
 
   SslPtr Accept() const;
   // `host`: a name or an address, which the server's certificate must have.
@@ -30,10 +33,12 @@ class Tls {
 
  private:
   using ContextPtr = std::unique_ptr<SSL_CTX, decltype(&SSL_CTX_free)>;
-  explicit Tls(ContextPtr context) : context_(std::move(context)) {}
+  explicit Tls(ContextPtr context, std::function<std::shared_ptr<const Tls>()> current = nullptr)
+      : context_(std::move(context)), current_(std::move(current)) {}
   static absl::StatusOr<ContextPtr> Load(const SSL_METHOD* method, const TlsText& text);
 
-  const ContextPtr context_;
+  const ContextPtr context_;  // null if current_ is set
+  const std::function<std::shared_ptr<const Tls>()> current_;
 };
 
 }  // namespace terrane::frames

@@ -41,6 +41,7 @@ bool ParseProcess(std::string_view line, ClusterProcess* process) {
   process->shard = pairs["shard"];
   process->endpoint = pairs["endpoint"];
   process->mongo_endpoint = pairs["mongo"];
+  process->http_endpoint = pairs["http"];
   process->join = pairs["join"] == "1";
   return !process->name.empty() && !process->endpoint.empty() && ParseRole(pairs["role"], &process->role) &&
          absl::SimpleAtoi(pairs["replica"], &process->replica) &&
@@ -181,7 +182,8 @@ absl::Status ClusterFile::Save(const std::filesystem::path& directory) const {
   for (const ClusterProcess& p : processes) {
     StrAppend(&text, "process name=", p.name, " role=", RoleName(p.role), " shard=", p.shard, " replica=", p.replica,
               " endpoint=", p.endpoint, " pid=", p.process.pid, " started=", p.process.started, p.join ? " join=1" : "",
-              p.mongo_endpoint.empty() ? "" : " mongo=", p.mongo_endpoint, "\n");
+              p.mongo_endpoint.empty() ? "" : " mongo=", p.mongo_endpoint,
+              p.http_endpoint.empty() ? "" : " http=", p.http_endpoint, "\n");
   }
   for (const auto& [role, list] : flags) {
     for (const std::string& flag : list) StrAppend(&text, "flag role=", RoleName(role), " ", flag, "\n");

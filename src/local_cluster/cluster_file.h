@@ -5,7 +5,8 @@
 //   process name=s1-a role=shard shard=s1 replica=1 endpoint=127.0.0.1:12017 pid=4711 started=889120
 //   flag role=shard --log-level=debug
 //
-// A proxy with a port for MongoDB drivers also has mongo=127.0.0.1:12018. Older versions ignore that word.
+// A proxy with a port for MongoDB drivers also has mongo=127.0.0.1:12018, and a process with an HTTP port has
+// http=127.0.0.1:12019. Older versions ignore these words.
 //
 // With a network of its own (network_namespaces.h) the cluster has format 2 and one more line:
 //
@@ -39,6 +40,7 @@ struct ClusterProcess {
   ProcessId process;                // as last started
   bool join = false;                // shards: this replica was added to an existing group
   std::string mongo_endpoint = {};  // proxies: host:port for MongoDB drivers, kept for restarts; empty: none
+  std::string http_endpoint = {};   // the same for metrics and the console
 };
 
 struct ClusterNetwork {

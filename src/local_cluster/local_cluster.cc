@@ -96,28 +96,29 @@ void AddReplicas(const std::string& shard, int replicas, ClusterFile* file) {
 // Free ports that no process of the cluster has. The ports of a stopped process only look free.
 absl::StatusOr<std::vector<uint16_t>> ChooseNewPorts(const ClusterFile& file, size_t n) {
   Random random(Random::SystemSeed());
-  TERRANE_ASSIGN_OR_RETURN(std::vector<uint16_t> ports, ChooseFreePorts(n + 2 * file.processes.size(), random));
+  TERRANE_ASSIGN_OR_RETURN(std::vector<uint16_t> ports, ChooseFreePorts(n + 3 * file.processes.size(), random));
   std::erase_if(ports, [&](uint16_t port) {
     const std::string suffix = StrCat(":", port);
     return std::any_of(file.processes.begin(), file.processes.end(), [&](const ClusterProcess& process) {
-      return process.endpoint.ends_with(suffix) || process.mongo_endpoint.ends_with(suffix);
+      return process.endpoint.ends_with(suffix) || process.mongo_endpoint.ends_with(suffix) ||
+             process.http_endpoint.ends_with(suffix);
     });
   });
   ports.resize(n);
   return ports;
 }
 
-// Leaves out running proxies, because they would not listen there.
-absl::Status ChooseMongoEndpoints(ClusterFile* file) {
+// Chooses the second or third endpoint of processes. Leaves out running ones, because they would not listen there.
+absl::Status ChooseFurtherEndpoints(std::string ClusterProcess::*further, bool of_proxies, ClusterFile* file) {
   std::vector<ClusterProcess*> without;
   for (ClusterProcess& process : file->processes) {
-    if (process.role != Role::kProxy || !process.mongo_endpoint.empty()) continue;
+    if ((of_proxies && process.role != Role::kProxy) || !(process.*further).empty()) continue;
     if (State(process.process) == ProcessState::kStopped) without.push_back(&process);
   }
   TERRANE_ASSIGN_OR_RETURN(const std::vector<uint16_t> ports, ChooseNewPorts(*file, without.size()));
   for (size_t i = 0; i < ports.size(); ++i) {
     const std::string& endpoint = without[i]->endpoint;
-    without[i]->mongo_endpoint = StrCat(endpoint.substr(0, endpoint.rfind(':')), ":", ports[i]);
+    without[i]->*further = StrCat(endpoint.substr(0, endpoint.rfind(':')), ":", ports[i]);
   }
   return absl::OkStatus();
 }
@@ -303,6 +304,7 @@ std::vector<std::string> LocalCluster::CommandOf(const ClusterFile& file, const 
   if (process.role == Role::kShard) command.push_back("--name=" + process.shard);
   if (process.join) command.push_back("--join");
   if (!process.mongo_endpoint.empty()) command.push_back("--mongo-listen=" + process.mongo_endpoint);
+  if (!process.http_endpoint.empty()) command.push_back("--http-listen=" + process.http_endpoint);
   if (file.network) command.push_back("--insecure");  // this network has no route to others
   if (process.role != Role::kMetadata) command.push_back("--metadata=" + metadata);
   std::vector<std::string> detours;
@@ -368,7 +370,8 @@ absl::Status LocalCluster::StartAll() {
   const bool is_new = absl::IsNotFound(file.status());
   if (is_new) file = NewCluster();
   TERRANE_RETURN_IF_ERROR(file.status());
-  if (options_.mongo) TERRANE_RETURN_IF_ERROR(ChooseMongoEndpoints(&*file));
+  if (options_.mongo) TERRANE_RETURN_IF_ERROR(ChooseFurtherEndpoints(&ClusterProcess::mongo_endpoint, true, &*file));
+  if (options_.http) TERRANE_RETURN_IF_ERROR(ChooseFurtherEndpoints(&ClusterProcess::http_endpoint, false, &*file));
   std::vector<ClusterProcess> launched;
   // If this process is killed here, the next start must find what exists. So the file is written before the first
   // process starts, and again after each one.
@@ -471,6 +474,12 @@ absl::Status LocalCluster::AwaitServing(const ClusterFile& file) const {
     TERRANE_RETURN_IF_ERROR(NotInterrupted());
     std::string missing;
     absl::StatusOr<v1::StatusResponse> status = client->Status({.deadline = milliseconds(1000)});
+    if (absl::IsUnauthenticated(status.status()) && options.proxies != file.Endpoints(Role::kMetadata)) {
+      // The proxy has the users, so it serves. The metadata service lets the processes of its cluster ask directly.
+      options.proxies = file.Endpoints(Role::kMetadata);
+      TERRANE_ASSIGN_OR_RETURN(client, client::Client::Connect(options));
+      continue;
+    }
     if (!status.ok()) missing = StrCat("the metadata service: ", MessageOf(status.status()));
     for (const ClusterProcess& process : file.processes) {
       if (!status.ok() || process.role != Role::kShard) continue;

@@ -42,6 +42,7 @@ struct LocalClusterOptions {
   bool netns = false;
   // Gives a port for MongoDB drivers to each proxy that is started and has none. The port is kept for restarts.
   bool mongo = false;
+  bool http = false;  // the same for every process, and a port for its metrics; proxies also serve the console there
   std::string log_level = "info";
   // PEM files of all processes and of their clients. The certificate is for 127.0.0.1. Only used when the cluster is
   // created.

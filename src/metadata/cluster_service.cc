@@ -5,6 +5,7 @@
 #include "common/executor.h"
 #include "common/random.h"
 #include "common/status.h"
+#include "metadata/catalog_service.h"
 #include "metadata/check.h"
 #include "metadata/chunk_frontend.h"
 #include "metadata/collection_backend.h"
@@ -17,6 +18,7 @@
 #include "metadata/replica_frontend.h"
 #include "metadata/settings.h"
 #include "metadata/status_report.h"
+#include "metadata/user_service.h"
 #include "rpc/stream.h"
 #include "rpc/unary.h"
 #include "terrane/v1/cluster.grpc.pb.h"
@@ -265,8 +267,10 @@ class ClusterService::Impl {
       : executor_("admin", kThreads),
         slow_("admin-slow", kSlowThreads),
         collections_(node, backend, &executor_),
-        cluster_(node, coordinator, pool, &executor_, &slow_) {}
-  std::vector<grpc::Service*> services() { return {&collections_, &cluster_}; }
+        cluster_(node, coordinator, pool, &executor_, &slow_),
+        users_(MakeUserService(node, &executor_)),
+        catalog_(MakeCatalogService(node, backend, &executor_)) {}
+  std::vector<grpc::Service*> services() { return {&collections_, &cluster_, users_.get(), catalog_.get()}; }
   void Cancel() { cluster_.Cancel(); }
   void Stop() {
     executor_.Stop();
@@ -278,6 +282,8 @@ class ClusterService::Impl {
   Executor slow_;
   CollectionsService collections_;
   ClusterRpc cluster_;
+  const std::unique_ptr<grpc::Service> users_;
+  const std::unique_ptr<grpc::Service> catalog_;
 };
 
 ClusterService::ClusterService(Node* node, migration::Coordinator* coordinator, CollectionBackend* backend,

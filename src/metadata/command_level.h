@@ -37,6 +37,10 @@ inline uint32_t LevelOf(const v1::MetadataCommand& command) {
     case Command::kDropIndex:
     case Command::kEndIndexBuild:
       return 3;
+    case Command::kCreateUser:
+    case Command::kUpdateUser:
+    case Command::kDropUser:
+      return kUsersLevel;
   }
   return kFirstFeatureLevel;
 }

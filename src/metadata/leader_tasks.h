@@ -27,6 +27,10 @@ class LeaderTasks : public StateListener {
   void OnLeaderStop(Term term) override;
 
  private:
+  // Proposes the first commands of a new cluster.
+  void BeginCluster(Term term);
+  void NameCluster(Term term);
+
   Node& node_;
   migration::Coordinator& coordinator_;
   CollectionBackend& backend_;

@@ -122,6 +122,7 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
           if (auto status = node_.Barrier(node_.clock()->Now() + kMetadataDeadline); !status.ok()) {
             return stream->Finish(status);
           }
+          if (auto status = MayHaveRoutes(proxy.feature_level()); !status.ok()) return stream->Finish(status);
           auto watcher = std::make_shared<Watcher>(
               std::move(stream), &watch_executor_,
               [this] {
@@ -159,6 +160,7 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
     return rpc::RunBlocking(context, &executor_, [=, this](const rpc::Call& call) -> absl::Status {
       const MonotonicTime deadline = call.DeadlineOr(kMetadataDeadline);
       TERRANE_RETURN_IF_ERROR(node_.Barrier(deadline));
+      TERRANE_RETURN_IF_ERROR(MayHaveRoutes(request->feature_level()));
       const Revision least(request->min_revision());
       if (!node_.machine().WaitUntil(deadline, [least](const State& state) { return state.revision() >= least; })) {
         return Unavailable("this node has not reached revision ", least.value(), " yet");
@@ -282,6 +284,17 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
   }
 
  private:
+  // A proxy with routes but without the users would let all clients in.
+  absl::Status MayHaveRoutes(uint32_t level_of_proxy) const {
+    return node_.Read([&](const State& state) -> absl::Status {
+      if (node_.options().first_admin && state.cluster().empty())
+        return Unavailable("the cluster is creating its first administrator");
+      if (state.users().empty() || level_of_proxy >= kUsersLevel) return absl::OkStatus();
+      return FailedPrecondition(
+          "this cluster has users, and the proxy is too old to check logins; start a newer version");
+    });
+  }
+
   Node& node_;
   const MustWait must_wait_;
   std::mutex mutex_;

@@ -31,7 +31,8 @@ class Node : public migration::MetadataGateway {
   struct Options {
     Clock* clock = Clock::System();
     ReplicaId replica{1};
-    uint32_t feature_level = kFeatureLevel;  // of this program; other values are for tests
+    uint32_t feature_level = kFeatureLevel;    // of this program; other values are for tests
+    std::optional<v1::User> first_admin = {};  // of a new cluster
   };
 
   // `machine` must outlive this object.

@@ -12,9 +12,11 @@
 #include "metadata/metadata_service.h"
 #include "metadata/node.h"
 #include "metadata/old_disk.h"
+#include "metadata/state_metrics.h"
 #include "migration/coordinator.h"
 #include "migration/rpc_shard_gateway.h"
 #include "replication/grpc_transport.h"
+#include "replication/log_metrics.h"
 #include "replication/unusable.h"
 #include "rpc/server.h"
 
@@ -47,6 +49,10 @@ class Server final : public MetadataServer {
                              MetadataStateMachine::Open(options_.directory / "state", options_.feature_level));
     Assemble();
     TERRANE_RETURN_IF_ERROR(OpenLog(members));
+    metrics_.emplace([this](metrics::Page* page) {
+      replication::WriteLogMetrics(*log_, kGroup, page);
+      if (log_->Leader().is_leader) node_->Read([page](const State& state) { WriteStateMetrics(state, page); });
+    });
     return Listen();
   }
 
@@ -56,6 +62,7 @@ class Server final : public MetadataServer {
   void Stop() override {
     if (stopped_) return;
     stopped_ = true;
+    metrics_.reset();
     if (log_) (void)log_->TransferLeadership();
     if (machine_) machine_->Interrupt();
     if (metadata_service_) metadata_service_->CutOffWatchers();
@@ -81,8 +88,10 @@ class Server final : public MetadataServer {
 
  private:
   void Assemble() {
-    node_ = std::make_unique<Node>(Node::Options{.replica = options_.replica, .feature_level = options_.feature_level},
-                                   machine_.get());
+    node_ = std::make_unique<Node>(
+        Node::Options{
+            .replica = options_.replica, .feature_level = options_.feature_level, .first_admin = options_.first_admin},
+        machine_.get());
     shards_ =
         migration::MakeRpcShardGateway(&pool_, [this](const std::string& shard) { return node_->Endpoints(shard); });
     node_->SetShards(shards_.get());
@@ -115,7 +124,8 @@ class Server final : public MetadataServer {
                                                  .members = members,
                                                  .tls = options_.tls,
                                                  .feature_level = options_.feature_level,
-                                                 .peers = options_.peers});
+                                                 .peers = options_.peers,
+                                                 .start_again = options_.start_again});
     log.transport = transport_.get();
     if (options_.start_again) {
       log.on_rejoin = [this](const absl::Status& why) {
@@ -164,6 +174,7 @@ class Server final : public MetadataServer {
   std::unique_ptr<replication::GrpcTransport> transport_;
   std::unique_ptr<replication::ReplicatedLog> log_;
   std::unique_ptr<rpc::Server> server_;
+  std::optional<metrics::Source> metrics_;
 };
 
 // Moves the data aside; only the latest is kept. Durable on return.

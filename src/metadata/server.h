@@ -4,12 +4,14 @@
 #include <filesystem>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "replication/replicated_log.h"
 #include "rpc/credentials.h"
+#include "terrane/v1/metadata_state.pb.h"
 
 namespace grpc {
 class Service;
@@ -33,6 +35,7 @@ struct MetadataServerOptions {
   // This node joins an existing group if its directory is empty (replication/replicated_log.h).
   bool join = false;
   uint32_t feature_level = kFeatureLevel;  // of this program; other values are for tests
+  std::optional<v1::User> first_admin;     // the user with which a new cluster begins
   rpc::TlsFiles tls;
   bool insecure = false;  // allows listening on other than loopback addresses without TLS
   replication::Timeouts timeouts;
@@ -63,7 +66,7 @@ class MetadataServer {
 
   // The host:port on which it listens.
   virtual std::string address() const = 0;
-  // The services Collections and Cluster, if there is a common server: its proxy answers those calls, and passes on to
+  // The admin services, if there is a common server: its proxy answers those calls, and passes on to
   // them what is meant for this node.
   virtual std::vector<grpc::Service*> admin_services() = 0;
   // Transfers the leadership, refuses new requests and stops the log. Blocks. May be called twice.

@@ -81,6 +81,12 @@ absl::Status Transition::Run(const v1::MetadataCommand& command) {
       return Apply(command.drop_index());
     case v1::MetadataCommand::kEndIndexBuild:
       return Apply(command.end_index_build());
+    case v1::MetadataCommand::kCreateUser:
+      return Apply(command.create_user());
+    case v1::MetadataCommand::kUpdateUser:
+      return Apply(command.update_user());
+    case v1::MetadataCommand::kDropUser:
+      return Apply(command.drop_user());
     case v1::MetadataCommand::COMMAND_NOT_SET:
       return Refuse(absl::StatusCode::kUnimplemented, v1::ErrorDetail::NOT_SUPPORTED,
                     "a command that this version does not know");
@@ -171,6 +177,7 @@ v1::WatchEvent State::Routes() const {
     for (const auto& [min, chunk] : entry.chunks) *event.add_chunks() = chunk;
   }
   for (const auto& [name, shard] : shards_) *event.add_shards() = shard;
+  for (const auto& [name, user] : users_) *event.mutable_users()->add_users() = user;
   return event;
 }
 
@@ -229,6 +236,7 @@ v1::MetadataState State::ToProto() const {
   for (const auto& [name, shard] : shards_) *proto.add_shards() = shard;
   for (const auto& [id, record] : migrations_) *proto.add_migrations() = record;
   for (const auto& [name, value] : settings_) (*proto.mutable_settings())[name] = value;
+  for (const auto& [name, user] : users_) *proto.add_users() = user;
   // Request ids may contain any bytes, so they are written in hex. Protobuf would write a string that is not UTF-8, but
   // refuse to read it again.
   for (const auto& id : request_order_) {
@@ -263,6 +271,7 @@ absl::StatusOr<State> State::FromProto(const v1::MetadataState& proto) {
   for (const auto& shard : proto.shards()) state.shards_[shard.name()] = shard;
   for (const auto& record : proto.migrations()) state.migrations_[record.id()] = record;
   for (const auto& [name, value] : proto.settings()) state.settings_[name] = value;
+  for (const auto& user : proto.users()) state.users_[user.name()] = user;
   for (const auto& text : proto.recent_order()) {
     auto known = proto.recent_requests().find(text);
     if (known == proto.recent_requests().end()) continue;

@@ -51,7 +51,9 @@ struct Applied {
   std::vector<uint32_t> collections;  // the same for collections
   bool settings = false;              // a setting has changed
   bool HasRoutes() const {
-    return delta.collections_size() + delta.dropped_collections_size() + delta.chunks_size() + delta.shards_size() > 0;
+    return delta.collections_size() + delta.dropped_collections_size() + delta.chunks_size() + delta.shards_size() >
+               0 ||
+           delta.has_users();
   }
 };
 
@@ -92,6 +94,7 @@ class State {
   const std::map<uint64_t, v1::Migration>& migrations() const { return migrations_; }
   std::string Setting(std::string_view name) const;
   const std::map<std::string, std::string, std::less<>>& settings() const { return settings_; }
+  const std::map<std::string, v1::User, std::less<>>& users() const { return users_; }
   // All routes that proxies may see, as one event.
   v1::WatchEvent Routes() const;
   size_t chunk_count() const;
@@ -122,6 +125,7 @@ class State {
   std::map<std::string, v1::Shard, std::less<>> shards_;
   std::map<uint64_t, v1::Migration> migrations_;
   std::map<std::string, std::string, std::less<>> settings_;
+  std::map<std::string, v1::User, std::less<>> users_;     // none, or at least one administrator of the cluster
   std::unordered_map<std::string, std::string> requests_;  // id -> serialized CommandResult
   std::deque<std::string> request_order_;                  // oldest first
 };

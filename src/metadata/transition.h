@@ -42,6 +42,12 @@ class Transition {
   absl::Status Apply(const v1::MetadataCommand::CreateIndex& command);
   absl::Status Apply(const v1::MetadataCommand::DropIndex& command);
   absl::Status Apply(const v1::MetadataCommand::EndIndexBuild& command);
+  // apply_users.cc
+  absl::Status Apply(const v1::MetadataCommand::CreateUser& command);
+  absl::Status Apply(const v1::MetadataCommand::UpdateUser& command);
+  absl::Status Apply(const v1::MetadataCommand::DropUser& command);
+  // Stores the user, or removes it if `user` is null.
+  absl::Status PutUser(const std::string& name, const v1::User* user);
   // apply_migrations.cc
   absl::Status Apply(const v1::MetadataCommand::StartMigration& command);
   absl::Status Apply(const v1::MetadataCommand::AdvanceMigration& command);

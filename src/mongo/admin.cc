@@ -1,49 +1,30 @@
 #include "mongo/admin.h"
 
-#include <grpcpp/impl/client_unary_call.h>
-#include <grpcpp/impl/codegen/proto_utils.h>
-#include <grpcpp/impl/rpc_method.h>
-
 #include <string>
 
-#include "rpc/leader_client.h"
+#include "access/rights.h"
+#include "rpc/any_method.h"
 
 namespace terrane::mongo {
-namespace {
 
 using google::protobuf::Message;
 
-// Such as "/terrane.v1.Cluster/MoveChunk".
-std::string MethodFor(const Message& request) {
-  const google::protobuf::FileDescriptor& file = *request.GetDescriptor()->file();
-  for (int s = 0; s < file.service_count(); ++s) {
-    const google::protobuf::ServiceDescriptor& service = *file.service(s);
-    for (int m = 0; m < service.method_count(); ++m) {
-      if (service.method(m)->input_type() == request.GetDescriptor())
-        return StrCat("/", service.full_name(), "/", service.method(m)->name());
-    }
-  }
-  return "";
-}
-
-}  // namespace
-
 Task CallAdmin(Command& command, Message& request, Message* response) {
-  if (const auto* id = request.GetDescriptor()->FindFieldByName("request_id")) {
-    request.GetReflection()->SetString(&request, id, NewUniqueBytes());
-  }
-  // A split reads its whole chunk, and a second one would split a half.
-  const bool splits = request.GetDescriptor() == v1::SplitChunkRequest::descriptor();
-  const MonotonicTime deadline = command.DeadlineOr(std::chrono::seconds(splits ? 3600 : 30));
-  const std::string path = MethodFor(request);
-  const auto attempt = [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext* context) {
-    context->AddMetadata(proxy::kPassedOnKey, "1");
-    const grpc::internal::RpcMethod method(path.c_str(), grpc::internal::RpcMethod::NORMAL_RPC);
-    return grpc::internal::BlockingUnaryCall(channel.get(), method, context, request, response);
-  };
+  rpc::FillRequestId(&request);
+  access::Guard& guard = *command.shared.proxy.guard;
+  const access::Rule& rule = access::RuleFor(request.GetDescriptor());
+  const v1::User& user = command.account().user;
+  const access::Actor actor{user.name(), command.peer.origin.address, command.call().id()};
+  // Dispatch has checked the right to the command. What the command reads on its way is its own business.
+  const bool changes = rule.kind == access::Rule::Kind::kCommand;
+  if (changes) TERRANE_CO_RETURN_IF_ERROR(guard.Refuse(actor, rule.name, access::Authorize(user, request)));
   const std::function<absl::Status()> call = [&] {
-    return command.shared.proxy.metadata->Call(deadline, attempt, std::chrono::seconds(splits ? 3600 : 7), !splits);
+    if (changes) guard.audit().Began(actor, rule.name, request);
+    absl::Status status = command.shared.proxy.admin->Run(command.call(), actor.client, request, response);
+    if (changes) guard.audit().Ended(actor, rule.name, status);
+    return status;
   };
+  if (proxy::AdminCalls::IsLocal(request)) co_return call();
   co_return co_await command.OnWorker(call);
 }
 

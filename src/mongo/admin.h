@@ -9,7 +9,7 @@
 
 namespace terrane::mongo {
 
-// Calls the method of Collections or Cluster that takes this type of request. The call gets a request id, if it can have
+// Calls the method of the admin API that takes this type of request. The call gets a request id, if it can have
 // one, and is repeated when the leader changes.
 Task CallAdmin(Command& command, google::protobuf::Message& request, google::protobuf::Message* response);
 

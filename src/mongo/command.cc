@@ -7,6 +7,24 @@
 #include "mongo/concerns.h"
 
 namespace terrane::mongo {
+namespace {
+
+// The filter or pipeline of a command; for updates and deletes, that of the first statement. Empty: there is none.
+std::string_view FilterIn(const Request& request) {
+  std::optional<ValueView> found;
+  for (const Field& field : Fields(request.command)) {
+    if (field.name == "filter" || field.name == "query" || field.name == "pipeline") found = field.value;
+    if ((field.name == "updates" || field.name == "deletes") && field.value.type() == Type::kArray)
+      found = document::FindField(field.value.AsDocument(), "0.q");
+  }
+  for (const Sequence& sequence : request.sequences) {
+    if (sequence.name != "documents" && !sequence.documents.empty())
+      found = FindDirect(sequence.documents.front(), "q");
+  }
+  return found && (found->type() == Type::kDocument || found->type() == Type::kArray) ? found->AsDocument() : "";
+}
+
+}  // namespace
 
 Command::Command(Shared* shared, Peer* peer, Request request)
     : shared(*shared),
@@ -81,15 +99,28 @@ Work Command::work() {
                                                                    : Work::kStatementOfTransaction;
 }
 
+void Command::ReadTimeLimit() {
+  if (const std::optional<int64_t> ms = arguments.Count("maxTimeMS"); ms > 0) {
+    max_time = std::chrono::milliseconds(std::min<int64_t>(*ms, INT32_MAX));
+    call_.emplace(began + *max_time);
+  }
+}
+
+absl::Status Command::Enter(std::string_view known_name, const access::Need& need, bool limited) {
+  access::Operation operation{.name = known_name,
+                              .database = request.database,
+                              .collection = value.type() == Type::kString ? value.AsString() : "",
+                              .filter = limited ? FilterIn(request) : "",
+                              .limited = limited,
+                              .interrupt = interrupt};
+  return shared.proxy.guard->Enter(std::move(operation), need, &peer.origin, &*call_);
+}
+
 absl::Status Command::ReadCommonOptions() {
   arguments.Ignore({name, "$db", "comment", "apiDeprecationErrors"});
   ReadSession();
   ReadTimes();
   if (arguments.status().ok()) TERRANE_RETURN_IF_ERROR(ReadTransaction());
-  if (const std::optional<int64_t> ms = arguments.Count("maxTimeMS"); ms > 0) {
-    max_time = std::chrono::milliseconds(std::min<int64_t>(*ms, INT32_MAX));
-    call_.emplace(began + *max_time);
-  }
   TERRANE_RETURN_IF_ERROR(
       ReadOptionsOf(arguments.Document("$readPreference"), arguments.Document("readConcern"), &read));
   const absl::StatusOr<v1::Durability> asked = DurabilityOf(arguments.Document("writeConcern"));
@@ -176,7 +207,11 @@ std::string Command::Answer(absl::Status status) {
     reply = Object("ok", 0.0);
     AppendError(status, collection, "", &reply);
     const std::string_view label = LabelOf(status, work());
-    if (!labels && !label.empty()) labels = ArrayBuilder().Add(label).Finish();
+    ArrayBuilder fitting;
+    if (!label.empty()) fitting.Add(label);
+    // Newer drivers then wait and repeat any command.
+    if (CodeOf(status) == Code::kOverloaded) fitting.Add("SystemOverloadedError").Add("RetryableError");
+    if (!labels && fitting.size() > 0) labels = fitting.Finish();
   }
   if (labels) reply.AppendArray("errorLabels", *labels);
   if (arguments.Any("lsid")) AppendClusterTime(std::max<uint64_t>(shared.proxy.hybrid_clock->Latest(), 1), &reply);

@@ -21,7 +21,15 @@ class Command {
   // The bytes of the request must outlive this object.
   Command(Shared* shared, Peer* peer, Request request);
 
-  // Reads sessions, concerns, read preference and maxTimeMS into the fields below.
+  // Reads maxTimeMS. Call it first.
+  void ReadTimeLimit();
+  // Passes the command through the proxy's guard. `name` and `need` come from the table of commands.
+  absl::Status Enter(std::string_view known_name, const access::Need& need, bool limited);
+  // REQUIRES: Enter has succeeded.
+  const access::Account& account() const { return *access::AccountOf(*call_); }
+  // Call it when the command has ended. Returns the status for the client.
+  absl::Status End(absl::Status status) { return call_->End(std::move(status)); }
+  // Reads sessions, concerns and read preference into the fields below.
   absl::Status ReadCommonOptions();
   // Sets `collection` from the command's value. Mistakes go to `arguments`.
   void ReadCollection();
@@ -86,6 +94,7 @@ class Command {
   v1::ReadOptions read;
   v1::Durability durable = v1::MAJORITY;
 
+  std::function<void()> interrupt;    // calls Cancel soon; for any thread
   bool only_reads = false;            // so it is cancelled when its client goes away
   std::shared_ptr<Results> awaited;   // Cancel abandons these
   Builder reply;                      // without `ok`

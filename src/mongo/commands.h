@@ -51,13 +51,34 @@ absl::Status BalancerStatus(Command& command);
 
 // session_commands.cc
 absl::Status Hello(Command& command);
-absl::Status ConnectionStatus(Command& command);
-absl::Status UsersInfo(Command& command);
 absl::Status WhatsMyUri(Command& command);
 absl::Status StartSession(Command& command);
 absl::Status EndSessions(Command& command);
 absl::Status KillSessions(Command& command);
 absl::Status KillAllSessions(Command& command);
+
+// login_commands.cc
+absl::Status SaslStart(Command& command);
+absl::Status SaslContinue(Command& command);
+absl::Status Authenticate(Command& command);
+absl::Status Logout(Command& command);
+absl::Status ConnectionStatus(Command& command);
+
+// user_commands.cc
+Task CreateUser(Command& command);
+Task UpdateUser(Command& command);
+Task GrantRolesToUser(Command& command);
+Task RevokeRolesFromUser(Command& command);
+Task DropUser(Command& command);
+Task UsersInfo(Command& command);
+// The roles with MongoDB's names: [{role, db}].
+ArrayBuilder MongoRoles(const access::Roles& roles);
+
+// operation_commands.cc
+absl::Status CurrentOp(Command& command);
+Task KillOp(Command& command);
+// The requests that run at this proxy, as far as the command's user may see them.
+Documents RunningOperations(const Command& command);
 
 // transaction_commands.cc
 // Runs a command with `autocommit: false` when it is its turn in its transaction.

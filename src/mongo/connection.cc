@@ -1,6 +1,6 @@
 #include "mongo/connection.h"
 
-#include <netdb.h>
+#include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
@@ -18,19 +18,6 @@ constexpr std::chrono::seconds kTimeForAMessage(120);
 // Each connection may have this much of requests, whatever the others have.
 constexpr size_t kOwnBytes = size_t{256} << 10;
 
-std::string PeerAddress(int fd) {
-  sockaddr_storage address{};
-  socklen_t size = sizeof address;
-  auto* const any = reinterpret_cast<sockaddr*>(&address);
-  char host[NI_MAXHOST];
-  char port[NI_MAXSERV];
-  if (getpeername(fd, any, &size) != 0 ||
-      getnameinfo(any, size, host, sizeof host, port, sizeof port, NI_NUMERICHOST | NI_NUMERICSERV) != 0) {
-    return "unknown";
-  }
-  return address.ss_family == AF_INET6 ? StrCat("[", host, "]:", port) : StrCat(host, ":", port);
-}
-
 class Connection final : public frames::Loop::Watcher,
                          public frames::Guest,
                          public std::enable_shared_from_this<Connection> {
@@ -41,9 +28,10 @@ class Connection final : public frames::Loop::Watcher,
     const auto patience = static_cast<int>(std::chrono::milliseconds(kTimeForAMessage).count());
     setsockopt(stream_->fd(), IPPROTO_TCP, TCP_USER_TIMEOUT, &patience, sizeof patience);
     peer_.id = ++shared_.connections_made;
-    peer_.address = PeerAddress(stream_->fd());
+    peer_.address = stream_->origin().address;
     std::lock_guard lock(shared_.peers_mutex);
     shared_.peers.insert(&peer_);
+    one_too_many_ = std::cmp_greater(shared_.peers.size(), shared_.max_connections);
   }
   ~Connection() override {
     std::lock_guard lock(shared_.peers_mutex);
@@ -137,6 +125,7 @@ class Connection final : public frames::Loop::Watcher,
 
   // Sends the answer, then begins the next command.
   void Advance() {
+    if (stream_ && one_too_many_ && commands_ > 0 && Write()) return Leave();
     if (!stream_ || (Write() && BeginNext())) return;
     if (stream_) WatchFor(output_.empty() && !handshake_writes_ ? EPOLLIN : EPOLLOUT);
   }
@@ -177,13 +166,24 @@ class Connection final : public frames::Loop::Watcher,
   Detached Run(Request request) {
     const std::shared_ptr<Connection> alive = shared_from_this();
     Command command(&shared_, &peer_, std::move(request));
+    if (commands_++ == 0) peer_.origin = stream_->origin();
+    command.interrupt = [this, number = commands_] {
+      loop_.Post([self = shared_from_this(), number] {
+        if (self->commands_ == number) self->CancelAll();
+      });
+    };
     const bool admitted = server_.BeginRequest();
     absl::Status status;
-    if (admitted) {
+    if (one_too_many_) {
+      status =
+          shared_.proxy.guard->Refuse({}, "",
+                                      access::Overloaded(StrCat("this proxy has ", shared_.max_connections,
+                                                                " connections of drivers (max-mongo-connections)")));
+    } else if (admitted) {
       command_ = &command;
       status = co_await shared_.run(command);
       command_ = nullptr;
-      peer_.running.store(nullptr, std::memory_order_relaxed);
+      status = command.End(std::move(status));
     } else {
       status = Error(Code::kShutdownInProgress, "this proxy is shutting down");
     }
@@ -206,6 +206,8 @@ class Connection final : public frames::Loop::Watcher,
   bool handshake_writes_ = false;  // TLS must write before it can read
   bool resumes_at_round_end_ = false;
   Command* command_ = nullptr;  // the running one
+  uint64_t commands_ = 0;       // that have begun
+  bool one_too_many_ = false;   // its first command gets an error, and then it is closed
 
   std::string input_;  // does not change while a command runs, which refers to it
   size_t used_ = 0;    // bytes of input_ whose commands have begun

@@ -15,9 +15,35 @@ constexpr unsigned kSequences = 8;   // may have documents beside it
 constexpr unsigned kStatement = 16;  // may be a statement of a transaction
 constexpr unsigned kSnapshot = 32;   // may read at a snapshot outside of a transaction
 
+// What a command needs of its user.
+struct Right {
+  enum class Scope {
+    kDatabase,  // of the command
+    kNamed,     // the database in the command's value
+    kCluster,
+  };
+  access::Level level;
+  Scope scope = Scope::kCluster;
+  bool limited = false;      // counts against the limits for requests
+  bool needs_users = false;  // although it is free, it must wait until the proxy knows the users
+};
+using access::Level;
+constexpr Right kEveryone{Level::kFree};
+constexpr Right kLogsIn{.level = Level::kFree, .needs_users = true};
+constexpr Right kUser{Level::kLogin};
+constexpr Right kReadsData{Level::kRead, Right::Scope::kDatabase, true};
+constexpr Right kWritesData{Level::kWrite, Right::Scope::kDatabase, true};
+constexpr Right kReadsDatabase{Level::kRead, Right::Scope::kDatabase};
+constexpr Right kWritesDatabase{Level::kWrite, Right::Scope::kDatabase};
+constexpr Right kWritesNamed{Level::kWrite, Right::Scope::kNamed};
+constexpr Right kOwnsNamed{Level::kAdmin, Right::Scope::kNamed};
+constexpr Right kReadsCluster{Level::kRead};
+constexpr Right kOwnsCluster{Level::kAdmin};
+
 struct KnownCommand {
   std::string_view name;
   Task (*run)(Command&);
+  Right right;
   unsigned traits = 0;
   Kind kind = Kind::kCommand;
 };
@@ -33,55 +59,66 @@ Task Acknowledge(Command&) {
 
 // The most frequent ones come first.
 constexpr KnownCommand kKnownCommands[] = {
-    {"find", Find, kStable | kReads | kStatement | kSnapshot, Kind::kQuery},
-    {"insert", Insert, kStable | kRetryable | kSequences | kStatement, Kind::kInsert},
-    {"update", Update, kStable | kRetryable | kSequences | kStatement, Kind::kUpdate},
-    {"delete", Delete, kStable | kRetryable | kSequences | kStatement, Kind::kDelete},
-    {"getMore", GetMore, kStable | kReads | kStatement, Kind::kGetMore},
-    {"findAndModify", FindAndModify, kStable | kRetryable | kStatement},
-    {"commitTransaction", CommitTransaction, kStable},
-    {"abortTransaction", AbortTransaction, kStable},
-    {"aggregate", Aggregate, kStable | kReads | kStatement | kSnapshot},
-    {"count", Count, kStable | kReads},
-    {"distinct", Distinct, kReads | kStatement | kSnapshot},
-    {"explain", Explain, kStable | kReads},
-    {"killCursors", AtOnce<KillCursors>, kStable | kStatement},
-    {"hello", AtOnce<Hello>, kStable | kStatement},
-    {"isMaster", AtOnce<Hello>, kStable | kStatement},
-    {"ping", Acknowledge, kStable},
-    {"create", Create, kStable | kStatement},
-    {"drop", Drop, kStable},
-    {"dropDatabase", DropDatabase, kStable},
-    {"renameCollection", RenameCollection},
-    {"listCollections", ListCollections, kStable},
-    {"listDatabases", ListDatabases, kStable},
-    {"createIndexes", CreateIndexes, kStable},
-    {"listIndexes", ListIndexes, kStable},
-    {"dropIndexes", DropIndexes, kStable},
-    {"dbStats", DbStats},
-    {"collStats", CollStats},
-    {"enableSharding", AtOnce<EnableSharding>},
-    {"shardCollection", ShardCollection},
-    {"split", Split},
-    {"moveChunk", MoveChunk},
-    {"moveCollection", MoveCollection},
-    {"listShards", ListShards},
-    {"balancerStatus", AtOnce<BalancerStatus>},
-    {"startSession", AtOnce<StartSession>},
-    {"refreshSessions", Acknowledge, kStable},  // a session that has expired begins again with its next command
-    {"endSessions", AtOnce<EndSessions>, kStable},
-    {"killSessions", AtOnce<KillSessions>},
-    {"killAllSessions", AtOnce<KillAllSessions>},
-    {"connectionStatus", AtOnce<ConnectionStatus>},
-    {"usersInfo", AtOnce<UsersInfo>},
-    {"whatsmyuri", AtOnce<WhatsMyUri>},
-    {"buildInfo", AtOnce<BuildInfo>},
-    {"hostInfo", AtOnce<HostInfo>},
-    {"serverStatus", AtOnce<ServerStatus>},
-    {"getParameter", AtOnce<GetParameter>},
-    {"getLog", AtOnce<GetLog>},
-    {"getCmdLineOpts", AtOnce<GetCmdLineOpts>},
-    {"listCommands", AtOnce<ListCommands>},
+    {"find", Find, kReadsData, kStable | kReads | kStatement | kSnapshot, Kind::kQuery},
+    {"insert", Insert, kWritesData, kStable | kRetryable | kSequences | kStatement, Kind::kInsert},
+    {"update", Update, kWritesData, kStable | kRetryable | kSequences | kStatement, Kind::kUpdate},
+    {"delete", Delete, kWritesData, kStable | kRetryable | kSequences | kStatement, Kind::kDelete},
+    {"getMore", GetMore, kReadsData, kStable | kReads | kStatement, Kind::kGetMore},
+    {"findAndModify", FindAndModify, kWritesData, kStable | kRetryable | kStatement},
+    {"commitTransaction", CommitTransaction, kUser, kStable},
+    {"abortTransaction", AbortTransaction, kUser, kStable},
+    {"aggregate", Aggregate, kReadsData, kStable | kReads | kStatement | kSnapshot},
+    {"count", Count, kReadsData, kStable | kReads},
+    {"distinct", Distinct, kReadsData, kReads | kStatement | kSnapshot},
+    {"explain", Explain, kReadsData, kStable | kReads},
+    {"killCursors", AtOnce<KillCursors>, kUser, kStable | kStatement},
+    {"hello", AtOnce<Hello>, kEveryone, kStable | kStatement},
+    {"isMaster", AtOnce<Hello>, kEveryone, kStable | kStatement},
+    {"ping", Acknowledge, kEveryone, kStable},
+    {"create", Create, kWritesDatabase, kStable | kStatement},
+    {"drop", Drop, kWritesDatabase, kStable},
+    {"dropDatabase", DropDatabase, kWritesDatabase, kStable},
+    {"renameCollection", RenameCollection, kWritesNamed},
+    {"listCollections", ListCollections, kReadsDatabase, kStable},
+    {"listDatabases", ListDatabases, kUser, kStable},
+    {"createIndexes", CreateIndexes, kWritesDatabase, kStable},
+    {"listIndexes", ListIndexes, kReadsDatabase, kStable},
+    {"dropIndexes", DropIndexes, kWritesDatabase, kStable},
+    {"dbStats", DbStats, kReadsDatabase},
+    {"collStats", CollStats, kReadsDatabase},
+    {"enableSharding", AtOnce<EnableSharding>, kOwnsNamed},
+    {"shardCollection", ShardCollection, kOwnsNamed},
+    {"split", Split, kOwnsNamed},
+    {"moveChunk", MoveChunk, kOwnsCluster},
+    {"moveCollection", MoveCollection, kOwnsCluster},
+    {"listShards", ListShards, kReadsCluster},
+    {"balancerStatus", AtOnce<BalancerStatus>, kReadsCluster},
+    {"startSession", AtOnce<StartSession>, kUser},
+    {"refreshSessions", Acknowledge, kUser, kStable},  // a session that has expired begins again with its next command
+    {"endSessions", AtOnce<EndSessions>, kEveryone, kStable},
+    {"killSessions", AtOnce<KillSessions>, kUser},
+    {"killAllSessions", AtOnce<KillAllSessions>, kOwnsCluster},
+    {"connectionStatus", AtOnce<ConnectionStatus>, kEveryone},
+    {"usersInfo", UsersInfo, kUser},
+    {"whatsmyuri", AtOnce<WhatsMyUri>, kEveryone},
+    {"buildInfo", AtOnce<BuildInfo>, kEveryone},
+    {"hostInfo", AtOnce<HostInfo>, kReadsCluster},
+    {"serverStatus", AtOnce<ServerStatus>, kReadsCluster},
+    {"getParameter", AtOnce<GetParameter>, kUser},
+    {"getLog", AtOnce<GetLog>, kUser},
+    {"getCmdLineOpts", AtOnce<GetCmdLineOpts>, kReadsCluster},
+    {"listCommands", AtOnce<ListCommands>, kUser},
+    {"saslStart", AtOnce<SaslStart>, kLogsIn, kStable},
+    {"saslContinue", AtOnce<SaslContinue>, kLogsIn, kStable},
+    {"authenticate", AtOnce<Authenticate>, kLogsIn, kStable},
+    {"logout", AtOnce<Logout>, kEveryone},
+    {"createUser", CreateUser, kOwnsCluster},
+    {"updateUser", UpdateUser, kUser},  // CallAdmin checks what it changes
+    {"grantRolesToUser", GrantRolesToUser, kOwnsCluster},
+    {"revokeRolesFromUser", RevokeRolesFromUser, kOwnsCluster},
+    {"dropUser", DropUser, kOwnsCluster},
+    {"currentOp", AtOnce<CurrentOp>, kUser},
+    {"killOp", KillOp, kUser},
 };
 
 constexpr std::pair<std::string_view, std::string_view> kOldSpellings[] = {
@@ -89,11 +126,13 @@ constexpr std::pair<std::string_view, std::string_view> kOldSpellings[] = {
     {"collstats", "collStats"}, {"findandmodify", "findAndModify"}, {"deleteIndexes", "dropIndexes"}};
 
 // MongoDB has these.
-constexpr std::string_view kMissingCommands[] = {
-    "addShard",        "balancerStart",     "balancerStop",        "bulkWrite",   "collMod",   "compact",
-    "convertToCapped", "createRole",        "createSearchIndexes", "createUser",  "dropUser",  "fsync",
-    "killOp",          "mapReduce",         "mergeChunks",         "movePrimary", "moveRange", "profile",
-    "removeShard",     "reshardCollection", "setParameter",        "updateUser",  "validate"};
+constexpr std::string_view kMissingCommands[] = {"addShard",        "balancerStart",     "balancerStop",
+                                                 "bulkWrite",       "collMod",           "compact",
+                                                 "convertToCapped", "createRole",        "createSearchIndexes",
+                                                 "fsync",           "mapReduce",         "mergeChunks",
+                                                 "movePrimary",     "moveRange",         "profile",
+                                                 "removeShard",     "reshardCollection", "setParameter",
+                                                 "validate"};
 
 const KnownCommand* LookUp(std::string_view name) {
   for (const KnownCommand& known : kKnownCommands) {
@@ -106,14 +145,24 @@ const KnownCommand* LookUp(std::string_view name) {
 }
 
 absl::Status Unknown(std::string_view name) {
-  if (name == "saslStart" || name == "authenticate") {
-    return Error(Code::kMechanismUnavailable,
-                 "Terrane has no users; remove name and password from the connection string");
-  }
   if (std::find(std::begin(kMissingCommands), std::end(kMissingCommands), name) != std::end(kMissingCommands)) {
     return Error(Code::kCommandNotSupported, "command ", name, " is not supported");
   }
   return Error(Code::kCommandNotFound, "no such command: '", name, "'");
+}
+
+access::Need NeedOf(Command& command, const KnownCommand* known) {
+  const Right right = known == nullptr ? kEveryone : known->right;
+  if (right.level == Level::kFree) {
+    // These options would let a stranger keep state here, or compute.
+    const bool works = command.arguments.Any("txnNumber") || command.arguments.Any("let");
+    return {works ? Level::kLogin : Level::kFree, ""};
+  }
+  // Such a pipeline begins with a stage that reports, and that stage decides what the user sees.
+  if (known->run == Aggregate && command.value.IsNumber()) return {Level::kLogin, ""};
+  if (right.scope == Right::Scope::kNamed && command.value.type() == Type::kString)
+    return {right.level, access::DatabaseIn(command.value.AsString())};
+  return {right.level, right.scope == Right::Scope::kDatabase ? command.request.database : ""};
 }
 
 absl::Status Admit(Command& command, const KnownCommand* known) {
@@ -160,8 +209,6 @@ Task RunWithVariables(Command& command, const KnownCommand& known) {
 Task RunAdmitted(Command& command, const KnownCommand* known) {
   command.only_reads = (known->traits & kReads) != 0 || command.transaction != nullptr;
   command.shared.commands[static_cast<size_t>(known->kind)].fetch_add(1, std::memory_order_relaxed);
-  command.peer.running_since.store(command.began, std::memory_order_relaxed);
-  command.peer.running.store(known->name.data(), std::memory_order_relaxed);
   return command.arguments.Any("let") ? RunWithVariables(command, *known) : known->run(command);
 }
 
@@ -171,17 +218,39 @@ Task RunAsStatement(Command& command, const KnownCommand* known, absl::Status ad
   co_return co_await RunInTransaction(command, statement);
 }
 
-}  // namespace
-
-Task Dispatch(Command& command) {
-  const KnownCommand* const known = LookUp(command.name);
-  absl::Status admitted = Admit(command, known);
+Task EnterAndRun(Command& command, const KnownCommand* known, const access::Need& need) {
+  absl::Status admitted;
+  if (need.level != Level::kFree) {
+    // A command with a problem may not be valid BSON.
+    const bool limited = known != nullptr && known->right.limited && command.request.problem.ok();
+    admitted = command.Enter(known == nullptr ? "unknown" : known->name, need, limited);
+    if (absl::IsUnauthenticated(admitted)) return Ended(std::move(admitted));
+  }
+  admitted.Update(Admit(command, known));
   if (command.transaction_id && command.work() == Work::kStatementOfTransaction)
     return RunAsStatement(command, known, std::move(admitted));
   if (!admitted.ok()) return Ended(std::move(admitted));
   if (command.snapshot_time)
     command.Join(command.shared.proxy.transactions->Unlisted({.time = *command.snapshot_time}));
   return RunAdmitted(command, known);
+}
+
+Task RunWhenUsersAreKnown(Command& command, const KnownCommand* known, access::Need need) {
+  const absl::Status ready = co_await UntilDone(
+      [&](const frames::Done& done) { command.shared.proxy.guard->AwaitReady(command.call(), done); });
+  if (!ready.ok()) co_return ready;
+  co_return co_await EnterAndRun(command, known, need);
+}
+
+}  // namespace
+
+Task Dispatch(Command& command) {
+  const KnownCommand* const known = LookUp(command.name);
+  command.ReadTimeLimit();
+  const access::Need need = NeedOf(command, known);
+  const bool needs_users = need.level != Level::kFree || (known != nullptr && known->right.needs_users);
+  if (needs_users && !command.shared.proxy.guard->users().known()) return RunWhenUsersAreKnown(command, known, need);
+  return EnterAndRun(command, known, need);
 }
 
 std::vector<std::string_view> CommandNames() {

@@ -19,13 +19,16 @@ constexpr std::pair<int32_t, std::string_view> kCodeNames[] = {{1, "InternalErro
                                                                {2, "BadValue"},
                                                                {6, "HostUnreachable"},
                                                                {9, "FailedToParse"},
+                                                               {11, "UserNotFound"},
                                                                {13, "Unauthorized"},
                                                                {14, "TypeMismatch"},
                                                                {16, "InvalidLength"},
+                                                               {18, "AuthenticationFailed"},
                                                                {20, "IllegalOperation"},
                                                                {22, "InvalidBSON"},
                                                                {26, "NamespaceNotFound"},
                                                                {27, "IndexNotFound"},
+                                                               {31, "RoleNotFound"},
                                                                {40, "ConflictingUpdateOperators"},
                                                                {43, "CursorNotFound"},
                                                                {48, "NamespaceExists"},
@@ -68,6 +71,7 @@ constexpr std::pair<int32_t, std::string_view> kCodeNames[] = {{1, "InternalErro
                                                                {323, "APIStrictError"},
                                                                {334, "MechanismUnavailable"},
                                                                {352, "UnsupportedOpQueryCommand"},
+                                                               {462, "IngressRequestRateLimitExceeded"},
                                                                {10334, "BSONObjectTooLarge"},
                                                                {11000, "DuplicateKey"},
                                                                {11601, "Interrupted"},
@@ -104,6 +108,9 @@ Code CodeOfCanonical(absl::StatusCode code) {
       return Code::kShutdownInProgress;
     case absl::StatusCode::kResourceExhausted:
       return Code::kExceededMemoryLimit;
+    case absl::StatusCode::kUnauthenticated:
+    case absl::StatusCode::kPermissionDenied:
+      return Code::kUnauthorized;
     case absl::StatusCode::kUnimplemented:
       return Code::kNotImplemented;
     case absl::StatusCode::kFailedPrecondition:
@@ -195,13 +202,21 @@ Code CodeOf(const absl::Status& error) {
       return Code::kTransactionTooLarge;
     case Detail::NOT_IN_TRANSACTION:
       return Code::kOperationNotSupportedInTransaction;
+    case Detail::OVERLOADED:
+      return Code::kOverloaded;
+    case Detail::ENDED_BY_OPERATOR:
+      return Code::kInterrupted;
+    case Detail::NO_SUCH_USER:
+      return Code::kUserNotFound;
+    case Detail::USER_EXISTS:
+      return Code::kUserExists;
     default:
       return CodeOfCanonical(error.code());
   }
 }
 
 bool IsRetryable(Code code) {
-  return code == Code::kHostUnreachable || code == Code::kShutdownInProgress;
+  return code == Code::kHostUnreachable || code == Code::kShutdownInProgress || code == Code::kOverloaded;
 }
 
 std::string_view LabelOf(const absl::Status& error, Work work) {

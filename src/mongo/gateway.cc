@@ -58,6 +58,7 @@ class GatewayImpl final : public Gateway {
     shared_.address = address();
     shared_.version = options_.version;
     shared_.commit = options_.commit;
+    shared_.max_connections = options_.max_connections;
     shared_.run = options_.run ? options_.run : Dispatch;
     shared_.proxy.loops->Next().Post([sweeper = sweeper_] { sweeper->OnTime(); });
     frames::ServerOptions server{

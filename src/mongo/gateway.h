@@ -21,6 +21,7 @@ struct GatewayOptions {
   bool insecure = false;  // allows listening on other than loopback addresses without TLS
   std::string version;    // this one and the next: of Terrane
   std::string commit;
+  int64_t max_connections = 20'000;
   // Runs each command in the place of Dispatch (dispatch.h). For tests that let commands fail.
   std::function<Task(Command&)> run;
 };

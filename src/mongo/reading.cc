@@ -15,21 +15,23 @@ namespace {
 // Sets the results of a cursor.
 using StartCursor = std::function<void(Cursor*)>;
 
-Results& NewResults(Shared& shared, Cursor* cursor) {
+Results& NewResults(const Command& command, Cursor* cursor) {
+  Shared& shared = command.shared;
   cursor->results = std::make_shared<Results>(&shared.cursor_memory, &shared.statements);
   cursor->results->call().Attach(cursor->snapshot);
+  cursor->results->call().SetId(command.call().id());
   return *cursor->results;
 }
 
-void StartFind(Shared& shared, v1::FindRequest find, Cursor* cursor) {
-  Results& results = NewResults(shared, cursor);
+void StartFind(const Command& command, v1::FindRequest find, Cursor* cursor) {
+  Results& results = NewResults(command, cursor);
   results.find = std::move(find);
-  shared.proxy.documents->Find(&results.find, cursor->results);
+  command.shared.proxy.documents->Find(&results.find, cursor->results);
 }
 
 StartCursor StartPipeline(Command& command, std::string_view pipeline) {
   return [&command, pipeline](Cursor* cursor) {
-    v1::AggregateRequest& request = NewResults(command.shared, cursor).aggregate;
+    v1::AggregateRequest& request = NewResults(command, cursor).aggregate;
     request.set_collection(command.collection);
     request.set_pipeline(std::string(pipeline));
     *request.mutable_read() = command.read;
@@ -38,11 +40,11 @@ StartCursor StartPipeline(Command& command, std::string_view pipeline) {
 }
 
 // Returns false if the cursor has no more documents.
-bool StartRest(Shared& shared, Cursor* cursor) {
+bool StartRest(const Command& command, Cursor* cursor) {
   std::optional<v1::FindRequest> rest = std::exchange(cursor->rest, std::nullopt);
   if (rest) rest->set_resume_token(cursor->results->TokenAtLimit());
   if (!rest || rest->resume_token().empty()) return false;
-  StartFind(shared, *std::move(rest), cursor);
+  StartFind(command, *std::move(rest), cursor);
   return true;
 }
 
@@ -85,7 +87,7 @@ Task FillBatch(Command& command, Cursor* cursor, Batch* batch) {
     if (!filled.ok() || *filled == Results::Filled::kFull) co_return filled.status();
     if (*filled == Results::Filled::kWaiting) {
       TERRANE_CO_RETURN_IF_ERROR(co_await AwaitPage(command, cursor));
-    } else if (!StartRest(command.shared, cursor)) {
+    } else if (!StartRest(command, cursor)) {
       cursor->results.reset();
       co_return absl::OkStatus();
     }
@@ -191,7 +193,7 @@ Task AnswerWithMatches(Command& command, const v1::FindRequest& find, const Curs
       cursor->rest->clear_skip();
       if (find.limit() != 0) cursor->rest->set_limit(find.limit() - wanted);
     }
-    StartFind(command.shared, std::move(first), cursor);
+    StartFind(command, std::move(first), cursor);
   };
   co_return co_await AnswerWithCursor(command, start, options);
 }
@@ -246,7 +248,7 @@ Task AnswerWithDocuments(Command& command, Documents& documents, const CursorOpt
   const StartCursor start = [&](Cursor* cursor) {
     v1::FindResponse page;
     for (std::string& one : documents) page.add_documents(std::move(one));
-    NewResults(command.shared, cursor).WriteAndFinish(std::move(page), absl::OkStatus());
+    NewResults(command, cursor).WriteAndFinish(std::move(page), absl::OkStatus());
   };
   co_return co_await AnswerWithCursor(command, start, options);
 }

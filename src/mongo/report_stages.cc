@@ -1,6 +1,7 @@
 #include "mongo/report_stages.h"
 
 #include "mongo/admin.h"
+#include "mongo/commands.h"
 #include "mongo/index_specs.h"
 #include "mongo/sizes.h"
 
@@ -63,22 +64,6 @@ Task ReportDistribution(Command& command, Documents* documents) {
   co_return absl::OkStatus();
 }
 
-// The commands of drivers that run on this proxy.
-void ReportCommands(Shared& shared, Documents* documents) {
-  std::lock_guard lock(shared.peers_mutex);
-  for (const Peer* peer : shared.peers) {
-    const char* const name = peer->running.load(std::memory_order_relaxed);
-    if (name == nullptr) continue;
-    const MonotonicTime since = peer->running_since.load(std::memory_order_relaxed);
-    const int64_t microseconds = (Clock::System()->Now() - since) / std::chrono::microseconds(1);
-    Builder report = Object("type", "op").Append("host", shared.address).Append("desc", StrCat("conn", peer->id));
-    report.Append("connectionId", peer->id).Append("client", peer->address).Append("appName", peer->application);
-    report.Append("active", true).Append("op", "command").Append("command", Object(name, 1));
-    report.Append("secs_running", microseconds / 1'000'000).Append("microsecs_running", microseconds);
-    documents->push_back(report.Finish());
-  }
-}
-
 }  // namespace
 
 bool IsReportStage(std::string_view name) {
@@ -90,8 +75,13 @@ Task Report(Command& command, const Field& stage, Documents* documents) {
     co_return Error(Code::kTypeMismatch, stage.name, " needs an object, such as {}");
   if (stage.name == "$collStats") co_return co_await ReportSizes(command, stage.value.AsDocument(), documents);
   if (stage.name == "$indexStats") co_return co_await ReportIndexes(command, documents);
-  if (stage.name == "$shardedDataDistribution") co_return co_await ReportDistribution(command, documents);
-  ReportCommands(command.shared, documents);
+  if (stage.name == "$shardedDataDistribution") {
+    const access::Need need{access::Level::kRead, ""};
+    TERRANE_CO_RETURN_IF_ERROR(
+        command.shared.proxy.guard->Require(command.call(), command.peer.origin, need, stage.name));
+    co_return co_await ReportDistribution(command, documents);
+  }
+  *documents = RunningOperations(command);
   co_return absl::OkStatus();
 }
 

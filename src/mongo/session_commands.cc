@@ -55,20 +55,10 @@ absl::Status Hello(Command& command) {
   reply.Append("minWireVersion", kLeastWireVersion)
       .Append("maxWireVersion", kGreatestWireVersion)
       .Append("readOnly", false);
+  if (command.arguments.Any("saslSupportedMechs"))
+    reply.Append("saslSupportedMechs", ArrayBuilder().Add("SCRAM-SHA-256"));
   if (command.arguments.Flag("loadBalanced")) reply.Append("serviceId", Value::ObjectId(command.shared.service_id));
   return command.arguments.status();
-}
-
-absl::Status ConnectionStatus(Command& command) {
-  Builder users = Object("authenticatedUsers", ArrayBuilder()).Append("authenticatedUserRoles", ArrayBuilder());
-  if (command.arguments.Flag("showPrivileges")) users.Append("authenticatedUserPrivileges", ArrayBuilder());
-  command.reply.Append("authInfo", users);
-  return command.arguments.status();
-}
-
-absl::Status UsersInfo(Command& command) {
-  command.reply.Append("users", ArrayBuilder());
-  return absl::OkStatus();
 }
 
 absl::Status WhatsMyUri(Command& command) {
@@ -99,11 +89,14 @@ absl::Status KillSessions(Command& command) {
 }
 
 absl::Status KillAllSessions(Command& command) {
-  // A list of users names no session, because there are no users.
   const bool all = command.arguments.DocumentList(command.name).empty();
   TERRANE_RETURN_IF_ERROR(command.arguments.status());
-  if (all) command.shared.proxy.transactions->EndSessions(std::nullopt);
-  if (all) command.shared.cursors.KillIf([](const Cursor& cursor) { return !cursor.session.empty(); });
+  access::Guard& guard = *command.shared.proxy.guard;
+  TERRANE_RETURN_IF_ERROR(guard.Require(command.call(), command.peer.origin, access::Need(), "killAllSessions"));
+  if (!all && !guard.users().HasUsers()) return absl::OkStatus();  // the list names no session then
+  if (!all) return Error(Code::kNotImplemented, "killAllSessions cannot choose sessions by their users; give []");
+  command.shared.proxy.transactions->EndSessions(std::nullopt);
+  command.shared.cursors.KillIf([](const Cursor& cursor) { return !cursor.session.empty(); });
   return absl::OkStatus();
 }
 

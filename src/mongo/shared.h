@@ -30,10 +30,16 @@ inline constexpr std::array<std::string_view, 6> kKindNames = {"insert", "query"
 struct Peer {
   int32_t id = 0;
   std::string address;
-  bool introduced = false;                    // it has described itself in a hello
-  std::string application;                    // written under Shared::peers_mutex
-  std::atomic<const char*> running{nullptr};  // name of its command; null: there is none
-  std::atomic<MonotonicTime> running_since{};
+  frames::Origin origin;  // set with the first message
+  // The login that is under way.
+  struct Login {
+    std::string conversation;  // of access::Logins
+    bool skips_empty_exchange = false;
+    std::optional<frames::Origin::Proof> proof;  // set: only the empty exchange is missing
+  };
+  std::optional<Login> login;
+  bool introduced = false;  // it has described itself in a hello
+  std::string application;  // written under Shared::peers_mutex
 };
 
 struct Shared {
@@ -42,6 +48,7 @@ struct Shared {
   std::string version;  // this one and the next: of Terrane
   std::string commit;
   std::function<Task(Command&)> run;
+  int64_t max_connections = 0;
   const std::string service_id = document::GenerateObjectId();
   const MonotonicTime started = Clock::System()->Now();
 

@@ -38,6 +38,7 @@ client::Options Access(const std::string& endpoint, const rpc::TlsFiles& tls) {
   client::Options options;
   options.proxies = {endpoint};
   options.deadline = kJoinTime;
+  options.is_node = true;
   options.tls_ca_file = tls.ca;
   options.tls_certificate_file = tls.certificate;
   options.tls_key_file = tls.key;
@@ -234,6 +235,7 @@ class NodeImpl final : public Node {
     options.peers = &peers_;
     options.start_again = options_.start_again;
     options.on_refused = [this] { JoinShardInstead(); };
+    options.start_alone = options_.start_again;
     TERRANE_ASSIGN_OR_RETURN(shard_, shard::ShardServer::Start(std::move(options)));
     return absl::OkStatus();
   }

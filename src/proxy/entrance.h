@@ -4,23 +4,17 @@
 #include <chrono>
 #include <functional>
 
+#include "access/guard.h"
 #include "common/hybrid_clock.h"
 #include "frames/loop.h"
+#include "proxy/admin_calls.h"
 #include "proxy/catalog.h"
 #include "proxy/document_handlers.h"
 #include "proxy/route_refresher.h"
 #include "proxy/transactions.h"
 #include "routing/route_table.h"
 
-namespace terrane::rpc {
-class LeaderClient;
-}
-
 namespace terrane::proxy {
-
-// Metadata of admin calls that a proxy has passed on. Without it, two nodes that have both roles could pass a call to
-// each other for ever.
-inline constexpr const char* kPassedOnKey = "terrane-passed-on";
 
 struct Entrance {
   frames::Loops* loops = nullptr;  // requests that begin on these change no threads
@@ -30,7 +24,8 @@ struct Entrance {
   Catalog* catalog = nullptr;
   const routing::RouteTable* routes = nullptr;
   RouteRefresher* refresher = nullptr;
-  rpc::LeaderClient* metadata = nullptr;  // for the admin services
+  AdminCalls* admin = nullptr;
+  access::Guard* guard = nullptr;  // each request must pass it
   std::chrono::milliseconds default_deadline{};
   std::function<void()> interrupt;  // ProxyServer::Interrupt
 };

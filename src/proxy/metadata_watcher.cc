@@ -138,6 +138,7 @@ absl::Status MetadataWatcher::WatchOnce(const std::string& endpoint) {
   v1::WatchEvent event;
   while (reader->Read(&event)) {
     if (event.metadata_size() > 0) on_nodes_({event.metadata().begin(), event.metadata().end()});
+    users_->Apply(event);
     table_->Apply(event);
     if (event.collections_size() > 0) Confirm(*stub, request.watcher(), event.revision());
   }
@@ -167,6 +168,7 @@ void MetadataWatcher::RefreshLoop() {
 
 absl::Status MetadataWatcher::RefreshOnce() {
   v1::GetRoutesRequest request;
+  request.set_feature_level(feature_level_);
   v1::WatchEvent event;
   const absl::Status status =
       client_->Call(Clock::System()->Now() + kRefreshTimeout, [&](const auto& channel, grpc::ClientContext* context) {
@@ -174,6 +176,7 @@ absl::Status MetadataWatcher::RefreshOnce() {
         return v1::Metadata::NewStub(channel)->GetRoutes(context, request, &event);
       });
   if (!status.ok()) return status;
+  users_->Apply(event);
   table_->Apply(event);
   // The answer came from the leader, so a stream from another node is outdated. End it.
   const std::string leader = client_->tracker().Current();

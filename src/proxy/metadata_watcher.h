@@ -9,6 +9,7 @@
 #include <thread>
 #include <vector>
 
+#include "access/user_directory.h"
 #include "common/clock.h"
 #include "common/timer.h"
 #include "proxy/route_refresher.h"
@@ -22,9 +23,9 @@ class MetadataWatcher final : public RouteRefresher {
  public:
   // `client`, `table` and `timer` must outlive this object. `on_nodes` gets the addresses of the metadata nodes when the
   // service names them, on the watcher's thread.
-  MetadataWatcher(rpc::LeaderClient* client, routing::RouteTable* table, Timer* timer,
+  MetadataWatcher(rpc::LeaderClient* client, routing::RouteTable* table, access::UserDirectory* users, Timer* timer,
                   std::function<void(std::vector<std::string>)> on_nodes)
-      : client_(client), table_(table), timer_(timer), on_nodes_(std::move(on_nodes)) {}
+      : client_(client), table_(table), users_(users), timer_(timer), on_nodes_(std::move(on_nodes)) {}
   // Calls Stop().
   ~MetadataWatcher() override;
 
@@ -51,6 +52,7 @@ class MetadataWatcher final : public RouteRefresher {
 
   rpc::LeaderClient* const client_;
   routing::RouteTable* const table_;
+  access::UserDirectory* const users_;  // gets each event before the table, so there are never routes without users
   Timer* const timer_;
   const std::function<void(std::vector<std::string>)> on_nodes_;
   std::string endpoint_;  // const after Start, like the next one

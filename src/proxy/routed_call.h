@@ -208,6 +208,7 @@ class ShardCall final : public RoutedCall {
   void Transmit(Transmission* transmission, const routing::ChunkRoute& route,
                 std::function<void(absl::Status)> done) override {
     ToProto(scope().collection, route, request.mutable_route());
+    if (scope().caller != nullptr) request.mutable_route()->set_request(scope().caller->id());
     response.Clear();
     if (in_transaction()) {
       return Evaluate(frames::kMethodOf<Request>, request, routing::NamedDocuments(request), &response,

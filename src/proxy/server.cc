@@ -10,15 +10,19 @@
 #include "common/logging.h"
 #include "common/status.h"
 #include "common/timer.h"
+#include "proxy/backup_service.h"
 #include "proxy/cluster_forwarder.h"
 #include "proxy/document_service.h"
 #include "proxy/entrance.h"
 #include "proxy/metadata_watcher.h"
+#include "proxy/open_doors.h"
 #include "proxy/proxy_host.h"
+#include "proxy/recovery_service.h"
 #include "proxy/transport_report.h"
 #include "rpc/address_map.h"
 #include "rpc/server.h"
 #include "rpc/shared_listener.h"
+#include "terrane/v1/cluster.pb.h"
 
 namespace terrane::proxy {
 namespace {
@@ -31,6 +35,7 @@ constexpr std::chrono::milliseconds kGrace{1000};
 // After this time of the grace, calls that still wait are answered with UNAVAILABLE. At its end gRPC would cancel them,
 // and clients would take that for the end of their request.
 constexpr std::chrono::milliseconds kLastAnswers{800};
+constexpr std::chrono::milliseconds kBetweenLooksAtRequests{100};
 
 absl::Status Check(const ProxyServerOptions& options) {
   if (options.metadata.empty())
@@ -63,14 +68,23 @@ class ProxyServerImpl final : public ProxyServer {
                .channels = Channels(),
                .connections = kConnectionsPerShard,
                .executor = &workers_,
-               .timer = &timer_}) {}
+               .timer = &timer_}),
+        guard_({.limits = options_.limits,
+                .audit_log = options_.audit_log,
+                .needs_certificate = options_.needs_certificate_or_login,
+                .shares_address = options_.listener != nullptr,
+                .refresh = [this](const frames::Call& call, frames::Done done) {
+                  watcher_->Refresh(call.DeadlineOr(options_.default_deadline), std::move(done));
+                }}) {}
   ~ProxyServerImpl() override { Stop(); }
 
   absl::Status Start() {
-    watcher_ =
-        std::make_unique<MetadataWatcher>(&metadata_, host_.table(), &timer_, [this](std::vector<std::string> nodes) {
-          if (metadata_endpoints_.Learn(std::move(nodes))) metadata_.tracker().SetEndpoints(metadata_endpoints_.All());
-        });
+    TERRANE_RETURN_IF_ERROR(guard_.audit().Check());
+    watcher_ = std::make_unique<MetadataWatcher>(&metadata_, host_.table(), &guard_.users(), &timer_,
+                                                 [this](std::vector<std::string> nodes) {
+                                                   if (metadata_endpoints_.Learn(std::move(nodes)))
+                                                     metadata_.tracker().SetEndpoints(metadata_endpoints_.All());
+                                                 });
     if (options_.listener == nullptr) own_loops_ = std::make_unique<frames::Loops>("proxy-loop", rpc::LoopsOfServer());
     frames::Loops* const loops = own_loops_ ? own_loops_.get() : options_.listener->loops();
     TERRANE_ASSIGN_OR_RETURN(auto tls, rpc::TlsOfClient(options_.tls));
@@ -87,9 +101,7 @@ class ProxyServerImpl final : public ProxyServer {
     services_.push_back(MakeDocumentService(host_.documents()));
     host_.transaction_handlers()->AddTo(&methods_);
     services_.push_back(host_.transaction_handlers()->MakeService());
-    const auto complete_status = [this](v1::StatusResponse* status) { AddTransports(*frames_, status); };
-    for (auto& service : MakeClusterForwarders(&metadata_, &admin_, &slow_, options_.local_admin, complete_status))
-      services_.push_back(std::move(service));
+    MakeAdminServices();
     std::vector<grpc::Service*> services;
     for (const auto& service : services_) services.push_back(service.get());
     TERRANE_ASSIGN_OR_RETURN(
@@ -100,8 +112,11 @@ class ProxyServerImpl final : public ProxyServer {
                                      .hybrid_clock = &hybrid_,
                                      .methods = &methods_,
                                      .loops = loops,
-                                     .listener = options_.listener},
+                                     .listener = options_.listener,
+                                     .gate = &guard_,
+                                     .serves_applications = true},
                                     services));
+    if (options_.limits.max_request_time.count() > 0) CancelOverdueRequests();
     watcher_->Start(server_->address(), options_.feature_level);
     return absl::OkStatus();
   }
@@ -116,7 +131,8 @@ class ProxyServerImpl final : public ProxyServer {
             .catalog = host_.catalog(),
             .routes = host_.table(),
             .refresher = watcher_.get(),
-            .metadata = &metadata_,
+            .admin = admin_calls_.get(),
+            .guard = &guard_,
             .default_deadline = options_.default_deadline,
             .interrupt = [this] { Interrupt(); }};
   }
@@ -142,6 +158,36 @@ class ProxyServerImpl final : public ProxyServer {
   }
 
  private:
+  void MakeAdminServices() {
+    admin_calls_ =
+        std::make_unique<AdminCalls>(&metadata_, &guard_, watcher_.get(), [this](v1::StatusResponse* status) {
+          AddTransports(*frames_, status);
+          for (std::string& door : OpenDoors(ProtectionOf(*status))) status->add_open(std::move(door));
+        });
+    const Forwarding forwarding{admin_calls_.get(), &metadata_, &admin_, &slow_, options_.local_admin};
+    for (auto& service : MakeClusterForwarders(forwarding)) services_.push_back(std::move(service));
+    services_.push_back(MakeBackupService(forwarding, host_.table()));
+    services_.push_back(MakeRecoveryService(host_.table(), &metadata_endpoints_, &metadata_pool_, &admin_));
+  }
+
+  Protection ProtectionOf(const v1::StatusResponse& status) {
+    const auto is_remote = [](const auto& process) { return !rpc::IsLoopback(process.endpoint()); };
+    const auto has_remote = [&](const v1::Shard& shard) { return std::ranges::any_of(shard.replicas(), is_remote); };
+    const bool required = !options_.tls.ca.empty() && options_.tls.clients == rpc::ClientCertificates::kRequired;
+    return {.beyond_loopback = !rpc::IsLoopback(options_.listen) || std::ranges::any_of(status.metadata(), is_remote) ||
+                               std::ranges::any_of(status.shards(), has_remote),
+            .tls = !options_.tls.empty(),
+            .needs_certificate = required || options_.needs_certificate_or_login,
+            .names_kind = rpc::HolderOf(options_.tls) != frames::Holder::kUnnamed,
+            .users = guard_.users().HasUsers()};
+  }
+
+  void CancelOverdueRequests() {
+    if (stopped_) return;  // a stopped timer runs its functions at once
+    guard_.operations().CancelOverdue();
+    timer_.After(kBetweenLooksAtRequests, [this] { CancelOverdueRequests(); });
+  }
+
   rpc::ChannelOptions Channels() {
     return {.tls = options_.tls, .hybrid_clock = &hybrid_, .listener = options_.listener};
   }
@@ -158,14 +204,16 @@ class ProxyServerImpl final : public ProxyServer {
   rpc::ChannelPool metadata_pool_;
   rpc::LeaderClient metadata_;
   ProxyHost host_;
+  access::Guard guard_;
   std::unique_ptr<MetadataWatcher> watcher_;
+  std::unique_ptr<AdminCalls> admin_calls_;
   frames::Methods methods_;
   std::unique_ptr<frames::Loops> own_loops_;  // null: those of the common server
   std::unique_ptr<frames::Clients> frames_;
   std::vector<std::unique_ptr<grpc::Service>> services_;
   std::unique_ptr<rpc::Server> server_;
   std::mutex stop_mutex_;
-  bool stopped_ = false;
+  std::atomic<bool> stopped_{false};
 };
 
 }  // namespace

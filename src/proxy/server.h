@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "access/request_limits.h"
 #include "common/feature_level.h"
 #include "common/hybrid_clock.h"
 #include "rpc/credentials.h"
@@ -40,6 +41,10 @@ struct ProxyServerOptions {
   // Memory for all running pipelines and sorts together.
   int64_t max_pipeline_bytes = 1 << 30;
   int64_t max_transaction_bytes = 256 << 20;
+  access::RequestLimits limits;
+  std::filesystem::path audit_log;  // empty: none
+  // The handshake of TLS lets clients without a certificate in, but only so that they can log in with a password.
+  bool needs_certificate_or_login = false;
   // In a process with several roles: its common server, and the admin services of its metadata node, if it has one. Null:
   // this proxy has its own address.
   rpc::SharedListener* listener = nullptr;

@@ -14,6 +14,7 @@ class AllPages final : public FindStream {
   AllPages(const frames::Call& call, const Clock* clock, v1::FindResponse* response, frames::Done done)
       : call_(call.deadline(), std::nullopt, clock), response_(*response), done_(std::move(done)) {
     call_.Attach(call.attachment());
+    call_.SetId(call.id());
   }
 
   const frames::Call& call() const override { return call_; }

@@ -64,7 +64,8 @@ class GrpcTransportImpl : public GrpcTransport {
   explicit GrpcTransportImpl(GrpcTransportOptions options)
       : options_(std::move(options)),
         file_system_(options_.file_system != nullptr ? options_.file_system : FileSystem::System()),
-        service_(options_.identity, file_system_, options_.checkpoint_bytes_per_second, options_.clock) {
+        service_(options_.identity, file_system_, options_.checkpoint_bytes_per_second, options_.clock,
+                 options_.start_again) {
     if (options_.peers != nullptr) options_.peers->Add(options_.identity.group, &service_);
   }
   ~GrpcTransportImpl() override { Stop(); }

@@ -10,6 +10,7 @@
 //   server->Shutdown(...);
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -43,6 +44,8 @@ struct GrpcTransportOptions {
   TransportSwitch* peers = nullptr;
   // A peer that sends no data of a checkpoint for this long is given up.
   std::chrono::milliseconds checkpoint_silence{10'000};
+  // Starts the process again when an operator lets the group continue from this replica. Null: that is refused.
+  std::function<void()> start_again;
 };
 
 class GrpcTransport : public Transport {

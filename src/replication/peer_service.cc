@@ -75,9 +75,11 @@ void IncomingStream::End() {
 
 // --- The service ---
 
-PeerService::PeerService(Identity identity, FileSystem* file_system, uint64_t checkpoint_bytes_per_second, Clock* clock)
+PeerService::PeerService(Identity identity, FileSystem* file_system, uint64_t checkpoint_bytes_per_second, Clock* clock,
+                         std::function<void()> start_again)
     : identity_(std::move(identity)),
       file_system_(file_system),
+      start_again_(std::move(start_again)),
       pace_(checkpoint_bytes_per_second, clock),
       executor_("ckpt", kCheckpointStreams) {}
 
@@ -96,8 +98,57 @@ void PeerService::Close() {
   closed_.notify_all();
 }
 
-grpc::ServerReadReactor<v1::RaftBatch>* PeerService::Send(grpc::CallbackServerContext*, v1::RaftBatchSummary*) {
+grpc::ServerReadReactor<v1::RaftBatch>* RefuseStranger(grpc::CallbackServerContext* context) {
+  class Refusal final : public grpc::ServerReadReactor<v1::RaftBatch> {
+   public:
+    explicit Refusal(const absl::Status& why) { Finish(rpc::ToGrpc(why)); }
+    void OnDone() override { delete this; }
+  };
+  const absl::Status admitted = rpc::AdmitPeer(context);
+  return admitted.ok() ? nullptr : new Refusal(admitted);
+}
+
+grpc::ServerReadReactor<v1::RaftBatch>* PeerService::Send(grpc::CallbackServerContext* context, v1::RaftBatchSummary*) {
+  if (auto* const refusal = RefuseStranger(context)) return refusal;
   return new IncomingStream(this);
+}
+
+absl::Status PeerService::WithLog(const std::string& group, const std::function<absl::Status(PeerReceiver*)>& fn) {
+  if (group != identity_.group) return FailedPrecondition("this is a replica of ", identity_.group, ", not of ", group);
+  absl::Status status = Unavailable("the log of this replica is not running");
+  gate_.With([&](PeerReceiver* receiver) { status = fn(receiver); });
+  return status;
+}
+
+grpc::ServerUnaryReactor* PeerService::Describe(grpc::CallbackServerContext* context,
+                                                const v1::DescribeLogRequest* request, v1::LogReport* report) {
+  return rpc::RunBlocking(context, &executor_, [=, this](const rpc::Call&) {
+    return WithLog(request->group(), [&](PeerReceiver* receiver) {
+      const LogStanding standing = receiver->Standing();
+      report->set_replica_id(identity_.replica.value());
+      report->set_last(standing.last.position.value());
+      report->set_last_term(standing.last.term.value());
+      report->set_committed(standing.committed.value());
+      report->set_has_data(standing.has_data);
+      report->set_has_leader(standing.has_leader);
+      report->set_without_leader_ms(standing.without_leader ? standing.without_leader->count() : -1);
+      for (const ReplicaId voter : standing.voters) report->add_voters(voter.value());
+      return absl::OkStatus();
+    });
+  });
+}
+
+grpc::ServerUnaryReactor* PeerService::ContinueAlone(grpc::CallbackServerContext* context,
+                                                     const v1::ContinueAloneRequest* request,
+                                                     v1::ContinueAloneResponse*) {
+  return rpc::RunUnary(context, &executor_, [=, this](const rpc::Call&, const rpc::Done& done) {
+    if (!start_again_) return done(FailedPrecondition("this process cannot start itself again"));
+    const absl::Status prepared = WithLog(request->group(), [&](PeerReceiver* receiver) {
+      return receiver->PrepareLoneStart(Position(request->last()));
+    });
+    done(prepared);
+    if (prepared.ok()) start_again_();
+  });
 }
 
 grpc::ServerWriteReactor<v1::CheckpointChunk>* PeerService::FetchCheckpoint(grpc::CallbackServerContext* context,

@@ -61,7 +61,8 @@ class IncomingStreams {
 
 class PeerService final : public v1::RaftTransport::CallbackService {
  public:
-  PeerService(Identity identity, FileSystem* file_system, uint64_t checkpoint_bytes_per_second, Clock* clock);
+  PeerService(Identity identity, FileSystem* file_system, uint64_t checkpoint_bytes_per_second, Clock* clock,
+              std::function<void()> start_again);
 
   void Open(PeerReceiver* receiver);
   void Close();
@@ -70,13 +71,20 @@ class PeerService final : public v1::RaftTransport::CallbackService {
                                                v1::RaftBatchSummary* summary) override;
   grpc::ServerWriteReactor<v1::CheckpointChunk>* FetchCheckpoint(grpc::CallbackServerContext* context,
                                                                  const v1::FetchCheckpointRequest* request) override;
+  grpc::ServerUnaryReactor* Describe(grpc::CallbackServerContext* context, const v1::DescribeLogRequest* request,
+                                     v1::LogReport* report) override;
+  grpc::ServerUnaryReactor* ContinueAlone(grpc::CallbackServerContext* context, const v1::ContinueAloneRequest* request,
+                                          v1::ContinueAloneResponse* response) override;
 
  private:
   friend class IncomingStream;
+  // Calls `fn` with the log, if this is a replica of the group and its log runs.
+  absl::Status WithLog(const std::string& group, const std::function<absl::Status(PeerReceiver*)>& fn);
   absl::Status WaitTurn(uint64_t bytes, const rpc::ServerStream<v1::CheckpointChunk>& stream);
 
   const Identity identity_;
   FileSystem* const file_system_;
+  const std::function<void()> start_again_;
   Gate gate_;
   IncomingStreams streams_;
   Pace pace_;
@@ -85,6 +93,9 @@ class PeerService final : public v1::RaftTransport::CallbackService {
   bool open_ = false;  // under wait_mutex_
   Executor executor_;  // destroyed first, because its tasks use the other members
 };
+
+// The reactor for a stream of a caller that the server's gate refuses. Null: it is admitted.
+grpc::ServerReadReactor<v1::RaftBatch>* RefuseStranger(grpc::CallbackServerContext* context);
 
 // One stream from one peer. Its callbacks pass the batches on and do not wait for them to be handled.
 class IncomingStream final : public grpc::ServerReadReactor<v1::RaftBatch> {

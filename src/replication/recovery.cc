@@ -2,7 +2,9 @@
 #include <algorithm>
 
 #include "absl/strings/escaping.h"
+#include "common/logging.h"
 #include "common/status.h"
+#include "replication/lone_start.h"
 #include "replication/replica.h"
 #include "replication/sealed_lines.h"
 
@@ -100,6 +102,26 @@ absl::Status FinishInstall(FileSystem* file_system, const ReplicaDirectory& dire
   return RemoveInstallMarker(file_system, directory);
 }
 
+// Appends the entry that makes this replica the only voter. After a crash in between, it is appended once more.
+absl::Status StartAlone(const ReplicatedLog::Options& options, LogPoint last, std::string* configuration,
+                        Recovery* recovery) {
+  TERRANE_ASSIGN_OR_RETURN(const raft::Configuration before, Decode(*configuration, recovery->directory->log()));
+  raft::RestoredState& state = recovery->state;
+  const raft::Entry entry = LoneStartEntry(before, options.identity.replica, recovery->directory->start().incarnation,
+                                           last.position, state.hard_state.term);
+  state.hard_state = {entry.term, options.identity.replica};
+  state.entries.push_back(entry);
+  LogBatch batch;
+  batch.hard_state = {entry.term, options.identity.replica};
+  batch.entries.push_back({entry.index, entry.term, static_cast<uint8_t>(entry.type), entry.data.view()});
+  TERRANE_RETURN_IF_ERROR(recovery->file->Append(std::move(batch)));
+  *configuration = entry.data.view();
+  recovery->file->SetConfiguration(*configuration);
+  LogWarn("replication", "continues as the only voter, as an operator has ordered",
+          {{"group", options.identity.group}, {"replica", options.identity.replica}, {"position", entry.index}});
+  return RemoveLoneStartMark(options.file_system, options.directory);
+}
+
 absl::Status CheckApplied(Position applied, const RecoveredLog& log, const ReplicatedLog::Options& options) {
   if (applied >= log.base.position && applied <= log.last().position) return absl::OkStatus();
   return DataLoss("directory ", options.directory.string(), ": the state machine stands at position ", applied.value(),
@@ -160,7 +182,9 @@ absl::StatusOr<Recovery> Recover(const ReplicatedLog::Options& options, StateMac
     if (type == raft::EntryType::kConfiguration) configuration = entry.data;
     state.entries.push_back({entry.term, entry.position, type, raft::Payload(std::move(entry.data))});
   }
-  recovery.file->SetConfiguration(std::move(configuration));
+  recovery.file->SetConfiguration(configuration);
+  if (IsMarkedForLoneStart(file_system, options.directory))
+    TERRANE_RETURN_IF_ERROR(StartAlone(options, recovery.file->last(), &configuration, &recovery));
   // After this empty batch, no batch before it can be taken for an interrupted write.
   TERRANE_RETURN_IF_ERROR(recovery.file->Append(LogBatch()));
   return recovery;

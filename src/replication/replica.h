@@ -158,6 +158,8 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   absl::Status Installed(const raft::SnapshotReference& snapshot);
   void OnCheckpointWanted(Position at_least, const std::string& id,
                           std::function<void(absl::StatusOr<std::shared_ptr<const Checkpoint>>)> done) override;
+  LogStanding Standing() const override;
+  absl::Status PrepareLoneStart(Position last) override;
   absl::Status DescribeCheckpoint(Position applied, Checkpoint* checkpoint) const;
   Position NeededByFetchersLocked(Position limit) const;
 

@@ -4,6 +4,7 @@
 
 #include "common/logging.h"
 #include "common/status.h"
+#include "replication/lone_start.h"
 #include "replication/replica.h"
 
 namespace terrane::replication {
@@ -217,6 +218,31 @@ void Replica::MaintainMembersLocked(MonotonicTime now) {
     }
     return;
   }
+}
+
+LogStanding Replica::Standing() const {
+  std::lock_guard lock(mutex_);
+  LogStanding standing{.last = {core_.last_index(), core_.log().last_term()},
+                       .committed = core_.commit(),
+                       .has_data = !membership_.Joining() && core_.last_index() > Position(1),
+                       .voters = core_.configuration().voters};
+  if (const std::optional<MonotonicTime> heard = freshness_.as_of())
+    standing.without_leader = std::chrono::duration_cast<std::chrono::milliseconds>(Now() - *heard);
+  standing.has_leader = core_.leader() != ReplicaId() && standing.without_leader.has_value() &&
+                        *standing.without_leader < 2 * options_.timeouts.election_max;
+  return standing;
+}
+
+absl::Status Replica::PrepareLoneStart(Position last) {
+  const LogStanding standing = Standing();
+  const std::string name = StrCat("replica ", options_.identity.replica.value(), " of ", options_.identity.group);
+  if (standing.has_leader) return FailedPrecondition(name, " has a leader, so its group needs no recovery");
+  if (!standing.has_data) return FailedPrecondition(name, " has no data: its directory is new");
+  if (standing.last.position != last) {
+    return FailedPrecondition("the log of ", name, " now ends at ", standing.last.position.value(), ", not at ",
+                              last.value(), "; look at the group again");
+  }
+  return MarkLoneStart(options_.file_system, options_.directory);
 }
 
 }  // namespace terrane::replication

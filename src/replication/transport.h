@@ -49,6 +49,16 @@ struct Checkpoint {
   std::shared_ptr<FileSums> sums = std::make_shared<FileSums>();
 };
 
+// How far the log of a replica reaches. LogReport in raft.proto explains the fields.
+struct LogStanding {
+  LogPoint last;
+  Position committed;
+  bool has_data = false;
+  bool has_leader = false;
+  std::optional<std::chrono::milliseconds> without_leader;
+  std::vector<ReplicaId> voters;
+};
+
 // Receives messages; ReplicatedLog implements it. Thread-safe, does not block.
 class PeerReceiver {
  public:
@@ -58,6 +68,9 @@ class PeerReceiver {
   // once, on any thread, unless the log stops.
   virtual void OnCheckpointWanted(Position at_least, const std::string& id,
                                   std::function<void(absl::StatusOr<std::shared_ptr<const Checkpoint>>)> done) = 0;
+  virtual LogStanding Standing() const { return {}; }
+  // Notes on disk that this replica is the only voter from its next start on (lone_start.h). May block.
+  virtual absl::Status PrepareLoneStart(Position /*last*/) { return absl::UnimplementedError("there is no log"); }
 };
 
 // Thread-safe. Created before the log that uses it, and must outlive it.

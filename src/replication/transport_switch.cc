@@ -15,7 +15,8 @@ class TransportSwitch::Impl final : public v1::RaftTransport::CallbackService {
     groups_[group] = service;
   }
 
-  grpc::ServerReadReactor<v1::RaftBatch>* Send(grpc::CallbackServerContext*, v1::RaftBatchSummary*) override {
+  grpc::ServerReadReactor<v1::RaftBatch>* Send(grpc::CallbackServerContext* context, v1::RaftBatchSummary*) override {
+    if (auto* const refusal = RefuseStranger(context)) return refusal;
     return new IncomingStream([this](const std::string& group) { return Find(group); });
   }
   grpc::ServerWriteReactor<v1::CheckpointChunk>* FetchCheckpoint(grpc::CallbackServerContext* context,
@@ -25,8 +26,24 @@ class TransportSwitch::Impl final : public v1::RaftTransport::CallbackService {
       stream->Finish(FailedPrecondition("there is no replica of ", group, " here"));
     });
   }
+  grpc::ServerUnaryReactor* Describe(grpc::CallbackServerContext* context, const v1::DescribeLogRequest* request,
+                                     v1::LogReport* report) override {
+    PeerService* const service = Find(request->group());
+    return service != nullptr ? service->Describe(context, request, report) : Missing(context, request->group());
+  }
+  grpc::ServerUnaryReactor* ContinueAlone(grpc::CallbackServerContext* context, const v1::ContinueAloneRequest* request,
+                                          v1::ContinueAloneResponse* response) override {
+    PeerService* const service = Find(request->group());
+    return service != nullptr ? service->ContinueAlone(context, request, response) : Missing(context, request->group());
+  }
 
  private:
+  static grpc::ServerUnaryReactor* Missing(grpc::CallbackServerContext* context, const std::string& group) {
+    return rpc::RunBlocking(context, nullptr, [group](const rpc::Call&) {
+      return FailedPrecondition("there is no replica of ", group, " here");
+    });
+  }
+
   PeerService* Find(const std::string& group) {
     std::lock_guard lock(mutex_);
     const auto found = groups_.find(group);

@@ -5,6 +5,7 @@
 
 #include "common/status.h"
 #include "rpc/address_map.h"
+#include "rpc/grpc_tls.h"
 #include "rpc/hybrid_time.h"
 #include "rpc/server.h"
 #include "rpc/shared_listener.h"
@@ -37,11 +38,29 @@ grpc::ChannelArguments Arguments(const ChannelOptions& options) {
   return arguments;
 }
 
-absl::StatusOr<std::shared_ptr<grpc::ChannelCredentials>> Credentials(const TlsFiles& tls) {
-  if (tls.empty()) return grpc::InsecureChannelCredentials();
-  TERRANE_ASSIGN_OR_RETURN(TlsPem pem, ReadTls(tls));
-  return grpc::SslCredentials({std::move(pem.ca), std::move(pem.key), std::move(pem.certificate)});
-}
+class HeadersOfCall final : public grpc::experimental::Interceptor {
+ public:
+  explicit HeadersOfCall(const ChannelOptions::AddHeaders* add) : add_(*add) {}
+  void Intercept(grpc::experimental::InterceptorBatchMethods* methods) override {
+    if (methods->QueryInterceptionHookPoint(grpc::experimental::InterceptionHookPoints::PRE_SEND_INITIAL_METADATA))
+      add_(methods->GetSendInitialMetadata());
+    methods->Proceed();
+  }
+
+ private:
+  const ChannelOptions::AddHeaders& add_;
+};
+
+class HeadersOfChannel final : public grpc::experimental::ClientInterceptorFactoryInterface {
+ public:
+  explicit HeadersOfChannel(ChannelOptions::AddHeaders add) : add_(std::move(add)) {}
+  grpc::experimental::Interceptor* CreateClientInterceptor(grpc::experimental::ClientRpcInfo*) override {
+    return new HeadersOfCall(&add_);
+  }
+
+ private:
+  const ChannelOptions::AddHeaders add_;
+};
 
 // A channel on which every call fails.
 std::shared_ptr<grpc::Channel> Broken(const std::string& endpoint, const std::string& why) {
@@ -59,15 +78,17 @@ std::shared_ptr<grpc::Channel> MakeChannel(const std::string& endpoint, const Ch
     auto channel = options.listener->Channel(options.hybrid_clock);
     return channel != nullptr ? channel : Broken(endpoint, "this process is starting");
   }
-  auto credentials = Credentials(options.tls);
+  auto credentials = CredentialsOfChannel(options.tls);
   if (!credentials.ok()) return Broken(endpoint, std::string(MessageOf(credentials.status())));
   grpc::ChannelArguments arguments = Arguments(options);
   const std::string address = MappedAddress(endpoint);
   if (address != endpoint && !options.tls.empty()) {
     arguments.SetSslTargetNameOverride(endpoint.substr(0, endpoint.rfind(':')));
   }
+  auto interceptors = TimesOfClient(options.hybrid_clock);
+  if (options.add_headers) interceptors.push_back(std::make_unique<HeadersOfChannel>(options.add_headers));
   return grpc::experimental::CreateCustomChannelWithInterceptors(address, *credentials, arguments,
-                                                                 TimesOfClient(options.hybrid_clock));
+                                                                 std::move(interceptors));
 }
 
 bool AwaitConnection(grpc::Channel* channel, MonotonicTime until) {

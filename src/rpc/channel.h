@@ -2,6 +2,7 @@
 // that the environment names for web traffic (http_proxy) are not used.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -36,6 +37,9 @@ struct ChannelOptions {
   HybridClock* hybrid_clock = nullptr;
   // Calls to its address stay within this process. Null: none.
   SharedListener* listener = nullptr;
+  // Adds to the metadata of each call, such as a token. Null: nothing.
+  using AddHeaders = std::function<void(std::multimap<std::string, std::string>*)>;
+  AddHeaders add_headers;
 };
 
 // Connects on first use. Never blocks. If the credentials cannot be read, every call on the channel fails with

@@ -7,18 +7,43 @@
 
 #include <vector>
 
+#include "common/clock.h"
 #include "common/process.h"
 #include "common/status.h"
+#include "common/time_text.h"
 #include "rpc/openssl.h"
+#include "rpc/renewing_tls.h"
 
 namespace terrane::rpc {
 namespace {
 
-std::string TextOf(const ASN1_TIME* time) {
+std::chrono::milliseconds WallTimeOf(const ASN1_TIME* time) {
   tm parts = {};
-  char text[64] = "an unknown date";
-  if (ASN1_TIME_to_tm(time, &parts) == 1) strftime(text, sizeof text, "%Y-%m-%d %H:%M:%S UTC", &parts);
-  return text;
+  ASN1_TIME_to_tm(time, &parts);
+  return std::chrono::seconds(timegm(&parts));
+}
+
+// Makes the TLS of frames again whenever the files have changed.
+absl::StatusOr<std::shared_ptr<const frames::Tls>> FollowFiles(
+    const TlsFiles& files,
+    const std::function<absl::StatusOr<std::shared_ptr<const frames::Tls>>(const frames::TlsText&)>& make) {
+  struct State {
+    std::shared_ptr<RenewingTls> files;
+    std::mutex mutex;
+    std::shared_ptr<const TlsPem> pem;
+    std::shared_ptr<const frames::Tls> tls;  // made from `pem`, or from an earlier one if that has failed
+  };
+  const auto state = std::make_shared<State>();
+  TERRANE_ASSIGN_OR_RETURN(state->files, RenewingTls::Open(files));
+  state->pem = state->files->Current();
+  TERRANE_ASSIGN_OR_RETURN(state->tls, make({state->pem->certificate, state->pem->key, state->pem->ca}));
+  return frames::Tls::Following([state, make] {
+    std::lock_guard lock(state->mutex);
+    const std::shared_ptr<const TlsPem> pem = state->files->Current();
+    if (std::exchange(state->pem, pem) != pem)
+      state->tls = make({pem->certificate, pem->key, pem->ca}).value_or(state->tls);
+    return state->tls;
+  });
 }
 
 absl::StatusOr<std::string> ReadPem(std::string_view what, const std::string& path) {
@@ -75,8 +100,9 @@ absl::Status CheckCa(const std::string& path, std::string_view pem) {
 std::string NotValidNow(const X509* certificate) {
   const ASN1_TIME* const begin = X509_get0_notBefore(certificate);
   const ASN1_TIME* const end = X509_get0_notAfter(certificate);
-  if (X509_cmp_current_time(end) < 0) return "expired on " + TextOf(end);
-  if (X509_cmp_current_time(begin) > 0) return "is not valid before " + TextOf(begin);
+  const std::string now = ", and the clock of this machine says " + UtcText(Clock::System()->Wall());
+  if (X509_cmp_current_time(end) < 0) return "expired on " + UtcText(WallTimeOf(end)) + now;
+  if (X509_cmp_current_time(begin) > 0) return "is not valid before " + UtcText(WallTimeOf(begin)) + now;
   return "";
 }
 
@@ -97,18 +123,26 @@ absl::StatusOr<TlsPem> ReadTls(const TlsFiles& files) {
 
 absl::StatusOr<std::shared_ptr<const frames::Tls>> TlsOfClient(const TlsFiles& files) {
   if (files.empty()) return nullptr;
-  TERRANE_ASSIGN_OR_RETURN(const TlsPem pem, ReadTls(files));
-  return frames::Tls::ForClient({pem.certificate, pem.key, pem.ca});
+  return FollowFiles(files, frames::Tls::ForClient);
 }
 
 absl::StatusOr<std::shared_ptr<const frames::Tls>> TlsOfServer(const TlsFiles& files) {
   if (files.empty()) return nullptr;
-  TERRANE_ASSIGN_OR_RETURN(const TlsPem pem, ReadTls(files));
   using Peers = frames::Tls::Peers;
   const Peers peers = files.ca.empty() || files.clients == ClientCertificates::kIgnored ? Peers::kAreNotAsked
                       : files.clients == ClientCertificates::kOptional                  ? Peers::kMayHaveCertificate
                                                                                         : Peers::kMustHaveCertificate;
-  return frames::Tls::ForServer({pem.certificate, pem.key, pem.ca}, peers);
+  return FollowFiles(files, [peers](const frames::TlsText& text) { return frames::Tls::ForServer(text, peers); });
+}
+
+std::optional<CertificateFacts> FactsOf(std::string_view pem) {
+  const std::vector<X509Ptr> chain = CertificatesIn(pem);
+  if (chain.empty()) return std::nullopt;
+  return CertificateFacts{frames::SubjectOf(chain.front().get()), WallTimeOf(X509_get0_notAfter(chain.front().get()))};
+}
+
+frames::Holder HolderOf(const TlsFiles& files) {
+  return FactsOf(ReadPem("certificate", files.certificate).value_or("")).value_or(CertificateFacts()).subject.holder;
 }
 
 bool IsCertificateFor(const std::string& file, const std::string& host) {

@@ -2,6 +2,7 @@
 // a flag that allows unencrypted connections.
 #pragma once
 
+#include <chrono>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -39,13 +40,22 @@ struct TlsPem {
 // and key do not belong together, or one of them is missing.
 absl::StatusOr<TlsPem> ReadTls(const TlsFiles& files);
 
-// For connections of frames to servers; null: without TLS.
+// For connections of frames to servers; null: without TLS. New connections use renewed files (renewing_tls.h).
 absl::StatusOr<std::shared_ptr<const frames::Tls>> TlsOfClient(const TlsFiles& files);
 // The same for the connections that a server accepts.
 absl::StatusOr<std::shared_ptr<const frames::Tls>> TlsOfServer(const TlsFiles& files);
 
 // Whether clients that connect to this host name or address accept the certificate in the PEM file.
 bool IsCertificateFor(const std::string& file, const std::string& host);
+
+struct CertificateFacts {
+  frames::Certificate subject;
+  std::chrono::milliseconds expires{0};  // wall clock
+};
+// Of the first certificate in the text, valid or not. nullopt: there is none.
+std::optional<CertificateFacts> FactsOf(std::string_view pem);
+// What the certificate of this process is for. kUnnamed also if there is none.
+frames::Holder HolderOf(const TlsFiles& files);
 
 // True for "127.0.0.1:7000", "localhost:0", "[::1]:7000" and "unix:/path".
 bool IsLoopback(std::string_view address);

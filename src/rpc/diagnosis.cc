@@ -228,7 +228,13 @@ absl::Status DiagnoseTls(Socket& socket, const TlsFiles& files, const std::strin
   // A server that refuses a certificate sends the reason and closes the connection. The reason may get lost.
   const std::string reason = link.error() == 0 ? "" : StrCat(" (", ERR_reason_error_string(link.error()), ")");
   if (link.asked_for_certificate() && (link.error() != 0 || socket.ended())) {
-    return FailedPrecondition("it does not accept the certificate ", files.certificate, reason);
+    // ReadTls has found the certificate valid by the clock of this machine.
+    const int alert = ERR_GET_REASON(link.error());
+    const bool of_time = alert == SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED || alert == SSL_R_SSLV3_ALERT_BAD_CERTIFICATE;
+    return FailedPrecondition(
+        "it does not accept the certificate ", files.certificate, reason,
+        of_time ? "; the certificate is valid by the clock of this machine, so check the server's clock"
+                : "; check that the server's tls-ca has signed it, and that the server's clock is right");
   }
   if (link.error() != 0) return FailedPrecondition("it refuses a TLS connection", reason);
   return Unavailable("it accepts connections, but is silent");

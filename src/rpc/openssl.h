@@ -1,4 +1,4 @@
-// Smart pointers for OpenSSL objects. Internal to src/rpc.
+// Smart pointers for OpenSSL objects.
 #pragma once
 
 #include <openssl/ssl.h>
@@ -27,7 +27,7 @@ inline BioPtr Reader(std::string_view bytes) {
   return BioPtr(BIO_new_mem_buf(bytes.data(), static_cast<int>(bytes.size())));
 }
 
-// "" if the certificate is valid now. Otherwise the reason, such as "expired on 2026-01-31 12:00:00 UTC".
+// "" if the certificate is valid now. Otherwise the reason, such as "expired on ...", with the present time.
 std::string NotValidNow(const X509* certificate);
 
 }  // namespace terrane::rpc

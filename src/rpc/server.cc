@@ -12,7 +12,10 @@
 #include "common/status.h"
 #include "frames/server.h"
 #include "frames/sockets.h"
+#include "rpc/admission.h"
+#include "rpc/grpc_tls.h"
 #include "rpc/hybrid_time.h"
+#include "rpc/peer_gate.h"
 #include "rpc/shared_listener.h"
 #include "rpc/unary.h"
 
@@ -27,28 +30,6 @@ void EnablePlugins() {
     return true;
   }();
   (void)once;
-}
-
-grpc_ssl_client_certificate_request_type RequestTo(const TlsFiles& tls) {
-  if (tls.ca.empty()) return GRPC_SSL_DONT_REQUEST_CLIENT_CERTIFICATE;
-  switch (tls.clients) {
-    case ClientCertificates::kRequired:
-      return GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_AND_VERIFY;
-    case ClientCertificates::kOptional:
-      return GRPC_SSL_REQUEST_CLIENT_CERTIFICATE_AND_VERIFY;
-    case ClientCertificates::kIgnored:
-      return GRPC_SSL_DONT_REQUEST_CLIENT_CERTIFICATE;
-  }
-  return GRPC_SSL_REQUEST_AND_REQUIRE_CLIENT_CERTIFICATE_AND_VERIFY;
-}
-
-absl::StatusOr<std::shared_ptr<grpc::ServerCredentials>> CredentialsOfServer(const TlsFiles& tls) {
-  if (tls.empty()) return grpc::InsecureServerCredentials();
-  TERRANE_ASSIGN_OR_RETURN(TlsPem pem, ReadTls(tls));
-  grpc::SslServerCredentialsOptions options(RequestTo(tls));
-  options.pem_root_certs = std::move(pem.ca);
-  options.pem_key_cert_pairs.push_back({std::move(pem.key), std::move(pem.certificate)});
-  return grpc::SslServerCredentials(options);
 }
 
 // Answers calls of methods that the server does not have, for instance because the client takes it for a proxy.
@@ -108,9 +89,11 @@ void SetArguments(grpc::ServerBuilder& builder) {
 
 // Opens the port itself, and gives gRPC the connections that do not begin with frames.
 absl::StatusOr<std::unique_ptr<frames::Server>> ServeFrames(const ServerOptions& options, frames::OpenPort port,
+                                                            frames::Gate* gate,
                                                             grpc::experimental::ExternalConnectionAcceptor* others) {
   frames::ServerOptions server{.loops = options.loops,
                                .methods = options.methods,
+                               .gate = gate,
                                .hybrid_clock = options.hybrid_clock,
                                .counter = options.counter,
                                .tls = nullptr,
@@ -127,6 +110,8 @@ absl::StatusOr<std::unique_ptr<frames::Server>> ServeFrames(const ServerOptions&
 struct Server::Impl {
   explicit Impl(std::string introduction) : unknown_methods(std::move(introduction)) {}
   UnknownMethods unknown_methods;
+  std::unique_ptr<PeerGate> gate;  // null: only this process reaches the server
+  std::shared_ptr<grpc::ServerCredentials> credentials;
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor;  // null: gRPC has the port
   std::unique_ptr<frames::Server> frames;                                    // uses acceptor
   std::string address;
@@ -141,7 +126,7 @@ Server::Server(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& options,
                                                       const std::vector<grpc::Service*>& services) {
   if (options.listener != nullptr) {
-    TERRANE_RETURN_IF_ERROR(options.listener->Add(services, options.methods));
+    TERRANE_RETURN_IF_ERROR(options.listener->Add(services, options.methods, options.gate));
     auto part = std::make_unique<Impl>("");
     part->address = options.listener->listens();
     return std::unique_ptr<Server>(new Server(std::move(part)));
@@ -154,8 +139,13 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& optio
   SetArguments(builder);
   auto interceptors = TimesOfServer(options.hybrid_clock);
   if (options.counter != nullptr) interceptors.push_back(std::make_unique<Counting>(options.counter));
-  if (!interceptors.empty()) builder.experimental().SetInterceptorCreators(std::move(interceptors));
   auto impl = std::make_unique<Impl>(options.introduction);
+  impl->credentials = credentials;
+  if (listens) {
+    impl->gate = std::make_unique<PeerGate>(HolderOf(options.tls), options.gate, options.serves_applications);
+    interceptors.push_back(GuardCalls(impl->gate.get(), &builder));
+  }
+  if (!interceptors.empty()) builder.experimental().SetInterceptorCreators(std::move(interceptors));
   const bool shares = listens && options.methods != nullptr && !options.address.starts_with("unix:");
   frames::OpenPort port;
   if (shares) {
@@ -175,7 +165,8 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& optio
     return Unavailable("cannot listen on ", options.address, "; is the port in use?");
   }
   if (shares) {
-    TERRANE_ASSIGN_OR_RETURN(impl->frames, ServeFrames(options, std::move(port), impl->acceptor.get()));
+    TERRANE_ASSIGN_OR_RETURN(impl->frames,
+                             ServeFrames(options, std::move(port), impl->gate.get(), impl->acceptor.get()));
   }
   impl->address = impl->port == 0 ? options.address
                                   : StrCat(options.address.substr(0, options.address.rfind(':')), ":", impl->port);

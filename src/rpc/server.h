@@ -26,6 +26,7 @@ namespace terrane {
 class CallCounter;
 }
 namespace terrane::frames {
+class Gate;
 class Loops;
 class Methods;
 }  // namespace terrane::frames
@@ -57,6 +58,10 @@ struct ServerOptions {
   // The services become a part of this process's common server; the other options are then not used. Null: this server
   // has its own address.
   SharedListener* listener = nullptr;
+  // Sees each request that rpc::PeerGate has let through. Must outlive the server. Null: they all run.
+  frames::Gate* gate = nullptr;
+  // `gate` decides on the calls of the public API. Otherwise those are for proxies and nodes only.
+  bool serves_applications = false;
 };
 
 // Thread-safe.

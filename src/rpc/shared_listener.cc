@@ -17,10 +17,12 @@ SharedListener::~SharedListener() {
   ShutdownInside();
 }
 
-absl::Status SharedListener::Add(const std::vector<grpc::Service*>& services, const frames::Methods* methods) {
+absl::Status SharedListener::Add(const std::vector<grpc::Service*>& services, const frames::Methods* methods,
+                                 frames::Gate* gate) {
   std::lock_guard lock(mutex_);
   services_.insert(services_.end(), services.begin(), services.end());
   if (methods != nullptr) methods_.Add(*methods);
+  if (gate != nullptr) gate_ = gate;
   if (--missing_ > 0) return absl::OkStatus();
   ServerOptions inside = options_;
   inside.address.clear();
@@ -29,6 +31,8 @@ absl::Status SharedListener::Add(const std::vector<grpc::Service*>& services, co
   ServerOptions outside = options_;
   outside.methods = &methods_;
   outside.loops = &loops_;
+  outside.gate = gate_;
+  outside.serves_applications = gate_ != nullptr;
   TERRANE_ASSIGN_OR_RETURN(server_, Server::Start(outside, services_));
   server_->SetServing(false);
   serves_ = true;

@@ -40,8 +40,10 @@ class SharedListener {
     return serves_ && endpoint == address_ ? &methods_ : nullptr;
   }
 
-  // Adds the services of a role, and the methods that it has in frames; null: none. The last role's call starts the server, and returns the errors of Server::Start.
-  absl::Status Add(const std::vector<grpc::Service*>& services, const frames::Methods* methods = nullptr);
+  // Adds the services of a role, and the methods that it has in frames; null: none. The proxy also adds its gate. The
+  // last role's call starts the server, and returns the errors of Server::Start.
+  absl::Status Add(const std::vector<grpc::Service*>& services, const frames::Methods* methods = nullptr,
+                   frames::Gate* gate = nullptr);
 
   // What the server answers to health checks. "Not serving" until this is called.
   void SetServing(bool serving);
@@ -61,6 +63,7 @@ class SharedListener {
   int missing_;
   std::vector<grpc::Service*> services_;
   frames::Methods methods_;  // const once `serves_`
+  frames::Gate* gate_ = nullptr;
   std::atomic<bool> serves_{false};
   frames::Loops loops_;
   std::unique_ptr<Server> server_;

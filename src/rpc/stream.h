@@ -61,7 +61,7 @@ class ServerStream : public std::enable_shared_from_this<ServerStream<Response>>
   void Finish(absl::Status status) {
     std::unique_lock lock(mutex_);
     if (finish_) return;
-    finish_ = std::move(status);
+    finish_ = call_.End(std::move(status));
     ended_ = true;
     writable_.notify_all();
     FinishIfIdle(lock);
@@ -74,7 +74,7 @@ class ServerStream : public std::enable_shared_from_this<ServerStream<Response>>
       std::unique_lock lock(mutex_);
       if (finish_) return;
       if (!writing_ && queue_.empty() && !ended_) {
-        finish_ = std::move(status);
+        finish_ = call_.End(std::move(status));
         ended_ = finished_ = true;
         on_cancel_ = nullptr;
         writable_.notify_all();
@@ -120,6 +120,7 @@ class ServerStream : public std::enable_shared_from_this<ServerStream<Response>>
   explicit ServerStream(grpc::CallbackServerContext* context)
       : context_(context), call_(DeadlineOf(context->deadline()), StepTimeoutOf(*context)) {}
   void Attach(Reactor* reactor) { reactor_ = reactor; }
+  Call* mutable_call() { return &call_; }
 
  private:
   struct Item {
@@ -213,11 +214,9 @@ grpc::ServerWriteReactor<Response>* RunStream(grpc::CallbackServerContext* conte
   auto stream = std::make_shared<ServerStream<Response>>(context);
   auto* reactor = new typename ServerStream<Response>::Reactor(stream);
   stream->Attach(reactor);
-  if (executor == nullptr) {
-    fn(std::move(stream));
-  } else if (!executor->Post([stream, fn = std::move(fn)]() mutable { fn(std::move(stream)); })) {
-    stream->Finish(Unavailable("too many requests are waiting here; try again"));
-  }
+  internal::AdmitAndRun(
+      context, stream->mutable_call(), executor, [stream, fn = std::move(fn)]() mutable { fn(std::move(stream)); },
+      [stream](absl::Status status) { stream->Finish(std::move(status)); });
   return reactor;
 }
 

@@ -28,6 +28,7 @@
 #include "common/executor.h"
 #include "common/status.h"
 #include "frames/call.h"
+#include "rpc/admission.h"
 #include "rpc/status.h"
 
 namespace terrane::rpc {
@@ -66,9 +67,10 @@ inline std::optional<std::chrono::milliseconds> StepTimeoutOf(const grpc::Callba
   return std::chrono::milliseconds(ms);
 }
 
-// Tells the client how often its request was sent again. Call it right before the call ends.
+// Tells the client the id of its request, and how often it was sent again. Call it right before the call ends.
 inline void AddTrailers(const Call& call, grpc::CallbackServerContext* context) {
   if (call.resent() > 0) context->AddTrailingMetadata(kResentKey, std::to_string(call.resent()));
+  if (call.id() != 0) context->AddTrailingMetadata(kRequestIdKey, frames::RequestIdText(call.id()));
 }
 
 namespace internal {
@@ -80,7 +82,7 @@ class UnaryReactor final : public grpc::ServerUnaryReactor {
   Call& call() { return call_; }
   void End(const absl::Status& status) {
     AddTrailers(call_, context_);
-    Finish(ToGrpc(status));
+    Finish(ToGrpc(call_.End(status)));
   }
   void OnCancel() override { call_.MarkCancelled(); }
   void OnDone() override { delete this; }
@@ -90,21 +92,30 @@ class UnaryReactor final : public grpc::ServerUnaryReactor {
   Call call_;
 };
 
+// Calls `run` on the executor if the server's gate admits the call and there is room. Otherwise calls `refuse`.
+inline void AdmitAndRun(grpc::CallbackServerContext* context, Call* call, Executor* executor, Executor::Task run,
+                        Done refuse) {
+  Admit(context, call,
+        [executor, run = std::move(run), refuse = std::move(refuse)](const absl::Status& admitted) mutable {
+          if (!admitted.ok()) return refuse(admitted);
+          if (executor == nullptr) return run();
+          if (!executor->Post(std::move(run))) refuse(Unavailable("too many requests are waiting here; try again"));
+        });
+}
+
 }  // namespace internal
 
-// Runs fn(const Call&, Done) on the executor. With a null executor it runs in the callback and must not block. If the
+// Runs fn(const Call&, Done) on the executor, if the server's gate admits the call. With a null executor it runs in the callback and must not block. If the
 // executor is full, answers UNAVAILABLE, and nothing was done.
 template <typename Fn>
 grpc::ServerUnaryReactor* RunUnary(grpc::CallbackServerContext* context, Executor* executor, Fn fn) {
   auto* reactor = new internal::UnaryReactor(context);
-  Done done = [reactor](const absl::Status& status) { reactor->End(status); };
-  if (executor == nullptr) {
-    fn(static_cast<const Call&>(reactor->call()), std::move(done));
-  } else if (!executor->Post([reactor, done, fn = std::move(fn)]() mutable {
-               fn(static_cast<const Call&>(reactor->call()), std::move(done));
-             })) {
-    done(Unavailable("too many requests are waiting here; try again"));
-  }
+  internal::AdmitAndRun(
+      context, &reactor->call(), executor,
+      [reactor, fn = std::move(fn)]() mutable {
+        fn(static_cast<const Call&>(reactor->call()), [reactor](const absl::Status& status) { reactor->End(status); });
+      },
+      [reactor](const absl::Status& status) { reactor->End(status); });
   return reactor;
 }
 

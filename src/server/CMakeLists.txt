@@ -1,15 +1,17 @@
 # Mains and wiring: the only place that knows everybody.
 file(MAKE_DIRECTORY ${TERRANE_INCLUDE_ROOT}/server)
 file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR} ${TERRANE_INCLUDE_ROOT}/server/server SYMBOLIC)
-add_library(server_main STATIC advertise.cc background.cc open_files.cc protobuf_log.cc server_main.cc start_again.cc test_disk.cc)
+add_library(server_main STATIC advertise.cc background.cc certificate_watch.cc first_admin.cc http_port.cc open_files.cc
+            process_metrics.cc protobuf_log.cc server_main.cc start_again.cc test_disk.cc)
+terrane_whole(server_main)
 target_include_directories(server_main PUBLIC ${TERRANE_INCLUDE_ROOT}/server)
-target_link_libraries(server_main PUBLIC common replication rpc version)
+target_link_libraries(server_main PUBLIC access common replication rpc version web)
 if(NOT TERRANE_SANITIZE)
   target_link_libraries(server_main PUBLIC PkgConfig::JEMALLOC)  # sanitizers have allocators of their own
 endif()
 
 add_library(proxy_program STATIC mongo_port.cc proxy_program.cc)
-target_link_libraries(proxy_program PUBLIC server_main mongo)
+target_link_libraries(proxy_program PUBLIC server_main console mongo)
 terrane_whole(proxy_program)
 
 terrane_program(terrane-meta SOURCES meta_main.cc DEPS server_main metadata)

@@ -1,6 +1,7 @@
 // terrane-meta: one node of the chunk metadata service.
 #include "common/version.h"
 #include "metadata/server.h"
+#include "server/first_admin.h"
 #include "server/server_main.h"
 #include "server/start_again.h"
 
@@ -13,6 +14,8 @@ int main(int argc, char** argv) {
   group.Define(&line);
   bool join = false;
   line.Add("join", &join, "If the directory is empty, this is a new node, which waits for `terrane metadata add`");
+  server::FirstAdmin admin;
+  admin.Define(&line);
   if (std::optional<int> exit = line.Parse(argc, argv)) return *exit;
 
   return server::Serve("terrane-meta", common, [&]() -> absl::StatusOr<server::RunningServer> {
@@ -20,6 +23,7 @@ int main(int argc, char** argv) {
     TERRANE_ASSIGN_OR_RETURN(options.members, group.Members());
     TERRANE_RETURN_IF_ERROR(group.ChooseAdvertised({}, &common));
     options.directory = std::filesystem::path(common.directory) / "data";
+    TERRANE_ASSIGN_OR_RETURN(options.first_admin, admin.Read(options.directory));
     options.listen = common.listen;
     options.advertise = group.advertise;
     options.cluster = group.cluster;

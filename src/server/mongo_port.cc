@@ -18,6 +18,7 @@ void MongoPort::Define(CommandLine* line) {
     return std::string();
   };
   line->Add("mongo-listen", usual_, take, "host:port for MongoDB's drivers and mongosh, or off");
+  line->Add("max-mongo-connections", &options_.max_connections, 1, INT64_MAX, "How many connections drivers may have");
 }
 
 absl::Status MongoPort::Listen(const CommonSettings& common) {

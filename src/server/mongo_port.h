@@ -17,6 +17,8 @@ class MongoPort {
   ~MongoPort() { Release(); }
 
   void Define(CommandLine* line);
+  // The address that is asked for, until Listen is called. Empty: the usual one.
+  const std::string& asked() const { return options_.listen; }
   // Takes the port before the server starts, so that a wrong setting leaves no traces. If the usual address is in use, the
   // server starts without a gateway.
   absl::Status Listen(const CommonSettings& common);

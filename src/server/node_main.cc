@@ -5,6 +5,7 @@
 #include "node/node.h"
 #include "server/advertise.h"
 #include "server/background.h"
+#include "server/first_admin.h"
 #include "server/mongo_port.h"
 #include "server/proxy_limits.h"
 #include "server/server_main.h"
@@ -12,11 +13,31 @@
 #include "server/start_again.h"
 #include "server/test_disk.h"
 
+namespace {
+
+// A new cluster is not opened to the network without TLS and users, unless the operator says so.
+absl::Status CheckProtected(const terrane::server::CommonSettings& common, const std::string& mongo_listen,
+                            bool has_admin) {
+  if (common.insecure || (!common.tls.empty() && has_admin)) return absl::OkStatus();
+  for (const std::string& address : {common.listen, mongo_listen, common.http_listen}) {
+    if (address.find(':') == std::string::npos || terrane::rpc::IsLoopback(address)) continue;
+    return terrane::InvalidArgument(
+        "listening on ", address, " would open a new cluster to the network without ",
+        common.tls.empty() ? "TLS (terrane certificates create; --tls-certificate, --tls-key, --tls-ca)" : "",
+        common.tls.empty() && !has_admin ? " and without " : "", has_admin ? "" : "users (--admin-password-file FILE)",
+        "; configure that, or say --insecure");
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
 int main(int argc, char** argv) {
   using namespace terrane;
   server::CommonSettings common;
   common.listen.clear();
   common.listen_default = "127.0.0.1:7420";
+  common.http_usual = "127.0.0.1:7480";
   node::NodeOptions options;
   CommandLine line("terrane serve", "A node of Terrane: metadata service, one shard and a proxy in one process",
                    VersionLine("terrane-node"));
@@ -38,21 +59,33 @@ int main(int argc, char** argv) {
   disk.Define(&line);
   int64_t feature_level = kFeatureLevel;
   server::DefineFeatureLevel(&line, &feature_level);
+  server::FirstAdmin admin;
+  admin.Define(&line);
   bool background = false;
   line.Add("background", &background, "Return when the node serves; stop it with: kill $(cat DIR/pid)");
   if (std::optional<int> exit = line.Parse(argc, argv)) return *exit;
+  server::CompleteProxyOptions(&common, &options.proxy);
   // A person at a terminal gets the greeting, and not the log.
   if (common.log_file.empty() && (background || isatty(STDERR_FILENO) != 0))
     common.log_file = common.directory + "/log";
   if (background) server::ContinueInBackground();
 
-  return server::Serve("terrane-node", common, [&]() -> absl::StatusOr<server::RunningServer> {
+  const std::filesystem::path node_file = std::filesystem::path(common.directory) / "node";
+  const auto check = [&] {
+    const bool is_new =
+        !std::filesystem::exists(node_file) && !std::filesystem::exists(node_file.parent_path() / "cluster");
+    return is_new && options.join.empty() ? CheckProtected(common, mongo.asked(), admin.given()) : absl::OkStatus();
+  };
+  const auto start = [&]() -> absl::StatusOr<server::RunningServer> {
     TERRANE_RETURN_IF_ERROR(server::CheckTimeouts(timeouts));
     if (!options.advertise.empty()) TERRANE_RETURN_IF_ERROR(server::CheckEndpoints("--advertise", {options.advertise}));
     if (common.listen.empty()) {
       const node::Addresses former = node::FormerAddresses(common.directory);
       common.listen = former.listen;
       if (options.advertise.empty()) options.advertise = former.advertise;
+    }
+    if (options.join.empty()) {
+      TERRANE_ASSIGN_OR_RETURN(options.metadata.first_admin, admin.Read(node_file));
     }
     TERRANE_ASSIGN_OR_RETURN(common.listen, server::WithPort(common.listen));
     if (options.advertise.empty() && server::ListensEverywhere(common.listen)) {
@@ -70,6 +103,8 @@ int main(int argc, char** argv) {
     options.start_again = [] { server::StartAgain(); };
     TERRANE_RETURN_IF_ERROR(mongo.Listen(common));
     TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<node::Node> node, node::Node::Start(std::move(options)));
-    return mongo.Serve(node->proxy(), {node->address(), [node] { node->Stop(); }, node->Greeting()});
-  });
+    return mongo.Serve(node->proxy(), server::WithConsole(node->proxy(), {node->address(), [node] { node->Stop(); },
+                                                                          node->Greeting()}));
+  };
+  return server::Serve("terrane-node", common, start, check);
 }

@@ -1,8 +1,10 @@
-// Settings of a proxy that do not depend on whether it has a process of its own.
+// Settings and parts of a proxy that do not depend on whether it has a process of its own.
 #pragma once
 
 #include "common/command_line.h"
+#include "console/console.h"
 #include "proxy/server.h"
+#include "server/server_main.h"
 
 namespace terrane::server {
 
@@ -15,6 +17,36 @@ inline void DefineProxyLimits(CommandLine* line, proxy::ProxyServerOptions* opti
   line->AddBytes("max-pipeline-bytes", &options->max_pipeline_bytes,
                  "Memory for all running pipelines and sorts together");
   line->AddBytes("max-transaction-bytes", &options->max_transaction_bytes, "Memory for all open transactions together");
+  access::RequestLimits& limits = options->limits;
+  line->Add("max-requests", &limits.max_requests, 0, INT64_MAX,
+            "How many requests for documents may run at once; more are refused as overload. 0: no limit");
+  line->Add("max-requests-per-user", &limits.max_requests_per_user, 0, INT64_MAX,
+            "The same for each user; 0: no limit");
+  line->Add("max-request-time", &limits.max_request_time,
+            "Requests for documents are cancelled after this time; 0ms: never");
+  line->Add("max-queue-time", &limits.max_queue_time,
+            "While requests keep waiting this long for a CPU, the surplus is refused as overload; 0ms: never");
+  line->Add("slow-request", &limits.slow_request, "Requests that take longer are logged; 0ms: none");
+  const auto take_audit_log = [options](const std::string& file) {
+    options->audit_log = file;
+    return std::string();
+  };
+  line->Add("audit-log", "DIR/audit.log", take_audit_log,
+            "File for administrative commands and refused logins, or off");
+}
+
+// Call it after the settings are read.
+inline void CompleteProxyOptions(CommonSettings* common, proxy::ProxyServerOptions* options) {
+  common->AllowLoginsWithoutCertificate();
+  options->needs_certificate_or_login = common->needs_certificate_or_login;
+  if (options->audit_log.empty()) options->audit_log = std::filesystem::path(common->directory) / "audit.log";
+  if (options->audit_log == "off") options->audit_log.clear();
+}
+
+inline RunningServer WithConsole(proxy::ProxyServer* proxy, RunningServer server) {
+  server.console = console::MakeConsole(proxy->entrance());
+  server.interrupt = [proxy] { proxy->Interrupt(); };
+  return server;
 }
 
 }  // namespace terrane::server

@@ -20,6 +20,7 @@ int RunProxyProgram(int argc, char** argv, mongo::GatewayOptions gateway) {
   int64_t feature_level = kFeatureLevel;
   DefineFeatureLevel(&line, &feature_level);
   if (std::optional<int> exit = line.Parse(argc, argv)) return *exit;
+  CompleteProxyOptions(&common, &options);
 
   return Serve("terrane-proxy", common, [&]() -> absl::StatusOr<RunningServer> {
     TERRANE_RETURN_IF_ERROR(CheckEndpoints("--metadata", options.metadata));
@@ -30,7 +31,7 @@ int RunProxyProgram(int argc, char** argv, mongo::GatewayOptions gateway) {
     options.insecure = common.insecure;
     TERRANE_RETURN_IF_ERROR(mongo.Listen(common));
     TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<proxy::ProxyServer> server, proxy::ProxyServer::Start(std::move(options)));
-    return mongo.Serve(server.get(), {server->address(), [server] { server->Stop(); }});
+    return mongo.Serve(server.get(), WithConsole(server.get(), {server->address(), [server] { server->Stop(); }}));
   });
 }
 

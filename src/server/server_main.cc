@@ -20,7 +20,10 @@
 #include "rpc/server.h"
 #include "server/advertise.h"
 #include "server/background.h"
+#include "server/certificate_watch.h"
+#include "server/http_port.h"
 #include "server/open_files.h"
+#include "server/process_metrics.h"
 #include "server/protobuf_log.h"
 
 namespace terrane::server {
@@ -42,6 +45,31 @@ absl::StatusOr<int> LockDirectory(const fs::path& directory) {
                               ". Stop that process, or choose another --dir");
   }
   return fd;
+}
+
+// The kinds of processes know each other by their certificates, so one for another kind would be refused later, by peers.
+absl::Status CheckOwnCertificate(const std::string& program, const rpc::TlsFiles& tls) {
+  const frames::Holder holder = rpc::HolderOf(tls);
+  if (holder == frames::Holder::kUnnamed) return absl::OkStatus();
+  if (tls.ca.empty())
+    return InvalidArgument("--tls-ca is missing: without it, this process cannot recognize its peers");
+  const bool fits = holder == frames::Holder::kNode || StrCat("terrane-", NameOf(holder)).starts_with(program);
+  if (!fits) {
+    return InvalidArgument("the certificate ", tls.certificate, " is for a ", NameOf(holder), ", not for ", program,
+                           "; see terrane certificates create --help");
+  }
+  if (tls.clients != rpc::ClientCertificates::kIgnored || program == "terrane-proxy") return absl::OkStatus();
+  return InvalidArgument("--tls-auth-clients is no, but ", program,
+                         " recognizes its peers by their certificates; say optional");
+}
+
+void StopRunning(const RunningServer& server, HttpPort* http) {
+  Timer timer;
+  const Timer::Id interrupt = server.interrupt ? timer.After(std::chrono::seconds(1), server.interrupt) : 0;
+  http->Stop();
+  timer.Cancel(interrupt);
+  timer.Stop();
+  server.stop();
 }
 
 // If the port is in use, the process ends with a special exit code.
@@ -79,12 +107,24 @@ void CommonSettings::Define(CommandLine* line) {
     const auto choice = choices.find(text);
     if (choice == choices.end()) return "\"" + text + "\" is none of yes, optional, no";
     tls.clients = choice->second;
+    names_client_certificates = true;
     return std::string();
   };
   line->Add("tls-auth-clients", "yes", take_clients,
             "With tls-ca: whether clients must have a certificate: yes, optional (checked if there is one) or no");
-  line->Add("insecure", &insecure, "Allow listening beyond loopback without TLS");
+  line->Add("insecure", &insecure, "Allow listening beyond loopback without TLS; for terrane serve also without users");
+  const auto take_http = [this](const std::string& address) {
+    http_listen = address;
+    return std::string();
+  };
+  line->Add("http-listen", http_usual, take_http, "host:port for /metrics and, with a proxy, the web console; or off");
   line->Add("address-map", &address_map, "Connect to the second address instead of the first: host:port=host:port,...");
+}
+
+void CommonSettings::AllowLoginsWithoutCertificate() {
+  if (names_client_certificates || tls.ca.empty() || rpc::HolderOf(tls) == frames::Holder::kUnnamed) return;
+  tls.clients = rpc::ClientCertificates::kOptional;
+  needs_certificate_or_login = true;
 }
 
 void DefineTimeouts(CommandLine* line, replication::Timeouts* timeouts) {
@@ -169,7 +209,7 @@ absl::Status CheckEndpoints(std::string_view setting, const std::vector<std::str
 }
 
 int Serve(const std::string& program, const CommonSettings& settings,
-          const std::function<absl::StatusOr<RunningServer>()>& start) {
+          const std::function<absl::StatusOr<RunningServer>()>& start, const std::function<absl::Status()>& check) {
   StopSignal stop;  // before any thread
   // Otherwise gRPC would log each failed connection in its own words. Our log has the status of the call.
   setenv("GRPC_VERBOSITY", "NONE", /*overwrite=*/0);
@@ -194,7 +234,13 @@ int Serve(const std::string& program, const CommonSettings& settings,
   // While a server exists, gRPC keeps the threads that run callbacks. Otherwise they end with the last channel, and gRPC
   // crashes if one of them closes it, such as when a process starts and a peer does not answer.
   const auto callback_threads = rpc::Server::Start({.address = ""}, {});
-  absl::StatusOr<RunningServer> server = start();
+  const metrics::Source process_metrics([&program](metrics::Page* page) { WriteProcessMetrics(program, page); });
+  const CertificateWatch certificate(settings.tls);
+  HttpPort http;
+  absl::Status prepared = CheckOwnCertificate(program, settings.tls);
+  if (prepared.ok() && check) prepared = check();
+  if (prepared.ok()) prepared = http.Listen(settings);
+  absl::StatusOr<RunningServer> server = prepared.ok() ? start() : prepared;
   absl::Status status = server.status();
   if (status.ok()) status = WriteFileAtomically(directory / "endpoint", server->address + "\n");
   if (!status.ok()) {
@@ -204,11 +250,12 @@ int Serve(const std::string& program, const CommonSettings& settings,
     return Fail(program, status);
   }
   LogInfo(program, "serving", {{"endpoint", server->address}});
-  std::cout << server->greeting << std::flush;
+  const std::string console = http.Serve(server->console);
+  std::cout << server->greeting << (server->greeting.empty() ? "" : console) << std::flush;
   LeaveTerminal();
   const int signal = stop.Wait();
   LogInfo(program, "stopping", {{"signal", signal}});
-  server->stop();
+  StopRunning(*server, &http);
   std::error_code ignored;
   fs::remove(directory / "endpoint", ignored);
   fs::remove(directory / "pid", ignored);

@@ -16,6 +16,7 @@
 #include "common/status.h"
 #include "replication/replicated_log.h"
 #include "rpc/credentials.h"
+#include "web/http.h"
 
 namespace terrane::server {
 
@@ -29,8 +30,15 @@ struct CommonSettings {
   rpc::TlsFiles tls;
   bool insecure = false;
   std::vector<std::string> address_map;  // "host:port=host:port"
+  std::string http_listen;               // empty: `http_usual`, if it is free
+  std::string http_usual = "off";
+  bool names_client_certificates = false;   // tls-auth-clients is given
+  bool needs_certificate_or_login = false;  // see ProxyServerOptions
 
   void Define(CommandLine* line);
+  // For a process with a proxy, after the settings are read. If its certificate says what it is for, its peers are known by
+  // theirs. Then clients with a password need no certificate, unless tls-auth-clients says so.
+  void AllowLoginsWithoutCertificate();
 };
 
 // Defines the times of heartbeats and elections.
@@ -67,12 +75,16 @@ struct RunningServer {
   std::string address;
   std::function<void()> stop;
   std::string greeting;  // for standard output; empty: none
+  web::Handler console;  // null: the HTTP port has only metrics
+  // Makes the console's running requests end soon. Null: there is no console.
+  std::function<void()> interrupt;
 };
 
 // Runs a process and returns its exit code. Creates and locks its directory, starts the log, calls `start`, writes
 // `pid` and `endpoint`, waits for SIGTERM or SIGINT, and stops. An error is written to the log and, as one line `error:
-// ...`, to standard error.
+// ...`, to standard error. `check` may refuse the settings before any port is opened.
 int Serve(const std::string& program, const CommonSettings& settings,
-          const std::function<absl::StatusOr<RunningServer>()>& start);
+          const std::function<absl::StatusOr<RunningServer>()>& start,
+          const std::function<absl::Status()>& check = nullptr);
 
 }  // namespace terrane::server

@@ -3,6 +3,7 @@
 #include "common/version.h"
 #include "server/server_main.h"
 #include "server/shard_limits.h"
+#include "server/start_again.h"
 #include "server/test_disk.h"
 
 int main(int argc, char** argv) {
@@ -23,6 +24,7 @@ int main(int argc, char** argv) {
   double clock_rate = 1;
   server::TestDisk disk;
   disk.Define(&line);
+  line.Add("slow-request", &options.slow_request, "Requests that take longer are logged; 0ms: none");
   line.Add("test-clock-offset", &options.clock_offset, "For tests: how far this shard's wall clock is ahead");
   line.Add("test-clock-rate", &clock_rate, "For tests: speed of the clock of leases and elections, from 0.5 to 2");
   if (std::optional<int> exit = line.Parse(argc, argv)) return *exit;
@@ -45,6 +47,7 @@ int main(int argc, char** argv) {
     options.tls = common.tls;
     options.insecure = common.insecure;
     options.timeouts = group.timeouts;
+    options.start_alone = [] { server::StartAgain(); };
     options.feature_level = static_cast<uint32_t>(group.feature_level);
     TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<shard::ShardServer> server, shard::ShardServer::Start(std::move(options)));
     return server::RunningServer{server->address(), [server] { server->Stop(); }};

@@ -23,18 +23,6 @@ constexpr std::chrono::seconds kBehindWait{5};  // how long a lagging replica ma
 // A description is wanted most when a shard is in trouble, so it hardly waits.
 constexpr std::chrono::milliseconds kDescribeWait{100};
 
-// A leader answers writes a moment before it applies them. When this returns OK, the store holds everything that was
-// answered before the call.
-absl::Status AwaitAnswered(const Core& core, std::chrono::milliseconds limit) {
-  replication::ReplicatedLog* log = core.proposer->log();
-  if (log == nullptr) return Unavailable("the log of this replica is not open");
-  auto applied = std::make_shared<std::promise<absl::Status>>();
-  std::future<absl::Status> future = applied->get_future();
-  log->ReadIndex([applied](absl::Status status) { applied->set_value(std::move(status)); });
-  if (future.wait_for(limit) == std::future_status::ready) return future.get();
-  return Unavailable("this replica has not applied all its writes after ", limit.count(), " ms");
-}
-
 // Counts the documents that are stored under a wrong key: their content has another shard key or id.
 absl::StatusOr<int64_t> CountMisplaced(const Core& core, const CallState& call, const storage::ReadView& view,
                                        const OwnedChunk& chunk) {
@@ -131,6 +119,16 @@ class AdminService final : public v1::ShardAdmin::CallbackService {
 };
 
 }  // namespace
+
+absl::Status AwaitAnswered(const Core& core, std::chrono::milliseconds limit) {
+  replication::ReplicatedLog* log = core.proposer->log();
+  if (log == nullptr) return Unavailable("the log of this replica is not open");
+  auto applied = std::make_shared<std::promise<absl::Status>>();
+  std::future<absl::Status> future = applied->get_future();
+  log->ReadIndex([applied](absl::Status status) { applied->set_value(std::move(status)); });
+  if (future.wait_for(limit) == std::future_status::ready) return future.get();
+  return Unavailable("this replica has not applied all its writes after ", limit.count(), " ms");
+}
 
 absl::StatusOr<v1::AuditResponse> Audit(const Core& core, const CallState& call, const v1::AuditRequest& request) {
   const CopyId copy(request.copy_id());

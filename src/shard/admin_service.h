@@ -17,6 +17,10 @@ class Service;
 
 namespace terrane::shard {
 
+// A leader answers writes a moment before it applies them. When this returns OK, the store holds everything that was
+// answered before the call.
+absl::Status AwaitAnswered(const Core& core, std::chrono::milliseconds limit);
+
 // Hashes the data of a range on disk and compares it with the running digest, both read from the same snapshot. Also
 // counts documents that are stored under a wrong key. Works on any replica. Blocks while it reads the range. kNotFound:
 // the copy has no records for the whole range.

@@ -63,6 +63,9 @@ void Attendance::Register() {
       request.clear_replicas();
       for (const replication::MemberStatus& member : membership.members) {
         AddMember(member, request.mutable_replicas());
+        // The metadata service expects the voter first. After a recovery, learners may have smaller ids.
+        if (member.replica == options_.replica)
+          request.mutable_replicas()->SwapElements(0, request.replicas_size() - 1);
       }
     }
   }

@@ -24,10 +24,12 @@
 #include "frames/methods.h"
 #include "replication/file_system.h"
 #include "replication/grpc_transport.h"
+#include "replication/log_metrics.h"
 #include "rpc/channel.h"
 #include "rpc/server.h"
 #include "shard/admin_service.h"
 #include "shard/attendance.h"
+#include "shard/backup_service.h"
 #include "shard/document_service.h"
 #include "shard/expiry.h"
 #include "shard/imports.h"
@@ -40,6 +42,7 @@
 #include "shard/replica_changes.h"
 #include "shard/retention.h"
 #include "shard/shard_host.h"
+#include "shard/slow_requests.h"
 #include "shard/space_watch.h"
 #include "shard/splitter.h"
 #include "shard/statistics.h"
@@ -142,6 +145,7 @@ class ShardServerImpl final : public ShardServer {
          }},
         {[this] { return StartUpkeep(); },
          [this] {
+           metrics_.reset();
            retention_loop_->Stop();
            store_watch_->Stop();
          }},
@@ -177,7 +181,8 @@ class ShardServerImpl final : public ShardServer {
          .tls = options_.tls,
          .feature_level = options_.feature_level,
          .checkpoint_bytes_per_second = static_cast<uint64_t>(options_.checkpoint_bytes_per_second),
-         .peers = options_.peers});
+         .peers = options_.peers,
+         .start_again = options_.start_alone});
     return absl::OkStatus();
   }
 
@@ -382,6 +387,7 @@ class ShardServerImpl final : public ShardServer {
           Attendance* attendance = running_attendance_.load();
           return attendance == nullptr ? std::string() : attendance->Waiting();
         }));
+    services_.push_back(MakeBackupService(&host_->core(), &slow_));
     services_.push_back(MakeFileService(files_.get()));
     std::vector<grpc::Service*> services;
     for (const auto& service : services_) services.push_back(service.get());
@@ -395,7 +401,8 @@ class ShardServerImpl final : public ShardServer {
                                      .hybrid_clock = hybrid_,
                                      .methods = &methods_,
                                      .loops = loops_.get(),
-                                     .listener = options_.listener},
+                                     .listener = options_.listener,
+                                     .gate = options_.listener == nullptr ? &slow_requests_ : nullptr},
                                     services));
     return absl::OkStatus();
   }
@@ -442,6 +449,10 @@ class ShardServerImpl final : public ShardServer {
       ExpireRetries();
       ExpireDocuments();
       files_->Tidy();
+    });
+    metrics_.emplace([this](metrics::Page* page) {
+      statistics_->WriteMetrics(page);
+      if (const auto* log = host_->proposer().log()) replication::WriteLogMetrics(*log, options_.shard, page);
     });
     return absl::OkStatus();
   }
@@ -515,6 +526,7 @@ class ShardServerImpl final : public ShardServer {
   std::unique_ptr<ExportService> exports_;
   std::vector<std::unique_ptr<grpc::Service>> services_;
   frames::Methods methods_;
+  SlowRequests slow_requests_{options_.slow_request};
   std::unique_ptr<frames::Loops> loops_;  // null: those of the common server
   std::unique_ptr<rpc::Server> server_;
   std::unique_ptr<OutcomeWatch> outcomes_;
@@ -526,6 +538,7 @@ class ShardServerImpl final : public ShardServer {
   std::unique_ptr<Expiry> expiry_;
   std::unique_ptr<Periodic> retention_loop_;
   std::unique_ptr<Periodic> store_watch_;
+  std::optional<metrics::Source> metrics_;
   std::string cluster_;   // "" if it was not known at this start
   bool grouped_ = false;  // by the options, there are other replicas
   std::thread refuse_;    // shuts the server down while the log answers waiting requests

@@ -63,6 +63,9 @@ struct ShardServerOptions {
   // Starts the whole process again, because a common server cannot replace a single role. Null: a replica that begins
   // again from its peers replaces itself (rejoin.h).
   std::function<void()> start_again;
+  // The same, for a group that an operator lets continue from this replica. Null: that is refused.
+  std::function<void()> start_alone;
+  std::chrono::milliseconds slow_request{100};  // requests that take longer are logged; 0: none
   // Called before the process ends because the metadata service has refused this replica. Need not return.
   std::function<void()> on_refused;
   // Called in a group of several replicas when this directory is unusable but the group continues (set by rejoin.h).

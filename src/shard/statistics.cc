@@ -7,7 +7,7 @@
 namespace terrane::shard {
 namespace v1 = terrane::v1;
 
-v1::ShardStatistics StatisticsCollector::Collect() {
+v1::ShardStatistics StatisticsCollector::Sizes() const {
   v1::ShardStatistics statistics;
   if (const auto* log = core_->proposer->log()) statistics.set_term(log->Leader().term.value());
   statistics.set_applied(core_->store->AppliedPosition().value());
@@ -37,8 +37,29 @@ v1::ShardStatistics StatisticsCollector::Collect() {
   AddReplicas(&statistics);
   AddOplog(&statistics);
   AddCache(&statistics);
+  return statistics;
+}
+
+v1::ShardStatistics StatisticsCollector::Collect() {
+  v1::ShardStatistics statistics = Sizes();
   AddRates(&statistics);
   return statistics;
+}
+
+void StatisticsCollector::WriteMetrics(metrics::Page* page) const {
+  const v1::ShardStatistics sizes = Sizes();
+  const metrics::Labels shard = {{"shard", core_->shard}};
+  page->Counter("terrane_shard_reads_total", "Reads that this replica has served.", shard, core_->counts->reads.load());
+  page->Counter("terrane_shard_writes_total", "Writes that this replica has served.", shard,
+                core_->counts->writes.load());
+  page->Gauge("terrane_shard_documents", "Documents in the chunks that the shard owns.", shard, sizes.documents());
+  page->Gauge("terrane_shard_document_bytes", "Size of these documents.", shard, sizes.document_bytes());
+  page->Gauge("terrane_shard_chunks", "Chunks that the shard owns.", shard, sizes.chunks());
+  page->Gauge("terrane_shard_disk_free_bytes", "Free space on the disk of this replica.", shard,
+              sizes.disk_free_bytes());
+  page->Gauge("terrane_shard_disk_size_bytes", "Size of that disk.", shard, sizes.disk_total_bytes());
+  page->Gauge("terrane_shard_cache_used_bytes", "Memory that the cache of data files uses.", shard,
+              sizes.cache().used_bytes());
 }
 
 void StatisticsCollector::AddReplicas(v1::ShardStatistics* statistics) const {

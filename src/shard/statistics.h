@@ -4,6 +4,7 @@
 #include <chrono>
 #include <mutex>
 
+#include "common/metrics.h"
 #include "common/store_memory.h"
 #include "shard/core.h"
 #include "terrane/v1/metadata_state.pb.h"
@@ -18,8 +19,12 @@ class StatisticsCollector {
 
   // Rates and percentiles cover the time since the last call, or the last call that is at least a second old.
   terrane::v1::ShardStatistics Collect();
+  // Does not change what Collect returns.
+  void WriteMetrics(metrics::Page* page) const;
 
  private:
+  // All but the rates.
+  terrane::v1::ShardStatistics Sizes() const;
   void AddReplicas(terrane::v1::ShardStatistics* statistics) const;
   void AddOplog(terrane::v1::ShardStatistics* statistics) const;
   void AddCache(terrane::v1::ShardStatistics* statistics) const;

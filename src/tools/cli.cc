@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <iostream>
 
 #include "absl/strings/str_replace.h"
@@ -29,6 +30,14 @@ std::string WithoutConnectionStrings(std::string message, const std::vector<std:
     absl::StrReplaceAll({{word.substr(start), "mongodb://..."}}, &message);
   }
   return message;
+}
+
+// The usual error for an unknown option might quote the value.
+bool HasPasswordOption(const std::vector<std::string>& words) {
+  return std::any_of(words.begin(), words.end(), [](const std::string& word) {
+    const std::string name = word.substr(0, word.find('='));
+    return name == "--password" || name == "--new-password";
+  });
 }
 
 int Fail(const Cli& cli, const absl::Status& status) {
@@ -69,6 +78,11 @@ int RunCli(int argc, const char* const* argv, std::ostream& out, std::ostream& e
   AddMetadataCommands(root, cli);
   AddSettingsCommands(root, cli);
   AddUpgradeCommands(root, cli);
+  AddUserCommands(root, cli);
+  AddCertificateCommands(root, cli);
+  AddOperationCommands(root, cli);
+  AddBackupCommands(root, cli);
+  AddRecoverCommands(root, cli);
   AddImportCommand(root, cli);
   AddExportCommand(root, cli);
   AddDocumentCommands(root, cli);
@@ -77,6 +91,11 @@ int RunCli(int argc, const char* const* argv, std::ostream& out, std::ostream& e
   AddCompletionCommands(root, cli);
   AddRefusedCommands(root, cli);
 
+  if (HasPasswordOption(cli.words)) {
+    return Fail(cli, InvalidArgument(
+                         "there is no option for the password itself, because other users of this machine and "
+                         "the shell's history would see it. Leave it out to be asked, or use --password-file FILE"));
+  }
   const absl::StatusOr<Request> request = Parse(root, {argv + 1, argv + argc});
   if (!request.ok()) return Fail(cli, request.status());
   if (request->version && cli.json) {

@@ -31,6 +31,7 @@ std::string ProcessJson(const ProcessInfo& info) {
   object.Add("pid", static_cast<int64_t>(info.state == ProcessState::kStopped ? 0 : info.process.process.pid));
   if (info.process.role == Role::kShard) object.Add("shard", info.process.shard);
   if (!info.process.mongo_endpoint.empty()) object.Add("mongo_endpoint", info.process.mongo_endpoint);
+  if (!info.process.http_endpoint.empty()) object.Add("http_endpoint", info.process.http_endpoint);
   object.Add("directory", info.directory.native());
   return object.Finish();
 }
@@ -81,8 +82,12 @@ std::string Ignored(const LocalClusterOptions& options, const LocalCluster& clus
   return ignored;
 }
 
-void PrintMongoUri(const Cli& cli, const LocalCluster& cluster) {
+void PrintUris(const Cli& cli, const LocalCluster& cluster) {
   if (const std::string uri = cluster.MongoUri(); !uri.empty()) cli.Line("  mongo   " + uri);
+  for (const ProcessInfo& info : cluster.Processes()) {
+    if (info.process.role == Role::kProxy && !info.process.http_endpoint.empty())
+      cli.Line(StrCat("  console ", cluster.Tls().empty() ? "http://" : "https://", info.process.http_endpoint, "/"));
+  }
 }
 
 void NoteProxiesWithoutMongo(const Cli& cli, const LocalCluster& cluster) {
@@ -142,7 +147,7 @@ absl::StatusOr<int> RunStart(Cli& cli, const StartOptions& options) {
   for (const std::string& proxy : cluster->ProxyEndpoints()) {
     cli.Line(absl::StrFormat("  proxy   %-22s try: terrane status --dir %s", proxy, dir));
   }
-  PrintMongoUri(cli, *cluster);
+  PrintUris(cli, *cluster);
   if (const std::optional<ClusterNetwork> network = cluster->Network()) {
     cli.Line(
         absl::StrFormat("  network %-22s pull a cable: terrane cluster unplug NAME --dir %s", network->subnet, dir));
@@ -180,7 +185,7 @@ absl::StatusOr<int> RunClusterStatus(Cli& cli, const ProcessOptions&) {
                              info.process.endpoint, ProcessStateName(info.state).data(),
                              stopped ? "" : StrCat("pid ", info.process.process.pid)));
   }
-  PrintMongoUri(cli, *cluster);
+  PrintUris(cli, *cluster);
   return kExitOk;
 }
 
@@ -238,6 +243,8 @@ void AddClusterCommands(Command& root, Cli& cli) {
   command.Add("--netns", &start->cluster.netns,
               "For a new cluster: a network namespace for each process, to test failures; needs root and iproute2");
   command.Add("--mongo", &start->cluster.mongo, "Give each proxy a port for MongoDB drivers; restarts keep it");
+  command.Add("--http", &start->cluster.http,
+              "Give each process a port for /metrics, and proxies the web console; restarts keep it");
   command.Add("--log-level", &start->cluster.log_level, "Log level of all processes (default info)").Type("LEVEL");
   command.Add("--wait", &start->wait, "How long the cluster may take until it serves (default 30s)");
 

@@ -49,11 +49,16 @@ struct Cli {
   std::string proxy;      // --proxy
   std::string directory;  // --dir
   rpc::TlsFiles tls;      // --tls-ca, --tls-certificate, --tls-key
+  std::string user;       // --user
+  std::string password_file;
+  mutable std::optional<std::string> password;  // once it was read, so that the command asks only once
   std::optional<std::chrono::milliseconds> deadline;
 
   // Returns a client for the cluster of --proxy; without it, that of --dir; without both, that of TERRANE_PROXY; else for
   // `terrane serve` on this machine, if it runs at its usual address.
   absl::StatusOr<std::unique_ptr<client::Client>> Connect() const;
+  // The options of that client.
+  absl::StatusOr<client::Options> ClientOptions() const;
   absl::StatusOr<std::unique_ptr<LocalCluster>> OpenCluster() const;  // needs --dir
   // The TLS options. Those that are missing come from the environment.
   rpc::TlsFiles Tls() const;
@@ -65,7 +70,7 @@ struct Cli {
   void Line(std::string_view text) const { out << text << "\n"; }
 };
 
-// Adds the options that choose the cluster: --proxy, --dir, --tls-...
+// Adds the options that choose the cluster: --proxy, --dir, --tls-..., --user
 void AddConnectionOptions(Command& root, Cli& cli);
 
 // Each adds its group of commands. `root` and `cli` outlive the parse and the command.
@@ -92,6 +97,13 @@ void AddRefusedCommands(Command& root, Cli& cli);
 void AddMetadataCommands(Command& root, Cli& cli);
 // Feature levels, when a new version is installed.
 void AddUpgradeCommands(Command& root, Cli& cli);
+void AddCertificateCommands(Command& root, Cli& cli);
+void AddUserCommands(Command& root, Cli& cli);
+void AddOperationCommands(Command& root, Cli& cli);
+// `backup` and `restore`.
+void AddBackupCommands(Command& root, Cli& cli);
+// `shard recover` and `metadata recover`; both groups must exist.
+void AddRecoverCommands(Command& root, Cli& cli);
 
 inline constexpr char kCollectionHelp[] = "Name of the collection: DATABASE.COLLECTION";
 

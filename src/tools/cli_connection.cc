@@ -5,9 +5,11 @@
 #include <filesystem>
 #include <thread>
 
+#include "access/passwords.h"
 #include "common/process.h"
 #include "local_cluster/health.h"
 #include "tools/cli_command.h"
+#include "tools/prompt.h"
 
 namespace terrane::tools {
 namespace {
@@ -63,6 +65,17 @@ void SetTls(const rpc::TlsFiles& tls, client::Options* options) {
   options->tls_key_file = tls.key;
 }
 
+absl::StatusOr<std::string> ReadPassword(const Cli& cli, const std::string& user) {
+  if (const std::string file = OptionOr(cli.password_file, "TERRANE_PASSWORD_FILE"); !file.empty())
+    return access::ReadPasswordFile(file);
+  if (const std::string given = OptionOr("", "TERRANE_PASSWORD"); !given.empty()) return access::PreparePassword(given);
+  const std::optional<std::string> typed = AskSecret(StrCat("Password of ", user, ": "));
+  if (typed) return access::PreparePassword(*typed);
+  return InvalidArgument(
+      "the password of ", user,
+      " is missing, and there is no terminal to ask at. Give --password-file FILE, or set TERRANE_PASSWORD");
+}
+
 }  // namespace
 
 void AddConnectionOptions(Command& root, Cli& cli) {
@@ -74,6 +87,9 @@ void AddConnectionOptions(Command& root, Cli& cli) {
            "PEM file with the client's certificate [TERRANE_TLS_CERTIFICATE]")
       .Type("FILE");
   root.Add("--tls-key", &cli.tls.key, "PEM file with its key [TERRANE_TLS_KEY]").Type("FILE");
+  root.Add("--user", &cli.user, "Log in as this user; the command asks for the password [TERRANE_USER]").Type("NAME");
+  root.Add("--password-file", &cli.password_file, "File with the password [TERRANE_PASSWORD_FILE, TERRANE_PASSWORD]")
+      .Type("FILE");
 }
 
 rpc::TlsFiles Cli::Tls() const {
@@ -88,12 +104,23 @@ absl::StatusOr<std::unique_ptr<LocalCluster>> Cli::OpenCluster() const {
 }
 
 absl::StatusOr<std::unique_ptr<client::Client>> Cli::Connect() const {
+  TERRANE_ASSIGN_OR_RETURN(client::Options options, ClientOptions());
+  return client::Client::Connect(std::move(options));
+}
+
+absl::StatusOr<client::Options> Cli::ClientOptions() const {
   client::Options options;
   options.deadline = Deadline();
+  options.user = OptionOr(user, "TERRANE_USER");
+  if (options.user.empty() && !password_file.empty()) return InvalidArgument("--password-file needs --user NAME");
+  if (!options.user.empty() && !password) {
+    TERRANE_ASSIGN_OR_RETURN(password, ReadPassword(*this, options.user));
+  }
+  options.password = password.value_or("");
   if (proxy.empty() && !directory.empty() && IsNode(directory)) {
     TERRANE_ASSIGN_OR_RETURN(options.proxies.emplace_back(), AddressOfNode(directory));
     SetTls(Tls(), &options);
-    return client::Client::Connect(std::move(options));
+    return options;
   }
   if (proxy.empty() && !directory.empty()) {
     TERRANE_ASSIGN_OR_RETURN(std::unique_ptr<LocalCluster> cluster, OpenCluster());
@@ -107,7 +134,7 @@ absl::StatusOr<std::unique_ptr<client::Client>> Cli::Connect() const {
     }
     options.proxies = cluster->ProxyEndpoints();
     SetTls(tls.empty() ? cluster->Tls() : tls, &options);
-    return client::Client::Connect(std::move(options));
+    return options;
   }
   std::string proxies = OptionOr(proxy, "TERRANE_PROXY");
   if (proxies.empty() && FindsServe(Tls())) proxies = kServeAddress;
@@ -120,7 +147,7 @@ absl::StatusOr<std::unique_ptr<client::Client>> Cli::Connect() const {
   options.proxies = {proxies};
   SetTls(Tls(), &options);
   if (!deadline) options.absent_patience = kAbsentPatience;
-  return client::Client::Connect(std::move(options));
+  return options;
 }
 
 }  // namespace terrane::tools

@@ -111,7 +111,7 @@ absl::StatusOr<int> ReplaceNode(Cli& cli, const NodeOptions& options) {
 }  // namespace
 
 void AddMetadataCommands(Command& root, Cli& cli) {
-  Command& group = root.AddCommand("metadata", "Nodes of the metadata service: list, add, remove, replace");
+  Command& group = root.AddCommand("metadata", "Nodes of the metadata service: list, add, remove, recover, ...");
   const auto add = [&](const std::string& name, const std::string& help,
                        absl::StatusOr<int> (*run)(Cli&, const NodeOptions&)) {
     auto options = std::make_shared<NodeOptions>();

@@ -61,7 +61,7 @@ absl::StatusOr<int> AddShard(Cli& cli, const AddShardOptions& options) {
 }  // namespace
 
 void AddShardCommands(Command& root, Cli& cli) {
-  Command& group = root.AddCommand("shard", "Shards: list, add, step-down, replica");
+  Command& group = root.AddCommand("shard", "Shards: list, add, step-down, replica, recover");
   group.Alias("shards");
   AddCommand(group, cli, "list", "List the shards with their leaders and their contents",
              std::make_shared<ShardListOptions>(), ListShards)

@@ -183,6 +183,7 @@ absl::StatusOr<int> ShowStatus(Cli& cli, const StatusOptions&) {
                     ". See terrane move show ", m.id()));
   }
   ShowNodes(cli, status);
+  for (const std::string& door : status.open()) cli.Line("  open       " + door);
   if (status.possible_level() > status.feature_level()) {
     cli.Line("  upgrade    all processes have the new version. To finish: terrane upgrade finish");
   }

@@ -44,12 +44,19 @@ class FakeCluster final : public v1::Cluster::Service {
   }
 };
 
+class RoutesAreFresh final : public RouteRefresher {
+ public:
+  void Refresh(MonotonicTime, std::function<void(absl::Status)> then) override { then(absl::OkStatus()); }
+  void RefreshIfIdle() override {}
+};
+
 class ClusterForwarderTest : public ::testing::Test {
  protected:
   ClusterForwarderTest() {
     metadata_server_ = *rpc::Server::Start({}, {&cluster_});
     metadata_ = std::make_unique<rpc::LeaderClient>(&pool_, std::vector<std::string>{metadata_server_->address()});
-    forwarders_ = MakeClusterForwarders(metadata_.get(), &executor_, &slow_);
+    admin_.emplace(metadata_.get(), &guard_, &refresher_, [](v1::StatusResponse*) {});
+    forwarders_ = MakeClusterForwarders({&*admin_, metadata_.get(), &executor_, &slow_, {}});
     std::vector<grpc::Service*> services;
     for (const auto& service : forwarders_) services.push_back(service.get());
     proxy_ = *rpc::Server::Start({}, services);
@@ -75,6 +82,9 @@ class ClusterForwarderTest : public ::testing::Test {
   Executor slow_{"admin-slow", 2};
   std::unique_ptr<rpc::Server> metadata_server_, proxy_;
   std::unique_ptr<rpc::LeaderClient> metadata_;
+  access::Guard guard_{{}};
+  RoutesAreFresh refresher_;
+  std::optional<AdminCalls> admin_;
   std::vector<std::unique_ptr<grpc::Service>> forwarders_;
   std::unique_ptr<v1::Cluster::Stub> stub_;
 };

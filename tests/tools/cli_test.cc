@@ -69,7 +69,7 @@ TEST_F(CliTest, ErrorsSayWhatToDo) {
            {{"collection"}, "error: terrane collection needs a command: create, shard, rename, drop, list, stats"},
            {{"ls"}, "error: no command terrane ls. See terrane --help"},
            {{"create", "a.b"},
-            "error: no command terrane create. Did you mean terrane collection create, or terrane index create?"},
+            "error: no command terrane create. Did you mean terrane collection create, or terrane index create, or"},
            {{"start"}, "error: no command terrane start. Did you mean terrane cluster start?"},
            {{"move", "a.b", "--to", "s2"}, "error: no command terrane move a.b. To start a move: terrane chunk move"},
            {{"status", "--jsn"}, "error: terrane status has no option --jsn. Did you mean --json?"},

@@ -1,0 +1,1 @@
+terrane_library(access DEPS document rpc PkgConfig::IDN)

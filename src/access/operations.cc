@@ -1,0 +1,256 @@
+#include "access/operations.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "access/filter_shape.h"
+#include "access/roles.h"
+#include "common/logging.h"
+#include "common/random.h"
+#include "common/status.h"
+#include "common/units.h"
+#include "rpc/status.h"
+
+namespace terrane::access {
+namespace {
+
+constexpr size_t kMostListed = 1000;
+constexpr std::chrono::seconds kCancelledStatementsStay(5);
+
+double MillisecondsIn(std::chrono::nanoseconds duration) {
+  return static_cast<double>(duration / std::chrono::microseconds(100)) / 10;
+}
+
+std::string CollectionOf(const Operation& operation) {
+  if (operation.database.empty()) return Excerpt(operation.collection);
+  return StrCat(Excerpt(operation.database), operation.collection.empty() ? "" : ".", Excerpt(operation.collection));
+}
+
+bool MaySee(const Account& asking, const Operation& operation) {
+  return IsClusterAdmin(asking.user.roles()) || asking.user.name() == operation.account->user.name();
+}
+
+absl::Status EndedBy(std::string_view cause) {
+  return rpc::WithReason(FailedPrecondition(cause, "; what it has changed until then stays"),
+                         v1::ErrorDetail::ENDED_BY_OPERATOR);
+}
+
+size_t IndexOfThisThread() {
+  static std::atomic<size_t> threads{0};
+  thread_local const size_t index = threads.fetch_add(1, std::memory_order_relaxed);
+  return index;
+}
+
+}  // namespace
+
+class Operations::Running final : public frames::Visit {
+ public:
+  Running(Operations* owner, Part* its_part, Operation its_operation, frames::Call* its_call)
+      : part(*its_part),
+        operation(std::move(its_operation)),
+        call(*its_call),
+        began(owner->clock_.Now()),
+        owner_(*owner) {}
+  ~Running() override {
+    if (!ended_) owner_.End(this, absl::CancelledError("the request has no answer")).IgnoreError();
+  }
+  absl::Status End(absl::Status status) override {
+    ended_ = true;
+    return owner_.End(this, std::move(status));
+  }
+  // REQUIRES: part.mutex
+  void Cancel(absl::Status why) {
+    if (!cancelled.ok()) return;
+    cancelled = std::move(why);
+    call.MarkCancelled();
+    if (operation.interrupt) operation.interrupt();
+  }
+
+  Part& part;
+  const Operation operation;
+  frames::Call& call;
+  const MonotonicTime began;
+  absl::Status cancelled;  // guarded by part.mutex
+
+ private:
+  Operations& owner_;
+  bool ended_ = false;
+};
+
+const Account* AccountOf(const frames::Call& call) {
+  const auto* const running = dynamic_cast<const Operations::Running*>(call.visit());
+  return running == nullptr ? nullptr : running->operation.account.get();
+}
+
+absl::Status Overloaded(std::string_view why) {
+  return rpc::WithReason(Unavailable("overloaded: ", why, "; try again after a pause"), v1::ErrorDetail::OVERLOADED);
+}
+
+// Ids have 52 bits, so that JavaScript, and with it mongosh, shows them exactly.
+Operations::Operations(RequestLimits limits, const Clock* clock)
+    : limits_(limits), clock_(*clock), next_id_((Random::SystemSeed() >> 13) + 1) {}
+
+bool Operations::IsFull() const {
+  return limits_.max_requests > 0 && running() >= limits_.max_requests;
+}
+
+absl::Status Operations::TakeRoom(const Account& account) {
+  if (IsFull()) return Overloaded(StrCat(limits_.max_requests, " requests are running at this proxy (max-requests)"));
+  const int64_t most = limits_.max_requests_per_user;
+  if (most > 0 && account.running != nullptr && account.running->fetch_add(1, std::memory_order_relaxed) >= most) {
+    account.running->fetch_sub(1, std::memory_order_relaxed);
+    return Overloaded(StrCat("user ", account.user.name(), " has ", most, " running requests (max-requests-per-user)"));
+  }
+  running_.fetch_add(1, std::memory_order_relaxed);
+  return absl::OkStatus();
+}
+
+void Operations::FreeRoom(const Account& account) {
+  running_.fetch_sub(1, std::memory_order_relaxed);
+  if (limits_.max_requests_per_user > 0 && account.running != nullptr)
+    account.running->fetch_sub(1, std::memory_order_relaxed);
+}
+
+absl::Status Operations::Begin(Operation operation, frames::Call* call) {
+  if (operation.id != 0) {
+    std::lock_guard lock(cancelled_mutex_);
+    const auto cancelled = cancelled_.find(operation.id);
+    if (cancelled != cancelled_.end() && clock_.Now() < cancelled->second)
+      return EndedBy("an operator has cancelled the request");
+  }
+  if (operation.limited) TERRANE_RETURN_IF_ERROR(TakeRoom(*operation.account));
+  call->SetId(operation.id != 0 ? operation.id : next_id_.fetch_add(1, std::memory_order_relaxed));
+  Part& part = parts_[IndexOfThisThread() % parts_.size()];
+  auto running = std::make_unique<Running>(this, &part, std::move(operation), call);
+  {
+    std::lock_guard lock(part.mutex);
+    part.running.insert(running.get());
+  }
+  call->Begin(std::move(running));
+  return absl::OkStatus();
+}
+
+absl::Status Operations::End(Running* running, absl::Status status) {
+  const Operation& operation = running->operation;
+  const std::chrono::nanoseconds lasted = clock_.Now() - running->began;
+  {
+    Part& part = running->part;
+    std::lock_guard lock(part.mutex);
+    part.running.erase(running);
+    // A request that has reached its end keeps its result. Any other error could make the client repeat it.
+    if (!running->cancelled.ok() && !status.ok()) status = running->cancelled;
+    auto& [name, figures] = part.ended[operation.name.data()];
+    name = operation.name;
+    figures.durations.Record(lasted);
+    if (!status.ok()) ++figures.errors;
+    if (operation.limited) part.of_data.Record(lasted);
+  }
+  if (operation.limited) {
+    FreeRoom(*operation.account);
+    LogEnd(*running, lasted, status);
+  }
+  if (operation.ended) operation.ended(status);
+  return status;
+}
+
+void Operations::LogEnd(const Running& running, std::chrono::nanoseconds lasted, const absl::Status& status) {
+  if (limits_.slow_request.count() == 0 || lasted < limits_.slow_request) return;
+  slow_.fetch_add(1, std::memory_order_relaxed);
+  const std::optional<int64_t> left_out = slow_lines_.Take(running.began + lasted);
+  if (!left_out) return;
+  const Operation& operation = running.operation;
+  LogInfo("slow", "a request was slow",
+          {{"request", frames::RequestIdText(running.call.id())},
+           {"ms", MillisecondsIn(lasted)},
+           {"operation", operation.name},
+           {"collection", CollectionOf(operation)},
+           {"filter", ShapeOf(operation.filter, operation.filter_is_json)},
+           {"user", operation.account->user.name()},
+           {"client", operation.origin->address},
+           {"resent", running.call.resent()},
+           {"result", absl::StatusCodeToString(status.code())},
+           {"left_out_before", *left_out}});
+}
+
+std::vector<v1::Operation> Operations::List(const Account& asking) const {
+  std::vector<v1::Operation> list;
+  const MonotonicTime now = clock_.Now();
+  for (const Part& part : parts_) {
+    std::lock_guard lock(part.mutex);
+    std::vector<const Running*> oldest;
+    std::ranges::copy_if(part.running, std::back_inserter(oldest),
+                         [&](const Running* running) { return MaySee(asking, running->operation); });
+    std::ranges::sort(oldest, {}, &Running::began);
+    oldest.resize(std::min(oldest.size(), kMostListed));
+    for (const Running* running : oldest) {
+      const Operation& operation = running->operation;
+      v1::Operation& shown = list.emplace_back();
+      shown.set_id(frames::RequestIdText(running->call.id()));
+      shown.set_name(std::string(operation.name));
+      shown.set_collection(CollectionOf(operation));
+      shown.set_filter(ShapeOf(operation.filter, operation.filter_is_json));
+      shown.set_user(operation.account->user.name());
+      shown.set_client(operation.origin->address);
+      shown.set_running_ms(std::max(MillisecondsIn(now - running->began), 0.0));
+      shown.set_cancelled(!running->cancelled.ok());
+    }
+  }
+  std::ranges::sort(list, std::greater(), &v1::Operation::running_ms);
+  list.resize(std::min(list.size(), kMostListed));
+  return list;
+}
+
+absl::Status Operations::Cancel(const Account& asking, uint64_t id) {
+  bool found = false;
+  for (Part& part : parts_) {
+    std::lock_guard lock(part.mutex);
+    for (Running* running : part.running) {
+      if (running->call.id() != id || !MaySee(asking, running->operation)) continue;
+      running->Cancel(EndedBy("an operator has cancelled the request"));
+      found = true;
+    }
+  }
+  if (!found) return NotFound("no request ", frames::RequestIdText(id), " is running here; it may have ended");
+  const MonotonicTime now = clock_.Now();
+  std::lock_guard lock(cancelled_mutex_);
+  std::erase_if(cancelled_, [now](const auto& entry) { return entry.second <= now; });
+  cancelled_[id] = now + kCancelledStatementsStay;
+  return absl::OkStatus();
+}
+
+void Operations::CancelOverdue() {
+  if (limits_.max_request_time.count() == 0) return;
+  const MonotonicTime begun_by = clock_.Now() - limits_.max_request_time;
+  const absl::Status why =
+      EndedBy(StrCat("the request has run for longer than ", FormatMillis(MillisecondsIn(limits_.max_request_time)),
+                     " (max-request-time)"));
+  for (Part& part : parts_) {
+    std::lock_guard lock(part.mutex);
+    for (Running* running : part.running) {
+      if (running->operation.limited && running->began <= begun_by) running->Cancel(why);
+    }
+  }
+}
+
+std::map<std::string_view, Operations::Figures> Operations::Ended() const {
+  std::map<std::string_view, Figures> all;
+  for (const Part& part : parts_) {
+    std::lock_guard lock(part.mutex);
+    for (const auto& [address, named] : part.ended) {
+      all[named.first].durations += named.second.durations;
+      all[named.first].errors += named.second.errors;
+    }
+  }
+  return all;
+}
+
+metrics::Durations Operations::DurationsOfData() const {
+  metrics::Durations all;
+  for (const Part& part : parts_) {
+    std::lock_guard lock(part.mutex);
+    all += part.of_data;
+  }
+  return all;
+}
+
+}  // namespace terrane::access

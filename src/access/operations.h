@@ -1,0 +1,105 @@
+// The requests that run at a proxy: limits them, lists and cancels them, counts them, and logs the slow ones.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
+#include "access/request_limits.h"
+#include "access/user_directory.h"
+#include "common/line_limit.h"
+#include "common/metrics.h"
+#include "frames/call.h"
+#include "terrane/v1/access.pb.h"
+
+namespace terrane::access {
+
+// All views and pointers must stay valid until the call ends.
+struct Operation {
+  std::string_view name;  // one of a fixed set, and valid for ever
+  SharedAccount account;
+  const frames::Origin* origin = nullptr;
+  std::string_view database;  // empty: `collection` begins with it
+  std::string_view collection;
+  std::string_view filter;  // BSON or JSON, not checked
+  bool filter_is_json = false;
+  bool limited = true;  // counts against the limits, and is logged if it is slow
+  uint64_t id = 0;      // of a statement that has several calls; 0: a new one
+  // Makes a cancelled call notice that sooner; may be null. Called under a lock, on any thread, so it must only post a task.
+  std::function<void()> interrupt;
+  // Gets the result; may be null.
+  std::function<void(const absl::Status&)> ended;
+};
+
+// The user whose request this is. Null: the call has not passed Operations::Begin.
+const Account* AccountOf(const frames::Call& call);
+
+// kUnavailable with OVERLOADED.
+absl::Status Overloaded(std::string_view why);
+
+// Thread-safe. Must outlive the calls.
+class Operations {
+ public:
+  explicit Operations(RequestLimits limits, const Clock* clock = Clock::System());
+
+  // Gives the call an id, and keeps it in the list until Call::End. Refuses it if a limit is reached, or if an earlier
+  // call of its statement was cancelled.
+  absl::Status Begin(Operation operation, frames::Call* call);
+  bool IsFull() const;
+
+  // Both are for the requests of `asking`, or for all if that is an administrator of the cluster.
+  std::vector<v1::Operation> List(const Account& asking) const;
+  // kNotFound: no such request runs.
+  absl::Status Cancel(const Account& asking, uint64_t id);
+  // Cancels the requests that have run for max_request_time. Call it a few times a second.
+  void CancelOverdue();
+
+  struct Figures {
+    metrics::Durations durations;
+    int64_t errors = 0;
+  };
+  // Of the ended requests, by name.
+  std::map<std::string_view, Figures> Ended() const;
+  // Of the limited ones.
+  metrics::Durations DurationsOfData() const;
+  int64_t running() const { return running_.load(std::memory_order_relaxed); }
+  int64_t slow() const { return slow_.load(std::memory_order_relaxed); }
+  const RequestLimits& limits() const { return limits_; }
+
+ private:
+  class Running;
+  friend const Account* AccountOf(const frames::Call& call);
+  // A thread always uses the same part, so that threads seldom meet at a lock.
+  struct Part {
+    mutable std::mutex mutex;
+    absl::flat_hash_set<Running*> running;
+    absl::flat_hash_map<const char*, std::pair<std::string_view, Figures>> ended;  // by the address of the name
+    metrics::Durations of_data;
+  };
+  absl::Status TakeRoom(const Account& account);
+  void FreeRoom(const Account& account);
+  absl::Status End(Running* running, absl::Status status);
+  void LogEnd(const Running& running, std::chrono::nanoseconds lasted, const absl::Status& status);
+
+  const RequestLimits limits_;
+  const Clock& clock_;
+  std::array<Part, 16> parts_;
+  std::atomic<uint64_t> next_id_;
+  std::atomic<int64_t> running_{0};  // the limited ones
+  std::atomic<int64_t> slow_{0};
+  LineLimit slow_lines_;
+  std::mutex cancelled_mutex_;
+  std::map<uint64_t, MonotonicTime> cancelled_;  // statements, and until when their further calls are refused
+};
+
+}  // namespace terrane::access

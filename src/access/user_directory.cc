@@ -1,0 +1,145 @@
+#include "access/user_directory.h"
+
+#include <utility>
+#include <vector>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_split.h"
+#include "access/passwords.h"
+#include "common/status.h"
+#include "common/time_text.h"
+#include "rpc/scram.h"
+
+namespace terrane::access {
+namespace {
+
+template <typename... Args>
+absl::Status Unauthenticated(Args&&... args) {
+  return MakeStatus(absl::StatusCode::kUnauthenticated, std::forward<Args>(args)...);
+}
+
+SharedAccount AdminNamed(const std::string& name) {
+  auto account = std::make_shared<Account>();
+  account->user.set_name(name);
+  account->user.add_roles()->set_kind(v1::UserRole::ADMIN);
+  return account;
+}
+
+// All requests of a cluster without users share it, so the pointer counts no references.
+SharedAccount AccountOfEveryone() {
+  static const auto* everyone = new SharedAccount(AdminNamed(""));
+  return {SharedAccount(), everyone->get()};
+}
+
+// It differs from every message of a login, which begins with "n=".
+std::string TokenMask(std::string_view stored_key, std::string_view user, std::chrono::milliseconds until) {
+  return rpc::HmacSha256(stored_key, StrCat("token,", until.count(), ",", user));
+}
+
+absl::Status LoginHasEnded() {
+  return Unauthenticated("the login is not valid: the password has changed or the user was dropped; log in again");
+}
+
+}  // namespace
+
+SharedAccount AccountOfPeer(const frames::Origin& origin) {
+  return AdminNamed(StrCat("(node ", origin.certificate ? origin.certificate->name : origin.address, ")"));
+}
+
+std::string MakeToken(std::string_view user, std::string_view client_key, std::chrono::milliseconds until) {
+  const std::string proof = rpc::Xor(std::string(client_key), TokenMask(rpc::Sha256(client_key), user, until));
+  return StrCat(absl::WebSafeBase64Escape(ToAbsl(user)), ".", until.count(), ".", absl::WebSafeBase64Escape(proof));
+}
+
+void UserDirectory::Apply(const v1::WatchEvent& event) {
+  if (!event.snapshot() && !event.has_users()) return;
+  std::lock_guard lock(mutex_);
+  if (event.revision() < revision_) return;
+  revision_ = event.revision();
+  Accounts next;
+  for (const v1::User& user : event.users().users()) {
+    const auto before = accounts_.find(user.name());
+    next[user.name()] = std::make_shared<const Account>(
+        Account{user, before != accounts_.end() ? before->second->running : std::make_shared<std::atomic<int64_t>>(0)});
+  }
+  accounts_ = std::move(next);
+  has_users_.store(!accounts_.empty(), std::memory_order_release);
+  known_.store(true, std::memory_order_release);
+}
+
+SharedAccount UserDirectory::Find(std::string_view name) const {
+  std::lock_guard lock(mutex_);
+  const auto found = accounts_.find(name);
+  return found == accounts_.end() ? nullptr : found->second;
+}
+
+v1::PasswordKeys UserDirectory::DecoyKeys(std::string_view name) const {
+  std::string secret = "decoy";
+  {
+    std::lock_guard lock(mutex_);
+    for (const auto& [user, account] : accounts_) {
+      if (!account->user.has_keys()) continue;
+      secret += account->user.keys().server_key();
+      break;
+    }
+  }
+  v1::PasswordKeys keys;
+  keys.set_salt(rpc::HmacSha256(secret, name).substr(0, kSaltBytes));
+  keys.set_iterations(kPasswordIterations);
+  return keys;
+}
+
+absl::StatusOr<frames::Origin::Proof> UserDirectory::CheckToken(std::string_view token) const {
+  const std::vector<absl::string_view> parts = absl::StrSplit(ToAbsl(token), absl::MaxSplits('.', 2));
+  std::string name;
+  std::string proof;
+  int64_t until_ms = 0;
+  if (parts.size() != 3 || !absl::WebSafeBase64Unescape(parts[0], &name) || !absl::SimpleAtoi(parts[1], &until_ms) ||
+      !absl::WebSafeBase64Unescape(parts[2], &proof) || proof.size() != rpc::kScramKeyBytes) {
+    return Unauthenticated("the token is damaged; expected the metadata authorization: Bearer TOKEN");
+  }
+  const std::chrono::milliseconds until(until_ms);
+  const SharedAccount account = Find(name);
+  const std::string stored_key = account == nullptr ? "" : account->user.keys().stored_key();
+  if (!rpc::SameSecret(rpc::Sha256(rpc::Xor(proof, TokenMask(stored_key, name, until))), stored_key))
+    return LoginHasEnded();
+  if (until > clock_.Wall() + 2 * kTokenLifetime) {
+    return Unauthenticated("the token was made at ", UtcText(until - kTokenLifetime),
+                           ", but the clock of this proxy says ", UtcText(clock_.Wall()),
+                           "; the clocks of the proxies differ");
+  }
+  return frames::Origin::Proof{name, stored_key, until};
+}
+
+absl::StatusOr<SharedAccount> UserDirectory::ByCertificate(const frames::Origin& origin) const {
+  using frames::Holder;
+  if (!origin.certificate) {
+    if (!HasUsers() && !needs_certificate_) return AccountOfEveryone();
+    if (HasUsers())
+      return Unauthenticated("this cluster needs a login: give a user and a password, or a client certificate");
+    return Unauthenticated("this cluster has no users yet, so it needs a client certificate");
+  }
+  const auto& [name, holder] = *origin.certificate;
+  if (holder == Holder::kShard || holder == Holder::kMetadata)
+    return Unauthenticated("the certificate of a ", NameOf(holder), " process is no login; use that of a client");
+  if (!HasUsers()) return AccountOfEveryone();
+  if (holder == Holder::kNode || holder == Holder::kProxy) return AccountOfPeer(origin);
+  if (SharedAccount account = Find(name)) return account;
+  return Unauthenticated("the certificate is for \"", name, "\", and there is no user of this name");
+}
+
+absl::StatusOr<SharedAccount> UserDirectory::Identify(frames::Origin* origin) const {
+  if (!HasUsers() || (!origin->proof && origin->token.empty())) return ByCertificate(*origin);
+  if (!origin->proof) {
+    TERRANE_ASSIGN_OR_RETURN(origin->proof, CheckToken(origin->token));
+  }
+  const frames::Origin::Proof& proof = *origin->proof;
+  SharedAccount account = Find(proof.user);
+  if (account == nullptr || account->user.keys().stored_key() != proof.stored_key) return LoginHasEnded();
+  if (clock_.Wall() <= proof.until) return account;
+  return Unauthenticated("the login expired on ", UtcText(proof.until), ", and the clock of this proxy says ",
+                         UtcText(clock_.Wall()), "; log in again");
+}
+
+}  // namespace terrane::access

@@ -1,0 +1,43 @@
+// The login of a client. One token serves all proxies, so the client logs in only when it has no fresh one. Internal to
+// src/client.
+#pragma once
+
+#include <grpcpp/channel.h>
+
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "absl/status/status.h"
+#include "common/clock.h"
+
+namespace terrane::client {
+
+// Thread-safe.
+class Login {
+ public:
+  Login(std::string user, std::string password) : user_(std::move(user)), password_(std::move(password)) {}
+
+  // Logs in at this proxy if that is due. After a failure the call is made without a token, and Explain says why. Blocks.
+  void Renew(grpc::Channel* proxy, MonotonicTime deadline);
+  // Null: there is none.
+  std::shared_ptr<const std::string> token() const;
+  // Takes a proxy's kUnauthenticated. Returns the error of the last login if that has failed. Otherwise makes a login due,
+  // and returns kUnavailable, because the call can then be repeated.
+  absl::Status Explain(const absl::Status& refusal);
+
+ private:
+  absl::Status LogIn(grpc::Channel* proxy, MonotonicTime deadline, std::string* token,
+                     std::chrono::seconds* valid) const;
+
+  const std::string user_;
+  const std::string password_;
+  std::timed_mutex logging_in_;
+  mutable std::mutex mutex_;
+  std::shared_ptr<const std::string> token_;
+  MonotonicTime due_{0};     // of the next login
+  MonotonicTime issued_{0};  // of token_
+  absl::Status failure_;     // of the last login
+};
+
+}  // namespace terrane::client

@@ -1,0 +1,97 @@
+// Logins of drivers: SCRAM-SHA-256 and MONGODB-X509. Users belong to the cluster, so the database of a login has no effect.
+#include <utility>
+
+#include "mongo/commands.h"
+
+namespace terrane::mongo {
+namespace {
+
+absl::Status CheckMechanism(Command& command, std::string_view expected) {
+  if (!command.shared.proxy.guard->users().HasUsers()) {
+    return Error(Code::kMechanismUnavailable,
+                 "this cluster has no users; remove name and password from the connection string");
+  }
+  const std::string_view mechanism = command.arguments.Text("mechanism");
+  if (mechanism == expected) return absl::OkStatus();
+  return Error(Code::kMechanismUnavailable, "the mechanism '", mechanism,
+               "' is not supported; use authMechanism=SCRAM-SHA-256 or MONGODB-X509");
+}
+
+std::string_view PayloadOf(Command& command) {
+  const std::optional<ValueView> payload = command.arguments.Any("payload");
+  return payload && payload->type() == Type::kBinary ? payload->AsBinary() : "";
+}
+
+void AnswerStep(Command& command, std::string_view message, bool done) {
+  command.reply.Append("conversationId", 1).Append("done", done).Append("payload", Value::Binary(message));
+}
+
+}  // namespace
+
+absl::Status SaslStart(Command& command) {
+  TERRANE_RETURN_IF_ERROR(CheckMechanism(command, "SCRAM-SHA-256"));
+  const absl::StatusOr<access::Logins::Challenge> challenge =
+      command.shared.proxy.guard->logins().Start(PayloadOf(command));
+  if (!challenge.ok()) return WithCode(challenge.status(), Code::kAuthenticationFailed);
+  command.peer.login = {challenge->conversation,
+                        Arguments("options", command.arguments.Document("options")).Flag("skipEmptyExchange")};
+  AnswerStep(command, challenge->message, /*done=*/false);
+  return absl::OkStatus();
+}
+
+absl::Status SaslContinue(Command& command) {
+  Peer& peer = command.peer;
+  std::optional<Peer::Login> login = std::exchange(peer.login, std::nullopt);
+  if (!login) return Error(Code::kAuthenticationFailed, "no login is under way; begin with saslStart");
+  std::string message;
+  bool done = true;
+  if (!login->proof) {
+    const absl::StatusOr<access::Logins::Success> success =
+        command.shared.proxy.guard->FinishLogin(login->conversation, PayloadOf(command), peer.address);
+    // Applications search for the first two words.
+    if (!success.ok())
+      return Error(Code::kAuthenticationFailed, "Authentication failed: ", MessageOf(success.status()));
+    login->proof = success->proof;
+    message = success->message;
+    done = login->skips_empty_exchange;
+  }
+  if (done) {
+    peer.origin.proof = login->proof;
+  } else {
+    peer.login = login;
+  }
+  AnswerStep(command, message, done);
+  return absl::OkStatus();
+}
+
+absl::Status Authenticate(Command& command) {
+  TERRANE_RETURN_IF_ERROR(CheckMechanism(command, "MONGODB-X509"));
+  access::Guard& guard = *command.shared.proxy.guard;
+  frames::Origin& origin = command.peer.origin;
+  origin.proof.reset();
+  const absl::StatusOr<access::SharedAccount> account = guard.users().Identify(&origin);
+  if (!account.ok())
+    return WithCode(guard.Refuse({"", origin.address}, "Login", account.status()), Code::kAuthenticationFailed);
+  command.reply.Append("dbname", "$external").Append("user", (*account)->user.name());
+  return absl::OkStatus();
+}
+
+absl::Status Logout(Command& command) {
+  command.peer.origin.proof.reset();
+  return absl::OkStatus();
+}
+
+absl::Status ConnectionStatus(Command& command) {
+  const access::UserDirectory& directory = command.shared.proxy.guard->users();
+  const access::SharedAccount account =
+      directory.HasUsers() ? directory.Identify(&command.peer.origin).value_or(nullptr) : nullptr;
+  ArrayBuilder users;
+  if (account != nullptr) users.Add(Object("user", account->user.name()).Append("db", "admin"));
+  Builder info = Object("authenticatedUsers", users);
+  info.Append("authenticatedUserRoles", account != nullptr ? MongoRoles(account->user.roles()) : ArrayBuilder());
+  if (command.arguments.Flag("showPrivileges")) info.Append("authenticatedUserPrivileges", ArrayBuilder());
+  command.reply.Append("authInfo", info);
+  return command.arguments.status();
+}
+
+}  // namespace terrane::mongo

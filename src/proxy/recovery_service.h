@@ -1,0 +1,22 @@
+// The gRPC service Recovery. The proxy asks the replicas of a group itself, because the group has no leader, and the
+// metadata service may be that group.
+#pragma once
+
+#include <memory>
+
+#include "common/executor.h"
+#include "common/known_endpoints.h"
+#include "routing/route_table.h"
+#include "rpc/channel.h"
+
+namespace grpc {
+class Service;
+}
+
+namespace terrane::proxy {
+
+// All must outlive the service.
+std::unique_ptr<grpc::Service> MakeRecoveryService(const routing::RouteTable* routes, const KnownEndpoints* metadata,
+                                                   rpc::ChannelPool* pool, Executor* workers);
+
+}  // namespace terrane::proxy

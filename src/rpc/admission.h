@@ -1,0 +1,28 @@
+// Passes gRPC calls through the gate of their server (frames/gate.h). RunUnary and RunStream do it for every handler.
+// Includes gRPC.
+#pragma once
+
+#include <grpcpp/grpcpp.h>
+#include <grpcpp/support/server_interceptor.h>
+
+#include <memory>
+#include <string>
+
+#include "frames/gate.h"
+#include "rpc/headers.h"
+
+namespace terrane::rpc {
+
+// Makes the server note the gate, the method and the request in the context of each call. Add the result to its
+// interceptors.
+std::unique_ptr<grpc::experimental::ServerInterceptorFactoryInterface> GuardCalls(frames::Gate* gate,
+                                                                                  grpc::ServerBuilder* builder);
+
+// Calls `then` with the gate's verdict: during this call or, while the gate is not ready, later on another thread.
+void Admit(grpc::CallbackServerContext* context, frames::Call* call, const frames::Done& then);
+// host:port
+std::string AddressOfCaller(const grpc::CallbackServerContext& context);
+// For a stream of requests between processes of the cluster.
+absl::Status AdmitPeer(grpc::CallbackServerContext* context);
+
+}  // namespace terrane::rpc

@@ -1,0 +1,81 @@
+#include "rpc/peer_gate.h"
+
+#include <array>
+#include <utility>
+
+#include "common/status.h"
+
+namespace terrane::rpc {
+namespace {
+
+using frames::Holder;
+
+constexpr unsigned BitOf(Holder holder) {
+  return 1U << static_cast<unsigned>(holder);
+}
+constexpr unsigned kProxies = BitOf(Holder::kProxy);
+constexpr unsigned kShards = BitOf(Holder::kShard);
+constexpr unsigned kMetadataNodes = BitOf(Holder::kMetadata);
+
+// The first fitting entry counts. A node has all roles, so it may call all of these.
+constexpr std::array<std::pair<std::string_view, unsigned>, 13> kInternalMethods = {{
+    {"ShardDocuments/", kProxies},
+    {"ShardBackup/", kProxies},
+    {"ShardMove/", kMetadataNodes},
+    {"ShardAdmin/", kMetadataNodes | kShards},
+    {"ShardExport/", kShards},
+    {"ShardFiles/", kShards},
+    {"RaftTransport/Describe", kProxies},
+    {"RaftTransport/ContinueAlone", kProxies},
+    {"RaftTransport/", kMetadataNodes | kShards},
+    {"Metadata/GetMigration", kMetadataNodes | kShards},
+    {"Metadata/RegisterShard", kShards},
+    {"Metadata/ShardHeartbeat", kShards},
+    {"Metadata/", kProxies},
+}};
+
+// The kinds of processes that may call an internal method of a process with this certificate. 0: the method is public.
+unsigned CallersOf(std::string_view method, Holder own) {
+  constexpr std::string_view kPackage = "/terrane.v1.";
+  if (method == frames::kFrameOfApplication || !method.starts_with(kPackage)) return 0;
+  method.remove_prefix(kPackage.size());
+  for (const auto& [prefix, callers] : kInternalMethods) {
+    if (!method.starts_with(prefix)) continue;
+    // The replicas of a group are all of one kind.
+    const bool of_group = prefix == "RaftTransport/" && (BitOf(own) & callers) != 0;
+    return of_group ? BitOf(own) : callers;
+  }
+  return 0;
+}
+
+}  // namespace
+
+bool PeerGate::IsOneOf(const frames::Origin& origin, unsigned callers) const {
+  if (!origin.certificate) return own_ == Holder::kUnnamed;
+  return (BitOf(origin.certificate->holder) & (callers | BitOf(Holder::kNode) | BitOf(Holder::kUnnamed))) != 0;
+}
+
+frames::Arrival PeerGate::Judged(frames::Arrival arrival) const {
+  arrival.internal = !serves_applications_ || CallersOf(arrival.method, own_) != 0;
+  arrival.may_be_peer = IsOneOf(*arrival.origin, kProxies);
+  return arrival;
+}
+
+bool PeerGate::Ready(const frames::Arrival& arrival) const {
+  return next_ == nullptr || next_->Ready(Judged(arrival));
+}
+
+absl::Status PeerGate::Enter(const frames::Arrival& arrival, frames::Call* call) {
+  const unsigned callers = CallersOf(arrival.method, own_);
+  const frames::Origin& origin = *arrival.origin;
+  if ((callers != 0 || !serves_applications_) && !IsOneOf(origin, callers != 0 ? callers : kProxies)) {
+    return MakeStatus(
+        absl::StatusCode::kPermissionDenied, arrival.method,
+        " is for certain processes of the cluster, and the caller has ",
+        origin.certificate ? StrCat("the certificate of a ", NameOf(origin.certificate->holder)) : "no certificate",
+        "; applications and the terrane command talk to a proxy");
+  }
+  return next_ == nullptr ? absl::OkStatus() : next_->Enter(Judged(arrival), call);
+}
+
+}  // namespace terrane::rpc

@@ -1,0 +1,35 @@
+// Lets only the fitting kinds of processes call the internal services. Their certificates say what they are.
+//
+// A certificate that names no kind (frames::Holder::kUnnamed) may call everything, and so may a caller without a
+// certificate if that of this process names no kind. Clusters with their own certificates depend on that.
+#pragma once
+
+#include "frames/gate.h"
+
+namespace terrane::rpc {
+
+class PeerGate final : public frames::Gate {
+ public:
+  // `own`: what the certificate of this process is for. The other two are those of ServerOptions.
+  PeerGate(frames::Holder own, frames::Gate* next, bool serves_applications)
+      : own_(own), next_(next), serves_applications_(serves_applications) {}
+
+  bool Ready(const frames::Arrival& arrival) const override;
+  void AwaitReady(const frames::Call& call, const frames::Done& done) override { next_->AwaitReady(call, done); }
+  absl::Status Enter(const frames::Arrival& arrival, frames::Call* call) override;
+  const std::string* RefusalWhenOverloaded() override {
+    return next_ == nullptr ? nullptr : next_->RefusalWhenOverloaded();
+  }
+
+ private:
+  // Sets `internal` and `may_be_peer`.
+  frames::Arrival Judged(frames::Arrival arrival) const;
+  // `callers` has a bit for each Holder.
+  bool IsOneOf(const frames::Origin& origin, unsigned callers) const;
+
+  const frames::Holder own_;
+  frames::Gate* const next_;
+  const bool serves_applications_;
+};
+
+}  // namespace terrane::rpc

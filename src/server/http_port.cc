@@ -1,0 +1,56 @@
+#include "server/http_port.h"
+
+#include <utility>
+
+#include "common/logging.h"
+#include "common/metrics.h"
+
+namespace terrane::server {
+
+absl::Status HttpPort::Listen(const CommonSettings& common) {
+  endpoint_file_ = std::filesystem::path(common.directory) / "http-endpoint";
+  std::error_code ignored;
+  std::filesystem::remove(endpoint_file_, ignored);
+  const bool given = !common.http_listen.empty();
+  const std::string address = given ? common.http_listen : common.http_usual;
+  if (address == "off") return absl::OkStatus();
+  encrypted_ = !common.tls.empty();
+  metrics_need_certificate_ = common.needs_certificate_or_login;
+  absl::StatusOr<std::unique_ptr<web::HttpServer>> server = Unavailable("--listen has this port");
+  const std::string port = address.substr(address.rfind(':') + 1);
+  if (port == "0" || !common.listen.ends_with(":" + port))
+    server = web::HttpServer::Listen(address, common.tls, common.insecure);
+  if (server.ok()) {
+    server_ = *std::move(server);
+    return WriteFileAtomically(endpoint_file_, server_->address() + "\n");
+  }
+  if (given) return Annotate(server.status(), "--http-listen");
+  if (!absl::IsUnavailable(server.status())) return server.status();
+  taken_ = address;
+  LogWarn("http", "serves no console and no metrics; --http-listen names another address",
+          {{"status", server.status()}});
+  return absl::OkStatus();
+}
+
+std::string HttpPort::Serve(web::Handler console) {
+  if (!taken_.empty())
+    return StrCat("  console none, because ", taken_, " is in use; --http-listen HOST:PORT takes another address\n");
+  if (server_ == nullptr) return "";
+  server_->Serve([this, console = std::move(console)](web::HttpRequest& request) -> web::HttpResponse {
+    if (request.path != "/metrics")
+      return console ? console(request)
+                     : web::HttpResponse{404, "this process has only /metrics; a proxy has the console\n"};
+    if (metrics_need_certificate_ && !request.origin.certificate)
+      return {403, "/metrics needs a client certificate, unless tls-auth-clients is optional\n"};
+    return {200, metrics::Scrape(), "text/plain; version=0.0.4; charset=utf-8"};
+  });
+  LogInfo("http", "serving HTTP", {{"endpoint", server_->address()}});
+  return StrCat("  console ", encrypted_ ? "https://" : "http://", server_->address(), "/\n");
+}
+
+void HttpPort::Stop() {
+  std::error_code ignored;
+  if (std::exchange(server_, nullptr) != nullptr) std::filesystem::remove(endpoint_file_, ignored);
+}
+
+}  // namespace terrane::server

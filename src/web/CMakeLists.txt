@@ -1,0 +1,1 @@
+terrane_library(web DEPS rpc ${HTTP_PARSER_LIBRARY})

@@ -1,0 +1,55 @@
+#include <gtest/gtest.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include <future>
+#include <thread>
+#include <vector>
+
+#include "frames/loop.h"
+
+namespace terrane::frames {
+namespace {
+
+// Has work in every round, and notes after it whether the loop lags behind.
+class BusySocket final : public Loop::Watcher {
+ public:
+  static constexpr std::chrono::milliseconds kLimit{5};
+  static constexpr size_t kRounds = 8;
+
+  ~BusySocket() override { close(fd); }
+  void OnReady(uint32_t) override {
+    std::this_thread::sleep_for(2 * kLimit);  // the work
+    lagged_.push_back(Loop::Current()->LagsBehind(kLimit));
+    if (lagged_.size() < kRounds) return;
+    Loop::Current()->Forget(fd);
+    ended.set_value(lagged_);
+  }
+
+  const int fd = eventfd(1, EFD_CLOEXEC);  // always readable
+  std::promise<std::vector<bool>> ended;
+
+ private:
+  std::vector<bool> lagged_;
+};
+
+TEST(LaggingLoopTest, LagsOnlyAfterLongRoundsInARow) {
+  Loop loop("test");
+  // The second time, the loop has had nothing to do in between.
+  for (int time = 0; time < 2; ++time) {
+    const auto socket = std::make_shared<BusySocket>();
+    loop.Post([&] { loop.Watch(socket->fd, EPOLLIN, socket); });
+    const std::vector<bool> lagged = socket->ended.get_future().get();
+    EXPECT_FALSE(lagged.front());
+    EXPECT_TRUE(lagged.back());
+    for (int round = 0; round < 2; ++round) {
+      const auto passed = std::make_shared<std::promise<void>>();
+      loop.Post([passed] { passed->set_value(); });
+      passed->get_future().wait();
+    }
+  }
+}
+
+}  // namespace
+}  // namespace terrane::frames

@@ -1,0 +1,16 @@
+# TLS, users, monitoring, backups and recovery, with real processes and the clients that operators have (run_production.py).
+set(names RefusesEachCommandWithoutItsRole AdmitsOnlyFittingPeers NamesTheCauseWhenTlsFails RenewsCertificatesWithoutRestart
+          ServeStaysOnLoopbackWithoutTlsAndUsers NodesJoinAndRecoverUnderTlsAndUsers PrometheusAnswersTheDashboard
+          ListsCancelsAndTracesRequests AnswersOverloadByName RestoresABackupTakenUnderWritesAndMoves
+          RefusesDamagedBackups RecoversFromOneOfThreeDisks ConsoleShowsAndMovesChunks)
+foreach(name ${names})
+  add_test(NAME production.${name}
+           COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/run_production.py $<TARGET_FILE:terrane>
+                   ${CMAKE_BINARY_DIR}/tests/drivers/npm ${name})
+  set_tests_properties(production.${name} PROPERTIES TIMEOUT 300 RUN_SERIAL TRUE LABELS cluster)
+endforeach()
+set_tests_properties(production.ConsoleShowsAndMovesChunks PROPERTIES FIXTURES_REQUIRED driver_packages)
+# The locked Node.js runs only on x86-64.
+if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+  set_tests_properties(production.ConsoleShowsAndMovesChunks PROPERTIES DISABLED TRUE)
+endif()

@@ -1,0 +1,64 @@
+#!/usr/bin/python3
+"""Runs one test of what operators need, with real processes.
+
+usage: run_production.py TERRANE PACKAGES TEST [KEEP]
+
+PACKAGES is the directory that tests/drivers/install.sh has filled. The test works in the new directory KEEP, which stays, for
+instance to look at the screenshots of the console. TEST_DOCUMENTS in the environment sets the size of the backup.
+"""
+import contextlib
+import signal
+import sys
+import tempfile
+from collections.abc import Callable
+from pathlib import Path
+
+import backups
+import certificates
+import console
+import monitoring
+import recovery
+import rights
+import serve
+from site_of_test import Site
+
+TESTS: dict[str, Callable[[Site], None]] = {
+    "RefusesEachCommandWithoutItsRole": rights.refuses_each_command_without_its_role,
+    "AdmitsOnlyFittingPeers": certificates.admits_only_fitting_peers,
+    "NamesTheCauseWhenTlsFails": certificates.names_the_cause_when_tls_fails,
+    "RenewsCertificatesWithoutRestart": certificates.renews_without_restart,
+    "ServeStaysOnLoopbackWithoutTlsAndUsers": serve.stays_on_loopback_without_tls_and_users,
+    "NodesJoinAndRecoverUnderTlsAndUsers": serve.nodes_join_and_recover,
+    "PrometheusAnswersTheDashboard": monitoring.prometheus_answers_the_dashboard,
+    "ListsCancelsAndTracesRequests": monitoring.lists_cancels_and_traces_requests,
+    "AnswersOverloadByName": monitoring.answers_overload_by_name,
+    "RestoresABackupTakenUnderWritesAndMoves": backups.restores_a_backup_taken_under_writes_and_moves,
+    "RefusesDamagedBackups": backups.refuses_damaged_backups,
+    "RecoversFromOneOfThreeDisks": recovery.recovers_from_one_of_three_disks,
+    "ConsoleShowsAndMovesChunks": console.shows_and_moves_chunks,
+}
+LIMIT = 270  # seconds; less than ctest allows, so that the processes are stopped
+
+
+def give_up(*_: object) -> None:
+    raise TimeoutError(f"the test has taken over {LIMIT} s")
+
+
+def main() -> None:
+    signal.signal(signal.SIGALRM, give_up)
+    with contextlib.ExitStack() as ends:
+        if len(sys.argv) > 4:
+            work = Path(sys.argv[4]).resolve()
+            work.mkdir()
+        else:
+            work = Path(ends.enter_context(tempfile.TemporaryDirectory(prefix="terrane-production-")))
+            signal.alarm(LIMIT)
+        site = Site(Path(sys.argv[1]).resolve(), Path(sys.argv[2]).resolve(), work, ends)
+        try:
+            TESTS[sys.argv[3]](site)
+        except BaseException:
+            site.print_logs()
+            raise
+
+
+main()

@@ -1,0 +1,1 @@
+terrane_test(web_test DEPS web)
