@@ -31,7 +31,8 @@ bool IsPlainText(std::string_view text) {
 absl::Status CheckRole(const v1::UserRole& role) {
   if (!IsKnown(role.kind())) return InvalidArgument("a role must be read, readWrite or admin");
   const std::string& database = role.database();
-  if (database.size() <= kLongestDatabase && IsPlainText(database) && database.find_first_of(".*") == std::string::npos)
+  if (database.size() <= kLongestDatabase && IsPlainText(database) &&
+      database.find_first_of(".*: $/\\\"") == std::string::npos)
     return absl::OkStatus();
   return InvalidArgument("a role is for a database, such as readWrite:shop, or for the cluster, such as readWrite; \"",
                          database.substr(0, kLongestDatabase), "\" is not the name of a database");

@@ -17,6 +17,9 @@ absl::Status RefuseEndpoint(std::string_view text, const Parts&... parts) {
 
 absl::Status CheckEndpoint(std::string_view text) {
   if (text.starts_with("unix:")) return absl::OkStatus();
+  // The message does not repeat the text, which may contain a password.
+  if (text.find('@') != std::string_view::npos)
+    return InvalidArgument("a server address is host:port, without a user or a password");
   if (const size_t scheme = text.find("://"); scheme != std::string_view::npos) {
     if (text.substr(scheme).starts_with(":///")) return absl::OkStatus();  // gRPC's own form: dns:///host:port
     std::string_view rest = text.substr(scheme + 3);

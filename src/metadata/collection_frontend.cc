@@ -16,8 +16,11 @@ namespace terrane::metadata {
 absl::Status NoSuchCollection(Node& node, const std::string& name) {
   std::vector<std::string> names;
   node.Read([&](const State& state) {
+    // A user may lack the right to know the names in other databases.
+    const std::string database = state.users().empty() ? "" : name.substr(0, name.find('.')) + ".";
     for (const auto& [id, entry] : state.collections()) {
-      if (State::IsListed(entry.record)) names.push_back(entry.record.name());
+      if (State::IsListed(entry.record) && entry.record.name().starts_with(database))
+        names.push_back(entry.record.name());
     }
   });
   return rpc::WithReason(NotFound("no collection ", name, DidYouMean(name, names)),

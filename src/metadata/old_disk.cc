@@ -30,6 +30,12 @@ std::string ProofOfNewerState(const State& state, const v1::DescribeResponse& re
     }
     if (chunk.copy_id() >= state.next_copy_id()) return StrCat("it has data of collection ", chunk.collection());
   }
+  // The id of a forgotten index would be given to another one, and searches would use the wrong entries.
+  for (const auto& [id, revision] : report.schema_revisions()) {
+    const auto known = state.collections().find(id);
+    if (known != state.collections().end() && revision > known->second.record.schema_revision())
+      return StrCat("it knows later indexes of collection ", known->second.record.name());
+  }
   return "";
 }
 

@@ -36,7 +36,7 @@ struct Setting {
   std::string default_value;
   std::string description;
   absl::Status (*check)(const std::string& value);
-  bool for_tests = false;
+  bool hidden = false;  // listed only while it is set
 };
 
 // Sorted by name.
@@ -45,8 +45,10 @@ const std::vector<Setting>& Settings() {
       {std::string(migration::kMovesPerShardSetting), std::to_string(migration::kDefaultMovesPerShard),
        StrCat("How many moves may leave or reach one shard at the same time, 1 to ", kMaxMovesPerShard, "."),
        CheckMovesPerShard},
+      {"restore.unfinished", "", "The backup that terrane restore has begun to bring in.",
+       [](const std::string&) { return absl::OkStatus(); }, /*hidden=*/true},
       {std::string(migration::kPauseAtSetting), "", "For tests: the stage in which moves wait.", CheckPause,
-       /*for_tests=*/true},
+       /*hidden=*/true},
   };
   return *settings;
 }
@@ -57,7 +59,7 @@ absl::Status CheckSetting(const std::string& name, const std::string& value) {
   std::vector<std::string> names;
   for (const Setting& setting : Settings()) {
     if (setting.name == name) return value.empty() ? absl::OkStatus() : Annotate(setting.check(value), name);
-    if (!setting.for_tests) names.push_back(setting.name);
+    if (!setting.hidden) names.push_back(setting.name);
   }
   const std::string mean = DidYouMean(name, names);
   if (!mean.empty()) return InvalidArgument("no setting ", name, mean);
@@ -68,7 +70,7 @@ std::vector<v1::SettingInfo> DescribeSettings(const std::map<std::string, std::s
   std::vector<v1::SettingInfo> known;
   for (const Setting& setting : Settings()) {
     const auto value = set.find(setting.name);
-    if (setting.for_tests && value == set.end()) continue;
+    if (setting.hidden && value == set.end()) continue;
     v1::SettingInfo& info = known.emplace_back();
     info.set_name(setting.name);
     info.set_value(value == set.end() ? setting.default_value : value->second);

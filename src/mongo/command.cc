@@ -5,6 +5,7 @@
 
 #include "mongo/cluster_time.h"
 #include "mongo/concerns.h"
+#include "rpc/scram.h"
 
 namespace terrane::mongo {
 namespace {
@@ -34,17 +35,25 @@ Command::Command(Shared* shared, Peer* peer, Request request)
       value(FirstField(this->request.command).value),
       arguments(name, this->request.command) {}
 
-absl::StatusOr<std::string_view> SessionOf(std::string_view lsid) {
+std::string_view Command::user() const {
+  const access::Account* const entered = access::AccountOf(*call_);
+  return entered == nullptr ? std::string_view() : entered->user.name();
+}
+
+absl::StatusOr<std::string> SessionOf(std::string_view lsid, std::string_view user) {
+  constexpr size_t kSessionBytes = 16;
   const std::optional<ValueView> id = FindDirect(lsid, "id");
-  if (id && id->type() == Type::kBinary && id->AsBinary().size() == 16) return id->AsBinary();
-  return Error(Code::kBadValue, "field 'lsid.id' must be a UUID");
+  if (!id || id->type() != Type::kBinary || id->AsBinary().size() != kSessionBytes)
+    return Error(Code::kBadValue, "field 'lsid.id' must be a UUID");
+  if (user.empty()) return std::string(id->AsBinary());
+  return rpc::Sha256(StrCat(id->AsBinary(), user)).substr(0, kSessionBytes);
 }
 
 void Command::ReadSession() {
   if (const std::string_view lsid = arguments.Document("lsid"); !lsid.empty()) {
-    const absl::StatusOr<std::string_view> id = SessionOf(lsid);
+    absl::StatusOr<std::string> id = SessionOf(lsid, user());
     arguments.Fail(id.status());
-    session = id.value_or("");
+    session = std::move(id).value_or("");
   }
   constexpr int64_t kGreatestNumber = INT64_MAX >> (kIndexBits + 1);
   transaction_number = arguments.Count("txnNumber");

@@ -27,6 +27,8 @@ class Command {
   absl::Status Enter(std::string_view known_name, const access::Need& need, bool limited);
   // REQUIRES: Enter has succeeded.
   const access::Account& account() const { return *access::AccountOf(*call_); }
+  // Empty: the cluster has no users, or the command needs no login.
+  std::string_view user() const;
   // Call it when the command has ended. Returns the status for the client.
   absl::Status End(absl::Status status) { return call_->End(std::move(status)); }
   // Reads sessions, concerns and read preference into the fields below.
@@ -84,7 +86,7 @@ class Command {
   std::string collection;  // database.collection
   std::string variables;   // BSON with the values of `let`, or empty
 
-  std::string_view session;                   // 16 bytes; empty: none
+  std::string session;                        // 16 bytes; empty: none
   std::optional<int64_t> transaction_number;  // set: a retryable write, which has a session
   std::optional<v1::RetryId> transaction_id;  // set instead of the number: the command is a part of a transaction
   bool starts_transaction = false;
@@ -114,7 +116,7 @@ class Command {
 
 // InvalidNamespace: a collection with this name, database.collection, cannot exist.
 absl::Status CheckNamespace(std::string_view name);
-// The 16 bytes of an lsid.
-absl::StatusOr<std::string_view> SessionOf(std::string_view lsid);
+// The 16 bytes that name a session. Each user gets other ones for the same lsid, and so cannot reach another's session.
+absl::StatusOr<std::string> SessionOf(std::string_view lsid, std::string_view user);
 
 }  // namespace terrane::mongo

@@ -25,11 +25,13 @@ absl::StatusOr<int64_t> Cursors::Add(std::shared_ptr<Cursor> cursor, MonotonicTi
   return id;
 }
 
-absl::StatusOr<std::shared_ptr<Cursor>> Cursors::Borrow(int64_t id, std::string_view collection) {
+absl::StatusOr<std::shared_ptr<Cursor>> Cursors::Borrow(int64_t id, std::string_view collection,
+                                                        std::string_view user) {
   std::lock_guard lock(mutex_);
   const auto found = entries_.find(id);
   if (found == entries_.end()) return Error(Code::kCursorNotFound, "cursor id ", id, " not found");
   Entry& entry = found->second;
+  if (entry.cursor->user != user) return Error(Code::kUnauthorized, "cursor id ", id, " belongs to another user");
   if (entry.cursor->collection != collection) {
     return Error(Code::kUnauthorized, "cursor id ", id, " belongs to ", entry.cursor->collection, ", not to ",
                  collection);
@@ -44,8 +46,10 @@ void Cursors::GiveBack(int64_t id, MonotonicTime now) {
   if (const auto found = entries_.find(id); found != entries_.end()) found->second.idle_since = now;
 }
 
-bool Cursors::Kill(int64_t id) {
+bool Cursors::Kill(int64_t id, std::optional<std::string_view> user) {
   std::unique_lock lock(mutex_);
+  if (const auto found = entries_.find(id); user && found != entries_.end() && found->second.cursor->user != *user)
+    return false;
   const auto removed = entries_.extract(id);
   if (!removed.empty()) of_transactions_.erase({removed.mapped().cursor->session, id});
   lock.unlock();

@@ -22,8 +22,9 @@ struct Cursor {
   Cursor(const Cursor&) = delete;
   ~Cursor();
 
-  std::string collection;  // this field and the next four do not change after Cursors::Add
+  std::string collection;  // this field and the next five do not change after Cursors::Add
   std::string session;
+  std::string user;
   bool never_expires = false;
   bool in_transaction = false;
   std::shared_ptr<proxy::InTransaction> snapshot;  // null: it reads the latest documents
@@ -44,10 +45,10 @@ class Cursors {
   // Returns the id of the new cursor, which is random and positive.
   absl::StatusOr<int64_t> Add(std::shared_ptr<Cursor> cursor, MonotonicTime now);
   // No other command gets the cursor until GiveBack.
-  absl::StatusOr<std::shared_ptr<Cursor>> Borrow(int64_t id, std::string_view collection);
+  absl::StatusOr<std::shared_ptr<Cursor>> Borrow(int64_t id, std::string_view collection, std::string_view user = "");
   void GiveBack(int64_t id, MonotonicTime now);
-  // A borrowed cursor ends after its batch. False: there is no such cursor.
-  bool Kill(int64_t id);
+  // A borrowed cursor ends after its batch. False: there is no such cursor of this user. nullopt: of any user.
+  bool Kill(int64_t id, std::optional<std::string_view> user = std::nullopt);
   void KillIf(const std::function<bool(const Cursor&)>& condition);
   // Ends the cursors that transactions of this session have opened.
   void KillOfTransaction(std::string_view session);

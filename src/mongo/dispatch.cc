@@ -160,6 +160,8 @@ access::Need NeedOf(Command& command, const KnownCommand* known) {
   }
   // Such a pipeline begins with a stage that reports, and that stage decides what the user sees.
   if (known->run == Aggregate && command.value.IsNumber()) return {Level::kLogin, ""};
+  if (known->run == GetMore && command.request.problem.ok() && command.arguments.Text("collection") == "$cmd.aggregate")
+    return {Level::kLogin, ""};
   if (right.scope == Right::Scope::kNamed && command.value.type() == Type::kString)
     return {right.level, access::DatabaseIn(command.value.AsString())};
   return {right.level, right.scope == Right::Scope::kDatabase ? command.request.database : ""};

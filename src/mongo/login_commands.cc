@@ -72,6 +72,12 @@ absl::Status Authenticate(Command& command) {
   const absl::StatusOr<access::SharedAccount> account = guard.users().Identify(&origin);
   if (!account.ok())
     return WithCode(guard.Refuse({"", origin.address}, "Login", account.status()), Code::kAuthenticationFailed);
+  // Drivers that know the subject of their certificate name it as a whole.
+  if (const std::string_view named = command.arguments.Text("user");
+      !named.empty() && named != (*account)->user.name() &&
+      named.find(StrCat("CN=", (*account)->user.name())) == named.npos)
+    return Error(Code::kAuthenticationFailed, "the certificate is that of ", (*account)->user.name(), ", not of ",
+                 named);
   command.reply.Append("dbname", "$external").Append("user", (*account)->user.name());
   return absl::OkStatus();
 }

@@ -50,12 +50,14 @@ absl::Status KillCursors(Command& command) {
   command.arguments.Require("cursors");
   const std::string_view ids = command.arguments.Array("cursors");
   TERRANE_RETURN_IF_ERROR(command.arguments.Finish());
+  const auto owner =
+      access::IsClusterAdmin(command.account().user.roles()) ? std::nullopt : std::optional(command.user());
   ArrayBuilder killed;
   ArrayBuilder not_found;
   for (const Field& element : Fields(ids)) {
     const std::optional<int64_t> id = element.value.ToInt64();
     if (!id) return Error(Code::kTypeMismatch, "field 'killCursors.cursors.", element.name, "' must be of type long");
-    (command.shared.cursors.Kill(*id) ? killed : not_found).Add(*id);
+    (command.shared.cursors.Kill(*id, owner) ? killed : not_found).Add(*id);
   }
   command.reply.Append("cursorsKilled", killed).Append("cursorsNotFound", not_found);
   command.reply.Append("cursorsAlive", ArrayBuilder()).Append("cursorsUnknown", ArrayBuilder());

@@ -150,6 +150,7 @@ Task AnswerWithCursor(Command& command, const StartCursor& start, const CursorOp
     TERRANE_CO_RETURN_IF_ERROR(CheckCursorMemory(command.shared.cursor_memory));
     cursor->collection = command.collection;
     cursor->session = command.session;
+    cursor->user = command.user();
     cursor->in_transaction = command.transaction_id.has_value();
     cursor->never_expires = options.never_expires;
     id = command.shared.cursors.Add(cursor, Clock::System()->Now());
@@ -255,7 +256,7 @@ Task AnswerWithDocuments(Command& command, Documents& documents, const CursorOpt
 
 Task AnswerWithMore(Command& command, int64_t id, int64_t batch_size) {
   Cursors& cursors = command.shared.cursors;
-  const absl::StatusOr<std::shared_ptr<Cursor>> borrowed = cursors.Borrow(id, command.collection);
+  const absl::StatusOr<std::shared_ptr<Cursor>> borrowed = cursors.Borrow(id, command.collection, command.user());
   if (!borrowed.ok()) co_return borrowed.status();
   Cursor* const cursor = borrowed->get();
   if (command.transaction != (cursor->in_transaction ? cursor->snapshot->transaction : nullptr)) {

@@ -29,11 +29,15 @@ absl::Status Introduce(Command& command, std::string_view client) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::set<std::string_view>> NamedSessions(Command& command) {
-  std::set<std::string_view> sessions;
+// A driver may end its sessions on a connection without a login. Such a client has none.
+absl::StatusOr<std::set<std::string>> NamedSessions(Command& command) {
+  const access::UserDirectory& users = command.shared.proxy.guard->users();
+  const access::SharedAccount account =
+      users.known() ? users.Identify(&command.peer.origin).value_or(nullptr) : nullptr;
+  std::set<std::string> sessions;
   for (const std::string_view lsid : command.arguments.DocumentList(command.name)) {
-    TERRANE_ASSIGN_OR_RETURN(const std::string_view session, SessionOf(lsid));
-    sessions.insert(session);
+    TERRANE_ASSIGN_OR_RETURN(std::string session, SessionOf(lsid, account == nullptr ? "" : account->user.name()));
+    if (account != nullptr) sessions.insert(std::move(session));
   }
   TERRANE_RETURN_IF_ERROR(command.arguments.status());
   return sessions;

@@ -67,6 +67,12 @@ class AdminService final : public v1::ShardAdmin::CallbackService {
       if (response->problem().empty() && waiting_) response->set_problem(waiting_());
       TERRANE_ASSIGN_OR_RETURN(const Ownership ownership, LoadOwnership(*core_.store->View()));
       *response->mutable_ownership() = ownership.Save();
+      for (const OwnedChunk* chunk : ownership.All()) {
+        const std::shared_ptr<const IndexesOfCopy> indexes = core_.applier->IndexesOf(chunk->copy);
+        if (indexes == nullptr) continue;
+        uint64_t& revision = (*response->mutable_schema_revisions())[chunk->collection.value()];
+        revision = std::max(revision, indexes->schema_revision);
+      }
       *response->mutable_statistics() = statistics_.Collect();
       TERRANE_ASSIGN_OR_RETURN(const auto copies, core_.store->ListCopies());
       for (const storage::CopyOnDisk& copy : copies) response->add_copies_on_disk(copy.copy.value());

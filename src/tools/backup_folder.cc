@@ -19,6 +19,13 @@ namespace terrane::tools {
 namespace {
 
 constexpr std::string_view kManifestName = "manifest.json";
+constexpr std::string_view kChecksumName = "manifest.crc32c";
+
+// The same for both kinds of line ends.
+std::string ChecksumText(std::string json) {
+  std::erase(json, '\r');
+  return absl::StrFormat("%08x", Crc32c(json));
+}
 
 absl::Status CheckManifest(const v1::BackupManifest& manifest) {
   const v1::Catalog& catalog = manifest.catalog();
@@ -64,6 +71,7 @@ absl::Status WriteManifest(const std::filesystem::path& folder, const v1::Backup
   std::string json;
   if (!google::protobuf::util::MessageToJsonString(manifest, &json, options).ok())
     return Internal("cannot write the manifest as JSON");
+  TERRANE_RETURN_IF_ERROR(ReplacePrivateFile(folder / kChecksumName, ChecksumText(json) + "\n"));
   return ReplacePrivateFile(folder / kManifestName, json);
 }
 
@@ -82,6 +90,10 @@ absl::StatusOr<v1::BackupManifest> OpenBackup(const std::filesystem::path& folde
                               kBackupFormat, ": use a newer version");
   }
   TERRANE_RETURN_IF_ERROR(Annotate(CheckManifest(manifest), path.native() + " is damaged"));
+  const absl::StatusOr<std::string> checksum = ReadWholeFile(folder / kChecksumName);
+  if (!checksum.ok()) return DataLoss("the backup is incomplete: ", MessageOf(checksum.status()));
+  if (checksum->find(ChecksumText(*json)) == std::string::npos)
+    return DataLoss(path.native(), " is damaged: its checksum is wrong");
   int64_t checked = 0;
   for (const v1::BackupManifest::File& file : manifest.files())
     TERRANE_RETURN_IF_ERROR(CheckBackupFile(folder / file.name(), file, &checked, tell));

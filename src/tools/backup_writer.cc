@@ -9,6 +9,7 @@
 #include "common/crc32c.h"
 #include "common/directories.h"
 #include "common/units.h"
+#include "terrane/v1/access.pb.h"
 #include "tools/private_file.h"
 
 namespace terrane::tools {
@@ -130,7 +131,8 @@ absl::StatusOr<v1::BackupManifest> WriteBackup(client::Client& client, const std
   if (exists && (!std::filesystem::is_directory(folder, error) || !std::filesystem::is_empty(folder, error)))
     return FailedPrecondition(folder.native(), " is not an empty directory; each backup needs one of its own");
   // Finds a wrong address or login before anything is written, and without further attempts.
-  TERRANE_RETURN_IF_ERROR(client.ListShards(call).status());
+  v1::ListUsersResponse users;
+  TERRANE_RETURN_IF_ERROR(client.Administer(v1::ListUsersRequest(), &users, call));
   TERRANE_RETURN_IF_ERROR(MakeDirectories(folder));
   for (int attempt = 1;; ++attempt) {
     BackupWriter writer(&client, folder, call, &tell);

@@ -139,7 +139,7 @@ absl::StatusOr<int> RunStart(Cli& cli, const StartOptions& options) {
                   Plural(static_cast<int64_t>(Shards(*cluster).size()), "shard"),
                   CountProcesses(*cluster, Role::kShard) == static_cast<int>(Shards(*cluster).size())
                       ? ""
-                      : StrCat(" of ", CountProcesses(*cluster, Role::kShard), " replicas"),
+                      : StrCat(" with ", CountProcesses(*cluster, Role::kShard), " replicas in all"),
                   ", ",
                   CountProcesses(*cluster, Role::kProxy) == 1
                       ? "1 proxy"

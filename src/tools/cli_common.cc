@@ -53,6 +53,10 @@ absl::StatusOr<v1::CollectionInfo> FindCollection(Cli& cli, client::Client& clie
   for (const v1::CollectionInfo& info : list.collections()) {
     if (info.collection().name() == name) return info;
   }
+  // The list leaves out what the user may not read.
+  if (const absl::Status asked = client.ListIndexes(std::string(name), cli.Call()).status();
+      absl::IsPermissionDenied(asked))
+    return asked;
   return Explain(client, rpc::WithReason(NotFound("no collection ", name), v1::ErrorDetail::NO_SUCH_COLLECTION), name);
 }
 

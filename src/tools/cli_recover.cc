@@ -15,6 +15,7 @@ namespace terrane::tools {
 namespace {
 
 constexpr std::chrono::seconds kTimeToRecover(120);
+constexpr std::chrono::seconds kTimeToServe(20);
 constexpr std::chrono::milliseconds kBetweenInspections(100);
 
 struct RecoverOptions {
@@ -96,11 +97,15 @@ void PrintRisks(Cli& cli, client::Client& client, const RecoverOptions& options,
       const uint64_t reported = shard.statistics().applied();
       if (shard.name() != options.shard || reported == 0) continue;
       out << "  - In its last report the leader was at position " << reported << ", so "
-          << (reported > log.last()
-                  ? "at least " + FormatCount(static_cast<int64_t>(reported - log.last())) + " entries are lost"
-                  : "only what came after that report, about a second, can be lost")
+          << (reported > log.last() ? "at least " + FormatCount(static_cast<int64_t>(reported - log.last())) +
+                                          " of its entries cannot be saved"
+                                    : "only what came after that report, about a second, can be lost")
           << ".\n";
     }
+  }
+  if (options.shard.empty()) {
+    out << "  - If it has missed a collection, an index or a move, it refuses to serve, and only a backup helps.\n"
+        << "  - If it has missed the first user, clients need no login afterwards.\n";
   }
   out << "  - The other replicas must never start with their old directories again. Make sure that they are stopped.\n";
   cli.out << std::flush;
@@ -118,6 +123,24 @@ absl::Status AwaitLeader(Cli& cli, client::Client& client, const RecoverOptions&
   }
   return absl::DeadlineExceededError(StrCat("the replica at ", survivor.endpoint(), " does not lead after ",
                                             kTimeToRecover.count(), " s; its log says why"));
+}
+
+// A leader may still refuse to serve: the metadata service ends if a shard knows more than its survivor.
+absl::Status AwaitService(client::Client& client, const RecoverOptions& options, const v1::InspectedReplica& survivor) {
+  constexpr int kGoodLooks = 10;  // in a row, because that check takes a moment
+  const auto limit = std::chrono::steady_clock::now() + kTimeToServe;
+  for (int good = 0; std::chrono::steady_clock::now() < limit; std::this_thread::sleep_for(kBetweenInspections)) {
+    // This request asks the metadata service and the leaders of all shards.
+    const absl::StatusOr<v1::ListChunksResponse> list = client.ListChunks("", {.deadline = std::chrono::seconds(2)});
+    const bool serves = list.ok() && std::ranges::none_of(list->chunks(), [&](const v1::ChunkInfo& info) {
+                          return info.chunk().shard() == options.shard && !info.has_digest();
+                        });
+    good = serves ? good + 1 : 0;
+    if (good == kGoodLooks) return absl::OkStatus();
+  }
+  return FailedPrecondition("the replica at ", survivor.endpoint(), " has taken over, but ", options.Group(),
+                            " does not serve all data. The survivor may have missed a new collection, an index or a "
+                            "move; its log and terrane check say more. Then restore a backup");
 }
 
 absl::StatusOr<int> RecoverGroup(Cli& cli, const RecoverOptions& options) {
@@ -138,6 +161,7 @@ absl::StatusOr<int> RecoverGroup(Cli& cli, const RecoverOptions& options) {
   // The proxy may be a part of the survivor, which starts again.
   if (!absl::IsUnavailable(ordered)) TERRANE_RETURN_IF_ERROR(ordered);
   TERRANE_RETURN_IF_ERROR(AwaitLeader(cli, *client, options, survivor));
+  TERRANE_RETURN_IF_ERROR(AwaitService(*client, options, survivor));
   cli.Line(
       cli.json
           ? ToJson(survivor)

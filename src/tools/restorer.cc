@@ -18,6 +18,8 @@ constexpr size_t kRestoreBatchDocuments = 2000;
 constexpr size_t kRestoreBatchBytes = size_t{2} << 20;
 constexpr std::chrono::milliseconds kBetweenLooksAtRestore(100);
 constexpr int kLooksAtDigests = 10;
+// Names the backup while it is restored, so that --resume continues nothing else.
+constexpr char kRestoreSetting[] = "restore.unfinished";
 
 // Hands out the documents of a file in batches. Thread-safe.
 class BatchReader {
@@ -65,6 +67,7 @@ class Restorer {
   absl::Status Run() {
     TERRANE_RETURN_IF_ERROR(client_.Administer(v1::GetCatalogRequest(), &present_, settings_.call));
     TERRANE_RETURN_IF_ERROR(CheckTarget());
+    TERRANE_RETURN_IF_ERROR(client_.SetSetting(kRestoreSetting, Mark(), settings_.call));
     for (int i = 0; i < catalog().chunks_size(); ++i) chunks_[catalog().chunks(i).collection_id()].push_back(i);
     for (const v1::Collection& collection : catalog().collections())
       TERRANE_RETURN_IF_ERROR(Annotate(RestoreDocuments(collection), collection.name()));
@@ -72,6 +75,7 @@ class Restorer {
       TERRANE_RETURN_IF_ERROR(Annotate(BuildIndexes(collection), collection.name()));
     for (const auto& [name, value] : catalog().settings())
       TERRANE_RETURN_IF_ERROR(client_.SetSetting(name, value, settings_.call));
+    TERRANE_RETURN_IF_ERROR(client_.SetSetting(kRestoreSetting, "", settings_.call));
     if (settings_.without_users || catalog().users().empty()) return absl::OkStatus();
     // This comes last, because this client may have no login afterwards.
     v1::RestoreUsersRequest users;
@@ -82,6 +86,7 @@ class Restorer {
 
  private:
   const v1::Catalog& catalog() const { return manifest_.catalog(); }
+  std::string Mark() const { return StrCat(catalog().cluster(), "-", manifest_.created_ms()); }
   static const v1::Collection* Named(const v1::Catalog& catalog, const std::string& name) {
     const auto found = std::ranges::find(catalog.collections(), name, &v1::Collection::name);
     return found == catalog.collections().end() ? nullptr : &*found;
@@ -93,15 +98,16 @@ class Restorer {
       return FailedPrecondition("the backup has feature level ", catalog().feature_level(), ", and the cluster has ",
                                 present_.feature_level(), "; see terrane upgrade status");
     }
+    const auto mark = present_.settings().find(kRestoreSetting);
+    const bool begun = mark != present_.settings().end() && mark->second == Mark();
     for (const v1::Collection& collection : present_.collections()) {
       const v1::Collection* const saved = Named(catalog(), collection.name());
-      const bool fits = saved != nullptr && saved->shard_key() == collection.shard_key() &&
+      const bool fits = begun && saved != nullptr && saved->shard_key() == collection.shard_key() &&
                         saved->unsharded() == collection.unsharded();
-      if (settings_.resume && fits && present_.cluster() != catalog().cluster()) continue;
+      if (settings_.resume && fits) continue;
       return FailedPrecondition("the cluster is not empty: it has ", collection.name(),
-                                fits && present_.cluster() != catalog().cluster()
-                                    ? ". If an earlier restore of this backup was interrupted, add --resume"
-                                    : ". Restore into a new cluster");
+                                fits ? ". A restore of this backup was interrupted; to continue it, add --resume"
+                                     : ". Restore into a new cluster");
     }
     return absl::OkStatus();
   }
@@ -131,8 +137,6 @@ class Restorer {
 
   absl::Status RestoreDocuments(const v1::Collection& collection) {
     const v1::Collection* const begun = Named(present_, collection.name());
-    // Indexes come after the comparison, and one of them may have let documents expire since.
-    if (begun != nullptr && !begun->indexes().empty()) return absl::OkStatus();
     if (begun == nullptr) TERRANE_RETURN_IF_ERROR(Create(collection));
     for (const v1::BackupManifest::File& file : manifest_.files()) {
       if (file.collection_id() != collection.id()) continue;
@@ -185,7 +189,8 @@ class Restorer {
       if (is.SerializeAsString() == was.SerializeAsString()) continue;
       return DataLoss("chunk ", i + 1, " has ", FormatCount(is.count()), " documents with the digest ", SumText(is),
                       ", and the backup has ", FormatCount(was.count()), " with ", SumText(was),
-                      "; has an application written to this cluster?");
+                      ". An application or a TTL index may have changed it. Drop the collection, and repeat the "
+                      "command with --resume");
     }
     return absl::OkStatus();
   }

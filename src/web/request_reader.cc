@@ -64,7 +64,7 @@ std::optional<HttpResponse> RequestReader::Take(std::string_view bytes) {
     request_.path.resize(std::min(request_.path.size(), request_.path.find('?')));
   } else if (HTTP_PARSER_ERRNO(&parser_) != HPE_OK) {
     return HttpResponse{
-        400, StrCat("this is not HTTP without TLS: ", http_errno_description(HTTP_PARSER_ERRNO(&parser_)), "\n")};
+        400, StrCat("this is not an HTTP request: ", http_errno_description(HTTP_PARSER_ERRNO(&parser_)), "\n")};
   }
   return std::nullopt;
 }

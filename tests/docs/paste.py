@@ -27,7 +27,7 @@ EXPECTED = {
         r"no problem found",
     ],
     "docs/replicas.md": [
-        r"3 metadata nodes, 2 shards of 6 replicas, 1 proxy",
+        r"3 metadata nodes, 2 shards with 6 replicas in all, 1 proxy",
         r"s1-a is stopped",
         r"s1-a is running",
         r"replica +endpoint +role",

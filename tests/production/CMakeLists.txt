@@ -2,7 +2,8 @@
 set(names RefusesEachCommandWithoutItsRole AdmitsOnlyFittingPeers NamesTheCauseWhenTlsFails RenewsCertificatesWithoutRestart
           ServeStaysOnLoopbackWithoutTlsAndUsers NodesJoinAndRecoverUnderTlsAndUsers PrometheusAnswersTheDashboard
           ListsCancelsAndTracesRequests AnswersOverloadByName RestoresABackupTakenUnderWritesAndMoves
-          RefusesDamagedBackups RecoversFromOneOfThreeDisks ConsoleShowsAndMovesChunks)
+          RefusesDamagedBackups RecoversFromOneOfThreeDisks RefusesAMetadataSurvivorThatMissedAnIndex
+          ConsoleShowsAndMovesChunks)
 foreach(name ${names})
   add_test(NAME production.${name}
            COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/run_production.py $<TARGET_FILE:terrane>

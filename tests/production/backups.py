@@ -107,6 +107,7 @@ def refuses_damaged_backups(site: Site) -> None:
                                 ("and the manifest says", data, lambda old: old[:-1]),
                                 ("not the JSON of a manifest", "manifest.json", lambda old: old[:-20]),
                                 ("use a newer version", "manifest.json", lambda old: old.replace(b'"format": 1', b'"format": 2', 1)),
+                                ("its checksum is wrong", "manifest.json", lambda old: old.replace(b"shop.orders", b"shop.ordery")),
                                 ("contradict", "manifest.json", lambda old: old.replace(b"collection-1-", b"../collection-1-"))):
         damage(name, change)
         site.refused(cause, "backup", "verify", "damaged")
@@ -115,11 +116,16 @@ def refuses_damaged_backups(site: Site) -> None:
     assert target.ask("collection", "list")["collections"] == []
 
     # As after an interrupted restore, some documents are missing. A changed one is found by the digest.
-    target.run("restore", "backup")
+    saved = target.ask("restore", "backup")
+    unfinished = ["settings", "set", "restore.unfinished", f"{saved['cluster']}-{saved['created_ms']}"]
     target.run("delete", "shop.orders", '{"n": {"$lt": 500}}', "--multi")
+    site.refused("Restore into a new cluster", "restore", "backup", "--resume", "--dir", "target")
+    target.run(*unfinished)
+    target.run("index", "create", "shop.orders", '{"n": 1}')
     site.refused("add --resume", "restore", "backup", "--dir", "target")
     assert target.ask("restore", "backup", "--resume")["documents"] == 3000
     target.run("update", "shop.orders", '{"_id": 7}', '{"$set": {"n": 8}}')
+    target.run(*unfinished)
     site.refused("with the digest", "restore", "backup", "--resume", "--dir", "target")
 
     source.run("cluster", "kill", "s2-a")

@@ -62,8 +62,8 @@ def recovers_from_one_of_three_disks(site: Site) -> None:
 
     # The proxy starts again too, so it cannot know the users. The certificate of a node is enough then.
     lose(cluster, "m1", "m3")
-    cluster.run("cluster", "restart", "p1")
     await_no_leader(cluster, "metadata", "recover")
+    cluster.run("cluster", "restart", "p1")
     site.refused("the metadata service does not answer", "metadata", "recover", "--deadline", "2s", *admin)
     print(cluster.run("metadata", "recover", "--from", "m2", "--yes"))
     assert site.run("count", "shop.orders", *admin).replace(",", "") == "5000\n"
@@ -71,3 +71,16 @@ def recovers_from_one_of_three_disks(site: Site) -> None:
     wait_until(lambda: has_three_voters(cluster), "the metadata service has three voters again")
     cluster.move("shop.orders")
     print(cluster.run("check"))
+
+
+def refuses_a_metadata_survivor_that_missed_an_index(site: Site) -> None:
+    cluster = Cluster(site, "--shards", "1", "--metadata", "3", secured=False)
+    cluster.run("collection", "create", "shop.orders")
+    wait_until(lambda: len({node["applied"] for node in cluster.ask("status")["metadata"]}) == 1, "all nodes know the collection")
+    cluster.run("cluster", "kill", "m3")
+    cluster.run("index", "create", "shop.orders", '{"n": 1}')
+    lose(cluster, "m1", "m2")
+    cluster.run("cluster", "restart", "m3")
+    await_no_leader(cluster, "metadata", "recover")
+    site.refused("may have missed", "metadata", "recover", "--from", "3", "--yes", "--dir", "cluster")
+    assert "it knows later indexes of collection shop.orders" in cluster.log("m3")

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from bson.int64 import Int64
+from bson import Int64
 from pymongo.errors import OperationFailure
 
 from grpc_client import GrpcClient
@@ -160,6 +161,24 @@ def check_applications(cluster: Cluster) -> None:
     expect_code(13, by_certificate.shop.carts.find_one)
 
 
+def check_sessions_and_cursors(cluster: Cluster) -> None:
+    """Another user cannot use them, even with their ids."""
+    owner, other, stranger = cluster.mongo("readWrite:shop"), cluster.mongo("readWrite"), cluster.mongo()
+    owner.shop.lists.insert_many([{"_id": number} for number in range(5)])
+    cursor = owner.shop.lists.find(batch_size=2)
+    next(cursor)
+    expect_code(13, lambda: other.shop.command("getMore", Int64(cursor.cursor_id), collection="lists"))
+    assert other.shop.command("killCursors", "lists", cursors=[Int64(cursor.cursor_id)])["cursorsKilled"] == []
+    assert len(list(cursor)) == 4
+    with owner.start_session() as session, session.start_transaction():
+        owner.shop.lists.insert_one({"_id": 5}, session=session)
+        for client, command in ((other, "endSessions"), (other, "killSessions"), (stranger, "endSessions")):
+            client.admin.command(command, [session.session_id])
+    assert owner.shop.lists.count_documents({}) == 6
+    cluster.site.refused("is not the name of a database", "user", "grant", "read", "read:shop,read:other", "--dir", "cluster")
+    assert "shop.lists" not in cluster.site.attempt("index", "list", "other.lists", *cluster.login("admin:other")).stderr
+
+
 def check_program_of_manual(cluster: Cluster) -> None:
     work = cluster.site.work
     (work / "stubs").mkdir()
@@ -191,6 +210,7 @@ def refuses_each_command_without_its_role(site: Site) -> None:
     cluster.run("collection", "create", "shop.orders")
     check_cli(cluster)
     check_applications(cluster)
+    check_sessions_and_cursors(cluster)
     check_program_of_manual(cluster)
     check_audit_log(cluster)
     site.refused("no option for the password", "status", "--password=" + PASSWORD)

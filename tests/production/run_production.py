@@ -35,6 +35,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "RestoresABackupTakenUnderWritesAndMoves": backups.restores_a_backup_taken_under_writes_and_moves,
     "RefusesDamagedBackups": backups.refuses_damaged_backups,
     "RecoversFromOneOfThreeDisks": recovery.recovers_from_one_of_three_disks,
+    "RefusesAMetadataSurvivorThatMissedAnIndex": recovery.refuses_a_metadata_survivor_that_missed_an_index,
     "ConsoleShowsAndMovesChunks": console.shows_and_moves_chunks,
 }
 LIMIT = 270  # seconds; less than ctest allows, so that the processes are stopped
