@@ -90,6 +90,9 @@ absl::Status Overload(const BenchOptions& options, const std::string& address, p
   TERRANE_ASSIGN_OR_RETURN(const double peak, MeasurePeak(options, *load, watch_memory));
   const double memory_at_peak = memory;
   const std::chrono::seconds length(options.quick ? 3 : 60);
+  // A few seconds of writes need no compaction yet, but a minute does.
+  OpenLoad::Tally steady;
+  if (writes) TERRANE_RETURN_IF_ERROR(load->Run({.window = 1024, .length = length}, &steady, watch_memory));
   OpenLoad::Tally during;
   OpenLoad::Tally after;
   TERRANE_RETURN_IF_ERROR(load->Run({.rate = kOverload * peak, .length = length}, &during, watch_memory));
@@ -100,6 +103,10 @@ absl::Status Overload(const BenchOptions& options, const std::string& address, p
   table->Add({section, "sent", PerSecond(during.sent, length), "calls/s", peak, "peak", ""});
   table->Add({section, "goodput", PerSecond(during.good, length), "calls/s", peak, "peak",
               absl::StrFormat("p99 %.0f ms; %d late or failed", ms(during.good_us), during.failed)});
+  if (writes) {
+    table->Add({section, "goodput", PerSecond(during.good, length), "calls/s", PerSecond(steady.good, length),
+                "as long without overload", ""});
+  }
   table->Add({section, "refused by name", PerSecond(during.refused, length), "calls/s", std::nullopt, "",
               absl::StrFormat("p99 %.0f ms", ms(during.refused_us))});
   table->Add({section, "recovery", std::chrono::duration<double>(after.last_trouble).count(), "s", std::nullopt, "",

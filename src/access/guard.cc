@@ -58,6 +58,7 @@ Guard::Guard(Options options)
       audit_(options_.audit_log),
       lagging_(Overloaded("requests arrive faster than this proxy can run them (max-queue-time)")),
       encoded_lagging_(frames::EncodeError(lagging_)),
+      encoded_queue_(frames::EncodeError(Overloaded(kQueueIsTooLong))),
       encoded_full_(frames::EncodeError(
           Overloaded(StrCat(options_.limits.max_requests, " requests are running at this proxy (max-requests)")))) {}
 
@@ -146,10 +147,16 @@ bool Guard::LoopLagsBehind() const {
 }
 
 const std::string* Guard::RefusalWhenOverloaded() {
-  const bool full = operations_.IsFull();
-  if (!full && !LoopLagsBehind()) return nullptr;
-  overloaded_.fetch_add(1, std::memory_order_relaxed);
-  return full ? &encoded_full_ : &encoded_lagging_;
+  const std::string* refusal = nullptr;
+  if (operations_.IsFull()) {
+    refusal = &encoded_full_;
+  } else if (operations_.QueueIsTooLong()) {
+    refusal = &encoded_queue_;
+  } else if (LoopLagsBehind()) {
+    refusal = &encoded_lagging_;
+  }
+  if (refusal != nullptr) overloaded_.fetch_add(1, std::memory_order_relaxed);
+  return refusal;
 }
 
 absl::StatusOr<Logins::Success> Guard::FinishLogin(std::string_view conversation, std::string_view message,

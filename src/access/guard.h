@@ -67,6 +67,7 @@ class Guard final : public frames::Gate {
   AuditLog audit_;
   const absl::Status lagging_;
   const std::string encoded_lagging_;
+  const std::string encoded_queue_;
   const std::string encoded_full_;
   std::atomic<int64_t> unauthenticated_{0};
   std::atomic<int64_t> denied_{0};

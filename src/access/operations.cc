@@ -14,6 +14,8 @@
 namespace terrane::access {
 namespace {
 
+constexpr int kQueues = 4;  // that a request meets on its way: at the proxy, the shard, the log and the store
+
 constexpr size_t kMostListed = 1000;
 constexpr std::chrono::seconds kCancelledStatementsStay(5);
 
@@ -94,8 +96,27 @@ bool Operations::IsFull() const {
   return limits_.max_requests > 0 && running() >= limits_.max_requests;
 }
 
+bool Operations::QueueIsTooLong() const {
+  const int64_t limit = queue_limit_.load(std::memory_order_relaxed);
+  return limit > 0 && running() >= limit;
+}
+
+void Operations::EndInterval(MonotonicTime now) {
+  const std::unique_lock only_one(queue_mutex_, std::try_to_lock);
+  if (!only_one || now - interval_began_.load() < StandingQueue::kInterval) return;
+  StandingQueue::Interval all{.length = now - interval_began_.exchange(now)};
+  for (Part& part : parts_) {
+    std::lock_guard lock(part.mutex);
+    const StandingQueue::Interval own = std::exchange(part.interval, {});
+    all.ended += own.ended;
+    all.slow += own.slow;
+  }
+  queue_limit_ = queue_.Update(all, kQueues * limits_.max_queue_time);
+}
+
 absl::Status Operations::TakeRoom(const Account& account) {
   if (IsFull()) return Overloaded(StrCat(limits_.max_requests, " requests are running at this proxy (max-requests)"));
+  if (QueueIsTooLong()) return Overloaded(kQueueIsTooLong);
   const int64_t most = limits_.max_requests_per_user;
   if (most > 0 && account.running != nullptr && account.running->fetch_add(1, std::memory_order_relaxed) >= most) {
     account.running->fetch_sub(1, std::memory_order_relaxed);
@@ -144,10 +165,17 @@ absl::Status Operations::End(Running* running, absl::Status status) {
     figures.durations.Record(lasted);
     if (!status.ok()) ++figures.errors;
     if (operation.limited) part.of_data.Record(lasted);
+    if (operation.limited && status.ok()) {
+      ++part.interval.ended;
+      if (lasted > kQueues * limits_.max_queue_time) ++part.interval.slow;
+    }
   }
   if (operation.limited) {
     FreeRoom(*operation.account);
     LogEnd(*running, lasted, status);
+    const MonotonicTime now = running->began + lasted;
+    if (limits_.max_queue_time.count() > 0 && now - interval_began_.load() >= StandingQueue::kInterval)
+      EndInterval(now);
   }
   if (operation.ended) operation.ended(status);
   return status;

@@ -16,6 +16,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "access/request_limits.h"
+#include "access/standing_queue.h"
 #include "access/user_directory.h"
 #include "common/line_limit.h"
 #include "common/metrics.h"
@@ -44,6 +45,8 @@ struct Operation {
 // The user whose request this is. Null: the call has not passed Operations::Begin.
 const Account* AccountOf(const frames::Call& call);
 
+inline constexpr std::string_view kQueueIsTooLong =
+    "requests arrive faster than the shards can run them (max-queue-time)";
 // kUnavailable with OVERLOADED.
 absl::Status Overloaded(std::string_view why);
 
@@ -56,6 +59,8 @@ class Operations {
   // call of its statement was cancelled.
   absl::Status Begin(Operation operation, frames::Call* call);
   bool IsFull() const;
+  // Whether so many requests wait for the shards that a further one would wait too long (standing_queue.h).
+  bool QueueIsTooLong() const;
 
   // Both are for the requests of `asking`, or for all if that is an administrator of the cluster.
   std::vector<v1::Operation> List(const Account& asking) const;
@@ -85,9 +90,11 @@ class Operations {
     absl::flat_hash_set<Running*> running;
     absl::flat_hash_map<const char*, std::pair<std::string_view, Figures>> ended;  // by the address of the name
     metrics::Durations of_data;
+    StandingQueue::Interval interval;
   };
   absl::Status TakeRoom(const Account& account);
   void FreeRoom(const Account& account);
+  void EndInterval(MonotonicTime now);
   absl::Status End(Running* running, absl::Status status);
   void LogEnd(const Running& running, std::chrono::nanoseconds lasted, const absl::Status& status);
 
@@ -97,6 +104,10 @@ class Operations {
   std::atomic<uint64_t> next_id_;
   std::atomic<int64_t> running_{0};  // the limited ones
   std::atomic<int64_t> slow_{0};
+  std::mutex queue_mutex_;  // taken before the lock of a part
+  StandingQueue queue_;
+  std::atomic<MonotonicTime> interval_began_{clock_.Now()};
+  std::atomic<int64_t> queue_limit_{0};
   LineLimit slow_lines_;
   std::mutex cancelled_mutex_;
   std::map<uint64_t, MonotonicTime> cancelled_;  // statements, and until when their further calls are refused

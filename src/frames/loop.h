@@ -93,6 +93,7 @@ class Loop {
   std::vector<char> scratch_ = std::vector<char>(kScratchBytes);
   std::chrono::nanoseconds long_round_{0};  // the limit of LagsBehind; 0: rounds are not measured
   MonotonicTime round_began_{0};
+  bool round_lags_ = false;                         // saves a look at the clock for each refusal
   std::optional<MonotonicTime> long_rounds_since_;  // all rounds since then were long, and followed each other at once
   std::thread thread_;
 };

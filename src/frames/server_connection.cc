@@ -109,6 +109,8 @@ void ServerConnection::CancelAll() {
 void ServerConnection::OnMessage(const Header& header, std::string_view payload) {
   partial_since_.reset();
   if (header.kind == Kind::kRequest) {
+    // A client that does not read gets no further answers, not even refusals.
+    if (waiting_bytes() <= kWaitingBytes && RefuseAsOverload(header)) return;
     if (queued_.empty() && HasRoom()) return Begin(header, payload, DeadlineIn(header));
     return queued_.push_back({header, std::string(payload), DeadlineIn(header)});
   }
@@ -119,6 +121,14 @@ void ServerConnection::OnMessage(const Header& header, std::string_view payload)
   if (header.kind != Kind::kCancel) return Close();
   const auto running = running_.find(header.call);
   if (running != running_.end()) running->second->call.MarkCancelled();
+}
+
+bool ServerConnection::RefuseAsOverload(const Header& header) {
+  Gate* const gate = server_.options().gate;
+  if (gate == nullptr || header.method < kFirstOfApplications || EndsTransaction(header.method)) return false;
+  const std::string* const refusal = gate->RefusalWhenOverloaded();
+  if (refusal != nullptr) Send({.kind = Kind::kError, .call = header.call}, *refusal);
+  return refusal != nullptr;
 }
 
 bool ServerConnection::HasRoom() const {
@@ -133,11 +143,6 @@ void ServerConnection::Begin(const Header& header, std::string_view payload, std
   };
   if (method == nullptr) return refuse(absl::UnimplementedError("this server does not know the method"));
   if (running_.contains(header.call)) return Close();  // the client breaks the rules
-  if (Gate* const gate = server_.options().gate;
-      gate != nullptr && header.method >= kFirstOfApplications && !EndsTransaction(header.method)) {
-    const std::string* const refusal = gate->RefusalWhenOverloaded();
-    if (refusal != nullptr) return Send({.kind = Kind::kError, .call = header.call}, *refusal);
-  }
   if (!server_.BeginRequest()) return Send({.kind = Kind::kRefusal, .call = header.call, .time = Time()});
   if (header.time != 0 && server_.options().hybrid_clock != nullptr) {
     server_.options().hybrid_clock->ObserveForeign(header.time);
@@ -223,7 +228,7 @@ void ServerConnection::Regulate() {
   while (!queued_.empty() && HasRoom()) {
     const Queued next = std::move(queued_.front());
     queued_.pop_front();
-    Begin(next.header, next.payload, next.deadline);
+    if (!RefuseAsOverload(next.header)) Begin(next.header, next.payload, next.deadline);
   }
   if (closed()) return;
   answer_memory_.Force(BeyondOwn(waiting_bytes()));

@@ -37,6 +37,8 @@ class ServerConnection final : public Connection, public Guest {
 
   void OnMessage(const Header& header, std::string_view payload) override;
   void OnClosed() override;
+  // Returns false if the request may run.
+  bool RefuseAsOverload(const Header& header);
   bool HasRoom() const;
   void Begin(const Header& header, std::string_view payload, std::optional<MonotonicTime> deadline);
   // Passes the request through the gate, and runs it. Both own `running` until it is answered.

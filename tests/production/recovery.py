@@ -76,7 +76,10 @@ def recovers_from_one_of_three_disks(site: Site) -> None:
 def refuses_a_metadata_survivor_that_missed_an_index(site: Site) -> None:
     cluster = Cluster(site, "--shards", "1", "--metadata", "3", secured=False)
     cluster.run("collection", "create", "shop.orders")
-    wait_until(lambda: len({node["applied"] for node in cluster.ask("status")["metadata"]}) == 1, "all nodes know the collection")
+    # Without m1, nothing is committed unless m3 has it, and with it all that came before.
+    cluster.run("cluster", "kill", "m1")
+    cluster.run("settings", "set", "migration.moves_per_shard", "3")
+    cluster.run("cluster", "restart", "m1")
     cluster.run("cluster", "kill", "m3")
     cluster.run("index", "create", "shop.orders", '{"n": 1}')
     lose(cluster, "m1", "m2")
