@@ -114,8 +114,7 @@ absl::StatusOr<std::string> CallApi(const proxy::Entrance& proxy, std::string_vi
     return InvalidArgument("the body is not the JSON of a ", request->GetTypeName());
   rpc::FillRequestId(request.get());
   frames::Call call(Clock::System()->Now() + kTimeForCall);
-  const absl::StatusOr<std::string> answer =
-      Run(proxy, name, {.origin = origin, .request = request.get()}, *request, &call);
+  absl::StatusOr<std::string> answer = Run(proxy, name, {.origin = origin, .request = request.get()}, *request, &call);
   TERRANE_RETURN_IF_ERROR(call.End(answer.status()));
   return answer;
 }

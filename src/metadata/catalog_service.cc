@@ -52,7 +52,7 @@ absl::Status CreateMissingUsers(Node& node, const v1::RestoreUsersRequest& reque
   for (const bool admins : {true, false}) {
     for (const v1::User& user : request.users()) {
       if (access::IsClusterAdmin(user.roles()) != admins) continue;
-      const absl::Status created = CreateUser(node, user, "", deadline);
+      absl::Status created = CreateUser(node, user, "", deadline);
       if (!created.ok() && !absl::IsAlreadyExists(created)) return created;
     }
   }

@@ -38,7 +38,8 @@ class BackupForwarder final : public Forwarder<v1::Backups> {
     const routing::ShardEndpoints* const shard = map->FindShard(request.shard());
     if (shard == nullptr) return Unavailable("this proxy does not know it");
     std::vector<std::string> endpoints = shard->replicas;
-    std::ranges::stable_partition(endpoints, [&](const std::string& endpoint) { return endpoint == shard->leader; });
+    std::stable_partition(endpoints.begin(), endpoints.end(),
+                          [&](const std::string& endpoint) { return endpoint == shard->leader; });
     v1::ShardBackupRequest read;
     *read.mutable_chunks() = request.chunks();
     absl::Status status;

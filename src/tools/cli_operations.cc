@@ -50,7 +50,7 @@ absl::Status AskEachProxy(Cli& cli, const google::protobuf::Message& request, go
     options.proxies = {proxy};
     options.absent_patience = std::chrono::milliseconds(0);
     const auto one = client::Client::Connect(options);
-    const absl::Status result = one.ok() ? (*one)->Administer(request, response, call) : one.status();
+    absl::Status result = one.ok() ? (*one)->Administer(request, response, call) : one.status();
     if (absl::IsInvalidArgument(result)) return result;
     if (result.ok() || absl::IsNotFound(result)) {
       answered = true;

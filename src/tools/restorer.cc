@@ -142,7 +142,7 @@ class Restorer {
       if (file.collection_id() != collection.id()) continue;
       BatchReader reader(folder_ / file.name());
       TERRANE_RETURN_IF_ERROR(RunJobs(kRestoreThreads, kRestoreThreads, [&](size_t) {
-        const absl::Status status = InsertAll(collection.name(), &reader);
+        absl::Status status = InsertAll(collection.name(), &reader);
         if (!status.ok()) reader.Stop();
         return status;
       }));

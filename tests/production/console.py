@@ -10,8 +10,9 @@ from typing import Any
 
 from site_of_test import Cluster, Site
 
-HOSTILE = {"_id": 1, "script": "<script>window.hacked = true</script><img src=x onerror='window.hacked = true'>",
-           "arabic": "\u0645\u0631\u062d\u0628\u0627 \u05e9\u05dc\u05d5\u05dd 123", "override": "a\u202egnp.exe", "long": "w" * 100_000}
+HOSTILE: dict[str, Any] = {
+    "_id": 1, "script": "<script>window.hacked = true</script><img src=x onerror='window.hacked = true'>",
+    "arabic": "\u0645\u0631\u062d\u0628\u0627 \u05e9\u05dc\u05d5\u05dd 123", "override": "a\u202egnp.exe", "long": "w" * 100_000}
 
 
 def write_until(stop: threading.Event, client: Any) -> None:

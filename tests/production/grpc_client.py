@@ -7,7 +7,7 @@ import subprocess
 from typing import Any
 
 import grpc
-from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
+from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory  # type: ignore[import]
 
 from site_of_test import PASSWORD, SOURCE, Site
 
@@ -35,10 +35,10 @@ class GrpcClient:
     def call(self, name: str, request: dict[str, Any]) -> list[Any]:
         """Returns all answers. The request is in the JSON form of protobuf."""
         method = self.methods[name]
-        message = json_format.ParseDict(request, self._type(method.input_type)())
+        message = json_format.ParseDict(request, self._type(method.input_type)())  # type: ignore[no-untyped-call]
         # Every kind of call looks like a stream of requests and answers on the wire.
         stream = self._channel.stream_stream(f"/terrane.v1.{name}", lambda one: one.SerializeToString(),
-                                             self._type(method.output_type).FromString)
+                                             self._type(method.output_type).FromString)  # type: ignore[no-untyped-call]
         return list(stream(iter([message]), timeout=60, metadata=self.metadata))
 
     def code(self, name: str, request: dict[str, Any]) -> str:

@@ -123,7 +123,7 @@ def lists_cancels_and_traces_requests(site: Site) -> None:
 
     driver = cluster.mongo("app")
     many = threads.submit(driver.shop.orders.update_many, {"n": {"$gte": 0}}, {"$set": {"seen": True}})
-    [current] = wait_until(lambda: driver.admin.command("currentOp", 1, ns="shop.orders")["inprog"], "the driver's update runs")
+    [current] = wait_until(lambda: list(driver.admin.command("currentOp", 1, ns="shop.orders")["inprog"]), "the driver's update runs")
     assert current["queryShape"] == '{"n": {"$gte": ?}}' and current["effectiveUsers"][0]["user"] == "app"
     driver.admin.command("killOp", 1, op=current["opid"])
     expect_code(11601, many.result)

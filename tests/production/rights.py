@@ -6,7 +6,6 @@ from collections.abc import Callable
 from typing import Any
 
 from bson.int64 import Int64
-from bson import Int64
 from pymongo.errors import OperationFailure
 
 from grpc_client import GrpcClient
