@@ -111,15 +111,26 @@ void PrintRisks(Cli& cli, client::Client& client, const RecoverOptions& options,
   cli.out << std::flush;
 }
 
+absl::Status DoesNotServe(const RecoverOptions& options, const v1::InspectedReplica& survivor) {
+  return FailedPrecondition(options.Group(), " does not serve all data from the replica at ", survivor.endpoint(),
+                            ". That may have missed a new collection, an index or a move; its log says more. If so, "
+                            "restore a backup");
+}
+
 absl::Status AwaitLeader(Cli& cli, client::Client& client, const RecoverOptions& options,
                          const v1::InspectedReplica& survivor) {
-  const auto limit = std::chrono::steady_clock::now() + kTimeToRecover;
+  auto answered = std::chrono::steady_clock::now();
+  const auto limit = answered + kTimeToRecover;
   for (; std::chrono::steady_clock::now() < limit; std::this_thread::sleep_for(kBetweenInspections)) {
     const v1::InspectGroupResponse group =
         InspectGroup(cli, client, options.shard).value_or(v1::InspectGroupResponse());
     for (const v1::InspectedReplica& replica : group.replicas()) {
       if (replica.endpoint() == survivor.endpoint() && replica.log().has_leader()) return absl::OkStatus();
+      if (replica.endpoint() == survivor.endpoint() && replica.has_log()) answered = std::chrono::steady_clock::now();
     }
+    // A metadata node starts quickly, so it has ended. A shard may take long to open its store.
+    if (options.shard.empty() && std::chrono::steady_clock::now() - answered > kTimeToServe)
+      return DoesNotServe(options, survivor);
   }
   return absl::DeadlineExceededError(StrCat("the replica at ", survivor.endpoint(), " does not lead after ",
                                             kTimeToRecover.count(), " s; its log says why"));
@@ -127,20 +138,20 @@ absl::Status AwaitLeader(Cli& cli, client::Client& client, const RecoverOptions&
 
 // A leader may still refuse to serve: the metadata service ends if a shard knows more than its survivor.
 absl::Status AwaitService(client::Client& client, const RecoverOptions& options, const v1::InspectedReplica& survivor) {
-  constexpr int kGoodLooks = 10;  // in a row, because that check takes a moment
+  constexpr std::chrono::seconds kGoodTime(1);  // without a break, because that check takes a moment
   const auto limit = std::chrono::steady_clock::now() + kTimeToServe;
-  for (int good = 0; std::chrono::steady_clock::now() < limit; std::this_thread::sleep_for(kBetweenInspections)) {
+  for (auto good_since = limit; std::chrono::steady_clock::now() < limit;
+       std::this_thread::sleep_for(kBetweenInspections)) {
     // This request asks the metadata service and the leaders of all shards.
-    const absl::StatusOr<v1::ListChunksResponse> list = client.ListChunks("", {.deadline = std::chrono::seconds(2)});
+    const absl::StatusOr<v1::ListChunksResponse> list = client.ListChunks("", {.deadline = std::chrono::seconds(5)});
     const bool serves = list.ok() && std::ranges::none_of(list->chunks(), [&](const v1::ChunkInfo& info) {
                           return info.chunk().shard() == options.shard && !info.has_digest();
                         });
-    good = serves ? good + 1 : 0;
-    if (good == kGoodLooks) return absl::OkStatus();
+    const auto now = std::chrono::steady_clock::now();
+    good_since = serves ? std::min(good_since, now) : limit;
+    if (serves && now - good_since >= kGoodTime) return absl::OkStatus();
   }
-  return FailedPrecondition("the replica at ", survivor.endpoint(), " has taken over, but ", options.Group(),
-                            " does not serve all data. The survivor may have missed a new collection, an index or a "
-                            "move; its log and terrane check say more. Then restore a backup");
+  return DoesNotServe(options, survivor);
 }
 
 absl::StatusOr<int> RecoverGroup(Cli& cli, const RecoverOptions& options) {
