@@ -13,10 +13,9 @@ def lose(cluster: Cluster, *processes: str) -> None:
 
 
 def has_three_voters(cluster: Cluster) -> bool:
-    if not cluster.is_healthy():
-        return False
-    status = cluster.ask("status")
-    return not any(member["learner"] for group in [status["metadata"], status["shards"][0]["replicas"]] for member in group)
+    status = cluster.status()
+    groups = [status["metadata"], status["shards"][0]["replicas"]]
+    return not status["problems"] and not any(member["learner"] for group in groups for member in group)
 
 
 def await_no_leader(cluster: Cluster, *recover: str) -> None:
@@ -31,9 +30,9 @@ def recovers_from_one_of_three_disks(site: Site) -> None:
     site.refused("needs no recovery", "shard", "recover", "s1", "--from", "1", "--yes", *admin)
 
     def applied() -> set[int]:
-        return {replica["applied"] for replica in cluster.ask("status")["shards"][0]["statistics"]["replicas"]}
+        return {replica["applied"] for replica in cluster.status()["shards"][0]["statistics"]["replicas"]}
 
-    wait_until(lambda: cluster.ask("status")["documents"] == 5000 and len(applied()) == 1, "all replicas have the documents")
+    wait_until(lambda: cluster.status()["documents"] == 5000 and len(applied()) == 1, "all replicas have the documents")
     # The survivor misses the last write.
     cluster.run("cluster", "kill", "s1-c")
     cluster.run("update", "shop.orders", "{}", '{"$set": {"late": true}}', "--multi")

@@ -216,4 +216,4 @@ def refuses_each_command_without_its_role(site: Site) -> None:
     # The users are in the log of the metadata service, so a proxy that has just started knows them too.
     cluster.run("cluster", "restart")
     site.refused("needs a login", "count", "shop.orders", *cluster.login(""))
-    assert cluster.ask("status")["open"] == []
+    assert cluster.status()["open"] == []

@@ -139,8 +139,13 @@ class Cluster:
         self.run("chunk", "move", collection, "--chunk", moved["range"]["min"], "--to", "s2" if moved["shard"] == "s1" else "s1",
                  "--wait")
 
-    def is_healthy(self) -> bool:
-        return self.site.attempt("status", "--dir", str(self.directory)).returncode == 0
+    def status(self) -> Any:
+        """Also of a cluster that has problems."""
+        def answer() -> Any:
+            report = json.loads(self.site.attempt("status", "--json", "--dir", str(self.directory)).stdout or "{}")
+            return report if "shards" in report else None
+
+        return wait_until(answer, "the cluster tells its status")
 
     def log(self, process: str) -> str:
         return (self.directory / process / "log").read_text(encoding="utf-8")
