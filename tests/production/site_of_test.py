@@ -139,6 +139,9 @@ class Cluster:
         self.run("chunk", "move", collection, "--chunk", moved["range"]["min"], "--to", "s2" if moved["shard"] == "s1" else "s1",
                  "--wait")
 
+    def is_healthy(self) -> bool:
+        return self.site.attempt("status", "--dir", str(self.directory)).returncode == 0
+
     def status(self) -> Any:
         """Also of a cluster that has problems."""
         def answer() -> Any:
