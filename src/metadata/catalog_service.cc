@@ -4,6 +4,7 @@
 #include "common/random.h"
 #include "metadata/collection_creation.h"
 #include "metadata/node.h"
+#include "metadata/old_disk.h"
 #include "metadata/user_service.h"
 #include "rpc/stream.h"
 #include "rpc/unary.h"
@@ -62,12 +63,15 @@ absl::Status CreateMissingUsers(Node& node, const v1::RestoreUsersRequest& reque
 class CatalogService final : public v1::Backups::CallbackService {
  public:
   using Context = grpc::CallbackServerContext;
-  CatalogService(Node* node, CollectionBackend* backend, Executor* executor)
-      : node_(*node), backend_(*backend), executor_(executor) {}
+  CatalogService(Node* node, CollectionBackend* backend, const OldDiskCheck* old_disk, Executor* executor)
+      : node_(*node), backend_(*backend), old_disk_(*old_disk), executor_(executor) {}
 
   grpc::ServerUnaryReactor* GetCatalog(Context* context, const v1::GetCatalogRequest*, v1::Catalog* catalog) override {
     return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) -> absl::Status {
-      TERRANE_RETURN_IF_ERROR(node_.Barrier(call.DeadlineOr(kTimeForCatalog)));
+      const MonotonicTime deadline = call.DeadlineOr(kTimeForCatalog);
+      TERRANE_RETURN_IF_ERROR(node_.Barrier(deadline));
+      // No backup may begin, and no recovery may end, with a catalog that a shard is about to prove old.
+      TERRANE_RETURN_IF_ERROR(old_disk_.AwaitFirstRound(deadline));
       *catalog = node_.Read(CatalogOf);
       return absl::OkStatus();
     });
@@ -95,13 +99,15 @@ class CatalogService final : public v1::Backups::CallbackService {
  private:
   Node& node_;
   CollectionBackend& backend_;
+  const OldDiskCheck& old_disk_;
   Executor* const executor_;
 };
 
 }  // namespace
 
-std::unique_ptr<grpc::Service> MakeCatalogService(Node* node, CollectionBackend* backend, Executor* executor) {
-  return std::make_unique<CatalogService>(node, backend, executor);
+std::unique_ptr<grpc::Service> MakeCatalogService(Node* node, CollectionBackend* backend, const OldDiskCheck* old_disk,
+                                                  Executor* executor) {
+  return std::make_unique<CatalogService>(node, backend, old_disk, executor);
 }
 
 }  // namespace terrane::metadata

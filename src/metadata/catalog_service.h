@@ -13,8 +13,10 @@ namespace terrane::metadata {
 
 class CollectionBackend;
 class Node;
+class OldDiskCheck;
 
 // All must outlive the service.
-std::unique_ptr<grpc::Service> MakeCatalogService(Node* node, CollectionBackend* backend, Executor* executor);
+std::unique_ptr<grpc::Service> MakeCatalogService(Node* node, CollectionBackend* backend, const OldDiskCheck* old_disk,
+                                                  Executor* executor);
 
 }  // namespace terrane::metadata

@@ -263,13 +263,14 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
 
 class ClusterService::Impl {
  public:
-  Impl(Node* node, migration::Coordinator* coordinator, CollectionBackend* backend, rpc::ChannelPool* pool)
+  Impl(Node* node, migration::Coordinator* coordinator, CollectionBackend* backend, const OldDiskCheck* old_disk,
+       rpc::ChannelPool* pool)
       : executor_("admin", kThreads),
         slow_("admin-slow", kSlowThreads),
         collections_(node, backend, &executor_),
         cluster_(node, coordinator, pool, &executor_, &slow_),
         users_(MakeUserService(node, &executor_)),
-        catalog_(MakeCatalogService(node, backend, &executor_)) {}
+        catalog_(MakeCatalogService(node, backend, old_disk, &executor_)) {}
   std::vector<grpc::Service*> services() { return {&collections_, &cluster_, users_.get(), catalog_.get()}; }
   void Cancel() { cluster_.Cancel(); }
   void Stop() {
@@ -287,8 +288,8 @@ class ClusterService::Impl {
 };
 
 ClusterService::ClusterService(Node* node, migration::Coordinator* coordinator, CollectionBackend* backend,
-                               rpc::ChannelPool* pool)
-    : impl_(std::make_unique<Impl>(node, coordinator, backend, pool)) {}
+                               const OldDiskCheck* old_disk, rpc::ChannelPool* pool)
+    : impl_(std::make_unique<Impl>(node, coordinator, backend, old_disk, pool)) {}
 ClusterService::~ClusterService() {
   Stop();
 }

@@ -17,12 +17,14 @@ namespace terrane::metadata {
 
 class CollectionBackend;
 class Node;
+class OldDiskCheck;
 
 // Thread-safe.
 class ClusterService {
  public:
   // All must outlive this object.
-  ClusterService(Node* node, migration::Coordinator* coordinator, CollectionBackend* backend, rpc::ChannelPool* pool);
+  ClusterService(Node* node, migration::Coordinator* coordinator, CollectionBackend* backend,
+                 const OldDiskCheck* old_disk, rpc::ChannelPool* pool);
   ~ClusterService();
 
   std::vector<grpc::Service*> services();

@@ -56,6 +56,13 @@ std::string OldDiskCheck::Missing(const std::string& except) const {
   return absl::StrJoin(missing, ", ");
 }
 
+absl::Status OldDiskCheck::AwaitFirstRound(MonotonicTime deadline) const {
+  std::unique_lock lock(mutex_);
+  wake_.wait_for(lock, deadline - Clock::System()->Now(), [this] { return stopping_ || first_round_passed_; });
+  if (first_round_passed_) return absl::OkStatus();
+  return Unavailable("the metadata leader still asks the shards whether its disk is an old copy");
+}
+
 void OldDiskCheck::Stop() {
   {
     std::lock_guard lock(mutex_);
@@ -114,6 +121,8 @@ bool OldDiskCheck::Ask() {
     missing_.erase(shard.name());
   }
   std::lock_guard lock(mutex_);
+  first_round_passed_ = true;
+  wake_.notify_all();
   return missing_.empty();
 }
 

@@ -14,6 +14,7 @@
 #include <thread>
 
 #include "absl/status/status.h"
+#include "common/clock.h"
 #include "metadata/state.h"
 #include "rpc/channel.h"
 #include "terrane/v1/shard.pb.h"
@@ -37,20 +38,24 @@ class OldDiskCheck {
   void StartLeading();
   // The shards that must still confirm that the disk is no old copy, apart from `except`: "s2, s3". Empty: none.
   std::string Missing(const std::string& except) const;
+  // Returns when each shard was asked once, and no answer has shown an old copy. A shard may have given no answer.
+  // kUnavailable: not so until the deadline.
+  absl::Status AwaitFirstRound(MonotonicTime deadline) const;
   void Stop();
 
  private:
   void Run();
-  // Asks the shards that have not confirmed. Returns true if none is left.
+  // Asks the shards that have not confirmed. Returns true if none is left, or if the disk is an old copy.
   bool Ask();
 
   Node& node_;
   rpc::ChannelPool* const pool_;
   const std::function<void(const absl::Status&)> on_old_;
   mutable std::mutex mutex_;
-  std::condition_variable wake_;
+  mutable std::condition_variable wake_;
   bool leading_ = false;
   bool stopping_ = false;
+  bool first_round_passed_ = false;
   bool asked_ = false;             // the next values are valid
   std::set<std::string> missing_;  // shards without an answer
   std::thread thread_;

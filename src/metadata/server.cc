@@ -104,7 +104,8 @@ class Server final : public MetadataServer {
       if (missing.empty()) return "";
       return "this disk may be an old copy until the other shards have answered: " + missing;
     });
-    cluster_service_ = std::make_unique<ClusterService>(node_.get(), coordinator_.get(), backend_.get(), &pool_);
+    cluster_service_ =
+        std::make_unique<ClusterService>(node_.get(), coordinator_.get(), backend_.get(), old_disk_.get(), &pool_);
     tasks_ = std::make_unique<LeaderTasks>(node_.get(), coordinator_.get(), backend_.get(), metadata_service_.get(),
                                            options_.cluster, old_disk_.get());
     machine_->SetListener(tasks_.get());

@@ -136,20 +136,23 @@ absl::Status AwaitLeader(Cli& cli, client::Client& client, const RecoverOptions&
                                             kTimeToRecover.count(), " s; its log says why"));
 }
 
-// A leader may still refuse to serve: the metadata service ends if a shard knows more than its survivor.
+bool Serves(client::Client& client, const RecoverOptions& options) {
+  const client::CallOptions call{.deadline = std::chrono::seconds(5)};
+  if (options.shard.empty()) {
+    // The metadata leader first asks the shards whether they know more than it does. If so, it ends without an answer.
+    v1::Catalog catalog;
+    return client.Administer(v1::GetCatalogRequest(), &catalog, call).ok();
+  }
+  const absl::StatusOr<v1::ListChunksResponse> list = client.ListChunks("", call);
+  return list.ok() && std::ranges::none_of(list->chunks(), [&](const v1::ChunkInfo& info) {
+           return info.chunk().shard() == options.shard && !info.has_digest();
+         });
+}
+
 absl::Status AwaitService(client::Client& client, const RecoverOptions& options, const v1::InspectedReplica& survivor) {
-  constexpr std::chrono::seconds kGoodTime(1);  // without a break, because that check takes a moment
   const auto limit = std::chrono::steady_clock::now() + kTimeToServe;
-  for (auto good_since = limit; std::chrono::steady_clock::now() < limit;
-       std::this_thread::sleep_for(kBetweenInspections)) {
-    // This request asks the metadata service and the leaders of all shards.
-    const absl::StatusOr<v1::ListChunksResponse> list = client.ListChunks("", {.deadline = std::chrono::seconds(5)});
-    const bool serves = list.ok() && std::ranges::none_of(list->chunks(), [&](const v1::ChunkInfo& info) {
-                          return info.chunk().shard() == options.shard && !info.has_digest();
-                        });
-    const auto now = std::chrono::steady_clock::now();
-    good_since = serves ? std::min(good_since, now) : limit;
-    if (serves && now - good_since >= kGoodTime) return absl::OkStatus();
+  for (; std::chrono::steady_clock::now() < limit; std::this_thread::sleep_for(kBetweenInspections)) {
+    if (Serves(client, options)) return absl::OkStatus();
   }
   return DoesNotServe(options, survivor);
 }

@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include "server_fixture.h"
+#include "terrane/v1/backup.grpc.pb.h"
+
 namespace terrane::metadata {
 namespace {
 
@@ -34,6 +37,23 @@ TEST(OldDiskTest, AnIdThatWasNeverIssuedProvesThatTheStateIsOld) {
   newer = report;
   newer.mutable_ownership()->set_dead_below(4);
   EXPECT_EQ(ProofOfNewerState(*state, newer), "it knows that move 3 has ended");
+}
+
+TEST_F(ServerTest, GivesNoCatalogBeforeItHasAskedEachShardAboutItsDisk) {
+  Register("s1", s1_.address());
+  Register("s2", s2_.address());
+  server_.reset();
+  // The node asks s2 only after it has waited for s1 in vain.
+  s1_.Hold("Describe");
+  const int asked_before = s2_.described();
+  Start();
+  grpc::ClientContext context;
+  v1::Catalog catalog;
+  const auto backups = v1::Backups::NewStub(channel_);
+  const grpc::Status status = backups->GetCatalog(&context, v1::GetCatalogRequest(), &catalog);
+  EXPECT_TRUE(status.ok()) << status.error_message();
+  EXPECT_GT(s2_.described(), asked_before);
+  s1_.Release();
 }
 
 }  // namespace
