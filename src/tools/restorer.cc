@@ -17,7 +17,6 @@ constexpr size_t kRestoreThreads = 4;
 constexpr size_t kRestoreBatchDocuments = 2000;
 constexpr size_t kRestoreBatchBytes = size_t{2} << 20;
 constexpr std::chrono::milliseconds kBetweenLooksAtRestore(100);
-constexpr int kLooksAtDigests = 10;
 // Names the backup while it is restored, so that --resume continues nothing else.
 constexpr char kRestoreSetting[] = "restore.unfinished";
 
@@ -147,13 +146,10 @@ class Restorer {
         return status;
       }));
     }
-    // A shard answers a write when it is in the log, and may report the digest of a moment before.
-    absl::Status compared = Compare(collection);
-    for (int look = 1; absl::IsDataLoss(compared) && look < kLooksAtDigests; ++look) {
-      std::this_thread::sleep_for(look * kBetweenLooksAtRestore);
-      compared = Compare(collection);
-    }
-    return compared;
+    // A shard may answer a write before it has applied it, and its digests lag behind until then. A count waits for
+    // those writes on every shard of the collection.
+    TERRANE_RETURN_IF_ERROR(client_.Count(collection.name(), "", settings_.call).status());
+    return Compare(collection);
   }
 
   absl::Status InsertAll(const std::string& collection, BatchReader* reader) {
