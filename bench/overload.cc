@@ -64,16 +64,26 @@ double PerSecond(int64_t count, std::chrono::milliseconds length) {
   return static_cast<double>(count) / std::chrono::duration<double>(length).count();
 }
 
+struct Peak {
+  double goodput = 0;
+  int64_t window = 256;  // the best number of waiting requests among those that caused no refusal
+};
+
 // The best goodput with several numbers of waiting requests.
-absl::StatusOr<double> MeasurePeak(const BenchOptions& options, OpenLoad& load,
-                                   const std::function<void()>& each_second) {
-  double peak = 0;
+absl::StatusOr<Peak> MeasurePeak(const BenchOptions& options, OpenLoad& load,
+                                 const std::function<void()>& each_second) {
+  Peak peak;
+  double without_refusals = 0;
   for (const int64_t window : {256, 1024, 4096}) {
     OpenLoad::Tally warm_up;
     OpenLoad::Tally tally;
     TERRANE_RETURN_IF_ERROR(load.Run({.window = window, .length = options.WarmUp()}, &warm_up, each_second));
     TERRANE_RETURN_IF_ERROR(load.Run({.window = window, .length = options.Length()}, &tally, each_second));
-    peak = std::max(peak, PerSecond(tally.good, options.Length()));
+    const double goodput = PerSecond(tally.good, options.Length());
+    peak.goodput = std::max(peak.goodput, goodput);
+    if (tally.refused > 0 || goodput < without_refusals) continue;
+    without_refusals = goodput;
+    peak.window = window;
   }
   return peak;
 }
@@ -87,26 +97,28 @@ absl::Status Overload(const BenchOptions& options, const std::string& address, p
                            }));
   double memory = 0;
   const auto watch_memory = [&] { memory = std::max(memory, UsageOf(node).resident_mb); };
-  TERRANE_ASSIGN_OR_RETURN(const double peak, MeasurePeak(options, *load, watch_memory));
+  TERRANE_ASSIGN_OR_RETURN(const Peak best, MeasurePeak(options, *load, watch_memory));
+  const double peak = best.goodput;
   const double memory_at_peak = memory;
   const std::chrono::seconds length(options.quick ? 3 : 60);
-  // A few seconds of writes need no compaction yet, but a minute does.
+  // The peak is the best of a few seconds, and those may have needed no flush and no compaction. So the server also runs
+  // at its capacity for as long as under overload: one half before it, and one half after it.
+  const OpenLoad::Phase at_capacity{.window = best.window, .length = std::chrono::milliseconds(length) / 2};
   OpenLoad::Tally steady;
-  if (writes) TERRANE_RETURN_IF_ERROR(load->Run({.window = 1024, .length = length}, &steady, watch_memory));
+  TERRANE_RETURN_IF_ERROR(load->Run(at_capacity, &steady, watch_memory));
   OpenLoad::Tally during;
   OpenLoad::Tally after;
   TERRANE_RETURN_IF_ERROR(load->Run({.rate = kOverload * peak, .length = length}, &during, watch_memory));
   TERRANE_RETURN_IF_ERROR(load->Run({.rate = peak / 2, .length = 2 * options.Length()}, &after, watch_memory));
+  TERRANE_RETURN_IF_ERROR(load->Run(at_capacity, &steady, watch_memory));
 
   const std::string section = writes ? "overload of writes" : "overload of reads";
   const auto ms = [](const Histogram& us) { return static_cast<double>(us.Percentile(0.99)) / 1000; };
   table->Add({section, "sent", PerSecond(during.sent, length), "calls/s", peak, "peak", ""});
   table->Add({section, "goodput", PerSecond(during.good, length), "calls/s", peak, "peak",
               absl::StrFormat("p99 %.0f ms; %d late or failed", ms(during.good_us), during.failed)});
-  if (writes) {
-    table->Add({section, "goodput", PerSecond(during.good, length), "calls/s", PerSecond(steady.good, length),
-                "as long without overload", ""});
-  }
+  table->Add({section, "goodput", PerSecond(during.good, length), "calls/s", PerSecond(steady.good, length),
+              "as long without overload", ""});
   table->Add({section, "refused by name", PerSecond(during.refused, length), "calls/s", std::nullopt, "",
               absl::StrFormat("p99 %.0f ms", ms(during.refused_us))});
   table->Add({section, "recovery", std::chrono::duration<double>(after.last_trouble).count(), "s", std::nullopt, "",

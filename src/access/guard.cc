@@ -17,6 +17,9 @@ namespace {
 using google::protobuf::Message;
 using Claim = frames::Origin::Claim;
 
+// While requests queue up for the shards, they wait far longer than this anyway.
+constexpr std::chrono::milliseconds kGatheringUnderOverload(5);
+
 // All requests of Terrane are full messages.
 const Message& RequestOf(const frames::Arrival& arrival) {
   return static_cast<const Message&>(*arrival.request);
@@ -152,6 +155,7 @@ const std::string* Guard::RefusalWhenOverloaded() {
     refusal = &encoded_full_;
   } else if (operations_.QueueIsTooLong()) {
     refusal = &encoded_queue_;
+    if (frames::Loop* const loop = frames::Loop::Current()) loop->GatherFor(kGatheringUnderOverload);
   } else if (LoopLagsBehind()) {
     refusal = &encoded_lagging_;
   }

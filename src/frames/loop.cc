@@ -147,6 +147,7 @@ void Loop::Run() {
     RunAlarms();
     RunTasks();
     RunRoundEnd();
+    if (gathering_.count() > 0) std::this_thread::sleep_for(std::exchange(gathering_, {}));
     sleeping_ = true;  // before the last look for tasks, so a later one wakes the loop
     const int ready = Wait(events);
     sleeping_ = false;

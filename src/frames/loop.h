@@ -56,6 +56,9 @@ class Loop {
   // all rounds for a while before it. Refusing the rest of the round then keeps the wait in the sockets short. A single long
   // round does not count. Always pass the same limit.
   bool LagsBehind(std::chrono::nanoseconds limit);
+  // The next round begins no earlier than `time` after this one has ended, so that more events gather for it. Fewer and
+  // larger rounds cost less, and they interrupt the other threads of a busy core less often.
+  void GatherFor(std::chrono::nanoseconds time) { gathering_ = time; }
 
   // Memory for reading from sockets.
   static constexpr size_t kScratchBytes = size_t{128} * 1024;
@@ -95,6 +98,7 @@ class Loop {
   MonotonicTime round_began_{0};
   bool round_lags_ = false;                         // saves a look at the clock for each refusal
   std::optional<MonotonicTime> long_rounds_since_;  // all rounds since then were long, and followed each other at once
+  std::chrono::nanoseconds gathering_{0};
   std::thread thread_;
 };
 

@@ -51,5 +51,16 @@ TEST(LaggingLoopTest, LagsOnlyAfterLongRoundsInARow) {
   }
 }
 
+TEST(LaggingLoopTest, BeginsTheNextRoundOnlyAfterGathering) {
+  constexpr std::chrono::milliseconds kGathering(20);
+  std::promise<std::chrono::nanoseconds> between;
+  Loop loop("test");
+  loop.Post([&] {
+    loop.GatherFor(kGathering);
+    loop.Post([&, asked = Clock::System()->Now()] { between.set_value(Clock::System()->Now() - asked); });
+  });
+  EXPECT_GE(between.get_future().get(), kGathering);
+}
+
 }  // namespace
 }  // namespace terrane::frames
