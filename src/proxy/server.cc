@@ -2,6 +2,7 @@
 
 #include <grpcpp/grpcpp.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "common/executor.h"
@@ -48,6 +49,12 @@ absl::Status Check(const ProxyServerOptions& options) {
   return absl::OkStatus();
 }
 
+// When to stop waiting, so that the reason still reaches the caller before its deadline.
+MonotonicTime InTimeFor(MonotonicTime deadline) {
+  return deadline -
+         std::min<std::chrono::nanoseconds>((deadline - Clock::System()->Now()) / 2, std::chrono::seconds(1));
+}
+
 class ProxyServerImpl final : public ProxyServer {
  public:
   explicit ProxyServerImpl(ProxyServerOptions options)
@@ -74,7 +81,7 @@ class ProxyServerImpl final : public ProxyServer {
                 .needs_certificate = options_.needs_certificate_or_login,
                 .shares_address = options_.listener != nullptr,
                 .refresh = [this](const frames::Call& call, frames::Done done) {
-                  watcher_->Refresh(call.DeadlineOr(options_.default_deadline), std::move(done));
+                  watcher_->Refresh(InTimeFor(call.DeadlineOr(options_.default_deadline)), std::move(done));
                 }}) {}
   ~ProxyServerImpl() override { Stop(); }
 
