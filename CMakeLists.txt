@@ -36,6 +36,11 @@ if(TERRANE_SANITIZE)
   add_compile_options(-fsanitize=${TERRANE_SANITIZE} -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${TERRANE_SANITIZE})
   add_compile_definitions(TERRANE_SANITIZED=1)
+  if(TERRANE_SANITIZE STREQUAL thread)
+    # With this macro, protobuf's headers give maps another size than the packaged library does, and programs crash.
+    # libstdc++ must still know about the sanitizer.
+    add_compile_options(-U__SANITIZE_THREAD__ -D_GLIBCXX_TSAN=1)
+  endif()
 endif()
 if(TERRANE_COVERAGE)
   add_compile_options(--coverage -fprofile-update=atomic)
