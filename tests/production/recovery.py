@@ -63,7 +63,7 @@ def recovers_from_one_of_three_disks(site: Site) -> None:
     lose(cluster, "m1", "m3")
     await_no_leader(cluster, "metadata", "recover")
     cluster.run("cluster", "restart", "p1")
-    site.refused("the metadata service does not answer", "metadata", "recover", "--deadline", "2s", *admin)
+    site.refused("the metadata service does not answer", "metadata", "recover", "--deadline", "6s", *admin)
     print(cluster.run("metadata", "recover", "--from", "m2", "--yes"))
     assert site.run("count", "shop.orders", *admin).replace(",", "") == "5000\n"
     cluster.run("cluster", "start")
