@@ -17,8 +17,9 @@ namespace {
 using google::protobuf::Message;
 using Claim = frames::Origin::Claim;
 
-// While requests queue up for the shards, they wait far longer than this anyway.
-constexpr std::chrono::milliseconds kGatheringUnderOverload(5);
+// While requests queue up for the shards, a loop gathers events for this part of max_queue_time. The pause counts as
+// time of its round, so it must stay far below that limit.
+constexpr int kGatheringsInQueueTime = 10;
 
 // All requests of Terrane are full messages.
 const Message& RequestOf(const frames::Arrival& arrival) {
@@ -155,7 +156,8 @@ const std::string* Guard::RefusalWhenOverloaded() {
     refusal = &encoded_full_;
   } else if (operations_.QueueIsTooLong()) {
     refusal = &encoded_queue_;
-    if (frames::Loop* const loop = frames::Loop::Current()) loop->GatherFor(kGatheringUnderOverload);
+    if (frames::Loop* const loop = frames::Loop::Current())
+      loop->GatherFor(std::chrono::nanoseconds(options_.limits.max_queue_time) / kGatheringsInQueueTime);
   } else if (LoopLagsBehind()) {
     refusal = &encoded_lagging_;
   }
