@@ -71,10 +71,10 @@ class Rules {
     Add<v1::StatusRequest, v1::ListShardsRequest, v1::ListMigrationsRequest, v1::ShowMigrationRequest,
         v1::ListSettingsRequest>(Level::kRead, Kind::kLook);
     Add<v1::InspectGroupRequest>(Level::kAdmin, Kind::kLook);
-    Add<v1::MoveChunkRequest, v1::AbortMigrationRequest, v1::ChangeReplicaRequest, v1::StepDownRequest,
-        v1::ChangeMetadataNodeRequest, v1::FinishUpgradeRequest, v1::SetSettingRequest, v1::GetCatalogRequest,
-        v1::ReadChunksRequest, v1::RestoreCollectionRequest, v1::RestoreUsersRequest, v1::RecoverGroupRequest>(
-        Level::kAdmin, Kind::kCommand);
+    Add<v1::MoveChunkRequest, v1::DecideMigrationRequest, v1::VerifyCollectionRequest, v1::AbortMigrationRequest,
+        v1::ChangeReplicaRequest, v1::StepDownRequest, v1::ChangeMetadataNodeRequest, v1::FinishUpgradeRequest,
+        v1::SetSettingRequest, v1::GetCatalogRequest, v1::ReadChunksRequest, v1::RestoreCollectionRequest,
+        v1::RestoreUsersRequest, v1::RecoverGroupRequest>(Level::kAdmin, Kind::kCommand);
   }
 
   void AddAccess() {

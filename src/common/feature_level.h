@@ -10,10 +10,11 @@
 //            operation that found nothing
 //   level 4  transactions
 //   level 5  users
+//   level 6  the way back and the events of moves, segments that are added in the background, KeepView
 //
 // To add an entry: raise kFeatureLevel once in each version that adds any, and give the entry its level in LevelOf() of
-// shard/entry_level.h or metadata/command_level.h. New meaning is always a new kind of entry. A new field of an old kind
-// would be ignored by older replicas, whose data would then differ. The same holds for requests: an older server ignores
+// shard/entry_level.h or metadata/command_level.h. A new field of an old kind needs that as well, because
+// older replicas would ignore it, and their data would differ. The same holds for requests: an older server ignores
 // new fields. So a field that changes what a request means belongs into a new method, or is sent only to servers whose
 // level is known to be high enough.
 #pragma once
@@ -23,7 +24,7 @@
 
 namespace terrane {
 
-inline constexpr uint32_t kFeatureLevel = 5;
+inline constexpr uint32_t kFeatureLevel = 6;
 // Of programs that do not name a level.
 inline constexpr uint32_t kFirstFeatureLevel = 1;
 // From this level on, all replicas know what find-and-modify and bulk writes add to retry records.
@@ -31,6 +32,7 @@ inline constexpr uint32_t kAnswersLevel = 3;
 inline constexpr uint32_t kTransactionsLevel = 4;
 // Proxies of a smaller level would let clients in without a login.
 inline constexpr uint32_t kUsersLevel = 5;
+inline constexpr uint32_t kWayBackLevel = 6;
 
 // The level that a field of a message stands for; 0 means that the program does not name one.
 inline uint32_t LevelFrom(uint32_t field) {

@@ -123,10 +123,12 @@ void Transition::Drop(uint32_t id) {
       if (stage == Stage::kFencing) RaiseToken(&record);
       record.set_reason("the collection was dropped");
       EnterStage(&record, Stage::kAborting);
+      FollowWayBack(record);
       Tell(record);
-    } else if (stage == Stage::kReversible) {
+    } else if (stage == Stage::kReversible && record.way_back() == 0) {
       EnterStage(&record, Stage::kCleaning);
       FreeChunk(record);
+      FollowWayBack(record);
       Tell(record);
     }
   }

@@ -2,7 +2,9 @@
 // the shards.
 #include <algorithm>
 
+#include "common/feature_level.h"
 #include "metadata/transition.h"
+#include "migration/receipt.h"
 
 namespace terrane::metadata {
 
@@ -31,6 +33,8 @@ void Transition::EnterStage(v1::Migration* record, Stage stage) {
   record->set_stage(migration::ToProto(stage));
   record->set_stage_since_ms(now_ms_);
   if (migration::IsEnded(stage)) record->set_finished_ms(now_ms_);
+  const bool is_new = stage == Stage::kPlanned && state_.feature_level() >= kWayBackLevel;
+  if (is_new || !record->events().empty()) migration::NoteEvent(record, now_ms_);
 }
 
 void Transition::RaiseToken(v1::Migration* record) {
@@ -89,6 +93,15 @@ absl::Status Transition::Apply(const v1::MetadataCommand::StartMigration& comman
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
                   StrCat("chunk ", range.ToString(), " is on ", command.target(), " already"));
   }
+  for (const auto& [id, earlier] : state_.migrations_) {
+    // That shard may still have a fence or an import for these keys.
+    if (!earlier.chunk_freed() || migration::IsEnded(migration::StageOf(earlier)) ||
+        earlier.collection_id() != command.collection_id() || !migration::FromProto(earlier.range()).Overlaps(range) ||
+        command.target() != (earlier.stage() == v1::Migration::ABORTING ? earlier.target() : earlier.source()))
+      continue;
+    return RefuseMigration(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::MIGRATION_CONFLICT, earlier,
+                           StrCat("shard ", command.target(), " has not yet confirmed the end of migration ", id));
+  }
   if (command.max_pause_ms() < 0) {
     return Refuse(absl::StatusCode::kInvalidArgument, v1::ErrorDetail::UNKNOWN, "max_pause_ms is negative");
   }
@@ -108,6 +121,8 @@ absl::Status Transition::Apply(const v1::MetadataCommand::StartMigration& comman
   record.set_max_pause_ms(command.max_pause_ms() == 0 ? kDefaultMaxPauseMs : command.max_pause_ms());
   record.set_created_ms(now_ms_);
   record.set_request_id(request_id_);
+  record.set_reversible_ms(command.reversible_ms());
+  record.set_mirror_ms(command.mirror_ms());
   EnterStage(&record, Stage::kPlanned);
   chunk->set_migration_id(id);
   Tell(record);
@@ -130,6 +145,14 @@ absl::Status Transition::Apply(const v1::MetadataCommand::AdvanceMigration& comm
     return RefuseMigration(absl::StatusCode::kAborted, v1::ErrorDetail::STALE_ATTEMPT, *record,
                            StrCat("migration ", record->id(), " is to be aborted"));
   }
+  // Only its way back ends a window, and that switches only on a wish.
+  const bool in_window = record->way_back() != 0 && (stage == Stage::kReversible || stage == Stage::kRollingBack);
+  const bool unwished =
+      record->reverses() != 0 && command.to() == v1::Migration::FENCING && record->wish() == v1::Migration::NO_WISH;
+  if (!stays && (in_window || unwished || command.to() == v1::Migration::ROLLING_BACK)) {
+    return RefuseMigration(absl::StatusCode::kAborted, v1::ErrorDetail::STALE_ATTEMPT, *record,
+                           StrCat("migration ", record->id(), " waits for the operator"));
+  }
   Change();
   const v1::Migration& update = command.update();
   if (update.pin() != 0) record->set_pin(update.pin());
@@ -140,11 +163,13 @@ absl::Status Transition::Apply(const v1::MetadataCommand::AdvanceMigration& comm
   if (!update.reason().empty()) record->set_reason(update.reason());
   if (!stays) {
     // The reason why the move waited is outdated now. The reason why it was aborted stays.
-    if (update.reason().empty() && stage != Stage::kAborting) record->clear_reason();
+    if (update.reason().empty() && stage != Stage::kAborting && record->way_back() == 0) record->clear_reason();
     EnterStage(record, static_cast<Stage>(command.to()));
   }
   const Stage now = migration::StageOf(*record);
   if (now == Stage::kCleaning || now == Stage::kAborted) FreeChunk(*record);
+  if (now == Stage::kReversible && !stays) OpenWindow(record);
+  FollowWayBack(*record);
   Tell(*record);
   Answer(*record);
   return absl::OkStatus();
@@ -167,8 +192,10 @@ absl::Status Transition::Apply(const v1::MetadataCommand::EndAttempt& command) {
   if (stage == Stage::kFencing) RaiseToken(record);
   record->set_reason(command.why());
   record->clear_fence_deadline_ms();
+  if (record->reverses() != 0) SettleWish(record, command);
   if (!command.abort()) record->set_attempt(record->attempt() + 1);
   EnterStage(record, to);
+  FollowWayBack(*record);
   Tell(*record);
   Answer(*record);
   return absl::OkStatus();
@@ -180,6 +207,10 @@ absl::Status Transition::Apply(const v1::MetadataCommand::CommitMigration& comma
   if (record->abort_requested()) {
     return RefuseMigration(absl::StatusCode::kAborted, v1::ErrorDetail::STALE_ATTEMPT, *record,
                            StrCat("migration ", record->id(), " is to be aborted"));
+  }
+  if (record->reverses() != 0 && record->wish() != v1::Migration::ROLLBACK) {
+    return RefuseMigration(absl::StatusCode::kAborted, v1::ErrorDetail::STALE_ATTEMPT, *record,
+                           StrCat("no rollback of migration ", record->reverses(), " was asked for"));
   }
   if (command.fence() == 0 || command.read_fence() == 0 || command.complete() == 0) {
     return RefuseMigration(
@@ -226,13 +257,34 @@ absl::Status Transition::Apply(const v1::MetadataCommand::RequestAbort& command)
   Answer(*record);
   if (stage == Stage::kAborting || stage == Stage::kAborted || record->abort_requested()) return absl::OkStatus();
   if (!migration::BeforeCommit(stage)) {
-    return RefuseMigration(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN, *record,
-                           StrCat("migration ", command.id(), " is ", migration::NameOf(stage), ": ", record->target(),
-                                  " owns the chunk, so the move can no longer be aborted"));
+    return RefuseMigration(
+        absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN, *record,
+        StrCat("migration ", command.id(), " is ", migration::NameOf(stage), ": ", record->target(),
+               " owns the chunk, so the move can no longer be aborted",
+               stage == Stage::kReversible && record->way_back() != 0 ? ", but it can be rolled back" : ""));
   }
   Change();
   record->set_abort_requested(true);
   record->set_reason(command.why().empty() ? "abort was asked for" : command.why());
+  Tell(*record);
+  Answer(*record);
+  return absl::OkStatus();
+}
+
+absl::Status Transition::Apply(const v1::MetadataCommand::FreeChunk& command) {
+  v1::Migration* record = FindMigration(command.id());
+  if (record == nullptr || record->stage() != command.stage() ||
+      (record->stage() != v1::Migration::COMMITTED && record->stage() != v1::Migration::ABORTING)) {
+    return Refuse(absl::StatusCode::kAborted, v1::ErrorDetail::STALE_ATTEMPT,
+                  StrCat("migration ", command.id(), " does not wait for a shard"));
+  }
+  Answer(*record);
+  if (record->chunk_freed()) return absl::OkStatus();
+  Change();
+  record->set_chunk_freed(true);
+  if (record->reason().empty()) record->set_reason(command.why());
+  FreeChunk(*record);
+  FollowWayBack(*record);
   Tell(*record);
   Answer(*record);
   return absl::OkStatus();

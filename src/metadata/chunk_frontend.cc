@@ -10,6 +10,7 @@
 #include "metadata/shard_reports.h"
 #include "migration/coordinator.h"
 #include "migration/ranges.h"
+#include "migration/receipt.h"
 #include "rpc/status.h"
 
 namespace terrane::metadata {
@@ -208,6 +209,12 @@ absl::StatusOr<v1::MoveChunkResponse> ChunkFrontend::Move(const v1::MoveChunkReq
   if (request.max_pause_ms() > kGreatestPause.count()) {
     return InvalidArgument("max_pause_ms must not be above ", kGreatestPause.count(), " (an hour)");
   }
+  constexpr std::chrono::milliseconds kLongestWindow = std::chrono::days(30);
+  constexpr std::chrono::milliseconds kLongestMirror = std::chrono::days(1);
+  if (request.reversible_ms() < 0 || request.reversible_ms() > kLongestWindow.count())
+    return InvalidArgument("reversible_ms must be from 0 to ", kLongestWindow.count(), " (30 days)");
+  if (request.mirror_ms() < 0 || request.mirror_ms() > kLongestMirror.count())
+    return InvalidArgument("mirror_ms must be from 0 to ", kLongestMirror.count(), " (a day)");
   TERRANE_RETURN_IF_ERROR(node_->Barrier(deadline));
   v1::MoveChunkResponse response;
   if (!request.request_id().empty()) {
@@ -244,6 +251,8 @@ absl::StatusOr<v1::MoveChunkResponse> ChunkFrontend::Register(const v1::Chunk& c
   start->set_expected_token(chunk.token());
   start->set_target(request.target());
   start->set_max_pause_ms(request.max_pause_ms());
+  start->set_reversible_ms(request.reversible_ms());
+  start->set_mirror_ms(request.mirror_ms());
   const ChunkName name = NameOf(chunk);
   {
     std::lock_guard lock(mutex_);
@@ -271,6 +280,7 @@ absl::StatusOr<v1::ListMigrationsResponse> ChunkFrontend::ListMigrations(const v
       if (request.active_only() && migration::IsEnded(migration::StageOf(record))) continue;
       v1::Migration& migration = *response.add_migrations();
       migration = record;
+      migration.clear_events();  // a list of a thousand moves stays small
       const auto* entry = state.FindCollection(CollectionId(record.collection_id()));
       if (entry != nullptr) WriteRangeText(entry->record, &migration);
     }
@@ -297,9 +307,28 @@ absl::StatusOr<v1::ShowMigrationResponse> ChunkFrontend::ShowMigration(const v1:
     return true;
   });
   if (!found) return NoSuchMigration(request.id(), dead_below);
+  for (std::string& rule : migration::BrokenRules(response.migration())) response.add_broken_rules(std::move(rule));
   if (auto progress = coordinator_->Progress(MigrationId(request.id()))) {
     *response.mutable_progress() = *std::move(progress);
   }
+  return response;
+}
+
+absl::StatusOr<v1::DecideMigrationResponse> ChunkFrontend::DecideMigration(const v1::DecideMigrationRequest& request,
+                                                                           MonotonicTime deadline) {
+  using Request = v1::DecideMigrationRequest;
+  if (request.decision() < Request::ROLLBACK || request.decision() > Request::FINISH)
+    return InvalidArgument("decision must be ROLLBACK, REHEARSE or FINISH");
+  TERRANE_RETURN_IF_ERROR(node_->Barrier(deadline));
+  v1::MetadataCommand command;
+  command.set_request_id(request.request_id().empty() ? NewUniqueBytes() : request.request_id());
+  auto* wish = command.mutable_wish_way_back();
+  wish->set_id(request.id());
+  if (request.decision() == Request::ROLLBACK) wish->set_wish(v1::Migration::ROLLBACK);
+  if (request.decision() == Request::REHEARSE) wish->set_wish(v1::Migration::REHEARSAL);
+  TERRANE_ASSIGN_OR_RETURN(const v1::CommandResult result, node_->Commit(std::move(command), deadline));
+  v1::DecideMigrationResponse response;
+  *response.mutable_way_back() = result.migration();
   return response;
 }
 

@@ -44,6 +44,8 @@ class ChunkFrontend {
                                                           MonotonicTime deadline);
   absl::StatusOr<v1::AbortMigrationResponse> AbortMigration(const v1::AbortMigrationRequest& request,
                                                             MonotonicTime deadline);
+  absl::StatusOr<v1::DecideMigrationResponse> DecideMigration(const v1::DecideMigrationRequest& request,
+                                                              MonotonicTime deadline);
 
  private:
   using ChunkName = std::pair<uint32_t, std::string>;  // collection, range.min

@@ -1,6 +1,7 @@
 #include "metadata/cluster_service.h"
 
 #include <atomic>
+#include <mutex>
 
 #include "common/executor.h"
 #include "common/random.h"
@@ -19,6 +20,7 @@
 #include "metadata/settings.h"
 #include "metadata/status_report.h"
 #include "metadata/user_service.h"
+#include "metadata/verify_replicas.h"
 #include "rpc/stream.h"
 #include "rpc/unary.h"
 #include "terrane/v1/cluster.grpc.pb.h"
@@ -157,6 +159,11 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
                                            v1::AbortMigrationResponse* response) override {
     return Chunks(context, request, response, &ChunkFrontend::AbortMigration);
   }
+  grpc::ServerUnaryReactor* DecideMigration(grpc::CallbackServerContext* context,
+                                            const v1::DecideMigrationRequest* request,
+                                            v1::DecideMigrationResponse* response) override {
+    return Chunks(context, request, response, &ChunkFrontend::DecideMigration);
+  }
 
   grpc::ServerUnaryReactor* ListShards(grpc::CallbackServerContext* context, const v1::ListShardsRequest*,
                                        v1::ListShardsResponse* response) override {
@@ -215,6 +222,22 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
         });
   }
 
+  grpc::ServerWriteReactor<v1::CheckEvent>* Verify(grpc::CallbackServerContext* context,
+                                                   const v1::VerifyCollectionRequest* request) override {
+    return rpc::RunStream<v1::CheckEvent>(
+        context, slow_, [this, request = *request](std::shared_ptr<rpc::ServerStream<v1::CheckEvent>> stream) {
+          // Two repairs could take two replicas of one shard at once.
+          std::unique_lock repairing(repair_mutex_, std::defer_lock);
+          if (request.repair() && !repairing.try_lock())
+            return stream->Finish(FailedPrecondition("another verification with --repair is running"));
+          const absl::Status status = VerifyReplicas(
+              node_, pool_, request, stream->call().DeadlineOr(kCheckDeadline),
+              [&] { return cancelled_ || stream->cancelled(); },
+              [&](v1::CheckEvent event) { stream->Write(std::move(event)); });
+          stream->Finish(absl::IsCancelled(status) && cancelled_ ? Unavailable("shutting down") : status);
+        });
+  }
+
   grpc::ServerUnaryReactor* SetSetting(grpc::CallbackServerContext* context, const v1::SetSettingRequest* request,
                                        v1::SetSettingResponse* response) override {
     return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) -> absl::Status {
@@ -254,6 +277,7 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
   rpc::ChannelPool* const pool_;
   ChunkFrontend chunks_;
   ReplicaFrontend replicas_;
+  std::mutex repair_mutex_;
   std::atomic<bool> cancelled_ = false;
   Executor* const executor_;
   Executor* const slow_;

@@ -19,7 +19,6 @@ inline uint32_t LevelOf(const v1::MetadataCommand& command) {
     case Command::kDropCollection:
     case Command::kCollectionGone:
     case Command::kSplitChunk:
-    case Command::kStartMigration:
     case Command::kAdvanceMigration:
     case Command::kEndAttempt:
     case Command::kCommitMigration:
@@ -41,6 +40,13 @@ inline uint32_t LevelOf(const v1::MetadataCommand& command) {
     case Command::kUpdateUser:
     case Command::kDropUser:
       return kUsersLevel;
+    case Command::kStartMigration: {
+      const Command::StartMigration& start = command.start_migration();
+      return start.reversible_ms() != 0 || start.mirror_ms() != 0 ? kWayBackLevel : kFirstFeatureLevel;
+    }
+    case Command::kWishWayBack:
+    case Command::kFreeChunk:
+      return kWayBackLevel;
   }
   return kFirstFeatureLevel;
 }

@@ -5,6 +5,7 @@
 
 #include "common/strings.h"
 #include "migration/ranges.h"
+#include "migration/receipt.h"
 #include "migration/stages.h"
 
 namespace terrane::metadata {
@@ -62,6 +63,7 @@ void CheckCopies(const v1::MetadataState& state, std::vector<std::string>* broke
   }
   std::set<uint32_t> targets;
   for (const auto& record : state.migrations()) {
+    if (record.reverses() != 0) continue;  // it returns to the copy from which the chunk came
     if (!targets.insert(record.target_copy()).second || record.target_copy() >= state.next_copy_id()) {
       broken->push_back(
           StrCat("M3: copy ", record.target_copy(), " of migration ", record.id(), " was issued twice or never"));
@@ -73,8 +75,10 @@ void CheckCopies(const v1::MetadataState& state, std::vector<std::string>* broke
   }
 }
 
-// Whether the chunk of a move in this stage must name the move.
-bool HoldsChunk(Stage stage) {
+// Whether the chunk of a move must name the move.
+bool HoldsChunk(const v1::Migration& record) {
+  if (record.chunk_freed() || record.way_back() != 0) return false;
+  const Stage stage = StageOf(record);
   return migration::BeforeCommit(stage) || stage == Stage::kAborting || stage == Stage::kCommitted ||
          stage == Stage::kReversible || stage == Stage::kRollingBack;
 }
@@ -87,6 +91,8 @@ void CheckMigrations(const v1::MetadataState& state, std::vector<std::string>* b
       broken->push_back(StrCat("M5: migration ", record.id(), " was never issued"));
     if (record.id() < state.dead_below())
       broken->push_back(StrCat("M6: migration ", record.id(), " is below dead_below, but has a record"));
+    for (const std::string& rule : migration::BrokenRules(record))
+      broken->push_back(StrCat("the receipt of migration ", record.id(), ": ", rule));
     if (!migration::IsKnownStage(record.stage()))
       broken->push_back(StrCat("M4: migration ", record.id(), " is in an unknown stage"));
   }
@@ -101,7 +107,7 @@ void CheckMigrations(const v1::MetadataState& state, std::vector<std::string>* b
     const v1::Migration& record = *found->second;
     const Stage stage = StageOf(record);
     const bool source_owns = migration::BeforeCommit(stage) || stage == Stage::kAborting;
-    if (!holding.insert(record.id()).second || !HoldsChunk(stage) || record.collection_id() != chunk.collection_id() ||
+    if (!holding.insert(record.id()).second || !HoldsChunk(record) || record.collection_id() != chunk.collection_id() ||
         !migration::SameRange(record.range(), chunk.range()) ||
         chunk.copy_id() != (source_owns ? record.source_copy() : record.target_copy()) ||
         chunk.shard() != (source_owns ? record.source() : record.target()) ||
@@ -111,7 +117,7 @@ void CheckMigrations(const v1::MetadataState& state, std::vector<std::string>* b
     }
   }
   for (const auto& [id, record] : records) {
-    if (HoldsChunk(StageOf(*record)) && !holding.contains(id)) {
+    if (HoldsChunk(*record) && !holding.contains(id)) {
       broken->push_back(StrCat("M4: the chunk of migration ", id, " does not name it"));
     }
   }

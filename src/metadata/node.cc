@@ -161,6 +161,7 @@ absl::StatusOr<migration::MoveContext> Node::ContextOf(const v1::Migration& reco
     context.collection = entry->record.name();
     context.shard_key = entry->record.shard_key();
     context.epoch = entry->record.epoch();
+    context.may_free_chunk = state.feature_level() >= kWayBackLevel;
     context.schema_revision = entry->record.schema_revision();
     context.indexes.assign(entry->record.indexes().begin(), entry->record.indexes().end());
     return true;

@@ -11,16 +11,17 @@
 namespace terrane::metadata {
 namespace {
 
-constexpr int kMaxMovesPerShard = 64;
-
-absl::Status CheckMovesPerShard(const std::string& value) {
-  int number = 0;
+template <int64_t least, int64_t most>
+absl::Status CheckNumber(const std::string& value) {
+  int64_t number = 0;
   const auto parsed = std::from_chars(value.data(), value.data() + value.size(), number);
-  if (parsed.ec != std::errc() || parsed.ptr != value.data() + value.size() || number < 1 ||
-      number > kMaxMovesPerShard) {
-    return InvalidArgument("must be a number from 1 to ", kMaxMovesPerShard, ", not \"", value, "\"");
-  }
+  if (parsed.ec != std::errc() || parsed.ptr != value.data() + value.size() || number < least || number > most)
+    return InvalidArgument("must be a number from ", least, " to ", most, ", not \"", value, "\"");
   return absl::OkStatus();
+}
+
+absl::Status CheckOnOrOff(const std::string& value) {
+  return value == "on" || value == "off" ? absl::OkStatus() : InvalidArgument("must be on or off, not \"", value, "\"");
 }
 
 absl::Status CheckPause(const std::string& value) {
@@ -41,10 +42,21 @@ struct Setting {
 
 // Sorted by name.
 const std::vector<Setting>& Settings() {
+  constexpr migration::Limits kUsual;
   static const auto* settings = new std::vector<Setting>{
-      {std::string(migration::kMovesPerShardSetting), std::to_string(migration::kDefaultMovesPerShard),
-       StrCat("How many moves may leave or reach one shard at the same time, 1 to ", kMaxMovesPerShard, "."),
-       CheckMovesPerShard},
+      {migration::kGiveUpSetting, StrCat(kUsual.give_up.count()),
+       "After how many seconds without an answer a move gives up a shard, 1 to 86400.", CheckNumber<1, 86'400>},
+      {migration::kGovernorSetting, "on", "Whether moves slow down when they delay requests, on or off.", CheckOnOrOff},
+      {migration::kLeastRateSetting, StrCat(kUsual.least_mb_per_s),
+       "The MB/s that the governor always leaves to the moves of a shard, 1 to 100000.", CheckNumber<1, 100'000>},
+      {migration::kClusterRateSetting, "0", "The MB/s that all moves together may copy, up to 100000. 0: no limit.",
+       CheckNumber<0, 100'000>},
+      {migration::kShardRateSetting, "0", "The MB/s that may leave or reach one shard, up to 100000. 0: no limit.",
+       CheckNumber<0, 100'000>},
+      {migration::kMovesInClusterSetting, StrCat(kUsual.moves_in_cluster),
+       "How many moves may run at the same time, 1 to 1000.", CheckNumber<1, 1000>},
+      {std::string(migration::kMovesPerShardSetting), StrCat(kUsual.moves_per_shard),
+       "How many moves may leave or reach one shard at the same time, 1 to 64.", CheckNumber<1, 64>},
       {"restore.unfinished", "", "The backup that terrane restore has begun to bring in.",
        [](const std::string&) { return absl::OkStatus(); }, /*hidden=*/true},
       {std::string(migration::kPauseAtSetting), "", "For tests: the stage in which moves wait.", CheckPause,

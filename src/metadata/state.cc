@@ -61,6 +61,10 @@ absl::Status Transition::Run(const v1::MetadataCommand& command) {
       return Apply(command.commit_migration());
     case v1::MetadataCommand::kRequestAbort:
       return Apply(command.request_abort());
+    case v1::MetadataCommand::kWishWayBack:
+      return Apply(command.wish_way_back());
+    case v1::MetadataCommand::kFreeChunk:
+      return Apply(command.free_chunk());
     case v1::MetadataCommand::kForgetMigrations:
       return Apply(command.forget_migrations());
     case v1::MetadataCommand::kSetSetting:

@@ -151,7 +151,11 @@ void CheckMoves(Node& node, v1::StatusResponse* response) {
   for (const auto& record : response->active_migrations()) {
     const Stage stage = migration::StageOf(record);
     const int64_t since = now_ms - record.stage_since_ms();
-    if (stage == Stage::kPlanned || stage == Stage::kCopying || since < kSlowStageMs) continue;
+    const bool in_window = stage == Stage::kReversible || migration::WaitsForWish(record);
+    if (stage == Stage::kPlanned || stage == Stage::kCopying || in_window || since < kSlowStageMs + record.mirror_ms())
+      continue;
+    // A way back has waited in its stage before the wish came. The reversible move counts from the wish.
+    if (record.reverses() != 0 && stage == Stage::kVerifying) continue;
     response->add_problems(StrCat("migration ", record.id(), " has been in ", migration::NameOf(stage), " for ",
                                   since / 1000, " s", record.reason().empty() ? "" : ": ", record.reason(),
                                   " (terrane move show ", record.id(), ")"));

@@ -55,6 +55,15 @@ class Transition {
   absl::Status Apply(const v1::MetadataCommand::CommitMigration& command);
   absl::Status Apply(const v1::MetadataCommand::RequestAbort& command);
   absl::Status Apply(const v1::MetadataCommand::ForgetMigrations& command);
+  absl::Status Apply(const v1::MetadataCommand::FreeChunk& command);
+  // apply_way_back.cc
+  absl::Status Apply(const v1::MetadataCommand::WishWayBack& command);
+  // For a move that has just entered REVERSIBLE: hands its chunk to a new way back, if one is wanted and possible.
+  void OpenWindow(v1::Migration* record);
+  // Call it after each change of a move. If that is a way back, gives the reversible move the stage that fits.
+  void FollowWayBack(const v1::Migration& back);
+  // For a way back whose attempt has ended: forgets the wish if it is fulfilled, or has failed too often.
+  void SettleWish(v1::Migration* back, const v1::MetadataCommand::EndAttempt& command);
 
   // Call it when the command takes effect. Returns the new revision.
   uint64_t Change();

@@ -5,9 +5,8 @@
 // move that they concern. Nothing but the records survives a change of leader: the next coordinator continues from them
 // (trap T43). What this one has sent by then is refused where it arrives, because stage or attempt no longer match.
 //
-// Settings (docs/configuration.md):
-//   migration.moves_per_shard   how many moves may run at once from or to one shard; default 4
-//   test.pause_at               for tests: stops a move. The value is a stage, whose deadline still holds, or:
+// limits.h has the settings for operators. One more is for tests:
+//   test.pause_at               stops a move. The value is a stage, whose deadline still holds, or:
 //                                 "fencing.complete"     after F
 //                                 "fencing.read_fence"   after F and K
 //                                 "fencing.commit"       after F, K and G, before the commit
@@ -20,14 +19,13 @@
 
 #include "common/clock.h"
 #include "common/ids.h"
+#include "migration/limits.h"
 #include "migration/metadata_gateway.h"
 #include "migration/shard_gateway.h"
 #include "terrane/v1/cluster.pb.h"
 
 namespace terrane::migration {
 
-inline constexpr std::string_view kMovesPerShardSetting = "migration.moves_per_shard";
-inline constexpr int kDefaultMovesPerShard = 4;
 inline constexpr std::string_view kPauseAtSetting = "test.pause_at";
 
 class CoordinatorLoop;

@@ -1,7 +1,6 @@
 #include "migration/coordinator_loop.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "common/logging.h"
 #include "common/status.h"
@@ -66,12 +65,7 @@ std::optional<v1::MigrationProgress> CoordinatorLoop::Progress(MigrationId id) c
 
 void CoordinatorLoop::Reload() {
   pause_at_ = metadata_->Setting(std::string(kPauseAtSetting));
-  const std::string limit = metadata_->Setting(std::string(kMovesPerShardSetting));
-  moves_per_shard_ = kDefaultMovesPerShard;
-  int value = 0;
-  if (std::from_chars(limit.data(), limit.data() + limit.size(), value).ec == std::errc() && value > 0) {
-    moves_per_shard_ = value;
-  }
+  limits_ = ReadLimits([this](const std::string& name) { return metadata_->Setting(name); });
 }
 
 void CoordinatorLoop::LookAtAll() {
@@ -141,26 +135,33 @@ void CoordinatorLoop::Observe(MoveTask* task) {
   seen.metadata_commit_at = last_commit_at_;
   if (auto context = metadata_->ContextOf(task->record); context.ok()) seen.context = *std::move(context);
   seen.admitted = true;
-  if (StageOf(task->record) == Stage::kPlanned) Admit(task);
+  // A way back copies nothing.
+  if (StageOf(task->record) == Stage::kPlanned && task->record.reverses() == 0) Admit(task);
+  seen.give_up = limits_.give_up;
+  MoveCounts copying;
+  if (StageOf(task->record) == Stage::kCopying && limits_.shard_mb_per_s + limits_.cluster_mb_per_s > 0) {
+    for (const auto& [id, other] : tasks_) {
+      if (StageOf(other.record) == Stage::kCopying) copying.Add(other.record);
+    }
+  }
+  seen.pace = PaceOf(limits_, task->record, copying);
 }
 
 void CoordinatorLoop::Admit(MoveTask* task) {
-  for (const std::string& shard : {task->record.source(), task->record.target()}) {
-    int under_way = 0;
-    for (const auto& [id, other] : tasks_) {
-      // A move counts as well if the command that takes it out of `planned` was sent.
-      const Stage stage = StageOf(other.record);
-      const bool leaves = stage == Stage::kPlanned && other.seen.proposing && &other != task;
-      const bool counts = IsUnderWay(stage) || leaves;
-      if (counts && (other.record.source() == shard || other.record.target() == shard)) ++under_way;
+  MoveCounts under_way;
+  MoveCounts earlier;
+  for (const auto& [id, other] : tasks_) {
+    if (&other == task || other.record.reverses() != 0) continue;
+    const Stage stage = StageOf(other.record);
+    // A move counts as well if the command that takes it out of `planned` was sent.
+    if (IsUnderWay(stage) || (stage == Stage::kPlanned && other.seen.proposing)) {
+      under_way.Add(other.record);
+    } else if (stage == Stage::kPlanned && id < task->record.id()) {
+      earlier.Add(other.record);
     }
-    if (under_way < moves_per_shard_) continue;
-    task->seen.admitted = false;
-    task->seen.admission =
-        StrCat("waits for its turn: ", under_way, " moves are under way on ", shard, ", the limit is ",
-               moves_per_shard_, " (terrane settings set ", kMovesPerShardSetting, ")");
-    return;
   }
+  task->seen.admission = WhyNotAdmitted(limits_, task->record, under_way, earlier);
+  task->seen.admitted = task->seen.admission.empty();
 }
 
 void CoordinatorLoop::Perform(uint64_t id, MoveTask* task, Plan plan) {

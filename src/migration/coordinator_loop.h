@@ -81,7 +81,7 @@ class CoordinatorLoop : public std::enable_shared_from_this<CoordinatorLoop> {
   std::optional<Milliseconds> last_commit_;
   MonotonicTime last_commit_at_{0};
   std::string pause_at_;
-  int moves_per_shard_ = kDefaultMovesPerShard;
+  Limits limits_;
 
   mutable std::mutex progress_mutex_;
   std::map<uint64_t, v1::MigrationProgress> progress_;

@@ -1,5 +1,7 @@
 #include "migration/move_task.h"
 
+#include <algorithm>
+
 namespace terrane::migration {
 namespace {
 
@@ -27,6 +29,28 @@ Milliseconds* TimedShard(Observations* seen, StepKind kind) {
   return nullptr;
 }
 
+bool GoesToSource(StepKind kind) {
+  return kind == StepKind::kPin || kind == StepKind::kFence || kind == StepKind::kFenceReads ||
+         kind == StepKind::kRelease || kind == StepKind::kEndAttemptSource || kind == StepKind::kDropSource;
+}
+
+void NoteSilence(bool silent, MonotonicTime now, std::optional<MonotonicTime>* since) {
+  if (!silent) return since->reset();
+  if (!*since) *since = now;
+}
+
+// At the present pace. Hashing is taken to be twice as fast as copying. 0: unknown.
+double SecondsLeft(const v1::Migration& record, const Observations& seen) {
+  if (!seen.import) return 0;
+  const auto total = static_cast<double>(std::max(seen.import->bytes_total(), seen.import->bytes()));
+  if (StageOf(record) == Stage::kCopying && seen.import->recent_mb_per_s() > 0)
+    return (1.5 * total - static_cast<double>(seen.import->bytes())) / 1e6 / seen.import->recent_mb_per_s();
+  if (StageOf(record) != Stage::kVerifying || !seen.verify || seen.verify->done() || seen.verify->bytes() == 0)
+    return 0;
+  const double lasted = std::chrono::duration<double>(seen.now - seen.stage_seen).count();
+  return lasted * std::max(0.0, total / static_cast<double>(seen.verify->bytes()) - 1);
+}
+
 }  // namespace
 
 bool MoveTask::Update(const v1::Migration& now_committed, uint64_t next_generation, MonotonicTime now) {
@@ -48,6 +72,8 @@ bool MoveTask::Update(const v1::Migration& now_committed, uint64_t next_generati
   if (new_attempt) {
     seen.fence_sent.reset();
     seen.read_fence_sent.reset();
+    seen.fence_answered.reset();
+    seen.switch_answered.reset();
   }
   if (StageOf(record) == Stage::kCommitted && !seen.commit_seen) seen.commit_seen = now;
   return true;
@@ -65,6 +91,8 @@ void MoveTask::Answered(StepKind kind, MonotonicTime sent, MonotonicTime now, ab
   StepState& state = seen.step(kind);
   state.in_flight = false;
   state.last_end = now;
+  NoteSilence(!answer.ok() && !IsRefusal(answer.status().code()), now,
+              GoesToSource(kind) ? &seen.source_silent : &seen.target_silent);
   if (!answer.ok()) {
     ++state.failures;
     state.refusals = IsRefusal(answer.status().code()) ? state.refusals + 1 : 0;
@@ -76,7 +104,11 @@ void MoveTask::Answered(StepKind kind, MonotonicTime sent, MonotonicTime now, ab
   if (auto* import = std::get_if<v1::ImportStatus>(&*answer)) {
     seen.import = std::move(*import);
     seen.import_at = now;
-    if (!IsRefusal(static_cast<absl::StatusCode>(seen.import->error_code()))) {
+    const auto code = static_cast<absl::StatusCode>(seen.import->error_code());
+    NoteSilence(code == absl::StatusCode::kUnavailable || code == absl::StatusCode::kDeadlineExceeded, now,
+                &seen.source_silent);
+    if (seen.import->has_mirror() && !seen.mirror_began) seen.mirror_began = now;
+    if (!IsRefusal(code)) {
       seen.import_refused.reset();
     } else if (!seen.import_refused) {
       seen.import_refused = now;
@@ -90,6 +122,8 @@ void MoveTask::Answered(StepKind kind, MonotonicTime sent, MonotonicTime now, ab
   } else {
     state.answer = std::get<v1::StepResponse>(std::move(*answer));
     if (Milliseconds* timed = TimedShard(&seen, kind)) *timed = now - sent;
+    if (kind == StepKind::kFence) seen.fence_answered = now;
+    if (kind == StepKind::kComplete || kind == StepKind::kFenceReads) seen.switch_answered = now;
   }
 }
 
@@ -101,8 +135,11 @@ v1::MigrationProgress MoveTask::Progress() const {
     progress.set_documents_copied(seen.import->documents());
     progress.set_source_applied(seen.import->source_applied());
     progress.set_cursor(seen.import->cursor());
-    progress.set_mb_per_s(seen.import->mb_per_s());
+    progress.set_mb_per_s(seen.import->recent_mb_per_s() > 0 ? seen.import->recent_mb_per_s()
+                                                             : seen.import->mb_per_s());
+    if (seen.import->has_mirror()) *progress.mutable_mirror() = seen.import->mirror();
   }
+  progress.set_seconds_left(SecondsLeft(record, seen));
   if (seen.verify) progress.set_verified_bytes(seen.verify->bytes());
   const bool copying = StageOf(record) == Stage::kCopying && seen.import && !seen.import->pace().empty() &&
                        seen.import->error().empty();  // after an error the copy has no speed

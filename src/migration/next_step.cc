@@ -47,7 +47,7 @@ void Dispatch(StageContext& context) {
       return PlanCleaning(context);
     case Stage::kAborting:
       return PlanAborting(context);
-    case Stage::kRollingBack:  // no command leads to this stage yet
+    case Stage::kRollingBack:  // the way back does the work
     case Stage::kDone:
     case Stage::kAborted:
     case Stage::kRolledBack:
@@ -64,6 +64,20 @@ bool DeadlinePassed(StageContext& context) {
   if (left_ms <= 0 || seen.now >= own_end) return true;
   context.WakeAt(std::min<MonotonicTime>(own_end, seen.now + milliseconds(left_ms)));
   return false;
+}
+
+// Empty: the move continues.
+std::string WhyGiveUp(StageContext& context) {
+  const v1::Migration& record = context.record;
+  const Observations& seen = context.seen;
+  // While the owner is away, the standby may be the only copy that is left. So only an operator ends it then.
+  if (WaitsForWish(record) && seen.wall.count() >= record.reversible_until_ms() && !seen.source_silent)
+    return "the window has closed";
+  if (context.IsGone(seen.target_silent)) return context.SilenceOf(record.target());
+  if (record.reverses() != 0 || !context.IsGone(seen.source_silent)) return "";
+  return seen.import && !seen.import->error().empty()
+             ? StrCat("the target has had no data for too long (", kGiveUpSetting, "): ", seen.import->error())
+             : context.SilenceOf(record.source());
 }
 
 }  // namespace
@@ -138,8 +152,13 @@ Plan NextStep(const v1::Migration& record, const Observations& seen) {
       if (!seen.step(kind).error.ok()) StrAppend(&why, ", last error ", FromAbsl(seen.step(kind).error.message()));
       break;
     }
-    context.EndAttempt(/*abort=*/record.attempt() >= kMaxAttempts, why);
+    context.EndAttempt(/*abort=*/record.reverses() == 0 && record.attempt() >= kMaxAttempts, why);
     context.Wait("the attempt is over");
+    return plan;
+  }
+  if (const std::string why = BeforeCommit(stage) ? WhyGiveUp(context) : ""; !why.empty()) {
+    context.EndAttempt(/*abort=*/true, why);
+    context.Wait("is being aborted");
     return plan;
   }
   if (PausedHere(record, seen)) {
@@ -228,6 +247,15 @@ bool StageContext::RefusedForGood(StepKind kind, std::string* why) const {
   return true;
 }
 
+bool StageContext::IsGone(const std::optional<MonotonicTime>& silent_since) const {
+  return silent_since && seen.now - *silent_since >= seen.give_up;
+}
+
+std::string StageContext::SilenceOf(const std::string& shard) const {
+  return StrCat("shard ", shard, " has not answered for ", seen.give_up / std::chrono::seconds(1), " s (",
+                kGiveUpSetting, ")");
+}
+
 void StageContext::WakeAt(MonotonicTime when) {
   if (!plan->wake_at || when < *plan->wake_at) plan->wake_at = when;
 }
@@ -248,6 +276,9 @@ v1::ImportStep StageContext::ImportRequest() const {
   *step.mutable_move() = Ref();
   step.set_copy_id(record.target_copy());
   for (const std::string& endpoint : seen.context.source_endpoints) step.add_source_endpoints(endpoint);
+  *step.mutable_pace() = seen.pace;
+  // Until then the verification may still find a difference, and repair it.
+  step.set_standby(WaitsForWish(record) && seen.verify && seen.verify->equal());
   return step;
 }
 
@@ -258,6 +289,8 @@ v1::PinStep StageContext::PinRequest() const {
   entry->set_collection_id(record.collection_id());
   *entry->mutable_range() = record.range();
   entry->set_copy_id(record.source_copy());
+  if (record.reverses() != 0)
+    entry->set_keep_from(std::max(record.pin(), seen.import ? seen.import->stored_cursor() : 0));
   return step;
 }
 
@@ -275,6 +308,7 @@ v1::PrepareStep StageContext::PrepareRequest(uint64_t pin) const {
   entry->set_collection(seen.context.collection);
   entry->set_shard_key(seen.context.shard_key);
   entry->set_pin(pin);
+  entry->set_standby(record.reverses() != 0);
   return step;
 }
 

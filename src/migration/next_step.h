@@ -11,7 +11,7 @@
 //   I6  A shard is told that an attempt has ended, which opens its fence, only when the record says so. An
 //       unknown outcome of the commit does not say so (trap T07), nor does a timer (trap T08): the target might
 //       still win.
-//   I7  Before the commit, everything can be undone without an operator. After it, nothing is undone.
+//   I7  Before the commit, everything can be undone without an operator. After it, only another move undoes it.
 #pragma once
 
 #include <array>
@@ -21,6 +21,7 @@
 
 #include "absl/status/status.h"
 #include "common/clock.h"
+#include "migration/limits.h"
 #include "migration/pause.h"
 #include "migration/stages.h"
 #include "migration/steps.h"
@@ -52,6 +53,7 @@ struct MoveContext {
   uint64_t schema_revision = 0;
   std::vector<v1::Index> indexes;
   std::vector<std::string> source_endpoints;  // the leader first, if it is known
+  bool may_free_chunk = false;                // the cluster's feature level knows that command
 };
 
 struct Observations {
@@ -83,7 +85,15 @@ struct Observations {
   std::optional<MonotonicTime> commit_seen;
   // This coordinator saw the current attempt enter FENCING, so no fence was sent before fence_sent.
   bool began_switch = false;
+  std::optional<MonotonicTime> fence_answered;   // in the current attempt
+  std::optional<MonotonicTime> switch_answered;  // the later one of K and G, in the current attempt
+  // Since when the shard has not answered the coordinator or, if it is the source, the target.
+  std::optional<MonotonicTime> source_silent;
+  std::optional<MonotonicTime> target_silent;
+  std::optional<MonotonicTime> mirror_began;
 
+  v1::MovePace pace;
+  MonotonicTime give_up = Limits().give_up;
   bool admitted = true;   // PLANNED: the move may begin
   std::string admission;  // why it may not, for people
   std::string pause_at;   // the setting test.pause_at; for tests only

@@ -13,7 +13,7 @@ constexpr milliseconds kStepTimeout(5000);
 // Pause before the second attempt; twice as long before the third.
 constexpr milliseconds kAttemptPause(250);
 // A target that lacks at most this many entries can be verified.
-constexpr int64_t kCloseEntries = 2000;
+constexpr int64_t kCloseEntries = 200;
 
 }  // namespace
 
@@ -82,8 +82,8 @@ void PlanCatchingUp(StageContext& context) {
   context.Poll(StepKind::kImport, record.target(), context.ImportRequest(),
                context.PollInterval(milliseconds(2), milliseconds(100)));
   if (!told) return;
-  if (record.attempt() > 1) {
-    MonotonicTime pause = kAttemptPause * (1 << (record.attempt() - 2));
+  if (TriesOf(record) > 1) {
+    MonotonicTime pause = kAttemptPause * (1 << (TriesOf(record) - 2));
     if (seen.now < seen.stage_seen + pause) {
       context.Wait(StrCat("attempt ", record.attempt(), " begins after a pause"));
       return context.WakeAt(seen.stage_seen + pause);
@@ -92,9 +92,11 @@ void PlanCatchingUp(StageContext& context) {
   // Use only reports of this stage, because the target may have fallen behind since.
   if (!seen.import || seen.import_at < seen.stage_seen || !seen.import->copied()) return;
   if (!context.LagIsMeasured()) return context.WaitForLag();
+  // The verification applies the rest without any pause, which requests would feel. So more is accepted only with time.
+  const Milliseconds accepted =
+      std::min<Milliseconds>(milliseconds(record.max_pause_ms()) / 2.0, (seen.now - seen.stage_seen) / 50);
   const bool close = seen.import->lag_entries() <= kCloseEntries ||
-                     PredictDrain(seen.import->lag_entries(), seen.import->apply_entries_per_s()).count() <=
-                         static_cast<double>(record.max_pause_ms()) / 2;
+                     PredictDrain(seen.import->lag_entries(), seen.import->apply_entries_per_s()) <= accepted;
   if (!close) {
     return context.Wait(StrCat("the target lacks ", seen.import->lag_entries(),
                                " entries of the source's oplog and applies ",

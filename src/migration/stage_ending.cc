@@ -1,5 +1,7 @@
 // COMMITTED to DONE, and ABORTING to ABORTED. The outcome is in the record. Both shards are told until they confirm it,
 // however long that takes. Nothing is given up or undone here.
+#include <algorithm>
+
 #include "common/strings.h"
 #include "migration/stage_steps.h"
 
@@ -37,6 +39,9 @@ void SetPauses(const StageContext& context, v1::MigrationFigures* figures) {
   if (seen.began_switch && seen.fence_sent && seen.read_fence_sent) {
     figures->set_write_pause_ms(writes);
     figures->set_read_pause_ms(reads);
+    figures->set_fence_ms(MsBetween(seen.fence_sent, seen.fence_answered));
+    figures->set_complete_ms(MsBetween(seen.fence_answered, seen.switch_answered));
+    figures->set_commit_ms(std::max(0.0, MsBetween(seen.switch_answered, seen.commit_seen)));
     return;
   }
   figures->set_pauses_are_bounds(true);
@@ -49,6 +54,17 @@ void SetPauses(const StageContext& context, v1::MigrationFigures* figures) {
   if (bound <= 0 || bound < writes) return;
   figures->set_write_pause_ms(bound);
   figures->set_read_pause_ms(bound);
+}
+
+// The owner has confirmed the outcome. The other shard is still told, but the chunk need not wait for it forever.
+void FreeChunkIfGone(StageContext& context, const std::optional<MonotonicTime>& silent_since,
+                     const std::string& shard) {
+  if (context.record.chunk_freed() || !context.seen.context.may_free_chunk || !context.IsGone(silent_since)) return;
+  v1::MetadataCommand command;
+  command.mutable_free_chunk()->set_id(context.record.id());
+  command.mutable_free_chunk()->set_stage(context.record.stage());
+  command.mutable_free_chunk()->set_why(context.SilenceOf(shard));
+  context.Propose(std::move(command));
 }
 
 }  // namespace
@@ -76,6 +92,7 @@ void PlanCommitted(StageContext& context) {
   to->set_shard(record.target());
   entry->set_complete(record.complete());
   const auto* released = context.Once(StepKind::kRelease, record.source(), std::move(release), kEndingTimeout);
+  if (owned != nullptr && released == nullptr) FreeChunkIfGone(context, context.seen.source_silent, record.source());
   if (owned == nullptr || released == nullptr) return;
 
   v1::Migration update;
@@ -86,8 +103,8 @@ void PlanCommitted(StageContext& context) {
 }
 
 void PlanReversible(StageContext& context) {
-  // The stage lasts 0 s, so there is nothing to wait for.
-  context.Advance(Stage::kCleaning);
+  // Otherwise the metadata service ends this stage when the way back ends.
+  if (context.record.way_back() == 0) context.Advance(Stage::kCleaning);
 }
 
 void PlanCleaning(StageContext& context) {
@@ -107,6 +124,7 @@ void PlanAborting(StageContext& context) {
   const auto* target =
       context.Once(StepKind::kEndAttemptTarget, record.target(),
                    context.EndAttemptRequest(record.attempt(), /*abort=*/true, /*source=*/false), kEndingTimeout);
+  if (source != nullptr) FreeChunkIfGone(context, context.seen.target_silent, record.target());
   if (source == nullptr || target == nullptr) return;
   const auto* dropped =
       context.Once(StepKind::kDropTarget, record.target(), DropRequest(context, record.target_copy()), kEndingTimeout);

@@ -46,6 +46,22 @@ v1::MetadataCommand MakeCommit(const StageContext& context, const v1::StepRespon
   return command;
 }
 
+v1::MetadataCommand EndRehearsal(const StageContext& context, const v1::StepResponse& complete) {
+  const Observations& seen = context.seen;
+  v1::MetadataCommand command;
+  auto* end = command.mutable_end_attempt();
+  end->set_id(context.record.id());
+  end->set_attempt(context.record.attempt());
+  end->set_why("it was a rehearsal");
+  v1::Rehearsal* rehearsal = end->mutable_rehearsal();
+  rehearsal->set_attempt(context.record.attempt());
+  *rehearsal->mutable_digest() = complete.digest();
+  if (seen.began_switch && seen.fence_sent && seen.switch_answered)
+    rehearsal->set_write_pause_ms(
+        (Milliseconds(*seen.switch_answered - *seen.fence_sent) + context.Costs().metadata_commit).count());
+  return command;
+}
+
 }  // namespace
 
 void PlanFencing(StageContext& context) {
@@ -66,7 +82,7 @@ void PlanFencing(StageContext& context) {
   }
   // The commit was refused, so its outcome is known: the collection was changed or dropped.
   if (seen.propose_error.code() == absl::StatusCode::kFailedPrecondition) {
-    return context.EndAttempt(/*abort=*/true,
+    return context.EndAttempt(/*abort=*/record.reverses() == 0,
                               StrCat("the switch was refused: ", FromAbsl(seen.propose_error.message())));
   }
 
@@ -106,6 +122,7 @@ void PlanFencing(StageContext& context) {
   }
   if (k == nullptr || g == nullptr) return;
   if (seen.pause_at == "fencing.commit") return context.Wait("setting test.pause_at holds the commit");
+  if (record.wish() == v1::Migration::REHEARSAL) return context.Propose(EndRehearsal(context, *k));
   context.Wait("the metadata service commits");
   context.Propose(MakeCommit(context, *f, *g, *k));
 }

@@ -34,6 +34,10 @@ class StageContext {
   // Whether a step was refused often enough to give up the move; sets `why`. Being unavailable is not a refusal.
   bool RefusedForGood(StepKind kind, std::string* why) const;
 
+  bool IsGone(const std::optional<MonotonicTime>& silent_since) const;
+  // Says that the shard is gone, for people.
+  std::string SilenceOf(const std::string& shard) const;
+
   void WakeAt(MonotonicTime when);
   void Wait(std::string why) { plan->waiting = std::move(why); }
   // How often to ask about something that runs since the stage began: often at first, then less.

@@ -1,4 +1,5 @@
 // VERIFYING. Both shards compare what is on their disks. Then the move waits until the switch fits into its budget.
+#include <algorithm>
 #include <cmath>
 
 #include "common/strings.h"
@@ -17,6 +18,9 @@ constexpr MonotonicTime kFreshImport = milliseconds(100);
 constexpr MonotonicTime kFreshCommit = std::chrono::seconds(5);
 // Time between commits that only measure how long a commit takes and publish why the move waits.
 constexpr MonotonicTime kMeasureInterval = milliseconds(500);
+// For a way back that waits for a wish: between two questions to the standby, and between two moves of the pin.
+constexpr milliseconds kStandbyInterval(1000);
+constexpr MonotonicTime kPinInterval = std::chrono::seconds(10);
 
 std::string ToMs(Milliseconds time) {
   return StrCat(static_cast<int64_t>(std::ceil(time.count())), " ms");
@@ -28,6 +32,8 @@ v1::MigrationFigures VerifiedFigures(const StageContext& context) {
   figures.set_verified_documents(verify.documents());
   figures.set_repaired_ranges(verify.repaired_size());
   *figures.mutable_damaged() = verify.repaired();
+  if (context.seen.import && context.seen.import->has_mirror())
+    *figures.mutable_mirror() = context.seen.import->mirror();
   return figures;
 }
 
@@ -53,15 +59,31 @@ void MeasureSteps(StageContext& context) {
   context.Poll(StepKind::kPrepare, record.target(), context.PrepareRequest(record.pin()), kMeasureInterval);
 }
 
+// Says which index works on the source and has failed on the target. Empty: none.
+std::string LostIndex(const MoveContext& collection, const v1::IndexesStatus& target) {
+  for (const v1::CopyIndex& built : target.indexes()) {
+    const auto wanted = std::ranges::find(collection.indexes, built.definition().id(), &v1::Index::id);
+    if (built.state() == v1::CopyIndex::FAILED && wanted != collection.indexes.end() &&
+        wanted->state() == v1::Index::READY)
+      return StrCat("the target cannot build the index ", wanted->name(), ": ", built.problem());
+  }
+  return "";
+}
+
 // Whether the target's copy has the indexes that the collection has now. Gives them to it, and waits until they are built.
 // The commit compares the revision, so no index that was created meanwhile can be missing after the switch.
 bool HasIndexes(StageContext& context) {
   const v1::Migration& record = context.record;
   const MoveContext& collection = context.seen.context;
   const bool changed = record.schema_revision() != collection.schema_revision;
-  if (!changed && collection.indexes.empty()) return true;
+  // A standby may have an index that was dropped while it was the source.
+  if (!changed && collection.indexes.empty() && record.reverses() == 0) return true;
   const auto& told = context.seen.indexes;
   if (told && told->settled() && told->schema_revision() >= collection.schema_revision) {
+    if (const std::string problem = LostIndex(collection, *told); !problem.empty()) {
+      context.EndAttempt(/*abort=*/true, problem);
+      return false;
+    }
     if (!changed) return true;
     v1::Migration update;
     update.set_schema_revision(collection.schema_revision);
@@ -80,6 +102,34 @@ bool HasIndexes(StageContext& context) {
                                                       " of ", told->documents(), " documents")
                                              : "the target builds the indexes");
   return false;
+}
+
+bool MirrorTimeIsOver(const StageContext& context) {
+  const Observations& seen = context.seen;
+  return seen.mirror_began && seen.now - *seen.mirror_began >= milliseconds(context.record.mirror_ms());
+}
+
+// Whether the target has repeated the source's reads for as long as the move asks.
+bool HasMirrored(StageContext& context) {
+  const Observations& seen = context.seen;
+  if (context.record.mirror_ms() == 0) return true;
+  const v1::MirrorFigures mirror = seen.import ? seen.import->mirror() : v1::MirrorFigures();
+  if (mirror.differences() > 0) {
+    context.EndAttempt(/*abort=*/true, StrCat(mirror.differences(), " of ", mirror.reads(),
+                                              " mirrored reads had another answer on the target"));
+    return false;
+  }
+  if (MirrorTimeIsOver(context)) return true;
+  context.Wait(StrCat("the target repeats the reads of applications; ", mirror.reads(), " so far had equal answers"));
+  return false;
+}
+
+void WaitForWish(StageContext& context) {
+  const auto& import = context.seen.import;
+  const std::string& remark = context.seen.verify->error();
+  context.Wait(import && !import->error().empty()
+                   ? StrCat("the old copy lags behind: ", import->error())
+                   : StrCat("the old copy is verified and follows the new owner", remark.empty() ? "" : "; ", remark));
 }
 
 void PlanSwitch(StageContext& context) {
@@ -127,10 +177,16 @@ void PlanVerifying(StageContext& context) {
   const bool has_indexes = HasIndexes(context);
   if (has_indexes) context.Wait("both sides hash what is on their disks");
   // This request also makes a new leader of the target continue to apply the oplog.
-  context.Poll(StepKind::kImport, record.target(), context.ImportRequest(),
-               context.PollInterval(milliseconds(5), milliseconds(100)));
+  const bool waits = WaitsForWish(record);
+  v1::ImportStep import = context.ImportRequest();
+  import.set_mirror(record.mirror_ms() > 0 && has_indexes && seen.verify && seen.verify->equal() &&
+                    !MirrorTimeIsOver(context));
+  context.Poll(StepKind::kImport, record.target(), std::move(import),
+               context.PollInterval(milliseconds(5), waits ? kStandbyInterval : milliseconds(100)));
+  if (waits) context.Poll(StepKind::kPin, record.source(), context.PinRequest(), kPinInterval);
   if (seen.verify && seen.verify->done()) {
-    if (seen.verify->equal()) return has_indexes ? PlanSwitch(context) : void();
+    if (seen.verify->equal() && waits) return has_indexes ? WaitForWish(context) : void();
+    if (seen.verify->equal()) return has_indexes && HasMirrored(context) ? PlanSwitch(context) : void();
     if (seen.verify_restarts >= kVerifyRestarts) {
       return context.EndAttempt(/*abort=*/true, StrCat("source and target differ, even after ",
                                                        seen.verify->repaired_size(), " ranges were copied again",

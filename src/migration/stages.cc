@@ -25,7 +25,7 @@ Edge EdgeBetween(Stage from, Stage to) {
     case Stage::kCleaning:
       return to == Stage::kDone ? Edge::kAdvance : Edge::kNone;
     case Stage::kRollingBack:
-      return to == Stage::kRolledBack ? Edge::kAdvance : Edge::kNone;
+      return to == Stage::kRolledBack || to == Stage::kReversible ? Edge::kAdvance : Edge::kNone;
     case Stage::kAborting:
       return to == Stage::kAborted ? Edge::kAdvance : Edge::kNone;
     case Stage::kDone:
@@ -42,6 +42,14 @@ bool IsEnded(Stage stage) {
 
 bool BeforeCommit(Stage stage) {
   return static_cast<int>(stage) <= static_cast<int>(Stage::kFencing);
+}
+
+bool WaitsForWish(const v1::Migration& record) {
+  return record.reverses() != 0 && record.wish() == v1::Migration::NO_WISH && BeforeCommit(StageOf(record));
+}
+
+uint32_t TriesOf(const v1::Migration& record) {
+  return record.reverses() == 0 ? record.attempt() : record.attempt() + 1 - record.first_attempt();
 }
 
 std::string_view NameOf(Stage stage) {

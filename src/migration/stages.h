@@ -4,7 +4,7 @@
 //                                           ^                         |
 //                                           +--- end of an attempt ---+
 //   committed -> reversible -> cleaning -> done
-//                reversible -> rolling_back -> rolled_back      (not possible yet)
+//                reversible <-> rolling_back -> rolled_back
 //   any stage before committed -> aborting -> aborted
 //
 // The record of a move (v1::Migration) is in exactly one stage. The metadata service commits a stage before any step of
@@ -19,21 +19,20 @@
 namespace terrane::migration {
 
 enum class Stage {
-  kPlanned = 0,     // waits until its shards may start another move
-  kPreparing = 1,   // the source pins its oplog; the target creates an empty copy
-  kCopying = 2,     // the target copies segments
-  kCatchingUp = 3,  // the target applies the source's oplog
-  kVerifying = 4,   // both shards hash their disks; then the move waits until a switch fits into its budget
-  kFencing = 5,     // F, K and G are logged; then the move is committed
-  kCommitted = 6,   // the target owns the chunk; both shards are told
-  kReversible = 7,  // the old copy could be used to move back; lasts 0 s today
-  kCleaning = 8,    // the source removes the old copy
-  kDone = 9,        // ended
-  kAborting = 10,   // both shards are told that the move is over; the target removes its copy
-  kAborted = 11,    // ended
-  // No command leads here yet.
-  kRollingBack = 12,
-  kRolledBack = 13,  // ended
+  kPlanned = 0,       // waits until its shards may start another move
+  kPreparing = 1,     // the source pins its oplog; the target creates an empty copy
+  kCopying = 2,       // the target copies segments
+  kCatchingUp = 3,    // the target applies the source's oplog
+  kVerifying = 4,     // both shards hash their disks; then the move waits until a switch fits into its budget
+  kFencing = 5,       // F, K and G are logged; then the move is committed
+  kCommitted = 6,     // the target owns the chunk; both shards are told
+  kReversible = 7,    // the way back keeps the old copy up to date; usually lasts 0 s
+  kCleaning = 8,      // the source removes the old copy
+  kDone = 9,          // ended
+  kAborting = 10,     // both shards are told that the move is over; the target removes its copy
+  kAborted = 11,      // ended
+  kRollingBack = 12,  // the way back switches
+  kRolledBack = 13,   // ended
 };
 
 // All stages, in order.
@@ -56,6 +55,11 @@ Edge EdgeBetween(Stage from, Stage to);
 bool IsEnded(Stage stage);
 // The source still owns the chunk, and the move can be aborted.
 bool BeforeCommit(Stage stage);
+
+// A way back that keeps the old copy up to date, and is not asked to switch.
+bool WaitsForWish(const v1::Migration& record);
+// The number of the present attempt. A way back counts from its latest wish.
+uint32_t TriesOf(const v1::Migration& record);
 
 // The name for logs, settings and people, such as "catching_up".
 std::string_view NameOf(Stage stage);

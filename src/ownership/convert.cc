@@ -150,7 +150,7 @@ v1::OwnedChunk ToProto(const OwnedChunk& chunk) {
   *result.mutable_move() = ToProto(chunk.move);
   result.set_fence(chunk.fence.value());
   *result.mutable_fence_digest() = storage::ToProto(chunk.fence_digest);
-  if (chunk.state == ChunkState::kReleased) *result.mutable_moved_to() = chunk.moved_to;
+  if (chunk.state == ChunkState::kReleased || chunk.moved_to.token() != 0) *result.mutable_moved_to() = chunk.moved_to;
   result.set_collection(chunk.collection_name);
   result.set_shard_key(chunk.shard_key);
   if (chunk.side) {

@@ -94,15 +94,25 @@ const OwnedChunk* Ownership::Find(CopyId copy, const KeyRange& range) const {
   return const_cast<Ownership*>(this)->FindExact(copy, range);
 }
 
-OwnedChunk* Ownership::FindImport(CopyId copy) {
+OwnedChunk* Ownership::MutableImport(CopyId copy, MigrationId move) {
   auto found = copies_.find(copy);
-  if (found == copies_.end() || found->second.size() != 1) return nullptr;
-  OwnedChunk* chunk = &found->second.begin()->second;
-  return chunk->import ? chunk : nullptr;
+  if (found == copies_.end()) return nullptr;
+  for (auto& [min, chunk] : found->second) {
+    if (chunk.import && chunk.move.id == move) return &chunk;
+  }
+  return nullptr;
 }
 
-const OwnedChunk* Ownership::FindImport(CopyId copy) const {
-  return const_cast<Ownership*>(this)->FindImport(copy);
+const OwnedChunk* Ownership::FindImport(CopyId copy, MigrationId move) const {
+  return const_cast<Ownership*>(this)->MutableImport(copy, move);
+}
+
+const OwnedChunk* Ownership::ImportOrOther(CopyId copy, MigrationId move) const {
+  if (const OwnedChunk* own = FindImport(copy, move)) return own;
+  for (const OwnedChunk* chunk : OfCopy(copy)) {
+    if (chunk->import) return chunk;
+  }
+  return nullptr;
 }
 
 std::vector<const OwnedChunk*> Ownership::OfCopy(CopyId copy) const {

@@ -17,8 +17,10 @@
 //                     |   +-- EndAttempt --+
 //                     +-- EndAttempt{abort}, DropCopy --> gone
 //
+//   RELEASED -- PrepareCopy{standby} --> IMPORTING      for the way back of a reversible move
+//
 // "Proof" is a request or write entry that names this copy with a greater token than the recorded one. Only the commit
-// of a move publishes its new copy id as an owner. So copy id and greater token together prove the commit or, on a
+// of a move publishes its new copy id as an owner. A standby's copy id was published before, but with smaller tokens. So copy id and greater token together prove the commit or, on a
 // fenced source, that the attempt has ended. A greater token alone proves nothing (trap T54).
 //
 // Each Apply* function may run twice for the same step. The second time it returns kAlready with the position of the
@@ -91,7 +93,7 @@ struct OwnedChunk {
   MoveRef move;        // the move that pins, fences, imports or released the chunk; id 0: none
   Position fence;      // position of F; 0 if not fenced
   ChunkDigest fence_digest;
-  terrane::v1::Route moved_to;  // in state kReleased: the new owner's route
+  terrane::v1::Route moved_to;  // in state kReleased, and of a standby: the new owner's route
   std::string collection_name;
   std::string shard_key;         // BSON pattern
   std::optional<SideSum> side;   // during a split
@@ -216,6 +218,9 @@ class Ownership {
 
   // The record with exactly this copy and range; null if there is none.
   const OwnedChunk* Find(CopyId copy, const KeyRange& range) const;
+  // The record that this move imports or has imported; null if there is none. A new copy has no other record. A standby
+  // shares its copy with the chunks that were split from it earlier.
+  const OwnedChunk* FindImport(CopyId copy, MigrationId move) const;
   // All records of a copy, in key order.
   std::vector<const OwnedChunk*> OfCopy(CopyId copy) const;
   // The record with exactly this range, in the state owned or fenced; null if there is none.
@@ -257,9 +262,10 @@ class Ownership {
   // split that the metadata service never recorded. Returns null if they do not fill it, or differ in more than digest
   // and token.
   OwnedChunk* Coalesce(CopyId copy, const KeyRange& range);
-  // The record of a copy that is being imported. Such a copy has only one.
-  OwnedChunk* FindImport(CopyId copy);
-  const OwnedChunk* FindImport(CopyId copy) const;
+  OwnedChunk* MutableImport(CopyId copy, MigrationId move);
+  // The record of this move's import, or else another one of the copy, which says why a step is refused.
+  const OwnedChunk* ImportOrOther(CopyId copy, MigrationId move) const;
+  EntryResult PrepareStandby(const terrane::v1::PrepareCopy& entry, Position position);
   std::optional<terrane::v1::Route> KnownOwner(CollectionId collection, std::string_view key) const;
   Verdict CheckChunk(const RequestRoute& route, const OwnedChunk& chunk, bool write) const;
   OwnedChunk* Insert(OwnedChunk chunk);

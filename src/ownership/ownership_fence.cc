@@ -30,8 +30,13 @@ EntryResult RefuseOtherMove(const OwnedChunk& chunk) {
 EntryResult Ownership::ApplyPin(const v1::PinEntry& entry, Position position) {
   const MoveRef move = FromProto(entry.move());
   if (IsDead(move)) return RefuseDead(move);
-  for (const Pin& pin : pins_) {
-    if (pin.move.id == move.id) return Done(Outcome::kAlready, pin.position);
+  const Position keep_from(entry.keep_from());
+  for (Pin& pin : pins_) {
+    if (pin.move.id != move.id) continue;
+    if (keep_from <= pin.position) return Done(Outcome::kAlready, pin.position);
+    pin.position = keep_from;
+    structure_changed_ = true;
+    return Done(Outcome::kApplied, pin.position);
   }
   const CopyId copy(entry.copy_id());
   const KeyRange range = FromProto(entry.range());
@@ -41,8 +46,8 @@ EntryResult Ownership::ApplyPin(const v1::PinEntry& entry, Position position) {
   if (BelongsToLaterMove(*chunk, move)) return RefuseOtherMove(*chunk);
   chunk->move = move;
   chunk->side.reset();  // a chunk must not be split while it moves (trap T42)
-  AddPin(move, position);
-  return Done(Outcome::kApplied, position);
+  AddPin(move, keep_from.value() != 0 ? keep_from : position);
+  return Done(Outcome::kApplied, pins_.back().position);
 }
 
 EntryResult Ownership::ApplyFence(const v1::FenceEntry& entry, Position position) {

@@ -17,6 +17,11 @@ v1::Route OwnRoute(const OwnedChunk& chunk) {
   return route;
 }
 
+// The owner that a standby names to a request with an old route.
+std::optional<v1::Route> OwnerBeside(const OwnedChunk& chunk, const RequestRoute& route) {
+  return Token(chunk.moved_to.token()) > route.token ? std::optional(chunk.moved_to) : std::nullopt;
+}
+
 Verdict Stale(std::optional<v1::Route> owner) {
   return {.kind = Verdict::Kind::kStaleRoute, .owner = std::move(owner), .move = {}};
 }
@@ -68,11 +73,11 @@ Verdict Ownership::CheckChunk(const RequestRoute& route, const OwnedChunk& chunk
       return {.kind = Verdict::Kind::kFenced, .owner = {}, .move = chunk.move};
     case ChunkState::kComplete:
       if (proof) return Of(Verdict::Kind::kServeByProof);  // committed
-      return Stale(std::nullopt);
+      return Stale(OwnerBeside(chunk, route));
     case ChunkState::kImporting:
       // There is no commit before K, so no request should know a greater token of this copy. If one does, the shard
       // must ask the metadata service.
-      return proof ? Of(Verdict::Kind::kAhead) : Stale(std::nullopt);
+      return proof ? Of(Verdict::Kind::kAhead) : Stale(OwnerBeside(chunk, route));
     case ChunkState::kReleased:
       if (route.token > Token(chunk.moved_to.token())) return Of(Verdict::Kind::kAhead);
       return Stale(chunk.moved_to);

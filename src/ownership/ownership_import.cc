@@ -50,6 +50,7 @@ void PutSegment(std::vector<ImportedSegment>* segments, const ImportedSegment& r
 EntryResult Ownership::ApplyPrepare(const v1::PrepareCopy& entry, Position position) {
   const MoveRef move = FromProto(entry.move());
   if (IsDead(move)) return RefuseDead(move);
+  if (entry.standby()) return PrepareStandby(entry, position);
   const CopyId copy(entry.copy_id());
   if (auto found = copies_.find(copy); found != copies_.end()) {
     OwnedChunk* chunk = &found->second.begin()->second;
@@ -86,10 +87,38 @@ EntryResult Ownership::ApplyPrepare(const v1::PrepareCopy& entry, Position posit
   return Done(Outcome::kApplied, position);
 }
 
+// Nothing has changed the released copy since F, and K has shown that the new owner's copy was equal to it then.
+EntryResult Ownership::PrepareStandby(const v1::PrepareCopy& entry, Position position) {
+  const MoveRef move = FromProto(entry.move());
+  const CopyId copy(entry.copy_id());
+  if (FindImport(copy, move.id) != nullptr) return Done(Outcome::kAlready, position);
+  const KeyRange range = FromProto(entry.range());
+  OwnedChunk* chunk = FindExact(copy, range);
+  if (chunk == nullptr) return RefuseUnknown(copy, range);
+  if (chunk->state != ChunkState::kReleased) return RefuseState(*chunk);
+  if (chunk->moved_to.copy_id() != entry.source_copy() || entry.pin() == 0 || chunk->move.id > move.id) {
+    return Refuse(Outcome::kConflict, StrCat("copy ", copy.value(), " was not released to copy ", entry.source_copy(),
+                                             " by an earlier move"));
+  }
+  chunk->state = ChunkState::kImporting;
+  chunk->token = std::max(chunk->token, Token(entry.token()));
+  chunk->move = move;
+  chunk->fence = {};
+  Import& import = chunk->import.emplace();
+  import.source = entry.source();
+  import.source_copy = CopyId(entry.source_copy());
+  import.pin = import.highest_segment_position = Position(entry.pin());
+  import.segments.push_back({.range = range, .position = import.pin});
+  created_.insert(chunk->collection);
+  structure_changed_ = true;
+  Touch(*chunk);
+  return Done(Outcome::kApplied, position);
+}
+
 EntryResult Ownership::CheckIngest(const v1::IngestSegment& entry) const {
   const MoveRef move = FromProto(entry.move());
   if (IsDead(move)) return RefuseDead(move);
-  const OwnedChunk* chunk = FindImport(CopyId(entry.copy_id()));
+  const OwnedChunk* chunk = ImportOrOther(CopyId(entry.copy_id()), move.id);
   if (auto refused = RefuseImport(chunk, CopyId(entry.copy_id()), move)) return *refused;
   const KeyRange range = FromProto(entry.range());
   const Position reflects(entry.source_position());
@@ -120,7 +149,7 @@ EntryResult Ownership::ApplyIngest(const v1::IngestSegment& entry, Position posi
   EntryResult result = CheckIngest(entry);
   result.position = position;
   if (result.outcome != Outcome::kApplied) return result;
-  OwnedChunk* chunk = FindImport(CopyId(entry.copy_id()));
+  OwnedChunk* chunk = MutableImport(CopyId(entry.copy_id()), MigrationId(entry.move().migration_id()));
   const ChunkDigest digest = storage::FromProto(entry.digest());
   int64_t bytes = 0;
   for (const v1::SegmentFile& file : entry.files()) bytes += file.bytes();
@@ -139,7 +168,7 @@ EntryResult Ownership::ApplyIngest(const v1::IngestSegment& entry, Position posi
 EntryResult Ownership::CheckImportBatch(const v1::ImportBatch& entry) const {
   const MoveRef move = FromProto(entry.move());
   if (IsDead(move)) return RefuseDead(move);
-  const OwnedChunk* chunk = FindImport(CopyId(entry.copy_id()));
+  const OwnedChunk* chunk = ImportOrOther(CopyId(entry.copy_id()), move.id);
   if (auto refused = RefuseImport(chunk, CopyId(entry.copy_id()), move)) return *refused;
   const Import& import = *chunk->import;
   const bool repair = entry.repair_position() != 0;
@@ -172,7 +201,7 @@ EntryResult Ownership::CheckImportBatch(const v1::ImportBatch& entry) const {
 }
 
 void Ownership::FinishImportBatch(const v1::ImportBatch& entry) {
-  OwnedChunk* chunk = FindImport(CopyId(entry.copy_id()));
+  OwnedChunk* chunk = MutableImport(CopyId(entry.copy_id()), MigrationId(entry.move().migration_id()));
   Import& import = *chunk->import;
   if (entry.repair_position() == 0) {
     import.cursor = Position(entry.to_position());
@@ -190,8 +219,9 @@ void Ownership::FinishImportBatch(const v1::ImportBatch& entry) {
 EntryResult Ownership::ApplyBeginRepair(const v1::BeginRangeRepair& entry, Position position) {
   const MoveRef move = FromProto(entry.move());
   if (IsDead(move)) return RefuseDead(move);
-  OwnedChunk* chunk = FindImport(CopyId(entry.copy_id()));
-  if (auto refused = RefuseImport(chunk, CopyId(entry.copy_id()), move)) return *refused;
+  const CopyId copy(entry.copy_id());
+  if (auto refused = RefuseImport(ImportOrOther(copy, move.id), copy, move)) return *refused;
+  OwnedChunk* chunk = MutableImport(copy, move.id);
   Import& import = *chunk->import;
   const KeyRange range = FromProto(entry.range());
   const Position reflects(entry.source_position());
@@ -224,12 +254,11 @@ EntryResult Ownership::ApplyComplete(const v1::CompleteEntry& entry, Position po
   const MoveRef move = FromProto(entry.move());
   if (IsDead(move)) return RefuseDead(move);
   const CopyId copy(entry.copy_id());
-  OwnedChunk* chunk = FindImport(copy);
-  if (chunk != nullptr && chunk->move.id == move.id && chunk->state == ChunkState::kComplete &&
-      chunk->fence == Position(entry.fence())) {
+  OwnedChunk* chunk = MutableImport(copy, move.id);
+  if (chunk != nullptr && chunk->state == ChunkState::kComplete && chunk->fence == Position(entry.fence())) {
     return Done(Outcome::kAlready, chunk->import->complete, chunk->fence_digest);
   }
-  if (auto refused = RefuseImport(chunk, copy, move)) return *refused;
+  if (auto refused = RefuseImport(ImportOrOther(copy, move.id), copy, move)) return *refused;
   Import& import = *chunk->import;
   if (Token(entry.token()) < chunk->token) {
     return Refuse(Outcome::kStaleToken,
@@ -261,13 +290,13 @@ EntryResult Ownership::ApplyComplete(const v1::CompleteEntry& entry, Position po
 
 bool Ownership::MissesComplete(const v1::OwnCopy& entry) const {
   const MoveRef move = FromProto(entry.move());
-  const OwnedChunk* chunk = FindImport(CopyId(entry.copy_id()));
+  const OwnedChunk* chunk = ImportOrOther(CopyId(entry.copy_id()), move.id);
   return chunk != nullptr && chunk->state == ChunkState::kImporting && chunk->move.id == move.id && !IsDead(move);
 }
 
 EntryResult Ownership::CheckOwn(const v1::OwnCopy& entry) const {
   const MoveRef move = FromProto(entry.move());
-  const OwnedChunk* chunk = FindImport(CopyId(entry.copy_id()));
+  const OwnedChunk* chunk = ImportOrOther(CopyId(entry.copy_id()), move.id);
   if (MissesComplete(entry)) return RefuseState(*chunk);
   // The copy is complete, but by K of another attempt. An entry that ends that attempt may already be in the log and
   // must be applied first.
@@ -281,15 +310,14 @@ EntryResult Ownership::CheckOwn(const v1::OwnCopy& entry) const {
 EntryResult Ownership::ApplyOwn(const v1::OwnCopy& entry, Position position) {
   const MoveRef move = FromProto(entry.move());
   const CopyId copy(entry.copy_id());
-  const std::vector<const OwnedChunk*> parts = OfCopy(copy);
-  if (parts.empty()) {
+  if (!copies_.contains(copy)) {
     // If the move has ended here, the copy was owned, released and dropped since.
     return IsDead(move) ? Done(Outcome::kAlready, position)
                         : Refuse(Outcome::kNoSuchChunk, StrCat("copy ", copy.value(), " is not here"));
   }
-  OwnedChunk* chunk = At(copy, parts.front()->range.min);
+  OwnedChunk* chunk = MutableImport(copy, move.id);
   Outcome outcome = Outcome::kAlready;
-  if (parts.size() == 1 && chunk->move.id == move.id) {
+  if (chunk != nullptr) {
     switch (chunk->state) {
       case ChunkState::kImporting:
         return RefuseState(*chunk);
@@ -302,6 +330,7 @@ EntryResult Ownership::ApplyOwn(const v1::OwnCopy& entry, Position position) {
         chunk->fence = {};
         chunk->move = {};
         chunk->import.reset();
+        chunk->moved_to.Clear();
         structure_changed_ = true;
         break;
       case ChunkState::kWriteFenced:

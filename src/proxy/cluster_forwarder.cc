@@ -71,6 +71,10 @@ class ClusterForwarder final : public Forwarder<v1::Cluster> {
                           v1::AbortMigrationResponse* out) override {
     return Pass(&Base::AbortMigration, context, in, out);
   }
+  Reactor* DecideMigration(Context* context, const v1::DecideMigrationRequest* in,
+                           v1::DecideMigrationResponse* out) override {
+    return Pass(&Base::DecideMigration, context, in, out);
+  }
   Reactor* ListShards(Context* context, const v1::ListShardsRequest* in, v1::ListShardsResponse* out) override {
     return Pass(&Base::ListShards, context, in, out);
   }
@@ -98,11 +102,23 @@ class ClusterForwarder final : public Forwarder<v1::Cluster> {
 
   grpc::ServerWriteReactor<v1::CheckEvent>* Check(Context* context, const v1::CheckRequest* request) override {
     if (Base* const local = LocalFor(*context)) return local->Check(context, request);
-    return rpc::RunStream<v1::CheckEvent>(context, forwarding().slow, [this, request](auto stream) {
+    return PassEvents(context, [request](auto& stub, auto* client) { return stub.Check(client, *request); });
+  }
+  grpc::ServerWriteReactor<v1::CheckEvent>* Verify(Context* context,
+                                                   const v1::VerifyCollectionRequest* request) override {
+    if (Base* const local = LocalFor(*context)) return local->Verify(context, request);
+    return PassEvents(context, [request](auto& stub, auto* client) { return stub.Verify(client, *request); });
+  }
+
+ private:
+  using BeginEvents =
+      std::function<std::unique_ptr<grpc::ClientReader<v1::CheckEvent>>(v1::Cluster::Stub&, grpc::ClientContext*)>;
+  grpc::ServerWriteReactor<v1::CheckEvent>* PassEvents(Context* context, const BeginEvents& begin) {
+    return rpc::RunStream<v1::CheckEvent>(context, forwarding().slow, [this, begin](auto stream) {
       bool told = false;  // whether the client has got events, so the check must not start again
       const auto attempt = [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext* client) {
         client->AddMetadata(rpc::kPassedOnKey, "1");
-        const auto reader = v1::Cluster::NewStub(channel)->Check(client, *request);
+        const auto reader = begin(*v1::Cluster::NewStub(channel), client);
         v1::CheckEvent event;
         while (reader->Read(&event)) {
           told = true;

@@ -7,6 +7,7 @@
 #include "common/status.h"
 #include "common/store_memory.h"
 #include "shard/server.h"
+#include "storage/store.h"
 
 namespace terrane::server {
 
@@ -19,6 +20,8 @@ inline void DefineShardLimits(CommandLine* line, shard::ShardServerOptions* opti
                  "Bytes per second for sending checkpoints to other replicas; 0: no limit");
   line->AddBytes("history-bytes", &options->history_bytes,
                  "Memory for old versions of documents, which transactions read");
+  line->Add("storage-format", &options->storage_format, 1, storage::kFormatVersion,
+            "For an empty directory: 1, or 2, which needs less disk and more CPU");
   // A process that has the machine for itself begins with a share of its memory.
   const std::string usual = options->store_memory.share_of.bytes == 0 ? "64MiB" : "a third of the memory";
   const auto take_cache = [options](const std::string& text) {

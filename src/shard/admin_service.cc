@@ -12,7 +12,10 @@
 #include "shard/index_audit.h"
 #include "shard/replica_changes.h"
 #include "terrane/v1/shard.grpc.pb.h"
+#include "transfer/background.h"
 #include "transfer/background_audit.h"
+#include "transfer/export_reader.h"
+#include "transfer/pacer.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -43,17 +46,36 @@ absl::StatusOr<int64_t> CountMisplaced(const Core& core, const CallState& call, 
   return misplaced;
 }
 
+// Lowers the priority of the calling thread.
+absl::StatusOr<v1::HashViewResponse> HashGently(const Core& core, const v1::HashViewRequest& request,
+                                                const rpc::Call& call) {
+  constexpr double kLeastMbPerSecond = 30;
+  YieldToRequests();
+  const IdleWork work;
+  v1::MovePace pace;
+  pace.set_least_mb_per_s(kLeastMbPerSecond);
+  return core.applier->kept_views().Hash(request, [&] {
+    if (core.pacer != nullptr)
+      core.pacer->Pace(kScanStepBytes / Pacer::kHashedForOneCopied, Pacer::Side::kSource, pace,
+                       [&] { return call.cancelled(); });
+    return !call.cancelled();
+  });
+}
+
 class AdminService final : public v1::ShardAdmin::CallbackService {
  public:
   AdminService(const Core* core, StatisticsCollector* statistics, Executor* steps, Executor* slow,
-               std::function<v1::ExportCounters()> exported, std::function<std::string()> waiting)
+               std::function<v1::ExportCounters()> exported, std::function<std::string()> waiting,
+               std::function<bool(const absl::Status&)> rejoin)
       : core_(*core),
         statistics_(*statistics),
         steps_(steps),
         slow_(slow),
-        audits_(core->store),
+        audits_(core->store,
+                {.await_segments = [core](CopyId copy) { return core->applier->pending_segments().Await(copy); }}),
         exported_(std::move(exported)),
-        waiting_(std::move(waiting)) {}
+        waiting_(std::move(waiting)),
+        rejoin_(std::move(rejoin)) {}
 
   grpc::ServerUnaryReactor* Describe(grpc::CallbackServerContext* context, const v1::DescribeRequest*,
                                      v1::DescribeResponse* response) override {
@@ -97,6 +119,43 @@ class AdminService final : public v1::ShardAdmin::CallbackService {
     });
   }
 
+  grpc::ServerUnaryReactor* KeepView(grpc::CallbackServerContext* context, const v1::KeepViewRequest* request,
+                                     v1::StepResponse* response) override {
+    return rpc::RunBlocking(context, steps_, [this, request, response](const rpc::Call&) -> absl::Status {
+      v1::ShardEntry entry;
+      *entry.mutable_keep_view() = request->entry();
+      TERRANE_ASSIGN_OR_RETURN(const EntryResult kept, core_.proposer->ProposeAndWait(std::move(entry), kBehindWait));
+      response->set_position(kept.position.value());
+      return absl::OkStatus();
+    });
+  }
+
+  grpc::ServerUnaryReactor* HashView(grpc::CallbackServerContext* context, const v1::HashViewRequest* request,
+                                     v1::HashViewResponse* response) override {
+    return rpc::RunBlocking(context, slow_, [this, request, response](const rpc::Call& call) -> absl::Status {
+      const auto hash = [&] {
+        return std::async(std::launch::async, HashGently, std::cref(core_), std::cref(*request), std::cref(call)).get();
+      };
+      absl::StatusOr<v1::HashViewResponse> hashed = hash();
+      // A follower may not have applied the entry yet.
+      const MonotonicTime end = core_.clock->Now() + kBehindWait;
+      while (absl::IsNotFound(hashed.status()) && core_.clock->Now() < end && !call.cancelled()) {
+        core_.store->WaitAppliedBeyond(core_.store->AppliedPosition(), kDescribeWait);
+        hashed = hash();
+      }
+      TERRANE_ASSIGN_OR_RETURN(*response, std::move(hashed));
+      return absl::OkStatus();
+    });
+  }
+
+  grpc::ServerUnaryReactor* Rejoin(grpc::CallbackServerContext* context, const v1::RejoinRequest* request,
+                                   v1::RejoinResponse*) override {
+    return rpc::RunBlocking(context, steps_, [this, request](const rpc::Call&) {
+      return rejoin_ && rejoin_(DataLoss(request->why())) ? absl::OkStatus()
+                                                          : FailedPrecondition("no other voter has the data");
+    });
+  }
+
   grpc::ServerUnaryReactor* ChangeReplica(grpc::CallbackServerContext* context,
                                           const v1::ChangeShardReplicaRequest* request,
                                           v1::ChangeShardReplicaResponse* response) override {
@@ -122,6 +181,7 @@ class AdminService final : public v1::ShardAdmin::CallbackService {
   BackgroundAudits audits_;
   const std::function<v1::ExportCounters()> exported_;
   const std::function<std::string()> waiting_;
+  const std::function<bool(const absl::Status&)> rejoin_;  // returns false if there is no other voter
 };
 
 }  // namespace
@@ -185,8 +245,10 @@ absl::StatusOr<v1::AuditResponse> Audit(const Core& core, const CallState& call,
 
 std::unique_ptr<grpc::Service> MakeAdminService(const Core* core, StatisticsCollector* statistics, Executor* steps,
                                                 Executor* slow, std::function<v1::ExportCounters()> exported,
-                                                std::function<std::string()> waiting) {
-  return std::make_unique<AdminService>(core, statistics, steps, slow, std::move(exported), std::move(waiting));
+                                                std::function<std::string()> waiting,
+                                                std::function<bool(const absl::Status&)> rejoin) {
+  return std::make_unique<AdminService>(core, statistics, steps, slow, std::move(exported), std::move(waiting),
+                                        std::move(rejoin));
 }
 
 }  // namespace terrane::shard

@@ -33,6 +33,7 @@ absl::StatusOr<terrane::v1::AuditResponse> Audit(const Core& core, const CallSta
 std::unique_ptr<grpc::Service> MakeAdminService(const Core* core, StatisticsCollector* statistics, Executor* steps,
                                                 Executor* slow,
                                                 std::function<terrane::v1::ExportCounters()> exported = nullptr,
-                                                std::function<std::string()> waiting = nullptr);
+                                                std::function<std::string()> waiting = nullptr,
+                                                std::function<bool(const absl::Status&)> rejoin = nullptr);
 
 }  // namespace terrane::shard

@@ -30,6 +30,7 @@ absl::Status Applier::Load() {
                               ", and this program knows ", options_.feature_level, ": start a newer version");
   }
   feature_level_ = level;
+  store_format_ = store_->Statistics().format;
   TERRANE_ASSIGN_OR_RETURN(ownership_, LoadOwnership(*view));
   TERRANE_ASSIGN_OR_RETURN(hybrid_time_, LoadHybridTime(*view));
   saved_hybrid_time_ = hybrid_time_;
@@ -44,6 +45,7 @@ absl::Status Applier::Load() {
     std::lock_guard lock(finished_drops_->mutex);
     finished_drops_->done.clear();
   }
+  TERRANE_RETURN_IF_ERROR(pending_segments_.Load(*view));
   Publish();
   ScheduleDrops();
   return absl::OkStatus();
@@ -129,6 +131,7 @@ absl::Status Applier::Commit(Position applied) {
   if (indexes_changed) index_changes_ |= 1;
   if (hybrid_time_ != saved_hybrid_time_) SaveHybridTime(hybrid_time_, batch_.get());
   TERRANE_RETURN_IF_ERROR(batch_->Commit(applied));
+  pending_segments_.Committed();
   saved_hybrid_time_ = hybrid_time_;
   if (indexes_changed) PublishIndexes();
   if (visible) Publish();
@@ -177,6 +180,16 @@ absl::Status Applier::TrimOplog() {
 }
 
 absl::StatusOr<Position> Applier::MakeDurable() {
+  // Then the next start need not add the segments again.
+  if (pending_segments_.Await(std::nullopt).ok()) {
+    batch_ = store_->NewBatch();
+    const Position applied = store_->AppliedPosition();
+    const size_t empty = batch_->SizeBytes();
+    TERRANE_RETURN_IF_ERROR(SettleSegments(applied, std::nullopt));
+    if (batch_->SizeBytes() > empty) TERRANE_RETURN_IF_ERROR(batch_->Commit(applied));
+    pending_segments_.Committed();
+    batch_.reset();
+  }
   return store_->MakeDurable();
 }
 
@@ -184,7 +197,15 @@ absl::StatusOr<Position> Applier::MakeDurableSoon() {
   return store_->MakeDurableSoon();
 }
 
+uint32_t Applier::FeatureLevel() {
+  // The second storage format came with that level.
+  return store_format_ > 1 ? std::max(feature_level(), kWayBackLevel) : feature_level();
+}
+
 absl::Status Applier::TakeCheckpoint(const std::filesystem::path& directory) {
+  // A checkpoint has no segment files, so it must not name any.
+  TERRANE_RETURN_IF_ERROR(pending_segments_.Await(std::nullopt));
+  TERRANE_RETURN_IF_ERROR(MakeDurable().status());
   return store_->TakeCheckpoint(directory);
 }
 
@@ -196,6 +217,7 @@ absl::Status Applier::InstallCheckpoint(const std::filesystem::path& directory) 
     std::lock_guard lock(view_mutex_);
     view_.swap(nothing);
   }
+  pending_segments_.Forget();
   TERRANE_RETURN_IF_ERROR(store_->InstallCheckpoint(directory));
   return Load();
 }

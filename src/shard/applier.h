@@ -28,6 +28,8 @@
 #include "replication/state_machine.h"
 #include "shard/history.h"
 #include "shard/indexes.h"
+#include "shard/kept_views.h"
+#include "shard/pending_segments.h"
 #include "storage/store.h"
 #include "terrane/v1/shard_log.pb.h"
 
@@ -48,6 +50,7 @@ class Applier : public replication::StateMachine {
     std::function<void(Term)> on_leader_stop;
     uint32_t feature_level = kFeatureLevel;  // of this program; other values are for tests
     size_t history_bytes = History::kUsualBytes;
+    bool may_add_in_background = false;  // segments, on a thread of its own
   };
 
   // Loads the stored state. kDataLoss: a record is damaged. kFailedPrecondition: the state belongs to a newer program.
@@ -66,6 +69,10 @@ class Applier : public replication::StateMachine {
   // Grows with each change of indexes. It is odd while the store may have a change that IndexesOf does not show yet.
   uint64_t IndexChanges() const { return index_changes_.load(); }
 
+  // Whether entries leave their segments to pending_segments().
+  bool AddsInBackground() const { return options_.may_add_in_background && feature_level() >= kWayBackLevel; }
+  const PendingSegments& pending_segments() const { return pending_segments_; }
+  KeptViews& kept_views() { return kept_views_; }
   const History& history() const { return history_; }
   const std::string& shard() const { return options_.shard; }
   // The feature level to which the log was raised. No entry above it may be proposed.
@@ -83,7 +90,7 @@ class Applier : public replication::StateMachine {
   absl::StatusOr<Position> MakeDurableSoon() override;
   absl::Status TakeCheckpoint(const std::filesystem::path& directory) override;
   absl::Status InstallCheckpoint(const std::filesystem::path& directory) override;
-  uint32_t FeatureLevel() override { return feature_level(); }
+  uint32_t FeatureLevel() override;
   void OnLeaderStart(Term term) override;
   void OnServing(Term term) override;
   void OnLeaderStop(Term term) override;
@@ -97,6 +104,9 @@ class Applier : public replication::StateMachine {
   // apply_entries.cc
   absl::Status ApplyEntry(Position position, terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
   absl::Status IngestFiles(Position position, CopyId copy, std::span<const storage::SegmentFile> files);
+  // Waits for the pending segments of a copy; nullopt: of all.
+  absl::Status SettleSegments(Position position, std::optional<CopyId> copy);
+  absl::Status ApplyKeepView(Position position, const terrane::v1::KeepView& entry, replication::ApplyResult* result);
   absl::Status ApplyIngest(Position position, const terrane::v1::ShardEntry& entry, replication::ApplyResult* result);
   void ApplyFence(Position position, const terrane::v1::ShardEntry& entry, replication::ApplyResult* result);
   void ApplyRaiseLevel(Position position, const terrane::v1::RaiseLevel& entry, replication::ApplyResult* result);
@@ -135,7 +145,10 @@ class Applier : public replication::StateMachine {
   const Options options_;
   storage::Store* const store_;
   HybridClock* const hybrid_;
+  std::atomic<uint32_t> store_format_{1};
   History history_{options_.history_bytes};
+  PendingSegments pending_segments_{store_};
+  KeptViews kept_views_;
 
   // Used only on the apply thread:
   Ownership ownership_;

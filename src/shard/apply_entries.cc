@@ -1,5 +1,8 @@
 // Applies the entries that change the ownership. Ownership decides about them; this file adds their effects on oplog,
 // clock and files.
+#include <unistd.h>
+
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -23,9 +26,22 @@ void Answer(EntryResult outcome, ApplyResult* result) {
   Answer(std::move(outcome), v1::MoveRef(), result);
 }
 
+// The copy whose documents an entry of a move or an index reads, changes or drops; nullopt: there is none.
+std::optional<CopyId> CopyUsedBy(const v1::ShardEntry& entry) {
+  for (const uint32_t copy :
+       {entry.import_batch().copy_id(), entry.begin_range_repair().copy_id(), entry.complete().copy_id(),
+        entry.end_attempt().copy_id(), entry.drop_copy().copy_id(), entry.set_indexes().copy_id(),
+        entry.index_range().copy_id(), entry.keep_view().copy_id()}) {
+    if (copy != 0) return CopyId(copy);
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 absl::Status Applier::ApplyEntry(Position position, v1::ShardEntry* entry, ApplyResult* result) {
+  if (const std::optional<CopyId> copy = entry->has_write() ? std::nullopt : CopyUsedBy(*entry))
+    TERRANE_RETURN_IF_ERROR(SettleSegments(position, copy));
   switch (entry->entry_case()) {
     case v1::ShardEntry::kWrite:
       return ApplyWrite(position, entry, result);
@@ -105,6 +121,8 @@ absl::Status Applier::ApplyEntry(Position position, v1::ShardEntry* entry, Apply
     case v1::ShardEntry::kEndIndexCheck:
       ApplyEndIndexCheck(position, entry->end_index_check(), result);
       break;
+    case v1::ShardEntry::kKeepView:
+      return ApplyKeepView(position, entry->keep_view(), result);
     case v1::ShardEntry::kRaiseLevel:
       ApplyRaiseLevel(position, entry->raise_level(), result);
       break;
@@ -182,6 +200,20 @@ absl::Status Applier::IngestFiles(Position position, CopyId copy, std::span<cons
   return Annotate(status, StrCat("while ingesting the segment of entry ", position.value()));
 }
 
+absl::Status Applier::SettleSegments(Position position, std::optional<CopyId> copy) {
+  return pending_segments_.Settle(copy, std::bind_front(&Applier::IngestFiles, this, position), batch_.get());
+}
+
+absl::Status Applier::ApplyKeepView(Position position, const v1::KeepView& entry, ApplyResult* result) {
+  TERRANE_RETURN_IF_ERROR(Commit(position));
+  const CopyId copy(entry.copy_id());
+  absl::StatusOr<std::shared_ptr<const storage::ReadView>> view = store_->View(copy);
+  // The copy has been dropped, and a view without it says so.
+  kept_views_.Keep(copy, view.ok() ? *std::move(view) : store_->View());
+  Answer(EntryResult{.outcome = Outcome::kApplied, .position = position, .digest = {}, .why = {}}, result);
+  return absl::OkStatus();
+}
+
 absl::Status Applier::ApplyIngest(Position position, const v1::ShardEntry& entry, ApplyResult* result) {
   const v1::IngestSegment& ingest = entry.ingest_segment();
   EntryResult outcome = ownership_.CheckIngest(ingest);
@@ -193,7 +225,15 @@ absl::Status Applier::ApplyIngest(Position position, const v1::ShardEntry& entry
       names.push_back(file.name());
     }
     if (!files.empty()) {
-      TERRANE_RETURN_IF_ERROR(IngestFiles(position, CopyId(ingest.copy_id()), files));
+      // This replica must fetch a missing file now, because its peers keep theirs only until it has applied the entry.
+      const auto is_here = [this](const std::string& name) {
+        return access(store_->SegmentPath(name).c_str(), R_OK) == 0;
+      };
+      if (AddsInBackground() && std::ranges::all_of(names, is_here)) {
+        pending_segments_.Add(ingest, options_.provide_files, batch_.get());
+      } else {
+        TERRANE_RETURN_IF_ERROR(IngestFiles(position, CopyId(ingest.copy_id()), files));
+      }
       batch_->MarkIngested(names);
       // Usually indexes are built after the last segment.
       indexes_.StartAgain(CopyId(ingest.copy_id()), batch_.get());

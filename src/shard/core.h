@@ -16,9 +16,11 @@
 #include "shard/latches.h"
 #include "shard/proposer.h"
 #include "storage/store.h"
+#include "transfer/read_samples.h"
 
 namespace terrane::shard {
 
+class Pacer;
 class TransactionPath;
 class TransactionStatement;
 
@@ -27,6 +29,8 @@ struct OperationCounts {
   std::atomic<uint64_t> reads{0};
   std::atomic<uint64_t> writes{0};
   Histogram foreground_us;  // recent durations of requests for documents
+  Histogram paced_us;       // the same, for the pacer of moves
+  ReadSamples samples;
 };
 
 struct Core {
@@ -39,6 +43,7 @@ struct Core {
   EarlyWrites* early_writes = nullptr;
   Executor* executor = nullptr;  // runs requests
   OperationCounts* counts = nullptr;
+  Pacer* pacer = nullptr;  // null: nothing slows long scans down
   TransactionPath* transactions = nullptr;
   // Called when a request knows a newer owner than this shard. Makes the shard ask the metadata service. Must not
   // block.

@@ -24,6 +24,7 @@ DoneCallback Measured(const Core& core, MonotonicTime begin, DoneCallback done) 
   return [&core, begin, done = std::move(done)](absl::Status status) {
     const auto lasted = std::chrono::duration_cast<std::chrono::microseconds>(core.clock->Now() - begin);
     core.counts->foreground_us.Record(static_cast<uint64_t>(lasted.count()));
+    core.counts->paced_us.Record(static_cast<uint64_t>(lasted.count()));
     done(std::move(status));
   };
 }

@@ -17,12 +17,10 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
     case Entry::kSplitBegin:
     case Entry::kSplit:
     case Entry::kSplitEnd:
-    case Entry::kPin:
     case Entry::kFence:
     case Entry::kFenceReads:
     case Entry::kEndAttempt:
     case Entry::kReleaseCopy:
-    case Entry::kPrepareCopy:
     case Entry::kIngestSegment:
     case Entry::kImportBatch:
     case Entry::kBeginRangeRepair:
@@ -43,6 +41,12 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
     case Entry::kReserveTime:
     case Entry::kTransaction:
       return kTransactionsLevel;
+    case Entry::kPin:
+      return entry.pin().keep_from() != 0 ? kWayBackLevel : kFirstFeatureLevel;
+    case Entry::kPrepareCopy:
+      return entry.prepare_copy().standby() ? kWayBackLevel : kFirstFeatureLevel;
+    case Entry::kKeepView:
+      return kWayBackLevel;
   }
   return kFirstFeatureLevel;
 }

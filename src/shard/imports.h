@@ -12,4 +12,7 @@ namespace terrane::shard {
 // must outlive the result.
 ImportManager::Options ImportOptions(const Core* core, rpc::ChannelPool* pool);
 
+// What else than slow requests makes the moves of this replica slow down.
+Pacer::Health HealthOf(const Core& core);
+
 }  // namespace terrane::shard

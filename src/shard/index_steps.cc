@@ -58,7 +58,9 @@ absl::StatusOr<v1::ShardEntry> Check(const storage::ReadView& view, const Owners
   auto cursor = view.IndexEntries(copy, index.id(), KeyRange());
   for (size_t visited = 1; cursor->Valid(); cursor->Next(), ++visited) {
     if (visited % 10'000 == 0 && stopping()) return absl::CancelledError("stopping");
-    if (ownership.At(copy, cursor->shard_key()) == nullptr) continue;
+    // The owner checks the keys of a released chunk or a standby, whose documents may be outdated.
+    const OwnedChunk* const chunk = ownership.At(copy, cursor->shard_key());
+    if (chunk == nullptr || chunk->moved_to.token() != 0) continue;
     if (any && cursor->values() == last) {
       end->set_problem(StrCat("two documents have the same value: ", index.key->Describe(last)));
       return entry;

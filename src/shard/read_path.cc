@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "common/crc32c.h"
 #include "common/status.h"
 #include "document/expression.h"
 #include "document/filter.h"
@@ -117,6 +118,7 @@ void ReadPath::Look(const CallState& call, const v1::Route* route, KeyRange rang
 void ReadPath::Get(const CallState& call, const v1::ShardGetRequest* request, v1::ShardGetResponse* response,
                    DoneCallback done) {
   const std::string_view key = request->key().shard_key();
+  core_->counts->samples.Offer(*request);
   // Check this before the ownership. A replica that may not answer can have an outdated ownership, and would send the
   // client to another shard.
   if (absl::Status status = MayRead(request->read()); !status.ok()) return done(status);
@@ -176,6 +178,7 @@ void ReadPath::Scan(const CallState& call, const v1::ShardScanRequest* request, 
   if (!filter.ok()) return done(filter.status());
   auto projection = ParseProjection(request->projection(), request->now_ms());
   if (!projection.ok()) return done(projection.status());
+  core_->counts->samples.Offer(*request);
   const std::shared_ptr<ScanPage> page(new ScanPage{request, response, *std::move(filter), *std::move(projection),
                                                     document::Evaluation(request->now_ms(), SeedOf(*request)),
                                                     PageTime(call, core_->clock)});
@@ -240,6 +243,36 @@ absl::StatusOr<bool> ReadPath::AddToPage(const CallState& call, const View& view
   TERRANE_RETURN_IF_ERROR(cursor->status());
   response->set_done(true);
   return true;
+}
+
+std::optional<uint32_t> ReadPath::Replay(const View& view, CopyId copy, const v1::MirroredRead& read) {
+  if (read.has_get()) {
+    v1::ShardGetRequest request = read.get();
+    v1::ShardGetResponse response;
+    request.mutable_route()->set_copy_id(copy.value());
+    return ReadOne(view, request, &response).ok() ? std::optional(Crc32c(response.document())) : std::nullopt;
+  }
+  v1::ShardScanRequest request = read.scan();
+  v1::ShardScanResponse response;
+  request.mutable_route()->set_copy_id(copy.value());
+  const auto range = RequestedRange(request.route(), request.has_range() ? &request.range() : nullptr, "");
+  auto filter = ParseFilter(request.filter(), request.now_ms());
+  auto projection = ParseProjection(request.projection(), request.now_ms());
+  if (!range.ok() || !filter.ok() || !projection.ok()) return std::nullopt;
+  const CallState call{core_->clock->Now() + std::chrono::milliseconds(50), nullptr};
+  ScanPage page{&request,
+                &response,
+                *std::move(filter),
+                *std::move(projection),
+                document::Evaluation(request.now_ms(), SeedOf(request)),
+                PageTime(call, core_->clock)};
+  // Where a page ends for lack of time differs between the shards.
+  if (!AddToPage(call, view, request.route(), *range, &page).ok() ||
+      (!response.done() && response.documents_size() < request.limit()))
+    return std::nullopt;
+  uint32_t checksum = 0;
+  for (const std::string& document : response.documents()) checksum = Crc32c(document, checksum);
+  return checksum;
 }
 
 void ReadPath::Count(const CallState& call, const v1::ShardCountRequest* request, v1::ShardCountResponse* response,

@@ -40,6 +40,10 @@ class ReadPath {
   void Aggregate(const CallState& call, const terrane::v1::ShardAggregateRequest* request,
                  terrane::v1::ShardAggregateResponse* response, DoneCallback done);
 
+  // A ReplayRead (transfer/read_samples.h).
+  std::optional<uint32_t> Replay(const std::shared_ptr<const storage::ReadView>& view, CopyId copy,
+                                 const terrane::v1::MirroredRead& read);
+
  private:
   using View = std::shared_ptr<const storage::ReadView>;
 

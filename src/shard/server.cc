@@ -204,6 +204,7 @@ class ShardServerImpl final : public ShardServer {
     ShardHost::Options host;
     host.shard = options_.shard;
     host.store.directory = options_.directory / "store";
+    host.store.format = static_cast<uint32_t>(options_.storage_format);
     host.store.block_cache_bytes = options_.store_memory.cache_bytes;
     host.store.write_buffer_bytes = options_.store_memory.write_buffer_bytes;
     host.store.disk_reserve_bytes = static_cast<uint64_t>(options_.disk_reserve_bytes);
@@ -283,6 +284,7 @@ class ShardServerImpl final : public ShardServer {
       if (log == nullptr || !log->Leader().is_leader) return;
       log->TransferLeadership().IgnoreError();  // SegmentFiles calls this again
     };
+    options.is_pending = [this](std::string_view name) { return host_->applier().pending_segments().Needs(name); };
     files_ = std::make_unique<SegmentFiles>(std::move(options));
     return absl::OkStatus();
   }
@@ -294,6 +296,9 @@ class ShardServerImpl final : public ShardServer {
       return files_->HoldOnMajority(move, copy, files, cancelled);
     };
     options.host.peers = [this] { return MakeGrpcPeerReplicas(&pool_, [this] { return Others(); }); };
+    pacer_ = std::make_unique<Pacer>(&host_->core().counts->paced_us, [this] { return HealthOf(host_->core()); });
+    options.host.pacer = host_->mutable_core()->pacer = pacer_.get();
+    options.host.replay = std::bind_front(&ReadPath::Replay, &host_->reads());
     imports_ = std::make_unique<ImportManager>(std::move(options));
     return absl::OkStatus();
   }
@@ -374,7 +379,10 @@ class ShardServerImpl final : public ShardServer {
     exports_ = ExportService::Make({.store = &host_->store(),
                                     .ownership = [this] { return host_->applier().View(); },
                                     .follows = [this] { return Follows(); },
-                                    .committed = [this] { return Committed(); }});
+                                    .committed = [this] { return Committed(); },
+                                    .pacer = pacer_.get(),
+                                    .samples = &host_->core().counts->samples,
+                                    .replay = std::bind_front(&ReadPath::Replay, &host_->reads())});
     services_.push_back(MakeDocumentService(&host_->core(), &host_->reads(), &host_->writes()));
     AddDocumentMethods(&host_->core(), &host_->reads(), &host_->writes(), &methods_);
     if (options_.listener == nullptr) loops_ = std::make_unique<frames::Loops>("shard-loop", rpc::LoopsOfServer());
@@ -386,7 +394,8 @@ class ShardServerImpl final : public ShardServer {
         [this] {
           Attendance* attendance = running_attendance_.load();
           return attendance == nullptr ? std::string() : attendance->Waiting();
-        }));
+        },
+        [this](const absl::Status& why) { return options_.on_rejoin && TakeOverDamage(why); }));
     services_.push_back(MakeBackupService(&host_->core(), &slow_));
     services_.push_back(MakeFileService(files_.get()));
     std::vector<grpc::Service*> services;
@@ -449,6 +458,7 @@ class ShardServerImpl final : public ShardServer {
       ExpireRetries();
       ExpireDocuments();
       files_->Tidy();
+      host_->applier().kept_views().Expire();
     });
     metrics_.emplace([this](metrics::Page* page) {
       statistics_->WriteMetrics(page);
@@ -515,6 +525,7 @@ class ShardServerImpl final : public ShardServer {
   std::unique_ptr<MetadataLink> outcome_metadata_;  // separate, so that heartbeats do not delay it
   std::unique_ptr<replication::GrpcTransport> transport_;
   std::unique_ptr<SegmentFiles> files_;
+  std::unique_ptr<Pacer> pacer_;
   std::unique_ptr<ImportManager> imports_;
   std::unique_ptr<replication::FileSystem> faulty_files_;  // for the log, if there are disk_faults
   std::unique_ptr<ShardHost> host_;

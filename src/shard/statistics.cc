@@ -93,9 +93,11 @@ void StatisticsCollector::AddOplog(v1::ShardStatistics* statistics) const {
 }
 
 void StatisticsCollector::AddCache(v1::ShardStatistics* statistics) const {
+  const storage::StoreStatistics store = core_->store->Statistics();
+  statistics->set_storage_format(store.format);
   v1::CacheStatus* cache = statistics->mutable_cache();
   cache->set_bytes(static_cast<int64_t>(memory_.cache_bytes));
-  cache->set_used_bytes(static_cast<int64_t>(core_->store->Statistics().block_cache_bytes));
+  cache->set_used_bytes(static_cast<int64_t>(store.block_cache_bytes));
   cache->set_memory_bytes(static_cast<int64_t>(memory_.share_of.bytes));
   if (memory_.share_of.bytes == 0) return;
   cache->set_follows(memory_.share_of.of_cgroup ? v1::CacheStatus::CGROUP : v1::CacheStatus::MACHINE);

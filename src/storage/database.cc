@@ -203,7 +203,8 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
   table.block_size = 16 << 10;
   table.format_version = 5;
   table.cache_index_and_filter_blocks = false;
-  cf.compression = Compression();
+  cf.compression = options.format >= 2 ? rocksdb::kZSTD : Compression();
+  if (options.format >= 2) cf.compression_opts.level = 1;
   cf.level_compaction_dynamic_level_bytes = true;
   cf.write_buffer_size = options.write_buffer_bytes;
   cf.max_write_buffer_number = 4;
@@ -268,7 +269,7 @@ absl::StatusOr<std::shared_ptr<Database>> Database::Open(const std::filesystem::
     LogWarn("storage", "RocksDB's log has a gap, as after a power cut; later writes come from the Raft log",
             {{"path", path.string()}, {"write", *database->wal_chain_->hole()}});
   }
-  TERRANE_RETURN_IF_ERROR(database->CheckFormat(create));
+  TERRANE_RETURN_IF_ERROR(database->CheckFormat(create, options.format));
   TERRANE_ASSIGN_OR_RETURN(uint64_t first, database->GetNumber(kOplogFirstName));
   database->oplog_first = first;
   return database;
@@ -282,10 +283,10 @@ absl::Status Database::FollowWal(const rocksdb::DBOptions& options,
   return absl::OkStatus();
 }
 
-absl::Status Database::CheckFormat(bool create) {
+absl::Status Database::CheckFormat(bool create, uint32_t format) {
   if (create) {
     rocksdb::WriteBatch batch;
-    batch.Put(handle(Family::kState), ToSlice(kFormatName), EncodeNumber(kFormatVersion));
+    batch.Put(handle(Family::kState), ToSlice(kFormatName), EncodeNumber(format));
     batch.Put(handle(Family::kState), ToSlice(kAppliedName), EncodeNumber(0));
     TERRANE_RETURN_IF_ERROR(Write(&batch, "creating"));
     return Flush("creating");
@@ -295,6 +296,17 @@ absl::Status Database::CheckFormat(bool create) {
   if (version > kFormatVersion) {
     return FailedPrecondition(path_.string(), ": has format version ", version, ", this program knows ", kFormatVersion,
                               " at most: start a newer one");
+  }
+  format_ = static_cast<uint32_t>(version);
+  if (format_ == format) return absl::OkStatus();
+  // The options were those of a new store.
+  const char* const compression = format_ >= 2                               ? "kZSTD"
+                                  : Compression() == rocksdb::kNoCompression ? "kNoCompression"
+                                                                             : "kLZ4Compression";
+  for (const Family family : kFamilies) {
+    TERRANE_RETURN_IF_ERROR(
+        FromRocks(db_->SetOptions(handle(family), {{"compression", compression}, {"compression_opts", "{level=1}"}}),
+                  "choosing the compression"));
   }
   return absl::OkStatus();
 }
@@ -435,7 +447,6 @@ absl::Status Database::TrimOplog(uint64_t position) {
 }
 
 absl::Status Database::Ingest(const std::vector<rocksdb::IngestExternalFileArg>& arguments) const {
-  std::lock_guard lock(write_mutex_);
   return Attempt([&] { return db_->IngestExternalFiles(arguments); }, "ingesting a segment");
 }
 

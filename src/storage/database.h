@@ -109,7 +109,7 @@ class Database {
   absl::StatusOr<uint64_t> GetNumber(std::string_view name, const rocksdb::Snapshot* snapshot = nullptr) const;
 
   // The only functions that write. After the first failure, which is reported, nothing is tried again (trap T50: a
-  // repeated sync could succeed although the data is lost). Write and Ingest run one at a time.
+  // repeated sync could succeed although the data is lost). Writes run one at a time.
   //
   // Writes go to memory only, because the replicated log has them already. Flush stores all families in one atomic
   // step, and blocks until that is done. RocksDB does the same by itself when its memory is full. So after a crash the
@@ -120,6 +120,7 @@ class Database {
   absl::Status BeginFlush(std::string_view context) const;
   // The applied position as of the last flush.
   absl::StatusOr<uint64_t> FlushedPosition() const;
+  uint32_t format() const { return format_; }
   // When the current Write began; 0: none is running. It waits for the disk only if memory is full.
   MonotonicTime write_began() const { return MonotonicTime(write_began_.load()); }
   absl::Status Ingest(const std::vector<rocksdb::IngestExternalFileArg>& arguments) const;
@@ -142,7 +143,7 @@ class Database {
   // The value in the family `state` as of the last flush.
   absl::StatusOr<std::optional<std::string>> GetFlushed(std::string_view name) const;
   absl::StatusOr<uint64_t> FlushedNumber(std::string_view name) const;
-  absl::Status CheckFormat(bool create);
+  absl::Status CheckFormat(bool create, uint32_t format);
   absl::Status FollowWal(const rocksdb::DBOptions& options,
                          const std::vector<rocksdb::ColumnFamilyDescriptor>& descriptors);
 
@@ -152,6 +153,7 @@ class Database {
   std::unique_ptr<rocksdb::DB> db_;
   std::array<rocksdb::ColumnFamilyHandle*, kFamilies.size()> handles_{};
   rocksdb::ColumnFamilyHandle* default_handle_ = nullptr;
+  uint32_t format_ = 1;
   std::atomic<bool> remove_{false};
   std::unique_ptr<WalChain> wal_chain_;  // must outlive db_, which uses it
   mutable std::mutex write_mutex_;

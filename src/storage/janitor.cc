@@ -124,7 +124,14 @@ void Janitor::Run() {
 absl::Status Janitor::DropWhole(Database& database, CopyId copy) {
   // Files are deleted durably at once. So everything written before must be durable first, above all the entry that
   // allows this.
-  TERRANE_RETURN_IF_ERROR(database.Flush("flushing before a drop"));
+  TERRANE_ASSIGN_OR_RETURN(const uint64_t applied, database.GetNumber(kAppliedName));
+  while (true) {
+    TERRANE_ASSIGN_OR_RETURN(const bool durable, flush_.Try(database, applied, "flushing before a drop"));
+    if (durable) break;
+    std::unique_lock lock(mutex_);
+    if (changed_.wait_for(lock, std::chrono::milliseconds(500), [this] { return stop_ || forget_; }))
+      return MakeStatus(absl::StatusCode::kCancelled, "the removal was interrupted");
+  }
   RawRange range = CopyRange(copy);
   std::string end = range.max.value_or(std::string(64, '\xff'));
   rocksdb::WriteBatch rest;

@@ -15,6 +15,7 @@
 #include "common/key_range.h"
 #include "storage/copy_references.h"
 #include "storage/database.h"
+#include "storage/rare_flush.h"
 
 namespace terrane::storage {
 
@@ -61,6 +62,7 @@ class Janitor {
   bool busy_ = false;
   bool forget_ = false;
   bool stop_ = false;
+  RareFlush flush_;  // used only by the thread
   std::thread thread_;
 };
 

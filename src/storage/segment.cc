@@ -1,17 +1,13 @@
 #include "storage/segment.h"
 
-#include <fcntl.h>
 #include <rocksdb/sst_file_writer.h>
-#include <sys/stat.h>
-#include <unistd.h>
-#define XXH_INLINE_ALL
-#include <xxhash.h>
 
 #include <algorithm>
 #include <random>
 
 #include "common/status.h"
 #include "storage/disk_env.h"
+#include "storage/file_checksum.h"
 #include "storage/views.h"
 #include "terrane/v1/shard_log.pb.h"
 
@@ -95,7 +91,13 @@ class SegmentWriterImpl : public SegmentWriter {
     file->name = StrCat(stem_, "-", made_.size(), "-", FamilyName(family), ".sst");
     rocksdb::Options options(rocksdb::DBOptions(), FamilyOptions(family, options_, nullptr));
     options.env = EnvOf(options_.faults);
-    file->writer = std::make_unique<rocksdb::SstFileWriter>(rocksdb::EnvOptions(), options);
+    options.file_checksum_gen_factory = ChecksumsWhileWriting();
+    // The disk gets the file piece by piece, so that no sync of the log waits for all of it.
+    rocksdb::EnvOptions pieces;
+    pieces.bytes_per_sync = 256 << 10;
+    pieces.writable_file_max_buffer_size = 256 << 10;
+    // The verification reads the file next, and then the applications do.
+    file->writer = std::make_unique<rocksdb::SstFileWriter>(pieces, options, nullptr, /*invalidate_page_cache=*/false);
     made_.push_back(file->name);
     std::string path = (directory_ / file->name).string();
     TERRANE_RETURN_IF_ERROR(FromRocks(file->writer->Open(path), StrCat("making ", path)));
@@ -113,10 +115,11 @@ class SegmentWriterImpl : public SegmentWriter {
     if (*file == nullptr) return absl::OkStatus();
     std::unique_ptr<OpenFile> open = std::move(*file);
     std::filesystem::path path = directory_ / open->name;
-    TERRANE_RETURN_IF_ERROR(FromRocks(open->writer->Finish(), StrCat("finishing ", path.string())));
-    TERRANE_ASSIGN_OR_RETURN(auto checksum, FileChecksum(path));
-    built_.bytes += checksum.first;
-    built_.files.push_back({open->name, FamilyName(open->family), checksum.first, checksum.second});
+    rocksdb::ExternalSstFileInfo info;
+    TERRANE_RETURN_IF_ERROR(FromRocks(open->writer->Finish(&info), StrCat("finishing ", path.string())));
+    const auto bytes = static_cast<int64_t>(info.file_size);
+    built_.bytes += bytes;
+    built_.files.push_back({open->name, FamilyName(open->family), bytes, ChecksumFrom(info.file_checksum)});
     return absl::OkStatus();
   }
 
@@ -170,25 +173,6 @@ std::string SegmentNamePrefix(CopyId copy) {
 std::unique_ptr<SegmentWriter> MakeSegmentWriter(std::filesystem::path directory, CopyId copy, std::string_view label,
                                                  const StoreOptions& options) {
   return std::make_unique<SegmentWriterImpl>(std::move(directory), copy, label, options);
-}
-
-absl::StatusOr<std::pair<int64_t, uint64_t>> FileChecksum(const std::filesystem::path& path) {
-  int fd = open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (fd < 0) return NotFound(path.string(), ": ", strerror(errno));
-  XXH3_state_t state;
-  XXH3_INITSTATE(&state);
-  XXH3_64bits_reset(&state);
-  std::vector<char> buffer(1 << 20);
-  int64_t bytes = 0;
-  ssize_t n = 0;
-  while ((n = read(fd, buffer.data(), buffer.size())) > 0) {
-    XXH3_64bits_update(&state, buffer.data(), static_cast<size_t>(n));
-    bytes += n;
-  }
-  int error = errno;
-  close(fd);
-  if (n < 0) return DataLoss("reading ", path.string(), ": ", strerror(error));
-  return std::pair(bytes, static_cast<uint64_t>(XXH3_64bits_digest(&state)));
 }
 
 }  // namespace terrane::storage

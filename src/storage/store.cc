@@ -172,14 +172,20 @@ class StoreImpl : public Store {
   }
 
   absl::StatusOr<std::unique_ptr<SegmentWriter>> NewSegment(CopyId copy, std::string_view label) override {
-    return MakeSegmentWriter(layout_->segments(), copy, label, options_);
+    StoreOptions options = options_;
+    options.format = Present()->format();
+    return MakeSegmentWriter(layout_->segments(), copy, label, options);
   }
 
-  absl::Status Ingest(std::span<const SegmentFile> files) override {
+  absl::Status Ingest(std::span<const SegmentFile> files) override { return Ingest(files, /*flush=*/true); }
+  absl::Status IngestAside(std::span<const SegmentFile> files) override { return Ingest(files, /*flush=*/false); }
+
+  absl::Status Ingest(std::span<const SegmentFile> files, bool flush) {
     std::shared_ptr<Database> database = Present();
     std::map<Family, rocksdb::IngestExternalFileArg> arguments;
     std::vector<std::string> links;
     absl::Status status = PrepareIngest(files, *database, &arguments, &links);
+    if (status.ok() && !links.empty() && flush) status = database->Flush("flushing before an ingest");
     if (status.ok() && !links.empty()) status = IngestLinks(*database, arguments);
     for (const std::string& link : links) EnvOf(options_.faults)->DeleteFile(link).PermitUncheckedError();
     return status;
@@ -203,7 +209,9 @@ class StoreImpl : public Store {
       }
     }
     if (names.empty()) return absl::OkStatus();
-    TERRANE_RETURN_IF_ERROR(database->Flush("flushing before segments are removed"));
+    TERRANE_ASSIGN_OR_RETURN(const bool durable,
+                             segments_flush_.Try(*database, std::nullopt, "flushing before segments are removed"));
+    if (!durable) return absl::OkStatus();  // a later call removes them
     // Remove each file before its record. After a crash in between, the record is still there, and the removal is
     // repeated.
     rocksdb::WriteBatch forget;
@@ -286,6 +294,7 @@ class StoreImpl : public Store {
     FillStatistics(*Present(), &statistics);
     statistics.pending_drops = janitor_.Pending();
     statistics.block_cache_bytes = cache_->GetUsage();
+    statistics.format = Present()->format();
     return statistics;
   }
 
@@ -339,7 +348,6 @@ class StoreImpl : public Store {
     std::vector<rocksdb::IngestExternalFileArg> list;
     list.reserve(arguments.size());
     for (const auto& [family, argument] : arguments) list.push_back(argument);
-    TERRANE_RETURN_IF_ERROR(database.Flush("flushing before an ingest"));
     return database.Ingest(list);
   }
 
@@ -347,6 +355,7 @@ class StoreImpl : public Store {
   std::unique_ptr<Layout> layout_;
   std::shared_ptr<rocksdb::Cache> cache_;
   std::shared_ptr<FatalHandler> fatal_;
+  RareFlush segments_flush_;
 
   mutable std::mutex mutex_;
   mutable std::condition_variable applied_changed_;

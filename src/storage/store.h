@@ -39,8 +39,8 @@ namespace terrane::storage {
 
 class StoreDisk;
 
-// The format version that this program writes. It refuses directories with a newer one.
-inline constexpr uint32_t kFormatVersion = 1;
+// The newest format that this program knows (docs/data-layout.md). It refuses directories with a newer one.
+inline constexpr uint32_t kFormatVersion = 2;
 
 struct DiskUsage {
   std::string disk;  // the directory for which it was called
@@ -51,7 +51,8 @@ struct DiskUsage {
 
 struct StoreOptions {
   std::filesystem::path directory;
-  bool create = true;  // create it if it is missing
+  bool create = true;   // create it if it is missing
+  uint32_t format = 1;  // of a new store; an existing one keeps its own
   uint64_t block_cache_bytes = 64 << 20;
   uint64_t write_buffer_bytes = 32 << 20;  // for each memtable of each family
   int background_threads = 2;
@@ -86,6 +87,7 @@ struct StoreStatistics {
   Position first_oplog_position;
   uint64_t pending_drops = 0;
   uint64_t block_cache_bytes = 0;  // in use
+  uint32_t format = 1;
 };
 
 struct CopyOnDisk {
@@ -156,6 +158,9 @@ class Store {
   //
   // kNotFound: a file is missing. kDataLoss: its size or checksum is wrong. In both cases nothing was added.
   virtual absl::Status Ingest(std::span<const SegmentFile> files) = 0;
+  // The same on any thread, while the apply thread continues, and without making anything else durable. The caller must
+  // make sure that no entry before this call changes the copy's documents, and that no later one does until it returns.
+  virtual absl::Status IngestAside(std::span<const SegmentFile> files) { return Ingest(files); }
   // Added files that are still kept: for applying their entry again here, and for peers that have not applied it yet.
   virtual std::vector<KeptSegmentFile> KeptSegmentFiles() const = 0;
   // Removes kept files of entries up to `position`, because no peer needs them any more. First makes their effect

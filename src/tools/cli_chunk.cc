@@ -34,7 +34,8 @@ struct MoveOptions {
   std::string target;
   Wait wait;
   std::chrono::milliseconds max_pause{0};  // 0: not given
-  std::string reversible;
+  std::chrono::milliseconds reversible{0};
+  std::chrono::milliseconds mirror{0};
 };
 
 // Encodes a shard key that the user has typed. `option` is named in errors.
@@ -125,10 +126,6 @@ absl::StatusOr<std::string> KeyOf(const MoveOptions& options, const document::Sh
 }
 
 absl::StatusOr<int> MoveChunk(Cli& cli, const MoveOptions& options) {
-  if (!options.reversible.empty()) {
-    return InvalidArgument(
-        "--reversible is not in this version: a move cannot be taken back, but the chunk can be moved back");
-  }
   if (options.key.empty() && !options.least_key) {
     return InvalidArgument("--key is missing: any shard key in the chunk that is to move. ",
                            SeeChunks(options.collection));
@@ -141,9 +138,16 @@ absl::StatusOr<int> MoveChunk(Cli& cli, const MoveOptions& options) {
   TERRANE_ASSIGN_OR_RETURN(*request.mutable_key(), KeyOf(options, pattern));
   request.set_target(options.target);
   request.set_max_pause_ms(options.max_pause.count());
+  request.set_reversible_ms(options.reversible.count());
+  request.set_mirror_ms(options.mirror.count());
   absl::StatusOr<v1::MoveChunkResponse> response = client->MoveChunk(std::move(request), cli.Call());
   if (!response.ok()) return Explain(*client, response.status(), options.collection, options.target);
   const v1::Migration& m = response->migration();
+  if (m.reversible_ms() != options.reversible.count() || m.mirror_ms() != options.mirror.count()) {
+    client->AbortMigration(m.id(), cli.Call()).IgnoreError();
+    return FailedPrecondition("the cluster's version does not know --reversible and --mirror. Move ", m.id(),
+                              " has begun without them, and an abort was asked for");
+  }
   if (cli.json && !options.wait.wanted) {
     cli.Line(ToJson(*response));
     return kExitOk;
@@ -199,7 +203,9 @@ void AddChunkCommands(Command& root, Cli& cli) {
     return absl::OkStatus();
   };
   command.Add("--chunk", "HEX", "", take_hex).Hidden();
-  command.Add("--reversible", &move->reversible, "").Hidden();
+  command.Add("--reversible", &move->reversible,
+              "Keep the old copy up to date for this long, for terrane move rollback");
+  command.Add("--mirror", &move->mirror, "Before the switch, compare reads on both shards for this long");
 }
 
 }  // namespace terrane::tools

@@ -81,6 +81,8 @@ void AddSettingsCommands(Command& root, Cli& cli);
 void AddCollectionCommands(Command& root, Cli& cli);
 void AddIndexCommands(Command& root, Cli& cli);
 void AddChunkCommands(Command& root, Cli& cli);
+void AddVerifyCommand(Command& root, Cli& cli);
+void AddWindowCommands(Command& group, Cli& cli);
 void AddMoveCommands(Command& root, Cli& cli);
 void AddShardCommands(Command& root, Cli& cli);
 // `shard replica ...` and `shard step-down`; `shard` is the group of AddShardCommands.

@@ -1,4 +1,4 @@
-// terrane move list|show|watch|abort
+// terrane move list|show|watch|abort|receipt
 #include <map>
 #include <thread>
 
@@ -57,9 +57,11 @@ absl::StatusOr<int> ListMoves(Cli& cli, const MoveListOptions& options) {
     if (collection != by_id.end()) {
       TERRANE_ASSIGN_OR_RETURN(pattern, PatternOf(*collection->second));
     }
-    const std::string pause = m.stage() == v1::Migration::DONE ? PauseText("writes held", m.figures().write_pause_ms(),
-                                                                           m.figures().pauses_are_bounds())
-                                                               : m.reason();
+    const std::string pause =
+        m.reverses() != 0 ? StrCat("way back of move ", m.reverses())
+        : m.stage() == v1::Migration::DONE
+            ? PauseText("writes held", m.figures().write_pause_ms(), m.figures().pauses_are_bounds())
+            : m.reason();
     rows.push_back({StrCat("move ", m.id()), collection != by_id.end() ? collection->second->name() : kDropped,
                     DescribeRange(m.range(), pattern), StrCat(m.source(), " -> ", m.target()), StageName(m.stage()),
                     FormatBytes(m.figures().bytes()), m.attempt() > 1 ? StrCat("attempt ", m.attempt()) : "", pause});
@@ -80,7 +82,19 @@ absl::StatusOr<int> ShowMove(Cli& cli, const OneMoveOptions& options) {
   return kExitOk;
 }
 
-// Shows the move until it has ended. Returns its last stage.
+absl::StatusOr<int> ShowReceipt(Cli& cli, const OneMoveOptions& options) {
+  TERRANE_ASSIGN_OR_RETURN(std::unique_ptr<client::Client> client, cli.Connect());
+  TERRANE_ASSIGN_OR_RETURN(const v1::ShowMigrationResponse response, client->ShowMigration(options.id, cli.Call()));
+  if (cli.json) {
+    cli.Line(ToJson(response));
+  } else {
+    cli.Line(ShowLines(response, RangeOf(cli, *client, response), Clock::System()->Wall().count()).front());
+    for (const std::string& line : ReceiptLines(response)) cli.Line(line);
+  }
+  return response.broken_rules().empty() ? kExitOk : kExitFailure;
+}
+
+// Shows the move until it has ended, or its window is open. Returns its last stage.
 absl::StatusOr<v1::Migration::Stage> AwaitEnd(Cli& cli, client::Client& client, uint64_t id,
                                               std::optional<std::chrono::milliseconds> limit) {
   const auto began = std::chrono::steady_clock::now();
@@ -92,11 +106,12 @@ absl::StatusOr<v1::Migration::Stage> AwaitEnd(Cli& cli, client::Client& client, 
   while (true) {
     TERRANE_ASSIGN_OR_RETURN(const v1::ShowMigrationResponse response, client.ShowMigration(id, cli.Call()));
     const v1::Migration& m = response.migration();
+    const bool rests = HasEnded(m) || HasOpenWindow(m);
     if (cli.json) {
       const std::string json = ToJson(response);
       if (json != last_json) cli.out << json << std::endl;
       last_json = json;
-    } else if (!HasEnded(m)) {
+    } else if (!rests) {
       // Print a line for each stage, also if the output is not a terminal.
       if (m.stage() != stage) {
         progress.Keep(ProgressText(response));
@@ -105,7 +120,7 @@ absl::StatusOr<v1::Migration::Stage> AwaitEnd(Cli& cli, client::Client& client, 
       }
     }
     stage = m.stage();
-    if (HasEnded(m)) {
+    if (rests) {
       if (!cli.json) {
         for (const std::string& line : ResultLines(response)) cli.Line(line);
       }
@@ -167,11 +182,11 @@ OneMoveOptions& AddWithId(Command& group, Cli& cli, const std::string& name, con
 absl::StatusOr<int> WatchMove(Cli& cli, client::Client& client, uint64_t id,
                               std::optional<std::chrono::milliseconds> limit) {
   TERRANE_ASSIGN_OR_RETURN(const v1::Migration::Stage end, AwaitEnd(cli, client, id, limit));
-  return end == v1::Migration::DONE ? kExitOk : kExitFailure;
+  return end == v1::Migration::ABORTED ? kExitFailure : kExitOk;
 }
 
 void AddMoveCommands(Command& root, Cli& cli) {
-  Command& group = root.AddCommand("move", "Moves of chunks: list, show, watch, abort");
+  Command& group = root.AddCommand("move", "Moves of chunks: list, show, watch, abort, rollback, ...");
   group.Alias("moves").Alias("migration").Alias("migrations");
   group.Hint("To start a move: terrane chunk move COLLECTION --key KEY --to SHARD");
   auto list = std::make_shared<MoveListOptions>();
@@ -185,6 +200,9 @@ void AddMoveCommands(Command& root, Cli& cli) {
   OneMoveOptions& abort = AddWithId(
       group, cli, "abort", "Abort a move before its chunk changes owner; the chunk stays where it is", AbortMove);
   group.Find("abort")->Add("--wait", &abort.wait, "Wait until the move has ended, or for this time");
+  AddWithId(group, cli, "receipt", "Show each step of a move and its proof; exit code 1 if a rule is broken",
+            ShowReceipt);
+  AddWindowCommands(group, cli);
 }
 
 }  // namespace terrane::tools

@@ -29,7 +29,8 @@ absl::StatusOr<int> ListShards(Cli& cli, const ShardListOptions&) {
       cli.Line(StrCat(name, ", ", NoLeader(shard), SilenceOf(shard) ? StrCat(": ", holds) : ""));
     } else {
       cli.Line(StrCat(name, ", leader ", shard.leader_endpoint(), ", ", holds,
-                      absl::StrFormat(", %.0f writes/s, %.0f reads/s", s.writes_per_second(), s.reads_per_second())));
+                      absl::StrFormat(", %.0f writes/s, %.0f reads/s", s.writes_per_second(), s.reads_per_second()),
+                      s.storage_format() > 1 ? StrCat(", storage format ", s.storage_format()) : ""));
     }
   }
   return kExitOk;

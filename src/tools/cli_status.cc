@@ -224,9 +224,10 @@ void AddStatusCommands(Command& root, Cli& cli) {
   auto check = std::make_shared<CheckOptions>();
   Command& command =
       AddCommand(root, cli, "check", "Compare stored documents with their checksums", check, CheckCluster);
-  command.Example("terrane check shop.orders");
+  command.ListedAs("Compare documents with checksums; compare replicas").Example("terrane check shop.orders");
   command.Add("collection", &check->collection, "Check only this collection");
   command.Add("--skip-documents", &check->skip_documents, "Compare only the records about chunks, which is quick");
+  AddVerifyCommand(root, cli);
 }
 
 }  // namespace terrane::tools

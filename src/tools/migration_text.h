@@ -25,4 +25,10 @@ std::vector<std::string> ResultLines(const terrane::v1::ShowMigrationResponse& r
 std::vector<std::string> ShowLines(const terrane::v1::ShowMigrationResponse& response, const std::string& range,
                                    int64_t now_ms);
 
+// The chunk has moved, and the move can be taken back.
+bool HasOpenWindow(const v1::Migration& m);
+std::string RehearsalLine(const v1::Rehearsal& rehearsal);
+// Each step of the move, and its proof.
+std::vector<std::string> ReceiptLines(const v1::ShowMigrationResponse& response);
+
 }  // namespace terrane::tools

@@ -8,4 +8,22 @@ namespace terrane::shard {
 // requests that wait for the switch.
 void YieldToRequests();
 
+// Says whether the calling thread should do its IdleWork only on cores that have nothing else to do. Call it after each small
+// piece of work: if the thread hardly gets a core, it keeps the low priority for some seconds. So does a process that may
+// not return from idle cores (RLIMIT_NICE below 15).
+void PreferIdleCores(bool prefer);
+
+// Marks work that may wait for an idle core. Calls of gRPC are no such work: other calls wait for its locks, and a thread
+// that it starts would inherit the priority. `IdleWork(false)` excepts them.
+class IdleWork {
+ public:
+  explicit IdleWork(bool is = true);
+  ~IdleWork();
+  IdleWork(const IdleWork&) = delete;
+  IdleWork& operator=(const IdleWork&) = delete;
+
+ private:
+  const bool was_;
+};
+
 }  // namespace terrane::shard

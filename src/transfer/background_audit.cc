@@ -75,6 +75,7 @@ class BackgroundAudits::Run {
 
   absl::StatusOr<v1::AuditResponse> Audit() {
     TERRANE_RETURN_IF_ERROR(AwaitPosition());
+    if (options_.await_segments) TERRANE_RETURN_IF_ERROR(options_.await_segments(copy_));
     while (true) {
       LongScan scan(copy_, range_);
       absl::Status status;
@@ -162,7 +163,7 @@ absl::StatusOr<v1::AuditResponse> BackgroundAudits::Ask(const v1::AuditRequest& 
   if (range.Empty()) return InvalidArgument("the range of an audit is empty");
   std::lock_guard lock(mutex_);
   std::erase_if(runs_, [](const auto& run) { return run.second->Forgotten(); });
-  std::unique_ptr<Run>& run = runs_[CopyId(request.copy_id())];
+  std::unique_ptr<Run>& run = runs_[{CopyId(request.copy_id()), range.min}];
   if (run == nullptr || !run->Is(request)) {
     run.reset();
     run = std::make_unique<Run>(store_, options_, request);

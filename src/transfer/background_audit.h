@@ -5,6 +5,7 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -20,9 +21,10 @@ namespace terrane::shard {
 class BackgroundAudits {
  public:
   struct Options {
-    int64_t range_bytes = 8 << 20;                  // hashed between two reports of progress
-    int64_t part_bytes = 256 << 20;                 // hashed from one view
-    std::chrono::milliseconds forget_after{60000};  // an audit ends if no request for it comes in this time
+    int64_t range_bytes = 8 << 20;                       // hashed between two reports of progress
+    int64_t part_bytes = 256 << 20;                      // hashed from one view
+    std::chrono::milliseconds forget_after{60000};       // an audit ends if no request for it comes in this time
+    std::function<absl::Status(CopyId)> await_segments;  // as in ImportHost
   };
 
   // The store must outlive this object.
@@ -32,7 +34,7 @@ class BackgroundAudits {
   ~BackgroundAudits();
 
   // Starts the audit that request.run() names, unless it has begun, and returns at once. While it is under way the
-  // answer has only `under_way` and the number of bytes hashed. One audit runs for each copy: another number ends the
+  // answer has only `under_way` and the number of bytes hashed. One audit runs for each chunk: another number ends the
   // one before. kDataLoss: the disk cannot be read. kNotFound: the copy has no chunk with exactly this range.
   absl::StatusOr<terrane::v1::AuditResponse> Ask(const terrane::v1::AuditRequest& request);
 
@@ -42,7 +44,7 @@ class BackgroundAudits {
   storage::Store* const store_;
   const Options options_;
   std::mutex mutex_;
-  std::map<CopyId, std::unique_ptr<Run>> runs_;
+  std::map<std::pair<CopyId, std::string>, std::unique_ptr<Run>> runs_;  // by copy and range.min
 };
 
 }  // namespace terrane::shard

@@ -6,6 +6,7 @@
 #include "ownership/convert.h"
 #include "ownership/oplog_parts.h"
 #include "rpc/status.h"
+#include "transfer/packed_records.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -54,7 +55,7 @@ absl::Status CheckExport(const Ownership& ownership, const v1::MoveRef& move, Co
 }
 
 absl::Status ExportSegment(const storage::ReadView& view, CopyId copy, const KeyRange& range, int64_t max_bytes,
-                           int64_t message_bytes, const std::function<bool(v1::SegmentBatch)>& emit) {
+                           int64_t message_bytes, const std::function<bool(v1::SegmentBatch)>& emit, bool packed) {
   const absl::Status cancelled = MakeStatus(absl::StatusCode::kCancelled, "the export was cancelled");
   const uint64_t position = view.AppliedPosition().value();
   v1::SegmentBatch batch;
@@ -69,15 +70,16 @@ absl::Status ExportSegment(const storage::ReadView& view, CopyId copy, const Key
       break;
     }
     if (total == 0 || records.shard_key() != key) key.assign(records.shard_key());
-    v1::Change* change = records.is_document() ? batch.add_documents() : batch.add_retries();
     const std::string_view id = records.id();
     const std::string_view value = records.value();
-    change->set_shard_key(key);
-    change->set_id(id.data(), id.size());
-    if (records.is_document()) {
-      change->set_document(value.data(), value.size());
+    if (packed) {
+      if (batch_bytes == 0) batch.mutable_packed()->reserve(static_cast<size_t>(message_bytes + message_bytes / 4));
+      PackedRecord{records.is_document(), key, id, value}.AppendTo(batch.mutable_packed());
     } else {
-      change->set_retry(value.data(), value.size());
+      v1::Change* change = records.is_document() ? batch.add_documents() : batch.add_retries();
+      change->set_shard_key(key);
+      change->set_id(id.data(), id.size());
+      (records.is_document() ? change->mutable_document() : change->mutable_retry())->assign(value);
     }
     const auto bytes = static_cast<int64_t>(key.size() + id.size() + value.size());
     total += bytes;
@@ -158,7 +160,6 @@ absl::StatusOr<storage::ChunkDigest> HashSubRanges(
     const storage::ReadView& view, CopyId copy, const KeyRange& range, int64_t range_bytes,
     const std::function<bool(const KeyRange&, const storage::ChunkDigest&)>& emit,
     const std::function<bool()>& continues) {
-  constexpr int64_t kLookBytes = 1 << 20;
   const auto cancelled = [] { return MakeStatus(absl::StatusCode::kCancelled, "the scan was cancelled"); };
   storage::ChunkDigest total;
   storage::ChunkDigest digest;
@@ -189,7 +190,7 @@ absl::StatusOr<storage::ChunkDigest> HashSubRanges(
     const auto size = static_cast<int64_t>(records.shard_key().size() + records.id().size() + records.value().size());
     bytes += size;
     unlooked += size;
-    if (continues && unlooked >= kLookBytes) {
+    if (continues && unlooked >= kScanStepBytes) {
       if (!continues()) return cancelled();
       unlooked = 0;
     }

@@ -16,6 +16,9 @@
 
 namespace terrane::shard {
 
+// Work for moves is paced in steps of this size, so that no request waits long for its CPU.
+inline constexpr int64_t kScanStepBytes = 128 << 10;
+
 // Goes through the documents and retry records of a range together, in the order of their shard keys. For the same
 // shard key the documents come first.
 class RecordCursor {
@@ -49,7 +52,8 @@ absl::Status CheckExport(const Ownership& ownership, const terrane::v1::MoveRef&
 // limit). A segment never ends between documents of the same shard key, so it may become longer (trap T18: such a key
 // must not end the copy early). The last message sets `last` and `covered`. `emit` returns false to stop (kCancelled).
 absl::Status ExportSegment(const storage::ReadView& view, CopyId copy, const KeyRange& range, int64_t max_bytes,
-                           int64_t message_bytes, const std::function<bool(terrane::v1::SegmentBatch)>& emit);
+                           int64_t message_bytes, const std::function<bool(terrane::v1::SegmentBatch)>& emit,
+                           bool packed = false);
 
 // Appends the oplog entries after out->up_to() that belong to copy and range, and advances out->up_to(). Changes that
 // this move itself wrote are left out. Stops at the first of these:
@@ -64,7 +68,7 @@ absl::Status ExportOplog(const storage::ReadView& view, const terrane::v1::ReadO
 
 // Hashes the data on disk in sub-ranges of about `range_bytes`, which together fill `range`. Returns the total. A
 // sub-range never ends between documents of the same shard key, so it may become longer. `emit` takes each sub-range,
-// and `continues` is called about once for each MB. Both return false to stop (kCancelled).
+// and `continues` is called after each kScanStepBytes. Both return false to stop (kCancelled).
 absl::StatusOr<storage::ChunkDigest> HashSubRanges(
     const storage::ReadView& view, CopyId copy, const KeyRange& range, int64_t range_bytes,
     const std::function<bool(const KeyRange&, const storage::ChunkDigest&)>& emit,

@@ -18,7 +18,7 @@ namespace terrane::shard {
 namespace v1 = terrane::v1;
 namespace {
 
-constexpr int64_t kMessageBytes = 1 << 20;
+constexpr int64_t kMessageBytes = 256 << 10;
 constexpr int64_t kDefaultSegmentBytes = 32 << 20;
 constexpr int64_t kDefaultRangeBytes = 8 << 20;
 constexpr int64_t kDefaultOplogBytes = 4 << 20;
@@ -85,6 +85,30 @@ class ExportServiceImpl final : public ExportService, public v1::ShardExport::Ca
                             });
   }
 
+  grpc::ServerUnaryReactor* Mirror(grpc::CallbackServerContext* context, const v1::MirrorRequest* request,
+                                   v1::MirrorResponse* response) override {
+    return rpc::RunBlocking(context, &oplog_, [=, this](const rpc::Call&) -> absl::Status {
+      if (options_.samples == nullptr) return absl::UnimplementedError("this shard mirrors no reads");
+      if (options_.follows && options_.follows().ok()) return Unavailable("this replica does not lead");
+      const CopyId copy(request->copy_id());
+      const KeyRange range = FromProto(request->range());
+      TERRANE_ASSIGN_OR_RETURN(const Picture picture, Look(request->move(), copy, range, request->min_position()));
+      response->set_position(picture.view->AppliedPosition().value());
+      // The target must not follow the oplog beyond a fence.
+      TERRANE_ASSIGN_OR_RETURN(const Ownership then, LoadOwnership(*picture.view));
+      if (const OwnedChunk* chunk = then.Find(copy, range); chunk == nullptr || chunk->state != ChunkState::kOwned)
+        return absl::OkStatus();
+      const auto add = [&](const v1::MirroredRead& read, uint32_t answer, int64_t us) {
+        v1::MirroredRead& added = *response->add_reads() = read;
+        added.set_answer(answer);
+        added.set_us(us);
+      };
+      ReplayAll(options_.replay, picture.view, copy, add,
+                options_.samples->Take(FromProto(request->move()).id, copy, range));
+      return absl::OkStatus();
+    });
+  }
+
  private:
   static bool FromFollower(const grpc::CallbackServerContext* context) {
     return context->client_metadata().contains(kFromFollowerKey);
@@ -146,11 +170,29 @@ class ExportServiceImpl final : public ExportService, public v1::ShardExport::Ca
     TERRANE_ASSIGN_OR_RETURN(const Ownership then, LoadOwnership(*picture.view));
     TERRANE_RETURN_IF_ERROR(CheckExport(then, request.move(), copy, range));
     ++segments_;
-    return ExportSegment(*picture.view, copy, range, max_bytes, kMessageBytes, [&](v1::SegmentBatch batch) {
-      if (batch.last()) batch.set_chunk_bytes(chunk_bytes);
-      segment_bytes_ += static_cast<int64_t>(batch.ByteSizeLong());
-      return !stopped_ && stream.Write(std::move(batch));
-    });
+    const IdleWork work;
+    return ExportSegment(
+        *picture.view, copy, range, max_bytes, kMessageBytes,
+        [&](v1::SegmentBatch batch) {
+          batch.set_chunk_bytes(chunk_bytes);
+          const auto bytes = static_cast<int64_t>(batch.ByteSizeLong());
+          segment_bytes_ += bytes;
+          batch.set_pace(std::string(Pace(bytes, request.pace(), stream)));
+          return !stopped_ && Send(stream, std::move(batch));
+        },
+        request.packed());
+  }
+
+  template <typename Stream, typename Message>
+  static bool Send(Stream& stream, Message message) {
+    const IdleWork work(false);
+    return stream.Write(std::move(message));
+  }
+
+  template <typename Stream>
+  std::string_view Pace(int64_t bytes, const v1::MovePace& pace, const Stream& stream) {
+    if (options_.pacer == nullptr) return "";
+    return options_.pacer->Pace(bytes, Pacer::Side::kSource, pace, [&] { return stopped_ || stream.cancelled(); });
   }
 
   static absl::StatusOr<int64_t> ChunkBytes(const storage::ReadView& view, CopyId copy, const KeyRange& range) {
@@ -174,11 +216,11 @@ class ExportServiceImpl final : public ExportService, public v1::ShardExport::Ca
     first.set_repeats_position(true);
     const OwnedChunk* whole = request.has_chunk() ? ownership.Find(copy, FromProto(request.chunk())) : nullptr;
     if (whole != nullptr) ToProto(whole->digest, first.mutable_running());
-    if (!stream.Write(first)) return MakeStatus(absl::StatusCode::kCancelled, "the target has closed the call");
+    if (!Send(stream, first)) return MakeStatus(absl::StatusCode::kCancelled, "the target has closed the call");
     MonotonicTime written = options_.clock->Now();
     const auto send = [&](const v1::RangeDigest& message) {
       written = options_.clock->Now();
-      return !stopped_ && stream.Write(message);
+      return !stopped_ && Send(stream, message);
     };
     int64_t hashed = 0;
     bool enough = false;
@@ -195,12 +237,14 @@ class ExportServiceImpl final : public ExportService, public v1::ShardExport::Ca
       return !enough;
     };
     const auto repeat = [&] {
+      Pace(kScanStepBytes / Pacer::kHashedForOneCopied, request.pace(), stream);
       if (options_.clock->Now() - written < options_.hash_repeat) return !stopped_ && !stream.cancelled();
       v1::RangeDigest message;
       message.set_position(first.position());
       return send(message);
     };
     const int64_t range_bytes = request.range_bytes() > 0 ? request.range_bytes() : kDefaultRangeBytes;
+    const IdleWork work;
     const absl::StatusOr<storage::ChunkDigest> scanned =
         HashSubRanges(*picture.view, copy, range, range_bytes, emit, repeat);
     if (enough) return absl::OkStatus();
@@ -229,6 +273,11 @@ class ExportServiceImpl final : public ExportService, public v1::ShardExport::Ca
         const MonotonicTime late = options_.clock->Now() + options_.oplog_scan_time;
         const auto enough = [&] { return stopped_ || call.cancelled() || options_.clock->Now() >= late; };
         TERRANE_RETURN_IF_ERROR(ExportOplog(*picture.view, limited, options_.oplog_scan_bytes, enough, response));
+        if (request.with_digest() && response->up_to() == response->applied()) {
+          TERRANE_ASSIGN_OR_RETURN(const Ownership then, LoadOwnership(*picture.view));
+          if (const OwnedChunk* chunk = then.Find(copy, range)) ToProto(chunk->digest, response->mutable_running());
+          return absl::OkStatus();
+        }
       }
       if (response->entries_size() > 0) return absl::OkStatus();
       if (request.up_to() != 0 && response->up_to() >= request.up_to()) return absl::OkStatus();

@@ -12,6 +12,8 @@
 #include "ownership/ownership.h"
 #include "storage/store.h"
 #include "terrane/v1/shard.pb.h"
+#include "transfer/pacer.h"
+#include "transfer/read_samples.h"
 
 namespace grpc {
 class Service;
@@ -28,7 +30,10 @@ struct ExportOptions {
   // Greatest position known to be committed. A target that reads from a lagging replica needs it to know the true lag.
   // Null: use the applied position.
   std::function<Position()> committed;
-  int bulk_threads = 4;
+  Pacer* pacer = nullptr;          // null: nothing slows exports down
+  ReadSamples* samples = nullptr;  // null: no reads are mirrored
+  ReplayRead replay;
+  int bulk_threads = 16;  // they wait for the pace, so each move needs one
   int oplog_threads = 16;
   // A ReadOplog call ends after reading this much of the oplog, of any chunk, or after this much time on a slow disk.
   // Otherwise a quiet chunk on a busy shard would never get an answer, and a caller that gives up would lose all

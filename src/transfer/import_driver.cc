@@ -9,6 +9,7 @@
 #include "common/status.h"
 #include "ownership/convert.h"
 #include "rpc/status.h"
+#include "transfer/import_mirror.h"
 #include "transfer/import_repair.h"
 
 namespace terrane::shard {
@@ -18,18 +19,24 @@ namespace {
 constexpr std::chrono::milliseconds kFirstPause{20};
 constexpr std::chrono::milliseconds kGreatestPause{1000};
 constexpr std::string_view kPace = "as fast as the shards allow";
+// Each batch costs the target a sync. So it collects the source's changes for this time, unless a switch has begun.
+constexpr std::chrono::milliseconds kBetweenBatches{40};
+constexpr std::chrono::milliseconds kBetweenLateBatches{8};
+constexpr std::chrono::milliseconds kBetweenStandbyBatches{200};
+constexpr std::chrono::milliseconds kBetweenMirrors{100};
 
 }  // namespace
 
 ImportDriver::ImportDriver(ImportHost host, std::unique_ptr<ImportSource> source, CopyId copy, const MoveRef& move,
-                           const Options& options, std::shared_ptr<std::atomic<int>> completing)
+                           const Options& options, std::shared_ptr<std::atomic<int>> completing, v1::ImportStep step)
     : host_(std::move(host)),
       source_(std::move(source)),
       copy_(copy),
       options_(options),
       completing_(std::move(completing)),
       tail_(&host_, source_.get()),
-      move_(move) {
+      move_(move),
+      step_(std::move(step)) {
   status_.set_pace(std::string(kPace));
   thread_ = std::thread([this] { Run(); });
 }
@@ -79,22 +86,36 @@ void ImportDriver::Renew(const MoveRef& move, std::vector<std::string> endpoints
   changed_.notify_all();
 }
 
+void ImportDriver::Adjust(const v1::ImportStep& step) {
+  std::lock_guard lock(mutex_);
+  step_ = step;
+}
+
+v1::MovePace ImportDriver::Pace() const {
+  std::lock_guard lock(mutex_);
+  return step_.pace();
+}
+
+bool ImportDriver::Stopping() const {
+  std::lock_guard lock(mutex_);
+  return stopping_;
+}
+
 v1::ImportStatus ImportDriver::Status() const {
   v1::ImportStatus status;
   {
     std::lock_guard lock(mutex_);
     status = status_;
+    status.set_bytes(unstored_bytes_);
   }
   const std::shared_ptr<const Ownership> ownership = host_.ownership();
-  const std::vector<const OwnedChunk*> chunks = ownership->OfCopy(copy_);
-  if (chunks.size() != 1) return status;
-  const OwnedChunk& chunk = *chunks.front();
+  const OwnedChunk* const found = ownership->FindImport(copy_, Move().id);
+  if (found == nullptr) return status;
+  const OwnedChunk& chunk = *found;
   status.set_documents(chunk.digest.documents.count);
-  status.set_bytes(chunk.digest.documents.bytes + chunk.digest.retries.bytes);
-  if (!chunk.import) {
-    status.set_copied(true);
-    return status;
-  }
+  status.set_bytes(chunk.digest.documents.bytes + chunk.digest.retries.bytes +
+                   (chunk.import->Covers(chunk.range) ? 0 : status.bytes()));
+  status.set_stored_cursor(chunk.import->Cursor().value());
   status.set_segments(static_cast<int64_t>(chunk.import->segments.size()));
   status.set_copied(chunk.import->Covers(chunk.range));
   status.set_cursor(std::max(status.cursor(), chunk.import->Cursor().value()));
@@ -120,7 +141,8 @@ v1::VerifyStatus ImportDriver::Verify(bool restart) {
     return stopping;
   }
   if (verify_ == nullptr) {
-    VerifyRun::Options options{.move = move_, .copy = copy_, .range_bytes = options_.verify_range_bytes};
+    VerifyRun::Options options{
+        .move = move_, .copy = copy_, .range_bytes = options_.verify_range_bytes, .pace = [this] { return Pace(); }};
     verify_ = std::make_unique<VerifyRun>(&host_, source_.get(), options,
                                           [this](auto run, auto done) { Post(std::move(run), std::move(done)); });
   }
@@ -257,17 +279,17 @@ absl::Status ImportDriver::Wanted(const MoveRef& move) const {
         FailedPrecondition("attempt ", move.attempt.value(), " of migration ", move.id.value(), " has ended"),
         v1::ErrorDetail::STALE_ATTEMPT);
   }
-  const std::vector<const OwnedChunk*> chunks = ownership->OfCopy(copy_);
-  if (chunks.size() != 1 || !chunks.front()->import) return NotFound("copy ", copy_.value(), " is not being imported");
+  if (ownership->FindImport(copy_, move.id) == nullptr)
+    return NotFound("copy ", copy_.value(), " is not being imported");
   return absl::OkStatus();
 }
 
 absl::Status ImportDriver::Step(const MoveRef& move) {
   TERRANE_RETURN_IF_ERROR(Wanted(move));
   const std::shared_ptr<const Ownership> ownership = host_.ownership();
-  const std::vector<const OwnedChunk*> chunks = ownership->OfCopy(copy_);
-  if (chunks.size() != 1 || !chunks.front()->import) return NotFound("copy ", copy_.value(), " is not being imported");
-  const OwnedChunk& chunk = *chunks.front();
+  const OwnedChunk* const found = ownership->FindImport(copy_, move.id);
+  if (found == nullptr) return NotFound("copy ", copy_.value(), " is not being imported");
+  const OwnedChunk& chunk = *found;
   if (chunk.state != ChunkState::kImporting) {
     // The copy is complete (K is applied), so there is nothing left to do.
     FailTasks(FailedPrecondition("copy ", copy_.value(), " is complete"));
@@ -278,6 +300,7 @@ absl::Status ImportDriver::Step(const MoveRef& move) {
     FailTasks(Unavailable("copy ", copy_.value(), " is still being copied"));
     return Copy(chunk);
   }
+  if (host_.await_segments) TERRANE_RETURN_IF_ERROR(host_.await_segments(copy_));
   if (chunk.import->open_position.value() != 0) {
     tail_valid_ = false;
     return RepairRange(host_, source_.get(),
@@ -297,18 +320,86 @@ absl::Status ImportDriver::Step(const MoveRef& move) {
     return absl::OkStatus();
   }
   TERRANE_RETURN_IF_ERROR(GiveWay());
-  return tail_.Poll(options_.poll_wait);
+  return Follow(chunk, move);
+}
+
+absl::Status ImportDriver::Follow(const OwnedChunk& chunk, const MoveRef& move) {
+  std::unique_lock lock(mutex_);
+  const bool standby = step_.standby();
+  const bool mirrors = step_.mirror() && host_.replay;
+  const bool lags = tail_.source_applied() > tail_.read_to();
+  const bool governed = step_.pace().least_mb_per_s() > 0;
+  lock.unlock();
+  if (mirrors) TERRANE_RETURN_IF_ERROR(Mirror(chunk, move));
+  if (!lags && tail_.source_applied().value() != 0) Rest(standby ? kBetweenStandbyBatches : kBetweenBatches);
+  if (lags && governed && tail_.pace().may_rest()) Rest(kBetweenLateBatches);
+  {
+    std::lock_guard again(mutex_);
+    if (stopping_ || !tasks_.empty()) return MakeStatus(absl::StatusCode::kCancelled, "the import has another task");
+  }
+  // A standby does not wait at the source, where each waiting call takes a thread.
+  if (standby) return tail_.Compare();
+  return tail_.Poll(mirrors ? kBetweenMirrors : options_.poll_wait);
+}
+
+absl::Status ImportDriver::Mirror(const OwnedChunk& chunk, const MoveRef& move) {
+  if (Clock::System()->Now() < next_mirror_) return absl::OkStatus();
+  std::unique_lock lock(mutex_);
+  v1::MirrorFigures figures = status_.mirror();
+  lock.unlock();
+  TERRANE_RETURN_IF_ERROR(MirrorReads(host_, source_.get(), &tail_, chunk, move, &figures));
+  next_mirror_ = Clock::System()->Now() + kBetweenMirrors;
+  lock.lock();
+  *status_.mutable_mirror() = figures;
+  return absl::OkStatus();
+}
+
+void ImportDriver::Received(const v1::SegmentBatch& batch, int64_t bytes) {
+  const auto stopping = [this] { return Stopping(); };
+  const v1::MovePace pace = Pace();
+  const std::string_view governed =
+      host_.pacer == nullptr ? "" : host_.pacer->Pace(bytes, Pacer::Side::kTarget, pace, stopping);
+  std::unique_lock lock(mutex_);
+  const MonotonicTime now = Clock::System()->Now();
+  const MonotonicTime until = schedule_.Take(bytes, pace.most_mb_per_s(), now);
+  unstored_bytes_ += bytes;
+  recent_bytes_ += bytes;
+  // A slow pace must not make an old error look as if it lasted. An error that comes at the same place again does last.
+  const auto code = static_cast<absl::StatusCode>(status_.error_code());
+  const bool was_silence = code == absl::StatusCode::kUnavailable || code == absl::StatusCode::kDeadlineExceeded;
+  if (unstored_bytes_ > failed_at_bytes_ || (was_silence && pace.most_mb_per_s() > 0)) SetError(absl::OkStatus());
+  if (const double seconds = std::chrono::duration<double>(now - recent_since_).count(); seconds >= 1) {
+    status_.set_recent_mb_per_s(static_cast<double>(std::exchange(recent_bytes_, 0)) / 1e6 / seconds);
+    recent_since_ = now;
+  }
+  if (batch.chunk_bytes() > 0) status_.set_bytes_total(batch.chunk_bytes());
+  if (until > now) {
+    status_.set_pace("at its share of the limit (terrane settings list)");
+  } else if (governed.empty() && batch.pace().empty()) {
+    status_.set_pace(std::string(kPace));
+  } else {
+    status_.set_pace(governed.empty() ? StrCat("source: ", batch.pace()) : StrCat("target: ", governed));
+  }
+  lock.unlock();
+  SleepUntil(until, stopping);
 }
 
 absl::Status ImportDriver::Copy(const OwnedChunk& chunk) {
   const MoveRef move = Move();
+  {
+    std::lock_guard lock(mutex_);
+    unstored_bytes_ = recent_bytes_ = 0;
+    recent_since_ = Clock::System()->Now();
+  }
   SegmentPipeline pipeline(host_.store, source_.get(),
                            {.move = move,
                             .source_copy = chunk.import->source_copy,
                             .copy = copy_,
                             .range = MissingRange(chunk),
                             .pin = chunk.import->pin,
-                            .segment_bytes = options_.segment_bytes});
+                            .segment_bytes = options_.segment_bytes,
+                            .pace = [this] { return Pace(); },
+                            .received = std::bind_front(&ImportDriver::Received, this)});
   {
     std::lock_guard lock(mutex_);
     pipeline_ = &pipeline;
@@ -331,9 +422,12 @@ absl::Status ImportDriver::Copy(const OwnedChunk& chunk) {
     std::lock_guard lock(mutex_);
     status_.set_mb_per_s(static_cast<double>(bytes) / 1e6 / std::max(seconds, 1e-6));
     status_.set_bytes_total((*segment)->chunk_bytes);
+    unstored_bytes_ -= digest.documents.bytes + digest.retries.bytes;
+    failed_at_bytes_ = 0;
     SetError(absl::OkStatus());
   }
   std::lock_guard lock(mutex_);
+  failed_at_bytes_ = std::max(failed_at_bytes_, unstored_bytes_);
   pipeline_ = nullptr;
   pipeline.Cancel();
   return status;
@@ -355,8 +449,12 @@ absl::Status ImportDriver::IngestSegment(const ReadySegment& segment, const Move
     };
     TERRANE_RETURN_IF_ERROR(host_.hold(move, copy_, segment.built.files, cancelled));
   }
-  // The apply thread must make durable what is in memory before it adds the files. So leave little to do for it.
-  TERRANE_RETURN_IF_ERROR(host_.store->MakeDurable().status());
+  if (host_.adds_in_background && host_.adds_in_background()) {
+    TERRANE_RETURN_IF_ERROR(host_.await_segments(copy_));
+  } else {
+    // The apply thread must make durable what is in memory before it adds the files. So leave little to do for it.
+    TERRANE_RETURN_IF_ERROR(host_.store->MakeDurable().status());
+  }
   return ProposeImportEntry(host_, std::move(entry), move).status();
 }
 
@@ -382,7 +480,7 @@ absl::Status ImportDriver::GiveWay() {
     if (*completing_ > 0) return true;
     const std::shared_ptr<const Ownership> ownership = host_.ownership();
     for (const OwnedChunk* chunk : ownership->All()) {
-      if (chunk->copy == copy_) continue;
+      if (chunk->copy == copy_ && chunk->move.id == tail_move_.id) continue;
       if (chunk->state == ChunkState::kWriteFenced || chunk->state == ChunkState::kReadFenced ||
           chunk->state == ChunkState::kComplete) {
         return true;

@@ -46,7 +46,7 @@ class ImportDriver {
 
   // `completing` is shared by all imports of a shard.
   ImportDriver(ImportHost host, std::unique_ptr<ImportSource> source, CopyId copy, const MoveRef& move,
-               const Options& options, std::shared_ptr<std::atomic<int>> completing);
+               const Options& options, std::shared_ptr<std::atomic<int>> completing, terrane::v1::ImportStep step = {});
   // Waits for the log entry that is being proposed.
   ~ImportDriver();
 
@@ -59,6 +59,8 @@ class ImportDriver {
 
   // Takes over the coordinator's latest step. A later attempt continues with the same copy.
   void Renew(const MoveRef& move, std::vector<std::string> endpoints);
+  // Takes over the pace, and whether to stand by and to mirror reads.
+  void Adjust(const terrane::v1::ImportStep& step);
   terrane::v1::ImportStatus Status() const;
 
   // Starts the verification if this attempt has none, or again with `restart`. Returns its progress.
@@ -76,6 +78,13 @@ class ImportDriver {
   void Run();
   absl::Status Step(const MoveRef& move);
   absl::Status Copy(const OwnedChunk& chunk);
+  // Applies the next part of the source's oplog.
+  absl::Status Follow(const OwnedChunk& chunk, const MoveRef& move);
+  absl::Status Mirror(const OwnedChunk& chunk, const MoveRef& move);
+  // On the thread that fetches segments. Counts the bytes, and waits if the pace asks for it.
+  void Received(const terrane::v1::SegmentBatch& batch, int64_t bytes);
+  terrane::v1::MovePace Pace() const;
+  bool Stopping() const;
   absl::Status IngestSegment(const ReadySegment& segment, const MoveRef& move);
   absl::Status WaitForCompaction();
   // Pauses this import between F and the commit of another chunk's switch. Otherwise K, and the answers to refused
@@ -105,6 +114,7 @@ class ImportDriver {
   ImportTail tail_;
   bool tail_valid_ = false;
   MoveRef tail_move_;
+  MonotonicTime next_mirror_{0};
 
   mutable std::mutex mutex_;
   std::condition_variable changed_;
@@ -114,6 +124,12 @@ class ImportDriver {
   std::deque<Task> tasks_;
   SegmentPipeline* pipeline_ = nullptr;  // set while copying
   terrane::v1::ImportStatus status_;     // only what the shard's record does not contain
+  terrane::v1::ImportStep step_;         // the coordinator's latest one
+  ByteSchedule schedule_;                // for the limit of this move
+  int64_t unstored_bytes_ = 0;           // received, and not yet in the shard's record
+  int64_t failed_at_bytes_ = 0;          // the most unstored bytes at a failure since the last stored segment
+  int64_t recent_bytes_ = 0;             // received since recent_since_
+  MonotonicTime recent_since_{0};
   std::unique_ptr<VerifyRun> verify_;
   std::mutex verify_start_;  // held by the caller of Verify; taken before mutex_
   std::thread thread_;

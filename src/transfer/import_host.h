@@ -11,7 +11,9 @@
 #include "ownership/ownership.h"
 #include "storage/store.h"
 #include "terrane/v1/shard_log.pb.h"
+#include "transfer/pacer.h"
 #include "transfer/peer_replicas.h"
+#include "transfer/read_samples.h"
 
 namespace terrane::shard {
 
@@ -37,6 +39,12 @@ struct ImportHost {
   std::function<absl::Status(const MoveRef&, CopyId, std::span<const storage::SegmentFile>,
                              const std::function<bool()>& cancelled)>
       hold;
+  // Returns when the store has all segments of the copy whose entries are applied. Null: applying adds them.
+  std::function<absl::Status(CopyId)> await_segments;
+  // Whether the shard adds segments in the background now. Null: never.
+  std::function<bool()> adds_in_background;
+  Pacer* pacer = nullptr;  // null: nothing slows imports down
+  ReplayRead replay;       // null: no reads are mirrored
 };
 
 // Proposes an entry and waits for its result. An entry that took effect earlier counts as success. A refused entry

@@ -49,8 +49,7 @@ void ImportManager::Stop() {
 std::vector<std::shared_ptr<ImportDriver>> ImportManager::Reap() {
   const std::shared_ptr<const Ownership> ownership = options_.host.ownership();
   for (auto it = drivers_.begin(); it != drivers_.end();) {
-    const std::vector<const OwnedChunk*> chunks = ownership->OfCopy(it->first);
-    if (chunks.size() == 1 && chunks.front()->import) {
+    if (ownership->FindImport(it->first.first, it->first.second) != nullptr) {
       ++it;
       continue;
     }
@@ -70,10 +69,8 @@ std::vector<std::shared_ptr<ImportDriver>> ImportManager::Reap() {
 absl::StatusOr<OwnedChunk> ImportManager::Record(const MoveRef& move, CopyId copy) const {
   TERRANE_RETURN_IF_ERROR(options_.serving());
   const std::shared_ptr<const Ownership> ownership = options_.host.ownership();
-  const std::vector<const OwnedChunk*> chunks = ownership->OfCopy(copy);
-  if (chunks.size() == 1 && chunks.front()->import && chunks.front()->move.id == move.id && !ownership->IsDead(move)) {
-    return *chunks.front();
-  }
+  const OwnedChunk* const chunk = ownership->FindImport(copy, move.id);
+  if (chunk != nullptr && !ownership->IsDead(move)) return *chunk;
   if (ownership->IsDead(move)) {
     return rpc::WithReason(
         FailedPrecondition("attempt ", move.attempt.value(), " of migration ", move.id.value(), " has ended"),
@@ -83,7 +80,8 @@ absl::StatusOr<OwnedChunk> ImportManager::Record(const MoveRef& move, CopyId cop
 }
 
 absl::StatusOr<std::shared_ptr<ImportDriver>> ImportManager::Driver(const v1::MoveRef& move, CopyId copy,
-                                                                    std::vector<std::string> endpoints) {
+                                                                    std::vector<std::string> endpoints,
+                                                                    const v1::ImportStep* step) {
   const MoveRef ref = FromProto(move);
   std::vector<std::shared_ptr<ImportDriver>> ended;  // destroyed after the lock is released
   std::lock_guard lock(mutex_);
@@ -92,12 +90,13 @@ absl::StatusOr<std::shared_ptr<ImportDriver>> ImportManager::Driver(const v1::Mo
   // start after it.
   TERRANE_RETURN_IF_ERROR(options_.serving());
   ended = Reap();
-  std::shared_ptr<ImportDriver>& driver = drivers_[copy];
+  std::shared_ptr<ImportDriver>& driver = drivers_[{copy, ref.id}];
   if (driver != nullptr) {
     driver->Renew(ref, std::move(endpoints));
+    if (step != nullptr) driver->Adjust(*step);
   } else {
     driver = std::make_shared<ImportDriver>(options_.host, options_.make_source(std::move(endpoints)), copy, ref,
-                                            options_.driver, completing_);
+                                            options_.driver, completing_, step != nullptr ? *step : v1::ImportStep());
   }
   return driver;
 }
@@ -106,7 +105,7 @@ absl::StatusOr<v1::ImportStatus> ImportManager::Import(const v1::ImportStep& ste
   const CopyId copy(step.copy_id());
   TERRANE_RETURN_IF_ERROR(Record(FromProto(step.move()), copy).status());
   TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<ImportDriver> driver,
-                           Driver(step.move(), copy, ToVector(step.source_endpoints())));
+                           Driver(step.move(), copy, ToVector(step.source_endpoints()), &step));
   return driver->Status();
 }
 
@@ -132,7 +131,7 @@ absl::StatusOr<EntryResult> ImportManager::Complete(const v1::CompleteStep& step
 
 void ImportManager::AttemptEnded(const MoveRef& move, CopyId copy) {
   std::lock_guard lock(mutex_);
-  auto it = drivers_.find(copy);
+  auto it = drivers_.find({copy, move.id});
   if (it == drivers_.end() || !it->second->BeginStopOf(move)) return;
   ending_.push_back(std::move(it->second));
   drivers_.erase(it);

@@ -51,7 +51,8 @@ class ImportManager final : public ImportController {
  private:
   // The driver of a copy; creates one if there is none.
   absl::StatusOr<std::shared_ptr<ImportDriver>> Driver(const terrane::v1::MoveRef& move, CopyId copy,
-                                                       std::vector<std::string> endpoints);
+                                                       std::vector<std::string> endpoints,
+                                                       const terrane::v1::ImportStep* step = nullptr);
   // The shard's record of a copy that this move imports or has imported.
   absl::StatusOr<OwnedChunk> Record(const MoveRef& move, CopyId copy) const;
   // Removes and returns drivers that have ended. Destroy them after releasing the lock, which the apply thread needs in
@@ -61,7 +62,7 @@ class ImportManager final : public ImportController {
   const Options options_;
   const std::shared_ptr<std::atomic<int>> completing_ = std::make_shared<std::atomic<int>>(0);
   std::mutex mutex_;
-  std::map<CopyId, std::shared_ptr<ImportDriver>> drivers_;
+  std::map<std::pair<CopyId, MigrationId>, std::shared_ptr<ImportDriver>> drivers_;
   std::vector<std::shared_ptr<ImportDriver>> ending_;
   bool stopped_ = false;
 };

@@ -3,6 +3,7 @@
 #include "common/status.h"
 #include "ownership/convert.h"
 #include "transfer/background.h"
+#include "transfer/packed_records.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -15,20 +16,75 @@ absl::Status AddBatch(v1::SegmentBatch* batch, storage::SegmentWriter* writer, R
     return Internal("a segment reflects two positions");
   }
   segment->position = Position(batch->position());
-  for (const v1::Change& change : batch->documents()) {
-    TERRANE_RETURN_IF_ERROR(writer->AddDocument(change.shard_key(), change.id(), change.document()));
+  v1::RetryRecord retry;
+  const auto add = [&](const PackedRecord& record) {
+    if (record.is_document) return writer->AddDocument(record.shard_key, record.id, record.value);
+    if (!retry.ParseFromArray(record.value.data(), static_cast<int>(record.value.size())))
+      return DataLoss("a retry record of the source cannot be read");
+    return writer->AddRetry(record.shard_key, record.id, retry.id().session(), retry.id().statement(), record.value);
+  };
+  for (std::string_view packed = batch->packed(); !packed.empty();) {
+    PackedRecord record;
+    if (!record.TakeFrom(&packed)) return DataLoss("a message of the source ends within a record");
+    TERRANE_RETURN_IF_ERROR(add(record));
   }
-  v1::RetryRecord record;
-  for (const v1::Change& change : batch->retries()) {
-    if (!record.ParseFromString(change.retry())) return DataLoss("a retry record of the source cannot be read");
-    TERRANE_RETURN_IF_ERROR(writer->AddRetry(change.shard_key(), change.id(), record.id().session(),
-                                             record.id().statement(), change.retry()));
-  }
+  // A source of an older version sends these instead.
+  for (const v1::Change& change : batch->documents())
+    TERRANE_RETURN_IF_ERROR(add({true, change.shard_key(), change.id(), change.document()}));
+  for (const v1::Change& change : batch->retries())
+    TERRANE_RETURN_IF_ERROR(add({false, change.shard_key(), change.id(), change.retry()}));
   if (batch->last()) {
     segment->range = FromProto(batch->covered());
     segment->chunk_bytes = batch->chunk_bytes();
   }
   return absl::OkStatus();
+}
+
+// All records have arrived, but the files are not yet closed and synced.
+struct OpenSegment {
+  ReadySegment segment;
+  std::unique_ptr<storage::SegmentWriter> writer;
+};
+
+absl::StatusOr<ReadySegment> FinishSegment(OpenSegment open) {
+  TERRANE_ASSIGN_OR_RETURN(open.segment.built, open.writer->Finish());
+  return std::move(open.segment);
+}
+
+absl::StatusOr<OpenSegment> ReceiveSegment(storage::Store* store, ImportSource* source, const SegmentRequest& wanted) {
+  // Space for the files and for compacting them, and some more, so that the copy does not fill the disk (trap T39).
+  TERRANE_RETURN_IF_ERROR(store->CheckSpace(3 * static_cast<uint64_t>(wanted.segment_bytes)));
+  v1::ReadSegmentRequest request;
+  *request.mutable_move() = ToProto(wanted.move);
+  request.set_copy_id(wanted.source_copy.value());
+  *request.mutable_range() = ToProto(wanted.range);
+  request.set_max_bytes(wanted.segment_bytes);
+  request.set_min_position(wanted.pin.value());
+  request.set_packed(true);
+  if (wanted.pace) *request.mutable_pace() = wanted.pace();
+  TERRANE_ASSIGN_OR_RETURN(
+      std::unique_ptr<storage::SegmentWriter> writer,
+      store->NewSegment(wanted.copy, StrCat("m", wanted.move.id.value(), "-a", wanted.move.attempt.value())));
+  ReadySegment segment;
+  bool last = false;
+  TERRANE_RETURN_IF_ERROR(source->ReadSegment(request, [&](v1::SegmentBatch* batch) -> absl::Status {
+    const IdleWork work;
+    last = batch->last();
+    const int64_t before = writer->AddedBytes();
+    TERRANE_RETURN_IF_ERROR(AddBatch(batch, writer.get(), &segment));
+    if (wanted.received) wanted.received(*batch, writer->AddedBytes() - before);
+    return absl::OkStatus();
+  }));
+  if (!last) return Unavailable("the source stopped in the middle of a segment");
+  if (segment.position < wanted.pin) {
+    return Unavailable("the source's segment reflects position ", segment.position.value(), ", the pin is at ",
+                       wanted.pin.value());
+  }
+  // The segment must begin where it was asked to, and end within the missing range.
+  if (segment.range.min != wanted.range.min || segment.range.Empty() || !wanted.range.Contains(segment.range)) {
+    return Internal("the source covered ", segment.range.ToString(), " instead of ", wanted.range.ToString());
+  }
+  return OpenSegment{std::move(segment), std::move(writer)};
 }
 
 }  // namespace
@@ -45,35 +101,9 @@ KeyRange MissingRange(const OwnedChunk& chunk) {
   return missing;
 }
 
-absl::StatusOr<ReadySegment> FetchSegment(storage::Store* store, ImportSource* source, const SegmentRequest& wanted) {
-  // Space for the files and for compacting them, and some more, so that the copy does not fill the disk (trap T39).
-  TERRANE_RETURN_IF_ERROR(store->CheckSpace(3 * static_cast<uint64_t>(wanted.segment_bytes)));
-  v1::ReadSegmentRequest request;
-  *request.mutable_move() = ToProto(wanted.move);
-  request.set_copy_id(wanted.source_copy.value());
-  *request.mutable_range() = ToProto(wanted.range);
-  request.set_max_bytes(wanted.segment_bytes);
-  request.set_min_position(wanted.pin.value());
-  TERRANE_ASSIGN_OR_RETURN(
-      std::unique_ptr<storage::SegmentWriter> writer,
-      store->NewSegment(wanted.copy, StrCat("m", wanted.move.id.value(), "-a", wanted.move.attempt.value())));
-  ReadySegment segment;
-  bool last = false;
-  TERRANE_RETURN_IF_ERROR(source->ReadSegment(request, [&](v1::SegmentBatch* batch) -> absl::Status {
-    last = batch->last();
-    return AddBatch(batch, writer.get(), &segment);
-  }));
-  if (!last) return Unavailable("the source stopped in the middle of a segment");
-  if (segment.position < wanted.pin) {
-    return Unavailable("the source's segment reflects position ", segment.position.value(), ", the pin is at ",
-                       wanted.pin.value());
-  }
-  // The segment must begin where it was asked to, and end within the missing range.
-  if (segment.range.min != wanted.range.min || segment.range.Empty() || !wanted.range.Contains(segment.range)) {
-    return Internal("the source covered ", segment.range.ToString(), " instead of ", wanted.range.ToString());
-  }
-  TERRANE_ASSIGN_OR_RETURN(segment.built, writer->Finish());
-  return segment;
+absl::StatusOr<ReadySegment> FetchSegment(storage::Store* store, ImportSource* source, const SegmentRequest& request) {
+  TERRANE_ASSIGN_OR_RETURN(OpenSegment open, ReceiveSegment(store, source, request));
+  return FinishSegment(std::move(open));
 }
 
 SegmentPipeline::SegmentPipeline(storage::Store* store, ImportSource* source, Request request)
@@ -95,9 +125,11 @@ absl::StatusOr<std::optional<ReadySegment>> SegmentPipeline::Next() {
   changed_.wait(lock, [this] { return !ready_.empty() || end_ || cancelled_; });
   if (cancelled_) return MakeStatus(absl::StatusCode::kCancelled, "the copy was stopped");
   if (!ready_.empty()) {
-    ReadySegment segment = std::move(ready_.front());
+    std::future<absl::StatusOr<ReadySegment>> finished = std::move(ready_.front());
     ready_.pop_front();
     changed_.notify_all();
+    lock.unlock();
+    TERRANE_ASSIGN_OR_RETURN(ReadySegment segment, finished.get());
     return std::optional<ReadySegment>(std::move(segment));
   }
   if (!end_->ok()) return *end_;
@@ -111,15 +143,16 @@ void SegmentPipeline::Run() {
   while (true) {
     SegmentRequest request = request_;
     request.range = rest;
-    absl::StatusOr<ReadySegment> segment = FetchSegment(store_, source_, request);
-    std::unique_lock lock(mutex_);
-    if (!segment.ok()) {
-      status = segment.status();
+    absl::StatusOr<OpenSegment> open = ReceiveSegment(store_, source_, request);
+    if (!open.ok()) {
+      status = open.status();
       break;
     }
-    rest.min = segment->range.max.value_or("");
-    const bool last = segment->range.max == request_.range.max;
-    ready_.push_back(*std::move(segment));
+    rest.min = open->segment.range.max.value_or("");
+    const bool last = open->segment.range.max == request_.range.max;
+    auto finished = std::async(std::launch::async, FinishSegment, *std::move(open));
+    std::unique_lock lock(mutex_);
+    ready_.push_back(std::move(finished));
     changed_.notify_all();
     if (last) break;
     changed_.wait(lock, [this] { return ready_.size() < kReady || cancelled_; });

@@ -4,6 +4,8 @@
 
 #include <condition_variable>
 #include <deque>
+#include <functional>
+#include <future>
 #include <mutex>
 #include <optional>
 #include <thread>
@@ -30,6 +32,10 @@ struct SegmentRequest {
   KeyRange range;  // the range that is missing
   Position pin;    // no segment may reflect an earlier position: it could lack data (trap T58)
   int64_t segment_bytes = 0;
+  // Returns the present pace. Null: there is none.
+  std::function<terrane::v1::MovePace()> pace;
+  // Called after each message of the source, with its size. May wait. May be null.
+  std::function<void(const terrane::v1::SegmentBatch&, int64_t bytes)> received;
 };
 
 // The first part of the copy's range that no segment covers. REQUIRES: !Covers(chunk.range).
@@ -38,8 +44,8 @@ KeyRange MissingRange(const OwnedChunk& chunk);
 // Fetches one segment, beginning at request.range.min, and builds its files. Blocks.
 absl::StatusOr<ReadySegment> FetchSegment(storage::Store* store, ImportSource* source, const SegmentRequest& request);
 
-// Fetches on a thread of its own, which has low priority. While one segment is being added to the store, the next is
-// fetched. At most two finished segments wait.
+// Fetches on a thread of its own, which has low priority. Three segments are under way at once: one is fetched, one is
+// synced, and one is added to the store.
 class SegmentPipeline {
  public:
   using Request = SegmentRequest;
@@ -60,7 +66,7 @@ class SegmentPipeline {
 
   std::mutex mutex_;
   std::condition_variable changed_;
-  std::deque<ReadySegment> ready_;
+  std::deque<std::future<absl::StatusOr<ReadySegment>>> ready_;
   std::optional<absl::Status> end_;  // set when fetching has ended; only the segments in ready_ are left
   bool cancelled_ = false;
   std::thread thread_;

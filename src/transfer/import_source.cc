@@ -90,6 +90,16 @@ class GrpcImportSource final : public ImportSource {
     return Oplog(request, Kind::kBulk, interruptible);
   }
 
+  absl::StatusOr<v1::MirrorResponse> Mirror(const v1::MirrorRequest& request) override {
+    Running running(this, Kind::kFence);
+    TERRANE_RETURN_IF_ERROR(running.status());
+    running.context()->set_deadline(std::chrono::system_clock::now() + kOplogMargin);
+    v1::MirrorResponse response;
+    TERRANE_RETURN_IF_ERROR(
+        running.Ended(rpc::FromGrpc(running.stub()->Mirror(running.context(), request, &response))));
+    return response;
+  }
+
   void Interrupt() override {
     std::lock_guard lock(mutex_);
     interrupted_ = true;

@@ -42,6 +42,11 @@ class ImportSource {
     return ReadOplog(request, /*interruptible=*/false);
   }
 
+  // Asks the leader.
+  virtual absl::StatusOr<terrane::v1::MirrorResponse> Mirror(const terrane::v1::MirrorRequest&) {
+    return absl::UnimplementedError("this source mirrors no reads");
+  }
+
   // Ends the running interruptible ReadOplog, or else the next one, with kCancelled.
   virtual void Interrupt() = 0;
   // Ends all running and later calls with kCancelled.

@@ -11,11 +11,12 @@ namespace terrane::shard {
 namespace v1 = terrane::v1;
 namespace {
 
-constexpr int64_t kReadBytes = 4 << 20;
 constexpr size_t kApplyBytes = 4 << 20;
 // The cursor is logged after this many entries even if none of them belongs to the chunk. Otherwise a new leader would
 // have to read them all again.
 constexpr uint64_t kEmptyEntries = 50000;
+// A standby logs it after this time, because the owner's pin follows it.
+constexpr std::chrono::seconds kBetweenEmptyBatches{10};
 constexpr std::chrono::milliseconds kReadWait{200};
 // A source that does not reach a position it has named within this time counts as unreachable.
 constexpr std::chrono::seconds kReachTimeout{10};
@@ -33,17 +34,19 @@ void ImportTail::Refresh(const OwnedChunk& chunk, const MoveRef& move) {
   pending_bytes_ = 0;
 }
 
-absl::Status ImportTail::Read(std::chrono::milliseconds wait, Position up_to, bool interruptible, bool from_leader) {
+absl::Status ImportTail::Read(std::chrono::milliseconds wait, Position up_to, Purpose purpose) {
   v1::ReadOplogRequest request;
   *request.mutable_move() = ToProto(move_);
   request.set_copy_id(import_->source_copy.value());
   *request.mutable_range() = ToProto(range_);
   request.set_after(read_to_.value());
-  request.set_max_bytes(kReadBytes);
+  request.set_max_bytes(purpose == Purpose::kComplete ? TailPace::kMostBytes : pace_.bytes());
   request.set_wait_ms(static_cast<int32_t>(wait.count()));
   request.set_up_to(up_to.value());
-  absl::StatusOr<v1::OplogBatch> answer =
-      from_leader ? source_->ReadOplogOfLeader(request) : source_->ReadOplog(request, interruptible);
+  request.set_with_digest(purpose == Purpose::kCompare);
+  absl::StatusOr<v1::OplogBatch> answer = purpose == Purpose::kComplete
+                                              ? source_->ReadOplogOfLeader(request)
+                                              : source_->ReadOplog(request, /*interruptible=*/purpose != Purpose::kTo);
   if (!answer.ok()) {
     // Log what earlier reads brought. Otherwise a source that often fails would have to send the same entries each time.
     if (!absl::IsCancelled(answer.status()) && cursor_ < read_to_) Apply().IgnoreError();
@@ -66,8 +69,15 @@ absl::Status ImportTail::Read(std::chrono::milliseconds wait, Position up_to, bo
   const int before = pending_.changes_size();
   TERRANE_RETURN_IF_ERROR(TakeNeededChanges(*import_, &batch, &pending_));
   for (int i = before; i < pending_.changes_size(); ++i) pending_bytes_ += pending_.changes(i).ByteSizeLong();
+  if (source_applied_.value() != 0 && up_to.value() == 0) {
+    const auto between = [](uint64_t from, uint64_t to) { return static_cast<int64_t>(to - std::min(from, to)); };
+    pace_.Update({.read = between(read_to_.value(), batch.up_to()),
+                  .arrived = between(source_applied_.value(), batch.applied()),
+                  .lag = between(batch.up_to(), batch.applied())});
+  }
   read_to_ = Position(batch.up_to());
   source_applied_ = Position(batch.applied());
+  source_digest_ = batch.has_running() ? std::optional(storage::FromProto(batch.running())) : std::nullopt;
   return absl::OkStatus();
 }
 
@@ -85,9 +95,18 @@ v1::ShardEntry ImportTail::TakeBatch() {
   return entry;
 }
 
+void ImportTail::Prefetch() const {
+  if (host_->store == nullptr) return;
+  const auto view = host_->store->View(copy_);
+  if (!view.ok()) return;
+  for (const v1::Change& change : pending_.changes())
+    (*view)->GetDocument(copy_, change.shard_key(), change.id()).IgnoreError();
+}
+
 absl::Status ImportTail::Apply() {
   const uint64_t entries = read_to_.value() - cursor_.value();
-  const MonotonicTime start = host_->clock->Now();
+  const MonotonicTime start = applied_at_ = host_->clock->Now();
+  Prefetch();
   TERRANE_RETURN_IF_ERROR(host_->take_over_time(pending_.hybrid_time()));
   TERRANE_RETURN_IF_ERROR(ProposeImportEntry(*host_, TakeBatch(), move_).status());
   const double seconds = std::chrono::duration<double>(host_->clock->Now() - start).count();
@@ -98,9 +117,23 @@ absl::Status ImportTail::Apply() {
 }
 
 absl::Status ImportTail::Poll(std::chrono::milliseconds wait) {
-  TERRANE_RETURN_IF_ERROR(Read(wait, Position(0), /*interruptible=*/true));
+  TERRANE_RETURN_IF_ERROR(Read(wait, Position(0), Purpose::kPoll));
   if (pending_.changes_size() > 0 || read_to_.value() - cursor_.value() > kEmptyEntries) return Apply();
   return absl::OkStatus();
+}
+
+absl::Status ImportTail::Compare() {
+  TERRANE_RETURN_IF_ERROR(Read({}, Position(0), Purpose::kCompare));
+  const bool due = cursor_ < read_to_ && host_->clock->Now() - applied_at_ >= kBetweenEmptyBatches;
+  if (pending_.changes_size() > 0 || due) TERRANE_RETURN_IF_ERROR(Apply());
+  const std::shared_ptr<const Ownership> ownership = host_->ownership();
+  const OwnedChunk* const chunk = ownership->FindImport(copy_, move_.id);
+  // A range that was copied again may be ahead of the oplog.
+  if (!source_digest_ || chunk == nullptr || chunk->import->highest_segment_position > read_to_ ||
+      chunk->digest == *source_digest_)
+    return absl::OkStatus();
+  return DataLoss("at position ", read_to_.value(), " the owner has ", source_digest_->ToString(),
+                  ", and the old copy has ", chunk->digest.ToString());
 }
 
 absl::Status ImportTail::To(Position position) {
@@ -108,10 +141,13 @@ absl::Status ImportTail::To(Position position) {
     return FailedPrecondition("the target has already read the oplog up to ", read_to_.value(), ", which is after ",
                               position.value());
   }
-  const MonotonicTime deadline = host_->clock->Now() + kReachTimeout;
+  MonotonicTime deadline = host_->clock->Now() + kReachTimeout;
   while (read_to_ < position) {
-    TERRANE_RETURN_IF_ERROR(Read(kReadWait, position, /*interruptible=*/false));
-    if (pending_bytes_ >= kApplyBytes) TERRANE_RETURN_IF_ERROR(Apply());
+    TERRANE_RETURN_IF_ERROR(Read(kReadWait, position, Purpose::kTo));
+    if (std::cmp_greater_equal(2 * pending_bytes_, pace_.bytes())) {
+      TERRANE_RETURN_IF_ERROR(Apply());
+      deadline = host_->clock->Now() + kReachTimeout;
+    }
     if (read_to_ < position && host_->clock->Now() > deadline) {
       return Unavailable("the source does not reach position ", position.value());
     }
@@ -151,7 +187,7 @@ absl::StatusOr<EntryResult> ImportTail::Complete(const v1::CompleteStep& step) {
   }
   const MonotonicTime deadline = host_->clock->Now() + kReachTimeout;
   while (read_to_ < fence) {
-    TERRANE_RETURN_IF_ERROR(Read(kReadWait, fence, /*interruptible=*/false, /*from_leader=*/true));
+    TERRANE_RETURN_IF_ERROR(Read(kReadWait, fence, Purpose::kComplete));
     if (read_to_ < fence && pending_bytes_ >= kApplyBytes) TERRANE_RETURN_IF_ERROR(Apply());
     if (read_to_ < fence && host_->clock->Now() > deadline) {
       return Unavailable("the source does not reach the fence at ", fence.value());

@@ -13,6 +13,7 @@
 #include "terrane/v1/shard_log.pb.h"
 #include "transfer/import_host.h"
 #include "transfer/import_source.h"
+#include "transfer/tail_pace.h"
 
 namespace terrane::shard {
 
@@ -28,6 +29,8 @@ class ImportTail {
 
   // Reads new entries, waiting up to `wait` if there are none, and applies them. kCancelled: interrupted.
   absl::Status Poll(std::chrono::milliseconds wait);
+  // Applies what the source has now, without waiting for more, and compares the running digests. kDataLoss: they differ.
+  absl::Status Compare();
   // Applies everything up to exactly `position`, which must not be before read_to().
   absl::Status To(Position position);
   // Reads the rest up to the fence and proposes it together with K, so that one sync stores both. Waits for K.
@@ -38,11 +41,16 @@ class ImportTail {
   // The source's log has been read up to here: each change is applied, waits to be applied, or is not needed.
   Position read_to() const { return read_to_; }
   Position source_applied() const { return source_applied_; }
+  const TailPace& pace() const { return pace_; }
   // How fast the target applies the source's log, measured while there is something to apply.
   double entries_per_s() const { return entries_per_s_; }
 
  private:
-  absl::Status Read(std::chrono::milliseconds wait, Position up_to, bool interruptible, bool from_leader = false);
+  // For which public function the oplog is read.
+  enum class Purpose { kPoll, kCompare, kTo, kComplete };
+  absl::Status Read(std::chrono::milliseconds wait, Position up_to, Purpose purpose);
+  // Brings the documents that the pending changes replace into the cache, so that the apply thread need not read the disk.
+  void Prefetch() const;
   // The entry that advances the cursor of the shard's record to read_to_.
   terrane::v1::ShardEntry TakeBatch();
   absl::Status Apply();
@@ -55,11 +63,14 @@ class ImportTail {
   KeyRange range_;
   std::optional<Import> import_;
 
-  Position cursor_;   // of the shard's record
-  Position read_to_;  // >= cursor_
+  Position cursor_;              // of the shard's record
+  Position read_to_;             // >= cursor_
+  MonotonicTime applied_at_{0};  // when the last batch was proposed
   Position source_applied_;
-  terrane::v1::ImportBatch pending_;  // changes after cursor_, up to read_to_
+  std::optional<ChunkDigest> source_digest_;  // at read_to_
+  terrane::v1::ImportBatch pending_;          // changes after cursor_, up to read_to_
   size_t pending_bytes_ = 0;
+  TailPace pace_;
   Position fence_position_;  // position of the last fence that was read; its hybrid time follows
   uint64_t fence_time_ = 0;
   double entries_per_s_ = 0;

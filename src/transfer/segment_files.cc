@@ -66,7 +66,8 @@ bool IsGarbage(const Ownership& ownership, std::string_view file_name) {
   const auto owner = OwnerOf(file_name);
   if (!owner) return false;
   const std::vector<const OwnedChunk*> chunks = ownership.OfCopy(owner->copy);
-  if (!chunks.empty()) return chunks.front()->state != ChunkState::kImporting;
+  if (!chunks.empty())
+    return chunks.front()->state != ChunkState::kImporting || chunks.front()->move.id != owner->move.id;
   return ownership.IsDead(owner->move);
 }
 
@@ -329,6 +330,11 @@ void SegmentFiles::Tidy() {
     Position greatest;
     for (const storage::KeptSegmentFile& file : kept) greatest = std::max(greatest, file.position);
     Position limit = options_.store->AppliedPosition();
+    limit = std::min(limit, greatest);
+    for (const storage::KeptSegmentFile& file : kept) {
+      if (options_.is_pending && options_.is_pending(file.name))
+        limit = std::min(limit, Position(file.position.value() - 1));
+    }
     if (options_.peers) {
       const Position first = options_.log_first();
       Position needless(first.value() == 0 ? 0 : first.value() - 1);

@@ -12,6 +12,7 @@
 #include "ownership/state_records.h"
 #include "rpc/status.h"
 #include "transfer/background.h"
+#include "transfer/export_reader.h"
 #include "transfer/import_repair.h"
 #include "transfer/peer_audit.h"
 
@@ -21,6 +22,10 @@ namespace {
 
 constexpr std::chrono::milliseconds kFirstVerifyPause{20};
 constexpr std::chrono::milliseconds kGreatestVerifyPause{1000};
+
+bool IsStandby(const OwnedChunk& chunk) {
+  return chunk.moved_to.token() != 0;
+}
 
 }  // namespace
 
@@ -122,7 +127,7 @@ void VerifyRun::Run() {
     std::unique_lock lock(mutex_);
     if (std::exchange(reached, status_.bytes()) != status_.bytes()) pause = kFirstVerifyPause;
     if (cancelled_) return;
-    status_.set_error(status.ok() ? "" : std::string(MessageOf(status)));
+    status_.set_error(status.ok() ? remark_ : std::string(MessageOf(status)));
     if (status.ok() || !IsPassing(status)) {
       status_.set_equal(status.ok());
       status_.set_done(true);
@@ -136,11 +141,9 @@ void VerifyRun::Run() {
 
 absl::StatusOr<OwnedChunk> VerifyRun::Chunk() const {
   const std::shared_ptr<const Ownership> ownership = host_->ownership();
-  const std::vector<const OwnedChunk*> chunks = ownership->OfCopy(options_.copy);
-  if (chunks.size() != 1 || !chunks.front()->import) {
-    return FailedPrecondition("copy ", options_.copy.value(), " is not being imported");
-  }
-  return *chunks.front();
+  const OwnedChunk* const chunk = ownership->FindImport(options_.copy, options_.move.id);
+  if (chunk == nullptr) return FailedPrecondition("copy ", options_.copy.value(), " is not being imported");
+  return *chunk;
 }
 
 absl::Status VerifyRun::Verify() {
@@ -149,7 +152,13 @@ absl::Status VerifyRun::Verify() {
     TERRANE_RETURN_IF_ERROR(Compare(chunk));
     const storage::ChunkDigest scanned = round_->scan.total();
     TERRANE_ASSIGN_OR_RETURN(const storage::ChunkDigest running, Running(chunk, *round_));
-    if (round_->different.empty() && !round_->repaired && scanned == running) {
+    const bool owner_is_damaged = IsStandby(chunk) && !round_->different.empty() && round_->source_running == scanned;
+    if ((round_->different.empty() || owner_is_damaged) && !round_->repaired && scanned == running) {
+      if (owner_is_damaged) {
+        remark_ = "the new owner's disk is damaged, and a rollback returns to sound data (terrane verify)";
+        LogError("verify", "the new owner's disk differs from its running digest, and the old copy does not",
+                 {{"migration", options_.move.id}, {"range", round_->different.front().ToString()}});
+      }
       audit_ = static_cast<uint64_t>(host_->clock->Now().count());
       compared_at_ = host_->store->AppliedPosition();
       round_.reset();
@@ -243,6 +252,7 @@ absl::Status VerifyRun::ComparePart(const OwnedChunk& chunk, Round* round) {
   request.set_min_position(cursor.value());
   request.set_max_bytes(part_bytes_);
   *request.mutable_chunk() = ToProto(chunk.range);
+  if (options_.pace) *request.mutable_pace() = options_.pace();
   const KeyRange before = round->scan.rest();
   bool begun = false;
   std::optional<storage::ChunkDigest> source_running;
@@ -257,6 +267,8 @@ absl::Status VerifyRun::ComparePart(const OwnedChunk& chunk, Round* round) {
   if (status.ok() && !round->scan.done() && round->scan.rest() == before) {
     status = Unavailable("the source stopped in the middle of its hashes");
   }
+  // The source has found its own damage after the last sub-range.
+  if (IsStandby(chunk) && round->scan.done() && source_running == round->scan.total()) return absl::OkStatus();
   if (!status.ok()) meeting->Fail(status);
   return status;
 }
@@ -270,15 +282,27 @@ absl::Status VerifyRun::BeginPart(Meeting* meeting, Position source, Round* roun
   return Aborted("the comparison begins again: ", MessageOf(status));
 }
 
+absl::StatusOr<storage::ChunkDigest> VerifyRun::Hash(const storage::ReadView& view, const KeyRange& part) const {
+  const v1::MovePace pace = options_.pace ? options_.pace() : v1::MovePace();
+  const auto continues = [&] {
+    if (host_->pacer != nullptr)
+      host_->pacer->Pace(kScanStepBytes / Pacer::kHashedForOneCopied, Pacer::Side::kTarget, pace,
+                         [this] { return Cancelled(); });
+    return !Cancelled();
+  };
+  const IdleWork work;
+  return HashSubRanges(
+      view, options_.copy, part, INT64_MAX, [](const KeyRange&, const storage::ChunkDigest&) { return true; },
+      continues);
+}
+
 absl::Status VerifyRun::TakeDigest(const OwnedChunk& chunk, const v1::RangeDigest& theirs,
                                    const std::optional<storage::ChunkDigest>& source_running, Round* round) {
   const KeyRange part = FromProto(theirs.range());
   if (round->scan.done() || part.min != round->scan.rest().min || !chunk.range.Contains(part)) {
     return Internal("the source hashed ", part.ToString(), " out of order");
   }
-  TERRANE_ASSIGN_OR_RETURN(
-      const storage::ChunkDigest ours,
-      storage::ScanDigest(*round->scan.view(), options_.copy, part, [this](uint64_t) { return CheckWanted(); }));
+  TERRANE_ASSIGN_OR_RETURN(const storage::ChunkDigest ours, Hash(*round->scan.view(), part));
   const bool equal = ours == storage::FromProto(theirs.digest());
   const storage::ChunkDigest total = round->scan.total() + ours;
   // Check this before the part counts as compared. Then the next try asks another replica for the same part.
@@ -288,6 +312,7 @@ absl::Status VerifyRun::TakeDigest(const OwnedChunk& chunk, const v1::RangeDiges
                  total.ToString(), " on disk, its running digest is ", source_running->ToString()),
         v1::ErrorDetail::DIGEST_MISMATCH);
   }
+  round->source_running = source_running;
   round->scan.Add(part, ours);
   if (!equal) round->different.push_back(part);
   std::lock_guard lock(mutex_);

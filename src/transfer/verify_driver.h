@@ -32,6 +32,8 @@
 // voters' digests. Finally every other voter of the target hashes its own copy (peer_audit.h); a damaged one also ends
 // the verification with an error that names it.
 //
+// A standby that equals both running digests is right. If the source's disk differs from it, nothing is copied again.
+//
 // A new leader of the target begins again, because its own disk was not compared.
 //
 // Memory: one digest for each differing range, and what LongScan needs.
@@ -63,7 +65,8 @@ class VerifyRun {
     MoveRef move;
     CopyId copy;
     int64_t range_bytes = 8 << 20;
-    int64_t part_bytes = 32 * range_bytes;  // compared as of one position
+    int64_t part_bytes = 32 * range_bytes;        // compared as of one position
+    std::function<terrane::v1::MovePace()> pace;  // null: there is none
   };
   // Runs `run` on the import's thread, between two batches of the oplog. Always calls `done`, even if `run` cannot be
   // run.
@@ -95,6 +98,7 @@ class VerifyRun {
     std::deque<KeyRange> different;  // not yet copied again
     bool repaired = false;           // a range is or was copied again, so another round must follow
     bool lost = false;               // the scan cannot continue
+    std::optional<storage::ChunkDigest> source_running = {};  // at the position of the latest part
   };
 
   void Run();
@@ -105,6 +109,7 @@ class VerifyRun {
   absl::Status BeginPart(Meeting* meeting, Position source, Round* round);
   absl::Status TakeDigest(const OwnedChunk& chunk, const terrane::v1::RangeDigest& theirs,
                           const std::optional<storage::ChunkDigest>& source_running, Round* round);
+  absl::StatusOr<storage::ChunkDigest> Hash(const storage::ReadView& view, const KeyRange& part) const;
   std::shared_ptr<Meeting> Meet();
   // The running digest of the target's copy in the view of the scan.
   absl::StatusOr<storage::ChunkDigest> Running(const OwnedChunk& chunk, const Round& round) const;
@@ -125,6 +130,7 @@ class VerifyRun {
   std::optional<Round> round_;
   int rounds_ = 0;        // that found a difference
   int64_t part_bytes_;    // of the next part
+  std::string remark_;    // reported as the error of a verification that has succeeded
   uint64_t audit_ = 0;    // number of the audit of the other voters; 0: source and target are still compared
   Position compared_at_;  // the audit must read this position or a later one
 

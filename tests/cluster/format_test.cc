@@ -135,6 +135,8 @@ class FormatTest : public ::testing::Test {
     EXPECT_EQ(*checked, 0) << findings;
   }
 
+  void OpenAndContinue(const std::string& fixture);
+
   fs::path directory_;
   std::unique_ptr<local_cluster::LocalCluster> cluster_;
   std::unique_ptr<client::Client> client_;
@@ -162,13 +164,13 @@ void ChooseOtherPorts(const fs::path& directory) {
   ASSERT_TRUE(file->Save(directory).ok());
 }
 
-TEST_F(FormatTest, AClusterOfFormat1OpensAndGoesOn) {
-  const auto unpacked = UnpackFormatFixture();
+void FormatTest::OpenAndContinue(const std::string& fixture) {
+  const auto unpacked = UnpackFormatFixture(fixture);
   ASSERT_TRUE(unpacked.ok()) << unpacked.status();
   ASSERT_NO_FATAL_FAILURE(ChooseOtherPorts(*unpacked));
   ASSERT_NO_FATAL_FAILURE(Start(*unpacked));
 
-  std::set<std::string> expected = LinesOf(fs::path(kFormatFixture) / "documents");
+  std::set<std::string> expected = LinesOf(fs::path(fixture) / "documents");
   EXPECT_GT(expected.size(), std::size(kTypes) + 200);
   EXPECT_EQ(AllDocuments(), expected);
   for (const char* json : kTypes) {
@@ -206,6 +208,14 @@ TEST_F(FormatTest, AClusterOfFormat1OpensAndGoesOn) {
   ASSERT_NO_FATAL_FAILURE(ExpectSound());
 }
 
+TEST_F(FormatTest, AClusterOfFormat1OpensAndGoesOn) {
+  OpenAndContinue(kFormatFixture);
+}
+
+TEST_F(FormatTest, OpensAClusterOfFormat2AndFinishesItsMove) {
+  OpenAndContinue(kSecondFormatFixture);
+}
+
 TEST_F(FormatTest, AClusterFileOfANewerFormatIsRefusedByName) {
   const auto unpacked = UnpackFormatFixture();
   ASSERT_TRUE(unpacked.ok()) << unpacked.status();
@@ -219,7 +229,7 @@ TEST_F(FormatTest, AClusterFileOfANewerFormatIsRefusedByName) {
   fs::remove_all(*unpacked);
 }
 
-// How the fixture was made. For the next format: TERRANE_FIXTURE=DIR cluster_test --gtest_also_run_disabled_tests
+// How the fixture was made. For the next format: TERRANE_STORAGE_FORMAT=N TERRANE_FIXTURE=DIR cluster_test --gtest_also_run_disabled_tests
 // --gtest_filter='MakeFormatTest.*', with another directory; what is there stays as it is.
 class MakeFormatTest : public FormatTest {
  protected:

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <filesystem>
+#include <iostream>
 
 #include "absl/strings/escaping.h"
 #include "common/status.h"
@@ -29,8 +30,9 @@ std::string Document(int64_t n) {
 
 class VerificationTest : public ::testing::Test {
  protected:
+  virtual int Replicas() const { return 1; }
   void SetUp() override {
-    auto cluster = MiniCluster::Start({.shards = 2});
+    auto cluster = MiniCluster::Start({.shards = 2, .replicas = Replicas()});
     ASSERT_TRUE(cluster.ok()) << cluster.status();
     cluster_ = *std::move(cluster);
     terrane::v1::CreateCollectionRequest create;
@@ -102,7 +104,7 @@ class VerificationTest : public ::testing::Test {
 };
 
 TEST_F(VerificationTest, T33_ADamagedTargetIsNamedAndMended) {
-  for (const std::string how : {"lost", "stale"}) {
+  for (const std::string how : {"lost", "stale", "flipped"}) {
     SCOPED_TRACE(how);
     ASSERT_NO_FATAL_FAILURE(MoveUpToCatchingUp());
     ASSERT_NO_FATAL_FAILURE(Spoil(Record().target() + "-a", Record().target_copy(), how));
@@ -133,6 +135,98 @@ TEST_F(VerificationTest, T33_ADamagedSourceIsNamedAndServesOn) {
   EXPECT_EQ(updated->modified, 1);
   EXPECT_EQ(*client().Count(kItems), kDocuments);
   EXPECT_GE(Findings(), 1);
+}
+
+TEST_F(VerificationTest, AbortsAMoveWhoseMirroredReadsDiffer) {
+  terrane::v1::MoveChunkRequest request;
+  request.set_collection(kItems);
+  request.set_target(client().ListChunks(kItems).value().chunks(0).chunk().shard() == "s1" ? "s2" : "s1");
+  request.set_mirror_ms(600'000);
+  id_ = client().MoveChunk(request).value().migration().id();
+  ASSERT_TRUE(Await([&] { return client().ShowMigration(id_).value().progress().has_mirror(); }));
+  // The coordinator does not verify again when only the target has restarted.
+  ASSERT_NO_FATAL_FAILURE(Spoil(Record().target() + "-a", Record().target_copy(), "stale"));
+  EXPECT_TRUE(Await([&] {
+    client().FindOne(kItems, document::Builder().Append("_id", int64_t{17}).Finish()).IgnoreError();
+    return Record().stage() == Migration::ABORTED;
+  }));
+  EXPECT_THAT(Record().reason(), HasSubstr("mirrored reads had another answer"));
+}
+
+TEST_F(VerificationTest, RollsBackToSoundDataWhenTheNewOwnerIsDamaged) {
+  terrane::v1::MoveChunkRequest request;
+  request.set_collection(kItems);
+  request.set_target(client().ListChunks(kItems).value().chunks(0).chunk().shard() == "s1" ? "s2" : "s1");
+  request.set_reversible_ms(600'000);
+  id_ = client().MoveChunk(request).value().migration().id();
+  ASSERT_TRUE(Await([&] { return Record().way_back() != 0; }));
+  ASSERT_NO_FATAL_FAILURE(Spoil(Record().target() + "-a", Record().target_copy(), "lost"));
+  // The way back verifies again after a rehearsal.
+  for (const char* command : {"rehearse", "rollback"}) {
+    const CliResult result = cluster_->Terrane({"move", command, StrCat(id_)});
+    ASSERT_EQ(result.exit, 0) << result.out << result.err;
+  }
+  EXPECT_EQ(client().FindOne(kItems, document::Builder().Append("_id", int64_t{17}).Finish()).value(), Document(17));
+  EXPECT_EQ(Findings(), 0);
+}
+
+class ReplicaVerificationTest : public VerificationTest {
+ protected:
+  int Replicas() const override { return 3; }
+  void AwaitEqualReplicas() {
+    CliResult verified;
+    ASSERT_TRUE(Await(
+        [&] {
+          verified = cluster_->Terrane({"verify", kItems});
+          return verified.exit == 0 && cluster_->Terrane({"status"}).exit == 0;
+        },
+        std::chrono::seconds(60)))
+        << verified.out << verified.err;
+    EXPECT_THAT(verified.out, HasSubstr("all replicas are equal: 1 chunk, 400 documents"));
+  }
+};
+
+TEST_F(ReplicaVerificationTest, LocatesAndRepairsTheDamageOfOneReplica) {
+  const terrane::v1::Chunk chunk = client().ListChunks(kItems).value().chunks(0).chunk();
+  const std::string key = document::ShardKeyPattern().EncodeFromDocument(Document(17)).value();
+  char replica = 'a';
+  for (const auto& [how, named] : {std::pair("lost", "a document is missing in"),
+                                   {"stale", "a document has other content in"},
+                                   {"flipped", "a document has other content in"}}) {
+    SCOPED_TRACE(how);
+    ASSERT_NO_FATAL_FAILURE(AwaitEqualReplicas());
+    ASSERT_NO_FATAL_FAILURE(Spoil(StrCat(chunk.shard(), "-", std::string(1, replica)), chunk.copy_id(), how));
+    CliResult found;
+    EXPECT_TRUE(Await([&] {
+      found = cluster_->Terrane({"verify", kItems, "--repair"});
+      return found.out.find("now copies all data") != std::string::npos;
+    })) << found.out
+        << found.err;
+    std::cout << found.out;
+    EXPECT_EQ(found.exit, 1);
+    EXPECT_THAT(found.out, HasSubstr(StrCat("replica ", replica++ - 'a' + 1, " of ", chunk.shard())));
+    // The range begins with the document's hash.
+    EXPECT_THAT(found.out,
+                HasSubstr(StrCat(named, " [hash:", absl::BytesToHexString(key.substr(key.size() - 8)).substr(0, 12))));
+  }
+  ASSERT_NO_FATAL_FAILURE(AwaitEqualReplicas());
+}
+
+TEST_F(ReplicaVerificationTest, MovesTheSoundDataWhenAReplicaOfTheSourceIsDamaged) {
+  for (const std::string how : {"lost", "stale", "flipped"}) {
+    SCOPED_TRACE(how);
+    ASSERT_NO_FATAL_FAILURE(AwaitEqualReplicas());
+    const terrane::v1::Chunk chunk = client().ListChunks(kItems).value().chunks(0).chunk();
+    // The target reads from a follower, and at least one follower is among these two.
+    for (const char* replica : {"-a", "-b"})
+      ASSERT_NO_FATAL_FAILURE(Spoil(chunk.shard() + replica, chunk.copy_id(), how));
+    ASSERT_NO_FATAL_FAILURE(Move());
+    ASSERT_NO_FATAL_FAILURE(LetGo());
+    EXPECT_EQ(Record().stage(), Migration::DONE) << Record().reason();
+    std::cout << cluster_->Terrane({"move", "show", StrCat(id_)}).out;
+    EXPECT_EQ(client().FindOne(kItems, document::Builder().Append("_id", int64_t{17}).Finish()).value(), Document(17));
+  }
+  ASSERT_NO_FATAL_FAILURE(AwaitEqualReplicas());
 }
 
 }  // namespace

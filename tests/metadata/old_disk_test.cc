@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "server_fixture.h"
+#include "support/await.h"
 #include "terrane/v1/backup.grpc.pb.h"
 
 namespace terrane::metadata {
@@ -47,10 +48,15 @@ TEST_F(ServerTest, GivesNoCatalogBeforeItHasAskedEachShardAboutItsDisk) {
   s1_.Hold("Describe");
   const int asked_before = s2_.described();
   Start();
-  grpc::ClientContext context;
-  v1::Catalog catalog;
   const auto backups = v1::Backups::NewStub(channel_);
-  const grpc::Status status = backups->GetCatalog(&context, v1::GetCatalogRequest(), &catalog);
+  grpc::Status status;
+  // The node needs a moment to become the leader.
+  testing::Await([&] {
+    grpc::ClientContext context;
+    v1::Catalog catalog;
+    status = backups->GetCatalog(&context, v1::GetCatalogRequest(), &catalog);
+    return status.error_message().find("not the leader") == std::string::npos;
+  });
   EXPECT_TRUE(status.ok()) << status.error_message();
   EXPECT_GT(s2_.described(), asked_before);
   s1_.Release();

@@ -21,6 +21,7 @@ const std::map<std::pair<Stage, Stage>, Edge> kEdges = {
     {{Stage::kReversible, Stage::kCleaning}, Edge::kAdvance},
     {{Stage::kReversible, Stage::kRollingBack}, Edge::kAdvance},
     {{Stage::kRollingBack, Stage::kRolledBack}, Edge::kAdvance},
+    {{Stage::kRollingBack, Stage::kReversible}, Edge::kAdvance},
     {{Stage::kCleaning, Stage::kDone}, Edge::kAdvance},
     {{Stage::kPlanned, Stage::kAborting}, Edge::kEndAttempt},
     {{Stage::kPreparing, Stage::kAborting}, Edge::kEndAttempt},

@@ -118,6 +118,7 @@ struct SimulatedSystem {
   uint64_t damage_permille = 0;
   uint64_t aim_permille = 0;
   uint64_t abort_permille = 0;
+  uint64_t reversible_permille = 0;
   uint64_t split_permille = 0;
   uint64_t index_permille = 0;
   uint64_t commit_fault_permille = 0;  // a commit reaches its shard late, or its answer is lost

@@ -267,6 +267,16 @@ void SimulatedSystem::OperatorActs() {
     world.Probe("abort asked for");
     return AskMetadata(command, [later](const v1::CommandResult&) { later(); });
   }
+  for (const uint64_t id : active) {
+    if (state.FindMigration(id)->way_back() == 0 || !world.Chance(200)) continue;
+    constexpr v1::Migration::Wish kWishes[] = {v1::Migration::ROLLBACK, v1::Migration::ROLLBACK,
+                                               v1::Migration::REHEARSAL, v1::Migration::REHEARSAL,
+                                               v1::Migration::NO_WISH};
+    v1::MetadataCommand command;
+    command.mutable_wish_way_back()->set_id(id);
+    command.mutable_wish_way_back()->set_wish(kWishes[world.random().Below(std::size(kWishes))]);
+    return AskMetadata(command, [later](const v1::CommandResult&) { later(); });
+  }
   if (world.Chance(index_permille)) return ChangeIndexes(later);
   const auto& chunks = state.FindCollection(CollectionId(collection))->chunks;
   if (chunks.size() < 5 && world.Chance(split_permille)) {
@@ -283,7 +293,8 @@ void SimulatedSystem::OperatorActs() {
     world.Probe("ended moves forgotten");
     return AskMetadata(command, [later](const v1::CommandResult&) { later(); });
   }
-  if (active.size() >= 2) return later();
+  if (std::ranges::count_if(active, [&](uint64_t id) { return state.FindMigration(id)->way_back() == 0; }) >= 2)
+    return later();
   const v1::Chunk& chunk = std::next(chunks.begin(), static_cast<int64_t>(world.random().Below(chunks.size())))->second;
   const std::string target = shard_groups[world.random().Below(shard_groups.size())]->name;
   if (target == chunk.shard() || chunk.migration_id() != 0) return later();
@@ -294,6 +305,7 @@ void SimulatedSystem::OperatorActs() {
   start->set_expected_token(chunk.token());
   start->set_target(target);
   start->set_max_pause_ms(static_cast<int64_t>(world.Chance(700) ? 2000 : 300));
+  if (world.Chance(reversible_permille)) start->set_reversible_ms(static_cast<int64_t>(1 + world.random().Below(3000)));
   AskMetadata(command, [this, later](const v1::CommandResult& result) {
     if (result.code() == 0) world.Probe("move begun");
     later();

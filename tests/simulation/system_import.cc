@@ -154,11 +154,9 @@ void ImportTask::Renew(const MoveRef& move, std::vector<std::string> endpoints) 
 
 absl::StatusOr<OwnedChunk> ImportTask::Chunk() const {
   const auto ownership = replica_.applier()->View();
-  const std::vector<const OwnedChunk*> chunks = ownership->OfCopy(copy_);
-  if (chunks.size() != 1 || !chunks.front()->import) {
-    return NotFound("copy ", copy_.value(), " is not being imported");
-  }
-  return *chunks.front();
+  const OwnedChunk* const chunk = ownership->FindImport(copy_, move_.id);
+  if (chunk == nullptr) return NotFound("copy ", copy_.value(), " is not being imported");
+  return *chunk;
 }
 
 absl::Status ImportTask::Wanted() const {
@@ -168,15 +166,14 @@ absl::Status ImportTask::Wanted() const {
 
 v1::ImportStatus ImportTask::Status() const {
   v1::ImportStatus status;
-  status.set_error(error_);
+  status.set_error(std::string(MessageOf(error_)));
+  status.set_error_code(static_cast<int>(error_.code()));
   status.set_cursor(tail_.read_to().value());
   status.set_source_applied(tail_.source_applied().value());
   status.set_apply_entries_per_s(tail_.entries_per_s());
   const auto chunk = Chunk();
-  if (!chunk.ok()) {
-    status.set_copied(replica_.applier()->View()->OfCopy(copy_).size() == 1);
-    return status;
-  }
+  if (!chunk.ok()) return status;
+  status.set_stored_cursor(chunk->import->Cursor().value());
   status.set_segments(static_cast<int64_t>(chunk->import->segments.size()));
   status.set_copied(chunk->import->Covers(chunk->range));
   status.set_cursor(std::max(status.cursor(), chunk->import->Cursor().value()));
@@ -214,7 +211,7 @@ void ImportTask::Body() {
     const MoveRef move = move_;
     const absl::Status status = Step();
     const bool interrupted = absl::IsCancelled(status) || move_ != move;
-    if (!interrupted) error_ = status.ok() ? "" : std::string(MessageOf(status));
+    if (!interrupted) error_ = status;
     if (status.ok() || interrupted) {
       pause = 20ms;
       // Whatever it does takes a moment.

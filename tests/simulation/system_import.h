@@ -24,6 +24,7 @@ class ImportTask final : public BlockingTask {
   // What the coordinator says now; a greater attempt goes on with the same copy.
   void Renew(const MoveRef& move, std::vector<std::string> endpoints);
   const MoveRef& move() const { return move_; }
+  CopyId copy() const { return copy_; }
   v1::ImportStatus Status() const;
   v1::VerifyStatus Verify(bool restart);
   // Up to F, then K.
@@ -64,7 +65,7 @@ class ImportTask final : public BlockingTask {
   MoveRef tail_move_;
 
   std::deque<Completion> completions_;
-  std::string error_;
+  absl::Status error_;
   bool verify_wanted_ = false;
   MoveRef verify_move_;
   v1::VerifyStatus verify_;

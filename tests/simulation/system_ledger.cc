@@ -367,6 +367,9 @@ void SystemLedger::MetadataApplied(const metadata::State& state) {
     seen = record.stage();
     system_.Aim(system_.meta_group);
     if (system_.world.tracing()) system_.world.Trace("metadata: " + record.ShortDebugString().substr(0, 200));
+    if (record.stage() == v1::Migration::ROLLED_BACK) system_.world.Probe("move rolled back");
+    if (record.has_rehearsal()) system_.world.Probe("rollback rehearsed");
+    if (record.reverses() != 0 && record.stage() == v1::Migration::ABORTED) system_.world.Probe("window closed");
     if (record.stage() != v1::Migration::COMMITTED) continue;
     system_.world.Probe("move committed");
     CheckIndexes(state, record.target(), CopyId(record.target_copy()));

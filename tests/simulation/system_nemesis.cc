@@ -14,6 +14,7 @@ void SimulatedSystem::ChooseWeather() {
   aim_permille = world.Chance(600) ? world.random().Below(120) : 0;
   abort_permille = world.Chance(300) ? world.random().Below(60) : 0;
   split_permille = world.Chance(500) ? world.random().Below(200) : 0;
+  reversible_permille = world.Chance(400) ? world.random().Below(1000) : 0;
   index_permille = world.Chance(500) ? world.random().Below(300) : 0;
   if (world.Chance(100)) {
     // Much is copied again, and slowly.

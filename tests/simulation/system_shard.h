@@ -95,7 +95,7 @@ class ShardReplica final : public RaftReplica {
   absl::StatusOr<std::shared_ptr<ImportTask>> ImportOf(const v1::MoveRef& move, CopyId copy,
                                                        std::vector<std::string> endpoints);
   absl::StatusOr<shard::OwnedChunk> RecordOfImport(const MoveRef& move, CopyId copy) const;
-  void EndImport(CopyId copy);
+  void EndImport(MigrationId move);
   void EndTasks();
   void ReapTasks();
 
@@ -124,7 +124,7 @@ class ShardReplica final : public RaftReplica {
   std::unique_ptr<SimulatedTimer> timer_;
   std::unique_ptr<shard::ShardHost> host_;
   frames::Methods methods_;
-  std::map<CopyId, std::shared_ptr<ImportTask>> imports_;
+  std::map<MigrationId, std::shared_ptr<ImportTask>> imports_;
   std::vector<std::shared_ptr<BlockingTask>> tasks_;  // splits, and imports that are ending
   std::map<std::pair<MigrationId, CopyId>, Time> undecided_since_;
   rpc::LeaderTracker metadata_;

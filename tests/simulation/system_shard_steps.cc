@@ -169,12 +169,9 @@ void ShardReplica::HandleStep(const migration::StepRequest& request, Reply<StepA
           },
           [&](const v1::EndAttemptStep& step) {
             *entry.mutable_end_attempt() = step.entry();
-            const CopyId copy(step.entry().copy_id());
-            auto import = imports_.find(copy);
-            if (import != imports_.end() && import->second->move().id == shard::FromProto(step.entry().move()).id &&
-                import->second->move().attempt <= shard::FromProto(step.entry().move()).attempt) {
-              EndImport(copy);
-            }
+            const MoveRef move = shard::FromProto(step.entry().move());
+            auto import = imports_.find(move.id);
+            if (import != imports_.end() && import->second->move().attempt <= move.attempt) EndImport(move.id);
             Step(std::move(entry), step.entry().move(), std::move(reply));
           },
           [&](const v1::DropCopyStep& step) {
@@ -236,18 +233,17 @@ void ShardReplica::HandleStep(const migration::StepRequest& request, Reply<StepA
 
 absl::StatusOr<OwnedChunk> ShardReplica::RecordOfImport(const MoveRef& move, CopyId copy) const {
   const auto ownership = applier()->View();
-  const std::vector<const OwnedChunk*> chunks = ownership->OfCopy(copy);
   if (ownership->IsDead(move)) {
     return rpc::WithReason(FailedPrecondition("the attempt has ended"), v1::ErrorDetail::STALE_ATTEMPT);
   }
-  if (chunks.size() == 1 && chunks.front()->import && chunks.front()->move.id == move.id) return *chunks.front();
+  if (const OwnedChunk* chunk = ownership->FindImport(copy, move.id)) return *chunk;
   return NotFound("copy ", copy.value(), " is not prepared here");
 }
 
 absl::StatusOr<std::shared_ptr<ImportTask>> ShardReplica::ImportOf(const v1::MoveRef& move, CopyId copy,
                                                                    std::vector<std::string> endpoints) {
   TERRANE_RETURN_IF_ERROR(RecordOfImport(shard::FromProto(move), copy).status());
-  std::shared_ptr<ImportTask>& task = imports_[copy];
+  std::shared_ptr<ImportTask>& task = imports_[shard::FromProto(move).id];
   if (task != nullptr && !task->ended()) {
     task->Renew(shard::FromProto(move), std::move(endpoints));
   } else {
@@ -257,8 +253,8 @@ absl::StatusOr<std::shared_ptr<ImportTask>> ShardReplica::ImportOf(const v1::Mov
   return task;
 }
 
-void ShardReplica::EndImport(CopyId copy) {
-  auto found = imports_.find(copy);
+void ShardReplica::EndImport(MigrationId move) {
+  auto found = imports_.find(move);
   found->second->BeginStop();
   tasks_.push_back(std::move(found->second));
   imports_.erase(found);
@@ -275,12 +271,11 @@ void ShardReplica::ReapTasks() {
     for (const auto& task : tasks_) task->Stop();
   }
   const auto ownership = applier()->View();
-  std::vector<CopyId> over;
-  for (const auto& [copy, task] : imports_) {
-    const std::vector<const OwnedChunk*> chunks = ownership->OfCopy(copy);
-    if (chunks.size() != 1 || !chunks.front()->import) over.push_back(copy);
+  std::vector<MigrationId> over;
+  for (const auto& [move, task] : imports_) {
+    if (ownership->FindImport(task->copy(), move) == nullptr) over.push_back(move);
   }
-  for (CopyId copy : over) EndImport(copy);
+  for (MigrationId move : over) EndImport(move);
   std::erase_if(tasks_, [](const auto& task) { return task->ended(); });
 }
 

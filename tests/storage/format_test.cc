@@ -25,7 +25,7 @@ TEST_F(StoreTest, ANewerFormatIsRefusedByName) {
   const absl::Status refused = Store::Open(options_).status();
   EXPECT_EQ(refused.code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_THAT(refused.ToString(), AllOf(HasSubstr((options_.directory / "db-1").string()),
-                                        HasSubstr("format version 2"), HasSubstr("start a newer one")));
+                                        HasSubstr("format version 3"), HasSubstr("start a newer one")));
 }
 
 }  // namespace

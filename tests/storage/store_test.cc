@@ -294,7 +294,7 @@ TEST_F(StoreTest, T40_ANewerFormatVersionIsRefused) {
   }
   auto refused = Store::Open(options_);
   EXPECT_EQ(refused.status().code(), absl::StatusCode::kFailedPrecondition);
-  EXPECT_THAT(refused.status().ToString(), HasSubstr("format version 2"));
+  EXPECT_THAT(refused.status().ToString(), HasSubstr("format version 3"));
 }
 
 TEST_F(StoreTest, T72_WhatIsMissingOrDamagedIsRefusedByName) {

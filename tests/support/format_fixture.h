@@ -13,6 +13,8 @@
 namespace terrane::testing {
 
 inline constexpr char kFormatFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/format-1";
+// The same content, in stores of format 2.
+inline constexpr char kSecondFormatFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/format-2";
 
 // What the fixture holds. It was stopped in an orderly way while one move was held in `catching_up`.
 inline constexpr char kTypesCollection[] = "format.types";     // a document for each type of BSON
@@ -23,10 +25,10 @@ inline constexpr int kFixtureUpdate = 10;                      // statement: {$i
 inline constexpr int kFixtureDelete = 11;                      // statement: delete of retry-9
 
 // Unpacks the cluster into a new temporary directory and returns it; the caller removes it.
-inline absl::StatusOr<std::filesystem::path> UnpackFormatFixture() {
+inline absl::StatusOr<std::filesystem::path> UnpackFormatFixture(const std::string& fixture = kFormatFixture) {
   std::string directory = (std::filesystem::temp_directory_path() / "terrane-format-XXXXXX").native();
   if (mkdtemp(directory.data()) == nullptr) return Unavailable("cannot make ", directory);
-  const std::string command = std::string("tar -xzf ") + kFormatFixture + "/cluster.tar.gz -C " + directory;
+  const std::string command = std::string("tar -xzf ") + fixture + "/cluster.tar.gz -C " + directory;
   if (system(command.c_str()) != 0) return Internal(command, " has failed");
   return std::filesystem::path(directory);
 }

@@ -123,12 +123,7 @@ TEST_F(CliTest, ErrorsSayWhatToDo) {
 
 TEST_F(CliTest, CommandsOfLaterVersionsAreRefusedByName) {
   for (const std::vector<const char*>& arguments : std::vector<std::vector<const char*>>{
-           {"shard", "drain", "s1"},
-           {"balancer", "on"},
-           {"migration", "rollback", "7", "--now"},
-           {"chunk", "merge", "a.b"},
-           {"top"},
-           {"chunk", "move", "a.b", "--key", "{}", "--to", "s2", "--reversible", "10m"}}) {
+           {"shard", "drain", "s1"}, {"balancer", "on"}, {"chunk", "merge", "a.b"}, {"top"}}) {
     const Result result = Terrane(arguments);
     EXPECT_EQ(result.exit, 2);
     EXPECT_THAT(result.err, HasSubstr("is not in this version"));
@@ -149,7 +144,7 @@ TEST_F(CliTest, HelpAndVersion) {
   EXPECT_THAT(move, HasSubstr("Usage: terrane chunk move COLLECTION --to SHARD [OPTIONS]"));
   EXPECT_THAT(move, HasSubstr("--max-pause"));
   EXPECT_THAT(move, HasSubstr("With every command:\n  --proxy HOST:PORT"));
-  EXPECT_THAT(move, Not(HasSubstr("reversible")));
+  EXPECT_THAT(move, HasSubstr("--reversible"));
 }
 
 // The commands that the help text of a group lists.

@@ -1,0 +1,35 @@
+// Makes the store durable before files are removed. Each flush adds a table, and a few tables cause a compaction that
+// requests feel. So on a busy store, a series of moves shares its flushes.
+#pragma once
+
+#include <optional>
+
+#include "common/clock.h"
+#include "common/status.h"
+#include "storage/database.h"
+
+namespace terrane::storage {
+
+// Use it from one thread.
+class RareFlush {
+ public:
+  // Returns whether all that was written up to now is durable, or at least all up to the applied position `since`. False:
+  // ask again later.
+  absl::StatusOr<bool> Try(const Database& database, std::optional<uint64_t> since, std::string_view context) {
+    constexpr uint64_t kEntriesOfABusyStore = 2000;
+    constexpr std::chrono::seconds kBetweenFlushes(30);
+    TERRANE_ASSIGN_OR_RETURN(const uint64_t flushed, database.FlushedPosition());
+    if (since && flushed > *since) return true;
+    TERRANE_ASSIGN_OR_RETURN(const uint64_t applied, database.GetNumber(kAppliedName));
+    const MonotonicTime now = Clock::System()->Now();
+    if (applied > flushed + kEntriesOfABusyStore && now < not_before_) return false;
+    TERRANE_RETURN_IF_ERROR(database.Flush(context));
+    not_before_ = now + kBetweenFlushes;
+    return true;
+  }
+
+ private:
+  MonotonicTime not_before_{0};
+};
+
+}  // namespace terrane::storage
