@@ -3,6 +3,7 @@
 #include <thread>
 
 #include "document/builder.h"
+#include "document/shard_key.h"
 
 namespace terrane::bench {
 
@@ -15,9 +16,41 @@ absl::Status CreateCollection(client::Client* client, const std::string& name, i
   return client->CreateCollection(create).status();
 }
 
+std::string MovedDocument(int64_t n) {
+  std::string pad(480, ' ');
+  uint64_t state = static_cast<uint64_t>(n) * 6364136223846793005u + 1;
+  for (char& c : pad) {
+    state = state * 6364136223846793005u + 1442695040888963407u;
+    c = static_cast<char>('a' + (state >> 33) % 26);
+  }
+  return document::Builder().Append("_id", n).Append("v", int64_t{0}).Append("pad", pad).Finish();
+}
+
+absl::Status FillInOrder(client::Client* client, const std::string& name, int64_t documents, int chunks) {
+  terrane::v1::CreateCollectionRequest create;
+  create.set_name(name);
+  create.set_shard_key(document::Builder().Append("_id", 1).Finish());
+  TERRANE_ASSIGN_OR_RETURN(const auto pattern, document::ShardKeyPattern::Parse(create.shard_key()));
+  for (int i = 1; i < chunks; ++i) {
+    TERRANE_ASSIGN_OR_RETURN(*create.add_split_points(),
+                             pattern.EncodeFromDocument(MovedDocument(documents / chunks * i)));
+  }
+  TERRANE_RETURN_IF_ERROR(client->CreateCollection(create).status());
+  for (int64_t n = 0; n < documents;) {
+    std::vector<std::string> batch;
+    for (int i = 0; i < 4000 && n < documents; ++i) batch.push_back(MovedDocument(n++));
+    client::CallOptions call;
+    call.without_retry_records = call.without_ids = true;
+    TERRANE_RETURN_IF_ERROR(client->Insert(name, batch, call).status());
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<Migration> MoveAndWait(client::Client* client, const std::string& collection,
                                       const terrane::v1::Chunk& chunk, const std::string& target) {
-  constexpr std::chrono::milliseconds kAskAgain{10};
+  // Asking costs CPU time too, so a long move is asked less often.
+  constexpr std::chrono::milliseconds kLongestWait{100};
+  std::chrono::milliseconds wait{10};
   terrane::v1::MoveChunkRequest request;
   request.set_collection(collection);
   request.set_key(chunk.range().min());
@@ -30,7 +63,8 @@ absl::StatusOr<Migration> MoveAndWait(client::Client* client, const std::string&
     if (migration.stage() == Migration::ABORTED || migration.stage() == Migration::ROLLED_BACK) {
       return FailedPrecondition("move ", migration.id(), " was aborted: ", migration.reason());
     }
-    std::this_thread::sleep_for(kAskAgain);
+    std::this_thread::sleep_for(wait);
+    wait = std::min(kLongestWait, wait + std::chrono::milliseconds(2));
   }
 }
 

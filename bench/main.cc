@@ -21,6 +21,7 @@ struct Section {
   const char* name;
   absl::Status (*run)(const BenchOptions&, Table*);
   bool with_peers = false;  // it needs other databases, so it runs only when it is asked for
+  bool is_long = false;     // so it runs only when it is named
 };
 
 constexpr Section kSections[] = {
@@ -29,6 +30,8 @@ constexpr Section kSections[] = {
     {"replicas", BenchReplicas},
     {"raft-host", BenchRaftHost},
     {"move", BenchMove},
+    {"large-move", BenchLargeMove, false, true},
+    {"moves-under-load", BenchMovesUnderLoad, false, true},
     {"pauses", BenchPauses},
     {"failover", BenchFailover},
     {"idle", BenchIdle},
@@ -66,14 +69,15 @@ int Main(int argc, char** argv) {
   CommandLine command_line("terrane-bench", "Measures Terrane against limits that are measured in the same run.",
                            VersionLine("terrane-bench"));
   command_line.Add("quick", &options.quick, "short runs, to see that everything works");
-  command_line.Add(
-      "sections", &names,
-      "only these: requests, slow-syncs, replicas, raft-host, move, pauses, failover, idle, security, overload, peers, "
-      "queries, transactions");
+  command_line.Add("sections", &names,
+                   "only these: requests, slow-syncs, replicas, raft-host, move, large-move, moves-under-load, pauses, "
+                   "failover, idle, security, overload, peers, "
+                   "queries, transactions");
   command_line.Add(
       "peers", &peers,
       "also the sections peers, queries and transactions, which measure other databases beside Terrane; `./dev bench` "
       "installs them");
+  command_line.Add("megabytes", &options.megabytes, 1, 100'000, "size of the chunk in the section large-move");
   command_line.Add("dir", &directory, "where data goes (default: a new directory under /tmp)");
   command_line.Add("report", &report, "file to write");
   if (const auto code = command_line.Parse(argc, argv)) return *code;
@@ -85,7 +89,7 @@ int Main(int argc, char** argv) {
   }
   const bool all = names.empty();
   for (const Section& section : kSections) {
-    if (section.with_peers ? peers : all) names.emplace_back(section.name);
+    if (section.with_peers ? peers : all && !section.is_long) names.emplace_back(section.name);
   }
   if (std::any_of(std::begin(kSections), std::end(kSections),
                   [&](const Section& section) { return section.with_peers && Contains(names, section.name); })) {

@@ -1,4 +1,5 @@
 #include <atomic>
+#include <future>
 #include <thread>
 
 #include "chunk_moves.h"
@@ -6,6 +7,7 @@
 #include "document/shard_key.h"
 #include "load.h"
 #include "process_usage.h"
+#include "redis_reshard.h"
 #include "sections.h"
 #include "storage/store.h"
 
@@ -14,20 +16,9 @@ namespace {
 
 using BenchClock = std::chrono::steady_clock;
 constexpr const char* kCollection = "bench.move";
-constexpr size_t kPayloadBytes = 480;
 
 double SecondsSince(BenchClock::time_point start) {
   return std::chrono::duration<double>(BenchClock::now() - start).count();
-}
-
-std::string Document(int64_t n) {
-  std::string pad(kPayloadBytes, ' ');
-  uint64_t state = static_cast<uint64_t>(n) * 6364136223846793005u + 1;
-  for (char& c : pad) {
-    state = state * 6364136223846793005u + 1442695040888963407u;
-    c = static_cast<char>('a' + (state >> 33) % 26);
-  }
-  return document::Builder().Append("_id", n).Append("v", int64_t{0}).Append("pad", pad).Finish();
 }
 
 // Copies the same documents with one thread and nothing else: scans them, writes SST files and ingests those. Returns
@@ -42,7 +33,7 @@ absl::StatusOr<double> PlainCopy(const std::filesystem::path& directory, int64_t
   const document::ShardKeyPattern by_id;
   const auto batch = source->NewBatch();
   for (int64_t n = 0; n < documents; ++n) {
-    const std::string document = Document(n);
+    const std::string document = MovedDocument(n);
     TERRANE_ASSIGN_OR_RETURN(const std::string key, by_id.EncodeFromDocument(document));
     TERRANE_ASSIGN_OR_RETURN(const std::string id, document::EncodeIdFromDocument(document));
     batch->PutDocument(from, key, id, document);
@@ -108,7 +99,7 @@ absl::Status BenchMove(const BenchOptions& options, Table* table) {
   for (int64_t n = 0; n < documents;) {
     std::vector<std::string> batch;
     for (int i = 0; i < 500 && n < documents; ++i, ++n) {
-      batch.push_back(Document(n));
+      batch.push_back(MovedDocument(n));
       document_bytes += static_cast<int64_t>(batch.back().size());
     }
     TERRANE_RETURN_IF_ERROR(client->Insert(kCollection, batch).status());
@@ -140,6 +131,46 @@ absl::Status BenchMove(const BenchOptions& options, Table* table) {
   table->Add({"foreground during a move", "p99", moving->p99_ms, "ms", idle.p99_ms, "without", ""});
   table->Add({"move under traffic", "copy rate", moved->figures().copy_mb_per_s(), "MB/s", plain,
               "plain scan+SST+ingest", ""});
+  return absl::OkStatus();
+}
+
+absl::Status BenchLargeMove(const BenchOptions& options, Table* table) {
+  constexpr int64_t kMostMegabytesForPeers = 2000;  // Redis has everything in memory
+  const int64_t megabytes = options.quick ? 100 : options.megabytes;
+  const int64_t documents = megabytes * 1'000'000 / static_cast<int64_t>(MovedDocument(0).size());
+  TERRANE_ASSIGN_OR_RETURN(const auto cluster, StartCluster(options, "large-move", 2, {"--cache=64MiB"}));
+  TERRANE_ASSIGN_OR_RETURN(auto client, client::Client::Connect({.proxies = cluster->ProxyEndpoints(),
+                                                                 .deadline = std::chrono::minutes(5)}));
+  TERRANE_RETURN_IF_ERROR(FillInOrder(client.get(), kCollection, documents, 1));
+  std::optional<double> plain;
+  std::optional<double> redis;
+  if (megabytes <= kMostMegabytesForPeers) {
+    const absl::StatusOr<double> resharded = RedisReshard(options.directory, documents);
+    if (!absl::IsNotFound(resharded.status())) {
+      TERRANE_ASSIGN_OR_RETURN(redis, resharded);
+    }
+    TERRANE_ASSIGN_OR_RETURN(plain, PlainCopy(options.directory, documents));
+  }
+  const std::string section = StrCat("move of ", megabytes, " MB");
+  // The first move reads what inserts have written, the second what the first has.
+  for (const char* way : {"there", "back"}) {
+    TERRANE_ASSIGN_OR_RETURN(const std::vector<terrane::v1::Chunk> chunks, ChunksOf(client.get(), kCollection));
+    auto moving = std::async(std::launch::async, MoveAndWait, client.get(), kCollection, chunks[0],
+                             chunks[0].shard() == "s1" ? "s2" : "s1");
+    double memory = 0;
+    while (moving.wait_for(std::chrono::milliseconds(100)) != std::future_status::ready) {
+      for (const auto& info : cluster->Processes())
+        memory = std::max(memory, UsageOf(info.process.process.pid).resident_mb);
+    }
+    TERRANE_ASSIGN_OR_RETURN(const terrane::v1::Migration moved, moving.get());
+    const double whole = static_cast<double>(moved.figures().bytes()) / 1000 /
+                         static_cast<double>(moved.finished_ms() - moved.created_ms());
+    table->Add(
+        {section, StrCat(way, ": copy"), moved.figures().copy_mb_per_s(), "MB/s", plain, "plain scan+SST+ingest", ""});
+    table->Add({section, StrCat(way, ": with verification"), whole, "MB/s", plain, "plain scan+SST+ingest", ""});
+    if (redis) table->Add({section, StrCat(way, ": the same"), whole, "MB/s", redis, "reshard of Redis Cluster", ""});
+    table->Add({section, StrCat(way, ": largest process"), memory, "MB", std::nullopt, "", "cache of 64 MiB"});
+  }
   return absl::OkStatus();
 }
 

@@ -3,6 +3,7 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 
 #include "common/status.h"
@@ -14,8 +15,6 @@
 namespace terrane::bench {
 namespace {
 
-constexpr size_t kLinks = 1000;
-constexpr int kBurst = 16;  // one core cannot send single requests fast enough to overload another
 constexpr size_t kRing = size_t{1} << 23;
 
 }  // namespace
@@ -28,21 +27,20 @@ struct OpenLoad::Link {
   frames::Outbox outbox;
 };
 
-OpenLoad::OpenLoad(uint16_t method, std::function<const std::string&()> next)
-    : method_(method),
-      next_(std::move(next)),
+OpenLoad::OpenLoad(Options options)
+    : options_(std::move(options)),
       epoll_(epoll_create1(EPOLL_CLOEXEC)),
       due_(kRing),
+      tags_(kRing),
       buffer_(size_t{128} << 10, '\0') {}
 
 OpenLoad::~OpenLoad() {
   close(epoll_);
 }
 
-absl::StatusOr<std::unique_ptr<OpenLoad>> OpenLoad::Connect(const std::string& address, uint16_t method,
-                                                            std::function<const std::string&()> next) {
-  std::unique_ptr<OpenLoad> load(new OpenLoad(method, std::move(next)));
-  for (size_t i = 0; i < kLinks; ++i) {
+absl::StatusOr<std::unique_ptr<OpenLoad>> OpenLoad::Connect(const std::string& address, Options options) {
+  std::unique_ptr<OpenLoad> load(new OpenLoad(std::move(options)));
+  for (size_t i = 0; i < load->options_.connections; ++i) {
     TERRANE_ASSIGN_OR_RETURN(frames::Stream stream,
                              frames::OpenStream(address, nullptr, "", Clock::System()->Now() + kDeadline));
     epoll_event event{EPOLLIN, {.u64 = i}};
@@ -54,14 +52,16 @@ absl::StatusOr<std::unique_ptr<OpenLoad>> OpenLoad::Connect(const std::string& a
 
 // The time of a request counts from when it was due. So a generator that lags behind hides no waiting.
 absl::Status OpenLoad::SendBurst(MonotonicTime due) {
-  Link& link = *links_[calls_ / kBurst % kLinks];
-  for (int i = 0; i < kBurst; ++i) {
+  Link& link = *links_[calls_ / static_cast<uint32_t>(options_.burst) % links_.size()];
+  for (int i = 0; i < options_.burst; ++i) {
+    const Request& request = options_.next();
     due_[++calls_ % kRing] = due;
-    link.outbox.Add({.method = method_, .call = calls_, .number = std::chrono::milliseconds(kDeadline).count()},
-                    next_());
+    tags_[calls_ % kRing] = request.tag;
+    link.outbox.Add({.method = request.method, .call = calls_, .number = std::chrono::milliseconds(kDeadline).count()},
+                    request.bytes);
   }
-  unanswered_ += kBurst;
-  tally_->sent += kBurst;
+  unanswered_ += options_.burst;
+  tally_->sent += options_.burst;
   // What the socket does not take now waits for the next burst.
   const int written = link.stream.Write(link.outbox.Next());
   if (written < 0) return Unavailable("the server has closed a connection");
@@ -73,6 +73,7 @@ void OpenLoad::Count(const frames::Header& header, std::string_view payload) {
   --unanswered_;
   const std::chrono::nanoseconds waited = now_ - due_[header.call % kRing];
   const auto us = static_cast<uint64_t>(waited / std::chrono::microseconds(1));
+  if (options_.answered) options_.answered(tags_[header.call % kRing], us);
   const bool answered = header.kind == frames::Kind::kAnswer;
   if (!answered || waited > kQuick) tally_->last_trouble = now_ - began_;
   if (answered && waited <= kDeadline) {
@@ -86,9 +87,10 @@ void OpenLoad::Count(const frames::Header& header, std::string_view payload) {
   if (refused) tally_->refused_us.Record(us);
 }
 
-absl::Status OpenLoad::Receive(int timeout_ms) {
+absl::Status OpenLoad::Receive(std::chrono::nanoseconds timeout) {
+  const timespec wait{0, timeout.count()};
   std::array<epoll_event, 256> events{};
-  const int ready = epoll_wait(epoll_, events.data(), events.size(), timeout_ms);
+  const int ready = epoll_pwait2(epoll_, events.data(), events.size(), &wait, nullptr);
   now_ = Clock::System()->Now();
   for (int i = 0; i < ready; ++i) {
     Link& link = *links_[events[static_cast<size_t>(i)].data.u64];
@@ -108,7 +110,8 @@ absl::Status OpenLoad::Run(const Phase& phase, Tally* tally, const std::function
   };
   for (MonotonicTime second = began_; now_ < began_ + phase.length;) {
     for (int bursts = 0; bursts < 64 && next_due() <= now_; ++bursts) TERRANE_RETURN_IF_ERROR(SendBurst(next_due()));
-    TERRANE_RETURN_IF_ERROR(Receive(next_due() <= now_ ? 0 : 1));
+    TERRANE_RETURN_IF_ERROR(
+        Receive(std::clamp<std::chrono::nanoseconds>(next_due() - now_, {}, std::chrono::milliseconds(1))));
     if (now_ < second) continue;
     second += std::chrono::seconds(1);
     each_second();

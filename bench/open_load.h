@@ -39,9 +39,18 @@ class OpenLoad {
     std::chrono::nanoseconds last_trouble{0};
   };
 
-  // `next` returns the bytes of each request.
-  static absl::StatusOr<std::unique_ptr<OpenLoad>> Connect(const std::string& address, uint16_t method,
-                                                           std::function<const std::string&()> next);
+  struct Request {
+    uint16_t method = 0;
+    std::string bytes;
+    uint8_t tag = 0;
+  };
+  struct Options {
+    size_t connections = 1000;
+    int burst = 16;  // one core cannot send single requests fast enough to overload another
+    std::function<const Request&()> next;
+    std::function<void(uint8_t tag, uint64_t us)> answered;  // may be null
+  };
+  static absl::StatusOr<std::unique_ptr<OpenLoad>> Connect(const std::string& address, Options options);
   ~OpenLoad();
 
   // Calls `each_second` meanwhile. Requests that are still unanswered at the end count for the next phase.
@@ -49,16 +58,16 @@ class OpenLoad {
 
  private:
   struct Link;
-  OpenLoad(uint16_t method, std::function<const std::string&()> next);
+  explicit OpenLoad(Options options);
   absl::Status SendBurst(MonotonicTime due);
-  absl::Status Receive(int timeout_ms);
+  absl::Status Receive(std::chrono::nanoseconds timeout);
   void Count(const frames::Header& header, std::string_view payload);
 
-  const uint16_t method_;
-  const std::function<const std::string&()> next_;
+  const Options options_;
   const int epoll_;
   std::vector<std::unique_ptr<Link>> links_;
   std::vector<MonotonicTime> due_;  // of the latest requests, by their numbers; a ring
+  std::vector<uint8_t> tags_;       // the same
   uint32_t calls_ = 0;
   int64_t unanswered_ = 0;
   std::string overload_;  // the last error that has said so

@@ -45,8 +45,9 @@ absl::StatusOr<std::string> AwaitAddress(const std::filesystem::path& directory,
 }
 
 // Reads of existing documents, or updates of them. Neither makes the data grow, so the capacity stays the same.
-std::vector<std::string> PointRequests(bool writes) {
-  std::vector<std::string> requests;
+std::vector<OpenLoad::Request> PointRequests(bool writes) {
+  const uint16_t method = writes ? frames::kMethodOf<v1::UpdateRequest> : frames::kMethodOf<v1::FindOneRequest>;
+  std::vector<OpenLoad::Request> requests;
   for (int i = 0; i < kPointDocuments; ++i) {
     v1::FindOneRequest read;
     read.set_collection(kPointCollection);
@@ -55,7 +56,7 @@ std::vector<std::string> PointRequests(bool writes) {
     update.set_collection(kPointCollection);
     update.set_filter(read.filter());
     update.set_update(document::Builder().Append("$inc", document::Builder().Append("v", 1)).Finish());
-    requests.push_back(writes ? update.SerializeAsString() : read.SerializeAsString());
+    requests.push_back({method, writes ? update.SerializeAsString() : read.SerializeAsString()});
   }
   return requests;
 }
@@ -89,12 +90,10 @@ absl::StatusOr<Peak> MeasurePeak(const BenchOptions& options, OpenLoad& load,
 }
 
 absl::Status Overload(const BenchOptions& options, const std::string& address, pid_t node, bool writes, Table* table) {
-  const std::vector<std::string> requests = PointRequests(writes);
-  const uint16_t method = writes ? frames::kMethodOf<v1::UpdateRequest> : frames::kMethodOf<v1::FindOneRequest>;
+  const std::vector<OpenLoad::Request> requests = PointRequests(writes);
   size_t sent = 0;
-  TERRANE_ASSIGN_OR_RETURN(const auto load, OpenLoad::Connect(address, method, [&]() -> const std::string& {
-                             return requests[sent++ % requests.size()];
-                           }));
+  const auto next = [&]() -> const OpenLoad::Request& { return requests[sent++ % requests.size()]; };
+  TERRANE_ASSIGN_OR_RETURN(const auto load, OpenLoad::Connect(address, {.next = next}));
   double memory = 0;
   const auto watch_memory = [&] { memory = std::max(memory, UsageOf(node).resident_mb); };
   TERRANE_ASSIGN_OR_RETURN(const Peak best, MeasurePeak(options, *load, watch_memory));

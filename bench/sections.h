@@ -14,6 +14,7 @@ namespace terrane::bench {
 
 struct BenchOptions {
   bool quick = false;
+  int64_t megabytes = 1000;         // of the large move
   std::filesystem::path directory;  // an empty one of its own, on the disk to measure
   std::filesystem::path programs;
   std::chrono::milliseconds Length() const { return std::chrono::milliseconds(quick ? 1'000 : 5'000); }
@@ -45,6 +46,10 @@ absl::Status BenchRaftHost(const BenchOptions& options, Table* table);
 // One move against plain scan + SST + ingest of the same documents; foreground latency with and without moves; bytes
 // written to disk per byte of document.
 absl::Status BenchMove(const BenchOptions& options, Table* table);
+// A large chunk moves there and back while nothing else runs: its speed, and the memory of the processes.
+absl::Status BenchLargeMove(const BenchOptions& options, Table* table);
+// Open-loop reads and updates at half of the capacity, without and with chunks of 50 MB that move all the time.
+absl::Status BenchMovesUnderLoad(const BenchOptions& options, Table* table);
 // The pauses of many moves of small chunks, as a client with >= 200 operations/s on the chunk sees them.
 absl::Status BenchPauses(const BenchOptions& options, Table* table);
 // How long the metadata service takes no command when its leader is killed.
