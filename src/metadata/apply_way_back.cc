@@ -86,7 +86,10 @@ absl::Status Transition::Apply(const v1::MetadataCommand::WishWayBack& command) 
   };
   if (record->reverses() != 0)
     return refuse(StrCat("is the way back of migration ", record->reverses(), "; name that one"));
-  if (record->reversible_ms() == 0) return refuse("was not begun as reversible; the chunk can be moved back instead");
+  if (record->reversible_ms() == 0)
+    return refuse(StrCat("was not begun as reversible; ", migration::BeforeCommit(migration::StageOf(*record))
+                                                              ? "it can still be aborted"
+                                                              : "the chunk can be moved back instead"));
   v1::Migration* const back = FindMigration(record->way_back());
   if (back == nullptr)
     return refuse(StrCat("is ", migration::NameOf(migration::StageOf(*record)), ", and has no open window"));
@@ -96,7 +99,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::WishWayBack& command) 
   const v1::Migration::Wish wish = command.wish();
   if (closed && wish != v1::Migration::NO_WISH) return refuse(StrCat("can no longer be taken back: ", back->reason()));
   if (gone_back && wish != v1::Migration::ROLLBACK) return refuse("was rolled back");
-  if (wish == v1::Migration::REHEARSAL && back->wish() == v1::Migration::ROLLBACK)
+  if (!closed && wish != v1::Migration::ROLLBACK && back->wish() == v1::Migration::ROLLBACK)
     return refuse("is being rolled back");
   if (wish == v1::Migration::REHEARSAL && back->attempt() > kMostAttemptsForRehearsals)
     return refuse("was rehearsed too often");

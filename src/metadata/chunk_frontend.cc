@@ -49,6 +49,27 @@ absl::Status CheckAnswers(Node& node, const std::string& source, const std::stri
   return absl::OkStatus();
 }
 
+// Nothing can be decided about an open window without the owner, and only `finish` without the old shard.
+absl::Status CheckMayDecide(Node& node, const v1::DecideMigrationRequest& request, MonotonicTime deadline) {
+  const v1::Migration back = node.Read([&](const State& state) {
+    const v1::Migration* const record = state.FindMigration(request.id());
+    const v1::Migration* const found = record == nullptr ? nullptr : state.FindMigration(record->way_back());
+    return found == nullptr ? v1::Migration() : *found;
+  });
+  if (!migration::WaitsForWish(back)) return absl::OkStatus();
+  const bool finishes = request.decision() == v1::DecideMigrationRequest::FINISH;
+  for (const auto& [shard, status] :
+       AskLeaders(node, {back.source(), finishes ? back.source() : back.target()}, deadline)) {
+    if (absl::IsCancelled(status)) return Unavailable(MessageOf(status));  // this node is shutting down
+    if (status.ok()) continue;
+    return FailedPrecondition(
+        "shard ", shard, " does not answer, so the window stays as it is. Start its replicas (", MessageOf(status), ")",
+        finishes ? StrCat(". The old copy may be the only one left; to drop it anyway: terrane move abort ", back.id())
+                 : "");
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::StatusOr<ChunkFrontend::RunningSplit> ChunkFrontend::BeginSplit(const v1::Chunk& chunk, const std::string& at,
@@ -163,8 +184,13 @@ ChunkFrontend::SplitAnswer ChunkFrontend::RunSplit(const v1::Chunk& chunk, const
     v1::ErrorDetail detail;
     detail.set_reason(v1::ErrorDetail::MIGRATION_CONFLICT);
     detail.set_migration_id(locked.migration_id());
+    const uint64_t reverses = node_->Read([&](const State& state) {
+      const v1::Migration* const record = state.FindMigration(locked.migration_id());
+      return record == nullptr ? 0 : record->reverses();
+    });
     return rpc::WithDetail(FailedPrecondition("chunk ", range, " is in migration ", locked.migration_id(),
-                                              "; split it when that has ended"),
+                                              "; split it when that has ended",
+                                              reverses == 0 ? "" : StrCat(" (terrane move finish ", reverses, ")")),
                            detail);
   }
   if (locked.copy_id() != chunk.copy_id() || !migration::SameRange(locked.range(), chunk.range())) {
@@ -212,9 +238,9 @@ absl::StatusOr<v1::MoveChunkResponse> ChunkFrontend::Move(const v1::MoveChunkReq
   constexpr std::chrono::milliseconds kLongestWindow = std::chrono::days(30);
   constexpr std::chrono::milliseconds kLongestMirror = std::chrono::days(1);
   if (request.reversible_ms() < 0 || request.reversible_ms() > kLongestWindow.count())
-    return InvalidArgument("reversible_ms must be from 0 to ", kLongestWindow.count(), " (30 days)");
+    return InvalidArgument("a move can be reversible for 0 to 30 days (reversible_ms)");
   if (request.mirror_ms() < 0 || request.mirror_ms() > kLongestMirror.count())
-    return InvalidArgument("mirror_ms must be from 0 to ", kLongestMirror.count(), " (a day)");
+    return InvalidArgument("reads can be mirrored for 0 to 24 hours (mirror_ms)");
   TERRANE_RETURN_IF_ERROR(node_->Barrier(deadline));
   v1::MoveChunkResponse response;
   if (!request.request_id().empty()) {
@@ -320,6 +346,7 @@ absl::StatusOr<v1::DecideMigrationResponse> ChunkFrontend::DecideMigration(const
   if (request.decision() < Request::ROLLBACK || request.decision() > Request::FINISH)
     return InvalidArgument("decision must be ROLLBACK, REHEARSE or FINISH");
   TERRANE_RETURN_IF_ERROR(node_->Barrier(deadline));
+  TERRANE_RETURN_IF_ERROR(CheckMayDecide(*node_, request, deadline));
   v1::MetadataCommand command;
   command.set_request_id(request.request_id().empty() ? NewUniqueBytes() : request.request_id());
   auto* wish = command.mutable_wish_way_back();

@@ -48,7 +48,7 @@ const std::vector<Setting>& Settings() {
        "After how many seconds without an answer a move gives up a shard, 1 to 86400.", CheckNumber<1, 86'400>},
       {migration::kGovernorSetting, "on", "Whether moves slow down when they delay requests, on or off.", CheckOnOrOff},
       {migration::kLeastRateSetting, StrCat(kUsual.least_mb_per_s),
-       "The MB/s that the governor always leaves to the moves of a shard, 1 to 100000.", CheckNumber<1, 100'000>},
+       "The MB/s that the governor always leaves to the moves of a replica, 1 to 100000.", CheckNumber<1, 100'000>},
       {migration::kClusterRateSetting, "0", "The MB/s that all moves together may copy, up to 100000. 0: no limit.",
        CheckNumber<0, 100'000>},
       {migration::kShardRateSetting, "0", "The MB/s that may leave or reach one shard, up to 100000. 0: no limit.",

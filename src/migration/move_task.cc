@@ -45,6 +45,10 @@ double SecondsLeft(const v1::Migration& record, const Observations& seen) {
   const auto total = static_cast<double>(std::max(seen.import->bytes_total(), seen.import->bytes()));
   if (StageOf(record) == Stage::kCopying && seen.import->recent_mb_per_s() > 0)
     return (1.5 * total - static_cast<double>(seen.import->bytes())) / 1e6 / seen.import->recent_mb_per_s();
+  if (StageOf(record) == Stage::kVerifying && seen.mirror_began) {
+    const auto left = *seen.mirror_began + std::chrono::milliseconds(record.mirror_ms()) - seen.now;
+    return std::max(0.0, std::chrono::duration<double>(left).count());
+  }
   if (StageOf(record) != Stage::kVerifying || !seen.verify || seen.verify->done() || seen.verify->bytes() == 0)
     return 0;
   const double lasted = std::chrono::duration<double>(seen.now - seen.stage_seen).count();

@@ -39,6 +39,12 @@ std::string RangeOf(Cli& cli, client::Client& client, const v1::ShowMigrationRes
   return DescribeRange(response.migration().range(), pattern);
 }
 
+std::string StageInList(const v1::Migration& m) {
+  const bool rests = m.reverses() != 0 && m.wish() == v1::Migration::NO_WISH;
+  if (rests && m.stage() == v1::Migration::VERIFYING) return "stands by";
+  return rests && m.stage() == v1::Migration::ABORTED ? "closed" : StageName(m.stage());
+}
+
 absl::StatusOr<int> ListMoves(Cli& cli, const MoveListOptions& options) {
   TERRANE_ASSIGN_OR_RETURN(std::unique_ptr<client::Client> client, cli.Connect());
   TERRANE_ASSIGN_OR_RETURN(const v1::ListMigrationsResponse list, client->ListMigrations(options.active, cli.Call()));
@@ -63,7 +69,7 @@ absl::StatusOr<int> ListMoves(Cli& cli, const MoveListOptions& options) {
             ? PauseText("writes held", m.figures().write_pause_ms(), m.figures().pauses_are_bounds())
             : m.reason();
     rows.push_back({StrCat("move ", m.id()), collection != by_id.end() ? collection->second->name() : kDropped,
-                    DescribeRange(m.range(), pattern), StrCat(m.source(), " -> ", m.target()), StageName(m.stage()),
+                    DescribeRange(m.range(), pattern), StrCat(m.source(), " -> ", m.target()), StageInList(m),
                     FormatBytes(m.figures().bytes()), m.attempt() > 1 ? StrCat("attempt ", m.attempt()) : "", pause});
   }
   for (const std::string& line : Table({{}, {}, {}, {}, {}, {.right = true}, {}, {}}, rows)) cli.Line(line);
@@ -161,6 +167,8 @@ absl::StatusOr<int> AbortMove(Cli& cli, const OneMoveOptions& options) {
     cli.Line(HasEnded(m) ? StrCat("move ", options.id, " has already ended: ", StageName(m.stage()))
                          : StrCat("move ", options.id, " is being aborted; it was ", StageName(m.stage()),
                                   options.wait.wanted ? "" : StrCat(". To watch it: terrane move watch ", options.id)));
+    if (m.reverses() != 0 && !HasEnded(m))
+      cli.Line(StrCat("this drops the old copy, so move ", m.reverses(), " can no longer be taken back"));
   }
   if (!options.wait.wanted) return kExitOk;
   TERRANE_ASSIGN_OR_RETURN(const v1::Migration::Stage stage, AwaitEnd(cli, *client, options.id, options.wait.limit));

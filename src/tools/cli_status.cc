@@ -154,9 +154,14 @@ void ShowNodes(Cli& cli, const v1::StatusResponse& status) {
   }
 }
 
-std::string Moves(int n) {
-  if (n == 0) return "no move is running";
-  return n == 1 ? "1 move is running" : StrCat(n, " moves are running");
+std::string Moves(const google::protobuf::RepeatedPtrField<v1::Migration>& active) {
+  const auto windows = std::ranges::count_if(active, HasOpenWindow);
+  // Its way back is a part of a reversible move.
+  const auto n = std::ranges::count(active, uint64_t{0}, &v1::Migration::reverses) - windows;
+  return StrCat(n == 0   ? "no move is running"
+                : n == 1 ? "1 move is running"
+                         : StrCat(n, " moves are running"),
+                windows == 0 ? "" : StrCat(", ", windows, " can be taken back"));
 }
 
 absl::StatusOr<int> ShowStatus(Cli& cli, const StatusOptions&) {
@@ -170,7 +175,7 @@ absl::StatusOr<int> ShowStatus(Cli& cli, const StatusOptions&) {
   cli.Line(StrCat(exit == kExitOk ? "healthy" : Plural(status.problems_size(), "problem"), ": ",
                   Plural(status.shards_size(), "shard"), ", ", Plural(status.chunks(), "chunk"), ", ",
                   Plural(status.documents(), "document"), ", ", FormatBytes(status.bytes()), "; ",
-                  Moves(status.active_migrations_size())));
+                  Moves(status.active_migrations())));
   for (const std::string& problem : status.problems()) cli.Line("  problem    " + problem);
   cli.Line(MetadataLine(status));
   for (const v1::Shard& shard : status.shards()) {

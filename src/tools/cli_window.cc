@@ -12,6 +12,7 @@ namespace {
 
 using Decision = v1::DecideMigrationRequest;
 constexpr std::chrono::milliseconds kBetweenWindowLooks{50};
+constexpr std::chrono::seconds kTimeToDrop{5};
 
 struct WindowOptions {
   Decision request;
@@ -33,10 +34,10 @@ absl::StatusOr<int> ReportDecision(Cli& cli, Decision::Decision decision, const 
   std::vector<std::string> lines;
   const bool went_back =
       back.complete() != 0 && back.stage() != v1::Migration::ABORTING && back.stage() != v1::Migration::ABORTED;
-  if (!HasEnded(back) && back.chunk_freed() && decision == (went_back ? Decision::ROLLBACK : Decision::FINISH)) {
+  if (!HasEnded(back) && (back.chunk_freed() || back.stage() == v1::Migration::ABORTING) &&
+      decision == (went_back ? Decision::ROLLBACK : Decision::FINISH)) {
     lines = {StrCat(went_back ? "rolled back: " : "the window is closed: ", went_back ? back.target() : back.source(),
-                    " owns the chunk. ", went_back ? back.source() : back.target(),
-                    " is gone, and drops its copy when it returns")};
+                    " owns the chunk. ", went_back ? back.source() : back.target(), " drops its copy when it answers")};
   } else if (decision == Decision::FINISH && back.stage() == v1::Migration::ABORTED) {
     lines = {StrCat("the window is closed. ", back.source(), " keeps the chunk, and ", back.target(),
                     " has dropped its old copy")};
@@ -50,7 +51,8 @@ absl::StatusOr<int> ReportDecision(Cli& cli, Decision::Decision decision, const 
   } else {
     return Aborted("it has failed: ", back.attempts().empty() ? back.reason() : back.attempts().rbegin()->why(), ". ",
                    back.source(), " owns the chunk as before",
-                   HasEnded(back) ? ", and the window is closed" : "; the command can be repeated");
+                   HasEnded(back) || back.stage() == v1::Migration::ABORTING ? ", and the window is closed"
+                                                                             : "; the command can be repeated");
   }
   if (cli.json) lines = {ToJson(shown)};
   for (const std::string& line : lines) cli.Line(line);
@@ -70,10 +72,14 @@ absl::StatusOr<int> Decide(Cli& cli, const WindowOptions& options) {
     return kExitOk;
   }
   ProgressLine progress(cli.err, cli.err_is_terminal, !cli.json);
+  const auto began = std::chrono::steady_clock::now();
   const InterruptWatch watch;
   for (; Interrupted() == 0; std::this_thread::sleep_for(kBetweenWindowLooks)) {
     TERRANE_ASSIGN_OR_RETURN(const v1::ShowMigrationResponse shown, client->ShowMigration(asked.id(), cli.Call()));
-    if (IsDecided(request.decision(), asked, shown.migration())) {
+    // The old shard may be gone, and the window is closed without it.
+    const bool closed =
+        shown.migration().stage() == v1::Migration::ABORTING && std::chrono::steady_clock::now() - began > kTimeToDrop;
+    if (closed || IsDecided(request.decision(), asked, shown.migration())) {
       progress.Erase();
       return ReportDecision(cli, request.decision(), asked, shown);
     }

@@ -204,8 +204,10 @@ std::vector<std::string> ShowLines(const v1::ShowMigrationResponse& response, co
     lines.push_back(StrCat(Label("what to do"), "nothing, or terrane move rollback|rehearse|finish ", m.reverses()));
     return lines;
   }
-  lines.push_back(StrCat(Label("what to do"), "wait (terrane move watch ", m.id(), ")",
-                         MayAbort(m) ? StrCat(", or terrane move abort ", m.id()) : ""));
+  lines.push_back(StrCat(
+      Label("what to do"), "wait (terrane move watch ", m.id(), ")",
+      MayAbort(m) ? StrCat(", or terrane move abort ", m.id(), m.reverses() == 0 ? "" : ", which drops the old copy")
+                  : ""));
   return lines;
 }
 

@@ -101,6 +101,22 @@ TEST_F(ManyMovesTest, FreesTheChunkWhenTheShardThatDoesNotOwnItIsGone) {
   ExpectNoProblem();
 }
 
+TEST_F(ManyMovesTest, KeepsTheOldCopyWhileTheNewOwnerIsAway) {
+  ASSERT_NO_FATAL_FAILURE(Fill(1, 100, 10));
+  v1::MoveChunkRequest request;
+  request.set_reversible_ms(600'000);
+  const Migration move =
+      AwaitRecord(BeginMove(request).value().id(), [](const Migration& m) { return m.way_back() != 0; }).value();
+  EXPECT_THAT(cluster_->Terrane({"status"}).out, ::testing::HasSubstr("no move is running, 1 can be taken back"));
+  ASSERT_TRUE(cluster_->processes().Kill(move.target() + "-a").ok());
+  for (const char* command : {"finish", "rollback"})
+    EXPECT_THAT(cluster_->Terrane({"move", command, StrCat(move.id())}).err,
+                ::testing::HasSubstr(move.target() + " does not answer"));
+  ASSERT_TRUE(cluster_->processes().StartProcess(move.target() + "-a").ok());
+  EXPECT_TRUE(Await([&] { return cluster_->Terrane({"move", "rollback", StrCat(move.id())}).exit == 0; }));
+  EXPECT_EQ(cluster_->client().Count("test.counters").value(), 100);
+}
+
 TEST_F(ManyMovesTest, MovesBothWaysBetweenStorageFormats) {
   ASSERT_NO_FATAL_FAILURE(Fill(1, 500, 1000));
   const auto digest = [&] {

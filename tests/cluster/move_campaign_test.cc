@@ -6,6 +6,7 @@
 #include <iostream>
 #include <random>
 #include <set>
+#include <tuple>
 
 #include "absl/strings/str_format.h"
 #include "replica_set.h"
@@ -35,7 +36,7 @@ struct Cell {
   size_t place;
   size_t role;
   Blow blow;
-  auto operator<=>(const Cell&) const = default;
+  bool operator<(const Cell& other) const { return std::tie(place, role, blow) < std::tie(other.place, other.role, other.blow); }
 };
 
 class MoveCampaignTest : public ReplicatedMoveTest {

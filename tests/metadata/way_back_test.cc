@@ -64,6 +64,7 @@ TEST_F(WayBackTest, GivesTheChunkBackToItsOldCopyWithAGreaterToken) {
   EXPECT_NE(Code(AdvanceCommand(move_, Stage::kCleaning)), kOk);
   ASSERT_EQ(Wish(v1::Migration::ROLLBACK), kOk);
   EXPECT_EQ(StageOf(move_), Stage::kRollingBack);
+  EXPECT_EQ(Wish(v1::Migration::NO_WISH), kRefused) << "a rollback is not cancelled by the way";
   Advance(back, Stage::kFencing);
   ASSERT_EQ(Commit(back), kOk);
   EXPECT_EQ(Wish(v1::Migration::NO_WISH), kRefused);

@@ -44,7 +44,8 @@ GRPC: dict[str, list[tuple[str, dict[str, Any]]]] = {
     "read": [("Cluster/Status Cluster/ListShards Cluster/ListMigrations Cluster/ShowMigration Cluster/ListSettings "
               "Cluster/ListChunks", {})],
     "admin": [("Cluster/MoveChunk", IN_SHOP),
-              ("Cluster/AbortMigration Cluster/DecideMigration Cluster/Verify Cluster/ChangeReplica Cluster/StepDown Cluster/ChangeMetadataNode Cluster/FinishUpgrade "
+              ("Cluster/AbortMigration Cluster/DecideMigration Cluster/Verify Cluster/ChangeReplica Cluster/StepDown "
+               "Cluster/ChangeMetadataNode Cluster/FinishUpgrade "
                "Cluster/SetSetting Cluster/Check Users/Create Users/Update Users/Drop Users/List Backups/GetCatalog "
                "Backups/ReadChunks Backups/RestoreCollection Backups/RestoreUsers Recovery/Inspect Recovery/Recover", {})],
 }
