@@ -36,7 +36,9 @@ struct Cell {
   size_t place;
   size_t role;
   Blow blow;
-  bool operator<(const Cell& other) const { return std::tie(place, role, blow) < std::tie(other.place, other.role, other.blow); }
+  bool operator<(const Cell& other) const {
+    return std::tie(place, role, blow) < std::tie(other.place, other.role, other.blow);
+  }
 };
 
 class MoveCampaignTest : public ReplicatedMoveTest {
