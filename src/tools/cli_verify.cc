@@ -1,4 +1,6 @@
 // terrane verify
+#include "common/process.h"
+#include "common/status.h"
 #include "tools/cli_command.h"
 #include "tools/json.h"
 #include "tools/plural.h"

@@ -1,6 +1,8 @@
 // terrane move rollback|rehearse|finish
 #include <thread>
 
+#include "common/process.h"
+#include "common/status.h"
 #include "tools/cli_command.h"
 #include "tools/interrupt.h"
 #include "tools/json.h"
