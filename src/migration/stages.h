@@ -25,11 +25,11 @@ enum class Stage {
   kCatchingUp = 3,    // the target applies the source's oplog
   kVerifying = 4,     // both shards hash their disks; then the move waits until a switch fits into its budget
   kFencing = 5,       // F, K and G are logged; then the move is committed
-  kCommitted = 6,     // the target owns the chunk; both shards are told
+  kCommitted = 6,     // the target owns the chunk; the coordinator tells both shards
   kReversible = 7,    // the way back keeps the old copy up to date; usually lasts 0 s
   kCleaning = 8,      // the source removes the old copy
   kDone = 9,          // ended
-  kAborting = 10,     // both shards are told that the move is over; the target removes its copy
+  kAborting = 10,     // both shards log the end of the move; the target removes its copy
   kAborted = 11,      // ended
   kRollingBack = 12,  // the way back switches
   kRolledBack = 13,   // ended

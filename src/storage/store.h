@@ -166,6 +166,7 @@ class Store {
   // Removes kept files of entries up to `position`, because no peer needs them any more. First makes their effect
   // durable, so that this replica does not need them either. Cheap if there are none, otherwise blocks for a sync.
   // Thread-safe.
+  // A busy store may leave them to a later call (rare_flush.h).
   virtual absl::Status ForgetSegmentFiles(Position position) = 0;
   // Removes the copy's segment files that were never added. Call it when the import has ended.
   virtual void RemoveSegmentFiles(CopyId copy) = 0;
