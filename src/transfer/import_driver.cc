@@ -18,7 +18,6 @@ namespace {
 
 constexpr std::chrono::milliseconds kFirstPause{20};
 constexpr std::chrono::milliseconds kGreatestPause{1000};
-constexpr std::string_view kPace = "as fast as the shards allow";
 // Each batch costs the target a sync. So it collects the source's changes for this time, unless a switch has begun.
 constexpr std::chrono::milliseconds kBetweenBatches{40};
 constexpr std::chrono::milliseconds kBetweenLateBatches{8};
@@ -37,7 +36,7 @@ ImportDriver::ImportDriver(ImportHost host, std::unique_ptr<ImportSource> source
       tail_(&host_, source_.get()),
       move_(move),
       step_(std::move(step)) {
-  status_.set_pace(std::string(kPace));
+  status_.set_pace(std::string(kFullPace));
   thread_ = std::thread([this] { Run(); });
 }
 
@@ -329,9 +328,12 @@ absl::Status ImportDriver::Follow(const OwnedChunk& chunk, const MoveRef& move) 
   const bool mirrors = step_.mirror() && host_.replay;
   const bool lags = tail_.source_applied() > tail_.read_to();
   const bool governed = step_.pace().least_mb_per_s() > 0;
+  // What the target collects now, it must apply while the fence holds the writes.
+  const bool switch_is_near = !mirrors && verify_ != nullptr && verify_->Status().done();
   lock.unlock();
   if (mirrors) TERRANE_RETURN_IF_ERROR(Mirror(chunk, move));
-  if (!lags && tail_.source_applied().value() != 0) Rest(standby ? kBetweenStandbyBatches : kBetweenBatches);
+  const std::chrono::milliseconds usual = switch_is_near ? kBetweenLateBatches : kBetweenBatches;
+  if (!lags && tail_.source_applied().value() != 0) Rest(standby ? kBetweenStandbyBatches : usual);
   if (lags && governed && tail_.pace().may_rest()) Rest(kBetweenLateBatches);
   {
     std::lock_guard again(mutex_);
@@ -351,126 +353,6 @@ absl::Status ImportDriver::Mirror(const OwnedChunk& chunk, const MoveRef& move) 
   next_mirror_ = Clock::System()->Now() + kBetweenMirrors;
   lock.lock();
   *status_.mutable_mirror() = figures;
-  return absl::OkStatus();
-}
-
-void ImportDriver::Received(const v1::SegmentBatch& batch, int64_t bytes) {
-  const auto stopping = [this] { return Stopping(); };
-  const v1::MovePace pace = Pace();
-  const std::string_view governed =
-      host_.pacer == nullptr ? "" : host_.pacer->Pace(bytes, Pacer::Side::kTarget, pace, stopping);
-  std::unique_lock lock(mutex_);
-  const MonotonicTime now = Clock::System()->Now();
-  const MonotonicTime until = schedule_.Take(bytes, pace.most_mb_per_s(), now);
-  unstored_bytes_ += bytes;
-  recent_bytes_ += bytes;
-  // A slow pace must not make an old error look as if it lasted. An error that comes at the same place again does last.
-  const auto code = static_cast<absl::StatusCode>(status_.error_code());
-  const bool was_silence = code == absl::StatusCode::kUnavailable || code == absl::StatusCode::kDeadlineExceeded;
-  if (unstored_bytes_ > failed_at_bytes_ || (was_silence && pace.most_mb_per_s() > 0)) SetError(absl::OkStatus());
-  if (const double seconds = std::chrono::duration<double>(now - recent_since_).count(); seconds >= 1) {
-    status_.set_recent_mb_per_s(static_cast<double>(std::exchange(recent_bytes_, 0)) / 1e6 / seconds);
-    recent_since_ = now;
-  }
-  if (batch.chunk_bytes() > 0) status_.set_bytes_total(batch.chunk_bytes());
-  if (until > now) {
-    status_.set_pace("at its share of the limit (terrane settings list)");
-  } else if (governed.empty() && batch.pace().empty()) {
-    status_.set_pace(std::string(kPace));
-  } else {
-    status_.set_pace(governed.empty() ? StrCat("source: ", batch.pace()) : StrCat("target: ", governed));
-  }
-  lock.unlock();
-  SleepUntil(until, stopping);
-}
-
-absl::Status ImportDriver::Copy(const OwnedChunk& chunk) {
-  const MoveRef move = Move();
-  {
-    std::lock_guard lock(mutex_);
-    unstored_bytes_ = recent_bytes_ = 0;
-    recent_since_ = Clock::System()->Now();
-  }
-  SegmentPipeline pipeline(host_.store, source_.get(),
-                           {.move = move,
-                            .source_copy = chunk.import->source_copy,
-                            .copy = copy_,
-                            .range = MissingRange(chunk),
-                            .pin = chunk.import->pin,
-                            .segment_bytes = options_.segment_bytes,
-                            .pace = [this] { return Pace(); },
-                            .received = std::bind_front(&ImportDriver::Received, this)});
-  {
-    std::lock_guard lock(mutex_);
-    pipeline_ = &pipeline;
-    if (stopping_) pipeline.Cancel();
-  }
-  const MonotonicTime start = Clock::System()->Now();
-  int64_t bytes = 0;
-  absl::Status status;
-  while (status.ok()) {
-    absl::StatusOr<std::optional<ReadySegment>> segment = pipeline.Next();
-    status = segment.status();
-    if (!status.ok() || !segment->has_value()) break;
-    status = WaitForCompaction();
-    if (status.ok()) status = GiveWay();
-    if (status.ok()) status = IngestSegment(**segment, move);
-    if (!status.ok()) break;
-    const storage::ChunkDigest& digest = (*segment)->built.digest;
-    bytes += digest.documents.bytes + digest.retries.bytes;
-    const double seconds = std::chrono::duration<double>(Clock::System()->Now() - start).count();
-    std::lock_guard lock(mutex_);
-    status_.set_mb_per_s(static_cast<double>(bytes) / 1e6 / std::max(seconds, 1e-6));
-    status_.set_bytes_total((*segment)->chunk_bytes);
-    unstored_bytes_ -= digest.documents.bytes + digest.retries.bytes;
-    failed_at_bytes_ = 0;
-    SetError(absl::OkStatus());
-  }
-  std::lock_guard lock(mutex_);
-  failed_at_bytes_ = std::max(failed_at_bytes_, unstored_bytes_);
-  pipeline_ = nullptr;
-  pipeline.Cancel();
-  return status;
-}
-
-absl::Status ImportDriver::IngestSegment(const ReadySegment& segment, const MoveRef& move) {
-  v1::ShardEntry entry;
-  v1::IngestSegment* ingest = entry.mutable_ingest_segment();
-  *ingest->mutable_move() = ToProto(move);
-  ingest->set_copy_id(copy_.value());
-  *ingest->mutable_range() = ToProto(segment.range);
-  ingest->set_source_position(segment.position.value());
-  for (const storage::SegmentFile& file : segment.built.files) ToProto(file, ingest->add_files());
-  ToProto(segment.built.digest, ingest->mutable_digest());
-  if (host_.hold) {
-    const auto cancelled = [this, &move] {
-      std::lock_guard lock(mutex_);
-      return stopping_ || move_ != move;
-    };
-    TERRANE_RETURN_IF_ERROR(host_.hold(move, copy_, segment.built.files, cancelled));
-  }
-  if (host_.adds_in_background && host_.adds_in_background()) {
-    TERRANE_RETURN_IF_ERROR(host_.await_segments(copy_));
-  } else {
-    // The apply thread must make durable what is in memory before it adds the files. So leave little to do for it.
-    TERRANE_RETURN_IF_ERROR(host_.store->MakeDurable().status());
-  }
-  return ProposeImportEntry(host_, std::move(entry), move).status();
-}
-
-absl::Status ImportDriver::WaitForCompaction() {
-  constexpr std::chrono::milliseconds kLook{20};
-  bool waited = false;
-  while (host_.store->Statistics().level0_files > options_.level0_limit) {
-    std::unique_lock lock(mutex_);
-    if (!std::exchange(waited, true)) status_.set_pace("waits for compaction");
-    changed_.wait_for(lock, kLook, [this] { return stopping_; });
-    if (stopping_) return MakeStatus(absl::StatusCode::kCancelled, "the import is stopping");
-  }
-  if (waited) {
-    std::lock_guard lock(mutex_);
-    status_.set_pace(std::string(kPace));
-  }
   return absl::OkStatus();
 }
 

@@ -15,6 +15,7 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <string_view>
 #include <thread>
 #include <vector>
 
@@ -70,6 +71,8 @@ class ImportDriver {
   absl::StatusOr<EntryResult> Complete(const terrane::v1::CompleteStep& step, std::chrono::nanoseconds timeout);
 
  private:
+  static constexpr std::string_view kFullPace = "as fast as the shards allow";
+
   struct Task {
     std::function<absl::Status(ImportTail&)> run;
     std::function<void(absl::Status)> done;
