@@ -4,6 +4,7 @@
 
 #include "chunk_moves.h"
 #include "common/status.h"
+#include "common/units.h"
 #include "document/builder.h"
 #include "frames/methods.h"
 #include "open_load.h"
@@ -14,9 +15,10 @@ namespace {
 
 constexpr char kLoadedCollection[] = "bench.loaded";
 constexpr int kLoadedChunks = 4;
-constexpr int64_t kDocumentsOfAChunk = 100'000;
-constexpr int kRounds = 4;
-constexpr int kMovesInARound = 25;
+// 45 MB. Each update adds a retry record for half an hour, so each round has a new cluster, and chunks stay near 50 MB.
+constexpr int64_t kDocumentsOfAChunk = 88'000;
+constexpr int kRounds = 10;
+constexpr int kMovesInARound = 10;
 
 // Reads and updates take turns. The tag of an update is the number of its chunk, from 1.
 std::vector<OpenLoad::Request> MixedRequests() {
@@ -114,8 +116,11 @@ double MsAt(const Histogram& us, double fraction) {
 }
 
 void AddRows(const std::string& section, const MovingFigures& moving, const MovingFigures& without, Table* table) {
-  const std::string moves = StrCat(moving.longest_write_us.Count(), " moves");
-  table->Add({section, "moved", moving.megabytes / moving.seconds, "MB/s", std::nullopt, "", "verification included"});
+  const auto count = static_cast<int64_t>(moving.longest_write_us.Count());
+  const std::string moves = StrCat(count, " moves");
+  table->Add({section, "moved", moving.megabytes / moving.seconds, "MB/s", std::nullopt, "",
+              StrCat("verification included; ", FormatBytes(static_cast<int64_t>(1e6 * moving.megabytes) / count),
+                     " in a move")});
   table->Add(
       {section, "p50", MsAt(moving.tally.good_us, 0.5), "ms", MsAt(without.tally.good_us, 0.5), "without moves", ""});
   table->Add({section, "p99", MsAt(moving.tally.good_us, 0.99), "ms", MsAt(without.tally.good_us, 0.99),
@@ -127,9 +132,10 @@ void AddRows(const std::string& section, const MovingFigures& moving, const Movi
   }
 }
 
-}  // namespace
-
-absl::Status BenchMovesUnderLoad(const BenchOptions& options, Table* table) {
+// Runs `measure` on a new cluster with the documents.
+absl::Status OnNewCluster(const BenchOptions& options,
+                          const std::function<absl::Status(client::Client&, MovesUnderLoad&)>& measure) {
+  std::filesystem::remove_all(options.directory / "moves-under-load");
   TERRANE_ASSIGN_OR_RETURN(const auto cluster, StartCluster(options, "moves-under-load", 2));
   TERRANE_ASSIGN_OR_RETURN(const auto admin, client::Client::Connect({.proxies = cluster->ProxyEndpoints(),
                                                                       .deadline = std::chrono::seconds(60)}));
@@ -137,31 +143,45 @@ absl::Status BenchMovesUnderLoad(const BenchOptions& options, Table* table) {
       FillInOrder(admin.get(), kLoadedCollection, kLoadedChunks * kDocumentsOfAChunk, kLoadedChunks));
   MovesUnderLoad bench(admin.get());
   TERRANE_RETURN_IF_ERROR(bench.Connect(cluster->ProxyEndpoints().front()));
-  // The capacity is what 16 clients reach, as in the other sections.
+  return measure(*admin, bench);
+}
+
+// The capacity is what 16 clients reach, as in the other sections.
+absl::Status MeasureCapacity(MovesUnderLoad& bench, double* capacity) {
   constexpr std::chrono::seconds kTimeForCapacity(5);
-  OpenLoad::Tally warm_up;
-  double capacity = 0;
   for (int time = 0; time < 4; ++time) {
     OpenLoad::Tally peak;
     TERRANE_RETURN_IF_ERROR(bench.Run({.window = 16, .length = kTimeForCapacity}, &peak));
-    capacity = std::max(capacity, static_cast<double>(peak.good) / kTimeForCapacity.count());
+    *capacity = std::max(*capacity, static_cast<double>(peak.good) / kTimeForCapacity.count());
   }
-  table->Add(
-      {"moves under load", "offered", capacity / 2, "calls/s", capacity, "capacity", "half reads, half updates"});
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status BenchMovesUnderLoad(const BenchOptions& options, Table* table) {
+  double capacity = 0;
+  TERRANE_RETURN_IF_ERROR(
+      OnNewCluster(options, [&](client::Client&, MovesUnderLoad& bench) { return MeasureCapacity(bench, &capacity); }));
+  const double rate = capacity / 2;
+  table->Add({"moves under load", "offered", rate, "calls/s", capacity, "capacity", "half reads, half updates"});
 
   MovingFigures without;
   MovingFigures governed;
   MovingFigures ungoverned;
   const int moves = options.quick ? 4 : kMovesInARound;
   for (int round = 0; round < (options.quick ? 1 : kRounds); ++round) {
-    // The shards remove the old copies of the last round up to 30 s later, which must not count as "without moves".
-    TERRANE_RETURN_IF_ERROR(
-        bench.Run({.rate = capacity / 2, .length = std::chrono::seconds(round == 0 ? 2 : 33)}, &warm_up));
-    TERRANE_RETURN_IF_ERROR(bench.RunWithoutMoves(capacity / 2, options.quick ? 2 : 8, &without));
-    TERRANE_RETURN_IF_ERROR(admin->SetSetting("migration.governor", "on"));
-    TERRANE_RETURN_IF_ERROR(bench.RunWhileMoving(capacity / 2, moves, &governed));
-    TERRANE_RETURN_IF_ERROR(admin->SetSetting("migration.governor", "off"));
-    TERRANE_RETURN_IF_ERROR(bench.RunWhileMoving(capacity / 2, moves, &ungoverned));
+    TERRANE_RETURN_IF_ERROR(OnNewCluster(options, [&](client::Client& admin, MovesUnderLoad& bench) -> absl::Status {
+      OpenLoad::Tally warm_up;
+      TERRANE_RETURN_IF_ERROR(bench.Run({.rate = rate, .length = std::chrono::seconds(5)}, &warm_up));
+      TERRANE_RETURN_IF_ERROR(bench.RunWithoutMoves(rate, 4, &without));
+      // The later moves of a round have more retry records, so the two kinds take turns in going first.
+      for (const bool governs : {round % 2 == 0, round % 2 != 0}) {
+        TERRANE_RETURN_IF_ERROR(admin.SetSetting("migration.governor", governs ? "on" : "off"));
+        TERRANE_RETURN_IF_ERROR(bench.RunWhileMoving(rate, moves, governs ? &governed : &ungoverned));
+      }
+      return absl::OkStatus();
+    }));
   }
   AddRows("moves under load", governed, without, table);
   AddRows("the same, governor off", ungoverned, without, table);
