@@ -193,6 +193,7 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   Freshness freshness_;
   bool disk_stalled_ = false;  // the core knows it
   MonotonicTime next_greeting_{0};
+  uint64_t greetings_ = 0;
   bool closed_ = false;            // Stop has begun: the core is not called any more
   bool finished_ = false;          // Stop has ended: calls are answered on the calling thread
   std::atomic<bool> dead_{false};  // set after Fatal

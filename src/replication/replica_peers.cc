@@ -12,6 +12,7 @@ namespace {
 
 constexpr MonotonicTime kLongestSleep = std::chrono::milliseconds(100);
 constexpr MonotonicTime kGreetingInterval = std::chrono::milliseconds(50);
+constexpr uint64_t kGreetingsForAWarning = 400;
 
 uint64_t InboxCostOf(const PeerBatch& batch) {
   uint64_t cost = 64;
@@ -81,6 +82,14 @@ void Replica::CheckDiskLocked(MonotonicTime now) {
 void Replica::GreetLocked(MonotonicTime now) {
   if (!membership_.MustGreet() || now < next_greeting_) return;
   next_greeting_ = now + kGreetingInterval;
+  if (membership_.Joining() && ++greetings_ % kGreetingsForAWarning == 0) {
+    LogWarn("replication", "still waits to be added to its group",
+            {{"group", options_.identity.group},
+             {"replica", options_.identity.replica},
+             {"term", core_.term()},
+             {"leader", core_.leader()},
+             {"last", core_.last_index()}});
+  }
   for (ReplicaId other : membership_.Others()) SendBatchLocked(other, true, true, {});
 }
 
@@ -275,6 +284,8 @@ PeerBatch Replica::MakeBatchLocked(ReplicaId to) {
 void Replica::SendBatchLocked(ReplicaId to, bool greeting, bool urgent, std::vector<raft::Message> messages) {
   PeerBatch batch = MakeBatchLocked(to);
   batch.greeting = greeting;
+  // A joiner's log may end where the configuration names an earlier directory of the peer, which would then ignore it.
+  if (greeting && batch.joining) batch.acknowledged = {};
   batch.messages = std::move(messages);
   options_.transport->Send(std::move(batch), urgent);
 }

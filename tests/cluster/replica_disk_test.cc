@@ -217,11 +217,15 @@ TEST_F(ReplicaDiskTest, OneOperationThatFailsOrLies) {
       const auto ended = [&] { return IsStopped(victim); };
       int64_t since = WallMs();
       if (fault.at_start) {
+        // The victim may lose its directory, and then needs both of the others.
+        for (uint64_t replica = 1; replica <= 3; ++replica)
+          ASSERT_TRUE(Await([&] { return IsUpToDate(replica, since); }, std::chrono::seconds(60))) << StateOfGroup();
+        since = WallMs();
         ASSERT_TRUE(cluster_->processes().Kill(Name(victim)).ok());
         disk.Set(rule);
         TryToStart(victim);
         ASSERT_TRUE(Await([&] { return ended() || IsUpToDate(victim, since); }, std::chrono::seconds(60)))
-            << Said(victim, before);
+            << StateOfGroup();
         // It leads and is read from end to end; what comes of this may be an error.
         if (!ended() && !is_met()) {
           (void)cluster_->Terrane({"shard", "step-down", "s1", "--to", StrCat(victim)});

@@ -146,6 +146,18 @@ class ReplicaSetTest : public ::testing::Test {
     return {std::istreambuf_iterator<char>(file), {}};
   }
 
+  // For a failure that the log of one replica may not explain.
+  std::string StateOfGroup() const {
+    constexpr size_t kTail = 3000;
+    std::string state = Shard().ShortDebugString();
+    for (uint64_t replica = 1; replica <= 3; ++replica) {
+      const std::string log = LogOf(replica);
+      StrAppend(&state, "\n", Name(replica), IsStopped(replica) ? " has ended" : "", ":\n",
+                log.substr(log.size() - std::min(log.size(), kTail)));
+    }
+    return state;
+  }
+
   std::unique_ptr<MiniCluster> cluster_;
   std::unique_ptr<test::CounterWorkload> workload_;
   std::mt19937_64 random_{1};
