@@ -14,7 +14,7 @@ file(GLOB sources CONFIGURE_DEPENDS *.cc)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cc ${CMAKE_CURRENT_SOURCE_DIR}/without_peers.cc)
 add_library(bench_sections STATIC ${sources})
 target_include_directories(bench_sections PUBLIC .)
-target_link_libraries(bench_sections PUBLIC bench_echo tools client storage replication version)
+target_link_libraries(bench_sections PUBLIC bench_echo tools client storage replication metadata routing version)
 add_executable(terrane-bench main.cc without_peers.cc)
 target_link_libraries(terrane-bench PRIVATE bench_sections)
 

@@ -32,6 +32,7 @@ constexpr Section kSections[] = {
     {"move", BenchMove},
     {"large-move", BenchLargeMove, false, true},
     {"moves-under-load", BenchMovesUnderLoad, false, true},
+    {"many-chunks", BenchManyChunks, false, true},
     {"pauses", BenchPauses},
     {"failover", BenchFailover},
     {"idle", BenchIdle},
@@ -70,8 +71,8 @@ int Main(int argc, char** argv) {
                            VersionLine("terrane-bench"));
   command_line.Add("quick", &options.quick, "short runs, to see that everything works");
   command_line.Add("sections", &names,
-                   "only these: requests, slow-syncs, replicas, raft-host, move, large-move, moves-under-load, pauses, "
-                   "failover, idle, security, overload, peers, "
+                   "only these: requests, slow-syncs, replicas, raft-host, move, large-move, moves-under-load, "
+                   "many-chunks, pauses, failover, idle, security, overload, peers, "
                    "queries, transactions");
   command_line.Add(
       "peers", &peers,

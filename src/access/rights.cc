@@ -5,6 +5,7 @@
 #include "terrane/v1/access.pb.h"
 #include "terrane/v1/backup.pb.h"
 #include "terrane/v1/cluster.pb.h"
+#include "terrane/v1/placement.pb.h"
 #include "terrane/v1/transactions.pb.h"
 
 namespace terrane::access {
@@ -19,6 +20,7 @@ class Rules {
     AddDocuments();
     AddCollections();
     AddCluster();
+    AddPlacement();
     AddAccess();
   }
   const Rule& For(const Descriptor* request) const {
@@ -75,6 +77,13 @@ class Rules {
         v1::ChangeReplicaRequest, v1::StepDownRequest, v1::ChangeMetadataNodeRequest, v1::FinishUpgradeRequest,
         v1::SetSettingRequest, v1::GetCatalogRequest, v1::ReadChunksRequest, v1::RestoreCollectionRequest,
         v1::RestoreUsersRequest, v1::RecoverGroupRequest>(Level::kAdmin, Kind::kCommand);
+  }
+
+  void AddPlacement() {
+    // Their answers show shard keys of all databases.
+    Add<v1::GetPlanRequest, v1::ExplainChunkRequest, v1::ListHistoryRequest>(Level::kRead, Kind::kLook);
+    Add<v1::MergeChunksRequest, v1::PinChunkRequest, v1::SetZoneRequest, v1::TagShardRequest, v1::DrainShardsRequest,
+        v1::ConsolidateShardsRequest, v1::RemoveShardRequest>(Level::kAdmin, Kind::kCommand);
   }
 
   void AddAccess() {

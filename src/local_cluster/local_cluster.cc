@@ -34,6 +34,7 @@ constexpr milliseconds kStopLimit{10'000};
 constexpr milliseconds kKillLimit{10'000};
 constexpr milliseconds kBetweenLooks{20};
 constexpr uint64_t kMostReplicas = 26;  // s1-a to s1-z
+constexpr std::string_view kRemovedSuffix = ".removed";
 
 SteadyTime After(milliseconds limit) {
   return std::chrono::steady_clock::now() + limit;
@@ -303,6 +304,8 @@ std::vector<std::string> LocalCluster::CommandOf(const ClusterFile& file, const 
   }
   if (process.role == Role::kShard) command.push_back("--name=" + process.shard);
   if (process.join) command.push_back("--join");
+  if (options_.balancer && process.role == Role::kMetadata && options_.programs == DirectoryOfThisProgram())
+    command.emplace_back("--balance-new-cluster");
   if (!process.mongo_endpoint.empty()) command.push_back("--mongo-listen=" + process.mongo_endpoint);
   if (!process.http_endpoint.empty()) command.push_back("--http-listen=" + process.http_endpoint);
   if (file.network) command.push_back("--insecure");  // this network has no route to others
@@ -639,7 +642,10 @@ absl::StatusOr<std::string> LocalCluster::AddShard(std::optional<int> replicas) 
   TERRANE_ASSIGN_OR_RETURN(DirectoryLock lock, DirectoryLock::Take(options_.directory));
   TERRANE_ASSIGN_OR_RETURN(ClusterFile file, ClusterFile::Load(options_.directory));
   int number = 1;
-  while (!file.OfShard(StrCat("s", number)).empty()) ++number;
+  const auto is_taken = [&](const std::string& name) {
+    return !file.OfShard(name).empty() || fs::exists(options_.directory / StrCat(name, kRemovedSuffix));
+  };
+  while (is_taken(StrCat("s", number))) ++number;
   const std::string shard = StrCat("s", number);
   AddReplicas(shard, replicas.value_or(file.ReplicasOfNewShard()), &file);
   TERRANE_RETURN_IF_ERROR(ChooseEndpoints(&file));
@@ -695,6 +701,15 @@ absl::StatusOr<int> LocalCluster::ForgetReplica(std::string_view name) {
   std::erase_if(file.processes, [&](const ClusterProcess& process) { return process.name == name; });
   TERRANE_RETURN_IF_ERROR(file.Save(options_.directory));
   return killed;
+}
+
+absl::Status LocalCluster::ForgetShard(std::string_view shard) {
+  TERRANE_RETURN_IF_ERROR(WriteFileDurably(options_.directory / StrCat(shard, kRemovedSuffix),
+                                           "This shard was removed. Its directories can be deleted, this file not.\n"));
+  for (const ProcessInfo& info : Processes()) {
+    if (info.process.shard == shard) TERRANE_RETURN_IF_ERROR(ForgetReplica(info.process.name).status());
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace terrane::local_cluster

@@ -4,6 +4,7 @@
 //   D/m1 m2 m3                  metadata nodes
 //   D/s1-a s1-b s2-a            replicas of shards
 //   D/p1                        proxies
+//   D/s3.removed                keeps the name of a removed shard taken
 //   D/<process>/log             its log
 //   D/<process>/stdout          its output
 //   D/<process>/endpoint, pid   written by the process
@@ -42,6 +43,7 @@ struct LocalClusterOptions {
   bool netns = false;
   // Gives a port for MongoDB drivers to each proxy that is started and has none. The port is kept for restarts.
   bool mongo = false;
+  bool balancer = false;  // a new cluster begins with the balancer on
   bool http = false;  // the same for every process, and a port for its metrics; proxies also serve the console there
   std::string log_level = "info";
   // PEM files of all processes and of their clients. The certificate is for 127.0.0.1. Only used when the cluster is
@@ -128,6 +130,8 @@ class LocalCluster {
   // Stops a replica that has left its group and removes it from the cluster. Its directory stays. Returns 1 if it was
   // killed.
   absl::StatusOr<int> ForgetReplica(std::string_view name);
+  // The same for all replicas of a shard that was removed. Its name is not used again.
+  absl::Status ForgetShard(std::string_view shard);
 
  private:
   class Spawner;

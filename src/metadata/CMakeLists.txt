@@ -1,1 +1,1 @@
-terrane_library(metadata DEPS access replication document migration)
+terrane_library(metadata DEPS access replication document migration balancer)

@@ -1,4 +1,6 @@
 // Commands for the cluster's id, its shards and its settings.
+#include <google/protobuf/util/message_differencer.h>
+
 #include <algorithm>
 
 #include "common/start_number.h"
@@ -44,9 +46,8 @@ bool IsOnlyVoter(const v1::Shard& shard, uint64_t id) {
 // kept. Returns why the command is refused, or "".
 std::string ReplaceReplicas(const v1::MetadataCommand::RegisterShard& command, uint64_t configuration,
                             v1::Shard* shard) {
-  v1::Shard before;
-  before.Swap(shard);
-  shard->set_name(command.name());
+  v1::Shard before = *shard;
+  shard->clear_replicas();
   shard->set_configuration(configuration);
   for (const auto& replica : command.replicas()) {
     v1::ShardReplica* added = shard->add_replicas();
@@ -141,6 +142,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::RegisterShard& command
     return Refuse(absl::StatusCode::kInvalidArgument, v1::ErrorDetail::UNKNOWN,
                   StrCat("a shard's name has 1 to ", kMaxShardNameBytes, " bytes"));
   }
+  if (state_.IsRemoved(command.name())) return LiveShard(command.name()).status();
   auto known = state_.shards_.find(command.name());
   v1::Shard shard;
   if (known != state_.shards_.end()) shard = known->second;
@@ -171,7 +173,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::RegisterShard& command
     return Refuse(absl::StatusCode::kInvalidArgument, v1::ErrorDetail::UNKNOWN,
                   StrCat("shard ", command.name(), " without replicas"));
   }
-  if (known != state_.shards_.end() && known->second.SerializeAsString() == shard.SerializeAsString()) {
+  if (known != state_.shards_.end() && google::protobuf::util::MessageDifferencer::Equals(known->second, shard)) {
     return absl::OkStatus();
   }
   Change();

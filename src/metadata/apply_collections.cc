@@ -50,6 +50,8 @@ State::CollectionEntry& Transition::AddCollection(const std::string& name, const
     chunk.set_copy_id(state_.next_copy_id_++);
     chunk.set_token(1);
     chunk.set_shard(shards[i % shards.size()]);
+    chunk.set_cut_ms(PlacementTime());
+    CountChunks(chunk.shard(), 1);
     entry.chunks.emplace_hint(entry.chunks.end(), chunk.range().min(), std::move(chunk));
   }
   out_.collections.push_back(id);
@@ -120,17 +122,18 @@ void Transition::Drop(uint32_t id) {
     if (record.collection_id() != id) continue;
     const Stage stage = migration::StageOf(record);
     if (migration::BeforeCommit(stage)) {
-      if (stage == Stage::kFencing) RaiseToken(&record);
-      record.set_reason("the collection was dropped");
-      EnterStage(&record, Stage::kAborting);
-      FollowWayBack(record);
-      Tell(record);
+      Abort(&record, "the collection was dropped");
     } else if (stage == Stage::kReversible && record.way_back() == 0) {
       EnterStage(&record, Stage::kCleaning);
       FreeChunk(record);
       FollowWayBack(record);
       Tell(record);
     }
+  }
+  // The heirs may have created these chunks, and must drop them.
+  for (auto lost = state_.lost_chunks_.begin(); lost != state_.lost_chunks_.end();) {
+    const auto present = lost++;
+    if (present->second.collection_id() == id) PassToHeir(present->first);
   }
   v1::Collection& collection = state_.collections_[id].record;
   collection.set_state(v1::Collection::DROPPING);
@@ -156,6 +159,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::CollectionGone& comman
   }
   Change();
   out_.collections.push_back(command.collection_id());
+  for (const auto& [min, chunk] : entry->second.chunks) CountChunks(chunk.shard(), -1);
   state_.collections_.erase(entry);
   return absl::OkStatus();
 }
@@ -185,7 +189,10 @@ absl::Status Transition::Apply(const v1::MetadataCommand::SplitChunk& command) {
     return Refuse(absl::StatusCode::kInvalidArgument, v1::ErrorDetail::UNKNOWN,
                   StrCat("the split point does not lie inside of chunk ", range.ToString()));
   }
+  if (state_.IsRemoved(chunk->shard())) return LiveShard(chunk->shard()).status();
   Change();
+  CountChunks(chunk->shard(), 1);
+  chunk->set_cut_ms(PlacementTime());
   v1::Chunk right = *chunk;
   right.mutable_range()->set_min(command.at());
   chunk->mutable_range()->clear_unbounded();

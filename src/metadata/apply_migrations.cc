@@ -47,7 +47,61 @@ void Transition::RaiseToken(v1::Migration* record) {
 
 void Transition::FreeChunk(const v1::Migration& record) {
   v1::Chunk* chunk = FindExact(record.collection_id(), record.range());
-  if (chunk != nullptr && chunk->migration_id() == record.id()) chunk->clear_migration_id();
+  if (chunk == nullptr || chunk->migration_id() != record.id()) return;
+  chunk->clear_migration_id();
+  chunk->set_moved_ms(PlacementTime());
+}
+
+void Transition::Abort(v1::Migration* record, const std::string& why) {
+  if (record->stage() == v1::Migration::FENCING) RaiseToken(record);
+  record->set_reason(why);
+  EnterStage(record, Stage::kAborting);
+  FollowWayBack(*record);
+  FollowPartner(*record);
+  Tell(*record);
+}
+
+absl::Status Transition::CheckTarget(const v1::Chunk& chunk, const std::string& target) {
+  if (state_.IsRemoved(chunk.shard())) return LiveShard(chunk.shard()).status();
+  TERRANE_ASSIGN_OR_RETURN(const v1::Shard* const shard, LiveShard(target));
+  if (shard->has_drain()) {
+    return Refuse(
+        absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
+        StrCat("shard ", target, " drains, so it gets no chunks (terrane shard drain ", target, " --cancel)"));
+  }
+  const KeyRange range = migration::FromProto(chunk.range());
+  for (const auto& [id, earlier] : state_.migrations_) {
+    // That shard may still have a fence or an import for these keys.
+    if (!earlier.chunk_freed() || migration::IsEnded(migration::StageOf(earlier)) ||
+        earlier.collection_id() != chunk.collection_id() || !migration::FromProto(earlier.range()).Overlaps(range) ||
+        target != (earlier.stage() == v1::Migration::ABORTING ? earlier.target() : earlier.source()))
+      continue;
+    return RefuseMigration(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::MIGRATION_CONFLICT, earlier,
+                           StrCat("shard ", target, " has not yet confirmed the end of migration ", id));
+  }
+  return absl::OkStatus();
+}
+
+v1::Migration& Transition::AddMigration(v1::Chunk* chunk, const std::string& target, uint32_t target_copy) {
+  const uint64_t id = state_.next_migration_id_++;
+  v1::Migration& record = state_.migrations_[id];
+  record.set_id(id);
+  record.set_collection_id(chunk->collection_id());
+  *record.mutable_range() = chunk->range();
+  record.set_source(chunk->shard());
+  record.set_target(target);
+  record.set_source_copy(chunk->copy_id());
+  record.set_target_copy(target_copy);
+  record.set_attempt(1);
+  record.set_token(chunk->token());
+  record.set_schema_revision(state_.collections_[chunk->collection_id()].record.schema_revision());
+  record.set_max_pause_ms(kDefaultMaxPauseMs);
+  record.set_created_ms(now_ms_);
+  record.set_request_id(request_id_);
+  EnterStage(&record, Stage::kPlanned);
+  chunk->set_migration_id(id);
+  Tell(record);
+  return record;
 }
 
 absl::Status Transition::Apply(const v1::MetadataCommand::StartMigration& command) {
@@ -86,46 +140,25 @@ absl::Status Transition::Apply(const v1::MetadataCommand::StartMigration& comman
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
                   StrCat(entry->second.record.name(), " is being sharded; move its chunks afterwards"));
   }
-  if (state_.FindShard(command.target()) == nullptr) {
-    return Refuse(absl::StatusCode::kNotFound, v1::ErrorDetail::NO_SUCH_SHARD, StrCat("no shard ", command.target()));
-  }
   if (command.target() == chunk->shard()) {
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
                   StrCat("chunk ", range.ToString(), " is on ", command.target(), " already"));
   }
-  for (const auto& [id, earlier] : state_.migrations_) {
-    // That shard may still have a fence or an import for these keys.
-    if (!earlier.chunk_freed() || migration::IsEnded(migration::StageOf(earlier)) ||
-        earlier.collection_id() != command.collection_id() || !migration::FromProto(earlier.range()).Overlaps(range) ||
-        command.target() != (earlier.stage() == v1::Migration::ABORTING ? earlier.target() : earlier.source()))
-      continue;
-    return RefuseMigration(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::MIGRATION_CONFLICT, earlier,
-                           StrCat("shard ", command.target(), " has not yet confirmed the end of migration ", id));
+  TERRANE_RETURN_IF_ERROR(CheckTarget(*chunk, command.target()));
+  if (chunk->pinned() && !command.cause().empty()) {
+    return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
+                  StrCat("chunk ", range.ToString(), " is pinned"));
   }
   if (command.max_pause_ms() < 0) {
     return Refuse(absl::StatusCode::kInvalidArgument, v1::ErrorDetail::UNKNOWN, "max_pause_ms is negative");
   }
   Change();
-  const uint64_t id = state_.next_migration_id_++;
-  v1::Migration& record = state_.migrations_[id];
-  record.set_id(id);
-  record.set_collection_id(command.collection_id());
-  *record.mutable_range() = command.range();
-  record.set_source(chunk->shard());
-  record.set_target(command.target());
-  record.set_source_copy(chunk->copy_id());
-  record.set_target_copy(state_.next_copy_id_++);
-  record.set_attempt(1);
-  record.set_token(chunk->token());
-  record.set_schema_revision(entry->second.record.schema_revision());
-  record.set_max_pause_ms(command.max_pause_ms() == 0 ? kDefaultMaxPauseMs : command.max_pause_ms());
-  record.set_created_ms(now_ms_);
-  record.set_request_id(request_id_);
+  v1::Migration& record = AddMigration(chunk, command.target(), state_.next_copy_id_++);
+  if (command.max_pause_ms() != 0) record.set_max_pause_ms(command.max_pause_ms());
   record.set_reversible_ms(command.reversible_ms());
   record.set_mirror_ms(command.mirror_ms());
-  EnterStage(&record, Stage::kPlanned);
-  chunk->set_migration_id(id);
-  Tell(record);
+  record.set_cause(command.cause());
+  record.set_pins(command.pins());
   Answer(record);
   return absl::OkStatus();
 }
@@ -153,6 +186,12 @@ absl::Status Transition::Apply(const v1::MetadataCommand::AdvanceMigration& comm
     return RefuseMigration(absl::StatusCode::kAborted, v1::ErrorDetail::STALE_ATTEMPT, *record,
                            StrCat("migration ", record->id(), " waits for the operator"));
   }
+  // A segment makes the indexes of its copy begin again. So neither half of a merge may serve while the other copies.
+  const v1::Migration* const partner = FindMigration(record->partner());
+  if (command.to() == v1::Migration::VERIFYING && partner != nullptr && partner->stage() < v1::Migration::CATCHING_UP) {
+    return RefuseMigration(absl::StatusCode::kAborted, v1::ErrorDetail::STALE_ATTEMPT, *record,
+                           StrCat("migration ", partner->id(), " is still copying"));
+  }
   Change();
   const v1::Migration& update = command.update();
   if (update.pin() != 0) record->set_pin(update.pin());
@@ -169,6 +208,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::AdvanceMigration& comm
   const Stage now = migration::StageOf(*record);
   if (now == Stage::kCleaning || now == Stage::kAborted) FreeChunk(*record);
   if (now == Stage::kReversible && !stays) OpenWindow(record);
+  if (!stays) FollowPartner(*record);
   FollowWayBack(*record);
   Tell(*record);
   Answer(*record);
@@ -195,6 +235,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::EndAttempt& command) {
   if (record->reverses() != 0) SettleWish(record, command);
   if (!command.abort()) record->set_attempt(record->attempt() + 1);
   EnterStage(record, to);
+  FollowPartner(*record);
   FollowWayBack(*record);
   Tell(*record);
   Answer(*record);
@@ -231,9 +272,8 @@ absl::Status Transition::Apply(const v1::MetadataCommand::CommitMigration& comma
                            "the chunk does not match the record of its move");
   }
   Change();
-  chunk->set_shard(record->target());
-  chunk->set_copy_id(record->target_copy());
-  chunk->set_token(record->token() + 1);
+  GiveChunk(chunk, record->target(), record->target_copy());
+  if (record->pins()) chunk->set_pinned(true);
   record->set_fence(command.fence());
   record->set_read_fence(command.read_fence());
   record->set_complete(command.complete());
@@ -311,6 +351,8 @@ absl::Status Transition::Apply(const v1::MetadataCommand::ForgetMigrations& comm
                     StrCat(entry.record.name(), " is being sharded"));
     }
   }
+  if (!state_.lost_chunks_.empty() && state_.lost_chunks_.begin()->first < command.below())
+    return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN, "a lost chunk is being replaced");
   Change();
   for (auto record = state_.migrations_.begin(); record != end; ++record) Tell(record->second);
   state_.migrations_.erase(state_.migrations_.begin(), end);

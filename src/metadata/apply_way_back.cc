@@ -15,7 +15,7 @@ constexpr uint32_t kMostAttemptsForRehearsals = 100;
 }  // namespace
 
 void Transition::OpenWindow(v1::Migration* record) {
-  if (record->reversible_ms() <= 0) return;
+  if (record->reversible_ms() <= 0 || state_.IsRemoved(record->source()) || state_.IsRemoved(record->target())) return;
   const State::CollectionEntry* const collection = state_.FindCollection(CollectionId(record->collection_id()));
   v1::Chunk* const chunk = FindExact(record->collection_id(), record->range());
   if (collection == nullptr || collection->record.state() != v1::Collection::READY || chunk == nullptr ||

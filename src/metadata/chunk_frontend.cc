@@ -1,7 +1,5 @@
 #include "metadata/chunk_frontend.h"
 
-#include "absl/cleanup/cleanup.h"
-#include "absl/strings/str_join.h"
 #include "common/random.h"
 #include "common/status.h"
 #include "metadata/collection_frontend.h"
@@ -22,31 +20,10 @@ std::pair<uint32_t, std::string> NameOf(const v1::Chunk& chunk) {
   return {chunk.collection_id(), chunk.range().min()};
 }
 
-absl::Status NoSuchShard(Node& node, const std::string& name) {
-  std::vector<std::string> known;
-  node.Read([&](const State& state) {
-    for (const auto& [shard, record] : state.shards()) known.push_back(shard);
-  });
-  return rpc::WithReason(NotFound("no shard ", name, ". Shards: ", absl::StrJoin(known, ", ")),
-                         v1::ErrorDetail::NO_SUCH_SHARD);
-}
-
 absl::Status NoSuchMigration(uint64_t id, uint64_t dead_below) {
   return rpc::WithReason(id != 0 && id < dead_below ? NotFound("migration ", id, " ended long ago and is forgotten")
                                                     : NotFound("no migration ", id),
                          v1::ErrorDetail::NO_SUCH_MIGRATION);
-}
-
-// Refuses a move if the source or the target does not answer. Such a move could not begin, and would block its chunk
-// until both shards are back, even if it is aborted.
-absl::Status CheckAnswers(Node& node, const std::string& source, const std::string& target, MonotonicTime deadline) {
-  for (const auto& [shard, status] : AskLeaders(node, {source, target}, deadline)) {
-    if (absl::IsCancelled(status)) return Unavailable(MessageOf(status));  // this node is shutting down
-    if (status.ok()) continue;
-    return FailedPrecondition("shard ", shard, " does not answer, so the chunk is not moved. Start its replicas",
-                              shard == target ? ", or choose another target" : "", " (", MessageOf(status), ")");
-  }
-  return absl::OkStatus();
 }
 
 // Nothing can be decided about an open window without the owner, and only `finish` without the old shard.
@@ -73,13 +50,15 @@ absl::Status CheckMayDecide(Node& node, const v1::DecideMigrationRequest& reques
 }  // namespace
 
 absl::StatusOr<ChunkFrontend::RunningSplit> ChunkFrontend::BeginSplit(const v1::Chunk& chunk, const std::string& at,
-                                                                      bool* joined) {
+                                                                      bool planned, bool* joined) {
   const ChunkName name = NameOf(chunk);
   std::lock_guard lock(mutex_);
-  if (moves_.contains(name)) {
-    return FailedPrecondition("a move of chunk ", migration::FromProto(chunk.range()).ToString(), " is starting");
+  if (moves_.contains(name) || (planned && by_hand_.contains(name))) {
+    return rpc::WithReason(
+        FailedPrecondition("a move of chunk ", migration::FromProto(chunk.range()).ToString(), " is starting"),
+        v1::ErrorDetail::MIGRATION_CONFLICT);
   }
-  const auto [split, begun] = splits_.try_emplace(name, RunningSplit{.at = at, .answer = {}});
+  const auto [split, begun] = splits_.try_emplace(name, RunningSplit{.at = at, .planned = planned, .answer = {}});
   *joined = !begun;
   if (split->second.at != at) {
     return FailedPrecondition("chunk ", migration::FromProto(chunk.range()).ToString(),
@@ -148,23 +127,24 @@ absl::StatusOr<v1::SplitChunkResponse> ChunkFrontend::Split(const v1::SplitChunk
                                                             MonotonicTime deadline) {
   TERRANE_RETURN_IF_ERROR(node_->Barrier(deadline));
   const std::string& key = request.at().empty() ? request.key() : request.at();
-  TERRANE_ASSIGN_OR_RETURN(const v1::Chunk chunk, FindChunk(request.collection(), key));
-  SplitAnswer answer = SplitInTurn(chunk, request, deadline);
+  std::shared_ptr<void> claim;
+  TERRANE_ASSIGN_OR_RETURN(const v1::Chunk chunk, TakeFromBalancer(request.collection(), key, &claim, deadline));
+  SplitAnswer answer = SplitInTurn(chunk, request, "", deadline);
   if (!answer.ok()) return Explain(answer.status(), chunk);
   return answer;
 }
 
 ChunkFrontend::SplitAnswer ChunkFrontend::SplitInTurn(const v1::Chunk& chunk, const v1::SplitChunkRequest& request,
-                                                      MonotonicTime deadline) {
+                                                      const std::string& note, MonotonicTime deadline) {
   const std::string range = migration::FromProto(chunk.range()).ToString();
   if (!request.at().empty() && request.at() == chunk.range().min()) {
     return InvalidArgument("chunk ", range, " already begins at this key");
   }
   for (;;) {
     bool joined = false;
-    TERRANE_ASSIGN_OR_RETURN(const RunningSplit running, BeginSplit(chunk, request.at(), &joined));
+    TERRANE_ASSIGN_OR_RETURN(const RunningSplit running, BeginSplit(chunk, request.at(), !note.empty(), &joined));
     if (!joined) {
-      SplitAnswer answer = RunSplit(chunk, request, deadline);
+      SplitAnswer answer = RunSplit(chunk, request, note, deadline);
       EndSplit(chunk, running, answer);
       return answer;
     }
@@ -176,7 +156,7 @@ ChunkFrontend::SplitAnswer ChunkFrontend::SplitInTurn(const v1::Chunk& chunk, co
 }
 
 ChunkFrontend::SplitAnswer ChunkFrontend::RunSplit(const v1::Chunk& chunk, const v1::SplitChunkRequest& request,
-                                                   MonotonicTime deadline) {
+                                                   const std::string& note, MonotonicTime deadline) {
   // Read the chunk again: from here on no move of it can start.
   TERRANE_ASSIGN_OR_RETURN(const v1::Chunk locked, FindChunk(request.collection(), chunk.range().min()));
   const std::string range = migration::FromProto(chunk.range()).ToString();
@@ -219,6 +199,7 @@ ChunkFrontend::SplitAnswer ChunkFrontend::RunSplit(const v1::Chunk& chunk, const
 
   v1::MetadataCommand command;
   command.set_request_id(NewUniqueBytes());
+  command.set_note(note);
   auto* split = command.mutable_split_chunk();
   split->set_collection_id(chunk.collection_id());
   *split->mutable_range() = chunk.range();
@@ -256,11 +237,24 @@ absl::StatusOr<v1::MoveChunkResponse> ChunkFrontend::Move(const v1::MoveChunkReq
     });
     if (known) return response;
   }
-  TERRANE_ASSIGN_OR_RETURN(const v1::Chunk chunk, FindChunk(request.collection(), request.key()));
-  if (node_->Read([&](const State& state) { return state.FindShard(request.target()) == nullptr; })) {
-    return NoSuchShard(*node_, request.target());
+  TERRANE_ASSIGN_OR_RETURN(const v1::Chunk before, FindChunk(request.collection(), request.key()));
+  TERRANE_RETURN_IF_ERROR(CheckShardExists(*node_, request.target()));
+  TERRANE_RETURN_IF_ERROR(CheckAnswers(*node_, before.shard(), request.target(), deadline));
+  std::shared_ptr<void> claim;
+  TERRANE_ASSIGN_OR_RETURN(const v1::Chunk chunk,
+                           TakeFromBalancer(request.collection(), request.key(), &claim, deadline));
+  const std::optional<v1::Migration> replaced = node_->FindMigration(MigrationId(before.migration_id()));
+  if (chunk.shard() == request.target() && replaced && !replaced->cause().empty()) {
+    // The chunk is where the caller wants it, so only the pin is missing.
+    v1::PinChunkRequest pin;
+    pin.set_collection(request.collection());
+    pin.set_key(request.key());
+    pin.set_pinned(true);
+    TERRANE_RETURN_IF_ERROR(Pin(pin, deadline).status());
+    *response.mutable_migration() = *replaced;
+    if (replaced->target() == request.target() && request.reversible_ms() + request.mirror_ms() == 0) return response;
+    return FailedPrecondition("the chunk is on ", request.target(), " already, and is now pinned there");
   }
-  TERRANE_RETURN_IF_ERROR(CheckAnswers(*node_, chunk.shard(), request.target(), deadline));
   absl::StatusOr<v1::MoveChunkResponse> registered = Register(chunk, request, deadline);
   if (!registered.ok()) return Explain(registered.status(), chunk);
   return registered;
@@ -279,19 +273,8 @@ absl::StatusOr<v1::MoveChunkResponse> ChunkFrontend::Register(const v1::Chunk& c
   start->set_max_pause_ms(request.max_pause_ms());
   start->set_reversible_ms(request.reversible_ms());
   start->set_mirror_ms(request.mirror_ms());
-  const ChunkName name = NameOf(chunk);
-  {
-    std::lock_guard lock(mutex_);
-    if (splits_.contains(name)) {
-      return FailedPrecondition("chunk ", migration::FromProto(chunk.range()).ToString(), " is being split");
-    }
-    ++moves_[name];
-  }
-  absl::Cleanup leave = [&] {
-    std::lock_guard lock(mutex_);
-    if (--moves_[name] == 0) moves_.erase(name);
-  };
-  TERRANE_ASSIGN_OR_RETURN(v1::CommandResult result, node_->Commit(std::move(command), deadline));
+  start->set_pins(node_->CheckLevel(kPlacementLevel).ok());
+  TERRANE_ASSIGN_OR_RETURN(v1::CommandResult result, CommitFor({chunk}, std::move(command), deadline));
   v1::MoveChunkResponse response;
   *response.mutable_migration() = result.migration();
   return response;

@@ -4,14 +4,18 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "common/clock.h"
 #include "metadata/waiting.h"
 #include "terrane/v1/cluster.pb.h"
+#include "terrane/v1/placement.pb.h"
 
 namespace terrane::migration {
 class Coordinator;
@@ -23,6 +27,8 @@ class Node;
 
 class ChunkFrontend {
  public:
+  using ChunkName = std::pair<uint32_t, std::string>;  // collection, range.min
+
   // Both must outlive this object.
   ChunkFrontend(Node* node, migration::Coordinator* coordinator) : node_(node), coordinator_(coordinator) {}
 
@@ -37,6 +43,18 @@ class ChunkFrontend {
   // Registers a move. Repeating a request_id returns the same move instead of starting a second one (trap T41).
   // kFailedPrecondition: one of the two shards does not answer.
   absl::StatusOr<v1::MoveChunkResponse> Move(const v1::MoveChunkRequest& request, MonotonicTime deadline);
+  absl::StatusOr<v1::MergeChunksResponse> Merge(const v1::MergeChunksRequest& request, MonotonicTime deadline);
+  absl::StatusOr<v1::PinChunkResponse> Pin(const v1::PinChunkRequest& request, MonotonicTime deadline);
+
+  // For the balancer. Split, Move and Merge are by hand, and end the balancer's move of the same chunk first.
+  absl::Status SplitFor(const std::string& note, const v1::Chunk& chunk, const v1::SplitChunkRequest& request,
+                        MonotonicTime deadline);
+  // Commits a command that moves or merges these chunks, unless one of them is being split.
+  absl::StatusOr<v1::CommandResult> CommitFor(const std::vector<v1::Chunk>& chunks, v1::MetadataCommand command,
+                                              MonotonicTime deadline);
+  // The chunks that are being split, or that a call is about to move.
+  std::set<ChunkName> BusyChunks() const;
+  absl::StatusOr<v1::Chunk> FindChunk(const std::string& collection, const std::string& key);
 
   absl::StatusOr<v1::ListMigrationsResponse> ListMigrations(const v1::ListMigrationsRequest& request,
                                                             MonotonicTime deadline);
@@ -48,21 +66,25 @@ class ChunkFrontend {
                                                               MonotonicTime deadline);
 
  private:
-  using ChunkName = std::pair<uint32_t, std::string>;  // collection, range.min
-
   using SplitAnswer = absl::StatusOr<v1::SplitChunkResponse>;
   struct RunningSplit {
     std::string at;
+    bool planned = false;  // by the balancer
     Waiting<SplitAnswer> answer;
   };
 
   // What went wrong with the chunk, for people.
   absl::Status Explain(const absl::Status& status, const v1::Chunk& chunk);
-  absl::StatusOr<v1::Chunk> FindChunk(const std::string& collection, const std::string& key);
+  // Aborts the balancer's move of the chunk with this key, or waits for its end or for its split. Returns the chunk then.
+  // The balancer leaves the chunk alone as long as `claim` exists.
+  absl::StatusOr<v1::Chunk> TakeFromBalancer(const std::string& collection, const std::string& key,
+                                             std::shared_ptr<void>* claim, MonotonicTime deadline);
   // Starts a split, or returns the running one if it is the same (`joined`). kFailedPrecondition: not possible now.
-  absl::StatusOr<RunningSplit> BeginSplit(const v1::Chunk& chunk, const std::string& at, bool* joined);
-  SplitAnswer SplitInTurn(const v1::Chunk& chunk, const v1::SplitChunkRequest& request, MonotonicTime deadline);
-  SplitAnswer RunSplit(const v1::Chunk& chunk, const v1::SplitChunkRequest& request, MonotonicTime deadline);
+  absl::StatusOr<RunningSplit> BeginSplit(const v1::Chunk& chunk, const std::string& at, bool planned, bool* joined);
+  SplitAnswer SplitInTurn(const v1::Chunk& chunk, const v1::SplitChunkRequest& request, const std::string& note,
+                          MonotonicTime deadline);
+  SplitAnswer RunSplit(const v1::Chunk& chunk, const v1::SplitChunkRequest& request, const std::string& note,
+                       MonotonicTime deadline);
   absl::StatusOr<v1::MoveChunkResponse> Register(const v1::Chunk& chunk, const v1::MoveChunkRequest& request,
                                                  MonotonicTime deadline);
   void EndSplit(const v1::Chunk& chunk, const RunningSplit& running, SplitAnswer answer);
@@ -70,9 +92,11 @@ class ChunkFrontend {
   Node* const node_;
   migration::Coordinator* const coordinator_;
   // Ensures that a chunk is not split twice at once, nor split while a move of it is being registered.
-  std::mutex mutex_;
+  mutable std::mutex mutex_;
   std::map<ChunkName, RunningSplit> splits_;
   std::map<ChunkName, int> moves_;  // the number of moves that are being registered
+  std::multiset<ChunkName> by_hand_;
+  std::vector<ChunkName> planned_;  // of the one move or merge that the balancer is registering
 };
 
 }  // namespace terrane::metadata

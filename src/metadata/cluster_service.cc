@@ -16,6 +16,7 @@
 #include "metadata/levels.h"
 #include "metadata/node.h"
 #include "metadata/node_changes.h"
+#include "metadata/placement_service.h"
 #include "metadata/replica_frontend.h"
 #include "metadata/settings.h"
 #include "metadata/status_report.h"
@@ -111,11 +112,12 @@ class CollectionsService final : public v1::Collections::CallbackService {
 
 class ClusterRpc final : public v1::Cluster::CallbackService {
  public:
-  ClusterRpc(Node* node, migration::Coordinator* coordinator, rpc::ChannelPool* pool, Executor* executor,
+  ClusterRpc(Node* node, ChunkFrontend* chunks, BalancerLoop* balancer, rpc::ChannelPool* pool, Executor* executor,
              Executor* slow)
       : node_(*node),
         pool_(pool),
-        chunks_(node, coordinator),
+        chunks_(*chunks),
+        balancer_(*balancer),
         replicas_(node, pool),
         executor_(executor),
         slow_(slow) {}
@@ -128,7 +130,7 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
   grpc::ServerUnaryReactor* Status(grpc::CallbackServerContext* context, const v1::StatusRequest*,
                                    v1::StatusResponse* response) override {
     return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
-      return Fill(MakeStatusReport(node_, pool_, call.DeadlineOr(kDefaultDeadline)), response);
+      return Fill(MakeStatusReport(node_, pool_, balancer_.Warnings(), call.DeadlineOr(kDefaultDeadline)), response);
     });
   }
   grpc::ServerUnaryReactor* ListChunks(grpc::CallbackServerContext* context, const v1::ListChunksRequest* request,
@@ -242,6 +244,10 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
                                        v1::SetSettingResponse* response) override {
     return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) -> absl::Status {
       TERRANE_RETURN_IF_ERROR(CheckSetting(request->name(), request->value()));
+      if (request->name() == balancer::kEnabledSetting && request->value() == "on") {
+        TERRANE_RETURN_IF_ERROR(node_.CheckLeader());
+        TERRANE_RETURN_IF_ERROR(node_.CheckLevel(kPlacementLevel));
+      }
       v1::MetadataCommand command;
       command.set_request_id(NewUniqueBytes());
       command.mutable_set_setting()->set_name(request->name());
@@ -275,7 +281,8 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
 
   Node& node_;
   rpc::ChannelPool* const pool_;
-  ChunkFrontend chunks_;
+  ChunkFrontend& chunks_;
+  BalancerLoop& balancer_;
   ReplicaFrontend replicas_;
   std::mutex repair_mutex_;
   std::atomic<bool> cancelled_ = false;
@@ -292,12 +299,23 @@ class ClusterService::Impl {
       : executor_("admin", kThreads),
         slow_("admin-slow", kSlowThreads),
         collections_(node, backend, &executor_),
-        cluster_(node, coordinator, pool, &executor_, &slow_),
+        chunks_(node, coordinator),
+        surveyor_(node, &chunks_),
+        balancer_(node, &chunks_, &surveyor_),
+        cluster_(node, &chunks_, &balancer_, pool, &executor_, &slow_),
+        placement_(MakePlacementService(node, &chunks_, &surveyor_, &balancer_, &executor_)),
         users_(MakeUserService(node, &executor_)),
         catalog_(MakeCatalogService(node, backend, old_disk, &executor_)) {}
-  std::vector<grpc::Service*> services() { return {&collections_, &cluster_, users_.get(), catalog_.get()}; }
-  void Cancel() { cluster_.Cancel(); }
+  std::vector<grpc::Service*> services() {
+    return {&collections_, &cluster_, placement_.get(), users_.get(), catalog_.get()};
+  }
+  void Start() { balancer_.Start(); }
+  void Cancel() {
+    balancer_.BeginStop();
+    cluster_.Cancel();
+  }
   void Stop() {
+    balancer_.Stop();
     executor_.Stop();
     slow_.Stop();
   }
@@ -306,7 +324,11 @@ class ClusterService::Impl {
   Executor executor_;
   Executor slow_;
   CollectionsService collections_;
+  ChunkFrontend chunks_;
+  Surveyor surveyor_;
+  BalancerLoop balancer_;
   ClusterRpc cluster_;
+  const std::unique_ptr<grpc::Service> placement_;
   const std::unique_ptr<grpc::Service> users_;
   const std::unique_ptr<grpc::Service> catalog_;
 };
@@ -319,6 +341,9 @@ ClusterService::~ClusterService() {
 }
 std::vector<grpc::Service*> ClusterService::services() {
   return impl_->services();
+}
+void ClusterService::Start() {
+  impl_->Start();
 }
 void ClusterService::Cancel() {
   impl_->Cancel();

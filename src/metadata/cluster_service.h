@@ -1,4 +1,4 @@
-// The gRPC services Collections and Cluster: the admin API.
+// The gRPC services of the admin API, and the balancer, which uses the same frontends.
 #pragma once
 
 #include <memory>
@@ -28,6 +28,8 @@ class ClusterService {
   ~ClusterService();
 
   std::vector<grpc::Service*> services();
+  // Starts the balancer. Call it once, when the node has its log.
+  void Start();
   // Ends running and later calls that wait for shards, soon, with kUnavailable. The reason is OUTCOME_UNKNOWN if a
   // shard may have carried out the request. Calls through the node's ShardGateway are not ended.
   void Cancel();

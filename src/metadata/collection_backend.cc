@@ -304,7 +304,8 @@ class CollectionBackend::Loop : public std::enable_shared_from_this<CollectionBa
       size_t surplus = state.migrations().size() > kKeptMigrations + kKeptMigrations / 4
                            ? state.migrations().size() - kKeptMigrations
                            : 0;
-      uint64_t needed = UINT64_MAX;  // by a collection that replaces another one
+      // By a lost chunk, or by a collection that replaces another one.
+      uint64_t needed = state.lost_chunks().empty() ? UINT64_MAX : state.lost_chunks().begin()->first;
       for (const auto& [id, entry] : state.collections()) {
         if (entry.record.replaces() != 0 && entry.record.state() == v1::Collection::CREATING) {
           needed = std::min(needed, entry.record.replacement_move());

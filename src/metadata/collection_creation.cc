@@ -84,7 +84,9 @@ absl::StatusOr<std::vector<std::string>> ShardsForChunks(Node& node, MonotonicTi
   std::set<std::string> known;
   std::map<std::string, int64_t> chunks;
   node.Read([&](const State& state) {
-    for (const auto& [name, shard] : state.shards()) known.insert(name);
+    for (const auto& [name, shard] : state.shards()) {
+      if (!shard.has_drain()) known.insert(name);
+    }
     chunks = state.ChunksOfShards();
   });
   if (known.empty()) {

@@ -11,6 +11,7 @@ namespace terrane::metadata {
 // The compiler warns if a new kind is missing here.
 inline uint32_t LevelOf(const v1::MetadataCommand& command) {
   using Command = v1::MetadataCommand;
+  if (!command.note().empty()) return kPlacementLevel;
   switch (command.command_case()) {
     case Command::kInitializeCluster:
     case Command::kRegisterShard:
@@ -42,11 +43,21 @@ inline uint32_t LevelOf(const v1::MetadataCommand& command) {
       return kUsersLevel;
     case Command::kStartMigration: {
       const Command::StartMigration& start = command.start_migration();
+      if (start.pins() || !start.cause().empty()) return kPlacementLevel;
       return start.reversible_ms() != 0 || start.mirror_ms() != 0 ? kWayBackLevel : kFirstFeatureLevel;
     }
     case Command::kWishWayBack:
     case Command::kFreeChunk:
       return kWayBackLevel;
+    case Command::kMergeChunks:
+    case Command::kPinChunk:
+    case Command::kSetZone:
+    case Command::kTagShard:
+    case Command::kDrainShards:
+    case Command::kRemoveShard:
+    case Command::kReplaceLostChunk:
+    case Command::kNoteFailureDomain:
+      return kPlacementLevel;
   }
   return kFirstFeatureLevel;
 }

@@ -64,14 +64,36 @@ void CheckCopies(const v1::MetadataState& state, std::vector<std::string>* broke
   std::set<uint32_t> targets;
   for (const auto& record : state.migrations()) {
     if (record.reverses() != 0) continue;  // it returns to the copy from which the chunk came
-    if (!targets.insert(record.target_copy()).second || record.target_copy() >= state.next_copy_id()) {
+    const bool second_half = record.partner() != 0 && record.partner() < record.id();
+    if ((!targets.insert(record.target_copy()).second && !second_half) ||
+        record.target_copy() >= state.next_copy_id()) {
       broken->push_back(
           StrCat("M3: copy ", record.target_copy(), " of migration ", record.id(), " was issued twice or never"));
     }
-    if (migration::BeforeCommit(StageOf(record)) && owner.contains(record.target_copy())) {
+    if (record.partner() == 0 && migration::BeforeCommit(StageOf(record)) && owner.contains(record.target_copy())) {
       broken->push_back(
           StrCat("M3: copy ", record.target_copy(), " is an owner before migration ", record.id(), " is committed"));
     }
+  }
+}
+
+void CheckRemovedShards(const v1::MetadataState& state, std::vector<std::string>* broken) {
+  std::set<std::string> removed;
+  for (const v1::Shard& shard : state.removed_shards()) removed.insert(shard.name());
+  if (removed.empty()) return;
+  for (const v1::Shard& shard : state.shards()) {
+    if (removed.contains(shard.name())) broken->push_back(StrCat("M7: removed shard ", shard.name(), " is back"));
+  }
+  std::set<std::pair<uint32_t, std::string>> lost;
+  for (const v1::LostChunk& chunk : state.lost_chunks()) lost.emplace(chunk.collection_id(), chunk.min());
+  std::set<uint32_t> dropping;
+  for (const v1::Collection& collection : state.collections()) {
+    if (collection.state() == v1::Collection::DROPPING) dropping.insert(collection.id());
+  }
+  for (const v1::Chunk& chunk : state.chunks()) {
+    if (removed.contains(chunk.shard()) && !dropping.contains(chunk.collection_id()) &&
+        !lost.contains({chunk.collection_id(), chunk.range().min()}))
+      broken->push_back(StrCat("M7: a chunk of removed shard ", chunk.shard(), " has no heir"));
   }
 }
 
@@ -130,6 +152,7 @@ std::vector<std::string> CheckInvariants(const v1::MetadataState& state) {
   CheckTiling(state, &broken);
   CheckCopies(state, &broken);
   CheckMigrations(state, &broken);
+  CheckRemovedShards(state, &broken);
   for (const auto& collection : state.collections()) {
     if (collection.id() >= state.next_collection_id()) {
       broken.push_back(StrCat("M5: collection ", collection.id(), " was never issued"));

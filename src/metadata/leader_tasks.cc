@@ -1,5 +1,6 @@
 #include "metadata/leader_tasks.h"
 
+#include "balancer/policy.h"
 #include "common/logging.h"
 #include "common/random.h"
 
@@ -37,6 +38,13 @@ void LeaderTasks::BeginCluster(Term term) {
 }
 
 void LeaderTasks::NameCluster(Term term) {
+  if (node_.options().balances_new_cluster && node_.options().feature_level >= kPlacementLevel) {
+    v1::MetadataCommand enable;
+    enable.mutable_set_setting()->set_name(balancer::kEnabledSetting);
+    enable.mutable_set_setting()->set_value("on");
+    // If it is lost, so is the next command.
+    node_.Propose(term, std::move(enable), [](const absl::StatusOr<v1::CommandResult>&) {});
+  }
   v1::MetadataCommand command;
   command.mutable_initialize_cluster()->set_cluster(cluster_.empty() ? NewUniqueId() : cluster_);
   node_.Propose(term, std::move(command), [](const absl::StatusOr<v1::CommandResult>& result) {

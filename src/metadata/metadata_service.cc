@@ -6,6 +6,7 @@
 #include "common/logging.h"
 #include "common/random.h"
 #include "common/status.h"
+#include "metadata/event_parts.h"
 #include "metadata/node.h"
 #include "metadata/shard_claims.h"
 #include "rpc/stream.h"
@@ -23,9 +24,10 @@ using EventStream = rpc::ServerStream<v1::WatchEvent>;
 // Sends the events of one subscription to its client, as fast as the client reads them.
 class Watcher : public std::enable_shared_from_this<Watcher> {
  public:
-  Watcher(std::shared_ptr<EventStream> stream, Executor* executor, std::function<absl::Status()> why_cut_off,
-          std::function<void(Watcher*)> ended)
+  Watcher(std::shared_ptr<EventStream> stream, bool in_parts, Executor* executor,
+          std::function<absl::Status()> why_cut_off, std::function<void(Watcher*)> ended)
       : stream_(std::move(stream)),
+        in_parts_(in_parts),
         executor_(executor),
         why_cut_off_(std::move(why_cut_off)),
         ended_(std::move(ended)) {}
@@ -74,7 +76,9 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
     {
       std::lock_guard lock(mutex_);
       if (over_ || writing_ || !subscription_) return;
-      event = subscription_->Next();
+      event = parts_.Next();
+      if (!event) event = subscription_->Next();
+      if (event && in_parts_ && event->chunks_size() > kChunksInAPart) event = (parts_ = EventParts(event)).Next();
       if (!event) cut_off = subscription_->cut_off();
       writing_ = event != nullptr;
     }
@@ -91,12 +95,14 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
   }
 
   const std::shared_ptr<EventStream> stream_;
+  const bool in_parts_;
   Executor* const executor_;
   const std::function<absl::Status()> why_cut_off_;
   const std::function<void(Watcher*)> ended_;
   std::mutex mutex_;
   std::unique_ptr<WatchHub::Subscription> subscription_;
   bool writing_ = false;
+  EventParts parts_;  // of the event that is being written
   bool over_ = false;
 };
 
@@ -114,7 +120,7 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
                                                   const v1::WatchRequest* request) override {
     return rpc::RunStream<v1::WatchEvent>(
         context, &executor_,
-        [this, from = Revision(request->from_revision()), name = request->watcher(),
+        [this, from = Revision(request->from_revision()), name = request->watcher(), in_parts = request->in_parts(),
          proxy = DescribeProxy(request->endpoint(), request->feature_level(), context->peer())](
             std::shared_ptr<EventStream> stream) {
           // After the barrier, the first event is at least as new as anything that the subscriber has seen at other
@@ -124,7 +130,7 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
           }
           if (auto status = MayHaveRoutes(proxy.feature_level()); !status.ok()) return stream->Finish(status);
           auto watcher = std::make_shared<Watcher>(
-              std::move(stream), &watch_executor_,
+              std::move(stream), in_parts, &watch_executor_,
               [this] {
                 auto status = node_.CheckLeader();
                 return status.ok() ? Aborted("reading route changes too slowly; subscribe again for a snapshot")
@@ -165,7 +171,13 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
       if (!node_.machine().WaitUntil(deadline, [least](const State& state) { return state.revision() >= least; })) {
         return Unavailable("this node has not reached revision ", least.value(), " yet");
       }
-      *response = node_.machine().Routes();
+      if (!request->watches() || node_.Read([](const State& state) { return state.chunk_count(); }) <= kChunksInAPart) {
+        *response = node_.machine().Routes();
+        return absl::OkStatus();
+      }
+      response->set_on_stream(true);
+      response->set_revision(node_.Read([](const State& state) { return state.revision().value(); }));
+      node_.machine().PublishVolatile({});
       return absl::OkStatus();
     });
   }
@@ -201,6 +213,12 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
         return FailedPrecondition("shard ", request->shard(), " belongs to cluster ", request->cluster(),
                                   "; this is cluster ", cluster);
       }
+      TERRANE_RETURN_IF_ERROR(CheckNotRemoved(request->shard()));
+      if (request->replica_id() == 0 && request->replicas().empty() &&
+          node_.Read([&](const State& state) { return state.FindShard(request->shard()) != nullptr; })) {
+        response->set_cluster(cluster);
+        return absl::OkStatus();  // the replica only asks whether its shard was removed
+      }
       if (request->only_voter_as_of() > 0 && must_wait_) {
         if (const std::string why = must_wait_(request->shard()); !why.empty()) return Unavailable(why);
       }
@@ -221,6 +239,7 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
       command.mutable_register_shard()->set_only_voter_as_of(request->only_voter_as_of());
       command.set_request_id(NewUniqueBytes());
       TERRANE_RETURN_IF_ERROR(node_.Commit(std::move(command), deadline).status());
+      TERRANE_RETURN_IF_ERROR(NoteFailureDomain(*request, deadline));
       node_.registry().Registered(request->shard());
       response->set_cluster(cluster);
       return absl::OkStatus();
@@ -238,6 +257,7 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
       };
       auto shard = node_.Read(find);
       if (!shard) {
+        TERRANE_RETURN_IF_ERROR(CheckNotRemoved(request->shard()));
         return rpc::WithReason(NotFound("shard ", request->shard(), " is not registered"),
                                v1::ErrorDetail::NO_SUCH_SHARD);
       }
@@ -284,6 +304,27 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
   }
 
  private:
+  absl::Status CheckNotRemoved(const std::string& shard) const {
+    if (!node_.Read([&](const State& state) { return state.IsRemoved(shard); })) return absl::OkStatus();
+    return rpc::WithReason(FailedPrecondition(WasRemoved(shard)), v1::ErrorDetail::SHARD_REMOVED);
+  }
+
+  absl::Status NoteFailureDomain(const v1::RegisterShardRequest& request, MonotonicTime deadline) {
+    const bool is_new = node_.Read([&](const State& state) {
+      const v1::Shard* const shard = state.FindShard(request.shard());
+      if (shard == nullptr || state.feature_level() < kPlacementLevel) return false;
+      const auto known = shard->failure_domains().find(request.replica_id());
+      return (known == shard->failure_domains().end() ? "" : known->second) != request.failure_domain();
+    });
+    if (!is_new) return absl::OkStatus();
+    v1::MetadataCommand command;
+    command.set_request_id(NewUniqueBytes());
+    command.mutable_note_failure_domain()->set_shard(request.shard());
+    command.mutable_note_failure_domain()->set_replica_id(request.replica_id());
+    command.mutable_note_failure_domain()->set_domain(request.failure_domain());
+    return node_.Commit(std::move(command), deadline).status();
+  }
+
   // A proxy with routes but without the users would let all clients in.
   absl::Status MayHaveRoutes(uint32_t level_of_proxy) const {
     return node_.Read([&](const State& state) -> absl::Status {

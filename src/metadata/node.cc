@@ -65,6 +65,12 @@ absl::Status Node::CheckLeader() const {
   return rpc::NotLeader(endpoint);
 }
 
+absl::Status Node::CheckLevel(uint32_t level) const {
+  if (level <= machine_->FeatureLevel()) return absl::OkStatus();
+  return FailedPrecondition("this needs feature level ", level, ", and the cluster has ", machine_->FeatureLevel(),
+                            ": run `terrane upgrade finish` when all processes have the new version");
+}
+
 absl::Status Node::Barrier(MonotonicTime deadline) {
   TERRANE_RETURN_IF_ERROR(CheckLeader());
   if (log().HasLease()) return absl::OkStatus();
@@ -80,11 +86,7 @@ absl::Status Node::Barrier(MonotonicTime deadline) {
 
 void Node::Propose(Term term, v1::MetadataCommand command,
                    std::function<void(absl::StatusOr<v1::CommandResult>)> done) {
-  if (const uint32_t level = LevelOf(command); level > machine_->FeatureLevel()) {
-    return done(FailedPrecondition("this needs feature level ", level, ", and the cluster has ",
-                                   machine_->FeatureLevel(),
-                                   ": run `terrane upgrade finish` when all processes have the new version"));
-  }
+  if (absl::Status known = CheckLevel(LevelOf(command)); !known.ok()) return done(std::move(known));
   if (command.now_ms() == 0) command.set_now_ms(options_.clock->Wall().count());
   log().Propose(term, command.SerializeAsString(), [done = std::move(done)](ProposeResult result) {
     switch (result.outcome) {
@@ -131,6 +133,7 @@ std::vector<std::string> Node::Endpoints(const std::string& shard) const {
         if (endpoints.empty() || replica.endpoint() != endpoints.front()) endpoints.push_back(replica.endpoint());
       }
     }
+    if (state.IsRemoved(shard)) endpoints.clear();
   });
   return endpoints;
 }
@@ -162,6 +165,8 @@ absl::StatusOr<migration::MoveContext> Node::ContextOf(const v1::Migration& reco
     context.shard_key = entry->record.shard_key();
     context.epoch = entry->record.epoch();
     context.may_free_chunk = state.feature_level() >= kWayBackLevel;
+    if (const v1::Migration* const partner = state.FindMigration(record.partner()))
+      context.partner = migration::StageOf(*partner);
     context.schema_revision = entry->record.schema_revision();
     context.indexes.assign(entry->record.indexes().begin(), entry->record.indexes().end());
     return true;

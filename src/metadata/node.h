@@ -33,6 +33,7 @@ class Node : public migration::MetadataGateway {
     ReplicaId replica{1};
     uint32_t feature_level = kFeatureLevel;    // of this program; other values are for tests
     std::optional<v1::User> first_admin = {};  // of a new cluster
+    bool balances_new_cluster = false;
   };
 
   // `machine` must outlive this object.
@@ -82,6 +83,8 @@ class Node : public migration::MetadataGateway {
 
   // kUnavailable with NOT_LEADER, unless this node leads and is ready. Cheap, but the node may have been replaced.
   absl::Status CheckLeader() const;
+  // kFailedPrecondition: the cluster has a smaller feature level.
+  absl::Status CheckLevel(uint32_t level) const;
 
   // Endpoints of a shard's replicas, the leader first.
   std::vector<std::string> Endpoints(const std::string& shard) const;

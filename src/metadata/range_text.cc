@@ -13,6 +13,11 @@ std::string RangeText(const v1::Collection& collection, const v1::KeyRange& rang
   return pattern.ok() ? document::RangeText(*pattern, plain) : plain.ToString();
 }
 
+std::string KeyText(const v1::Collection& collection, const std::string& key) {
+  const auto pattern = document::ShardKeyPattern::Parse(collection.shard_key());
+  return pattern.ok() ? document::KeyText(*pattern, key) : "?";
+}
+
 std::string WithRangeText(const std::string& text, const v1::Collection& collection, const v1::KeyRange& range) {
   const std::string bytes = migration::FromProto(range).ToString();
   if (text.find(bytes) == std::string::npos) return text;

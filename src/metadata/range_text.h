@@ -12,6 +12,7 @@
 namespace terrane::metadata {
 
 std::string RangeText(const v1::Collection& collection, const v1::KeyRange& range);
+std::string KeyText(const v1::Collection& collection, const std::string& key);
 
 // Returns the text with keys instead of the bytes of this range.
 std::string WithRangeText(const std::string& text, const v1::Collection& collection, const v1::KeyRange& range);

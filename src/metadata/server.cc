@@ -53,7 +53,9 @@ class Server final : public MetadataServer {
       replication::WriteLogMetrics(*log_, kGroup, page);
       if (log_->Leader().is_leader) node_->Read([page](const State& state) { WriteStateMetrics(state, page); });
     });
-    return Listen();
+    TERRANE_RETURN_IF_ERROR(Listen());
+    cluster_service_->Start();
+    return absl::OkStatus();
   }
 
   std::string address() const override { return server_->address(); }
@@ -88,12 +90,16 @@ class Server final : public MetadataServer {
 
  private:
   void Assemble() {
-    node_ = std::make_unique<Node>(
-        Node::Options{
-            .replica = options_.replica, .feature_level = options_.feature_level, .first_admin = options_.first_admin},
-        machine_.get());
-    shards_ =
-        migration::MakeRpcShardGateway(&pool_, [this](const std::string& shard) { return node_->Endpoints(shard); });
+    node_ = std::make_unique<Node>(Node::Options{.replica = options_.replica,
+                                                 .feature_level = options_.feature_level,
+                                                 .first_admin = options_.first_admin,
+                                                 .balances_new_cluster = options_.balances_new_cluster},
+                                   machine_.get());
+    shards_ = migration::MakeRpcShardGateway(
+        &pool_, [this](const std::string& shard) { return node_->Endpoints(shard); },
+        [this](const std::string& shard) {
+          return node_->Read([&](const State& state) { return state.IsRemoved(shard); });
+        });
     node_->SetShards(shards_.get());
     coordinator_ = std::make_unique<migration::Coordinator>(node_->clock(), node_.get(), shards_.get());
     backend_ = std::make_unique<CollectionBackend>(node_.get());

@@ -36,6 +36,7 @@ struct MetadataServerOptions {
   bool join = false;
   uint32_t feature_level = kFeatureLevel;  // of this program; other values are for tests
   std::optional<v1::User> first_admin;     // the user with which a new cluster begins
+  bool balances_new_cluster = false;       // a new cluster begins with the balancer on
   rpc::TlsFiles tls;
   bool insecure = false;  // allows listening on other than loopback addresses without TLS
   replication::Timeouts timeouts;

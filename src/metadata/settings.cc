@@ -3,6 +3,7 @@
 #include <charconv>
 
 #include "absl/strings/str_join.h"
+#include "balancer/policy.h"
 #include "common/status.h"
 #include "common/suggest.h"
 #include "migration/coordinator.h"
@@ -24,6 +25,15 @@ absl::Status CheckOnOrOff(const std::string& value) {
   return value == "on" || value == "off" ? absl::OkStatus() : InvalidArgument("must be on or off, not \"", value, "\"");
 }
 
+absl::Status CheckWindow(const std::string& value) {
+  return balancer::Window::Parse(value).status();
+}
+
+absl::Status CheckDiskAction(const std::string& value) {
+  if (value == "warn" || value == "move") return absl::OkStatus();
+  return InvalidArgument("must be warn or move, not \"", value, "\"");
+}
+
 absl::Status CheckPause(const std::string& value) {
   migration::Stage stage;
   const bool within_fencing = value == "fencing.complete" || value == "fencing.read_fence" || value == "fencing.commit";
@@ -43,7 +53,37 @@ struct Setting {
 // Sorted by name.
 const std::vector<Setting>& Settings() {
   constexpr migration::Limits kUsual;
+  constexpr balancer::Policy kPolicy;
   static const auto* settings = new std::vector<Setting>{
+      {balancer::kBytesPercentSetting, StrCat(kPolicy.bytes_percent),
+       "By how many percent the bytes of a shard may differ from the mean, 1 to 1000.", CheckNumber<1, 1000>},
+      {balancer::kChunkSizeSetting, StrCat(kPolicy.chunk_bytes / balancer::kMegabyte),
+       "Above how many MB the balancer splits a chunk, 1 to 1000000.", CheckNumber<1, 1'000'000>},
+      {balancer::kEnabledSetting, "off", "Whether chunks move, split and merge by themselves, on or off.",
+       CheckOnOrOff},
+      {balancer::kLeastBytesSetting, StrCat(kPolicy.least_bytes / balancer::kMegabyte),
+       "By how many MB a shard may always differ from the mean, 1 to 1000000.", CheckNumber<1, 1'000'000>},
+      {balancer::kLeastLoadSetting, StrCat(kPolicy.least_load),
+       "By how many requests/s a shard may always differ from the mean, 1 to 10000000.", CheckNumber<1, 10'000'000>},
+      {balancer::kLoadPercentSetting, StrCat(kPolicy.load_percent),
+       "By how many percent the requests of a shard may differ from the mean, 1 to 1000.", CheckNumber<1, 1000>},
+      {balancer::kMergeAfterSetting, StrCat(kPolicy.merge_after.count()),
+       "For how many seconds a new or split chunk is not merged, 0 to 1000000000.", CheckNumber<0, 1'000'000'000>},
+      {balancer::kClusterMovesSetting, StrCat(kPolicy.moves_in_cluster),
+       "The balancer begins no move while so many run, 1 to 1000.", CheckNumber<1, 1000>},
+      {balancer::kShardMovesSetting, StrCat(kPolicy.moves_per_shard),
+       "The balancer begins no move on a shard that has so many, 1 to 64.", CheckNumber<1, 64>},
+      {balancer::kRestSetting, StrCat(kPolicy.rest.count()),
+       "For how many seconds the balancer leaves a chunk after its move, 0 to 1000000.", CheckNumber<0, 1'000'000>},
+      {balancer::kWindowSetting, "", "When the balancer begins moves, in UTC, such as 22:00-06:00.", CheckWindow},
+      {balancer::kDiskActionSetting, "warn", "What follows the warning about a disk: warn, or move chunks away.",
+       CheckDiskAction},
+      {balancer::kDiskLimitSetting, StrCat(kPolicy.disk_limit_percent),
+       "How much of its disk the balancer lets a shard use, 1 to 100.", CheckNumber<1, 100>},
+      {balancer::kDiskSizeSetting, "0", "The MB of documents that count as a full disk. 0: the real disk counts.",
+       CheckNumber<0, 1'000'000'000>},
+      {balancer::kDiskWarningSetting, StrCat(kPolicy.disk_warn_percent),
+       "From how much of a disk on terrane status warns, 1 to 100.", CheckNumber<1, 100>},
       {migration::kGiveUpSetting, StrCat(kUsual.give_up.count()),
        "After how many seconds without an answer a move gives up a shard, 1 to 86400.", CheckNumber<1, 86'400>},
       {migration::kGovernorSetting, "on", "Whether moves slow down when they delay requests, on or off.", CheckOnOrOff},

@@ -6,10 +6,12 @@
 #include <set>
 #include <thread>
 
+#include "absl/strings/str_join.h"
 #include "common/status.h"
 #include "metadata/node.h"
 #include "metadata/waiting.h"
 #include "migration/ranges.h"
+#include "rpc/status.h"
 #include "terrane/v1/shard.grpc.pb.h"
 
 namespace terrane::metadata {
@@ -92,6 +94,27 @@ std::map<std::string, absl::Status> AskLeaders(Node& node, const std::set<std::s
     if (absl::IsDeadlineExceeded(answer) && heard && heard->heard > began) answer = absl::OkStatus();
   }
   return answers;
+}
+
+absl::Status CheckShardExists(const Node& node, const std::string& name) {
+  return node.Read([&](const State& state) {
+    if (state.FindShard(name) != nullptr) return absl::OkStatus();
+    std::vector<std::string> known;
+    for (const auto& [shard, record] : state.shards()) known.push_back(shard);
+    return rpc::WithReason(NotFound("no shard ", name, state.IsRemoved(name) ? ": it was removed" : "",
+                                    ". Shards: ", absl::StrJoin(known, ", ")),
+                           v1::ErrorDetail::NO_SUCH_SHARD);
+  });
+}
+
+absl::Status CheckAnswers(Node& node, const std::string& source, const std::string& target, MonotonicTime deadline) {
+  for (const auto& [shard, status] : AskLeaders(node, {source, target}, deadline)) {
+    if (absl::IsCancelled(status)) return Unavailable(MessageOf(status));  // this node is shutting down
+    if (status.ok()) continue;
+    return FailedPrecondition("shard ", shard, " does not answer, so the chunk is not moved. Start its replicas",
+                              shard == target ? ", or choose another target" : "", " (", MessageOf(status), ")");
+  }
+  return absl::OkStatus();
 }
 
 std::vector<ReplicaAnswer> AskReplicas(rpc::ChannelPool* pool, const v1::Shard& shard,

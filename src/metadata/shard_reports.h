@@ -25,6 +25,12 @@ ShardReports DescribeShards(Node& node, MonotonicTime deadline);
 // seconds for it.
 std::map<std::string, absl::Status> AskLeaders(Node& node, const std::set<std::string>& shards, MonotonicTime deadline);
 
+// kNotFound lists the shards that exist.
+absl::Status CheckShardExists(const Node& node, const std::string& name);
+// Refuses a move if the source or the target does not answer. Such a move could not begin, and would block its chunk
+// until both shards are back, even if it is aborted.
+absl::Status CheckAnswers(Node& node, const std::string& source, const std::string& target, MonotonicTime deadline);
+
 // What a replica says about itself; nullopt: no answer in time.
 struct ReplicaAnswer {
   v1::ShardReplica replica;

@@ -20,6 +20,13 @@ Applied State::Apply(const v1::MetadataCommand& command) {
   }
   Transition transition(this, command.now_ms(), command.request_id(), &out);
   absl::Status status = transition.Run(command);
+  if (transition.changed() && !command.note().empty()) {
+    v1::PlacementEvent& event = history_.emplace_back();
+    event.set_wall_ms(command.now_ms());
+    event.set_text(command.note());
+    event.set_migration_id(out.result.migration().id());
+    if (history_.size() > kKeptHistory) history_.pop_front();
+  }
   out.result.set_code(static_cast<int>(status.code()));
   out.result.set_message(std::string(MessageOf(status)));
   out.result.set_revision(revision_);
@@ -91,6 +98,22 @@ absl::Status Transition::Run(const v1::MetadataCommand& command) {
       return Apply(command.update_user());
     case v1::MetadataCommand::kDropUser:
       return Apply(command.drop_user());
+    case v1::MetadataCommand::kMergeChunks:
+      return Apply(command.merge_chunks());
+    case v1::MetadataCommand::kPinChunk:
+      return Apply(command.pin_chunk());
+    case v1::MetadataCommand::kSetZone:
+      return Apply(command.set_zone());
+    case v1::MetadataCommand::kTagShard:
+      return Apply(command.tag_shard());
+    case v1::MetadataCommand::kDrainShards:
+      return Apply(command.drain_shards());
+    case v1::MetadataCommand::kRemoveShard:
+      return Apply(command.remove_shard());
+    case v1::MetadataCommand::kReplaceLostChunk:
+      return Apply(command.replace_lost_chunk());
+    case v1::MetadataCommand::kNoteFailureDomain:
+      return Apply(command.note_failure_domain());
     case v1::MetadataCommand::COMMAND_NOT_SET:
       return Refuse(absl::StatusCode::kUnimplemented, v1::ErrorDetail::NOT_SUPPORTED,
                     "a command that this version does not know");
@@ -124,6 +147,18 @@ v1::Chunk* Transition::FindExact(uint32_t collection, const v1::KeyRange& range)
   auto chunk = entry->second.chunks.find(range.min());
   if (chunk == entry->second.chunks.end() || !migration::SameRange(chunk->second.range(), range)) return nullptr;
   return &chunk->second;
+}
+
+void Transition::CountChunks(const std::string& shard, int64_t more) {
+  if ((state_.chunks_of_shards_[shard] += more) == 0) state_.chunks_of_shards_.erase(shard);
+}
+
+void Transition::GiveChunk(v1::Chunk* chunk, const std::string& shard, uint32_t copy) {
+  CountChunks(chunk->shard(), -1);
+  CountChunks(shard, 1);
+  chunk->set_shard(shard);
+  chunk->set_copy_id(copy);
+  chunk->set_token(chunk->token() + 1);
 }
 
 void Transition::Tell(const v1::Chunk& chunk) {
@@ -171,6 +206,13 @@ std::string State::Setting(std::string_view name) const {
   return setting == settings_.end() ? "" : setting->second;
 }
 
+std::optional<v1::CommandResult> State::ResultOf(const std::string& request_id) const {
+  const auto known = requests_.find(request_id);
+  v1::CommandResult result;
+  if (known == requests_.end() || !result.ParseFromString(known->second)) return std::nullopt;
+  return result;
+}
+
 v1::WatchEvent State::Routes() const {
   v1::WatchEvent event;
   event.set_revision(revision_);
@@ -193,6 +235,11 @@ std::string UnshardedKey() {
   return document::Builder().Append("_id", 1).Finish();
 }
 
+std::string WasRemoved(std::string_view shard) {
+  return StrCat("shard ", shard, " was removed from the cluster for good. A new shard needs another name and an empty ",
+                "directory");
+}
+
 bool State::IsListed(const v1::Collection& collection) {
   return collection.state() != v1::Collection::DROPPING &&
          !(collection.state() == v1::Collection::CREATING && collection.replaces() != 0);
@@ -202,18 +249,13 @@ std::string State::HomeOfDatabase(std::string_view database) const {
   for (const auto& [id, entry] : collections_) {
     if (entry.record.unsharded() && entry.record.state() != v1::Collection::DROPPING &&
         DatabaseOf(entry.record.name()) == database) {
+      for (const auto& [lost_id, lost] : lost_chunks_) {
+        if (lost.collection_id() == id) return lost.heir();
+      }
       return entry.chunks.begin()->second.shard();
     }
   }
   return "";
-}
-
-std::map<std::string, int64_t> State::ChunksOfShards() const {
-  std::map<std::string, int64_t> chunks;
-  for (const auto& [id, entry] : collections_) {
-    for (const auto& [min, chunk] : entry.chunks) ++chunks[chunk.shard()];
-  }
-  return chunks;
 }
 
 size_t State::chunk_count() const {
@@ -238,6 +280,9 @@ v1::MetadataState State::ToProto() const {
     for (const auto& [min, chunk] : entry.chunks) *proto.add_chunks() = chunk;
   }
   for (const auto& [name, shard] : shards_) *proto.add_shards() = shard;
+  for (const auto& [name, shard] : removed_shards_) *proto.add_removed_shards() = shard;
+  for (const auto& [id, lost] : lost_chunks_) *proto.add_lost_chunks() = lost;
+  proto.mutable_history()->Add(history_.begin(), history_.end());
   for (const auto& [id, record] : migrations_) *proto.add_migrations() = record;
   for (const auto& [name, value] : settings_) (*proto.mutable_settings())[name] = value;
   for (const auto& [name, user] : users_) *proto.add_users() = user;
@@ -271,8 +316,12 @@ absl::StatusOr<State> State::FromProto(const v1::MetadataState& proto) {
   for (const auto& chunk : proto.chunks()) {
     Chunks& chunks = state.collections_[chunk.collection_id()].chunks;
     chunks.emplace_hint(chunks.end(), chunk.range().min(), chunk);
+    ++state.chunks_of_shards_[chunk.shard()];
   }
   for (const auto& shard : proto.shards()) state.shards_[shard.name()] = shard;
+  for (const auto& shard : proto.removed_shards()) state.removed_shards_[shard.name()] = shard;
+  for (const auto& lost : proto.lost_chunks()) state.lost_chunks_[lost.id()] = lost;
+  state.history_.assign(proto.history().begin(), proto.history().end());
   for (const auto& record : proto.migrations()) state.migrations_[record.id()] = record;
   for (const auto& [name, value] : proto.settings()) state.settings_[name] = value;
   for (const auto& user : proto.users()) state.users_[user.name()] = user;

@@ -8,17 +8,20 @@
 //   M1  The chunks of a collection fill the key space without gaps and overlaps.
 //   M2  The token of a key never decreases; otherwise an old owner could return (trap T06). One token of one key
 //       never names two owners.
-//   M3  A copy id is issued once. Only CreateCollection, or the commit of its move, makes a copy an owner.
+//   M3  A copy id is issued once. Only CreateCollection, the commit of its move, or the replacement of a lost chunk
+//       makes a copy an owner. The two moves of a merge fill different ranges of one copy.
 //   M4  A chunk is in at most one move. Until the commit, the move's record names the chunk's range, owner, copy and
 //       token.
 //   M5  Ids of collections, copies and moves only grow. All issued ids are below the next one.
 //   M6  The record of a move is removed only after the move has ended. From then on its id is below `dead_below`, so a
 //       missing record never means that nothing was committed (trap T64).
+//   M7  A removed shard never registers again. Each chunk that it still has in the map has an heir.
 #pragma once
 
 #include <deque>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -37,9 +40,12 @@ namespace terrane::metadata {
 std::string_view DatabaseOf(std::string_view collection);
 // The shard key of unsharded collections, {_id: 1}.
 std::string UnshardedKey();
+// The message for each use of a removed shard.
+std::string WasRemoved(std::string_view shard);
 
 // Number of request ids that are remembered. Requests are repeated within seconds.
 inline constexpr size_t kRememberedRequests = 4096;
+inline constexpr size_t kKeptHistory = 500;
 inline constexpr int64_t kDefaultMaxPauseMs = 2000;
 
 // The effect of a command.
@@ -53,7 +59,7 @@ struct Applied {
   bool HasRoutes() const {
     return delta.collections_size() + delta.dropped_collections_size() + delta.chunks_size() + delta.shards_size() >
                0 ||
-           delta.has_users();
+           !delta.removed_shards().empty() || delta.has_users();
   }
 };
 
@@ -90,9 +96,16 @@ class State {
   const v1::Chunk* FindChunk(CollectionId collection, std::string_view key) const;
   const v1::Shard* FindShard(std::string_view name) const;
   const std::map<std::string, v1::Shard, std::less<>>& shards() const { return shards_; }
+  const std::map<std::string, v1::Shard, std::less<>>& removed_shards() const { return removed_shards_; }
+  bool IsRemoved(std::string_view shard) const { return removed_shards_.contains(shard); }
+  // By id. Each chunk of a removed shard is here until its heir owns it.
+  const std::map<uint64_t, v1::LostChunk>& lost_chunks() const { return lost_chunks_; }
+  const std::deque<v1::PlacementEvent>& history() const { return history_; }
   const v1::Migration* FindMigration(uint64_t id) const;
   const std::map<uint64_t, v1::Migration>& migrations() const { return migrations_; }
   std::string Setting(std::string_view name) const;
+  // Of a recent command with this request id that has succeeded.
+  std::optional<v1::CommandResult> ResultOf(const std::string& request_id) const;
   const std::map<std::string, std::string, std::less<>>& settings() const { return settings_; }
   const std::map<std::string, v1::User, std::less<>>& users() const { return users_; }
   // All routes that proxies may see, as one event.
@@ -103,7 +116,7 @@ class State {
   // The shard with the unsharded collections of this database; empty if there are none.
   std::string HomeOfDatabase(std::string_view database) const;
   // The number of chunks of each shard. Does not contain shards without chunks.
-  std::map<std::string, int64_t> ChunksOfShards() const;
+  const std::map<std::string, int64_t>& ChunksOfShards() const { return chunks_of_shards_; }
 
   // ---- the whole state ----
   v1::MetadataState ToProto() const;
@@ -123,6 +136,10 @@ class State {
   std::map<uint32_t, CollectionEntry> collections_;
   std::map<std::string, uint32_t, std::less<>> names_;  // without collections that are being dropped
   std::map<std::string, v1::Shard, std::less<>> shards_;
+  std::map<std::string, v1::Shard, std::less<>> removed_shards_;  // never in shards_ again
+  std::map<std::string, int64_t> chunks_of_shards_;               // follows from collections_
+  std::map<uint64_t, v1::LostChunk> lost_chunks_;
+  std::deque<v1::PlacementEvent> history_;
   std::map<uint64_t, v1::Migration> migrations_;
   std::map<std::string, std::string, std::less<>> settings_;
   std::map<std::string, v1::User, std::less<>> users_;     // none, or at least one administrator of the cluster

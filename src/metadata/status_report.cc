@@ -9,6 +9,8 @@
 #include "metadata/node.h"
 #include "metadata/range_text.h"
 #include "metadata/shard_reports.h"
+#include "metadata/shard_warnings.h"
+#include "metadata/survey.h"
 #include "metadata/waiting.h"
 #include "rpc/status.h"
 #include "rpc/unary.h"
@@ -176,7 +178,9 @@ void AddLevels(const Node& node, v1::StatusResponse* response) {
 
 }  // namespace
 
-absl::StatusOr<v1::StatusResponse> MakeStatusReport(Node& node, rpc::ChannelPool* pool, MonotonicTime deadline) {
+absl::StatusOr<v1::StatusResponse> MakeStatusReport(Node& node, rpc::ChannelPool* pool,
+                                                    const std::vector<std::string>& balancer_warnings,
+                                                    MonotonicTime deadline) {
   TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
   v1::StatusResponse response;
   std::map<std::string, int64_t> chunks;  // from the map, which is newer than the heartbeats
@@ -194,6 +198,11 @@ absl::StatusOr<v1::StatusResponse> MakeStatusReport(Node& node, rpc::ChannelPool
       const auto* entry = state.FindCollection(CollectionId(record.collection_id()));
       if (entry != nullptr) WriteRangeText(entry->record, &active);
     }
+    for (const auto& [name, shard] : state.removed_shards()) response.add_removed_shards(name);
+    if (!state.lost_chunks().empty()) {
+      response.add_problems(StrCat(state.lost_chunks().size(), " chunks of a removed shard wait for ",
+                                   state.lost_chunks().begin()->second.heir(), " to take them over"));
+    }
     for (const auto& [id, entry] : state.collections()) {
       if (entry.record.state() == v1::Collection::CREATING) {
         response.add_problems(StrCat("collection ", entry.record.name(),
@@ -204,13 +213,17 @@ absl::StatusOr<v1::StatusResponse> MakeStatusReport(Node& node, rpc::ChannelPool
   if (response.shards().empty()) response.add_problems("no shard has registered: nothing can be stored");
   AddMetadataNodes(node, pool, &response);
   const MonotonicTime now = node.clock()->Now();
+  const balancer::Policy policy = PolicyOf(node);
+  response.set_balancer(policy.Describe(node.clock()->Wall()));
   for (auto& shard : *response.mutable_shards()) {
     CheckShard(shard, node.registry(), pool, now, &response);
     node.registry().Describe(&shard);
     shard.mutable_statistics()->set_chunks(chunks[shard.name()]);
+    for (std::string& warning : WarningsAbout(shard, policy)) response.add_warnings(std::move(warning));
     response.set_documents(response.documents() + shard.statistics().documents());
     response.set_bytes(response.bytes() + shard.statistics().document_bytes());
   }
+  response.mutable_warnings()->Add(balancer_warnings.begin(), balancer_warnings.end());
   CheckMoves(node, &response);
   AddLevels(node, &response);
   return response;

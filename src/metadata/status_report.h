@@ -10,6 +10,8 @@ namespace terrane::metadata {
 
 class Node;
 
-absl::StatusOr<v1::StatusResponse> MakeStatusReport(Node& node, rpc::ChannelPool* pool, MonotonicTime deadline);
+absl::StatusOr<v1::StatusResponse> MakeStatusReport(Node& node, rpc::ChannelPool* pool,
+                                                    const std::vector<std::string>& balancer_warnings,
+                                                    MonotonicTime deadline);
 
 }  // namespace terrane::metadata

@@ -56,6 +56,30 @@ class Transition {
   absl::Status Apply(const v1::MetadataCommand::RequestAbort& command);
   absl::Status Apply(const v1::MetadataCommand::ForgetMigrations& command);
   absl::Status Apply(const v1::MetadataCommand::FreeChunk& command);
+  // Adds the record of a move of the chunk, which must be free.
+  v1::Migration& AddMigration(v1::Chunk* chunk, const std::string& target, uint32_t target_copy);
+  // Refuses a target that does not take this range now.
+  absl::Status CheckTarget(const v1::Chunk& chunk, const std::string& target);
+  // Ends a move that is not committed, without waiting for the coordinator.
+  void Abort(v1::Migration* record, const std::string& why);
+  // apply_placement.cc
+  absl::Status Apply(const v1::MetadataCommand::MergeChunks& command);
+  absl::Status Apply(const v1::MetadataCommand::PinChunk& command);
+  absl::Status Apply(const v1::MetadataCommand::SetZone& command);
+  // Makes one chunk of this one and the next, which must be free and have the same copy.
+  void Join(v1::Chunk* left);
+  // Call it after a move has changed its stage. If it is a half of a merge, the other half follows.
+  void FollowPartner(const v1::Migration& record);
+  // apply_shards.cc
+  absl::Status Apply(const v1::MetadataCommand::TagShard& command);
+  absl::Status Apply(const v1::MetadataCommand::DrainShards& command);
+  absl::Status Apply(const v1::MetadataCommand::RemoveShard& command);
+  absl::Status Apply(const v1::MetadataCommand::ReplaceLostChunk& command);
+  absl::Status Apply(const v1::MetadataCommand::NoteFailureDomain& command);
+  // Refuses the command if the shard is unknown or removed.
+  absl::StatusOr<v1::Shard*> LiveShard(const std::string& name);
+  void LoseChunks(const v1::MetadataCommand::RemoveShard& command);
+  void PassToHeir(uint64_t lost_id);
   // apply_way_back.cc
   absl::Status Apply(const v1::MetadataCommand::WishWayBack& command);
   // For a move that has just entered REVERSIBLE: hands its chunk to a new way back, if one is wanted and possible.
@@ -91,6 +115,11 @@ class Transition {
   // Refuses the command unless the record has this stage and attempt.
   absl::StatusOr<v1::Migration*> Compare(uint64_t id, uint32_t attempt, const v1::Migration::Stage* stage);
   void Tell(const v1::Chunk& chunk);
+  void CountChunks(const std::string& shard, int64_t more);
+  // The chunk gets this owner and the next token.
+  void GiveChunk(v1::Chunk* chunk, const std::string& shard, uint32_t copy);
+  // For the fields that replicas of a smaller level do not keep.
+  int64_t PlacementTime() const { return state_.feature_level() >= kPlacementLevel ? now_ms_ : 0; }
   void Tell(const v1::Migration& record);
   void Answer(const v1::Migration& record) { *out_.result.mutable_migration() = record; }
   void EnterStage(v1::Migration* record, migration::Stage stage);

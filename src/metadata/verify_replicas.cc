@@ -93,7 +93,10 @@ class ReplicaVerification {
       if (entry == nullptr) return false;
       collection_ = entry->record;
       *chunk = *state.FindChunk(CollectionId(collection_.id()), key);
-      shard_ = *state.FindShard(chunk->shard());
+      // A lost chunk is still on a removed shard, which has no replicas.
+      const v1::Shard* const shard = state.FindShard(chunk->shard());
+      shard_ = shard == nullptr ? v1::Shard() : *shard;
+      shard_.set_name(chunk->shard());
       return true;
     });
   }
@@ -280,7 +283,8 @@ class ReplicaVerification {
 
   // A replica that starts again has no vote for a while, so the others must be a majority without it.
   void Repair(const std::string& name, const std::map<uint64_t, std::string>& replicas) const {
-    const v1::Shard shard = node_.Read([&](const State& state) { return *state.FindShard(name); });
+    const v1::Shard shard =
+        node_.Read([&](const State& state) { return state.IsRemoved(name) ? v1::Shard() : *state.FindShard(name); });
     if (doubtful_.contains(name) || !CanDoWithout(shard, replicas))
       return Tell(v1::CheckEvent::FINDING,
                   StrCat("shard ", name, " is not repaired: too few of its replicas are known to be sound"));

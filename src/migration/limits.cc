@@ -23,7 +23,7 @@ Limits ReadLimits(const std::function<std::string(const std::string&)>& setting)
 
 void MoveCounts::Add(const v1::Migration& record) {
   ++shards_[record.source()];
-  ++shards_[record.target()];
+  if (record.target() != record.source()) ++shards_[record.target()];
   ++total_;
 }
 

@@ -309,6 +309,7 @@ v1::PrepareStep StageContext::PrepareRequest(uint64_t pin) const {
   entry->set_shard_key(seen.context.shard_key);
   entry->set_pin(pin);
   entry->set_standby(record.reverses() != 0);
+  entry->set_shared(record.partner() != 0);
   return step;
 }
 

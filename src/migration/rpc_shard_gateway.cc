@@ -69,6 +69,14 @@ MoveMethod<v1::SetIndexesStep, v1::IndexesStatus> MethodOf(const v1::SetIndexesS
   return &MoveStub::SetIndexes;
 }
 
+// These steps only tell a shard what the metadata service has decided. A removed shard never serves again, so they count
+// as done there.
+bool NeedsNoRemovedShard(const StepRequest& request) {
+  return std::holds_alternative<v1::OwnStep>(request) || std::holds_alternative<v1::ReleaseStep>(request) ||
+         std::holds_alternative<v1::EndAttemptStep>(request) || std::holds_alternative<v1::DropCopyStep>(request) ||
+         std::holds_alternative<v1::CreateChunkStep>(request);
+}
+
 template <typename Request, typename Response>
 struct PendingCall {
   grpc::ClientContext context;
@@ -78,8 +86,8 @@ struct PendingCall {
 
 class RpcShardGateway : public ShardGateway {
  public:
-  RpcShardGateway(rpc::ChannelPool* pool, EndpointsOf endpoints)
-      : pool_(pool), endpoints_(std::move(endpoints)), executor_("shards", 1) {}
+  RpcShardGateway(rpc::ChannelPool* pool, EndpointsOf endpoints, IsRemoved is_removed)
+      : pool_(pool), endpoints_(std::move(endpoints)), is_removed_(std::move(is_removed)), executor_("shards", 1) {}
 
   ~RpcShardGateway() override {
     Cancel();
@@ -103,6 +111,10 @@ class RpcShardGateway : public ShardGateway {
 
   void Send(const std::string& shard, const StepRequest& request, milliseconds timeout,
             std::function<void(absl::StatusOr<StepAnswer>)> done) override {
+    if (NeedsNoRemovedShard(request) && is_removed_ && is_removed_(shard)) {
+      (void)executor_.Post([done = std::move(done)] { done(StepAnswer(v1::StepResponse())); });
+      return;
+    }
     std::visit(
         [&](const auto& step) {
           auto method = MethodOf(&step);
@@ -153,6 +165,17 @@ class RpcShardGateway : public ShardGateway {
           stub->async()->Audit(&call->context, &call->request, &call->response, KeepStub(std::move(stub), over));
         },
         v1::AuditResponse(), std::move(done));
+  }
+
+  void Measure(const std::string& shard, milliseconds timeout,
+               std::function<void(absl::StatusOr<v1::MeasureResponse>)> done) override {
+    Call(
+        shard, v1::MeasureRequest(), timeout,
+        [](const std::shared_ptr<grpc::Channel>& channel, auto* call, std::function<void(grpc::Status)> over) {
+          auto stub = v1::ShardAdmin::NewStub(channel);
+          stub->async()->Measure(&call->context, &call->request, &call->response, KeepStub(std::move(stub), over));
+        },
+        v1::MeasureResponse(), std::move(done));
   }
 
  private:
@@ -216,6 +239,7 @@ class RpcShardGateway : public ShardGateway {
 
   rpc::ChannelPool* const pool_;
   const EndpointsOf endpoints_;
+  const IsRemoved is_removed_;
   std::mutex mutex_;
   std::condition_variable idle_;
   bool cancelled_ = false;
@@ -226,8 +250,8 @@ class RpcShardGateway : public ShardGateway {
 
 }  // namespace
 
-std::unique_ptr<ShardGateway> MakeRpcShardGateway(rpc::ChannelPool* pool, EndpointsOf endpoints) {
-  return std::make_unique<RpcShardGateway>(pool, std::move(endpoints));
+std::unique_ptr<ShardGateway> MakeRpcShardGateway(rpc::ChannelPool* pool, EndpointsOf endpoints, IsRemoved is_removed) {
+  return std::make_unique<RpcShardGateway>(pool, std::move(endpoints), std::move(is_removed));
 }
 
 }  // namespace terrane::migration

@@ -31,6 +31,10 @@ class ShardGateway {
   virtual void Audit(const std::string& shard, const v1::AuditRequest& request, std::chrono::milliseconds timeout,
                      std::function<void(absl::StatusOr<v1::AuditResponse>)> done) = 0;
 
+  // ShardAdmin.Measure on the leader of `shard`.
+  virtual void Measure(const std::string& shard, std::chrono::milliseconds timeout,
+                       std::function<void(absl::StatusOr<v1::MeasureResponse>)> done) = 0;
+
   // Ends running and later calls soon, with kCancelled. Does nothing in gateways whose calls end by themselves.
   virtual void Cancel() {}
 };

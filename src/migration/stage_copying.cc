@@ -18,7 +18,10 @@ constexpr int64_t kCloseEntries = 200;
 }  // namespace
 
 void PlanPlanned(StageContext& context) {
-  if (!context.seen.admitted) return context.Wait(context.seen.admission);
+  // The two moves of a merge wait for each other, so they take one turn together.
+  const std::optional<Stage> partner = context.seen.context.partner;
+  if (!context.seen.admitted && partner.value_or(Stage::kPlanned) == Stage::kPlanned)
+    return context.Wait(context.seen.admission);
   context.Advance(Stage::kPreparing);
 }
 
@@ -82,6 +85,8 @@ void PlanCatchingUp(StageContext& context) {
   context.Poll(StepKind::kImport, record.target(), context.ImportRequest(),
                context.PollInterval(milliseconds(2), milliseconds(100)));
   if (!told) return;
+  if (seen.context.partner.value_or(Stage::kCatchingUp) < Stage::kCatchingUp)
+    return context.Wait(StrCat("waits until move ", record.partner(), " has copied the other half of the merge"));
   if (TriesOf(record) > 1) {
     MonotonicTime pause = kAttemptPause * (1 << (TriesOf(record) - 2));
     if (seen.now < seen.stage_seen + pause) {

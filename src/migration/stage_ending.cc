@@ -77,6 +77,8 @@ void PlanCommitted(StageContext& context) {
   own.mutable_entry()->set_copy_id(record.target_copy());
   own.mutable_entry()->set_token(record.token() + 1);
   const auto* owned = context.Once(StepKind::kOwn, record.target(), std::move(own), kEndingTimeout);
+  // Release ends the attempt on its shard. A replica would then no longer notice that it lacks K.
+  if (owned == nullptr && record.source() == record.target()) return;
 
   v1::ReleaseStep release;
   auto* entry = release.mutable_entry();

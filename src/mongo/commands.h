@@ -47,7 +47,8 @@ Task MoveChunk(Command& command);
 Task MoveCollection(Command& command);
 Task ListShards(Command& command);
 absl::Status EnableSharding(Command& command);
-absl::Status BalancerStatus(Command& command);
+Task BalancerStatus(Command& command);
+Task SwitchBalancer(Command& command);
 
 // session_commands.cc
 absl::Status Hello(Command& command);

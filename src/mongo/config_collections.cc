@@ -86,10 +86,6 @@ absl::Status ReadChunks(const routing::ChunkMap& map, const routing::CollectionR
 absl::Status ReadFromRoutes(std::string_view wanted, const routing::ChunkMap& map, Documents* documents) {
   if (wanted == "config.shards") ReadShards(map, documents);
   if (wanted == "config.databases") ReadDatabases(map, documents);
-  if (wanted == "config.settings") {
-    documents->push_back(Object("_id", "balancer").Append("stopped", true).Append("mode", "off").Finish());
-    documents->push_back(Object("_id", "autosplit").Append("enabled", false).Finish());
-  }
   for (const std::string& name : map.CollectionNames()) {
     const routing::CollectionRoutes& collection = *map.FindCollection(name);
     if (collection.unsharded) continue;
@@ -99,7 +95,7 @@ absl::Status ReadFromRoutes(std::string_view wanted, const routing::ChunkMap& ma
         Object("_id", name).Append("uuid", UuidOf(collection.id)).AppendDocument("key", collection.shard_key);
     // Tools look for the chunks by `uuid` if there is a timestamp.
     entry.Append("timestamp", Value::Timestamp(static_cast<uint32_t>(collection.epoch), 0));
-    documents->push_back(entry.Append("unique", false).Append("noBalance", true).Finish());
+    documents->push_back(entry.Append("unique", false).Append("noBalance", false).Finish());
   }
   return absl::OkStatus();
 }
@@ -113,7 +109,23 @@ Value UuidOf(CollectionId id) {
   return Value::Binary(bytes, kUuidSubtype);
 }
 
+Task ReadBalancerSwitch(Command& command, bool* on) {
+  v1::ListSettingsRequest request;
+  v1::ListSettingsResponse response;
+  TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, request, &response));
+  const auto setting = response.settings().find(kBalancerSwitch);
+  *on = setting != response.settings().end() && setting->second == "on";
+  co_return absl::OkStatus();
+}
+
 Task ReadConfig(Command& command, Documents* documents) {
+  if (command.collection == "config.settings") {
+    bool on = false;
+    TERRANE_CO_RETURN_IF_ERROR(co_await ReadBalancerSwitch(command, &on));
+    documents->push_back(Object("_id", "balancer").Append("stopped", !on).Append("mode", on ? "full" : "off").Finish());
+    documents->push_back(Object("_id", "autosplit").Append("enabled", on).Finish());
+    co_return absl::OkStatus();
+  }
   if (command.collection == "config.version" || command.collection == "config.mongos")
     co_return co_await ReadFromStatus(command, documents);
   const std::shared_ptr<const routing::ChunkMap> map = command.shared.proxy.routes->Get();

@@ -22,4 +22,7 @@ Value UuidOf(CollectionId id);
 // All documents of command.collection. Refresh the routes before; a search for a missing collection does that.
 Task ReadConfig(Command& command, Documents* documents);
 
+inline constexpr char kBalancerSwitch[] = "balancer.enabled";
+Task ReadBalancerSwitch(Command& command, bool* on);
+
 }  // namespace terrane::mongo

@@ -92,7 +92,9 @@ constexpr KnownCommand kKnownCommands[] = {
     {"moveChunk", MoveChunk, kOwnsCluster},
     {"moveCollection", MoveCollection, kOwnsCluster},
     {"listShards", ListShards, kReadsCluster},
-    {"balancerStatus", AtOnce<BalancerStatus>, kReadsCluster},
+    {"balancerStatus", BalancerStatus, kReadsCluster},
+    {"balancerStart", SwitchBalancer, kOwnsCluster},
+    {"balancerStop", SwitchBalancer, kOwnsCluster},
     {"startSession", AtOnce<StartSession>, kUser},
     {"refreshSessions", Acknowledge, kUser, kStable},  // a session that has expired begins again with its next command
     {"endSessions", AtOnce<EndSessions>, kEveryone, kStable},
@@ -126,12 +128,22 @@ constexpr std::pair<std::string_view, std::string_view> kOldSpellings[] = {
     {"collstats", "collStats"}, {"findandmodify", "findAndModify"}, {"deleteIndexes", "dropIndexes"}};
 
 // MongoDB has these.
-constexpr std::string_view kMissingCommands[] = {"addShard",        "balancerStart",     "balancerStop",
-                                                 "bulkWrite",       "collMod",           "compact",
-                                                 "convertToCapped", "createRole",        "createSearchIndexes",
-                                                 "fsync",           "mapReduce",         "mergeChunks",
-                                                 "movePrimary",     "moveRange",         "profile",
-                                                 "removeShard",     "reshardCollection", "setParameter",
+constexpr std::string_view kMissingCommands[] = {"addShard",
+                                                 "bulkWrite",
+                                                 "collMod",
+                                                 "compact",
+                                                 "convertToCapped",
+                                                 "createRole",
+                                                 "createSearchIndexes",
+                                                 "fsync",
+                                                 "mapReduce",
+                                                 "mergeChunks",
+                                                 "movePrimary",
+                                                 "moveRange",
+                                                 "profile",
+                                                 "removeShard",
+                                                 "reshardCollection",
+                                                 "setParameter",
                                                  "validate"};
 
 const KnownCommand* LookUp(std::string_view name) {

@@ -169,10 +169,22 @@ absl::Status EnableSharding(Command& command) {
   return command.arguments.Finish();
 }
 
-// Terrane moves chunks only when it is told to.
-absl::Status BalancerStatus(Command& command) {
-  command.reply.Append("mode", "off").Append("inBalancerRound", false).Append("numBalancerRounds", int64_t{0});
-  return absl::OkStatus();
+Task BalancerStatus(Command& command) {
+  bool on = false;
+  TERRANE_CO_RETURN_IF_ERROR(co_await ReadBalancerSwitch(command, &on));
+  command.reply.Append("mode", on ? "full" : "off")
+      .Append("inBalancerRound", false)
+      .Append("numBalancerRounds", int64_t{0});
+  co_return absl::OkStatus();
+}
+
+Task SwitchBalancer(Command& command) {
+  TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
+  v1::SetSettingRequest request;
+  v1::SetSettingResponse response;
+  request.set_name(kBalancerSwitch);
+  request.set_value(command.name == "balancerStart" ? "on" : "off");
+  co_return co_await CallAdmin(command, request, &response);
 }
 
 }  // namespace terrane::mongo

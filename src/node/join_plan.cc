@@ -98,6 +98,13 @@ std::string SilentNode(const v1::StatusResponse& cluster) {
 }
 
 absl::Status ChooseShard(const v1::StatusResponse& cluster, const std::string& wanted, NodeFile* file) {
+  const auto was_removed = [&](const std::string& name) {
+    return std::ranges::count(cluster.removed_shards(), name) > 0;
+  };
+  int free = cluster.shards_size() + 1;
+  while (was_removed(StrCat("s", free)) || FindShard(cluster, StrCat("s", free)) != nullptr) ++free;
+  if (was_removed(wanted))
+    return FailedPrecondition("--shard: ", wanted, " was removed, and its name is not used again. Take s", free);
   if (!wanted.empty()) {
     file->shard = wanted;
     const v1::Shard* shard = FindShard(cluster, wanted);
@@ -109,7 +116,7 @@ absl::Status ChooseShard(const v1::StatusResponse& cluster, const std::string& w
     return absl::OkStatus();
   }
   for (const v1::Shard& shard : cluster.shards()) {
-    if (shard.replicas_size() >= kUsualReplicas) continue;
+    if (shard.replicas_size() >= kUsualReplicas || shard.has_drain()) continue;
     file->shard = shard.name();
     file->shard_members = MembersOf(shard);
     return absl::OkStatus();
@@ -119,7 +126,7 @@ absl::Status ChooseShard(const v1::StatusResponse& cluster, const std::string& w
       "every shard has ", kUsualReplicas, " replicas. ",
       dead.empty() ? ""
                    : StrCat("To take the place of node ", dead, ", which does not answer: ", "--replace ", dead, ". "),
-      "To begin a new shard on this node: --shard s", cluster.shards_size() + 1);
+      "To begin a new shard on this node: --shard s", free);
 }
 
 }  // namespace

@@ -288,7 +288,9 @@ EntryResult Ownership::ApplyCreateChunk(const v1::CreateChunk& entry, Position p
     }
   }
   // A late repetition. Creating the chunk again would give it a second owner without its documents.
-  if (created_.contains(chunk.collection)) return Done(Outcome::kAlready, position);
+  const MoveRef lost{MigrationId(entry.lost()), Attempt(1)};
+  if (entry.lost() != 0 ? IsDead(lost) : created_.contains(chunk.collection)) return Done(Outcome::kAlready, position);
+  MarkDead(lost);
   Insert(std::move(chunk));
   return Done(Outcome::kApplied, position);
 }

@@ -145,8 +145,10 @@ EntryResult Ownership::ApplyEndAttempt(const v1::EndAttemptEntry& entry, Positio
     case ChunkState::kComplete:
       if (!this_attempt) break;
       chunk->state = ChunkState::kImporting;
+      // In a merge this shard may be the source too, whose pin stays.
+      std::erase_if(pins_,
+                    [&](const Pin& pin) { return pin.move.id == move.id && pin.position == chunk->import->complete; });
       chunk->import->complete = {};
-      Unpin(move.id);
       [[fallthrough]];
     case ChunkState::kImporting: {
       chunk->token = std::max(chunk->token, Token(entry.token()));

@@ -52,8 +52,15 @@ EntryResult Ownership::ApplyPrepare(const v1::PrepareCopy& entry, Position posit
   if (IsDead(move)) return RefuseDead(move);
   if (entry.standby()) return PrepareStandby(entry, position);
   const CopyId copy(entry.copy_id());
-  if (auto found = copies_.find(copy); found != copies_.end()) {
-    OwnedChunk* chunk = &found->second.begin()->second;
+  // The two moves of a merge fill one copy. A segment makes the copy's indexes begin again, so neither serves by now.
+  const auto is_partner = [&](const OwnedChunk* other) {
+    return other->state == ChunkState::kImporting && other->move.id != move.id &&
+           !other->range.Overlaps(FromProto(entry.range()));
+  };
+  if (auto found = copies_.find(copy);
+      found != copies_.end() && !(entry.shared() && std::ranges::all_of(OfCopy(copy), is_partner))) {
+    OwnedChunk* chunk = MutableImport(copy, move.id);
+    if (chunk == nullptr) chunk = &found->second.begin()->second;
     if (chunk->move.id != move.id) {
       return Refuse(Outcome::kConflict,
                     StrCat("copy ", copy.value(), " is in use by migration ", chunk->move.id.value()));

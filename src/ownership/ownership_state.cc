@@ -39,10 +39,11 @@ absl::StatusOr<Ownership> Ownership::Load(const v1::OwnershipState& state) {
     if ((chunk.state == ChunkState::kImporting || chunk.state == ChunkState::kComplete) && !chunk.import) {
       return DataLoss("ownership: copy ", chunk.copy.value(), " is ", StateName(chunk.state), " without an import");
     }
-    for (const OwnedChunk* other : result.OfCopy(chunk.copy)) {
-      if (other->range.Overlaps(chunk.range)) {
-        return DataLoss("ownership: copy ", chunk.copy.value(), " has two chunks that hold ", chunk.range.ToString());
-      }
+    const Chunks& others = result.copies_[chunk.copy];
+    const auto next = others.lower_bound(chunk.range.min);
+    if (result.At(chunk.copy, chunk.range.min) != nullptr ||
+        (next != others.end() && next->second.range.Overlaps(chunk.range))) {
+      return DataLoss("ownership: copy ", chunk.copy.value(), " has two chunks that hold ", chunk.range.ToString());
     }
     result.Insert(std::move(chunk));
   }

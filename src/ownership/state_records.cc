@@ -1,5 +1,7 @@
 #include "ownership/state_records.h"
 
+#include <set>
+
 #include "common/feature_level.h"
 #include "common/status.h"
 
@@ -24,6 +26,29 @@ void SaveNumber(std::string_view name, uint64_t number, storage::ApplyBatch* bat
   batch->PutState(name, record);
 }
 
+std::string ChunkRecord(size_t slot) {
+  std::string name = "chunk/";
+  for (int shift = 24; shift >= 0; shift -= 8) name.push_back(static_cast<char>(slot >> shift));
+  return name;
+}
+
+absl::StatusOr<v1::OwnershipState> LoadHead(const storage::ReadView& view) {
+  TERRANE_ASSIGN_OR_RETURN(const auto record, view.GetState(kOwnershipRecord));
+  v1::OwnershipState state;
+  if (record && !state.ParseFromString(*record)) return DataLoss("the record 'ownership' of the state is damaged");
+  return state;
+}
+
+absl::StatusOr<std::vector<std::string>> LoadSlots(const storage::ReadView& view, size_t count) {
+  std::vector<std::string> slots;
+  for (size_t slot = 0; slot < count; ++slot) {
+    TERRANE_ASSIGN_OR_RETURN(auto record, view.GetState(ChunkRecord(slot)));
+    if (!record) return DataLoss("the record of chunk ", slot, " of the state is missing");
+    slots.push_back(*std::move(record));
+  }
+  return slots;
+}
+
 }  // namespace
 
 std::string ProgressRecord(CopyId copy, std::string_view min) {
@@ -33,10 +58,47 @@ std::string ProgressRecord(CopyId copy, std::string_view min) {
   return name;
 }
 
+absl::StatusOr<ChunkRecords> ChunkRecords::Load(const storage::ReadView& view) {
+  TERRANE_ASSIGN_OR_RETURN(const v1::OwnershipState head, LoadHead(view));
+  ChunkRecords records;
+  TERRANE_ASSIGN_OR_RETURN(records.slots_, LoadSlots(view, head.chunk_slots()));
+  return records;
+}
+
+void ChunkRecords::Save(v1::OwnershipState* state, storage::ApplyBatch* batch) {
+  std::set<std::string> unsaved;
+  for (v1::OwnedChunk& chunk : *state->mutable_chunks()) {
+    // The progress record has these, and they change with each write.
+    chunk.clear_digest();
+    if (chunk.has_side()) chunk.mutable_side()->clear_sum();
+    if (chunk.has_import()) chunk.mutable_import()->clear_cursor();
+    unsaved.insert(chunk.SerializeAsString());
+  }
+  // Each slot has a record, so that a missing one is noticed. Free slots have an empty one.
+  std::vector<size_t> outdated;
+  for (size_t slot = 0; slot < slots_.size(); ++slot) {
+    if (unsaved.erase(slots_[slot]) == 0) outdated.push_back(slot);
+  }
+  while (outdated.size() < unsaved.size()) {
+    outdated.push_back(slots_.size());
+    slots_.emplace_back();
+  }
+  for (const size_t slot : outdated) {
+    if (unsaved.empty() && slots_[slot].empty()) continue;
+    slots_[slot] = unsaved.empty() ? "" : std::move(unsaved.extract(unsaved.begin()).value());
+    batch->PutState(ChunkRecord(slot), slots_[slot]);
+  }
+  state->clear_chunks();
+  state->set_chunk_slots(static_cast<uint32_t>(slots_.size()));
+}
+
 absl::StatusOr<Ownership> LoadOwnership(const storage::ReadView& view) {
-  TERRANE_ASSIGN_OR_RETURN(const auto record, view.GetState(kOwnershipRecord));
-  v1::OwnershipState state;
-  if (record && !state.ParseFromString(*record)) return DataLoss("the record 'ownership' of the state is damaged");
+  TERRANE_ASSIGN_OR_RETURN(v1::OwnershipState state, LoadHead(view));
+  TERRANE_ASSIGN_OR_RETURN(const std::vector<std::string> slots, LoadSlots(view, state.chunk_slots()));
+  for (const std::string& record : slots) {
+    if (!record.empty() && !state.add_chunks()->ParseFromString(record))
+      return DataLoss("the record of a chunk in the state is damaged");
+  }
   TERRANE_ASSIGN_OR_RETURN(Ownership ownership, Ownership::Load(state));
   for (const OwnedChunk* chunk : ownership.All()) {
     const CopyId copy = chunk->copy;
@@ -69,10 +131,14 @@ void SaveFeatureLevel(uint32_t level, storage::ApplyBatch* batch) {
   SaveNumber(kFeatureLevelRecord, level, batch);
 }
 
-bool SaveOwnership(Ownership* ownership, storage::ApplyBatch* batch) {
+bool SaveOwnership(Ownership* ownership, storage::ApplyBatch* batch, ChunkRecords* records) {
   const Ownership::ChangedRecords changed = ownership->TakeChanges();
   bool visible = changed.structure;
-  if (changed.structure) batch->PutState(kOwnershipRecord, ownership->Save().SerializeAsString());
+  if (changed.structure) {
+    v1::OwnershipState state = ownership->Save();
+    if (records != nullptr) records->Save(&state, batch);
+    batch->PutState(kOwnershipRecord, state.SerializeAsString());
+  }
   for (const auto& [copy, min] : changed.gone) batch->DeleteState(ProgressRecord(copy, min));
   for (const auto& [copy, min] : changed.progress) {
     const auto progress = ownership->Progress(copy, min);

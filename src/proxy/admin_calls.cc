@@ -9,6 +9,7 @@
 #include "terrane/v1/access.pb.h"
 #include "terrane/v1/backup.pb.h"
 #include "terrane/v1/cluster.pb.h"
+#include "terrane/v1/placement.pb.h"
 
 namespace terrane::proxy {
 namespace {
@@ -27,8 +28,9 @@ bool IsOneOf(const Message& message) {
 
 // Whether a request may be sent again when its outcome is unknown.
 bool MayBeRepeated(const Message& request) {
-  // A second split would split a half. The other two wait for shards, which may take longer than an attempt.
-  if (IsOneOf<v1::SplitChunkRequest, v1::FinishUpgradeRequest, v1::StepDownRequest>(request)) return false;
+  // A second split would split a half. The others wait for shards, which may take longer than an attempt.
+  if (IsOneOf<v1::SplitChunkRequest, v1::FinishUpgradeRequest, v1::StepDownRequest, v1::RemoveShardRequest>(request))
+    return false;
   const google::protobuf::FieldDescriptor* const id = request.GetDescriptor()->FindFieldByName("request_id");
   return id == nullptr || !request.GetReflection()->GetString(request, id).empty();
 }

@@ -3,6 +3,7 @@
 #include "rpc/stream.h"
 #include "terrane/v1/access.grpc.pb.h"
 #include "terrane/v1/cluster.grpc.pb.h"
+#include "terrane/v1/placement.grpc.pb.h"
 
 namespace terrane::proxy {
 namespace {
@@ -133,6 +134,43 @@ class ClusterForwarder final : public Forwarder<v1::Cluster> {
   }
 };
 
+class PlacementForwarder final : public Forwarder<v1::Placement> {
+ public:
+  using Forwarder::Forwarder;
+
+  Reactor* GetPlan(Context* context, const v1::GetPlanRequest* in, v1::PlacementPlan* out) override {
+    return Pass(&Base::GetPlan, context, in, out);
+  }
+  Reactor* ExplainChunk(Context* context, const v1::ExplainChunkRequest* in, v1::ExplainChunkResponse* out) override {
+    return Pass(&Base::ExplainChunk, context, in, out);
+  }
+  Reactor* ListHistory(Context* context, const v1::ListHistoryRequest* in, v1::ListHistoryResponse* out) override {
+    return Pass(&Base::ListHistory, context, in, out);
+  }
+  Reactor* MergeChunks(Context* context, const v1::MergeChunksRequest* in, v1::MergeChunksResponse* out) override {
+    return Pass(&Base::MergeChunks, context, in, out);
+  }
+  Reactor* PinChunk(Context* context, const v1::PinChunkRequest* in, v1::PinChunkResponse* out) override {
+    return Pass(&Base::PinChunk, context, in, out);
+  }
+  Reactor* SetZone(Context* context, const v1::SetZoneRequest* in, v1::SetZoneResponse* out) override {
+    return Pass(&Base::SetZone, context, in, out);
+  }
+  Reactor* TagShard(Context* context, const v1::TagShardRequest* in, v1::TagShardResponse* out) override {
+    return Pass(&Base::TagShard, context, in, out);
+  }
+  Reactor* DrainShards(Context* context, const v1::DrainShardsRequest* in, v1::PlacementPlan* out) override {
+    return Pass(&Base::DrainShards, context, in, out);
+  }
+  Reactor* ConsolidateShards(Context* context, const v1::ConsolidateShardsRequest* in,
+                             v1::PlacementPlan* out) override {
+    return Pass(&Base::ConsolidateShards, context, in, out);
+  }
+  Reactor* RemoveShard(Context* context, const v1::RemoveShardRequest* in, v1::RemoveShardResponse* out) override {
+    return Pass(&Base::RemoveShard, context, in, out);
+  }
+};
+
 class UsersForwarder final : public Forwarder<v1::Users> {
  public:
   using Forwarder::Forwarder;
@@ -185,6 +223,7 @@ std::vector<std::unique_ptr<grpc::Service>> MakeClusterForwarders(const Forwardi
   std::vector<std::unique_ptr<grpc::Service>> services;
   services.push_back(std::make_unique<CollectionsForwarder>(forwarding));
   services.push_back(std::make_unique<ClusterForwarder>(forwarding));
+  services.push_back(std::make_unique<PlacementForwarder>(forwarding));
   services.push_back(std::make_unique<UsersForwarder>(forwarding));
   services.push_back(std::make_unique<LoginService>(forwarding));
   services.push_back(std::make_unique<OperationsService>(forwarding));

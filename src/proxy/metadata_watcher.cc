@@ -133,14 +133,28 @@ absl::Status MetadataWatcher::WatchOnce(const std::string& endpoint) {
   request.set_watcher(NewUniqueBytes());
   request.set_endpoint(endpoint_);
   request.set_feature_level(feature_level_);
+  request.set_in_parts(true);
   const auto stub = v1::Metadata::NewStub(channel);
   const auto reader = stub->Watch(&context, request);
   v1::WatchEvent event;
+  v1::WatchEvent earlier_parts;
   while (reader->Read(&event)) {
+    if (event.more() || !earlier_parts.chunks().empty()) {
+      for (v1::Chunk& chunk : *event.mutable_chunks()) *earlier_parts.add_chunks() = std::move(chunk);
+      if (event.more()) continue;
+      event.mutable_chunks()->Swap(earlier_parts.mutable_chunks());
+    }
     if (event.metadata_size() > 0) on_nodes_({event.metadata().begin(), event.metadata().end()});
     users_->Apply(event);
     table_->Apply(event);
     if (event.collections_size() > 0) Confirm(*stub, request.watcher(), event.revision());
+    if (!earlier_parts.chunks().empty()) {
+      // Clear() would keep the memory.
+      v1::WatchEvent().Swap(&earlier_parts);
+      v1::WatchEvent().Swap(&event);
+    }
+    std::lock_guard lock(mutex_);
+    wake_.notify_all();
   }
   const absl::Status status = rpc::FromGrpc(reader->Finish());
   std::lock_guard lock(mutex_);
@@ -168,6 +182,7 @@ void MetadataWatcher::RefreshLoop() {
 
 absl::Status MetadataWatcher::RefreshOnce() {
   v1::GetRoutesRequest request;
+  request.set_watches(true);
   request.set_feature_level(feature_level_);
   v1::WatchEvent event;
   const absl::Status status =
@@ -176,13 +191,17 @@ absl::Status MetadataWatcher::RefreshOnce() {
         return v1::Metadata::NewStub(channel)->GetRoutes(context, request, &event);
       });
   if (!status.ok()) return status;
-  users_->Apply(event);
-  table_->Apply(event);
+  if (!event.on_stream()) {
+    users_->Apply(event);
+    table_->Apply(event);
+  }
   // The answer came from the leader, so a stream from another node is outdated. End it.
   const std::string leader = client_->tracker().Current();
-  std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   if (watch_context_ != nullptr && watched_ != leader) watch_context_->TryCancel();
-  return absl::OkStatus();
+  const auto has_arrived = [&] { return table_->Get()->revision().value() >= event.revision(); };
+  wake_.wait_for(lock, kRefreshTimeout, [&] { return stopping_ || has_arrived(); });
+  return has_arrived() ? absl::OkStatus() : Unavailable("the proxy is still reading the routes");
 }
 
 bool MetadataWatcher::Pause(std::chrono::nanoseconds pause) {

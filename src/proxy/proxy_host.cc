@@ -12,10 +12,12 @@ ProxyHost::ProxyHost(Options options)
       session_(options_.random != nullptr ? NewUniqueBytes(*options_.random) : NewUniqueBytes()) {}
 
 void ProxyHost::Start(RouteRefresher* refresher, frames::PeerFinder* frames) {
-  table_.AddListener([this](const std::shared_ptr<const routing::ChunkMap>& map) {
-    links_.Update(*map, [this](const ShardLink* link, std::string_view leader) {
-      in_flight_.CancelAtOtherLeaders(link, leader);
-    });
+  table_.AddListener([this, last = table_.Get()](const std::shared_ptr<const routing::ChunkMap>& map) mutable {
+    if (&std::exchange(last, map)->shards() != &map->shards()) {
+      links_.Update(*map, [this](const ShardLink* link, std::string_view leader) {
+        in_flight_.CancelAtOtherLeaders(link, leader);
+      });
+    }
     holds_.OnRoutes(*map);
     name_changes_.OnRoutes(map, options_.clock->Wall());
   });

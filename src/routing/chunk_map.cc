@@ -54,8 +54,8 @@ const ChunkRoute* ChunkMap::Find(CollectionId id, std::string_view key) const {
 }
 
 const ShardEndpoints* ChunkMap::FindShard(std::string_view name) const {
-  auto it = shards_.find(name);
-  return it == shards_.end() ? nullptr : &it->second;
+  auto it = shards_->find(name);
+  return it == shards_->end() ? nullptr : &it->second;
 }
 
 std::vector<std::string> ChunkMap::CollectionNames() const {
@@ -122,21 +122,28 @@ std::shared_ptr<const ChunkMap> ChunkMap::With(const v1::WatchEvent& event) cons
     }
     next->collections_[id] = std::move(collection);
   }
-  for (const v1::Shard& shard : event.shards()) next->shards_[shard.name()] = FromShard(shard);
+  if (event.shards().empty() && event.removed_shards().empty()) return next;
+  auto shards = std::make_shared<Shards>(*next->shards_);
+  for (const v1::Shard& shard : event.shards()) (*shards)[shard.name()] = FromShard(shard);
+  for (const std::string& name : event.removed_shards()) shards->erase(name);
+  next->shards_ = std::move(shards);
   return next;
 }
 
 std::shared_ptr<const ChunkMap> ChunkMap::WithLeaders(const v1::WatchEvent& event) const {
-  std::shared_ptr<ChunkMap> next;
+  std::shared_ptr<Shards> shards;
   for (const v1::Shard& shard : event.shards()) {
     const ShardEndpoints* known = FindShard(shard.name());
     const std::string& leader = shard.leader_endpoint();
     if (known == nullptr || leader.empty() || leader == known->leader) continue;
     // An older event may name a replica that has left the shard.
     if (std::find(known->replicas.begin(), known->replicas.end(), leader) == known->replicas.end()) continue;
-    if (next == nullptr) next = std::make_shared<ChunkMap>(*this);
-    next->shards_[shard.name()].leader = leader;
+    if (shards == nullptr) shards = std::make_shared<Shards>(*shards_);
+    (*shards)[shard.name()].leader = leader;
   }
+  if (shards == nullptr) return nullptr;
+  auto next = std::make_shared<ChunkMap>(*this);
+  next->shards_ = std::move(shards);
   return next;
 }
 

@@ -48,7 +48,9 @@ class ChunkMap {
   const ShardEndpoints* FindShard(std::string_view name) const;
 
   std::vector<std::string> CollectionNames() const;
-  const std::map<std::string, ShardEndpoints, std::less<>>& shards() const { return shards_; }
+  using Shards = std::map<std::string, ShardEndpoints, std::less<>>;
+  // Versions with the same shards return the same object.
+  const Shards& shards() const { return *shards_; }
   size_t chunk_count() const;
 
   // Returns the next version, or null if the event contains nothing new. Only the leaders of shards are new in an event
@@ -66,7 +68,7 @@ class ChunkMap {
   Revision revision_;
   std::map<CollectionId, std::shared_ptr<const CollectionRoutes>> collections_;
   std::map<std::string, CollectionId, std::less<>> names_;
-  std::map<std::string, ShardEndpoints, std::less<>> shards_;
+  std::shared_ptr<const Shards> shards_ = std::make_shared<Shards>();
 };
 
 }  // namespace terrane::routing

@@ -14,6 +14,8 @@ int main(int argc, char** argv) {
   group.Define(&line);
   bool join = false;
   line.Add("join", &join, "If the directory is empty, this is a new node, which waits for `terrane metadata add`");
+  bool balances = false;
+  line.Add("balance-new-cluster", &balances, "If this node begins a cluster, switch the balancer on");
   server::FirstAdmin admin;
   admin.Define(&line);
   if (std::optional<int> exit = line.Parse(argc, argv)) return *exit;
@@ -32,6 +34,7 @@ int main(int argc, char** argv) {
     options.insecure = common.insecure;
     options.timeouts = group.timeouts;
     options.join = join;
+    options.balances_new_cluster = balances;
     options.start_again = [] { server::StartAgain(); };
     options.feature_level = static_cast<uint32_t>(group.feature_level);
     TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<metadata::MetadataServer> server,

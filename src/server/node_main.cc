@@ -97,6 +97,7 @@ int main(int argc, char** argv) {
     options.tls = common.tls;
     options.insecure = common.insecure;
     options.metadata.timeouts = timeouts;
+    options.metadata.balances_new_cluster = true;
     options.shard_server.timeouts = timeouts;
     options.metadata.feature_level = options.shard_server.feature_level = options.proxy.feature_level =
         static_cast<uint32_t>(feature_level);

@@ -22,6 +22,8 @@ inline void DefineShardLimits(CommandLine* line, shard::ShardServerOptions* opti
                  "Memory for old versions of documents, which transactions read");
   line->Add("storage-format", &options->storage_format, 1, storage::kFormatVersion,
             "For an empty directory: 1, or 2, which needs less disk and more CPU");
+  line->Add("failure-domain", &options->failure_domain,
+            "What fails together with this machine, such as its rack; terrane status warns if that stops a shard");
   // A process that has the machine for itself begins with a share of its memory.
   const std::string usual = options->store_memory.share_of.bytes == 0 ? "64MiB" : "a third of the memory";
   const auto take_cache = [options](const std::string& text) {

@@ -119,6 +119,16 @@ class AdminService final : public v1::ShardAdmin::CallbackService {
     });
   }
 
+  grpc::ServerUnaryReactor* Measure(grpc::CallbackServerContext* context, const v1::MeasureRequest*,
+                                    v1::MeasureResponse* response) override {
+    return rpc::RunBlocking(context, steps_, [this, response](const rpc::Call&) -> absl::Status {
+      TERRANE_RETURN_IF_ERROR(core_.proposer->ServingTerm().status());
+      TERRANE_ASSIGN_OR_RETURN(const Ownership ownership, LoadOwnership(*core_.store->View()));
+      *response = core_.counts->load.Measure(ownership);
+      return absl::OkStatus();
+    });
+  }
+
   grpc::ServerUnaryReactor* KeepView(grpc::CallbackServerContext* context, const v1::KeepViewRequest* request,
                                      v1::StepResponse* response) override {
     return rpc::RunBlocking(context, steps_, [this, request, response](const rpc::Call&) -> absl::Status {

@@ -32,6 +32,7 @@ absl::Status Applier::Load() {
   feature_level_ = level;
   store_format_ = store_->Statistics().format;
   TERRANE_ASSIGN_OR_RETURN(ownership_, LoadOwnership(*view));
+  TERRANE_ASSIGN_OR_RETURN(chunk_records_, ChunkRecords::Load(*view));
   TERRANE_ASSIGN_OR_RETURN(hybrid_time_, LoadHybridTime(*view));
   saved_hybrid_time_ = hybrid_time_;
   hybrid_->ObserveOwn(hybrid_time_);
@@ -126,7 +127,8 @@ absl::Status Applier::CheckKnown(Position position, const v1::ShardEntry& entry)
 
 absl::Status Applier::Commit(Position applied) {
   if (applied <= store_->AppliedPosition()) return absl::OkStatus();
-  const bool visible = SaveOwnership(&ownership_, batch_.get());
+  const bool visible =
+      SaveOwnership(&ownership_, batch_.get(), feature_level() >= kPlacementLevel ? &chunk_records_ : nullptr);
   const bool indexes_changed = indexes_.Save(ownership_, batch_.get());
   if (indexes_changed) index_changes_ |= 1;
   if (hybrid_time_ != saved_hybrid_time_) SaveHybridTime(hybrid_time_, batch_.get());
@@ -152,7 +154,9 @@ void Applier::ScheduleDrops() {
       continue;
     }
     scheduled_drops_.emplace_back(copy, range);
-    store_->RemoveSegmentFiles(copy);
+    // The other move of a merge may still need its files. SegmentFiles::Tidy removes these later.
+    if (std::ranges::none_of(ownership_.OfCopy(copy), [](const OwnedChunk* rest) { return rest->import.has_value(); }))
+      store_->RemoveSegmentFiles(copy);
     store_->ScheduleDrop(copy, whole ? std::nullopt : std::optional(range),
                          [finished = finished_drops_, copy, range](absl::Status status) {
                            if (!status.ok()) {

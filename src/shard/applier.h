@@ -25,6 +25,7 @@
 #include "common/feature_level.h"
 #include "common/hybrid_clock.h"
 #include "ownership/ownership.h"
+#include "ownership/state_records.h"
 #include "replication/state_machine.h"
 #include "shard/history.h"
 #include "shard/indexes.h"
@@ -152,6 +153,7 @@ class Applier : public replication::StateMachine {
 
   // Used only on the apply thread:
   Ownership ownership_;
+  ChunkRecords chunk_records_;
   Indexes indexes_;
   uint64_t hybrid_time_ = 0;        // the greatest one that the applied entries have or reserve
   uint64_t entry_time_ = 0;         // of the last applied entry

@@ -7,6 +7,7 @@
 #include "common/hybrid_clock.h"
 #include "common/logging.h"
 #include "common/status.h"
+#include "rpc/status.h"
 #include "shard/replica_changes.h"
 
 namespace terrane::shard {
@@ -44,7 +45,28 @@ void Attendance::Stop() {
 
 void Attendance::Run() {
   if (!registered_ && !refused_) Register();
-  if (registered_ && core_->proposer->ServingTerm().ok()) Beat();
+  if (!registered_ || refused_) return;
+  core_->proposer->ServingTerm().ok() ? Beat() : AskIfRemoved();
+}
+
+void Attendance::AskIfRemoved() {
+  constexpr std::chrono::seconds kWithoutLeader(3);
+  const MonotonicTime now = Clock::System()->Now();
+  const std::optional<MonotonicTime> heard = core_->proposer->log()->LeaderContact();
+  if (now < next_question_ || (heard && now - *heard < kWithoutLeader)) return;
+  if (std::exchange(next_question_, now + kWithoutLeader) == MonotonicTime(0)) return;  // it has just started
+  v1::RegisterShardRequest request;  // without replicas, it changes nothing
+  request.set_cluster(options_.registration.cluster());
+  request.set_shard(core_->shard);
+  EndIfRemoved(metadata_->Register(request, kTimeout).status());
+}
+
+bool Attendance::EndIfRemoved(const absl::Status& answer) {
+  if (rpc::ReasonOf(answer) != v1::ErrorDetail::SHARD_REMOVED) return false;
+  refused_ = true;
+  core_->proposer->SetAdmitted(false);
+  (options_.on_removed ? options_.on_removed : options_.on_refused)(answer);
+  return true;
 }
 
 void Attendance::Register() {
@@ -123,6 +145,9 @@ void Attendance::Beat() {
   }
   const MonotonicTime sent = core_->clock->Now();
   const auto answer = metadata_->Heartbeat(request, kTimeout);
+  if (EndIfRemoved(answer.status())) return;
+  if (!std::exchange(beat_failed_, !answer.ok()) && !answer.ok() && !absl::IsCancelled(answer.status()))
+    LogWarn("shard", "the metadata service does not take the heartbeat; trying again", {{"status", answer.status()}});
   if (!answer.ok()) return;
   const WallTime wall = core_->clock->Wall();
   const MonotonicTime now = core_->clock->Now();

@@ -33,6 +33,8 @@ class Attendance {
     std::function<void()> on_admitted;
     // The metadata service has refused this directory: it is an old copy (trap T51) or belongs elsewhere.
     std::function<void(const absl::Status&)> on_refused;
+    // The shard was removed from the cluster while this replica ran. Null: on_refused is called.
+    std::function<void(const absl::Status&)> on_removed;
     // The metadata service has named the addresses of its nodes. Called with each answered heartbeat.
     std::function<void(std::vector<std::string>)> on_metadata;
     std::chrono::milliseconds interval{1000};
@@ -67,6 +69,10 @@ class Attendance {
   void Run();
   void Register();
   void Beat();
+  // A replica of a removed shard is left without a leader, whose heartbeat would tell it. So it asks by itself.
+  void AskIfRemoved();
+  // Returns whether the answer says so, after calling on_removed.
+  bool EndIfRemoved(const absl::Status& answer);
   // Removes what the shard remembers about moves with smaller ids, which the metadata service has forgotten.
   void ForgetMoves(MigrationId below);
   // The cluster was raised to this feature level. Raises the shard's log too, once all replicas know the level.
@@ -81,7 +87,9 @@ class Attendance {
   bool registered_ = false;
   bool complained_ = false;  // the failed registration was logged
   bool refused_ = false;
-  bool clock_was_off_ = false;  // at the last answered heartbeat; it was logged
+  bool beat_failed_ = false;        // the last one; it was logged
+  MonotonicTime next_question_{0};  // for AskIfRemoved
+  bool clock_was_off_ = false;      // at the last answered heartbeat; it was logged
   // What the wall clock showed when the monotonic clock was 0, computed at the last answered heartbeat. kUnknown if the
   // clocks did not agree with the metadata service's.
   static constexpr int64_t kUnknown = std::numeric_limits<int64_t>::min();

@@ -14,6 +14,7 @@
 #include "shard/applier.h"
 #include "shard/early_writes.h"
 #include "shard/latches.h"
+#include "shard/load_meter.h"
 #include "shard/proposer.h"
 #include "storage/store.h"
 #include "transfer/read_samples.h"
@@ -31,6 +32,7 @@ struct OperationCounts {
   Histogram foreground_us;  // recent durations of requests for documents
   Histogram paced_us;       // the same, for the pacer of moves
   ReadSamples samples;
+  LoadMeter load;
 };
 
 struct Core {

@@ -13,7 +13,6 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
   using Entry = terrane::v1::ShardEntry;
   switch (entry.entry_case()) {
     case Entry::kWrite:
-    case Entry::kCreateChunk:
     case Entry::kSplitBegin:
     case Entry::kSplit:
     case Entry::kSplitEnd:
@@ -43,7 +42,10 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
       return kTransactionsLevel;
     case Entry::kPin:
       return entry.pin().keep_from() != 0 ? kWayBackLevel : kFirstFeatureLevel;
+    case Entry::kCreateChunk:
+      return entry.create_chunk().lost() != 0 ? kPlacementLevel : kFirstFeatureLevel;
     case Entry::kPrepareCopy:
+      if (entry.prepare_copy().shared()) return kPlacementLevel;
       return entry.prepare_copy().standby() ? kWayBackLevel : kFirstFeatureLevel;
     case Entry::kKeepView:
       return kWayBackLevel;

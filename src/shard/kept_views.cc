@@ -49,8 +49,16 @@ absl::StatusOr<v1::HashViewResponse> KeptViews::Hash(const v1::HashViewRequest& 
     return NotFound("it has no view of position ", position.value(), "; it may lag behind, or have restarted");
   if (FromProto(request.ranges(0)).Empty()) return response;  // the caller only keeps the view in use
   TERRANE_ASSIGN_OR_RETURN(const Ownership ownership, LoadOwnership(*kept.view));
-  if (const OwnedChunk* chunk = ownership.Find(kept.copy, FromProto(request.ranges(0))))
-    ToProto(chunk->digest, response.mutable_running());
+  // A merged chunk has several records.
+  const KeyRange whole = FromProto(request.ranges(0));
+  std::optional<std::string> reached = whole.min;
+  storage::ChunkDigest running;
+  for (const OwnedChunk* chunk : ownership.OfCopy(kept.copy)) {
+    if (chunk->range.min != reached || !whole.Contains(chunk->range)) continue;
+    running += chunk->digest;
+    reached = chunk->range.max;
+  }
+  if (reached == whole.max) ToProto(running, response.mutable_running());
   if (ownership.OfCopy(kept.copy).empty()) {
     response.add_parts();
     return response;

@@ -90,7 +90,10 @@ std::optional<v1::ShardEntry> EntryForOutcome(const OwnedChunk& chunk, const v1:
   const Attempt attempt(record.attempt());
   if (IsCommitted(record.stage())) {
     if (attempt != chunk.move.attempt) return std::nullopt;
-    return chunk.state == ChunkState::kComplete ? Own(chunk, record) : Release(chunk, record);
+    if (chunk.state == ChunkState::kComplete) return Own(chunk, record);
+    // In a merge on one shard, Release must follow Own (stage_ending.cc). The coordinator sends both.
+    if (record.partner() != 0 && record.source() == record.target()) return std::nullopt;
+    return Release(chunk, record);
   }
   // The attempt has ended if a later one has begun or the move is aborted.
   const bool ended = attempt > chunk.move.attempt || (attempt == chunk.move.attempt && IsAborted(record.stage()));

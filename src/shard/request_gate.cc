@@ -35,10 +35,14 @@ absl::StatusOr<KeyRange> RequestedRange(const v1::Route& route, const v1::KeyRan
 }
 
 absl::Status CheckRange(const Core& core, const v1::Route& route, const KeyRange& range, bool write) {
+  if (core.counts->load.Wants())
+    core.counts->load.Add(CopyId(route.copy_id()), range.min, range == RangeOfKey(range.min));
   return Answer(core, core.applier->View()->Check(RouteOf(route), range, write));
 }
 
 absl::Status CheckKeys(const Core& core, const v1::Route& route, std::span<const std::string_view> keys, bool write) {
+  if (!keys.empty() && core.counts->load.Wants())
+    core.counts->load.Add(CopyId(route.copy_id()), keys[keys.size() / 2], /*one_key=*/true);
   const KeyRange whole = FromProto(route.range());
   const auto ownership = core.applier->View();
   for (std::string_view key : keys) {

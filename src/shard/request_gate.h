@@ -1,4 +1,5 @@
-// Decides whether a request may be served, from the route that it carries. Thread-safe, never blocks.
+// Decides whether a request may be served, from the route that it carries. Thread-safe, never blocks. Every
+// request passes here, so the load meter gets its samples here.
 #pragma once
 
 #include <span>

@@ -1,8 +1,10 @@
 #include "shard/server.h"
 
 #include <grpcpp/impl/service_type.h>
+#include <unistd.h>
 
 #include <atomic>
+#include <csignal>
 #include <cstdlib>
 #include <fstream>
 #include <mutex>
@@ -69,6 +71,7 @@ absl::Status Check(const ShardServerOptions& options) {
   if (options.metadata.empty()) {
     return InvalidArgument("no endpoint of the metadata service is given (--metadata host:port,...)");
   }
+  if (options.failure_domain.size() > 120) return InvalidArgument("--failure-domain has at most 120 bytes");
   if (options.replica.value() == 0) return InvalidArgument("replicas are counted from 1");
   if (options.listener != nullptr) return absl::OkStatus();
   return rpc::CheckListenAddress(options.listen, options.tls, options.insecure);
@@ -423,6 +426,7 @@ class ShardServerImpl final : public ShardServer {
     options.registration.set_cluster(cluster_);
     options.registration.set_shard(options_.shard);
     options.registration.set_replica_id(options_.replica.value());
+    options.registration.set_failure_domain(options_.failure_domain);
     options.replica = options_.replica;
     if (options_.join) {
       // The group's leader reports the new replica once it has added it.
@@ -441,6 +445,12 @@ class ShardServerImpl final : public ShardServer {
     options.on_refused = [this](const absl::Status& why) {
       if (options_.on_refused) options_.on_refused();
       EndRefused("shard", "the metadata service refuses this replica", why);
+    };
+    options.on_removed = [this](const absl::Status& why) {
+      if (options_.listener == nullptr) EndRefused("shard", "this replica stops serving", why);
+      // The node's proxy finishes the requests of its clients first.
+      LogError("shard", "this node stops", {{"status", why}});
+      kill(getpid(), SIGTERM);
     };
     outcomes_ = std::make_unique<OutcomeWatch>(&host_->core(), outcome_metadata_.get());
     running_outcomes_ = outcomes_.get();

@@ -52,6 +52,7 @@ struct ShardServerOptions {
   int64_t checkpoint_bytes_per_second = 64 << 20;
   int64_t history_bytes = 64 << 20;  // for old versions of documents, which transactions read
   int64_t storage_format = 1;        // of a new directory
+  std::string failure_domain;        // such as a rack; empty: unknown
   // For tests and benchmarks: makes the disk of log and store fail by rules. Null: no faults.
   std::shared_ptr<DiskFaults> disk_faults;
   // For tests: the clock for leases and elections. Must outlive the server.

@@ -98,9 +98,12 @@ absl::StatusOr<Splitter::Result> Splitter::Split(const CallState& call, const v1
   const Result already{{.outcome = Outcome::kAlready, .position = core_->store->AppliedPosition()}, step.at()};
   std::string at = step.at();
   const OwnedChunk* chunk = parts.front();
-  if (at.empty() && parts.size() > 1) return Result{already.entry, parts[1]->range.min};
+  // Two parts may be from the same call. More are from merges, and their first border may be far from the middle.
+  if (at.empty() && parts.size() == 2) return Result{already.entry, parts[1]->range.min};
   if (at.empty()) {
-    TERRANE_ASSIGN_OR_RETURN(at, core_->store->MiddleKey(chunk->copy, range));
+    const absl::StatusOr<std::string> middle = core_->store->MiddleKey(chunk->copy, range);
+    if (parts.size() == 1) TERRANE_RETURN_IF_ERROR(middle.status());
+    at = middle.value_or(parts[parts.size() / 2]->range.min);
   }
   for (const OwnedChunk* part : parts) {
     if (part->range.min == at && part != parts.front()) return already;

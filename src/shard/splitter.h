@@ -23,8 +23,8 @@ class Splitter {
     std::string at;
   };
   // Splits a chunk. Blocks while it reads the chunk, and before that while another call splits the same range. May be
-  // repeated: if the range already consists of several chunks, the answer is one of the borders between them (`at`, if
-  // it is one). So a repeated call gets the result of the call for which it has waited, or tries again if that one
+  // repeated: if the range already consists of two chunks, or has a border at `at`, the answer is that
+  // border. So a repeated call gets the result of the call for which it has waited, or tries again if that one
   // failed. Errors:
   //   kNotFound                      this shard owns no such chunk
   //   kFailedPrecondition            the chunk is moving, or has no middle

@@ -114,6 +114,7 @@ void StatisticsCollector::AddRates(v1::ShardStatistics* statistics) {
     writes_per_second_ = static_cast<double>(writes - writes_) / seconds;
     p99_ms_ = static_cast<double>(core_->counts->foreground_us.Percentile(0.99)) / 1000;
     core_->counts->foreground_us.Reset();
+    core_->counts->load.Tick(now, reads - reads_ + writes - writes_, *core_->applier->View());
     reads_ = reads;
     writes_ = writes;
     since_ = now;

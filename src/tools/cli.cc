@@ -75,6 +75,8 @@ int RunCli(int argc, const char* const* argv, std::ostream& out, std::ostream& e
   AddChunkCommands(root, cli);
   AddMoveCommands(root, cli);
   AddShardCommands(root, cli);
+  AddBalancerCommands(root, cli);
+  AddZoneCommands(root, cli);
   AddMetadataCommands(root, cli);
   AddSettingsCommands(root, cli);
   AddUpgradeCommands(root, cli);

@@ -70,7 +70,9 @@ absl::StatusOr<int> ListChunks(Cli& cli, const ChunkListOptions& options) {
                                                : "size unknown: the shard does not answer";
     rows.push_back({info.collection(), DescribeRange(chunk.range(), patterns[chunk.collection_id()]), chunk.shard(),
                     StrCat("copy ", chunk.copy_id()), StrCat("token ", chunk.token()), size,
-                    chunk.migration_id() != 0 ? StrCat("in move ", chunk.migration_id()) : ""});
+                    chunk.migration_id() != 0 ? StrCat("in move ", chunk.migration_id())
+                    : chunk.pinned()          ? "pinned"
+                                              : ""});
   }
   for (const std::string& line : Table({{}, {}, {}, {}, {}, {}, {}}, rows)) cli.Line(line);
   if (list->chunks().empty()) cli.Line("no chunks");
@@ -164,7 +166,7 @@ absl::StatusOr<int> MoveChunk(Cli& cli, const MoveOptions& options) {
 }  // namespace
 
 void AddChunkCommands(Command& root, Cli& cli) {
-  Command& group = root.AddCommand("chunk", "Chunks, the parts of a collection: list, split, move");
+  Command& group = root.AddCommand("chunk", "Chunks, the parts of a collection: list, split, merge, move, pin");
   group.Alias("chunks");
 
   auto list = std::make_shared<ChunkListOptions>();
@@ -183,8 +185,8 @@ void AddChunkCommands(Command& root, Cli& cli) {
   split_command.Add("--at", &split->at, "Split here: the shard key with which the second chunk begins").Type("KEY");
 
   auto move = std::make_shared<MoveOptions>();
-  Command& command =
-      AddCommand(group, cli, "move", "Move a chunk to another shard while applications use it", move, MoveChunk);
+  Command& command = AddCommand(
+      group, cli, "move", "Move a chunk to another shard while applications use it, and pin it there", move, MoveChunk);
   command.Example("terrane chunk move shop.orders --key '{\"customer\": \"c-17\"}' --to s2 --wait");
   command.Example("terrane chunk move shop.orders --key hash:8 --to s2");
   command.Add("collection", &move->collection, kCollectionHelp).Required();
@@ -206,6 +208,7 @@ void AddChunkCommands(Command& root, Cli& cli) {
   command.Add("--reversible", &move->reversible,
               "Keep the old copy up to date for this long, for terrane move rollback");
   command.Add("--mirror", &move->mirror, "Before the switch, compare reads on both shards for this long");
+  AddMergeCommands(group, cli);
 }
 
 }  // namespace terrane::tools

@@ -104,6 +104,7 @@ absl::StatusOr<int> RunStart(Cli& cli, const StartOptions& options) {
         "--dir is missing: the directory of the cluster, for example terrane cluster start --dir /tmp/terrane");
   LocalClusterOptions cluster_options = options.cluster;
   cluster_options.directory = cli.directory;
+  cluster_options.balancer = true;
   const LocalClusterOptions defaults;
   if (cluster_options.shards == 0) cluster_options.shards = defaults.shards;
   if (cluster_options.replicas == 0) cluster_options.replicas = defaults.replicas;

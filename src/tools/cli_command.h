@@ -85,6 +85,11 @@ void AddVerifyCommand(Command& root, Cli& cli);
 void AddWindowCommands(Command& group, Cli& cli);
 void AddMoveCommands(Command& root, Cli& cli);
 void AddShardCommands(Command& root, Cli& cli);
+void AddBalancerCommands(Command& root, Cli& cli);
+void AddZoneCommands(Command& root, Cli& cli);
+// `chunk merge|pin|unpin` and `shard drain|consolidate|remove`, in their groups.
+void AddMergeCommands(Command& chunk, Cli& cli);
+void AddDrainCommands(Command& shard, Cli& cli);
 // `shard replica ...` and `shard step-down`; `shard` is the group of AddShardCommands.
 void AddReplicaCommands(Command& shard, Cli& cli);
 void AddImportCommand(Command& root, Cli& cli);
@@ -106,6 +111,10 @@ void AddOperationCommands(Command& root, Cli& cli);
 void AddBackupCommands(Command& root, Cli& cli);
 // `shard recover` and `metadata recover`; both groups must exist.
 void AddRecoverCommands(Command& root, Cli& cli);
+
+// For Command::ListedAs, so that the main help fits one screen.
+inline constexpr char kPlacementListing[] = "Keep the shards even; tie ranges of keys to shards";
+inline constexpr char kSettingsListing[] = "Settings of the cluster; finish a new version";
 
 inline constexpr char kCollectionHelp[] = "Name of the collection: DATABASE.COLLECTION";
 
@@ -129,6 +138,19 @@ absl::Status Explain(client::Client& client, const absl::Status& status, std::st
 // kNotFound, with advice, if there is no such collection.
 absl::StatusOr<terrane::v1::CollectionInfo> FindCollection(Cli& cli, client::Client& client, std::string_view name);
 absl::StatusOr<document::ShardKeyPattern> PatternOf(const terrane::v1::Collection& collection);
+
+// A chunk as a command line names it: COLLECTION --key KEY.
+struct ChunkName {
+  std::string collection;
+  std::string key;
+  void AddTo(Command& command);
+};
+struct NamedChunk {
+  document::ShardKeyPattern pattern;
+  std::string key;  // encoded
+};
+// The key may be missing for a collection with one chunk.
+absl::StatusOr<NamedChunk> ResolveChunk(Cli& cli, client::Client& client, const ChunkName& name);
 
 inline constexpr char kShardKeyHelp[] =
     "Fields that decide which shard holds a document: \"hashed\" spreads documents evenly, 1 keeps them in order "

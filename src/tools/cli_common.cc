@@ -65,6 +65,23 @@ absl::StatusOr<document::ShardKeyPattern> PatternOf(const v1::Collection& collec
   return document::ShardKeyPattern::Parse(collection.shard_key());
 }
 
+void ChunkName::AddTo(Command& command) {
+  command.Add("collection", &collection, kCollectionHelp).Required();
+  command.Add("--key", &key, "Any shard key in the chunk").Type("KEY");
+}
+
+absl::StatusOr<NamedChunk> ResolveChunk(Cli& cli, client::Client& client, const ChunkName& name) {
+  TERRANE_ASSIGN_OR_RETURN(const v1::CollectionInfo info, FindCollection(cli, client, name.collection));
+  TERRANE_ASSIGN_OR_RETURN(document::ShardKeyPattern pattern, PatternOf(info.collection()));
+  if (name.key.empty() && info.chunks() > 1) {
+    return InvalidArgument("--key is missing: any shard key in the chunk. terrane chunk list ", name.collection,
+                           " shows the keys where chunks begin");
+  }
+  absl::StatusOr<std::string> key = name.key.empty() ? std::string() : document::ReadKeyText(pattern, name.key);
+  if (!key.ok()) return Annotate(key.status(), "--key");
+  return NamedChunk{std::move(pattern), *std::move(key)};
+}
+
 absl::StatusOr<document::ShardKeyPattern> ParseShardKey(const std::string& text) {
   if (text.empty() || text == "hashed") return document::ShardKeyPattern();
   if (std::all_of(text.begin(), text.end(),

@@ -18,14 +18,9 @@ void Refuse(Command& parent, const std::string& name, const std::string& advice)
 
 void AddRefusedCommands(Command& root, Cli&) {
   Refuse(root, "top", "terrane status shows the state");
-  Refuse(root, "balancer", "Move chunks by hand: terrane chunk move");
-  Refuse(*root.Find("chunk"), "merge", "");
-  Refuse(*root.Find("shard"), "drain", "Move its chunks by hand: terrane chunk move");
-  Refuse(*root.Find("shard"), "remove", "");
   Command& move = *root.Find("move");
   Refuse(move, "pause", "A move can be aborted and started again");
   Refuse(move, "resume", "");
-  Refuse(move, "rollback", "Move the chunk back: terrane chunk move");
   Refuse(move, "set", "");
 }
 

@@ -83,7 +83,7 @@ absl::StatusOr<int> ResetSetting(Cli& cli, const SettingOptions& options) {
 
 void AddSettingsCommands(Command& root, Cli& cli) {
   Command& group = root.AddCommand("settings", "Settings of the whole cluster: list, get, set, reset");
-  group.Alias("setting");
+  group.Alias("setting").ListedAs(kSettingsListing);
   const auto add = [&](const std::string& name, const std::string& help,
                        absl::StatusOr<int> (*run)(Cli&, const SettingOptions&)) -> Command& {
     auto options = std::make_shared<SettingOptions>();

@@ -57,6 +57,7 @@ std::string ShardLine(const v1::Shard& shard) {
   std::string line = StrCat("  shard ", absl::StrFormat("%-4s", shard.name()), " ");
   if (shard.leader_endpoint().empty()) return line + NoLeader(shard);
   StrAppend(&line, "leader at ", shard.leader_endpoint(), ", ");
+  if (shard.has_drain()) line += s.chunks() == 0 ? "drained, " : "drains, ";
   if (s.replicas_size() > 1) StrAppend(&line, Replicas(s), ", ");
   StrAppend(&line, Plural(s.chunks(), "chunk"), ", ", FormatBytes(s.document_bytes()));
   if (s.oplog_seconds() > 0) {
@@ -177,11 +178,13 @@ absl::StatusOr<int> ShowStatus(Cli& cli, const StatusOptions&) {
                   Plural(status.documents(), "document"), ", ", FormatBytes(status.bytes()), "; ",
                   Moves(status.active_migrations())));
   for (const std::string& problem : status.problems()) cli.Line("  problem    " + problem);
+  for (const std::string& warning : status.warnings()) cli.Line("  warning    " + warning);
   cli.Line(MetadataLine(status));
   for (const v1::Shard& shard : status.shards()) {
     cli.Line(ShardLine(shard));
     if (const std::string cache = CacheLine(shard); !cache.empty()) cli.Line(cache);
   }
+  if (!status.balancer().empty()) cli.Line("  balancer   " + status.balancer());
   ShowTransports(cli, status);
   for (const v1::Migration& m : status.active_migrations()) {
     cli.Line(StrCat("  move ", m.id(), "     ", m.source(), " -> ", m.target(), ", ", StageName(m.stage()),

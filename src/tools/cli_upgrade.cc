@@ -62,6 +62,7 @@ absl::StatusOr<int> FinishUpgrade(Cli& cli, const UpgradeOptions& options) {
 
 void AddUpgradeCommands(Command& root, Cli& cli) {
   Command& group = root.AddCommand("upgrade", "After the installation of a new version: status, finish");
+  group.ListedAs(kSettingsListing);
   AddCommand(group, cli, "status", "Show which feature level each process knows", std::make_shared<UpgradeOptions>(),
              ShowUpgrade)
       .Example("terrane upgrade status");

@@ -191,6 +191,8 @@ std::vector<std::string> ShowLines(const v1::ShowMigrationResponse& response, co
                          "  ", m.source(), " -> ", m.target(), "   ", StageName(m.stage()),
                          ended || m.stage_since_ms() == 0 ? "" : " for " + FormatMillis(since)));
   if (m.reverses() != 0) lines.push_back(StrCat(Label("way back"), "of move ", m.reverses()));
+  if (m.partner() != 0) lines.push_back(StrCat(Label("merge"), "with the chunk of move ", m.partner()));
+  if (!m.cause().empty()) lines.push_back(Label("balancer") + m.cause());
   if (ended || HasOpenWindow(m)) {
     for (std::string& line : ResultLines(response)) lines.push_back(std::move(line));
     return lines;

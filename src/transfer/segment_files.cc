@@ -65,10 +65,15 @@ absl::Status CheckName(CopyId copy, std::string_view name) {
 bool IsGarbage(const Ownership& ownership, std::string_view file_name) {
   const auto owner = OwnerOf(file_name);
   if (!owner) return false;
-  const std::vector<const OwnedChunk*> chunks = ownership.OfCopy(owner->copy);
-  if (!chunks.empty())
-    return chunks.front()->state != ChunkState::kImporting || chunks.front()->move.id != owner->move.id;
-  return ownership.IsDead(owner->move);
+  if (const OwnedChunk* const own = ownership.FindImport(owner->copy, owner->move.id))
+    return own->state != ChunkState::kImporting;
+  // The two moves of a merge have successive ids. This replica may know only one of them so far.
+  const auto is_partner = [&](const OwnedChunk* other) {
+    const uint64_t id = other->move.id.value();
+    return other->state == ChunkState::kImporting &&
+           (id + 1 == owner->move.id.value() || id == owner->move.id.value() + 1);
+  };
+  return !std::ranges::all_of(ownership.OfCopy(owner->copy), is_partner) || ownership.IsDead(owner->move);
 }
 
 // Shared by HoldOnMajority and its calls to peers, which may take longer.

@@ -19,6 +19,8 @@ class NoShards : public migration::ShardGateway {
                 std::function<void(absl::StatusOr<v1::DescribeResponse>)>) override {}
   void Audit(const std::string&, const v1::AuditRequest&, std::chrono::milliseconds,
              std::function<void(absl::StatusOr<v1::AuditResponse>)>) override {}
+  void Measure(const std::string&, std::chrono::milliseconds,
+               std::function<void(absl::StatusOr<v1::MeasureResponse>)>) override {}
 };
 
 TEST(LeaderTasksTest, ShardsAreSilentSinceThisNodeLeadsAtMost) {

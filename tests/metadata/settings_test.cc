@@ -7,17 +7,17 @@ namespace {
 
 TEST(SettingsTest, ListsAllSettingsWithTheirCurrentValues) {
   const std::vector<v1::SettingInfo> unset = DescribeSettings({});
-  ASSERT_EQ(unset.size(), 7u);
-  EXPECT_EQ(unset[6].name(), "migration.moves_per_shard");
-  EXPECT_EQ(unset[6].value(), "4");
-  EXPECT_EQ(unset[6].default_value(), "4");
-  EXPECT_NE(unset[6].description(), "");
+  ASSERT_EQ(unset.size(), 22u);
+  EXPECT_EQ(unset[21].name(), "migration.moves_per_shard");
+  EXPECT_EQ(unset[21].value(), "4");
+  EXPECT_EQ(unset[21].default_value(), "4");
+  EXPECT_NE(unset[21].description(), "");
   const std::vector<v1::SettingInfo> set =
       DescribeSettings({{"migration.moves_per_shard", "2"}, {"test.pause_at", "copying"}});
-  ASSERT_EQ(set.size(), 8u);
-  EXPECT_EQ(set[6].value(), "2");
-  EXPECT_EQ(set[6].default_value(), "4");
-  EXPECT_EQ(set[7].value(), "copying");
+  ASSERT_EQ(set.size(), 23u);
+  EXPECT_EQ(set[21].value(), "2");
+  EXPECT_EQ(set[21].default_value(), "4");
+  EXPECT_EQ(set[22].value(), "copying");
 }
 
 TEST(SettingsTest, WhatIsWrongIsNamed) {
@@ -33,7 +33,7 @@ TEST(SettingsTest, WhatIsWrongIsNamed) {
   EXPECT_TRUE(CheckSetting("test.pause_at", "fencing.commit").ok());
   EXPECT_EQ(CheckSetting("test.pause_at", "nowhere").code(), absl::StatusCode::kInvalidArgument);
   const absl::Status unknown = CheckSetting("speed", "4");
-  EXPECT_NE(unknown.ToString().find("Settings: migration.give_up_seconds, "), std::string::npos) << unknown;
+  EXPECT_NE(unknown.ToString().find("Settings: balancer.bytes_percent, "), std::string::npos) << unknown;
   const absl::Status close = CheckSetting("migration.move_per_shard", "4");
   EXPECT_NE(close.ToString().find("Did you mean migration.moves_per_shard?"), std::string::npos) << close;
 }

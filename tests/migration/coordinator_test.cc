@@ -164,6 +164,8 @@ class World : public MetadataGateway, public ShardGateway {
   void Describe(const std::string&, milliseconds, std::function<void(absl::StatusOr<v1::DescribeResponse>)>) override {}
   void Audit(const std::string&, const v1::AuditRequest&, milliseconds,
              std::function<void(absl::StatusOr<v1::AuditResponse>)>) override {}
+  void Measure(const std::string&, std::chrono::milliseconds,
+               std::function<void(absl::StatusOr<v1::MeasureResponse>)>) override {}
 
  private:
   uint64_t Apply(const v1::MetadataCommand& command) {

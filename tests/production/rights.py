@@ -42,10 +42,12 @@ GRPC: dict[str, list[tuple[str, dict[str, Any]]]] = {
                        ("Transactions/Run", {"insert": IN_SHOP}), ("Transactions/Apply", {"operations": [IN_SHOP]})],
     "admin:shop": [("Collections/Shard", NAMED), ("Cluster/SplitChunk Cluster/Check", IN_SHOP)],
     "read": [("Cluster/Status Cluster/ListShards Cluster/ListMigrations Cluster/ShowMigration Cluster/ListSettings "
-              "Cluster/ListChunks", {})],
+              "Cluster/ListChunks Placement/GetPlan Placement/ExplainChunk Placement/ListHistory", {})],
     "admin": [("Cluster/MoveChunk", IN_SHOP),
               ("Cluster/AbortMigration Cluster/DecideMigration Cluster/Verify Cluster/ChangeReplica Cluster/StepDown "
                "Cluster/ChangeMetadataNode Cluster/FinishUpgrade "
+               "Placement/MergeChunks Placement/PinChunk Placement/SetZone Placement/TagShard Placement/DrainShards "
+               "Placement/ConsolidateShards Placement/RemoveShard "
                "Cluster/SetSetting Cluster/Check Users/Create Users/Update Users/Drop Users/List Backups/GetCatalog "
                "Backups/ReadChunks Backups/RestoreCollection Backups/RestoreUsers Recovery/Inspect Recovery/Recover", {})],
 }
@@ -60,7 +62,8 @@ MONGO: dict[str, list[tuple[str, Any]]] = {
                        ("renameCollection", "shop.none")],
     "admin:shop": [("enableSharding", "shop"), ("shardCollection split", "shop.none")],
     "read": [("listShards balancerStatus serverStatus hostInfo getCmdLineOpts", 1)],
-    "admin": [("moveChunk moveCollection createUser grantRolesToUser revokeRolesFromUser dropUser", "none"),
+    "admin": [("balancerStart balancerStop", 1),
+              ("moveChunk moveCollection createUser grantRolesToUser revokeRolesFromUser dropUser", "none"),
               ("killAllSessions", []), ("killSessions", [])],
 }
 CLI = {

@@ -88,6 +88,9 @@ class MetaNode final : public RaftReplica, public migration::MetadataGateway, pu
                 std::function<void(absl::StatusOr<v1::DescribeResponse>)> done) override;
   void Audit(const std::string& shard, const v1::AuditRequest& request, std::chrono::milliseconds timeout,
              std::function<void(absl::StatusOr<v1::AuditResponse>)> done) override;
+  // Only the balancer calls it, which tests/balancer/fleet.h simulates.
+  void Measure(const std::string&, std::chrono::milliseconds,
+               std::function<void(absl::StatusOr<v1::MeasureResponse>)>) override {}
 
   SimulatedSystem& system_;
   std::shared_ptr<const Durable> durable_ = std::make_shared<const Durable>();

@@ -122,8 +122,8 @@ TEST_F(CliTest, ErrorsSayWhatToDo) {
 }
 
 TEST_F(CliTest, CommandsOfLaterVersionsAreRefusedByName) {
-  for (const std::vector<const char*>& arguments : std::vector<std::vector<const char*>>{
-           {"shard", "drain", "s1"}, {"balancer", "on"}, {"chunk", "merge", "a.b"}, {"top"}}) {
+  for (const std::vector<const char*>& arguments :
+       std::vector<std::vector<const char*>>{{"move", "pause", "1"}, {"top"}}) {
     const Result result = Terrane(arguments);
     EXPECT_EQ(result.exit, 2);
     EXPECT_THAT(result.err, HasSubstr("is not in this version"));
@@ -183,7 +183,7 @@ TEST_F(CliTest, ExplainsEveryCommandWithAnExample) {
 TEST_F(CliTest, CompletesCommandsAndOptions) {
   EXPECT_THAT(Terrane({"completion"}).out, HasSubstr("terrane complete -- "));
   EXPECT_EQ(Terrane({"complete", "--", "ch"}).out, "check\nchunk\n");
-  EXPECT_EQ(Terrane({"complete", "--", "chunk", ""}).out, "list\nsplit\nmove\n");
+  EXPECT_EQ(Terrane({"complete", "--", "chunk", ""}).out, "list\nsplit\nmove\nmerge\npin\nunpin\n");
   EXPECT_EQ(Terrane({"complete", "--", "chunk", "move", "shop.orders", "--ma"}).out, "--max-pause\n");
   EXPECT_EQ(Terrane({"complete", "--", "find", "--js"}).out, "--json\n");
 }

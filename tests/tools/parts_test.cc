@@ -29,7 +29,8 @@ TEST(JsonTest, NumbersAreNumbersBytesAreHexNamesAreThoseOfTheProto) {
   EXPECT_EQ(
       ToJson(chunk),
       "{\"collection_id\": 0, \"range\": {\"min\": \"3f80\", \"max\": \"\", \"unbounded\": true}, \"copy_id\": 0, "
-      "\"token\": 9007199254740993, \"shard\": \"a \\\"b\\\"\\n\", \"migration_id\": 0}");
+      "\"token\": 9007199254740993, \"shard\": \"a \\\"b\\\"\\n\", \"migration_id\": 0, \"pinned\": false, "
+      "\"moved_ms\": 0, \"cut_ms\": 0}");
 }
 
 TEST(JsonTest, WritesMapsAsObjects) {
