@@ -216,6 +216,10 @@ TEST_F(FormatTest, OpensAClusterOfFormat2AndFinishesItsMove) {
   OpenAndContinue(kSecondFormatFixture);
 }
 
+TEST_F(FormatTest, OpensAClusterWithARecordForEachChunk) {
+  OpenAndContinue(kChunkRecordsFixture);
+}
+
 TEST_F(FormatTest, AClusterFileOfANewerFormatIsRefusedByName) {
   const auto unpacked = UnpackFormatFixture();
   ASSERT_TRUE(unpacked.ok()) << unpacked.status();

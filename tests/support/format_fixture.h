@@ -15,6 +15,8 @@ namespace terrane::testing {
 inline constexpr char kFormatFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/format-1";
 // The same content, in stores of format 2.
 inline constexpr char kSecondFormatFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/format-2";
+// The same content at feature level 7, where each chunk has a record of its own in its store.
+inline constexpr char kChunkRecordsFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-7";
 
 // What the fixture holds. It was stopped in an orderly way while one move was held in `catching_up`.
 inline constexpr char kTypesCollection[] = "format.types";     // a document for each type of BSON
