@@ -113,7 +113,9 @@ std::string ToJson(const Message& message) {
       for (int k = 0; k < reflection->FieldSize(message, field); ++k) {
         const Message& entry = reflection->GetRepeatedMessage(message, field, k);
         const auto* const type = entry.GetDescriptor();
-        entries.AddRaw(entry.GetReflection()->GetString(entry, type->map_key()),
+        const FieldDescriptor* const key = type->map_key();
+        entries.AddRaw(key->cpp_type() == FieldDescriptor::CPPTYPE_STRING ? entry.GetReflection()->GetString(entry, key)
+                                                                          : FieldValue(entry, key, -1),
                        FieldValue(entry, type->map_value(), -1));
       }
       object.AddRaw(field->name(), entries.Finish());

@@ -39,6 +39,12 @@ TEST(JsonTest, WritesMapsAsObjects) {
   EXPECT_EQ(ToJson(settings), "{\"settings\": {\"a.b\": \"8\"}, \"known\": []}");
 }
 
+TEST(JsonTest, WritesNumbersInTheKeysOfAMapAsStrings) {
+  v1::Shard shard;
+  (*shard.mutable_failure_domains())[7] = "rack";
+  EXPECT_THAT(ToJson(shard), HasSubstr(R"("failure_domains": {"7": "rack"})"));
+}
+
 TEST(JsonTest, ShardKeyIsExtendedJson) {
   v1::Collection collection;
   collection.set_shard_key(document::Builder().Append("customer", "hashed").Finish());
