@@ -23,6 +23,8 @@ constexpr std::chrono::seconds kElectionPatience{3};
 constexpr std::chrono::milliseconds kBetweenRounds(50);
 constexpr std::chrono::seconds kAnswerPatience{2};
 constexpr std::chrono::milliseconds kAnswerAttempt{700};
+// A channel fails at once between two tries to connect, even if the shard is back (rpc/channel.cc).
+constexpr std::chrono::milliseconds kReconnectPatience{500};
 
 // Adds digests modulo 2^128.
 void Add(const v1::Digest& digest, v1::Digest* sum) {
@@ -34,7 +36,9 @@ void Add(const v1::Digest& digest, v1::Digest* sum) {
 }
 
 // `attempt` limits one call. A call without an answer is repeated while the shard may be electing a leader.
-ShardReports Describe(Node& node, const std::set<std::string>& shards, MonotonicTime deadline, MonotonicTime attempt) {
+// A shard with one replica holds no election, and is asked again only until `lone_patience`.
+ShardReports Describe(Node& node, const std::set<std::string>& shards, MonotonicTime deadline, MonotonicTime attempt,
+                      MonotonicTime lone_patience = {}) {
   std::map<std::string, Waiting<absl::StatusOr<v1::DescribeResponse>>> waiting;
   for (const std::string& name : shards) waiting[name];
   const std::set<std::string> replicated = node.Read([](const State& state) {
@@ -62,7 +66,9 @@ ShardReports Describe(Node& node, const std::set<std::string>& shards, Monotonic
           absl::DeadlineExceededError(StrCat("shard ", asked.first, " did not answer in time"));
       if (auto answer = asked.second.Wait(until(asked.first))) report = *std::move(answer);
       const bool nobody = absl::IsUnavailable(report.status()) || absl::IsDeadlineExceeded(report.status());
-      if (nobody && replicated.contains(asked.first) && node.clock()->Now() < patience) return false;
+      if (nobody &&
+          node.clock()->Now() < (replicated.contains(asked.first) ? patience : std::min(patience, lone_patience)))
+        return false;
       reports.emplace(asked.first, std::move(report));
       return true;
     });
@@ -85,7 +91,8 @@ ShardReports DescribeShards(Node& node, MonotonicTime deadline) {
 std::map<std::string, absl::Status> AskLeaders(Node& node, const std::set<std::string>& shards,
                                                MonotonicTime deadline) {
   const MonotonicTime began = node.clock()->Now();
-  const ShardReports reports = Describe(node, shards, std::min(deadline, began + kAnswerPatience), kAnswerAttempt);
+  const ShardReports reports =
+      Describe(node, shards, std::min(deadline, began + kAnswerPatience), kAnswerAttempt, began + kReconnectPatience);
   std::map<std::string, absl::Status> answers;
   for (const auto& [name, report] : reports) {
     absl::Status& answer = answers[name] = report.status();
