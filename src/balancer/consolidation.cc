@@ -1,6 +1,8 @@
 #include "balancer/consolidation.h"
 
 #include <algorithm>
+#include <optional>
+#include <utility>
 
 #include "balancer/ledger.h"
 #include "common/status.h"
@@ -31,7 +33,9 @@ absl::StatusOr<std::vector<ShardIndex>> ChooseShardsToDrain(const Snapshot& snap
   for (int zone = 0; zone < ledger.zones(); ++zone) left_in_zone.push_back(ledger.Pool(zone).size());
   // Of equal shards, the first ones stay.
   std::ranges::reverse(order);
-  std::ranges::stable_sort(order, {}, [&](ShardIndex shard) { return ledger.sums(shard).bytes; });
+  const auto worth_of = [&](ShardIndex shard) { return shard < wish.worth.size() ? wish.worth[shard] : ShardWorth(); };
+  std::ranges::stable_sort(order, {},
+                           [&](ShardIndex shard) { return std::pair(worth_of(shard), ledger.sums(shard).bytes); });
 
   std::vector<ShardIndex> chosen;
   std::string why = StrCat("the cluster has only ", staying, staying == 1 ? " shard" : " shards", " in use");
@@ -50,10 +54,17 @@ absl::StatusOr<std::vector<ShardIndex>> ChooseShardsToDrain(const Snapshot& snap
     return StrCat("the others have no room for the ", FormatBytes(ledger.sums(shard).bytes), " of ", name, " below ",
                   percent, " % of their disks");
   };
+  std::optional<ShardIndex> least_safe;  // of the shards that must stay
   for (const ShardIndex shard : order) {
     if (staying <= std::max<int64_t>(wish.keep, 1)) break;
+    if (least_safe && worth_of(*least_safe).replicas < worth_of(shard).replicas) {
+      StrAppend(&why, ", and ", snapshot.shards[shard].name, " has more replicas than ",
+                snapshot.shards[*least_safe].name);
+      break;
+    }
     if (std::string reason = why_it_stays(shard); !reason.empty()) {
       why = std::move(reason);
+      if (!least_safe) least_safe = shard;
       continue;
     }
     chosen.push_back(shard);

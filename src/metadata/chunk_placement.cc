@@ -8,6 +8,28 @@
 #include "migration/ranges.h"
 
 namespace terrane::metadata {
+namespace {
+
+// A merge must not take documents out of their zone, or off the shard that they are pinned to.
+absl::Status CheckMayShareAShard(Node& node, const v1::Chunk& left, const v1::Chunk& right) {
+  if (left.pinned() && right.pinned() && left.shard() != right.shard()) {
+    return FailedPrecondition("the chunks are pinned to ", left.shard(), " and to ", right.shard(),
+                              ". Unpin the one that may move (terrane chunk unpin)");
+  }
+  const std::string& border = right.range().min();
+  return node.Read([&](const State& state) -> absl::Status {
+    const State::CollectionEntry* const entry = state.FindCollection(CollectionId(left.collection_id()));
+    if (entry == nullptr) return absl::OkStatus();  // the command is refused
+    for (const v1::Zone& zone : entry->record.zones()) {
+      if (zone.range().min() != border && zone.range().max() != border) continue;
+      return FailedPrecondition("a border of zone ", zone.name(),
+                                " lies between the chunks. Change the zone first (terrane zone list)");
+    }
+    return absl::OkStatus();
+  });
+}
+
+}  // namespace
 
 std::set<ChunkFrontend::ChunkName> ChunkFrontend::BusyChunks() const {
   std::lock_guard lock(mutex_);
@@ -118,6 +140,7 @@ absl::StatusOr<v1::MergeChunksResponse> ChunkFrontend::Merge(const v1::MergeChun
     }
     TERRANE_ASSIGN_OR_RETURN(const v1::Chunk right,
                              TakeFromBalancer(request.collection(), left.range().max(), &right_claim, deadline));
+    TERRANE_RETURN_IF_ERROR(CheckMayShareAShard(*node_, left, right));
     if (left.copy_id() != right.copy_id())
       TERRANE_RETURN_IF_ERROR(CheckAnswers(*node_, left.shard(), right.shard(), deadline));
     v1::MetadataCommand command;

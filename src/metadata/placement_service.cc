@@ -27,6 +27,25 @@ absl::Status CheckZoneName(const std::string& name) {
   return InvalidArgument("the name of a zone has 1 to ", kMostBytesOfAZone, " ASCII letters, digits, - _ or .");
 }
 
+// Without those that drain.
+std::vector<std::string> ShardsOfZone(const State& state, const std::string& zone) {
+  std::vector<std::string> names;
+  for (const auto& [name, shard] : state.shards()) {
+    if (!shard.has_drain() && std::ranges::count(shard.tags(), zone) > 0) names.push_back(name);
+  }
+  return names;
+}
+
+absl::Status CheckMayLeave(const State& state, const std::string& shard, const std::string& zone) {
+  if (ShardsOfZone(state, zone) != std::vector{shard}) return absl::OkStatus();
+  for (const auto& [id, entry] : state.collections()) {
+    if (std::ranges::count(entry.record.zones(), zone, &v1::Zone::name) == 0) continue;
+    return FailedPrecondition(shard, " is the last shard of zone ", zone, ", which has a range of ",
+                              entry.record.name(), ". First tag another shard, or unset the range (terrane zone list)");
+  }
+  return absl::OkStatus();
+}
+
 class PlacementService final : public v1::Placement::CallbackService {
  public:
   using Context = grpc::CallbackServerContext;
@@ -144,11 +163,7 @@ class PlacementService final : public v1::Placement::CallbackService {
     const std::string& name = request.zone().name();
     if (!name.empty()) TERRANE_RETURN_IF_ERROR(CheckZoneName(name));
     TERRANE_RETURN_IF_ERROR(node_.Barrier(deadline));
-    const bool has_shard = node_.Read([&](const State& state) {
-      return std::ranges::any_of(state.shards(),
-                                 [&](const auto& shard) { return std::ranges::count(shard.second.tags(), name) > 0; });
-    });
-    if (!name.empty() && !has_shard)
+    if (!name.empty() && node_.Read([&](const State& state) { return ShardsOfZone(state, name).empty(); }))
       return FailedPrecondition("no shard is in zone ", name, ". First: terrane shard tag SHARD --add ", name);
     v1::MetadataCommand command;
     command.set_request_id(NewUniqueBytes());
@@ -165,6 +180,12 @@ class PlacementService final : public v1::Placement::CallbackService {
     for (const std::string& tag : request.add()) TERRANE_RETURN_IF_ERROR(CheckZoneName(tag));
     TERRANE_RETURN_IF_ERROR(node_.Barrier(deadline));
     TERRANE_RETURN_IF_ERROR(CheckShardExists(node_, request.shard()));
+    for (const std::string& tag : request.remove()) {
+      if (std::ranges::count(request.add(), tag) > 0)
+        return InvalidArgument("zone ", tag, " is both added and removed");
+      TERRANE_RETURN_IF_ERROR(
+          node_.Read([&](const State& state) { return CheckMayLeave(state, request.shard(), tag); }));
+    }
     v1::MetadataCommand command;
     command.set_request_id(NewUniqueBytes());
     command.mutable_tag_shard()->set_name(request.shard());

@@ -47,6 +47,7 @@ void AddShards(const Survey& survey, const balancer::Plan& plan, v1::PlacementPl
           StrCat("move ", window->second, " can still be taken back (terrane move finish ", window->second, ")"));
     }
     if (shard.draining && !shard.answers) balance.set_drain_waits(shard.name + " does not answer");
+    if (!balance.drain_waits().empty()) balance.clear_drain_seconds_left();
   }
   for (const balancer::Obstacle& obstacle : plan.obstacles) {
     v1::ShardBalance& balance = *report->mutable_shards(static_cast<int>(survey.snapshot.chunks[obstacle.chunk].shard));

@@ -86,7 +86,8 @@ absl::Status CheckNoMetadataNode(const Node& node, const v1::Shard& shard) {
   for (const replication::MemberStatus& member : node.Members()) {
     if (std::ranges::count(shard.replicas(), member.address, &v1::ShardReplica::endpoint) == 0) continue;
     return FailedPrecondition("the node at ", member.address, " runs shard ", shard.name(),
-                              " and the metadata service, and would stop. Leave the shard drained");
+                              " and the metadata service, and would stop. Leave the shard drained. ",
+                              "If the node is dead for good, first: terrane metadata remove ", member.replica.value());
   }
   return absl::OkStatus();
 }
@@ -147,6 +148,10 @@ absl::StatusOr<v1::PlacementPlan> ConsolidateShards(Node& node, Surveyor& survey
     }
   } else {
     balancer::ConsolidationWish wish{.keep = request.keep()};
+    for (const v1::Shard& shard : survey.shards) {
+      wish.worth.push_back(
+          {.replicas = shard.replicas_size(), .runs_metadata = !CheckNoMetadataNode(node, shard).ok()});
+    }
     if (request.most_requests_per_second() > 0) wish.most_load = request.most_requests_per_second();
     TERRANE_ASSIGN_OR_RETURN(const auto chosen, balancer::ChooseShardsToDrain(survey.snapshot, survey.policy, wish));
     for (const balancer::ShardIndex shard : chosen) drain.add_shards(survey.snapshot.shards[shard].name);

@@ -56,6 +56,8 @@ absl::StatusOr<int> MergeChunks(Cli& cli, const MergeOptions& options) {
   }
   if (response.has_migration()) {
     TERRANE_RETURN_IF_ERROR(AwaitHalves(cli, *client, first));
+    TERRANE_ASSIGN_OR_RETURN(const v1::ShowMigrationResponse ended, client->ShowMigration(first.id(), cli.Call()));
+    *response.mutable_migration() = ended.migration();
     TERRANE_ASSIGN_OR_RETURN(const auto list, client->ListChunks(options.chunk.collection, cli.Call()));
     for (const v1::ChunkInfo& info : list.chunks()) {
       if (info.chunk().range().min() <= named.key) *response.mutable_chunk() = info.chunk();

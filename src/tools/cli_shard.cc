@@ -66,7 +66,12 @@ absl::StatusOr<int> AddShard(Cli& cli, const AddShardOptions& options) {
         "--dir is missing: the directory of a local cluster. In other clusters start terrane-shard on its machine, and "
         "the shard registers on its own");
   }
-  TERRANE_ASSIGN_OR_RETURN(std::unique_ptr<LocalCluster> cluster, cli.OpenCluster());
+  absl::StatusOr<std::unique_ptr<LocalCluster>> opened = cli.OpenCluster();
+  if (absl::IsNotFound(opened.status())) {
+    return NotFound(MessageOf(opened.status()), ". A cluster of terrane serve gets a shard from a new node: ",
+                    "terrane serve --join ADDRESS --shard NAME");
+  }
+  TERRANE_ASSIGN_OR_RETURN(const std::unique_ptr<LocalCluster> cluster, std::move(opened));
   // A cluster of an older version has no plan. The result stays the only line for scripts.
   const absl::StatusOr<v1::PlacementPlan> plan = cli.json ? v1::PlacementPlan() : PlanWithNewShard(cli);
   if (plan.ok() && !cli.json) PrintPlanOfNewShard(*plan, cli.err);

@@ -61,6 +61,17 @@ absl::StatusOr<int> ListZones(Cli& cli, const ZoneOptions&) {
   return kExitOk;
 }
 
+absl::StatusOr<std::string> ReadBorder(const document::ShardKeyPattern& pattern, const std::string& text) {
+  if (!pattern.hashed()) return document::ReadKeyText(pattern, text);
+  if (text != "-inf" && !text.starts_with("hash:")) {
+    return InvalidArgument("the shard key ", pattern.ToString(), " is hashed, so its values lie in no order. ",
+                           "Give a hash, such as hash:8 for the middle");
+  }
+  TERRANE_ASSIGN_OR_RETURN(std::string key, document::ReadKeyText(pattern, text));
+  // No document lies before the least hash.
+  return key.find_first_not_of('\0') == std::string::npos ? std::string() : key;
+}
+
 absl::StatusOr<int> SetZone(Cli& cli, const ZoneOptions& options) {
   if (options.sets && options.zone.empty()) return InvalidArgument("the name of the zone is empty");
   TERRANE_ASSIGN_OR_RETURN(const auto client, cli.Connect());
@@ -71,8 +82,8 @@ absl::StatusOr<int> SetZone(Cli& cli, const ZoneOptions& options) {
   request.mutable_zone()->set_name(options.zone);
   v1::KeyRange& range = *request.mutable_zone()->mutable_range();
   range.set_unbounded(options.to == "+inf");
-  const absl::StatusOr<std::string> from = document::ReadKeyText(pattern, options.from);
-  const absl::StatusOr<std::string> to = range.unbounded() ? std::string() : document::ReadKeyText(pattern, options.to);
+  const absl::StatusOr<std::string> from = ReadBorder(pattern, options.from);
+  const absl::StatusOr<std::string> to = range.unbounded() ? std::string() : ReadBorder(pattern, options.to);
   if (!from.ok()) return Annotate(from.status(), "--from");
   if (!to.ok()) return Annotate(to.status(), "--to");
   range.set_min(*from);

@@ -292,6 +292,20 @@ TEST(ConsolidationTest, DrainsTheEmptiestShardsWhileTheOthersHaveRoom) {
   EXPECT_THAT(*ChooseShardsToDrain(cluster.snapshot, cluster.policy, {}), ElementsAre(2, 3));
 }
 
+TEST(ConsolidationTest, KeepsShardsWithMoreReplicasAndThoseThatRunTheMetadataService) {
+  SmallCluster cluster(3);
+  cluster.Add(1, 1);
+  cluster.Add(2, 2);
+  cluster.Add(3, 3);
+  ConsolidationWish wish{.keep = 2, .worth = {{.replicas = 3}, {.runs_metadata = true}, {}}};
+  EXPECT_THAT(*ChooseShardsToDrain(cluster.snapshot, cluster.policy, wish), ElementsAre(2));
+  wish.keep = 1;
+  EXPECT_THAT(*ChooseShardsToDrain(cluster.snapshot, cluster.policy, wish), ElementsAre(1, 2));
+  cluster.snapshot.chunks[2].pinned = true;
+  EXPECT_THAT(MessageOf(ChooseShardsToDrain(cluster.snapshot, cluster.policy, wish).status()),
+              HasSubstr("s3 has pinned chunks, and s1 has more replicas than s3"));
+}
+
 TEST(ConsolidationTest, KeepsBusyShardsAndTheLastOneOfAZone) {
   SmallCluster cluster(2);
   cluster.snapshot.shards[0].tags = {"eu"};

@@ -219,7 +219,54 @@ TEST_F(BalancerTest, FollowsZonesAndKeepsADatabaseTogether) {
   ExpectNothingLost();
 }
 
+TEST_F(BalancerTest, AcceptsAMoveDirectlyAfterAShardIsBack) {
+  ASSERT_NO_FATAL_FAILURE(Begin(2));
+  Run({"collection", "create", "test.counters", "--chunks", "1"});
+  for (int round = 0; round < 3; ++round) {
+    const std::string target = Chunks().front().shard() == "s1" ? "s2" : "s1";
+    const std::vector<std::string> move = {"chunk", "move", "test.counters", "--key", "-inf", "--to", target, "--wait"};
+    ASSERT_TRUE(cluster_->processes().Kill(target + "-a").ok());
+    EXPECT_THAT(Refusal(move), HasSubstr("does not answer"));
+    ASSERT_TRUE(cluster_->processes().StartProcess(target + "-a").ok());
+    Run(move);
+  }
+}
+
+TEST_F(BalancerTest, RefusesZonesThatCannotBeKept) {
+  ASSERT_NO_FATAL_FAILURE(Begin(2));
+  Run({"collection", "create", "test.counters"});
+  Run({"shard", "tag", "s1", "--add", "eu"});
+  EXPECT_THAT(Refusal({"zone", "set", "test.counters", "eu", "--from", R"({"_id": 1})"}), HasSubstr("is hashed"));
+  EXPECT_THAT(Run({"zone", "set", "test.counters", "eu", "--from", "hash:0", "--to", "hash:8"}),
+              HasSubstr("[-inf, hash:8"));
+  EXPECT_THAT(Refusal({"shard", "tag", "s1", "--remove", "eu"}), HasSubstr("last shard of zone eu"));
+  EXPECT_THAT(Refusal({"shard", "tag", "s2", "--add", "eu", "--remove", "eu"}), HasSubstr("both added and removed"));
+  Run({"shard", "tag", "s2", "--add", "eu"});
+  Run({"shard", "tag", "s1", "--remove", "eu"});
+  Run({"shard", "tag", "s1", "--add", "us"});
+  Run({"shard", "drain", "s1"});
+  EXPECT_THAT(Refusal({"zone", "set", "test.counters", "us"}), HasSubstr("no shard is in zone us"));
+}
+
 class MergeTest : public BalancedClusterTest {};
+
+TEST_F(MergeTest, RefusesToBreakAPinOrAZone) {
+  ASSERT_NO_FATAL_FAILURE(Begin(2));
+  Run({"collection", "create", "test.counters", "--chunks", "2"});
+  const std::vector<std::string> merge = {"chunk", "merge", "test.counters", "--key", "-inf"};
+  for (const char* key : {"-inf", "hash:8"}) Run({"chunk", "pin", "test.counters", "--key", key});
+  EXPECT_THAT(Refusal(merge), HasSubstr("are pinned to"));
+  Run({"chunk", "unpin", "test.counters", "--key", "-inf"});
+  Run({"shard", "tag", "s1", "--add", "eu"});
+  for (const char* side : {"--from", "--to"}) {
+    Run({"zone", "set", "test.counters", "eu", side, "hash:8"});
+    EXPECT_THAT(Refusal(merge), HasSubstr("border of zone eu"));
+    Run({"zone", "unset", "test.counters"});
+  }
+  const std::string pinned_to = Chunks().back().shard();
+  EXPECT_THAT(Run({"chunk", "merge", "test.counters", "--key", "-inf", "--json"}), HasSubstr(R"("stage": "DONE")"));
+  EXPECT_EQ(Chunks().front().shard(), pinned_to);
+}
 
 TEST_F(MergeTest, MergesByHandWithinACopyAndAcrossShardsWithIndexes) {
   ASSERT_NO_FATAL_FAILURE(Begin(2, 3));
