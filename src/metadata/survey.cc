@@ -44,8 +44,9 @@ Measures MeasureShards(Node& node, std::vector<std::string> names, MonotonicTime
     }
     std::erase_if(names, [&](const std::string& name) {
       auto answer = waiting[name].Wait(until);
-      if (answer && answer->ok()) measures[name] = **std::move(answer);
-      return !answer || !absl::IsUnavailable(answer->status());
+      if (!answer || !answer->ok()) return !answer || !absl::IsUnavailable(answer->status());
+      measures[name] = **std::move(answer);
+      return true;
     });
   }
   return measures;

@@ -23,14 +23,15 @@ void FindShape(const std::vector<std::string_view>& keys, v1::ChunkMeasure* meas
   std::vector<std::string_view> sorted = keys;
   std::ranges::sort(sorted);
   const std::string_view median = sorted[sorted.size() / 2];
-  const auto equal = std::ranges::equal_range(sorted, median);
-  if (2 * equal.size() >= sorted.size()) {
+  const auto first = std::ranges::lower_bound(sorted, median);
+  const auto end = std::ranges::upper_bound(sorted, median);
+  if (2 * (end - first) >= std::ssize(sorted)) {
     measure->set_shape(v1::ChunkMeasure::ONE_KEY);
     return measure->set_key(std::string(median));
   }
   // Cut on the side of the median that gives the more equal halves.
-  const bool after = equal.begin() - sorted.begin() < sorted.end() - equal.end();
-  const std::string_view cut = after ? *equal.end() : median;
+  const bool after = first - sorted.begin() < sorted.end() - end;
+  const std::string_view cut = after ? *end : median;
   // A cut helps only if the latest requests fall on both sides too.
   const size_t latest = keys.size() / 4;
   const auto below = static_cast<size_t>(std::count_if(keys.end() - static_cast<std::ptrdiff_t>(latest), keys.end(),
