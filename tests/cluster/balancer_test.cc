@@ -39,6 +39,7 @@ TEST_F(BalancerTest, GrowsFromTwoShardsToFourAndBack) {
   ASSERT_NO_FATAL_FAILURE(Begin(2));
   ASSERT_NO_FATAL_FAILURE(Count({.chunks = 8, .counters = 20'000, .ballast = 330'000, .clients = 2}));
   Set("balancer.least_requests_per_s", "50");
+  Run({"count", "test.counters"});  // a read waits until the shards have applied all inserts; a plan does not
   const v1::PlacementPlan full = PlanNow();
   const int64_t total = full.shards(0).bytes() + full.shards(1).bytes();
   Set("disk.size_mb", StrCat(std::min(full.shards(0).bytes(), full.shards(1).bytes()) / 700'000));
