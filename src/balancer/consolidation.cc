@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <optional>
-#include <utility>
+#include <tuple>
 
 #include "balancer/ledger.h"
 #include "common/status.h"
@@ -34,8 +34,9 @@ absl::StatusOr<std::vector<ShardIndex>> ChooseShardsToDrain(const Snapshot& snap
   // Of equal shards, the first ones stay.
   std::ranges::reverse(order);
   const auto worth_of = [&](ShardIndex shard) { return shard < wish.worth.size() ? wish.worth[shard] : ShardWorth(); };
-  std::ranges::stable_sort(order, {},
-                           [&](ShardIndex shard) { return std::pair(worth_of(shard), ledger.sums(shard).bytes); });
+  std::ranges::stable_sort(order, {}, [&](ShardIndex shard) {
+    return std::tuple(worth_of(shard).replicas, worth_of(shard).runs_metadata, ledger.sums(shard).bytes);
+  });
 
   std::vector<ShardIndex> chosen;
   std::string why = StrCat("the cluster has only ", staying, staying == 1 ? " shard" : " shards", " in use");

@@ -1,7 +1,6 @@
 // Chooses the shards that a cluster can do without. Pure.
 #pragma once
 
-#include <compare>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -9,12 +8,10 @@
 
 namespace terrane::balancer {
 
-// Shards of less worth drain first.
+// Shards of less worth drain first. The first field counts most.
 struct ShardWorth {
   int replicas = 1;
   bool runs_metadata = false;  // so its drain frees no machine
-
-  auto operator<=>(const ShardWorth&) const = default;
 };
 
 struct ConsolidationWish {
