@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "common/executor.h"
+#include "common/ids.h"
 #include "metadata/survey.h"
 
 namespace terrane::metadata {
