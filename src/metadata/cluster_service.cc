@@ -1,6 +1,7 @@
 #include "metadata/cluster_service.h"
 
 #include <atomic>
+#include <functional>
 #include <mutex>
 
 #include "common/executor.h"
@@ -275,7 +276,7 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
   grpc::ServerUnaryReactor* Chunks(grpc::CallbackServerContext* context, const Request* request, Response* response,
                                    absl::StatusOr<Response> (ChunkFrontend::*method)(const Request&, MonotonicTime)) {
     return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
-      return Fill((chunks_.*method)(*request, call.DeadlineOr(kDefaultDeadline)), response);
+      return Fill(std::invoke(method, chunks_, *request, call.DeadlineOr(kDefaultDeadline)), response);
     });
   }
 

@@ -147,9 +147,13 @@ TEST_F(HotSpotTest, SplitsAndSpreadsAHotRange) {
   HotTraffic traffic(cluster_.get(), HotTraffic::kKeys / 100);
   const std::string before = traffic.Measure();
   v1::PlacementPlan plan;
-  ASSERT_TRUE(Eventually([&] { return (plan = PlanNow()).splits() > 0; }));
-  const double uneven = Deviation(plan, &v1::ShardBalance::requests_per_second);
-  EXPECT_GT(uneven, 1);
+  double uneven = 0;
+  // At first, the loads still include the inserts, and a shard may have no figure yet.
+  ASSERT_TRUE(Eventually([&] {
+    plan = PlanNow();
+    uneven = Deviation(plan, &v1::ShardBalance::requests_per_second);
+    return plan.splits() > 0 && uneven > 1.2;
+  })) << Run({"balancer", "plan"});
   ASSERT_NO_FATAL_FAILURE(KillMetadataLeaderDuring([&] { Run({"balancer", "on"}); }));
   EXPECT_TRUE(Eventually([&] {
     plan = PlanNow();
