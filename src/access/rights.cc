@@ -4,6 +4,7 @@
 #include "common/status.h"
 #include "terrane/v1/access.pb.h"
 #include "terrane/v1/backup.pb.h"
+#include "terrane/v1/changes.pb.h"
 #include "terrane/v1/cluster.pb.h"
 #include "terrane/v1/placement.pb.h"
 #include "terrane/v1/transactions.pb.h"
@@ -53,6 +54,8 @@ class Rules {
     Add<v1::InsertRequest, v1::UpdateRequest, v1::ReplaceRequest, v1::DeleteRequest, v1::UpdateManyRequest,
         v1::DeleteManyRequest, v1::FindAndModifyRequest, v1::BulkWriteRequest>(Level::kWrite, Kind::kData,
                                                                                "collection");
+    // It waits on purpose, so it must not count as slow or as a sign of overload.
+    Add<v1::ReadChangesRequest>(Level::kRead, Kind::kLook, "scope");
     // Authorize checks what they contain.
     Add<v1::StatementRequest, v1::ApplyRequest>(Level::kLogin, Kind::kData);
     // Only the client that knows the random session can end its transaction, and the limits must not keep it from that.

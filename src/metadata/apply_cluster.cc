@@ -185,6 +185,9 @@ absl::Status Transition::Apply(const v1::MetadataCommand::RegisterShard& command
 absl::Status Transition::Apply(const v1::MetadataCommand::RaiseLevel& command) {
   if (command.level() <= state_.feature_level_) return absl::OkStatus();
   Change();
+  // Collections may have been dropped or renamed without a trace until now.
+  if (!ServesStreams() && command.level() >= kChangeStreamsLevel && state_.next_collection_id_ > 1)
+    state_.names_known_after_ = hybrid_time_;
   state_.feature_level_ = command.level();
   return absl::OkStatus();
 }

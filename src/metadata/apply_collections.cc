@@ -52,7 +52,7 @@ State::CollectionEntry& Transition::AddCollection(const std::string& name, const
     chunk.set_shard(shards[i % shards.size()]);
     chunk.set_cut_ms(PlacementTime());
     CountChunks(chunk.shard(), 1);
-    entry.chunks.emplace_hint(entry.chunks.end(), chunk.range().min(), std::move(chunk));
+    entry.chunks.Add(std::move(chunk));
   }
   out_.collections.push_back(id);
   return entry;
@@ -83,7 +83,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::CollectionReady& comma
   if (record.replaces() != 0) {
     const uint32_t replaced = record.replaces();
     record.set_state(v1::Collection::READY);  // so that it is not dropped together with the other one
-    Drop(replaced);
+    Drop(replaced, Ending::kReplaced);
     state_.names_[record.name()] = record.id();
   }
   record.set_state(v1::Collection::READY);
@@ -102,7 +102,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::DropCollection& comman
   }
   Change();
   const uint32_t id = name->second;
-  Drop(id);
+  Drop(id, command.ends_database() ? Ending::kDroppedWithDatabase : Ending::kDropped);
   *out_.result.mutable_collection() = state_.collections_[id].record;
   return absl::OkStatus();
 }
@@ -114,7 +114,20 @@ uint32_t Transition::ReplacementOf(uint32_t id) const {
   return 0;
 }
 
-void Transition::Drop(uint32_t id) {
+void Transition::NoteNameChange(const v1::Collection& collection, v1::NameChange change) {
+  if (!ServesStreams()) return;
+  std::deque<v1::NameChange>& changes = state_.name_changes_;
+  const uint64_t last = changes.empty() ? state_.names_known_after_ : changes.back().hybrid_time();
+  change.set_hybrid_time(std::max(hybrid_time_, last + 1));
+  change.set_collection_id(collection.id());
+  change.set_name(collection.name());
+  changes.push_back(std::move(change));
+  if (changes.size() <= kKeptNameChanges) return;
+  state_.names_known_after_ = changes.front().hybrid_time();
+  changes.pop_front();
+}
+
+void Transition::Drop(uint32_t id, Ending ending) {
   if (const uint32_t replacement = ReplacementOf(id); replacement != 0) Drop(replacement);
   // End the collection's moves in the same command (trap T66), so that a later commit finds another stage and is
   // refused.
@@ -136,6 +149,12 @@ void Transition::Drop(uint32_t id) {
     if (present->second.collection_id() == id) PassToHeir(present->first);
   }
   v1::Collection& collection = state_.collections_[id].record;
+  if (collection.state() == v1::Collection::READY) {
+    v1::NameChange change;
+    change.set_dropped(ending != Ending::kReplaced);
+    change.set_database_ended(ending == Ending::kDroppedWithDatabase);
+    NoteNameChange(collection, std::move(change));
+  }
   collection.set_state(v1::Collection::DROPPING);
   const auto name = state_.names_.find(collection.name());
   if (name != state_.names_.end() && name->second == id) state_.names_.erase(name);
@@ -197,8 +216,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::SplitChunk& command) {
   right.mutable_range()->set_min(command.at());
   chunk->mutable_range()->clear_unbounded();
   chunk->mutable_range()->set_max(command.at());
-  v1::Chunk& added = state_.collections_[command.collection_id()].chunks[command.at()];
-  added = std::move(right);
+  const v1::Chunk& added = state_.collections_[command.collection_id()].chunks.Add(std::move(right));
   Tell(*chunk);
   Tell(added);
   *out_.result.add_chunks() = *chunk;

@@ -28,7 +28,7 @@ std::vector<v1::Zone> Without(const google::protobuf::RepeatedPtrField<v1::Zone>
 }  // namespace
 
 void Transition::Join(v1::Chunk* left) {
-  State::Chunks& chunks = state_.collections_[left->collection_id()].chunks;
+  ChunkTable& chunks = state_.collections_[left->collection_id()].chunks;
   const auto next = chunks.find(left->range().max());
   const v1::Chunk& right = next->second;
   // The shard keeps its two records. A request with the greater token raises the token of the other one.
@@ -36,7 +36,7 @@ void Transition::Join(v1::Chunk* left) {
   left->set_pinned(left->pinned() || right.pinned());
   left->set_moved_ms(std::max(left->moved_ms(), right.moved_ms()));
   *left->mutable_range() = migration::ToProto(KeyRange{left->range().min(), migration::FromProto(right.range()).max});
-  chunks.erase(next);
+  chunks.Erase(next);
   CountChunks(left->shard(), -1);
   Tell(*left);
 }

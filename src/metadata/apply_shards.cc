@@ -118,6 +118,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::RemoveShard& command) 
   }
   if (chunks > 0 || is_heir) LoseChunks(command);
   state_.removed_shards_[name] = *shard;
+  if (chunks > 0 && ServesStreams()) state_.removed_shards_[name].set_emptied_time(hybrid_time_);
   state_.shards_.erase(name);
   out_.delta.add_removed_shards(name);
   return absl::OkStatus();
@@ -150,7 +151,7 @@ void Transition::LoseChunks(const v1::MetadataCommand::RemoveShard& command) {
 
 void Transition::PassToHeir(uint64_t lost_id) {
   const v1::LostChunk lost = std::move(state_.lost_chunks_.extract(lost_id).mapped());
-  v1::Chunk& chunk = state_.collections_[lost.collection_id()].chunks[lost.min()];
+  v1::Chunk& chunk = state_.collections_[lost.collection_id()].chunks.at(lost.min());
   // Only when the collection is dropped. The chunk stays on the removed shard, where the drop counts as done.
   if (chunk.migration_id() != 0) return;
   GiveChunk(&chunk, lost.heir(), lost.copy_id());

@@ -52,6 +52,9 @@ absl::Status Transition::Apply(const v1::MetadataCommand::RenameCollection& comm
   }
   Change();
   if (taken != state_.names_.end()) Drop(taken->second);
+  v1::NameChange change;
+  change.set_renamed_to(command.to());
+  NoteNameChange(record, std::move(change));
   state_.names_.erase(record.name());
   record.set_name(command.to());
   state_.names_[record.name()] = record.id();

@@ -88,7 +88,10 @@ void Node::Propose(Term term, v1::MetadataCommand command,
                    std::function<void(absl::StatusOr<v1::CommandResult>)> done) {
   if (absl::Status known = CheckLevel(LevelOf(command)); !known.ok()) return done(std::move(known));
   if (command.now_ms() == 0) command.set_now_ms(options_.clock->Wall().count());
-  log().Propose(term, command.SerializeAsString(), [done = std::move(done)](ProposeResult result) {
+  const uint64_t time = command_times_.Begin();
+  if (CheckLevel(kChangeStreamsLevel).ok()) command.set_hybrid_time(time);
+  log().Propose(term, command.SerializeAsString(), [this, time, done = std::move(done)](ProposeResult result) {
+    command_times_.End(time);
     switch (result.outcome) {
       case ProposeOutcome::kApplied:
         if (!result.status.ok()) return done(result.status);

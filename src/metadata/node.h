@@ -12,9 +12,11 @@
 
 #include "common/clock.h"
 #include "common/feature_level.h"
+#include "metadata/command_times.h"
 #include "metadata/proxy_registry.h"
 #include "metadata/shard_registry.h"
 #include "metadata/state_machine.h"
+#include "metadata/stream_readers.h"
 #include "migration/metadata_gateway.h"
 #include "migration/shard_gateway.h"
 #include "replication/replicated_log.h"
@@ -34,6 +36,7 @@ class Node : public migration::MetadataGateway {
     uint32_t feature_level = kFeatureLevel;    // of this program; other values are for tests
     std::optional<v1::User> first_admin = {};  // of a new cluster
     bool balances_new_cluster = false;
+    HybridClock* hybrid_clock = nullptr;  // that calls carry; null: its own
   };
 
   // `machine` must outlive this object.
@@ -58,6 +61,8 @@ class Node : public migration::MetadataGateway {
   const ShardRegistry& registry() const { return registry_; }
   ProxyRegistry& proxies() { return proxies_; }
   const ProxyRegistry& proxies() const { return proxies_; }
+  CommandTimes& command_times() { return command_times_; }
+  StreamReaders& stream_readers() { return stream_readers_; }
   migration::ShardGateway& shards() { return *shards_; }
   replication::ReplicatedLog& log() const {
     log_.wait(nullptr);
@@ -108,6 +113,9 @@ class Node : public migration::MetadataGateway {
   migration::ShardGateway* shards_ = nullptr;
   ShardRegistry registry_;
   ProxyRegistry proxies_;
+  HybridClock own_hybrid_{options_.clock};
+  CommandTimes command_times_{options_.hybrid_clock != nullptr ? options_.hybrid_clock : &own_hybrid_};
+  StreamReaders stream_readers_;
   mutable std::mutex address_mutex_;
   std::string address_;  // empty: use the address in the list of members
 };

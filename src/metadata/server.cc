@@ -7,6 +7,7 @@
 #include "common/hybrid_clock.h"
 #include "common/logging.h"
 #include "common/status.h"
+#include "metadata/change_source_service.h"
 #include "metadata/cluster_service.h"
 #include "metadata/leader_tasks.h"
 #include "metadata/metadata_service.h"
@@ -83,6 +84,7 @@ class Server final : public MetadataServer {
     if (cluster_service_) cluster_service_->Cancel();
     if (shards_) shards_->Cancel();
     refuse.join();
+    change_workers_.Stop();
     if (metadata_service_) metadata_service_->Stop();
     if (cluster_service_) cluster_service_->Stop();
     shards_.reset();
@@ -93,7 +95,8 @@ class Server final : public MetadataServer {
     node_ = std::make_unique<Node>(Node::Options{.replica = options_.replica,
                                                  .feature_level = options_.feature_level,
                                                  .first_admin = options_.first_admin,
-                                                 .balances_new_cluster = options_.balances_new_cluster},
+                                                 .balances_new_cluster = options_.balances_new_cluster,
+                                                 .hybrid_clock = &hybrid_},
                                    machine_.get());
     shards_ = migration::MakeRpcShardGateway(
         &pool_, [this](const std::string& shard) { return node_->Endpoints(shard); },
@@ -114,6 +117,7 @@ class Server final : public MetadataServer {
         std::make_unique<ClusterService>(node_.get(), coordinator_.get(), backend_.get(), old_disk_.get(), &pool_);
     tasks_ = std::make_unique<LeaderTasks>(node_.get(), coordinator_.get(), backend_.get(), metadata_service_.get(),
                                            options_.cluster, old_disk_.get());
+    change_sources_ = MakeChangeSourceService(node_.get(), &change_workers_);
     machine_->SetListener(tasks_.get());
   }
 
@@ -148,7 +152,7 @@ class Server final : public MetadataServer {
   }
 
   absl::Status Listen() {
-    std::vector<grpc::Service*> services = {metadata_service_->service()};
+    std::vector<grpc::Service*> services = {metadata_service_->service(), change_sources_.get()};
     if (options_.listener == nullptr) {
       for (grpc::Service* service : cluster_service_->services()) services.push_back(service);
     }
@@ -166,7 +170,9 @@ class Server final : public MetadataServer {
 
   const MetadataServerOptions options_;
   bool stopped_ = false;
-  HybridClock hybrid_{Clock::System()};  // the greatest time that any caller or shard has named
+  HybridClock own_hybrid_{Clock::System()};
+  // The greatest time that any caller or shard has named.
+  HybridClock& hybrid_ = options_.hybrid_clock != nullptr ? *options_.hybrid_clock : own_hybrid_;
   rpc::ChannelPool pool_;
   // In the order of construction. Each object uses some of those before it.
   std::unique_ptr<MetadataStateMachine> machine_;
@@ -177,6 +183,8 @@ class Server final : public MetadataServer {
   std::unique_ptr<OldDiskCheck> old_disk_;
   std::unique_ptr<MetadataService> metadata_service_;
   std::unique_ptr<ClusterService> cluster_service_;
+  Executor change_workers_{"changes", 2};
+  std::unique_ptr<grpc::Service> change_sources_;
   std::unique_ptr<LeaderTasks> tasks_;
   std::unique_ptr<replication::GrpcTransport> transport_;
   std::unique_ptr<replication::ReplicatedLog> log_;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "common/hybrid_clock.h"
 #include "replication/replicated_log.h"
 #include "rpc/credentials.h"
 #include "terrane/v1/metadata_state.pb.h"
@@ -43,6 +44,7 @@ struct MetadataServerOptions {
   // In a process with several roles: its common server, and what passes on messages for several groups. Null: this node
   // has its own address.
   rpc::SharedListener* listener = nullptr;
+  HybridClock* hybrid_clock = nullptr;  // of the calls of that server
   replication::TransportSwitch* peers = nullptr;
   // Shards have their data on the same disk, so that an old copy of the disk contains both. The only replica of a shard
   // then serves only after all others have confirmed that this disk is no old copy (old_disk.h).

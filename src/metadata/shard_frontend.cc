@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 #include <set>
+#include <thread>
 
 #include "absl/strings/str_join.h"
 #include "balancer/consolidation.h"
@@ -121,6 +122,21 @@ absl::Status CheckConfirmed(const Node& node, const v1::RemoveShardRequest& requ
       "stopped for good, then: terrane shard remove ", name, " --dead --lose-chunks ", chunks);
 }
 
+// The shard's oplog goes with it.
+absl::Status AwaitChangeStreams(Node& node, const v1::Shard& shard, MonotonicTime deadline) {
+  constexpr std::chrono::milliseconds kBetweenLooksAtStreams(50);
+  const MonotonicTime end = (node.clock()->Now() + deadline) / 2;
+  while (node.stream_readers().NeedTime(shard.emptied_time(), node.clock()->Now())) {
+    TERRANE_RETURN_IF_ERROR(node.CheckLeader());
+    if (node.clock()->Now() >= end) {
+      return FailedPrecondition("a change stream is still reading the changes that shard ", shard.name(),
+                                " has made. Repeat the command when the stream has caught up");
+    }
+    std::this_thread::sleep_for(kBetweenLooksAtStreams);
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::StatusOr<v1::PlacementPlan> DrainShards(Node& node, Surveyor& surveyor, const v1::DrainShardsRequest& request,
@@ -180,6 +196,7 @@ absl::StatusOr<v1::RemoveShardResponse> RemoveShard(Node& node, const v1::Remove
     return FailedPrecondition("shard ", name, request.dead() ? " is not dead, and" : "", " still has ", Chunks(chunks),
                               ". Move them away first: terrane shard drain ", name, " --wait");
   }
+  if (answer.ok()) TERRANE_RETURN_IF_ERROR(AwaitChangeStreams(node, shard, deadline));
   v1::MetadataCommand command;
   command.set_request_id(NewUniqueBytes());
   command.set_note(StrCat("an operator removes ", answer.ok() ? "" : "the dead shard ", name));

@@ -1,6 +1,7 @@
 #include "metadata/state.h"
 
 #include "absl/strings/escaping.h"
+#include "common/hybrid_clock.h"
 #include "common/strings.h"
 #include "document/builder.h"
 #include "metadata/invariants.h"
@@ -43,6 +44,8 @@ Applied State::Apply(const v1::MetadataCommand& command) {
 }
 
 absl::Status Transition::Run(const v1::MetadataCommand& command) {
+  // A command may have been proposed just before the level was raised.
+  hybrid_time_ = command.hybrid_time() != 0 ? command.hybrid_time() : HybridSpan(WallTime(now_ms_));
   switch (command.command_case()) {
     case v1::MetadataCommand::kInitializeCluster:
       return Apply(command.initialize_cluster());
@@ -150,7 +153,10 @@ v1::Chunk* Transition::FindExact(uint32_t collection, const v1::KeyRange& range)
 }
 
 void Transition::CountChunks(const std::string& shard, int64_t more) {
-  if ((state_.chunks_of_shards_[shard] += more) == 0) state_.chunks_of_shards_.erase(shard);
+  if ((state_.chunks_of_shards_[shard] += more) != 0) return;
+  state_.chunks_of_shards_.erase(shard);
+  const auto emptied = state_.shards_.find(shard);
+  if (emptied != state_.shards_.end() && ServesStreams()) emptied->second.set_emptied_time(hybrid_time_);
 }
 
 void Transition::GiveChunk(v1::Chunk* chunk, const std::string& shard, uint32_t copy) {
@@ -186,9 +192,7 @@ const State::CollectionEntry* State::FindCollection(CollectionId id) const {
 
 const v1::Chunk* State::FindChunk(CollectionId collection, std::string_view key) const {
   const CollectionEntry* entry = FindCollection(collection);
-  if (entry == nullptr) return nullptr;
-  auto next = entry->chunks.upper_bound(key);
-  return next == entry->chunks.begin() ? nullptr : &std::prev(next)->second;
+  return entry == nullptr ? nullptr : entry->chunks.Containing(key);
 }
 
 const v1::Shard* State::FindShard(std::string_view name) const {
@@ -283,6 +287,8 @@ v1::MetadataState State::ToProto() const {
   for (const auto& [name, shard] : removed_shards_) *proto.add_removed_shards() = shard;
   for (const auto& [id, lost] : lost_chunks_) *proto.add_lost_chunks() = lost;
   proto.mutable_history()->Add(history_.begin(), history_.end());
+  proto.mutable_name_changes()->Add(name_changes_.begin(), name_changes_.end());
+  proto.set_names_known_after(names_known_after_);
   for (const auto& [id, record] : migrations_) *proto.add_migrations() = record;
   for (const auto& [name, value] : settings_) (*proto.mutable_settings())[name] = value;
   for (const auto& [name, user] : users_) *proto.add_users() = user;
@@ -314,14 +320,15 @@ absl::StatusOr<State> State::FromProto(const v1::MetadataState& proto) {
     if (IsListed(record)) state.names_[record.name()] = record.id();
   }
   for (const auto& chunk : proto.chunks()) {
-    Chunks& chunks = state.collections_[chunk.collection_id()].chunks;
-    chunks.emplace_hint(chunks.end(), chunk.range().min(), chunk);
+    state.collections_[chunk.collection_id()].chunks.Add(chunk);
     ++state.chunks_of_shards_[chunk.shard()];
   }
   for (const auto& shard : proto.shards()) state.shards_[shard.name()] = shard;
   for (const auto& shard : proto.removed_shards()) state.removed_shards_[shard.name()] = shard;
   for (const auto& lost : proto.lost_chunks()) state.lost_chunks_[lost.id()] = lost;
   state.history_.assign(proto.history().begin(), proto.history().end());
+  state.name_changes_.assign(proto.name_changes().begin(), proto.name_changes().end());
+  state.names_known_after_ = proto.names_known_after();
   for (const auto& record : proto.migrations()) state.migrations_[record.id()] = record;
   for (const auto& [name, value] : proto.settings()) state.settings_[name] = value;
   for (const auto& user : proto.users()) state.users_[user.name()] = user;

@@ -31,6 +31,7 @@
 #include "absl/status/statusor.h"
 #include "common/feature_level.h"
 #include "common/ids.h"
+#include "metadata/chunk_table.h"
 #include "terrane/v1/metadata.pb.h"
 #include "terrane/v1/metadata_state.pb.h"
 
@@ -46,6 +47,7 @@ std::string WasRemoved(std::string_view shard);
 // Number of request ids that are remembered. Requests are repeated within seconds.
 inline constexpr size_t kRememberedRequests = 4096;
 inline constexpr size_t kKeptHistory = 500;
+inline constexpr size_t kKeptNameChanges = 10'000;
 inline constexpr int64_t kDefaultMaxPauseMs = 2000;
 
 // The effect of a command.
@@ -65,10 +67,9 @@ struct Applied {
 
 class State {
  public:
-  using Chunks = std::map<std::string, v1::Chunk, std::less<>>;  // by range.min
   struct CollectionEntry {
     v1::Collection record;
-    Chunks chunks;  // see M1
+    ChunkTable chunks;  // see M1
   };
 
   State() = default;
@@ -101,6 +102,9 @@ class State {
   // By id. Each chunk of a removed shard is here until its heir owns it.
   const std::map<uint64_t, v1::LostChunk>& lost_chunks() const { return lost_chunks_; }
   const std::deque<v1::PlacementEvent>& history() const { return history_; }
+  // All changes of names with a later hybrid time than names_known_after(), oldest first.
+  const std::deque<v1::NameChange>& name_changes() const { return name_changes_; }
+  uint64_t names_known_after() const { return names_known_after_; }
   const v1::Migration* FindMigration(uint64_t id) const;
   const std::map<uint64_t, v1::Migration>& migrations() const { return migrations_; }
   std::string Setting(std::string_view name) const;
@@ -140,6 +144,8 @@ class State {
   std::map<std::string, int64_t> chunks_of_shards_;               // follows from collections_
   std::map<uint64_t, v1::LostChunk> lost_chunks_;
   std::deque<v1::PlacementEvent> history_;
+  std::deque<v1::NameChange> name_changes_;  // their times grow
+  uint64_t names_known_after_ = 0;
   std::map<uint64_t, v1::Migration> migrations_;
   std::map<std::string, std::string, std::less<>> settings_;
   std::map<std::string, v1::User, std::less<>> users_;     // none, or at least one administrator of the cluster

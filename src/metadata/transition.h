@@ -105,7 +105,11 @@ class Transition {
   State::CollectionEntry& AddCollection(const std::string& name, const std::string& shard_key, const Strings& shards,
                                         const Strings& split_points, uint32_t replaces = 0);
   // Ends the collection's moves and makes it DROPPING. The same for one that was going to replace it.
-  void Drop(uint32_t id);
+  enum class Ending { kDropped, kDroppedWithDatabase, kReplaced };
+  void Drop(uint32_t id, Ending ending = Ending::kDropped);
+  // The collection loses the name that it has now.
+  void NoteNameChange(const v1::Collection& collection, v1::NameChange change);
+  bool ServesStreams() const { return state_.feature_level() >= kChangeStreamsLevel; }
   // The collection that is going to replace this one; 0: none.
   uint32_t ReplacementOf(uint32_t id) const;
 
@@ -132,6 +136,7 @@ class Transition {
   const int64_t now_ms_;
   const std::string request_id_;
   Applied& out_;
+  uint64_t hybrid_time_ = 0;  // of the command
   bool changed_ = false;
 };
 

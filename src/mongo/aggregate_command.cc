@@ -1,6 +1,7 @@
 // aggregate, with the stages that only drivers and their tools use.
 #include <algorithm>
 
+#include "mongo/change_stream.h"
 #include "mongo/commands.h"
 #include "mongo/local_pipeline.h"
 #include "mongo/reading.h"
@@ -100,6 +101,7 @@ Task Aggregate(Command& command) {
   arguments.Ignore({"hint", "allowDiskUse", "bypassDocumentValidation"});
   arguments.RefuseCollation();
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
+  if (IsChangeStream(given)) co_return co_await OpenChangeStream(command, given, options);
   Field report;
   const absl::StatusOr<std::string> stages = TranslateStages(given, &report);
   if (!stages.ok()) co_return stages.status();

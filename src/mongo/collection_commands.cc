@@ -55,6 +55,7 @@ Task DropDatabase(Command& command) {
     v1::DropCollectionRequest request;
     v1::DropCollectionResponse response;
     request.set_name(name);
+    request.set_ends_database(name == names.back());
     const absl::Status status = co_await CallAdmin(command, request, &response);
     if (!status.ok() && !IsMissingCollection(status)) co_return status;
   }

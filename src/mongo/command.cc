@@ -110,8 +110,8 @@ Work Command::work() {
 
 void Command::ReadTimeLimit() {
   if (const std::optional<int64_t> ms = arguments.Count("maxTimeMS"); ms > 0) {
-    max_time = std::chrono::milliseconds(std::min<int64_t>(*ms, INT32_MAX));
-    call_.emplace(began + *max_time);
+    (awaits_changes ? wait_time : max_time) = std::chrono::milliseconds(std::min<int64_t>(*ms, INT32_MAX));
+    if (max_time) call_.emplace(began + *max_time);
   }
 }
 
@@ -218,6 +218,7 @@ std::string Command::Answer(absl::Status status) {
     const std::string_view label = LabelOf(status, work());
     ArrayBuilder fitting;
     if (!label.empty()) fitting.Add(label);
+    if (awaits_changes && IsRetryable(CodeOf(status))) fitting.Add("ResumableChangeStreamError");
     // Newer drivers then wait and repeat any command.
     if (CodeOf(status) == Code::kOverloaded) fitting.Add("SystemOverloadedError").Add("RetryableError");
     if (!labels && fitting.size() > 0) labels = fitting.Finish();

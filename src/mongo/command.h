@@ -93,6 +93,9 @@ class Command {
   std::optional<uint64_t> snapshot_time;            // set: read concern snapshot; 0: the present
   std::shared_ptr<proxy::Transaction> transaction;  // also of a single read at a snapshot; null: none
   std::optional<std::chrono::milliseconds> max_time;
+  // A getMore of a change stream. Its maxTimeMS says how long it waits for events. Set it before ReadTimeLimit.
+  bool awaits_changes = false;
+  std::optional<std::chrono::milliseconds> wait_time;
   v1::ReadOptions read;
   v1::Durability durable = v1::MAJORITY;
 

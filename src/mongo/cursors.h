@@ -9,10 +9,15 @@
 #include <set>
 #include <string>
 
+#include "common/budget.h"
 #include "common/clock.h"
 #include "common/random.h"
 #include "mongo/results.h"
 #include "proxy/transaction.h"
+
+namespace terrane::v1 {
+class ReadChangesRequest;
+}
 
 namespace terrane::mongo {
 
@@ -33,6 +38,10 @@ struct Cursor {
   // forgets after the first batch holds no pages.
   std::optional<v1::FindRequest> rest;
   std::optional<std::chrono::nanoseconds> time_left;  // of maxTimeMS, which counts only while a command waits
+  // Set instead of `results`: the cursor is a change stream, and this request reads its next events. The pointer does
+  // not change after Cursors::Add.
+  std::shared_ptr<v1::ReadChangesRequest> changes;
+  std::unique_ptr<Budget::Share> changes_memory;
 };
 
 // Thread-safe.
@@ -47,6 +56,7 @@ class Cursors {
   // No other command gets the cursor until GiveBack.
   absl::StatusOr<std::shared_ptr<Cursor>> Borrow(int64_t id, std::string_view collection, std::string_view user = "");
   void GiveBack(int64_t id, MonotonicTime now);
+  bool IsChangeStream(int64_t id);
   // A borrowed cursor ends after its batch. False: there is no such cursor of this user. nullopt: of any user.
   bool Kill(int64_t id, std::optional<std::string_view> user = std::nullopt);
   void KillIf(const std::function<bool(const Cursor&)>& condition);

@@ -235,8 +235,9 @@ Task RunAsStatement(Command& command, const KnownCommand* known, absl::Status ad
 Task EnterAndRun(Command& command, const KnownCommand* known, const access::Need& need) {
   absl::Status admitted;
   if (need.level != Level::kFree) {
-    // A command with a problem may not be valid BSON.
-    const bool limited = known != nullptr && known->right.limited && command.request.problem.ok();
+    // A command with a problem may not be valid BSON. One that waits for changes is neither slow nor a sign of overload.
+    const bool limited =
+        known != nullptr && known->right.limited && command.request.problem.ok() && !command.awaits_changes;
     admitted = command.Enter(known == nullptr ? "unknown" : known->name, need, limited);
     if (absl::IsUnauthenticated(admitted)) return Ended(std::move(admitted));
   }
@@ -260,6 +261,9 @@ Task RunWhenUsersAreKnown(Command& command, const KnownCommand* known, access::N
 
 Task Dispatch(Command& command) {
   const KnownCommand* const known = LookUp(command.name);
+  command.awaits_changes = known != nullptr && known->run == GetMore && command.request.problem.ok() &&
+                           command.value.type() == Type::kInt64 &&
+                           command.shared.cursors.IsChangeStream(command.value.AsInt64());
   command.ReadTimeLimit();
   const access::Need need = NeedOf(command, known);
   const bool needs_users = need.level != Level::kFree || (known != nullptr && known->right.needs_users);

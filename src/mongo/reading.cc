@@ -5,6 +5,7 @@
 #include "document/bytes.h"
 #include "document/filter.h"
 #include "mongo/admin.h"
+#include "mongo/change_stream.h"
 #include "mongo/cluster_time.h"
 #include "mongo/config_collections.h"
 #include "mongo/local_pipeline.h"
@@ -264,6 +265,7 @@ Task AnswerWithMore(Command& command, int64_t id, int64_t batch_size) {
     co_return Error(Code::kInvalidOptions,
                     "getMore must run in the transaction that has opened the cursor, or in none if none has");
   }
+  if (cursor->changes != nullptr) co_return co_await AnswerWithMoreChanges(command, id, cursor, batch_size);
   Batch batch{.most_documents = batch_size};
   absl::Status status = cursor->rest ? CheckCursorMemory(command.shared.cursor_memory) : absl::OkStatus();
   if (status.ok()) status = co_await FillBatch(command, cursor, &batch);

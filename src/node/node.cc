@@ -211,6 +211,7 @@ class NodeImpl final : public Node {
     options.join = file_.member || !file_.metadata_members.empty();
     options.tls = options_.tls;
     options.listener = listener_.get();
+    options.hybrid_clock = &hybrid_;
     options.peers = &peers_;
     options.shares_disk = true;
     options.start_again = options_.start_again;

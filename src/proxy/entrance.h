@@ -16,10 +16,13 @@
 
 namespace terrane::proxy {
 
+class ChangeStreams;
+
 struct Entrance {
   frames::Loops* loops = nullptr;  // requests that begin on these change no threads
   const DocumentHandlers* documents = nullptr;
   Transactions* transactions = nullptr;
+  ChangeStreams* changes = nullptr;
   HybridClock* hybrid_clock = nullptr;  // requests to shards carry its time
   Catalog* catalog = nullptr;
   const routing::RouteTable* routes = nullptr;

@@ -43,6 +43,7 @@ class ProxyHost {
 
   routing::RouteTable* table() { return &table_; }
   Catalog* catalog() { return catalog_.get(); }
+  ShardLinks* links() { return &links_; }
   Holds* holds() { return &holds_; }
   const DocumentHandlers* documents() const { return &documents_; }
   Transactions* transactions() { return &transactions_; }

@@ -12,6 +12,7 @@
 #include "common/status.h"
 #include "common/timer.h"
 #include "proxy/backup_service.h"
+#include "proxy/change_streams.h"
 #include "proxy/cluster_forwarder.h"
 #include "proxy/document_service.h"
 #include "proxy/entrance.h"
@@ -108,6 +109,7 @@ class ProxyServerImpl final : public ProxyServer {
     services_.push_back(MakeDocumentService(host_.documents()));
     host_.transaction_handlers()->AddTo(&methods_);
     services_.push_back(host_.transaction_handlers()->MakeService());
+    services_.push_back(changes_.MakeService());
     MakeAdminServices();
     std::vector<grpc::Service*> services;
     for (const auto& service : services_) services.push_back(service.get());
@@ -134,6 +136,7 @@ class ProxyServerImpl final : public ProxyServer {
     return {.loops = own_loops_ ? own_loops_.get() : options_.listener->loops(),
             .documents = host_.documents(),
             .transactions = host_.transactions(),
+            .changes = &changes_,
             .hybrid_clock = &hybrid_,
             .catalog = host_.catalog(),
             .routes = host_.table(),
@@ -145,6 +148,7 @@ class ProxyServerImpl final : public ProxyServer {
   }
 
   void Interrupt() override {
+    changes_.Interrupt();
     metadata_.Cancel();
     host_.Interrupt();
   }
@@ -154,11 +158,13 @@ class ProxyServerImpl final : public ProxyServer {
     if (stopped_) return;
     stopped_ = true;
     host_.holds()->Stop();
+    changes_.Interrupt();
     timer_.After(kLastAnswers, [this] { Interrupt(); });
     if (server_ != nullptr) server_->Shutdown(kGrace);
     if (frames_ != nullptr) frames_->Stop();
     if (watcher_ != nullptr) watcher_->Stop();
     timer_.Stop();
+    changes_.Stop();
     workers_.Stop();
     admin_.Stop();
     slow_.Stop();
@@ -211,6 +217,11 @@ class ProxyServerImpl final : public ProxyServer {
   rpc::ChannelPool metadata_pool_;
   rpc::LeaderClient metadata_;
   ProxyHost host_;
+  ChangeStreams changes_{{.metadata = &metadata_,
+                          .links = host_.links(),
+                          .hybrid = &hybrid_,
+                          .timer = &timer_,
+                          .default_deadline = options_.default_deadline}};
   access::Guard guard_;
   std::unique_ptr<MetadataWatcher> watcher_;
   std::unique_ptr<AdminCalls> admin_calls_;

@@ -20,6 +20,9 @@ inline void DefineShardLimits(CommandLine* line, shard::ShardServerOptions* opti
                  "Bytes per second for sending checkpoints to other replicas; 0: no limit");
   line->AddBytes("history-bytes", &options->history_bytes,
                  "Memory for old versions of documents, which transactions read");
+  line->Add("keep-changes", &options->keep_changes, "How far back change streams can resume");
+  line->AddBytes("keep-changes-bytes", &options->keep_changes_bytes,
+                 "Disk space for those changes; beyond it, the oldest ones are removed earlier");
   line->Add("storage-format", &options->storage_format, 1, storage::kFormatVersion,
             "For an empty directory: 1, or 2, which needs less disk and more CPU");
   line->Add("failure-domain", &options->failure_domain,

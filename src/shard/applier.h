@@ -110,6 +110,7 @@ class Applier : public replication::StateMachine {
   absl::Status ApplyKeepView(Position position, const terrane::v1::KeepView& entry, replication::ApplyResult* result);
   absl::Status ApplyIngest(Position position, const terrane::v1::ShardEntry& entry, replication::ApplyResult* result);
   void ApplyFence(Position position, const terrane::v1::ShardEntry& entry, replication::ApplyResult* result);
+  void ApplyReserveTime(Position position, const terrane::v1::ShardEntry& entry);
   void ApplyRaiseLevel(Position position, const terrane::v1::RaiseLevel& entry, replication::ApplyResult* result);
   void ApplyRelease(Position position, const terrane::v1::ShardEntry& entry, replication::ApplyResult* result);
   void ApplyComplete(Position position, const terrane::v1::CompleteEntry& entry, replication::ApplyResult* result);
@@ -128,11 +129,12 @@ class Applier : public replication::StateMachine {
   absl::Status ApplyTransaction(Position position, terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
   // Sets the result's status if the gate or a unique index refuses the write.
   absl::Status AdmitWrite(const terrane::v1::WriteEntry* write, replication::ApplyResult* result);
-  absl::Status WriteChanges(terrane::v1::WriteEntry* write);
+  absl::Status WriteChanges(terrane::v1::WriteEntry* write, terrane::v1::OplogEntry* oplog);
   absl::Status ApplyImportBatch(Position position, terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
   absl::Status ApplyExpireRetries(Position position, terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
-  // Writes one change and updates the chunk's digest.
-  absl::Status WriteChange(OwnedChunk* chunk, const terrane::v1::Change& change);
+  // Writes one change and updates the chunk's digest. `note` is for the writes of clients.
+  absl::Status WriteChange(OwnedChunk* chunk, const terrane::v1::Change& change,
+                           terrane::v1::ChangeNote* note = nullptr);
   absl::Status WriteRetry(CopyId copy, const terrane::v1::Change& change, ChunkDigest* removed, ChunkDigest* added);
   void WriteOplog(Position position, const terrane::v1::OplogEntry& entry);
 

@@ -4,6 +4,7 @@
 #include "common/status.h"
 #include "ownership/convert.h"
 #include "shard/applier.h"
+#include "shard/change_notes.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -22,14 +23,15 @@ absl::Status Applier::AdmitWrite(const v1::WriteEntry* write, ApplyResult* resul
   return FindDuplicates(copy, *write, &result->status);
 }
 
-absl::Status Applier::WriteChanges(v1::WriteEntry* write) {
+absl::Status Applier::WriteChanges(v1::WriteEntry* write, v1::OplogEntry* oplog) {
   const CopyId copy(write->copy_id());
   OwnedChunk* chunk = nullptr;
   for (v1::Change& change : *write->mutable_changes()) {
     if (chunk == nullptr || !chunk->range.Contains(change.shard_key())) chunk = ownership_.At(copy, change.shard_key());
-    TERRANE_RETURN_IF_ERROR(WriteChange(chunk, change));
-    // The targets of moves read the oplog, and this says nothing about their copies.
+    TERRANE_RETURN_IF_ERROR(WriteChange(chunk, change, oplog->add_notes()));
+    // The targets of moves read the oplog, and these say nothing about their copies.
     change.clear_added();
+    change.clear_replaced();
   }
   return absl::OkStatus();
 }
@@ -43,7 +45,7 @@ absl::Status Applier::ApplyTransaction(Position position, v1::ShardEntry* entry,
     TERRANE_RETURN_IF_ERROR(AdmitWrite(&part, result));
     if (!result->status.ok()) return absl::OkStatus();
   }
-  for (v1::WriteEntry& part : *oplog.mutable_parts()) TERRANE_RETURN_IF_ERROR(WriteChanges(&part));
+  for (v1::WriteEntry& part : *oplog.mutable_parts()) TERRANE_RETURN_IF_ERROR(WriteChanges(&part, &oplog));
   WriteOplog(position, oplog);
   return absl::OkStatus();
 }
@@ -52,8 +54,8 @@ absl::Status Applier::ApplyWrite(Position position, v1::ShardEntry* entry, Apply
   v1::WriteEntry* write = entry->mutable_write();
   TERRANE_RETURN_IF_ERROR(AdmitWrite(write, result));
   if (!result->status.ok()) return absl::OkStatus();
-  TERRANE_RETURN_IF_ERROR(WriteChanges(write));
   v1::OplogEntry oplog;
+  TERRANE_RETURN_IF_ERROR(WriteChanges(write, &oplog));
   oplog.set_hybrid_time(entry->hybrid_time());
   oplog.set_collection_id(write->collection_id());
   oplog.set_copy_id(write->copy_id());
@@ -127,7 +129,7 @@ absl::Status Applier::ApplyExpireRetries(Position position, v1::ShardEntry* entr
   return absl::OkStatus();
 }
 
-absl::Status Applier::WriteChange(OwnedChunk* chunk, const v1::Change& change) {
+absl::Status Applier::WriteChange(OwnedChunk* chunk, const v1::Change& change, v1::ChangeNote* note) {
   const CopyId copy = chunk->copy;
   ChunkDigest removed;
   ChunkDigest added;
@@ -147,6 +149,7 @@ absl::Status Applier::WriteChange(OwnedChunk* chunk, const v1::Change& change) {
     indexes_.Replace(copy, {change.shard_key(), change.id()}, old,
                      change.deleted() ? std::nullopt : std::optional<std::string_view>(change.document()),
                      batch_.get());
+    if (note != nullptr) FillNote(change, old, chunk->shard_key, note);
     if (chunk->state == ChunkState::kOwned)
       history_.Record(copy, {change.shard_key(), change.id()}, entry_time_, std::move(old));
   }

@@ -48,8 +48,7 @@ absl::Status Applier::ApplyEntry(Position position, v1::ShardEntry* entry, Apply
     case v1::ShardEntry::kTransaction:
       return ApplyTransaction(position, entry, result);
     case v1::ShardEntry::kReserveTime:
-      hybrid_time_ = std::max(hybrid_time_, entry->reserve_time().until());
-      history_.TurnOn(entry_time_);
+      ApplyReserveTime(position, *entry);
       break;
     case v1::ShardEntry::kImportBatch:
       return ApplyImportBatch(position, entry, result);
@@ -248,6 +247,15 @@ absl::Status Applier::ApplyIngest(Position position, const v1::ShardEntry& entry
   }
   Answer(std::move(outcome), ingest.move(), result);
   return absl::OkStatus();
+}
+
+void Applier::ApplyReserveTime(Position position, const v1::ShardEntry& entry) {
+  hybrid_time_ = std::max(hybrid_time_, entry.reserve_time().until());
+  history_.TurnOn(entry_time_);
+  // The oldest entry of the oplog tells change streams how far back it is complete, also if no client writes.
+  v1::OplogEntry mark;
+  mark.set_hybrid_time(entry.hybrid_time());
+  WriteOplog(position, mark);
 }
 
 void Applier::WriteOplog(Position position, const v1::OplogEntry& entry) {

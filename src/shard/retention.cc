@@ -5,6 +5,7 @@
 #include "common/logging.h"
 #include "common/strings.h"
 #include "ownership/convert.h"
+#include "shard/oplog_times.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -32,7 +33,9 @@ std::string PlaceOf(const storage::RetryCursor& cursor) {
 void Retention::TrimOplog() {
   const Position first = core_->store->FirstOplogPosition();
   const Position applied = core_->store->AppliedPosition();
-  Position keep = OldestYoungerThan((core_->clock->Wall() - options_.oplog_age).count());
+  const WallTime old = std::max(core_->clock->Wall() - options_.oplog_age, WallTime(0));
+  // The last old entry stays. It tells change streams that no change after it is missing.
+  Position keep(PositionOfTime(*core_->store->View(), HybridSpan(old)).value_or(first).value() - 1);
   const uint64_t bytes = core_->store->Statistics().oplog_bytes;
   if (bytes > options_.oplog_bytes && applied > first) {
     const double excess = 1.0 - static_cast<double>(options_.oplog_bytes) / static_cast<double>(bytes);
@@ -46,30 +49,6 @@ void Retention::TrimOplog() {
   if (positions >= options_.trim_at_least || static_cast<double>(bytes) * share >= options_.trim_at_least_bytes) {
     core_->applier->AllowOplogTrim(keep);
   }
-}
-
-// Binary search, because hybrid time grows with the position.
-Position Retention::OldestYoungerThan(int64_t wall_ms) const {
-  const auto view = core_->store->View();
-  Position low = view->FirstOplogPosition();
-  Position high(view->AppliedPosition().value() + 1);
-  while (low < high) {
-    const Position middle(low.value() + (high.value() - low.value()) / 2);
-    const auto cursor = view->Oplog(middle);
-    v1::OplogEntry entry;
-    bool old = false;
-    if (cursor.ok() && (*cursor)->Valid()) {
-      const std::string_view bytes = (*cursor)->entry();
-      old = entry.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())) &&
-            static_cast<int64_t>(entry.hybrid_time() >> 16) < wall_ms;
-    }
-    if (old) {
-      low = Position((*cursor)->position().value() + 1);
-    } else {
-      high = middle;
-    }
-  }
-  return low;
 }
 
 bool Retention::HasMoreToExpire() const {

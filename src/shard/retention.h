@@ -46,7 +46,6 @@ class Retention {
     int64_t earliest_ms = 0;  // when the first of the records expires that this round has kept
   };
 
-  Position OldestYoungerThan(int64_t wall_ms) const;
   size_t ExpireIn(const OwnedChunk& chunk, int64_t now_ms);
   size_t Remove(const OwnedChunk& chunk, int64_t now_ms, terrane::v1::ExpireRetries* found);
 

@@ -32,6 +32,7 @@
 #include "shard/admin_service.h"
 #include "shard/attendance.h"
 #include "shard/backup_service.h"
+#include "shard/change_service.h"
 #include "shard/document_service.h"
 #include "shard/expiry.h"
 #include "shard/imports.h"
@@ -59,6 +60,7 @@ namespace terrane::shard {
 namespace {
 
 constexpr int kStepWorkers = 8;  // short requests, and steps of moves that wait for a log entry
+constexpr int kChangeWorkers = 4;
 constexpr int kSlowWorkers = 8;  // splits and audits, which read whole chunks, and changes of replicas
 constexpr std::chrono::seconds kGrace{1};
 constexpr std::chrono::seconds kExpiryPerRound{2};
@@ -115,6 +117,7 @@ class ShardServerImpl final : public ShardServer {
          [this] {
            steps_.Stop();
            slow_.Stop();
+           changes_.Stop();
            if (refuse_.joinable()) refuse_.join();
          }},
         {[this] { return OpenHost(); },
@@ -400,6 +403,7 @@ class ShardServerImpl final : public ShardServer {
         },
         [this](const absl::Status& why) { return options_.on_rejoin && TakeOverDamage(why); }));
     services_.push_back(MakeBackupService(&host_->core(), &slow_));
+    services_.push_back(MakeChangeService(&host_->core(), &changes_));
     services_.push_back(MakeFileService(files_.get()));
     std::vector<grpc::Service*> services;
     for (const auto& service : services_) services.push_back(service.get());
@@ -460,7 +464,9 @@ class ShardServerImpl final : public ShardServer {
   }
 
   absl::Status StartUpkeep() {
-    retention_ = std::make_unique<Retention>(&host_->core(), RetentionOptions());
+    retention_ = std::make_unique<Retention>(
+        &host_->core(), RetentionOptions{.oplog_age = options_.keep_changes,
+                                         .oplog_bytes = static_cast<uint64_t>(options_.keep_changes_bytes)});
     expiry_ = std::make_unique<Expiry>(&host_->core(), &host_->writes());
     store_watch_ = std::make_unique<Periodic>(kStoreWatchInterval, [this] { HandOnIfTheStoreHangs(); });
     retention_loop_ = std::make_unique<Periodic>(kRetentionInterval, [this] {
@@ -530,6 +536,7 @@ class ShardServerImpl final : public ShardServer {
   KnownEndpoints metadata_endpoints_;
   Executor steps_;
   Executor slow_;
+  Executor changes_{"changes", kChangeWorkers};
   rpc::ChannelPool pool_;
   std::unique_ptr<MetadataLink> metadata_;
   std::unique_ptr<MetadataLink> outcome_metadata_;  // separate, so that heartbeats do not delay it

@@ -51,8 +51,11 @@ struct ShardServerOptions {
   // Limit for all checkpoints that this replica sends to others, per second. 0: no limit.
   int64_t checkpoint_bytes_per_second = 64 << 20;
   int64_t history_bytes = 64 << 20;  // for old versions of documents, which transactions read
-  int64_t storage_format = 1;        // of a new directory
-  std::string failure_domain;        // such as a rack; empty: unknown
+  // The oplog keeps changes for this time, unless they need more bytes.
+  std::chrono::milliseconds keep_changes{std::chrono::hours(1)};
+  int64_t keep_changes_bytes = 1 << 30;
+  int64_t storage_format = 1;  // of a new directory
+  std::string failure_domain;  // such as a rack; empty: unknown
   // For tests and benchmarks: makes the disk of log and store fail by rules. Null: no faults.
   std::shared_ptr<DiskFaults> disk_faults;
   // For tests: the clock for leases and elections. Must outlive the server.

@@ -250,6 +250,7 @@ absl::Status Modification::Change(std::string_view document, std::string_view sh
   if (changed == document) return absl::OkStatus();
   counts->set_modified(1);
   change->set_document(std::move(changed));
+  change->set_replaced(kind_ == v1::ShardModifyRequest::REPLACE);
   return absl::OkStatus();
 }
 

@@ -88,6 +88,7 @@ int RunCli(int argc, const char* const* argv, std::ostream& out, std::ostream& e
   AddImportCommand(root, cli);
   AddExportCommand(root, cli);
   AddDocumentCommands(root, cli);
+  AddWatchCommand(root, cli);
   AddBulkCommand(root, cli);
   AddApplyCommand(root, cli);
   AddCompletionCommands(root, cli);

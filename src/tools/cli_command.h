@@ -95,6 +95,7 @@ void AddReplicaCommands(Command& shard, Cli& cli);
 void AddImportCommand(Command& root, Cli& cli);
 void AddExportCommand(Command& root, Cli& cli);
 void AddDocumentCommands(Command& root, Cli& cli);
+void AddWatchCommand(Command& root, Cli& cli);
 void AddBulkCommand(Command& root, Cli& cli);
 void AddApplyCommand(Command& root, Cli& cli);
 void AddCompletionCommands(Command& root, Cli& cli);
@@ -114,6 +115,7 @@ void AddRecoverCommands(Command& root, Cli& cli);
 
 // For Command::ListedAs, so that the main help fits one screen.
 inline constexpr char kPlacementListing[] = "Keep the shards even; tie ranges of keys to shards";
+inline constexpr char kInAndOutListing[] = "Bring documents in; write them or their changes out";
 inline constexpr char kSettingsListing[] = "Settings of the cluster; finish a new version";
 
 inline constexpr char kCollectionHelp[] = "Name of the collection: DATABASE.COLLECTION";

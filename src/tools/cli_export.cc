@@ -164,7 +164,7 @@ void AddExportCommand(Command& root, Cli& cli) {
   auto arguments = std::make_shared<ExportArguments>();
   Command& command =
       AddCommand(root, cli, "export", "Write the documents of a collection to a file", arguments, RunExport);
-  command.ListedAs("Bring documents from a file or MongoDB; write a file");
+  command.ListedAs(kInAndOutListing);
   command.Example("terrane export shop.orders orders.ndjson");
   command.Example("terrane export shop.customers customers.csv --for-spreadsheet");
   command.Add("collection", &arguments->collection, kCollectionHelp).Required();

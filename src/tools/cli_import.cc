@@ -271,7 +271,7 @@ void AddImportCommand(Command& root, Cli& cli) {
   Command& command =
       AddCommand(root, cli, "import", "Insert the documents of a file or of MongoDB; exit code 1 if some were refused",
                  arguments, RunImport);
-  command.ListedAs("Bring documents from a file or MongoDB; write a file");
+  command.ListedAs(kInAndOutListing);
   command.Example("terrane import shop.orders orders.json");
   command.Example("terrane import shop.customers customers.csv --types zip:string");
   command.Example("terrane import shop.orders orders.json --create --shard-key '{\"customer\": \"hashed\"}'");

@@ -61,7 +61,7 @@ std::string ShardLine(const v1::Shard& shard) {
   if (s.replicas_size() > 1) StrAppend(&line, Replicas(s), ", ");
   StrAppend(&line, Plural(s.chunks(), "chunk"), ", ", FormatBytes(s.document_bytes()));
   if (s.oplog_seconds() > 0) {
-    StrAppend(&line, ", oplog kept ", FormatMillis(1000.0 * static_cast<double>(s.oplog_seconds())));
+    StrAppend(&line, ", changes kept ", FormatMillis(1000.0 * static_cast<double>(s.oplog_seconds())));
   }
   if (s.disk_total_bytes() > 0) {
     const double full = 1 - static_cast<double>(s.disk_free_bytes()) / static_cast<double>(s.disk_total_bytes());

@@ -108,6 +108,7 @@ bool FilterEntry(const v1::ReadOplogRequest& request, const KeyRange& range, v1:
   changes->erase(std::remove_if(changes->begin(), changes->end(), outside), changes->end());
   if (entry->has_fence() && !FromProto(entry->fence().range()).Overlaps(range)) entry->clear_fence();
   entry->clear_moved();
+  entry->clear_notes();
   return !changes->empty() || entry->has_fence() || entry->has_ingest();
 }
 

@@ -1,0 +1,19 @@
+// The service ChangeSources, which proxies ask before each page of a change stream.
+#pragma once
+
+#include <memory>
+
+#include "common/executor.h"
+
+namespace grpc {
+class Service;
+}
+
+namespace terrane::metadata {
+
+class Node;
+
+// Both must outlive the result.
+std::unique_ptr<grpc::Service> MakeChangeSourceService(Node* node, Executor* executor);
+
+}  // namespace terrane::metadata

@@ -1,0 +1,42 @@
+// A place in the order of all changes of a cluster, and its form as a resume token. Pure.
+//
+// The order is by hybrid time. A new owner of a chunk writes only later times than the old one, so the changes of one
+// document are in their true order.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <tuple>
+
+#include "absl/status/statusor.h"
+
+namespace terrane::proxy {
+
+struct ChangePosition {
+  uint64_t time = 0;
+  std::string shard;    // empty: the metadata service, whose drops and renames come first
+  uint32_t number = 0;  // among the changes that this shard has made at this time
+
+  ChangePosition Next() const { return {time, shard, number + 1}; }
+  friend bool operator<(const ChangePosition& a, const ChangePosition& b) {
+    return std::tie(a.time, a.shard, a.number) < std::tie(b.time, b.shard, b.number);
+  }
+};
+
+// The numbers of the events that a change of a name makes.
+inline constexpr uint32_t kNameEvent = 0;
+inline constexpr uint32_t kDatabaseEvent = 1;
+inline constexpr uint32_t kInvalidateEvent = 2;
+
+// The token with which a stream continues at this position. It has hex digits only. Tokens sort as their positions do.
+// Applications store them, so every later version must read them.
+std::string TokenOf(const ChangePosition& position);
+// kInvalidArgument: this is no token.
+absl::StatusOr<ChangePosition> ParseChangeToken(std::string_view token);
+
+inline bool FollowsInvalidate(const ChangePosition& position) {
+  return position.shard.empty() && position.number == kInvalidateEvent + 1;
+}
+
+}  // namespace terrane::proxy

@@ -1,0 +1,65 @@
+// Reads change streams. The proxy keeps nothing between two calls: the resume token says everything.
+//
+// For each page, the proxy
+//   1. chooses a time, the present
+//   2. asks the metadata service for the shards and the names of the collections; what changes later gets a later time
+//   3. asks all these shards for their changes up to that time; each promises that no others will follow
+//   4. merges the answers (change_merge.h)
+// While there is no event, it repeats this after a pause.
+#pragma once
+
+#include <atomic>
+#include <chrono>
+#include <memory>
+
+#include "common/executor.h"
+#include "common/hybrid_clock.h"
+#include "common/timer.h"
+#include "frames/call.h"
+#include "terrane/v1/changes.pb.h"
+
+namespace grpc {
+class Service;
+}
+namespace terrane::rpc {
+class LeaderClient;
+}
+
+namespace terrane::proxy {
+
+class ShardLinks;
+
+// Thread-safe.
+class ChangeStreams {
+ public:
+  // All must outlive this object.
+  struct Parts {
+    rpc::LeaderClient* metadata = nullptr;  // its channels also reach the shards
+    ShardLinks* links = nullptr;
+    HybridClock* hybrid = nullptr;
+    Timer* timer = nullptr;
+    std::chrono::milliseconds default_deadline{};
+  };
+  explicit ChangeStreams(Parts parts) : parts_(parts) {}
+
+  // Does not block. Call, request and response must live until `done` is called. Errors: see changes.proto.
+  void Read(const frames::Call& call, const v1::ReadChangesRequest* request, v1::ReadChangesResponse* response,
+            frames::Done done);
+  // The gRPC service Changes.
+  std::unique_ptr<grpc::Service> MakeService();
+
+  // Calls that wait for events answer soon, now and later.
+  void Interrupt() { interrupted_ = true; }
+  // Blocks until no call runs. Stop the timer before.
+  void Stop() { workers_.Stop(); }
+
+ private:
+  class Reading;
+  static constexpr int kWorkers = 8;
+
+  const Parts parts_;
+  std::atomic<bool> interrupted_{false};
+  Executor workers_{"changes", kWorkers};  // they wait for the metadata service and the shards
+};
+
+}  // namespace terrane::proxy

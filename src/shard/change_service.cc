@@ -1,0 +1,69 @@
+#include "shard/change_service.h"
+
+#include <future>
+
+#include "rpc/unary.h"
+#include "shard/change_page.h"
+#include "shard/transaction_path.h"
+#include "terrane/v1/changes.grpc.pb.h"
+
+namespace terrane::shard {
+namespace v1 = terrane::v1;
+
+namespace {
+
+constexpr std::chrono::seconds kTimeToCloseTime(2);
+
+// Runs start(done), and waits for the status that `done` gets.
+template <typename Start>
+absl::Status AwaitLog(Start start) {
+  const auto ended = std::make_shared<std::promise<absl::Status>>();
+  std::future<absl::Status> result = ended->get_future();
+  start([ended](const absl::Status& status) { ended->set_value(status); });
+  if (result.wait_for(kTimeToCloseTime) == std::future_status::ready) return result.get();
+  return Unavailable("the log of this replica makes no progress");
+}
+
+// When this returns, the store has all entries up to `time`. No leader will log another one. The steps are those of a
+// transaction's read (evaluate.cc).
+absl::Status CloseTime(const Core& core, uint64_t time) {
+  TERRANE_ASSIGN_OR_RETURN(const Term term, core.proposer->ServingTerm());
+  TERRANE_RETURN_IF_ERROR(core.proposer->CheckKnows(kTransactionsLevel, "change streams"));
+  TERRANE_RETURN_IF_ERROR(core.proposer->ReadTime(time).status());
+  TimeReservation& reservation = core.transactions->reservation();
+  while (!reservation.Covers(term, time))
+    TERRANE_RETURN_IF_ERROR(AwaitLog([&](auto done) { reservation.Extend(term, time, done); }));
+  TERRANE_RETURN_IF_ERROR(AwaitLog([&](auto done) {
+    if (!core.proposer->AwaitUpTo(time, [done] { done(absl::OkStatus()); })) done(absl::OkStatus());
+  }));
+  TERRANE_ASSIGN_OR_RETURN(const Term now, core.proposer->ServingTerm());
+  return now == term ? absl::OkStatus() : Unavailable("this replica has lost its leadership meanwhile");
+}
+
+class ShardChangeService final : public v1::ShardChanges::CallbackService {
+ public:
+  ShardChangeService(const Core* core, Executor* workers) : core_(*core), workers_(workers) {}
+
+  grpc::ServerUnaryReactor* Read(grpc::CallbackServerContext* context, const v1::ShardChangesRequest* request,
+                                 v1::ShardChangesResponse* response) override {
+    return rpc::RunBlocking(context, workers_, [=, this](const rpc::Call& call) -> absl::Status {
+      if (call.cancelled()) return absl::CancelledError("the proxy has given up");
+      TERRANE_RETURN_IF_ERROR(CloseTime(core_, request->until()));
+      TERRANE_ASSIGN_OR_RETURN(const uint64_t now, core_.proposer->ReadTime(0));
+      response->set_now(now);
+      return request->from() == 0 ? absl::OkStatus() : ReadChangePage(*core_.store->View(), *request, response);
+    });
+  }
+
+ private:
+  const Core& core_;
+  Executor* const workers_;
+};
+
+}  // namespace
+
+std::unique_ptr<grpc::Service> MakeChangeService(const Core* core, Executor* workers) {
+  return std::make_unique<ShardChangeService>(core, workers);
+}
+
+}  // namespace terrane::shard

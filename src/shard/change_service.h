@@ -1,0 +1,18 @@
+// The service ShardChanges: gives proxies the changes up to a time, and promises that no others will follow.
+#pragma once
+
+#include <memory>
+
+#include "common/executor.h"
+#include "shard/core.h"
+
+namespace grpc {
+class Service;
+}
+
+namespace terrane::shard {
+
+// Both must outlive the result. The workers wait for the log and the disk.
+std::unique_ptr<grpc::Service> MakeChangeService(const Core* core, Executor* workers);
+
+}  // namespace terrane::shard
