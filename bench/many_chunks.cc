@@ -4,12 +4,15 @@
 #include "common/random.h"
 #include "common/status.h"
 #include "common/units.h"
+#include "document/builder.h"
 #include "document/shard_key.h"
 #include "metadata/snapshot_file.h"
 #include "metadata/state.h"
+#include "probe.h"
 #include "process_usage.h"
 #include "routing/chunk_map.h"
 #include "sections.h"
+#include "terrane/v1/backup.pb.h"
 
 namespace terrane::bench {
 namespace {
@@ -106,15 +109,74 @@ absl::Status PlantChunks(const std::filesystem::path& file, int chunks, const st
   return written;
 }
 
-}  // namespace
+// The three nodes get the same snapshot. Returns when the proxy has all routes.
+absl::StatusOr<std::unique_ptr<client::Client>> GiveChunksToThreeNodes(local_cluster::LocalCluster& cluster,
+                                                                       int chunks) {
+  TERRANE_ASSIGN_OR_RETURN(const local_cluster::ProcessInfo shard, cluster.Process("s1-a"));
+  metadata::State state;
+  TERRANE_RETURN_IF_ERROR(AddManyChunks(&state, chunks, shard.process.endpoint).status());
+  for (const char* name : {"p1", "m1", "m2", "m3"}) TERRANE_RETURN_IF_ERROR(cluster.StopProcess(name).status());
+  for (const char* name : {"m1", "m2", "m3"}) {
+    TERRANE_RETURN_IF_ERROR(metadata::WriteSnapshotFile(
+        cluster.directory() / name / "data/state" / metadata::kSnapshotFileName, {Position(0), state.ToProto()}));
+  }
+  for (const char* name : {"m1", "m2", "m3", "p1"}) TERRANE_RETURN_IF_ERROR(cluster.StartProcess(name));
+  TERRANE_ASSIGN_OR_RETURN(auto client, client::Client::Connect({.proxies = cluster.ProxyEndpoints(),
+                                                                 .deadline = std::chrono::seconds(60)}));
+  v1::RestoreCollectionRequest create;  // this request can name the only real shard
+  v1::CreateCollectionResponse created;
+  create.set_name("bench.real");
+  create.set_shard_key(document::ShardKeyPattern().spec());
+  create.add_chunks()->set_shard("s1");
+  TERRANE_RETURN_IF_ERROR(client->Administer(create, &created));
+  TERRANE_RETURN_IF_ERROR(client->Count("bench.real").status());
+  return client;
+}
 
-absl::Status BenchManyChunks(const BenchOptions& options, Table* table) {
+// Kills the leader while one client inserts and another one changes a setting.
+absl::Status MeasureFailovers(const BenchOptions& options, int chunks, Table* table) {
+  TERRANE_ASSIGN_OR_RETURN(const auto cluster, StartCluster(options, "many-chunks-3", 1, {}, /*metadata=*/3));
+  TERRANE_ASSIGN_OR_RETURN(const auto client, GiveChunksToThreeNodes(*cluster, chunks));
+  TERRANE_ASSIGN_OR_RETURN(const v1::StatusResponse before, client->Status());
+  Probe writes([&](int64_t) { return client->Insert("bench.real", {document::Builder().Finish()}).status(); });
+  Probe commands([&](int64_t) { return client->SetSetting("migration.moves_per_shard", ""); });
+  const int kills = options.quick ? 1 : 5;
+  for (int kill = 0; kill < kills; ++kill) {
+    TERRANE_ASSIGN_OR_RETURN(const v1::StatusResponse status, client->Status());
+    const auto leader = std::ranges::find_if(status.metadata(), &v1::MetadataNode::leader);
+    if (leader == status.metadata().end()) return Internal("no metadata node leads");
+    const std::string name = StrCat("m", leader->replica_id());
+    TERRANE_RETURN_IF_ERROR(cluster->Kill(name));
+    v1::SplitChunkRequest split;
+    split.set_collection("bench.real");
+    split.set_at(std::string(document::kHashBytes, static_cast<char>(kill + 1)));
+    split.set_key(split.at());
+    TERRANE_RETURN_IF_ERROR(client->Status().status());  // a split is not repeated, so it must find the new leader
+    TERRANE_RETURN_IF_ERROR(client->SplitChunk(split).status());
+    TERRANE_RETURN_IF_ERROR(cluster->StartProcess(name));
+  }
+  TERRANE_RETURN_IF_ERROR(Annotate(writes.status(), "a write during a failover"));
+  TERRANE_RETURN_IF_ERROR(Annotate(commands.status(), "a command during a failover"));
+  const int64_t acknowledged = writes.operations();
+  TERRANE_ASSIGN_OR_RETURN(const int64_t stored, client->Count("bench.real"));
+  TERRANE_ASSIGN_OR_RETURN(const v1::StatusResponse after, client->Status());
+  if (stored < acknowledged || after.chunks() != before.chunks() + kills) return Internal("writes or chunks are lost");
+  const std::string note =
+      StrCat(kills, " kills of the leader of 3, ", after.chunks(), " chunks, ", acknowledged, " writes, no error");
+  table->Add({kManyChunks, "failover, longest command", static_cast<double>(commands.Take()) / 1000, "ms", std::nullopt,
+              "", note});
+  table->Add(
+      {kManyChunks, "failover, longest write", static_cast<double>(writes.Take()) / 1000, "ms", std::nullopt, "", ""});
+  return absl::OkStatus();
+}
+
+absl::Status MeasureOneNode(const BenchOptions& options, int chunks, Table* table) {
   TERRANE_ASSIGN_OR_RETURN(const auto cluster, StartCluster(options, "many-chunks", 1));
 
   TERRANE_ASSIGN_OR_RETURN(const local_cluster::ProcessInfo shard, cluster->Process("s1-a"));
   for (const char* name : {"p1", "m1"}) TERRANE_RETURN_IF_ERROR(cluster->StopProcess(name).status());
-  TERRANE_RETURN_IF_ERROR(PlantChunks(cluster->directory() / "m1/data/state" / metadata::kSnapshotFileName,
-                                      options.quick ? 50'000 : 1'000'000, shard.process.endpoint, table));
+  TERRANE_RETURN_IF_ERROR(PlantChunks(cluster->directory() / "m1/data/state" / metadata::kSnapshotFileName, chunks,
+                                      shard.process.endpoint, table));
   absl::Status status;
   const double meta = SecondsFor([&] { status = cluster->StartProcess("m1"); });
   TERRANE_RETURN_IF_ERROR(status);
@@ -135,6 +197,14 @@ absl::Status BenchManyChunks(const BenchOptions& options, Table* table) {
                 std::nullopt, "", "right after the start"});
   }
   return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status BenchManyChunks(const BenchOptions& options, Table* table) {
+  const int chunks = options.quick ? 50'000 : 1'000'000;
+  TERRANE_RETURN_IF_ERROR(MeasureOneNode(options, chunks, table));
+  return MeasureFailovers(options, chunks, table);
 }
 
 }  // namespace terrane::bench

@@ -50,7 +50,8 @@ absl::Status BenchMove(const BenchOptions& options, Table* table);
 absl::Status BenchLargeMove(const BenchOptions& options, Table* table);
 // Open-loop reads and updates at half of the capacity, without and with chunks of 50 MB that move all the time.
 absl::Status BenchMovesUnderLoad(const BenchOptions& options, Table* table);
-// A metadata node and a proxy with a million chunks on 2,000 shards: start, memory, lookups and changes.
+// A metadata node and a proxy with a million chunks on 2,000 shards: start, memory, lookups and changes. Then three
+// nodes whose leader is killed.
 absl::Status BenchManyChunks(const BenchOptions& options, Table* table);
 // The pauses of many moves of small chunks, as a client with >= 200 operations/s on the chunk sees them.
 absl::Status BenchPauses(const BenchOptions& options, Table* table);
