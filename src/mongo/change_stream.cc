@@ -154,6 +154,9 @@ Task OpenChangeStream(Command& command, std::string_view pipeline, const CursorO
   if (command.transaction != nullptr)
     co_return Error(Code::kOperationNotSupportedInTransaction,
                     "$changeStream cannot run in a transaction or at a snapshot");
+  const std::string_view level = Arguments("readConcern", command.arguments.Document("readConcern")).Text("level");
+  if (!level.empty() && level != "majority")
+    co_return Error(Code::kInvalidOptions, "readConcern.level is '", level, "'; a change stream needs majority");
   absl::StatusOr<v1::ReadChangesRequest> request = RequestOfStream(command, pipeline);
   if (!request.ok()) co_return request.status();
   v1::ReadChangesResponse page;

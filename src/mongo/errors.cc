@@ -225,6 +225,8 @@ bool IsRetryable(Code code) {
 std::string_view LabelOf(const absl::Status& error, Work work) {
   constexpr std::string_view kWholeTransaction = "TransientTransactionError";
   const Code code = CodeOf(error);
+  if (code == Code::kChangeStreamFatalError || code == Code::kChangeStreamHistoryLost)
+    return "NonResumableChangeStreamError";
   // After a forgotten outcome, the driver might run a committed transaction again.
   if (work == Work::kOther || rpc::ReasonOf(error) == v1::ErrorDetail::OUTCOME_FORGOTTEN) return "";
   if (IsRetryable(code)) return work == Work::kStatementOfTransaction ? kWholeTransaction : "RetryableWriteError";
