@@ -21,6 +21,7 @@ from application import Application
 from cluster import Cluster
 from repeated_commit import repeats_commit_at_another_proxy
 from retried_writes import applies_writes_once_when_proxy_is_killed
+from watched_changes import watches_changes
 
 HERE = Path(__file__).resolve().parent
 TERRANE = Path(sys.argv[1]).resolve()
@@ -140,6 +141,7 @@ TESTS: dict[str, Callable[[Cluster], None]] = {
     "RepeatsCommitAtAnotherProxy": repeats_commit_at_another_proxy,
     "MongoshShowsAndChangesTheCluster": mongosh_shows_and_changes_the_cluster,
     "AppliesWritesOnceWhenProxyIsKilled": applies_writes_once_when_proxy_is_killed,
+    "PyMongoWatchesChanges": watches_changes,
     "KeepsMongoPortsOverRestarts": keeps_mongo_ports_over_restarts,
 }
 

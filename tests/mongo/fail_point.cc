@@ -15,6 +15,13 @@ bool IsTransientAtMongos(int64_t code, Work work) {
          (work == Work::kStatementOfTransaction && absl::c_linear_search(kNetworkAndElectionErrors, code));
 }
 
+// Whether mongos lets a change stream resume after this error.
+bool IsResumableAtMongos(int64_t code) {
+  constexpr int64_t kResumable[] = {6,   7,    63,    89,    91,    133,   150,   189,  234,
+                                    262, 9001, 10107, 11600, 11602, 13388, 13435, 13436};
+  return absl::c_linear_search(kResumable, code);
+}
+
 }  // namespace
 
 absl::Status FailPoint::Configure(Command& command) {
@@ -25,12 +32,19 @@ absl::Status FailPoint::Configure(Command& command) {
   const int64_t times = counts.Count("times").value_or(mode == "off" ? 0 : INT64_MAX);
   const int64_t skips = counts.Count("skip").value_or(0);
   TERRANE_RETURN_IF_ERROR(counts.Finish());
-  if (arguments.Text(command.name) != "failCommand")
-    return Error(Code::kBadValue, "the only fail point is failCommand");
+  const bool in_cursor = arguments.Text(command.name) == "failGetMoreAfterCursorCheckout";
+  if (!in_cursor && arguments.Text(command.name) != "failCommand")
+    return Error(Code::kBadValue, "the only fail points are failCommand and failGetMoreAfterCursorCheckout");
   if (mode != "off" && mode != "alwaysOn")
     return Error(Code::kBadValue, "mode must be off, alwaysOn, {times} or {skip}");
   std::lock_guard lock(mutex_);
   data_ = arguments.Document("data");
+  if (in_cursor) {
+    const int64_t code = Arguments("data", data_).Count("errorCode").value_or(1);
+    Builder data = Object("failCommands", ArrayBuilder().Add("getMore")).Append("errorCode", code);
+    if (IsResumableAtMongos(code)) data.Append("errorLabels", ArrayBuilder().Add("ResumableChangeStreamError"));
+    data_ = data.Finish();
+  }
   times_left_ = times;
   skips_left_ = skips;
   return arguments.status();

@@ -1,0 +1,80 @@
+#include "proxy/change_merge.h"
+
+#include <gtest/gtest.h>
+
+#include <map>
+
+#include "common/random.h"
+#include "document/builder.h"
+
+namespace terrane::proxy {
+namespace {
+
+TEST(ChangeTokenTest, KeepsItsFormat) {
+  const auto position = ParseChangeToken("0100000000000000ff73310000000002");
+  ASSERT_TRUE(position.ok()) << position.status();
+  EXPECT_EQ(std::tie(position->time, position->shard, position->number), std::make_tuple(255U, "s1", 2U));
+  for (const char* wrong :
+       {"", "01", "0200000000000000ff73310000000002", "0100000000000000FF73310000000002",
+        "0100000000000000ff7330000000002", "01000000000000000073310000000002", "01ffffffffffffffff73310000000002"})
+    EXPECT_TRUE(absl::IsInvalidArgument(ParseChangeToken(wrong).status())) << wrong;
+}
+
+// Answers as a shard with these changes would, with a page of random length.
+v1::ShardChangesResponse PageOfShard(const std::vector<ChangePosition>& log, const v1::ShardChangesRequest& request,
+                                     Random* random) {
+  v1::ShardChangesResponse page;
+  const int64_t room = random->Between(1, 6);
+  for (const ChangePosition& change : log) {
+    if (std::pair(change.time, change.number) < std::pair(request.from(), request.skip())) continue;
+    if (change.time > request.until()) break;
+    if (page.changes_size() == room) {
+      page.set_next_time(change.time);
+      page.set_next_number(change.number);
+      break;
+    }
+    v1::ShardChange& added = *page.add_changes();
+    added.set_time(change.time);
+    added.set_number(change.number);
+    added.set_collection_id(1);
+    added.set_key(document::Builder().Finish());
+  }
+  return page;
+}
+
+TEST(ChangeMergeTest, DeliversEachChangeOnceWhateverThePagesAre) {
+  for (uint64_t seed = 0; seed < 300; ++seed) {
+    Random random(seed);
+    ChangeRound round;
+    round.from.time = 1;
+    round.sources.add_names()->set_collection_id(1);
+    round.sources.mutable_names(0)->set_name("a.b");
+    std::map<std::string, std::vector<ChangePosition>> logs;
+    std::vector<std::string> expected;
+    for (const char* shard : {"s1", "s10", "s2"}) round.sources.add_shards(shard);
+    for (uint64_t time = 1; time <= 30; ++time) {
+      for (const std::string& shard : round.sources.shards()) {
+        for (uint32_t number = 0; !random.OneIn(2); ++number)
+          expected.push_back(TokenOf(logs[shard].emplace_back(ChangePosition{time, shard, number}).Next()));
+      }
+    }
+    ASSERT_TRUE(std::is_sorted(expected.begin(), expected.end()));
+    std::vector<std::string> delivered;
+    for (int pages = 0; round.from.time <= 30; ++pages) {
+      ASSERT_LT(pages, 1000) << "seed " << seed;
+      round.until += random.Below(4);
+      round.limit = static_cast<int32_t>(random.Below(5));
+      std::vector<v1::ShardChangesResponse> answers;
+      for (const std::string& shard : round.sources.shards())
+        answers.push_back(PageOfShard(logs[shard], RequestForShard(round, shard), &random));
+      const v1::ReadChangesResponse page = MergeChanges(round, answers).value();
+      for (const v1::ChangeEvent& event : page.events()) delivered.push_back(event.resume_token());
+      const bool from_event = !page.events().empty() && random.OneIn(2);
+      round.from = ParseChangeToken(from_event ? delivered.back() : page.resume_token()).value();
+    }
+    ASSERT_EQ(delivered, expected) << "seed " << seed;
+  }
+}
+
+}  // namespace
+}  // namespace terrane::proxy
