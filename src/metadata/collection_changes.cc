@@ -110,9 +110,11 @@ absl::StatusOr<v1::RenameCollectionResponse> RenameCollection(Node& node, const 
   rename->set_name(request.name());
   rename->set_to(request.to());
   rename->set_replace(request.replace());
+  ExchangeTimes(node, {request.name(), request.to()}, deadline);
   auto result = node.Commit(std::move(command), deadline);
   if (absl::IsNotFound(result.status())) return NoSuchCollection(node, request.name());
   TERRANE_RETURN_IF_ERROR(result.status());
+  ExchangeTimes(node, {request.to()}, deadline);
   if (request.name() != request.to()) AwaitRename(node, request.to(), result->revision(), deadline);
   v1::RenameCollectionResponse response;
   *response.mutable_collection() = result->collection();

@@ -57,6 +57,7 @@ absl::Status DropCollection(Node& node, const v1::DropCollectionRequest& request
   command.set_request_id(request.request_id().empty() ? NewUniqueBytes() : request.request_id());
   command.mutable_drop_collection()->set_name(request.name());
   command.mutable_drop_collection()->set_ends_database(request.ends_database());
+  ExchangeTimes(node, {request.name()}, deadline);
   auto result = node.Commit(std::move(command), deadline);
   if (absl::IsNotFound(result.status())) return NoSuchCollection(node, request.name());
   TERRANE_RETURN_IF_ERROR(result.status());

@@ -103,6 +103,20 @@ std::map<std::string, absl::Status> AskLeaders(Node& node, const std::set<std::s
   return answers;
 }
 
+void ExchangeTimes(Node& node, const std::vector<std::string>& collections, MonotonicTime deadline) {
+  std::set<std::string> shards;
+  node.Read([&](const State& state) {
+    for (const std::string& name : collections) {
+      const State::CollectionEntry* const entry = state.FindCollection(name);
+      if (entry == nullptr || state.feature_level() < kChangeStreamsLevel) continue;
+      for (const auto& [min, chunk] : entry->chunks) shards.insert(chunk.shard());
+    }
+  });
+  const MonotonicTime now = node.clock()->Now();
+  node.command_times().clock().Next();  // calls carry the last time that the clock has given
+  AskLeaders(node, shards, std::min<MonotonicTime>(now + HybridClock::kMaxAhead, (now + deadline) / 2));
+}
+
 absl::Status CheckShardExists(const Node& node, const std::string& name) {
   return node.Read([&](const State& state) {
     if (state.FindShard(name) != nullptr) return absl::OkStatus();

@@ -25,6 +25,11 @@ ShardReports DescribeShards(Node& node, MonotonicTime deadline);
 // seconds for it.
 std::map<std::string, absl::Status> AskLeaders(Node& node, const std::set<std::string>& shards, MonotonicTime deadline);
 
+// Exchanges hybrid times with the shards of these collections. So the next command gets a later time than their writes up
+// to now, and their next writes get later times than the last command. Change streams need that for drops and renames.
+// Waits for a silent shard only until its clock can no longer be ahead.
+void ExchangeTimes(Node& node, const std::vector<std::string>& collections, MonotonicTime deadline);
+
 // kNotFound lists the shards that exist.
 absl::Status CheckShardExists(const Node& node, const std::string& name);
 // Refuses a move if the source or the target does not answer. Such a move could not begin, and would block its chunk

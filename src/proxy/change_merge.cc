@@ -54,7 +54,7 @@ class ChangeMerge {
   explicit ChangeMerge(const ChangeRound* round)
       : round_(*round),
         end_{round->until + 1, "", 0},
-        run_(round->pipeline, {.seed = round->until, .check = nullptr},
+        run_(round->pipeline, {.seed = round->until, .check = round->check},
              [this](std::string_view event) { passed_ = event; }) {}
 
   absl::StatusOr<v1::ReadChangesResponse> Merge(std::span<const v1::ShardChangesResponse> pages) {
@@ -65,12 +65,15 @@ class ChangeMerge {
     for (const PlacedChange& change : changes_) {
       if (!(change.position < end_)) break;
       if (change.position < round_.from) continue;
-      if (bytes_ >= kChangePageBytes || (round_.limit > 0 && page_.events_size() >= round_.limit)) {
-        end_ = change.position;
-        page_.set_more(true);
-        break;
+      if (bytes_ < kChangePageBytes && (round_.limit == 0 || page_.events_size() < round_.limit)) {
+        const absl::Status added = change.of_name != nullptr ? AddNameEvent(change) : AddDocumentEvent(change);
+        if (added.ok()) continue;
+        if (page_.events().empty()) return added;
       }
-      TERRANE_RETURN_IF_ERROR(change.of_name != nullptr ? AddNameEvent(change) : AddDocumentEvent(change));
+      end_ = change.position;
+      page_.set_ended(false);
+      page_.set_more(true);
+      break;
     }
     end_ = std::max(end_, round_.from);
     page_.set_resume_token(TokenOf(end_));
@@ -141,6 +144,7 @@ class ChangeMerge {
   absl::Status Deliver(const ChangePosition& position, uint32_t collection, std::string event) {
     if (!round_.pipeline.steps().empty()) {
       passed_.clear();
+      if (round_.check) TERRANE_RETURN_IF_ERROR(round_.check());
       TERRANE_RETURN_IF_ERROR(run_.Add(event));
       if (passed_.empty()) return absl::OkStatus();
       const std::optional<document::ValueView> id = document::FindDirect(passed_, "_id");

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -25,6 +26,7 @@ struct ChangeRound {
   bool full_document = false;
   int32_t limit = 0;  // of events; 0: none
   query::Pipeline pipeline;
+  std::function<absl::Status()> check;  // as in query::RunSettings
   v1::ChangeSourcesResponse sources;
 };
 
@@ -32,7 +34,7 @@ struct ChangeRound {
 v1::ShardChangesRequest RequestForShard(const ChangeRound& round, const std::string& shard);
 
 // `pages` has the answers to these requests, in the order of the shards. The events are BSON. Errors come from the
-// pipeline. kFailedPrecondition with BAD_UPDATE: it has changed the _id of an event.
+// pipeline; if it fails after some events, the page ends with these instead. kFailedPrecondition with BAD_UPDATE: it has changed the _id of an event.
 absl::StatusOr<v1::ReadChangesResponse> MergeChanges(const ChangeRound& round,
                                                      std::span<const v1::ShardChangesResponse> pages);
 

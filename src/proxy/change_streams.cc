@@ -4,6 +4,7 @@
 #include <deque>
 #include <future>
 
+#include "access/operations.h"
 #include "document/extended_json.h"
 #include "document/utf8.h"
 #include "proxy/change_merge.h"
@@ -100,6 +101,7 @@ class ChangeStreams::Reading : public std::enable_shared_from_this<Reading> {
       absl::StatusOr<ChangeRound> parsed = RoundOf(request_);
       if (!parsed.ok()) return done_(parsed.status());
       round_ = *std::move(parsed);
+      round_->check = [this] { return StillWanted(); };
       opens_ = round_->from.time == 0;
       wait_until_ = began_ + milliseconds(request_.max_wait_ms());
       deadline_ = call_.DeadlineOr(milliseconds(request_.max_wait_ms()) + parts_.default_deadline);
@@ -109,8 +111,30 @@ class ChangeStreams::Reading : public std::enable_shared_from_this<Reading> {
     if (!status.ok()) return Failed(status);
     first_failure_.reset();
     const bool has_news = !response_.events().empty() || response_.ended();
-    if (opens_ || has_news || Now() >= wait_until_ || streams_.interrupted_) return done_(absl::OkStatus());
+    if (opens_ || has_news || Now() >= wait_until_ || streams_.interrupted_ || UserNow() != user_)
+      return done_(absl::OkStatus());
     response_.more() ? Post() : PauseUntil(wait_until_);
+  }
+
+  absl::Status StillWanted() const {
+    if (call_.cancelled()) return absl::CancelledError("the call was cancelled");
+    if (streams_.interrupted_) return Unavailable("this proxy is stopping");
+    return Now() < deadline_ ? absl::OkStatus() : absl::DeadlineExceededError("the pipeline takes too long");
+  }
+
+  // Changes when the caller's password or roles change, or when the cluster gets its first user.
+  std::string UserNow() const {
+    const access::Account* const entered = access::AccountOf(call_);
+    const access::SharedAccount now = entered == nullptr ? nullptr : parts_.users->Find(entered->user.name());
+    return StrCat(parts_.users->HasUsers() ? "+" : "-", now == nullptr ? "" : now->user.SerializeAsString());
+  }
+
+  // An answer without events, after which the stream stands where it stood.
+  absl::Status Stay() {
+    response_.Clear();
+    response_.set_resume_token(TokenOf(round_->from));
+    response_.set_complete_time(round_->from.time - 1);
+    return absl::OkStatus();
   }
 
   void Failed(const absl::Status& status) {
@@ -123,7 +147,7 @@ class ChangeStreams::Reading : public std::enable_shared_from_this<Reading> {
       return done_(Annotate(status, "the change stream cannot resume, because its history is lost"));
     }
     // The client must not take NOT_LEADER for a statement about this proxy.
-    done_(absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ? Unavailable(MessageOf(status)) : status);
+    done_(absl::IsUnavailable(status) ? Unavailable(MessageOf(status)) : status);
   }
 
   void PauseUntil(MonotonicTime latest) {
@@ -146,14 +170,11 @@ class ChangeStreams::Reading : public std::enable_shared_from_this<Reading> {
   }
 
   absl::Status ReadPage() {
-    if (!parts_.hybrid->ObserveForeign(round_->from.time)) {  // the stream begins in the future
-      response_.set_resume_token(TokenOf(round_->from));
-      response_.set_complete_time(round_->from.time - 1);
-      return absl::OkStatus();
-    }
+    if (!parts_.hybrid->ObserveForeign(round_->from.time)) return Stay();  // the stream begins in the future
     round_->until = parts_.hybrid->Next();
     TERRANE_RETURN_IF_ERROR(AskSources());
     TERRANE_ASSIGN_OR_RETURN(const std::vector<v1::ShardChangesResponse> pages, AskShards());
+    if (UserNow() != user_) return Stay();  // the guard decides again at the next call
     TERRANE_ASSIGN_OR_RETURN(response_, MergeChanges(*round_, pages));
     TERRANE_ASSIGN_OR_RETURN(round_->from, ParseChangeToken(response_.resume_token()));
     for (v1::ChangeEvent& event : *response_.mutable_events())
@@ -214,7 +235,8 @@ class ChangeStreams::Reading : public std::enable_shared_from_this<Reading> {
         first.Update(TakeTime(pages[i].now(), "shard " + shard));
       } else {
         link.Failed(questions[i].endpoint, status);
-        first.Update(Annotate(status, "shard " + shard));
+        first.Update(
+            Annotate(absl::IsDeadlineExceeded(status) ? Unavailable("no answer in time") : status, "shard " + shard));
       }
     }
     if (!first.ok()) return first;
@@ -236,6 +258,7 @@ class ChangeStreams::Reading : public std::enable_shared_from_this<Reading> {
   v1::ReadChangesResponse& response_;
   const frames::Done done_;
   const MonotonicTime began_ = Now();
+  const std::string user_ = UserNow();
   std::optional<ChangeRound> round_;  // set by the first step, like the next three
   bool opens_ = false;
   MonotonicTime wait_until_;

@@ -12,6 +12,7 @@
 #include <chrono>
 #include <memory>
 
+#include "access/user_directory.h"
 #include "common/executor.h"
 #include "common/hybrid_clock.h"
 #include "common/timer.h"
@@ -36,6 +37,7 @@ class ChangeStreams {
   struct Parts {
     rpc::LeaderClient* metadata = nullptr;  // its channels also reach the shards
     ShardLinks* links = nullptr;
+    const access::UserDirectory* users = nullptr;
     HybridClock* hybrid = nullptr;
     Timer* timer = nullptr;
     std::chrono::milliseconds default_deadline{};

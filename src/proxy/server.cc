@@ -217,12 +217,13 @@ class ProxyServerImpl final : public ProxyServer {
   rpc::ChannelPool metadata_pool_;
   rpc::LeaderClient metadata_;
   ProxyHost host_;
+  access::Guard guard_;
   ChangeStreams changes_{{.metadata = &metadata_,
                           .links = host_.links(),
+                          .users = &guard_.users(),
                           .hybrid = &hybrid_,
                           .timer = &timer_,
                           .default_deadline = options_.default_deadline}};
-  access::Guard guard_;
   std::unique_ptr<MetadataWatcher> watcher_;
   std::unique_ptr<AdminCalls> admin_calls_;
   frames::Methods methods_;

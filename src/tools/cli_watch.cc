@@ -1,5 +1,9 @@
 // terrane watch
 #include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <thread>
+#include <utility>
 
 #include "common/change_scope.h"
 #include "common/hybrid_clock.h"
@@ -10,12 +14,15 @@
 #include "terrane/v1/changes.pb.h"
 #include "tools/cli_command.h"
 #include "tools/interrupt.h"
+#include "tools/json.h"
 
 namespace terrane::tools {
 namespace {
 
-// Ctrl-C takes effect after this time at the latest.
+// Ctrl-C takes effect when a call has ended.
 constexpr std::chrono::milliseconds kWaitOfWatch(250);
+constexpr std::chrono::milliseconds kBetweenCallsOfWatch(200);
+constexpr std::chrono::seconds kFirstCallOfWatch(2);
 
 struct WatchOptions {
   std::string scope, pipeline, resume_after, since;
@@ -56,27 +63,50 @@ absl::StatusOr<v1::ReadChangesRequest> FirstRequestOf(const WatchOptions& option
   return request;
 }
 
+// Waits while the cluster is unavailable, and says why. A stream that has begun and has no end waits without limit,
+// unless --deadline is given.
+absl::Status ReadEvents(Cli& cli, client::Client& client, bool is_endless, const v1::ReadChangesRequest& request,
+                        v1::ReadChangesResponse* page) {
+  const MonotonicTime end = Clock::System()->Now() + cli.Deadline();
+  std::chrono::milliseconds time = kFirstCallOfWatch;
+  for (bool told = false;;) {
+    page->Clear();
+    absl::Status status = client.Administer(request, page, {.deadline = time}, /*once=*/true);
+    if (!absl::IsUnavailable(status) && !absl::IsDeadlineExceeded(status)) return status;
+    if (Interrupted() != 0) return absl::CancelledError("interrupted");
+    if ((!is_endless || cli.deadline) && Clock::System()->Now() >= end) return status;
+    if (absl::IsDeadlineExceeded(status)) time = std::max(time, cli.Deadline());  // the page may be large
+    if (!cli.json && !std::exchange(told, true)) cli.err << "waiting: " << MessageOf(status) << std::endl;
+    std::this_thread::sleep_for(kBetweenCallsOfWatch);
+  }
+}
+
 // Leaves in the request the token with which the stream continues.
 absl::Status PrintEvents(Cli& cli, client::Client& client, const WatchOptions& options,
                          v1::ReadChangesRequest* request) {
-  const client::CallOptions call{.deadline = cli.Deadline() + kWaitOfWatch};
   v1::ReadChangesResponse page;
   uint64_t end = UINT64_MAX;
   if (options.until_now) {
     v1::ReadChangesRequest open;
     open.set_scope(options.scope);
-    TERRANE_RETURN_IF_ERROR(client.Administer(open, &page, call));
+    TERRANE_RETURN_IF_ERROR(ReadEvents(cli, client, /*is_endless=*/false, open, &page));
     end = page.complete_time();
   }
   for (int64_t left = options.limit == 0 ? INT64_MAX : options.limit; left > 0 && Interrupted() == 0;) {
     request->set_limit(static_cast<int32_t>(std::min<int64_t>(left, INT32_MAX)));
-    page.Clear();
-    TERRANE_RETURN_IF_ERROR(client.Administer(*request, &page, call));
+    const bool is_endless = !options.until_now && !page.resume_token().empty();
+    TERRANE_RETURN_IF_ERROR(ReadEvents(cli, client, is_endless, *request, &page));
     for (const v1::ChangeEvent& event : page.events()) {
       cli.Line(options.canonical && !options.relaxed ? document::ToCanonicalJson(event.document())
                                                      : document::ToRelaxedJson(event.document()));
     }
-    if (!cli.out.flush()) break;
+    if (!cli.out.flush()) {
+      // EPIPE is no error: a reader such as `head` has seen enough.
+      const int error = errno;
+      cli.out.clear();  // this command reports the error itself
+      return error == EPIPE ? absl::OkStatus()
+                            : MakeStatus(absl::StatusCode::kUnknown, "cannot write the events: ", strerror(error));
+    }
     left -= page.events_size();
     request->clear_start_time();
     request->set_resume_token(page.resume_token());
@@ -94,8 +124,11 @@ absl::StatusOr<int> WatchChanges(Cli& cli, const WatchOptions& options) {
   }
   const InterruptWatch interrupts;
   const absl::Status status = PrintEvents(cli, *client, options, &request);
-  if (!cli.json && request.resume_token() != options.resume_after)
-    cli.err << "to continue from here: --resume-after " << request.resume_token() << std::endl;
+  if (request.resume_token() != options.resume_after) {
+    cli.err << (cli.json ? JsonObject().Add("resume_token", request.resume_token()).Finish()
+                         : "to continue from here: --resume-after " + request.resume_token())
+            << std::endl;
+  }
   TERRANE_RETURN_IF_ERROR(status);
   return Interrupted() != 0 ? 128 + Interrupted() : kExitOk;
 }

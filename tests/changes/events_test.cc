@@ -100,6 +100,44 @@ TEST_F(ChangeStreamTest, FollowsNamesThroughRenamesAndDrops) {
   EXPECT_THAT(Kinds(&streams["a.new"]), ElementsAre("insert a.new"));
 }
 
+TEST_F(ChangeStreamTest, PutsRenamesAndDropsAfterTheWritesOfAShardWithAFastClock) {
+  ASSERT_NO_FATAL_FAILURE(
+      StartWith({.shards = 1, .proxies = 2, .process_flags = {{"s1-a", {"--test-clock-offset=400ms"}}}}));
+  Run({"collection", "create", "a.old"});
+  v1::ReadChangesRequest stream = Open("a");
+  // The other proxy and its clients never learn the times of these writes.
+  const std::vector<std::string> proxies = cluster_->processes().ProxyEndpoints();
+  const auto writer = cluster_->NewClient({.proxies = {proxies[0]}});
+  const auto admin = cluster_->NewClient({.proxies = {proxies[1]}});
+  ASSERT_TRUE(writer->Insert("a.old", {Bson("{}")}).ok());
+  v1::RenameCollectionRequest rename;
+  rename.set_name("a.old");
+  rename.set_to("a.new");
+  ASSERT_TRUE(admin->RenameCollection(rename).ok());
+  ASSERT_TRUE(writer->Insert("a.new", {Bson("{}")}).ok());
+  ASSERT_TRUE(admin->DropCollection("a.new").ok());
+  EXPECT_THAT(Kinds(&stream), ElementsAre("insert a.old", "rename a.old", "insert a.new", "drop a.new"));
+}
+
+TEST_F(ChangeStreamTest, DeliversTheEventsBeforeOneOnWhichThePipelineFails) {
+  ASSERT_NO_FATAL_FAILURE(StartWith({.shards = 1}));
+  Run({"collection", "create", "a.b"});
+  v1::ReadChangesRequest stream = Open("a.b");
+  stream.set_pipeline(Bson(R"({"0": {"$set": {"x": {"$divide": [1, "$fullDocument.n"]}}}})"));
+  for (const char* json : {R"({"n": 1})", R"({"n": 0})"}) Run({"insert", "a.b", json});
+  const v1::ReadChangesResponse page = Read(stream).value();
+  EXPECT_EQ(page.events_size(), 1);
+  stream.set_resume_token(page.resume_token());
+  EXPECT_THAT(Read(stream).status().ToString(), HasSubstr("$divide"));
+}
+
+TEST_F(ChangeStreamTest, NamesTheShardThatIsDown) {
+  ASSERT_NO_FATAL_FAILURE(StartWith({}));
+  Run({"collection", "create", "a.b"});
+  ASSERT_TRUE(cluster_->processes().Kill("s2-a").ok());
+  EXPECT_THAT(Refusal({"watch", "--deadline", "3s"}), HasSubstr("shard s2"));
+}
+
 TEST_F(ChangeStreamTest, RefusesWrongRequestsByName) {
   ASSERT_NO_FATAL_FAILURE(StartWith({.shards = 1}));
   Run({"collection", "create", "a.b"});

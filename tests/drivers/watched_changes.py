@@ -1,11 +1,12 @@
 """PyMongo's watch(): it resumes by itself at another proxy, and each user sees only what its roles allow."""
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from pymongo import MongoClient
 from pymongo.errors import OperationFailure
 
-from cluster import Cluster
+from cluster import Cluster, wait_until
 
 
 def code_of(action: Callable[[], object]) -> Any:
@@ -45,6 +46,16 @@ def ends_with_its_database(client: Any) -> None:
         assert next(stream)["_id"] == events[0]["_id"]
 
 
+def stops_a_slow_pipeline_in_time(client: Any) -> None:
+    step = {"$add": ["$$value", {"$size": {"$range": [0, "$fullDocument.n"]}}]}
+    slow = [{"$set": {"x": {"$reduce": {"input": {"$range": [0, 10000]}, "initialValue": 0, "in": step}}}}, {"$match": {"x": -1}}]
+    with client.shop.carts.watch() as stream:
+        client.shop.carts.insert_many({"n": 500} for _ in range(100))
+        time = next(stream)["clusterTime"]
+    code = code_of(lambda: client.shop.carts.aggregate([{"$changeStream": {"startAtOperationTime": time}}, *slow], maxTimeMS=300))
+    assert code == 50, code
+
+
 def follows_the_roles(client: Any, uri: str) -> None:
     client.admin.command("createUser", "root", pwd="a long password", roles=["root"])
     root: Any = MongoClient(uri, username="root", password="a long password")
@@ -53,11 +64,14 @@ def follows_the_roles(client: Any, uri: str) -> None:
     reader: Any = MongoClient(uri, username="reader", password="a long password")
     for forbidden in (reader, reader.bank, reader.bank.accounts):
         assert code_of(forbidden.watch) == 13, forbidden
-    with reader.shop.watch() as stream:
+    with reader.shop.watch(max_await_time_ms=60000) as stream, ThreadPoolExecutor(1) as other:
         root.shop.carts.insert_one({"_id": "seen"})
         assert next(stream)["documentKey"] == {"_id": "seen"}
+        waiting = other.submit(code_of, lambda: next(stream))
+        wait_until(lambda: "getMore" in str(root.admin.command("currentOp")), "the reader waits for an event")
         root.admin.command("revokeRolesFromUser", "reader", roles=read_shop)
-        assert code_of(stream.try_next) == 13
+        root.shop.carts.insert_one({"_id": "hidden"})
+        assert waiting.result() == 13
 
 
 def watches_changes(cluster: Cluster) -> None:
@@ -66,4 +80,5 @@ def watches_changes(cluster: Cluster) -> None:
     # Another proxy learns of a change of users a little later.
     one_proxy = uri.split(",")[0]
     ends_with_its_database(MongoClient(one_proxy))
+    stops_a_slow_pipeline_in_time(MongoClient(one_proxy))
     follows_the_roles(MongoClient(one_proxy), one_proxy)
