@@ -2,6 +2,9 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "common/status.h"
+#include "document/extended_json.h"
+#include "document/pipeline_target.h"
+#include "document/validate.h"
 #include "terrane/v1/access.pb.h"
 #include "terrane/v1/backup.pb.h"
 #include "terrane/v1/changes.pb.h"
@@ -105,6 +108,25 @@ bool ChangesOnlyOwnPassword(const v1::User& user, const v1::UpdateUserRequest& u
   return update.name() == user.name() && !update.revoke_all() && update.revoke().empty() && update.grant().empty();
 }
 
+// The other collections that a pipeline reads are in the database of its own, so only its target needs another right. A
+// pipeline that cannot be read here is refused by its statement.
+absl::Status CheckTarget(const v1::User& user, const v1::AggregateRequest& request) {
+  std::string_view stages = request.pipeline();
+  absl::StatusOr<document::Value> parsed;
+  if (request.format() == v1::EXTENDED_JSON) {
+    parsed = document::ValueFromJson(stages, document::JsonMode::kQuery);
+    if (!parsed.ok() || parsed->type() != document::Type::kArray) return absl::OkStatus();
+    stages = parsed->view().AsDocument();
+  }
+  if (!document::ValidateStructure(stages).ok()) return absl::OkStatus();
+  const std::optional<document::Field> stage = document::WritingStage(stages);
+  if (!stage) return absl::OkStatus();
+  const absl::StatusOr<document::PipelineTarget> target = document::TargetOf(*stage);
+  if (!target.ok()) return absl::OkStatus();
+  const std::string name = target->FullName(request.collection());
+  return CheckRight(user, {Level::kWrite, DatabaseIn(name)}, stage->name);
+}
+
 }  // namespace
 
 const Rule& RuleFor(const Descriptor* request) {
@@ -133,6 +155,8 @@ absl::Status Authorize(const v1::User& user, const Message& request) {
       TERRANE_RETURN_IF_ERROR(CheckRight(user, {Level::kWrite, DatabaseIn(operation.collection())}, rule.name));
   } else if (const auto* const rename = dynamic_cast<const v1::RenameCollectionRequest*>(&request)) {
     TERRANE_RETURN_IF_ERROR(CheckRight(user, {Level::kWrite, DatabaseIn(rename->to())}, rule.name));
+  } else if (const auto* const aggregate = dynamic_cast<const v1::AggregateRequest*>(&statement)) {
+    TERRANE_RETURN_IF_ERROR(CheckTarget(user, *aggregate));
   } else if (const auto* const update = dynamic_cast<const v1::UpdateUserRequest*>(&request)) {
     if (ChangesOnlyOwnPassword(user, *update)) return absl::OkStatus();
   }

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "document/builder.h"
+#include "document/pipeline_target.h"
 #include "rpc/unary.h"
 #include "terrane/v1/documents.grpc.pb.h"
 
@@ -38,6 +39,7 @@ class StreamCursor : public Cursor {
     pipeline_->set_collection(request_.collection());
     pipeline_->set_pipeline(std::string(stages));
     *pipeline_->mutable_read() = request_.read();
+    writes_ = document::WritingStage(stages).has_value();
     request_.set_limit(0);  // the pipeline has its own
   }
   ~StreamCursor() override { Close(); }
@@ -141,8 +143,8 @@ class StreamCursor : public Cursor {
     if (resumable_) request_.set_skip(0);
   }
 
-  // True if nothing was received yet, or if the place to continue is known.
-  bool MayResume() const { return received_ == 0 || resumable_; }
+  // True if nothing was received yet, or if the place to continue is known. A pipeline that writes could write twice.
+  bool MayResume() const { return !writes_ && (received_ == 0 || resumable_); }
 
   void Close() {
     if (reader_ == nullptr) return;
@@ -171,6 +173,7 @@ class StreamCursor : public Cursor {
   std::unique_ptr<grpc::ClientReader<terrane::v1::FindResponse>> reader_;
   std::deque<std::string> ready_;
   int64_t received_ = 0;
+  bool writes_ = false;
   bool resumable_ = false;
   bool done_ = false;
   absl::Status failure_;

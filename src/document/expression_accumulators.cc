@@ -1,9 +1,13 @@
-// $sum $avg $min $max $stdDevPop $stdDevSamp as expressions. They take several operands, or one array with all values.
+// $sum $avg $min $max $stdDevPop $stdDevSamp $median $percentile as expressions. They take several operands, or one array
+// with all values.
 #include <cmath>
+#include <utility>
+#include <vector>
 
 #include "document/expression_decimal.h"
 #include "document/expression_functions.h"
 #include "document/expression_sum.h"
+#include "document/percentile.h"
 
 namespace terrane::document::expression {
 namespace {
@@ -53,8 +57,27 @@ Result Deviation(const Call& call, bool sample) {
   return divisor < 1 ? Call::Null() : call.Double(std::sqrt(squares / divisor));
 }
 
+// The input is the first operand, and the method the last.
+Result PercentilesOf(const Call& call, const std::vector<double>& fractions, bool as_array) {
+  if (const absl::Status wrong = CheckPercentileMethod(*call[call.size() - 1]); !wrong.ok())
+    return call.Wrong(MessageOf(wrong));
+  std::vector<double> numbers;
+  ForEachValue(Call(call.node(), call.evaluation(), call.operands().first(1)), [&numbers](ValueView value) {
+    if (value.IsNumber()) numbers.push_back(ToDouble(value));
+  });
+  const Value result = Percentiles(std::move(numbers), fractions, as_array);
+  return result.view().bytes().size() > call.room() ? call.TooLarge() : call.Keep(result);
+}
+
 }  // namespace
 
+Result Median(const Call& call) {
+  return PercentilesOf(call, {0.5}, false);
+}
+Result Percentile(const Call& call) {
+  const absl::StatusOr<std::vector<double>> fractions = ReadFractions(call[1].value_or(ValueView()));
+  return fractions.ok() ? PercentilesOf(call, *fractions, true) : call.Wrong(MessageOf(fractions.status()));
+}
 Result Sum(const Call& call) {
   return call.Keep(SumOf(call).Total());
 }

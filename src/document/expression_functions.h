@@ -40,7 +40,34 @@ Result Log10(const Call& call);
 Result Log(const Call& call);
 Result Pow(const Call& call);
 
+// expression_angles.cc
+Result Acos(const Call& call);
+Result Acosh(const Call& call);
+Result Asin(const Call& call);
+Result Asinh(const Call& call);
+Result Atan(const Call& call);
+Result Atanh(const Call& call);
+Result Cos(const Call& call);
+Result Cosh(const Call& call);
+Result Sin(const Call& call);
+Result Sinh(const Call& call);
+Result Tan(const Call& call);
+Result Tanh(const Call& call);
+Result DegreesToRadians(const Call& call);
+Result RadiansToDegrees(const Call& call);
+Result Atan2(const Call& call);
+
+// expression_bits.cc
+Result BitAnd(const Call& call);
+Result BitOr(const Call& call);
+Result BitXor(const Call& call);
+Result BitNot(const Call& call);
+Result TsSecond(const Call& call);
+Result TsIncrement(const Call& call);
+
 // expression_accumulators.cc
+Result Median(const Call& call);
+Result Percentile(const Call& call);
 Result Sum(const Call& call);
 Result Avg(const Call& call);
 Result Max(const Call& call);

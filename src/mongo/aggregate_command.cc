@@ -1,9 +1,10 @@
 // aggregate, with the stages that only drivers and their tools use.
 #include <algorithm>
 
+#include "document/pipeline_target.h"
+#include "mongo/admin.h"
 #include "mongo/change_stream.h"
 #include "mongo/commands.h"
-#include "mongo/local_pipeline.h"
 #include "mongo/reading.h"
 #include "mongo/report_stages.h"
 #include "mongo/variables.h"
@@ -11,18 +12,6 @@
 
 namespace terrane::mongo {
 namespace {
-
-// Gives each document a random number, and keeps those with the least.
-absl::Status AddSample(ValueView operand, ArrayBuilder* stages) {
-  Arguments fields("$sample", operand.type() == Type::kDocument ? operand.AsDocument() : kEmptyDocument);
-  fields.Require("size");
-  const int64_t size = fields.Count("size").value_or(0);
-  TERRANE_RETURN_IF_ERROR(fields.Finish());
-  if (size == 0) return Error(Code::kBadValue, "field '$sample.size' must be 1 or greater");
-  stages->Add(Object("$replaceWith", Object("r", Object("$rand", Builder())).Append("d", "$$ROOT")));
-  stages->Add(Object("$sort", Object("r", 1))).Add(Object("$limit", size)).Add(Object("$replaceWith", "$d"));
-  return absl::OkStatus();
-}
 
 // Returns the stages that the query engine runs. Sets `report` if the first stage makes documents of its own.
 absl::StatusOr<std::string> TranslateStages(std::string_view given, Field* report) {
@@ -40,8 +29,6 @@ absl::StatusOr<std::string> TranslateStages(std::string_view given, Field* repor
       if (element.name != "0")
         return Error(Code::kBadValue, stage.name, " is only valid as the first stage in a pipeline");
       *report = stage;
-    } else if (stage.name == "$sample") {
-      TERRANE_RETURN_IF_ERROR(AddSample(stage.value, &stages));
     } else if (std::find(known.begin(), known.end(), stage.name) != known.end()) {
       stages.Add(element.value);
     } else {
@@ -83,6 +70,58 @@ std::optional<v1::FindRequest> AsSortedFind(const Command& command, std::string_
   return find;
 }
 
+// Checks that the user may write to the target of $out or $merge, and sets `target`. The other collections that a
+// pipeline reads are in the database of the command.
+absl::Status CheckOtherRights(Command& command, std::string_view stages, std::string* target) {
+  const auto require = [&command](const access::Need& need, std::string_view what) {
+    return command.shared.proxy.guard->Require(command.call(), command.peer.origin, need, what);
+  };
+  // Without a collection, the command itself has needed only a login.
+  if (command.value.IsNumber()) {
+    const absl::StatusOr<query::Pipeline> pipeline = query::Pipeline::Parse(stages, /*now_ms=*/1);
+    TERRANE_RETURN_IF_ERROR(pipeline.status());
+    if (pipeline->makes_documents() || !pipeline->OtherCollections().empty())
+      TERRANE_RETURN_IF_ERROR(require({access::Level::kRead, command.request.database}, "aggregate"));
+  }
+  const std::optional<Field> stage = document::WritingStage(stages);
+  if (!stage) return absl::OkStatus();
+  const absl::StatusOr<document::PipelineTarget> named = document::TargetOf(*stage);
+  if (!named.ok()) return Annotate(named.status(), stage->name);
+  *target = named->FullName(command.collection);
+  TERRANE_RETURN_IF_ERROR(CheckNewName(*target));
+  command.only_reads = command.transaction != nullptr;
+  return require({access::Level::kWrite, access::DatabaseIn(*target)}, stage->name);
+}
+
+bool BeginsWithDocuments(std::string_view stages) {
+  const ValueView first = FirstField(stages).value;
+  return first.type() == Type::kDocument && FirstField(first.AsDocument()).name == "$documents";
+}
+
+Task RunStages(Command& command, const Field& report, const std::string& stages, const CursorOptions& options) {
+  Documents documents;
+  if (!report.name.empty()) {
+    if (command.transaction != nullptr)
+      co_return Error(Code::kOperationNotSupportedInTransaction, report.name, " cannot run at a snapshot");
+    TERRANE_CO_RETURN_IF_ERROR(co_await Report(command, report, &documents));
+    co_return co_await AnswerWithPipelineOver(command, documents, stages, options);
+  }
+  if (command.value.IsNumber() != BeginsWithDocuments(stages)) {
+    co_return Error(Code::kInvalidNamespace,
+                    command.value.IsNumber() ? "{aggregate: 1} is not valid for this pipeline; a collection is required"
+                                             : "$documents can only be run with {aggregate: 1}");
+  }
+  if (CountsEverything(stages)) {
+    int64_t count = 0;
+    TERRANE_CO_RETURN_IF_ERROR(co_await CountMatches(command, v1::FindRequest::default_instance(), &count));
+    if (count > 0) documents.push_back(Object("_id", 1).Append("n", Narrow(count)).Finish());
+    co_return co_await AnswerWithDocuments(command, documents, options);
+  }
+  const std::optional<v1::FindRequest> find = AsSortedFind(command, stages);
+  if (find) co_return co_await AnswerWithFind(command, *find, options);
+  co_return co_await AnswerWithPipeline(command, stages, options);
+}
+
 }  // namespace
 
 Task Aggregate(Command& command) {
@@ -91,39 +130,27 @@ Task Aggregate(Command& command) {
   if (command.transaction == nullptr && arguments.Flag("explain")) co_return co_await Explain(command);
   const bool of_database = command.value.IsNumber();
   if (of_database) {
-    command.collection = StrCat(command.request.database, ".$cmd.aggregate");
+    command.collection = StrCat(command.request.database, proxy::kWithoutCollection);
   } else {
     command.ReadCollection();
   }
   arguments.Require("pipeline");
   const std::string given = Variables(command.variables, &arguments).InPipeline(arguments.Array("pipeline"));
-  const CursorOptions options = ReadCursorOptions(command);
-  arguments.Ignore({"hint", "allowDiskUse", "bypassDocumentValidation"});
+  CursorOptions options = ReadCursorOptions(command);
+  options.may_use_disk = arguments.Flag("allowDiskUse");
+  arguments.Ignore({"hint", "bypassDocumentValidation"});
   arguments.RefuseCollation();
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
   if (IsChangeStream(given)) co_return co_await OpenChangeStream(command, given, options);
   Field report;
   const absl::StatusOr<std::string> stages = TranslateStages(given, &report);
   if (!stages.ok()) co_return stages.status();
-
-  Documents documents;
-  if (!report.name.empty()) {
-    if (command.transaction != nullptr)
-      co_return Error(Code::kOperationNotSupportedInTransaction, report.name, " cannot run at a snapshot");
-    TERRANE_CO_RETURN_IF_ERROR(co_await Report(command, report, &documents));
-    TERRANE_CO_RETURN_IF_ERROR(co_await RunLocally(command, *stages, &documents));
-  } else if (of_database) {
-    co_return Error(Code::kInvalidNamespace, "{aggregate: 1} is not valid for this pipeline; a collection is required");
-  } else if (CountsEverything(*stages)) {
-    int64_t count = 0;
-    TERRANE_CO_RETURN_IF_ERROR(co_await CountMatches(command, v1::FindRequest::default_instance(), &count));
-    if (count > 0) documents.push_back(Object("_id", 1).Append("n", Narrow(count)).Finish());
-  } else if (const std::optional<v1::FindRequest> find = AsSortedFind(command, *stages)) {
-    co_return co_await AnswerWithFind(command, *find, options);
-  } else {
-    co_return co_await AnswerWithPipeline(command, *stages, options);
-  }
-  co_return co_await AnswerWithDocuments(command, documents, options);
+  std::string target;
+  TERRANE_CO_RETURN_IF_ERROR(CheckOtherRights(command, *stages, &target));
+  const absl::Status status = co_await RunStages(command, report, *stages, options);
+  // The error for a duplicate names this collection.
+  if (!status.ok() && !target.empty()) command.collection = target;
+  co_return status;
 }
 
 }  // namespace terrane::mongo

@@ -3,32 +3,39 @@
 #include <utility>
 
 #include "document/filter.h"
-#include "query/run.h"
+#include "mongo/config_collections.h"
+#include "query/flow.h"
 
 namespace terrane::mongo {
 namespace {
 
 constexpr size_t kMostResultBytes = size_t{256} << 20;
 
-absl::Status RunChecked(std::string_view stages, int64_t now_ms, const std::function<absl::Status()>& wanted,
-                        Documents* documents) {
-  TERRANE_ASSIGN_OR_RETURN(const query::Pipeline pipeline, query::Pipeline::Parse(stages, now_ms));
-  const Documents inputs = std::exchange(*documents, {});
-  size_t bytes = 0;
-  const auto check = [&] {
-    return bytes <= kMostResultBytes
-               ? wanted()
-               : absl::ResourceExhaustedError("the results of this pipeline have more than 256 MiB");
-  };
-  query::Run run(pipeline, {.seed = Random::SystemSeed(), .check = check}, [&](std::string_view result) {
+absl::Status RunChecked(const query::Pipeline& pipeline, const query::MemoryCollections& inputs,
+                        const std::function<absl::Status()>& wanted, Documents* results) {
+  query::Flow flow(pipeline, {.seed = Random::SystemSeed(), .check = wanted}, &inputs);
+  for (size_t bytes = 0; bytes <= kMostResultBytes;) {
+    std::string result;
+    TERRANE_ASSIGN_OR_RETURN(const query::Pulled pulled, flow.Pull(&result));
+    if (pulled == query::Pulled::kEnd) return wanted();
     bytes += result.size() + sizeof(std::string);
-    if (bytes <= kMostResultBytes) documents->emplace_back(result);
-  });
-  for (const std::string& input : inputs) {
-    if (run.wants_more()) TERRANE_RETURN_IF_ERROR(run.Add(input));
+    results->push_back(std::move(result));
   }
-  TERRANE_RETURN_IF_ERROR(run.Finish());
-  return check();
+  return absl::ResourceExhaustedError("the results of this pipeline have more than 256 MiB");
+}
+
+// Adds the other collections of the database `config` that the pipeline reads.
+Task ReadOtherConfig(Command& command, const query::Pipeline& pipeline, query::MemoryCollections* inputs) {
+  const std::string own = command.collection;
+  const std::vector<std::string> names = pipeline.OtherCollections();
+  absl::Status status;
+  for (size_t i = 0; i < names.size() && status.ok(); ++i) {
+    command.collection = StrCat("config.", names[i]);
+    Documents& documents = (*inputs)[names[i]];
+    status = co_await ReadConfig(command, &documents);
+  }
+  command.collection = own;
+  co_return status;
 }
 
 }  // namespace
@@ -40,10 +47,14 @@ Task RunLocally(Command& command, std::string_view pipeline, Documents* document
     return Clock::System()->Now() < deadline ? absl::OkStatus()
                                              : absl::DeadlineExceededError("the pipeline takes too long");
   };
-  const std::function<absl::Status()> run = [&] {
-    return RunChecked(pipeline, Clock::System()->Wall().count(), wanted, documents);
-  };
-  if (documents->empty()) co_return run();
+  const absl::StatusOr<query::Pipeline> parsed = query::Pipeline::Parse(pipeline, Clock::System()->Wall().count());
+  if (!parsed.ok()) co_return parsed.status();
+  const bool has_input = !documents->empty();
+  query::MemoryCollections inputs;
+  inputs[""] = std::exchange(*documents, {});
+  if (IsConfig(command.collection)) TERRANE_CO_RETURN_IF_ERROR(co_await ReadOtherConfig(command, *parsed, &inputs));
+  const std::function<absl::Status()> run = [&] { return RunChecked(*parsed, inputs, wanted, documents); };
+  if (!has_input && parsed->keeps_documents()) co_return run();
   co_return co_await command.OnWorker(run);
 }
 

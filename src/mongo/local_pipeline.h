@@ -7,7 +7,8 @@
 
 namespace terrane::mongo {
 
-// Replaces the documents by the results of the pipeline.
+// Replaces the documents by the results of the pipeline. It cannot write, and finds other collections only in the database
+// `config`.
 Task RunLocally(Command& command, std::string_view pipeline, Documents* documents);
 
 // Removes the documents that do not match. An empty filter keeps all.

@@ -28,7 +28,8 @@ Task Find(Command& command) {
   options.batch_size =
       arguments.Count("batchSize").value_or(options.single_batch && find.limit() > 0 ? find.limit() : kUsualFirstBatch);
   options.never_expires = arguments.Flag("noCursorTimeout");
-  arguments.Ignore({"allowDiskUse", "allowPartialResults", "oplogReplay"});
+  options.may_use_disk = arguments.Flag("allowDiskUse");
+  arguments.Ignore({"allowPartialResults", "oplogReplay"});
   arguments.Refuse({"tailable", "awaitData", "min", "max", "returnKey", "showRecordId"});
   arguments.RefuseCollation();
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());

@@ -9,6 +9,7 @@
 #include "mongo/cluster_time.h"
 #include "mongo/config_collections.h"
 #include "mongo/local_pipeline.h"
+#include "query/pipeline.h"
 
 namespace terrane::mongo {
 namespace {
@@ -30,13 +31,20 @@ void StartFind(const Command& command, v1::FindRequest find, Cursor* cursor) {
   command.shared.proxy.documents->Find(&results.find, cursor->results);
 }
 
-StartCursor StartPipeline(Command& command, std::string_view pipeline) {
-  return [&command, pipeline](Cursor* cursor) {
-    v1::AggregateRequest& request = NewResults(command, cursor).aggregate;
-    request.set_collection(command.collection);
-    request.set_pipeline(std::string(pipeline));
-    *request.mutable_read() = command.read;
-    command.shared.proxy.documents->Aggregate(&request, cursor->results);
+v1::AggregateRequest PipelineRequest(const Command& command, std::string_view pipeline, const CursorOptions& options) {
+  v1::AggregateRequest request;
+  request.set_collection(command.collection);
+  request.set_pipeline(std::string(pipeline));
+  *request.mutable_read() = command.read;
+  request.set_allow_disk_use(options.may_use_disk);
+  return request;
+}
+
+StartCursor StartPipeline(Command& command, v1::AggregateRequest request) {
+  return [&command, request = std::move(request)](Cursor* cursor) {
+    Results& results = NewResults(command, cursor);
+    results.aggregate = request;
+    command.shared.proxy.documents->Aggregate(&results.aggregate, cursor->results);
   };
 }
 
@@ -200,6 +208,12 @@ Task AnswerWithMatches(Command& command, const v1::FindRequest& find, const Curs
   co_return co_await AnswerWithCursor(command, start, options);
 }
 
+// False also for a wrong pipeline.
+bool ReachesOtherCollections(std::string_view stages) {
+  const absl::StatusOr<query::Pipeline> pipeline = query::Pipeline::Parse(stages, /*now_ms=*/1);
+  return pipeline.ok() && (pipeline->output() != nullptr || !pipeline->OtherCollections().empty());
+}
+
 // For a collection that no shard stores. It shows the cluster, or is empty; mistakes in the pipeline are still reported.
 Task ReadUnstored(Command& command, std::string_view pipeline, Documents* results) {
   if (IsConfig(command.collection)) TERRANE_CO_RETURN_IF_ERROR(co_await ReadConfig(command, results));
@@ -227,8 +241,16 @@ Task AnswerWithFind(Command& command, const v1::FindRequest& find, const CursorO
       find.limit() == 1 && options.batch_size > 0 && find.skip() == 0 && find.sort().empty() && find.hint().empty();
   Task stored = one ? AnswerWithFirstMatch(command, find) : AnswerWithMatches(command, find, options);
   const absl::Status status = co_await std::move(stored);
-  if (!IsMissingCollection(status)) co_return status;
+  const bool needs_disk = absl::IsResourceExhausted(status) && options.may_use_disk && !find.sort().empty();
+  if (!needs_disk && !IsMissingCollection(status)) co_return status;
   ArrayBuilder stages = StagesOfFind(find);
+  if (needs_disk) {
+    // No index has the order. Only a pipeline can sort in temporary files.
+    v1::AggregateRequest request = PipelineRequest(command, stages.Finish(), options);
+    request.set_projection(find.projection());
+    const StartCursor start = StartPipeline(command, std::move(request));
+    co_return co_await AnswerWithCursor(command, start, options);
+  }
   if (IsConfig(command.collection) && !find.projection().empty())
     stages.Add(Builder().AppendDocument("$project", find.projection()));
   const std::string pipeline = stages.Finish();
@@ -238,12 +260,33 @@ Task AnswerWithFind(Command& command, const v1::FindRequest& find, const CursorO
 }
 
 Task AnswerWithPipeline(Command& command, std::string_view pipeline, const CursorOptions& options) {
-  const StartCursor start = StartPipeline(command, pipeline);
-  const absl::Status status = co_await AnswerWithCursor(command, start, options);
-  if (!IsMissingCollection(status)) co_return status;
   Documents documents;
-  TERRANE_CO_RETURN_IF_ERROR(co_await ReadUnstored(command, pipeline, &documents));
-  co_return co_await AnswerWithDocuments(command, documents, options);
+  if (!IsConfig(command.collection) || !ReachesOtherCollections(pipeline)) {
+    const StartCursor start = StartPipeline(command, PipelineRequest(command, pipeline, options));
+    const absl::Status status = co_await AnswerWithCursor(command, start, options);
+    if (!IsMissingCollection(status)) co_return status;
+  } else {
+    TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
+  }
+  if (IsConfig(command.collection)) TERRANE_CO_RETURN_IF_ERROR(co_await ReadConfig(command, &documents));
+  co_return co_await AnswerWithPipelineOver(command, documents, pipeline, options);
+}
+
+Task AnswerWithPipelineOver(Command& command, Documents& documents, std::string_view pipeline,
+                            const CursorOptions& options) {
+  if (IsConfig(command.collection) || !ReachesOtherCollections(pipeline)) {
+    TERRANE_CO_RETURN_IF_ERROR(co_await RunLocally(command, pipeline, &documents));
+    co_return co_await AnswerWithDocuments(command, documents, options);
+  }
+  ArrayBuilder array;
+  for (const std::string& one : documents) array.AddDocument(one);
+  ArrayBuilder stages;
+  stages.Add(Object("$documents", Object("$literal", array)));
+  for (const Field& stage : Fields(pipeline)) stages.Add(stage.value);
+  v1::AggregateRequest request = PipelineRequest(command, stages.Finish(), options);
+  request.set_collection(StrCat(command.request.database, proxy::kWithoutCollection));
+  const StartCursor start = StartPipeline(command, std::move(request));
+  co_return co_await AnswerWithCursor(command, start, options);
 }
 
 Task AnswerWithDocuments(Command& command, Documents& documents, const CursorOptions& options) {
@@ -281,7 +324,7 @@ Task AnswerWithMore(Command& command, int64_t id, int64_t batch_size) {
 }
 
 Task ReadAll(Command& command, std::string_view pipeline, Documents* results) {
-  const StartCursor start = StartPipeline(command, pipeline);
+  const StartCursor start = StartPipeline(command, PipelineRequest(command, pipeline, {}));
   Cursor cursor;
   Batch batch{.may_be_short = false};
   const absl::Status status = co_await FillFirstBatch(command, start, &cursor, &batch);

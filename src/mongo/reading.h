@@ -16,6 +16,7 @@ struct CursorOptions {
   int64_t batch_size = kUsualFirstBatch;
   bool single_batch = false;
   bool never_expires = false;
+  bool may_use_disk = false;  // for sorting and grouping
 };
 // Reads the field `cursor` of the command: {batchSize}.
 CursorOptions ReadCursorOptions(Command& command, int64_t usual_batch_size = kUsualFirstBatch);
@@ -24,6 +25,9 @@ CursorOptions ReadCursorOptions(Command& command, int64_t usual_batch_size = kUs
 Task AnswerWithFind(Command& command, const v1::FindRequest& find, const CursorOptions& options);
 Task AnswerWithPipeline(Command& command, std::string_view pipeline, const CursorOptions& options);
 Task AnswerWithDocuments(Command& command, Documents& documents, const CursorOptions& options);
+// The pipeline reads these documents in place of command.collection.
+Task AnswerWithPipelineOver(Command& command, Documents& documents, std::string_view pipeline,
+                            const CursorOptions& options);
 
 // Answers with the next batch of an open cursor.
 Task AnswerWithMore(Command& command, int64_t id, int64_t batch_size);

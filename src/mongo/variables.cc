@@ -1,20 +1,8 @@
 #include "mongo/variables.h"
 
-#include "document/limits.h"
 #include "mongo/local_pipeline.h"
 
 namespace terrane::mongo {
-namespace {
-
-// The document or array with change(field) as the value of each field.
-template <typename Change>
-std::string WithValues(std::string_view bson, Change change) {
-  Builder changed;
-  for (const Field& field : Fields(bson)) changed.Append(field.name, change(field));
-  return changed.Finish();
-}
-
-}  // namespace
 
 Task ComputeVariables(Command& command, std::string_view let) {
   if (let.empty()) co_return absl::OkStatus();
@@ -31,74 +19,24 @@ Task ComputeVariables(Command& command, std::string_view let) {
 }
 
 Variables::Variables(std::string_view values, Arguments* arguments) : arguments_(*arguments) {
-  for (const Field& field : Fields(values)) values_.emplace(field.name, field.value);
+  for (const Field& field : Fields(values)) values_.Define(field.name, field.value);
 }
 
 std::string Variables::InFilter(std::string_view filter) {
-  if (values_.empty() || filter.empty()) return std::string(filter);
-  return WithValues(filter, [this](const Field& field) {
-    if (field.name == "$expr") return InExpression(field.value);
-    if (!field.name.starts_with('$') || field.value.type() != Type::kArray) return Value(field.value);
-    return Value::Array(WithValues(field.value.AsDocument(), [this](const Field& part) {
-      return part.value.type() == Type::kDocument ? Value::Document(InFilter(part.value.AsDocument()))
-                                                  : Value(part.value);
-    }));
-  });
+  return Checked(values_.InFilter(filter));
 }
 
 std::string Variables::InProjection(std::string_view projection) {
-  if (values_.empty() || projection.empty()) return std::string(projection);
-  return WithValues(projection, [this](const Field& field) { return InExpression(field.value); });
+  return Checked(values_.InProjection(projection));
 }
 
 std::string Variables::InPipeline(std::string_view stages) {
-  if (values_.empty()) return std::string(stages);
-  return WithValues(stages, [this](const Field& stage) { return InExpression(stage.value); });
+  return Checked(values_.InPipeline(stages));
 }
 
-Value Variables::InExpression(ValueView expression) {
-  if (expression.type() == Type::kString) return InText(expression);
-  if (!expression.IsContainer()) return Value(expression);
-  return Value(expression.type(), WithValues(expression.AsDocument(), [this](const Field& field) {
-                 if (field.name == "$literal" || field.name == "$elemMatch") return Value(field.value);
-                 if (field.value.type() != Type::kDocument) return InExpression(field.value);
-                 if (field.name == "$match") return Value::Document(InFilter(field.value.AsDocument()));
-                 const bool defines =
-                     field.name == "$let" || field.name == "$map" || field.name == "$filter" || field.name == "$reduce";
-                 return defines ? InScope(field.name, field.value) : InExpression(field.value);
-               }));
-}
-
-Value Variables::InScope(std::string_view op, ValueView operands) {
-  Arguments fields(op, operands.AsDocument());
-  if (!fields.status().ok()) return Value(operands);  // the query engine refuses them
-  std::vector<std::string_view> names;
-  for (const Field& variable : Fields(fields.Document("vars"))) names.push_back(variable.name);
-  if (op != "$let") names.push_back(fields.Any("as") ? fields.Text("as") : "this");
-  if (op == "$reduce") names.emplace_back("value");
-  return Value::Document(WithValues(operands.AsDocument(), [&](const Field& operand) {
-    if (operand.name != "in" && operand.name != "cond") return InExpression(operand.value);
-    for (const std::string_view name : names) hidden_.insert(name);
-    Value changed = InExpression(operand.value);
-    for (const std::string_view name : names) hidden_.erase(hidden_.find(name));
-    return changed;
-  }));
-}
-
-Value Variables::InText(ValueView text) {
-  if (!text.AsString().starts_with("$$")) return Value(text);
-  const std::string_view path = text.AsString().substr(2);
-  const std::string_view name = path.substr(0, path.find('.'));
-  const auto found = values_.find(name);
-  if (found == values_.end() || hidden_.contains(name)) return Value(text);
-  added_bytes_ += found->second.view().bytes().size();
-  if (added_bytes_ > document::kMaxDocumentBytes) {
-    arguments_.Fail(Error(Code::kBsonObjectTooLarge, "let: all uses of the variables together have more than 16 MiB"));
-    return Value(text);
-  }
-  const Builder literal = Object("$literal", found->second);
-  if (name == path) return Value::Document(literal.Finish());
-  return Value::Document(Object("$let", Object("vars", Object(name, literal)).Append("in", text)).Finish());
+std::string Variables::Checked(std::string bound) {
+  arguments_.Fail(WithCode(values_.status(), Code::kBsonObjectTooLarge));
+  return bound;
 }
 
 }  // namespace terrane::mongo

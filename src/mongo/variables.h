@@ -1,12 +1,11 @@
 // The option `let` of commands. Its variables are computed once, and their values take their places in expressions.
 #pragma once
 
-#include <map>
-#include <set>
 #include <string>
 #include <string_view>
 
 #include "mongo/command.h"
+#include "query/variables.h"
 
 namespace terrane::mongo {
 
@@ -24,15 +23,10 @@ class Variables {
   std::string InPipeline(std::string_view stages);
 
  private:
-  Value InExpression(ValueView expression);
-  // `op` defines variables of its own, which hide ours in one of its operands.
-  Value InScope(std::string_view op, ValueView operands);
-  Value InText(ValueView text);
+  std::string Checked(std::string bound);
 
   Arguments& arguments_;
-  std::map<std::string, Value, std::less<>> values_;
-  std::multiset<std::string_view> hidden_;  // the variables of the enclosing operators; empty between calls
-  size_t added_bytes_ = 0;
+  query::Variables values_;
 };
 
 }  // namespace terrane::mongo

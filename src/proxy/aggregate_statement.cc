@@ -1,8 +1,8 @@
-#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "common/status.h"
 #include "document/expression.h"
@@ -11,42 +11,52 @@
 #include "document/projection.h"
 #include "proxy/find_plan.h"
 #include "proxy/page_deadline.h"
-#include "proxy/page_walk.h"
 #include "proxy/page_window.h"
+#include "proxy/pipeline_reads.h"
+#include "proxy/pipeline_writer.h"
 #include "proxy/read_statements.h"
+#include "query/flow.h"
 #include "query/pipeline.h"
-#include "query/run.h"
 #include "rpc/status.h"
 
 namespace terrane::proxy {
 namespace {
 
-using AggregateWalk = PageWalk<v1::ShardAggregateRequest, v1::ShardAggregateResponse>;
-
 constexpr int kAnswersInFlight = 2;
 constexpr int64_t kAnswerBytes = 1 << 20;
 
-// The shards run the first part of the pipeline over one page after the other, and this object takes their results.
+// Pulls the results from the pipeline's flow, and hands them to the client or to the writer of $out or $merge. Computing
+// them takes long, so it does not happen on the threads that read answers.
 class AggregateStatement : public std::enable_shared_from_this<AggregateStatement> {
  public:
-  AggregateStatement(StatementContext context, const v1::AggregateRequest& request, std::shared_ptr<FindStream> stream)
-      : context_(std::move(context)), format_(request.format()), read_(request.read()), stream_(std::move(stream)) {}
+  AggregateStatement(const StatementContext& context, const v1::AggregateRequest& request,
+                     std::shared_ptr<FindStream> stream)
+      : context_{.statement = context,
+                 .collection = request.collection(),
+                 .read = request.read(),
+                 .deadline = PageDeadline(context, stream->call()),
+                 .strand = std::make_shared<Strand>(context.environment->executor)},
+        format_(request.format()),
+        stream_(std::move(stream)) {}
 
   void Run(const v1::AggregateRequest& request) {
     if (absl::Status bad = Plan(request); !bad.ok()) return stream_->Finish(bad);
-    walk_->Start();
+    context_.strand->Start([this] { Begin(); }, [self = shared_from_this()] { self->Step(); });
   }
 
  private:
   absl::Status Plan(const v1::AggregateRequest& request) {
-    TERRANE_RETURN_IF_ERROR(CheckRead(read_));
+    TERRANE_RETURN_IF_ERROR(CheckRead(context_.read));
     TERRANE_ASSIGN_OR_RETURN(const std::string stages, Stages(request));
-    const int64_t now_ms = context_.NowMs();
+    const int64_t now_ms = context_.statement.NowMs();
     auto pipeline = query::Pipeline::Parse(stages, now_ms);
     if (!pipeline.ok()) return rpc::WithReason(pipeline.status(), v1::ErrorDetail::BAD_FILTER);
+    pipeline_ = *std::move(pipeline);
+    if (context_.statement.collection == nullptr && !pipeline_.makes_documents())
+      return InvalidArgument("a pipeline without a collection must begin with $documents");
     // The results are complete only here, so the projection is applied here. If they are stored documents, they match
     // the filter.
-    const std::string filter = pipeline->keeps_documents() ? pipeline->filter() : std::string();
+    const std::string filter = pipeline_.keeps_documents() ? pipeline_.filter() : std::string();
     TERRANE_ASSIGN_OR_RETURN(PlannedProjection projection,
                              PlanProjection(request.format(), request.projection(), filter, now_ms));
     projection_ = std::move(projection.parsed);
@@ -54,13 +64,12 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
       TERRANE_ASSIGN_OR_RETURN(matched_, document::Filter::Parse(filter));
     }
     evaluation_.emplace(now_ms, static_cast<uint64_t>(now_ms));
-    TERRANE_ASSIGN_OR_RETURN(const FilterPlan keys, PlanFilter(context_.collection->pattern, pipeline->filter()));
-    const query::Pipeline::Split split = pipeline->SplitForShards();
-    const auto seed = static_cast<uint64_t>(context_.clock().Now().count());
-    run_ = std::make_unique<query::Run>(split.merge,
-                                        query::RunSettings{.seed = seed, .check = [this] { return StillWanted(); }},
-                                        [this](std::string_view document) { Add(document); });
-    MakeWalk(keys, split.shard.ToBson());
+    if (pipeline_.output() != nullptr) TERRANE_RETURN_IF_ERROR(MakeWriter(*pipeline_.output()));
+    reads_.emplace(&context_, writer_ != nullptr);
+    const query::RunSettings settings{.seed = static_cast<uint64_t>(Now().count()),
+                                      .check = [this] { return MayContinue(); },
+                                      .spill = request.allow_disk_use() ? environment().spill : nullptr};
+    flow_.emplace(writer_ != nullptr ? pipeline_.WithoutOutput() : pipeline_, settings, &*reads_);
     return absl::OkStatus();
   }
 
@@ -76,121 +85,146 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
     return std::string(value->view().AsDocument());
   }
 
-  void MakeWalk(const FilterPlan& keys, std::string pipeline) {
-    walk_ = std::make_shared<AggregateWalk>(context_.environment->calls, context_.collection->id,
-                                            PageDeadline(context_, stream_->call()), context_.caller, /*write=*/false,
-                                            kAggregate);
-    // The pipeline has its own filter, so ranges need none.
-    for (const KeyRange& range : keys.ranges) walk_->pieces.push_back({range, "", nullptr});
-    walk_->prepare = [pipeline = std::move(pipeline), read = read_](v1::ShardAggregateRequest& page) {
-      page.set_pipeline(pipeline);
-      *page.mutable_read() = read;
-    };
-    walk_->page = [self = shared_from_this()](v1::ShardAggregateResponse& page, AggregateWalk::GoOn go_on) {
-      auto documents = std::make_shared<v1::ShardAggregateResponse>(std::move(page));
-      self->Work([self, documents, go_on = std::move(go_on)] { self->Page(*documents, go_on); });
-    };
-    walk_->end = [self = shared_from_this()](absl::Status status) {
-      self->walk_.reset();
-      if (!status.ok() || !self->error_.ok()) return self->stream_->Finish(status.ok() ? self->error_ : status);
-      self->Work([self] { self->Finish(); });
-    };
+  absl::Status MakeWriter(const query::Output& output) {
+    stage_ = output.replaces_collection ? "$out" : "$merge";
+    if (stream_->call().attachment() != nullptr) {
+      return rpc::WithReason(FailedPrecondition(stage_, " cannot run in a transaction or at a snapshot"),
+                             v1::ErrorDetail::NOT_IN_TRANSACTION);
+    }
+    if (environment().administer == nullptr) return FailedPrecondition(stage_, " needs the metadata service");
+    writer_ = output.replaces_collection ? PipelineWriter::ForOut(&context_, &output)
+                                         : PipelineWriter::ForMerge(&context_, &output, pipeline_.now_ms());
+    return absl::OkStatus();
   }
 
-  // Merging takes long, so it does not run on the thread that reads answers.
-  void Work(std::function<void()> task) {
-    if (context_.environment->executor->Post(std::move(task))) return;
-    // Nothing can continue this statement. The task was destroyed, and with it the walk.
-    stream_->Finish(Unavailable("too many requests are waiting here; try again"));
+  const StatementEnvironment& environment() const { return *context_.statement.environment; }
+  MonotonicTime Now() const { return context_.statement.clock().Now(); }
+
+  // Runs on the thread of the request, so it only asks for the first page.
+  void Begin() {
+    if (writer_ != nullptr) writer_->Open(UntilWritten());
+    if (writer_ != nullptr || pipeline_.makes_documents()) return context_.strand->StepAgain();
+    Step();
   }
 
-  absl::Status StillWanted() const {
-    if (context_.caller != nullptr && context_.caller->cancelled()) return absl::CancelledError("the caller went away");
-    return not_added_;
+  void Step() {
+    if (context_.strand->is_overloaded() && flow_)
+      error_.Update(Unavailable("too many requests are waiting here; try again"));
+    if (error_.ok() && flow_ && !waits_for_client_ && !waits_for_writer_) error_.Update(Produce());
+    if (!error_.ok()) flow_.reset();
+    if (!flow_) memory_.Force(0);
+    if (!waits_for_client_ && (flow_ || waits_for_writer_) && Now() - last_answer_ > kSignOfLife) Answer();
+    if (flow_ || context_.strand->is_waiting()) return;
+    if (writer_ != nullptr && !std::exchange(is_closing_, true)) writer_->Close(error_, UntilWritten());
+    if (context_.strand->is_waiting()) return;
+    context_.strand->Stop();
+    // The error loses its reason. Clients send a request again if that says that it was not begun.
+    if (has_merged_ && (absl::IsUnavailable(error_) || absl::IsDeadlineExceeded(error_)))
+      error_ = MakeStatus(error_.code(), "a part of the results may be written: ", MessageOf(error_));
+    error_.ok() ? stream_->WriteAndFinish(std::move(answer_), error_) : stream_->Finish(error_);
   }
 
-  void Add(std::string_view document) {
-    if (bytes_ > query::kMostResultsAtOnce) return not_added_.Update(query::TooManyResults());
-    std::string result;
-    if (projection_.keeps_everything()) {
-      result = std::string(document);
-    } else if (auto projected = projection_.Apply(document, matched_, &*evaluation_); projected.ok()) {
+  absl::Status Produce() {
+    reads_->BeginTurn();
+    query::Pulled pulled = query::Pulled::kDocument;
+    while (pulled == query::Pulled::kDocument && bytes_ < kAnswerBytes) {
+      std::string result;
+      TERRANE_ASSIGN_OR_RETURN(pulled, flow_->Pull(&result));
+      if (pulled == query::Pulled::kDocument) TERRANE_RETURN_IF_ERROR(Add(std::move(result)));
+    }
+    TERRANE_RETURN_IF_ERROR(MayContinue());
+    if (pulled == query::Pulled::kEnd) flow_.reset();
+    if (!unwritten_.empty() && pulled != query::Pulled::kWaiting) {
+      bytes_ = 0;
+      has_merged_ = !pipeline_.output()->replaces_collection;
+      writer_->Write(std::exchange(unwritten_, {}), UntilWritten());
+      if (!waits_for_writer_) context_.strand->StepAgain();
+    } else if (flow_ && !answer_.documents().empty()) {
+      Answer();
+    } else if (flow_) {
+      reads_->Continue();
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status MayContinue() {
+    const frames::Call* const caller = context_.statement.caller;
+    if (caller != nullptr && caller->cancelled()) return absl::CancelledError("the caller went away");
+    if (memory_.Resize(flow_->memory_bytes())) return absl::OkStatus();
+    return absl::ResourceExhaustedError(
+        "all pipelines and sorts of this proxy together need more memory than max-pipeline-bytes allows; "
+        "try again later, set a limit, or create an index for the sort order");
+  }
+
+  absl::Status Add(std::string result) {
+    if (writer_ == nullptr && !projection_.keeps_everything()) {
+      absl::StatusOr<std::string> projected = projection_.Apply(result, matched_, &*evaluation_);
+      if (!projected.ok()) return rpc::WithReason(projected.status(), v1::ErrorDetail::BAD_FILTER);
       result = *std::move(projected);
-    } else {
-      if (not_added_.ok()) not_added_ = rpc::WithReason(projected.status(), v1::ErrorDetail::BAD_FILTER);
-      return;
     }
     bytes_ += static_cast<int64_t>(result.size());
-    *answer_.add_documents() = InFormat(format_, std::move(result));
-  }
-
-  void Page(const v1::ShardAggregateResponse& page, const AggregateWalk::GoOn& go_on) {
-    for (const std::string& document : page.documents()) {
-      if (!run_->wants_more()) break;
-      error_ = run_->Add(document);
-      if (error_.ok()) error_ = not_added_;
-      if (!error_.ok()) return go_on(false);
+    if (writer_ != nullptr) {
+      unwritten_.push_back(std::move(result));
+    } else {
+      *answer_.add_documents() = InFormat(format_, std::move(result));
     }
-    if (!memory_.Resize(run_->memory_bytes())) {
-      error_ = absl::ResourceExhaustedError(
-          "all pipelines and sorts of this proxy together need more memory than max-pipeline-bytes allows; "
-          "try again later, set a limit, or create an index for the sort order");
-      return go_on(false);
-    }
-    const bool more = run_->wants_more();
-    const MonotonicTime now = context_.clock().Now();
-    const bool silent = now - last_written_ > kSignOfLife;
-    if (!more || (answer_.documents().empty() && !silent)) return go_on(more);
-    last_written_ = now;
-    Write(go_on);
+    return absl::OkStatus();
   }
 
-  void Write(AggregateWalk::GoOn go_on) {
-    bytes_ = 0;
-    window_->Write(
-        [&](std::function<void(bool)> written) {
-          stream_->WriteThen(std::exchange(answer_, v1::FindResponse()), std::move(written));
-        },
-        std::move(go_on));
+  // An answer without documents shows that the pipeline is still running.
+  void Answer() {
+    if (writer_ == nullptr) bytes_ = 0;
+    last_answer_ = Now();
+    waits_for_client_ = true;
+    const auto write = [this](std::function<void(bool)> written) {
+      stream_->WriteThen(std::exchange(answer_, v1::FindResponse()), std::move(written));
+    };
+    window_->Write(write, context_.strand->Await([this](bool ok) {
+      waits_for_client_ = false;
+      if (!ok) error_.Update(absl::CancelledError("the client has gone"));
+    }));
   }
 
-  // The shards have given everything.
-  void Finish() {
-    while (bytes_ < kAnswerBytes) {
-      const absl::StatusOr<bool> more = run_->Next();
-      if (!more.ok()) return stream_->Finish(more.status());
-      if (!not_added_.ok()) return stream_->Finish(not_added_);
-      if (!*more) return stream_->WriteAndFinish(std::move(answer_), absl::OkStatus());
-    }
-    Write([self = shared_from_this()](bool ok) {
-      if (!ok) return self->stream_->Finish(absl::CancelledError("the client has gone"));
-      self->Work([self] { self->Finish(); });
-    });
+  // The callback for a function of the writer.
+  frames::Done UntilWritten() {
+    waits_for_writer_ = true;
+    return [this, had_failed = !error_.ok()](const absl::Status& status) {
+      waits_for_writer_ = false;
+      if (status.ok()) return;
+      error_ = had_failed ? status : Annotate(UnlessGone(status, writer_->target()), stage_);
+    };
   }
 
-  const StatementContext context_;
+  const PipelineContext context_;
   const v1::DocumentFormat format_;
-  const v1::ReadOptions read_;
   const std::shared_ptr<FindStream> stream_;
-  document::Projection projection_;
-  document::Filter matched_;  // chooses the element for a path of the projection that ends with $
-  std::shared_ptr<AggregateWalk> walk_;
   const std::shared_ptr<PageWindow> window_ = std::make_shared<PageWindow>(kAnswersInFlight);
-  // One task at a time uses what follows.
-  Budget::Share memory_{context_.environment->pipeline_memory};  // of run_
-  std::unique_ptr<query::Run> run_;
-  v1::FindResponse answer_;                         // the results that are not sent yet
-  int64_t bytes_ = 0;                               // of answer_
-  absl::Status error_;                              // of the part that runs here
+  query::Pipeline pipeline_;
+  document::Projection projection_;
+  document::Filter matched_;                        // chooses the element for a path of the projection that ends with $
   std::optional<document::Evaluation> evaluation_;  // for the projection
-  absl::Status not_added_;                          // why the first result is missing in answer_
-  MonotonicTime last_written_ = context_.clock().Now();
+  std::optional<PipelineReads> reads_;
+  std::optional<query::Flow> flow_;                      // nullopt: it has ended
+  Budget::Share memory_{environment().pipeline_memory};  // of flow_
+  std::unique_ptr<PipelineWriter> writer_;               // null: the results go to the client
+  std::string_view stage_;                               // of the writer
+  // The results that are not handed over yet.
+  v1::FindResponse answer_;
+  std::vector<std::string> unwritten_;
+  int64_t bytes_ = 0;
+  bool waits_for_client_ = false;
+  bool waits_for_writer_ = false;
+  bool has_merged_ = false;
+  bool is_closing_ = false;
+  absl::Status error_;
+  MonotonicTime last_answer_ = Now();
 };
 
 }  // namespace
 
-void RunAggregate(StatementContext context, const v1::AggregateRequest& request, std::shared_ptr<FindStream> stream) {
-  std::make_shared<AggregateStatement>(std::move(context), request, std::move(stream))->Run(request);
+void RunAggregate(const StatementContext& context, const v1::AggregateRequest& request,
+                  std::shared_ptr<FindStream> stream) {
+  std::make_shared<AggregateStatement>(context, request, std::move(stream))->Run(request);
 }
 
 }  // namespace terrane::proxy

@@ -133,10 +133,15 @@ void DocumentHandlers::Find(const v1::FindRequest* request, std::shared_ptr<Find
 
 void DocumentHandlers::Aggregate(const v1::AggregateRequest* request, std::shared_ptr<FindStream> stream) const {
   const Call& call = stream->call();
+  if (request->collection().ends_with(kWithoutCollection)) {
+    const MonotonicTime deadline = call.DeadlineOr(environment_->default_deadline);
+    const StatementContext statement{environment_, nullptr, deadline, &call};
+    return RunAggregate(statement, *request, stream);
+  }
   Done refused = [stream](absl::Status status) { stream->Finish(std::move(status)); };
-  Open(call, request->collection(), std::move(refused), [request, stream](StatementContext statement, const Done&) {
-    RunAggregate(std::move(statement), *request, stream);
-  });
+  Open(
+      call, request->collection(), std::move(refused),
+      [request, stream](const StatementContext& statement, const Done&) { RunAggregate(statement, *request, stream); });
 }
 
 void DocumentHandlers::Explain(const Call& call, const v1::ExplainRequest* request, v1::ExplainResponse* response,
@@ -157,7 +162,7 @@ void DocumentHandlers::Distinct(const Call& call, const v1::DistinctRequest* req
     aggregate.set_pipeline(*pipeline);
     *aggregate.mutable_read() = request->read();
     auto values = std::make_shared<Gathering>(&call, request->format(), response, std::move(done));
-    RunAggregate(std::move(statement), aggregate, std::move(values));
+    RunAggregate(statement, aggregate, std::move(values));
   });
 }
 

@@ -12,6 +12,9 @@ namespace terrane::proxy {
 
 struct StatementEnvironment;
 
+// After the name of a database, it stands for no collection. A pipeline over it must begin with $documents.
+inline constexpr std::string_view kWithoutCollection = ".$cmd.aggregate";
+
 // Thread-safe. Call, request and response must live until `done` is called.
 class DocumentHandlers {
  public:

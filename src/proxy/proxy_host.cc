@@ -32,8 +32,8 @@ void ProxyHost::Start(RouteRefresher* refresher, frames::PeerFinder* frames) {
             .in_flight = &in_flight_,
             .frames = frames,
             .retries = {.random = options_.random}};
-  statements_ = {&calls_,           catalog_.get(),    &session_,     options_.default_deadline,
-                 options_.executor, &pipeline_memory_, &name_changes_};
+  statements_ = {&calls_,           catalog_.get(), &session_,      options_.default_deadline, options_.executor,
+                 &pipeline_memory_, &name_changes_, options_.spill, options_.administer};
 }
 
 void ProxyHost::Interrupt() {

@@ -31,6 +31,8 @@ class ProxyHost {
     Clock* clock = Clock::System();
     Executor* executor = nullptr;  // resumes held requests, and merges the results of pipelines
     Timer* timer = nullptr;
+    query::SpillSpace* spill = nullptr;  // this one and the next: as in StatementEnvironment
+    AdminHook administer = nullptr;
     Random* random = nullptr;  // for simulations with one thread; null: the system's randomness
   };
   explicit ProxyHost(Options options);

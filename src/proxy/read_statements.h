@@ -33,7 +33,8 @@ void RunExplain(StatementContext context, const v1::ExplainRequest& request, v1:
                 std::function<void(absl::Status)> done);
 
 // Runs a pipeline: its first part on the shards, the rest here, on the environment's executor. The time limits are those
-// of RunFind.
-void RunAggregate(StatementContext context, const v1::AggregateRequest& request, std::shared_ptr<FindStream> stream);
+// of RunFind. `context.collection` is null if the pipeline has no collection.
+void RunAggregate(const StatementContext& context, const v1::AggregateRequest& request,
+                  std::shared_ptr<FindStream> stream);
 
 }  // namespace terrane::proxy

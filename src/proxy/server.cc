@@ -3,6 +3,7 @@
 #include <grpcpp/grpcpp.h>
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "common/executor.h"
@@ -20,6 +21,7 @@
 #include "proxy/open_doors.h"
 #include "proxy/proxy_host.h"
 #include "proxy/recovery_service.h"
+#include "proxy/temporary_files.h"
 #include "proxy/transport_report.h"
 #include "rpc/address_map.h"
 #include "rpc/server.h"
@@ -67,6 +69,7 @@ class ProxyServerImpl final : public ProxyServer {
                             options_.directory.empty() ? options_.directory : options_.directory / "metadata-nodes"),
         metadata_pool_(Channels()),
         metadata_(&metadata_pool_, metadata_endpoints_.All()),
+        temporary_files_(options_.directory, options_.max_spill_bytes),
         host_({.holds = {.time = options_.max_hold,
                          .requests = options_.max_held_requests,
                          .bytes = options_.max_held_bytes},
@@ -76,7 +79,9 @@ class ProxyServerImpl final : public ProxyServer {
                .channels = Channels(),
                .connections = kConnectionsPerShard,
                .executor = &workers_,
-               .timer = &timer_}),
+               .timer = &timer_,
+               .spill = options_.directory.empty() || options_.max_spill_bytes == 0 ? nullptr : &temporary_files_,
+               .administer = std::bind_front(&ProxyServerImpl::Administer, this)}),
         guard_({.limits = options_.limits,
                 .audit_log = options_.audit_log,
                 .needs_certificate = options_.needs_certificate_or_login,
@@ -183,6 +188,14 @@ class ProxyServerImpl final : public ProxyServer {
     services_.push_back(MakeRecoveryService(host_.table(), &metadata_endpoints_, &metadata_pool_, &admin_));
   }
 
+  // The call has its own time limit, so that a pipeline can clean up after its client has gone.
+  void Administer(const google::protobuf::Message& request, google::protobuf::Message* response, frames::Done done) {
+    const auto run = [this, &request, response, done] {
+      done(admin_calls_->Run(frames::Call(std::nullopt), "", request, response));
+    };
+    if (!admin_.Post(run)) done(Unavailable("too many requests are waiting here; try again"));
+  }
+
   Protection ProtectionOf(const v1::StatusResponse& status) {
     const auto is_remote = [](const auto& process) { return !rpc::IsLoopback(process.endpoint()); };
     const auto has_remote = [&](const v1::Shard& shard) { return std::ranges::any_of(shard.replicas(), is_remote); };
@@ -216,6 +229,7 @@ class ProxyServerImpl final : public ProxyServer {
   KnownEndpoints metadata_endpoints_;
   rpc::ChannelPool metadata_pool_;
   rpc::LeaderClient metadata_;
+  TemporaryFiles temporary_files_;
   ProxyHost host_;
   access::Guard guard_;
   ChangeStreams changes_{{.metadata = &metadata_,

@@ -40,6 +40,7 @@ struct ProxyServerOptions {
   int64_t max_held_bytes = 64 << 20;
   // Memory for all running pipelines and sorts together.
   int64_t max_pipeline_bytes = 1 << 30;
+  int64_t max_spill_bytes = int64_t{10} << 30;  // of their temporary files, which lie in `directory`
   int64_t max_transaction_bytes = 256 << 20;
   access::RequestLimits limits;
   std::filesystem::path audit_log;  // empty: none

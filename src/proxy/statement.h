@@ -15,6 +15,13 @@
 #include "proxy/routed_call.h"
 #include "terrane/v1/common.pb.h"
 
+namespace google::protobuf {
+class Message;
+}
+namespace terrane::query {
+class SpillSpace;
+}
+
 namespace terrane::proxy {
 
 // The proxy's own session. It gives RetryIds to requests that have none, so that the proxy can repeat them without a
@@ -35,6 +42,11 @@ class ProxySession {
   std::atomic<int64_t> next_{0};
 };
 
+// Sends a request of the admin API to the metadata service, without checking rights. Never blocks. Request and response
+// must live until `done` is called, on any thread.
+using AdminHook = std::function<void(const google::protobuf::Message& request, google::protobuf::Message* response,
+                                     std::function<void(absl::Status)> done)>;
+
 // Owned by the proxy, which outlives the requests.
 struct StatementEnvironment {
   const CallEnvironment* calls;
@@ -44,6 +56,8 @@ struct StatementEnvironment {
   Executor* executor = nullptr;       // for long computations
   Budget* pipeline_memory = nullptr;  // for what all running pipelines and sorts keep; null: no limit
   const NameChanges* name_changes = nullptr;
+  query::SpillSpace* spill = nullptr;  // for pipelines that may use the disk; null: none may
+  AdminHook administer = nullptr;      // for pipelines that write; null: they are refused
 };
 
 // Belongs to one request.

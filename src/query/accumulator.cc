@@ -4,6 +4,8 @@
 #include <iterator>
 
 #include "common/status.h"
+#include "document/percentile.h"
+#include "query/options.h"
 
 namespace terrane::query {
 namespace {
@@ -38,6 +40,8 @@ constexpr AccumulatorName kAccumulators[] = {
     {"$bottom", Operator::kBottom, Form::kOutput},
     {"$topN", Operator::kTopN, Form::kOutputAndN},
     {"$bottomN", Operator::kBottomN, Form::kOutputAndN},
+    {"$median", Operator::kMedian, Form::kInputAndMethod},
+    {"$percentile", Operator::kPercentile, Form::kInputAndMethod},
 };
 
 // Reads {n: .., input: ..} and {n: .., sortBy: .., output: ..}.
@@ -74,6 +78,22 @@ absl::Status ParseArguments(Form form, ValueView operand, Accumulator* out) {
   return absl::OkStatus();
 }
 
+// Reads {input: .., method: ..}, for $percentile with p.
+absl::Status ParsePercentile(ValueView operand, Accumulator* out) {
+  const bool is_median = out->op == Operator::kMedian;
+  const Options options =
+      is_median ? Options(operand, {"input", "method"}) : Options(operand, {"input", "p", "method"});
+  TERRANE_RETURN_IF_ERROR(options.status());
+  TERRANE_RETURN_IF_ERROR(document::CheckPercentileMethod(*options.Any("method")));
+  TERRANE_ASSIGN_OR_RETURN(out->input, Expression::Parse(*options.Any("input")));
+  out->fractions = {0.5};
+  if (is_median) return absl::OkStatus();
+  TERRANE_ASSIGN_OR_RETURN(const Expression p, Expression::Parse(*options.Any("p")));
+  if (!p.is_constant()) return InvalidArgument("p must be constant");
+  TERRANE_ASSIGN_OR_RETURN(out->fractions, document::ReadFractions(p.constant().value_or(ValueView())));
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 std::span<const AccumulatorName> AllAccumulators() {
@@ -84,6 +104,12 @@ absl::StatusOr<int64_t> CheckAccumulatorCount(std::string_view accumulator, std:
   const std::optional<int64_t> count = n ? n->ToInt64() : std::nullopt;
   if (!count || *count < 1) return InvalidArgument(accumulator, ": n must be a whole number greater than 0");
   return *count;
+}
+
+absl::StatusOr<int64_t> ConstantCount(const Accumulator& accumulator) {
+  if (!accumulator.n) return 1;
+  if (!accumulator.n->is_constant()) return InvalidArgument(accumulator.name, ": n must be constant");
+  return CheckAccumulatorCount(accumulator.name, accumulator.n->constant());
 }
 
 absl::StatusOr<Accumulator> Accumulator::Parse(std::string_view field, ValueView spec) {
@@ -111,6 +137,8 @@ absl::StatusOr<Accumulator> Accumulator::Parse(std::string_view field, ValueView
     const bool empty =
         only.value.type() == Type::kDocument && Fields(only.value.AsDocument()).begin() == std::default_sentinel;
     if (!empty) return InvalidArgument(only.name, " takes no argument; write {\"", only.name, "\": {}}");
+  } else if (entry->form == Form::kInputAndMethod) {
+    TERRANE_RETURN_IF_ERROR(Annotate(ParsePercentile(only.value, &out), only.name));
   } else {
     TERRANE_RETURN_IF_ERROR(ParseArguments(entry->form, only.value, &out));
   }

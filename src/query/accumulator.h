@@ -5,6 +5,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "document/expression.h"
@@ -35,6 +36,8 @@ struct Accumulator {
     kTopN,
     kBottom,
     kBottomN,
+    kMedian,
+    kPercentile,
   };
 
   std::string field;      // of the result
@@ -43,6 +46,7 @@ struct Accumulator {
   std::optional<document::Expression> input;  // not for $count
   std::optional<document::Expression> n;      // for $firstN and its like
   std::optional<document::SortOrder> order;   // for $top and its like
+  std::vector<double> fractions;              // for $median and $percentile
   bool repeats_input = false;                 // `input` gives the same value as that of the accumulator before
 
   // `spec` is the operator with its operand: {$sum: "$total"}. kInvalidArgument names the accumulator and what it
@@ -52,7 +56,7 @@ struct Accumulator {
 
 struct AccumulatorName {
   // What the operand looks like.
-  enum class Form { kExpression, kNothing, kInputAndN, kOutput, kOutputAndN };
+  enum class Form { kExpression, kNothing, kInputAndN, kOutput, kOutputAndN, kInputAndMethod };
   std::string_view name;
   Accumulator::Operator op;
   Form form;
@@ -62,5 +66,7 @@ std::span<const AccumulatorName> AllAccumulators();
 
 // The value of `n` if it is valid. kInvalidArgument otherwise.
 absl::StatusOr<int64_t> CheckAccumulatorCount(std::string_view accumulator, std::optional<document::ValueView> n);
+// The same where there are no groups on which `n` could depend; 1 if the accumulator has none.
+absl::StatusOr<int64_t> ConstantCount(const Accumulator& accumulator);
 
 }  // namespace terrane::query

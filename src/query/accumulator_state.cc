@@ -9,6 +9,7 @@
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/key_encoding.h"
+#include "document/percentile.h"
 
 namespace terrane::query {
 namespace {
@@ -65,6 +66,13 @@ Value RankingResult(Operator op, const GatheredRanking& ranking) {
   return Value(Type::kArray, array.Finish());
 }
 
+Value PercentileResult(const Accumulator& accumulator, const GatheredList& list) {
+  std::vector<double> numbers;
+  numbers.reserve(list.values.size());
+  for (const Value& value : list.values) numbers.push_back(NumberOf(value));
+  return document::Percentiles(std::move(numbers), accumulator.fractions, accumulator.op == Operator::kPercentile);
+}
+
 }  // namespace
 
 AccumulatorState::AccumulatorState(const Accumulator& accumulator, int64_t n) {
@@ -86,6 +94,8 @@ AccumulatorState::AccumulatorState(const Accumulator& accumulator, int64_t n) {
     case Operator::kPush:
     case Operator::kFirstN:
     case Operator::kLastN:
+    case Operator::kMedian:
+    case Operator::kPercentile:
       state_ = std::make_unique<GatheredList>(n);
       return;
     case Operator::kAddToSet:
@@ -129,6 +139,10 @@ absl::Status AccumulatorState::Add(const Accumulator& accumulator, std::optional
       break;
     case Operator::kPush:
       if (value) Apart<GatheredList>().Append(*value, bytes);
+      break;
+    case Operator::kMedian:
+    case Operator::kPercentile:
+      if (value && value->IsNumber()) Apart<GatheredList>().Append(*value, bytes);
       break;
     case Operator::kFirstN:
       Apart<GatheredList>().AppendOfFirst(value.value_or(ValueView()), bytes);
@@ -186,6 +200,9 @@ Value AccumulatorState::Result(const Accumulator& accumulator) const {
     case Operator::kFirstN:
     case Operator::kLastN:
       return Apart<GatheredList>().Result();
+    case Operator::kMedian:
+    case Operator::kPercentile:
+      return PercentileResult(accumulator, Apart<GatheredList>());
     case Operator::kAddToSet:
       return Apart<GatheredSet>().Result();
     case Operator::kMergeObjects:

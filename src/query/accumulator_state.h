@@ -36,6 +36,7 @@ class AccumulatorState {
   //   $stdDevPop, $stdDevSamp      {c: count, m: mean, s: sum of the squared distances to it}
   //   $min, $max, $first, $last    {v: value}, or {} if there is none
   //   $push, $firstN, $lastN, $addToSet    [values]
+  //   $median, $percentile         [numbers]
   //   $mergeObjects                the object
   //   all others                   [{k: key, v: value}, ..], the least key first
   document::Value Partial() const;

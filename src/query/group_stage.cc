@@ -2,6 +2,9 @@
 // they began.
 //
 // Partial results are documents {g: `_id`, a: [a partial result for each accumulator]}.
+//
+// If the table takes too much memory and the run has temporary files, its groups go to a sorter as partial results. At the
+// end, those with the same key are merged, and the groups come in the order of their keys.
 #include <deque>
 #include <optional>
 #include <string>
@@ -15,6 +18,7 @@
 #include "document/validate.h"
 #include "query/accumulator_state.h"
 #include "query/recent_groups.h"
+#include "query/sorter.h"
 #include "query/stage.h"
 
 namespace terrane::query {
@@ -41,26 +45,31 @@ class GroupStage : public Stage {
         step_(step),
         group_(*step.As<Group>()),
         state_(state),
-        id_evaluation_(state->evaluation.now_ms()) {}
-  ~GroupStage() override { Take(-held_bytes_); }
+        id_evaluation_(state->evaluation.now_ms()),
+        held_(state),
+        spilled_(state, step.label) {}
 
   absl::Status Add(std::string_view document) override {
-    const int64_t before = held_bytes_;
+    const int64_t before = held_.bytes();
     TERRANE_RETURN_IF_ERROR(
         Annotate(step_.mode == Step::Mode::kMerge ? MergePartial(document) : AddDocument(document), step_.label));
-    return held_bytes_ > before ? state_->CheckMemory(step_.label) : absl::OkStatus();
+    if (held_.bytes() <= before) return absl::OkStatus();
+    if (state_->ShouldSpill(held_.bytes())) TERRANE_RETURN_IF_ERROR(Spill());
+    return state_->CheckMemory(step_.label);
   }
 
   absl::StatusOr<bool> Next() override {
+    if (!next_->wants_more()) return false;
+    if (spilled_.size() > 0) TERRANE_RETURN_IF_ERROR(LoadSpilledGroup());
     index_.clear();
-    if (groups_.empty() || !next_->wants_more()) return false;
+    if (groups_.empty()) return false;
     const std::string result = ResultOf(groups_.front());
     // Arrays of documents can become too large, or nested too deeply for the stages that follow.
     if (step_.mode != Step::Mode::kPartial) {
       TERRANE_RETURN_IF_ERROR(Annotate(document::ValidateStructure(result), step_.label));
     }
     TERRANE_RETURN_IF_ERROR(next_->Add(result));
-    Take(-held_bytes_ / static_cast<int64_t>(groups_.size()));
+    held_.Add(-held_.bytes() / static_cast<int64_t>(groups_.size()));
     groups_.pop_front();
     return true;
   }
@@ -68,9 +77,28 @@ class GroupStage : public Stage {
   bool wants_more() const override { return true; }
 
  private:
-  void Take(int64_t bytes) {
-    held_bytes_ += bytes;
-    state_->memory_bytes += bytes;
+  absl::Status Spill() {
+    index_.clear();
+    recent_ = RecentGroups();
+    for (; !groups_.empty(); groups_.pop_front()) {
+      held_.Add(-held_.bytes() / static_cast<int64_t>(groups_.size()));
+      TERRANE_RETURN_IF_ERROR(spilled_.Add(document::EncodeKey(groups_.front().id), PartialOf(groups_.front())));
+    }
+    return spilled_.Spill();
+  }
+
+  // Makes the next group of the sorter the only one in memory.
+  absl::Status LoadSpilledGroup() {
+    if (!std::exchange(is_loading_, true)) {
+      TERRANE_RETURN_IF_ERROR(Spill());
+      TERRANE_ASSIGN_OR_RETURN(next_spilled_, spilled_.Next());
+    }
+    while (next_spilled_ != nullptr && (groups_.empty() || next_spilled_->key == key_)) {
+      TERRANE_RETURN_IF_ERROR(Annotate(MergePartial(next_spilled_->value), step_.label));
+      TERRANE_RETURN_IF_ERROR(state_->CheckMemory(step_.label));
+      TERRANE_ASSIGN_OR_RETURN(next_spilled_, spilled_.Next());
+    }
+    return absl::OkStatus();
   }
 
   absl::Status AddDocument(std::string_view document) {
@@ -100,7 +128,7 @@ class GroupStage : public Stage {
       }
       TERRANE_RETURN_IF_ERROR(states[i].Add(accumulator, value, document, &bytes));
     }
-    Take(bytes);
+    held_.Add(bytes);
     return absl::OkStatus();
   }
 
@@ -117,7 +145,7 @@ class GroupStage : public Stage {
       ++i;
     }
     if (i != group_.accumulators.size()) return DataLoss("a partial result is of another pipeline");
-    Take(bytes);
+    held_.Add(bytes);
     return absl::OkStatus();
   }
 
@@ -132,8 +160,8 @@ class GroupStage : public Stage {
       TERRANE_ASSIGN_OR_RETURN(const int64_t n, CountFor(accumulator, id));
       group.states.emplace_back(accumulator, n);
     }
-    Take(kGroupOverhead +
-         static_cast<int64_t>(key_.size() + id.bytes().size() + group.states.size() * sizeof(AccumulatorState)));
+    held_.Add(kGroupOverhead +
+              static_cast<int64_t>(key_.size() + id.bytes().size() + group.states.size() * sizeof(AccumulatorState)));
     return index_.emplace(key_, groups_.emplace_back(std::move(group)).states.data()).first->second;
   }
 
@@ -148,13 +176,15 @@ class GroupStage : public Stage {
     return count;
   }
 
+  static std::string PartialOf(const GatheredGroup& group) {
+    document::ArrayBuilder partials;
+    for (const AccumulatorState& state : group.states) partials.Add(state.Partial());
+    return document::Builder().Append("g", group.id).Append("a", partials).Finish();
+  }
+
   std::string ResultOf(const GatheredGroup& group) const {
+    if (step_.mode == Step::Mode::kPartial) return PartialOf(group);
     document::Builder out;
-    if (step_.mode == Step::Mode::kPartial) {
-      document::ArrayBuilder partials;
-      for (const AccumulatorState& state : group.states) partials.Add(state.Partial());
-      return out.Append("g", group.id).Append("a", partials).Finish();
-    }
     out.Append("_id", group.id);
     for (size_t i = 0; i < group.states.size(); ++i) {
       out.Append(group_.accumulators[i].field, group.states[i].Result(group_.accumulators[i]));
@@ -170,7 +200,10 @@ class GroupStage : public Stage {
   std::deque<GatheredGroup> groups_;
   absl::flat_hash_map<std::string, AccumulatorState*> index_;  // until Next
   RecentGroups recent_;                                        // the same
-  int64_t held_bytes_ = 0;
+  HeldMemory held_;
+  Sorter spilled_;
+  bool is_loading_ = false;
+  const Sorter::Entry* next_spilled_ = nullptr;
 };
 
 }  // namespace

@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <iterator>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/validate.h"
 #include "query/rewrite.h"
+#include "query/source.h"
 #include "query/step.h"
 
 namespace terrane::query {
@@ -24,9 +26,9 @@ using document::ValueView;
 // Of ToBson, and of the partial results that it asks for. A change that older servers would misread needs a new number.
 constexpr int32_t kVersion = 1;
 
-bool NeedsAllDocuments(const Step& step) {
-  return step.As<Group>() != nullptr || step.As<Sort>() != nullptr || step.As<Limit>() != nullptr ||
-         step.As<Skip>() != nullptr;
+bool NeedsOneDocument(const Step& step) {
+  return step.As<document::Filter>() != nullptr || step.As<document::Transform>() != nullptr ||
+         step.As<Unwind>() != nullptr;
 }
 
 Step MakeLimit(const std::string& label, int64_t count) {
@@ -85,13 +87,49 @@ absl::StatusOr<Pipeline> Pipeline::Parse(std::string_view bson, int64_t now_ms) 
   }
   TERRANE_RETURN_IF_ERROR(Annotate(document::ValidateStructure(bson), "pipeline"));
   std::vector<Step> steps;
+  int64_t number = 0;
   size_t count = 0;
   for (const Field& stage : Fields(bson)) {
-    if (++count > kMaxStages) return InvalidArgument("pipeline has more than ", kMaxStages, " stages");
-    TERRANE_RETURN_IF_ERROR(ParseStage(static_cast<int64_t>(count), stage.value, now_ms, &steps));
+    if (!steps.empty() && steps.back().As<std::shared_ptr<const Output>>() != nullptr)
+      return InvalidArgument(steps.back().label, ": must be the last stage");
+    TERRANE_RETURN_IF_ERROR(ParseStage(++number, stage.value, now_ms, &steps));
+    count += 1 + (steps.back().source() != nullptr ? steps.back().source()->stages : 0);
+    if (count > kMaxStages) return InvalidArgument("pipeline has more than ", kMaxStages, " stages");
   }
   TERRANE_RETURN_IF_ERROR(Rewrite(now_ms, &steps));
-  return Pipeline(std::move(steps), now_ms);
+  Pipeline pipeline(std::move(steps), now_ms);
+  pipeline.stages_ = count;
+  return pipeline;
+}
+
+bool Pipeline::makes_documents() const {
+  return !steps_->empty() && steps_->front().name == "$documents";
+}
+
+std::vector<std::string> Pipeline::OtherCollections() const {
+  std::set<std::string> names;
+  for (const Step& step : *steps_) {
+    if (const SourcePlan* source = step.source()) names.insert(source->collections.begin(), source->collections.end());
+  }
+  return {names.begin(), names.end()};
+}
+
+const Output* Pipeline::output() const {
+  const auto* output = steps_->empty() ? nullptr : steps_->back().As<std::shared_ptr<const Output>>();
+  return output != nullptr ? output->get() : nullptr;
+}
+
+Pipeline Pipeline::WithoutOutput() const {
+  return {std::vector<Step>(steps_->begin(), steps_->end() - 1), now_ms_};
+}
+
+absl::StatusOr<Pipeline> Pipeline::WithFirstMatch(std::string_view filter) const {
+  TERRANE_ASSIGN_OR_RETURN(Step match, Step::Parse("filter", "$match", ValueView(Type::kDocument, filter), now_ms_));
+  std::vector<Step> steps = *steps_;
+  steps.insert(steps.begin() + (makes_documents() ? 1 : 0), std::move(match));
+  // Shards choose their index by the first $match alone.
+  if (!steps_->empty() && steps_->front().IsPlainMatch()) TERRANE_RETURN_IF_ERROR(Rewrite(now_ms_, &steps));
+  return Pipeline(std::move(steps), now_ms_);
 }
 
 std::string Pipeline::filter() const {
@@ -107,7 +145,7 @@ bool Pipeline::keeps_documents() const {
 }
 
 Pipeline::Split Pipeline::SplitForShards() const {
-  const auto cut = std::ranges::find_if(*steps_, NeedsAllDocuments);
+  const auto cut = std::ranges::find_if_not(*steps_, NeedsOneDocument);
   std::vector<Step> shard(steps_->begin(), cut);
   std::vector<Step> merge(cut, steps_->end());
   if (!merge.empty()) {

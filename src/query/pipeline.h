@@ -1,5 +1,5 @@
 // Aggregation pipelines: [{$match: ..}, {$group: ..}, ..]. They mean what they mean in MongoDB; docs/aggregation.md
-// lists stages, accumulators, limits and the few differences. run.h executes them.
+// lists stages, accumulators, limits and the few differences. run.h and flow.h execute them.
 //
 // A pipeline over several shards is split. The first part runs where the documents are, once for each range of them:
 //
@@ -23,9 +23,10 @@
 
 namespace terrane::query {
 
+struct Output;
 struct Step;
 
-// A pipeline may have this many stages, and this many bytes of BSON.
+// A pipeline may have this many stages, with those of the pipelines in it, and this many bytes of BSON.
 inline constexpr size_t kMaxStages = 1000;
 inline constexpr size_t kMaxPipelineBytes = size_t{15} << 20;
 
@@ -49,7 +50,18 @@ class Pipeline {
   // $limit.
   bool keeps_documents() const;
 
-  // Cuts the pipeline at the first stage that needs the documents of all ranges.
+  // Whether it begins with $documents, and so does not read its own collection.
+  bool makes_documents() const;
+  // The names in $lookup and $unionWith, each once. They belong to the database of the pipeline's own collection.
+  std::vector<std::string> OtherCollections() const;
+  // What the last stage writes. Null: the pipeline only reads. Valid as long as this object.
+  const Output* output() const;
+  // REQUIRES: output() is not null.
+  Pipeline WithoutOutput() const;
+  // The same pipeline over the documents that match the filter, which has no $expr.
+  absl::StatusOr<Pipeline> WithFirstMatch(std::string_view filter) const;
+
+  // Cuts the pipeline at the first stage that needs the documents of all ranges, or another collection.
   Split SplitForShards() const;
 
   // The pipeline as a message for servers of this version or a newer one. It also says which partial results it gives.
@@ -57,7 +69,8 @@ class Pipeline {
   // kFailedPrecondition: the message is for newer servers. kInvalidArgument: it is none.
   static absl::StatusOr<Pipeline> FromBson(std::string_view bson);
 
-  // For Run.
+  // For Run and Flow.
+  size_t stages() const { return stages_; }  // as Parse has counted them
   const std::vector<Step>& steps() const { return *steps_; }
   int64_t now_ms() const { return now_ms_; }
 
@@ -66,6 +79,7 @@ class Pipeline {
 
   std::shared_ptr<const std::vector<Step>> steps_;
   int64_t now_ms_;
+  size_t stages_ = 0;
 };
 
 struct Pipeline::Split {

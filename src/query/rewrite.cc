@@ -9,6 +9,7 @@
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/validate.h"
+#include "query/source.h"
 
 namespace terrane::query {
 namespace {
@@ -91,6 +92,10 @@ bool IsZero(ValueView value) {
   return value.IsNumber() && Equal(value, Value::Int32(0));
 }
 
+bool IsJoin(const Step& step) {
+  return step.source() != nullptr && !step.source()->joined_path.empty();
+}
+
 // Which top-level fields the results of a step have just as the document had them from which the result comes.
 class Untouched {
  public:
@@ -113,12 +118,16 @@ class Untouched {
       for (const Field& field : Fields(operand.AsDocument())) Except(field.name);
     } else if (step.name == "$project") {
       ReadProjection(operand.AsDocument());
+    } else if (IsJoin(step)) {
+      by_default_ = true;
+      Except(step.source()->joined_path);
     }
   }
 
   bool Allows(const Condition& condition) const {
     if (whole_) return true;
-    if (!condition.fields) return false;
+    // A condition without fields must not pass a stage that adds documents.
+    if (!condition.fields || condition.fields->empty()) return false;
     return std::ranges::all_of(*condition.fields, [&](const std::string& name) {
       return exceptions_.contains(name) ? !by_default_ : by_default_;
     });
@@ -231,7 +240,8 @@ absl::Status MoveMatches(int64_t now_ms, std::vector<Step>* steps) {
 absl::Status Rewrite(int64_t now_ms, std::vector<Step>* steps) {
   TERRANE_RETURN_IF_ERROR(MoveMatches(now_ms, steps));
   for (size_t i = 0; i < steps->size(); ++i) {
-    if ((*steps)[i].As<Sort>() != nullptr) (*steps)[i].needed = NeededDocuments(std::span(*steps).subspan(i + 1));
+    Step& step = (*steps)[i];
+    if (step.As<Sort>() != nullptr || IsJoin(step)) step.needed = NeededDocuments(std::span(*steps).subspan(i + 1));
   }
   return absl::OkStatus();
 }
@@ -244,7 +254,7 @@ std::optional<int64_t> NeededDocuments(std::span<const Step> steps) {
     } else if (const Limit* limit = step.As<Limit>()) {
       int64_t needed = 0;
       return __builtin_add_overflow(skipped, limit->count, &needed) ? std::nullopt : std::optional(needed);
-    } else if (step.As<document::Transform>() == nullptr) {
+    } else if (step.As<document::Transform>() == nullptr && !IsJoin(step)) {
       return std::nullopt;
     }
   }

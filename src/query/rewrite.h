@@ -1,9 +1,9 @@
 // Internal: makes a pipeline cheaper without changing its result.
 //
 // - The conditions of a $match move before stages that leave their fields as they are: $sort, $unwind, $project,
-//   $addFields, $set and $unset. Conditions that meet at a place become one $match.
+//   $addFields, $set, $unset and $lookup. Conditions that meet at a place become one $match.
 //   One with $expr stays, because it can fail for documents that another $match drops before.
-// - A $sort learns how many documents the stages after it need.
+// - A $sort or $lookup learns how many documents the stages after it need.
 #pragma once
 
 #include <cstdint>

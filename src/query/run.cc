@@ -47,11 +47,10 @@ struct Run::Parts {
 };
 
 Run::Run(const Pipeline& pipeline, RunSettings settings, Sink sink)
-    : parts_(new Parts{
-          .pipeline = pipeline,
-          .state = RunState(pipeline.now_ms(), settings.seed, settings.max_memory_bytes, std::move(settings.check)),
-          .sink = SinkStage(std::move(sink), pipeline.steps()),
-          .stages = {}}) {
+    : parts_(new Parts{.pipeline = pipeline,
+                       .state = RunState(pipeline.now_ms(), settings),
+                       .sink = SinkStage(std::move(sink), pipeline.steps()),
+                       .stages = {}}) {
   const std::vector<Step>& steps = parts_->pipeline.steps();
   const bool skips_first = settings.is_filtered && !steps.empty() && steps.front().IsPlainMatch();
   Stage* next = &parts_->sink;

@@ -9,8 +9,10 @@
 // Results come as soon as they are known: during Add if no stage needs all documents, and else from Next. Next gives
 // them in small steps, so that a cursor can stop when its batch is full and continue later.
 //
-// After an error the run is over. Not thread-safe. Never blocks, but one call may take long: a short document can
-// contain a long array for $unwind, and the first Next sorts. `check` can end it.
+// Stages that contain pipelines, or read or write collections, end a run with an error. They need flow.h.
+//
+// After an error the run is over. Not thread-safe. Waits for nothing but temporary files, but one call may take long: a
+// short document can contain a long array for $unwind, and the first Next sorts. `check` can end it.
 #pragma once
 
 #include <cstdint>
@@ -22,6 +24,7 @@
 #include "absl/status/statusor.h"
 #include "document/limits.h"
 #include "query/pipeline.h"
+#include "query/spill.h"
 
 namespace terrane::query {
 
@@ -46,6 +49,8 @@ struct RunSettings {
   bool is_filtered = false;
   // Asked now and then during long work. An error ends the run with it. Can be empty.
   std::function<absl::Status()> check;
+  // Where stages that sort or group put what does not fit into memory. Null: nowhere.
+  SpillSpace* spill = nullptr;
 };
 
 class Run {

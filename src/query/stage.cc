@@ -70,12 +70,33 @@ class LimitStage : public Stage {
   int64_t left_;
 };
 
+// For a step that reads or writes collections, where there are none.
+class RefusingStage : public Stage {
+ public:
+  RefusingStage(const Step& step, Stage* next) : Stage(next), step_(step) {}
+
+  absl::Status Add(std::string_view /*document*/) override { return Refusal(); }
+  absl::StatusOr<bool> Next() override { return Refusal(); }
+
+ private:
+  absl::Status Refusal() const { return InvalidArgument(step_.label, ": is not supported in this pipeline"); }
+
+  const Step& step_;
+};
+
 }  // namespace
 
 absl::Status RunState::CheckMemory(std::string_view label) const {
   if (memory_bytes <= max_memory_bytes) return absl::OkStatus();
   return MakeStatus(absl::StatusCode::kResourceExhausted, label, ": the pipeline needs more memory than its limit of ",
                     max_memory_bytes, " bytes; filter or limit the documents before this stage");
+}
+
+bool RunState::ShouldSpill(int64_t held) const {
+  // A stage leaves room for the next one, which fills while this one gives its results. If others have taken the room,
+  // it still gathers enough to keep the number of writes small.
+  const bool is_tight = memory_bytes > max_memory_bytes - max_memory_bytes / 8;
+  return spill != nullptr && held > max_memory_bytes / (is_tight ? 64 : 3);
 }
 
 absl::Status RunState::Continue() {
@@ -90,7 +111,9 @@ std::unique_ptr<Stage> MakeStage(const Step& step, RunState* state, Stage* next)
   if (step.As<Limit>() != nullptr) return std::make_unique<LimitStage>(step, next);
   if (step.As<Unwind>() != nullptr) return MakeUnwindStage(step, state, next);
   if (step.As<Sort>() != nullptr) return MakeSortStage(step, state, next);
-  return MakeGroupStage(step, state, next);
+  if (step.As<Group>() != nullptr) return MakeGroupStage(step, state, next);
+  if (const auto* plan = step.As<std::shared_ptr<const StagePlan>>()) return (*plan)->MakeStage(step, state, next);
+  return std::make_unique<RefusingStage>(step, next);
 }
 
 }  // namespace terrane::query

@@ -5,29 +5,58 @@
 #include <functional>
 #include <memory>
 #include <string_view>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "document/expression.h"
+#include "query/run.h"
+#include "query/spill.h"
 #include "query/step.h"
 
 namespace terrane::query {
 
 // What all stages of a run share.
 struct RunState {
-  RunState(int64_t now, uint64_t seed, int64_t max_memory, std::function<absl::Status()> asked)
-      : max_memory_bytes(max_memory), check(std::move(asked)), evaluation(now, seed) {}
+  RunState(int64_t now, RunSettings settings)
+      : max_memory_bytes(settings.max_memory_bytes),
+        check(std::move(settings.check)),
+        spill(settings.spill),
+        evaluation(now, settings.seed) {}
 
   // kResourceExhausted: the stages hold more memory than they may. To be called after a stage has taken some.
   absl::Status CheckMemory(std::string_view label) const;
+  // Whether a stage that holds so many bytes should write them to a temporary file.
+  bool ShouldSpill(int64_t held) const;
   // For each turn of a long loop. Asks the caller now and then whether to continue.
   absl::Status Continue();
 
   const int64_t max_memory_bytes;
   const std::function<absl::Status()> check;
+  SpillSpace* const spill;  // null: there are no temporary files
   document::Evaluation evaluation;
   int64_t memory_bytes = 0;
   uint32_t turns = 0;
+};
+
+// Counts memory for the run as long as this object lives.
+class HeldMemory {
+ public:
+  explicit HeldMemory(RunState* state) : state_(*state) {}
+  ~HeldMemory() { Set(0); }
+  HeldMemory(const HeldMemory&) = delete;
+  HeldMemory& operator=(const HeldMemory&) = delete;
+
+  int64_t bytes() const { return bytes_; }
+  void Add(int64_t bytes) {
+    bytes_ += bytes;
+    state_.memory_bytes += bytes;
+  }
+  void Set(int64_t bytes) { Add(bytes - bytes_); }
+
+ private:
+  RunState& state_;
+  int64_t bytes_ = 0;
 };
 
 class Stage {
@@ -50,6 +79,18 @@ class Stage {
 
   Stage* const next_;
 };
+
+// A step that needs all documents, and of which shards can do nothing.
+class StagePlan {
+ public:
+  virtual ~StagePlan() = default;
+  virtual std::unique_ptr<Stage> MakeStage(const Step& step, RunState* state, Stage* next) const = 0;
+};
+
+using ParsedStage = absl::StatusOr<std::shared_ptr<const StagePlan>>;
+ParsedStage ParseBucketAuto(document::ValueView operand);
+ParsedStage ParseDensify(document::ValueView operand);
+ParsedStage ParseSetWindowFields(document::ValueView operand);
 
 // `step` and `state` must outlive the stage.
 std::unique_ptr<Stage> MakeStage(const Step& step, RunState* state, Stage* next);

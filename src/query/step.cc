@@ -7,39 +7,26 @@
 #include "absl/container/flat_hash_set.h"
 #include "common/status.h"
 #include "document/builder.h"
-#include "document/limits.h"
+#include "query/field_path.h"
+#include "query/options.h"
+#include "query/short_forms.h"
+#include "query/source.h"
+#include "query/stage.h"
 
 namespace terrane::query {
 namespace {
 
-using document::Builder;
 using document::Field;
 using document::Fields;
 using document::Type;
 using document::Value;
 using document::ValueView;
 
-constexpr std::string_view kStages[] = {"$addFields", "$count",       "$group",       "$limit", "$match",
-                                        "$project",   "$replaceRoot", "$replaceWith", "$set",   "$skip",
-                                        "$sort",      "$sortByCount", "$unset",       "$unwind"};
-
-absl::Status NeedsObject(ValueView operand) {
-  return InvalidArgument("needs an object, not a value of type ", TypeName(operand.type()));
-}
-
-// A path in a result: not empty, without empty components, and none begins with $.
-absl::Status CheckPath(std::string_view what, std::string_view path) {
-  size_t components = 0;
-  for (size_t start = 0; start <= path.size(); ++components) {
-    const size_t dot = std::min(path.find('.', start), path.size());
-    if (dot == start) return InvalidArgument(what, " '", path, "' has an empty component");
-    if (path[start] == '$') return InvalidArgument(what, " '", path, "' has a component that begins with $");
-    start = dot + 1;
-  }
-  if (path.find('\0') != path.npos) return InvalidArgument(what, " holds NUL");
-  if (components >= document::kMaxNesting) return InvalidArgument(what, " has too many components");
-  return absl::OkStatus();
-}
+constexpr std::string_view kStages[] = {
+    "$addFields", "$bucket",      "$bucketAuto",  "$count",  "$densify", "$documents",       "$facet",
+    "$fill",      "$group",       "$limit",       "$lookup", "$match",   "$merge",           "$out",
+    "$project",   "$replaceRoot", "$replaceWith", "$sample", "$set",     "$setWindowFields", "$skip",
+    "$sort",      "$sortByCount", "$unionWith",   "$unset",  "$unwind"};
 
 absl::StatusOr<int64_t> ParseCount(ValueView operand, int64_t least) {
   const std::optional<int64_t> count = operand.ToInt64();
@@ -79,7 +66,8 @@ absl::StatusOr<Unwind> ParseUnwind(ValueView operand) {
 // Whether two accumulators, written as {$sum: "$total"}, get the same value from each document.
 bool HaveSameInput(const Accumulator& a, ValueView a_spec, const Accumulator& b, ValueView b_spec) {
   const auto is_plain = [](const Accumulator& accumulator) {
-    return accumulator.input && !accumulator.input->depends_on_statement() && !accumulator.n && !accumulator.order;
+    return accumulator.input && !accumulator.input->depends_on_statement() && !accumulator.n && !accumulator.order &&
+           accumulator.fractions.empty();
   };
   const ValueView a_input = Fields(a_spec.AsDocument()).begin()->value;
   const ValueView b_input = Fields(b_spec.AsDocument()).begin()->value;
@@ -99,6 +87,48 @@ absl::StatusOr<document::Expression> ParseGroupId(ValueView id) {
   const std::string object = document::Builder().Append(only.name, or_null).Finish();
   return document::Expression::Parse(ValueView(Type::kDocument, object));
 }
+
+template <typename T>
+absl::Status Take(absl::StatusOr<T> parsed, Step* step) {
+  if (!parsed.ok()) return parsed.status();
+  step->plan = *std::move(parsed);
+  return absl::OkStatus();
+}
+
+absl::Status ParsePlan(std::string_view name, ValueView operand, int64_t now_ms, Step* step) {
+  if (document::Transform::Knows(name)) return Take(document::Transform::Parse(name, operand), step);
+  if (name == "$unwind") return Take(ParseUnwind(operand), step);
+  if (name == "$group") return Take(ParseGroup(operand), step);
+  if (name == "$bucketAuto") return Take(ParseBucketAuto(operand), step);
+  if (name == "$densify") return Take(ParseDensify(operand), step);
+  if (name == "$setWindowFields") return Take(ParseSetWindowFields(operand), step);
+  if (name == "$documents") return Take(ParseDocuments(operand), step);
+  if (name == "$facet") return Take(ParseFacet(operand, now_ms), step);
+  if (name == "$lookup") return Take(ParseLookup(operand, now_ms), step);
+  if (name == "$unionWith") return Take(ParseUnionWith(operand, now_ms), step);
+  if (name == "$out" || name == "$merge") {
+    TERRANE_ASSIGN_OR_RETURN(Output output, Output::Parse(name, operand));
+    step->plan = std::make_shared<const Output>(std::move(output));
+  } else if (name == "$limit") {
+    TERRANE_ASSIGN_OR_RETURN(const int64_t count, ParseCount(operand, 1));
+    step->plan = Limit{.count = count};
+  } else if (name == "$skip") {
+    TERRANE_ASSIGN_OR_RETURN(const int64_t count, ParseCount(operand, 0));
+    step->plan = Skip{.count = count};
+  } else if (name == "$match") {
+    if (operand.type() != Type::kDocument) return NeedsObject(operand);
+    return Take(document::Filter::Parse(operand.AsDocument(), now_ms), step);
+  } else if (name == "$sort") {
+    if (operand.type() != Type::kDocument) return NeedsObject(operand);
+    TERRANE_ASSIGN_OR_RETURN(document::SortOrder order, document::SortOrder::Parse(operand.AsDocument()));
+    step->plan = Sort{.order = std::move(order)};
+  } else {
+    return InvalidArgument("is not supported");
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
 
 absl::StatusOr<Group> ParseGroup(ValueView operand) {
   if (operand.type() != Type::kDocument) return NeedsObject(operand);
@@ -130,55 +160,6 @@ absl::StatusOr<Group> ParseGroup(ValueView operand) {
   return Group{.id = *std::move(id), .accumulators = std::move(accumulators)};
 }
 
-template <typename T>
-absl::Status Take(absl::StatusOr<T> parsed, Step* step) {
-  if (!parsed.ok()) return parsed.status();
-  step->plan = *std::move(parsed);
-  return absl::OkStatus();
-}
-
-absl::Status ParsePlan(std::string_view name, ValueView operand, int64_t now_ms, Step* step) {
-  if (document::Transform::Knows(name)) return Take(document::Transform::Parse(name, operand), step);
-  if (name == "$unwind") return Take(ParseUnwind(operand), step);
-  if (name == "$group") return Take(ParseGroup(operand), step);
-  if (name == "$limit") {
-    TERRANE_ASSIGN_OR_RETURN(const int64_t count, ParseCount(operand, 1));
-    step->plan = Limit{.count = count};
-  } else if (name == "$skip") {
-    TERRANE_ASSIGN_OR_RETURN(const int64_t count, ParseCount(operand, 0));
-    step->plan = Skip{.count = count};
-  } else if (name == "$match") {
-    if (operand.type() != Type::kDocument) return NeedsObject(operand);
-    return Take(document::Filter::Parse(operand.AsDocument(), now_ms), step);
-  } else if (name == "$sort") {
-    if (operand.type() != Type::kDocument) return NeedsObject(operand);
-    TERRANE_ASSIGN_OR_RETURN(document::SortOrder order, document::SortOrder::Parse(operand.AsDocument()));
-    step->plan = Sort{.order = std::move(order)};
-  } else {
-    return InvalidArgument("is not supported");
-  }
-  return absl::OkStatus();
-}
-
-absl::Status CheckCountField(ValueView operand) {
-  const std::string_view name = operand.type() == Type::kString ? operand.AsString() : "";
-  const bool valid =
-      !name.empty() && name[0] != '$' && name != "_id" && name.find_first_of(std::string_view(".\0", 2)) == name.npos;
-  if (valid) return absl::OkStatus();
-  return InvalidArgument("needs the name of a field, without $ and dots, and not '_id'");
-}
-
-absl::Status CheckSortByCount(ValueView operand) {
-  if (operand.type() == Type::kString && operand.AsString().starts_with('$')) return absl::OkStatus();
-  if (operand.type() == Type::kDocument) {
-    const Fields fields(operand.AsDocument());
-    if (fields.begin() != fields.end() && fields.begin()->name.starts_with('$')) return absl::OkStatus();
-  }
-  return InvalidArgument("needs a path such as \"$customer\", or an object with an operator");
-}
-
-}  // namespace
-
 std::span<const std::string_view> AllStages() {
   return kStages;
 }
@@ -205,24 +186,14 @@ absl::Status ParseStage(int64_t number, ValueView stage, int64_t now_ms, std::ve
   }
   const std::string label = StrCat(place, ", ", only.name);
   if (std::ranges::find(kStages, only.name) == std::end(kStages)) return InvalidArgument(label, ": is not supported");
-  const auto add = [&](std::string_view name, const Value& operand) -> absl::Status {
-    TERRANE_ASSIGN_OR_RETURN(Step step, Step::Parse(label, name, operand, now_ms));
+  if (only.name == "$documents" && number != 1) return InvalidArgument(label, ": must be the first stage");
+  const absl::StatusOr<std::vector<WrittenStage>> parts = LongForm(only.name, only.value);
+  if (!parts.ok()) return Annotate(parts.status(), label);
+  for (const WrittenStage& part : *parts) {
+    TERRANE_ASSIGN_OR_RETURN(Step step, Step::Parse(label, part.name, part.operand, now_ms));
     steps->push_back(std::move(step));
-    return absl::OkStatus();
-  };
-  if (only.name == "$count") {
-    TERRANE_RETURN_IF_ERROR(Annotate(CheckCountField(only.value), label));
-    const Builder count = Builder().AppendNull("_id").Append(only.value.AsString(), Builder().Append("$sum", 1));
-    TERRANE_RETURN_IF_ERROR(add("$group", Value::Document(count.Finish())));
-    return add("$project", Value::Document(Builder().Append("_id", 0).Finish()));
   }
-  if (only.name == "$sortByCount") {
-    TERRANE_RETURN_IF_ERROR(Annotate(CheckSortByCount(only.value), label));
-    const Builder groups = Builder().Append("_id", only.value).Append("count", Builder().Append("$sum", 1));
-    TERRANE_RETURN_IF_ERROR(add("$group", Value::Document(groups.Finish())));
-    return add("$sort", Value::Document(Builder().Append("count", -1).Finish()));
-  }
-  return add(only.name, Value(only.value));
+  return absl::OkStatus();
 }
 
 }  // namespace terrane::query

@@ -1,7 +1,8 @@
-// Internal: a pipeline as a list of steps. Most stages are one step; $count and $sortByCount are two.
+// Internal: a pipeline as a list of steps. Most stages are one step; those of short_forms.h are several.
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -16,8 +17,12 @@
 #include "document/transform.h"
 #include "document/value.h"
 #include "query/accumulator.h"
+#include "query/output.h"
 
 namespace terrane::query {
+
+class SourcePlan;
+class StagePlan;
 
 struct Unwind {
   std::string path;         // without $
@@ -42,6 +47,9 @@ struct Group {
   std::vector<Accumulator> accumulators;
 };
 
+// kInvalidArgument names the field.
+absl::StatusOr<Group> ParseGroup(document::ValueView operand);
+
 struct Step {
   // What becomes of a $group when a pipeline is split.
   enum class Mode {
@@ -56,15 +64,23 @@ struct Step {
   std::string name;
   document::Value operand;
   // Parsed from name and operand. Cheap to copy, except for long lists of accumulators.
-  std::variant<document::Filter, document::Transform, Unwind, Limit, Skip, Sort, Group> plan;
+  std::variant<document::Filter, document::Transform, Unwind, Limit, Skip, Sort, Group,
+               std::shared_ptr<const StagePlan>, std::shared_ptr<const SourcePlan>, std::shared_ptr<const Output>>
+      plan;
 
   Mode mode = Mode::kWhole;
-  // For a $sort: only so many documents are needed.
+  // For $sort and $lookup: only so many documents are needed.
   std::optional<int64_t> needed;
 
   template <typename T>
   const T* As() const {
     return std::get_if<T>(&plan);
+  }
+
+  // Null for a step that a Stage runs.
+  const SourcePlan* source() const {
+    const auto* source = As<std::shared_ptr<const SourcePlan>>();
+    return source != nullptr ? source->get() : nullptr;
   }
 
   // A $match without $expr. It cannot fail.

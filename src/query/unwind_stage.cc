@@ -3,7 +3,7 @@
 #include <string>
 
 #include "common/status.h"
-#include "document/builder.h"
+#include "query/field_path.h"
 #include "query/stage.h"
 
 namespace terrane::query {
@@ -14,33 +14,6 @@ using document::Fields;
 using document::Type;
 using document::Value;
 using document::ValueView;
-
-// A copy of the document that has `value` at `path`, or nothing there if it is nullopt. What is missing on the way
-// becomes an object, and so does what is none.
-std::string With(std::string_view bson, std::string_view path, const std::optional<ValueView>& value) {
-  const size_t dot = path.find('.');
-  const std::string_view name = path.substr(0, dot);
-  std::string_view before = bson.substr(4, bson.size() - 5);
-  std::string_view after;
-  ValueView old;
-  for (const Field& field : Fields(bson)) {
-    if (field.name != name) continue;
-    old = field.value;
-    after = before.substr(static_cast<size_t>(field.element.data() - before.data()) + field.element.size());
-    before = before.substr(0, static_cast<size_t>(field.element.data() - before.data()));
-    break;
-  }
-  document::Builder out;
-  out.AppendElement(before);
-  if (dot != path.npos) {
-    static const std::string empty = document::Builder().Finish();
-    out.AppendDocument(name,
-                       With(old.type() == Type::kDocument ? old.AsDocument() : empty, path.substr(dot + 1), value));
-  } else if (value) {
-    out.Append(name, *value);
-  }
-  return out.AppendElement(after).Finish();
-}
 
 class UnwindStage : public Stage {
  public:
@@ -68,9 +41,9 @@ class UnwindStage : public Stage {
   absl::Status Pass(std::string_view document, bool changes, std::optional<ValueView> element,
                     std::optional<int64_t> index) {
     std::string changed;
-    if (changes) document = changed = With(document, unwind_.path, element);
+    if (changes) document = changed = WithField(document, unwind_.path, element);
     if (unwind_.index_field.empty()) return next_->Add(document);
-    return next_->Add(With(document, unwind_.index_field, index ? Value::Int64(*index) : Value()));
+    return next_->Add(WithField(document, unwind_.index_field, index ? Value::Int64(*index) : Value()));
   }
 
   const Unwind& unwind_;

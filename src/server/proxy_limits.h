@@ -16,6 +16,7 @@ inline void DefineProxyLimits(CommandLine* line, proxy::ProxyServerOptions* opti
   line->AddBytes("max-held-bytes", &options->max_held_bytes, "How many bytes these requests may have");
   line->AddBytes("max-pipeline-bytes", &options->max_pipeline_bytes,
                  "Memory for all running pipelines and sorts together");
+  line->AddBytes("max-spill-bytes", &options->max_spill_bytes, "Temporary files of all pipelines together; 0: none");
   line->AddBytes("max-transaction-bytes", &options->max_transaction_bytes, "Memory for all open transactions together");
   access::RequestLimits& limits = options->limits;
   line->Add("max-requests", &limits.max_requests, 0, INT64_MAX,

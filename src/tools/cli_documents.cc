@@ -17,7 +17,7 @@ namespace {
 struct FindArguments {
   std::string collection, filter, projection, sort, hint, pipeline, field;
   int64_t limit = 0, skip = 0;
-  bool ordered = false, relaxed = false, canonical = false;
+  bool ordered = false, relaxed = false, canonical = false, allow_disk_use = false;
   std::string read;
   std::chrono::milliseconds staleness{0};
 };
@@ -43,14 +43,18 @@ absl::StatusOr<v1::ReadOptions> ReadOf(const FindArguments& arguments) {
   return read;
 }
 
+void PrintDocument(Cli& cli, const FindArguments& arguments, std::string_view document) {
+  cli.Line(arguments.canonical && !arguments.relaxed ? document::ToCanonicalJson(document)
+                                                     : document::ToRelaxedJson(document));
+}
+
 absl::StatusOr<int> PrintAll(Cli& cli, client::Client& client, const FindArguments& arguments,
                              std::unique_ptr<client::Cursor> cursor) {
   while (cli.out) {
     absl::StatusOr<std::optional<std::string>> document = cursor->Next();
     if (!document.ok()) return Explain(client, document.status(), arguments.collection);
     if (!*document) break;
-    cli.Line(arguments.canonical && !arguments.relaxed ? document::ToCanonicalJson(**document)
-                                                       : document::ToRelaxedJson(**document));
+    PrintDocument(cli, arguments, **document);
   }
   return kExitOk;
 }
@@ -71,6 +75,25 @@ absl::StatusOr<int> RunFind(Cli& cli, const FindArguments& arguments) {
   return PrintAll(cli, *client, arguments, client->Find(arguments.collection, std::move(options)));
 }
 
+absl::StatusOr<int> AggregateWithDisk(Cli& cli, client::Client& client, const FindArguments& arguments,
+                                      std::string_view stages, const v1::ReadOptions& read) {
+  constexpr std::chrono::hours kTimeWithDisk{24};
+  v1::AggregateRequest request;
+  request.set_collection(arguments.collection);
+  request.set_pipeline(std::string(stages));
+  *request.mutable_read() = read;
+  request.set_allow_disk_use(true);
+  v1::FindResponse page;
+  const auto print = [&] {
+    for (const std::string& document : page.documents()) PrintDocument(cli, arguments, document);
+    return cli.out ? absl::OkStatus() : absl::CancelledError("the output is closed");
+  };
+  const absl::Status status =
+      client.ReadStream(request, &page, print, {.deadline = cli.deadline.value_or(kTimeWithDisk)});
+  if (!status.ok() && cli.out) return Explain(client, status, arguments.collection);
+  return kExitOk;
+}
+
 absl::StatusOr<int> RunAggregate(Cli& cli, const FindArguments& arguments) {
   const auto stages = document::ValueFromJson(arguments.pipeline, document::JsonMode::kQuery);
   if (!stages.ok()) return Annotate(stages.status(), "pipeline");
@@ -81,6 +104,8 @@ absl::StatusOr<int> RunAggregate(Cli& cli, const FindArguments& arguments) {
   TERRANE_ASSIGN_OR_RETURN(options.read, ReadOf(arguments));
   options.idle_deadline = cli.Deadline();
   TERRANE_ASSIGN_OR_RETURN(std::unique_ptr<client::Client> client, cli.Connect());
+  if (arguments.allow_disk_use)
+    return AggregateWithDisk(cli, *client, arguments, stages->view().AsDocument(), options.read);
   return PrintAll(cli, *client, arguments,
                   client->Aggregate(arguments.collection, stages->view().AsDocument(), std::move(options)));
 }
@@ -221,6 +246,8 @@ void AddDocumentCommands(Command& root, Cli& cli) {
           "terrane aggregate shop.orders '[{\"$group\": {\"_id\": \"$customer\", \"sum\": {\"$sum\": \"$total\"}}}]'");
   aggregate.Add("collection", &find->collection, kCollectionHelp).Required();
   aggregate.Add("pipeline", &find->pipeline, "An array of stages, as in MongoDB").Required();
+  aggregate.Add("--allow-disk-use", &find->allow_disk_use,
+                "Sort and group in temporary files of the proxy if memory is short");
   add_reading(aggregate);
   Command& explain =
       add_read("explain", "Show how a filter finds its documents: chunks, index, and what is read", RunExplain);

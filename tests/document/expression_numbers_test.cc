@@ -131,6 +131,23 @@ TEST(ExpressionNumbersTest, RootsPowersAndLogarithms) {
 }
 
 // 30 digits of the true values.
+TEST(ExpressionNumbersTest, AnglesBitsAndPercentilesCheckTheirOperands) {
+  Check({
+      {"{}", R"({"$sin": "$a"})", "null"},
+      {"{}", R"({"$atan2": [1, 0]})", "1.5707963267948966"},
+      {"{}", R"({"$type": {"$cos": {"$numberDecimal": "1"}}})", R"("decimal")"},
+      {"{}", R"({"$acos": 2})", "expression operator $acos needs a number from -1 to 1"},
+      {"{}", R"({"$tan": {"$numberDouble": "Infinity"}})", "expression operator $tan needs a finite number"},
+      {"{}", R"({"$bitAnd": []})", "-1"},
+      {"{}", R"({"$bitOr": [1, {"$numberLong": "2"}]})", R"({"$numberLong": "3"})"},
+      {"{}", R"({"$bitNot": 1.0})", "expression operator $bitNot needs an int or a long, not a value of type double"},
+      {"{}", R"({"$median": {"input": [4, "x", 1, 3, 2], "method": "approximate"}})", "2.0"},
+      {"{}", R"({"$percentile": {"input": [], "p": [0, 1], "method": "approximate"}})", "[null, null]"},
+      {"{}", R"({"$percentile": {"input": 1, "p": [2], "method": "approximate"}})",
+       "expression operator $percentile needs an array of numbers from 0 to 1 as p"},
+  });
+}
+
 TEST(ExpressionNumbersTest, DecimalFunctionsAreRightToThirtyDigits) {
   const std::pair<const char*, const char*> cases[] = {
       {R"({"$exp": {"$numberDecimal": "1"}})", "2.71828182845904523536028747135"},

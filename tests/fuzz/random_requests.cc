@@ -314,6 +314,10 @@ Value RandomRequests::Group() {
       case Form::kInputAndN:
         operand.Append("n", Small()).Append("input", expression);
         break;
+      case Form::kInputAndMethod:
+        operand.Append("input", expression).Append("method", "approximate");
+        if (accumulator.name == "$percentile") operand.Append("p", ArrayBuilder().Add(0).Add(0.9));
+        break;
       case Form::kOutput:
       case Form::kOutputAndN:
         operand.AppendDocument("sortBy", SortOrder()).Append("output", expression);

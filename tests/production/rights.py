@@ -1,4 +1,5 @@
 """Every command of every interface, by every role, on three shards of three replicas with TLS."""
+import base64
 import json
 import re
 import subprocess
@@ -136,6 +137,39 @@ def expect_code(code: int, action: Callable[[], object]) -> None:
     raise AssertionError(f"expected the error {code}")
 
 
+def check_pipelines(cluster: Cluster) -> None:
+    """A pipeline needs the rights for all collections that it reads and writes."""
+    def by_driver(user: str, collection: object, stages: list[Any]) -> bool:
+        try:
+            cluster.mongo(user).shop.command("aggregate", collection, pipeline=stages, cursor={})
+        except OperationFailure as error:
+            assert error.code == 13, error
+            return False
+        return True
+
+    def by_cli(user: str, stages: list[Any]) -> bool:
+        done = cluster.site.attempt("aggregate", "shop.orders", json.dumps(stages), *cluster.login(user))
+        assert done.returncode == 0 or ("may not run" if user else "needs a login") in done.stderr, done.stderr
+        return done.returncode == 0
+
+    def by_json(user: str, stages: list[Any]) -> bool:
+        client = GrpcClient(cluster.site, cluster.proxy)
+        client.log_in(user)
+        pipeline = base64.b64encode(json.dumps(stages).encode()).decode()
+        request = {"collection": "shop.orders", "format": "EXTENDED_JSON", "pipeline": pipeline}
+        return bool(client.code("Documents/Aggregate", request) != "PERMISSION_DENIED")
+
+    for stage in ({"$out": "copy"}, {"$merge": {"into": "copy"}}):
+        check_row("MongoDB", str(stage), "readWrite:shop", lambda user: by_driver(user, "orders", [stage]))
+        check_row("CLI", str(stage), "readWrite:shop", lambda user: by_cli(user, [stage]))
+    joined = [{"$documents": []}, {"$unionWith": "orders"}]
+    check_row("MongoDB", "$unionWith", "read:shop", lambda user: by_driver(user, 1, joined))
+    expect_code(13, lambda: cluster.mongo("admin:other").shop.aggregate([{"$currentOp": {}}, {"$unionWith": "orders"}]))
+    elsewhere = [{"$merge": {"into": {"db": "elsewhere", "coll": "copy"}}}]
+    for user, allowed in (("readWrite:shop", False), ("readWrite", True)):
+        assert [by_driver(user, "orders", elsewhere), by_cli(user, elsewhere), by_json(user, elsewhere)] == [allowed] * 3
+
+
 def check_applications(cluster: Cluster) -> None:
     """Users that a driver has made, with a password and with a certificate. They lose their rights at once."""
     admin = cluster.mongo("admin")
@@ -212,6 +246,7 @@ def refuses_each_command_without_its_role(site: Site) -> None:
     check_mongo(cluster)
     cluster.run("collection", "create", "shop.orders")
     check_cli(cluster)
+    check_pipelines(cluster)
     check_applications(cluster)
     check_sessions_and_cursors(cluster)
     check_program_of_manual(cluster)

@@ -6,7 +6,7 @@
 #include <regex>
 #include <sstream>
 
-#include "pipelines.h"
+#include "flows.h"
 
 namespace terrane::query {
 namespace {
@@ -79,9 +79,13 @@ TEST(AggregationPage, StagesGiveTheirResults) {
   const std::string page = ReadPage();
   for (const std::vector<std::string>& row : RowsOf(SectionOf(page, "Stages"))) {
     ASSERT_EQ(row.size(), 4u) << row[0];
-    const absl::StatusOr<Pipeline> pipeline = ParsePipeline(Array(CodeIn(row[2])));
+    const std::string stages = Array(CodeIn(row[2]));
+    const absl::StatusOr<Pipeline> pipeline = ParsePipeline(stages);
     ASSERT_TRUE(pipeline.ok()) << row[2] << ": " << pipeline.status();
-    EXPECT_EQ(ToText(RunOver(*pipeline, SampleDocuments(page))), ToText(DocumentsOf(Array(CodeIn(row[3]))))) << row[2];
+    if (pipeline->output() != nullptr) continue;  // only a proxy writes
+    const MemoryCollections collections = {{"", SampleDocuments(page)},
+                                           {"customers", SampleDocuments(page.substr(page.find("`customers`")))}};
+    EXPECT_EQ(ToText(PullAll(stages, &collections)), ToText(DocumentsOf(Array(CodeIn(row[3]))))) << row[2];
   }
 }
 
@@ -100,6 +104,25 @@ TEST(AggregationPage, AccumulatorsGiveTheirResults) {
       EXPECT_EQ(ToText(RunOver(*pipeline, SampleDocuments(page))),
                 ToText(DocumentsOf(StrCat(R"([{"r": )", results[i], "}]"))))
           << examples[i];
+    }
+  }
+}
+
+TEST(AggregationPage, WindowOperatorsGiveTheirResults) {
+  const std::string page = ReadPage();
+  const auto rows = RowsOf(SectionOf(page, "Windows"));
+  EXPECT_GE(rows.size(), 5U);
+  for (const std::vector<std::string>& row : rows) {
+    const std::vector<std::string> examples = CodeIn(row.at(2));
+    const std::vector<std::string> results = CodeIn(row.at(3));
+    ASSERT_EQ(examples.size(), results.size()) << row[0];
+    for (size_t i = 0; i < examples.size(); ++i) {
+      const absl::StatusOr<Pipeline> pipeline =
+          ParsePipeline(StrCat(R"([{"$setWindowFields": {"sortBy": {"_id": 1}, "output": {"r": )", examples[i],
+                               R"(}}}, {"$group": {"_id": null, "r": {"$push": "$r"}}}, {"$unset": "_id"}])"));
+      ASSERT_TRUE(pipeline.ok()) << examples[i] << ": " << pipeline.status();
+      EXPECT_EQ(ToText(RunOver(*pipeline, SampleDocuments(page))),
+                ToText(DocumentsOf(StrCat(R"([{"r": )", results[i], "}]"))));
     }
   }
 }

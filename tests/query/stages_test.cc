@@ -105,7 +105,7 @@ TEST(StagesTest, StagesThatChangeADocument) {
 
 TEST(StagesTest, ErrorsNameStageAndField) {
   CheckPipelines({
-      {"[]", R"([{"$match": {}}, {"$lookup": {"from": "a"}}])", "stage 2, $lookup: is not supported"},
+      {"[]", R"([{"$match": {}}, {"$redact": "$a"}])", "stage 2, $redact: is not supported"},
       {"[]", "[5]", R"(stage 1 must be an object with the name of a stage, such as {"$match": {}})"},
       {"[]", "[{}]", R"(stage 1 must be an object with the name of a stage, such as {"$match": {}})"},
       {"[]", R"([{"$limit": 1, "$skip": 1}])", "stage 1 must have one field, but has '$limit' and '$skip'"},
@@ -124,8 +124,8 @@ TEST(StagesTest, ErrorsNameStageAndField) {
        "stage 1, $sortByCount: needs a path such as \"$customer\", or an object with an operator"},
       {"[]", R"([{"$group": {"n": {"$sum": 1}}}])",
        "stage 1, $group: lacks the field '_id', which names the groups; null makes one group of all documents"},
-      {"[]", R"([{"$group": {"_id": 1, "n": {"$median": 1}}}])",
-       "stage 1, $group: field 'n': accumulator $median is not supported"},
+      {"[]", R"([{"$group": {"_id": 1, "n": {"$accumulator": 1}}}])",
+       "stage 1, $group: field 'n': accumulator $accumulator is not supported"},
       {"[]", R"([{"$group": {"_id": 1, "n": 1}}])",
        "stage 1, $group: field 'n': needs an accumulator such as {\"$sum\": 1}, not a value of type int"},
       {"[]", R"([{"$group": {"_id": 1, "n": {"$sum": 1, "$avg": 1}}}])",

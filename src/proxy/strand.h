@@ -1,0 +1,65 @@
+// Runs a statement in steps on an executor, one step at a time. So the statement needs no locks, although answers arrive
+// on any thread.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <utility>
+#include <vector>
+
+#include "common/executor.h"
+
+namespace terrane::proxy {
+
+class Strand : public std::enable_shared_from_this<Strand> {
+ public:
+  using Task = std::function<void()>;
+
+  explicit Strand(Executor* executor) : executor_(*executor) {}
+
+  // Runs `first` during this call. From then on, `step` runs after each group of tasks that have arrived.
+  void Start(const Task& first, Task step);
+  // Hands over the result of something that Expect has announced. Thread-safe; never blocks.
+  void Arrive(Task task);
+
+  // ---- only for tasks and steps ---------------------------------------------------------------------------------------
+
+  // Announces one call of Arrive.
+  void Expect() { ++expected_; }
+  // The same, as a callback for any thread. Its arguments are copied for `then`, which runs as a task.
+  template <typename Then>
+  auto Await(Then then) {
+    Expect();
+    return [self = shared_from_this(), then = std::move(then)](auto... arguments) {
+      self->Arrive([then, arguments...] { then(arguments...); });
+    };
+  }
+  // Asks for another step, after the other work of the executor.
+  void StepAgain() {
+    Await([] {})();
+  }
+  bool is_waiting() const { return expected_ > 0; }
+  // The executor has refused a step, so this one runs on the thread of an answer. It must not take long.
+  bool is_overloaded() const { return is_overloaded_; }
+  // Frees `step` after it has returned. REQUIRES: !is_waiting().
+  void Stop() { is_stopped_ = true; }
+
+ private:
+  void Schedule();
+  void RunStep();
+  // Returns true if tasks have arrived, and the caller must see to the next step.
+  bool EndStep();
+
+  Executor& executor_;
+  Task step_;
+  int expected_ = 0;
+  bool is_overloaded_ = false;
+  bool is_stopped_ = false;
+
+  std::mutex mutex_;
+  std::vector<Task> arrived_;
+  bool is_running_ = true;  // a step runs or is scheduled
+};
+
+}  // namespace terrane::proxy

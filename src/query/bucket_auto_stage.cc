@@ -1,0 +1,139 @@
+// $bucketAuto: sorts the documents by a value, and divides them into groups of about the same size. Equal values stay in
+// one group.
+#include <algorithm>
+#include <cmath>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "common/status.h"
+#include "document/builder.h"
+#include "document/key_encoding.h"
+#include "query/accumulator_state.h"
+#include "query/field_path.h"
+#include "query/options.h"
+#include "query/short_forms.h"
+#include "query/sorter.h"
+#include "query/stage.h"
+
+namespace terrane::query {
+namespace {
+
+using document::Builder;
+using document::FindDirect;
+using document::Value;
+using document::ValueView;
+
+struct BucketAutoPlan final : StagePlan {
+  std::unique_ptr<Stage> MakeStage(const Step& step, RunState* state, Stage* next) const override;
+
+  Group group;
+  std::vector<int64_t> counts;  // `n` of each accumulator
+  int64_t buckets = 0;
+};
+
+// The sorter has the documents as {v: value, d: document}.
+class BucketAutoStage final : public Stage {
+ public:
+  BucketAutoStage(const Step& step, const BucketAutoPlan& plan, RunState* state, Stage* next)
+      : Stage(next), step_(step), plan_(plan), state_(state), sorter_(state, step.label), held_(state) {}
+
+  absl::Status Add(std::string_view document) override {
+    state_->evaluation.Begin(document);
+    const absl::StatusOr<std::optional<ValueView>> value = plan_.group.id.Evaluate(&state_->evaluation);
+    if (!value.ok()) return Annotate(value.status(), StrCat(step_.label, ": groupBy"));
+    const ValueView key = value->value_or(ValueView());
+    return sorter_.Add(document::EncodeKey(key), Builder().Append("v", key).AppendDocument("d", document).Finish());
+  }
+
+  absl::StatusOr<bool> Next() override {
+    if (!next_->wants_more()) return false;
+    TERRANE_ASSIGN_OR_RETURN(const Sorter::Entry* const entry, sorter_.Next());
+    if (entry == nullptr) {
+      if (size_ > 0) TERRANE_RETURN_IF_ERROR(EndBucket(last_));
+      return false;
+    }
+    const ValueView value = *FindDirect(entry->value, "v");
+    const int64_t usual = std::llround(static_cast<double>(sorter_.size()) / static_cast<double>(plan_.buckets));
+    if (size_ >= std::max<int64_t>(usual, 1) && ended_ + 1 < plan_.buckets && !Equal(value, last_))
+      TERRANE_RETURN_IF_ERROR(EndBucket(value));
+    if (size_++ == 0) BeginBucket(value);
+    last_ = Value(value);
+    TERRANE_RETURN_IF_ERROR(Annotate(Accumulate(FindDirect(entry->value, "d")->AsDocument()), step_.label));
+    TERRANE_RETURN_IF_ERROR(state_->CheckMemory(step_.label));
+    return true;
+  }
+
+  bool wants_more() const override { return true; }
+
+ private:
+  void BeginBucket(ValueView value) {
+    first_ = Value(value);
+    for (size_t i = 0; i < plan_.counts.size(); ++i) states_.emplace_back(plan_.group.accumulators[i], plan_.counts[i]);
+  }
+
+  absl::Status Accumulate(std::string_view document) {
+    state_->evaluation.Begin(document);
+    int64_t bytes = 0;
+    for (size_t i = 0; i < states_.size(); ++i) {
+      const Accumulator& accumulator = plan_.group.accumulators[i];
+      absl::StatusOr<std::optional<ValueView>> input = std::optional<ValueView>();
+      if (accumulator.input) input = accumulator.input->Evaluate(&state_->evaluation);
+      if (!input.ok()) return Annotate(input.status(), StrCat("field '", accumulator.field, "'"));
+      TERRANE_RETURN_IF_ERROR(states_[i].Add(accumulator, *input, document, &bytes));
+    }
+    held_.Add(bytes);
+    return absl::OkStatus();
+  }
+
+  absl::Status EndBucket(ValueView max) {
+    Builder bucket = Builder().Append("_id", Builder().Append("min", first_).Append("max", max));
+    for (size_t i = 0; i < states_.size(); ++i) {
+      bucket.Append(plan_.group.accumulators[i].field, states_[i].Result(plan_.group.accumulators[i]));
+    }
+    states_.clear();
+    held_.Set(0);
+    size_ = 0;
+    ++ended_;
+    const std::string result = bucket.Finish();
+    TERRANE_RETURN_IF_ERROR(Annotate(CheckLevels(result), step_.label));
+    return next_->Add(result);
+  }
+
+  const Step& step_;
+  const BucketAutoPlan& plan_;
+  RunState* const state_;
+  Sorter sorter_;
+  int64_t ended_ = 0;  // buckets
+  // Of the bucket at hand.
+  int64_t size_ = 0;
+  Value first_;
+  Value last_;
+  std::vector<AccumulatorState> states_;
+  HeldMemory held_;
+};
+
+std::unique_ptr<Stage> BucketAutoPlan::MakeStage(const Step& step, RunState* state, Stage* next) const {
+  return std::make_unique<BucketAutoStage>(step, *this, state, next);
+}
+
+}  // namespace
+
+ParsedStage ParseBucketAuto(ValueView operand) {
+  Options options(operand, {"groupBy", "buckets", "output?", "granularity?"});
+  TERRANE_RETURN_IF_ERROR(options.status());
+  if (options.Any("granularity")) return InvalidArgument("the option 'granularity' is not supported");
+  auto plan = std::make_shared<BucketAutoPlan>();
+  plan->buckets = options.Any("buckets")->ToInt64().value_or(0);
+  if (plan->buckets < 1) return InvalidArgument("buckets must be a whole number of at least 1");
+  TERRANE_ASSIGN_OR_RETURN(const Value group, GroupOfBuckets(*options.Any("groupBy"), &options));
+  TERRANE_ASSIGN_OR_RETURN(plan->group, ParseGroup(group));
+  for (const Accumulator& accumulator : plan->group.accumulators) {
+    TERRANE_ASSIGN_OR_RETURN(plan->counts.emplace_back(), ConstantCount(accumulator));
+  }
+  return plan;
+}
+
+}  // namespace terrane::query

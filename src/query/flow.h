@@ -1,0 +1,77 @@
+// Executes a whole pipeline, with the stages that read other collections. Unlike a Run, a flow asks for its documents:
+//
+//   Flow flow(pipeline, settings, &host);
+//   flow.Pull(&document)    kDocument: a result. kEnd: there is none left. kWaiting: call again when the host is ready
+//
+// It cuts each pipeline that it meets into a part for the shards and the rest, and asks the host for the results of the
+// first part. $out and $merge are left to the caller (output.h).
+//
+// After an error the flow is over. Not thread-safe. Waits for nothing but temporary files.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "query/pipeline.h"
+#include "query/run.h"
+
+namespace terrane::query {
+
+enum class Pulled { kDocument, kWaiting, kEnd };
+
+// Gives documents one by one. It can be destroyed before its end.
+class Source {
+ public:
+  Source() = default;
+  Source(const Source&) = delete;
+  Source& operator=(const Source&) = delete;
+  virtual ~Source() = default;
+
+  // Sets `document` if it returns kDocument. After kWaiting it may be called again at any time.
+  virtual absl::StatusOr<Pulled> Pull(std::string* document) = 0;
+};
+
+// Gives the documents, which must outlive it.
+std::unique_ptr<Source> SourceOf(std::vector<std::string_view> documents);
+
+class FlowHost {
+ public:
+  virtual ~FlowHost() = default;
+
+  // The results of `part` for each range of a collection, as Pipeline::SplitForShards describes it. `collection` is a
+  // name without its database; empty: the pipeline's own. Another collection that does not exist is empty.
+  virtual std::unique_ptr<Source> Read(const std::string& collection, const Pipeline& part) = 0;
+  // Asked now and then. True: Pull returns kWaiting soon, so that the thread can do other work.
+  virtual bool WantsPause() = 0;
+};
+
+// Documents by the names of their collections, as FlowHost::Read takes them.
+using MemoryCollections = std::map<std::string, std::vector<std::string>, std::less<>>;
+
+class Flow {
+ public:
+  // `host` must outlive this object.
+  Flow(const Pipeline& pipeline, RunSettings settings, FlowHost* host);
+  // Reads `collections`, which must outlive this object, and never waits.
+  Flow(const Pipeline& pipeline, RunSettings settings, const MemoryCollections* collections);
+  ~Flow();
+  Flow(const Flow&) = delete;
+  Flow& operator=(const Flow&) = delete;
+
+  // Errors are those of Run::Add and of the host's sources.
+  absl::StatusOr<Pulled> Pull(std::string* document);
+
+  // How much all stages hold now.
+  int64_t memory_bytes() const;
+
+ private:
+  struct Parts;
+  std::unique_ptr<Parts> parts_;
+};
+
+}  // namespace terrane::query

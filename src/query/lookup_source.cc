@@ -1,0 +1,211 @@
+// $lookup: adds the results of a search in another collection to each document.
+//
+// Asking the shards for each document would be slow. So the stage gathers a batch of documents, reads the candidates for
+// all of them at once, and runs each search over those. If searches have no keys, the candidates serve all batches. If
+// the candidates take too much memory, each search of the batch goes to the shards, and later batches are smaller.
+#include <algorithm>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
+#include "common/status.h"
+#include "document/builder.h"
+#include "document/key_encoding.h"
+#include "query/field_path.h"
+#include "query/lookup_candidates.h"
+#include "query/lookup_plan.h"
+#include "query/run.h"
+
+namespace terrane::query {
+namespace {
+
+using document::Value;
+
+constexpr int64_t kLookupBatchDocuments = 1000;
+constexpr int64_t kLookupBatchBytes = 1 << 20;
+// Parts of the pipeline's memory limit.
+constexpr int64_t kPartForCandidates = 6;
+constexpr int64_t kPartForKnownResults = 25;
+
+class LookupSource final : public Source {
+ public:
+  LookupSource(const Step& step, const LookupPlan& plan, FlowState* state, std::unique_ptr<Source> input)
+      : step_(step),
+        plan_(plan),
+        state_(*state),
+        input_(std::move(input)),
+        batch_limit_(std::min(kLookupBatchDocuments, step.needed.value_or(kLookupBatchDocuments))),
+        batch_memory_(&state->run),
+        results_memory_(&state->run),
+        known_memory_(&state->run) {}
+
+  absl::StatusOr<Pulled> Pull(std::string* document) override {
+    if (is_gathering_) {
+      TERRANE_ASSIGN_OR_RETURN(const bool gathered, Gather());
+      if (!gathered) return Pulled::kWaiting;
+    }
+    if (batch_.empty()) return Pulled::kEnd;
+    const absl::StatusOr<bool> joined = JoinFirst(document);
+    if (!joined.ok()) return Annotate(joined.status(), step_.label);
+    TERRANE_RETURN_IF_ERROR(state_.run.CheckMemory(step_.label));
+    return *joined ? Pulled::kDocument : Pulled::kWaiting;
+  }
+
+ private:
+  struct Waiting {
+    std::string document;
+    LookupSearch search;
+    std::string signature;  // the same for equal searches
+  };
+
+  // The functions that return a bool return false if they must wait.
+  absl::StatusOr<bool> Gather() {
+    while (input_ != nullptr && static_cast<int64_t>(batch_.size()) < batch_limit_ &&
+           batch_memory_.bytes() < kLookupBatchBytes) {
+      std::string document;
+      TERRANE_ASSIGN_OR_RETURN(const Pulled pulled, input_->Pull(&document));
+      if (pulled == Pulled::kWaiting) return false;
+      if (pulled == Pulled::kEnd) input_.reset();
+      if (pulled == Pulled::kDocument) TERRANE_RETURN_IF_ERROR(Annotate(AddToBatch(std::move(document)), step_.label));
+    }
+    is_gathering_ = false;
+    TERRANE_RETURN_IF_ERROR(Annotate(AskForCandidates(), step_.label));
+    return true;
+  }
+
+  absl::Status AddToBatch(std::string document) {
+    TERRANE_ASSIGN_OR_RETURN(LookupSearch search, plan_.SearchFor(document, &state_.run.evaluation));
+    std::string signature = search.variables;
+    if (search.keys) {
+      for (const Value& key : *search.keys) document::AppendKey(key, &signature);
+    }
+    batch_memory_.Add(static_cast<int64_t>(sizeof(Waiting) + document.size() + 2 * signature.size()));
+    batch_.push_back({std::move(document), std::move(search), std::move(signature)});
+    return absl::OkStatus();
+  }
+
+  absl::Status AskForCandidates() {
+    const bool searches_differ = plan_.let || !plan_.key_path.empty();
+    if (!searches_differ || plan_.pipeline.makes_documents() || candidates_ || batch_.size() < 2)
+      return absl::OkStatus();
+    std::optional<std::vector<Value>> keys;
+    if (!plan_.key_path.empty()) keys = KeysOfBatch();
+    TERRANE_ASSIGN_OR_RETURN(const Pipeline pipeline, plan_.CandidatesFor(keys));
+    candidates_.emplace(plan_.key_path, &state_.run);
+    coming_candidates_ = OpenPipeline(pipeline, plan_.from, &state_);
+    return absl::OkStatus();
+  }
+
+  std::vector<Value> KeysOfBatch() const {
+    std::vector<Value> keys;
+    absl::flat_hash_set<std::string> seen;
+    for (const Waiting& one : batch_) {
+      if (!one.search.keys) continue;
+      for (const Value& key : *one.search.keys) {
+        if (seen.insert(document::EncodeKey(key)).second) keys.push_back(key);
+      }
+    }
+    return keys;
+  }
+
+  absl::StatusOr<bool> ReadCandidates() {
+    const RunState& run = state_.run;
+    while (coming_candidates_ != nullptr) {
+      std::string document;
+      TERRANE_ASSIGN_OR_RETURN(const Pulled pulled, coming_candidates_->Pull(&document));
+      if (pulled == Pulled::kWaiting) return false;
+      if (pulled == Pulled::kEnd) break;
+      candidates_->Add(std::move(document));
+      const bool others_need_room = run.memory_bytes > run.max_memory_bytes - run.max_memory_bytes / 4;
+      if (candidates_->bytes() <= run.max_memory_bytes / kPartForCandidates && !others_need_room) continue;
+      candidates_.reset();
+      batch_limit_ = plan_.key_path.empty() ? 1 : std::max<int64_t>(static_cast<int64_t>(batch_.size()) / 4, 1);
+      break;
+    }
+    coming_candidates_.reset();
+    return true;
+  }
+
+  absl::StatusOr<bool> JoinFirst(std::string* document) {
+    TERRANE_ASSIGN_OR_RETURN(const bool has_candidates, ReadCandidates());
+    if (!has_candidates || state_.ShouldPause()) return false;
+    TERRANE_RETURN_IF_ERROR(state_.run.Continue());
+    const Waiting& first = batch_.front();
+    if (!known_.contains(first.signature)) {
+      TERRANE_ASSIGN_OR_RETURN(const bool found, Search(first));
+      if (!found) return false;
+    }
+    const document::ValueView results(document::Type::kArray, known_.at(first.signature));
+    *document = WithField(first.document, plan_.joined_path, results);
+    if (plan_.is_random || known_memory_.bytes() > state_.run.max_memory_bytes / kPartForKnownResults) {
+      known_.clear();
+      known_memory_.Set(0);
+    }
+    batch_.pop_front();
+    if (batch_.empty()) {
+      is_gathering_ = true;
+      batch_memory_.Set(0);
+      if (!plan_.key_path.empty()) candidates_.reset();
+    }
+    TERRANE_RETURN_IF_ERROR(CheckLevels(*document));
+    return true;
+  }
+
+  // Adds the results of the search to known_.
+  absl::StatusOr<bool> Search(const Waiting& one) {
+    if (coming_results_ == nullptr) {
+      TERRANE_ASSIGN_OR_RETURN(const Pipeline pipeline, plan_.PipelineFor(one.search));
+      const bool is_covered = candidates_ && (one.search.keys || plan_.key_path.empty());
+      coming_results_ = is_covered ? PipeThrough(pipeline, SourceOf(candidates_->For(one.search)), &state_)
+                                   : OpenPipeline(pipeline, plan_.from, &state_);
+    }
+    for (std::string result;;) {
+      TERRANE_ASSIGN_OR_RETURN(const Pulled pulled, coming_results_->Pull(&result));
+      if (pulled == Pulled::kWaiting) return false;
+      if (pulled == Pulled::kEnd) break;
+      results_.AddDocument(result);
+      results_memory_.Add(static_cast<int64_t>(result.size()));
+      if (results_memory_.bytes() > kMostResultsAtOnce)
+        return absl::ResourceExhaustedError(
+            "finds more than 63 MiB for one document; filter or project in its pipeline");
+      TERRANE_RETURN_IF_ERROR(state_.run.CheckMemory("the matches of one document"));
+    }
+    coming_results_.reset();
+    const auto entry = known_.emplace(one.signature, std::exchange(results_, {}).Finish()).first;
+    results_memory_.Set(0);
+    known_memory_.Add(static_cast<int64_t>(sizeof(*entry) + entry->first.size() + entry->second.size()));
+    return true;
+  }
+
+  const Step& step_;
+  const LookupPlan& plan_;
+  FlowState& state_;
+  std::unique_ptr<Source> input_;  // null: it has ended
+  bool is_gathering_ = true;
+  int64_t batch_limit_;
+  std::deque<Waiting> batch_;
+  HeldMemory batch_memory_;
+  std::optional<LookupCandidates> candidates_;
+  std::unique_ptr<Source> coming_candidates_;
+  // Of the first document of the batch.
+  std::unique_ptr<Source> coming_results_;
+  document::ArrayBuilder results_;
+  HeldMemory results_memory_;
+  // The arrays that the last searches have found, by their signatures.
+  absl::flat_hash_map<std::string, std::string> known_;
+  HeldMemory known_memory_;
+};
+
+}  // namespace
+
+std::unique_ptr<Source> LookupPlan::MakeSource(const Step& step, FlowState* state,
+                                               std::unique_ptr<Source> input) const {
+  return std::make_unique<LookupSource>(step, *this, state, std::move(input));
+}
+
+}  // namespace terrane::query

@@ -1,0 +1,25 @@
+// Internal: stages that are short for other ones: $count, $sortByCount, $sample, $bucket and $fill. Shards see only the
+// long form, so those of older versions can run their part too.
+#pragma once
+
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "document/value.h"
+#include "query/options.h"
+
+namespace terrane::query {
+
+struct WrittenStage {
+  std::string_view name;
+  document::Value operand;
+};
+
+// Any other stage is its own long form. kInvalidArgument says what the stage needs.
+absl::StatusOr<std::vector<WrittenStage>> LongForm(std::string_view name, document::ValueView operand);
+
+// For $bucket and $bucketAuto: the operand of a $group with this `_id` and the option `output`.
+absl::StatusOr<document::Value> GroupOfBuckets(document::ValueView id, Options* options);
+
+}  // namespace terrane::query

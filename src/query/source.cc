@@ -1,0 +1,159 @@
+#include "query/source.h"
+
+#include <algorithm>
+#include <deque>
+#include <span>
+#include <utility>
+
+#include "common/status.h"
+#include "query/run.h"
+
+namespace terrane::query {
+namespace {
+
+class ListSource final : public Source {
+ public:
+  explicit ListSource(std::vector<std::string_view> documents) : documents_(std::move(documents)) {}
+
+  absl::StatusOr<Pulled> Pull(std::string* document) override {
+    if (next_ == documents_.size()) return Pulled::kEnd;
+    *document = documents_[next_++];
+    return Pulled::kDocument;
+  }
+
+ private:
+  const std::vector<std::string_view> documents_;
+  size_t next_ = 0;
+};
+
+// Keeps the results of stages until they are pulled.
+class QueueStage final : public Stage {
+ public:
+  QueueStage(std::string_view label, RunState* state) : Stage(nullptr), label_(label), state_(state), held_(state) {}
+
+  absl::Status Add(std::string_view document) override {
+    if (held_.bytes() > kMostResultsAtOnce) return TooManyResults();
+    held_.Add(BytesOf(document));
+    documents_.emplace_back(document);
+    return documents_.size() > 1 ? state_->CheckMemory(label_) : absl::OkStatus();
+  }
+
+  // False: there is none.
+  bool Take(std::string* document) {
+    if (documents_.empty()) return false;
+    *document = std::move(documents_.front());
+    documents_.pop_front();
+    held_.Add(-BytesOf(*document));
+    return true;
+  }
+
+ private:
+  static int64_t BytesOf(std::string_view document) { return static_cast<int64_t>(document.size()); }
+
+  const std::string_view label_;
+  RunState* const state_;
+  HeldMemory held_;
+  std::deque<std::string> documents_;
+};
+
+// Pushes the documents of its input through stages.
+class StagesSource final : public Source {
+ public:
+  // There is at least one step.
+  StagesSource(std::span<const Step> steps, std::unique_ptr<Source> input, FlowState* state)
+      : state_(*state), input_(std::move(input)), results_(steps.back().label, &state->run) {
+    Stage* next = &results_;
+    for (size_t i = steps.size(); i > 0; --i)
+      next = stages_.emplace_back(MakeStage(steps[i - 1], &state->run, next)).get();
+  }
+
+  absl::StatusOr<Pulled> Pull(std::string* document) override {
+    while (!results_.Take(document)) {
+      if (stages_.empty()) return Pulled::kEnd;
+      if (state_.ShouldPause()) return Pulled::kWaiting;
+      TERRANE_RETURN_IF_ERROR(state_.run.Continue());
+      Stage& first = *stages_.back();
+      if (input_ == nullptr) {
+        TERRANE_ASSIGN_OR_RETURN(const bool more, first.Next());
+        // A stage that is done frees its memory before the next one gives its results.
+        if (!more) stages_.pop_back();
+        continue;
+      }
+      Pulled pulled = Pulled::kEnd;
+      if (first.wants_more()) {
+        TERRANE_ASSIGN_OR_RETURN(pulled, input_->Pull(document));
+      }
+      if (pulled == Pulled::kWaiting) return pulled;
+      if (pulled == Pulled::kEnd) input_.reset();
+      if (pulled == Pulled::kDocument) TERRANE_RETURN_IF_ERROR(first.Add(*document));
+    }
+    return Pulled::kDocument;
+  }
+
+ private:
+  FlowState& state_;
+  std::unique_ptr<Source> input_;  // null: it has ended, or is not needed any more
+  QueueStage results_;
+  std::vector<std::unique_ptr<Stage>> stages_;  // the last one first
+};
+
+// Keeps the steps alive to which the sources of a pipeline refer.
+class PipelineSource final : public Source {
+ public:
+  PipelineSource(Pipeline pipeline, std::unique_ptr<Source> input, FlowState* state)
+      : pipeline_(std::move(pipeline)), last_(std::move(input)) {
+    std::span<const Step> rest = pipeline_.steps();
+    while (!rest.empty()) {
+      size_t stages = 0;
+      while (stages < rest.size() && rest[stages].source() == nullptr) ++stages;
+      last_ = stages == 0 ? rest.front().source()->MakeSource(rest.front(), state, std::move(last_))
+                          : std::make_unique<StagesSource>(rest.first(stages), std::move(last_), state);
+      rest = rest.subspan(std::max<size_t>(stages, 1));
+    }
+  }
+
+  absl::StatusOr<Pulled> Pull(std::string* document) override { return last_->Pull(document); }
+
+ private:
+  const Pipeline pipeline_;
+  std::unique_ptr<Source> last_;
+};
+
+}  // namespace
+
+std::unique_ptr<Source> SourceOf(std::vector<std::string_view> documents) {
+  return std::make_unique<ListSource>(std::move(documents));
+}
+
+std::unique_ptr<Source> PipeThrough(const Pipeline& pipeline, std::unique_ptr<Source> input, FlowState* state) {
+  return std::make_unique<PipelineSource>(pipeline, std::move(input), state);
+}
+
+std::unique_ptr<Source> OpenPipeline(const Pipeline& pipeline, const std::string& collection, FlowState* state) {
+  if (pipeline.makes_documents()) return PipeThrough(pipeline, nullptr, state);
+  if (state->host != nullptr) {
+    const Pipeline::Split split = pipeline.SplitForShards();
+    return PipeThrough(split.merge, state->host->Read(collection, split.shard), state);
+  }
+  std::vector<std::string_view> documents;
+  const auto found = state->collections->find(collection);
+  if (found != state->collections->end()) documents.assign(found->second.begin(), found->second.end());
+  return PipeThrough(pipeline, SourceOf(std::move(documents)), state);
+}
+
+absl::StatusOr<Pipeline> SourcePlan::AddPipeline(std::string_view what, std::string_view bson, int64_t now_ms) {
+  absl::StatusOr<Pipeline> pipeline = Pipeline::Parse(bson, now_ms);
+  if (!pipeline.ok()) return Annotate(pipeline.status(), what);
+  if (pipeline->output() != nullptr) return InvalidArgument(what, " must not contain ", pipeline->steps().back().name);
+  stages += std::max<size_t>(pipeline->stages(), 1);
+  if (stages > kMaxStages) return InvalidArgument("has more than ", kMaxStages, " stages");
+  for (std::string& name : pipeline->OtherCollections()) collections.push_back(std::move(name));
+  return pipeline;
+}
+
+absl::Status CheckOtherCollection(std::string_view option, std::string_view name, const Pipeline& pipeline) {
+  if (!name.empty() || pipeline.makes_documents()) return absl::OkStatus();
+  return InvalidArgument("needs the name of a collection in '", option, "', or a pipeline that begins with $documents");
+}
+
+}  // namespace terrane::query
