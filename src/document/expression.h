@@ -23,6 +23,7 @@
 
 #include "absl/status/statusor.h"
 #include "common/random.h"
+#include "document/collation.h"
 #include "document/expression_memory.h"
 #include "document/limits.h"
 #include "document/value.h"
@@ -35,8 +36,9 @@ inline constexpr int64_t kMaxSteps = 10'000'000;
 // What the expressions of one statement see of a document, and the memory of their results.
 class Evaluation {
  public:
-  // $$NOW, and what the numbers of $rand depend on.
-  explicit Evaluation(int64_t now_ms, uint64_t seed = 0) : now_ms_(now_ms), random_(seed) {}
+  // $$NOW, what the numbers of $rand depend on, and how texts compare.
+  explicit Evaluation(int64_t now_ms, uint64_t seed = 0, Collation collation = {})
+      : now_ms_(now_ms), collation_(collation), random_(seed) {}
 
   // $$ROOT and $$CURRENT: a validated document, which must live until the next Begin. Ends the life of earlier results.
   void Begin(std::string_view document) {
@@ -52,6 +54,13 @@ class Evaluation {
   // For the operators.
   std::string_view document() const { return document_; }
   int64_t now_ms() const { return now_ms_; }
+  Collation collation() const { return collation_; }
+  int Compare(ValueView a, ValueView b) {
+    has_compared_texts_ = has_compared_texts_ || (Collation::MayHaveText(a) && Collation::MayHaveText(b));
+    return collation_.Compare(a, b);
+  }
+  // Whether another collation might have given another result.
+  bool has_compared_texts() const { return has_compared_texts_; }
   Random& random() { return random_; }
   ExpressionMemory& memory() { return memory_; }
   // Counts a step of a loop. False: there were too many for one document.
@@ -65,6 +74,8 @@ class Evaluation {
  private:
   std::string_view document_;
   const int64_t now_ms_;
+  const Collation collation_;
+  bool has_compared_texts_ = false;
   int64_t steps_ = 0;
   Random random_;
   ExpressionMemory memory_;

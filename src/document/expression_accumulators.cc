@@ -33,9 +33,9 @@ NumberSum SumOf(const Call& call) {
 
 Result Extreme(const Call& call, bool greatest) {
   Operand found;
-  ForEachValue(call, [&found, greatest](ValueView value) {
+  ForEachValue(call, [&call, &found, greatest](ValueView value) {
     if (IsNullish(value)) return;
-    const int order = found ? Compare(value, *found) : 0;
+    const int order = found ? call.Compare(value, *found) : 0;
     if (!found || (greatest ? order > 0 : order < 0)) found = value;
   });
   return found ? Result(found) : Call::Null();

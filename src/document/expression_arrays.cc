@@ -68,8 +68,8 @@ Result Extremes(const Call& call, bool greatest) {
   std::erase_if(some.elements, [](ValueView element) { return IsNullish(element); });
   const size_t n = std::min(some.n, some.elements.size());
   std::ranges::partial_sort(some.elements, some.elements.begin() + static_cast<int64_t>(n),
-                            [greatest](ValueView a, ValueView b) {
-                              const int order = Compare(a, b);
+                            [&call, greatest](ValueView a, ValueView b) {
+                              const int order = call.Compare(a, b);
                               return greatest ? order > 0 : order < 0;
                             });
   return WriteArray(call, std::span(some.elements).first(n));
@@ -138,7 +138,7 @@ Result Size(const Call& call) {
 Result In(const Call& call) {
   TERRANE_RETURN_IF_ERROR(NeedArray(call, call[1]));
   for (const Field& element : Fields(call[1]->AsDocument())) {
-    if (CompareOperands(call[0], element.value) == 0) return Call::Bool(true);
+    if (call.Compare(call[0], element.value) == 0) return Call::Bool(true);
   }
   return Call::Bool(false);
 }
@@ -219,7 +219,7 @@ Result IndexOfArray(const Call& call) {
   int64_t index = 0;
   for (const Field& element : Fields(call[0]->AsDocument())) {
     if (index >= end) break;
-    if (index >= begin && CompareOperands(call[1], element.value) == 0) return call.IntOrLong(index);
+    if (index >= begin && call.Compare(call[1], element.value) == 0) return call.IntOrLong(index);
     ++index;
   }
   return call.Int32(-1);
@@ -263,9 +263,9 @@ Result SortArray(const Call& call) {
   if (std::optional<Result> other = UnlessArray(call, 0)) return *std::move(other);
   TERRANE_ASSIGN_OR_RETURN(const std::vector<SortField> fields, ReadSortFields(call));
   std::vector<ValueView> elements = ElementsOf(*call[0]);
-  std::ranges::stable_sort(elements, [&fields](ValueView a, ValueView b) {
+  std::ranges::stable_sort(elements, [&call, &fields](ValueView a, ValueView b) {
     for (const SortField& field : fields) {
-      const int order = Compare(SortKey(a, field.path), SortKey(b, field.path));
+      const int order = call.Compare(SortKey(a, field.path), SortKey(b, field.path));
       if (order != 0) return field.descending ? order > 0 : order < 0;
     }
     return false;

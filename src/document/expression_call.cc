@@ -31,11 +31,6 @@ std::string_view TypeText(const Operand& value) {
   return value ? TypeName(value->type()) : "missing";
 }
 
-int CompareOperands(const Operand& a, const Operand& b) {
-  const ValueView undefined(Type::kUndefined, "");
-  return Compare(a.value_or(undefined), b.value_or(undefined));
-}
-
 std::string Call::Subject() const {
   return node_.op != nullptr ? StrCat("expression operator ", node_.op->name) : "expression";
 }

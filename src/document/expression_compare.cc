@@ -7,11 +7,13 @@ namespace terrane::document::expression {
 namespace {
 
 // The same order as Compare, without the way through CanonicalNumber for the most frequent types.
-int CompareFast(const Operand& a, const Operand& b) {
+int CompareFast(const Call& call) {
+  const Operand& a = call[0];
+  const Operand& b = call[1];
   const auto plain = [](const Operand& value) {
     return value && (value->type() == Type::kDouble || value->type() == Type::kInt32);
   };
-  if (!plain(a) || !plain(b)) return CompareOperands(a, b);
+  if (!plain(a) || !plain(b)) return call.Compare(a, b);
   const auto number = [](ValueView value) {
     return value.type() == Type::kDouble ? value.AsDouble() : static_cast<double>(value.AsInt32());
   };
@@ -19,32 +21,32 @@ int CompareFast(const Operand& a, const Operand& b) {
   const double right = number(*b);
   if (left < right) return -1;
   if (left > right) return 1;
-  return left == right ? 0 : CompareOperands(a, b);  // NaN
+  return left == right ? 0 : call.Compare(a, b);  // NaN
 }
 
 }  // namespace
 
 Result Cmp(const Call& call) {
-  const int order = CompareFast(call[0], call[1]);
+  const int order = CompareFast(call);
   return call.Int32(order < 0 ? -1 : order > 0 ? 1 : 0);
 }
 Result Eq(const Call& call) {
-  return Call::Bool(CompareFast(call[0], call[1]) == 0);
+  return Call::Bool(CompareFast(call) == 0);
 }
 Result Ne(const Call& call) {
-  return Call::Bool(CompareFast(call[0], call[1]) != 0);
+  return Call::Bool(CompareFast(call) != 0);
 }
 Result Gt(const Call& call) {
-  return Call::Bool(CompareFast(call[0], call[1]) > 0);
+  return Call::Bool(CompareFast(call) > 0);
 }
 Result Gte(const Call& call) {
-  return Call::Bool(CompareFast(call[0], call[1]) >= 0);
+  return Call::Bool(CompareFast(call) >= 0);
 }
 Result Lt(const Call& call) {
-  return Call::Bool(CompareFast(call[0], call[1]) < 0);
+  return Call::Bool(CompareFast(call) < 0);
 }
 Result Lte(const Call& call) {
-  return Call::Bool(CompareFast(call[0], call[1]) <= 0);
+  return Call::Bool(CompareFast(call) <= 0);
 }
 Result Not(const Call& call) {
   return Call::Bool(!IsTrue(call[0]));

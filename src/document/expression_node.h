@@ -110,8 +110,6 @@ inline bool IsString(const Operand& value) {
 bool HasLevels(std::string_view container, int most);
 // For messages: "missing" or the type's name.
 std::string_view TypeText(const Operand& value);
-// MongoDB's order, in which a missing value equals undefined.
-int CompareOperands(const Operand& a, const Operand& b);
 
 // One evaluation of an operator: its operands, and how it makes results and errors.
 class Call {
@@ -128,6 +126,11 @@ class Call {
   Result Late(size_t i) const { return (*node_.operands[i])(evaluation_); }
   const ExpressionNode& node() const { return node_; }
   Evaluation* evaluation() const { return evaluation_; }
+  // MongoDB's order with the collation of the statement. A missing value equals undefined.
+  int Compare(const Operand& a, const Operand& b) const {
+    const ValueView undefined(Type::kUndefined, "");
+    return evaluation_->Compare(a.value_or(undefined), b.value_or(undefined));
+  }
   static Result Missing() { return Operand(); }
   static Result Null() { return Operand(ValueView()); }
   static Result Bool(bool value) {

@@ -98,14 +98,14 @@ bool NodeParser::IsConstant(const ExpressionNode& node) {
   return node.evaluate == EvaluateConstant;
 }
 
-// An error stays where it is: perhaps the part is never evaluated.
+// An error stays where it is: perhaps the part is never evaluated. The collation is not known yet.
 NodePtr NodeParser::Fold(NodePtr node) const {
   const bool constant = std::ranges::all_of(
       node->operands, [](const NodePtr& operand) { return operand == nullptr || IsConstant(*operand); });
   if (!fold_ || !constant) return node;
   Evaluation evaluation(0);
   const Result result = (*node)(&evaluation);
-  if (!result.ok()) return node;
+  if (!result.ok() || evaluation.has_compared_texts()) return node;
   if (!*result) return Constant(std::nullopt);
   return (*result)->bytes().size() > kMaxFoldedBytes ? std::move(node) : Constant(Value(**result));
 }

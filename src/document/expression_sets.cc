@@ -9,7 +9,8 @@ namespace terrane::document::expression {
 namespace {
 
 struct Before {
-  bool operator()(ValueView a, ValueView b) const { return Compare(a, b) < 0; }
+  bool operator()(ValueView a, ValueView b) const { return evaluation->Compare(a, b) < 0; }
+  Evaluation* evaluation;
 };
 using ValueSet = std::set<ValueView, Before>;
 
@@ -22,8 +23,8 @@ std::optional<Result> UnlessSets(const Call& call, bool null_is_null) {
   return std::nullopt;
 }
 
-ValueSet SetOf(ValueView array) {
-  ValueSet set;
+ValueSet SetOf(const Call& call, ValueView array) {
+  ValueSet set(Before{call.evaluation()});
   for (const Field& element : Fields(array.AsDocument())) set.insert(element.value);
   return set;
 }
@@ -37,7 +38,7 @@ bool Includes(const ValueSet& all, const ValueSet& part) {
 Result SetUnion(const Call& call) {
   if (std::optional<Result> other = UnlessSets(call, true)) return *std::move(other);
   ContainerWriter out(call, Type::kArray);
-  ValueSet seen;
+  ValueSet seen(Before{call.evaluation()});
   for (const Operand& array : call.operands()) {
     for (const Field& element : Fields(array->AsDocument())) {
       if (seen.insert(element.value).second) out.Add(element.value);
@@ -51,8 +52,8 @@ Result SetIntersection(const Call& call) {
   ContainerWriter out(call, Type::kArray);
   if (call.size() == 0) return out.Finish();
   std::vector<ValueSet> others;
-  for (size_t i = 1; i < call.size(); ++i) others.push_back(SetOf(*call[i]));
-  ValueSet seen;
+  for (size_t i = 1; i < call.size(); ++i) others.push_back(SetOf(call, *call[i]));
+  ValueSet seen(Before{call.evaluation()});
   for (const Field& element : Fields(call[0]->AsDocument())) {
     const ValueView value = element.value;
     const bool everywhere = std::ranges::all_of(others, [value](const ValueSet& set) { return set.contains(value); });
@@ -64,7 +65,7 @@ Result SetIntersection(const Call& call) {
 Result SetDifference(const Call& call) {
   if (std::optional<Result> other = UnlessSets(call, true)) return *std::move(other);
   ContainerWriter out(call, Type::kArray);
-  ValueSet left_out = SetOf(*call[1]);
+  ValueSet left_out = SetOf(call, *call[1]);
   for (const Field& element : Fields(call[0]->AsDocument())) {
     if (left_out.insert(element.value).second) out.Add(element.value);
   }
@@ -73,16 +74,16 @@ Result SetDifference(const Call& call) {
 
 Result SetEquals(const Call& call) {
   if (std::optional<Result> other = UnlessSets(call, false)) return *std::move(other);
-  const ValueSet first = SetOf(*call[0]);
-  return Call::Bool(std::ranges::all_of(call.operands().subspan(1), [&first](const Operand& array) {
-    const ValueSet set = SetOf(*array);
+  const ValueSet first = SetOf(call, *call[0]);
+  return Call::Bool(std::ranges::all_of(call.operands().subspan(1), [&call, &first](const Operand& array) {
+    const ValueSet set = SetOf(call, *array);
     return set.size() == first.size() && Includes(first, set);
   }));
 }
 
 Result SetIsSubset(const Call& call) {
   if (std::optional<Result> other = UnlessSets(call, false)) return *std::move(other);
-  return Call::Bool(Includes(SetOf(*call[1]), SetOf(*call[0])));
+  return Call::Bool(Includes(SetOf(call, *call[1]), SetOf(call, *call[0])));
 }
 
 Result AnyElementTrue(const Call& call) {

@@ -332,6 +332,8 @@ absl::StatusOr<NodePtr> ParseField(const Field& field, const ExpressionsAllowed*
     if (field.name == "$comment") return MakeNode(Kind::kAnd);
     if (field.name == "$and" || field.name == "$or" || field.name == "$nor") return ParseLogical(field, expressions);
     if (field.name == "$expr") return ParseExpression(field.value, expressions);
+    if (field.name == kCollationOperator)
+      return InvalidArgument("filter operator $collation must be at the top level, once");
     constexpr std::string_view kOfFields[] = {"$not",   "$eq",   "$ne",  "$gt",       "$gte",    "$lt",
                                               "$lte",   "$in",   "$nin", "$mod",      "$exists", "$type",
                                               "$regex", "$size", "$all", "$elemMatch"};
@@ -343,6 +345,35 @@ absl::StatusOr<NodePtr> ParseField(const Field& field, const ExpressionsAllowed*
   if (field.value.type() == Type::kRegex) return ParseRegex(field.name, field.value, std::nullopt);
   if (HoldsOperators(field.value)) return ParseFieldOperators(field.name, field.value.AsDocument());
   return MakeNode(Kind::kEqual, field.name, field.value);
+}
+
+void ApplyCollation(Collation collation, FilterNode* node) {
+  for (const NodePtr& child : node->children) ApplyCollation(collation, child.get());
+  const auto is_affected = [collation](const Value& value) { return collation.Affects(value); };
+  const bool compares = node->kind >= Kind::kEqual && node->kind <= Kind::kIn;
+  if (node->kind == Kind::kExpression) {
+    node->collation = collation;
+    std::erase_if(node->proven, [&](const FieldCondition& condition) { return is_affected(condition.values[0]); });
+  } else if (compares && std::ranges::any_of(node->values, is_affected)) {
+    node->collation = collation;
+    for (Value& value : node->values) value = collation.Fold(value);
+    SortValues(node);
+  }
+}
+
+// Like ParseFilterDocument, with $collation.
+absl::StatusOr<NodePtr> ParseWholeFilter(std::string_view bson, const ExpressionsAllowed* expressions) {
+  NodePtr all = MakeNode(Kind::kAnd);
+  std::optional<Collation> collation;
+  for (const Field& field : Fields(bson)) {
+    if (field.name == kCollationOperator && !collation) {
+      TERRANE_ASSIGN_OR_RETURN(collation, Collation::Parse(field.value));
+    } else {
+      TERRANE_ASSIGN_OR_RETURN(all->children.emplace_back(), ParseField(field, expressions));
+    }
+  }
+  if (collation) ApplyCollation(*collation, all.get());
+  return all;
 }
 
 }  // namespace
@@ -382,7 +413,7 @@ Filter::Filter() : root_(MakeNode(Kind::kAnd)), conditions_(std::make_shared<con
 absl::StatusOr<Filter> Filter::Parse(std::string_view bson, std::optional<int64_t> now_ms) {
   TERRANE_RETURN_IF_ERROR(Annotate(ValidateStructure(bson), "filter"));
   const ExpressionsAllowed expressions{.now_ms = now_ms};
-  TERRANE_ASSIGN_OR_RETURN(NodePtr root, ParseFilterDocument(bson, &expressions));
+  TERRANE_ASSIGN_OR_RETURN(NodePtr root, ParseWholeFilter(bson, &expressions));
   auto conditions = std::make_shared<std::vector<FieldCondition>>();
   CollectConditions(*root, conditions.get());
   Filter filter;

@@ -101,7 +101,10 @@ bool ListsRegex(const FieldCondition& condition) {
 void CollectConditions(const FilterNode& node, std::vector<FieldCondition>* out) {
   using Kind = FilterNode::Kind;
   using Op = FieldCondition::Op;
-  auto add = [&](Op op) { out->push_back({.path = node.path, .op = op, .values = node.values}); };
+  // Keys and indexes have texts in the order of their bytes.
+  auto add = [&](Op op) {
+    if (node.collation.is_simple()) out->push_back({.path = node.path, .op = op, .values = node.values});
+  };
   switch (node.kind) {
     case Kind::kAnd:
       for (const auto& child : node.children) CollectConditions(*child, out);

@@ -103,6 +103,10 @@ bool HoldsForMissing(Kind kind, ValueView operand) {
   return operand.type() == Type::kNull && Includes(kind, 0);
 }
 
+bool IsListed(const FilterNode& node, ValueView value) {
+  return std::binary_search(node.values.begin(), node.values.end(), value, Less);
+}
+
 // Whether the condition holds for this value. nullopt means a missing field.
 bool ConditionHolds(const FilterNode& node, std::optional<ValueView> value) {
   switch (node.kind) {
@@ -113,9 +117,12 @@ bool ConditionHolds(const FilterNode& node, std::optional<ValueView> value) {
     case Kind::kGreaterOrEqual:
     case Kind::kLess:
     case Kind::kLessOrEqual:
+      if (value && node.collation.Affects(*value)) return Holds(node.kind, node.collation.Fold(*value), node.values[0]);
       return value ? Holds(node.kind, *value, node.values[0]) : HoldsForMissing(node.kind, node.values[0]);
     case Kind::kIn:
-      if (std::binary_search(node.values.begin(), node.values.end(), value.value_or(ValueView()), Less)) return true;
+      if (value && node.collation.Affects(*value) ? IsListed(node, node.collation.Fold(*value))
+                                                  : IsListed(node, value.value_or(ValueView())))
+        return true;
       return value && std::any_of(node.children.begin(), node.children.end(),
                                   [&](const auto& regex) { return RegexMatches(*regex, *value); });
     case Kind::kType:
@@ -306,7 +313,8 @@ bool Filter::MayMatchElement(std::string_view field) const {
 absl::StatusOr<bool> CheckDocument(const FilterNode& node, std::string_view doc) {
   if (node.kind == Kind::kExpression) {
     // $rand depends on the document, so that a repeated request matches the same ones.
-    Evaluation evaluation(node.number, std::hash<std::string_view>()(doc) ^ static_cast<uint64_t>(node.number));
+    Evaluation evaluation(node.number, std::hash<std::string_view>()(doc) ^ static_cast<uint64_t>(node.number),
+                          node.collation);
     evaluation.Begin(doc);
     const absl::StatusOr<std::optional<ValueView>> value = node.expression->Evaluate(&evaluation);
     if (!value.ok()) return value.status();

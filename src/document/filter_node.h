@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "document/collation.h"
 #include "document/expression.h"
 #include "document/filter.h"
 #include "document/value.h"
@@ -56,6 +57,7 @@ struct FilterNode {
   bool ignore_match_at_end = false;
   std::optional<Expression> expression;
   std::vector<FieldCondition> proven;  // what a true expression says of single fields
+  Collation collation;                 // not simple: it matters for the node, and `values` are folded
 
   bool is_logical() const { return kind == Kind::kAnd || kind == Kind::kOr || kind == Kind::kNor; }
 };

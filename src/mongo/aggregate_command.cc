@@ -4,6 +4,7 @@
 #include "document/pipeline_target.h"
 #include "mongo/admin.h"
 #include "mongo/change_stream.h"
+#include "mongo/collations.h"
 #include "mongo/commands.h"
 #include "mongo/reading.h"
 #include "mongo/report_stages.h"
@@ -60,6 +61,8 @@ std::optional<v1::FindRequest> AsSortedFind(const Command& command, std::string_
   const auto limit = take("$limit");
   // The errors of a wrong pipeline name the stage.
   if (!sort || next != elements.end() || !query::Pipeline::Parse(stages, /*now_ms=*/1).ok()) return std::nullopt;
+  // A find would also sort by the collation of its filter.
+  if (filter && FindDirect(filter->AsDocument(), document::kCollationOperator)) return std::nullopt;
   v1::FindRequest find;
   find.set_collection(command.collection);
   if (filter) find.set_filter(std::string(filter->AsDocument()));
@@ -70,9 +73,9 @@ std::optional<v1::FindRequest> AsSortedFind(const Command& command, std::string_
   return find;
 }
 
-// Checks that the user may write to the target of $out or $merge, and sets `target`. The other collections that a
+// Checks that the command may write to the target of $out or $merge, and sets `target`. The other collections that a
 // pipeline reads are in the database of the command.
-absl::Status CheckOtherRights(Command& command, std::string_view stages, std::string* target) {
+absl::Status CheckOtherCollections(Command& command, std::string_view stages, std::string* target) {
   const auto require = [&command](const access::Need& need, std::string_view what) {
     return command.shared.proxy.guard->Require(command.call(), command.peer.origin, need, what);
   };
@@ -85,6 +88,8 @@ absl::Status CheckOtherRights(Command& command, std::string_view stages, std::st
   }
   const std::optional<Field> stage = document::WritingStage(stages);
   if (!stage) return absl::OkStatus();
+  if (Arguments("readConcern", command.arguments.Document("readConcern")).Text("level") == "linearizable")
+    return Error(Code::kInvalidOptions, stage->name, " cannot be used with the readConcern level linearizable");
   const absl::StatusOr<document::PipelineTarget> named = document::TargetOf(*stage);
   if (!named.ok()) return Annotate(named.status(), stage->name);
   *target = named->FullName(command.collection);
@@ -98,13 +103,15 @@ bool BeginsWithDocuments(std::string_view stages) {
   return first.type() == Type::kDocument && FirstField(first.AsDocument()).name == "$documents";
 }
 
-Task RunStages(Command& command, const Field& report, const std::string& stages, const CursorOptions& options) {
+Task RunStages(Command& command, const Field& report, const std::string& stages, document::Collation collation,
+               const CursorOptions& options) {
+  const std::string collated = WithCollation(collation, stages);
   Documents documents;
   if (!report.name.empty()) {
     if (command.transaction != nullptr)
       co_return Error(Code::kOperationNotSupportedInTransaction, report.name, " cannot run at a snapshot");
     TERRANE_CO_RETURN_IF_ERROR(co_await Report(command, report, &documents));
-    co_return co_await AnswerWithPipelineOver(command, documents, stages, options);
+    co_return co_await AnswerWithPipelineOver(command, documents, collated, options);
   }
   if (command.value.IsNumber() != BeginsWithDocuments(stages)) {
     co_return Error(Code::kInvalidNamespace,
@@ -117,9 +124,9 @@ Task RunStages(Command& command, const Field& report, const std::string& stages,
     if (count > 0) documents.push_back(Object("_id", 1).Append("n", Narrow(count)).Finish());
     co_return co_await AnswerWithDocuments(command, documents, options);
   }
-  const std::optional<v1::FindRequest> find = AsSortedFind(command, stages);
+  const std::optional<v1::FindRequest> find = collation.is_simple() ? AsSortedFind(command, stages) : std::nullopt;
   if (find) co_return co_await AnswerWithFind(command, *find, options);
-  co_return co_await AnswerWithPipeline(command, stages, options);
+  co_return co_await AnswerWithPipeline(command, collated, options);
 }
 
 }  // namespace
@@ -139,15 +146,15 @@ Task Aggregate(Command& command) {
   CursorOptions options = ReadCursorOptions(command);
   options.may_use_disk = arguments.Flag("allowDiskUse");
   arguments.Ignore({"hint", "bypassDocumentValidation"});
-  arguments.RefuseCollation();
+  const document::Collation collation = ReadCollation(arguments);
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
   if (IsChangeStream(given)) co_return co_await OpenChangeStream(command, given, options);
   Field report;
   const absl::StatusOr<std::string> stages = TranslateStages(given, &report);
   if (!stages.ok()) co_return stages.status();
   std::string target;
-  TERRANE_CO_RETURN_IF_ERROR(CheckOtherRights(command, *stages, &target));
-  const absl::Status status = co_await RunStages(command, report, *stages, options);
+  TERRANE_CO_RETURN_IF_ERROR(CheckOtherCollections(command, *stages, &target));
+  const absl::Status status = co_await RunStages(command, report, *stages, collation, options);
   // The error for a duplicate names this collection.
   if (!status.ok() && !target.empty()) command.collection = target;
   co_return status;

@@ -1,6 +1,7 @@
 // explain: how the shards search for the documents of a command. It changes nothing.
 #include <map>
 
+#include "mongo/collations.h"
 #include "mongo/commands.h"
 #include "mongo/find_options.h"
 #include "mongo/variables.h"
@@ -23,7 +24,7 @@ absl::Status ReadSearch(const Command& command, std::string_view name, Arguments
     const std::vector<std::string_view> statements = explained.DocumentList(name == "update" ? "updates" : "deletes");
     if (statements.size() != 1) return Error(Code::kInvalidLength, "explained write batches must be of size 1");
     Arguments statement(name, statements.front());
-    search->set_filter(variables.InFilter(statement.Document("q")));
+    search->set_filter(ReadCollation(statement).InFilter(variables.InFilter(statement.Document("q"))));
     explained.Fail(statement.status());
   } else if (name == "aggregate") {
     TERRANE_ASSIGN_OR_RETURN(
@@ -33,7 +34,9 @@ absl::Status ReadSearch(const Command& command, std::string_view name, Arguments
   } else {
     return Error(Code::kCommandNotSupported, "cannot explain the command '", name, "'");
   }
-  explained.RefuseCollation();
+  const document::Collation collation = ReadCollation(explained);
+  search->set_filter(collation.InFilter(search->filter()));
+  if (!collation.is_simple()) search->clear_sort();  // no index has the order
   return explained.status();
 }
 

@@ -1,6 +1,7 @@
 // find, getMore, killCursors, count and distinct.
 #include <algorithm>
 
+#include "mongo/collations.h"
 #include "mongo/commands.h"
 #include "mongo/find_options.h"
 #include "mongo/local_pipeline.h"
@@ -16,7 +17,8 @@ Task Find(Command& command) {
   Variables variables(command.variables, &arguments);
   v1::FindRequest find;
   find.set_collection(command.collection);
-  find.set_filter(variables.InFilter(arguments.Document("filter")));
+  const document::Collation collation = ReadCollation(arguments);
+  find.set_filter(collation.InFilter(variables.InFilter(arguments.Document("filter"))));
   find.set_projection(variables.InProjection(arguments.Document("projection")));
   find.set_sort(ReadSort(arguments));
   find.set_hint(ReadHint(arguments));
@@ -31,7 +33,7 @@ Task Find(Command& command) {
   options.may_use_disk = arguments.Flag("allowDiskUse");
   arguments.Ignore({"allowPartialResults", "oplogReplay"});
   arguments.Refuse({"tailable", "awaitData", "min", "max", "returnKey", "showRecordId"});
-  arguments.RefuseCollation();
+  RefuseComparisons(collation, arguments, {"projection"});
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
   co_return co_await AnswerWithFind(command, find, options);
 }
@@ -69,12 +71,11 @@ Task Count(Command& command) {
   Arguments& arguments = command.arguments;
   command.ReadCollection();
   v1::FindRequest find;
-  find.set_filter(std::string(arguments.Document("query")));
+  find.set_filter(ReadCollation(arguments).InFilter(arguments.Document("query")));
   find.set_skip(arguments.Count("skip").value_or(0));
   const int64_t limit = arguments.Any("limit").value_or(ValueView()).ToInt64().value_or(0);  // its sign does not matter
   find.set_limit(limit < 0 ? -std::max(limit, -INT64_MAX) : arguments.Count("limit").value_or(0));
   arguments.Ignore({"hint", "fields"});
-  arguments.RefuseCollation();
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
   int64_t count = 0;
   TERRANE_CO_RETURN_IF_ERROR(co_await CountMatches(command, find, &count));
@@ -90,10 +91,11 @@ Task Distinct(Command& command) {
       proxy::DistinctPipeline(arguments.Text("key"), arguments.Document("query"));
   arguments.Fail(pipeline.status());
   arguments.Ignore({"hint"});
-  arguments.RefuseCollation();
+  const document::Collation collation = ReadCollation(arguments);
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
+  const std::string stages = WithCollation(collation, *pipeline);
   Documents results;
-  TERRANE_CO_RETURN_IF_ERROR(co_await ReadAll(command, *pipeline, &results));
+  TERRANE_CO_RETURN_IF_ERROR(co_await ReadAll(command, stages, &results));
   ArrayBuilder values;
   for (const std::string& result : results) values.Add(FirstField(result).value);
   command.reply.Append("values", values);

@@ -7,6 +7,7 @@
 #include "mongo/admin.h"
 #include "mongo/change_stream.h"
 #include "mongo/cluster_time.h"
+#include "mongo/collations.h"
 #include "mongo/config_collections.h"
 #include "mongo/local_pipeline.h"
 #include "query/pipeline.h"
@@ -208,6 +209,21 @@ Task AnswerWithMatches(Command& command, const v1::FindRequest& find, const Curs
   co_return co_await AnswerWithCursor(command, start, options);
 }
 
+// `stages` stand for the find. They get the collation of its filter.
+std::string PipelineOfFind(const v1::FindRequest& find, const ArrayBuilder& stages) {
+  return WithCollation(document::Collation::OfFilter(find.filter()), stages.Finish());
+}
+
+Task AnswerWithOrder(Command& command, const v1::FindRequest& find, const CursorOptions& options) {
+  const absl::Status status = co_await AnswerWithMatches(command, find, options);
+  if (!absl::IsResourceExhausted(status) || !options.may_use_disk) co_return status;
+  // No index has the order. Only a pipeline can sort in temporary files.
+  v1::AggregateRequest request = PipelineRequest(command, PipelineOfFind(find, StagesOfFind(find)), options);
+  request.set_projection(find.projection());
+  const StartCursor start = StartPipeline(command, std::move(request));
+  co_return co_await AnswerWithCursor(command, start, options);
+}
+
 // False also for a wrong pipeline.
 bool ReachesOtherCollections(std::string_view stages) {
   const absl::StatusOr<query::Pipeline> pipeline = query::Pipeline::Parse(stages, /*now_ms=*/1);
@@ -239,21 +255,15 @@ CursorOptions ReadCursorOptions(Command& command, int64_t usual_batch_size) {
 Task AnswerWithFind(Command& command, const v1::FindRequest& find, const CursorOptions& options) {
   const bool one =
       find.limit() == 1 && options.batch_size > 0 && find.skip() == 0 && find.sort().empty() && find.hint().empty();
-  Task stored = one ? AnswerWithFirstMatch(command, find) : AnswerWithMatches(command, find, options);
+  Task stored = one                   ? AnswerWithFirstMatch(command, find)
+                : find.sort().empty() ? AnswerWithMatches(command, find, options)
+                                      : AnswerWithOrder(command, find, options);
   const absl::Status status = co_await std::move(stored);
-  const bool needs_disk = absl::IsResourceExhausted(status) && options.may_use_disk && !find.sort().empty();
-  if (!needs_disk && !IsMissingCollection(status)) co_return status;
+  if (!IsMissingCollection(status)) co_return status;
   ArrayBuilder stages = StagesOfFind(find);
-  if (needs_disk) {
-    // No index has the order. Only a pipeline can sort in temporary files.
-    v1::AggregateRequest request = PipelineRequest(command, stages.Finish(), options);
-    request.set_projection(find.projection());
-    const StartCursor start = StartPipeline(command, std::move(request));
-    co_return co_await AnswerWithCursor(command, start, options);
-  }
   if (IsConfig(command.collection) && !find.projection().empty())
     stages.Add(Builder().AppendDocument("$project", find.projection()));
-  const std::string pipeline = stages.Finish();
+  const std::string pipeline = PipelineOfFind(find, stages);
   Documents documents;
   TERRANE_CO_RETURN_IF_ERROR(co_await ReadUnstored(command, pipeline, &documents));
   co_return co_await AnswerWithDocuments(command, documents, options);

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "mongo/admin.h"
+#include "mongo/collations.h"
 #include "mongo/commands.h"
 #include "mongo/find_options.h"
 #include "mongo/variables.h"
@@ -39,8 +40,7 @@ Change ReadChange(Arguments& arguments, std::string_view name, Variables& variab
 std::string ReadSelection(Arguments& statement, Variables& variables) {
   statement.Require("q");
   statement.Ignore({"hint"});
-  statement.RefuseCollation();
-  return variables.InFilter(statement.Document("q"));
+  return ReadCollation(statement).InFilter(variables.InFilter(statement.Document("q")));
 }
 
 absl::Status ReadInsert(std::string_view bson, Variables&, v1::BulkOperation* out) {
@@ -55,6 +55,7 @@ absl::Status ReadUpdate(std::string_view bson, Variables& variables, v1::BulkOpe
   const bool multi = statement.Flag("multi");
   const bool upsert = statement.Flag("upsert");
   statement.Refuse({"sort", "c"});
+  RefuseComparisons(ReadCollation(statement), statement, {"u", "arrayFilters"});
   TERRANE_RETURN_IF_ERROR(statement.Finish());
   if (change.replaces) {
     if (multi) return Error(Code::kFailedToParse, "multi update is not supported for replacement-style update");
@@ -102,7 +103,8 @@ absl::Status ReadFindAndModify(Command& command, v1::FindAndModifyRequest* reque
   command.ReadCollection();
   Variables variables(command.variables, &arguments);
   request->set_collection(command.collection);
-  request->set_filter(variables.InFilter(arguments.Document("query")));
+  const document::Collation collation = ReadCollation(arguments);
+  request->set_filter(collation.InFilter(variables.InFilter(arguments.Document("query"))));
   request->set_projection(variables.InProjection(arguments.Document("fields")));
   request->set_sort(ReadSort(arguments));
   request->set_return_new(arguments.Flag("new"));
@@ -120,7 +122,7 @@ absl::Status ReadFindAndModify(Command& command, v1::FindAndModifyRequest* reque
     *(change.replaces ? request->mutable_replacement() : request->mutable_update()) = std::move(change.bson);
   }
   arguments.Ignore({"hint", "bypassDocumentValidation"});
-  arguments.RefuseCollation();
+  RefuseComparisons(collation, arguments, {"update", "arrayFilters", "fields"});
   return arguments.Finish();
 }
 

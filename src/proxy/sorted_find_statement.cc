@@ -10,6 +10,7 @@
 
 #include "common/status.h"
 #include "document/builder.h"
+#include "document/collation.h"
 #include "document/sort_order.h"
 #include "proxy/find_plan.h"
 #include "proxy/page_deadline.h"
@@ -64,7 +65,7 @@ class SortedFind : public std::enable_shared_from_this<SortedFind> {
 
   void Run(const v1::FindRequest& request) {
     if (absl::Status bad = Plan(request); !bad.ok()) return stream_->Finish(bad);
-    Ask();
+    document::Collation::OfFilter(plan_.filter).is_simple() ? Ask() : SortHere();
   }
 
  private:
@@ -280,6 +281,8 @@ class SortedFind : public std::enable_shared_from_this<SortedFind> {
   void SortHere() {
     using document::Builder;
     document::ArrayBuilder stages;
+    const document::Collation collation = document::Collation::OfFilter(plan_.filter);
+    if (!collation.is_simple()) stages.Add(Builder().Append(document::kCollationOperator, collation.Spec()));
     if (!plan_.filter.empty()) stages.Add(Builder().AppendDocument("$match", plan_.filter));
     stages.Add(Builder().AppendDocument("$sort", sort_));
     if (skip_ > 0) stages.Add(Builder().Append("$skip", skip_));

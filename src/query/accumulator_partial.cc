@@ -94,7 +94,8 @@ Value AccumulatorState::Partial() const {
   return std::visit([](const auto& state) { return WritePartial(state); }, state_);
 }
 
-absl::Status AccumulatorState::Merge(const Accumulator& accumulator, ValueView partial, int64_t* bytes) {
+absl::Status AccumulatorState::Merge(const Accumulator& accumulator, ValueView partial, document::Collation collation,
+                                     int64_t* bytes) {
   const bool is_array = std::holds_alternative<std::unique_ptr<GatheredList>>(state_) ||
                         std::holds_alternative<std::unique_ptr<GatheredSet>>(state_) ||
                         std::holds_alternative<std::unique_ptr<GatheredRanking>>(state_);
@@ -107,13 +108,13 @@ absl::Status AccumulatorState::Merge(const Accumulator& accumulator, ValueView p
     valid = ReadRanking(partial.AsDocument(), &Apart<GatheredRanking>(), bytes);
   } else if (valid && std::holds_alternative<GatheredValue>(state_)) {
     const std::optional<ValueView> value = FindDirect(partial.AsDocument(), "v");
-    return value ? Add(accumulator, value, "", bytes) : absl::OkStatus();
+    return value ? Add(accumulator, value, "", collation, bytes) : absl::OkStatus();
   } else if (valid && is_array) {
     for (const Field& element : Fields(partial.AsDocument())) {
-      TERRANE_RETURN_IF_ERROR(Add(accumulator, element.value, "", bytes));
+      TERRANE_RETURN_IF_ERROR(Add(accumulator, element.value, "", collation, bytes));
     }
   } else if (valid) {
-    return Add(accumulator, partial, "", bytes);
+    return Add(accumulator, partial, "", collation, bytes);
   }
   if (valid) return absl::OkStatus();
   return DataLoss("field '", accumulator.field, "': a partial result of ", accumulator.name, " is damaged");

@@ -30,8 +30,8 @@ double NumberOf(ValueView number) {
 }
 
 // The documents with the least keys are kept. $bottom wants the last ones, so it inverts the keys.
-std::string RankingKey(const Accumulator& accumulator, std::string_view document) {
-  std::string key = accumulator.order->KeyOf(document);
+std::string RankingKey(const Accumulator& accumulator, document::Collation collation, std::string_view document) {
+  std::string key = collation.KeyOf(*accumulator.order, document);
   if (accumulator.op == Operator::kBottom || accumulator.op == Operator::kBottomN) {
     for (char& c : key) c = static_cast<char>(~c);
   }
@@ -49,9 +49,9 @@ std::string ValueKey(Operator op, ValueView value) {
   return key;
 }
 
-bool IsBetter(Operator op, ValueView value, const GatheredValue& best) {
+bool IsBetter(Operator op, document::Collation collation, ValueView value, const GatheredValue& best) {
   if (!best.value) return true;
-  const int order = Compare(value, *best.value);
+  const int order = collation.Compare(value, *best.value);
   return op == Operator::kMin ? order < 0 : order > 0;
 }
 
@@ -116,7 +116,7 @@ AccumulatorState::AccumulatorState(const Accumulator& accumulator, int64_t n) {
 }
 
 absl::Status AccumulatorState::Add(const Accumulator& accumulator, std::optional<ValueView> value,
-                                   std::string_view document, int64_t* bytes) {
+                                   std::string_view document, document::Collation collation, int64_t* bytes) {
   switch (accumulator.op) {
     case Operator::kCount: {
       static const Value one = Value::Int32(1);
@@ -151,13 +151,13 @@ absl::Status AccumulatorState::Add(const Accumulator& accumulator, std::optional
       Apart<GatheredList>().AppendOfLast(value.value_or(ValueView()), bytes);
       break;
     case Operator::kAddToSet:
-      if (value) Apart<GatheredSet>().Add(*value, bytes);
+      if (value) Apart<GatheredSet>().Add(collation.EncodeKey(*value), *value, bytes);
       break;
     case Operator::kTop:
     case Operator::kTopN:
     case Operator::kBottom:
     case Operator::kBottomN:
-      Apart<GatheredRanking>().Add(RankingKey(accumulator, document), value.value_or(ValueView()), bytes);
+      Apart<GatheredRanking>().Add(RankingKey(accumulator, collation, document), value.value_or(ValueView()), bytes);
       break;
     case Operator::kMergeObjects:
       if (IsNullish(value)) break;
@@ -170,12 +170,12 @@ absl::Status AccumulatorState::Add(const Accumulator& accumulator, std::optional
     case Operator::kMin:
     case Operator::kMax:
       if (IsNullish(value)) break;
-      if (IsBetter(accumulator.op, *value, As<GatheredValue>())) As<GatheredValue>().Set(*value, bytes);
+      if (IsBetter(accumulator.op, collation, *value, As<GatheredValue>())) As<GatheredValue>().Set(*value, bytes);
       break;
     case Operator::kMinN:
     case Operator::kMaxN:
       if (IsNullish(value)) break;
-      Apart<GatheredRanking>().Add(ValueKey(accumulator.op, *value), *value, bytes);
+      Apart<GatheredRanking>().Add(ValueKey(accumulator.op, collation.Fold(*value)), *value, bytes);
       break;
   }
   return absl::OkStatus();

@@ -1,7 +1,7 @@
 // Internal: what an accumulator has gathered for one group.
 //
 // States are small, because there is one for each group and accumulator. What only some accumulators need lies behind a
-// pointer. All functions must get the same accumulator.
+// pointer. All functions must get the same accumulator and collation.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +11,7 @@
 #include <variant>
 
 #include "absl/status/status.h"
+#include "document/collation.h"
 #include "document/expression_sum.h"
 #include "document/value.h"
 #include "query/accumulator.h"
@@ -27,7 +28,7 @@ class AccumulatorState {
   // read `document`. `bytes` counts the memory that this state holds beyond its own size. kInvalidArgument names field
   // and accumulator: the value has a wrong type.
   absl::Status Add(const Accumulator& accumulator, std::optional<document::ValueView> value, std::string_view document,
-                   int64_t* bytes);
+                   document::Collation collation, int64_t* bytes);
 
   document::Value Result(const Accumulator& accumulator) const;
 
@@ -41,7 +42,8 @@ class AccumulatorState {
   //   all others                   [{k: key, v: value}, ..], the least key first
   document::Value Partial() const;
   // Partial results must come in the order of their documents. kDataLoss: it is none of this accumulator.
-  absl::Status Merge(const Accumulator& accumulator, document::ValueView partial, int64_t* bytes);
+  absl::Status Merge(const Accumulator& accumulator, document::ValueView partial, document::Collation collation,
+                     int64_t* bytes);
 
  private:
   template <typename T>

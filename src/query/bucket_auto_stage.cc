@@ -10,7 +10,6 @@
 
 #include "common/status.h"
 #include "document/builder.h"
-#include "document/key_encoding.h"
 #include "query/accumulator_state.h"
 #include "query/field_path.h"
 #include "query/options.h"
@@ -45,7 +44,8 @@ class BucketAutoStage final : public Stage {
     const absl::StatusOr<std::optional<ValueView>> value = plan_.group.id.Evaluate(&state_->evaluation);
     if (!value.ok()) return Annotate(value.status(), StrCat(step_.label, ": groupBy"));
     const ValueView key = value->value_or(ValueView());
-    return sorter_.Add(document::EncodeKey(key), Builder().Append("v", key).AppendDocument("d", document).Finish());
+    return sorter_.Add(state_->collation().EncodeKey(key),
+                       Builder().Append("v", key).AppendDocument("d", document).Finish());
   }
 
   absl::StatusOr<bool> Next() override {
@@ -57,7 +57,8 @@ class BucketAutoStage final : public Stage {
     }
     const ValueView value = *FindDirect(entry->value, "v");
     const int64_t usual = std::llround(static_cast<double>(sorter_.size()) / static_cast<double>(plan_.buckets));
-    if (size_ >= std::max<int64_t>(usual, 1) && ended_ + 1 < plan_.buckets && !Equal(value, last_))
+    if (size_ >= std::max<int64_t>(usual, 1) && ended_ + 1 < plan_.buckets &&
+        state_->collation().Compare(value, last_) != 0)
       TERRANE_RETURN_IF_ERROR(EndBucket(value));
     if (size_++ == 0) BeginBucket(value);
     last_ = Value(value);
@@ -82,7 +83,7 @@ class BucketAutoStage final : public Stage {
       absl::StatusOr<std::optional<ValueView>> input = std::optional<ValueView>();
       if (accumulator.input) input = accumulator.input->Evaluate(&state_->evaluation);
       if (!input.ok()) return Annotate(input.status(), StrCat("field '", accumulator.field, "'"));
-      TERRANE_RETURN_IF_ERROR(states_[i].Add(accumulator, *input, document, &bytes));
+      TERRANE_RETURN_IF_ERROR(states_[i].Add(accumulator, *input, document, state_->collation(), &bytes));
     }
     held_.Add(bytes);
     return absl::OkStatus();

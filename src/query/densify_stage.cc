@@ -81,7 +81,7 @@ class DensifyStage final : public Stage {
   std::string PartitionKey(std::string_view document) const {
     std::string key;
     for (const std::string& path : plan_.partition_paths) {
-      document::AppendKey(FindField(document, path).value_or(ValueView(Type::kUndefined, "")), &key);
+      state_->collation().AppendKey(FindField(document, path).value_or(ValueView(Type::kUndefined, "")), &key);
     }
     return key;
   }
@@ -123,8 +123,9 @@ class DensifyStage final : public Stage {
 
   absl::Status TakeStep() {
     absl::StatusOr<Value> next = plan_.offset.AddTo(*position_, &state_->evaluation);
-    if (next.ok()) position_ = *std::move(next);
-    return Annotate(next.status(), step_.label);
+    if (!next.ok()) return Annotate(next.status(), step_.label);
+    position_ = *std::move(next);
+    return absl::OkStatus();
   }
 
   const Step& step_;

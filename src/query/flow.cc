@@ -11,7 +11,7 @@ namespace terrane::query {
 struct Flow::Parts {
   Parts(const Pipeline& pipeline, RunSettings settings, FlowHost* host, const MemoryCollections* collections)
       : label(pipeline.steps().empty() ? "pipeline" : pipeline.steps().back().label),
-        state{.run = RunState(pipeline.now_ms(), std::move(settings)), .host = host, .collections = collections},
+        state{.run = RunState(pipeline, std::move(settings)), .host = host, .collections = collections},
         results(OpenPipeline(pipeline, "", &state)) {}
 
   const std::string label;

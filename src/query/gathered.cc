@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "document/builder.h"
-#include "document/key_encoding.h"
 
 namespace terrane::query {
 namespace {
@@ -77,8 +76,7 @@ Value GatheredList::Result() const {
   return {document::Type::kArray, array.Finish()};
 }
 
-void GatheredSet::Add(ValueView value, int64_t* bytes) {
-  std::string key = document::EncodeKey(value);
+void GatheredSet::Add(std::string key, ValueView value, int64_t* bytes) {
   const int64_t key_bytes = static_cast<int64_t>(sizeof(std::string) + key.size());
   if (!keys.insert(std::move(key)).second) return;
   *bytes += key_bytes + StoredBytes(value);

@@ -50,7 +50,8 @@ struct GatheredList {
 
 // $addToSet.
 struct GatheredSet {
-  void Add(document::ValueView value, int64_t* bytes);
+  // Values with the same key count once.
+  void Add(std::string key, document::ValueView value, int64_t* bytes);
   document::Value Result() const;
 
   absl::flat_hash_set<std::string> keys;

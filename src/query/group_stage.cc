@@ -14,7 +14,6 @@
 #include "absl/container/flat_hash_map.h"
 #include "common/status.h"
 #include "document/builder.h"
-#include "document/key_encoding.h"
 #include "document/validate.h"
 #include "query/accumulator_state.h"
 #include "query/recent_groups.h"
@@ -82,7 +81,8 @@ class GroupStage : public Stage {
     recent_ = RecentGroups();
     for (; !groups_.empty(); groups_.pop_front()) {
       held_.Add(-held_.bytes() / static_cast<int64_t>(groups_.size()));
-      TERRANE_RETURN_IF_ERROR(spilled_.Add(document::EncodeKey(groups_.front().id), PartialOf(groups_.front())));
+      TERRANE_RETURN_IF_ERROR(
+          spilled_.Add(state_->collation().EncodeKey(groups_.front().id), PartialOf(groups_.front())));
     }
     return spilled_.Spill();
   }
@@ -126,7 +126,7 @@ class GroupStage : public Stage {
         if (!input.ok()) return Annotate(input.status(), StrCat("field '", accumulator.field, "'"));
         value = *input;
       }
-      TERRANE_RETURN_IF_ERROR(states[i].Add(accumulator, value, document, &bytes));
+      TERRANE_RETURN_IF_ERROR(states[i].Add(accumulator, value, document, state_->collation(), &bytes));
     }
     held_.Add(bytes);
     return absl::OkStatus();
@@ -141,7 +141,7 @@ class GroupStage : public Stage {
     size_t i = 0;
     for (const Field& partial : Fields(partials->AsDocument())) {
       if (i == group_.accumulators.size()) return DataLoss("a partial result is of another pipeline");
-      TERRANE_RETURN_IF_ERROR(states[i].Merge(group_.accumulators[i], partial.value, &bytes));
+      TERRANE_RETURN_IF_ERROR(states[i].Merge(group_.accumulators[i], partial.value, state_->collation(), &bytes));
       ++i;
     }
     if (i != group_.accumulators.size()) return DataLoss("a partial result is of another pipeline");
@@ -152,7 +152,7 @@ class GroupStage : public Stage {
   // Returns the states of the group.
   absl::StatusOr<AccumulatorState*> FindOrAdd(ValueView id) {
     key_.clear();
-    document::AppendKey(id, &key_);
+    state_->collation().AppendKey(id, &key_);
     if (const auto found = index_.find(key_); found != index_.end()) return found->second;
     GatheredGroup group{.id = Value(id), .states = {}};
     group.states.reserve(group_.accumulators.size());

@@ -3,14 +3,15 @@
 #include <algorithm>
 #include <utility>
 
-#include "document/key_encoding.h"
 #include "query/field_path.h"
 
 namespace terrane::query {
 
 // For a filter, a number in a path can name an element and a field at once. The table does not follow that.
 LookupCandidates::LookupCandidates(std::string_view key_path, RunState* state)
-    : key_path_(HasNumericComponent(key_path) ? std::string_view() : key_path), held_(state) {}
+    : key_path_(HasNumericComponent(key_path) ? std::string_view() : key_path),
+      collation_(state->collation()),
+      held_(state) {}
 
 void LookupCandidates::Add(std::string document) {
   held_.Add(static_cast<int64_t>(sizeof(std::string) + document.size()));
@@ -24,7 +25,7 @@ void LookupCandidates::Add(std::string document) {
 }
 
 void LookupCandidates::AddKey(document::ValueView key) {
-  const auto [entry, is_new] = by_key_.try_emplace(document::EncodeKey(key));
+  const auto [entry, is_new] = by_key_.try_emplace(collation_.EncodeKey(key));
   if (is_new) held_.Add(static_cast<int64_t>(sizeof(*entry) + entry->first.size()));
   entry->second.push_back(documents_.size() - 1);
   held_.Add(sizeof(size_t));
@@ -37,7 +38,7 @@ std::vector<std::string_view> LookupCandidates::For(const LookupSearch& search) 
     return {documents_.begin(), documents_.end()};
   std::vector<const std::vector<size_t>*> lists;
   for (const document::Value& key : *search.keys) {
-    const auto entry = by_key_.find(document::EncodeKey(key));
+    const auto entry = by_key_.find(collation_.EncodeKey(key));
     if (entry != by_key_.end()) lists.push_back(&entry->second);
   }
   std::ranges::sort(lists);

@@ -28,6 +28,7 @@ class LookupCandidates {
   void AddKey(document::ValueView key);
 
   const std::string_view key_path_;  // empty: there is no table
+  const document::Collation collation_;
   HeldMemory held_;
   std::deque<std::string> documents_;
   absl::flat_hash_map<std::string, std::vector<size_t>> by_key_;

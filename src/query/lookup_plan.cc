@@ -119,7 +119,10 @@ absl::Status ParseJoinedPipeline(std::string_view let, LookupPlan* plan) {
     plan->let.reset();
   } else if (plan->key_path.empty()) {
     const ValueView first = Fields(plan->stages_bson).begin()->value;
-    FindComparison(FindDirect(first.AsDocument(), "$match").value_or(ValueView()), plan);
+    const ValueView filter = FindDirect(first.AsDocument(), "$match").value_or(ValueView());
+    // Keys compare by the collation of the whole pipeline.
+    if (filter.IsContainer() && !FindDirect(filter.AsDocument(), document::kCollationOperator))
+      FindComparison(filter, plan);
   }
   return absl::OkStatus();
 }

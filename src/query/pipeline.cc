@@ -31,6 +31,50 @@ bool NeedsOneDocument(const Step& step) {
          step.As<Unwind>() != nullptr;
 }
 
+// Measures a pipeline with those in its stages, before it is parsed. Each level keeps a copy of the levels below it.
+struct PipelineSize {
+  absl::Status Add(std::string_view pipeline) {
+    bytes += pipeline.size();
+    if (bytes > 2 * kMaxPipelineBytes)
+      return InvalidArgument("pipeline and the pipelines in it have more than ", 2 * kMaxPipelineBytes,
+                             " bytes together");
+    for (const Field& element : Fields(pipeline)) {
+      TERRANE_RETURN_IF_ERROR(Count());
+      if (element.value.type() != Type::kDocument) continue;
+      const Fields::Iterator stage = Fields(element.value.AsDocument()).begin();
+      if (stage != std::default_sentinel && stage->value.type() == Type::kDocument)
+        TERRANE_RETURN_IF_ERROR(AddInner(*stage));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status AddInner(const Field& stage) {
+    const bool is_facet = stage.name == "$facet";
+    if (!is_facet && stage.name != "$lookup" && stage.name != "$unionWith") return absl::OkStatus();
+    for (const Field& option : Fields(stage.value.AsDocument())) {
+      if (is_facet) TERRANE_RETURN_IF_ERROR(Count());
+      if (option.value.type() == Type::kArray) TERRANE_RETURN_IF_ERROR(Add(option.value.AsDocument()));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Count() {
+    return ++stages > kMaxStages ? InvalidArgument("pipeline has more than ", kMaxStages, " stages") : absl::OkStatus();
+  }
+
+  size_t stages = 0;
+  size_t bytes = 0;
+};
+
+// The operand of {$collation: ..}.
+std::optional<ValueView> CollationIn(ValueView stage) {
+  const Fields fields(stage.type() == Type::kDocument ? stage.AsDocument() : std::string_view());
+  const Fields::Iterator first = fields.begin();
+  const bool is_it =
+      first != fields.end() && first->name == document::kCollationOperator && ++fields.begin() == fields.end();
+  return is_it ? std::optional(first->value) : std::nullopt;
+}
+
 Step MakeLimit(const std::string& label, int64_t count) {
   return {.label = label, .name = "$limit", .operand = Value::Int64(count), .plan = Limit{.count = count}};
 }
@@ -78,28 +122,41 @@ absl::StatusOr<Step> ReadStep(std::string_view bson, int64_t now_ms) {
 
 Pipeline::Pipeline() : Pipeline({}, 0) {}
 
-Pipeline::Pipeline(std::vector<Step> steps, int64_t now_ms)
-    : steps_(std::make_shared<const std::vector<Step>>(std::move(steps))), now_ms_(now_ms) {}
+Pipeline::Pipeline(std::vector<Step> steps, int64_t now_ms, document::Collation collation)
+    : steps_(std::make_shared<const std::vector<Step>>(std::move(steps))), now_ms_(now_ms), collation_(collation) {}
 
 absl::StatusOr<Pipeline> Pipeline::Parse(std::string_view bson, int64_t now_ms) {
   if (bson.size() > kMaxPipelineBytes) {
     return InvalidArgument("pipeline has ", bson.size(), " bytes, the limit is ", kMaxPipelineBytes);
   }
   TERRANE_RETURN_IF_ERROR(Annotate(document::ValidateStructure(bson), "pipeline"));
+  PipelineSize size;
+  TERRANE_RETURN_IF_ERROR(size.Add(bson));
   std::vector<Step> steps;
   int64_t number = 0;
-  size_t count = 0;
+  std::optional<document::Collation> collation;
   for (const Field& stage : Fields(bson)) {
     if (!steps.empty() && steps.back().As<std::shared_ptr<const Output>>() != nullptr)
       return InvalidArgument(steps.back().label, ": must be the last stage");
+    if (const std::optional<ValueView> spec = CollationIn(stage.value); spec && !collation) {
+      TERRANE_ASSIGN_OR_RETURN(collation, document::Collation::Parse(*spec));
+      continue;
+    }
     TERRANE_RETURN_IF_ERROR(ParseStage(++number, stage.value, now_ms, &steps));
-    count += 1 + (steps.back().source() != nullptr ? steps.back().source()->stages : 0);
-    if (count > kMaxStages) return InvalidArgument("pipeline has more than ", kMaxStages, " stages");
   }
   TERRANE_RETURN_IF_ERROR(Rewrite(now_ms, &steps));
-  Pipeline pipeline(std::move(steps), now_ms);
-  pipeline.stages_ = count;
-  return pipeline;
+  return Pipeline(std::move(steps), now_ms).WithCollation(collation.value_or(document::Collation()));
+}
+
+absl::StatusOr<Pipeline> Pipeline::WithCollation(document::Collation collation) const {
+  if (collation.is_simple() || !collation_.is_simple()) return *this;
+  std::vector<Step> steps = *steps_;
+  for (Step& step : steps) {
+    if (step.As<document::Filter>() == nullptr) continue;
+    const Value filter(Type::kDocument, collation.InFilter(step.operand.view().AsDocument()));
+    TERRANE_ASSIGN_OR_RETURN(step, Step::Parse(step.label, "$match", filter, now_ms_));
+  }
+  return Pipeline(std::move(steps), now_ms_, collation);
 }
 
 bool Pipeline::makes_documents() const {
@@ -120,7 +177,7 @@ const Output* Pipeline::output() const {
 }
 
 Pipeline Pipeline::WithoutOutput() const {
-  return {std::vector<Step>(steps_->begin(), steps_->end() - 1), now_ms_};
+  return {std::vector<Step>(steps_->begin(), steps_->end() - 1), now_ms_, collation_};
 }
 
 absl::StatusOr<Pipeline> Pipeline::WithFirstMatch(std::string_view filter) const {
@@ -152,13 +209,16 @@ Pipeline::Split Pipeline::SplitForShards() const {
     if (std::optional<Step> part = ShardPart(merge)) shard.push_back(*std::move(part));
     if (merge.front().As<Group>() != nullptr) merge.front().mode = Step::Mode::kMerge;
   }
-  return {.shard = Pipeline(std::move(shard), now_ms_), .merge = Pipeline(std::move(merge), now_ms_)};
+  return {.shard = Pipeline(std::move(shard), now_ms_, collation_),
+          .merge = Pipeline(std::move(merge), now_ms_, collation_)};
 }
 
 // The steps are fields of the message itself, so that their operands are nested as deeply as in the user's pipeline.
 std::string Pipeline::ToBson() const {
   Builder out;
   out.Append("version", kVersion).Append("now", Value::Date(now_ms_));
+  // Servers that know no collations refuse the field.
+  if (!collation_.is_simple()) out.Append("collation", collation_.Spec());
   for (const Step& step : *steps_) {
     Builder one;
     one.Append("label", step.label).Append(step.name, step.operand);
@@ -181,16 +241,20 @@ absl::StatusOr<Pipeline> Pipeline::FromBson(std::string_view bson) {
   const std::optional<ValueView> now = document::FindDirect(bson, "now");
   if (!now || now->type() != Type::kDate) return InvalidArgument("part of a pipeline: it has no time");
   const int64_t now_ms = now->AsDateMs();
+  document::Collation collation;
+  if (const std::optional<ValueView> spec = document::FindDirect(bson, "collation")) {
+    TERRANE_ASSIGN_OR_RETURN(collation, document::Collation::Parse(*spec));
+  }
   std::vector<Step> steps;
   for (const Field& field : Fields(bson)) {
-    if (field.name == "version" || field.name == "now") continue;
+    if (field.name == "version" || field.name == "now" || field.name == "collation") continue;
     if (field.name != "step" || field.value.type() != Type::kDocument) {
       return InvalidArgument("part of a pipeline: unknown field '", field.name, "'");
     }
     TERRANE_ASSIGN_OR_RETURN(Step step, ReadStep(field.value.AsDocument(), now_ms));
     steps.push_back(std::move(step));
   }
-  return Pipeline(std::move(steps), now_ms);
+  return Pipeline(std::move(steps), now_ms, collation);
 }
 
 std::vector<std::string_view> StageNames() {

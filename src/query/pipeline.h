@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "document/collation.h"
 
 namespace terrane::query {
 
@@ -38,9 +39,10 @@ class Pipeline {
   Pipeline();
 
   // `bson` is an array of stages. kInvalidArgument names number and name of the stage, and the field: "stage 2, $group:
-  // field 'total': accumulator $median is not supported".
+  // field 'total': accumulator $foo is not supported".
   //
-  // `now_ms` is $$NOW in the whole pipeline, on all shards.
+  // `now_ms` is $$NOW in the whole pipeline, on all shards. An element {$collation: ..} sets the collation of all stages,
+  // and has no number.
   static absl::StatusOr<Pipeline> Parse(std::string_view bson, int64_t now_ms);
 
   // A filter that all documents meet which the pipeline needs: the conditions of $match that can be checked first. It
@@ -58,8 +60,12 @@ class Pipeline {
   const Output* output() const;
   // REQUIRES: output() is not null.
   Pipeline WithoutOutput() const;
-  // The same pipeline over the documents that match the filter, which has no $expr.
+  // The same pipeline over the documents that match the filter, which has no $expr. REQUIRES: it has no collation.
   absl::StatusOr<Pipeline> WithFirstMatch(std::string_view filter) const;
+
+  // The same pipeline with a collation, unless it has one already.
+  absl::StatusOr<Pipeline> WithCollation(document::Collation collation) const;
+  document::Collation collation() const { return collation_; }
 
   // Cuts the pipeline at the first stage that needs the documents of all ranges, or another collection.
   Split SplitForShards() const;
@@ -70,16 +76,15 @@ class Pipeline {
   static absl::StatusOr<Pipeline> FromBson(std::string_view bson);
 
   // For Run and Flow.
-  size_t stages() const { return stages_; }  // as Parse has counted them
   const std::vector<Step>& steps() const { return *steps_; }
   int64_t now_ms() const { return now_ms_; }
 
  private:
-  Pipeline(std::vector<Step> steps, int64_t now_ms);
+  Pipeline(std::vector<Step> steps, int64_t now_ms, document::Collation collation = {});
 
   std::shared_ptr<const std::vector<Step>> steps_;
   int64_t now_ms_;
-  size_t stages_ = 0;
+  document::Collation collation_;  // the filters of steps_ name it too
 };
 
 struct Pipeline::Split {

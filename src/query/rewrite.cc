@@ -207,7 +207,9 @@ absl::Status MoveMatches(int64_t now_ms, std::vector<Step>* steps) {
   };
   for (Step& step : *steps) {
     std::vector<Condition> parts;
+    // A collation holds for its whole filter, and for no other.
     if (step.As<document::Filter>() == nullptr ||
+        document::FindDirect(step.operand.view().AsDocument(), document::kCollationOperator) ||
         !AddConditions(step.label, step.operand.view().AsDocument(), left, &parts)) {
       keep(std::move(step));
       continue;

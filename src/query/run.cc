@@ -48,7 +48,7 @@ struct Run::Parts {
 
 Run::Run(const Pipeline& pipeline, RunSettings settings, Sink sink)
     : parts_(new Parts{.pipeline = pipeline,
-                       .state = RunState(pipeline.now_ms(), settings),
+                       .state = RunState(pipeline, settings),
                        .sink = SinkStage(std::move(sink), pipeline.steps()),
                        .stages = {}}) {
   const std::vector<Step>& steps = parts_->pipeline.steps();

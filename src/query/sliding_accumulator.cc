@@ -24,8 +24,8 @@ absl::StatusOr<document::Value> SlidingAccumulator::Over(size_t begin, size_t en
   held_.Add(bytes);
   if (begin == middle_) return later_->Result(accumulator_);
   AccumulatorState both(accumulator_, n_);
-  TERRANE_RETURN_IF_ERROR(both.Merge(accumulator_, earlier_[middle_ - 1 - begin], &bytes));
-  TERRANE_RETURN_IF_ERROR(both.Merge(accumulator_, later_->Partial(), &bytes));
+  TERRANE_RETURN_IF_ERROR(both.Merge(accumulator_, earlier_[middle_ - 1 - begin], state_.collation(), &bytes));
+  TERRANE_RETURN_IF_ERROR(both.Merge(accumulator_, later_->Partial(), state_.collation(), &bytes));
   return both.Result(accumulator_);
 }
 
@@ -41,7 +41,8 @@ absl::Status SlidingAccumulator::Divide(size_t begin, size_t end) {
     AccumulatorState from_here(accumulator_, n_);
     int64_t bytes = 0;
     TERRANE_RETURN_IF_ERROR(feed_(place - 1, &from_here, &bytes));
-    if (!earlier_.empty()) TERRANE_RETURN_IF_ERROR(from_here.Merge(accumulator_, earlier_.back(), &bytes));
+    if (!earlier_.empty())
+      TERRANE_RETURN_IF_ERROR(from_here.Merge(accumulator_, earlier_.back(), state_.collation(), &bytes));
     const document::Value& partial = earlier_.emplace_back(from_here.Partial());
     held_.Add(static_cast<int64_t>(sizeof(partial) + partial.view().bytes().size()));
     TERRANE_RETURN_IF_ERROR(state_.CheckMemory("the window"));

@@ -12,9 +12,14 @@ namespace {
 class SortStage : public Stage {
  public:
   SortStage(const Step& step, RunState* state, Stage* next)
-      : Stage(next), order_(step.As<Sort>()->order), sorter_(state, step.label, step.needed) {}
+      : Stage(next),
+        order_(step.As<Sort>()->order),
+        collation_(state->collation()),
+        sorter_(state, step.label, step.needed) {}
 
-  absl::Status Add(std::string_view document) override { return sorter_.Add(order_.KeyOf(document), document); }
+  absl::Status Add(std::string_view document) override {
+    return sorter_.Add(collation_.KeyOf(order_, document), document);
+  }
 
   absl::StatusOr<bool> Next() override {
     if (!next_->wants_more()) return false;
@@ -28,6 +33,7 @@ class SortStage : public Stage {
 
  private:
   const document::SortOrder& order_;
+  const document::Collation collation_;
   Sorter sorter_;
 };
 

@@ -97,6 +97,15 @@ class StagesSource final : public Source {
   std::vector<std::unique_ptr<Stage>> stages_;  // the last one first
 };
 
+class FailedSource final : public Source {
+ public:
+  explicit FailedSource(absl::Status error) : error_(std::move(error)) {}
+  absl::StatusOr<Pulled> Pull(std::string* /*document*/) override { return error_; }
+
+ private:
+  const absl::Status error_;
+};
+
 // Keeps the steps alive to which the sources of a pipeline refer.
 class PipelineSource final : public Source {
  public:
@@ -126,13 +135,17 @@ std::unique_ptr<Source> SourceOf(std::vector<std::string_view> documents) {
 }
 
 std::unique_ptr<Source> PipeThrough(const Pipeline& pipeline, std::unique_ptr<Source> input, FlowState* state) {
-  return std::make_unique<PipelineSource>(pipeline, std::move(input), state);
+  absl::StatusOr<Pipeline> collated = pipeline.WithCollation(state->run.collation());
+  if (!collated.ok()) return std::make_unique<FailedSource>(collated.status());
+  return std::make_unique<PipelineSource>(*std::move(collated), std::move(input), state);
 }
 
 std::unique_ptr<Source> OpenPipeline(const Pipeline& pipeline, const std::string& collection, FlowState* state) {
   if (pipeline.makes_documents()) return PipeThrough(pipeline, nullptr, state);
   if (state->host != nullptr) {
-    const Pipeline::Split split = pipeline.SplitForShards();
+    const absl::StatusOr<Pipeline> collated = pipeline.WithCollation(state->run.collation());
+    if (!collated.ok()) return std::make_unique<FailedSource>(collated.status());
+    const Pipeline::Split split = collated->SplitForShards();
     return PipeThrough(split.merge, state->host->Read(collection, split.shard), state);
   }
   std::vector<std::string_view> documents;
@@ -145,8 +158,7 @@ absl::StatusOr<Pipeline> SourcePlan::AddPipeline(std::string_view what, std::str
   absl::StatusOr<Pipeline> pipeline = Pipeline::Parse(bson, now_ms);
   if (!pipeline.ok()) return Annotate(pipeline.status(), what);
   if (pipeline->output() != nullptr) return InvalidArgument(what, " must not contain ", pipeline->steps().back().name);
-  stages += std::max<size_t>(pipeline->stages(), 1);
-  if (stages > kMaxStages) return InvalidArgument("has more than ", kMaxStages, " stages");
+  if (!pipeline->collation().is_simple()) return InvalidArgument(what, " must not contain $collation");
   for (std::string& name : pipeline->OtherCollections()) collections.push_back(std::move(name));
   return pipeline;
 }

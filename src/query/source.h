@@ -1,7 +1,6 @@
 // Internal: the sources of a flow. Each pulls documents from the one before it.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -37,14 +36,15 @@ class SourcePlan {
   virtual std::unique_ptr<Source> MakeSource(const Step& step, FlowState* state,
                                              std::unique_ptr<Source> input) const = 0;
 
-  // Parses a pipeline inside of this step, and adds to the fields below. `what` names it in errors.
+  // Parses a pipeline inside of this step, and adds to `collections`. `what` names it in errors.
   absl::StatusOr<Pipeline> AddPipeline(std::string_view what, std::string_view bson, int64_t now_ms);
 
   std::vector<std::string> collections;  // which the step reads, also by its pipelines
-  size_t stages = 0;                     // in its pipelines
   std::string joined_path;               // not empty: the step passes each document on, and changes only this path
 };
 
+// Both give the pipeline the collation of the flow.
+//
 // The results of a pipeline over a collection, which is named as in FlowHost::Read.
 std::unique_ptr<Source> OpenPipeline(const Pipeline& pipeline, const std::string& collection, FlowState* state);
 // The results of a pipeline over `input`.

@@ -18,11 +18,13 @@ namespace terrane::query {
 
 // What all stages of a run share.
 struct RunState {
-  RunState(int64_t now, RunSettings settings)
+  RunState(const Pipeline& pipeline, RunSettings settings)
       : max_memory_bytes(settings.max_memory_bytes),
         check(std::move(settings.check)),
         spill(settings.spill),
-        evaluation(now, settings.seed) {}
+        evaluation(pipeline.now_ms(), settings.seed, pipeline.collation()) {}
+
+  document::Collation collation() const { return evaluation.collation(); }
 
   // kResourceExhausted: the stages hold more memory than they may. To be called after a stage has taken some.
   absl::Status CheckMemory(std::string_view label) const;

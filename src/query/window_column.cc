@@ -111,12 +111,12 @@ absl::StatusOr<WindowColumn::Point> WindowColumn::PointOf(size_t row, bool is_da
 absl::Status WindowColumn::Feed(size_t row, AccumulatorState* state, int64_t* bytes) const {
   if (function_.kind == WindowFunction::Kind::kAccumulator) {
     const auto input = inputs_.empty() || !inputs_[row] ? std::nullopt : std::optional(inputs_[row]->view());
-    return state->Add(function_.accumulator, input, rows_[row].value, bytes);
+    return state->Add(function_.accumulator, input, rows_[row].value, state_.collation(), bytes);
   }
   TERRANE_ASSIGN_OR_RETURN(const Point a, PointOf(row == 0 ? 0 : row - 1, function_.unit_ms != 0));
   TERRANE_ASSIGN_OR_RETURN(const Point b, PointOf(row, function_.unit_ms != 0));
   const Value area = Value::Double((b.x - a.x) * (a.y + b.y) / 2);
-  return state->Add(function_.accumulator, area.view(), "", bytes);
+  return state->Add(function_.accumulator, area.view(), "", state_.collation(), bytes);
 }
 
 absl::StatusOr<Value> WindowColumn::Derivative() const {

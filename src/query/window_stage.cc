@@ -43,7 +43,8 @@ class WindowStage final : public Stage {
     const ValueView partition = value->value_or(ValueView());
     if (partition.type() == document::Type::kArray)
       return InvalidArgument(step_.label, ": partitionBy must not give an array");
-    return sorter_.Add(document::EncodeKey(partition) + plan_.order.KeyOf(document), document);
+    return sorter_.Add(state_->collation().EncodeKey(partition) + state_->collation().KeyOf(plan_.order, document),
+                       document);
   }
 
   absl::StatusOr<bool> Next() override {

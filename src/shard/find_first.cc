@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/status.h"
+#include "document/collation.h"
 #include "document/filter.h"
 #include "document/sort_order.h"
 #include "shard/candidates.h"
@@ -47,7 +48,8 @@ absl::Status ReadPath::FindFirstInPage(const CallState& call, const View& view, 
   }
   TERRANE_ASSIGN_OR_RETURN(const document::Filter filter, ParseFilter(request.filter(), request.now_ms()));
   TERRANE_ASSIGN_OR_RETURN(const document::SortOrder order, document::SortOrder::Parse(request.sort()));
-  TERRANE_ASSIGN_OR_RETURN(auto cursor, request.resume().empty()
+  const document::Collation collation = document::Collation::OfFilter(request.filter());
+  TERRANE_ASSIGN_OR_RETURN(auto cursor, request.resume().empty() && collation.is_simple()
                                             ? CandidatesForFirst(*core_, call, *view, copy, range, filter, order)
                                             : CandidatesAfter(*core_, *view, copy, range, filter, request.resume()));
   size_t searched = 0;
@@ -55,7 +57,7 @@ absl::Status ReadPath::FindFirstInPage(const CallState& call, const View& view, 
   for (; cursor->Valid(); cursor->Next()) {
     if (++visited % kCheckEvery == 0) TERRANE_RETURN_IF_ERROR(call.Check(*core_->clock));
     if (request.filter().empty() || filter.Matches(cursor->document())) {
-      std::string place = order.KeyOf(cursor->document());
+      std::string place = collation.KeyOf(order, cursor->document());
       if (!response->has_first() || place < response->sort_key()) {
         response->mutable_first()->set_shard_key(std::string(cursor->shard_key()));
         response->mutable_first()->set_id(std::string(cursor->id()));

@@ -3,6 +3,7 @@
 
 #include "common/status.h"
 #include "document/sort_order.h"
+#include "shard/candidates.h"
 #include "shard/first_in_order.h"
 #include "shard/write_operation.h"
 #include "shard/write_path.h"
@@ -97,7 +98,7 @@ class ModifyOperation : public WriteOperation {
       if (!modification_.Matches(cursor->document())) continue;
       const bool in_key_order = order_.parts().empty();
       if (!in_key_order) {
-        std::string place = order_.KeyOf(cursor->document());
+        std::string place = modification_.collation().KeyOf(order_, cursor->document());
         if (!id_.empty() && place >= place_) continue;
         place_ = std::move(place);
       }
@@ -121,6 +122,9 @@ class ModifyOperation : public WriteOperation {
 
   absl::StatusOr<std::unique_ptr<storage::DocumentCursor>> Choices(const storage::ReadView& view) const {
     if (!anywhere_) return view.Documents(copy(), RangeOfKey(shard_key_));
+    // No index has the order of a collation.
+    if (!modification_.collation().is_simple())
+      return CandidatesAfter(core_, view, copy(), KeyRange(), modification_.filter(), /*resume=*/"");
     return CandidatesForFirst(core_, call_, view, copy(), KeyRange(), modification_.filter(), order_);
   }
 
@@ -193,7 +197,8 @@ class ModifyOperation : public WriteOperation {
 
   // Whether the document still matches, and has the place in the order with which it was chosen.
   bool Qualifies(std::string_view document) const {
-    return modification_.Matches(document) && (place_.empty() || order_.KeyOf(document) == place_);
+    return modification_.Matches(document) &&
+           (place_.empty() || modification_.collation().KeyOf(order_, document) == place_);
   }
 
   absl::Status Upsert(bool id_is_taken, v1::Change* change, v1::RetryRecord* counts) {

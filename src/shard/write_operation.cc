@@ -170,6 +170,10 @@ absl::StatusOr<Modification> Modification::Parse(const Core& core, CopyId copy, 
   if (!filter.empty()) {
     TERRANE_ASSIGN_OR_RETURN(result.filter_, ParseFilter(filter, now_ms));
     result.matches_everything_ = false;
+    result.collation_ = document::Collation::OfFilter(filter);
+  }
+  if (!result.collation_.is_simple()) {
+    TERRANE_ASSIGN_OR_RETURN(result.plain_filter_, ParseFilter(document::Collation::RemovedFrom(filter), now_ms));
   }
   if (kind == v1::ShardModifyRequest::DELETE) return result;
 
@@ -255,7 +259,7 @@ absl::Status Modification::Change(std::string_view document, std::string_view sh
 }
 
 absl::StatusOr<std::string> Modification::Upsert(std::optional<std::string_view> shard_key, int64_t wall_ms) const {
-  auto made = update_.ApplyAsUpsert(filter_, wall_ms, pattern_.paths());
+  auto made = update_.ApplyAsUpsert(plain_filter_.value_or(filter_), wall_ms, pattern_.paths());
   if (!made.ok()) return rpc::WithReason(made.status(), v1::ErrorDetail::BAD_UPDATE);
   std::string document = document::WithId(*made);
   if (shard_key) TERRANE_RETURN_IF_ERROR(CheckShardKey(document, *shard_key));

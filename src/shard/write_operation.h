@@ -12,6 +12,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "document/collation.h"
 #include "document/filter.h"
 #include "document/projection.h"
 #include "document/shard_key.h"
@@ -124,6 +125,7 @@ class Modification {
                                             std::string_view filter, std::string_view update, int64_t now_ms);
 
   const document::Filter& filter() const { return filter_; }
+  document::Collation collation() const { return collation_; }  // of the filter
   const document::ShardKeyPattern& pattern() const { return pattern_; }
   WriteKind write_kind() const { return deletes() ? WriteKind::kDelete : WriteKind::kUpdate; }
   bool deletes() const { return kind_ == terrane::v1::ShardModifyRequest::DELETE; }
@@ -154,6 +156,8 @@ class Modification {
 
   terrane::v1::ShardModifyRequest::Kind kind_ = terrane::v1::ShardModifyRequest::UPDATE;
   document::Filter filter_;
+  document::Collation collation_;
+  std::optional<document::Filter> plain_filter_;  // without the collation, which hides texts from an upsert
   bool matches_everything_ = true;
   document::Update update_;
   document::ShardKeyPattern pattern_;

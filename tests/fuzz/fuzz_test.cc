@@ -18,6 +18,7 @@
 #include "document/validate.h"
 #include "fuzz/fuzzing.h"
 #include "fuzz/random_requests.h"
+#include "query/flow.h"
 #include "query/pipeline.h"
 #include "query/run.h"
 
@@ -180,6 +181,39 @@ TEST(FuzzTest, Pipelines) {
     const bool random = bson.find("$rand") != bson.npos;
     if (whole.ok() && merges && !random) {
       EXPECT_EQ(results.size(), merged.size()) << ToCanonicalJson(bson);
+    }
+    return true;
+  });
+}
+
+TEST(FuzzTest, StagesWithOptions) {
+  const char* const stages[] = {
+      R"({"$lookup": {"from": "b", "localField": "a.b", "foreignField": "b", "as": "c.a"}})",
+      R"({"$lookup": {"from": "b", "let": {"v": "$a"}, "pipeline": [{"$match": {"$expr": {"$eq": ["$b", "$$v.a"]}}}], "as": "c"}})",
+      R"({"$unionWith": {"coll": "b", "pipeline": [{"$sample": {"size": 2}}]}})",
+      R"({"$facet": {"a": [{"$limit": 1}], "b": [{"$bucketAuto": {"groupBy": "$a", "buckets": 2}}]}})",
+      R"({"$bucket": {"groupBy": "$a", "boundaries": [0, 2, 5], "default": "x", "output": {"n": {"$push": "$b"}}}})",
+      R"({"$setWindowFields": {"partitionBy": "$b", "sortBy": {"a": 1}, "output": {"c": {"$min": "$c", "window": {"range": [-1, 1]}}}}})",
+      R"({"$setWindowFields": {"sortBy": {"a": 1}, "output": {"c": {"$integral": {"input": "$b"}, "window": {"documents": [-1, 0]}},
+          "d": {"$shift": {"output": "$c", "by": 2}}}}})",
+      R"({"$densify": {"field": "a", "partitionByFields": ["b.c"], "range": {"step": 1, "bounds": [0, 3]}}})",
+      R"({"$fill": {"sortBy": {"a": 1}, "output": {"b": {"method": "linear"}, "c": {"value": 1}}}})",
+      R"({"$collation": {"locale": "en", "strength": 2, "numericOrdering": true}})",
+      R"({"$merge": {"into": {"db": "d", "coll": "b"}, "on": ["a"], "let": {"v": 1}, "whenMatched": [{"$set": {"a": "$$v"}}]}})"};
+  Fuzz(20'000, 10, [&](uint64_t seed) {
+    RandomRequests draw(seed);
+    document::ArrayBuilder array;
+    array.Add(document::ValueFromJson(stages[seed % std::size(stages)], document::JsonMode::kQuery).value());
+    const std::string rest = draw.Pipeline();
+    for (const document::Field& stage : document::Fields(rest)) array.Add(stage.value);
+    const std::string bson = draw.Damage(array.Finish(), /*array=*/true);
+    const absl::StatusOr<query::Pipeline> pipeline = query::Pipeline::Parse(bson, kNow);
+    if (!pipeline.ok()) return false;
+    query::MemoryCollections collections;
+    for (int i = 0; i < 8; ++i) collections[i % 2 == 0 ? "" : "b"].push_back(draw.Document());
+    query::Flow flow(*pipeline, {.check = {}}, &collections);
+    for (std::string result; flow.Pull(&result).value_or(query::Pulled::kEnd) != query::Pulled::kEnd;) {
+      ExpectValid(result, bson, collections[""][0]);
     }
     return true;
   });

@@ -91,7 +91,7 @@ TEST_F(GatewayTest, RefusesByNameAndCode) {
       {"{'collMod': 'c'}", 115, "collMod"},
       {"{'saslStart': 1}", 334, "no users"},
       {"{'insert': 'c', 'documents': [{}], 'autocommit': false}", 72, "txnNumber"},
-      {"{'find': 'c', 'collation': {'locale': 'de'}}", 238, "collation"},
+      {"{'find': 'c', 'collation': {'locale': 'sv'}}", 238, "collation"},
       {"{'find': 'c', 'filtre': {}}", 40415, "find.filtre"},
       {"{'find': 'c', 'limit': 'x'}", 14, "find.limit"},
       {"{'find': 'c', 'skip': -1}", 2, "find.skip"},

@@ -131,6 +131,7 @@ TEST_F(PipelinesTest, OutReplacesACollectionWhollyOrNotAtAll) {
   EXPECT_EQ(Results("e", "{'$unset': '_id'}", ", '$db': 'x'"), "{'n': 3000}");
   EXPECT_EQ(Results("none", "{'$out': 'd'}"), "");
   EXPECT_EQ(Content("d"), "");
+  EXPECT_THAT(Results("c", "{'$out': 'd'}", ", 'readConcern': {'level': 'linearizable'}"), HasSubstr("'code': 72"));
   EXPECT_THAT(Results("d", "{'$out': 'c'}"), HasSubstr("t.c is sharded"));
   EXPECT_THAT(Results("d", "{'$out': {'db': 'config', 'coll': 'x'}}"), HasSubstr("'code': 73"));
   ExpectNoTemporaryCollection();
@@ -204,6 +205,46 @@ TEST_F(PipelinesTest, DoesNotRepeatAMergeWhoseAnswerWasLost) {
   EXPECT_TRUE(cluster_->processes().Restart("p1").ok());
   EXPECT_TRUE(absl::IsUnavailable(outcome.get()));
   EXPECT_EQ(ByCli("t.c", "{'$match': {'_id': 1}}").out, "{\"_id\": 1, \"n\": 1}\n");
+}
+
+TEST_F(PipelinesTest, FollowsACollationWhateverShardKeyAndIndexesSay) {
+  Start({.shards = 2});
+  CreateSharded("t.c", R"({"k": "hashed"})");
+  Do("{'createIndexes': 'c', 'indexes': [{'key': {'v': 1}, 'name': 'by_v'}]}");
+  Do(Inserting("{'_id': 1, 'k': 'ulm', 'v': 'b'}, {'_id': 2, 'k': 'ULM', 'v': 'C'}, {'_id': 3, 'k': 'Ülm', 'v': 'a'}"));
+  const std::string any_case = ", 'collation': {'locale': 'en_US', 'strength': 2}";
+  EXPECT_EQ(BatchIn(client_->Call("{'find': 'c', 'filter': {'k': 'Ulm'}, 'sort': {'v': 1}, 'projection': {'_id': 1}" +
+                                  any_case + "}")),
+            "{'_id': 1} {'_id': 2}");
+  EXPECT_EQ(BatchIn(client_->Call("{'find': 'c', 'filter': {'v': 'c'}, 'limit': 1, 'projection': {'_id': 1}" +
+                                  any_case + "}")),
+            "{'_id': 2}");
+  EXPECT_EQ(
+      NumberAt(client_->Call("{'count': 'c', 'query': {'k': 'Ulm'}, 'collation': {'locale': 'de', 'strength': 1}}"),
+               "n"),
+      3);
+  EXPECT_THAT(Run("{'distinct': 'c', 'key': 'v'" + any_case + "}"), HasSubstr("['a', 'b', 'C']"));
+  EXPECT_EQ(Results("c", "{'$group': {'_id': '$k'}}, {'$count': 'n'}", any_case), "{'n': 2}");
+  EXPECT_EQ(
+      ByCli("t.c", "{'$collation': {'locale': 'en', 'strength': 1}}, {'$group': {'_id': '$k'}}, {'$count': 'n'}").out,
+      "{\"n\": 1}\n");
+  const std::string update = "{'update': 'c', 'updates': [{'q': {'k': 'Ulm'}, 'multi': true" + any_case;
+  EXPECT_THAT(Run(update + ", 'u': {'$set': {'n': 1}}}]}"), HasSubstr("'nModified': 2"));
+  EXPECT_THAT(Run(update + ", 'u': {'$addToSet': {'s': 'a'}}}]}"),
+              AllOf(HasSubstr("'code': 238"), HasSubstr("$addToSet")));
+  EXPECT_THAT(Run("{'findAndModify': 'c', 'sort': {'v': 1}, 'update': {'$set': {'n': 2}}" + any_case + "}"),
+              HasSubstr("'v': 'a'"));
+  for (const char* name : {"Ada", "ADA"}) {
+    Do(StrCat("{'update': 'u', 'updates': [{'q': {'_id': '", name, "'}, 'u': {'$inc': {'n': 1}}, 'upsert': true",
+              any_case, "}]}"));
+  }
+  Do(Inserting("{'_id': 'a'}", "u"));
+  EXPECT_THAT(Run("{'findAndModify': 'u', 'sort': {'_id': -1}, 'remove': true" + any_case + "}"),
+              HasSubstr("{'_id': 'Ada', 'n': 2}"));
+  EXPECT_THAT(Run("{'findAndModify': 'c', 'query': {'k': 'ülm', '_id': 3}, 'remove': true" + any_case + "}"),
+              HasSubstr("'v': 'a'"));
+  Do("{'delete': 'c', 'deletes': [{'q': {'v': 'B'}, 'limit': 1" + any_case + "}]}");
+  EXPECT_EQ(Stored(), 1);
 }
 
 TEST_F(PipelinesTest, SortsAndGroupsInTemporaryFilesWhenAllowed) {

@@ -156,5 +156,15 @@ TEST(FlowTest, CountsTheStagesOfInnerPipelines) {
   EXPECT_EQ(Outcome("[]", StrCat("[", stage, ",", stage, "]")), "pipeline has more than 1000 stages");
 }
 
+TEST(FlowTest, RefusesALargeValueInManyLevelsOfPipelines) {
+  const auto nested = [](int levels) {
+    std::string stages = StrCat(R"([{"$match": {"a": ")", std::string(4 << 20, 'a'), R"("}}])");
+    for (int i = 0; i < levels; ++i) stages = StrCat(R"([{"$unionWith": {"coll": "b", "pipeline": )", stages, "}}]");
+    return ParsePipeline(stages).status();
+  };
+  EXPECT_TRUE(nested(2).ok());
+  EXPECT_THAT(MessageOf(nested(8)), testing::HasSubstr("bytes together"));
+}
+
 }  // namespace
 }  // namespace terrane::query

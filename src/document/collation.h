@@ -1,0 +1,64 @@
+// Compares texts as a dictionary does, and if wanted without regard to case or accents. docs/filters.md lists the options.
+//
+// The order is that of Unicode's root collation for ASCII and for Latin letters with accents. Greek and Cyrillic letters
+// lose case and accents too. All other characters count by their code points. Shards and proxies exchange sort keys, so a
+// change of the order needs a new version of query::Pipeline::ToBson.
+//
+// A small value. Pure and thread-safe. Values must come from validated documents.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "document/sort_order.h"
+#include "document/value.h"
+
+namespace terrane::document {
+
+// The top-level field of a filter, and the stage of a pipeline, that names a collation.
+inline constexpr std::string_view kCollationOperator = "$collation";
+
+class Collation {
+ public:
+  // Compares bytes.
+  Collation() = default;
+  // `spec` is such as {locale: "en", strength: 2}. kInvalidArgument names an option that is wrong or not supported.
+  static absl::StatusOr<Collation> Parse(ValueView spec);
+  // The one that a valid filter names.
+  static Collation OfFilter(std::string_view filter);
+  Value Spec() const;
+
+  bool is_simple() const { return strength_ == 0; }
+  // Whether a collation can matter for a value of this type.
+  static bool MayHaveText(ValueView value) {
+    return value.type() == Type::kString || value.type() == Type::kSymbol || value.IsContainer();
+  }
+  bool Affects(ValueView value) const { return !is_simple() && MayHaveText(value); }
+
+  // The value with a sort key in the place of each text. Only for comparing: the keys are not UTF-8.
+  Value Fold(ValueView value) const;
+  // Like the functions with these names in value.h and key_encoding.h.
+  int Compare(ValueView a, ValueView b) const {
+    return Affects(a) && Affects(b) ? document::Compare(Fold(a), Fold(b)) : document::Compare(a, b);
+  }
+  void AppendKey(ValueView value, std::string* out) const;
+  std::string EncodeKey(ValueView value) const;
+  // Like SortOrder::KeyOf.
+  std::string KeyOf(const SortOrder& order, std::string_view document) const;
+
+  // The filter with this collation, unless it names one itself. An empty filter matches all documents.
+  std::string InFilter(std::string_view filter) const;
+  static std::string RemovedFrom(std::string_view filter);
+
+ private:
+  void AppendFolded(ValueView value, std::string* out) const;
+  std::string SortKey(std::string_view text) const;
+
+  uint8_t strength_ = 0;  // 1: letters; 2: also accents; 3: also case
+  bool case_level_ = false;
+  bool numeric_ = false;
+};
+
+}  // namespace terrane::document
