@@ -148,7 +148,7 @@ Task Aggregate(Command& command) {
   arguments.Ignore({"hint", "bypassDocumentValidation"});
   const document::Collation collation = ReadCollation(arguments);
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
-  if (IsChangeStream(given)) co_return co_await OpenChangeStream(command, given, options);
+  if (IsChangeStream(given)) co_return co_await OpenChangeStream(command, given, collation, options);
   Field report;
   const absl::StatusOr<std::string> stages = TranslateStages(given, &report);
   if (!stages.ok()) co_return stages.status();

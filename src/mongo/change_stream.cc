@@ -4,6 +4,7 @@
 
 #include "document/limits.h"
 #include "mongo/cluster_time.h"
+#include "mongo/collations.h"
 #include "proxy/change_position.h"
 #include "proxy/change_streams.h"
 #include "query/pipeline.h"
@@ -150,7 +151,8 @@ bool IsChangeStream(std::string_view pipeline) {
   return first.type() == Type::kDocument && FirstField(first.AsDocument()).name == kChangeStream;
 }
 
-Task OpenChangeStream(Command& command, std::string_view pipeline, const CursorOptions& options) {
+Task OpenChangeStream(Command& command, std::string_view pipeline, document::Collation collation,
+                      const CursorOptions& options) {
   if (command.transaction != nullptr)
     co_return Error(Code::kOperationNotSupportedInTransaction,
                     "$changeStream cannot run in a transaction or at a snapshot");
@@ -159,6 +161,7 @@ Task OpenChangeStream(Command& command, std::string_view pipeline, const CursorO
     co_return Error(Code::kInvalidOptions, "readConcern.level is '", level, "'; a change stream needs majority");
   absl::StatusOr<v1::ReadChangesRequest> request = RequestOfStream(command, pipeline);
   if (!request.ok()) co_return request.status();
+  if (!request->pipeline().empty()) request->set_pipeline(WithCollation(collation, request->pipeline()));
   v1::ReadChangesResponse page;
   TERRANE_CO_RETURN_IF_ERROR(co_await ReadChangeBatch(command, options.batch_size, &*request, &page));
   absl::StatusOr<int64_t> id = 0;

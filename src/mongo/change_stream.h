@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "document/collation.h"
 #include "mongo/command.h"
 #include "mongo/reading.h"
 
@@ -12,7 +13,8 @@ namespace terrane::mongo {
 bool IsChangeStream(std::string_view pipeline);
 
 // REQUIRES: IsChangeStream(pipeline)
-Task OpenChangeStream(Command& command, std::string_view pipeline, const CursorOptions& options);
+Task OpenChangeStream(Command& command, std::string_view pipeline, document::Collation collation,
+                      const CursorOptions& options);
 
 // REQUIRES: the command has borrowed the cursor, which has `changes`. Gives it back, or kills it.
 Task AnswerWithMoreChanges(Command& command, int64_t id, Cursor* cursor, int64_t batch_size);

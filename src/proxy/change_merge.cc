@@ -9,6 +9,7 @@
 #include "common/hybrid_clock.h"
 #include "common/status.h"
 #include "document/builder.h"
+#include "document/collation.h"
 #include "query/run.h"
 #include "rpc/status.h"
 
@@ -181,7 +182,8 @@ absl::StatusOr<query::Pipeline> ParseChangePipeline(std::string_view stages, int
   TERRANE_ASSIGN_OR_RETURN(query::Pipeline pipeline, query::Pipeline::Parse(stages, now_ms));
   for (const document::Field& element : document::Fields(stages)) {
     const std::string_view name = document::Fields(element.value.AsDocument()).begin()->name;
-    if (std::ranges::find(kStagesOfChanges, name) != kStagesOfChanges.end()) continue;
+    if (name == document::kCollationOperator || std::ranges::find(kStagesOfChanges, name) != kStagesOfChanges.end())
+      continue;
     return InvalidArgument("stage ", name,
                            " is not allowed in a change stream; expected $match, $project, $addFields, ",
                            "$set, $unset, $replaceRoot or $replaceWith");

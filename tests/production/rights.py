@@ -24,7 +24,7 @@ ALLOWED = {
     "read": {"read", "readWrite", "admin"},
     "admin": {"admin"},
 }
-INTERNAL = ("Shard", "Raft", "Metadata/")
+INTERNAL = ("Shard", "Raft", "Metadata/", "ChangeSources/")
 
 # The arguments name things that do not exist, so a command that is allowed changes little.
 IN_SHOP = {"collection": "shop.none"}
@@ -34,7 +34,7 @@ GRPC: dict[str, list[tuple[str, dict[str, Any]]]] = {
     "a login": [("Login/WhoAmI Operations/List Operations/Cancel Collections/List Transactions/Commit Transactions/Abort", {})],
     "read:shop": [("Documents/Find Documents/FindSorted Documents/FindOne Documents/Count Documents/Aggregate Documents/Explain "
                    "Documents/Distinct Collections/ListIndexes Cluster/ListChunks", IN_SHOP),
-                  ("Transactions/Run", {"find": IN_SHOP})],
+                  ("Transactions/Run", {"find": IN_SHOP}), ("Changes/Read", {"scope": "shop"})],
     "readWrite:shop": [("Documents/Insert Documents/Update Documents/Replace Documents/Delete Documents/UpdateMany "
                         "Documents/DeleteMany Documents/FindAndModify Documents/BulkWrite Collections/CreateIndex "
                         "Collections/DropIndex", IN_SHOP),
@@ -43,7 +43,7 @@ GRPC: dict[str, list[tuple[str, dict[str, Any]]]] = {
                        ("Transactions/Run", {"insert": IN_SHOP}), ("Transactions/Apply", {"operations": [IN_SHOP]})],
     "admin:shop": [("Collections/Shard", NAMED), ("Cluster/SplitChunk Cluster/Check", IN_SHOP)],
     "read": [("Cluster/Status Cluster/ListShards Cluster/ListMigrations Cluster/ShowMigration Cluster/ListSettings "
-              "Cluster/ListChunks Placement/GetPlan Placement/ExplainChunk Placement/ListHistory", {})],
+              "Cluster/ListChunks Placement/GetPlan Placement/ExplainChunk Placement/ListHistory Changes/Read", {})],
     "admin": [("Cluster/MoveChunk", IN_SHOP),
               ("Cluster/AbortMigration Cluster/DecideMigration Cluster/Verify Cluster/ChangeReplica Cluster/StepDown "
                "Cluster/ChangeMetadataNode Cluster/FinishUpgrade "
@@ -69,7 +69,8 @@ MONGO: dict[str, list[tuple[str, Any]]] = {
 }
 CLI = {
     "a login": ["user whoami", "collection list", "operations list"],
-    "read:shop": ["find shop.orders {}", "count shop.orders", "export shop.orders -", "index list shop.orders", "chunk list shop.orders"],
+    "read:shop": ["find shop.orders {}", "count shop.orders", "export shop.orders -", "index list shop.orders", "chunk list shop.orders",
+                  "watch shop --until-now"],
     "readWrite:shop": ["insert shop.orders {}", "import --collection shop.orders one.ndjson", "delete shop.orders {} --multi"],
     "admin:shop": ["check shop.orders"],
     "read": ["status", "shard list", "move list", "settings list"],
