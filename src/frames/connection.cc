@@ -42,9 +42,9 @@ void Connection::OnReady(uint32_t events) {
   const std::shared_ptr<Connection> self = shared_from_this();
   // No read would notice the end, and epoll would report it again and again.
   if (paused_ && (events & (EPOLLERR | EPOLLHUP)) != 0) return Close();
-  // With TLS, a write may wait for a read and the other way round.
-  wants_out_ = false;
-  if ((events & EPOLLOUT) != 0 || stream_.encrypted()) Flush();
+  // A write that has waited tries again at any event, and so renews its wait if the socket is still full. With TLS, a
+  // write may wait for a read and the other way round.
+  if (std::exchange(wants_out_, false) || stream_.encrypted()) Flush();
   if ((events & ~static_cast<uint32_t>(EPOLLOUT)) != 0 || stream_.encrypted()) Read();
   Watch();
 }
