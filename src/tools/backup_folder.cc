@@ -3,23 +3,21 @@
 #include <google/protobuf/util/json_util.h>
 
 #include <algorithm>
-#include <fstream>
 #include <mutex>
 #include <set>
 #include <thread>
 
 #include "absl/strings/str_format.h"
 #include "common/crc32c.h"
-#include "common/process.h"
 #include "common/status.h"
 #include "common/units.h"
-#include "tools/private_file.h"
 
 namespace terrane::tools {
 namespace {
 
-constexpr std::string_view kManifestName = "manifest.json";
-constexpr std::string_view kChecksumName = "manifest.crc32c";
+constexpr char kChecksumName[] = "manifest.crc32c";
+// More than a file of an archive has, so that one request reads it.
+constexpr size_t kBackupBlockBytes = size_t{40} << 20;
 
 // The same for both kinds of line ends.
 std::string ChecksumText(std::string json) {
@@ -44,74 +42,94 @@ absl::Status CheckManifest(const v1::BackupManifest& manifest) {
   return sound && bytes == TotalOf(manifest).bytes() ? absl::OkStatus() : DataLoss("its parts contradict each other");
 }
 
-absl::Status CheckBackupFile(const std::filesystem::path& path, const v1::BackupManifest::File& expected,
-                             int64_t* checked, const Tell& tell) {
-  std::ifstream stream(path, std::ios::binary);
-  if (!stream) return DataLoss("cannot read ", path.native(), ": ", strerror(errno));
-  std::string buffer(size_t{1} << 20, '\0');
-  int64_t bytes = 0;
-  uint32_t crc = 0;
-  while (stream.read(buffer.data(), static_cast<std::streamsize>(buffer.size())).gcount() > 0) {
-    crc = Crc32c({buffer.data(), static_cast<size_t>(stream.gcount())}, crc);
-    bytes += stream.gcount();
-    TERRANE_RETURN_IF_ERROR(tell(StrCat("checking the files: ", FormatBytes(*checked + bytes))));
-  }
-  *checked += bytes;
-  if (bytes != expected.bytes())
-    return DataLoss(path.native(), " is damaged: it has ", bytes, " bytes, and the manifest says ", expected.bytes());
-  return crc == expected.crc32c() ? absl::OkStatus() : DataLoss(path.native(), " is damaged: its checksum is wrong");
-}
-
 }  // namespace
 
-absl::Status WriteManifest(const std::filesystem::path& folder, const v1::BackupManifest& manifest) {
+absl::StatusOr<std::string> ManifestJson(const google::protobuf::Message& manifest) {
   google::protobuf::util::JsonPrintOptions options;
   options.add_whitespace = true;
   options.preserve_proto_field_names = true;
   std::string json;
   if (!google::protobuf::util::MessageToJsonString(manifest, &json, options).ok())
     return Internal("cannot write the manifest as JSON");
-  TERRANE_RETURN_IF_ERROR(ReplacePrivateFile(folder / kChecksumName, ChecksumText(json) + "\n"));
-  return ReplacePrivateFile(folder / kManifestName, json);
+  return json;
 }
 
-absl::StatusOr<v1::BackupManifest> OpenBackup(const std::filesystem::path& folder, const Tell& tell) {
-  const std::filesystem::path path = folder / kManifestName;
-  absl::StatusOr<std::string> json = ReadWholeFile(path);
-  if (!json.ok()) return NotFound(folder.native(), " holds no finished backup: ", MessageOf(json.status()));
+absl::StatusOr<std::string> ReadManifestJson(const BackupStore& store, const std::string& folder,
+                                             google::protobuf::Message* manifest) {
+  absl::StatusOr<std::string> json = store.ReadAll(folder + kManifestName);
+  if (absl::IsNotFound(json.status())) {
+    if (!folder.empty()) return DataLoss("the backup is incomplete: ", MessageOf(json.status()));
+    return NotFound(store.PathOf(""), " holds no finished backup: ", MessageOf(json.status()));
+  }
+  TERRANE_RETURN_IF_ERROR(json.status());
   if (json->starts_with("\xef\xbb\xbf")) json->erase(0, 3);
   google::protobuf::util::JsonParseOptions options;
   options.ignore_unknown_fields = true;  // so that a newer format can be named
+  if (!google::protobuf::util::JsonStringToMessage(*json, manifest, options).ok())
+    return DataLoss(store.PathOf(folder + kManifestName), " is damaged: it is not the JSON of a manifest");
+  return json;
+}
+
+absl::Status WriteManifest(BackupStore& store, const std::string& folder, const v1::BackupManifest& manifest) {
+  TERRANE_ASSIGN_OR_RETURN(const std::string json, ManifestJson(manifest));
+  TERRANE_RETURN_IF_ERROR(store.Write(folder + kChecksumName, ChecksumText(json) + "\n"));
+  return store.Write(folder + kManifestName, json);
+}
+
+absl::StatusOr<v1::BackupManifest> ReadManifest(const BackupStore& store, const std::string& folder) {
   v1::BackupManifest manifest;
-  if (!google::protobuf::util::JsonStringToMessage(*json, &manifest, options).ok())
-    return DataLoss(path.native(), " is damaged: it is not the JSON of a manifest");
-  if (manifest.format() > kBackupFormat) {
-    return FailedPrecondition("the backup has format ", manifest.format(), ", and this program reads up to ",
-                              kBackupFormat, ": use a newer version");
-  }
-  TERRANE_RETURN_IF_ERROR(Annotate(CheckManifest(manifest), path.native() + " is damaged"));
-  const absl::StatusOr<std::string> checksum = ReadWholeFile(folder / kChecksumName);
-  if (!checksum.ok()) return DataLoss("the backup is incomplete: ", MessageOf(checksum.status()));
-  if (checksum->find(ChecksumText(*json)) == std::string::npos)
-    return DataLoss(path.native(), " is damaged: its checksum is wrong");
-  int64_t checked = 0;
-  for (const v1::BackupManifest::File& file : manifest.files())
-    TERRANE_RETURN_IF_ERROR(CheckBackupFile(folder / file.name(), file, &checked, tell));
+  TERRANE_ASSIGN_OR_RETURN(const std::string json, ReadManifestJson(store, folder, &manifest));
+  const std::string path = store.PathOf(folder + kManifestName);
+  TERRANE_RETURN_IF_ERROR(Annotate(CheckManifest(manifest), path + " is damaged"));
+  const absl::StatusOr<std::string> checksum = store.ReadAll(folder + kChecksumName);
+  if (absl::IsNotFound(checksum.status())) return DataLoss("the backup is incomplete: ", MessageOf(checksum.status()));
+  TERRANE_RETURN_IF_ERROR(checksum.status());
+  if (checksum->find(ChecksumText(json)) == std::string::npos)
+    return DataLoss(path, " is damaged: its checksum is wrong");
   return manifest;
 }
 
+absl::StatusOr<std::string> BackupFileReader::Next() {
+  if (ended_) return std::string();
+  absl::StatusOr<std::string> block = store_.Read(name_, static_cast<size_t>(bytes_), kBackupBlockBytes);
+  if (absl::IsNotFound(block.status())) return DataLoss("the backup is incomplete: ", MessageOf(block.status()));
+  TERRANE_RETURN_IF_ERROR(block.status());
+  bytes_ += static_cast<int64_t>(block->size());
+  crc_ = Crc32c(*block, crc_);
+  ended_ = block->size() < kBackupBlockBytes;
+  if (ended_ && bytes_ != expected_.bytes())
+    return DataLoss(path(), " is damaged: it has ", bytes_, " bytes, and the manifest says ", expected_.bytes());
+  if (ended_ && crc_ != expected_.crc32c()) return DataLoss(path(), " is damaged: its checksum is wrong");
+  return block;
+}
+
+absl::Status CheckDocumentFiles(const BackupStore& store, const std::string& folder, const v1::BackupManifest& manifest,
+                                const Tell& tell) {
+  int64_t checked = 0;
+  for (const v1::BackupManifest::File& file : manifest.files()) {
+    for (BackupFileReader reader(&store, folder, file); !reader.ended();) {
+      TERRANE_ASSIGN_OR_RETURN(const std::string block, reader.Next());
+      checked += static_cast<int64_t>(block.size());
+      TERRANE_RETURN_IF_ERROR(tell(StrCat("checking the files: ", FormatBytes(checked))));
+    }
+  }
+  return absl::OkStatus();
+}
+
 v1::Digest TotalOf(const v1::BackupManifest& manifest) {
+  v1::Digest total;
+  for (const v1::Digest& digest : manifest.digests()) AddDigest(digest, &total);
+  return total;
+}
+
+void AddDigest(const v1::Digest& digest, v1::Digest* total) {
   const auto add = [](int64_t a, int64_t b) {
     return static_cast<int64_t>(static_cast<uint64_t>(a) + static_cast<uint64_t>(b));
   };
-  v1::Digest total;
-  for (const v1::Digest& digest : manifest.digests()) {
-    total.set_low(total.low() + digest.low());
-    total.set_high(total.high() + digest.high() + (total.low() < digest.low() ? 1 : 0));
-    total.set_count(add(total.count(), digest.count()));
-    total.set_bytes(add(total.bytes(), digest.bytes()));
-  }
-  return total;
+  total->set_low(total->low() + digest.low());
+  total->set_high(total->high() + digest.high() + (total->low() < digest.low() ? 1 : 0));
+  total->set_count(add(total->count(), digest.count()));
+  total->set_bytes(add(total->bytes(), digest.bytes()));
 }
 
 std::string SumText(const v1::Digest& digest) {

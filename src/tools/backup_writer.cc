@@ -2,83 +2,115 @@
 
 #include <map>
 #include <mutex>
-#include <optional>
 #include <thread>
+#include <utility>
 
 #include "common/clock.h"
 #include "common/crc32c.h"
-#include "common/directories.h"
 #include "common/units.h"
-#include "terrane/v1/access.pb.h"
-#include "tools/private_file.h"
+#include "tools/backup_archive.h"
+#include "tools/backup_pieces.h"
 
 namespace terrane::tools {
 namespace {
 
 constexpr size_t kShardsAtOnce = 6;  // a proxy has 8 workers for such streams and for checks
-constexpr int kBackupAttempts = 10;
+constexpr int kBackupAttempts = 10;  // in a row that finish no piece
 constexpr std::chrono::milliseconds kBetweenBackupAttempts(300);
 constexpr std::chrono::hours kTimeForAShard(24 * 7);
+constexpr size_t kDocumentFileBytes = size_t{16} << 20;  // a file is in memory until it is this full
+constexpr int64_t kLeastPieceBytes = int64_t{4} << 20;   // smaller chunks share a piece
 
-// One attempt.
+bool AllowsAnotherAttempt(const absl::Status& status) {
+  return absl::IsAborted(status) || absl::IsUnavailable(status);
+}
+
 class BackupWriter {
  public:
-  BackupWriter(client::Client* client, std::filesystem::path folder, client::CallOptions call, const Tell* tell)
-      : client_(*client), folder_(std::move(folder)), call_(std::move(call)), tell_(*tell) {}
+  // Without `keep`, it writes a single copy.
+  BackupWriter(client::Client* client, BackupStore* store, std::string folder, BaseProgress progress, KeepPiece keep,
+               client::CallOptions call, const Tell* tell)
+      : client_(*client),
+        store_(*store),
+        folder_(std::move(folder)),
+        keep_(std::move(keep)),
+        call_(std::move(call)),
+        tell_(*tell),
+        progress_(std::move(progress)) {}
 
   absl::StatusOr<v1::BackupManifest> Run() {
-    manifest_.set_format(kBackupFormat);
-    manifest_.set_created_ms(Clock::System()->Wall().count());
-    TERRANE_RETURN_IF_ERROR(client_.Administer(v1::GetCatalogRequest(), manifest_.mutable_catalog(), call_));
-    for (int i = 0; i < manifest_.catalog().chunks_size(); ++i) manifest_.add_digests();
-    TERRANE_RETURN_IF_ERROR(
-        RunJobs(static_cast<size_t>(manifest_.catalog().shards_size()), kShardsAtOnce, [this](size_t shard) {
-          const absl::Status status = CopyShard(static_cast<int>(shard));
-          std::lock_guard lock(mutex_);
-          failure_.Update(status);
-          return failure_;
-        }));
-    TERRANE_RETURN_IF_ERROR(SyncDirectory(folder_));
-    TERRANE_RETURN_IF_ERROR(WriteManifest(folder_, manifest_));
-    return manifest_;
-  }
-
-  void RemoveFiles() const {
-    std::error_code ignored;
-    for (const std::filesystem::path& path : created_) std::filesystem::remove(path, ignored);
+    for (int attempt = 1;; ++attempt) {
+      absl::StatusOr<v1::BackupManifest> manifest = Attempt();
+      if (manifest.ok()) return manifest;
+      if (!keep_) BeginAgain();
+      if (std::exchange(advanced_, false)) attempt = 0;
+      if (attempt == kBackupAttempts || !AllowsAnotherAttempt(manifest.status())) return manifest;
+      std::this_thread::sleep_for(kBetweenBackupAttempts);
+    }
   }
 
  private:
-  // The file that the parts of a shard go to now.
-  struct OpenFile {
-    PrivateFile out;
-    v1::BackupManifest::File about;
+  // What one shard is sending.
+  struct OpenPiece {
+    int shard = 0;  // its place in the catalog
+    v1::BackupManifest piece;
+    std::string documents;  // that are in no file yet
+    int64_t bytes = 0;
   };
 
-  absl::Status CopyShard(int shard) {
-    const v1::Catalog& catalog = manifest_.catalog();
-    v1::ReadChunksRequest request;
-    request.set_shard(catalog.shards(shard));
-    std::vector<int> places;  // of the request's chunks in the catalog
-    for (int i = 0; i < catalog.chunks_size(); ++i) {
-      if (catalog.chunks(i).shard() != request.shard()) continue;
-      *request.add_chunks() = catalog.chunks(i);
-      places.push_back(i);
+  absl::StatusOr<v1::BackupManifest> Attempt() {
+    const int64_t began_ms = Clock::System()->Wall().count();
+    v1::Catalog catalog;
+    TERRANE_RETURN_IF_ERROR(client_.Administer(v1::GetCatalogRequest(), &catalog, call_));
+    std::map<std::string, v1::ReadChunksRequest> requests;
+    for (const std::string& shard : catalog.shards()) requests[shard].set_shard(shard);
+    for (v1::Chunk& chunk : ChunksToRead(catalog, &progress_.pieces)) {
+      v1::ReadChunksRequest& request = requests[chunk.shard()];
+      *request.add_chunks() = std::move(chunk);
     }
-    if (places.empty()) return absl::OkStatus();
+    bytes_ = 0;
+    for (const v1::BackupManifest& piece : progress_.pieces) bytes_ += TotalOf(piece).bytes();
+    failure_ = absl::OkStatus();
+    const absl::Status status = RunJobs(static_cast<size_t>(catalog.shards_size()), kShardsAtOnce, [&](size_t job) {
+      const int shard = static_cast<int>(job);
+      absl::Status copied = CopyShard(shard, requests.at(catalog.shards(shard)));
+      std::lock_guard lock(mutex_);
+      // What the other shards send for a base stays useful.
+      if (!keep_ || !AllowsAnotherAttempt(copied)) failure_.Update(copied);
+      return copied;
+    });
+    TERRANE_RETURN_IF_ERROR(failure_.ok() ? status : failure_);
+    v1::BackupManifest manifest = JoinPieces(std::move(catalog), progress_.pieces);
+    manifest.set_format(keep_ ? kArchiveFormat : kSingleCopyFormat);
+    manifest.set_created_ms(began_ms);
+    TERRANE_RETURN_IF_ERROR(WriteManifest(store_, folder_, manifest));
+    return manifest;
+  }
+
+  void BeginAgain() {
+    for (const std::string& name : std::exchange(written_, {})) store_.Remove(name).IgnoreError();
+    progress_ = {};
+  }
+
+  absl::Status CopyShard(int shard, const v1::ReadChunksRequest& request) {
+    if (request.chunks().empty()) return absl::OkStatus();
     v1::BackupPart part;
-    std::optional<OpenFile> file;
+    OpenPiece open{.shard = shard};
     int ended = 0;
     const auto take = [&]() -> absl::Status {
       if (part.chunk() != ended || ended >= request.chunks_size())
         return Internal("the shard has sent another chunk than the next one");
       const uint32_t collection = request.chunks(ended).collection_id();
-      if (!file || file->about.collection_id() != collection) TERRANE_RETURN_IF_ERROR(Begin(collection, shard, &file));
-      TERRANE_RETURN_IF_ERROR(file->out.Append(part.documents()));
-      file->about.set_bytes(file->about.bytes() + static_cast<int64_t>(part.documents().size()));
-      file->about.set_crc32c(Crc32c(part.documents(), file->about.crc32c()));
+      open.documents.append(part.documents());
+      open.bytes += static_cast<int64_t>(part.documents().size());
+      if (open.documents.size() >= kDocumentFileBytes) TERRANE_RETURN_IF_ERROR(WriteFile(collection, &open));
+      if (part.has_digest()) {
+        *open.piece.mutable_catalog()->add_chunks() = request.chunks(ended++);
+        *open.piece.add_digests() = part.digest();
+        const bool last = ended == request.chunks_size() || request.chunks(ended).collection_id() != collection;
+        if (last || (keep_ && open.bytes >= kLeastPieceBytes)) TERRANE_RETURN_IF_ERROR(EndPiece(collection, &open));
+      }
       std::lock_guard lock(mutex_);
-      if (part.has_digest()) *manifest_.mutable_digests(places[static_cast<size_t>(ended++)]) = part.digest();
       bytes_ += static_cast<int64_t>(part.documents().size());
       return failure_.ok() ? tell_(StrCat("copying: ", FormatBytes(bytes_))) : failure_;
     };
@@ -86,65 +118,67 @@ class BackupWriter {
         client_.ReadStream(request, &part, take, {.deadline = kTimeForAShard, .cancelled = call_.cancelled}));
     if (ended != request.chunks_size())
       return Unavailable("shard ", request.shard(), " has sent only a part of its chunks");
-    return End(&file);
-  }
-
-  absl::Status Begin(uint32_t collection, int shard, std::optional<OpenFile>* file) {
-    TERRANE_RETURN_IF_ERROR(End(file));
-    v1::BackupManifest::File about;
-    // Names of collections and shards need not be names of files.
-    about.set_name(StrCat("collection-", collection, "-shard-", shard + 1, ".bson"));
-    about.set_collection_id(collection);
-    TERRANE_ASSIGN_OR_RETURN(PrivateFile out, PrivateFile::Create(folder_ / about.name()));
-    std::lock_guard lock(mutex_);
-    created_.push_back(folder_ / about.name());
-    file->emplace(OpenFile{std::move(out), std::move(about)});
     return absl::OkStatus();
   }
 
-  absl::Status End(std::optional<OpenFile>* file) {
-    if (!*file) return absl::OkStatus();
-    TERRANE_RETURN_IF_ERROR((*file)->out.Sync());
+  std::string NameOfNextFile(uint32_t collection, const OpenPiece& open) {
     std::lock_guard lock(mutex_);
-    *manifest_.add_files() = (*file)->about;
-    file->reset();
+    if (keep_) return ArchiveFileName(ArchiveFile::kDocuments, ++progress_.files);
+    // Names of collections and shards need not be names of files.
+    const int before = open.piece.files_size();
+    return written_.emplace_back(StrCat("collection-", collection, "-shard-", open.shard + 1,
+                                        before == 0 ? "" : StrCat("-", before + 1), ".bson"));
+  }
+
+  absl::Status WriteFile(uint32_t collection, OpenPiece* open) {
+    v1::BackupManifest::File file;
+    file.set_name(NameOfNextFile(collection, *open));
+    file.set_collection_id(collection);
+    file.set_bytes(static_cast<int64_t>(open->documents.size()));
+    file.set_crc32c(Crc32c(open->documents));
+    TERRANE_RETURN_IF_ERROR(store_.Write(folder_ + file.name(), open->documents));
+    *open->piece.add_files() = std::move(file);
+    open->documents.clear();
+    return absl::OkStatus();
+  }
+
+  absl::Status EndPiece(uint32_t collection, OpenPiece* open) {
+    if (!open->documents.empty()) TERRANE_RETURN_IF_ERROR(WriteFile(collection, open));
+    std::lock_guard lock(mutex_);
+    if (keep_) {
+      TERRANE_RETURN_IF_ERROR(keep_(open->piece, progress_.files));
+      advanced_ = true;
+    }
+    progress_.pieces.push_back(std::exchange(open->piece, {}));
+    open->bytes = 0;
     return absl::OkStatus();
   }
 
   client::Client& client_;
-  const std::filesystem::path folder_;
+  BackupStore& store_;
+  const std::string folder_;
+  const KeepPiece keep_;
   const client::CallOptions call_;
   const Tell& tell_;
-  std::mutex mutex_;  // guards the rest, apart from the catalog, which does not change once the threads run
-  v1::BackupManifest manifest_;
-  std::vector<std::filesystem::path> created_;
+  std::mutex mutex_;  // guards the rest while shards are read
+  BaseProgress progress_;
+  std::vector<std::string> written_;  // the files of a single copy
+  bool advanced_ = false;             // this attempt has kept a piece
   int64_t bytes_ = 0;
-  absl::Status failure_;  // of the first shard that has failed; it ends the others
+  absl::Status failure_;  // ends the reads of all shards
 };
 
 }  // namespace
 
-absl::StatusOr<v1::BackupManifest> WriteBackup(client::Client& client, const std::filesystem::path& folder,
-                                               const client::CallOptions& call, const Tell& tell) {
-  std::error_code error;
-  const bool exists = std::filesystem::exists(folder, error);
-  if (exists && (!std::filesystem::is_directory(folder, error) || !std::filesystem::is_empty(folder, error)))
-    return FailedPrecondition(folder.native(), " is not an empty directory; each backup needs one of its own");
-  // Finds a wrong address or login before anything is written, and without further attempts.
-  v1::ListUsersResponse users;
-  TERRANE_RETURN_IF_ERROR(client.Administer(v1::ListUsersRequest(), &users, call));
-  TERRANE_RETURN_IF_ERROR(MakeDirectories(folder));
-  for (int attempt = 1;; ++attempt) {
-    BackupWriter writer(&client, folder, call, &tell);
-    absl::StatusOr<v1::BackupManifest> manifest = writer.Run();
-    if (manifest.ok()) return manifest;
-    writer.RemoveFiles();
-    if (attempt == kBackupAttempts || !(absl::IsAborted(manifest.status()) || absl::IsUnavailable(manifest.status()))) {
-      if (!exists) std::filesystem::remove(folder, error);
-      return manifest;
-    }
-    std::this_thread::sleep_for(kBetweenBackupAttempts);
-  }
+absl::StatusOr<v1::BackupManifest> WriteSingleCopy(client::Client& client, BackupStore& store,
+                                                   const client::CallOptions& call, const Tell& tell) {
+  return BackupWriter(&client, &store, "", {}, nullptr, call, &tell).Run();
+}
+
+absl::StatusOr<v1::BackupManifest> WriteBase(client::Client& client, BackupStore& store, const std::string& folder,
+                                             BaseProgress progress, const KeepPiece& keep,
+                                             const client::CallOptions& call, const Tell& tell) {
+  return BackupWriter(&client, &store, folder, std::move(progress), keep, call, &tell).Run();
 }
 
 }  // namespace terrane::tools

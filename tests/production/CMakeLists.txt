@@ -2,16 +2,18 @@
 set(names RefusesEachCommandWithoutItsRole AdmitsOnlyFittingPeers NamesTheCauseWhenTlsFails RenewsCertificatesWithoutRestart
           ServeStaysOnLoopbackWithoutTlsAndUsers NodesJoinAndRecoverUnderTlsAndUsers PrometheusAnswersTheDashboard
           ListsCancelsAndTracesRequests AnswersOverloadByName RestoresABackupTakenUnderWritesAndMoves
-          RefusesDamagedBackups RecoversFromOneOfThreeDisks RefusesAMetadataSurvivorThatMissedAnIndex
-          ConsoleShowsAndMovesChunks)
+          RefusesDamagedBackups RestoresConsistentMomentsIntoOtherShapes ResumesABackupIntoS3
+          BackupFollowsChangesOfCollections TakesANewBaseWhenChangesAreLost KeepsBackupsOfFormat1
+          RecoversFromOneOfThreeDisks RefusesAMetadataSurvivorThatMissedAnIndex ConsoleShowsAndMovesChunks)
 foreach(name ${names})
   add_test(NAME production.${name}
            COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/run_production.py $<TARGET_FILE:terrane>
                    ${CMAKE_BINARY_DIR}/tests/drivers/npm ${name})
   set_tests_properties(production.${name} PROPERTIES TIMEOUT 300 RUN_SERIAL TRUE LABELS cluster)
 endforeach()
-set_tests_properties(production.ConsoleShowsAndMovesChunks PROPERTIES FIXTURES_REQUIRED driver_packages)
+set(with_node production.ConsoleShowsAndMovesChunks production.ResumesABackupIntoS3)
+set_tests_properties(${with_node} PROPERTIES FIXTURES_REQUIRED driver_packages)
 # The locked Node.js runs only on x86-64.
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
-  set_tests_properties(production.ConsoleShowsAndMovesChunks PROPERTIES DISABLED TRUE)
+  set_tests_properties(${with_node} PROPERTIES DISABLED TRUE)
 endif()

@@ -93,7 +93,7 @@ def refuses_damaged_backups(site: Site) -> None:
     source.run("collection", "create", "shop.orders")
     source.fill("shop.orders", 3000)
     source.run("backup", "create", "backup")
-    site.refused("is not an empty directory", "backup", "create", "backup", "--dir", "cluster")
+    site.refused("is not an empty directory", "backup", "create", "certs", "--dir", "cluster")
     target = Cluster(site, "--shards", "1", name="target", secured=False)
     restore = ["restore", "damaged", "--dir", "target"]
 
@@ -102,13 +102,15 @@ def refuses_damaged_backups(site: Site) -> None:
         file = shutil.copytree(site.work / "backup", site.work / "damaged") / name
         file.write_bytes(change(file.read_bytes()))
 
-    data = "collection-1-shard-1.bson"
+    data = "base-1/documents-000001.bson"
+    manifest = "base-1/manifest.json"
     for cause, name, change in (("its checksum is wrong", data, lambda old: old[:100] + b"!" + old[101:]),
                                 ("and the manifest says", data, lambda old: old[:-1]),
                                 ("not the JSON of a manifest", "manifest.json", lambda old: old[:-20]),
-                                ("use a newer version", "manifest.json", lambda old: old.replace(b'"format": 1', b'"format": 2', 1)),
-                                ("its checksum is wrong", "manifest.json", lambda old: old.replace(b"shop.orders", b"shop.ordery")),
-                                ("contradict", "manifest.json", lambda old: old.replace(b"collection-1-", b"../collection-1-"))):
+                                ("use a newer version", "manifest.json", lambda old: old.replace(b'"format": 2', b'"format": 3', 1)),
+                                ("its checksum is wrong", "manifest.json", lambda old: old.replace(b'"from_ms": "', b'"from_ms": "1')),
+                                ("its checksum is wrong", manifest, lambda old: old.replace(b"shop.orders", b"shop.ordery")),
+                                ("contradict", manifest, lambda old: old.replace(b"documents-", b"../documents-"))):
         damage(name, change)
         site.refused(cause, "backup", "verify", "damaged")
         site.refused(cause, *restore)

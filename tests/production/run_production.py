@@ -13,6 +13,7 @@ import tempfile
 from collections.abc import Callable
 from pathlib import Path
 
+import archives
 import backups
 import certificates
 import console
@@ -34,6 +35,11 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "AnswersOverloadByName": monitoring.answers_overload_by_name,
     "RestoresABackupTakenUnderWritesAndMoves": backups.restores_a_backup_taken_under_writes_and_moves,
     "RefusesDamagedBackups": backups.refuses_damaged_backups,
+    "RestoresConsistentMomentsIntoOtherShapes": archives.restores_consistent_moments_into_other_shapes,
+    "ResumesABackupIntoS3": archives.resumes_a_backup_into_s3,
+    "BackupFollowsChangesOfCollections": archives.follows_changes_of_collections,
+    "TakesANewBaseWhenChangesAreLost": archives.takes_a_new_base_when_changes_are_lost,
+    "KeepsBackupsOfFormat1": archives.keeps_format_1,
     "RecoversFromOneOfThreeDisks": recovery.recovers_from_one_of_three_disks,
     "RefusesAMetadataSurvivorThatMissedAnIndex": recovery.refuses_a_metadata_survivor_that_missed_an_index,
     "ConsoleShowsAndMovesChunks": console.shows_and_moves_chunks,

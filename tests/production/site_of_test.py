@@ -127,6 +127,14 @@ class Cluster:
             if process["role"] == role:
                 self.run("cluster", "restart", name)
 
+    def restart_one_with(self, name: str, flag: str) -> None:
+        """Only this start of the process has the flag."""
+        file = self.directory / "cluster"
+        line = f"flag role={self.processes[name]['role']} {flag}\n"
+        file.write_text(file.read_text() + line)
+        self.run("cluster", "restart", name)
+        file.write_text(file.read_text().replace(line, ""))
+
     def fill(self, collection: str, documents: int) -> None:
         with (self.site.work / "documents.ndjson").open("w") as file:
             for number in range(documents):
