@@ -63,6 +63,8 @@ absl::Status BenchIdle(const BenchOptions& options, Table* table);
 absl::Status BenchSecurity(const BenchOptions& options, Table* table);
 // `terrane serve` on one core gets three times the reads, and then the writes, that it can serve.
 absl::Status BenchOverload(const BenchOptions& options, Table* table);
+// A backup and its restore against a plain copy of its files; foreground latency with and without backups.
+absl::Status BenchBackup(const BenchOptions& options, Table* table);
 // Point reads and durable writes of Terrane, PostgreSQL and bare echoes, at 1, 16 and 64 clients, and the import of a file
 // beside COPY. In peers/; the program without that folder only returns an error.
 absl::Status BenchPeers(const BenchOptions& options, Table* table);
