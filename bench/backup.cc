@@ -37,7 +37,7 @@ absl::StatusOr<std::unique_ptr<client::Client>> ClientForBackup(const local_clus
 // As `terrane backup create`.
 absl::StatusOr<tools::MadeBackup> BackUp(client::Client& client, const std::filesystem::path& folder) {
   TERRANE_ASSIGN_OR_RETURN(const auto store, tools::OpenBackupStore(folder, "", nullptr));
-  tools::BackupMaker maker(&client, store.get(), {}, TellNobody, [](const std::string&) {});
+  tools::BackupMaker maker(&client, store.get(), {.deadline = kBackupDeadline}, TellNobody, [](const std::string&) {});
   TERRANE_RETURN_IF_ERROR(maker.Begin());
   return maker.Make();
 }

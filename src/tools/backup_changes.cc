@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <thread>
 #include <utility>
 
 #include "common/hybrid_clock.h"
@@ -15,6 +16,28 @@ namespace {
 
 constexpr size_t kChangeFileBytes = size_t{16} << 20;
 constexpr int64_t kWaitForChangesMs = 1;
+constexpr std::chrono::milliseconds kFirstCallForChanges(2000);  // each further one has twice the time
+constexpr std::chrono::milliseconds kBetweenCallsForChanges(100);
+
+// A proxy names a shard that is down only just before the deadline. If the client repeated the call with the rest of that
+// time, it would get no answer and blame the proxy. So this function repeats it, and keeps the cause.
+absl::StatusOr<v1::ReadChangesResponse> ReadPageOfChanges(client::Client& client, const v1::ReadChangesRequest& request,
+                                                          client::CallOptions call) {
+  const std::chrono::milliseconds patience = call.deadline.value_or(kFirstCallForChanges);
+  const auto end = std::chrono::steady_clock::now() + patience;
+  absl::Status cause;
+  for (call.deadline = std::min(kFirstCallForChanges, patience);;
+       call.deadline = std::min(2 * *call.deadline, patience)) {
+    v1::ReadChangesResponse page;
+    absl::Status status = client.Administer(request, &page, call, /*once=*/true);
+    if (status.ok()) return page;
+    if (!absl::IsUnavailable(status) && !absl::IsDeadlineExceeded(status)) return status;
+    if (absl::IsUnavailable(status) || !absl::IsUnavailable(cause)) cause = std::move(status);
+    if (call.cancelled && call.cancelled()) return absl::CancelledError("interrupted");
+    if (std::chrono::steady_clock::now() >= end) return cause;
+    std::this_thread::sleep_for(kBetweenCallsForChanges);
+  }
+}
 
 // Empty if the field is missing or has another type.
 std::string_view PartOfEvent(std::string_view event, std::string_view path, document::Type type) {
@@ -78,8 +101,7 @@ class ChangeArchiver {
       v1::ArchivedChanges file;
       v1::ReadChangesResponse page;
       for (size_t bytes = 0; !complete && bytes < kChangeFileBytes;) {
-        page.Clear();
-        TERRANE_RETURN_IF_ERROR(client_.Administer(request, &page, call_));
+        TERRANE_ASSIGN_OR_RETURN(page, ReadPageOfChanges(client_, request, call_));
         for (const v1::ChangeEvent& event : page.events()) {
           TERRANE_RETURN_IF_ERROR(AddArchivedChange(event, &file));
           bytes += event.document().size();
@@ -152,9 +174,7 @@ class ChangeArchiver {
 }  // namespace
 
 absl::StatusOr<v1::ReadChangesResponse> OpenChanges(client::Client& client, const client::CallOptions& call) {
-  v1::ReadChangesResponse opened;
-  TERRANE_RETURN_IF_ERROR(client.Administer(v1::ReadChangesRequest(), &opened, call));
-  return opened;
+  return ReadPageOfChanges(client, {}, call);
 }
 
 absl::Status ArchiveChanges(client::Client& client, ArchiveWriter& archive, const client::CallOptions& call,
