@@ -92,6 +92,8 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
                              v1::ErrorDetail::NOT_IN_TRANSACTION);
     }
     if (environment().administer == nullptr) return FailedPrecondition(stage_, " needs the metadata service");
+    if (!output.replaces_collection && !pipeline_.collation().is_simple())
+      return InvalidArgument("$merge cannot follow a collation, because it finds its matches by their bytes");
     writer_ = output.replaces_collection ? PipelineWriter::ForOut(&context_, &output)
                                          : PipelineWriter::ForMerge(&context_, &output, pipeline_.now_ms());
     return absl::OkStatus();

@@ -63,10 +63,14 @@ absl::StatusOr<v1::BulkOperation> MergedResult::NextWrite(document::Evaluation* 
     write.mutable_update()->set_filter(filter_);
     TERRANE_ASSIGN_OR_RETURN(*write.mutable_update()->mutable_update(), output_->UpdateFor(result_, evaluation));
   } else {
-    const std::string_view op = matched == Matched::kMerge ? "$set" : "$setOnInsert";
+    // $set would take dots in names for paths.
+    document::ArrayBuilder objects;
+    objects.Add("$$ROOT");
+    if (matched == Matched::kMerge) objects.Add(document::Builder().AppendDocument("$literal", result_));
+    const document::Builder merged = document::Builder().Append("$mergeObjects", objects);
     write.mutable_update()->set_filter(filter_);
-    write.mutable_update()->set_update(document::Builder().AppendDocument(op, result_).Finish());
-    write.mutable_update()->set_upsert(upsert);
+    write.mutable_update()->set_update(
+        document::ArrayBuilder().Add(document::Builder().Append("$replaceWith", merged)).Finish());
   }
   return write;
 }
@@ -85,8 +89,9 @@ absl::StatusOr<bool> MergedResult::IsDoneAfter(const v1::BulkResult& outcome) {
   TERRANE_RETURN_IF_ERROR(duplicate_);
   if (output_->when_not_matched == NotMatched::kFail)
     return FailedPrecondition("no document matches ", document::ToRelaxedJson(filter_), ", and whenNotMatched is fail");
-  inserts_ =
-      output_->when_matched == query::Output::Matched::kPipeline && output_->when_not_matched == NotMatched::kInsert;
+  using Matched = query::Output::Matched;
+  const bool has_inserted = output_->when_matched == Matched::kReplace || output_->when_matched == Matched::kFail;
+  inserts_ = !has_inserted && output_->when_not_matched == NotMatched::kInsert;
   return !inserts_;
 }
 

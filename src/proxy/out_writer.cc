@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -26,9 +27,9 @@ class OutWriter final : public PipelineWriter {
   void Open(const frames::Done& done) override {
     CheckTarget([this, done](const absl::Status& checked) {
       if (!checked.ok()) return done(checked);
-      ListIndexes(target_, [this, done](const absl::Status& listed) {
-        if (!listed.ok() && !IsNoSuchCollection(listed)) return done(listed);
-        std::erase_if(indexes_, [](const v1::Index& index) { return index.state() == v1::Index::FAILED; });
+      ListIndexesOfTarget([this, done](const absl::Status& listed) {
+        if (!listed.ok()) return done(listed);
+        copied_ = Definitions();
         may_exist_ = true;
         Create(temporary_,
                [this, done](const absl::Status& created) { created.ok() ? CopyIndexes(0, done) : done(created); });
@@ -51,17 +52,45 @@ class OutWriter final : public PipelineWriter {
     if (!outcome.ok()) return CleanUp(outcome, done);
     CheckTarget([this, done](const absl::Status& checked) {
       if (!checked.ok()) return CleanUp(checked, done);
-      v1::RenameCollectionRequest request;
-      request.set_name(temporary_);
-      request.set_to(target_);
-      request.set_replace(true);
-      Administer<v1::RenameCollectionResponse>(request, [this, done](const absl::Status& renamed, const auto&) {
-        renamed.ok() ? RefreshRoutes(renamed, done) : CleanUp(renamed, done);
+      ListIndexesOfTarget([this, done](absl::Status status) {
+        if (status.ok() && Definitions() != copied_)
+          status = FailedPrecondition("the indexes of ", target_, " have changed while the pipeline ran");
+        status.ok() ? Rename(done) : CleanUp(status, done);
       });
     });
   }
 
  private:
+  void Rename(const frames::Done& done) {
+    v1::RenameCollectionRequest request;
+    request.set_name(temporary_);
+    request.set_to(target_);
+    request.set_replace(true);
+    Administer<v1::RenameCollectionResponse>(request, [this, done](const absl::Status& renamed, const auto&) {
+      renamed.ok() ? RefreshRoutes(renamed, done) : CleanUp(renamed, done);
+    });
+  }
+
+  // Sets indexes_. A missing target has none.
+  void ListIndexesOfTarget(const frames::Done& done) {
+    ListIndexes(target_, [this, done](const absl::Status& listed) {
+      std::erase_if(indexes_, [](const v1::Index& index) { return index.state() == v1::Index::FAILED; });
+      done(IsNoSuchCollection(listed) ? absl::OkStatus() : listed);
+    });
+  }
+
+  // Of indexes_. Another $out may have replaced the target by a collection with the same indexes under other ids.
+  std::set<std::string> Definitions() const {
+    std::set<std::string> definitions;
+    for (v1::Index index : indexes_) {
+      index.clear_id();
+      index.clear_state();
+      index.clear_format();
+      definitions.insert(index.SerializeAsString());
+    }
+    return definitions;
+  }
+
   void CheckTarget(const frames::Done& done) {
     const auto refreshed = [this, done](const absl::Status& status) {
       const auto map = context_.statement.environment->calls->table->Get();
@@ -127,6 +156,7 @@ class OutWriter final : public PipelineWriter {
   const std::string temporary_;
   bool may_exist_ = false;  // the temporary collection
   std::vector<v1::Index> indexes_;
+  std::set<std::string> copied_;  // the definitions that the target had at the beginning
 };
 
 }  // namespace

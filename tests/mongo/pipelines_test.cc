@@ -168,6 +168,38 @@ TEST_F(PipelinesTest, MergesAsItsOptionsSay) {
   EXPECT_EQ(Content("created"), Content("c"));
 }
 
+TEST_F(PipelinesTest, MergesFieldsWithTheirNamesAndInTheirOrder) {
+  Start();
+  const std::string odd = "{'_id': 1, 'z': 1, 'a': 2, 'a.b': 3, '': 4}";
+  Do(Inserting(odd));
+  for (const char* matched : {"merge", "keepExisting"}) {
+    EXPECT_EQ(Results("c", StrCat("{'$merge': {'into': '", matched, "', 'whenMatched': '", matched, "'}}")), "");
+    EXPECT_EQ(Content(matched), odd);
+  }
+  Do(Inserting("{'_id': 1, 'a.b': 0, 'y': 0}", "d"));
+  EXPECT_EQ(Results("c", "{'$merge': 'd'}"), "");
+  EXPECT_EQ(Content("d"), "{'_id': 1, 'a.b': 3, 'y': 0, 'z': 1, 'a': 2, '': 4}");
+  EXPECT_THAT(Results("c", "{'$merge': 'd'}", ", 'collation': {'locale': 'en', 'strength': 2}"),
+              HasSubstr("cannot follow a collation"));
+}
+
+TEST_F(PipelinesTest, OutFailsWhenItsTargetGetsAnIndexMeanwhile) {
+  Start({.shards = 2});
+  CreateSharded("t.c", R"({"_id": "hashed"})");
+  Do(Inserting("{'_id': 'old'}", "d"));
+  const std::string home = cluster_->client().ListChunks("t.d")->chunks(0).chunk().shard();
+  const std::string other = home == "s1" ? "s2-a" : "s1-a";
+  ASSERT_TRUE(cluster_->processes().Pause(other).ok());
+  auto out = std::async(std::launch::async, [&] { return ByCli("t.c", "{'$out': 'd'}", {"--deadline", "60s"}).err; });
+  const auto has_begun = [&] { return Run("{'listCollections': 1}").find("agg_out") != std::string::npos; };
+  EXPECT_TRUE(testing::Await(has_begun, std::chrono::seconds(30)));
+  Do("{'createIndexes': 'd', 'indexes': [{'key': {'n': 1}, 'name': 'by_n', 'unique': true}]}");
+  EXPECT_TRUE(cluster_->processes().Resume(other).ok());
+  EXPECT_THAT(out.get(), HasSubstr("the indexes of t.d have changed"));
+  EXPECT_EQ(Content("d"), "{'_id': 'old'}");
+  ExpectNoTemporaryCollection();
+}
+
 TEST_F(PipelinesTest, MergesIntoAShardedCollectionFromTwoPipelinesAtOnce) {
   Start({.shards = 2});
   CreateSharded("t.sums", R"({"k": "hashed"})");
