@@ -3,6 +3,9 @@
 #include <gmock/gmock.h>
 #include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include <atomic>
 #include <deque>
@@ -32,9 +35,20 @@ class FakeProxy final : public v1::Documents::CallbackService {
   ~FakeProxy() override {
     for (const rpc::Done& done : silenced_) done(Unavailable("the end"));
     server_->Shutdown(0ms);
+    if (placeholder_ >= 0) close(placeholder_);
   }
   const std::string& address() const { return server_->address(); }
-  void Shutdown() { server_->Shutdown(0ms); }
+  // The port stays taken and refuses connections. Otherwise the server of a test that runs beside this one may get it.
+  void Shutdown() {
+    server_->Shutdown(0ms);
+    const auto port = static_cast<uint16_t>(std::stoi(address().substr(address().rfind(':') + 1)));
+    const sockaddr_in local{
+        .sin_family = AF_INET, .sin_port = htons(port), .sin_addr = {htonl(INADDR_LOOPBACK)}, .sin_zero = {}};
+    const int on = 1;
+    placeholder_ = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    ASSERT_EQ(setsockopt(placeholder_, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on), 0);
+    ASSERT_EQ(bind(placeholder_, reinterpret_cast<const sockaddr*>(&local), sizeof local), 0) << strerror(errno);
+  }
 
   grpc::ServerUnaryReactor* Update(grpc::CallbackServerContext* context, const v1::UpdateRequest* request,
                                    v1::UpdateResponse* response) override {
@@ -135,6 +149,7 @@ class FakeProxy final : public v1::Documents::CallbackService {
   std::vector<rpc::Done> silenced_;
   Executor finders_{"find", 2};
   std::unique_ptr<rpc::Server> server_;
+  int placeholder_ = -1;
 };
 
 class ClientTest : public ::testing::Test {
