@@ -65,7 +65,7 @@ absl::Status AdminCalls::Run(const frames::Call& call, std::string_view client, 
   const access::Account* const account = access::AccountOf(call);
   auto* const collections = dynamic_cast<v1::ListCollectionsResponse*>(response);
   if (collections != nullptr && account != nullptr) KeepReadable(*account, collections);
-  if (IsOneOf<v1::UserChangeResponse, v1::RestoreUsersResponse>(*response)) {
+  if (IsOneOf<v1::UserChangeResponse, v1::RestoreUsersResponse, v1::DropCollectionResponse>(*response)) {
     // The next request at this proxy meets the change. If the refresh fails, the change arrives with the routes.
     const auto refreshed = std::make_shared<std::promise<void>>();
     refresher_.Refresh(call.DeadlineOr(kAdminDeadline), [refreshed](const absl::Status&) { refreshed->set_value(); });
