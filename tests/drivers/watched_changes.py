@@ -42,9 +42,10 @@ def ends_with_its_database(client: Any) -> None:
     assert code_of(lambda: client.shop.watch(resume_after=events[-1]["_id"])) == 260
     with client.shop.watch(start_after=events[-1]["_id"]) as stream:
         assert next(stream)["ns"] == {"db": "shop", "coll": "carts"}
-    with client.shop.watch([{"$match": {"ns.coll": "CARTS"}}], start_after=events[-1]["_id"],
-                           collation={"locale": "en", "strength": 2}) as stream:
-        assert stream.try_next() is not None
+    # PyMongo's watch() does not send its collation.
+    stages = [{"$changeStream": {"startAfter": events[-1]["_id"]}}, {"$match": {"ns.coll": "CARTS"}}]
+    answer = client.shop.command("aggregate", 1, pipeline=stages, cursor={}, collation={"locale": "en", "strength": 2})
+    assert len(answer["cursor"]["firstBatch"]) == 1, answer
     with client.watch(start_at_operation_time=events[0]["clusterTime"]) as stream:
         assert next(stream)["_id"] == events[0]["_id"]
 
