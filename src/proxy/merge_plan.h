@@ -39,7 +39,7 @@ class MergedResult {
   std::string result_;
   std::string filter_;
   std::string key_;
-  // An update by stages cannot insert the result itself. So an insert follows if it has found no match, and a second
+  // An update cannot insert the result unchanged. So an insert follows if it has found no match, and a second
   // update if another writer has inserted the match meanwhile.
   bool inserts_ = false;
   absl::Status duplicate_;  // why the insert has failed

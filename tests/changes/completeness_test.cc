@@ -43,7 +43,7 @@ absl::StatusOr<Histories> WriteUntil(client::Client* client, int writer, const s
   return written;
 }
 
-// Reads a stream at one proxy after the other. When it is told to resume, it forgets the rest of its page.
+// Reads a stream at one proxy after the other. Resume() makes it drop the rest of its page.
 class Follower {
  public:
   Follower(const MiniCluster& cluster, const std::vector<std::string>& proxies, v1::ReadChangesRequest request)
