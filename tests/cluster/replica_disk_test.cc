@@ -235,6 +235,9 @@ TEST_F(ReplicaDiskTest, OneOperationThatFailsOrLies) {
         disk.Set(rule);
         AwaitProgress();
         EXPECT_TRUE(Await(is_met)) << Said(victim, before);
+        // The fault may have hit the spare segment. Then the replica ends only when it needs that one.
+        if (!ended()) Load(20'000'000);
+        ASSERT_TRUE(Await(ended, std::chrono::seconds(30))) << Said(victim, before);
       }
       since = WallMs();
       ASSERT_TRUE(Await([&] { return ended() || IsUpToDate(victim, since); }, std::chrono::seconds(60)))
