@@ -71,7 +71,9 @@ class Rules {
     Add<v1::CreateCollectionRequest, v1::CreateUnshardedRequest, v1::DropCollectionRequest,
         v1::RenameCollectionRequest>(Level::kWrite, Kind::kCommand, "name");
     Add<v1::CreateIndexRequest, v1::DropIndexRequest>(Level::kWrite, Kind::kCommand, "collection");
-    Add<v1::ShardCollectionRequest>(Level::kAdmin, Kind::kCommand, "name");
+    Add<v1::ShardCollectionRequest, v1::ReshardRequest, v1::SteerReshardingRequest>(Level::kAdmin, Kind::kCommand,
+                                                                                    "name");
+    Add<v1::ShowReshardingRequest>(Level::kRead, Kind::kLook, "name");
     Add<v1::SplitChunkRequest, v1::CheckRequest>(Level::kAdmin, Kind::kCommand, "collection");
   }
 

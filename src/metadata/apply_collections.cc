@@ -15,6 +15,10 @@ absl::Status Transition::CheckChunks(const Strings& shards, const Strings& split
       return Refuse(absl::StatusCode::kNotFound, v1::ErrorDetail::NO_SUCH_SHARD, StrCat("no shard ", shard));
     }
   }
+  return CheckSplitPoints(split_points);
+}
+
+absl::Status Transition::CheckSplitPoints(const Strings& split_points) {
   for (int i = 0; i < split_points.size(); ++i) {
     if (split_points[i].empty() || (i > 0 && split_points[i] <= split_points[i - 1])) {
       return Refuse(absl::StatusCode::kInvalidArgument, v1::ErrorDetail::UNKNOWN,
@@ -79,7 +83,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::CollectionReady& comma
   *out_.result.mutable_collection() = record;
   if (record.state() == v1::Collection::READY) return absl::OkStatus();
   Change();
-  // An empty collection gives way to this one, which has another shard key.
+  // A collection gives way to this one, which has another shard key.
   if (record.replaces() != 0) {
     const uint32_t replaced = record.replaces();
     record.set_state(v1::Collection::READY);  // so that it is not dropped together with the other one
@@ -152,6 +156,7 @@ void Transition::Drop(uint32_t id, Ending ending) {
   if (collection.state() == v1::Collection::READY) {
     v1::NameChange change;
     change.set_dropped(ending != Ending::kReplaced);
+    change.set_resharded(ending == Ending::kReplaced && IsBeingResharded(collection));
     change.set_database_ended(ending == Ending::kDroppedWithDatabase);
     NoteNameChange(collection, std::move(change));
   }
@@ -200,10 +205,12 @@ absl::Status Transition::Apply(const v1::MetadataCommand::SplitChunk& command) {
                            *FindMigration(chunk->migration_id()),
                            StrCat("chunk ", range.ToString(), " is in migration ", chunk->migration_id()));
   }
-  if (const auto* entry = state_.FindCollection(CollectionId(command.collection_id())); entry->record.unsharded()) {
+  const v1::Collection& collection = state_.collections_[command.collection_id()].record;
+  if (collection.unsharded()) {
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
-                  StrCat(entry->record.name(), " is not sharded, so its chunk is not split"));
+                  StrCat(collection.name(), " is not sharded, so its chunk is not split"));
   }
+  TERRANE_RETURN_IF_ERROR(RefuseWhileResharded(collection, "split its chunks"));
   if (command.at() <= range.min || !range.Contains(command.at())) {
     return Refuse(absl::StatusCode::kInvalidArgument, v1::ErrorDetail::UNKNOWN,
                   StrCat("the split point does not lie inside of chunk ", range.ToString()));

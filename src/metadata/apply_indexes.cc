@@ -25,7 +25,7 @@ bool SameDefinition(v1::Index a, v1::Index b) {
 absl::Status Transition::Apply(const v1::MetadataCommand::CreateIndex& command) {
   TERRANE_ASSIGN_OR_RETURN(State::CollectionEntry * entry, ReadyCollection(command.collection()));
   v1::Collection& record = entry->record;
-  if (ReplacementOf(record.id()) != 0) {
+  if (ReplacementOf(record.id()) != 0 && !IsBeingResharded(record)) {
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
                   StrCat(record.name(), " is being sharded; create the index afterwards"));
   }
@@ -42,6 +42,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::CreateIndex& command) 
                         : StrCat(record.name(), " has an index with this key, ", known.name(), ", and other options"));
     }
   }
+  TERRANE_RETURN_IF_ERROR(RefuseWhileResharded(record, "create the index"));
   const uint64_t revision = Change();
   v1::Index* index = record.add_indexes();
   *index = command.index();
@@ -65,6 +66,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::DropIndex& command) {
     return Refuse(absl::StatusCode::kNotFound, v1::ErrorDetail::NO_SUCH_INDEX,
                   StrCat(record.name(), " has no index ", command.name()));
   }
+  TERRANE_RETURN_IF_ERROR(RefuseWhileResharded(record, "drop the index"));
   const uint64_t revision = Change();
   indexes->erase(index);
   record.set_schema_revision(revision);

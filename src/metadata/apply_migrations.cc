@@ -136,6 +136,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::StartMigration& comman
         absl::StatusCode::kAborted, v1::ErrorDetail::STALE_ROUTE,
         StrCat("chunk ", range.ToString(), " has token ", chunk->token(), ", not ", command.expected_token()));
   }
+  TERRANE_RETURN_IF_ERROR(RefuseWhileResharded(entry->second.record, "move its chunks"));
   if (ReplacementOf(command.collection_id()) != 0) {
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
                   StrCat(entry->second.record.name(), " is being sharded; move its chunks afterwards"));

@@ -67,6 +67,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::MergeChunks& command) 
     return Refuse(absl::StatusCode::kAborted, v1::ErrorDetail::NO_SUCH_CHUNK,
                   "the chunks were split, merged or dropped meanwhile");
   }
+  TERRANE_RETURN_IF_ERROR(RefuseWhileResharded(entry->record, "merge its chunks"));
   for (const v1::Chunk* const chunk : {left, right}) {
     if (state_.IsRemoved(chunk->shard())) return LiveShard(chunk->shard()).status();
     if (chunk->pinned() && !command.cause().empty())
@@ -126,6 +127,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::SetZone& command) {
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
                   StrCat(record.name(), " is not sharded, so it has no zones. Move it by hand, which pins it"));
   }
+  TERRANE_RETURN_IF_ERROR(RefuseWhileResharded(record, "set its zones"));
   std::vector<v1::Zone> zones = Without(record.zones(), range);
   if (!command.zone().name().empty()) zones.push_back(command.zone());
   if (zones.size() > kMostZonesOfACollection) {

@@ -107,6 +107,10 @@ absl::Status Transition::Apply(const v1::MetadataCommand::RemoveShard& command) 
   if ((chunks > 0 || is_heir) && (command.heirs().empty() || std::ranges::count(command.heirs(), name) > 0))
     return refuse(StrCat("no other shard can take over the chunks of ", name));
   Change();
+  for (auto& [id, entry] : state_.collections_) {
+    if (chunks > 0 && IsBeingResharded(entry.record) && IsBeforeSwitch(entry.record.resharding()))
+      CancelResharding(&entry.record, StrCat("shard ", name, " was removed with its chunks"), /*failed=*/true);
+  }
   // The shard can no longer say whether a collection is empty, so none gets another shard key.
   for (const auto& [id, entry] : state_.collections_) {
     const uint32_t replacement = entry.chunks.begin()->second.shard() == name ? ReplacementOf(id) : 0;

@@ -41,6 +41,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::RenameCollection& comm
                   StrCat(command.name(), " is not sharded, so it can only be renamed within its database: all such ",
                          "collections of a database are on one shard"));
   }
+  TERRANE_RETURN_IF_ERROR(RefuseWhileResharded(record, "rename it"));
   if (ReplacementOf(record.id()) != 0) {
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
                   StrCat(command.name(), " is being sharded; rename it afterwards"));
@@ -73,9 +74,9 @@ absl::Status Transition::Apply(const v1::MetadataCommand::ShardCollection& comma
     // The same command may have come before.
     if (record.shard_key() == command.shard_key()) return absl::OkStatus();
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
-                  StrCat(command.name(), " is sharded already, by another key"));
+                  StrCat(command.name(), " is sharded already, by another key; see terrane collection reshard"));
   }
-  if (ReplacementOf(record.id()) != 0) {
+  if (ReplacementOf(record.id()) != 0 || IsBeingResharded(record)) {
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
                   StrCat(command.name(), " is being sharded already"));
   }
@@ -88,9 +89,8 @@ absl::Status Transition::Apply(const v1::MetadataCommand::ShardCollection& comma
     return absl::OkStatus();
   }
   if (!record.indexes().empty()) {
-    return Refuse(
-        absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
-        StrCat(command.name(), " has indexes. Drop them, shard it, and create them again, or shard it by _id"));
+    return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
+                  StrCat(command.name(), " has indexes. Shard it by _id, or use terrane collection reshard"));
   }
   const v1::Chunk& chunk = entry->chunks.begin()->second;
   if (chunk.migration_id() != 0) {

@@ -19,11 +19,13 @@ v1::Catalog CatalogOf(const State& state) {
   v1::Catalog catalog;
   catalog.set_cluster(state.cluster());
   catalog.set_feature_level(state.feature_level());
-  v1::WatchEvent routes = state.Routes();
-  catalog.mutable_collections()->Swap(routes.mutable_collections());
-  catalog.mutable_chunks()->Swap(routes.mutable_chunks());
-  catalog.mutable_users()->Swap(routes.mutable_users()->mutable_users());
-  for (const v1::Shard& shard : routes.shards()) catalog.add_shards(shard.name());
+  for (const auto& [id, entry] : state.collections()) {
+    if (entry.record.state() != v1::Collection::READY) continue;
+    (*catalog.add_collections() = entry.record).clear_resharding();
+    for (const auto& [min, chunk] : entry.chunks) *catalog.add_chunks() = chunk;
+  }
+  for (const auto& [name, user] : state.users()) *catalog.add_users() = user;
+  for (const auto& [name, shard] : state.shards()) catalog.add_shards(name);
   catalog.mutable_settings()->insert(state.settings().begin(), state.settings().end());
   return catalog;
 }

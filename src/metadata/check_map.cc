@@ -6,6 +6,7 @@
 #include "metadata/check.h"
 #include "metadata/invariants.h"
 #include "metadata/range_text.h"
+#include "metadata/resharding.h"
 #include "migration/ranges.h"
 #include "migration/stages.h"
 
@@ -45,6 +46,10 @@ class Comparison {
     auto found = names_.find(collection);
     if (found == names_.end()) return !only_.empty();
     return found->second->state() != v1::Collection::READY || (!only_.empty() && found->second->name() != only_);
+  }
+  const v1::Collection& CollectionOf(const v1::Chunk& chunk) const {
+    auto found = names_.find(chunk.collection_id());
+    return found == names_.end() ? v1::Collection::default_instance() : *found->second;
   }
   std::string Name(uint32_t collection) const {
     auto found = names_.find(collection);
@@ -86,7 +91,8 @@ class Comparison {
       }
       return;
     }
-    if (owned.state() != v1::OwnedChunk::OWNED && chunk.migration_id() == 0) {
+    const bool may_be_fenced = chunk.migration_id() != 0 || IsBeingResharded(CollectionOf(chunk));
+    if (owned.state() != v1::OwnedChunk::OWNED && !may_be_fenced) {
       found_.push_back(StrCat("chunk ", where, " is fenced on shard ", chunk.shard(), ", but in no move"));
     }
     // The shard may have an older token than the map: it learns the new one from the next request. It must not have a
@@ -95,7 +101,7 @@ class Comparison {
       found_.push_back(StrCat("chunk ", where, " has token ", chunk.token(), " in the map, and ", owned.token(),
                               " on shard ", chunk.shard()));
     }
-    if (owned.token() < chunk.token() && chunk.migration_id() == 0 && owned.state() != v1::OwnedChunk::OWNED) {
+    if (owned.token() < chunk.token() && !may_be_fenced && owned.state() != v1::OwnedChunk::OWNED) {
       found_.push_back(StrCat("chunk ", where, " is fenced on shard ", chunk.shard(), " under token ", owned.token(),
                               ", the map says ", chunk.token()));
     }

@@ -5,6 +5,7 @@
 #include "metadata/collection_frontend.h"
 #include "metadata/node.h"
 #include "metadata/range_text.h"
+#include "metadata/resharding.h"
 #include "metadata/shard_reports.h"
 #include "migration/coordinator.h"
 #include "migration/ranges.h"
@@ -99,7 +100,7 @@ absl::StatusOr<v1::ListChunksResponse> ChunkFrontend::List(const v1::ListChunksR
   const bool known = node_->Read([&](const State& state) {
     bool found = request.collection().empty();
     for (const auto& [id, entry] : state.collections()) {
-      if (entry.record.state() == v1::Collection::DROPPING) continue;
+      if (!State::IsListed(entry.record)) continue;
       if (!request.collection().empty() && entry.record.name() != request.collection()) continue;
       found = true;
       for (const auto& [min, chunk] : entry.chunks) {
@@ -127,6 +128,11 @@ absl::StatusOr<v1::SplitChunkResponse> ChunkFrontend::Split(const v1::SplitChunk
                                                             MonotonicTime deadline) {
   TERRANE_RETURN_IF_ERROR(node_->Barrier(deadline));
   const std::string& key = request.at().empty() ? request.key() : request.at();
+  const bool is_resharded = node_->Read([&](const State& state) {
+    const State::CollectionEntry* const entry = state.FindCollection(request.collection());
+    return entry != nullptr && IsBeingResharded(entry->record);
+  });
+  if (is_resharded) return FailedPrecondition(request.collection(), " is being resharded; split its chunks afterwards");
   std::shared_ptr<void> claim;
   TERRANE_ASSIGN_OR_RETURN(const v1::Chunk chunk, TakeFromBalancer(request.collection(), key, &claim, deadline));
   SplitAnswer answer = SplitInTurn(chunk, request, "", deadline);

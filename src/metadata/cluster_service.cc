@@ -19,6 +19,7 @@
 #include "metadata/node_changes.h"
 #include "metadata/placement_service.h"
 #include "metadata/replica_frontend.h"
+#include "metadata/reshard_frontend.h"
 #include "metadata/settings.h"
 #include "metadata/status_report.h"
 #include "metadata/user_service.h"
@@ -83,6 +84,28 @@ class CollectionsService final : public v1::Collections::CallbackService {
                                   v1::CreateCollectionResponse* response) override {
     return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
       return Fill(ShardCollection(node_, backend_, *request, call.DeadlineOr(kDefaultDeadline)), response);
+    });
+  }
+  grpc::ServerUnaryReactor* Reshard(grpc::CallbackServerContext* context, const v1::ReshardRequest* request,
+                                    v1::ReshardingStatus* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      return Fill(StartResharding(node_, *request, call.DeadlineOr(kDefaultDeadline)), response);
+    });
+  }
+  grpc::ServerUnaryReactor* SteerResharding(grpc::CallbackServerContext* context,
+                                            const v1::SteerReshardingRequest* request,
+                                            v1::ReshardingStatus* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      return Fill(metadata::SteerResharding(node_, *request, call.DeadlineOr(kDefaultDeadline)), response);
+    });
+  }
+  grpc::ServerUnaryReactor* ShowResharding(grpc::CallbackServerContext* context,
+                                           const v1::ShowReshardingRequest* request,
+                                           v1::ReshardingStatus* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      return Fill(
+          metadata::ShowResharding(node_, backend_.resharder(), request->name(), call.DeadlineOr(kDefaultDeadline)),
+          response);
     });
   }
   grpc::ServerUnaryReactor* CreateIndex(grpc::CallbackServerContext* context, const v1::CreateIndexRequest* request,

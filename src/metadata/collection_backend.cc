@@ -3,12 +3,15 @@
 #include <algorithm>
 #include <deque>
 #include <map>
+#include <set>
 
 #include "common/executor.h"
 #include "common/logging.h"
 #include "common/status.h"
 #include "common/timer.h"
+#include "metadata/collection_steps.h"
 #include "metadata/node.h"
+#include "metadata/resharding.h"
 #include "rpc/status.h"
 
 namespace terrane::metadata {
@@ -27,19 +30,6 @@ struct Told {
   std::string shard;
   migration::StepRequest step;
 };
-
-migration::StepRequest CreateStep(const v1::Collection& collection, const v1::Chunk& chunk) {
-  v1::CreateChunkStep step;
-  auto* entry = step.mutable_entry();
-  entry->set_collection_id(collection.id());
-  entry->set_epoch(collection.epoch());
-  *entry->mutable_range() = chunk.range();
-  entry->set_copy_id(chunk.copy_id());
-  entry->set_token(chunk.token());
-  entry->set_collection(collection.name());
-  entry->set_shard_key(collection.shard_key());
-  return step;
-}
 
 migration::StepRequest DropStep(const v1::Chunk& chunk) {
   v1::DropCopyStep step;
@@ -129,9 +119,13 @@ class CollectionBackend::Loop : public std::enable_shared_from_this<CollectionBa
     if (!leading_) return;
     std::vector<v1::Collection> moving = node_->Read([](const State& state) {
       std::vector<v1::Collection> moving;
+      std::set<uint32_t> kept;
       for (const auto& [id, entry] : state.collections()) {
-        if (entry.record.state() != v1::Collection::READY) moving.push_back(entry.record);
+        if (KeepsOldDocuments(entry.record)) kept.insert(entry.record.replaces());
+        if (entry.record.state() != v1::Collection::READY && !IsBeingFilled(entry.record))
+          moving.push_back(entry.record);
       }
+      std::erase_if(moving, [&](const v1::Collection& record) { return kept.contains(record.id()); });
       return moving;
     });
     std::erase_if(tasks_, [&](const auto& task) {
@@ -307,7 +301,8 @@ class CollectionBackend::Loop : public std::enable_shared_from_this<CollectionBa
       // By a lost chunk, or by a collection that replaces another one.
       uint64_t needed = state.lost_chunks().empty() ? UINT64_MAX : state.lost_chunks().begin()->first;
       for (const auto& [id, entry] : state.collections()) {
-        if (entry.record.replaces() != 0 && entry.record.state() == v1::Collection::CREATING) {
+        if (IsBeingResharded(entry.record)) needed = std::min(needed, entry.record.resharding().id());
+        if (entry.record.replacement_move() != 0 && entry.record.state() == v1::Collection::CREATING) {
           needed = std::min(needed, entry.record.replacement_move());
         }
       }
@@ -336,21 +331,24 @@ class CollectionBackend::Loop : public std::enable_shared_from_this<CollectionBa
 };
 
 CollectionBackend::CollectionBackend(Node* node)
-    : loop_(std::make_shared<Loop>(node)), indexes_(std::make_unique<IndexBackend>(node)) {}
+    : loop_(std::make_shared<Loop>(node)), indexes_(std::make_unique<IndexBackend>(node)), resharder_(node) {}
 CollectionBackend::~CollectionBackend() {
   Stop();
 }
 void CollectionBackend::StartLeading(Term term) {
   loop_->Post([term](Loop& loop) { loop.StartLeading(term); });
   indexes_->StartLeading(term);
+  resharder_.Lead(term);
 }
 void CollectionBackend::StopLeading() {
   loop_->Post([](Loop& loop) { loop.StopLeading(); });
   indexes_->StopLeading();
+  resharder_.Lead(std::nullopt);
 }
 void CollectionBackend::Changed() {
   loop_->Post([](Loop& loop) { loop.Look(); });
   indexes_->Changed();
+  resharder_.Changed();
 }
 void CollectionBackend::GiveUp(CollectionId id, std::function<void(std::string)> done) {
   loop_->Post([id, done = std::move(done)](Loop& loop) { loop.GiveUp(id.value(), done); });
@@ -358,6 +356,7 @@ void CollectionBackend::GiveUp(CollectionId id, std::function<void(std::string)>
 void CollectionBackend::Stop() {
   loop_->Stop();
   indexes_->Stop();
+  resharder_.Stop();
 }
 
 }  // namespace terrane::metadata

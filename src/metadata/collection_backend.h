@@ -10,6 +10,7 @@
 
 #include "common/ids.h"
 #include "metadata/index_backend.h"
+#include "metadata/resharder.h"
 
 namespace terrane::metadata {
 
@@ -30,12 +31,14 @@ class CollectionBackend {
   void GiveUp(CollectionId id, std::function<void(std::string shard)> done);
   // The part that builds indexes.
   const IndexBackend& indexes() const { return *indexes_; }
+  const Resharder& resharder() const { return resharder_; }
   void Stop();
 
  private:
   class Loop;
   std::shared_ptr<Loop> loop_;
   std::unique_ptr<IndexBackend> indexes_;
+  Resharder resharder_;
 };
 
 }  // namespace terrane::metadata

@@ -34,7 +34,9 @@ absl::Status NotEmpty(const std::string& name, const v1::ChunkDigest& digest) {
           ? StrCat(name, " has ", digest.documents().count(),
                    digest.documents().count() == 1 ? " document" : " documents", ", so it")
           : StrCat(name, " had documents within the last half hour, which could be written again. It");
-  return rpc::WithReason(FailedPrecondition(what, " can only be sharded by {\"_id\": 1}"), v1::ErrorDetail::NOT_EMPTY);
+  return rpc::WithReason(
+      FailedPrecondition(what, " can only be sharded by {\"_id\": 1}. For another key, use terrane collection reshard"),
+      v1::ErrorDetail::NOT_EMPTY);
 }
 
 // Finds out early what the shard checks again when it removes the chunk.
@@ -65,21 +67,6 @@ void AwaitRename(Node& node, const std::string& to, uint64_t revision, Monotonic
       return entry.second.record.state() == v1::Collection::DROPPING && entry.second.record.name() == to;
     });
   });
-}
-
-// After a split, a unique index would compare only the documents of one chunk.
-absl::Status CheckIndexesAllowSplits(Node& node, const std::string& name) {
-  v1::Collection sharded = node.Read([&](const State& state) {
-    const auto* entry = state.FindCollection(name);
-    return entry != nullptr && entry->record.unsharded() ? entry->record : v1::Collection();
-  });
-  sharded.clear_unsharded();
-  for (const v1::Index& index : sharded.indexes()) {
-    if (index.state() == v1::Index::FAILED || CheckUnique(sharded, index).ok()) continue;
-    return FailedPrecondition(name, " has the unique index ", index.name(), ", which does not contain the shard key. ",
-                              "Several shards cannot enforce it; drop it first");
-  }
-  return absl::OkStatus();
 }
 
 }  // namespace
@@ -145,7 +132,7 @@ absl::StatusOr<v1::CreateCollectionResponse> ShardCollection(Node& node, Collect
     shard->mutable_split_points()->Add(points.begin(), points.end());
   }
   std::unique_lock no_index_meanwhile(node.sharding_mutex());
-  if (by_id) TERRANE_RETURN_IF_ERROR(CheckIndexesAllowSplits(node, request.name()));
+  if (by_id) TERRANE_RETURN_IF_ERROR(CheckIndexesAllowKey(node, request.name(), key));
   auto result = node.Commit(std::move(command), deadline);
   no_index_meanwhile.unlock();
   if (absl::IsNotFound(result.status())) return NoSuchCollection(node, request.name());

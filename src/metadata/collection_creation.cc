@@ -14,8 +14,6 @@
 namespace terrane::metadata {
 namespace {
 
-constexpr int kChunksPerShard = 4;
-constexpr int kMaxChunks = 65536;
 constexpr size_t kMaxNameBytes = 120;
 // Time that is kept for giving up when a collection is created. It is at most a tenth of the call's time.
 constexpr std::chrono::milliseconds kTimeToGiveUp(300);

@@ -15,6 +15,9 @@ namespace terrane::metadata {
 class CollectionBackend;
 class Node;
 
+inline constexpr int kChunksPerShard = 4;
+inline constexpr int kMaxChunks = 65536;
+
 absl::Status CheckCollectionName(const std::string& name);
 // `text` is BSON or JSON.
 absl::StatusOr<document::ShardKeyPattern> ReadShardKey(const std::string& text);

@@ -58,6 +58,10 @@ inline uint32_t LevelOf(const v1::MetadataCommand& command) {
     case Command::kReplaceLostChunk:
     case Command::kNoteFailureDomain:
       return kPlacementLevel;
+    case Command::kStartResharding:
+    case Command::kSteerResharding:
+    case Command::kAdvanceResharding:
+      return kReshardingLevel;
   }
   return kFirstFeatureLevel;
 }

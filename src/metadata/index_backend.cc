@@ -11,6 +11,7 @@
 #include "common/logging.h"
 #include "common/status.h"
 #include "common/timer.h"
+#include "metadata/collection_steps.h"
 #include "metadata/node.h"
 
 namespace terrane::metadata {
@@ -140,14 +141,8 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
 
   void Ask(const v1::Collection& collection, const Copy& copy, Building* building) {
     building->asked.insert(copy);
-    v1::SetIndexesStep step;
-    auto* set = step.mutable_entry();
-    set->set_collection_id(collection.id());
-    set->set_copy_id(copy.second);
-    set->set_schema_revision(collection.schema_revision());
-    *set->mutable_indexes() = collection.indexes();
     node_->shards().Send(
-        copy.first, step, kSetIndexesTimeout,
+        copy.first, IndexesStep(collection, copy.second), kSetIndexesTimeout,
         [self = weak_from_this(), id = collection.id(), copy,
          revision = collection.schema_revision()](absl::StatusOr<migration::StepAnswer> answer) {
           auto loop = self.lock();

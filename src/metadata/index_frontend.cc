@@ -74,6 +74,18 @@ absl::Status CheckUnique(const v1::Collection& collection, const v1::Index& inde
   return absl::OkStatus();
 }
 
+absl::Status CheckIndexesAllowKey(Node& node, const std::string& name, const std::string& shard_key) {
+  v1::Collection sharded = Find(node, name).value_or(v1::Collection());
+  sharded.clear_unsharded();
+  sharded.set_shard_key(shard_key);
+  for (const v1::Index& index : sharded.indexes()) {
+    if (index.state() == v1::Index::FAILED || CheckUnique(sharded, index).ok()) continue;
+    return FailedPrecondition(name, " has the unique index ", index.name(), ", which does not contain the shard key. ",
+                              "Several shards cannot enforce it; drop it first");
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<v1::CreateIndexResponse> CreateIndex(Node& node, const v1::CreateIndexRequest& request,
                                                     MonotonicTime deadline) {
   TERRANE_ASSIGN_OR_RETURN(const v1::Index index, Complete(request.index()));

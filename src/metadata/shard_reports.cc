@@ -26,15 +26,6 @@ constexpr std::chrono::milliseconds kAnswerAttempt{700};
 // A channel fails at once between two tries to connect, even if the shard is back (rpc/channel.cc).
 constexpr std::chrono::milliseconds kReconnectPatience{500};
 
-// Adds digests modulo 2^128.
-void Add(const v1::Digest& digest, v1::Digest* sum) {
-  const uint64_t low = sum->low() + digest.low();
-  sum->set_high(sum->high() + digest.high() + (low < digest.low() ? 1 : 0));
-  sum->set_low(low);
-  sum->set_count(sum->count() + digest.count());
-  sum->set_bytes(sum->bytes() + digest.bytes());
-}
-
 // `attempt` limits one call. A call without an answer is repeated while the shard may be electing a leader.
 // A shard with one replica holds no election, and is asked again only until `lone_patience`.
 ShardReports Describe(Node& node, const std::set<std::string>& shards, MonotonicTime deadline, MonotonicTime attempt,
@@ -189,11 +180,19 @@ std::vector<const v1::OwnedChunk*> PartsOf(const v1::DescribeResponse& report, u
   return parts;
 }
 
+void AddDigest(const v1::Digest& digest, v1::Digest* sum) {
+  const uint64_t low = sum->low() + digest.low();
+  sum->set_high(sum->high() + digest.high() + (low < digest.low() ? 1 : 0));
+  sum->set_low(low);
+  sum->set_count(sum->count() + digest.count());
+  sum->set_bytes(sum->bytes() + digest.bytes());
+}
+
 v1::ChunkDigest SumOf(const std::vector<const v1::OwnedChunk*>& parts) {
   v1::ChunkDigest sum;
   for (const v1::OwnedChunk* part : parts) {
-    Add(part->digest().documents(), sum.mutable_documents());
-    Add(part->digest().retries(), sum.mutable_retries());
+    AddDigest(part->digest().documents(), sum.mutable_documents());
+    AddDigest(part->digest().retries(), sum.mutable_retries());
   }
   return sum;
 }

@@ -53,6 +53,8 @@ absl::Status NotCutOff(const ShardReports& reports);
 // lost before it recorded the split. Empty if there are none or a part is missing. The pointers refer to `report`.
 std::vector<const v1::OwnedChunk*> PartsOf(const v1::DescribeResponse& report, uint32_t copy,
                                            const v1::KeyRange& range);
+// Adds modulo 2^128.
+void AddDigest(const v1::Digest& digest, v1::Digest* sum);
 // The digest of all parts together.
 v1::ChunkDigest SumOf(const std::vector<const v1::OwnedChunk*>& parts);
 

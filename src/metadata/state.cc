@@ -117,6 +117,12 @@ absl::Status Transition::Run(const v1::MetadataCommand& command) {
       return Apply(command.replace_lost_chunk());
     case v1::MetadataCommand::kNoteFailureDomain:
       return Apply(command.note_failure_domain());
+    case v1::MetadataCommand::kStartResharding:
+      return Apply(command.start_resharding());
+    case v1::MetadataCommand::kSteerResharding:
+      return Apply(command.steer_resharding());
+    case v1::MetadataCommand::kAdvanceResharding:
+      return Apply(command.advance_resharding());
     case v1::MetadataCommand::COMMAND_NOT_SET:
       return Refuse(absl::StatusCode::kUnimplemented, v1::ErrorDetail::NOT_SUPPORTED,
                     "a command that this version does not know");
@@ -221,10 +227,15 @@ v1::WatchEvent State::Routes() const {
   v1::WatchEvent event;
   event.set_revision(revision_);
   event.set_snapshot(true);
-  for (const auto& [id, entry] : collections_) {
-    if (entry.record.state() != v1::Collection::READY) continue;
+  const auto add = [&event](const CollectionEntry& entry) {
     *event.add_collections() = entry.record;
     for (const auto& [min, chunk] : entry.chunks) *event.add_chunks() = chunk;
+  };
+  for (const auto& [id, entry] : collections_) {
+    if (entry.record.state() != v1::Collection::READY) continue;
+    add(entry);
+    const CollectionEntry* const frozen = FindCollection(CollectionId(entry.record.replaces()));
+    if (frozen != nullptr && KeepsOldDocuments(entry.record)) add(*frozen);
   }
   for (const auto& [name, shard] : shards_) *event.add_shards() = shard;
   for (const auto& [name, user] : users_) *event.mutable_users()->add_users() = user;

@@ -8,6 +8,7 @@
 #include "metadata/levels.h"
 #include "metadata/node.h"
 #include "metadata/range_text.h"
+#include "metadata/resharding.h"
 #include "metadata/shard_reports.h"
 #include "metadata/shard_warnings.h"
 #include "metadata/survey.h"
@@ -204,7 +205,11 @@ absl::StatusOr<v1::StatusResponse> MakeStatusReport(Node& node, rpc::ChannelPool
                                    state.lost_chunks().begin()->second.heir(), " to take them over"));
     }
     for (const auto& [id, entry] : state.collections()) {
-      if (entry.record.state() == v1::Collection::CREATING) {
+      if (IsBeingResharded(entry.record) && entry.record.resharding().stopped()) {
+        response.add_warnings(StrCat("the resharding of ", entry.record.name(), " is stopped. Its shards keep all ",
+                                     "their changes, and its chunks do not move, until it is resumed or cancelled"));
+      }
+      if (entry.record.state() == v1::Collection::CREATING && !IsBeingFilled(entry.record)) {
         response.add_problems(StrCat("collection ", entry.record.name(),
                                      " is not usable yet: its shards have not all confirmed their chunks"));
       }

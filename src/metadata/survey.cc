@@ -9,6 +9,7 @@
 #include "document/shard_key.h"
 #include "metadata/node.h"
 #include "metadata/range_text.h"
+#include "metadata/resharding.h"
 #include "metadata/waiting.h"
 #include "migration/ranges.h"
 
@@ -155,15 +156,16 @@ class Surveyor::Reader {
     const auto index = static_cast<balancer::ChunkIndex>(snapshot_.chunks.size());
     const ChunkFrontend::ChunkName name(record.collection_id(), record.range().min());
     const std::chrono::milliseconds since_move = survey_.wall - WallTime(record.moved_ms());
-    balancer::Chunk chunk{.min = name.second,
-                          .collection = collection,
-                          .copy = record.copy_id(),
-                          .shard = NumberOf(record.shard()),
-                          .busy = record.migration_id() != 0 || busy_.contains(name),
-                          .pinned = record.pinned(),
-                          .resting = since_move < survey_.policy.rest,
-                          .young = survey_.wall - WallTime(record.cut_ms()) < survey_.policy.merge_after,
-                          .indivisible = surveyor_.indivisible_until_.contains(name)};
+    balancer::Chunk chunk{
+        .min = name.second,
+        .collection = collection,
+        .copy = record.copy_id(),
+        .shard = NumberOf(record.shard()),
+        .busy = record.migration_id() != 0 || busy_.contains(name) || IsBeingResharded(survey_.collections[collection]),
+        .pinned = record.pinned(),
+        .resting = since_move < survey_.policy.rest,
+        .young = survey_.wall - WallTime(record.cut_ms()) < survey_.policy.merge_after,
+        .indivisible = surveyor_.indivisible_until_.contains(name)};
     if (since_move < kBetweenRequiredMoves) survey_.just_moved.insert(index);
     const v1::Migration* const move = state.FindMigration(record.migration_id());
     if (move != nullptr && migration::BeforeCommit(migration::StageOf(*move)) && move->reverses() == 0)
@@ -265,6 +267,11 @@ std::vector<std::string> Survey::Warnings(const balancer::Plan& plan) const {
     warnings.push_back(StrCat(NameOf(index), " on ", snapshot.shards[chunk.shard].name, " has one hot key, ",
                               KeyText(collections[chunk.collection], key), ": it gets most of ",
                               static_cast<int64_t>(chunk.load), " requests/s, so a split would not spread them"));
+  }
+  const bool drains = std::ranges::any_of(shards, &v1::Shard::has_drain);
+  for (const v1::Collection& collection : collections) {
+    if (drains && IsBeingResharded(collection))
+      warnings.push_back(StrCat("the chunks of ", collection.name(), " do not move while it is being resharded"));
   }
   const size_t shown = std::min(plan.obstacles.size(), kMostWarningsOfAKind);
   for (size_t i = 0; i < shown; ++i) {

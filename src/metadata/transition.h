@@ -6,6 +6,7 @@
 #include <string>
 
 #include "common/status.h"
+#include "metadata/resharding.h"
 #include "metadata/state.h"
 #include "migration/ranges.h"
 #include "migration/stages.h"
@@ -38,6 +39,19 @@ class Transition {
   absl::Status Apply(const v1::MetadataCommand::RenameCollection& command);
   absl::Status Apply(const v1::MetadataCommand::ShardCollection& command);
   absl::Status Apply(const v1::MetadataCommand::GiveUpSharding& command);
+  // apply_resharding.cc
+  absl::Status Apply(const v1::MetadataCommand::StartResharding& command);
+  absl::Status Apply(const v1::MetadataCommand::SteerResharding& command);
+  absl::Status Apply(const v1::MetadataCommand::AdvanceResharding& command);
+  absl::Status CheckMayReshard(const v1::Collection& collection);
+  absl::Status CreateReshardTarget(v1::Collection* source, const v1::MetadataCommand::AdvanceResharding& command);
+  absl::Status SwitchToTarget(v1::Collection* source, const v1::MetadataCommand::AdvanceResharding& command);
+  void EnterStage(v1::Collection* collection, v1::Resharding::Stage stage);
+  // Gives up the fences: all chunks get the next token.
+  void EndSwitchAttempt(v1::Collection* collection);
+  void CancelResharding(v1::Collection* collection, const std::string& why, bool failed);
+  // `afterwards` says what to do, such as "rename it".
+  absl::Status RefuseWhileResharded(const v1::Collection& collection, std::string_view afterwards);
   // apply_indexes.cc
   absl::Status Apply(const v1::MetadataCommand::CreateIndex& command);
   absl::Status Apply(const v1::MetadataCommand::DropIndex& command);
@@ -100,6 +114,7 @@ class Transition {
   using Strings = google::protobuf::RepeatedPtrField<std::string>;
   // Refuses chunks on unknown shards or with bounds that are not in order.
   absl::Status CheckChunks(const Strings& shards, const Strings& split_points);
+  absl::Status CheckSplitPoints(const Strings& split_points);
   // Adds a collection with its chunks, in the state CREATING. The name must be free, or that of the collection that this
   // one `replaces`.
   State::CollectionEntry& AddCollection(const std::string& name, const std::string& shard_key, const Strings& shards,

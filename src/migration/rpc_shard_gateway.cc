@@ -68,6 +68,12 @@ MoveMethod<v1::DropEmptyStep, v1::StepResponse> MethodOf(const v1::DropEmptyStep
 MoveMethod<v1::SetIndexesStep, v1::IndexesStatus> MethodOf(const v1::SetIndexesStep*) {
   return &MoveStub::SetIndexes;
 }
+MoveMethod<v1::ReshardStep, v1::ReshardAnswer> MethodOf(const v1::ReshardStep*) {
+  return &MoveStub::Reshard;
+}
+MoveMethod<v1::ReadRekeyedRequest, v1::RekeyedPage> MethodOf(const v1::ReadRekeyedRequest*) {
+  return &MoveStub::ReadRekeyed;
+}
 
 // These steps only tell a shard what the metadata service has decided. A removed shard never serves again, so they count
 // as done there.

@@ -129,6 +129,7 @@ OwnedChunk FromProto(const v1::OwnedChunk& chunk) {
   result.moved_to = chunk.moved_to();
   result.collection_name = chunk.collection();
   result.shard_key = chunk.shard_key();
+  result.next_shard_key = chunk.next_shard_key();
   if (chunk.has_side()) {
     result.side = SideSum{.begin = Position(chunk.side().begin()),
                           .at = chunk.side().at(),
@@ -153,6 +154,7 @@ v1::OwnedChunk ToProto(const OwnedChunk& chunk) {
   if (chunk.state == ChunkState::kReleased || chunk.moved_to.token() != 0) *result.mutable_moved_to() = chunk.moved_to;
   result.set_collection(chunk.collection_name);
   result.set_shard_key(chunk.shard_key);
+  result.set_next_shard_key(chunk.next_shard_key);
   if (chunk.side) {
     v1::SideSum* side = result.mutable_side();
     side->set_begin(chunk.side->begin.value());

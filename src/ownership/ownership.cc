@@ -315,6 +315,7 @@ EntryResult Ownership::ApplyDropCopy(const v1::DropCopy& entry, Position positio
     parts.push_back(chunk);
   }
   MarkDead(move);
+  if (move.id.value() == 0 && fillings_.erase(CollectionId(entry.collection_id())) > 0) structure_changed_ = true;
   if (created_.insert(CollectionId(entry.collection_id())).second) structure_changed_ = true;
   if (parts.empty()) return Done(Outcome::kAlready, position);
   for (const OwnedChunk* chunk : parts) {

@@ -98,6 +98,17 @@ struct OwnedChunk {
   std::string shard_key;         // BSON pattern
   std::optional<SideSum> side;   // during a split
   std::optional<Import> import;  // in the states kImporting and kComplete
+  // BSON pattern. Not empty: `move` is a resharding, which ends its attempts itself and never releases the chunk.
+  std::string next_shard_key;
+};
+
+// A resharding fills this shard's chunks of a collection that no proxy knows yet.
+struct Filling {
+  MigrationId id;
+  std::string old_key;                 // BSON pattern
+  std::pair<uint64_t, uint64_t> last;  // term and number of the last entry; must grow, or old versions could return
+  storage::Digest digest;              // that the stored documents would have under the old key
+  std::string collision;               // names two documents with the same new key and _id
 };
 
 struct Pin {
@@ -126,6 +137,7 @@ struct RequestRoute {
   CollectionId collection;
   CopyId copy;
   Token token;
+  bool frozen = false;  // as in v1::Route
 };
 
 enum class Outcome {
@@ -214,6 +226,13 @@ class Ownership {
   EntryResult ApplySplit(const terrane::v1::SplitChunkEntry& entry, Position position);
   EntryResult ApplySplitEnd(const terrane::v1::SplitEnd& entry, Position position);
 
+  // For resharding (ownership_reshard.cc). If FILL is applied, the caller then writes the changes, and reports them to
+  // Replace() and in the Filling.
+  EntryResult ApplyReshard(const terrane::v1::ReshardEntry& entry, Position position);
+  // Null: the collection is not being filled here.
+  const Filling* FillingOf(CollectionId collection) const;
+  Filling* MutableFilling(CollectionId collection);
+
   // ---- queries -------------------------------------------------------------------------------------------------
 
   // The record with exactly this copy and range; null if there is none.
@@ -266,6 +285,13 @@ class Ownership {
   // The record of this move's import, or else another one of the copy, which says why a step is refused.
   const OwnedChunk* ImportOrOther(CopyId copy, MigrationId move) const;
   EntryResult PrepareStandby(const terrane::v1::PrepareCopy& entry, Position position);
+  // The records of a collection that are owned or fenced.
+  std::vector<OwnedChunk*> Serving(CollectionId collection);
+  EntryResult PinCollection(const terrane::v1::ReshardEntry& entry, Position position);
+  EntryResult FenceCollection(const terrane::v1::ReshardEntry& entry, Position position);
+  EntryResult Fill(const terrane::v1::ReshardEntry& entry, Position position);
+  // Opens the fences of this attempt and of earlier ones.
+  void OpenCollection(CollectionId collection, const MoveRef& move);
   std::optional<terrane::v1::Route> KnownOwner(CollectionId collection, std::string_view key) const;
   Verdict CheckChunk(const RequestRoute& route, const OwnedChunk& chunk, bool write) const;
   OwnedChunk* Insert(OwnedChunk chunk);
@@ -284,6 +310,7 @@ class Ownership {
   MigrationId dead_below_;  // all moves with smaller ids have ended; none of them uses a chunk or a pin here
   std::vector<terrane::v1::DropCopy> dropping_;
   std::set<CollectionId> created_;  // CreateChunk entries for these collections are late and are ignored
+  std::map<CollectionId, Filling> fillings_;
 
   bool structure_changed_ = false;
   std::map<std::pair<CopyId, std::string>, bool> progress_changed_;  // true: still there

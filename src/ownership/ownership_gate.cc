@@ -66,6 +66,7 @@ Verdict Ownership::CheckChunk(const RequestRoute& route, const OwnedChunk& chunk
       return Of(Verdict::Kind::kServe);
     case ChunkState::kWriteFenced:
     case ChunkState::kReadFenced:
+      if (route.frozen && !write && !chunk.next_shard_key.empty()) return Of(Verdict::Kind::kServe);
       if (proof) return Of(Verdict::Kind::kServeByProof);  // the attempt that fenced the chunk has ended
       if (route.token < chunk.token) return Stale(OwnRoute(chunk));
       // Reads continue while the last writes are copied (trap T10).

@@ -28,6 +28,16 @@ v1::OwnershipState Ownership::Save() const {
   state.set_dead_below(dead_below_.value());
   for (const v1::DropCopy& dropping : dropping_) *state.add_dropping() = dropping;
   for (CollectionId collection : created_) state.add_created(collection.value());
+  for (const auto& [collection, filling] : fillings_) {
+    v1::Filling* added = state.add_fillings();
+    added->set_id(filling.id.value());
+    added->set_collection_id(collection.value());
+    added->set_old_key(filling.old_key);
+    added->set_term(filling.last.first);
+    added->set_number(filling.last.second);
+    storage::ToProto(filling.digest, added->mutable_digest());
+    added->set_collision(filling.collision);
+  }
   return state;
 }
 
@@ -54,6 +64,13 @@ absl::StatusOr<Ownership> Ownership::Load(const v1::OwnershipState& state) {
   result.dead_below_ = MigrationId(state.dead_below());
   for (const v1::DropCopy& dropping : state.dropping()) result.dropping_.push_back(dropping);
   for (uint32_t collection : state.created()) result.created_.insert(CollectionId(collection));
+  for (const v1::Filling& filling : state.fillings()) {
+    result.fillings_[CollectionId(filling.collection_id())] = {.id = MigrationId(filling.id()),
+                                                               .old_key = filling.old_key(),
+                                                               .last = {filling.term(), filling.number()},
+                                                               .digest = storage::FromProto(filling.digest()),
+                                                               .collision = filling.collision()};
+  }
   result.TakeChanges();
   return result;
 }

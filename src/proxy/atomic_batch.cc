@@ -39,11 +39,14 @@ class AtomicBatch : public std::enable_shared_from_this<AtomicBatch> {
   // The outcome lies under the first shard key that an operation names. If none does, it lies under a key of nulls in the
   // first collection.
   void ChooseKey(int first) {
-    if (first == request_.operations_size()) return Attempt({});
+    if (first == request_.operations_size()) return Begin();
     NextBulk(first);
     environment_.catalog->Open(bulk_.collection(), deadline_, [self = shared_from_this(), first](const auto& opened) {
       if (!opened.ok()) return self->done_(OfOperation(first, opened.status()));
-      self->Continue([self, first, collection = *opened] { self->ChooseKeyIn(*collection, first); });
+      const auto frozen = self->asks_frozen_ ? self->environment_.catalog->Frozen(**opened) : nullptr;
+      self->met_frozen_ = self->met_frozen_ || frozen != nullptr;
+      self->Continue(
+          [self, first, collection = frozen != nullptr ? frozen : *opened] { self->ChooseKeyIn(*collection, first); });
     });
   }
 
@@ -59,10 +62,11 @@ class AtomicBatch : public std::enable_shared_from_this<AtomicBatch> {
     };
     for (int i = 0; i < bulk_.operations_size(); ++i) {
       const BulkPart part = PrepareBulkPart(collection, bulk_, i, bulk_.retry(), /*now_ms=*/1);
-      if (!part.bad.ok()) return done_(OfOperation(first + i, part.bad));
+      if (!part.bad.ok())
+        return met_frozen_ ? ChooseAgain(/*asks_frozen=*/false) : done_(OfOperation(first + i, part.bad));
       if (part.statement && !part.statement->plan.shard_key) continue;
       choose(part.statement ? *part.statement->plan.shard_key : part.operation.key().shard_key());
-      return Attempt({});
+      return Begin();
     }
     if (first == 0) {
       std::string nulls;
@@ -72,6 +76,30 @@ class AtomicBatch : public std::enable_shared_from_this<AtomicBatch> {
     }
     ChooseKey(first + bulk_.operations_size());
   }
+
+  void ChooseAgain(bool asks_frozen) {
+    asks_frozen_ = asks_frozen;
+    met_frozen_ = false;
+    ChooseKey(0);
+  }
+
+  // An attempt from before a resharding has stored its outcome under the key that the old shard keys chose.
+  void Begin() {
+    if (met_frozen_) {
+      former_ = token_;
+      return ChooseAgain(/*asks_frozen=*/false);
+    }
+    const std::optional<v1::RecoveryToken> former = std::exchange(former_, std::nullopt);
+    if (!former || former->SerializeAsString() == token_.SerializeAsString()) return Attempt({});
+    SettleOutcome(environment_, call_, *former,
+                  [self = shared_from_this()](const absl::StatusOr<v1::RetryRecord>& outcome) {
+                    if (!outcome.ok()) return self->done_(outcome.status());
+                    outcome->decision() == v1::RetryRecord::COMMITTED ? self->Answer(*outcome, absl::OkStatus())
+                                                                      : self->Attempt({});
+                  });
+  }
+
+  bool IsReplaced() const { return environment_.calls->table->Get()->IsReplaced(CollectionId(token_.collection_id())); }
 
   // Takes the next operations of one collection.
   void NextBulk(int first) {
@@ -137,6 +165,7 @@ class AtomicBatch : public std::enable_shared_from_this<AtomicBatch> {
     if (rpc::MayRunAgain(error)) {
       const auto pause = backoff_.Next(environment_.calls->clock->Now(), deadline_);
       if (!pause) return Unanswered(error);
+      if (IsReplaced()) return ChooseAgain(/*asks_frozen=*/true);
       // With claims the next attempt waits on the shard, in a queue.
       std::vector<uint64_t> claims = transaction_->ClaimsForRepeat();
       if (!claims.empty()) return Attempt(std::move(claims));
@@ -183,6 +212,9 @@ class AtomicBatch : public std::enable_shared_from_this<AtomicBatch> {
   const MonotonicTime deadline_;
   rpc::Backoff backoff_;
   v1::RecoveryToken token_;
+  bool asks_frozen_ = request_.has_retry();  // the key is chosen as it was before a resharding
+  bool met_frozen_ = false;
+  std::optional<v1::RecoveryToken> former_;   // as that choice has made it
   std::shared_ptr<Transaction> transaction_;  // this field and the next ones: of the current attempt
   v1::RetryRecord counts_;
   v1::BulkWriteRequest bulk_;

@@ -13,6 +13,7 @@
 #include "common/status.h"
 #include "proxy/bulk_parts.h"
 #include "proxy/find_plan.h"
+#include "proxy/replaced.h"
 #include "proxy/router.h"
 #include "proxy/too_old.h"
 #include "rpc/status.h"
@@ -44,6 +45,8 @@ class Lane : public std::enable_shared_from_this<Lane> {
   void RunAlone();
   void TakeBack(v1::ShardBulkRequest& request);
   void Answered(int sent, const absl::Status& status, v1::ShardBulkResponse& response);
+  // Ends the lane, because a resharding has replaced the collection.
+  void GiveBack();
   // Returns false if the lane must end here.
   bool Record(const absl::Status& status, v1::BulkResult result);
 
@@ -81,7 +84,7 @@ class BulkStatement : public std::enable_shared_from_this<BulkStatement> {
   // Whether to begin nothing more. One operation is always done; otherwise a bulk might never end.
   bool Over() {
     std::lock_guard lock(mutex_);
-    return any_done_ && context_.clock().Now() >= answer_by_;
+    return any_done_ && !repeats_ && context_.clock().Now() >= answer_by_;
   }
 
   // Returns false if nothing after this operation may be done.
@@ -106,6 +109,12 @@ class BulkStatement : public std::enable_shared_from_this<BulkStatement> {
   void RecordCallError(const absl::Status& status) {
     std::lock_guard lock(mutex_);
     if (call_error_.ok() || (Again(status) && !Again(call_error_))) call_error_ = status;
+  }
+
+  // The operations must run in the collection that has replaced this one.
+  void RunAgain(const std::deque<BulkPart>& parts) {
+    std::lock_guard lock(mutex_);
+    for (const BulkPart& part : parts) again_.push_back(part.index);
   }
 
   // `left`: the first operation that an ordered lane has not begun.
@@ -137,14 +146,35 @@ class BulkStatement : public std::enable_shared_from_this<BulkStatement> {
   // Call it when no lane runs. A window whose lanes all end during this call is followed by the next one here, so that
   // the stack does not grow.
   void RunWindows() {
-    while (!stopped_ && !Again(call_error_) && next_ < request_.operations_size() && !Over()) {
-      waiting_ = Divide(PrepareWindow());
-      running_ = 1;  // counts this function
-      for (int i = 0; i < kParallelLanes; ++i) StartLane();
-      std::lock_guard lock(mutex_);
-      if (--running_ > 0) return;
+    repeats_ = false;
+    while (again_.empty() && !stopped_ && !Again(call_error_) && next_ < request_.operations_size() && !Over()) {
+      if (!RunWindow(PrepareWindow())) return;
     }
-    End();
+    again_.empty() ? End() : RunInSuccessor();
+  }
+
+  // Returns whether all lanes have ended.
+  bool RunWindow(std::deque<BulkPart> window) {
+    waiting_ = Divide(std::move(window));
+    running_ = 1;  // counts this function
+    for (int i = 0; i < kParallelLanes; ++i) StartLane();
+    std::lock_guard lock(mutex_);
+    return --running_ == 0;
+  }
+
+  // Operations that are done do not run again: one that has found nothing might find what a later one has inserted.
+  void RunInSuccessor() {
+    Reopen(context_, request_.collection(), [self = shared_from_this()](absl::StatusOr<StatementContext> successor) {
+      if (!successor.ok()) return self->done_(successor.status());
+      self->context_ = *std::move(successor);
+      std::sort(self->again_.begin(), self->again_.end());
+      std::deque<BulkPart> window;
+      for (const int index : std::exchange(self->again_, {}))
+        window.push_back(
+            PrepareBulkPart(*self->context_.collection, self->request_, index, self->retry_, self->now_ms_));
+      self->repeats_ = true;
+      if (self->RunWindow(std::move(window))) self->RunWindows();
+    });
   }
 
   std::deque<BulkPart> PrepareWindow() {
@@ -203,7 +233,7 @@ class BulkStatement : public std::enable_shared_from_this<BulkStatement> {
     done_(absl::OkStatus());
   }
 
-  const StatementContext context_;
+  StatementContext context_;  // changes only while no lane runs
   const v1::BulkWriteRequest& request_;
   v1::BulkWriteResponse* const response_;
   const std::function<void(absl::Status)> done_;
@@ -216,6 +246,9 @@ class BulkStatement : public std::enable_shared_from_this<BulkStatement> {
   int running_ = 0;
   std::deque<std::deque<BulkPart>> waiting_;  // lanes of this window
   std::vector<v1::BulkResult> results_;       // by index
+  std::vector<int> again_;                    // operations of this window that have met a replaced collection
+  // This window repeats operations that may have been applied. A later call might give them other RetryIds.
+  bool repeats_ = false;
   bool any_done_ = false;
   bool any_success_ = false;
   bool stopped_ = false;  // an ordered operation has failed
@@ -228,6 +261,11 @@ bool Lane::Record(const absl::Status& status, v1::BulkResult result) {
   if (bulk_->Record(index, status, std::move(result))) return true;
   bulk_->LaneEnded(index + 1);
   return false;
+}
+
+void Lane::GiveBack() {
+  bulk_->RunAgain(parts_);
+  bulk_->LaneEnded();
 }
 
 void Lane::Next() {
@@ -243,6 +281,7 @@ void Lane::RunAlone() {
   RunModification(
       bulk_->context(), *std::move(parts_.front().statement),
       [self = shared_from_this()](const absl::Status& status, ModifyResult modified) {
+        if (IsCollectionReplaced(status)) return self->GiveBack();
         v1::BulkResult result;
         result.set_matched(modified.matched);
         result.set_modified(modified.modified);
@@ -285,6 +324,7 @@ void Lane::SendTogether() {
   call->then = [self = shared_from_this()](CallEnd end, const absl::Status& status, BulkCall& call) {
     self->TakeBack(call.request);
     if (end == CallEnd::kReplan) return self->Next();
+    if (IsCollectionReplaced(status)) return self->GiveBack();
     self->Answered(call.request.operations_size(), NameTooOldShard(status, "bulk writes"), call.response);
   };
   call->Start();

@@ -13,6 +13,21 @@ namespace {
 // The limit of Collections.Create (metadata/collection_frontend.cc).
 constexpr size_t kMaxNameBytes = 120;
 
+absl::StatusOr<std::shared_ptr<const OpenCollection>> OpenRoutes(const routing::CollectionRoutes& routes) {
+  auto collection = std::make_shared<OpenCollection>();
+  collection->id = routes.id;
+  collection->unsharded = routes.unsharded;
+  collection->replaces = routes.replaces;
+  if (!routes.shard_key.empty()) {
+    auto pattern = document::ShardKeyPattern::Parse(routes.shard_key);
+    if (!pattern.ok())
+      return Internal("collection '", routes.name,
+                      "' has a shard key that can not be read: ", MessageOf(pattern.status()));
+    collection->pattern = *std::move(pattern);
+  }
+  return collection;
+}
+
 }  // namespace
 
 void Catalog::Open(std::string_view name, MonotonicTime deadline,
@@ -47,17 +62,16 @@ absl::StatusOr<std::shared_ptr<const OpenCollection>> Catalog::Known(std::string
     auto it = open_.find(routes->id);
     if (it != open_.end() && it->second->unsharded == routes->unsharded) return it->second;
   }
-  auto collection = std::make_shared<OpenCollection>();
-  collection->id = routes->id;
-  collection->unsharded = routes->unsharded;
-  if (!routes->shard_key.empty()) {
-    auto pattern = document::ShardKeyPattern::Parse(routes->shard_key);
-    if (!pattern.ok())
-      return Internal("collection '", name, "' has a shard key that can not be read: ", MessageOf(pattern.status()));
-    collection->pattern = *std::move(pattern);
-  }
+  TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<const OpenCollection> collection, OpenRoutes(*routes));
   std::unique_lock lock(mutex_);
   return open_.insert_or_assign(routes->id, std::move(collection)).first->second;
+}
+
+std::shared_ptr<const OpenCollection> Catalog::Frozen(const OpenCollection& collection) const {
+  if (collection.replaces.value() == 0) return nullptr;
+  const auto map = table_->Get();
+  const routing::CollectionRoutes* routes = map->FindFrozen(collection.replaces);
+  return routes == nullptr ? nullptr : OpenRoutes(*routes).value_or(nullptr);
 }
 
 }  // namespace terrane::proxy

@@ -20,6 +20,7 @@ struct OpenCollection {
   CollectionId id;
   document::ShardKeyPattern pattern;
   bool unsharded = false;
+  CollectionId replaces;  // the collection that had the name under another shard key; 0: none
 };
 
 // Thread-safe.
@@ -35,6 +36,8 @@ class Catalog {
   //   kUnavailable                  it is not known here, and the metadata service does not answer
   void Open(std::string_view name, MonotonicTime deadline,
             std::function<void(absl::StatusOr<std::shared_ptr<const OpenCollection>>)> then);
+  // What a resharding has replaced by this collection; null if that cannot be read any more.
+  std::shared_ptr<const OpenCollection> Frozen(const OpenCollection& collection) const;
 
  private:
   // Null if it is not known here.

@@ -110,7 +110,7 @@ class ChangeStreams::Reading : public std::enable_shared_from_this<Reading> {
     const absl::Status status = opens_ ? Open() : ReadPage();
     if (!status.ok()) return Failed(status);
     first_failure_.reset();
-    const bool has_news = !response_.events().empty() || response_.ended();
+    const bool has_news = !response_.events().empty() || response_.ended() || response_.resharded_time() != 0;
     if (opens_ || has_news || Now() >= wait_until_ || streams_.interrupted_ || UserNow() != user_)
       return done_(absl::OkStatus());
     response_.more() ? Post() : PauseUntil(wait_until_);
@@ -177,6 +177,11 @@ class ChangeStreams::Reading : public std::enable_shared_from_this<Reading> {
     if (UserNow() != user_) return Stay();  // the guard decides again at the next call
     TERRANE_ASSIGN_OR_RETURN(response_, MergeChanges(*round_, pages));
     TERRANE_ASSIGN_OR_RETURN(round_->from, ParseChangeToken(response_.resume_token()));
+    for (const v1::ChangeSourcesResponse::Name& name : round_->sources.names()) {
+      if (!name.resharded() || response_.resharded_time() != 0) continue;
+      response_.set_resharded(name.name());
+      response_.set_resharded_time(name.until());
+    }
     for (v1::ChangeEvent& event : *response_.mutable_events())
       event.set_document(InFormat(request_.format(), std::move(*event.mutable_document())));
     return absl::OkStatus();

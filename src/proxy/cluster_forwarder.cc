@@ -33,6 +33,15 @@ class CollectionsForwarder final : public Forwarder<v1::Collections> {
   Reactor* Shard(Context* context, const v1::ShardCollectionRequest* in, v1::CreateCollectionResponse* out) override {
     return Pass(&Base::Shard, context, in, out);
   }
+  Reactor* Reshard(Context* context, const v1::ReshardRequest* in, v1::ReshardingStatus* out) override {
+    return Pass(&Base::Reshard, context, in, out);
+  }
+  Reactor* SteerResharding(Context* context, const v1::SteerReshardingRequest* in, v1::ReshardingStatus* out) override {
+    return Pass(&Base::SteerResharding, context, in, out);
+  }
+  Reactor* ShowResharding(Context* context, const v1::ShowReshardingRequest* in, v1::ReshardingStatus* out) override {
+    return Pass(&Base::ShowResharding, context, in, out);
+  }
   Reactor* CreateIndex(Context* context, const v1::CreateIndexRequest* in, v1::CreateIndexResponse* out) override {
     return Pass(&Base::CreateIndex, context, in, out);
   }

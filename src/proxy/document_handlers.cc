@@ -13,6 +13,7 @@
 #include "proxy/modify_many_statement.h"
 #include "proxy/modify_statement.h"
 #include "proxy/read_statements.h"
+#include "proxy/replaced.h"
 
 namespace terrane::proxy {
 namespace {
@@ -21,23 +22,22 @@ using frames::Call;
 using frames::Done;
 
 template <typename Request>
-absl::Status AddRetry(const StatementEnvironment& environment, const Request& request, Modification* modification) {
+absl::Status AddRetry(const StatementContext& statement, const Request& request, Modification* modification) {
   if (request.has_retry()) {
     TERRANE_RETURN_IF_ERROR(CheckRetryId(request.retry()));
     modification->retry = request.retry();
   } else {
-    modification->retry = environment.session->Take(1);
+    modification->retry = statement.environment->session->IdOf(statement.own_number);
   }
   return absl::OkStatus();
 }
 
 template <typename Request>
-absl::Status AddOptions(const StatementEnvironment& environment, const Request& request,
-                        absl::StatusOr<Modification>* plan) {
+absl::Status AddOptions(const StatementContext& statement, const Request& request, absl::StatusOr<Modification>* plan) {
   TERRANE_RETURN_IF_ERROR(plan->status());
   TERRANE_RETURN_IF_ERROR(CheckDurable(request.durable()));
   (*plan)->durable = request.durable();
-  return AddRetry(environment, request, &**plan);
+  return AddRetry(statement, request, &**plan);
 }
 
 // A call of UpdateMany or DeleteMany.
@@ -45,7 +45,7 @@ template <typename Request>
 void Step(StatementContext statement, absl::StatusOr<Modification> plan, const Request& request,
           std::function<void(absl::Status, StepAnswer)> done) {
   if (!plan.ok()) return done(plan.status(), {});
-  if (absl::Status bad = AddRetry(*statement.environment, request, &*plan); !bad.ok()) return done(std::move(bad), {});
+  if (absl::Status bad = AddRetry(statement, request, &*plan); !bad.ok()) return done(std::move(bad), {});
   RunStep(std::move(statement), *std::move(plan), {request.resume_token(), request.first_use()}, std::move(done));
 }
 
@@ -56,7 +56,7 @@ std::string IdInFormat(v1::DocumentFormat format, std::string id) {
 template <typename Request>
 void Modify(StatementContext statement, absl::StatusOr<Modification> plan, const Request& request,
             v1::UpdateResponse* response, Done done) {
-  if (absl::Status bad = AddOptions(*statement.environment, request, &plan); !bad.ok()) return done(bad);
+  if (absl::Status bad = AddOptions(statement, request, &plan); !bad.ok()) return done(bad);
   RunModification(
       std::move(statement), *std::move(plan),
       [response, format = request.format(), done = std::move(done)](absl::Status status, ModifyResult result) {
@@ -105,11 +105,42 @@ class Gathering final : public FindStream {
   size_t bytes_ = 0;
 };
 
+// Runs a statement, and runs it again if a resharding replaces its collection. The statement keeps its RetryId.
+template <typename Fn>
+void RunWhereverItIs(StatementContext statement, std::string_view collection, Done done, Fn fn) {
+  Done ended = [statement, collection, done = std::move(done), fn](absl::Status status) {
+    if (!IsCollectionReplaced(status)) return done(std::move(status));
+    Reopen(statement, collection, [collection, done, fn](absl::StatusOr<StatementContext> successor) {
+      successor.ok() ? RunWhereverItIs(*std::move(successor), collection, done, fn) : done(successor.status());
+    });
+  };
+  fn(std::move(statement), std::move(ended));
+}
+
+// Ends a find through `done`, which may run it again.
+class EndingStream final : public FindStream {
+ public:
+  EndingStream(std::shared_ptr<FindStream> to, Done done) : to_(std::move(to)), done_(std::move(done)) {}
+  const Call& call() const override { return to_->call(); }
+  void WriteThen(v1::FindResponse page, std::function<void(bool)> then) override {
+    to_->WriteThen(std::move(page), std::move(then));
+  }
+  void WriteAndFinish(v1::FindResponse page, absl::Status status) override {
+    status.ok() ? to_->WriteAndFinish(std::move(page), std::move(status)) : Finish(std::move(status));
+  }
+  void Finish(absl::Status status) override { done_(std::move(status)); }
+
+ private:
+  const std::shared_ptr<FindStream> to_;
+  const Done done_;
+};
+
 }  // namespace
 
 template <typename Fn>
 void DocumentHandlers::Open(const Call& call, std::string_view collection, Done done, Fn fn) const {
   StatementContext statement{environment_, nullptr, call.DeadlineOr(environment_->default_deadline), &call};
+  statement.own_number = environment_->session->TakeNumbers(1);
   const MonotonicTime deadline = statement.deadline;
   environment_->catalog->Open(
       collection, deadline,
@@ -119,7 +150,7 @@ void DocumentHandlers::Open(const Call& call, std::string_view collection, Done 
         }
         if (!opened.ok()) return done(opened.status());
         statement.collection = *std::move(opened);
-        fn(std::move(statement), std::move(done));
+        RunWhereverItIs(std::move(statement), collection, std::move(done), std::move(fn));
       });
 }
 
@@ -127,8 +158,9 @@ void DocumentHandlers::Find(const v1::FindRequest* request, std::shared_ptr<Find
   const Call& call = stream->call();
   // The statement keeps the stream alive, because `statement.caller` points into it.
   Done refused = [stream](absl::Status status) { stream->Finish(std::move(status)); };
-  Open(call, request->collection(), std::move(refused),
-       [request, stream](StatementContext statement, const Done&) { RunFind(std::move(statement), *request, stream); });
+  Open(call, request->collection(), std::move(refused), [request, stream](StatementContext statement, Done done) {
+    RunFind(std::move(statement), *request, std::make_shared<EndingStream>(stream, std::move(done)));
+  });
 }
 
 void DocumentHandlers::Aggregate(const v1::AggregateRequest* request, std::shared_ptr<FindStream> stream) const {
@@ -147,6 +179,7 @@ void DocumentHandlers::Aggregate(const v1::AggregateRequest* request, std::share
 void DocumentHandlers::Explain(const Call& call, const v1::ExplainRequest* request, v1::ExplainResponse* response,
                                Done done) const {
   Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
+    response->Clear();  // if it runs again
     RunExplain(std::move(statement), *request, response, std::move(done));
   });
 }
@@ -159,6 +192,7 @@ void DocumentHandlers::Distinct(const Call& call, const v1::DistinctRequest* req
     const auto pipeline = DistinctPipeline(request->field(), *filter);
     if (!pipeline.ok()) return done(pipeline.status());
     v1::AggregateRequest aggregate;
+    aggregate.set_collection(request->collection());
     aggregate.set_pipeline(*pipeline);
     *aggregate.mutable_read() = request->read();
     auto values = std::make_shared<Gathering>(&call, request->format(), response, std::move(done));
@@ -205,7 +239,7 @@ void DocumentHandlers::Delete(const Call& call, const v1::DeleteRequest* request
   Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
     auto plan = PlanModification(*statement.collection, v1::ShardModifyRequest::DELETE, request->format(),
                                  request->filter(), "", request->multi(), false, statement.NowMs());
-    if (absl::Status bad = AddOptions(*statement.environment, *request, &plan); !bad.ok()) return done(bad);
+    if (absl::Status bad = AddOptions(statement, *request, &plan); !bad.ok()) return done(bad);
     RunModification(std::move(statement), *std::move(plan),
                     [response, done = std::move(done)](absl::Status status, const ModifyResult& result) {
                       response->set_deleted(result.deleted);
@@ -248,7 +282,7 @@ void DocumentHandlers::FindAndModify(const Call& call, const v1::FindAndModifyRe
                                      v1::FindAndModifyResponse* response, Done done) const {
   Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
     auto plan = PlanFindAndModify(*statement.collection, *request, statement.NowMs());
-    if (absl::Status bad = AddOptions(*statement.environment, *request, &plan); !bad.ok()) return done(std::move(bad));
+    if (absl::Status bad = AddOptions(statement, *request, &plan); !bad.ok()) return done(std::move(bad));
     RunFindAndModify(std::move(statement), *std::move(plan), *request, response, std::move(done));
   });
 }

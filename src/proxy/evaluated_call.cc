@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/transaction_limits.h"
+#include "proxy/replaced.h"
 #include "proxy/statement.h"
 #include "proxy/too_old.h"
 #include "rpc/transaction_errors.h"
@@ -18,8 +19,8 @@ absl::Status CheckSameShard(const routing::ChunkMap& map, const v1::RecoveryToke
   if (home != nullptr && home->shard == shard) return absl::OkStatus();
   const routing::CollectionRoutes* const first = map.FindCollection(CollectionId(primary.collection_id()));
   const routing::CollectionRoutes* const second = map.FindCollection(collection);
-  if (home == nullptr || second == nullptr)
-    return rpc::SnapshotUnavailable("a collection was dropped after the transaction began");
+  if (home == nullptr || first == nullptr || second == nullptr)
+    return rpc::SnapshotUnavailable("a collection was dropped or resharded after the transaction began");
   return rpc::WithReason(
       FailedPrecondition(
           "a transaction can change documents on only one shard, and this one would change ", first->name, " on ",
@@ -114,6 +115,8 @@ absl::Status EvaluatedCall::End(absl::Status status) {
     status = NameTooOldShard(status, "transactions");
     if (absl::IsNotFound(status) && transaction_.time() != 0)
       status = rpc::SnapshotUnavailable("a collection was dropped after the transaction began");
+    if (IsCollectionReplaced(status))
+      status = rpc::SnapshotUnavailable("a collection was resharded after the transaction began");
     // A read may fail only because its cursor was closed. Before the snapshot, a dropped collection is just a missing one.
     if (write_ && !absl::IsNotFound(status)) transaction_.Fail(status);
   }

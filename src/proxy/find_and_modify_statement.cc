@@ -144,6 +144,13 @@ absl::StatusOr<Modification> PlanFindAndModify(const OpenCollection& collection,
 
 void RunFindAndModify(StatementContext context, Modification m, const v1::FindAndModifyRequest& request,
                       v1::FindAndModifyResponse* response, Done done) {
+  if (MustFindEarlierChange(context, m)) {
+    return FindEarlierChange(context, std::move(m),
+                             [context, &request, response, done = std::move(done)](absl::StatusOr<Modification> known) {
+                               known.ok() ? RunFindAndModify(context, *std::move(known), request, response, done)
+                                          : done(known.status());
+                             });
+  }
   v1::ReturnedDocument returned;
   const int64_t now_ms = m.plan.now_ms != 0 ? m.plan.now_ms : context.NowMs();
   const absl::StatusOr<bool> timed = PlanReturned(request, m.filter, now_ms, &returned);

@@ -6,6 +6,8 @@
 #include <tuple>
 #include <utility>
 
+#include "document/builder.h"
+#include "document/key_encoding.h"
 #include "proxy/page_walk.h"
 
 namespace terrane::proxy {
@@ -75,6 +77,35 @@ void FindFirst(const StatementContext& context, const Modification& modification
                               done(first->Get());
                             })
       ->Start(kChunksAtOnce);
+}
+
+bool MustFindEarlierChange(const StatementContext& context, const Modification& m) {
+  const bool in_transaction = context.caller != nullptr && context.caller->attachment() != nullptr;
+  return !m.plan.shard_key && !m.plan.id && !m.knows_earlier_change && !in_transaction &&
+         context.environment->catalog->Frozen(*context.collection) != nullptr;
+}
+
+void FindEarlierChange(const StatementContext& context, Modification modification,
+                       std::function<void(absl::StatusOr<Modification>)> done) {
+  using document::Builder;
+  Modification nothing;
+  nothing.retry = modification.retry;
+  nothing.plan.ranges = {KeyRange()};
+  nothing.filter =
+      Builder()
+          .Append(context.collection->pattern.paths().front(), Builder().Append("$in", document::ArrayBuilder()))
+          .Finish();
+  FindFirst(context, nothing, Builder().Append("_id", 1).Finish(),
+            [m = std::move(modification), done = std::move(done)](const auto& found) mutable {
+              if (!found.ok()) return done(found.status());
+              m.knows_earlier_change = true;
+              if (found->changed()) {
+                const std::string& key = found->first().shard_key();
+                m.plan.ranges = {{key, document::PrefixEnd(key)}};
+                m.plan.range_filters.clear();
+              }
+              done(std::move(m));
+            });
 }
 
 }  // namespace terrane::proxy

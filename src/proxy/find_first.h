@@ -1,4 +1,4 @@
-// The search of a find-and-modify with a sort order whose filter does not contain the shard key.
+// Searches all chunks for the document that a change without the shard key is to change.
 #pragma once
 
 #include <functional>
@@ -18,5 +18,12 @@ namespace terrane::proxy {
 // `done` is called once, on another thread or during this call.
 void FindFirst(const StatementContext& context, const Modification& modification, const std::string& sort,
                std::function<void(absl::StatusOr<v1::ShardFindFirstResponse>)> done);
+
+// A change of one document asks chunk after chunk, and takes the first match. After a resharding, it could meet another
+// match before the record of its earlier attempt. Whether this statement must look for that record first.
+bool MustFindEarlierChange(const StatementContext& context, const Modification& modification);
+// Looks in all chunks. If there is a record, limits the statement to its shard key.
+void FindEarlierChange(const StatementContext& context, Modification modification,
+                       std::function<void(absl::StatusOr<Modification>)> done);
 
 }  // namespace terrane::proxy

@@ -50,6 +50,7 @@ void Search(FindOne find, FindPlan plan) {
       find.context.caller, /*write=*/false, kScan);
   walk->pieces = PiecesOf(plan.keys);
   if (!find.request->resume_token().empty()) {
+    walk->continues = true;
     absl::Status bad = ResumeWalk(find.request->resume_token(), collection, &walk->pieces, &plan.keys.now_ms);
     if (!bad.ok()) return find.done(std::move(bad));
   }
@@ -82,6 +83,8 @@ void Search(FindOne find, FindPlan plan) {
 }  // namespace
 
 void RunFindOne(StatementContext context, const v1::FindOneRequest& request, v1::FindOneResponse* response, Done done) {
+  if (absl::Status gone = FollowToken<v1::ShardScanRequest>(request.resume_token(), &context); !gone.ok())
+    return done(std::move(gone));
   absl::StatusOr<FindPlan> plan = PlanFind(context, request);
   if (!plan.ok()) return done(plan.status());
   FindOne find{std::move(context), &request, response, std::move(done)};

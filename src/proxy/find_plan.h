@@ -9,6 +9,7 @@
 #include "absl/status/statusor.h"
 #include "document/projection.h"
 #include "proxy/page_walk.h"
+#include "proxy/replaced.h"
 #include "proxy/router.h"
 #include "proxy/statement.h"
 #include "terrane/v1/documents.pb.h"
@@ -55,5 +56,16 @@ absl::Status ResumeWalk(const std::string& token, CollectionId collection, std::
 
 // Converts a document from a shard to the client's format.
 std::string InFormat(v1::DocumentFormat format, std::string document);
+
+// A search that began before a resharding continues in the old collection. `Token` is the message in a resume token.
+template <typename Token>
+absl::Status FollowToken(const std::string& bytes, StatementContext* context) {
+  const CollectionId replaced = context->collection->replaces;
+  if (bytes.empty() || replaced.value() == 0) return absl::OkStatus();
+  Token token;
+  if (!token.ParseFromString(bytes) || token.route().collection_id() != replaced.value()) return absl::OkStatus();
+  context->collection = context->environment->catalog->Frozen(*context->collection);
+  return context->collection != nullptr ? absl::OkStatus() : FrozenCollectionIsGone();
+}
 
 }  // namespace terrane::proxy

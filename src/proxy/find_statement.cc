@@ -68,6 +68,7 @@ class FindStatement : public std::enable_shared_from_this<FindStatement> {
                                        /*write=*/false, kScan);
     walk_->pieces = PiecesOf(plan_.keys);
     if (!request.resume_token().empty()) {
+      walk_->continues = true;
       absl::Status bad =
           ResumeWalk(request.resume_token(), context_.collection->id, &walk_->pieces, &plan_.keys.now_ms);
       if (!bad.ok()) {
@@ -139,6 +140,10 @@ class FindStatement : public std::enable_shared_from_this<FindStatement> {
 }  // namespace
 
 void RunFind(StatementContext context, const v1::FindRequest& request, std::shared_ptr<FindStream> stream) {
+  const absl::Status gone = request.sort().empty()
+                                ? FollowToken<v1::ShardScanRequest>(request.resume_token(), &context)
+                                : FollowToken<v1::ShardSortedRequest>(request.resume_token(), &context);
+  if (!gone.ok()) return stream->Finish(gone);
   if (!request.sort().empty()) return RunSortedFind(std::move(context), request, std::move(stream));
   std::make_shared<FindStatement>(std::move(context), request, std::move(stream))->Run(request);
 }

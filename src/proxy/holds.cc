@@ -8,6 +8,11 @@ namespace {
 constexpr std::chrono::milliseconds kTick{10};
 constexpr std::chrono::milliseconds kLong{200};
 
+// No request waits for a frozen collection.
+const routing::ChunkRoute* LiveRoute(const routing::ChunkMap& map, CollectionId collection, std::string_view key) {
+  return map.FindFrozen(collection) != nullptr ? nullptr : map.Find(collection, key);
+}
+
 }  // namespace
 
 HoldQueue::Answer Holds::OnFenced(CollectionId collection, const routing::ChunkRoute& refused, MoveRef attempt,
@@ -19,7 +24,7 @@ HoldQueue::Answer Holds::OnFenced(CollectionId collection, const routing::ChunkR
     if (stopped_) return HoldQueue::Answer::kRefused;
     // Read the routes under the lock, so that a route which is published later finds the hold and ends it (trap T69).
     const auto map = table.Get();
-    const routing::ChunkRoute* cached = map->Find(collection, key);
+    const routing::ChunkRoute* cached = LiveRoute(*map, collection, key);
     answer = queue_.OnFenced(collection, refused, attempt, cached, request, clock_->Now());
     open_ = queue_.open();
     if (queue_.open() && !ticking_) start_ticking = ticking_ = true;
@@ -39,8 +44,8 @@ void Holds::OnRoutes(const routing::ChunkMap& map) {
   std::vector<HoldQueue::Resumed> resumed;
   {
     std::lock_guard lock(mutex_);
-    resumed =
-        queue_.OnRoutes([&map](CollectionId collection, std::string_view key) { return map.Find(collection, key); });
+    resumed = queue_.OnRoutes(
+        [&map](CollectionId collection, std::string_view key) { return LiveRoute(map, collection, key); });
     open_ = queue_.open();
   }
   Run(std::move(resumed));

@@ -12,6 +12,7 @@
 #include "common/status.h"
 #include "document/extended_json.h"
 #include "proxy/new_document.h"
+#include "proxy/replaced.h"
 #include "proxy/router.h"
 #include "rpc/status.h"
 
@@ -72,7 +73,7 @@ class InsertStatement : public std::enable_shared_from_this<InsertStatement> {
     // The shard inserts sorted documents much faster.
     std::sort(documents.begin(), documents.end());
     outstanding_ = 1;  // this function
-    Send(std::move(documents));
+    Send(context_, std::move(documents));
     GroupEnded();
   }
 
@@ -96,11 +97,11 @@ class InsertStatement : public std::enable_shared_from_this<InsertStatement> {
 
   // Groups the sorted documents by the chunks of the current map. A document whose chunk has no known owner is sent
   // alone; its call finds the owner.
-  void Send(std::vector<Document> documents) {
+  void Send(const StatementContext& context, std::vector<Document> documents) {
     const auto map = context_.environment->calls->table->Get();
     for (size_t begin = 0; begin < documents.size();) {
       const v1::Change& first = *documents[begin].change;
-      const routing::ChunkRoute* route = map->Find(context_.collection->id, first.shard_key());
+      const routing::ChunkRoute* route = map->Find(context.collection->id, first.shard_key());
       size_t bytes = first.document().size();
       size_t end = begin + 1;
       for (; route != nullptr && end < documents.size() && end - begin < kGroupDocuments; ++end) {
@@ -108,20 +109,19 @@ class InsertStatement : public std::enable_shared_from_this<InsertStatement> {
         bytes += next.document().size();
         if (bytes > kGroupBytes || !route->range.Contains(next.shard_key())) break;
       }
-      SendGroup(std::span(documents).subspan(begin, end - begin));
+      SendGroup(context, std::span(documents).subspan(begin, end - begin));
       begin = end;
     }
   }
 
   // Takes the changes of the documents.
-  void SendGroup(std::span<Document> group) {
+  void SendGroup(const StatementContext& context, std::span<Document> group) {
     {
       std::lock_guard lock(mutex_);
       ++outstanding_;
     }
-    auto call =
-        std::make_shared<InsertCall>(context_.environment->calls, context_.Scope(), group[0].change->shard_key(),
-                                     /*write=*/true, kInsert);
+    auto call = std::make_shared<InsertCall>(context.environment->calls, context.Scope(), group[0].change->shard_key(),
+                                             /*write=*/true, kInsert);
     const bool records = !request_.without_retry_records();
     if (records) {
       *call->request.mutable_retry() = retry_;
@@ -140,17 +140,43 @@ class InsertStatement : public std::enable_shared_from_this<InsertStatement> {
       const auto& sorted = request->documents();
       return route.range.Contains(sorted.begin()->shard_key()) && route.range.Contains(sorted.rbegin()->shard_key());
     };
-    call->then = [self = shared_from_this(), indexes = std::move(indexes)](CallEnd end, const absl::Status& status,
-                                                                           InsertCall& call) {
+    call->then = [self = shared_from_this(), context, indexes = std::move(indexes)](
+                     CallEnd end, const absl::Status& status, InsertCall& call) {
       if (call.maybe_applied()) self->sent_again_ = true;
+      if (IsCollectionReplaced(status)) return self->SendToSuccessor(context, TakeBack(call.request, indexes));
       if (end == CallEnd::kReplan) {
-        self->Send(TakeBack(call.request, indexes));
+        self->Send(context, TakeBack(call.request, indexes));
       } else {
         self->Record(indexes, status, call.response);
       }
       self->GroupEnded();
     };
     call->Start();
+  }
+
+  // Ends the group of these documents. They keep the ids that the proxy has given them.
+  void SendToSuccessor(const StatementContext& context, std::vector<Document> group) {
+    const auto documents = std::make_shared<std::vector<Document>>(std::move(group));
+    Reopen(context, request_.collection(), [self = shared_from_this(), documents](const auto& successor) {
+      std::erase_if(*documents, [&](Document& document) {
+        const absl::Status status = successor.ok() ? Rekey(*successor->collection, &document) : successor.status();
+        std::lock_guard lock(self->mutex_);
+        self->results_[document.index] = status;
+        if (!successor.ok()) self->call_error_.Update(status);
+        return !status.ok();
+      });
+      std::sort(documents->begin(), documents->end());
+      if (successor.ok()) self->Send(*successor, std::move(*documents));
+      self->GroupEnded();
+    });
+  }
+
+  static absl::Status Rekey(const OpenCollection& collection, Document* document) {
+    absl::StatusOr<std::string> key = collection.pattern.EncodeFromDocument(document->change->document());
+    if (!key.ok()) return rpc::WithReason(key.status(), v1::ErrorDetail::SHARD_KEY_MISSING);
+    document->begin = FirstBytes(*key);
+    document->change->set_shard_key(*std::move(key));
+    return absl::OkStatus();
   }
 
   // In the same order.
@@ -233,14 +259,6 @@ class InsertStatement : public std::enable_shared_from_this<InsertStatement> {
 void RunInsert(StatementContext context, const v1::InsertRequest& request, v1::InsertResponse* response,
                std::function<void(absl::Status)> done) {
   std::make_shared<InsertStatement>(std::move(context), request, response, std::move(done))->Run();
-}
-
-absl::Status CheckRetryId(const v1::RetryId& retry) {
-  if (retry.session().size() != 16) {
-    return InvalidArgument("retry.session has ", retry.session().size(), " bytes; expected 16 random ones");
-  }
-  if (retry.statement() < 0) return InvalidArgument("retry.statement is negative");
-  return absl::OkStatus();
 }
 
 }  // namespace terrane::proxy

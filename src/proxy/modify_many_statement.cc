@@ -171,16 +171,20 @@ void RunStep(StatementContext context, Modification modification, const StepOpti
   StatementProgress from;
   if (options.resume_token.empty()) {
     from.left = PiecesOf(modification.plan);
+    from.began = clock.Wall();
   } else {
     absl::StatusOr<StatementProgress> resumed =
-        ResumeStatement(options.resume_token, collection, options.first_use, clock.Wall(), &modification);
+        IsTokenOf(options.resume_token, context.collection->replaces)
+            ? RestartStatement(options.resume_token, clock.Wall(), &modification)
+            : ResumeStatement(options.resume_token, collection, options.first_use, clock.Wall(), &modification);
     if (!resumed.ok()) return done(resumed.status(), {});
     from = *std::move(resumed);
   }
   const MonotonicTime now = clock.Now();
   const MonotonicTime answer_by = now + std::min<MonotonicTime>(kStep, (context.deadline - now) / 2);
-  auto answer = [collection, modification, &clock, done = std::move(done)](absl::Status status,
-                                                                           StatementProgress progress) {
+  auto answer = [collection, modification, &clock, began = from.began, done = std::move(done)](
+                    absl::Status status, StatementProgress progress) {
+    progress.began = began;
     std::string token;
     if (status.ok() && !progress.left.empty()) {
       token = TokenOf(collection, modification, progress, clock.Wall());

@@ -6,6 +6,7 @@
 #include "common/status.h"
 #include "document/update_request.h"
 #include "document/validate.h"
+#include "proxy/find_first.h"
 #include "proxy/modify_many_statement.h"
 #include "proxy/page_walk.h"
 #include "proxy/too_old.h"
@@ -153,7 +154,12 @@ void ModifyOne(const StatementContext& context, const Modification& m, ModifyDon
 void RunModification(StatementContext context, Modification modification, ModifyDone done) {
   if (!modification.multi) {
     if (modification.plan.shard_key || modification.upsert) return ModifyOne(context, modification, std::move(done));
-    return ModifyFirst(context, std::move(modification), std::move(done));
+    if (!MustFindEarlierChange(context, modification))
+      return ModifyFirst(context, std::move(modification), std::move(done));
+    return FindEarlierChange(context, std::move(modification),
+                             [context, done = std::move(done)](absl::StatusOr<Modification> m) {
+                               m.ok() ? ModifyFirst(context, *std::move(m), done) : done(m.status(), {});
+                             });
   }
   StatementProgress everything;
   everything.left = PiecesOf(modification.plan);

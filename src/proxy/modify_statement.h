@@ -18,6 +18,7 @@ struct Modification {
   std::string update;  // BSON: operators, or the new document
   bool multi = false;
   bool upsert = false;
+  bool knows_earlier_change = false;  // FindEarlierChange has run
   v1::RetryId retry;
   v1::Durability durable = v1::MAJORITY;
 };

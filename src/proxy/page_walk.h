@@ -63,6 +63,8 @@ class PageWalk : public std::enable_shared_from_this<PageWalk<Request, Response>
         method_(method) {}
 
   std::deque<WalkPiece> pieces;
+  // The statement has had an answer from this collection (CallScope::may_read_frozen). Each page of a read sets it.
+  bool continues = false;
   // Fills in the request, except for route, range and resume.
   std::function<void(Request&)> prepare;
   // Called for each page. go_on(true), now or later, requests the next page; go_on(false) ends the walk with OK. At
@@ -121,8 +123,8 @@ class PageWalk : public std::enable_shared_from_this<PageWalk<Request, Response>
     if (pieces.empty()) return Finish(absl::OkStatus());
     const WalkPiece& piece = pieces.front();
     const KeyRange part = NextPart();
-    auto call =
-        std::make_shared<Call>(environment_, CallScope{collection_, deadline_(), caller_}, part.min, write_, method_);
+    auto call = std::make_shared<Call>(environment_, CallScope{collection_, deadline_(), caller_, continues}, part.min,
+                                       write_, method_);
     routing::ToProto(part, call->request.mutable_range());
     call->request.set_resume(piece.resume);
     AddNextChunks(part, &call->request);
@@ -136,6 +138,7 @@ class PageWalk : public std::enable_shared_from_this<PageWalk<Request, Response>
       if (how == CallEnd::kReplan) return self->Step();
       if (!status.ok()) return self->Finish(status);
       if (absl::Status bad = self->Advance(Covered(part, call), call.response); !bad.ok()) return self->Finish(bad);
+      self->continues = kScans || std::is_same_v<Request, v1::ShardAggregateRequest>;
       self->page(call.response, [self](bool go_on) {
         if (go_on) {
           self->Step();

@@ -6,6 +6,7 @@
 
 #include "access/roles.h"
 #include "proxy/page_walk.h"
+#include "proxy/replaced.h"
 #include "proxy/router.h"
 #include "proxy/transaction.h"
 
@@ -135,7 +136,7 @@ absl::Status PipelineReads::Walk(const std::shared_ptr<Reading>& reading, const 
   walk->page = [this, reading, &pieces = walk->pieces](v1::ShardAggregateResponse& answer, AggregateWalk::GoOn go_on) {
     auto page = std::make_shared<v1::ShardAggregateResponse>(std::move(answer));
     context_.strand->Arrive([this, reading, page, is_last = pieces.empty(), go_on = std::move(go_on)] {
-      known_[reading->collection].has_answered = true;
+      if (const auto known = known_.find(reading->collection); known != known_.end()) known->second.has_answered = true;
       reading->page = std::move(*page);
       reading->next = 0;
       reading->is_requested = false;
@@ -152,6 +153,10 @@ absl::Status PipelineReads::Walk(const std::shared_ptr<Reading>& reading, const 
 }
 
 void PipelineReads::Ended(const std::shared_ptr<Reading>& reading, const absl::Status& status) {
+  if (IsCollectionReplaced(status)) {  // before the first page
+    known_.erase(reading->collection);
+    return Request(reading);
+  }
   const bool is_own = reading->collection.empty();
   const auto known = known_.find(reading->collection);
   const bool has_answered = known != known_.end() && known->second.has_answered;

@@ -13,6 +13,7 @@ struct PipelineWriter::Bulk {
 };
 
 void PipelineWriter::Find(const std::string& name, const frames::Done& done) {
+  name_ = name;
   const auto opened = [this, done](const absl::StatusOr<std::shared_ptr<const OpenCollection>>& collection) {
     collection_ = collection.value_or(nullptr);
     done(IsNoSuchCollection(collection.status()) ? absl::OkStatus() : collection.status());
@@ -33,6 +34,7 @@ void PipelineWriter::Create(const std::string& name, const frames::Done& done) {
 
 void PipelineWriter::RunOperations(std::vector<v1::BulkOperation> operations, Written then) {
   const auto bulk = std::make_shared<Bulk>();
+  bulk->request.set_collection(name_);
   bulk->request.set_unordered(true);
   for (v1::BulkOperation& operation : operations) *bulk->request.add_operations() = std::move(operation);
   bulk->then = std::move(then);
@@ -44,6 +46,7 @@ void PipelineWriter::ContinueBulk(const std::shared_ptr<Bulk>& bulk) {
   StatementContext statement = context_.statement;
   statement.collection = collection_;
   statement.deadline = context_.deadline();
+  statement.began = statement.clock().Now();
   const auto answered = [this, bulk](const absl::Status& status) {
     for (v1::BulkResult& result : *bulk->response.mutable_results()) bulk->results.push_back(std::move(result));
     const int next = bulk->response.next();

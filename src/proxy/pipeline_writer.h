@@ -61,6 +61,7 @@ class PipelineWriter {
   std::shared_ptr<const OpenCollection> collection_;  // to which it writes
 
  private:
+  std::string name_;  // of collection_
   struct Bulk;
   void ContinueBulk(const std::shared_ptr<Bulk>& bulk);
 };

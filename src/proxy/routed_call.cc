@@ -3,6 +3,7 @@
 #include "common/status.h"
 #include "frames/errors.h"
 #include "frames/loop.h"
+#include "proxy/replaced.h"
 #include "proxy/retry_decision.h"
 #include "rpc/status.h"
 #include "rpc/unary.h"
@@ -80,11 +81,14 @@ void RoutedCall::Attempt() {
   }
   const auto map = environment_->table->Get();
   const routing::ChunkRoute* route = map->Find(scope_.collection, key_);
+  frozen_ = map->FindFrozen(scope_.collection) != nullptr;
+  if (frozen_ && (!scope_.may_read_frozen || in_transaction())) return End(CallEnd::kAnswered, CollectionReplaced());
   if (route == nullptr) {
     if (map->FindCollection(scope_.collection) == nullptr && map->revision() > Revision(0)) {
       // The statement was planned with the old shard key. It must begin again.
       if (map->IsReplaced(scope_.collection)) {
-        return End(CallEnd::kAnswered, Unavailable("the collection was sharded meanwhile; send the request again"));
+        return End(CallEnd::kAnswered,
+                   scope_.may_read_frozen && !in_transaction() ? FrozenCollectionIsGone() : CollectionReplaced());
       }
       return End(CallEnd::kAnswered,
                  rpc::WithReason(NotFound("the collection was dropped"), v1::ErrorDetail::NO_SUCH_COLLECTION));

@@ -75,6 +75,9 @@ struct CallScope {
   MonotonicTime deadline{};
   // The application's call, valid until it is answered. May be null.
   const rpc::Call* caller = nullptr;
+  // The call may read the collection as it was when a resharding replaced it. That is linearizable only for a statement
+  // that began before. An earlier answer from the same collection proves this.
+  bool may_read_frozen = false;
 };
 
 enum class CallEnd {
@@ -110,6 +113,7 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   virtual void Ended(CallEnd end, absl::Status status) = 0;
 
   const CallScope& scope() const { return scope_; }
+  bool frozen() const { return frozen_; }
   bool in_transaction() const { return evaluated_ != nullptr; }
   // As Transmit, for a statement of a transaction.
   void Evaluate(uint16_t method, const google::protobuf::MessageLite& request, const routing::DocumentNames& names,
@@ -135,6 +139,7 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   rpc::Backoff backoff_;
   std::unique_ptr<EvaluatedCall> evaluated_;  // null: the call is not in a transaction
   bool maybe_applied_ = false;
+  bool frozen_ = false;  // route_ is one of a frozen collection
   int quick_retries_ = 0;
   size_t replicas_tried_ = 0;  // replicas already tried for a read that any of them may answer
   // Limit for one try, if the shard has several replicas. Longer after each try that timed out; otherwise slow requests
@@ -208,6 +213,7 @@ class ShardCall final : public RoutedCall {
   void Transmit(Transmission* transmission, const routing::ChunkRoute& route,
                 std::function<void(absl::Status)> done) override {
     ToProto(scope().collection, route, request.mutable_route());
+    if (frozen()) request.mutable_route()->set_frozen(true);
     if (scope().caller != nullptr) request.mutable_route()->set_request(scope().caller->id());
     response.Clear();
     if (in_transaction()) {

@@ -55,6 +55,7 @@ class SortedFind : public std::enable_shared_from_this<SortedFind> {
  public:
   SortedFind(StatementContext context, const v1::FindRequest& request, std::shared_ptr<FindStream> stream)
       : context_(std::move(context)),
+        collection_(request.collection()),
         format_(request.format()),
         limit_(request.limit()),
         skip_(request.skip()),
@@ -97,6 +98,7 @@ class SortedFind : public std::enable_shared_from_this<SortedFind> {
     if (place.now_ms() != 0) plan_.keys.now_ms = place.now_ms();
     order_ = place.order();
     last_ = place.after();
+    continues_ = true;
     for (SortedPart& part : parts_) part.after = last_;
     return absl::OkStatus();
   }
@@ -129,7 +131,7 @@ class SortedFind : public std::enable_shared_from_this<SortedFind> {
 
   void Send(SortedPart* part) {
     auto call = std::make_shared<Call>(context_.environment->calls,
-                                       CallScope{context_.collection->id, deadline_(), context_.caller},
+                                       CallScope{context_.collection->id, deadline_(), context_.caller, continues_},
                                        part->chunks.front().range.min, /*write=*/false, kSorted);
     v1::ShardSortedRequest& request = call->request;
     request.set_filter(plan_.filter);
@@ -164,6 +166,7 @@ class SortedFind : public std::enable_shared_from_this<SortedFind> {
       return;
     }
     if (status.ok() && !page->no_order()) {
+      continues_ = true;
       part->done = page->done();
       part->last_page = static_cast<size_t>(page->documents_size());
       if (page->has_reached()) part->after = std::move(*page->mutable_reached());
@@ -288,6 +291,7 @@ class SortedFind : public std::enable_shared_from_this<SortedFind> {
     if (skip_ > 0) stages.Add(Builder().Append("$skip", skip_));
     if (limit_ > 0) stages.Add(Builder().Append("$limit", limit_));
     v1::AggregateRequest request;
+    request.set_collection(collection_);
     request.set_pipeline(stages.Finish());
     request.set_projection(plan_.projection);
     *request.mutable_read() = read_;
@@ -295,6 +299,7 @@ class SortedFind : public std::enable_shared_from_this<SortedFind> {
   }
 
   const StatementContext context_;
+  const std::string collection_;
   const v1::DocumentFormat format_;
   FindPlan plan_;
   std::string sort_;  // BSON
@@ -314,7 +319,8 @@ class SortedFind : public std::enable_shared_from_this<SortedFind> {
   std::vector<SortedPart*> asked_;
   std::atomic<size_t> next_{0};
   std::atomic<int> running_{0};
-  std::mutex mutex_;  // for what follows
+  std::atomic<bool> continues_ = false;  // as in PageWalk
+  std::mutex mutex_;                     // for what follows
   absl::Status error_;
   bool no_order_ = false;
   std::optional<v1::SortedOrder> order_chosen_;

@@ -30,10 +30,13 @@ class ProxySession {
  public:
   // `session`: 16 random bytes.
   explicit ProxySession(std::string session) : session_(std::move(session)) {}
-  v1::RetryId Take(int64_t statements) {
+  v1::RetryId Take(int64_t statements) { return IdOf(TakeNumbers(statements)); }
+  // Returns the first one.
+  int64_t TakeNumbers(int64_t statements) { return next_.fetch_add(statements, std::memory_order_relaxed); }
+  v1::RetryId IdOf(int64_t number) const {
     v1::RetryId retry;
     retry.set_session(session_);
-    retry.set_statement(next_.fetch_add(statements, std::memory_order_relaxed));
+    retry.set_statement(number);
     return retry;
   }
 
@@ -66,12 +69,18 @@ struct StatementContext {
   std::shared_ptr<const OpenCollection> collection;
   MonotonicTime deadline;
   const rpc::Call* caller;  // valid until the request is answered
+  MonotonicTime began = clock().Now();
+  int64_t own_number = 0;  // in the proxy's session, for a change that has no RetryId
 
   CallScope Scope() const { return {collection->id, deadline, caller}; }
   const Clock& clock() const { return *environment->calls->clock; }
   // $$NOW for a statement that begins now.
   int64_t NowMs() const { return clock().Wall().count(); }
 };
+
+// After CollectionReplaced(): calls `then` with a context for the collection that has the name now. Never blocks.
+void Reopen(StatementContext context, std::string_view name,
+            std::function<void(absl::StatusOr<StatementContext>)> then);
 
 // kInvalidArgument: the session does not have 16 bytes, or the statement is negative.
 absl::Status CheckRetryId(const v1::RetryId& retry);

@@ -6,6 +6,7 @@
 #include "common/crc32c.h"
 #include "common/status.h"
 #include "common/units.h"
+#include "proxy/replaced.h"
 #include "rpc/retry_id_lifetime.h"
 #include "terrane/v1/statement_token.pb.h"
 
@@ -73,6 +74,7 @@ std::string TokenOf(CollectionId collection, const Modification& modification, c
   token.set_statement(ChecksumOf(modification));
   *token.mutable_retry() = modification.retry;
   token.set_made_ms(now.count());
+  token.set_began_ms(progress.began.count());
   token.set_matched(progress.result.matched);
   token.set_modified(progress.result.modified);
   token.set_deleted(progress.result.deleted);
@@ -121,6 +123,26 @@ absl::StatusOr<StatementProgress> ResumeStatement(const std::string& token_bytes
   if (progress.left.empty()) return InvalidArgument("resume_token: it is damaged");
   progress.result = {.matched = token.matched(), .modified = token.modified(), .deleted = token.deleted()};
   progress.failed = token.failed();
+  progress.began = WallTime(token.began_ms());
+  modification->retry = token.retry();
+  modification->plan.now_ms = token.now_ms();
+  return progress;
+}
+
+bool IsTokenOf(const std::string& token_bytes, CollectionId collection) {
+  v1::StatementToken token;
+  return collection.value() != 0 && token.ParseFromString(token_bytes) && token.collection_id() == collection.value();
+}
+
+absl::StatusOr<StatementProgress> RestartStatement(const std::string& token_bytes, WallTime now,
+                                                   Modification* modification) {
+  v1::StatementToken token;
+  if (!token.ParseFromString(token_bytes) || token.statement() != ChecksumOf(*modification))
+    return InvalidArgument("resume_token: it belongs to a statement with another filter or update");
+  StatementProgress progress;
+  progress.began = WallTime(token.began_ms());
+  if (now - progress.began > rpc::kRetryIdProtects) return TooOldToBeginAgain();
+  progress.left = PiecesOf(modification->plan);
   modification->retry = token.retry();
   modification->plan.now_ms = token.now_ms();
   return progress;

@@ -33,6 +33,7 @@ struct StatementProgress {
   ModifyResult result;         // of the whole statement so far
   std::deque<WalkPiece> left;  // do not overlap; done in this order
   bool failed = false;         // the last call ended with an error in the first piece
+  WallTime began{};            // of the first call
 };
 
 // Joins pieces if no key of `ranges`, the ranges of the statement's plan, lies between them. So a token stays short
@@ -48,5 +49,11 @@ std::string TokenOf(CollectionId collection, const Modification& modification, c
 //   kFailedPrecondition  it is too old, and `first_use` is not set
 absl::StatusOr<StatementProgress> ResumeStatement(const std::string& token, CollectionId collection, bool first_use,
                                                   WallTime now, Modification* modification);
+
+// Whether the token names this collection.
+bool IsTokenOf(const std::string& token, CollectionId collection);
+// For a token of a collection that a resharding has replaced. Its ranges mean nothing now, so the statement begins again
+// with the same RetryId. kAborted: it is too old for that.
+absl::StatusOr<StatementProgress> RestartStatement(const std::string& token, WallTime now, Modification* modification);
 
 }  // namespace terrane::proxy

@@ -11,7 +11,8 @@ namespace terrane::proxy {
 namespace {
 
 absl::Status NameHasChanged(std::string_view name) {
-  return rpc::SnapshotUnavailable(StrCat("collection ", name, " was dropped or renamed after the transaction began"));
+  return rpc::SnapshotUnavailable(
+      StrCat("collection ", name, " was dropped, renamed or resharded after the transaction began"));
 }
 
 }  // namespace
@@ -140,7 +141,7 @@ absl::Status Transaction::NoteOpened(std::string_view name,
     if (state_ == State::kOpen && time_ != 0 &&
         environment_.name_changes->MayHaveChangedAfter(name, WallOfHybrid(time_))) {
       return rpc::SnapshotUnavailable(
-          StrCat("its time is too long ago, or collection ", name, " was dropped or renamed since"));
+          StrCat("its time is too long ago, or collection ", name, " was dropped, renamed or resharded since"));
     }
     if (!opened.ok() && state_ == State::kOpen) missing_.emplace(name);
     if (opened.ok() && state_ == State::kOpen) opened_early_.insert_or_assign(std::string(name), (*opened)->id);

@@ -11,10 +11,11 @@ namespace {
 using CommitCall = ShardCall<v1::ShardCommitRequest, v1::ShardCommitResponse>;
 
 std::shared_ptr<CommitCall> NewCommitCall(const StatementEnvironment& environment, const frames::Call& caller,
-                                          v1::RecoveryToken token, MonotonicTime deadline) {
-  auto call =
-      std::make_shared<CommitCall>(environment.calls, CallScope{CollectionId(token.collection_id()), deadline, &caller},
-                                   token.primary().shard_key(), /*write=*/true, kCommit);
+                                          v1::RecoveryToken token, MonotonicTime deadline,
+                                          bool may_read_frozen = false) {
+  auto call = std::make_shared<CommitCall>(
+      environment.calls, CallScope{CollectionId(token.collection_id()), deadline, &caller, may_read_frozen},
+      token.primary().shard_key(), /*write=*/true, kCommit);
   call->request.set_allocated_primary(token.release_primary());
   call->request.set_allocated_transaction(token.release_transaction());
   call->request.set_time(token.time());
@@ -29,15 +30,17 @@ bool IsDropped(const StatementEnvironment& environment, uint32_t collection) {
 
 void SettleOutcome(const StatementEnvironment& environment, const frames::Call& call, const v1::RecoveryToken& token,
                    std::function<void(absl::StatusOr<v1::RetryRecord>)> then) {
-  const auto settle = NewCommitCall(environment, call, token, call.DeadlineOr(environment.default_deadline));
+  const auto settle =
+      NewCommitCall(environment, call, token, call.DeadlineOr(environment.default_deadline), /*may_read_frozen=*/true);
   settle->request.mutable_outcome()->set_decision(v1::RetryRecord::ABORTED);
   settle->then = [&environment, collection = token.collection_id(), then = std::move(then)](
                      CallEnd, const absl::Status& status, CommitCall& call) {
     if (status.ok()) return then(call.response.outcome());
-    if (IsDropped(environment, collection)) {
+    const bool is_frozen = environment.calls->table->Get()->FindFrozen(CollectionId(collection)) != nullptr;
+    if (IsDropped(environment, collection) && !is_frozen) {
       return then(
           rpc::WithReason(FailedPrecondition("it is no longer known whether the transaction has committed, because the "
-                                             "collection of its first change was dropped"),
+                                             "collection of its first change was dropped or resharded"),
                           v1::ErrorDetail::OUTCOME_FORGOTTEN));
     }
     if (absl::IsFailedPrecondition(status) || absl::IsInvalidArgument(status) || absl::IsUnimplemented(status))
@@ -126,7 +129,8 @@ void Transaction::SendCommit(const frames::Call& call, v1::RetryRecord counts, D
   commit->then = [self = shared_from_this(), collection, then = std::move(then)](CallEnd end, absl::Status status,
                                                                                  CommitCall& call) {
     if (end == CallEnd::kReplan || (!status.ok() && IsDropped(self->environment_, collection))) {
-      status = rpc::SnapshotUnavailable("a chunk has moved, or a collection was dropped, since the transaction began");
+      status = rpc::SnapshotUnavailable(
+          "a chunk has moved, or a collection was dropped or resharded, since the transaction began");
     }
     status.ok() ? then(std::move(*call.response.mutable_outcome()), false) : then(status, call.maybe_applied());
   };

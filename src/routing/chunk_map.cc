@@ -1,6 +1,7 @@
 #include "routing/chunk_map.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "routing/range_proto.h"
 
@@ -48,8 +49,25 @@ bool ChunkMap::IsReplaced(CollectionId id) const {
   return std::ranges::any_of(collections_, [id](const auto& entry) { return entry.second->replaces == id; });
 }
 
+const CollectionRoutes* ChunkMap::FindFrozen(CollectionId id) const {
+  auto it = frozen_.find(id);
+  return it == frozen_.end() ? nullptr : it->second.get();
+}
+
+void ChunkMap::KeepFrozen(const ChunkMap& before) {
+  frozen_.clear();
+  for (const auto& [id, collection] : collections_) {
+    if (!collection->keeps_replaced) continue;
+    for (const auto* known : {&std::as_const(collections_), &before.collections_, &before.frozen_}) {
+      if (auto it = known->find(collection->replaces); it != known->end()) frozen_.insert(*it);
+    }
+  }
+  for (const auto& [id, collection] : frozen_) collections_.erase(id);
+}
+
 const ChunkRoute* ChunkMap::Find(CollectionId id, std::string_view key) const {
   const CollectionRoutes* collection = FindCollection(id);
+  if (collection == nullptr) collection = FindFrozen(id);
   return collection == nullptr ? nullptr : collection->chunks.Find(key);
 }
 
@@ -93,7 +111,12 @@ std::shared_ptr<const ChunkMap> ChunkMap::With(const v1::WatchEvent& event) cons
   for (uint32_t id : event.dropped_collections()) drop(CollectionId(id));
   for (const v1::Collection& message : event.collections()) {
     const CollectionId id(message.id());
-    if (message.state() != v1::Collection::READY) {
+    // A snapshot has a collection that is being dropped only if a resharding has frozen it.
+    const bool is_frozen = event.snapshot() && message.state() == v1::Collection::DROPPING &&
+                           std::ranges::any_of(event.collections(), [&](const v1::Collection& other) {
+                             return other.replaces() == id.value();
+                           });
+    if (message.state() != v1::Collection::READY && !is_frozen) {
       drop(id);
       continue;
     }
@@ -105,8 +128,10 @@ std::shared_ptr<const ChunkMap> ChunkMap::With(const v1::WatchEvent& event) cons
     collection->unsharded = message.unsharded();
     collection->epoch = message.epoch();
     collection->replaces = CollectionId(message.replaces());
+    collection->keeps_replaced = message.resharding().stage() == v1::Resharding::SWITCHED ||
+                                 message.resharding().stage() == v1::Resharding::KEEPING_OLD;
     forget_name(id);  // it may have got another one
-    next->names_[collection->name] = id;
+    if (!is_frozen) next->names_[collection->name] = id;
     next->collections_[id] = std::move(collection);
   }
   for (auto& [id, chunks] : updates) {
@@ -122,6 +147,7 @@ std::shared_ptr<const ChunkMap> ChunkMap::With(const v1::WatchEvent& event) cons
     }
     next->collections_[id] = std::move(collection);
   }
+  next->KeepFrozen(*this);
   if (event.shards().empty() && event.removed_shards().empty()) return next;
   auto shards = std::make_shared<Shards>(*next->shards_);
   for (const v1::Shard& shard : event.shards()) (*shards)[shard.name()] = FromShard(shard);

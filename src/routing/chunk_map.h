@@ -22,7 +22,8 @@ struct CollectionRoutes {
   std::string shard_key;  // BSON
   bool unsharded = false;
   uint64_t epoch = 0;
-  CollectionId replaces;  // the empty collection that gave way to this one, which has another shard key
+  CollectionId replaces;        // the collection that gave way to this one, which has another shard key
+  bool keeps_replaced = false;  // the shards still have that one, as it was at the switch
   ChunkRoutes chunks;
 };
 
@@ -43,7 +44,9 @@ class ChunkMap {
   const CollectionRoutes* FindCollection(CollectionId id) const;
   // Whether another collection has taken the place and the name of this one.
   bool IsReplaced(CollectionId id) const;
-  // Null if no route for the key is known.
+  // A replaced collection that can still be read; null: there is none.
+  const CollectionRoutes* FindFrozen(CollectionId id) const;
+  // Null if no route for the key is known. Also finds the routes of frozen collections.
   const ChunkRoute* Find(CollectionId id, std::string_view key) const;
   const ShardEndpoints* FindShard(std::string_view name) const;
 
@@ -64,9 +67,11 @@ class ChunkMap {
  private:
   // For an event that is not newer than this map.
   std::shared_ptr<const ChunkMap> WithLeaders(const v1::WatchEvent& event) const;
+  void KeepFrozen(const ChunkMap& before);
 
   Revision revision_;
   std::map<CollectionId, std::shared_ptr<const CollectionRoutes>> collections_;
+  std::map<CollectionId, std::shared_ptr<const CollectionRoutes>> frozen_;
   std::map<std::string, CollectionId, std::less<>> names_;
   std::shared_ptr<const Shards> shards_ = std::make_shared<Shards>();
 };

@@ -24,6 +24,7 @@
 #include "absl/status/statusor.h"
 #include "common/feature_level.h"
 #include "common/hybrid_clock.h"
+#include "document/shard_key.h"
 #include "ownership/ownership.h"
 #include "ownership/state_records.h"
 #include "replication/state_machine.h"
@@ -124,6 +125,14 @@ class Applier : public replication::StateMachine {
   absl::Status FindDuplicates(CopyId copy, const terrane::v1::WriteEntry& write, absl::Status* duplicate);
   void PublishIndexes();
 
+  // apply_reshard.cc
+  absl::Status ApplyReshard(Position position, terrane::v1::ReshardEntry* entry, replication::ApplyResult* result);
+  absl::Status FillChange(CopyId copy, terrane::v1::Change* change, Filling* filling);
+  // The key of a document under the other pattern of a resharding; empty: it can have none.
+  std::string OtherKeyOf(const std::string& pattern, std::string_view document);
+  void NoteLeftKey(const OwnedChunk& chunk, const terrane::v1::Change& change, std::string_view old,
+                   terrane::v1::ChangeNote* note);
+
   // apply_changes.cc
   absl::Status ApplyWrite(Position position, terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
   absl::Status ApplyTransaction(Position position, terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
@@ -162,7 +171,8 @@ class Applier : public replication::StateMachine {
   uint64_t saved_hybrid_time_ = 0;  // the value in the store
   std::unique_ptr<storage::ApplyBatch> batch_;
   std::vector<std::pair<CopyId, KeyRange>> scheduled_drops_;
-  std::vector<std::string_view> keys_;  // reused memory
+  std::vector<std::string_view> keys_;       // reused memory
+  document::ShardKeyPattern other_pattern_;  // the last one of OtherKeyOf
 
   std::atomic<uint64_t> index_changes_{0};  // written by the apply thread
   mutable std::mutex view_mutex_;

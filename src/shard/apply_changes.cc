@@ -149,9 +149,11 @@ absl::Status Applier::WriteChange(OwnedChunk* chunk, const v1::Change& change, v
     indexes_.Replace(copy, {change.shard_key(), change.id()}, old,
                      change.deleted() ? std::nullopt : std::optional<std::string_view>(change.document()),
                      batch_.get());
-    if (note != nullptr) FillNote(change, old, chunk->shard_key, note);
-    if (chunk->state == ChunkState::kOwned)
+    if (note != nullptr) {
+      FillNote(change, old, chunk->shard_key, note);
+      if (old && !chunk->next_shard_key.empty()) NoteLeftKey(*chunk, change, *old, note);
       history_.Record(copy, {change.shard_key(), change.id()}, entry_time_, std::move(old));
+    }
   }
   if (!change.retry().empty()) TERRANE_RETURN_IF_ERROR(WriteRetry(copy, change, &removed, &added));
   // `removed` contains negative numbers, so add it.

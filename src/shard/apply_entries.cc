@@ -122,6 +122,8 @@ absl::Status Applier::ApplyEntry(Position position, v1::ShardEntry* entry, Apply
       break;
     case v1::ShardEntry::kKeepView:
       return ApplyKeepView(position, entry->keep_view(), result);
+    case v1::ShardEntry::kReshard:
+      return ApplyReshard(position, entry->mutable_reshard(), result);
     case v1::ShardEntry::kRaiseLevel:
       ApplyRaiseLevel(position, entry->raise_level(), result);
       break;

@@ -34,7 +34,7 @@ class CommitOperation : public WriteOperation {
 
   absl::Status CheckOwned() const override {
     const std::string_view key = request_.primary().shard_key();
-    return CheckKeys(core_, route_, {&key, 1}, true);
+    return CheckKeys(core_, route_, {&key, 1}, /*write=*/!route_.frozen());
   }
 
   absl::Status Prepare() {
@@ -89,6 +89,11 @@ class CommitOperation : public WriteOperation {
       return absl::OkStatus();
     }
     TERRANE_RETURN_IF_ERROR(CheckAge());
+    if (route_.frozen()) {  // no commit can come any more
+      response_.mutable_outcome()->set_decision(v1::RetryRecord::ABORTED);
+      End(absl::OkStatus());
+      return absl::OkStatus();
+    }
     for (const v1::WriteEntry& part : request_.parts()) TERRANE_RETURN_IF_ERROR(CheckPart(part));
     *response_.mutable_outcome() = request_.outcome();
     std::vector<v1::ShardEntry> entries;

@@ -49,6 +49,8 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
       return entry.prepare_copy().standby() ? kWayBackLevel : kFirstFeatureLevel;
     case Entry::kKeepView:
       return kWayBackLevel;
+    case Entry::kReshard:
+      return kReshardingLevel;
   }
   return kFirstFeatureLevel;
 }

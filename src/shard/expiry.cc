@@ -32,6 +32,8 @@ void Expiry::Run(WallTime now, const std::function<bool()>& stopping) {
   if (all->empty() || !core_.proposer->ServingTerm().ok()) return;
   const auto ownership = core_.applier->View();
   for (const auto& [copy, indexes] : *all) {
+    // The old collection of a resharding decides what expires, until the switch.
+    if (ownership->FillingOf(indexes->collection) != nullptr) continue;
     for (const CopyIndex& index : indexes->indexes) {
       if (!index.record.definition().has_expire_after_seconds() || !index.HasAll()) continue;
       const std::string filter = FilterOfExpired(index, now);

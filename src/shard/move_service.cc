@@ -6,6 +6,7 @@
 #include "ownership/convert.h"
 #include "rpc/unary.h"
 #include "shard/index_builder.h"
+#include "shard/reshard_steps.h"
 #include "terrane/v1/shard.grpc.pb.h"
 
 namespace terrane::shard {
@@ -91,6 +92,21 @@ class MoveService final : public v1::ShardMove::CallbackService {
       TERRANE_ASSIGN_OR_RETURN(*response, indexes_->Set(request->entry()));
       return absl::OkStatus();
     });
+  }
+
+  ServerUnaryReactor* ReadRekeyed(CallbackServerContext* context, const v1::ReadRekeyedRequest* request,
+                                  v1::RekeyedPage* page) override {
+    // The switch waits for the changes.
+    Executor* const workers = request->kind() == v1::ReadRekeyedRequest::CHANGES ? steps_ : slow_;
+    return rpc::RunBlocking(context, workers, [=, this](const rpc::Call& call) {
+      return call.cancelled() ? absl::CancelledError("the caller has given up")
+                              : shard::ReadRekeyed(core_, *request, page);
+    });
+  }
+  ServerUnaryReactor* Reshard(CallbackServerContext* context, const v1::ReshardStep* request,
+                              v1::ReshardAnswer* answer) override {
+    return rpc::RunBlocking(context, steps_,
+                            [=, this](const rpc::Call&) { return RunReshardStep(core_, *request, answer); });
   }
 
   ServerUnaryReactor* SplitChunk(CallbackServerContext* context, const v1::SplitChunkStep* request,

@@ -29,6 +29,7 @@ bool IsAborted(v1::Migration::Stage stage) {
 }
 
 bool IsUndecided(const OwnedChunk& chunk) {
+  if (!chunk.next_shard_key.empty()) return false;  // a resharding has no record of a move
   switch (chunk.state) {
     case ChunkState::kWriteFenced:
     case ChunkState::kReadFenced:

@@ -18,7 +18,7 @@ absl::Status Answer(const Core& core, const Verdict& verdict) {
 }  // namespace
 
 RequestRoute RouteOf(const v1::Route& route) {
-  return {CollectionId(route.collection_id()), CopyId(route.copy_id()), Token(route.token())};
+  return {CollectionId(route.collection_id()), CopyId(route.copy_id()), Token(route.token()), route.frozen()};
 }
 
 absl::StatusOr<KeyRange> RequestedRange(const v1::Route& route, const v1::KeyRange* range, std::string_view resume) {

@@ -17,18 +17,15 @@ constexpr std::chrono::seconds kEntryTimeout(10);
 constexpr int kRemovedPerEntry = 1000;
 constexpr size_t kRemovedBytes = 4 << 20;
 
-// Returns the position of the cursor's record, for use as the minimum of a range that begins with this record. Records
-// are ordered by shard key, id, session and statement, written one after the other (RetryCursor). The shard key alone
-// is not enough: if it has more records than a step reads, every step would begin with the same ones.
-std::string PlaceOf(const storage::RetryCursor& cursor) {
+}  // namespace
+
+std::string PlaceOfRetry(const storage::RetryCursor& cursor) {
   std::string place = StrCat(cursor.shard_key(), cursor.id(), cursor.session());
   for (int shift = 56; shift >= 0; shift -= 8) {
     place.push_back(static_cast<char>(static_cast<uint64_t>(cursor.statement()) >> shift));
   }
   return place;
 }
-
-}  // namespace
 
 void Retention::TrimOplog() {
   const Position first = core_->store->FirstOplogPosition();
@@ -114,7 +111,7 @@ size_t Retention::ExpireIn(const OwnedChunk& chunk, int64_t now_ms) {
   removed += Remove(chunk, now_ms, &found);
   // The next step begins with the first record that this one has not read. After the last record, a new round begins
   // when the next record can expire.
-  walk.resume = cursor->Valid() ? PlaceOf(*cursor) : std::string();
+  walk.resume = cursor->Valid() ? PlaceOfRetry(*cursor) : std::string();
   walk.next_ms = walk.resume.empty() ? walk.earliest_ms : now_ms;
   return removed;
 }

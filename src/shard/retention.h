@@ -54,4 +54,9 @@ class Retention {
   std::map<std::pair<CopyId, std::string>, Walk> walks_;  // by copy and range.min
 };
 
+// Returns the position of the cursor's record, for use as the minimum of a range that begins with this record. Records
+// are ordered by shard key, id, session and statement, written one after the other (RetryCursor). The shard key alone
+// is not enough: if it has more records than a step reads, every step would begin with the same ones.
+std::string PlaceOfRetry(const storage::RetryCursor& cursor);
+
 }  // namespace terrane::shard

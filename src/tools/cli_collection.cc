@@ -152,6 +152,8 @@ absl::StatusOr<int> ListCollections(Cli& cli, const CollectionOptions&) {
     if (info.collection().state() == v1::Collection::CREATING) {
       notes.push_back("its shards have not all confirmed their chunks yet");
     }
+    if (info.collection().has_resharding() && info.collection().resharding().stage() <= v1::Resharding::SWITCHING)
+      notes.push_back("is being resharded");
     if (info.unknown_chunks() > 0) notes.push_back(Silence(info));
     const bool unsharded = info.collection().unsharded();
     rows.push_back({info.collection().name(), Documents(info), Bytes(info), Plural(info.chunks(), "chunk"),
@@ -227,7 +229,7 @@ void AddNamed(Command& group, Cli& cli, const std::string& name, const std::stri
 }  // namespace
 
 void AddCollectionCommands(Command& root, Cli& cli) {
-  Command& group = root.AddCommand("collection", "Collections: create, drop, list, rename, shard, stats");
+  Command& group = root.AddCommand("collection", "Collections: create, drop, list, rename, shard, reshard, stats");
   group.Alias("collections");
   auto create = std::make_shared<CreateOptions>();
   Command& command = AddCommand(group, cli, "create", "Create a collection", create, CreateCollection);
@@ -247,11 +249,13 @@ void AddCollectionCommands(Command& root, Cli& cli) {
   sharding.Add("collection", &shard->name, kCollectionHelp).Required();
   sharding
       .Add("--shard-key", &shard->shard_key,
-           "As for `collection create` (default {\"_id\": 1}, the only key for a collection that has documents)")
+           "As for `collection create` (default {\"_id\": 1}, the only key for a collection that has documents; for "
+           "others see `collection reshard`)")
       .Type("JSON");
   sharding.Add("--chunks", &shard->chunks, 1, "How many chunks to begin with; needs an empty collection");
   sharding.Add("--split-at", &shard->split_at, "Begin a chunk at this shard key; needs an empty collection")
       .Type("KEY");
+  AddReshardCommand(group, cli);
   auto rename = std::make_shared<RenameOptions>();
   Command& renaming = AddCommand(group, cli, "rename", "Give a collection another name", rename, RenameCollection);
   renaming.Example("terrane collection rename shop.orders shop.old_orders");

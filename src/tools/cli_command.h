@@ -79,6 +79,7 @@ void AddClusterCommands(Command& root, Cli& cli);
 void AddStatusCommands(Command& root, Cli& cli);
 void AddSettingsCommands(Command& root, Cli& cli);
 void AddCollectionCommands(Command& root, Cli& cli);
+void AddReshardCommand(Command& collection, Cli& cli);
 void AddIndexCommands(Command& root, Cli& cli);
 void AddChunkCommands(Command& root, Cli& cli);
 void AddVerifyCommand(Command& root, Cli& cli);

@@ -34,14 +34,14 @@ GRPC: dict[str, list[tuple[str, dict[str, Any]]]] = {
     "a login": [("Login/WhoAmI Operations/List Operations/Cancel Collections/List Transactions/Commit Transactions/Abort", {})],
     "read:shop": [("Documents/Find Documents/FindSorted Documents/FindOne Documents/Count Documents/Aggregate Documents/Explain "
                    "Documents/Distinct Collections/ListIndexes Cluster/ListChunks", IN_SHOP),
-                  ("Transactions/Run", {"find": IN_SHOP}), ("Changes/Read", {"scope": "shop"})],
+                  ("Transactions/Run", {"find": IN_SHOP}), ("Changes/Read", {"scope": "shop"}), ("Collections/ShowResharding", NAMED)],
     "readWrite:shop": [("Documents/Insert Documents/Update Documents/Replace Documents/Delete Documents/UpdateMany "
                         "Documents/DeleteMany Documents/FindAndModify Documents/BulkWrite Collections/CreateIndex "
                         "Collections/DropIndex", IN_SHOP),
                        ("Collections/Create Collections/CreateUnsharded Collections/Drop", NAMED),
                        ("Collections/Rename", {**NAMED, "to": "shop.b"}),
                        ("Transactions/Run", {"insert": IN_SHOP}), ("Transactions/Apply", {"operations": [IN_SHOP]})],
-    "admin:shop": [("Collections/Shard", NAMED), ("Cluster/SplitChunk Cluster/Check", IN_SHOP)],
+    "admin:shop": [("Collections/Shard Collections/Reshard Collections/SteerResharding", NAMED), ("Cluster/SplitChunk Cluster/Check", IN_SHOP)],
     "read": [("Cluster/Status Cluster/ListShards Cluster/ListMigrations Cluster/ShowMigration Cluster/ListSettings "
               "Cluster/ListChunks Placement/GetPlan Placement/ExplainChunk Placement/ListHistory Changes/Read", {})],
     "admin": [("Cluster/MoveChunk", IN_SHOP),
@@ -61,7 +61,7 @@ MONGO: dict[str, list[tuple[str, Any]]] = {
                   ("getMore", Int64(1))],
     "readWrite:shop": [("insert update delete findAndModify create drop createIndexes dropIndexes dropDatabase", ""),
                        ("renameCollection", "shop.none")],
-    "admin:shop": [("enableSharding", "shop"), ("shardCollection split", "shop.none")],
+    "admin:shop": [("enableSharding", "shop"), ("shardCollection reshardCollection abortReshardCollection split", "shop.none")],
     "read": [("listShards balancerStatus serverStatus hostInfo getCmdLineOpts", 1)],
     "admin": [("balancerStart balancerStop", 1),
               ("moveChunk moveCollection createUser grantRolesToUser revokeRolesFromUser dropUser", "none"),

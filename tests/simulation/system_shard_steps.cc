@@ -186,6 +186,8 @@ void ShardReplica::HandleStep(const migration::StepRequest& request, Reply<StepA
             *entry.mutable_drop_empty_copy() = step.entry();
             Step(std::move(entry), step.entry().move(), std::move(reply));
           },
+          [&](const v1::ReshardStep&) { reply(absl::UnimplementedError("the simulation does not reshard")); },
+          [&](const v1::ReadRekeyedRequest&) { reply(absl::UnimplementedError("the simulation does not reshard")); },
           [&](const v1::SetIndexesStep& step) { SetIndexes(step.entry(), std::move(reply)); },
           [&](const v1::OwnStep& step) {
             *entry.mutable_own_copy() = step.entry();

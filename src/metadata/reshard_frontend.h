@@ -1,0 +1,20 @@
+// Checks and proposes what operators ask of a resharding. All functions block.
+#pragma once
+
+#include "absl/status/statusor.h"
+#include "common/clock.h"
+#include "terrane/v1/cluster.pb.h"
+
+namespace terrane::metadata {
+
+class Node;
+class Resharder;
+
+absl::StatusOr<v1::ReshardingStatus> StartResharding(Node& node, const v1::ReshardRequest& request,
+                                                     MonotonicTime deadline);
+absl::StatusOr<v1::ReshardingStatus> SteerResharding(Node& node, const v1::SteerReshardingRequest& request,
+                                                     MonotonicTime deadline);
+absl::StatusOr<v1::ReshardingStatus> ShowResharding(Node& node, const Resharder& resharder, const std::string& name,
+                                                    MonotonicTime deadline);
+
+}  // namespace terrane::metadata

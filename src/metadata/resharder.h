@@ -1,0 +1,48 @@
+// Runs the steps of reshardings (reshard_stages.h) on a thread of the metadata leader. Each step begins with the stored
+// record, so a new leader continues where the last one was.
+#pragma once
+
+#include <condition_variable>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <thread>
+
+#include "common/ids.h"
+
+namespace terrane::metadata {
+
+class Node;
+
+// Thread-safe. Only Stop blocks. `node` must outlive this object.
+class Resharder {
+ public:
+  explicit Resharder(Node* node) : node_(*node), thread_([this] { Run(); }) {}
+  ~Resharder() { Stop(); }
+
+  // nullopt: this node no longer leads.
+  void Lead(std::optional<Term> term);
+  // Call it when collections or moves have changed.
+  void Changed();
+  // Why the last step of this resharding has failed; empty: it has not.
+  std::string Waiting(uint64_t id) const;
+  void Stop();
+
+ private:
+  struct Pause;
+  void Run();
+  Pause RunSteps(Term term);
+
+  Node& node_;
+  mutable std::mutex mutex_;
+  std::condition_variable wake_;
+  std::optional<Term> term_;
+  bool changed_ = false;
+  bool stopping_ = false;
+  uint64_t waiting_id_ = 0;
+  std::string waiting_;
+  uint64_t entries_ = 0;  // that the thread has sent to fill a collection; only that thread uses it
+  std::thread thread_;
+};
+
+}  // namespace terrane::metadata

@@ -1,0 +1,30 @@
+// The errors of statements whose collection has got another shard key (docs/resharding.md).
+#pragma once
+
+#include "common/status.h"
+#include "rpc/status.h"
+
+namespace terrane::proxy {
+
+// The statement must be planned again. The new collection has the retry records of what it has changed so far.
+inline absl::Status CollectionReplaced() {
+  return rpc::WithReason(Unavailable("the collection was sharded meanwhile; send the request again"),
+                         v1::ErrorDetail::COLLECTION_REPLACED);
+}
+
+inline bool IsCollectionReplaced(const absl::Status& status) {
+  return absl::IsUnavailable(status) && rpc::ReasonOf(status) == v1::ErrorDetail::COLLECTION_REPLACED;
+}
+
+inline absl::Status FrozenCollectionIsGone() {
+  return Aborted("the collection was resharded after this search began, and the old order is no longer kept; ",
+                 "search again");
+}
+
+// The shards may have forgotten which documents the statement has changed.
+inline absl::Status TooOldToBeginAgain() {
+  return Aborted("the collection was resharded, and the statement began too long ago to continue; ",
+                 "it may have changed a part of the documents");
+}
+
+}  // namespace terrane::proxy

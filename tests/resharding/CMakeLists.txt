@@ -1,0 +1,2 @@
+#Resharding in clusters of real processes.
+terrane_cluster_test(resharding_test)
