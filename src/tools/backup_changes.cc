@@ -103,9 +103,16 @@ class ChangeArchiver {
       for (size_t bytes = 0; !complete && bytes < kChangeFileBytes;) {
         TERRANE_ASSIGN_OR_RETURN(page, ReadPageOfChanges(client_, request, call_));
         for (const v1::ChangeEvent& event : page.events()) {
+          if (page.resharded_time() != 0 && event.time() >= page.resharded_time()) break;
           TERRANE_RETURN_IF_ERROR(AddArchivedChange(event, &file));
+          request.set_resume_token(event.resume_token());
           bytes += event.document().size();
         }
+        const bool passes_switch =
+            page.resharded_time() != 0 &&
+            (page.complete_time() >= page.resharded_time() ||
+             (!page.events().empty() && page.events().rbegin()->time() >= page.resharded_time()));
+        if (passes_switch) return EndAtSwitch(&file, request.resume_token(), page);
         request.set_resume_token(page.resume_token());
         complete = page.complete_time() >= EndOfMoment(now_ms);
       }
@@ -119,6 +126,14 @@ class ChangeArchiver {
   }
 
  private:
+  // The base has the collection's documents under its old key, so it ends before the switch. The token stays before it,
+  // too, so that the next call finds the same. A shard with a slow clock may give the first new writes earlier times.
+  absl::Status EndAtSwitch(v1::ArchivedChanges* file, const std::string& token, const v1::ReadChangesResponse& page) {
+    const WallTime until = WallOfHybrid(page.resharded_time()) - HybridClock::kMaxAhead;
+    TERRANE_RETURN_IF_ERROR(SaveChanges(file, token, until.count()));
+    return absl::OutOfRangeError(StrCat(page.resharded(), " was resharded"));
+  }
+
   // Returns a moment after the catalog was read.
   absl::StatusOr<int64_t> SaveCatalog() {
     v1::ArchivedCatalog saved;

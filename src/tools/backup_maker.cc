@@ -55,12 +55,19 @@ absl::Status BackupMaker::Begin() {
 }
 
 absl::StatusOr<MadeBackup> BackupMaker::Make() {
-  MadeBackup made;
   if (!archive_) {
+    MadeBackup made;
     TERRANE_ASSIGN_OR_RETURN(made.copy, WriteSingleCopy(client_, store_, call_, tell_));
     return made;
   }
   changes_ = 0;
+  absl::StatusOr<MadeBackup> extended = ExtendArchive();
+  // A collection was resharded while the base was copied, or the cluster has forgotten the changes of that time.
+  return absl::IsOutOfRange(extended.status()) ? ExtendArchive() : extended;
+}
+
+absl::StatusOr<MadeBackup> BackupMaker::ExtendArchive() {
+  MadeBackup made;
   TERRANE_ASSIGN_OR_RETURN(const v1::BackupArchive archive, archive_->Load());
   const absl::Status added = archive.bases().empty() ? absl::OkStatus() : AddChanges(/*tells=*/true);
   if (!absl::IsOutOfRange(added)) TERRANE_RETURN_IF_ERROR(added);

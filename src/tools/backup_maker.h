@@ -39,6 +39,7 @@ class BackupMaker {
   bool Pause(std::chrono::milliseconds length, const std::function<bool(std::chrono::milliseconds)>& sleep);
 
  private:
+  absl::StatusOr<MadeBackup> ExtendArchive();
   absl::Status AddChanges(bool tells);
   absl::Status BeginBase(const v1::BackupArchive& archive);
   absl::StatusOr<v1::BackupManifest> CopyWhileArchiving(const v1::ArchivedBase& base);

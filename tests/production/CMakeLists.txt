@@ -3,7 +3,8 @@ set(names RefusesEachCommandWithoutItsRole AdmitsOnlyFittingPeers NamesTheCauseW
           ServeStaysOnLoopbackWithoutTlsAndUsers NodesJoinAndRecoverUnderTlsAndUsers PrometheusAnswersTheDashboard
           ListsCancelsAndTracesRequests AnswersOverloadByName RestoresABackupTakenUnderWritesAndMoves
           RefusesDamagedBackups RestoresConsistentMomentsIntoOtherShapes ResumesABackupIntoS3
-          BackupFollowsChangesOfCollections TakesANewBaseWhenChangesAreLost KeepsBackupsOfFormat1
+          BackupFollowsChangesOfCollections TakesANewBaseWhenChangesAreLost TakesANewBaseAfterAResharding
+          KeepsBackupsOfFormat1
           RecoversFromOneOfThreeDisks RefusesAMetadataSurvivorThatMissedAnIndex ConsoleShowsAndMovesChunks)
 foreach(name ${names})
   add_test(NAME production.${name}

@@ -287,6 +287,30 @@ def takes_a_new_base_when_changes_are_lost(site: Site) -> None:
     assert contents(target) == contents(source)
 
 
+def takes_a_new_base_after_a_resharding(site: Site) -> None:
+    source = Cluster(site, secured=False)
+    orders = source.mongo().shop.orders
+    orders.insert_many({"_id": number, "k": number % 7} for number in range(100))
+    source.run("backup", "create", "backup")
+    orders.delete_one({"_id": 1})
+    before = contents(source)
+    before_ms = source.ask("backup", "create", "clock")["until_ms"]
+    # The base ends 500 ms before the switch, because clocks may differ by that much.
+    wait_until(lambda: source.ask("backup", "create", "clock")["until_ms"] > before_ms + 500, "half a second has passed")
+    source.run("collection", "reshard", "shop.orders", "--shard-key", '{"k": "hashed"}')
+    orders.delete_one({"_id": 2})
+    made = site.attempt("backup", "create", "backup", "--dir", "cluster")
+    assert made.returncode == 0 and "shop.orders was resharded" in made.stderr, made.stderr
+
+    target = Cluster(site, name="target", secured=False)
+    target.run("restore", "backup", "--to", moment(before_ms))
+    assert contents(target) == before
+    target.mongo().drop_database("shop")
+    target.run("restore", "backup")
+    assert contents(target) == contents(source)
+    assert '{"k": "hashed"}' in target.run("collection", "list")
+
+
 def keeps_format_1(site: Site) -> None:
     """Restores an old backup into a cluster without change streams, and backs that up."""
     fixture = str(shutil.copytree(SOURCE / "tests/fixtures/backup-format-1", site.work / "fixture"))

@@ -39,6 +39,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "ResumesABackupIntoS3": archives.resumes_a_backup_into_s3,
     "BackupFollowsChangesOfCollections": archives.follows_changes_of_collections,
     "TakesANewBaseWhenChangesAreLost": archives.takes_a_new_base_when_changes_are_lost,
+    "TakesANewBaseAfterAResharding": archives.takes_a_new_base_after_a_resharding,
     "KeepsBackupsOfFormat1": archives.keeps_format_1,
     "RecoversFromOneOfThreeDisks": recovery.recovers_from_one_of_three_disks,
     "RefusesAMetadataSurvivorThatMissedAnIndex": recovery.refuses_a_metadata_survivor_that_missed_an_index,
