@@ -42,6 +42,8 @@ Task CollStats(Command& command);
 
 // sharding_commands.cc
 Task ShardCollection(Command& command);
+Task ReshardCollection(Command& command);
+Task AbortReshardCollection(Command& command);
 Task Split(Command& command);
 Task MoveChunk(Command& command);
 Task MoveCollection(Command& command);

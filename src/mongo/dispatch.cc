@@ -88,6 +88,8 @@ constexpr KnownCommand kKnownCommands[] = {
     {"collStats", CollStats, kReadsDatabase},
     {"enableSharding", AtOnce<EnableSharding>, kOwnsNamed},
     {"shardCollection", ShardCollection, kOwnsNamed},
+    {"reshardCollection", ReshardCollection, kOwnsNamed},
+    {"abortReshardCollection", AbortReshardCollection, kOwnsNamed},
     {"split", Split, kOwnsNamed},
     {"moveChunk", MoveChunk, kOwnsCluster},
     {"moveCollection", MoveCollection, kOwnsCluster},
@@ -128,23 +130,10 @@ constexpr std::pair<std::string_view, std::string_view> kOldSpellings[] = {
     {"collstats", "collStats"}, {"findandmodify", "findAndModify"}, {"deleteIndexes", "dropIndexes"}};
 
 // MongoDB has these.
-constexpr std::string_view kMissingCommands[] = {"addShard",
-                                                 "bulkWrite",
-                                                 "collMod",
-                                                 "compact",
-                                                 "convertToCapped",
-                                                 "createRole",
-                                                 "createSearchIndexes",
-                                                 "fsync",
-                                                 "mapReduce",
-                                                 "mergeChunks",
-                                                 "movePrimary",
-                                                 "moveRange",
-                                                 "profile",
-                                                 "removeShard",
-                                                 "reshardCollection",
-                                                 "setParameter",
-                                                 "validate"};
+constexpr std::string_view kMissingCommands[] = {
+    "addShard",     "bulkWrite", "collMod",     "compact",     "convertToCapped", "createRole", "createSearchIndexes",
+    "fsync",        "mapReduce", "mergeChunks", "movePrimary", "moveRange",       "profile",    "removeShard",
+    "setParameter", "validate"};
 
 const KnownCommand* LookUp(std::string_view name) {
   for (const KnownCommand& known : kKnownCommands) {

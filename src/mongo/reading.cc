@@ -330,7 +330,9 @@ Task AnswerWithMore(Command& command, int64_t id, int64_t batch_size) {
   }
   if (status.ok()) AppendBatch(command, "nextBatch", batch.documents, stays_open ? id : 0);
   const bool gone = IsMissingCollection(status) || MessageOf(status).starts_with("the resume token is not one of this");
-  co_return gone ? Error(Code::kQueryPlanKilled, "collection ", command.collection, " was dropped or renamed") : status;
+  co_return gone
+      ? Error(Code::kQueryPlanKilled, "collection ", command.collection, " was dropped, renamed or resharded")
+      : status;
 }
 
 Task ReadAll(Command& command, std::string_view pipeline, Documents* results) {

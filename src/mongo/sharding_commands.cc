@@ -74,9 +74,38 @@ Task Move(Command& command, CollectionId collection, const std::string& key, std
   co_return absl::OkStatus();
 }
 
-}  // namespace
+// Waits until the resharding has ended. It fails unless it ends as `cancels` says.
+Task AwaitResharding(Command& command, v1::ReshardingStatus shown, bool cancels) {
+  v1::ShowReshardingRequest show;
+  show.set_name(command.collection);
+  const v1::Resharding begun = shown.resharding();
+  while (shown.has_resharding() && shown.resharding().id() == begun.id()) {
+    const v1::Resharding::Stage stage = shown.resharding().stage();
+    if (stage == v1::Resharding::KEEPING_OLD || stage == v1::Resharding::DONE)
+      co_return co_await RefreshRoutes(command);
+    if (stage == v1::Resharding::CANCELLED) {
+      if (cancels) co_return absl::OkStatus();
+      co_return Error(Code::kOperationFailed, command.collection, " was not resharded: ", shown.resharding().reason());
+    }
+    TERRANE_CO_RETURN_IF_ERROR(co_await command.PauseBeforeAskingAgain());
+    TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, show, &shown));
+  }
+  if (begun.id() == 0) co_return absl::OkStatus();  // it has this key already
+  co_return Error(Code::kOperationFailed, command.collection, " was dropped or resharded again meanwhile");
+}
 
-Task ShardCollection(Command& command) {
+Task Reshard(Command& command, const v1::CreateCollectionRequest& wanted) {
+  v1::ReshardRequest request;
+  v1::ReshardingStatus begun;
+  request.set_name(wanted.name());
+  request.set_shard_key(wanted.shard_key());
+  request.set_chunks(wanted.chunks());
+  TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, request, &begun));
+  co_return co_await AwaitResharding(command, begun, /*cancels=*/false);
+}
+
+// The arguments that shardCollection and reshardCollection share.
+v1::CreateCollectionRequest ReadNewKey(Command& command) {
   Arguments& arguments = command.arguments;
   ReadFullName(command);
   arguments.Fail(CheckNewName(command.collection));
@@ -87,14 +116,39 @@ Task ShardCollection(Command& command) {
   create.set_chunks(
       static_cast<int32_t>(std::min<int64_t>(arguments.Count("numInitialChunks").value_or(0), INT32_MAX)));
   if (create.shard_key().empty())
-    arguments.Fail(Error(Code::kBadValue, "field 'shardCollection.key' needs at least one field"));
+    arguments.Fail(Error(Code::kBadValue, "field '", command.name, ".key' needs at least one field"));
   if (arguments.Flag("unique")) {
-    arguments.Fail(Error(Code::kNotImplemented,
-                         "option 'unique' of shardCollection is not supported; create a unique index afterwards"));
+    arguments.Fail(Error(Code::kNotImplemented, "option 'unique' of ", command.name,
+                         " is not supported; create a unique index afterwards"));
   }
-  arguments.Refuse({"timeseries", "presplitHashedZones"});
   arguments.RefuseCollation();
-  TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
+  return create;
+}
+
+}  // namespace
+
+Task ReshardCollection(Command& command) {
+  const v1::CreateCollectionRequest wanted = ReadNewKey(command);
+  command.arguments.Refuse({"zones", "shardDistribution", "forceRedistribution"});
+  TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
+  co_return co_await Reshard(command, wanted);
+}
+
+Task AbortReshardCollection(Command& command) {
+  ReadFullName(command);
+  TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
+  v1::SteerReshardingRequest request;
+  v1::ReshardingStatus cancelled;
+  request.set_name(command.collection);
+  request.set_wish(v1::CANCEL_RESHARDING);
+  TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, request, &cancelled));
+  co_return co_await AwaitResharding(command, cancelled, /*cancels=*/true);
+}
+
+Task ShardCollection(Command& command) {
+  v1::CreateCollectionRequest create = ReadNewKey(command);
+  command.arguments.Refuse({"timeseries", "presplitHashedZones"});
+  TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   command.reply.Append("collectionsharded", command.collection);
   v1::CreateCollectionResponse response;
   const absl::Status created = co_await ChangeCollections(command, create, &response);
@@ -103,7 +157,14 @@ Task ShardCollection(Command& command) {
   shard.set_name(create.name());
   shard.set_shard_key(create.shard_key());
   shard.set_chunks(create.chunks());
-  co_return co_await ChangeCollections(command, shard, &response);
+  const absl::Status sharded = co_await ChangeCollections(command, shard, &response);
+  if (!absl::IsFailedPrecondition(sharded) && !absl::IsAborted(sharded)) co_return sharded;
+  // It has documents or indexes.
+  std::shared_ptr<const proxy::OpenCollection> collection;
+  TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
+  TERRANE_CO_RETURN_IF_ERROR(co_await Open(command, IfMissing::kFail, &collection));
+  if (!collection->unsharded) co_return sharded;
+  co_return co_await Reshard(command, create);
 }
 
 Task Split(Command& command) {

@@ -4,7 +4,8 @@ add_test(NAME drivers.InstallsLockedPackages COMMAND ${CMAKE_CURRENT_SOURCE_DIR}
 set_tests_properties(drivers.InstallsLockedPackages PROPERTIES TIMEOUT 600 FIXTURES_SETUP driver_packages LABELS cluster)
 
 set(with_python KeepsMongoPortsOverRestarts PyMongoSurvivesMovesAndFailovers AppliesWritesOnceWhenProxyIsKilled
-                PyMongoTransactionsSurviveMovesAndFailovers RepeatsCommitAtAnotherProxy PyMongoWatchesChanges)
+                PyMongoTransactionsSurviveMovesAndFailovers RepeatsCommitAtAnotherProxy PyMongoWatchesChanges
+                ReshardsACollectionOfPyMongoUnderTraffic)
 set(with_node OldestNodeDriverSurvivesMovesAndFailovers NewestNodeDriverSurvivesMovesAndFailovers
               MongooseSurvivesMovesAndFailovers MongoshSurvivesMovesAndFailovers MongoshShowsAndChangesTheCluster
               NodeTransactionsSurviveMovesAndFailovers)

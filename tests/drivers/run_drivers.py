@@ -20,6 +20,7 @@ import pymongo
 from application import Application
 from cluster import Cluster
 from repeated_commit import repeats_commit_at_another_proxy
+from resharded_collection import reshards_under_traffic
 from retried_writes import applies_writes_once_when_proxy_is_killed
 from watched_changes import watches_changes
 
@@ -142,6 +143,7 @@ TESTS: dict[str, Callable[[Cluster], None]] = {
     "MongoshShowsAndChangesTheCluster": mongosh_shows_and_changes_the_cluster,
     "AppliesWritesOnceWhenProxyIsKilled": applies_writes_once_when_proxy_is_killed,
     "PyMongoWatchesChanges": watches_changes,
+    "ReshardsACollectionOfPyMongoUnderTraffic": reshards_under_traffic,
     "KeepsMongoPortsOverRestarts": keeps_mongo_ports_over_restarts,
 }
 

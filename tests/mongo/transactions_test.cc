@@ -151,9 +151,9 @@ TEST_F(DriverTransactionsTest, ReadsAtTheTimeOfAnEarlierSnapshot) {
   EXPECT_THAT(at(*time), HasSubstr("'n': 111"));
   EXPECT_THAT(at(Value::Timestamp(1, 1)), HasSubstr("SnapshotTooOld"));
   Do("{'drop': 'c'}");
-  EXPECT_THAT(at(*time), HasSubstr("dropped or renamed"));
+  EXPECT_THAT(at(*time), HasSubstr("dropped, renamed or resharded"));
   Do(Setting(1, 333));
-  EXPECT_THAT(at(*time), HasSubstr("dropped or renamed"));
+  EXPECT_THAT(at(*time), HasSubstr("dropped, renamed or resharded"));
 }
 
 TEST_F(DriverTransactionsTest, AbortsWhenACollectionIsRenamedDuringTheFirstStatement) {
