@@ -72,6 +72,8 @@ constexpr const char* kTypes[] = {
     R"({"_id": null, "v": "null"})",
 };
 
+constexpr char kReshardedCollection[] = "format.resharded";
+
 class FormatTest : public ::testing::Test {
  protected:
   void TearDown() override {
@@ -125,6 +127,14 @@ class FormatTest : public ::testing::Test {
         std::chrono::seconds(60));
     if (there || !last.ok()) return last;
     return absl::DeadlineExceededError(StrCat("it stands in ", Migration::Stage_Name(last->stage())));
+  }
+  bool ReshardingReaches(v1::Resharding::Stage stage) {
+    v1::ShowReshardingRequest request;
+    request.set_name(kReshardedCollection);
+    v1::ReshardingStatus status;
+    return testing::Await(
+        [&] { return client_->Administer(request, &status).ok() && status.resharding().stage() == stage; },
+        std::chrono::seconds(60));
   }
   void ExpectSound() {
     std::string findings;
@@ -218,6 +228,13 @@ TEST_F(FormatTest, OpensAClusterOfFormat2AndFinishesItsMove) {
 
 TEST_F(FormatTest, OpensAClusterWithARecordForEachChunk) {
   OpenAndContinue(kChunkRecordsFixture);
+}
+
+TEST_F(FormatTest, OpensAClusterOfLevel9AndFinishesItsResharding) {
+  ASSERT_NO_FATAL_FAILURE(OpenAndContinue(kReshardingFixture));
+  ASSERT_TRUE(ReshardingReaches(v1::Resharding::KEEPING_OLD));
+  EXPECT_EQ(client_->Count(kReshardedCollection).value(), 199);
+  EXPECT_EQ(client_->ListChunks(kReshardedCollection).value().chunks_size(), 8);
 }
 
 TEST_F(FormatTest, AClusterFileOfANewerFormatIsRefusedByName) {
@@ -315,6 +332,23 @@ class MakeFormatTest : public FormatTest {
     ASSERT_TRUE(cut.get_future().get().ok());
     ASSERT_TRUE(fs::exists(directory_ / "m1" / "data" / "state" / "metadata.snapshot"));
   }
+  void BeginResharding(const std::vector<std::string>& orders) {
+    v1::CreateUnshardedRequest create;
+    create.set_name("format.renamed");
+    ASSERT_TRUE(client_->CreateUnsharded(create).ok());
+    ASSERT_TRUE(client_->Insert(create.name(), orders).ok());
+    v1::RenameCollectionRequest rename;
+    rename.set_name(create.name());
+    rename.set_to(kReshardedCollection);
+    ASSERT_TRUE(client_->RenameCollection(rename).ok());
+    v1::ReshardRequest reshard;
+    reshard.set_name(kReshardedCollection);
+    reshard.set_shard_key(R"({"k": "hashed"})");
+    v1::ReshardingStatus status;
+    ASSERT_TRUE(client_->Administer(reshard, &status).ok());
+    ASSERT_TRUE(ReshardingReaches(v1::Resharding::CATCHING_UP));
+    ASSERT_EQ(client_->Delete(kReshardedCollection, document::Builder().Append("n", 7).Finish()).value(), 1);
+  }
   void PauseAt(const std::string& stage) {
     const absl::Status set = test::SetSetting(cluster_->ProxyEndpoints().front(), "test.pause_at", stage);
     ASSERT_TRUE(set.ok()) << set;
@@ -362,6 +396,7 @@ TEST_F(MakeFormatTest, DISABLED_Make) {
   ASSERT_NO_FATAL_FAILURE(Start(directory_));
   ASSERT_NO_FATAL_FAILURE(PauseAt("catching_up"));
   Move(195, Migration::CATCHING_UP);
+  ASSERT_NO_FATAL_FAILURE(BeginResharding(documents));
   for (int n = 150; n < 160; ++n) {
     const std::string filter = document::Builder().Append("_id", StrCat("order-", n)).Append("k", KeyText(n)).Finish();
     const auto update = document::DocumentFromJson(R"({"$set": {"late": true}})", document::JsonMode::kQuery);

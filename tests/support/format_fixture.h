@@ -17,6 +17,8 @@ inline constexpr char kFormatFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/for
 inline constexpr char kSecondFormatFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/format-2";
 // The same content at feature level 7, where each chunk has a record of its own in its store.
 inline constexpr char kChunkRecordsFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-7";
+// The same at feature level 9, and a renamed collection in the middle of a resharding.
+inline constexpr char kReshardingFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-9";
 
 // What the fixture holds. It was stopped in an orderly way while one move was held in `catching_up`.
 inline constexpr char kTypesCollection[] = "format.types";     // a document for each type of BSON
