@@ -67,7 +67,8 @@ def reshards_under_traffic(cluster: Cluster) -> None:
             cluster.run("cluster", "restart", cluster.kill_leader(chunk["chunk"]["shard"]))
             cluster.run("settings", "reset", "test.pause_at")
             sharded.result()
-            print(f"resharded in {time.monotonic() - began:.1f} s: {resharding(cluster)}")
+            seconds_of_all, record = time.monotonic() - began, resharding(cluster)
+            print(f"{record['proof']['count']} documents resharded in {seconds_of_all:.1f} s; the switch took {record['pause_ms']:.0f} ms")
             ids = [document["_id"] for document in cursor]
             assert ids == sorted(set(ids)) and len(ids) > DOCUMENTS * 0.9, len(ids)
         finally:
