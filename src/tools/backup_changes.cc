@@ -4,40 +4,18 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <utility>
 
 #include "common/hybrid_clock.h"
 #include "document/value.h"
 #include "tools/backup_archive.h"
+#include "tools/change_reader.h"
 
 namespace terrane::tools {
 namespace {
 
 constexpr size_t kChangeFileBytes = size_t{16} << 20;
 constexpr int64_t kWaitForChangesMs = 1;
-constexpr std::chrono::milliseconds kFirstCallForChanges(2000);  // each further one has twice the time
-constexpr std::chrono::milliseconds kBetweenCallsForChanges(100);
-
-// A proxy names a shard that is down only just before the deadline. If the client repeated the call with the rest of that
-// time, it would get no answer and blame the proxy. So this function repeats it, and keeps the cause.
-absl::StatusOr<v1::ReadChangesResponse> ReadPageOfChanges(client::Client& client, const v1::ReadChangesRequest& request,
-                                                          client::CallOptions call) {
-  const std::chrono::milliseconds patience = call.deadline.value_or(kFirstCallForChanges);
-  const auto end = std::chrono::steady_clock::now() + patience;
-  absl::Status cause;
-  for (call.deadline = std::min(kFirstCallForChanges, patience);;
-       call.deadline = std::min(2 * *call.deadline, patience)) {
-    v1::ReadChangesResponse page;
-    absl::Status status = client.Administer(request, &page, call, /*once=*/true);
-    if (status.ok()) return page;
-    if (!absl::IsUnavailable(status) && !absl::IsDeadlineExceeded(status)) return status;
-    if (absl::IsUnavailable(status) || !absl::IsUnavailable(cause)) cause = std::move(status);
-    if (call.cancelled && call.cancelled()) return absl::CancelledError("interrupted");
-    if (std::chrono::steady_clock::now() >= end) return cause;
-    std::this_thread::sleep_for(kBetweenCallsForChanges);
-  }
-}
 
 // Empty if the field is missing or has another type.
 std::string_view PartOfEvent(std::string_view event, std::string_view path, document::Type type) {
