@@ -89,6 +89,7 @@ int RunCli(int argc, const char* const* argv, std::ostream& out, std::ostream& e
   AddExportCommand(root, cli);
   AddDocumentCommands(root, cli);
   AddWatchCommand(root, cli);
+  AddStreamCommands(root, cli);
   AddBulkCommand(root, cli);
   AddApplyCommand(root, cli);
   AddCompletionCommands(root, cli);

@@ -226,16 +226,15 @@ void AddBackupCommands(Command& root, Cli& cli) {
         .Type("URL");
     return command;
   };
-  constexpr char kCopies[] = "Copy the whole cluster; bring a copy back";
   Command& group = root.AddCommand("backup", "A copy of the whole cluster: create, list, verify");
-  group.ListedAs(kCopies).Hint("To bring a backup into an empty cluster: terrane restore FOLDER");
+  group.ListedAs(kCopiesListing).Hint("To bring a backup into an empty cluster: terrane restore FOLDER");
   Command& create =
       add(group, "create", "Copy the cluster while it serves, or add its changes to a backup", CreateBackup);
   create.Add("--follow", &options->follow, "Add changes until Ctrl-C, with this pause (default 10s)");
   add(group, "list", "Show which moments a backup can restore", ListBackups);
   add(group, "verify", "Compare the files of a backup with their checksums", VerifyBackup);
   Command& restore = add(root, "restore", "Bring a backup into an empty cluster", RestoreBackup);
-  restore.ListedAs(kCopies).Example("terrane restore /backups/shop --to 2026-01-31T12:00:00Z");
+  restore.ListedAs(kCopiesListing).Example("terrane restore /backups/shop --to 2026-01-31T12:00:00Z");
   restore.Add("--to", "TIME", "The moment to restore, with its time zone (default: the last one)",
               [moment = &options->restore.moment_ms](const std::string& text) -> absl::Status {
                 TERRANE_ASSIGN_OR_RETURN(*moment, document::ParseIsoDate(text));

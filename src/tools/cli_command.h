@@ -97,6 +97,7 @@ void AddImportCommand(Command& root, Cli& cli);
 void AddExportCommand(Command& root, Cli& cli);
 void AddDocumentCommands(Command& root, Cli& cli);
 void AddWatchCommand(Command& root, Cli& cli);
+void AddStreamCommands(Command& root, Cli& cli);
 void AddBulkCommand(Command& root, Cli& cli);
 void AddApplyCommand(Command& root, Cli& cli);
 void AddCompletionCommands(Command& root, Cli& cli);
@@ -115,6 +116,7 @@ void AddBackupCommands(Command& root, Cli& cli);
 void AddRecoverCommands(Command& root, Cli& cli);
 
 // For Command::ListedAs, so that the main help fits one screen.
+inline constexpr char kCopiesListing[] = "Copy the cluster and bring it back; send changes out";
 inline constexpr char kPlacementListing[] = "Keep the shards even; tie ranges of keys to shards";
 inline constexpr char kInAndOutListing[] = "Bring documents in; write them or their changes out";
 inline constexpr char kSettingsListing[] = "Settings of the cluster; finish a new version";

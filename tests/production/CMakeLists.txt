@@ -6,6 +6,7 @@ set(names RefusesEachCommandWithoutItsRole AdmitsOnlyFittingPeers NamesTheCauseW
           BackupFollowsChangesOfCollections TakesANewBaseWhenChangesAreLost TakesANewBaseAfterAResharding
           KeepsBackupsOfFormat1
           RecoversFromOneOfThreeDisks RefusesAMetadataSurvivorThatMissedAnIndex ConsoleShowsAndMovesChunks)
+list(APPEND names StreamsLoseNothingWhenKilled StreamsLeaveNoSilentGap)
 foreach(name ${names})
   add_test(NAME production.${name}
            COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/run_production.py $<TARGET_FILE:terrane>

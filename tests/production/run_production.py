@@ -21,6 +21,7 @@ import monitoring
 import recovery
 import rights
 import serve
+import streams
 from site_of_test import Site
 
 TESTS: dict[str, Callable[[Site], None]] = {
@@ -44,6 +45,8 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "RecoversFromOneOfThreeDisks": recovery.recovers_from_one_of_three_disks,
     "RefusesAMetadataSurvivorThatMissedAnIndex": recovery.refuses_a_metadata_survivor_that_missed_an_index,
     "ConsoleShowsAndMovesChunks": console.shows_and_moves_chunks,
+    "StreamsLoseNothingWhenKilled": streams.lose_nothing_when_killed,
+    "StreamsLeaveNoSilentGap": streams.leave_no_silent_gap,
 }
 LIMIT = 270  # seconds; less than ctest allows, so that the processes are stopped
 
