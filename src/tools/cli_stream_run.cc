@@ -163,7 +163,7 @@ class StreamRun {
     if (status.ok()) has_unstored_events_ = false;
     if (!absl::IsUnavailable(status) && !absl::IsDeadlineExceeded(status) && !absl::IsResourceExhausted(status))
       return status;
-    Warn(std::string(MessageOf(status)));  // the old position loses nothing, so the stream goes on
+    Warn(std::string(MessageOf(status)));  // the old position loses nothing, so the stream continues
     return absl::OkStatus();
   }
 
