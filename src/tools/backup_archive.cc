@@ -97,6 +97,26 @@ absl::Status ReadArchivedChanges(const BackupStore& store, const v1::ArchivedBas
   return absl::OkStatus();
 }
 
+absl::Status CheckFilesExist(const BackupStore& store, const v1::ArchivedBase& base) {
+  constexpr size_t kFilesAtOnce = 16;
+  const std::string folder = FolderOfBase(base);
+  const absl::StatusOr<v1::BackupManifest> manifest = ReadManifest(store, folder);
+  if (absl::IsNotFound(manifest.status())) return DataLoss(store.PathOf(folder + kManifestName), " is missing");
+  TERRANE_RETURN_IF_ERROR(manifest.status());
+  std::vector<std::pair<std::string, int64_t>> files;  // with their least sizes
+  for (const v1::BackupManifest::File& file : manifest->files()) files.emplace_back(file.name(), file.bytes());
+  for (uint32_t number = 1; number <= base.change_files(); ++number)
+    files.emplace_back(ArchiveFileName(ArchiveFile::kChanges, number), 1);
+  for (uint32_t number = 1; number <= base.catalogs(); ++number)
+    files.emplace_back(ArchiveFileName(ArchiveFile::kCatalog, number), 1);
+  return RunJobs(files.size(), kFilesAtOnce, [&](size_t job) {
+    const auto& [name, bytes] = files[job];
+    const absl::StatusOr<std::string> last = store.Read(folder + name, static_cast<size_t>(bytes - 1), 1);
+    const bool is_there = last.ok() ? !last->empty() : !absl::IsNotFound(last.status());
+    return is_there ? last.status() : DataLoss(store.PathOf(folder + name), " is missing or too short");
+  });
+}
+
 uint32_t ChecksumOfMessage(const google::protobuf::Message& message) {
   std::string bytes;
   {

@@ -40,6 +40,9 @@ absl::StatusOr<uint32_t> ReadArchiveFile(const BackupStore& store, const v1::Arc
 absl::Status ReadArchivedChanges(const BackupStore& store, const v1::ArchivedBase& base, uint64_t until,
                                  const std::function<absl::Status(const v1::ArchivedChanges&)>& take);
 
+// Whether a finished base has all its files, and its documents their sizes. Reads hardly anything.
+absl::Status CheckFilesExist(const BackupStore& store, const v1::ArchivedBase& base);
+
 // The same for equal messages, also if they have maps.
 uint32_t ChecksumOfMessage(const google::protobuf::Message& message);
 

@@ -16,6 +16,8 @@ namespace terrane::tools {
 inline constexpr uint32_t kSingleCopyFormat = 1;
 inline constexpr uint32_t kArchiveFormat = 2;
 inline constexpr char kManifestName[] = "manifest.json";
+// Of a cluster, while a restore into it has not finished.
+inline constexpr char kRestoreSetting[] = "restore.unfinished";
 
 // Gets a line about the work so far, on any thread, one call at a time. Its error ends the work.
 using Tell = std::function<absl::Status(const std::string&)>;

@@ -38,6 +38,8 @@ absl::Status BackupMaker::Begin() {
   TERRANE_RETURN_IF_ERROR(client_.Administer(v1::ListUsersRequest(), &users, call_));
   v1::Catalog catalog;
   TERRANE_RETURN_IF_ERROR(client_.Administer(v1::GetCatalogRequest(), &catalog, call_));
+  if (catalog.settings().contains(kRestoreSetting))
+    warn_("a restore into this cluster has not finished, so the backup has only a part of its documents");
   bool streams = catalog.feature_level() >= kChangeStreamsLevel;
   if (streams) {
     client::CallOptions first = call_;
@@ -69,7 +71,7 @@ absl::StatusOr<MadeBackup> BackupMaker::Make() {
 absl::StatusOr<MadeBackup> BackupMaker::ExtendArchive() {
   MadeBackup made;
   TERRANE_ASSIGN_OR_RETURN(const v1::BackupArchive archive, archive_->Load());
-  const absl::Status added = archive.bases().empty() ? absl::OkStatus() : AddChanges(/*tells=*/true);
+  const absl::Status added = archive.bases().empty() ? absl::OkStatus() : ContinueBase(*archive.bases().rbegin());
   if (!absl::IsOutOfRange(added)) TERRANE_RETURN_IF_ERROR(added);
   if (!added.ok()) warn_(StrCat("all documents are copied again, and the archive has a gap: ", MessageOf(added)));
   if (!added.ok() || archive.bases().empty()) TERRANE_RETURN_IF_ERROR(BeginBase(archive));
@@ -95,6 +97,16 @@ bool BackupMaker::Pause(std::chrono::milliseconds length, const std::function<bo
     client_.Administer(request, &ignored, {.deadline = kBetweenSignsOfLife}).IgnoreError();
   }
   return sleep(std::chrono::ceil<std::chrono::milliseconds>(end - std::chrono::steady_clock::now()));
+}
+
+absl::Status BackupMaker::ContinueBase(const v1::ArchivedBase& base) {
+  if (base.from_ms() != 0 && !has_checked_files_) {
+    absl::Status complete = CheckFilesExist(store_, base);
+    if (absl::IsDataLoss(complete)) return absl::OutOfRangeError(complete.message());
+    TERRANE_RETURN_IF_ERROR(complete);
+    has_checked_files_ = true;
+  }
+  return AddChanges(/*tells=*/true);
 }
 
 absl::Status BackupMaker::AddChanges(bool tells) {

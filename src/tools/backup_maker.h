@@ -40,6 +40,8 @@ class BackupMaker {
 
  private:
   absl::StatusOr<MadeBackup> ExtendArchive();
+  // kOutOfRange: a new base is needed.
+  absl::Status ContinueBase(const v1::ArchivedBase& base);
   absl::Status AddChanges(bool tells);
   absl::Status BeginBase(const v1::BackupArchive& archive);
   absl::StatusOr<v1::BackupManifest> CopyWhileArchiving(const v1::ArchivedBase& base);
@@ -53,6 +55,7 @@ class BackupMaker {
   const Tell tell_;
   const std::function<void(const std::string&)> warn_;
   std::optional<ArchiveWriter> archive_;
+  bool has_checked_files_ = false;
   int64_t changes_ = 0;  // of this Make
 };
 

@@ -18,7 +18,6 @@ namespace {
 
 constexpr std::chrono::milliseconds kBetweenLooksAtRestore(100);
 // Names the backup while it is restored, so that --resume continues nothing else.
-constexpr char kRestoreSetting[] = "restore.unfinished";
 // Follow the name in the setting. A resumed restore must not go back: after the first change the digests of the copy no
 // longer hold, and a unique index may refuse the changes.
 constexpr char kAtChanges[] = " changes";

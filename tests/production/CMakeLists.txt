@@ -4,7 +4,7 @@ set(names RefusesEachCommandWithoutItsRole AdmitsOnlyFittingPeers NamesTheCauseW
           ListsCancelsAndTracesRequests AnswersOverloadByName RestoresABackupTakenUnderWritesAndMoves
           RefusesDamagedBackups RestoresConsistentMomentsIntoOtherShapes ResumesABackupIntoS3
           BackupFollowsChangesOfCollections TakesANewBaseWhenChangesAreLost TakesANewBaseAfterAResharding
-          KeepsBackupsOfFormat1
+          TakesANewBaseWhenAFileIsMissing KeepsBackupsOfFormat1
           RecoversFromOneOfThreeDisks RefusesAMetadataSurvivorThatMissedAnIndex ConsoleShowsAndMovesChunks)
 list(APPEND names StreamsLoseNothingWhenKilled StreamsLeaveNoSilentGap)
 foreach(name ${names})

@@ -287,6 +287,26 @@ def takes_a_new_base_when_changes_are_lost(site: Site) -> None:
     assert contents(target) == contents(source)
 
 
+def takes_a_new_base_when_a_file_is_missing(site: Site) -> None:
+    source = Cluster(site, secured=False)
+    orders = source.mongo().shop.orders
+    orders.insert_one({})
+    source.run("backup", "create", "backup")
+    site.refused("expected a directory or s3://", "backup", "create", "s3:/backups/shop", "--dir", "cluster")
+    for base, pattern in enumerate(("*.bson", "changes-*", "catalog-*", "manifest.json"), start=1):
+        orders.insert_one({})
+        source.run("backup", "create", "backup")
+        lost = next((site.work / f"backup/base-{base}").glob(pattern))
+        lost.unlink()
+        made = site.attempt("backup", "create", "backup", "--dir", "cluster")
+        assert made.returncode == 0 and f"{lost.name} is missing" in made.stderr, made.stderr
+    target = Cluster(site, name="target", secured=False)
+    target.run("restore", "backup")
+    assert contents(target) == contents(source)
+    target.run("settings", "set", "restore.unfinished", "some backup")
+    assert "has not finished" in site.attempt("backup", "create", "half", "--dir", "target").stderr
+
+
 def takes_a_new_base_after_a_resharding(site: Site) -> None:
     source = Cluster(site, secured=False)
     orders = source.mongo().shop.orders

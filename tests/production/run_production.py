@@ -41,6 +41,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "BackupFollowsChangesOfCollections": archives.follows_changes_of_collections,
     "TakesANewBaseWhenChangesAreLost": archives.takes_a_new_base_when_changes_are_lost,
     "TakesANewBaseAfterAResharding": archives.takes_a_new_base_after_a_resharding,
+    "TakesANewBaseWhenAFileIsMissing": archives.takes_a_new_base_when_a_file_is_missing,
     "KeepsBackupsOfFormat1": archives.keeps_format_1,
     "RecoversFromOneOfThreeDisks": recovery.recovers_from_one_of_three_disks,
     "RefusesAMetadataSurvivorThatMissedAnIndex": recovery.refuses_a_metadata_survivor_that_missed_an_index,
