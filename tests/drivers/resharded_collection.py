@@ -76,7 +76,8 @@ def reshards_under_traffic(cluster: Cluster) -> None:
         results = [worker.result() for worker in workers]
     known = {number: n for changed, _ in results for number, n in changed.items()}
     seconds = sorted(one for _, times in results for one in times)
-    print(f"{len(seconds)} operations, no error; p99 {seconds[len(seconds) * 99 // 100] * 1000:.0f} ms, longest {seconds[-1] * 1000:.0f} ms")
+    p99 = seconds[len(seconds) * 99 // 100]
+    print(f"{len(seconds)} operations, no error; p99 {p99 * 1000:.0f} ms, longest {seconds[-1] * 1000:.0f} ms")
     missing = {number for number in range(DOCUMENTS + 3000) if known.get(number, 0 if number < DOCUMENTS else None) is not None}
     for document in orders.find():
         missing.remove(document["_id"])

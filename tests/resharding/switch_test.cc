@@ -182,6 +182,7 @@ TEST_F(ReshardTest, AnswersEachKindOfHeldRequestFromTheNewChunks) {
   }));
   ReleaseAndAwaitSwitch();
   std::vector<std::string> got;
+  got.reserve(answers.size());
   for (auto& answer : answers) got.push_back(answer.get());
   EXPECT_THAT(got, ElementsAre("inserted: 2", "matched: 2 modified: 2", "deleted: 1", "count: 2",
                                HasSubstr("found: true"), HasSubstr("values"), HasSubstr("106"), HasSubstr("deleted: 1"),

@@ -66,7 +66,8 @@ TEST_F(CliTest, ErrorsSayWhatToDo) {
   for (const Case& c : std::vector<Case>{
            {{"fnd", "shop.orders"}, "error: no command terrane fnd. Did you mean find?"},
            {{"collection", "creat", "x"}, "error: no command terrane collection creat. Did you mean create?"},
-           {{"collection"}, "error: terrane collection needs a command: create, shard, rename, drop, list, stats"},
+           {{"collection"},
+            "error: terrane collection needs a command: create, shard, reshard, rename, drop, list, stats"},
            {{"ls"}, "error: no command terrane ls. See terrane --help"},
            {{"create", "a.b"},
             "error: no command terrane create. Did you mean terrane collection create, or terrane index create, or"},
