@@ -316,7 +316,8 @@ def takes_a_new_base_after_a_resharding(site: Site) -> None:
     before = contents(source)
     before_ms = source.ask("backup", "create", "clock")["until_ms"]
     # The base ends 500 ms before the switch, because clocks may differ by that much.
-    wait_until(lambda: int(source.ask("backup", "create", "clock")["until_ms"]) > before_ms + 500, "half a second has passed")
+    while source.ask("backup", "create", "clock")["until_ms"] <= before_ms + 500:
+        pass
     source.run("collection", "reshard", "shop.orders", "--shard-key", '{"k": "hashed"}')
     orders.delete_one({"_id": 2})
     made = site.attempt("backup", "create", "backup", "--dir", "cluster")
