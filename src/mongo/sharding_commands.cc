@@ -4,6 +4,7 @@
 #include "mongo/commands.h"
 #include "mongo/config_collections.h"
 #include "mongo/index_specs.h"
+#include "terrane/v1/placement.pb.h"
 
 namespace terrane::mongo {
 namespace {
@@ -210,7 +211,17 @@ Task MoveCollection(Command& command) {
   if (!collection->unsharded)
     co_return Error(Code::kIllegalOperation, command.collection, " is sharded; move its chunks with moveChunk");
   const std::string least_key;
-  co_return co_await Move(command, collection->id, least_key, to);
+  const auto map = command.shared.proxy.routes->Get();
+  const routing::ChunkRoute* const route = map->Find(collection->id, least_key);
+  if (route == nullptr || route->shard != to) co_return co_await Move(command, collection->id, least_key, to);
+  // A move would have pinned it. Without a pin, the balancer lets it follow the other collections of its database.
+  v1::PinChunkRequest pin;
+  v1::PinChunkResponse pinned;
+  pin.set_collection(command.collection);
+  pin.set_pinned(true);
+  const absl::Status status = co_await CallAdmin(command, pin, &pinned);
+  const bool has_no_balancer = absl::IsFailedPrecondition(status) || absl::IsUnimplemented(status);
+  co_return has_no_balancer ? absl::OkStatus() : status;
 }
 
 Task ListShards(Command& command) {

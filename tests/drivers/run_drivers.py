@@ -111,6 +111,7 @@ def mongosh_shows_and_changes_the_cluster(cluster: Cluster) -> None:
                                  ("shop.notes", [("s1", 7)]), ("shop.carts", [("s2", 7)])):
         found = [(info["chunk"]["shard"], info["digest"]["documents"]["count"]) for info in cluster.chunks(collection)]
         assert found == expected, (collection, found)
+    assert all(cluster.chunks(name)[0]["chunk"]["pinned"] for name in ("shop.notes", "shop.carts"))
     cluster.run("check")
 
 
