@@ -100,11 +100,9 @@ absl::Status ReadArchivedChanges(const BackupStore& store, const v1::ArchivedBas
 absl::Status CheckFilesExist(const BackupStore& store, const v1::ArchivedBase& base) {
   constexpr size_t kFilesAtOnce = 16;
   const std::string folder = FolderOfBase(base);
-  const absl::StatusOr<v1::BackupManifest> manifest = ReadManifest(store, folder);
-  if (absl::IsNotFound(manifest.status())) return DataLoss(store.PathOf(folder + kManifestName), " is missing");
-  TERRANE_RETURN_IF_ERROR(manifest.status());
+  TERRANE_ASSIGN_OR_RETURN(const v1::BackupManifest manifest, ReadManifest(store, folder));
   std::vector<std::pair<std::string, int64_t>> files;  // with their least sizes
-  for (const v1::BackupManifest::File& file : manifest->files()) files.emplace_back(file.name(), file.bytes());
+  for (const v1::BackupManifest::File& file : manifest.files()) files.emplace_back(file.name(), file.bytes());
   for (uint32_t number = 1; number <= base.change_files(); ++number)
     files.emplace_back(ArchiveFileName(ArchiveFile::kChanges, number), 1);
   for (uint32_t number = 1; number <= base.catalogs(); ++number)

@@ -299,7 +299,7 @@ def takes_a_new_base_when_a_file_is_missing(site: Site) -> None:
         lost = next((site.work / f"backup/base-{base}").glob(pattern))
         lost.unlink()
         made = site.attempt("backup", "create", "backup", "--dir", "cluster")
-        assert made.returncode == 0 and f"{lost.name} is missing" in made.stderr, made.stderr
+        assert made.returncode == 0 and "copied again" in made.stderr and lost.name in made.stderr, made.stderr
     target = Cluster(site, name="target", secured=False)
     target.run("restore", "backup")
     assert contents(target) == contents(source)
