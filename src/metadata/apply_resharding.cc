@@ -137,7 +137,8 @@ void Transition::EndSwitchAttempt(v1::Collection* collection) {
 
 void Transition::CancelResharding(v1::Collection* collection, const std::string& why, bool failed) {
   Record& record = *collection->mutable_resharding();
-  if (record.target() != 0) Drop(record.target());  // first, because it clears the chunks that proxies are told
+  // Drop clears the chunks in the update for proxies. So it must run before EndSwitchAttempt adds the new tokens.
+  if (record.target() != 0) Drop(record.target());
   if (record.stage() == Record::SWITCHING) EndSwitchAttempt(collection);
   record.set_reason(why);
   record.set_failed(failed);
