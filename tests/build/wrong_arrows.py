@@ -36,6 +36,7 @@ ARROWS = {
     "local_cluster": ["client"],
     "node": ["metadata", "shard", "proxy", "client", "local_cluster"],
     "formats": ["document"],
+    "relational": ["document"],
     "tools": ["local_cluster", "access", "formats"],
 }
 # Named by the architecture as what must never be: roles do not include each other.

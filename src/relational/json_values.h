@@ -1,0 +1,22 @@
+// The content of JSON columns. Unlike in extended JSON, {"$date": 1} is an object like any other. Pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "document/value.h"
+
+namespace terrane::relational {
+
+// Whole numbers become int32, int64, or decimal128 if they have up to 34 digits. All other numbers become double.
+absl::StatusOr<document::Value> ValueOfJson(std::string_view json);
+// kInvalidArgument names a type that JSON does not have.
+absl::StatusOr<std::string> JsonOfValue(document::ValueView value);
+// Like document::Equal, but the order of names does not count. MySQL sorts them.
+bool EqualAsJson(document::ValueView a, document::ValueView b);
+
+// The shortest text that gives the same number again.
+std::string TextOfDouble(double number);
+
+}  // namespace terrane::relational

@@ -1,0 +1,1 @@
+terrane_test(relational_test DEPS relational PkgConfig::ZLIB)
