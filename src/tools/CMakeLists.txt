@@ -1,4 +1,4 @@
-terrane_library(tools DEPS access local_cluster document formats version)
+terrane_library(tools DEPS access cutover local_cluster document formats version)
 # libmongoc and libcurl are loaded at run time (mongoc_library.h, curl_library.h).
 target_include_directories(tools SYSTEM PRIVATE ${MONGOC_INCLUDE_DIRS} ${CURL_INCLUDE_DIRS})
 target_link_libraries(tools PRIVATE PkgConfig::BSON ${CMAKE_DL_LIBS})

@@ -25,9 +25,10 @@ int ExitCodeOf(const absl::Status& status) {
 // Errors quote misplaced words, and a connection string may contain a password.
 std::string WithoutConnectionStrings(std::string message, const std::vector<std::string>& words) {
   for (const std::string& word : words) {
-    const size_t start = std::min(word.find("mongodb://"), word.find("mongodb+srv://"));
+    const size_t mongodb = std::min(word.find("mongodb://"), word.find("mongodb+srv://"));
+    const size_t start = std::min({mongodb, word.find("mysql://"), word.find("mariadb://")});
     if (start == std::string::npos || word.find_first_of("@?", start) == std::string::npos) continue;
-    absl::StrReplaceAll({{word.substr(start), "mongodb://..."}}, &message);
+    absl::StrReplaceAll({{word.substr(start), start == mongodb ? "mongodb://..." : "mysql://..."}}, &message);
   }
   return message;
 }
@@ -84,6 +85,7 @@ int RunCli(int argc, const char* const* argv, std::ostream& out, std::ostream& e
   AddCertificateCommands(root, cli);
   AddOperationCommands(root, cli);
   AddBackupCommands(root, cli);
+  AddCutoverCommands(root, cli);
   AddRecoverCommands(root, cli);
   AddImportCommand(root, cli);
   AddExportCommand(root, cli);

@@ -112,11 +112,14 @@ void AddUserCommands(Command& root, Cli& cli);
 void AddOperationCommands(Command& root, Cli& cli);
 // `backup` and `restore`.
 void AddBackupCommands(Command& root, Cli& cli);
+void AddCutoverCommands(Command& root, Cli& cli);
 // `shard recover` and `metadata recover`; both groups must exist.
 void AddRecoverCommands(Command& root, Cli& cli);
 
 // For Command::ListedAs, so that the main help fits one screen.
-inline constexpr char kCopiesListing[] = "Copy the cluster and bring it back; send changes out";
+inline constexpr char kCopiesListing[] = "Copy the cluster, and bring it back";
+inline constexpr char kOtherSystemsListing[] = "Move in from a running MySQL; send changes to Kafka";
+inline constexpr char kServersListing[] = "Shards and metadata nodes: list, add, remove, ...";
 inline constexpr char kPlacementListing[] = "Keep the shards even; tie ranges of keys to shards";
 inline constexpr char kInAndOutListing[] = "Bring documents in; write them or their changes out";
 inline constexpr char kSettingsListing[] = "Settings of the cluster; finish a new version";

@@ -7,6 +7,7 @@
 #include "common/units.h"
 #include "tools/cli_command.h"
 #include "tools/cli_import_from.h"
+#include "tools/cli_mysql.h"
 #include "tools/importer.h"
 #include "tools/interrupt.h"
 #include "tools/json.h"
@@ -29,6 +30,7 @@ struct ImportArguments {
   bool create = false, decimal_comma = false;
   int workers = 4;
   std::optional<std::string> from;
+  std::string mapping;
   bool compare_only = false;
   int64_t show = 0;  // 0: not given
 };
@@ -196,15 +198,21 @@ absl::StatusOr<int> RunImportFrom(Cli& cli, const ImportArguments& arguments) {
   CopyOptions options{.compare_only = arguments.compare_only};
   TERRANE_ASSIGN_OR_RETURN(options.import, OptionsOf(cli, arguments));
   if (arguments.show > 0) options.named = arguments.show;
+  if (relational::IsMysqlUri(*arguments.from)) {
+    return ImportFromMysql(cli, {*arguments.from, arguments.collection, arguments.mapping, arguments.mode == "upsert",
+                                 arguments.compare_only, options.named});
+  }
   return ImportFromServer(cli, *arguments.from, arguments.collection, std::move(options));
 }
 
 absl::StatusOr<int> RunImport(Cli& cli, const ImportArguments& arguments) {
   for (const std::string& word : {arguments.collection, arguments.file}) {
-    if (word.starts_with("mongodb://") || word.starts_with("mongodb+srv://")) {
+    if (word.starts_with("mongodb://") || word.starts_with("mongodb+srv://") || relational::IsMysqlUri(word)) {
       return InvalidArgument("to copy from a server: terrane import [DATABASE[.COLLECTION]] --from URI");
     }
   }
+  if (!arguments.mapping.empty() && !relational::IsMysqlUri(arguments.from.value_or("")))
+    return InvalidArgument("--mapping needs --from mysql://...");
   if (arguments.from) return RunImportFrom(cli, arguments);
   if (arguments.compare_only) return InvalidArgument("--compare-only needs --from");
   if (arguments.show > 0) return InvalidArgument("--show needs --from");
@@ -268,26 +276,29 @@ absl::StatusOr<int> RunImport(Cli& cli, const ImportArguments& arguments) {
 
 void AddImportCommand(Command& root, Cli& cli) {
   auto arguments = std::make_shared<ImportArguments>();
-  Command& command =
-      AddCommand(root, cli, "import", "Insert the documents of a file or of MongoDB; exit code 1 if some were refused",
-                 arguments, RunImport);
+  Command& command = AddCommand(root, cli, "import",
+                                "Insert the documents of a file, MongoDB or MySQL; exit code 1 if some were refused",
+                                arguments, RunImport);
   command.ListedAs(kInAndOutListing);
   command.Example("terrane import shop.orders orders.json");
   command.Example("terrane import shop.customers customers.csv --types zip:string");
   command.Example("terrane import shop.orders orders.json --create --shard-key '{\"customer\": \"hashed\"}'");
   command.Example("terrane import shop --from mongodb://db1:27017");
+  command.Example("terrane import --from mysql://app@db1/shop");
   command.Add("collection", &arguments->collection, kCollectionHelp).RequiredWithout("--from");
   command
       .Add("file", &arguments->file,
            "JSON, BSON, CSV or TSV, also compressed with gzip or zstd; - reads standard input")
       .RequiredWithout("--from");
   command.Add("--from", "URI",
-              "In place of FILE: copy from mongodb://... with indexes, then compare. COLLECTION may be a database, or "
-              "left out for all. Repeat the command to resume. The password may be in TERRANE_SOURCE_PASSWORD",
+              "In place of FILE: copy from mongodb://... or mysql://... with indexes, then compare. COLLECTION may "
+              "be a database, or left out for all. Repeat the command to resume. The password may be in "
+              "TERRANE_SOURCE_PASSWORD",
               [arguments](const std::string& uri) {
                 arguments->from = uri;
                 return absl::OkStatus();
               });
+  command.Add("--mapping", &arguments->mapping, "With --from mysql://...: how tables become collections").Type("FILE");
   command.Add("--compare-only", &arguments->compare_only,
               "With --from: only compare; exit code 1 if something differs");
   command.Add("--show", &arguments->show, 1,

@@ -112,6 +112,7 @@ absl::StatusOr<int> ReplaceNode(Cli& cli, const NodeOptions& options) {
 
 void AddMetadataCommands(Command& root, Cli& cli) {
   Command& group = root.AddCommand("metadata", "Nodes of the metadata service: list, add, remove, recover, ...");
+  group.ListedAs(kServersListing);
   const auto add = [&](const std::string& name, const std::string& help,
                        absl::StatusOr<int> (*run)(Cli&, const NodeOptions&)) {
     auto options = std::make_shared<NodeOptions>();

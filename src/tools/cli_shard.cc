@@ -99,6 +99,7 @@ absl::StatusOr<int> AddShard(Cli& cli, const AddShardOptions& options) {
 void AddShardCommands(Command& root, Cli& cli) {
   Command& group = root.AddCommand("shard", "Shards: list, add, drain, remove, consolidate, tag, replica, ...");
   group.Alias("shards");
+  group.ListedAs(kServersListing);
   AddCommand(group, cli, "list", "List the shards with their leaders and their contents",
              std::make_shared<ShardListOptions>(), ListShards)
       .Example("terrane shard list");

@@ -98,7 +98,7 @@ absl::StatusOr<int> ForgetStream(Cli& cli, const StreamName& options) {
 
 void AddStreamCommands(Command& root, Cli& cli) {
   Command& group = root.AddCommand("stream", "Deliver changes to a file or to Kafka");
-  group.ListedAs(kCopiesListing);
+  group.ListedAs(kOtherSystemsListing);
   AddStreamRunCommand(group, cli);
   const auto options = std::make_shared<StreamName>();
   Command& status =

@@ -37,7 +37,8 @@ ARROWS = {
     "node": ["metadata", "shard", "proxy", "client", "local_cluster"],
     "formats": ["document"],
     "relational": ["document"],
-    "tools": ["local_cluster", "access", "formats"],
+    "cutover": ["relational", "client"],
+    "tools": ["local_cluster", "access", "formats", "cutover"],
 }
 # Named by the architecture as what must never be: roles do not include each other.
 NEVER = [("proxy", "shard"), ("shard", "proxy"), ("shard", "metadata"), ("proxy", "metadata"), ("client", "proxy"),

@@ -1,0 +1,141 @@
+#include "cutover/comparison.h"
+
+#include <map>
+#include <set>
+
+#include "absl/hash/hash.h"
+#include "document/extended_json.h"
+#include "document/key_encoding.h"
+#include "relational/row_changes.h"
+#include "relational/sql_text.h"
+
+namespace terrane::cutover {
+namespace {
+
+constexpr size_t kMostSuspects = 50'000;
+// A row that comes and goes can look the same twice.
+constexpr int kSameLooks = 3, kMostLooks = 20;
+
+std::string DifferentFields(std::string_view a, std::string_view b) {
+  std::set<std::string> names;
+  for (const auto& [one, other] : {std::pair(a, b), std::pair(b, a)}) {
+    for (const document::Field& field : document::Fields(one)) {
+      const auto partner = document::FindDirect(other, field.name);
+      if (!partner || partner->type() != field.value.type() || partner->bytes() != field.value.bytes())
+        names.emplace(field.name);
+    }
+  }
+  return names.empty() ? "the order of fields" : relational::Joined({names.begin(), names.end()}, ", ");
+}
+
+class Comparer final : public Copier {
+ public:
+  Comparer(Sides sides, size_t collection, const ComparisonOptions& options)
+      : sides_(sides),
+        collection_(collection),
+        shape_(sides.model.shapes[collection]),
+        options_(options),
+        reader_(sides, options.is_switched) {}
+
+  absl::StatusOr<Differences> Run() {
+    for (Progress pass; pass.step != Progress::Step::kDone;) {
+      in_documents_ = pass.step == Progress::Step::kDocuments;
+      TERRANE_RETURN_IF_ERROR(StepOfPass(sides_, collection_, *this, &pass).status());
+      result_.rows = pass.rows;
+      TERRANE_RETURN_IF_ERROR(options_.progress(pass.rows));
+      if (suspects_.size() >= kMostSuspects) TERRANE_RETURN_IF_ERROR(Judge());
+    }
+    TERRANE_RETURN_IF_ERROR(Judge());
+    return result_;
+  }
+
+  absl::Status Sync(size_t collection, const Ids& ids) override {
+    return InParts<document::Value>(ids, kBatchIds, [&](std::span<const document::Value> part) {
+      return InSnapshot(sides_.mysql, [&] {
+        return reader_.ForEachBatch(collection, part, [&](const std::vector<Pair>& pairs) {
+          for (const Pair& pair : pairs) Look(pair);
+          return absl::OkStatus();
+        });
+      });
+    });
+  }
+
+ private:
+  struct Suspect {
+    document::Value id;
+    size_t hash = 0;  // of both sides
+    int same_looks = 0;
+    Differences::List* list = nullptr;
+    std::string detail;
+  };
+
+  void Look(const Pair& pair) {
+    std::string key = document::EncodeKey(pair.id);
+    // The first half of the pass has seen the rows.
+    if (is_judging_ ? !suspects_.contains(key) : in_documents_ && (pair.rows || pair.too_large)) return;
+    int64_t zero_dates = 0;
+    absl::StatusOr<std::string> wanted =
+        pair.too_large ? InvalidArgument("the rows are too large") : absl::StatusOr<std::string>("");
+    if (pair.rows) wanted = shape_.Document(*pair.rows, &zero_dates);
+    bool is_equal = wanted.ok() && *wanted == pair.stored.value_or("");
+    if (!is_equal && options_.is_switched && pair.rows && pair.stored) {
+      const auto changes = ChangesOfRows(shape_, &*pair.rows, pair.stored);
+      is_equal = changes.ok() && changes->statements.empty();
+    }
+    if (is_equal) {
+      suspects_.erase(key);
+      return;
+    }
+    Suspect& suspect = suspects_[std::move(key)];
+    const size_t hash = absl::HashOf(wanted.value_or(""), pair.stored.value_or(""));
+    suspect = {pair.id, hash, hash == suspect.hash ? suspect.same_looks + 1 : 1,
+               !pair.stored ? &result_.missing
+               : !pair.rows ? &result_.extra
+                            : &result_.different,
+               !wanted.ok()               ? std::string(MessageOf(wanted.status()))
+               : pair.rows && pair.stored ? DifferentFields(*wanted, *pair.stored)
+                                          : ""};
+  }
+
+  absl::Status Judge() {
+    is_judging_ = true;
+    for (int look = 0; look < kMostLooks; ++look) {
+      Ids ids;
+      for (auto entry = suspects_.begin(); entry != suspects_.end();) {
+        const Suspect& suspect = entry->second;
+        if (options_.await_round && suspect.same_looks < kSameLooks) {
+          ids.push_back(entry++->second.id);
+          continue;
+        }
+        if (++suspect.list->count <= static_cast<int64_t>(options_.named))
+          suspect.list->names.push_back(
+              StrCat(document::ToRelaxedJson(suspect.id), suspect.detail.empty() ? "" : ": ", suspect.detail));
+        entry = suspects_.erase(entry);
+      }
+      if (ids.empty()) break;
+      TERRANE_RETURN_IF_ERROR(options_.await_round());
+      TERRANE_RETURN_IF_ERROR(Sync(collection_, ids));
+    }
+    result_.busy += std::ssize(suspects_);
+    suspects_.clear();
+    is_judging_ = false;
+    return absl::OkStatus();
+  }
+
+  const Sides sides_;
+  const size_t collection_;
+  const relational::Shape& shape_;
+  const ComparisonOptions& options_;
+  PairReader reader_;
+  bool in_documents_ = false, is_judging_ = false;
+  std::map<std::string, Suspect> suspects_;  // by the encoded id
+  Differences result_{shape_.collection};
+};
+
+}  // namespace
+
+absl::StatusOr<Differences> CompareCollection(Sides sides, size_t collection, const ComparisonOptions& options) {
+  return Comparer(sides, collection, options).Run();
+}
+
+}  // namespace terrane::cutover

@@ -1,0 +1,97 @@
+#include "cutover/document_writer.h"
+
+#include <algorithm>
+#include <atomic>
+#include <future>
+
+#include "document/builder.h"
+
+namespace terrane::cutover {
+namespace {
+
+using WritePart = std::vector<DocumentWrite*>;
+
+constexpr size_t kWritesInAPart = 1000, kBytesInAPart = 4 << 20, kPartsAtATime = 4;
+
+absl::Status RecordOutcome(int code, const std::string& message, DocumentWrite* write) {
+  absl::Status status(static_cast<absl::StatusCode>(code), message);
+  if (!absl::IsAlreadyExists(status) && !absl::IsInvalidArgument(status)) return status;
+  write->changed = false;
+  write->refusal = std::move(status);
+  return absl::OkStatus();
+}
+
+absl::Status InsertPart(client::Client& terrane, const std::string& collection, const WritePart& part) {
+  std::vector<std::string> documents;
+  for (const DocumentWrite* write : part) documents.push_back(write->document);
+  TERRANE_ASSIGN_OR_RETURN(const client::InsertResult result,
+                           terrane.Insert(collection, documents, {.without_retry_records = true, .without_ids = true}));
+  for (DocumentWrite* write : part) write->changed = true;
+  for (const v1::WriteError& error : result.errors)
+    TERRANE_RETURN_IF_ERROR(RecordOutcome(error.code(), error.message(), part.at(error.index())));
+  return absl::OkStatus();
+}
+
+absl::Status ChangePart(client::Client& terrane, const std::string& collection, const WritePart& part) {
+  std::vector<v1::BulkOperation> operations;
+  for (const DocumentWrite* write : part) {
+    std::string filter = document::Builder().Append("_id", document::Builder().Append("$eq", write->id)).Finish();
+    v1::BulkOperation& operation = operations.emplace_back();
+    if (write->kind == DocumentWrite::Kind::kDelete) {
+      operation.mutable_remove()->set_filter(std::move(filter));
+    } else {
+      operation.mutable_replace()->set_filter(std::move(filter));
+      operation.mutable_replace()->set_replacement(write->document);
+      operation.mutable_replace()->set_upsert(true);
+    }
+  }
+  TERRANE_ASSIGN_OR_RETURN(const client::BulkWriteResult all,
+                           terrane.BulkWrite(collection, operations, {.unordered = true}));
+  for (const v1::BulkResult& result : all.results) {
+    DocumentWrite* const write = part.at(result.index());
+    write->changed = result.modified() + result.deleted() > 0 || !result.upserted_id().empty();
+    TERRANE_RETURN_IF_ERROR(RecordOutcome(result.code(), result.message(), write));
+  }
+  return absl::OkStatus();
+}
+
+std::vector<WritePart> PartsOfWrites(std::vector<DocumentWrite>* writes) {
+  std::vector<WritePart> parts;
+  for (const bool inserts : {true, false}) {
+    size_t bytes = kBytesInAPart;
+    for (DocumentWrite& write : *writes) {
+      if ((write.kind == DocumentWrite::Kind::kInsert) != inserts) continue;
+      if (bytes >= kBytesInAPart || parts.back().size() == kWritesInAPart ||
+          bytes + write.document.size() > kBytesInAPart) {
+        parts.emplace_back();
+        bytes = 0;
+      }
+      parts.back().push_back(&write);
+      bytes += write.document.size();
+    }
+  }
+  return parts;
+}
+
+}  // namespace
+
+absl::Status WriteDocuments(client::Client& terrane, const std::string& collection,
+                            std::vector<DocumentWrite>* writes) {
+  const std::vector<WritePart> parts = PartsOfWrites(writes);
+  std::atomic<size_t> next = 0;
+  const auto work = [&]() -> absl::Status {
+    for (size_t i = next++; i < parts.size(); i = next++) {
+      const bool inserts = parts[i][0]->kind == DocumentWrite::Kind::kInsert;
+      TERRANE_RETURN_IF_ERROR((inserts ? InsertPart : ChangePart)(terrane, collection, parts[i]));
+    }
+    return absl::OkStatus();
+  };
+  std::vector<std::future<absl::Status>> others;
+  for (size_t i = 1; i < std::min(parts.size(), kPartsAtATime); ++i)
+    others.push_back(std::async(std::launch::async, work));
+  absl::Status status = work();
+  for (auto& other : others) status.Update(other.get());
+  return status;
+}
+
+}  // namespace terrane::cutover

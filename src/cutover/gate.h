@@ -1,0 +1,43 @@
+// Closes MySQL's tables to the application. Three triggers on each table read the gate row with a shared lock. So one
+// UPDATE of that row waits for all transactions that have written, and closes all tables at once.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cutover/marker.h"
+#include "cutover/state.h"
+#include "relational/model.h"
+
+namespace terrane::cutover {
+
+// Not thread-safe. Every call may be repeated. kDeadlineExceeded: open transactions were in the way for two seconds; the
+// message names them.
+class Gate {
+ public:
+  Gate(Connection& mysql, Marker& marker, const relational::Model& model)
+      : mysql_(mysql), marker_(marker), model_(model) {}
+
+  // Afterwards exactly the mapped tables have the gate's triggers.
+  absl::Status Install() { return SetTriggers(/*wanted=*/true); }
+  absl::Status Uninstall() { return SetTriggers(/*wanted=*/false); }
+  absl::Status Close(int64_t cutover);
+
+  // The application's triggers on the mapped tables. They would run a second time on the way back.
+  // kPermissionDenied: this user could not create one of them again.
+  absl::StatusOr<std::vector<SavedTrigger>> OwnTriggers();
+  absl::Status Drop(const std::vector<SavedTrigger>& triggers);
+  absl::Status Restore(const std::vector<SavedTrigger>& triggers);
+
+ private:
+  absl::Status SetTriggers(bool wanted);
+  absl::StatusOr<std::vector<relational::Row>> ListTriggers();
+  absl::Status Define(const std::string& sql);
+  absl::Status InTheWay(std::string_view what);
+
+  Connection& mysql_;
+  Marker& marker_;
+  const relational::Model& model_;
+};
+
+}  // namespace terrane::cutover

@@ -1,0 +1,67 @@
+#include "cutover/pass.h"
+
+#include <algorithm>
+
+#include "document/builder.h"
+#include "relational/selects.h"
+
+namespace terrane::cutover {
+namespace {
+
+absl::StatusOr<size_t> StepThroughRows(Sides sides, size_t collection, Copier& copier, Progress* progress) {
+  const relational::Shape& shape = sides.model.shapes[collection];
+  std::optional<relational::Key> after;
+  if (progress->after.type() != document::Type::kNull) {
+    TERRANE_ASSIGN_OR_RETURN(after, shape.KeyOfId(progress->after));
+  }
+  TERRANE_ASSIGN_OR_RETURN(const Ids ids, IdsOfRows(sides.mysql, shape, nullptr, NextByKey(shape, after, kBatchIds)));
+  TERRANE_RETURN_IF_ERROR(copier.Sync(collection, ids));
+  progress->rows += std::ssize(ids);
+  if (ids.size() < kBatchIds) {
+    progress->step = Progress::Step::kDocuments;
+    progress->estimate = progress->rows;
+  } else {
+    progress->after = ids.back();
+  }
+  return ids.size();
+}
+
+absl::StatusOr<size_t> StepThroughDocuments(Sides sides, size_t collection, Copier& copier, Progress* progress) {
+  const relational::Shape& shape = sides.model.shapes[collection];
+  v1::FindRequest request;
+  request.set_collection(shape.collection);
+  request.set_projection(document::Builder().Append("_id", 1).Finish());
+  request.set_limit(kBatchIds);
+  request.set_resume_token(progress->token);
+  v1::FindResponse page;
+  Ids ids;
+  std::string token;
+  TERRANE_RETURN_IF_ERROR(sides.terrane.ReadStream(request, &page, [&] {
+    for (const std::string& found : page.documents())
+      ids.emplace_back(document::FindDirect(found, "_id").value_or(document::ValueView()));
+    token = page.resume_token();
+    return absl::OkStatus();
+  }));
+  const size_t count = ids.size();
+  // A cascade may have passed through a row that had no document yet. Then nothing else names its children.
+  const auto passes_rows = [&](const relational::Cascade& cascade) {
+    return cascade.collection == collection && cascade.via;
+  };
+  if (std::none_of(sides.model.cascades.begin(), sides.model.cascades.end(), passes_rows)) {
+    TERRANE_ASSIGN_OR_RETURN(ids, IdsWithoutRow(sides.mysql, shape, ids));
+  }
+  TERRANE_RETURN_IF_ERROR(copier.Sync(collection, ids));
+  progress->documents += static_cast<int64_t>(count);
+  progress->token = count < kBatchIds ? "" : token;
+  if (count < kBatchIds) progress->step = Progress::Step::kDone;
+  return count;
+}
+
+}  // namespace
+
+absl::StatusOr<size_t> StepOfPass(Sides sides, size_t collection, Copier& copier, Progress* progress) {
+  return progress->step == Progress::Step::kRows ? StepThroughRows(sides, collection, copier, progress)
+                                                 : StepThroughDocuments(sides, collection, copier, progress);
+}
+
+}  // namespace terrane::cutover

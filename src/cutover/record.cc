@@ -1,0 +1,81 @@
+#include "cutover/record.h"
+
+#include "common/random.h"
+#include "cutover/collections.h"
+#include "document/builder.h"
+
+namespace terrane::cutover {
+namespace {
+
+using document::Builder;
+
+int64_t NumberIn(std::string_view record, std::string_view name) {
+  return document::FindDirect(record, name).value_or(document::ValueView()).ToInt64().value_or(0);
+}
+
+Wish WishIn(std::string_view record) {
+  return {static_cast<Wish::Kind>(NumberIn(record, "wish")), NumberIn(record, "wish_id")};
+}
+
+Builder WishFields(Wish wish) {
+  return Builder().Append("wish", static_cast<int64_t>(wish.kind)).Append("wish_id", wish.id);
+}
+
+}  // namespace
+
+int64_t RandomNumber() {
+  return static_cast<int64_t>(Random::SystemSeed() >> 2) + 1;
+}
+
+RecordStore::RecordStore(client::Client& terrane, const relational::Mapping& mapping)
+    : terrane_(terrane),
+      collection_(StrCat(mapping.database, ".", relational::kCutoverTable)),
+      name_(mapping.name),
+      filter_(Builder().Append("_id", name_).Finish()) {}
+
+absl::StatusOr<Record> RecordStore::Decode(const absl::StatusOr<std::optional<std::string>>& found) const {
+  if (absl::IsNotFound(found.status()) || (found.ok() && !*found))
+    return NotFound("no cutover ", name_, " is under way. To begin it: terrane cutover run FILE");
+  TERRANE_RETURN_IF_ERROR(found.status());
+  const std::optional<document::ValueView> stored = document::FindDirect(**found, "state");
+  absl::StatusOr<State> state = DecodeState(stored && stored->IsContainer() ? stored->AsDocument() : "");
+  if (!state.ok()) return FailedPrecondition(collection_, ": ", MessageOf(state.status()));
+  return Record{NumberIn(**found, "tool"), WishIn(**found), *std::move(state)};
+}
+
+absl::StatusOr<Record> RecordStore::Read() {
+  return Decode(terrane_.FindOne(collection_, filter_));
+}
+
+absl::StatusOr<Record> RecordStore::TakeOver(bool may_begin) {
+  Builder update;
+  update.Append("$inc", Builder().Append("tool", int64_t{1})).Append("$set", WishFields({}));
+  if (may_begin) {
+    TERRANE_RETURN_IF_ERROR(EnsureCollection(terrane_, collection_));
+    update.Append("$setOnInsert", Builder().AppendDocument("state", EncodeState({.id = RandomNumber()})));
+  }
+  const auto result = terrane_.FindAndModify(collection_, filter_, {.document = update.Finish()},
+                                             {.return_new = true, .upsert = may_begin});
+  return result.ok() ? Decode(result->document) : Decode(result.status());
+}
+
+absl::StatusOr<Wish> RecordStore::Store(int64_t tool, const State& state) {
+  TERRANE_ASSIGN_OR_RETURN(
+      const client::FindAndModifyResult result,
+      terrane_.FindAndModify(
+          collection_, Builder().Append("_id", name_).Append("tool", tool).Finish(),
+          {.document = Builder().Append("$set", Builder().AppendDocument("state", EncodeState(state))).Finish()},
+          {.projection = Builder().Append("wish", 1).Append("wish_id", 1).Finish()}));
+  if (!result.document) return Aborted("another tool has taken over");
+  return WishIn(*result.document);
+}
+
+absl::Status RecordStore::SetWish(Wish wish) {
+  return terrane_.Update(collection_, filter_, Builder().Append("$set", WishFields(wish)).Finish()).status();
+}
+
+absl::Status RecordStore::Remove() {
+  return terrane_.Delete(collection_, filter_).status();
+}
+
+}  // namespace terrane::cutover

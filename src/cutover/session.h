@@ -1,0 +1,38 @@
+// A tool that has the lock of a cutover. It runs rounds, and moves from phase to phase:
+//
+//   phase       MySQL   Terrane  copies
+//   following   open    closed   to Terrane
+//   switching   closed  closed   to Terrane, the last rounds
+//   switched    closed  open     to MySQL
+//   going back  closed  closed   to MySQL, the last rounds
+//
+// It stores each phase before it acts on it, and every action may run twice. So a tool may die at any step, and the next
+// one continues.
+#pragma once
+
+#include <functional>
+#include <optional>
+
+#include "cutover/gate.h"
+#include "cutover/record.h"
+#include "cutover/rounds.h"
+
+namespace terrane::cutover {
+
+struct SessionOptions {
+  Wish wish;               // if set, the session ends when it has answered this one
+  bool may_begin = false;  // a new cutover
+  int lock_seconds = 0;    // how long to wait for another tool to end
+  Tell tell;
+  std::function<void(const State&)> stored;  // after each write of the state
+  std::function<bool()> interrupted;         // takes effect when a side is open
+};
+
+// Runs until the wish is answered, or the cutover is finished. `*started` is set once the tool has taken over.
+//   kCancelled      it was interrupted
+//   kAlreadyExists  another tool has the lock
+//   kUnavailable, kDeadlineExceeded, kAborted  a new session may succeed
+absl::Status RunSession(client::Client& terrane, const relational::Mapping& mapping, const SessionOptions& options,
+                        bool* started);
+
+}  // namespace terrane::cutover

@@ -1,0 +1,226 @@
+#include "cutover/state.h"
+
+#include <algorithm>
+#include <type_traits>
+
+#include "absl/strings/escaping.h"
+#include "common/status.h"
+#include "document/builder.h"
+#include "document/extended_json.h"
+#include "document/key_encoding.h"
+#include "document/utf8.h"
+
+namespace terrane::cutover {
+namespace {
+
+using document::Type;
+using document::Value;
+using document::ValueView;
+
+constexpr size_t kLongestReason = 300;
+
+// Each of these names the stored fields once, for writing and for reading.
+template <typename T, typename Visit>
+void VisitProblem(T& problem, Visit& visit) {
+  visit("id", problem.id);
+  visit("reason", problem.reason);
+}
+
+template <typename T, typename Visit>
+void VisitTrigger(T& trigger, Visit& visit) {
+  visit("name", trigger.name);
+  visit("sql_mode", trigger.sql_mode);
+  visit("definition", trigger.definition);
+}
+
+template <typename T, typename Visit>
+void VisitProgress(T& progress, Visit& visit) {
+  visit("collection_id", progress.collection_id);
+  visit("fingerprint", progress.fingerprint);
+  visit("step", progress.step);
+  visit("after", progress.after);
+  visit("token", progress.token);
+  visit("rows", progress.rows);
+  visit("documents", progress.documents);
+  visit("estimate", progress.estimate);
+  visit("again", progress.again);
+  visit("reason", progress.reason);
+  visit("indexed", progress.indexed);
+  visit("more_problems", progress.more_problems);
+}
+
+template <typename T, typename Visit>
+void VisitState(T& state, Visit& visit) {
+  visit("id", state.id);
+  visit("phase", state.phase);
+  visit("settled", state.settled);
+  visit("marked", state.marked);
+  visit("file", state.position.file);
+  visit("offset", state.position.offset);
+  visit("number", state.number);
+  visit("token", state.token);
+  visit("stopped", state.stopped);
+  visit("rounds", state.rounds);
+  visit("equal_ms", state.equal_ms);
+  visit("stored_ms", state.stored_ms);
+  visit("rows_per_second", state.rows_per_second);
+  visit("closed_ms", state.closed_ms);
+  visit("pause_ms", state.pause_ms);
+  visit("answered", state.answered);
+  visit("refusal", state.refusal);
+}
+
+struct StateWriter {
+  document::Builder fields;
+
+  template <typename T>
+  void operator()(std::string_view name, const T& value) {
+    if constexpr (std::is_enum_v<T>) {
+      fields.Append(name, static_cast<int64_t>(value));
+    } else if constexpr (std::is_same_v<T, std::string>) {
+      fields.Append(name, document::IsUtf8(value) ? Value::String(value) : Value::Binary(value));
+    } else {
+      fields.Append(name, value);
+    }
+  }
+};
+
+struct StateReader {
+  std::string_view fields;
+  std::string* damaged;
+
+  template <typename T>
+  void operator()(std::string_view name, T& target) const {
+    const std::optional<ValueView> value = document::FindDirect(fields, name);
+    if (!value || !Take(*value, target)) *damaged = name;
+  }
+
+  std::vector<StateReader> List(std::string_view name) const {
+    std::vector<StateReader> list;
+    const std::optional<ValueView> array = document::FindDirect(fields, name);
+    if (!array || array->type() != Type::kArray) {
+      *damaged = name;
+      return list;
+    }
+    for (const document::Field& element : document::Fields(array->AsDocument()))
+      list.push_back({element.value.IsContainer() ? element.value.AsDocument() : "", damaged});
+    return list;
+  }
+
+  template <typename T>
+  static bool Take(ValueView value, T& target) {
+    if constexpr (std::is_same_v<T, Value>) {
+      target = Value(value);
+    } else if constexpr (std::is_same_v<T, std::string>) {
+      if (value.type() != Type::kString && value.type() != Type::kBinary) return false;
+      target = value.type() == Type::kString ? value.AsString() : value.AsBinary();
+    } else if constexpr (std::is_same_v<T, bool>) {
+      if (value.type() != Type::kBool) return false;
+      target = value.AsBool();
+    } else {
+      if (value.type() != Type::kInt64) return false;
+      target = static_cast<T>(value.AsInt64());
+    }
+    return true;
+  }
+};
+
+}  // namespace
+
+std::string_view NameOf(Phase phase) {
+  constexpr std::string_view kNames[] = {"following", "switching", "switched", "going back"};
+  return kNames[static_cast<int>(phase)];
+}
+
+void Progress::Restart(std::string why) {
+  step = Step::kRows;
+  after = Value::Null();
+  token.clear();
+  rows = documents = 0;
+  again = more_problems = false;
+  reason = std::move(why);
+}
+
+void Progress::Redo(std::string why) {
+  if (step == Step::kDone) return Restart(std::move(why));
+  if (step == Step::kRows && rows == 0) return;
+  again = true;
+  reason = std::move(why);
+}
+
+void Progress::Report(ValueView id, std::string_view why) {
+  std::string key = document::EncodeKey(id);
+  if (problems.size() >= kMostProblems && !problems.contains(key)) {
+    more_problems = true;
+    return;
+  }
+  why = why.substr(0, kLongestReason);
+  problems[std::move(key)] = {Value(id), document::IsUtf8(why) ? std::string(why) : absl::CHexEscape(ToAbsl(why))};
+}
+
+void Progress::Resolve(ValueView id) {
+  if (!problems.empty()) problems.erase(document::EncodeKey(id));
+}
+
+bool State::HasPasses() const {
+  return std::any_of(collections.begin(), collections.end(),
+                     [](const auto& entry) { return entry.second.step != Progress::Step::kDone; });
+}
+
+std::string State::FirstProblem() const {
+  for (const auto& [name, progress] : collections) {
+    if (progress.problems.empty()) continue;
+    const Problem& problem = progress.problems.begin()->second;
+    return StrCat(name, " _id ", document::ToRelaxedJson(problem.id), ": ", problem.reason);
+  }
+  return "";
+}
+
+std::string EncodeState(const State& state) {
+  document::ArrayBuilder triggers, collections;
+  for (const SavedTrigger& trigger : state.triggers) {
+    StateWriter writer;
+    VisitTrigger(trigger, writer);
+    triggers.Add(writer.fields);
+  }
+  for (const auto& [name, progress] : state.collections) {
+    document::ArrayBuilder problems;
+    for (const auto& [key, problem] : progress.problems) {
+      StateWriter writer;
+      VisitProblem(problem, writer);
+      problems.Add(writer.fields);
+    }
+    StateWriter writer;
+    writer("name", name);
+    VisitProgress(progress, writer);
+    collections.Add(writer.fields.Append("problems", problems));
+  }
+  StateWriter writer;
+  VisitState(state, writer);
+  return writer.fields.Append("triggers", triggers).Append("collections", collections).Finish();
+}
+
+absl::StatusOr<State> DecodeState(std::string_view bson) {
+  std::string damaged;
+  const StateReader reader{bson, &damaged};
+  State state;
+  VisitState(state, reader);
+  if (state.phase < Phase::kFollowing || state.phase > Phase::kGoingBack) damaged = "phase";
+  for (const StateReader& trigger : reader.List("triggers")) VisitTrigger(state.triggers.emplace_back(), trigger);
+  for (const StateReader& collection : reader.List("collections")) {
+    std::string name;
+    collection("name", name);
+    Progress& progress = state.collections[name];
+    VisitProgress(progress, collection);
+    if (progress.step < Progress::Step::kRows || progress.step > Progress::Step::kDone) damaged = "step";
+    for (const StateReader& stored : collection.List("problems")) {
+      Problem problem;
+      VisitProblem(problem, stored);
+      progress.problems[document::EncodeKey(problem.id)] = problem;
+    }
+  }
+  if (!damaged.empty()) return DataLoss("the state of the cutover has no valid field \"", damaged, "\"");
+  return state;
+}
+
+}  // namespace terrane::cutover

@@ -1,0 +1,81 @@
+#include "cutover/tool.h"
+
+#include <thread>
+
+namespace terrane::cutover {
+namespace {
+
+constexpr std::chrono::milliseconds kBetweenSessions(500), kBetweenLooks(20);
+// A tool that was just killed may still have the lock.
+constexpr int kSecondsForTheLock = 3;
+
+bool MayPass(const absl::Status& status) {
+  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) || absl::IsAborted(status) ||
+         absl::IsResourceExhausted(status);
+}
+
+absl::Status RunSessions(client::Client& terrane, const relational::Mapping& mapping, const SessionOptions& options) {
+  bool started = false;
+  for (std::string last;;) {
+    absl::Status status = RunSession(terrane, mapping, options, &started);
+    // The server may not have noticed yet that this tool's last connection is gone.
+    const bool waits_for_lock = absl::IsAlreadyExists(status) && options.may_begin;
+    if (!started || !(MayPass(status) || waits_for_lock)) return status;
+    if (options.interrupted()) return absl::CancelledError("interrupted");
+    const bool is_new = std::exchange(last, MessageOf(status)) != MessageOf(status);
+    if (is_new || absl::IsAborted(status)) options.tell(StrCat("starting again: ", last));
+    if (!is_new || !absl::IsAborted(status)) std::this_thread::sleep_for(kBetweenSessions);
+  }
+}
+
+}  // namespace
+
+absl::StatusOr<bool> IsToolRunning(Connection& mysql, const relational::Mapping& mapping) {
+  return Marker(mysql, mapping).IsLocked();
+}
+
+absl::Status RunCutover(client::Client& terrane, const relational::Mapping& mapping, const ToolHooks& hooks) {
+  return RunSessions(terrane, mapping,
+                     {.may_begin = true,
+                      .lock_seconds = kSecondsForTheLock,
+                      .tell = hooks.tell,
+                      .stored = hooks.stored,
+                      .interrupted = hooks.interrupted});
+}
+
+absl::StatusOr<State> Ask(client::Client& terrane, const relational::Mapping& mapping, Wish::Kind kind,
+                          const ToolHooks& hooks) {
+  RecordStore store(terrane, mapping);
+  TERRANE_RETURN_IF_ERROR(store.Read().status());
+  TERRANE_ASSIGN_OR_RETURN(const std::unique_ptr<Connection> mysql, Connection::Open(mapping.source));
+  const Wish wish{kind, RandomNumber()};
+  while (true) {
+    absl::StatusOr<Record> record = store.Read();
+    if (kind == Wish::Kind::kFinish && absl::IsNotFound(record.status())) return State();
+    TERRANE_RETURN_IF_ERROR(record.status());
+    const State& state = record->state;
+    const bool is_taken = state.answered == wish.id;
+    if (is_taken && state.settled)
+      return state.refusal.empty() ? absl::StatusOr<State>(state) : FailedPrecondition(state.refusal);
+    if (hooks.interrupted()) {
+      if (record->wish.id == wish.id) TERRANE_RETURN_IF_ERROR(store.SetWish({}));
+      return absl::CancelledError("interrupted. `terrane cutover status` tells whether the tool had already begun");
+    }
+    TERRANE_ASSIGN_OR_RETURN(const bool is_running, IsToolRunning(*mysql, mapping));
+    if (!is_running) {
+      const absl::Status status =
+          RunSessions(terrane, mapping,
+                      {.wish = wish, .tell = hooks.tell, .stored = hooks.stored, .interrupted = hooks.interrupted});
+      const bool is_finished = kind == Wish::Kind::kFinish && absl::IsNotFound(status);
+      if (!absl::IsAlreadyExists(status) && !is_finished) TERRANE_RETURN_IF_ERROR(status);
+      continue;
+    }
+    // The wish of another command goes first.
+    const bool is_free = record->wish.kind == Wish::Kind::kNone || record->wish.id == state.answered;
+    if (!is_taken && is_free) TERRANE_RETURN_IF_ERROR(store.SetWish(wish));
+    hooks.stored(state);
+    std::this_thread::sleep_for(kBetweenLooks);
+  }
+}
+
+}  // namespace terrane::cutover

@@ -1,0 +1,25 @@
+// Describes the state of a cutover. Pure.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "cutover/state.h"
+
+namespace terrane::tools {
+
+struct CutoverView {
+  const cutover::State& state;
+  int64_t now_ms = 0;
+  std::string file;  // of the mapping
+
+  // "following: MySQL takes the writes; lag 0.2 s"
+  std::string Headline() const;
+  // The pass that is running, or else the headline.
+  std::string OneLine() const;
+  std::vector<std::string> Lines() const;
+  std::string Json() const;
+};
+
+}  // namespace terrane::tools
