@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <thread>
 
 #include "common/clock.h"
@@ -103,27 +104,57 @@ absl::Status Gate::Close(int64_t cutover) {
   }
 }
 
-absl::StatusOr<std::vector<SavedTrigger>> Gate::OwnTriggers() {
-  TERRANE_ASSIGN_OR_RETURN(const std::vector<Row> triggers, ListTriggers());
-  TERRANE_ASSIGN_OR_RETURN(const Rights rights, Rights::Read(mysql_));
+absl::StatusOr<std::vector<Row>> Gate::ListOwnTriggers() {
+  TERRANE_ASSIGN_OR_RETURN(std::vector<Row> triggers, ListTriggers());
   const std::vector<const relational::TableShape*> mapped = model_.MappedTables();
-  std::vector<SavedTrigger> own;
-  for (const Row& row : triggers) {
-    const std::string name = row[kTriggerName].value_or("");
+  std::erase_if(triggers, [&](const Row& row) {
     const auto has_it = [&](const relational::TableShape* shape) {
       return row[kTriggerTable] == shape->table.name.table;
     };
-    if (name.starts_with(kGatePrefix) || std::none_of(mapped.begin(), mapped.end(), has_it)) continue;
-    if (row[kTriggerDefiner] != rights.user && !rights.MayNameDefiner()) {
-      return MakeStatus(absl::StatusCode::kPermissionDenied, "the trigger ", name, " belongs to ",
-                        row[kTriggerDefiner].value_or(""), ", so `back` could not create it again. In MySQL: GRANT ",
-                        mysql_.IsMariadb() ? "SET USER" : "SET_ANY_DEFINER (before 8.2: SET_USER_ID)", " ON *.* TO ",
+    return row[kTriggerName].value_or("").starts_with(kGatePrefix) ||
+           std::none_of(mapped.begin(), mapped.end(), has_it);
+  });
+  return triggers;
+}
+
+absl::StatusOr<std::vector<SavedTrigger>> Gate::OwnTriggers() {
+  TERRANE_ASSIGN_OR_RETURN(const std::vector<Row> triggers, ListOwnTriggers());
+  TERRANE_ASSIGN_OR_RETURN(const Rights rights, Rights::Read(mysql_));
+  std::vector<SavedTrigger> own;
+  for (const Row& row : triggers) {
+    const std::string name = row[kTriggerName].value_or(""), definer = row[kTriggerDefiner].value_or("");
+    if (definer != rights.user && !rights.MayNameDefiner()) {
+      const char* const needed = mysql_.IsMariadb() ? "SET USER"
+                                 : definer.starts_with("root@")
+                                     ? "SYSTEM_USER, SET_ANY_DEFINER (before 8.2: SET_USER_ID)"
+                                     : "SET_ANY_DEFINER (before 8.2: SET_USER_ID)";
+      return MakeStatus(absl::StatusCode::kPermissionDenied, "the trigger ", name, " belongs to ", definer,
+                        ", so `back` could not create it again. In MySQL: GRANT ", needed, " ON *.* TO ",
                         rights.QuotedUser());
     }
     TERRANE_ASSIGN_OR_RETURN(const std::vector<Row> shown, mysql_.Query("SHOW CREATE TRIGGER " + QuoteName(name)));
     own.push_back({name, shown.at(0)[1].value_or(""), shown.at(0)[2].value_or("")});
   }
   return own;
+}
+
+absl::Status Gate::TryDefiners() {
+  TERRANE_ASSIGN_OR_RETURN(const std::vector<Row> triggers, ListOwnTriggers());
+  // If the tool dies in between, Install removes a trigger with this name.
+  const std::string trial = QuoteName(StrCat(kGatePrefix, marker_.tag(), "_trial"));
+  std::set<std::string> tried;
+  for (const Row& row : triggers) {
+    const Rights definer{row[kTriggerDefiner].value_or("")};
+    if (!tried.insert(definer.user).second) continue;
+    const absl::Status created =
+        Define(StrCat("CREATE DEFINER = ", definer.QuotedUser(), " TRIGGER ", trial, " AFTER DELETE ON ",
+                      QuoteName(row[kTriggerTable].value_or("")), " FOR EACH ROW BEGIN END"));
+    if (absl::IsPermissionDenied(created))
+      return Annotate(created, "`back` could not create the triggers of " + definer.user + " again");
+    TERRANE_RETURN_IF_ERROR(created);
+    TERRANE_RETURN_IF_ERROR(Define("DROP TRIGGER " + trial));
+  }
+  return absl::OkStatus();
 }
 
 absl::Status Gate::Drop(const std::vector<SavedTrigger>& triggers) {

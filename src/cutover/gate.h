@@ -26,12 +26,15 @@ class Gate {
   // The application's triggers on the mapped tables. They would run a second time on the way back.
   // kPermissionDenied: this user could not create one of them again.
   absl::StatusOr<std::vector<SavedTrigger>> OwnTriggers();
+  // Creates and drops an empty trigger for each user who has triggers. Grants alone do not tell whether that is allowed.
+  absl::Status TryDefiners();
   absl::Status Drop(const std::vector<SavedTrigger>& triggers);
   absl::Status Restore(const std::vector<SavedTrigger>& triggers);
 
  private:
   absl::Status SetTriggers(bool wanted);
   absl::StatusOr<std::vector<relational::Row>> ListTriggers();
+  absl::StatusOr<std::vector<relational::Row>> ListOwnTriggers();
   absl::Status Define(const std::string& sql);
   absl::Status InTheWay(std::string_view what);
 

@@ -193,6 +193,7 @@ class Session {
     TERRANE_RETURN_IF_ERROR(LetApplicationWrite(sides_.terrane, mapping_, false));
     TERRANE_ASSIGN_OR_RETURN(std::vector<SavedTrigger> triggers, gate_.OwnTriggers());
     TERRANE_RETURN_IF_ERROR(gate_.Install());
+    TERRANE_RETURN_IF_ERROR(gate_.TryDefiners());
     state_.triggers = std::move(triggers);
     return absl::OkStatus();
   }

@@ -147,6 +147,8 @@ absl::Status LogDecoder::ReadFormat(std::string_view event) {
   in.Take(4);
   if (in.Little(1) != kEventHeader || in.rest().size() <= 1 + kEventChecksum)
     return DataLoss("the log's format is damaged");
+  if (version.find("a_drop") != std::string_view::npos)
+    return DataLoss("the log is of a preview of MySQL 5.2, which has other numbers for its events");
   std::array<int, 3> numbers{};
   size_t part = 0;
   for (const absl::string_view text : absl::StrSplit(ToAbsl(version), absl::ByAnyChar(absl::string_view(".-\0", 3)))) {

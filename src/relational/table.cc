@@ -62,14 +62,18 @@ class DefinitionReader {
   explicit DefinitionReader(std::string_view text) : tokens_(Tokenize(text)) {}
 
   void Read(Table* table) {
+    std::string last_name;
     while (next_ < tokens_.size()) {
       if (Skip({"foreign", "key"})) {
         table->foreign_keys.push_back(ReadForeignKey(table->name.database));
       } else if (Skip({"check", "(", "json_valid", "("})) {
         const std::optional<size_t> column = table->Find(Take());
         if (column && Skip({")", ")"})) table->columns[*column].kind = Kind::kJson;
-      } else {
-        ++next_;
+      } else if (Skip({"srid"})) {
+        const std::optional<size_t> column = table->Find(last_name);
+        if (int srid = 0; column && absl::SimpleAtoi(Take(), &srid)) table->columns[*column].srid = srid;
+      } else if (const Token& token = tokens_[next_++]; token.kind == Token::Kind::kName) {
+        last_name = token.text;
       }
     }
   }

@@ -43,6 +43,7 @@ struct Column {
   Kind kind = Kind::kUnknown;
   int size = 0;   // bytes of an integer or of BINARY, bits of BIT, digits of DECIMAL
   int scale = 0;  // digits after the point, also of seconds
+  int srid = 0;   // of a spatial column that declares one
   bool is_unsigned = false;
   bool is_flag = false;             // TINYINT(1) or BIT(1)
   bool is_padded = false;           // CHAR or BINARY
@@ -100,8 +101,8 @@ struct Table {
 
 using Tables = std::map<TableName, Table>;
 
-// Takes foreign keys and MariaDB's JSON columns from the text of SHOW CREATE TABLE. information_schema hides both from a
-// user who may only read.
+// Takes foreign keys, SRIDs and MariaDB's JSON columns from the text of SHOW CREATE TABLE. information_schema hides some
+// of them from a user who may only read.
 void ReadDefinition(std::string_view create_table, Table* table);
 
 }  // namespace terrane::relational

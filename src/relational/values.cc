@@ -290,7 +290,8 @@ std::string StoredLiteral(const Member& member, const Cell& cell) {
   if (!cell) return "NULL";
   if (column.kind == Kind::kBinary || column.kind == Kind::kUnknown) return BytesLiteral(*cell);
   if (member.utf8_bytes) return StrCat("CONVERT(", BytesLiteral(*cell), " USING ", QuoteName(column.charset), ")");
-  if (column.kind == Kind::kSpatial) return StrCat("ST_GeomFromGeoJSON(", TextLiteral(*cell), ")");
+  if (column.kind == Kind::kSpatial)
+    return StrCat("ST_GeomFromGeoJSON(", TextLiteral(*cell), ", 1, ", column.srid, ")");
   // The server compares text with a large number as a double, which is not exact.
   if ((IsWhole(column.kind) || column.kind == Kind::kDecimal) && IsPlainNumber(*cell)) return *cell;
   return TextLiteral(*cell);

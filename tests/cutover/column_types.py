@@ -52,7 +52,9 @@ OTHERS: list[tuple[Any, ...]] = [
     ("JSON", "'null'", None),
     ("POINT", "ST_GeomFromText('POINT(1.5 2.5)')", {"type": "Point", "coordinates": [1.5, 2.5]}),
 ]
-if not MYSQLD:
+if MYSQLD:
+    OTHERS += [("POINT SRID 4326", "ST_GeomFromText('POINT(1.5 2.5)', 4326)", {"type": "Point", "coordinates": [2.5, 1.5]})]
+else:
     KEYS += [("UUID", f"'{ID}'", uuid.UUID(ID))]
     OTHERS += [("INET6", "'2001:db8::1'", "2001:db8::1"), ("INET4", "'192.0.2.1'", "192.0.2.1"), ("TEXT COMPRESSED", "'zip'", "zip")]
 ALL = KEYS + OTHERS

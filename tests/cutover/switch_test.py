@@ -17,13 +17,13 @@ import pymongo
 import pymysql  # type: ignore[import]
 from bson import Binary, Int64, ObjectId
 from cutover_case import CutoverCase
-from cutover_servers import LONG, Relay, wait_for
+from cutover_servers import LONG, MYSQLD, Relay, wait_for
 
 CLOSED_IN_MYSQL, CLOSED_IN_TERRANE = 1644, 13
 GATE = b"gate of".hex().encode()
 MARKER, CLOSE, TRIGGERS, READ = b" AND tool = ", b"NOW(3) WHERE name = x'" + GATE, b"information_schema.TRIGGERS", b"SELECT (SELECT number"
 # The tool dies when it has sent the last statement of a list, after the others.
-STEPS_OF_SWITCH = [[b"CREATE TRIGGER `terrane", b"CREATE TRIGGER `terrane"], [b"SHOW CREATE TRIGGER"], [CLOSE], [CLOSE, b"XA RECOVER"],
+STEPS_OF_SWITCH = [[b"CREATE TRIGGER `terrane", b"CREATE TRIGGER `terrane"], [b"CREATE DEFINER"], [CLOSE], [CLOSE, b"XA RECOVER"],
                    [b"DROP TRIGGER `own"], [CLOSE, MARKER], [CLOSE, b"SHOW CREATE TABLE"], [CLOSE, READ], [CLOSE, READ, READ],
                    [CLOSE, READ, READ, TRIGGERS, TRIGGERS]]
 STEPS_OF_BACK = [[b"GET_LOCK", READ, READ, READ], [b"GET_LOCK", *[READ] * 4], [b"GET_LOCK", *[READ] * 9], [b"SET @terrane_mode"],
@@ -233,6 +233,12 @@ class Switch(CutoverCase):
         self.assertEqual(self.sql("SELECT colour FROM counts WHERE id = 5"), [{"colour": "red"}])
         self.cutover("finish")
         self.assertEqual([row["Trigger"] for row in self.sql("SHOW TRIGGERS")], ["own"])
+
+    @unittest.skipUnless(MYSQLD, "only MySQL has this right")
+    def test_refuses_the_switch_if_it_could_not_restore_a_trigger(self) -> None:
+        self.follow_counts()
+        self.sql(f"REVOKE SYSTEM_USER ON *.* FROM {self.user}")
+        self.assertIn("could not create the triggers of root@localhost again", self.cutover("switch", code=1))
 
     def test_gives_up_while_a_transaction_is_open(self) -> None:
         self.follow_counts()
