@@ -39,6 +39,7 @@ constexpr Section kSections[] = {
     {"security", BenchSecurity},
     {"overload", BenchOverload},
     {"backup", BenchBackup},
+    {"mysql", BenchMysql, false, true},
     {"peers", BenchPeers, true},
     {"queries", BenchQueries, true},
     {"transactions", BenchTransactions, true},
@@ -73,7 +74,7 @@ int Main(int argc, char** argv) {
   command_line.Add("quick", &options.quick, "short runs, to see that everything works");
   command_line.Add("sections", &names,
                    "only these: requests, slow-syncs, replicas, raft-host, move, large-move, moves-under-load, "
-                   "many-chunks, pauses, failover, idle, security, overload, backup, peers, "
+                   "many-chunks, pauses, failover, idle, security, overload, backup, mysql, peers, "
                    "queries, transactions");
   command_line.Add(
       "peers", &peers,

@@ -65,6 +65,8 @@ absl::Status BenchSecurity(const BenchOptions& options, Table* table);
 absl::Status BenchOverload(const BenchOptions& options, Table* table);
 // A backup and its restore against a plain copy of its files; foreground latency with and without backups.
 absl::Status BenchBackup(const BenchOptions& options, Table* table);
+// The first copy from MariaDB against the import of a file; MariaDB's latency with and without a cutover.
+absl::Status BenchMysql(const BenchOptions& options, Table* table);
 // Point reads and durable writes of Terrane, PostgreSQL and bare echoes, at 1, 16 and 64 clients, and the import of a file
 // beside COPY. In peers/; the program without that folder only returns an error.
 absl::Status BenchPeers(const BenchOptions& options, Table* table);
