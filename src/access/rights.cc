@@ -73,6 +73,7 @@ class Rules {
     Add<v1::CreateIndexRequest, v1::DropIndexRequest>(Level::kWrite, Kind::kCommand, "collection");
     Add<v1::ShardCollectionRequest, v1::ReshardRequest, v1::SteerReshardingRequest>(Level::kAdmin, Kind::kCommand,
                                                                                     "name");
+    Add<v1::SetWriteGateRequest>(Level::kAdmin, Kind::kCommand, "name");
     Add<v1::ShowReshardingRequest>(Level::kRead, Kind::kLook, "name");
     Add<v1::SplitChunkRequest, v1::CheckRequest>(Level::kAdmin, Kind::kCommand, "collection");
   }

@@ -26,6 +26,7 @@ inline absl::StatusOr<BulkWriteResult> RunBulk(
     terrane::v1::BulkWriteRequest request;
     request.set_collection(std::string(collection));
     request.set_unordered(options.unordered);
+    request.set_writer(options.writer);
     *request.mutable_retry() = retry;
     request.mutable_retry()->set_statement(retry.statement() + static_cast<int64_t>(begin));
     request.set_durable(options.durable);

@@ -75,6 +75,7 @@ struct CallOptions {
   // Called about ten times a second, on another thread, while a read or write of documents waits for its answer. If it
   // returns true, the call ends with kCancelled.
   std::function<bool()> cancelled{};
+  uint64_t writer = 0;  // for Insert, by the tool that has closed the collection: see v1::WriteGate
 };
 
 struct InsertResult {
@@ -159,6 +160,7 @@ struct BulkWriteOptions {
   // Called after each request, on the caller's thread. If the call fails, this much was done for certain.
   std::function<void(const BulkWriteResult&)> progress{};
   std::function<bool()> cancelled{};  // see CallOptions
+  uint64_t writer = 0;                // see CallOptions
 };
 
 struct FindOptions {

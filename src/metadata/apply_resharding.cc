@@ -51,6 +51,7 @@ absl::Status Transition::CheckMayReshard(const v1::Collection& collection) {
                                         : "another collection is being resharded, and only one can be at a time");
   }
   if (ReplacementOf(collection.id()) != 0) return refuse(StrCat(collection.name(), " is being sharded already"));
+  TERRANE_RETURN_IF_ERROR(RefuseWhileClosed(collection, "reshard it"));
   if (!collection.zones().empty())
     return refuse(StrCat(collection.name(), " has zones, which are ranges of its present key; remove them first"));
   if (!state_.lost_chunks_.empty()) return refuse("the chunks of a dead shard are being replaced; try again soon");

@@ -88,6 +88,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::ShardCollection& comma
     *out_.result.mutable_collection() = record;
     return absl::OkStatus();
   }
+  TERRANE_RETURN_IF_ERROR(RefuseWhileClosed(record, "shard it by this key"));
   if (!record.indexes().empty()) {
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
                   StrCat(command.name(), " has indexes. Shard it by _id, or use terrane collection reshard"));

@@ -24,6 +24,7 @@
 #include "metadata/status_report.h"
 #include "metadata/user_service.h"
 #include "metadata/verify_replicas.h"
+#include "metadata/write_gate_frontend.h"
 #include "rpc/stream.h"
 #include "rpc/unary.h"
 #include "terrane/v1/cluster.grpc.pb.h"
@@ -118,6 +119,13 @@ class CollectionsService final : public v1::Collections::CallbackService {
                                       v1::DropIndexResponse*) override {
     return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
       return metadata::DropIndex(node_, backend_.indexes(), *request, call.DeadlineOr(kDefaultDeadline));
+    });
+  }
+  grpc::ServerUnaryReactor* SetWriteGate(grpc::CallbackServerContext* context, const v1::SetWriteGateRequest* request,
+                                         v1::SetWriteGateResponse* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      return Fill(metadata::SetWriteGate(node_, backend_.indexes(), *request, call.DeadlineOr(kDefaultDeadline)),
+                  response);
     });
   }
   grpc::ServerUnaryReactor* ListIndexes(grpc::CallbackServerContext* context, const v1::ListIndexesRequest* request,

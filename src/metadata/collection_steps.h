@@ -1,4 +1,4 @@
-// The steps that give a shard a chunk of a collection, and its indexes. Pure.
+// The steps that give a shard a chunk of a collection, with its indexes and write gate. Pure.
 #pragma once
 
 #include "terrane/v1/shard.pb.h"
@@ -25,6 +25,7 @@ inline v1::SetIndexesStep IndexesStep(const v1::Collection& collection, uint32_t
   set->set_copy_id(copy);
   set->set_schema_revision(collection.schema_revision());
   *set->mutable_indexes() = collection.indexes();
+  if (collection.has_write_gate()) *set->mutable_write_gate() = collection.write_gate();
   return step;
 }
 

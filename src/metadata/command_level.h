@@ -62,6 +62,8 @@ inline uint32_t LevelOf(const v1::MetadataCommand& command) {
     case Command::kSteerResharding:
     case Command::kAdvanceResharding:
       return kReshardingLevel;
+    case Command::kSetWriteGate:
+      return kWriteGateLevel;
   }
   return kFirstFeatureLevel;
 }

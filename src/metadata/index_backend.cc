@@ -82,7 +82,8 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
         told_changed_.notify_all();
       }
       for (const auto& [id, entry] : state.collections()) {
-        if (entry.record.next_index_id() == 0 || entry.record.state() != v1::Collection::READY) continue;
+        const bool has_schema = entry.record.next_index_id() != 0 || entry.record.has_write_gate();
+        if (!has_schema || entry.record.state() != v1::Collection::READY) continue;
         const bool building = std::ranges::any_of(
             entry.record.indexes(), [](const v1::Index& index) { return index.state() == v1::Index::BUILDING; });
         const auto done = done_.find(id);
@@ -98,10 +99,10 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
     return found == progress_.end() ? std::nullopt : std::optional(found->second);
   }
 
-  void AwaitShards(CollectionId collection, uint64_t revision, MonotonicTime deadline) {
+  bool AwaitShards(CollectionId collection, uint64_t revision, MonotonicTime deadline) {
     std::unique_lock lock(mutex_);
     told_.try_emplace(collection.value());
-    told_changed_.wait_for(lock, deadline - node_->clock()->Now(), [&] {
+    return told_changed_.wait_for(lock, deadline - node_->clock()->Now(), [&] {
       const auto told = told_.find(collection.value());
       return told == told_.end() || told->second >= revision;
     });
@@ -130,13 +131,19 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
       building.schema_revision = entry->record.schema_revision();
     }
     if (building.pausing || building.proposing || !building.asked.empty()) return;
+    const std::set<Copy> copies = CopiesOf(*entry);
+    // A copy that has moved away will never answer. Its successor got this revision before the commit of the move.
+    std::erase_if(building.errors, [&](const auto& error) { return !copies.contains(error.first); });
+    std::erase_if(building.under_way, [&](const auto& one) { return !copies.contains(one.first); });
     bool all = true;
-    for (const Copy& copy : CopiesOf(*entry)) {
+    for (const Copy& copy : copies) {
       if (building.settled.contains(copy)) continue;
       all = false;
       Ask(entry->record, copy, &building);
     }
-    if (all) Finish(*entry, &building);
+    if (!all) return;
+    Publish(id, building);
+    Finish(*entry, &building);
   }
 
   void Ask(const v1::Collection& collection, const Copy& copy, Building* building) {
@@ -271,8 +278,8 @@ void IndexBackend::Changed() {
 std::optional<IndexProgress> IndexBackend::Progress(CollectionId collection) const {
   return loop_->Progress(collection);
 }
-void IndexBackend::AwaitShards(CollectionId collection, uint64_t schema_revision, MonotonicTime deadline) const {
-  loop_->AwaitShards(collection, schema_revision, deadline);
+bool IndexBackend::AwaitShards(CollectionId collection, uint64_t schema_revision, MonotonicTime deadline) const {
+  return loop_->AwaitShards(collection, schema_revision, deadline);
 }
 void IndexBackend::Stop() {
   loop_->Stop();

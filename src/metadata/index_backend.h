@@ -1,5 +1,5 @@
 // Makes the shards build the indexes of collections, and commits when an index is ready or has failed. Runs on the leader.
-// Each step can be repeated, so a new leader starts from the beginning.
+// The same step gives them the write gate. Each step can be repeated, so a new leader starts from the beginning.
 #pragma once
 
 #include <memory>
@@ -31,8 +31,9 @@ class IndexBackend {
   // Call it when collections or chunks have changed.
   void Changed();
   std::optional<IndexProgress> Progress(CollectionId collection) const;
-  // Returns when all copies know the indexes of this revision, when the collection is gone, or at the deadline.
-  void AwaitShards(CollectionId collection, uint64_t schema_revision, MonotonicTime deadline) const;
+  // Returns true when all copies know indexes and write gate of this revision, or the collection is gone. Returns false at
+  // the deadline.
+  bool AwaitShards(CollectionId collection, uint64_t schema_revision, MonotonicTime deadline) const;
   void Stop();
 
  private:

@@ -4,6 +4,7 @@
 
 #include "common/logging.h"
 #include "common/status.h"
+#include "metadata/collection_steps.h"
 #include "metadata/node.h"
 #include "metadata/range_text.h"
 #include "metadata/waiting.h"
@@ -54,12 +55,8 @@ absl::Status ReplaceOne(Node& node, const v1::LostChunk& lost) {
     *drop.mutable_entry()->mutable_range() = chunk.range();
     return TellHeir(node, lost.heir(), drop).status();
   }
-  if (!collection.indexes().empty()) {
-    v1::SetIndexesStep indexes;
-    indexes.mutable_entry()->set_collection_id(collection.id());
-    indexes.mutable_entry()->set_copy_id(lost.copy_id());
-    indexes.mutable_entry()->set_schema_revision(collection.schema_revision());
-    *indexes.mutable_entry()->mutable_indexes() = collection.indexes();
+  if (!collection.indexes().empty() || collection.has_write_gate()) {
+    const v1::SetIndexesStep indexes = IndexesStep(collection, lost.copy_id());
     TERRANE_ASSIGN_OR_RETURN(const migration::StepAnswer built, TellHeir(node, lost.heir(), indexes));
     if (!std::get<v1::IndexesStatus>(built).settled()) return absl::OkStatus();
   }

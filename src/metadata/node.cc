@@ -172,6 +172,7 @@ absl::StatusOr<migration::MoveContext> Node::ContextOf(const v1::Migration& reco
       context.partner = migration::StageOf(*partner);
     context.schema_revision = entry->record.schema_revision();
     context.indexes.assign(entry->record.indexes().begin(), entry->record.indexes().end());
+    if (entry->record.has_write_gate()) context.write_gate = entry->record.write_gate();
     return true;
   });
   if (!found) return NotFound("collection ", record.collection_id(), " is gone");

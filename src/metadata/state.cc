@@ -123,6 +123,8 @@ absl::Status Transition::Run(const v1::MetadataCommand& command) {
       return Apply(command.steer_resharding());
     case v1::MetadataCommand::kAdvanceResharding:
       return Apply(command.advance_resharding());
+    case v1::MetadataCommand::kSetWriteGate:
+      return Apply(command.set_write_gate());
     case v1::MetadataCommand::COMMAND_NOT_SET:
       return Refuse(absl::StatusCode::kUnimplemented, v1::ErrorDetail::NOT_SUPPORTED,
                     "a command that this version does not know");

@@ -39,6 +39,9 @@ class Transition {
   absl::Status Apply(const v1::MetadataCommand::RenameCollection& command);
   absl::Status Apply(const v1::MetadataCommand::ShardCollection& command);
   absl::Status Apply(const v1::MetadataCommand::GiveUpSharding& command);
+  // apply_write_gate.cc
+  absl::Status Apply(const v1::MetadataCommand::SetWriteGate& command);
+  absl::Status RefuseWhileClosed(const v1::Collection& collection, std::string_view afterwards);
   // apply_resharding.cc
   absl::Status Apply(const v1::MetadataCommand::StartResharding& command);
   absl::Status Apply(const v1::MetadataCommand::SteerResharding& command);

@@ -55,6 +55,7 @@ struct MoveContext {
   std::vector<std::string> source_endpoints;  // the leader first, if it is known
   bool may_free_chunk = false;                // the cluster's feature level knows that command
   std::optional<Stage> partner;               // of the other move of a merge
+  std::optional<v1::WriteGate> write_gate{};
 };
 
 struct Observations {

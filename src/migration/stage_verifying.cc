@@ -70,14 +70,14 @@ std::string LostIndex(const MoveContext& collection, const v1::IndexesStatus& ta
   return "";
 }
 
-// Whether the target's copy has the indexes that the collection has now. Gives them to it, and waits until they are built.
+// Whether the target's copy has the indexes and the write gate that the collection has now. Gives them to it, and waits until they are built.
 // The commit compares the revision, so no index that was created meanwhile can be missing after the switch.
 bool HasIndexes(StageContext& context) {
   const v1::Migration& record = context.record;
   const MoveContext& collection = context.seen.context;
   const bool changed = record.schema_revision() != collection.schema_revision;
   // A standby may have an index that was dropped while it was the source.
-  if (!changed && collection.indexes.empty() && record.reverses() == 0) return true;
+  if (!changed && collection.indexes.empty() && !collection.write_gate && record.reverses() == 0) return true;
   const auto& told = context.seen.indexes;
   if (told && told->settled() && told->schema_revision() >= collection.schema_revision) {
     if (const std::string problem = LostIndex(collection, *told); !problem.empty()) {
@@ -96,6 +96,7 @@ bool HasIndexes(StageContext& context) {
   entry->set_copy_id(record.target_copy());
   entry->set_schema_revision(collection.schema_revision);
   entry->mutable_indexes()->Add(collection.indexes.begin(), collection.indexes.end());
+  if (collection.write_gate) *entry->mutable_write_gate() = *collection.write_gate;
   context.Poll(StepKind::kSetIndexes, record.target(), std::move(step),
                context.PollInterval(milliseconds(2), milliseconds(200)));
   context.Wait(told && told->documents() > 0 ? StrCat("the target builds the indexes: ", told->documents_added(),

@@ -74,6 +74,7 @@ constexpr std::pair<int32_t, std::string_view> kCodeNames[] = {{1, "InternalErro
                                                                {323, "APIStrictError"},
                                                                {334, "MechanismUnavailable"},
                                                                {352, "UnsupportedOpQueryCommand"},
+                                                               {371, "UserWritesBlocked"},
                                                                {462, "IngressRequestRateLimitExceeded"},
                                                                {10334, "BSONObjectTooLarge"},
                                                                {11000, "DuplicateKey"},
@@ -209,6 +210,8 @@ Code CodeOf(const absl::Status& error) {
       return Code::kOverloaded;
     case Detail::ENDED_BY_OPERATOR:
       return Code::kInterrupted;
+    case Detail::WRITES_CLOSED:
+      return Code::kUserWritesBlocked;
     case Detail::NO_SUCH_USER:
       return Code::kUserNotFound;
     case Detail::USER_EXISTS:

@@ -70,6 +70,7 @@ enum class Code : int32_t {
   kApiStrictError = 323,
   kMechanismUnavailable = 334,
   kUnsupportedOpQueryCommand = 352,
+  kUserWritesBlocked = 371,
   kOverloaded = 462,
   kBsonObjectTooLarge = 10334,
   kDuplicateKey = 11000,

@@ -65,6 +65,7 @@ class BulkStatement : public std::enable_shared_from_this<BulkStatement> {
         answer_by_(AnswerBy(context_)) {}
 
   void Run() {
+    context_.writer = request_.writer();
     if (request_.operations().empty()) return done_(InvalidArgument("there are no operations"));
     if (absl::Status bad = CheckDurable(request_.durable()); !bad.ok()) return done_(std::move(bad));
     if (request_.has_retry()) {

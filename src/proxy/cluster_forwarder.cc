@@ -39,6 +39,9 @@ class CollectionsForwarder final : public Forwarder<v1::Collections> {
   Reactor* SteerResharding(Context* context, const v1::SteerReshardingRequest* in, v1::ReshardingStatus* out) override {
     return Pass(&Base::SteerResharding, context, in, out);
   }
+  Reactor* SetWriteGate(Context* context, const v1::SetWriteGateRequest* in, v1::SetWriteGateResponse* out) override {
+    return Pass(&Base::SetWriteGate, context, in, out);
+  }
   Reactor* ShowResharding(Context* context, const v1::ShowReshardingRequest* in, v1::ReshardingStatus* out) override {
     return Pass(&Base::ShowResharding, context, in, out);
   }

@@ -258,6 +258,7 @@ class InsertStatement : public std::enable_shared_from_this<InsertStatement> {
 
 void RunInsert(StatementContext context, const v1::InsertRequest& request, v1::InsertResponse* response,
                std::function<void(absl::Status)> done) {
+  context.writer = request.writer();
   std::make_shared<InsertStatement>(std::move(context), request, response, std::move(done))->Run();
 }
 

@@ -52,6 +52,7 @@ bool MayBeApplied(const absl::Status& status, const std::optional<ErrorDetail>& 
     case ErrorDetail::NOT_LEADER:
     case ErrorDetail::WRITE_CONFLICT:
     case ErrorDetail::SNAPSHOT_UNAVAILABLE:
+    case ErrorDetail::WRITES_CLOSED:
       return false;
     default:
       return !rpc::NothingWasSent(status);

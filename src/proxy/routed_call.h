@@ -78,6 +78,7 @@ struct CallScope {
   // The call may read the collection as it was when a resharding replaced it. That is linearizable only for a statement
   // that began before. An earlier answer from the same collection proves this.
   bool may_read_frozen = false;
+  uint64_t writer = 0;  // see v1::WriteGate
 };
 
 enum class CallEnd {
@@ -214,6 +215,7 @@ class ShardCall final : public RoutedCall {
                 std::function<void(absl::Status)> done) override {
     ToProto(scope().collection, route, request.mutable_route());
     if (frozen()) request.mutable_route()->set_frozen(true);
+    request.mutable_route()->set_writer(scope().writer);
     if (scope().caller != nullptr) request.mutable_route()->set_request(scope().caller->id());
     response.Clear();
     if (in_transaction()) {

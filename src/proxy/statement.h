@@ -71,8 +71,9 @@ struct StatementContext {
   const rpc::Call* caller;  // valid until the request is answered
   MonotonicTime began = clock().Now();
   int64_t own_number = 0;  // in the proxy's session, for a change that has no RetryId
+  uint64_t writer = 0;     // see v1::WriteGate
 
-  CallScope Scope() const { return {collection->id, deadline, caller}; }
+  CallScope Scope() const { return {collection->id, deadline, caller, /*may_read_frozen=*/false, writer}; }
   const Clock& clock() const { return *environment->calls->clock; }
   // $$NOW for a statement that begins now.
   int64_t NowMs() const { return clock().Wall().count(); }

@@ -1,10 +1,12 @@
 // Applies the entries that change documents and retry records.
+#include <algorithm>
 #include <utility>
 
 #include "common/status.h"
 #include "ownership/convert.h"
 #include "shard/applier.h"
 #include "shard/change_notes.h"
+#include "shard/write_gate.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -41,8 +43,12 @@ absl::Status Applier::ApplyTransaction(Position position, v1::ShardEntry* entry,
   oplog.set_hybrid_time(entry->hybrid_time());
   oplog.mutable_parts()->Swap(entry->mutable_transaction()->mutable_parts());
   // A unique index contains the shard key, so equal values cannot lie in two parts.
+  const auto changes_document = [](const v1::Change& change) { return change.deleted() || !change.document().empty(); };
   for (const v1::WriteEntry& part : oplog.parts()) {
     TERRANE_RETURN_IF_ERROR(AdmitWrite(&part, result));
+    // A closed collection still stores that a transaction is aborted.
+    if (result->status.ok() && std::ranges::any_of(part.changes(), changes_document))
+      result->status = CheckWriteGate(indexes_.Find(CopyId(part.copy_id())), part.writer());
     if (!result->status.ok()) return absl::OkStatus();
   }
   for (v1::WriteEntry& part : *oplog.mutable_parts()) TERRANE_RETURN_IF_ERROR(WriteChanges(&part, &oplog));
@@ -53,6 +59,10 @@ absl::Status Applier::ApplyTransaction(Position position, v1::ShardEntry* entry,
 absl::Status Applier::ApplyWrite(Position position, v1::ShardEntry* entry, ApplyResult* result) {
   v1::WriteEntry* write = entry->mutable_write();
   TERRANE_RETURN_IF_ERROR(AdmitWrite(write, result));
+  if (result->status.ok() || absl::IsAlreadyExists(result->status)) {
+    absl::Status passes = CheckWriteGate(indexes_.Find(CopyId(write->copy_id())), write->writer());
+    if (!passes.ok()) result->status = std::move(passes);
+  }
   if (!result->status.ok()) return absl::OkStatus();
   v1::OplogEntry oplog;
   TERRANE_RETURN_IF_ERROR(WriteChanges(write, &oplog));

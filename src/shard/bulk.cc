@@ -96,7 +96,7 @@ class BulkOperation : public WriteOperation {
     if (!ground.ok()) return Finish(ground.status());
     std::vector<v1::ShardEntry> entries;
     if (absl::Status status = Decide(*ground->view, &entries); !status.ok()) return Finish(status);
-    if (entries.empty()) return Finish(absl::OkStatus());
+    if (entries.empty()) return Finish(any_repeated_ ? absl::OkStatus() : CheckOpen());
     auto then = [self = Self()](const std::vector<ProposeResult>& results) { self->Applied(results); };
     Propose(ground->term, std::move(entries), std::move(then), request_.durable());
   }
@@ -106,6 +106,8 @@ class BulkOperation : public WriteOperation {
       absl::Status status = core_.proposer->StatusOf(results[i]);
       if (status.ok()) continue;
       if (!each_alone_ && absl::IsAlreadyExists(status)) return DecideAgain();
+      const bool is_closed = rpc::ReasonOf(status) == v1::ErrorDetail::WRITES_CLOSED;
+      if (is_closed && (i > 0 || any_repeated_)) return RefuseFrom(outcome_of_[i], status);
       if (!absl::IsAlreadyExists(status)) {
         response_.Clear();
         return Finish(std::move(status));
@@ -113,6 +115,13 @@ class BulkOperation : public WriteOperation {
       // A unique index has refused this change.
       SetOutcome(status, {}, response_.mutable_outcomes(outcome_of_[i]));
     }
+    Finish(absl::OkStatus());
+  }
+
+  // The write gate has refused the entry of this operation. Those before it have taken effect, now or in an earlier call.
+  void RefuseFrom(int operation, const absl::Status& refusal) {
+    response_.mutable_outcomes()->DeleteSubrange(operation + 1, response_.outcomes_size() - operation - 1);
+    SetOutcome(refusal, {}, response_.mutable_outcomes(operation));
     Finish(absl::OkStatus());
   }
 
@@ -146,6 +155,7 @@ class BulkOperation : public WriteOperation {
       absl::Status status;
       if (record) {
         status = CheckKind(*record, WriteKindOf(part));
+        any_repeated_ = true;
       } else {
         TERRANE_ASSIGN_OR_RETURN(Document * document, DocumentOf(view, part.key()));
         if (each_alone_ && document->touched) return absl::OkStatus();
@@ -235,6 +245,7 @@ class BulkOperation : public WriteOperation {
   std::vector<std::string_view> keys_;                                           // of the documents
   std::map<std::pair<std::string_view, std::string_view>, Document> documents_;  // by shard key and id
   bool each_alone_ = false;
+  bool any_repeated_ = false;
   int most_together_ = request_.operations_size();  // of those that are tried together
   std::vector<int> outcome_of_;                     // for each entry, the index of its first change's outcome
 };

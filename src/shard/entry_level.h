@@ -12,7 +12,6 @@ namespace terrane::shard {
 inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
   using Entry = terrane::v1::ShardEntry;
   switch (entry.entry_case()) {
-    case Entry::kWrite:
     case Entry::kSplitBegin:
     case Entry::kSplit:
     case Entry::kSplitEnd:
@@ -33,7 +32,6 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
     case Entry::kRaiseLevel:  // proposed only when all replicas know the level to which it raises the log
       return kFirstFeatureLevel;
     case Entry::kDropEmptyCopy:
-    case Entry::kSetIndexes:
     case Entry::kIndexRange:
     case Entry::kEndIndexCheck:
       return 3;
@@ -47,6 +45,10 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
     case Entry::kPrepareCopy:
       if (entry.prepare_copy().shared()) return kPlacementLevel;
       return entry.prepare_copy().standby() ? kWayBackLevel : kFirstFeatureLevel;
+    case Entry::kWrite:
+      return entry.write().writer() != 0 ? kWriteGateLevel : kFirstFeatureLevel;
+    case Entry::kSetIndexes:
+      return entry.set_indexes().has_write_gate() ? kWriteGateLevel : 3;
     case Entry::kKeepView:
       return kWayBackLevel;
     case Entry::kReshard:

@@ -34,6 +34,7 @@ void Expiry::Run(WallTime now, const std::function<bool()>& stopping) {
   for (const auto& [copy, indexes] : *all) {
     // The old collection of a resharding decides what expires, until the switch.
     if (ownership->FillingOf(indexes->collection) != nullptr) continue;
+    if (indexes->write_gate.closed()) continue;
     for (const CopyIndex& index : indexes->indexes) {
       if (!index.record.definition().has_expire_after_seconds() || !index.HasAll()) continue;
       const std::string filter = FilterOfExpired(index, now);

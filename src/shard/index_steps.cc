@@ -92,7 +92,8 @@ absl::StatusOr<v1::ShardEntry> NextIndexStep(storage::Store& store, const Owners
 }
 
 bool MustSet(const IndexesOfCopy* known, const v1::SetIndexes& entry) {
-  return known == nullptr ? !entry.indexes().empty() : known->schema_revision < entry.schema_revision();
+  if (known == nullptr) return !entry.indexes().empty() || entry.has_write_gate();
+  return known->schema_revision < entry.schema_revision();
 }
 
 v1::IndexesStatus StatusOfIndexes(const IndexesOfCopy* known, const v1::SetIndexes& entry) {

@@ -65,6 +65,7 @@ v1::CopyIndexes IndexesOfCopy::Save() const {
   v1::CopyIndexes record;
   record.set_collection_id(collection.value());
   record.set_schema_revision(schema_revision);
+  if (write_gate.number() != 0) *record.mutable_write_gate() = write_gate;
   for (const CopyIndex& index : indexes) *record.add_indexes() = index.record;
   return record;
 }
@@ -83,6 +84,7 @@ absl::StatusOr<std::shared_ptr<const IndexesOfCopy>> ParseIndexes(std::string_vi
   auto indexes = std::make_shared<IndexesOfCopy>();
   indexes->collection = CollectionId(stored.collection_id());
   indexes->schema_revision = stored.schema_revision();
+  indexes->write_gate = stored.write_gate();
   for (const v1::CopyIndex& one : stored.indexes()) {
     TERRANE_ASSIGN_OR_RETURN(CopyIndex index, ParseIndex(one));
     indexes->indexes.push_back(std::move(index));
@@ -152,6 +154,7 @@ EntryResult Indexes::ApplySet(const v1::SetIndexes& entry, Position position, st
   IndexesOfCopy& indexes = Mutable(copy);
   indexes.collection = CollectionId(entry.collection_id());
   indexes.schema_revision = entry.schema_revision();
+  indexes.write_gate = entry.write_gate();
   indexes.indexes = std::move(next);
   return Done(Outcome::kApplied, position);
 }

@@ -55,7 +55,8 @@ struct IndexesOfCopy {
   CollectionId collection;
   uint64_t schema_revision = 0;
   std::vector<CopyIndex> indexes;
-  std::string saved;  // its record in the store, as long as it has not changed
+  terrane::v1::WriteGate write_gate;  // see write_gate.h
+  std::string saved;                  // its record in the store, as long as it has not changed
 
   bool ChecksUnique() const;
   // Whether nothing is left to be built or checked.

@@ -61,7 +61,7 @@ class InsertOperation : public WriteOperation {
     if (!ground.ok()) return Finish(ground.status());
     std::vector<v1::ShardEntry> entries;
     if (absl::Status status = Decide(*ground->view, &entries); !status.ok()) return Finish(status);
-    if (entries.empty()) return Finish(absl::OkStatus());
+    if (entries.empty()) return Finish(any_repeated_ ? absl::OkStatus() : CheckOpen());
     term_ = ground->term;
     Send(std::move(entries));
   }
@@ -95,6 +95,7 @@ class InsertOperation : public WriteOperation {
         if (record) {
           const absl::Status same = CheckKind(*record, WriteKind::kInsert);
           outcome->set_repeated(same.ok());
+          any_repeated_ = true;
           outcome->set_code(static_cast<int32_t>(same.code()));
           outcome->set_message(std::string(MessageOf(same)));
           continue;
@@ -159,7 +160,8 @@ class InsertOperation : public WriteOperation {
         to_send.insert(to_send.end(), entry_of_[i].begin(), entry_of_[i].end());
         continue;
       }
-      any_applied_ = any_applied_ || status.ok() || duplicate;
+      const bool closed = rpc::ReasonOf(status) == v1::ErrorDetail::WRITES_CLOSED;
+      any_applied_ = any_applied_ || status.ok() || duplicate || (closed && any_repeated_);
       if (status.ok()) continue;
       if (first_error_.ok()) first_error_ = status;
       for (int document : entry_of_[i]) {
@@ -200,6 +202,7 @@ class InsertOperation : public WriteOperation {
   // For a document, the next one with its key. That is a duplicate only if the earlier one is stored.
   absl::flat_hash_map<int, int> next_with_key_;
   bool any_applied_ = false;
+  bool any_repeated_ = false;
   absl::Status first_error_;
 };
 

@@ -109,7 +109,7 @@ class ModifyOperation : public WriteOperation {
     TERRANE_RETURN_IF_ERROR(cursor->status());
     if (!id_.empty()) return absl::OkStatus();
     if (!Upserts()) {
-      End(absl::OkStatus());
+      End(CheckOpen());
       return absl::OkStatus();
     }
     std::optional<std::string_view> required_key;
@@ -148,7 +148,7 @@ class ModifyOperation : public WriteOperation {
       hold_.Release();
       return Select();
     }
-    if (!*change) return End(absl::OkStatus());
+    if (!*change) return End(response_.repeated() ? absl::OkStatus() : CheckOpen());
     std::vector<v1::ShardEntry> entries;
     entries.push_back(NewEntry());
     *entries.back().mutable_write()->add_changes() = **std::move(change);

@@ -9,6 +9,7 @@
 #include "common/status.h"
 #include "rpc/status.h"
 #include "shard/entry_level.h"
+#include "shard/write_gate.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -94,7 +95,7 @@ void Proposer::Propose(Term term, v1::ShardEntry entry, std::function<void(Propo
   bytes.reserve(entry.ByteSizeLong() + 12);
   entry.AppendToString(&bytes);
   const auto served = [this](const v1::WriteEntry& write) { return Serves(write); };
-  const auto certain = [this](const v1::WriteEntry& write) { return !MayMeetDuplicate(write) && Serves(write); };
+  const auto certain = [this](const v1::WriteEntry& write) { return !MayBeRefused(write) && Serves(write); };
   const bool changes_gate = !entry.has_reserve_time() && !AllWrites(entry, served);
   std::lock_guard lock(order_);
   const uint64_t time = hybrid_->Next();
@@ -134,9 +135,9 @@ bool Proposer::Serves(const v1::WriteEntry& write) const {
   return true;
 }
 
-bool Proposer::MayMeetDuplicate(const v1::WriteEntry& write) const {
+bool Proposer::MayBeRefused(const v1::WriteEntry& write) const {
   const std::shared_ptr<const IndexesOfCopy> indexes = applier_->IndexesOf(CopyId(write.copy_id()));
-  return indexes != nullptr && indexes->ChecksUnique();
+  return (indexes != nullptr && indexes->ChecksUnique()) || !CheckWriteGate(indexes.get(), write.writer()).ok();
 }
 
 void Proposer::Propose(v1::ShardEntry entry, std::function<void(absl::StatusOr<EntryResult>)> done) {

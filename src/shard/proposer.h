@@ -94,9 +94,9 @@ class Proposer {
   // Whether the gate, by what is applied, serves all keys of the write, and the write has the recorded token. Recorded
   // tokens never decrease, so such a write does not change the gate's answers, whatever entries come before it.
   bool Serves(const terrane::v1::WriteEntry& write) const;
-  // Whether applying the write compares it with other documents, because of a unique index. An index gets there only by
-  // entries that count as gate_changes_.
-  bool MayMeetDuplicate(const terrane::v1::WriteEntry& write) const;
+  // Whether a unique index or the write gate may refuse the write when it is applied. Both change only by entries that
+  // count as gate_changes_.
+  bool MayBeRefused(const terrane::v1::WriteEntry& write) const;
 
   HybridClock* const hybrid_;
   const Applier* const applier_;

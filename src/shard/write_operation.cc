@@ -11,6 +11,7 @@
 #include "shard/candidates.h"
 #include "shard/request_query.h"
 #include "shard/transaction_statement.h"
+#include "shard/write_gate.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -37,6 +38,10 @@ absl::Status WriteOperation::CheckSpace(size_t bytes) const {
   return rpc::WithReason(status, v1::ErrorDetail::DISK_RESERVE);
 }
 
+absl::Status WriteOperation::CheckOpen() const {
+  return CheckWriteGate(core_.applier->IndexesOf(copy()).get(), route_.writer());
+}
+
 absl::StatusOr<WriteOperation::Ground> WriteOperation::Stand() {
   TERRANE_RETURN_IF_ERROR(call_.Check(*core_.clock));
   TERRANE_ASSIGN_OR_RETURN(const Term term, core_.proposer->ServingTerm());
@@ -57,6 +62,7 @@ v1::ShardEntry WriteOperation::NewEntry() const {
   write->set_collection_id(route_.collection_id());
   write->set_copy_id(route_.copy_id());
   write->set_token(route_.token());
+  write->set_writer(route_.writer());
   return entry;
 }
 

@@ -50,6 +50,9 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
   // must work on a full disk.
   absl::Status Admit(size_t bytes);
   absl::Status CheckSpace(size_t bytes) const;
+  // For an answer without a log entry. A closed collection must not say "nothing matches" or "already exists", because
+  // the application would not try the other side of a cutover. The answer of a repeated write needs no such check.
+  absl::Status CheckOpen() const;
 
   // As Latches::Acquire. A statement of a transaction needs no latches.
   void Acquire(std::vector<LatchName> names, std::function<void(Latches::Hold)> then) const {

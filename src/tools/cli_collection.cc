@@ -154,6 +154,7 @@ absl::StatusOr<int> ListCollections(Cli& cli, const CollectionOptions&) {
     }
     if (info.collection().has_resharding() && info.collection().resharding().stage() <= v1::Resharding::SWITCHING)
       notes.push_back("is being resharded");
+    if (info.collection().write_gate().closed()) notes.push_back("is closed to writes");
     if (info.unknown_chunks() > 0) notes.push_back(Silence(info));
     const bool unsharded = info.collection().unsharded();
     rows.push_back({info.collection().name(), Documents(info), Bytes(info), Plural(info.chunks(), "chunk"),
@@ -217,6 +218,18 @@ absl::StatusOr<int> ShowCollection(Cli& cli, const CollectionOptions& options) {
   return kExitOk;
 }
 
+absl::StatusOr<int> SetWriteGate(Cli& cli, const std::string& name, bool closed) {
+  TERRANE_ASSIGN_OR_RETURN(std::unique_ptr<client::Client> client, cli.Connect());
+  v1::SetWriteGateRequest request;
+  request.set_name(name);
+  request.mutable_gate()->set_closed(closed);
+  v1::SetWriteGateResponse response;
+  const absl::Status status = client->Administer(request, &response, cli.Call());
+  if (!status.ok()) return Explain(*client, status, name);
+  cli.Line(cli.json ? ToJson(response) : StrCat(name, closed ? " is closed to writes" : " is open for writes"));
+  return kExitOk;
+}
+
 void AddNamed(Command& group, Cli& cli, const std::string& name, const std::string& help,
               absl::StatusOr<int> (*run)(Cli&, const CollectionOptions&)) {
   auto options = std::make_shared<CollectionOptions>();
@@ -262,6 +275,11 @@ void AddCollectionCommands(Command& root, Cli& cli) {
   renaming.Add("collection", &rename->name, kCollectionHelp).Required();
   renaming.Add("to", &rename->to, "The new name: DATABASE.COLLECTION").Required();
   renaming.Add("--replace", &rename->replace, "Delete a collection that has the new name");
+  AddNamed(group, cli, "close", "Refuse all writes to the documents of a collection",
+           [](Cli& own, const CollectionOptions& options) { return SetWriteGate(own, options.name, /*closed=*/true); });
+  AddNamed(
+      group, cli, "open", "Take writes again after `collection close`",
+      [](Cli& own, const CollectionOptions& options) { return SetWriteGate(own, options.name, /*closed=*/false); });
   AddNamed(group, cli, "drop", "Delete a collection with all its documents", DropCollection);
   AddCommand(group, cli, "list", "List the collections", std::make_shared<CollectionOptions>(), ListCollections)
       .Example("terrane collection list");

@@ -237,6 +237,11 @@ TEST_F(FormatTest, OpensAClusterOfLevel9AndFinishesItsResharding) {
   EXPECT_EQ(client_->ListChunks(kReshardedCollection).value().chunks_size(), 8);
 }
 
+TEST_F(FormatTest, OpensAClusterOfLevel10AndKeepsItsCollectionClosed) {
+  ASSERT_NO_FATAL_FAILURE(OpenAndContinue(kWriteGateFixture));
+  EXPECT_THAT(client_->DeleteMany(kTypesCollection, "").status().ToString(), HasSubstr("closed to writes"));
+}
+
 TEST_F(FormatTest, AClusterFileOfANewerFormatIsRefusedByName) {
   const auto unpacked = UnpackFormatFixture();
   ASSERT_TRUE(unpacked.ok()) << unpacked.status();
@@ -371,6 +376,11 @@ TEST_F(MakeFormatTest, DISABLED_Make) {
   const auto inserted = client_->Insert(kTypesCollection, documents);
   ASSERT_TRUE(inserted.ok()) << inserted.status();
   for (const auto& error : inserted->errors) ADD_FAILURE() << kTypes[error.index()] << ": " << error.message();
+  v1::SetWriteGateRequest close;
+  close.set_name(kTypesCollection);
+  close.mutable_gate()->set_closed(true);
+  v1::SetWriteGateResponse closed;
+  ASSERT_TRUE(client_->Administer(close, &closed).ok());
 
   v1::CreateCollectionRequest orders;
   orders.set_name(kOrdersCollection);

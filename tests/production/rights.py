@@ -41,7 +41,7 @@ GRPC: dict[str, list[tuple[str, dict[str, Any]]]] = {
                        ("Collections/Create Collections/CreateUnsharded Collections/Drop", NAMED),
                        ("Collections/Rename", {**NAMED, "to": "shop.b"}),
                        ("Transactions/Run", {"insert": IN_SHOP}), ("Transactions/Apply", {"operations": [IN_SHOP]})],
-    "admin:shop": [("Collections/Shard Collections/Reshard Collections/SteerResharding", NAMED),
+    "admin:shop": [("Collections/Shard Collections/Reshard Collections/SteerResharding Collections/SetWriteGate", NAMED),
                    ("Cluster/SplitChunk Cluster/Check", IN_SHOP)],
     "read": [("Cluster/Status Cluster/ListShards Cluster/ListMigrations Cluster/ShowMigration Cluster/ListSettings "
               "Cluster/ListChunks Placement/GetPlan Placement/ExplainChunk Placement/ListHistory Changes/Read", {})],

@@ -19,6 +19,8 @@ inline constexpr char kSecondFormatFixture[] = TERRANE_SOURCE_DIR "/tests/fixtur
 inline constexpr char kChunkRecordsFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-7";
 // The same at feature level 9, and a renamed collection in the middle of a resharding.
 inline constexpr char kReshardingFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-9";
+// The same at feature level 10, with kTypesCollection closed to writes.
+inline constexpr char kWriteGateFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-10";
 
 // What the fixture holds. It was stopped in an orderly way while one move was held in `catching_up`.
 inline constexpr char kTypesCollection[] = "format.types";     // a document for each type of BSON

@@ -1,0 +1,17 @@
+// Closes collections to writes, and opens them.
+#pragma once
+
+#include "absl/status/statusor.h"
+#include "common/clock.h"
+#include "terrane/v1/cluster.pb.h"
+
+namespace terrane::metadata {
+
+class IndexBackend;
+class Node;
+
+// Blocks until all shards of the collection have the gate. Works on the leader; cluster.proto has the errors.
+absl::StatusOr<v1::SetWriteGateResponse> SetWriteGate(Node& node, const IndexBackend& backend,
+                                                      const v1::SetWriteGateRequest& request, MonotonicTime deadline);
+
+}  // namespace terrane::metadata
