@@ -1,5 +1,5 @@
 // Names the documents that others than this tool have changed in Terrane. After the switch, these are the application's
-// writes. Before it, they are mistakes, or late writes of a tool that has died, and the rounds undo them.
+// writes. Before it, they were made while an operator had opened a collection, and the rounds undo them.
 #pragma once
 
 #include <string>

@@ -4,7 +4,9 @@
 #include <atomic>
 #include <future>
 
+#include "common/status.h"
 #include "document/builder.h"
+#include "rpc/status.h"
 
 namespace terrane::cutover {
 namespace {
@@ -13,26 +15,33 @@ using WritePart = std::vector<DocumentWrite*>;
 
 constexpr size_t kWritesInAPart = 1000, kBytesInAPart = 4 << 20, kPartsAtATime = 4;
 
-absl::Status RecordOutcome(int code, const std::string& message, DocumentWrite* write) {
-  absl::Status status(static_cast<absl::StatusCode>(code), message);
+// `outcome` is a v1::WriteError or a v1::BulkResult.
+template <typename Outcome>
+absl::Status RecordOutcome(const Outcome& outcome, DocumentWrite* write) {
+  if (outcome.code() == 0) return absl::OkStatus();
+  absl::Status status =
+      rpc::WithDetail(absl::Status(static_cast<absl::StatusCode>(outcome.code()), outcome.message()), outcome.detail());
   if (!absl::IsAlreadyExists(status) && !absl::IsInvalidArgument(status)) return status;
   write->changed = false;
   write->refusal = std::move(status);
   return absl::OkStatus();
 }
 
-absl::Status InsertPart(client::Client& terrane, const std::string& collection, const WritePart& part) {
+absl::Status InsertPart(client::Client& terrane, const std::string& collection, uint64_t writer,
+                        const WritePart& part) {
   std::vector<std::string> documents;
   for (const DocumentWrite* write : part) documents.push_back(write->document);
-  TERRANE_ASSIGN_OR_RETURN(const client::InsertResult result,
-                           terrane.Insert(collection, documents, {.without_retry_records = true, .without_ids = true}));
+  TERRANE_ASSIGN_OR_RETURN(
+      const client::InsertResult result,
+      terrane.Insert(collection, documents, {.without_retry_records = true, .without_ids = true, .writer = writer}));
   for (DocumentWrite* write : part) write->changed = true;
   for (const v1::WriteError& error : result.errors)
-    TERRANE_RETURN_IF_ERROR(RecordOutcome(error.code(), error.message(), part.at(error.index())));
+    TERRANE_RETURN_IF_ERROR(RecordOutcome(error, part.at(error.index())));
   return absl::OkStatus();
 }
 
-absl::Status ChangePart(client::Client& terrane, const std::string& collection, const WritePart& part) {
+absl::Status ChangePart(client::Client& terrane, const std::string& collection, uint64_t writer,
+                        const WritePart& part) {
   std::vector<v1::BulkOperation> operations;
   for (const DocumentWrite* write : part) {
     std::string filter = document::Builder().Append("_id", document::Builder().Append("$eq", write->id)).Finish();
@@ -46,11 +55,11 @@ absl::Status ChangePart(client::Client& terrane, const std::string& collection, 
     }
   }
   TERRANE_ASSIGN_OR_RETURN(const client::BulkWriteResult all,
-                           terrane.BulkWrite(collection, operations, {.unordered = true}));
+                           terrane.BulkWrite(collection, operations, {.unordered = true, .writer = writer}));
   for (const v1::BulkResult& result : all.results) {
     DocumentWrite* const write = part.at(result.index());
     write->changed = result.modified() + result.deleted() > 0 || !result.upserted_id().empty();
-    TERRANE_RETURN_IF_ERROR(RecordOutcome(result.code(), result.message(), write));
+    TERRANE_RETURN_IF_ERROR(RecordOutcome(result, write));
   }
   return absl::OkStatus();
 }
@@ -75,14 +84,14 @@ std::vector<WritePart> PartsOfWrites(std::vector<DocumentWrite>* writes) {
 
 }  // namespace
 
-absl::Status WriteDocuments(client::Client& terrane, const std::string& collection,
+absl::Status WriteDocuments(client::Client& terrane, const std::string& collection, uint64_t writer,
                             std::vector<DocumentWrite>* writes) {
   const std::vector<WritePart> parts = PartsOfWrites(writes);
   std::atomic<size_t> next = 0;
   const auto work = [&]() -> absl::Status {
     for (size_t i = next++; i < parts.size(); i = next++) {
       const bool inserts = parts[i][0]->kind == DocumentWrite::Kind::kInsert;
-      TERRANE_RETURN_IF_ERROR((inserts ? InsertPart : ChangePart)(terrane, collection, parts[i]));
+      TERRANE_RETURN_IF_ERROR((inserts ? InsertPart : ChangePart)(terrane, collection, writer, parts[i]));
     }
     return absl::OkStatus();
   };
@@ -91,6 +100,9 @@ absl::Status WriteDocuments(client::Client& terrane, const std::string& collecti
     others.push_back(std::async(std::launch::async, work));
   absl::Status status = work();
   for (auto& other : others) status.Update(other.get());
+  if (writer != 0 && rpc::ReasonOf(status) == v1::ErrorDetail::WRITES_CLOSED)
+    return Aborted(collection,
+                   " refuses this tool's writes: another tool has taken over, or an operator has opened it");
   return status;
 }
 

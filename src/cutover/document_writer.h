@@ -20,7 +20,9 @@ struct DocumentWrite {
   absl::Status refusal;  // kAlreadyExists for a duplicate, else kInvalidArgument
 };
 
-// Does the writes in any order. An error means that some have an unknown outcome.
-absl::Status WriteDocuments(client::Client& terrane, const std::string& collection, std::vector<DocumentWrite>* writes);
+// Does the writes in any order. An error means that some have an unknown outcome. kAborted: the collection's write gate
+// has another number than `writer`.
+absl::Status WriteDocuments(client::Client& terrane, const std::string& collection, uint64_t writer,
+                            std::vector<DocumentWrite>* writes);
 
 }  // namespace terrane::cutover

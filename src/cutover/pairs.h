@@ -23,6 +23,7 @@ struct Sides {
   Connection& mysql;
   client::Client& terrane;
   const relational::Model& model;
+  uint64_t writer = 0;  // the number of the tool, which Terrane's write gates check; 0 for an import
 };
 
 struct Pair {

@@ -155,11 +155,6 @@ absl::StatusOr<std::vector<Finding>> CheckMapping(Connection& mysql, relational:
   const absl::Status triggers = Gate(mysql, marker, model).OwnTriggers().status();
   if (!absl::IsPermissionDenied(triggers)) TERRANE_RETURN_IF_ERROR(triggers);
   if (!triggers.ok()) findings.push_back({Finding::Level::kBeforeSwitch, std::string(MessageOf(triggers))});
-  if (mapping->users.empty()) {
-    findings.push_back({Finding::Level::kBeforeSwitch,
-                        "\"users\" must name the users as whom the application writes to Terrane",
-                        StrCat("terrane user create NAME --role read:", mapping->database)});
-  }
   for (size_t i = 0; i < model.shapes.size(); ++i) {
     const relational::Shape& shape = model.shapes[i];
     DescribeRule(shape.root, &mapping->collections[i].rows);

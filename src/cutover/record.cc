@@ -47,15 +47,17 @@ absl::StatusOr<Record> RecordStore::Read() {
   return Decode(terrane_.FindOne(collection_, filter_));
 }
 
-absl::StatusOr<Record> RecordStore::TakeOver(bool may_begin) {
-  Builder update;
-  update.Append("$inc", Builder().Append("tool", int64_t{1})).Append("$set", WishFields({}));
+absl::StatusOr<Record> RecordStore::TakeOver(bool may_begin, int64_t least) {
+  Builder raise, update;
+  raise.Append("$max", Builder().Append("tool", least));
   if (may_begin) {
     TERRANE_RETURN_IF_ERROR(EnsureCollection(terrane_, collection_));
-    update.Append("$setOnInsert", Builder().AppendDocument("state", EncodeState({.id = RandomNumber()})));
+    raise.Append("$setOnInsert", Builder().AppendDocument("state", EncodeState({.id = RandomNumber()})));
   }
-  const auto result = terrane_.FindAndModify(collection_, filter_, {.document = update.Finish()},
-                                             {.return_new = true, .upsert = may_begin});
+  const absl::Status raised = terrane_.Update(collection_, filter_, raise.Finish(), {.upsert = may_begin}).status();
+  if (!raised.ok()) return Decode(raised);
+  update.Append("$inc", Builder().Append("tool", int64_t{1})).Append("$set", WishFields({}));
+  const auto result = terrane_.FindAndModify(collection_, filter_, {.document = update.Finish()}, {.return_new = true});
   return result.ok() ? Decode(result->document) : Decode(result.status());
 }
 

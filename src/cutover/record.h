@@ -34,9 +34,9 @@ class RecordStore {
 
   // kNotFound: the cutover has not begun, or is finished.
   absl::StatusOr<Record> Read();
-  // Gives the caller a greater number than any tool before. Forgets the wish, because its command may have ended long
-  // ago. Without `may_begin`, kNotFound as above.
-  absl::StatusOr<Record> TakeOver(bool may_begin);
+  // Gives the caller a greater number than any tool before, and than `least`. Forgets the wish, because its command may
+  // have ended long ago. Without `may_begin`, kNotFound as above.
+  absl::StatusOr<Record> TakeOver(bool may_begin, int64_t least);
   // Returns the present wish. kAborted: another tool has taken over.
   absl::StatusOr<Wish> Store(int64_t tool, const State& state);
   absl::Status SetWish(Wish wish);

@@ -2,10 +2,9 @@
 
 #include <thread>
 
-#include "common/units.h"
-#include "cutover/application_users.h"
 #include "cutover/catalog.h"
 #include "cutover/server_checks.h"
+#include "cutover/terrane_gate.h"
 #include "document/builder.h"
 
 namespace terrane::cutover {
@@ -16,8 +15,6 @@ constexpr std::chrono::milliseconds kShortestRound(100);
 constexpr std::chrono::seconds kLongestLastRounds(10);
 // A swap of unique values may need a second round.
 constexpr int kRoundsForProblems = 3;
-// Until all proxies know the new roles. It also covers the 500 ms by which the clocks of shards may differ.
-constexpr std::chrono::seconds kTimeForRoles(1);
 constexpr std::chrono::seconds kLongestLag(5);
 constexpr std::chrono::minutes kSessionPatience(2);
 
@@ -118,7 +115,7 @@ class Session {
   absl::Status Settle() {
     TERRANE_ASSIGN_OR_RETURN(const Marker::Rows rows, marker_.Read());
     if (state_.phase == Phase::kFollowing) {
-      TERRANE_RETURN_IF_ERROR(LetApplicationWrite(sides_.terrane, mapping_, false));
+      TERRANE_RETURN_IF_ERROR(SetTerraneGates(sides_, /*closed=*/true));
       TERRANE_RETURN_IF_ERROR(gate_.Restore(state_.triggers));
       state_.triggers.clear();
       if (rows.closed_by != 0) TERRANE_RETURN_IF_ERROR(marker_.SetGate(0));
@@ -130,7 +127,7 @@ class Session {
         TERRANE_RETURN_IF_ERROR(gate_.Close(state_.id));
       }
       TERRANE_RETURN_IF_ERROR(gate_.Drop(state_.triggers));
-      TERRANE_RETURN_IF_ERROR(LetApplicationWrite(sides_.terrane, mapping_, true));
+      TERRANE_RETURN_IF_ERROR(SetTerraneGates(sides_, /*closed=*/false));
     }
     if (state_.closed_ms != 0) state_.pause_ms = WallMs() - std::exchange(state_.closed_ms, 0);
     state_.settled = true;
@@ -165,10 +162,6 @@ class Session {
   }
 
   absl::Status CheckEqual(const std::string& problem) const {
-    if (mapping_.users.empty())
-      return FailedPrecondition(
-          "the mapping names no \"users\", so the tool could not close Terrane to the application. ",
-          "Add them, and start `terrane cutover run` again");
     for (const auto& [name, progress] : state_.collections) {
       if (progress.step != Progress::Step::kDone)
         return FailedPrecondition("the tool is still reading all rows of ", name, " (", progress.reason, ")");
@@ -190,7 +183,6 @@ class Session {
   absl::Status PrepareSwitch() {
     TERRANE_RETURN_IF_ERROR(RefuseFindings(CheckRights(sides_.mysql, sides_.model, mapping_.source.database),
                                            Finding::Level::kBeforeSwitch));
-    TERRANE_RETURN_IF_ERROR(LetApplicationWrite(sides_.terrane, mapping_, false));
     TERRANE_ASSIGN_OR_RETURN(std::vector<SavedTrigger> triggers, gate_.OwnTriggers());
     TERRANE_RETURN_IF_ERROR(gate_.Install());
     TERRANE_RETURN_IF_ERROR(gate_.TryDefiners());
@@ -219,6 +211,7 @@ class Session {
   }
 
   absl::Status EndSwitch() {
+    TERRANE_RETURN_IF_ERROR(SetTerraneGates(sides_, /*closed=*/true));  // with this tool's number
     absl::Status status = gate_.Install();
     if (status.ok()) status = gate_.Close(state_.id);
     if (status.ok()) status = gate_.Drop(state_.triggers);
@@ -250,16 +243,10 @@ class Session {
   }
 
   absl::Status EndWayBack() {
-    TERRANE_RETURN_IF_ERROR(LetApplicationWrite(sides_.terrane, mapping_, false));
-    // A transaction can still commit the statements that were allowed, and nothing lists the open ones.
-    const std::chrono::milliseconds wait = kTimeForRoles + mapping_.longest_transaction;
-    options_.tell(StrCat("Terrane is closed; waiting ", FormatMillis(static_cast<double>(wait.count())),
-                         " for writes that have begun"));
-    for (const MonotonicTime end = Clock::System()->Now() + wait; Clock::System()->Now() < end;) {
-      const MonotonicTime next = std::min(end, Clock::System()->Now() + kShortestRound);
-      TERRANE_RETURN_IF_ERROR(Round().status());
-      std::this_thread::sleep_for(next - Clock::System()->Now());
-    }
+    const absl::Status closed = SetTerraneGates(sides_, /*closed=*/true);
+    if (absl::IsFailedPrecondition(closed)) return GiveUp(Phase::kSwitched, MessageOf(closed));
+    TERRANE_RETURN_IF_ERROR(closed);
+    options_.tell("Terrane is closed");
     TERRANE_ASSIGN_OR_RETURN(const std::string obstacle, LastRounds());
     if (!obstacle.empty()) return GiveUp(Phase::kSwitched, obstacle);
     const absl::Status restored = gate_.Restore(state_.triggers);
@@ -271,10 +258,13 @@ class Session {
     return Enter(Phase::kFollowing);
   }
 
-  // After the switch, MySQL stays closed.
+  // After the switch, MySQL stays closed. Before it, Terrane does.
   absl::Status Finish() {
     const bool is_switched = state_.phase == Phase::kSwitched;
-    if (!is_switched) TERRANE_RETURN_IF_ERROR(gate_.Uninstall());
+    if (!is_switched) {
+      TERRANE_RETURN_IF_ERROR(gate_.Uninstall());
+      options_.tell("the collections stay closed to writes; `terrane collection open NAME` opens one");
+    }
     for (const SavedTrigger& trigger : state_.triggers)
       options_.tell("this trigger stays dropped: " + trigger.definition);
     TERRANE_RETURN_IF_ERROR(marker_.Remove(/*keep_gate=*/is_switched));
@@ -305,9 +295,12 @@ absl::Status RunSession(client::Client& terrane, const relational::Mapping& mapp
   TERRANE_RETURN_IF_ERROR(RefuseFindings(CheckLog(*mysql, model), Finding::Level::kBeforeRun));
   TERRANE_RETURN_IF_ERROR(
       RefuseFindings(CheckRights(*mysql, model, mapping.source.database), Finding::Level::kBeforeRun));
-  TERRANE_ASSIGN_OR_RETURN(Record record, RecordStore(terrane, mapping).TakeOver(options.may_begin && !*started));
+  TERRANE_ASSIGN_OR_RETURN(const int64_t least, GreatestGateNumber(terrane, model));
+  TERRANE_ASSIGN_OR_RETURN(Record record,
+                           RecordStore(terrane, mapping).TakeOver(options.may_begin && !*started, least));
   *started = true;
-  absl::Status status = Session({*mysql, terrane, model}, mapping, options, marker, std::move(record)).Run();
+  const Sides sides{*mysql, terrane, model, static_cast<uint64_t>(record.tool)};
+  absl::Status status = Session(sides, mapping, options, marker, std::move(record)).Run();
   if (!absl::IsFailedPrecondition(status)) return status;
   // A SELECT fails if its table was altered after the marker.
   TERRANE_RETURN_IF_ERROR(CheckModel(*mysql, mapping, model));

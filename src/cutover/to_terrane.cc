@@ -164,9 +164,9 @@ absl::Status ToTerrane::WriteBatch(size_t collection, std::vector<Pair>& pairs) 
 
 absl::Status ToTerrane::Write(size_t collection, std::vector<DocumentWrite>* writes) {
   if (writes->empty()) return absl::OkStatus();
-  // If this process has stood still, another tool may have the lock by now.
-  TERRANE_RETURN_IF_ERROR(sides_.mysql.CheckAlive());
-  TERRANE_RETURN_IF_ERROR(WriteDocuments(sides_.terrane, sides_.model.shapes[collection].collection, writes));
+  TERRANE_RETURN_IF_ERROR(sides_.mysql.CheckAlive());  // or the server would free the lock during a long copy
+  TERRANE_RETURN_IF_ERROR(
+      WriteDocuments(sides_.terrane, sides_.model.shapes[collection].collection, sides_.writer, writes));
   for (const DocumentWrite& write : *writes) {
     if (!write.changed) continue;
     ++written_;

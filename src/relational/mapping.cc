@@ -5,7 +5,6 @@
 
 #include "common/status.h"
 #include "common/suggest.h"
-#include "common/units.h"
 #include "document/extended_json.h"
 #include "relational/sql_text.h"
 
@@ -127,20 +126,14 @@ absl::Status ReadCollectionRule(std::string_view collection, ValueView object, M
 
 absl::Status ReadTopSetting(std::string_view name, ValueView value, Mapping* mapping) {
   if (name.find('.') != std::string_view::npos) return ReadCollectionRule(name, value, mapping);
-  if (name == "users") return ReadSetting(value, &mapping->users);
   if (name == "name") return ReadSetting(value, &mapping->name);
   if (name == "time_zone") {
     TERRANE_RETURN_IF_ERROR(ReadSetting(value, &mapping->time_zone));
     return ParseTimeZone(mapping->time_zone).status();
   }
-  if (name != "source" && name != "longest_transaction")
-    return NoSuchSetting(name, {"source", "name", "time_zone", "users", "longest_transaction", "DATABASE.COLLECTION"});
+  if (name != "source") return NoSuchSetting(name, {"source", "name", "time_zone", "DATABASE.COLLECTION"});
   std::string text;
   TERRANE_RETURN_IF_ERROR(ReadSetting(value, &text));
-  if (name == "longest_transaction") {
-    TERRANE_ASSIGN_OR_RETURN(mapping->longest_transaction, ParseDuration(text));
-    return absl::OkStatus();
-  }
   TERRANE_ASSIGN_OR_RETURN(mapping->source, ParseAddress(text));
   if (!mapping->source.password) return absl::OkStatus();
   return InvalidArgument("a password does not belong into this file. Use option_file= or TERRANE_SOURCE_PASSWORD");
@@ -197,11 +190,8 @@ absl::StatusOr<Mapping> ParseMapping(std::string_view json) {
 }
 
 std::string MappingText(const Mapping& mapping) {
-  const int64_t ms = mapping.longest_transaction.count();
-  std::vector<std::string> lines = {
-      "\"source\": " + InQuotes(mapping.source.uri), "\"time_zone\": " + InQuotes(mapping.time_zone),
-      "\"users\": " + NamesText(mapping.users),
-      "\"longest_transaction\": " + InQuotes(ms % 1000 == 0 ? StrCat(ms / 1000, "s") : StrCat(ms, "ms"))};
+  std::vector<std::string> lines = {"\"source\": " + InQuotes(mapping.source.uri),
+                                    "\"time_zone\": " + InQuotes(mapping.time_zone)};
   if (mapping.name != mapping.source.database) lines.push_back("\"name\": " + InQuotes(mapping.name));
   for (const CollectionRule& rule : mapping.collections) {
     std::vector<std::string> settings = TableRuleLines(rule.rows), embedded;

@@ -1,7 +1,6 @@
 // The mapping file, which says how tables become collections (docs/mysql.md). Pure.
 #pragma once
 
-#include <chrono>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -50,8 +49,6 @@ struct Mapping {
   std::string name;      // of the cutover; by default that of MySQL's database
   std::string database;  // in Terrane, of all collections
   std::string time_zone = "UTC";
-  std::vector<std::string> users;  // as whom the application writes to Terrane
-  std::chrono::milliseconds longest_transaction{60'000};
   std::vector<CollectionRule> collections;
 };
 

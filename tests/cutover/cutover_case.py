@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import pymysql  # type: ignore[import]
-from cutover_servers import MYSQLD, Mysql, Terrane, wait_for
+from cutover_servers import MYSQLD, Mysql, Relay, Terrane, wait_for
 
 PROGRAM = sys.argv.pop(1)
 SECRET = "open:se@same"
@@ -70,7 +70,7 @@ class CutoverCase(unittest.TestCase):
         return self.output("cutover", verb, self.file, *words, code=code)
 
     def write_mapping(self, collections: dict[str, Any], **settings: Any) -> None:
-        mapping = {"source": self.uri, "users": ["app"], "longest_transaction": "0", **settings}
+        mapping = {"source": self.uri, **settings}
         Path(self.file).write_text(json.dumps(mapping | {f"{self.name}.{name}": rule for name, rule in collections.items()}))
 
     def plan(self, collections: dict[str, Any], **settings: Any) -> None:
@@ -81,10 +81,12 @@ class CutoverCase(unittest.TestCase):
                 if "GRANT " in line:
                     self.sql(line[line.index("GRANT "):].replace(" (before 8.2: SET_USER_ID)", ""))
 
-    def spawn(self, verb: str) -> subprocess.Popen[bytes]:
+    def spawn(self, verb: str, relay: Relay | None = None) -> subprocess.Popen[bytes]:
+        """With `relay`, the tool reaches Terrane through it."""
+        command = [f"127.0.0.1:{relay.port}" if relay and word == self.terrane.endpoint else word for word in self.terrane.command]
         with open(self.folder / "tool.log", "ab") as log:
-            process = subprocess.Popen([*self.terrane.command, "cutover", verb, self.file], stdin=subprocess.DEVNULL, stdout=log,
-                                       stderr=log, env=self.environment)
+            process = subprocess.Popen([*command, "cutover", verb, self.file], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                                       env=self.environment)
         self.cleanup.callback(process.wait)
         self.cleanup.callback(process.kill)
         return process

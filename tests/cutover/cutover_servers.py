@@ -98,15 +98,16 @@ class Terrane:
              "--http-listen", "off", "--admin-password-file", str(password)], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
         cleanup.callback(process.terminate)
         wait_for(lambda: (node / "endpoint").exists() or process.poll() is not None, "terrane serve")
-        self.command = [program, "--proxy", (node / "endpoint").read_text().strip(), "--user", "admin", "--password-file", str(password)]
+        self.endpoint = (node / "endpoint").read_text().strip()
+        self.command = [program, "--proxy", self.endpoint, "--user", "admin", "--password-file", str(password)]
         address = (node / "mongo-endpoint").read_text().strip()
         self.admin = cleanup.enter_context(pymongo.MongoClient(address, username="admin", password=PASSWORD))
-        self.admin.admin.command("createUser", "app", pwd=PASSWORD, roles=[])
+        self.admin.admin.command("createUser", "app", pwd=PASSWORD, roles=["readWriteAnyDatabase"])
         self.app = cleanup.enter_context(pymongo.MongoClient(address, username="app", password=PASSWORD))
 
 
 class Relay:
-    """Forwards connections to MySQL. It can call `action` just before the server gets a certain statement."""
+    """Forwards connections to a server. It can call `action` just before the server gets a certain statement."""
 
     def __init__(self, port: int, cleanup: contextlib.ExitStack) -> None:
         listener = cleanup.enter_context(socket.create_server(("127.0.0.1", 0)))

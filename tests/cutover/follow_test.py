@@ -92,6 +92,14 @@ class Follow(CutoverCase):
         self.assertCountEqual(self.db.people.find(), [{"_id": "a"}, {"_id": "Bob", "car": {"id": 7}}, {"_id": "C"}])
         self.assertEqual(list(self.db.pets.find()), [])
 
+    def test_keeps_documents_whose_keys_mysql_sorts_in_another_order(self) -> None:
+        self.sql("CREATE TABLE t (id VARCHAR(20) PRIMARY KEY)",
+                 f"INSERT INTO t SELECT CONCAT(ELT(1 + seq % 4, 'a', 'B', 'c', 'D'), seq) FROM {self.numbers(20_000)}")
+        self.plan({"t": {}})
+        self.start()
+        self.await_equal()
+        self.assert_equal_table("t")
+
     @unittest.skipIf(MYSQLD, "MySQL needs a plugin for this")
     def test_waits_for_a_commit_that_the_log_shows_before_select_does(self) -> None:
         self.follow_simple_table()
@@ -128,17 +136,17 @@ class Follow(CutoverCase):
         self.assertEqual(self.db.t.count_documents({}), 170_002)
         self.assert_only_first_copies()
 
-    def test_undoes_late_writes_of_a_dead_tool(self) -> None:
+    def test_undoes_writes_after_an_operator_has_opened_the_collection(self) -> None:
         self.follow_simple_table()
         self.kill()
-        self.sql("UPDATE t SET n = 5 WHERE id = 1", "DELETE FROM t WHERE id = 2")
+        self.command("collection", "open", f"{self.name}.t")
+        self.db.t.replace_one({"_id": 1}, {"n": 7})
+        self.db.t.insert_many([{"_id": 3, "n": 2}, {}])
         self.start()
-        self.await_rounds()
-        self.db.t.replace_one({"_id": 1}, {"n": 1})
-        self.db.t.insert_many([{"_id": 2, "n": 2}, {}])
         self.await_rounds()
         self.assert_equal_table("t")
         self.assert_only_first_copies()
+        self.assertIn("closed to writes", self.output("insert", f"{self.name}.t", "{}", code=1))
 
     def test_lets_one_tool_run_at_a_time(self) -> None:
         self.follow_simple_table()
@@ -147,7 +155,7 @@ class Follow(CutoverCase):
         self.assertEqual(self.tool.wait(), 128 + signal.SIGTERM)
         self.assertEqual(self.status()["next"], f"terrane cutover run {self.file}")
 
-    def test_goes_on_beside_problem_rows(self) -> None:
+    def test_continues_beside_problem_rows(self) -> None:
         self.sql("CREATE TABLE t (id INT PRIMARY KEY, flag BOOL)", "INSERT INTO t VALUES (1, 1), (2, 0), (3, 0)")
         self.plan({"t": {}})
         self.start()
@@ -163,7 +171,7 @@ class Follow(CutoverCase):
         self.await_no_problems()
         self.assertEqual(repr(list(self.db.t.find())), repr(list(self.rows_of("t").values())))
 
-    def test_compare_finds_changes_without_log_and_rerun_mends_them(self) -> None:
+    def test_compare_finds_changes_without_log_and_rerun_repairs_them(self) -> None:
         self.follow_simple_table()
         self.sql("SET sql_log_bin = 0", "UPDATE t SET n = 7 WHERE id = 1", "UPDATE t SET id = 3 WHERE id = 2", "SET sql_log_bin = 1")
         report = json.loads(self.cutover("compare", "--json", code=1))

@@ -4,6 +4,7 @@
 usage: switch_test.py TERRANE [CLASS[.TEST]...]
 """
 import random
+import signal
 import statistics
 import threading
 import time
@@ -19,15 +20,15 @@ from bson import Binary, Int64, ObjectId
 from cutover_case import CutoverCase
 from cutover_servers import LONG, MYSQLD, Relay, wait_for
 
-CLOSED_IN_MYSQL, CLOSED_IN_TERRANE = 1644, 13
+CLOSED_IN_MYSQL, CLOSED_IN_TERRANE = 1644, 371
 GATE = b"gate of".hex().encode()
 MARKER, CLOSE, TRIGGERS, READ = b" AND tool = ", b"NOW(3) WHERE name = x'" + GATE, b"information_schema.TRIGGERS", b"SELECT (SELECT number"
 # The tool dies when it has sent the last statement of a list, after the others.
 STEPS_OF_SWITCH = [[b"CREATE TRIGGER `terrane", b"CREATE TRIGGER `terrane"], [b"CREATE DEFINER"], [CLOSE], [CLOSE, b"XA RECOVER"],
                    [b"DROP TRIGGER `own"], [CLOSE, MARKER], [CLOSE, b"SHOW CREATE TABLE"], [CLOSE, READ], [CLOSE, READ, READ],
                    [CLOSE, READ, READ, TRIGGERS, TRIGGERS]]
-STEPS_OF_BACK = [[b"GET_LOCK", READ, READ, READ], [b"GET_LOCK", *[READ] * 4], [b"GET_LOCK", *[READ] * 9], [b"SET @terrane_mode"],
-                 [b"CREATE DEFINER"], [b"CREATE DEFINER", b"SET sql_mode"], [b"CREATE DEFINER", READ],
+STEPS_OF_BACK = [[b"GET_LOCK", READ, READ, READ], [b"GET_LOCK", *[READ] * 4], [b"GET_LOCK", *[READ] * 4, TRIGGERS],
+                 [b"SET @terrane_mode"], [b"CREATE DEFINER"], [b"CREATE DEFINER", b"SET sql_mode"], [b"CREATE DEFINER", READ],
                  [b"CREATE DEFINER", READ, TRIGGERS], [CLOSE], [b"GET_LOCK", b"COMMIT"]]
 
 
@@ -91,11 +92,11 @@ class Switch(CutoverCase):
         self.start()
         self.await_equal()
 
-    def follow_counts(self, **settings: Any) -> None:
+    def follow_counts(self) -> None:
         self.sql("CREATE TABLE counts (id INT AUTO_INCREMENT PRIMARY KEY, n INT, runs INT)",
                  "INSERT INTO counts VALUES (1, 0, 0), (2, 0, 0)", "UPDATE counts SET id = id - 1",
                  "CREATE TRIGGER own BEFORE UPDATE ON counts FOR EACH ROW SET NEW.runs = OLD.runs + 1")
-        self.follow({"counts": {}}, **settings)
+        self.follow({"counts": {}})
 
     def assert_mysql_closed(self, statement: str) -> None:
         with self.assertRaisesRegex(pymysql.MySQLError, "this table is closed"):
@@ -250,6 +251,7 @@ class Switch(CutoverCase):
         self.cutover("switch")
         self.cutover("back")
         self.await_equal()
+        self.sql("DROP TRIGGER own")  # the gate's triggers have stayed, so the next switch changes none
         for statement in ["XA START 'x'", "UPDATE counts SET n = 6 WHERE id = 0"]:
             other.query(statement)
         self.assertIn(f"from closing the tables: connection {other.thread_id()} since", self.cutover("switch", code=1))
@@ -261,16 +263,44 @@ class Switch(CutoverCase):
         self.cutover("switch")
         self.assertEqual([one["n"] for one in self.app.counts.find()], [6, 7])
 
-    def test_waits_for_transactions_in_terrane_on_the_way_back(self) -> None:
-        self.follow_counts(longest_transaction="3s")
+    def test_refuses_the_commit_of_a_transaction_that_outlasts_the_way_back(self) -> None:
+        self.follow_counts()
         self.cutover("switch")
-        with self.terrane.app.start_session() as session, session.start_transaction():
+        with self.terrane.app.start_session() as session:
+            session.start_transaction()
             self.app.counts.update_one({"_id": 1}, {"$set": {"n": 9}}, session=session)
-            back = self.spawn("back")
-            wait_for(lambda: "Terrane is closed" in self.log(), "the new role")
-            self.await_rounds(12)
-        self.assertEqual(back.wait(), 0)
-        self.assertEqual(self.sql("SELECT n FROM counts WHERE id = 1"), [{"n": 9}])
+            self.cutover("back")
+            with self.assertRaises(pymongo.errors.OperationFailure) as refusal:
+                session.commit_transaction()
+        self.assertEqual(refusal.exception.code, CLOSED_IN_TERRANE)
+        self.assertEqual(self.app.counts.find_one(1)["n"], 0)
+
+    def test_refuses_a_late_write_of_a_tool_that_has_stood_still(self) -> None:
+        self.sql("CREATE TABLE t (id INT PRIMARY KEY, word TEXT)", "INSERT INTO t VALUES (1, 'first')")
+        self.follow({"t": {}})
+        self.kill()
+        relay = Relay(int(self.terrane.endpoint.rsplit(":", 1)[1]), self.cleanup)
+        held, released = threading.Event(), threading.Event()
+        self.cleanup.callback(released.set)
+
+        def hold() -> None:
+            self.tool.send_signal(signal.SIGSTOP)
+            held.set()
+            released.wait()
+        relay.awaited, relay.action = [b"the late word"], hold
+        self.tool = self.spawn("run", relay)
+        self.sql("UPDATE t SET word = 'the late word'")
+        self.assertTrue(held.wait(60), self.log())
+        for connection in self.sql(f"SELECT ID FROM information_schema.PROCESSLIST WHERE USER = '{self.name}'"):
+            self.sql(f"KILL {connection['ID']}")  # as the server does after a minute of silence
+        self.cutover("switch")
+        self.app.t.update_one({"_id": 1}, {"$set": {"word": "new"}})
+        released.set()
+        self.tool.send_signal(signal.SIGCONT)
+        wait_for(lambda: "starting again" in self.log(), "the end of the old round")
+        self.await_rounds()
+        self.assertEqual(self.app.t.find_one(1)["word"], "new")
+        self.assertEqual(self.sql("SELECT word FROM t"), [{"word": "new"}])
 
     def test_keeps_mysql_closed_after_the_switch(self) -> None:
         self.follow_counts()
@@ -289,10 +319,8 @@ class Switch(CutoverCase):
         self.assertEqual(len(self.sql("SELECT * FROM counts")), 2)
 
     def test_finish_leaves_terrane_open_and_mysql_closed(self) -> None:
-        self.follow_counts(users=[])
-        self.assertIn('names no "users"', self.cutover("switch", code=1))
+        self.follow_counts()
         self.kill()
-        self.write_mapping({"counts": {}})
         self.assertIn("switched: Terrane takes the writes", self.cutover("switch"))
         self.assertIn("this trigger stays dropped", self.cutover("finish"))
         self.app.counts.delete_many({})
