@@ -95,7 +95,9 @@ Connection::~Connection() {
 absl::Status Connection::Error() const {
   const unsigned number = Mariadb().mysql_errno(handle_);
   if (number == 0) return Unavailable("MySQL has closed the connection");
-  return MakeStatus(CodeOfMysqlError(number), "MySQL: ", Mariadb().mysql_error(handle_), " (error ", number, ")");
+  const bool is_of_a_value = std::string_view(Mariadb().mysql_sqlstate(handle_)).starts_with("22");
+  return MakeStatus(is_of_a_value ? absl::StatusCode::kInvalidArgument : CodeOfMysqlError(number),
+                    "MySQL: ", Mariadb().mysql_error(handle_), " (error ", number, ")");
 }
 
 bool Connection::MissedLock() const {

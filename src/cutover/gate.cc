@@ -55,15 +55,52 @@ absl::Status Gate::Define(const std::string& sql) {
   return status;
 }
 
-absl::Status Gate::SetTriggers(bool wanted) {
-  const std::string prefix = StrCat(kGatePrefix, marker_.tag(), "_");
-  std::map<std::string, std::pair<std::string, const char*>> missing;  // table and event, by the trigger's name
+std::string Gate::Prefix() const {
+  return StrCat(kGatePrefix, marker_.tag(), "_");
+}
+
+Gate::Places Gate::WantedTriggers() const {
+  Places places;
   for (const relational::TableShape* shape : model_.MappedTables()) {
     const std::string& table = shape->table.name.table;
-    for (const char* const event : {"insert", "update", "delete"}) {
-      if (wanted) missing[StrCat(prefix, TagOf(table), "_", event)] = {table, event};
+    for (const char* const event : {"insert", "update", "delete"})
+      places[StrCat(Prefix(), TagOf(table), "_", event)] = {table, event};
+  }
+  return places;
+}
+
+bool Gate::IsOnMappedTable(const Row& trigger) const {
+  const std::vector<const relational::TableShape*> mapped = model_.MappedTables();
+  return std::any_of(mapped.begin(), mapped.end(), [&](const relational::TableShape* shape) {
+    return trigger[kTriggerTable] == shape->table.name.table;
+  });
+}
+
+absl::StatusOr<bool> Gate::IsInstalled() {
+  Places missing = WantedTriggers();
+  TERRANE_ASSIGN_OR_RETURN(const std::vector<Row> triggers, ListTriggers());
+  for (const Row& row : triggers) {
+    const auto found = missing.find(row[kTriggerName].value_or(""));
+    if (found != missing.end() && row[kTriggerTable] == found->second.first) missing.erase(found);
+  }
+  return missing.empty();
+}
+
+absl::Status Gate::CheckNoOtherGate() {
+  TERRANE_ASSIGN_OR_RETURN(const std::vector<Row> triggers, ListTriggers());
+  for (const Row& row : triggers) {
+    const std::string name = row[kTriggerName].value_or("");
+    if (name.starts_with(kGatePrefix) && !name.starts_with(Prefix()) && IsOnMappedTable(row)) {
+      return FailedPrecondition("the table ", row[kTriggerTable].value_or(""), " has the trigger ", name,
+                                " of another cutover. Only one cutover can switch a table");
     }
   }
+  return absl::OkStatus();
+}
+
+absl::Status Gate::SetTriggers(bool wanted) {
+  const std::string prefix = Prefix();
+  Places missing = wanted ? WantedTriggers() : Places();
   TERRANE_ASSIGN_OR_RETURN(const std::vector<Row> triggers, ListTriggers());
   for (const Row& row : triggers) {
     const std::string name = row[kTriggerName].value_or("");
@@ -76,12 +113,12 @@ absl::Status Gate::SetTriggers(bool wanted) {
     }
   }
   for (const auto& [name, place] : missing) {
-    TERRANE_RETURN_IF_ERROR(Define(StrCat(
-        "CREATE TRIGGER ", QuoteName(name), " BEFORE ", place.second, " ON ", QuoteName(place.first),
-        " FOR EACH ROW BEGIN ",
-        "DECLARE closed_by BIGINT DEFAULT 1; IF @terrane_cutover IS NULL THEN SELECT number INTO closed_by",
-        marker_.FromGate(), " LOCK IN SHARE MODE; IF closed_by <> 0 THEN SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = ",
-        "'terrane cutover: this table is closed; write to Terrane'; END IF; END IF; END")));
+    TERRANE_RETURN_IF_ERROR(
+        Define(StrCat("CREATE TRIGGER ", QuoteName(name), " BEFORE ", place.second, " ON ", QuoteName(place.first),
+                      " FOR EACH ROW BEGIN ", "DECLARE closed_by BIGINT DEFAULT 1; IF NOT (@terrane_cutover <=> 0x",
+                      marker_.tag(), " + 0) THEN SELECT number INTO closed_by", marker_.FromGate(),
+                      " LOCK IN SHARE MODE; IF closed_by <> 0 THEN SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = ",
+                      "'terrane cutover: this table is closed; write to Terrane'; END IF; END IF; END")));
   }
   return absl::OkStatus();
 }
@@ -106,13 +143,8 @@ absl::Status Gate::Close(int64_t cutover) {
 
 absl::StatusOr<std::vector<Row>> Gate::ListOwnTriggers() {
   TERRANE_ASSIGN_OR_RETURN(std::vector<Row> triggers, ListTriggers());
-  const std::vector<const relational::TableShape*> mapped = model_.MappedTables();
   std::erase_if(triggers, [&](const Row& row) {
-    const auto has_it = [&](const relational::TableShape* shape) {
-      return row[kTriggerTable] == shape->table.name.table;
-    };
-    return row[kTriggerName].value_or("").starts_with(kGatePrefix) ||
-           std::none_of(mapped.begin(), mapped.end(), has_it);
+    return row[kTriggerName].value_or("").starts_with(kGatePrefix) || !IsOnMappedTable(row);
   });
   return triggers;
 }
@@ -132,8 +164,13 @@ absl::StatusOr<std::vector<SavedTrigger>> Gate::OwnTriggers() {
                         ", so `back` could not create it again. In MySQL: GRANT ", needed, " ON *.* TO ",
                         rights.QuotedUser());
     }
-    TERRANE_ASSIGN_OR_RETURN(const std::vector<Row> shown, mysql_.Query("SHOW CREATE TRIGGER " + QuoteName(name)));
-    own.push_back({name, shown.at(0)[1].value_or(""), shown.at(0)[2].value_or("")});
+    // The text must stay in the character set of the client that has created the trigger.
+    TERRANE_RETURN_IF_ERROR(mysql_.Execute("SET character_set_results = binary"));
+    const absl::StatusOr<std::vector<Row>> shown = mysql_.Query("SHOW CREATE TRIGGER " + QuoteName(name));
+    TERRANE_RETURN_IF_ERROR(mysql_.Execute("SET NAMES utf8mb4"));
+    TERRANE_RETURN_IF_ERROR(shown.status());
+    const auto cell = [&](size_t column) { return shown->at(0).at(column).value_or(""); };
+    own.push_back({.name = name, .sql_mode = cell(1), .definition = cell(2), .charset = cell(3), .collation = cell(4)});
   }
   return own;
 }
@@ -172,10 +209,14 @@ absl::Status Gate::Restore(const std::vector<SavedTrigger>& triggers) {
   TERRANE_RETURN_IF_ERROR(mysql_.Execute("SET @terrane_mode = @@sql_mode"));
   for (const SavedTrigger& trigger : triggers) {
     if (HasTrigger(existing, trigger.name)) continue;
-    // A trigger keeps the mode in which it was created.
-    TERRANE_RETURN_IF_ERROR(mysql_.Execute("SET sql_mode = " + relational::TextLiteral(trigger.sql_mode)));
+    TERRANE_RETURN_IF_ERROR(marker_.CheckVouched(trigger));
+    // A trigger keeps the mode and the character set in which it was created.
+    TERRANE_RETURN_IF_ERROR(
+        mysql_.Execute(StrCat("SET sql_mode = ", relational::TextLiteral(trigger.sql_mode),
+                              ", character_set_client = ", relational::TextLiteral(trigger.charset),
+                              ", collation_connection = ", relational::TextLiteral(trigger.collation))));
     const absl::Status created = Define(trigger.definition);
-    TERRANE_RETURN_IF_ERROR(mysql_.Execute("SET sql_mode = @terrane_mode"));
+    TERRANE_RETURN_IF_ERROR(mysql_.Execute("SET sql_mode = @terrane_mode, NAMES utf8mb4"));
     TERRANE_RETURN_IF_ERROR(Annotate(created, "trigger " + trigger.name));
   }
   return absl::OkStatus();

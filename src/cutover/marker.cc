@@ -28,7 +28,8 @@ std::string Marker::FromGate() const {
 }
 
 absl::Status Marker::Lock(int wait_seconds) {
-  TERRANE_RETURN_IF_ERROR(mysql_.Execute("SET wait_timeout = 60, innodb_lock_wait_timeout = 1, @terrane_cutover = 1"));
+  TERRANE_RETURN_IF_ERROR(mysql_.Execute(
+      StrCat("SET wait_timeout = 60, innodb_lock_wait_timeout = 1, @terrane_cutover = 0x", tag_, " + 0")));
   TERRANE_ASSIGN_OR_RETURN(const std::string got,
                            mysql_.QueryCell(StrCat("SELECT GET_LOCK('terrane_", tag_, "', ", wait_seconds, ")")));
   return got == "1" ? absl::OkStatus()
@@ -88,8 +89,29 @@ absl::Status Marker::SetGate(int64_t closed_by) {
       StrCat("UPDATE ", table_.Quoted(), " SET number = ", closed_by, ", written = NOW(3)", WhereRow(/*gate=*/true)));
 }
 
+// An SQL expression. It is longer than the name of any other row.
+std::string Marker::NameOfHashRow(const SavedTrigger& trigger) const {
+  const std::string text =
+      StrCat(trigger.sql_mode, "\n", trigger.charset, "\n", trigger.collation, "\n", trigger.definition);
+  return StrCat("CAST(CONCAT('trigger ", tag_, "', SHA2(", relational::BytesLiteral(text), ", 256)) AS BINARY)");
+}
+
+absl::Status Marker::Vouch(const SavedTrigger& trigger) {
+  return mysql_.Execute(
+      StrCat("INSERT IGNORE INTO ", table_.Quoted(), " VALUES (", NameOfHashRow(trigger), ", 0, 0, NULL)"));
+}
+
+absl::Status Marker::CheckVouched(const SavedTrigger& trigger) {
+  TERRANE_ASSIGN_OR_RETURN(const std::string there, mysql_.QueryCell(StrCat("SELECT 1 FROM ", table_.Quoted(),
+                                                                            " WHERE name = ", NameOfHashRow(trigger))));
+  if (!there.empty()) return absl::OkStatus();
+  return FailedPrecondition("the stored text of the trigger ", trigger.name,
+                            " is not the one that MySQL had. Create the trigger by hand, and try again");
+}
+
 absl::Status Marker::Remove(bool keep_gate) {
-  TERRANE_RETURN_IF_ERROR(mysql_.Execute(StrCat("DELETE FROM ", table_.Quoted(), WhereRow(/*gate=*/false))));
+  TERRANE_RETURN_IF_ERROR(mysql_.Execute(
+      StrCat("DELETE FROM ", table_.Quoted(), WhereRow(/*gate=*/false), " OR name LIKE 'trigger ", tag_, "%'")));
   return keep_gate ? absl::OkStatus() : mysql_.Execute("DELETE" + FromGate());
 }
 

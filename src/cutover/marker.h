@@ -1,10 +1,11 @@
 // The tool's table in MySQL. Each cutover has two rows in it: the marker, which the tool writes in each round, and the
-// gate, which the triggers of gate.h read.
+// gate, which the triggers of gate.h read. Further rows have the hashes of the application's triggers.
 #pragma once
 
 #include <string>
 
 #include "cutover/connection.h"
+#include "cutover/state.h"
 #include "relational/mapping.h"
 
 namespace terrane::cutover {
@@ -32,6 +33,10 @@ class Marker {
   absl::Status Write(int64_t number);
   // Waits for the transactions that have passed the gate, at most a second.
   absl::Status SetGate(int64_t closed_by);
+  // Terrane stores the text of a trigger, and its users could change it there. So MySQL keeps a hash, and the tool runs no
+  // other text. kFailedPrecondition: MySQL has no hash of this one.
+  absl::Status Vouch(const SavedTrigger& trigger);
+  absl::Status CheckVouched(const SavedTrigger& trigger);
   absl::Status Remove(bool keep_gate);
 
   const relational::TableName& table() const { return table_; }
@@ -42,6 +47,7 @@ class Marker {
 
  private:
   std::string WhereRow(bool gate) const;
+  std::string NameOfHashRow(const SavedTrigger& trigger) const;
 
   Connection& mysql_;
   const relational::TableName table_;

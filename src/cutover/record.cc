@@ -1,5 +1,7 @@
 #include "cutover/record.h"
 
+#include <algorithm>
+
 #include "common/random.h"
 #include "cutover/collections.h"
 #include "document/builder.h"
@@ -25,6 +27,16 @@ Builder WishFields(Wish wish) {
 
 int64_t RandomNumber() {
   return static_cast<int64_t>(Random::SystemSeed() >> 2) + 1;
+}
+
+absl::Status CheckMappingOf(const State& state, const relational::Mapping& mapping) {
+  const auto is_known = [&](const auto& rule) { return state.collections.contains(rule.collection); };
+  if (!state.collections.empty() && std::none_of(mapping.collections.begin(), mapping.collections.end(), is_known)) {
+    return FailedPrecondition("the cutover ", mapping.name, " copies other collections, such as ",
+                              state.collections.begin()->first, ". Finish it, or give this mapping another \"name\"");
+  }
+  if (state.phase == Phase::kFollowing || state.rules == FingerprintOfRules(mapping)) return absl::OkStatus();
+  return FailedPrecondition("the mapping has changed since the switch. Use the one with which you have switched");
 }
 
 RecordStore::RecordStore(client::Client& terrane, const relational::Mapping& mapping)

@@ -14,7 +14,7 @@ namespace terrane::cutover {
 
 struct Wish {
   // Stored as numbers.
-  enum class Kind { kNone = 0, kSwitch = 1, kBack = 2, kRerun = 3, kFinish = 4 };
+  enum class Kind { kNone = 0, kSwitch = 1, kBack = 2, kRerun = 3, kFinish = 4, kBackAtOnce = 5 };
   Kind kind = Kind::kNone;
   int64_t id = 0;  // random
 };
@@ -27,6 +27,10 @@ struct Record {
 
 // Positive, with room to count on.
 int64_t RandomNumber();
+
+// kFailedPrecondition: the mapping is meant for another cutover, or has changed after the switch. With another mapping,
+// the way back would take missing fields for deleted values.
+absl::Status CheckMappingOf(const State& state, const relational::Mapping& mapping);
 
 class RecordStore {
  public:

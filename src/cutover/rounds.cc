@@ -44,9 +44,6 @@ absl::Status Rounds::Prepare() {
   for (auto entry = state_.collections.begin(); entry != state_.collections.end();) {
     const bool is_mapped =
         std::any_of(shapes.begin(), shapes.end(), [&](const auto& shape) { return shape.collection == entry->first; });
-    if (!is_mapped && state_.phase != Phase::kFollowing)
-      return FailedPrecondition("the mapping lacks ", entry->first,
-                                ". Collections can only be removed before the switch");
     entry = is_mapped ? std::next(entry) : state_.collections.erase(entry);
   }
   TERRANE_ASSIGN_OR_RETURN(auto ids, CollectionIds(sides_.terrane, sides_.model));

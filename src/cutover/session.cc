@@ -16,6 +16,7 @@ constexpr std::chrono::seconds kLongestLastRounds(10);
 // A swap of unique values may need a second round.
 constexpr int kRoundsForProblems = 3;
 constexpr std::chrono::seconds kLongestLag(5);
+constexpr std::chrono::seconds kBetweenLooksAtTriggers(1);
 constexpr std::chrono::minutes kSessionPatience(2);
 
 int64_t WallMs() {
@@ -41,6 +42,14 @@ class Session {
         rounds_(sides, mapping, &marker, &state_, options.tell) {}
 
   absl::Status Run() {
+    TERRANE_RETURN_IF_ERROR(CheckMappingOf(state_, mapping_));
+    state_.rules = FingerprintOfRules(mapping_);
+    const absl::Status prepared = rounds_.Prepare();
+    // A switched collection was dropped or resharded, so nothing can be copied any more.
+    if (absl::IsFailedPrecondition(prepared) && state_.phase == Phase::kSwitched &&
+        options_.wish.kind == Wish::Kind::kFinish)
+      return Finish();
+    TERRANE_RETURN_IF_ERROR(prepared);
     TERRANE_RETURN_IF_ERROR(Begin());
     while (true) {
       const MonotonicTime next = Clock::System()->Now() + kShortestRound;
@@ -51,6 +60,7 @@ class Session {
         TERRANE_RETURN_IF_ERROR(Store());
         return is_done ? absl::OkStatus() : absl::CancelledError("interrupted");
       }
+      TERRANE_RETURN_IF_ERROR(WatchTriggers());
       TERRANE_ASSIGN_OR_RETURN(const bool is_complete, Round());
       const Wish wish = options_.wish.kind != Wish::Kind::kNone ? options_.wish : wish_;
       if (wish.kind == Wish::Kind::kFinish && is_complete) return Finish();
@@ -64,7 +74,6 @@ class Session {
 
  private:
   absl::Status Begin() {
-    TERRANE_RETURN_IF_ERROR(rounds_.Prepare());
     const bool finishes = options_.wish.kind == Wish::Kind::kFinish;
     if (!state_.marked || options_.wish.kind == Wish::Kind::kRerun || finishes)
       TERRANE_RETURN_IF_ERROR(marker_.Create());
@@ -102,6 +111,14 @@ class Session {
     return is_complete;
   }
 
+  // A table that is swapped by RENAME after the switch has no gate.
+  absl::Status WatchTriggers() {
+    if (state_.phase != Phase::kSwitched || Clock::System()->Now() < next_look_at_triggers_) return absl::OkStatus();
+    next_look_at_triggers_ = Clock::System()->Now() + kBetweenLooksAtTriggers;
+    TERRANE_ASSIGN_OR_RETURN(const bool is_installed, gate_.IsInstalled());
+    return is_installed ? absl::OkStatus() : Settle();
+  }
+
   absl::Status Enter(Phase phase) {
     state_.phase = phase;
     state_.settled = false;
@@ -120,10 +137,11 @@ class Session {
       state_.triggers.clear();
       if (rows.closed_by != 0) TERRANE_RETURN_IF_ERROR(marker_.SetGate(0));
     } else {
-      TERRANE_RETURN_IF_ERROR(gate_.Install());
-      if (rows.closed_by == 0) {
+      TERRANE_ASSIGN_OR_RETURN(const bool is_installed, gate_.IsInstalled());
+      if (rows.closed_by == 0 || !is_installed) {
         for (auto& [name, progress] : state_.collections) progress.Redo("MySQL was open after the switch");
         TERRANE_RETURN_IF_ERROR(Store());
+        TERRANE_RETURN_IF_ERROR(gate_.Install());
         TERRANE_RETURN_IF_ERROR(gate_.Close(state_.id));
       }
       TERRANE_RETURN_IF_ERROR(gate_.Drop(state_.triggers));
@@ -136,8 +154,15 @@ class Session {
 
   absl::Status Answer(Wish wish) {
     const bool goes_forward = wish.kind == Wish::Kind::kSwitch;
-    const bool moves = goes_forward ? state_.phase == Phase::kFollowing
-                                    : wish.kind == Wish::Kind::kBack && state_.phase == Phase::kSwitched;
+    const bool goes_back = wish.kind == Wish::Kind::kBack || wish.kind == Wish::Kind::kBackAtOnce;
+    const bool moves = goes_forward ? state_.phase == Phase::kFollowing : goes_back && state_.phase == Phase::kSwitched;
+    if (moves && wish.kind == Wish::Kind::kBack) {
+      // TRUNCATE and cascades pass the gate. Afterwards MySQL decides, so the rows that they took would be lost.
+      if (std::exchange(checked_for_, wish.id) != wish.id) {
+        for (auto& [name, progress] : state_.collections) progress.Restart("checking MySQL before the way back");
+      }
+      if (state_.HasPasses()) return absl::OkStatus();
+    }
     // The pause would be as long as the round. The next one is shorter.
     if (moves && WallMs() - state_.equal_ms > std::chrono::milliseconds(kLongestLag).count() &&
         ++slow_rounds_ < kRoundsForProblems)
@@ -183,7 +208,9 @@ class Session {
   absl::Status PrepareSwitch() {
     TERRANE_RETURN_IF_ERROR(RefuseFindings(CheckRights(sides_.mysql, sides_.model, mapping_.source.database),
                                            Finding::Level::kBeforeSwitch));
+    TERRANE_RETURN_IF_ERROR(gate_.CheckNoOtherGate());
     TERRANE_ASSIGN_OR_RETURN(std::vector<SavedTrigger> triggers, gate_.OwnTriggers());
+    for (const SavedTrigger& trigger : triggers) TERRANE_RETURN_IF_ERROR(marker_.Vouch(trigger));
     TERRANE_RETURN_IF_ERROR(gate_.Install());
     TERRANE_RETURN_IF_ERROR(gate_.TryDefiners());
     state_.triggers = std::move(triggers);
@@ -265,8 +292,6 @@ class Session {
       TERRANE_RETURN_IF_ERROR(gate_.Uninstall());
       options_.tell("the collections stay closed to writes; `terrane collection open NAME` opens one");
     }
-    for (const SavedTrigger& trigger : state_.triggers)
-      options_.tell("this trigger stays dropped: " + trigger.definition);
     TERRANE_RETURN_IF_ERROR(marker_.Remove(/*keep_gate=*/is_switched));
     return store_.Remove();
   }
@@ -282,6 +307,8 @@ class Session {
   Rounds rounds_;
   Wish wish_;  // as of the last write of the state
   int slow_rounds_ = 0;
+  int64_t checked_for_ = 0;  // the wish to go back for which the passes were begun
+  MonotonicTime next_look_at_triggers_ = Clock::System()->Now() + kBetweenLooksAtTriggers;
 };
 
 }  // namespace

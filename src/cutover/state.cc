@@ -31,6 +31,8 @@ void VisitTrigger(T& trigger, Visit& visit) {
   visit("name", trigger.name);
   visit("sql_mode", trigger.sql_mode);
   visit("definition", trigger.definition);
+  visit("charset", trigger.charset);
+  visit("collation", trigger.collation);
 }
 
 template <typename T, typename Visit>
@@ -52,6 +54,7 @@ void VisitProgress(T& progress, Visit& visit) {
 template <typename T, typename Visit>
 void VisitState(T& state, Visit& visit) {
   visit("id", state.id);
+  visit("rules", state.rules);
   visit("phase", state.phase);
   visit("settled", state.settled);
   visit("marked", state.marked);

@@ -50,11 +50,14 @@ struct Progress {
 
 // One of the application's triggers.
 struct SavedTrigger {
-  std::string name, sql_mode, definition;
+  std::string name, sql_mode;
+  std::string definition;  // in `charset`
+  std::string charset, collation;
 };
 
 struct State {
-  int64_t id = 0;  // random; tells this cutover from others with the same name
+  int64_t id = 0;     // random; tells this cutover from others with the same name
+  int64_t rules = 0;  // fingerprint of the mapping; it must not change after the switch
   Phase phase = Phase::kFollowing;
   bool settled = false;              // the side that the phase opens is open
   bool marked = false;               // MySQL has the marker row

@@ -46,7 +46,12 @@ absl::Status RunCutover(client::Client& terrane, const relational::Mapping& mapp
 absl::StatusOr<State> Ask(client::Client& terrane, const relational::Mapping& mapping, Wish::Kind kind,
                           const ToolHooks& hooks) {
   RecordStore store(terrane, mapping);
-  TERRANE_RETURN_IF_ERROR(store.Read().status());
+  TERRANE_ASSIGN_OR_RETURN(const Record first, store.Read());
+  TERRANE_RETURN_IF_ERROR(CheckMappingOf(first.state, mapping));
+  if (kind == Wish::Kind::kFinish && !first.state.CopiesToTerrane()) {
+    for (const SavedTrigger& trigger : first.state.triggers)
+      hooks.tell("this trigger stays dropped: " + trigger.definition);
+  }
   TERRANE_ASSIGN_OR_RETURN(const std::unique_ptr<Connection> mysql, Connection::Open(mapping.source));
   const Wish wish{kind, RandomNumber()};
   while (true) {
@@ -70,6 +75,9 @@ absl::StatusOr<State> Ask(client::Client& terrane, const relational::Mapping& ma
       if (!absl::IsAlreadyExists(status) && !is_finished) TERRANE_RETURN_IF_ERROR(status);
       continue;
     }
+    if (!is_taken && state.rules != 0 && state.rules != FingerprintOfRules(mapping))
+      return FailedPrecondition(
+          "the running tool has another mapping than this file. Start `terrane cutover run` again");
     // The wish of another command goes first.
     const bool is_free = record->wish.kind == Wish::Kind::kNone || record->wish.id == state.answered;
     if (!is_taken && is_free) TERRANE_RETURN_IF_ERROR(store.SetWish(wish));

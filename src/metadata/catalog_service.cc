@@ -1,6 +1,7 @@
 #include "metadata/catalog_service.h"
 
 #include "access/roles.h"
+#include "common/collection_name.h"
 #include "common/random.h"
 #include "metadata/collection_creation.h"
 #include "metadata/node.h"

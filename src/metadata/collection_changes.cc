@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/collection_name.h"
 #include "common/random.h"
 #include "common/status.h"
 #include "metadata/collection_backend.h"

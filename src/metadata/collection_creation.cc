@@ -14,7 +14,6 @@
 namespace terrane::metadata {
 namespace {
 
-constexpr size_t kMaxNameBytes = 120;
 // Time that is kept for giving up when a collection is created. It is at most a tenth of the call's time.
 constexpr std::chrono::milliseconds kTimeToGiveUp(300);
 constexpr std::chrono::milliseconds kBetweenLooks(200);
@@ -27,22 +26,6 @@ std::string GiveUp(CollectionBackend& backend, CollectionId id, MonotonicTime de
 }
 
 }  // namespace
-
-absl::Status CheckCollectionName(const std::string& name) {
-  const size_t dot = name.find('.');
-  if (dot == std::string::npos || dot == 0 || dot + 1 == name.size()) {
-    return InvalidArgument("\"", name, "\" is not a collection name; write database.collection");
-  }
-  if (name.size() > kMaxNameBytes) {
-    return InvalidArgument("a collection's name has at most ", kMaxNameBytes, " bytes, this one has ", name.size());
-  }
-  for (unsigned char c : name) {
-    if (c <= ' ' || c == '$' || c == '/' || c == '\\' || c == '"' || c == 0x7f) {
-      return InvalidArgument("a collection's name must not contain spaces, control characters or any of $ / \\ \"");
-    }
-  }
-  return absl::OkStatus();
-}
 
 absl::StatusOr<document::ShardKeyPattern> ReadShardKey(const std::string& text) {
   // BSON of 123 bytes begins with { as well, but BSON ends with a NUL, and JSON never does.

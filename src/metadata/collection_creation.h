@@ -18,7 +18,6 @@ class Node;
 inline constexpr int kChunksPerShard = 4;
 inline constexpr int kMaxChunks = 65536;
 
-absl::Status CheckCollectionName(const std::string& name);
 // `text` is BSON or JSON.
 absl::StatusOr<document::ShardKeyPattern> ReadShardKey(const std::string& text);
 // The keys at which chunks begin. `chunks` and `split_points` come from the request; at most one of them is given.

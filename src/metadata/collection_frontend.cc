@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "common/collection_name.h"
 #include "common/random.h"
 #include "common/status.h"
 #include "common/suggest.h"

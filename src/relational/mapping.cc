@@ -1,5 +1,7 @@
 #include "relational/mapping.h"
 
+#include <xxhash.h>
+
 #include <algorithm>
 #include <set>
 
@@ -204,6 +206,20 @@ std::string MappingText(const Mapping& mapping) {
     lines.push_back(StrCat(InQuotes(rule.collection), ": ", ObjectText(settings, 1)));
   }
   return ObjectText(lines, 0);
+}
+
+int64_t FingerprintOfRules(Mapping mapping) {
+  const auto forget_columns = [](TableRule& rule) {
+    rule.columns.clear();
+    rule.key.clear();
+  };
+  mapping.source.uri.clear();
+  for (CollectionRule& rule : mapping.collections) {
+    forget_columns(rule.rows);
+    for (EmbedRule& embed : rule.embed) forget_columns(embed.rows);
+  }
+  const std::string text = MappingText(mapping);
+  return static_cast<int64_t>(XXH3_64bits(text.data(), text.size()));
 }
 
 absl::StatusOr<absl::TimeZone> ParseTimeZone(const std::string& name) {

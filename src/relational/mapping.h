@@ -56,6 +56,8 @@ struct Mapping {
 absl::StatusOr<Mapping> ParseMapping(std::string_view json);
 // The text of the file, with a few lines for each table.
 std::string MappingText(const Mapping& mapping);
+// Equal for mappings that make the same documents of the same tables. The address and what `plan` has seen do not count.
+int64_t FingerprintOfRules(Mapping mapping);
 
 // Reads "UTC", "+01:00" or "Europe/Berlin".
 absl::StatusOr<absl::TimeZone> ParseTimeZone(const std::string& name);

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "absl/strings/ascii.h"
+#include "common/collection_name.h"
 #include "common/status.h"
 #include "common/suggest.h"
 #include "document/builder.h"
@@ -287,6 +288,7 @@ absl::StatusOr<std::vector<Shape>> BindMapping(const Mapping& mapping, const Tab
   Binder binder(mapping, tables, zone);
   std::vector<Shape> shapes;
   for (const CollectionRule& rule : mapping.collections) {
+    TERRANE_RETURN_IF_ERROR(Annotate(CheckCollectionName(rule.collection), rule.collection));
     absl::StatusOr<Shape> shape = binder.Bind(rule);
     if (!shape.ok()) return Annotate(shape.status(), rule.collection);
     shapes.push_back(*std::move(shape));

@@ -258,6 +258,9 @@ absl::StatusOr<std::string> CellOfValue(const Member& member, ValueView value) {
       if (value.type() != Type::kString) return WrongType(value, "a string");
       std::string cell(value.AsString());
       if (column.kind == Kind::kText && column.is_padded) cell.erase(cell.find_last_not_of(' ') + 1);
+      // The server would take "2" for the second label.
+      const bool is_label = std::find(column.labels.begin(), column.labels.end(), cell) != column.labels.end();
+      if (column.kind == Kind::kEnum && !is_label && IsPlainNumber(cell)) return Unfit(cell, "a label of the ENUM");
       return cell;
     }
     case Form::kStrings:

@@ -21,7 +21,7 @@ constexpr std::chrono::milliseconds kBetweenLooksAtRounds(50);
 struct CutoverArguments {
   std::string file, rows, database;
   int64_t show = 20;
-  bool relaxed = false, canonical = false;
+  bool relaxed = false, canonical = false, at_once = false;
   cutover::Wish::Kind wish = cutover::Wish::Kind::kNone;
 };
 
@@ -188,7 +188,8 @@ absl::StatusOr<int> AskCutoverTool(Cli& cli, const CutoverArguments& arguments) 
   const InterruptWatch watch;
   ProgressLine line(cli.err, cli.err_is_terminal, !cli.json);
   TERRANE_ASSIGN_OR_RETURN(const cutover::State state,
-                           Ask(*open.terrane, open.mapping, arguments.wish, HooksFor(cli, line, arguments)));
+                           Ask(*open.terrane, open.mapping, arguments.at_once ? Kind::kBackAtOnce : arguments.wish,
+                               HooksFor(cli, line, arguments)));
   line.Erase();
   if (arguments.wish == Kind::kFinish) {
     cli.Line(cli.json ? R"({"phase": "finished"})" : "the cutover is finished; nothing is copied any more");
@@ -233,7 +234,9 @@ void AddCutoverCommands(Command& root, Cli& cli) {
       .Type("NAME");
   add("rerun", "Let the tool read all rows again and write what differs", AskCutoverTool, Kind::kRerun);
   add("switch", "Close MySQL, and open Terrane for writes", AskCutoverTool, Kind::kSwitch);
-  add("back", "Close Terrane, and open MySQL for writes again", AskCutoverTool, Kind::kBack);
+  Command& back = add("back", "Close Terrane, and open MySQL for writes again", AskCutoverTool, Kind::kBack);
+  back.Add("--at-once", &arguments->at_once,
+           "Do not check all rows first. Rows that a TRUNCATE has taken are then lost");
   add("finish", "End the copying for good; the side that is open stays open", AskCutoverTool, Kind::kFinish);
 }
 

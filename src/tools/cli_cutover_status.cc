@@ -54,7 +54,9 @@ std::string NextStepOf(const CutoverView& view) {
   const auto command = [&](const char* verb) { return StrCat("terrane cutover ", verb, " ", view.file); };
   if (!SeemsToRun(view)) return command("run");
   if (!state.settled) return "wait; the tool is changing sides";
-  if (!state.FirstProblem().empty()) return "correct the problem rows, or the mapping";
+  if (!state.FirstProblem().empty())
+    return state.CopiesToTerrane() ? "correct the problem rows, or the mapping"
+                                   : "correct the documents, or the tables";
   if (state.HasPasses() || !HasAllIndexes(state)) return "wait";
   if (state.phase == cutover::Phase::kFollowing) return StrCat(command("compare"), "; then ", command("switch"));
   return StrCat(command("finish"), ", or ", command("back"));

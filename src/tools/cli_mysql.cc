@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <fstream>
 
 #include "absl/strings/str_format.h"
 #include "common/process.h"
@@ -83,7 +84,8 @@ absl::StatusOr<relational::Mapping> MappingOfImport(cutover::Connection& mysql, 
 }  // namespace
 
 absl::StatusOr<relational::Mapping> ReadMapping(const std::string& file) {
-  if (relational::IsMysqlUri(file))
+  // The message about a missing file would repeat the password of an address.
+  if (relational::IsMysqlUri(file) || (file.find('@') != std::string::npos && !std::ifstream(file)))
     return InvalidArgument(
         "expected a mapping file. To make one: terrane cutover plan mysql://USER@HOST/DATABASE > FILE");
   TERRANE_ASSIGN_OR_RETURN(const std::string text, ReadWholeFile(file));

@@ -81,12 +81,12 @@ class CutoverCase(unittest.TestCase):
                 if "GRANT " in line:
                     self.sql(line[line.index("GRANT "):].replace(" (before 8.2: SET_USER_ID)", ""))
 
-    def spawn(self, verb: str, relay: Relay | None = None) -> subprocess.Popen[bytes]:
+    def spawn(self, verb: str, *words: str, relay: Relay | None = None) -> subprocess.Popen[bytes]:
         """With `relay`, the tool reaches Terrane through it."""
         command = [f"127.0.0.1:{relay.port}" if relay and word == self.terrane.endpoint else word for word in self.terrane.command]
         with open(self.folder / "tool.log", "ab") as log:
-            process = subprocess.Popen([*command, "cutover", verb, self.file], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                       env=self.environment)
+            process = subprocess.Popen([*command, "cutover", verb, self.file, *words], stdin=subprocess.DEVNULL, stdout=log,
+                                       stderr=log, env=self.environment)
         self.cleanup.callback(process.wait)
         self.cleanup.callback(process.kill)
         return process

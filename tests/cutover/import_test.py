@@ -125,6 +125,19 @@ class Import(CutoverCase):
         rows.write_text('{"orders": {"id": 1, "total": 1}}')
         self.assertIn("row 1: table orders has no column total", self.cutover("try", str(rows), code=2))
 
+    def test_refuses_keys_that_mysql_does_not_find_again(self) -> None:
+        for number, (column, keys) in enumerate([("ENUM('a', '😀')", "('a'), ('😀')"), ("VARCHAR(4) CHARSET cp932", "(x'8790'), (x'81E0')")]):
+            self.sql(f"CREATE TABLE t{number} (id {column} PRIMARY KEY)", f"INSERT INTO t{number} VALUES {keys}")
+            self.assertIn("does not name exactly one row", self.output("import", f"{self.name}.t{number}", "--from", self.uri, code=1))
+
+    def test_leaves_out_a_table_whose_name_no_collection_may_have(self) -> None:
+        self.sql("CREATE TABLE `order details` (id INT PRIMARY KEY)", "CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)")
+        self.assertIn("must not contain spaces", self.output("import", "--from", self.uri, code=1))
+        self.assert_equal_table("t")
+
+    def test_prints_no_password_of_an_address_without_scheme(self) -> None:
+        self.assertIn("mysql://USER@HOST", self.output("cutover", "plan", "user:open:se@same@127.0.0.1/shop", code=2))
+
 
 if __name__ == "__main__":
     unittest.main()

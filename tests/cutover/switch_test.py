@@ -146,7 +146,7 @@ class Switch(CutoverCase):
                                               "AND COMMAND <> 'Binlog Dump'"), "the end of the tool's connection")
                 application.await_writes("mysql" if side == "terrane" else "terrane")
                 relay.awaited = list(step)
-                dying = self.spawn(verb)
+                dying = self.spawn(verb, *(["--at-once"] if verb == "back" else []))
                 relay.action = dying.kill
                 self.assertEqual(dying.wait(), -9, f"{verb} has not met {step}\n{self.log()}")
                 self.start()
@@ -288,7 +288,7 @@ class Switch(CutoverCase):
             held.set()
             released.wait()
         relay.awaited, relay.action = [b"the late word"], hold
-        self.tool = self.spawn("run", relay)
+        self.tool = self.spawn("run", relay=relay)
         self.sql("UPDATE t SET word = 'the late word'")
         self.assertTrue(held.wait(60), self.log())
         for connection in self.sql(f"SELECT ID FROM information_schema.PROCESSLIST WHERE USER = '{self.name}'"):

@@ -1,0 +1,30 @@
+// Which names a collection may have.
+#pragma once
+
+#include <string>
+
+#include "common/status.h"
+
+namespace terrane {
+
+inline constexpr size_t kMaxCollectionNameBytes = 120;
+
+// kInvalidArgument says what is wrong.
+inline absl::Status CheckCollectionName(const std::string& name) {
+  const size_t dot = name.find('.');
+  if (dot == std::string::npos || dot == 0 || dot + 1 == name.size()) {
+    return InvalidArgument("\"", name, "\" is not a collection name; write database.collection");
+  }
+  if (name.size() > kMaxCollectionNameBytes) {
+    return InvalidArgument("a collection's name has at most ", kMaxCollectionNameBytes, " bytes, this one has ",
+                           name.size());
+  }
+  for (unsigned char c : name) {
+    if (c <= ' ' || c == '$' || c == '/' || c == '\\' || c == '"' || c == 0x7f) {
+      return InvalidArgument("a collection's name must not contain spaces, control characters or any of $ / \\ \"");
+    }
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace terrane
