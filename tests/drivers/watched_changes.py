@@ -7,6 +7,7 @@ from pymongo import MongoClient
 from pymongo.errors import OperationFailure
 
 from cluster import Cluster, wait_until
+from connector_requests import serves_debezium, serves_the_connector_of_mongodb
 
 
 def code_of(action: Callable[[], object]) -> Any:
@@ -85,4 +86,6 @@ def watches_changes(cluster: Cluster) -> None:
     one_proxy = uri.split(",")[0]
     ends_with_its_database(MongoClient(one_proxy))
     stops_a_slow_pipeline_in_time(MongoClient(one_proxy))
+    serves_debezium(MongoClient(one_proxy))
+    serves_the_connector_of_mongodb(MongoClient(one_proxy))
     follows_the_roles(MongoClient(one_proxy), one_proxy)

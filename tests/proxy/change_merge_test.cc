@@ -20,6 +20,13 @@ TEST(ChangeTokenTest, KeepsItsFormat) {
     EXPECT_TRUE(absl::IsInvalidArgument(ParseChangeToken(wrong).status())) << wrong;
 }
 
+TEST(ChangeTokenTest, BeginsWithATimestampAsMongoDbDoes) {
+  const std::string token = TokenOf({uint64_t{7'001} << 16, "s1", 2});
+  EXPECT_EQ(token, "82000000070001000001000000001b59000073310000000002");
+  EXPECT_EQ(ParseChangeToken(token).value().time, uint64_t{7'001} << 16);
+  EXPECT_FALSE(ParseChangeToken("82000000080001000001000000001b59000073310000000002").ok());
+}
+
 // Answers as a shard with these changes would, with a page of random length.
 v1::ShardChangesResponse PageOfShard(const std::vector<ChangePosition>& log, const v1::ShardChangesRequest& request,
                                      Random* random) {
