@@ -1,12 +1,16 @@
 #!/usr/bin/env bash
 # ./dev lint: clang-tidy over C++, mypy and flake8 over Python, shellcheck over shell scripts.
-#   run.sh BUILD_DIRECTORY [FILE...]     without files: all that git knows, less tests/lint/exempt.txt
+#   run.sh BUILD_DIRECTORY [--all | FILE...]
+# Without files: all that git knows, less tests/lint/exempt.txt. Without --all, clang-tidy then leaves out the files that no
+# change since tests/lint/passed.txt can concern.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 readonly BUILD=$1
 shift
 
-if (($#)); then
+passed=
+(($#)) || passed=$(grep -v '^#' tests/lint/passed.txt)
+if (($#)) && [[ $1 != --all ]]; then
   files=("$@")
 else
   mapfile -t files < <(git ls-files --cached --others --exclude-standard '*.cc' '*.h' '*.py' '*.sh' |
@@ -46,6 +50,12 @@ if ((${#cpp[@]})); then
     fi
   done
   headers=$(IFS='|'; echo "${together[*]:-none}")
+  if [[ -n $passed ]]; then
+    affected=$(tests/lint/affected.py "$passed" "${inputs[@]}")
+    before=${#inputs[@]}
+    mapfile -t inputs < <(printf %s "$affected")
+    echo "lint: clang-tidy checks ${#inputs[@]} of $before inputs; the others are as they were when ${passed:0:7} passed"
+  fi
   tests/lint/tidy.py "$BUILD" "(^|/)($headers)\$" "${inputs[@]}" || failed=1
 fi
 if ((${#python[@]})); then
