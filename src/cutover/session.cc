@@ -217,7 +217,7 @@ class Session {
     return absl::OkStatus();
   }
 
-  // Nobody writes now. Returns why both sides are not equal; empty if they are.
+  // No side takes writes now. Returns why both sides are not equal; empty if they are.
   absl::StatusOr<std::string> LastRounds() {
     MonotonicTime end = MonotonicTime::max();
     for (int with_problems = 0; Clock::System()->Now() < end;) {
