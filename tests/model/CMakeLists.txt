@@ -1,4 +1,4 @@
-# Spin explores the models of a move, and must find each planted mistake (check_model.sh).
+# Spin explores the models of a move and of a commit, and must find each planted mistake (check_model.sh).
 function(model_test name)
   add_test(NAME model.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_model.sh ${ARGN})
   set_tests_properties(model.${name} PROPERTIES TIMEOUT 600)
@@ -17,3 +17,14 @@ model_test(RecordTakesTheListedSteps way_back steps)
 foreach(mistake STANDBY_SERVES LATE_RELEASE LATE_OWN TIMER CLEANS REHEARSAL_STAYS NO_READ_FENCE EARLY)
   model_test(WayBackFinds_${mistake} way_back unsafe M_${mistake})
 endforeach()
+
+model_test(CommitIsSafe commit safe)
+model_test(CommitHasTheRightTimes commit safe TIMES)
+model_test(CommitEnds commit ends NLATE=1)
+foreach(mistake GIVES_UP REFUSAL_IS_FINAL ABSENCE EXPIRES OUTCOME_STAYS EARLY_ANSWER WRITE_PASSES FENCE_PASSES)
+  model_test(CommitFinds_${mistake} commit unsafe M_${mistake})
+endforeach()
+foreach(mistake EARLY_COMMIT_TIME OWN_TIME NO_OBSERVE READ_PASSES VOLATILE_LOCK REUSED_TIME NO_HANDOVER READ_AFTER_FENCE)
+  model_test(CommitFinds_${mistake} commit unsafe TIMES M_${mistake})
+endforeach()
+model_test(CommitFinds_NO_ASK commit endless M_NO_ASK)
