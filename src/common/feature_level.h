@@ -15,6 +15,7 @@
 //   level 8  change streams: commands of the metadata service have hybrid times, and its state has the former names
 //   level 9  resharding
 //   level 10 collections that are closed to writes
+//   level 11 transactions over several shards
 //
 // To add an entry: raise kFeatureLevel once in each version that adds any, and give the entry its level in LevelOf() of
 // shard/entry_level.h or metadata/command_level.h. A new field of an old kind needs that as well, because
@@ -28,7 +29,7 @@
 
 namespace terrane {
 
-inline constexpr uint32_t kFeatureLevel = 10;
+inline constexpr uint32_t kFeatureLevel = 11;
 // Of programs that do not name a level.
 inline constexpr uint32_t kFirstFeatureLevel = 1;
 // From this level on, all replicas know what find-and-modify and bulk writes add to retry records.
@@ -41,6 +42,7 @@ inline constexpr uint32_t kPlacementLevel = 7;
 inline constexpr uint32_t kChangeStreamsLevel = 8;
 inline constexpr uint32_t kReshardingLevel = 9;
 inline constexpr uint32_t kWriteGateLevel = 10;
+inline constexpr uint32_t kPrepareLevel = 11;
 
 // The level that a field of a message stands for; 0 means that the program does not name one.
 inline uint32_t LevelFrom(uint32_t field) {

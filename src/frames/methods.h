@@ -36,6 +36,8 @@ class ShardInsertRequest;
 class ShardModifyManyRequest;
 class ShardModifyRequest;
 class ShardModifyUnshardedRequest;
+class ShardPrepareRequest;
+class ShardResolveRequest;
 class ShardScanRequest;
 class ShardSortedRequest;
 class StatementRequest;
@@ -80,6 +82,10 @@ template <>
 inline constexpr uint16_t kMethodOf<v1::ShardEvaluateRequest> = 14;
 template <>
 inline constexpr uint16_t kMethodOf<v1::ShardCommitRequest> = 15;
+template <>
+inline constexpr uint16_t kMethodOf<v1::ShardPrepareRequest> = 16;
+template <>
+inline constexpr uint16_t kMethodOf<v1::ShardResolveRequest> = 17;
 template <>
 inline constexpr uint16_t kMethodOf<v1::FindOneRequest> = 32;
 template <>

@@ -7,6 +7,7 @@
 #include "common/random.h"
 #include "common/status.h"
 #include "metadata/event_parts.h"
+#include "metadata/find_shard.h"
 #include "metadata/node.h"
 #include "metadata/shard_claims.h"
 #include "rpc/stream.h"
@@ -199,6 +200,16 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
         *response->mutable_migration() = *record;
         return absl::OkStatus();
       });
+    });
+  }
+
+  grpc::ServerUnaryReactor* FindShard(grpc::CallbackServerContext* context, const v1::FindShardRequest* request,
+                                      v1::FindShardResponse* response) override {
+    return rpc::RunBlocking(context, &executor_, [=, this](const rpc::Call& call) -> absl::Status {
+      TERRANE_RETURN_IF_ERROR(node_.Barrier(call.DeadlineOr(kMetadataDeadline)));
+      TERRANE_ASSIGN_OR_RETURN(*response, node_.Read([&](const State& state) { return FindShardIn(state, *request); }));
+      for (const std::string& endpoint : node_.Endpoints(response->route().shard())) response->add_endpoints(endpoint);
+      return absl::OkStatus();
     });
   }
 

@@ -168,6 +168,7 @@ absl::StatusOr<migration::MoveContext> Node::ContextOf(const v1::Migration& reco
     context.shard_key = entry->record.shard_key();
     context.epoch = entry->record.epoch();
     context.may_free_chunk = state.feature_level() >= kWayBackLevel;
+    context.may_have_locks = state.feature_level() >= kPrepareLevel;
     if (const v1::Migration* const partner = state.FindMigration(record.partner()))
       context.partner = migration::StageOf(*partner);
     context.schema_revision = entry->record.schema_revision();

@@ -56,6 +56,7 @@ struct MoveContext {
   bool may_free_chunk = false;                // the cluster's feature level knows that command
   std::optional<Stage> partner;               // of the other move of a merge
   std::optional<v1::WriteGate> write_gate{};
+  bool may_have_locks = false;  // the feature level has transactions over several shards
 };
 
 struct Observations {

@@ -21,6 +21,9 @@ constexpr MonotonicTime kMeasureInterval = milliseconds(500);
 // For a way back that waits for a wish: between two questions to the standby, and between two moves of the pin.
 constexpr milliseconds kStandbyInterval(1000);
 constexpr MonotonicTime kPinInterval = std::chrono::seconds(10);
+// A transaction usually holds its locks for some milliseconds. One that is older than this may have lost its proxy.
+constexpr milliseconds kOldLock(100);
+constexpr MonotonicTime kFreshLocks = milliseconds(500);
 
 std::string ToMs(Milliseconds time) {
   return StrCat(static_cast<int64_t>(std::ceil(time.count())), " ms");
@@ -133,6 +136,23 @@ void WaitForWish(StageContext& context) {
                    : StrCat("the old copy is verified and follows the new owner", remark.empty() ? "" : "; ", remark));
 }
 
+// F is refused while the chunk has a lock. The move waits for an old one here, where that does not use up an attempt.
+bool HasNoOldLock(StageContext& context) {
+  const Observations& seen = context.seen;
+  const StepState& pin = seen.step(StepKind::kPin);
+  if (!seen.context.may_have_locks || IsRefusal(pin.error.code())) return true;
+  const bool is_fresh = pin.answer && pin.error.ok() && seen.now - pin.last_end <= kFreshLocks;
+  if (is_fresh && milliseconds(pin.answer->locked_ms()) < kOldLock) return true;
+  if (is_fresh) {
+    Publish(context, "a transaction has locked a document of the chunk, and the source does not know its outcome yet",
+            /*measure=*/false);
+  } else {
+    context.Wait("asks the source for the locks of transactions");
+  }
+  context.Poll(StepKind::kPin, context.record.source(), context.PinRequest(), kOldLock);
+  return false;
+}
+
 void PlanSwitch(StageContext& context) {
   const v1::Migration& record = context.record;
   const Observations& seen = context.seen;
@@ -159,6 +179,7 @@ void PlanSwitch(StageContext& context) {
                           static_cast<int64_t>(seen.import->apply_entries_per_s()), "/s"),
                    /*measure=*/false);
   }
+  if (!HasNoOldLock(context)) return;
   v1::Migration update;
   update.set_fence_deadline_ms(seen.wall.count() + record.max_pause_ms());
   *update.mutable_figures() = VerifiedFigures(context);

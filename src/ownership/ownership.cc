@@ -56,6 +56,8 @@ std::string_view OutcomeName(Outcome outcome) {
       return "digest mismatch";
     case Outcome::kNotEmpty:
       return "not empty";
+    case Outcome::kLocked:
+      return "locked";
   }
   return "?";
 }

@@ -156,6 +156,7 @@ enum class Outcome {
   kIncomplete,      // segments are missing, or a range is only partly copied again (trap T73)
   kDigestMismatch,  // for K: source and target differ
   kNotEmpty,        // the chunk has documents or retry records
+  kLocked,          // for F: a prepared transaction has locked a document of the chunk
 };
 std::string_view OutcomeName(Outcome outcome);
 

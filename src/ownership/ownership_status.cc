@@ -32,6 +32,10 @@ absl::Status ToStatus(const EntryResult& result, const MoveRef& move) {
     case Outcome::kNotEmpty:
       detail.set_reason(v1::ErrorDetail::NOT_EMPTY);
       break;
+    case Outcome::kLocked:
+      code = absl::StatusCode::kUnavailable;
+      detail.set_reason(v1::ErrorDetail::DOCUMENT_LOCKED);
+      break;
     case Outcome::kStaleToken:
     case Outcome::kHole:
     case Outcome::kTooOld:

@@ -6,32 +6,10 @@
 #include "proxy/replaced.h"
 #include "proxy/statement.h"
 #include "proxy/too_old.h"
+#include "rpc/part_status.h"
 #include "rpc/transaction_errors.h"
 
 namespace terrane::proxy {
-namespace {
-
-// OK if a change on `shard` can be committed together with the primary document.
-absl::Status CheckSameShard(const routing::ChunkMap& map, const v1::RecoveryToken& primary, CollectionId collection,
-                            const ShardName& shard) {
-  const routing::ChunkRoute* const home =
-      map.Find(CollectionId(primary.collection_id()), primary.primary().shard_key());
-  if (home != nullptr && home->shard == shard) return absl::OkStatus();
-  const routing::CollectionRoutes* const first = map.FindCollection(CollectionId(primary.collection_id()));
-  const routing::CollectionRoutes* const second = map.FindCollection(collection);
-  if (home == nullptr || first == nullptr || second == nullptr)
-    return rpc::SnapshotUnavailable("a collection was dropped or resharded after the transaction began");
-  return rpc::WithReason(
-      FailedPrecondition(
-          "a transaction can change documents on only one shard, and this one would change ", first->name, " on ",
-          home->shard, " and ", second->name, " on ", shard,
-          "; nothing was written. Keep the documents in "
-          "unsharded collections of one database, or under one shard key value of one collection, or bring "
-          "their chunks to one shard with `terrane chunk move`"),
-      v1::ErrorDetail::NOT_IN_TRANSACTION);
-}
-
-}  // namespace
 
 absl::Status EvaluatedCall::Wrap(uint16_t method, const google::protobuf::MessageLite& inner,
                                  const routing::DocumentNames& names, google::protobuf::MessageLite* result) {
@@ -40,6 +18,7 @@ absl::Status EvaluatedCall::Wrap(uint16_t method, const google::protobuf::Messag
   response.Clear();
   *request.mutable_transaction() = transaction_.id_;
   request.set_method(method);
+  request.set_may_change_key(true);
   inner.SerializeToString(request.mutable_request());
   std::lock_guard lock(transaction_.mutex_);
   TERRANE_RETURN_IF_ERROR(transaction_.CheckOpen());
@@ -65,27 +44,13 @@ absl::StatusOr<bool> EvaluatedCall::Accept(const routing::ChunkRoute& route) {
   transaction_.time_ = response.time();
   if (!request.claims().empty()) transaction_.claimed_at_.emplace(collection_, route.range.min);
   TERRANE_RETURN_IF_ERROR(transaction_.FixNames());
-  if (!response.changes().empty()) TERRANE_RETURN_IF_ERROR(AddChanges(route));
+  if (!response.changes().empty()) TERRANE_RETURN_IF_ERROR(AddChanges());
   return true;
 }
 
-absl::Status EvaluatedCall::AddChanges(const routing::ChunkRoute& route) {
+absl::Status EvaluatedCall::AddChanges() {
   v1::RecoveryToken& primary = transaction_.primary_;
-  if (primary.has_primary()) {
-    const auto map = transaction_.environment_.calls->table->Get();
-    // The chunk may have moved since the answer, together with the primary document. The commit will find that out.
-    const routing::ChunkRoute* const now = map->Find(collection_, response.changes(0).shard_key());
-    const absl::Status same = CheckSameShard(*map, primary, collection_, now != nullptr ? now->shard : route.shard);
-    if (absl::IsFailedPrecondition(same) && transaction_.changes_.documents() == 0) {
-      return rpc::WithReason(
-          FailedPrecondition("a batch runs on one shard, which the first shard key in its operations chooses, and this "
-                             "change lies on another one, ",
-                             route.shard,
-                             ". Begin with an operation that names the shard key of a document that it changes"),
-          v1::ErrorDetail::NOT_IN_TRANSACTION);
-    }
-    TERRANE_RETURN_IF_ERROR(same);
-  } else {
+  if (!primary.has_primary()) {
     primary.set_collection_id(collection_.value());
     primary.mutable_primary()->set_shard_key(response.changes(0).shard_key());
     primary.mutable_primary()->set_id(response.changes(0).id());
@@ -98,6 +63,7 @@ absl::Status EvaluatedCall::AddChanges(const routing::ChunkRoute& route) {
       return rpc::WriteConflict("another open transaction has changed the same document", change.claim());
     }
     transaction_.NoteClaim(change.claim());
+    if (change.has_moved()) moved_ = std::move(*change.mutable_moved());
     changes.Put(collection_, &change);
   }
   transaction_.memory_.Force(static_cast<int64_t>(changes.MemoryBytes()));
@@ -108,6 +74,20 @@ absl::Status EvaluatedCall::AddChanges(const routing::ChunkRoute& route) {
       absl::ResourceExhaustedError(StrCat("the transaction changes more than ", limit,
                                           " documents; nothing was written. Divide it into smaller ones")),
       v1::ErrorDetail::TRANSACTION_TOO_LARGE);
+}
+
+void EvaluatedCall::InsertUnderNewKey(const CallScope& scope, frames::Done done) {
+  using InsertCall = ShardCall<v1::ShardInsertRequest, v1::ShardInsertResponse>;
+  const auto insert = std::make_shared<InsertCall>(transaction_.environment_.calls, scope, moved_->shard_key(),
+                                                   /*write=*/true, kInsert);
+  *insert->request.add_documents() = *std::exchange(moved_, std::nullopt);
+  insert->then = [this, done = std::move(done)](CallEnd, absl::Status status, InsertCall& call) {
+    if (status.ok() && call.response.outcomes(0).code() != 0) status = rpc::StatusOfPart(call.response.outcomes(0));
+    // Otherwise a commit would store the deletion alone.
+    if (!status.ok()) transaction_.Fail(status);
+    done(std::move(status));
+  };
+  insert->Start();
 }
 
 absl::Status EvaluatedCall::End(absl::Status status) {

@@ -3,10 +3,13 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 
 #include "proxy/transaction.h"
 
 namespace terrane::proxy {
+
+struct CallScope;
 
 // Its RoutedCall uses it on one thread at a time.
 class EvaluatedCall {
@@ -29,19 +32,23 @@ class EvaluatedCall {
   absl::StatusOr<bool> Accept(const routing::ChunkRoute& route);
   // Returns the status for the statement.
   absl::Status End(absl::Status status);
+  // After End: an update has deleted its document, because it has changed the shard key.
+  bool HasChangedKey() const { return moved_.has_value(); }
+  void InsertUnderNewKey(const CallScope& scope, frames::Done done);
 
   v1::ShardEvaluateRequest request;
   v1::ShardEvaluateResponse response;
 
  private:
   // REQUIRES: the transaction's mutex
-  absl::Status AddChanges(const routing::ChunkRoute& route);
+  absl::Status AddChanges();
 
   const std::shared_ptr<InTransaction> statement_;
   Transaction& transaction_;
   const CollectionId collection_;
   const bool write_;
   bool with_all_own_ = false;
+  std::optional<v1::Change> moved_;
   google::protobuf::MessageLite* result_ = nullptr;
 };
 

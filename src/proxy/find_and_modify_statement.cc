@@ -9,6 +9,7 @@
 #include "document/sort_order.h"
 #include "proxy/find_first.h"
 #include "proxy/find_plan.h"
+#include "proxy/key_change.h"
 #include "proxy/page_walk.h"
 #include "proxy/too_old.h"
 #include "rpc/status.h"
@@ -170,8 +171,14 @@ void RunFindAndModify(StatementContext context, Modification m, const v1::FindAn
     // An upsert builds its document from the filter.
     if (m.plan.full_key() && !m.upsert) call->request.set_filter(m.plan.filter);
     if (!m.plan.id) call->request.set_sort(std::move(sort));
-    call->then = [response, format = request.format(), done = std::move(done)](CallEnd, const absl::Status& status,
-                                                                               FindAndModifyCall& call) {
+    call->then = [context, response, format = request.format(), done = std::move(done)](
+                     CallEnd, const absl::Status& status, FindAndModifyCall& call) {
+      if (NeedsKeyChange(context, status)) {
+        return RunKeyChange(context, call.request, kFindAndModify, status, [=](absl::StatusOr<v1::RetryRecord> counts) {
+          if (counts.ok()) Answer(*counts, format, response);
+          done(counts.status());
+        });
+      }
       if (status.ok()) Answer(call.response, format, response);
       done(NameTooOldShard(status, kWhat));
     };

@@ -7,6 +7,7 @@
 #include "document/update_request.h"
 #include "document/validate.h"
 #include "proxy/find_first.h"
+#include "proxy/key_change.h"
 #include "proxy/modify_many_statement.h"
 #include "proxy/page_walk.h"
 #include "proxy/too_old.h"
@@ -145,8 +146,13 @@ void ModifyOne(const StatementContext& context, const Modification& m, ModifyDon
   *call->request.mutable_retry() = m.retry;
   call->request.set_durable(m.durable);
   call->request.set_now_ms(m.plan.now_ms);
-  call->then = [done = std::move(done)](CallEnd, const absl::Status& status, ModifyCall& call) {
-    done(status, ResultOf(status, call.response));
+  call->then = [context, done = std::move(done)](CallEnd, const absl::Status& status, ModifyCall& call) {
+    if (!NeedsKeyChange(context, status)) return done(status, ResultOf(status, call.response));
+    RunKeyChange(context, call.request, kModify, status, [done](const absl::StatusOr<v1::RetryRecord>& counts) {
+      if (!counts.ok()) return done(counts.status(), {});
+      done(absl::OkStatus(),
+           {.matched = counts->matched(), .modified = counts->modified(), .upserted_id = counts->upserted_id()});
+    });
   };
   call->Start();
 }

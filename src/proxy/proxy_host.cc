@@ -33,7 +33,7 @@ void ProxyHost::Start(RouteRefresher* refresher, frames::PeerFinder* frames) {
             .frames = frames,
             .retries = {.random = options_.random}};
   statements_ = {&calls_,           catalog_.get(), &session_,      options_.default_deadline, options_.executor,
-                 &pipeline_memory_, &name_changes_, options_.spill, options_.administer};
+                 &pipeline_memory_, &name_changes_, options_.spill, options_.administer,       &transactions_};
 }
 
 void ProxyHost::Interrupt() {

@@ -31,7 +31,10 @@ NextMove Decide(const absl::Status& status, const std::optional<ErrorDetail>& de
     case ErrorDetail::CHUNK_FENCED:
       return NextMove::kHold;
     case ErrorDetail::ROUTE_AHEAD:
+    case ErrorDetail::CHUNK_MOVING:
       return NextMove::kPause;
+    case ErrorDetail::DOCUMENT_LOCKED:
+      return repeatable ? NextMove::kSendAgain : NextMove::kReturn;
     case ErrorDetail::NOT_LEADER:
     case ErrorDetail::TOO_STALE:
       return NextMove::kOtherReplica;
@@ -50,6 +53,7 @@ bool MayBeApplied(const absl::Status& status, const std::optional<ErrorDetail>& 
     case ErrorDetail::CHUNK_FENCED:
     case ErrorDetail::ROUTE_AHEAD:
     case ErrorDetail::NOT_LEADER:
+    case ErrorDetail::CHUNK_MOVING:
     case ErrorDetail::WRITE_CONFLICT:
     case ErrorDetail::SNAPSHOT_UNAVAILABLE:
     case ErrorDetail::WRITES_CLOSED:

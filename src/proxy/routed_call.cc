@@ -21,6 +21,9 @@ constexpr int kQuickRetries = 4;
 // A request that was on so many connections when they broke may be the reason. It then travels alone.
 constexpr int kBrokenTogether = 2;
 
+// A shard gives up at most this long before the deadline (frames::AnswerTime).
+constexpr std::chrono::milliseconds kLastMoment{50};
+
 }  // namespace
 
 void CallsInFlight::Add(Transmission* transmission, const ShardLink* link, std::string leader) {
@@ -79,6 +82,7 @@ void RoutedCall::Attempt() {
     if (last_error_.ok()) last_error_ = absl::DeadlineExceededError("the deadline is over");
     return End(CallEnd::kAnswered, last_error_);
   }
+  if (by_name_) return Send(now);
   const auto map = environment_->table->Get();
   const routing::ChunkRoute* route = map->Find(scope_.collection, key_);
   frozen_ = map->FindFrozen(scope_.collection) != nullptr;
@@ -98,7 +102,11 @@ void RoutedCall::Attempt() {
   }
   if (!Fits(*route)) return End(CallEnd::kReplan, absl::OkStatus());
   route_ = *route;
-  if (JoinHold()) return;
+  if (waits_for_moves_ && JoinHold()) return;
+  Send(now);
+}
+
+void RoutedCall::Send(MonotonicTime now) {
   link_ = environment_->links->For(route_.shard);
   endpoint_ = AnyReplica() ? link_->Any(replicas_tried_) : link_->Leader();
   if (endpoint_.empty()) {
@@ -125,7 +133,11 @@ void RoutedCall::AttemptAgain() {
 
 void RoutedCall::End(CallEnd end, absl::Status status) {
   status = ForApplication(status);
-  Ended(end, in_transaction() ? evaluated_->End(std::move(status)) : std::move(status));
+  if (!in_transaction()) return Ended(end, std::move(status));
+  status = evaluated_->End(std::move(status));
+  if (!status.ok() || !evaluated_->HasChangedKey()) return Ended(end, std::move(status));
+  evaluated_->InsertUnderNewKey(
+      scope_, [self = shared_from_this(), end](absl::Status inserted) { self->Ended(end, std::move(inserted)); });
 }
 
 void RoutedCall::Answered(absl::Status status) {
@@ -146,6 +158,11 @@ void RoutedCall::Answered(absl::Status status) {
   // call.) If this becomes the final answer, kUnavailable tells the application to try again.
   const bool cancelled = absl::IsCancelled(status);
   if (cancelled) status = Unavailable("the request was interrupted: ", MessageOf(status));
+  // The deadline has ended another wait for the same lock, and the earlier answer says more.
+  if (absl::IsDeadlineExceeded(status) && rpc::ReasonOf(last_error_) == v1::ErrorDetail::DOCUMENT_LOCKED &&
+      environment_->clock->Now() + kLastMoment >= scope_.deadline) {
+    return End(CallEnd::kAnswered, last_error_);
+  }
   auto detail = rpc::DetailOf(status);
   last_error_ = status;
   // All requests may be repeated: every write carries a RetryId (document_service.h), or is an insert whose caller knows
@@ -171,7 +188,11 @@ void RoutedCall::Answered(absl::Status status) {
     case NextMove::kHold:
       return Hold(status, detail);
     case NextMove::kPause:
+      if (!waits_for_moves_ && detail->reason() == v1::ErrorDetail::CHUNK_MOVING)
+        return End(CallEnd::kAnswered, status);
       return Pause();
+    case NextMove::kSendAgain:
+      return AttemptAgain();
     case NextMove::kOtherReplica:
       last_error_ = Annotate(status, StrCat("shard ", route_.shard, " at ", endpoint_));
       if (rpc::NothingWasSent(status)) {

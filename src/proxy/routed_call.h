@@ -91,6 +91,14 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
  public:
   virtual ~RoutedCall() = default;
 
+  // Call these two before Start. The request goes to this shard, whatever it owns.
+  void SendTo(std::string shard) {
+    route_.shard = std::move(shard);
+    by_name_ = true;
+  }
+  // The request joins no hold, and CHUNK_MOVING ends the call. For a transaction that has locks on other shards.
+  void DoNotWaitForMoves() { waits_for_moves_ = false; }
+
   // Does not block. The call keeps itself alive until it ends.
   void Start();
 
@@ -122,6 +130,7 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
 
  private:
   void Attempt();
+  void Send(MonotonicTime now);
   void AttemptAgain();
   void Answered(absl::Status status);
   void Hold(const absl::Status& status, const std::optional<v1::ErrorDetail>& detail);
@@ -140,6 +149,8 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   rpc::Backoff backoff_;
   std::unique_ptr<EvaluatedCall> evaluated_;  // null: the call is not in a transaction
   bool maybe_applied_ = false;
+  bool by_name_ = false;
+  bool waits_for_moves_ = true;
   bool frozen_ = false;  // route_ is one of a frozen collection
   int quick_retries_ = 0;
   size_t replicas_tried_ = 0;  // replicas already tried for a read that any of them may answer
@@ -185,6 +196,10 @@ inline constexpr ShardMethod<v1::ShardEvaluateRequest, v1::ShardEvaluateResponse
     &ShardStub::async_interface::Evaluate;
 inline constexpr ShardMethod<v1::ShardCommitRequest, v1::ShardCommitResponse> kCommit =
     &ShardStub::async_interface::Commit;
+inline constexpr ShardMethod<v1::ShardPrepareRequest, v1::ShardPrepareResponse> kPrepare =
+    &ShardStub::async_interface::Prepare;
+inline constexpr ShardMethod<v1::ShardResolveRequest, v1::ShardResolveResponse> kResolve =
+    &ShardStub::async_interface::Resolve;
 
 inline void ToProto(CollectionId collection, const routing::ChunkRoute& route, v1::Route* wire) {
   wire->set_collection_id(collection.value());

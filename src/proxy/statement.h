@@ -24,6 +24,8 @@ class SpillSpace;
 
 namespace terrane::proxy {
 
+class Transactions;
+
 // The proxy's own session. It gives RetryIds to requests that have none, so that the proxy can repeat them without a
 // second effect. Thread-safe.
 class ProxySession {
@@ -61,6 +63,7 @@ struct StatementEnvironment {
   const NameChanges* name_changes = nullptr;
   query::SpillSpace* spill = nullptr;  // for pipelines that may use the disk; null: none may
   AdminHook administer = nullptr;      // for pipelines that write; null: they are refused
+  Transactions* transactions = nullptr;
 };
 
 // Belongs to one request.

@@ -94,11 +94,12 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   void SetPrimary(CollectionId collection, const v1::DocumentId& key);
   // Returns the stored outcome. `in_doubt`: a commit may be stored despite an error.
   using Decided = std::function<void(absl::StatusOr<v1::RetryRecord>, bool in_doubt)>;
-  // Sends the changes once, with `counts` for the outcome.
+  // Sends the changes once, with `counts` for the outcome (commit_run.cc).
   void SendCommit(const frames::Call& call, v1::RetryRecord counts, Decided then);
 
  private:
   friend class EvaluatedCall;
+  friend class CommitRun;
   friend struct InTransaction;
   enum class State { kOpen, kCommitting, kCommitted, kAborted };
 
@@ -144,6 +145,7 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
 };
 
 // Returns the outcome of a transaction. If the shard has none, it stores "aborted" first, so that a late commit fails.
+// All shards have applied a commit when it is returned.
 void SettleOutcome(const StatementEnvironment& environment, const frames::Call& call, const v1::RecoveryToken& token,
                    std::function<void(absl::StatusOr<v1::RetryRecord>)> then);
 // OK if the outcome is a commit.

@@ -1,4 +1,5 @@
 // Commits and aborts a transaction.
+#include "proxy/commit_calls.h"
 #include "proxy/document_handlers.h"
 #include "proxy/statement.h"
 #include "proxy/too_old.h"
@@ -6,36 +7,15 @@
 #include "rpc/transaction_errors.h"
 
 namespace terrane::proxy {
-namespace {
-
-using CommitCall = ShardCall<v1::ShardCommitRequest, v1::ShardCommitResponse>;
-
-std::shared_ptr<CommitCall> NewCommitCall(const StatementEnvironment& environment, const frames::Call& caller,
-                                          v1::RecoveryToken token, MonotonicTime deadline,
-                                          bool may_read_frozen = false) {
-  auto call = std::make_shared<CommitCall>(
-      environment.calls, CallScope{CollectionId(token.collection_id()), deadline, &caller, may_read_frozen},
-      token.primary().shard_key(), /*write=*/true, kCommit);
-  call->request.set_allocated_primary(token.release_primary());
-  call->request.set_allocated_transaction(token.release_transaction());
-  call->request.set_time(token.time());
-  return call;
-}
-
-bool IsDropped(const StatementEnvironment& environment, uint32_t collection) {
-  return environment.calls->table->Get()->FindCollection(CollectionId(collection)) == nullptr;
-}
-
-}  // namespace
 
 void SettleOutcome(const StatementEnvironment& environment, const frames::Call& call, const v1::RecoveryToken& token,
                    std::function<void(absl::StatusOr<v1::RetryRecord>)> then) {
-  const auto settle =
-      NewCommitCall(environment, call, token, call.DeadlineOr(environment.default_deadline), /*may_read_frozen=*/true);
+  const MonotonicTime deadline = call.DeadlineOr(environment.default_deadline);
+  const auto settle = NewCommitCall(environment, &call, token, deadline, /*may_read_frozen=*/true);
   settle->request.mutable_outcome()->set_decision(v1::RetryRecord::ABORTED);
-  settle->then = [&environment, collection = token.collection_id(), then = std::move(then)](
+  settle->then = [&environment, deadline, collection = token.collection_id(), then = std::move(then)](
                      CallEnd, const absl::Status& status, CommitCall& call) {
-    if (status.ok()) return then(call.response.outcome());
+    if (status.ok()) return ApplyOutcome(environment, call.response.outcome(), deadline, then);
     const bool is_frozen = environment.calls->table->Get()->FindFrozen(CollectionId(collection)) != nullptr;
     if (IsDropped(environment, collection) && !is_frozen) {
       return then(
@@ -101,7 +81,6 @@ void Transaction::Decide(const frames::Call& call, frames::Done done) {
     return ReleaseClaims(call, [answer = std::move(answer), done = std::move(done)] { done(answer); });
   }
   state_ = State::kCommitting;
-  claimed_at_.reset();
   lock.unlock();
   SendCommit(call, {},
              [this, &call, done = std::move(done)](const absl::StatusOr<v1::RetryRecord>& outcome, bool in_doubt) {
@@ -113,28 +92,6 @@ void Transaction::Decide(const frames::Call& call, frames::Done done) {
                if (!rpc::IsUnanswered(outcome.status())) return Refused(call, outcome.status(), done);
                done(rpc::WithReason(outcome.status(), v1::ErrorDetail::OUTCOME_UNKNOWN));
              });
-}
-
-void Transaction::SendCommit(const frames::Call& call, v1::RetryRecord counts, Decided then) {
-  std::unique_lock lock(mutex_);
-  const uint32_t collection = primary_.collection_id();
-  const auto commit = NewCommitCall(environment_, call, Token(), call.DeadlineOr(environment_.default_deadline));
-  lock.unlock();
-  counts.set_decision(v1::RetryRecord::COMMITTED);
-  *commit->request.mutable_outcome() = std::move(counts);
-  commit->fits = [this, request = &commit->request](const routing::ChunkRoute& route) {
-    std::lock_guard lock(mutex_);
-    return state_ != State::kAborted && changes_.AddTo(*environment_.calls->table->Get(), route.shard, request);
-  };
-  commit->then = [self = shared_from_this(), collection, then = std::move(then)](CallEnd end, absl::Status status,
-                                                                                 CommitCall& call) {
-    if (end == CallEnd::kReplan || (!status.ok() && IsDropped(self->environment_, collection))) {
-      status = rpc::SnapshotUnavailable(
-          "a chunk has moved, or a collection was dropped or resharded, since the transaction began");
-    }
-    status.ok() ? then(std::move(*call.response.mutable_outcome()), false) : then(status, call.maybe_applied());
-  };
-  commit->Start();
 }
 
 // The refusal of one attempt says nothing about an earlier one whose answer was lost.
@@ -175,7 +132,8 @@ void Transaction::ReleaseClaims(const frames::Call& call, std::function<void()> 
   *token.mutable_transaction() = id_;
   token.set_collection_id(place->first.value());
   token.mutable_primary()->set_shard_key(place->second);
-  const auto release = NewCommitCall(environment_, call, token, environment_.calls->clock->Now() + kUntilTheyEndAnyway);
+  const auto release =
+      NewCommitCall(environment_, &call, token, environment_.calls->clock->Now() + kUntilTheyEndAnyway);
   release->then = [then = std::move(then)](CallEnd, const absl::Status&, CommitCall&) { then(); };
   release->Start();
 }

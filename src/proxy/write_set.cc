@@ -51,22 +51,35 @@ void WriteSet::AddTo(CollectionId collection, const routing::DocumentNames& name
   }
 }
 
-bool WriteSet::AddTo(const routing::ChunkMap& map, std::string_view shard, v1::ShardCommitRequest* request) const {
-  request->clear_parts();
+std::optional<WriteSet::Placement> WriteSet::PlacementIn(const routing::ChunkMap& map) const {
+  Placement placement;
+  for (const auto& [key, versions] : documents_) {
+    const auto& [collection, shard_key, id] = key;
+    const routing::ChunkRoute* const route = map.Find(collection, shard_key);
+    if (route == nullptr || map.FindFrozen(collection) != nullptr) return std::nullopt;
+    if (placement.empty() || placement.back().shard != route->shard)
+      placement.push_back({route->shard, collection, shard_key});
+    ++placement.back().documents;
+  }
+  return placement;
+}
+
+void WriteSet::AddTo(const routing::ChunkMap& map, std::string_view shard,
+                     google::protobuf::RepeatedPtrField<v1::WriteEntry>* parts) const {
+  parts->Clear();
   const routing::ChunkRoute* last = nullptr;
   v1::WriteEntry* part = nullptr;
   for (const auto& [key, versions] : documents_) {
     const routing::ChunkRoute* const route = map.Find(std::get<0>(key), std::get<1>(key));
-    if (route == nullptr || route->shard != shard) return false;
+    if (route->shard != shard) continue;
     if (std::exchange(last, route) != route) {
-      part = request->add_parts();
+      part = parts->Add();
       part->set_collection_id(std::get<0>(key).value());
       part->set_copy_id(route->copy.value());
       part->set_token(route->token.value());
     }
     Describe(key, versions.back(), part->add_changes());
   }
-  return true;
 }
 
 void WriteSet::Clear() {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <tuple>
@@ -32,8 +33,20 @@ class WriteSet {
   // Sets `own` and `own_is_partial`. Without `names`, the request gets all changes of the collection.
   void AddTo(CollectionId collection, const routing::DocumentNames& names, Step step,
              v1::ShardEvaluateRequest* request) const;
-  // Sets the parts of a commit. False: not all documents are on this shard.
-  bool AddTo(const routing::ChunkMap& map, std::string_view shard, v1::ShardCommitRequest* request) const;
+  // Documents that follow each other and lie on one shard.
+  struct Stretch {
+    std::string shard;
+    CollectionId collection;  // this field and the next: of the first document
+    std::string shard_key;
+    size_t documents = 0;
+    bool operator==(const Stretch&) const = default;
+  };
+  using Placement = std::vector<Stretch>;
+  // nullopt: a collection is dropped or replaced.
+  std::optional<Placement> PlacementIn(const routing::ChunkMap& map) const;
+  // Sets the changes on this shard, by chunk. REQUIRES: the map has a placement.
+  void AddTo(const routing::ChunkMap& map, std::string_view shard,
+             google::protobuf::RepeatedPtrField<v1::WriteEntry>* parts) const;
   void Clear();
 
   size_t documents() const { return documents_.size(); }

@@ -18,7 +18,7 @@ constexpr unsigned kShards = BitOf(Holder::kShard);
 constexpr unsigned kMetadataNodes = BitOf(Holder::kMetadata);
 
 // The first fitting entry counts. A node has all roles, so it may call all of these.
-constexpr std::array<std::pair<std::string_view, unsigned>, 16> kInternalMethods = {{
+constexpr std::array<std::pair<std::string_view, unsigned>, 18> kInternalMethods = {{
     {"ShardDocuments/", kProxies},
     {"ShardBackup/", kProxies},
     {"ShardChanges/", kProxies},
@@ -28,11 +28,13 @@ constexpr std::array<std::pair<std::string_view, unsigned>, 16> kInternalMethods
     {"ShardAdmin/", kMetadataNodes | kShards},
     {"ShardExport/", kShards},
     {"ShardFiles/", kShards},
+    {"ShardTransactions/", kShards},
     {"RaftTransport/Describe", kProxies},
     {"RaftTransport/ContinueAlone", kProxies},
     {"RaftTransport/", kMetadataNodes | kShards},
     {"Metadata/GetMigration", kMetadataNodes | kShards},
     {"Metadata/RegisterShard", kShards},
+    {"Metadata/FindShard", kShards},
     {"Metadata/ShardHeartbeat", kShards},
     {"Metadata/", kProxies},
 }};

@@ -1,4 +1,4 @@
-// The errors after which a transaction has written nothing and may be run again. Pure.
+// The errors of transactions. After the first three, a transaction has written nothing and may be run again. Pure.
 #pragma once
 
 #include "common/status.h"
@@ -28,6 +28,16 @@ inline bool MayRunAgain(const absl::Status& status) {
   const v1::ErrorDetail::Reason reason = ReasonOf(status);
   return reason == v1::ErrorDetail::WRITE_CONFLICT || reason == v1::ErrorDetail::SNAPSHOT_UNAVAILABLE ||
          reason == v1::ErrorDetail::NO_SUCH_TRANSACTION;
+}
+
+inline absl::Status DocumentLocked() {
+  return WithReason(
+      Unavailable("a transaction over several shards has locked the data, and its outcome is not known yet"),
+      v1::ErrorDetail::DOCUMENT_LOCKED);
+}
+
+inline absl::Status ChunkMoving() {
+  return WithReason(Unavailable("a chunk of the transaction is moving"), v1::ErrorDetail::CHUNK_MOVING);
 }
 
 // Whether a call has ended without saying what became of its request.

@@ -40,6 +40,8 @@ absl::Status Applier::Load() {
   ownership_.TakeChanges();
   TERRANE_ASSIGN_OR_RETURN(indexes_, Indexes::Load(*view, ownership_));
   PublishIndexes();
+  TERRANE_ASSIGN_OR_RETURN(prepared_, PreparedStore::Load(*view));
+  locks_.Publish(prepared_.list());
   scheduled_drops_.clear();
   {
     // These drops removed data of the old state. The loaded state says which drops are still due.
@@ -137,6 +139,7 @@ absl::Status Applier::Commit(Position applied) {
   saved_hybrid_time_ = hybrid_time_;
   if (indexes_changed) PublishIndexes();
   if (visible) Publish();
+  if (prepared_.TakeChanged()) locks_.Publish(prepared_.list());
   return absl::OkStatus();
 }
 

@@ -31,6 +31,7 @@
 #include "shard/history.h"
 #include "shard/indexes.h"
 #include "shard/kept_views.h"
+#include "shard/locks.h"
 #include "shard/pending_segments.h"
 #include "storage/store.h"
 #include "terrane/v1/shard_log.pb.h"
@@ -38,6 +39,7 @@
 namespace terrane::shard {
 
 // The results for proposers: for a WriteEntry only a status, which is the gate's refusal with its ErrorDetail, or OK.
+// A PrepareEntry, and a TransactionEntry with `has_prepared`, also get their hybrid time as the value.
 // For all other entries an EntryResult as the value and its ToStatus() as the status.
 class Applier : public replication::StateMachine {
  public:
@@ -52,6 +54,7 @@ class Applier : public replication::StateMachine {
     std::function<void(Term)> on_leader_stop;
     uint32_t feature_level = kFeatureLevel;  // of this program; other values are for tests
     size_t history_bytes = History::kUsualBytes;
+    std::function<void()> want_history;  // as in History's constructor
     bool may_add_in_background = false;  // segments, on a thread of its own
   };
 
@@ -76,6 +79,8 @@ class Applier : public replication::StateMachine {
   const PendingSegments& pending_segments() const { return pending_segments_; }
   KeptViews& kept_views() { return kept_views_; }
   const History& history() const { return history_; }
+  History& history() { return history_; }
+  Locks& locks() { return locks_; }
   const std::string& shard() const { return options_.shard; }
   // The feature level to which the log was raised. No entry above it may be proposed.
   uint32_t feature_level() const { return feature_level_.load(std::memory_order_relaxed); }
@@ -114,6 +119,7 @@ class Applier : public replication::StateMachine {
   void ApplyReserveTime(Position position, const terrane::v1::ShardEntry& entry);
   void ApplyRaiseLevel(Position position, const terrane::v1::RaiseLevel& entry, replication::ApplyResult* result);
   void ApplyRelease(Position position, const terrane::v1::ShardEntry& entry, replication::ApplyResult* result);
+  std::optional<History::Source> FormerOwner(const terrane::v1::CompleteEntry& entry) const;
   void ApplyComplete(Position position, const terrane::v1::CompleteEntry& entry, replication::ApplyResult* result);
 
   // apply_indexes.cc
@@ -133,17 +139,31 @@ class Applier : public replication::StateMachine {
   void NoteLeftKey(const OwnedChunk& chunk, const terrane::v1::Change& change, std::string_view old,
                    terrane::v1::ChangeNote* note);
 
+  // apply_prepared.cc
+  absl::Status ApplyPrepare(terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
+  absl::Status ApplyResolve(Position position, const terrane::v1::ShardEntry& entry);
+  // For OplogEntry.prepared_since.
+  uint64_t PreparedSince(uint64_t entry_time) const;
+  absl::Status CheckNotLocked(const terrane::v1::WriteEntry& write) const;
+  // Whether a prepared transaction has taken these values.
+  bool IsTaken(CopyId copy, const CopyIndex& index, std::string_view values) const;
+  // Returns true, and sets the result, if the entry would close a chunk that has a lock.
+  bool RefuseIfLocked(const terrane::v1::ShardEntry& entry, replication::ApplyResult* result) const;
+
   // apply_changes.cc
   absl::Status ApplyWrite(Position position, terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
   absl::Status ApplyTransaction(Position position, terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
-  // Sets the result's status if the gate or a unique index refuses the write.
+  // Sets the result's status if the gate, a lock or a unique index refuses the write.
   absl::Status AdmitWrite(const terrane::v1::WriteEntry* write, replication::ApplyResult* result);
+  absl::Status AdmitParts(const google::protobuf::RepeatedPtrField<terrane::v1::WriteEntry>& parts,
+                          replication::ApplyResult* result);
   absl::Status WriteChanges(terrane::v1::WriteEntry* write, terrane::v1::OplogEntry* oplog);
   absl::Status ApplyImportBatch(Position position, terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
   absl::Status ApplyExpireRetries(Position position, terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
-  // Writes one change and updates the chunk's digest. `note` is for the writes of clients.
+  // Writes one change and updates the chunk's digest. `note` is for the writes of clients, `commit_time` for prepared
+  // changes.
   absl::Status WriteChange(OwnedChunk* chunk, const terrane::v1::Change& change,
-                           terrane::v1::ChangeNote* note = nullptr);
+                           terrane::v1::ChangeNote* note = nullptr, uint64_t commit_time = 0);
   absl::Status WriteRetry(CopyId copy, const terrane::v1::Change& change, ChunkDigest* removed, ChunkDigest* added);
   void WriteOplog(Position position, const terrane::v1::OplogEntry& entry);
 
@@ -158,7 +178,8 @@ class Applier : public replication::StateMachine {
   storage::Store* const store_;
   HybridClock* const hybrid_;
   std::atomic<uint32_t> store_format_{1};
-  History history_{options_.history_bytes};
+  History history_{options_.history_bytes, options_.want_history};
+  Locks locks_;
   PendingSegments pending_segments_{store_};
   KeptViews kept_views_;
 
@@ -166,6 +187,7 @@ class Applier : public replication::StateMachine {
   Ownership ownership_;
   ChunkRecords chunk_records_;
   Indexes indexes_;
+  PreparedStore prepared_;
   uint64_t hybrid_time_ = 0;        // the greatest one that the applied entries have or reserve
   uint64_t entry_time_ = 0;         // of the last applied entry
   uint64_t saved_hybrid_time_ = 0;  // the value in the store

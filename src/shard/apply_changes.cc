@@ -12,6 +12,22 @@ namespace terrane::shard {
 namespace v1 = terrane::v1;
 using replication::ApplyResult;
 
+namespace {
+
+// The outcome is the only retry record of a transaction.
+void SetCommitTime(v1::OplogEntry* transaction) {
+  for (v1::WriteEntry& part : *transaction->mutable_parts()) {
+    for (v1::Change& change : *part.mutable_changes()) {
+      v1::RetryRecord outcome;
+      if (change.retry().empty() || !outcome.ParseFromString(change.retry())) continue;
+      outcome.mutable_prepared()->set_commit_time(transaction->hybrid_time());
+      change.set_retry(outcome.SerializeAsString());
+    }
+  }
+}
+
+}  // namespace
+
 absl::Status Applier::AdmitWrite(const v1::WriteEntry* write, ApplyResult* result) {
   const CopyId copy(write->copy_id());
   keys_.clear();
@@ -22,6 +38,8 @@ absl::Status Applier::AdmitWrite(const v1::WriteEntry* write, ApplyResult* resul
     result->status = ToStatus(verdict, options_.shard);
     return absl::OkStatus();
   }
+  result->status = CheckNotLocked(*write);
+  if (!result->status.ok()) return absl::OkStatus();
   return FindDuplicates(copy, *write, &result->status);
 }
 
@@ -30,10 +48,23 @@ absl::Status Applier::WriteChanges(v1::WriteEntry* write, v1::OplogEntry* oplog)
   OwnedChunk* chunk = nullptr;
   for (v1::Change& change : *write->mutable_changes()) {
     if (chunk == nullptr || !chunk->range.Contains(change.shard_key())) chunk = ownership_.At(copy, change.shard_key());
-    TERRANE_RETURN_IF_ERROR(WriteChange(chunk, change, oplog->add_notes()));
+    TERRANE_RETURN_IF_ERROR(WriteChange(chunk, change, oplog->add_notes(), oplog->commit_time()));
     // The targets of moves read the oplog, and these say nothing about their copies.
     change.clear_added();
     change.clear_replaced();
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Applier::AdmitParts(const google::protobuf::RepeatedPtrField<v1::WriteEntry>& parts, ApplyResult* result) {
+  // A unique index contains the shard key, so equal values cannot lie in two parts.
+  const auto changes_document = [](const v1::Change& change) { return change.deleted() || !change.document().empty(); };
+  for (const v1::WriteEntry& part : parts) {
+    TERRANE_RETURN_IF_ERROR(AdmitWrite(&part, result));
+    // A closed collection still stores that a transaction is aborted.
+    if (result->status.ok() && std::ranges::any_of(part.changes(), changes_document))
+      result->status = CheckWriteGate(indexes_.Find(CopyId(part.copy_id())), part.writer());
+    if (!result->status.ok()) return absl::OkStatus();
   }
   return absl::OkStatus();
 }
@@ -42,14 +73,11 @@ absl::Status Applier::ApplyTransaction(Position position, v1::ShardEntry* entry,
   v1::OplogEntry oplog;
   oplog.set_hybrid_time(entry->hybrid_time());
   oplog.mutable_parts()->Swap(entry->mutable_transaction()->mutable_parts());
-  // A unique index contains the shard key, so equal values cannot lie in two parts.
-  const auto changes_document = [](const v1::Change& change) { return change.deleted() || !change.document().empty(); };
-  for (const v1::WriteEntry& part : oplog.parts()) {
-    TERRANE_RETURN_IF_ERROR(AdmitWrite(&part, result));
-    // A closed collection still stores that a transaction is aborted.
-    if (result->status.ok() && std::ranges::any_of(part.changes(), changes_document))
-      result->status = CheckWriteGate(indexes_.Find(CopyId(part.copy_id())), part.writer());
-    if (!result->status.ok()) return absl::OkStatus();
+  TERRANE_RETURN_IF_ERROR(AdmitParts(oplog.parts(), result));
+  if (!result->status.ok()) return absl::OkStatus();
+  if (entry->transaction().has_prepared()) {
+    SetCommitTime(&oplog);
+    result->value = entry->hybrid_time();
   }
   for (v1::WriteEntry& part : *oplog.mutable_parts()) TERRANE_RETURN_IF_ERROR(WriteChanges(&part, &oplog));
   WriteOplog(position, oplog);
@@ -139,7 +167,8 @@ absl::Status Applier::ApplyExpireRetries(Position position, v1::ShardEntry* entr
   return absl::OkStatus();
 }
 
-absl::Status Applier::WriteChange(OwnedChunk* chunk, const v1::Change& change, v1::ChangeNote* note) {
+absl::Status Applier::WriteChange(OwnedChunk* chunk, const v1::Change& change, v1::ChangeNote* note,
+                                  uint64_t commit_time) {
   const CopyId copy = chunk->copy;
   ChunkDigest removed;
   ChunkDigest added;
@@ -162,7 +191,7 @@ absl::Status Applier::WriteChange(OwnedChunk* chunk, const v1::Change& change, v
     if (note != nullptr) {
       FillNote(change, old, chunk->shard_key, note);
       if (old && !chunk->next_shard_key.empty()) NoteLeftKey(*chunk, change, *old, note);
-      history_.Record(copy, {change.shard_key(), change.id()}, entry_time_, std::move(old));
+      history_.Record(copy, {change.shard_key(), change.id()}, entry_time_, std::move(old), commit_time);
     }
   }
   if (!change.retry().empty()) TERRANE_RETURN_IF_ERROR(WriteRetry(copy, change, &removed, &added));

@@ -42,11 +42,16 @@ std::optional<CopyId> CopyUsedBy(const v1::ShardEntry& entry) {
 absl::Status Applier::ApplyEntry(Position position, v1::ShardEntry* entry, ApplyResult* result) {
   if (const std::optional<CopyId> copy = entry->has_write() ? std::nullopt : CopyUsedBy(*entry))
     TERRANE_RETURN_IF_ERROR(SettleSegments(position, copy));
+  if (RefuseIfLocked(*entry, result)) return absl::OkStatus();
   switch (entry->entry_case()) {
     case v1::ShardEntry::kWrite:
       return ApplyWrite(position, entry, result);
     case v1::ShardEntry::kTransaction:
       return ApplyTransaction(position, entry, result);
+    case v1::ShardEntry::kPrepare:
+      return ApplyPrepare(entry, result);
+    case v1::ShardEntry::kResolve:
+      return ApplyResolve(position, *entry);
     case v1::ShardEntry::kReserveTime:
       ApplyReserveTime(position, *entry);
       break;
@@ -179,9 +184,18 @@ void Applier::ApplyRelease(Position position, const v1::ShardEntry& entry, Apply
   Answer(std::move(outcome), release.move(), result);
 }
 
+std::optional<History::Source> Applier::FormerOwner(const v1::CompleteEntry& entry) const {
+  // The copy of a merge has two.
+  const std::vector<const OwnedChunk*> chunks = ownership_.OfCopy(CopyId(entry.copy_id()));
+  if (feature_level() < kPrepareLevel || chunks.size() != 1 || !chunks[0]->import) return std::nullopt;
+  const Import& import = *chunks[0]->import;
+  return History::Source{import.source, import.source_copy, chunks[0]->range, Position(entry.fence())};
+}
+
 void Applier::ApplyComplete(Position position, const v1::CompleteEntry& entry, ApplyResult* result) {
   EntryResult outcome = ownership_.ApplyComplete(entry, position);
-  if (outcome.outcome == Outcome::kApplied) history_.NoteArrival(CopyId(entry.copy_id()), entry_time_);
+  if (outcome.outcome == Outcome::kApplied)
+    history_.NoteArrival(CopyId(entry.copy_id()), entry_time_, FormerOwner(entry));
   // The leader has taken over the source's time before it proposed K (ImportTail), so the entry's own time is later. An
   // older leader has not.
   if (outcome.outcome == Outcome::kApplied) hybrid_->ObserveForeign(entry.source_hybrid_time());
@@ -261,7 +275,13 @@ void Applier::ApplyReserveTime(Position position, const v1::ShardEntry& entry) {
 }
 
 void Applier::WriteOplog(Position position, const v1::OplogEntry& entry) {
-  batch_->PutOplog(position, entry.SerializeAsString());
+  std::string bytes = entry.SerializeAsString();
+  if (const uint64_t since = PreparedSince(entry.hybrid_time()); since != 0) {
+    v1::OplogEntry rest;
+    rest.set_prepared_since(since);
+    rest.AppendToString(&bytes);
+  }
+  batch_->PutOplog(position, bytes);
 }
 
 }  // namespace terrane::shard

@@ -5,6 +5,7 @@
 
 #include "common/status.h"
 #include "ownership/ownership_result.h"
+#include "rpc/transaction_errors.h"
 #include "shard/applier.h"
 
 namespace terrane::shard {
@@ -79,6 +80,10 @@ absl::Status Applier::FindDuplicates(CopyId copy, const v1::WriteEntry& write, a
         for (const auto& [shard_key, id] : others) {
           if (documents.contains({shard_key, id}) || ownership_.At(copy, shard_key) == nullptr) continue;
           *duplicate = DuplicateValues(index, values);
+          return absl::OkStatus();
+        }
+        if (IsTaken(copy, index, values)) {
+          *duplicate = rpc::DocumentLocked();
           return absl::OkStatus();
         }
       }

@@ -156,6 +156,8 @@ void Attendance::Beat() {
   const int64_t ahead_ms = wall.count() - (answer->wall_ms() + round_trip.count() / 2);
   const bool agrees = std::abs(ahead_ms) <= HybridClock::kMaxAhead.count() + round_trip.count() / 2;
   wall_at_zero_ms_ = agrees ? WallAtZero(wall, now) : kUnknown;
+  const WallTime log_ahead = core_->proposer->LogWall() - WallTime(answer->wall_ms()) - round_trip;
+  core_->proposer->SetClockIsAhead(log_ahead > 2 * HybridClock::kMaxAhead);
   if (std::exchange(clock_was_off_, !agrees) == agrees) {
     LogWarn("shard",
             agrees ? "the wall clock agrees with the metadata service's again"

@@ -153,6 +153,7 @@ class BulkOperation : public WriteOperation {
       retry.set_statement(part.statement());
       TERRANE_ASSIGN_OR_RETURN(auto record, FindRecord(view, copy(), part.key().shard_key(), part.key().id(), retry));
       absl::Status status;
+      bool changes_key = false;
       if (record) {
         status = CheckKind(*record, WriteKindOf(part));
         any_repeated_ = true;
@@ -173,6 +174,7 @@ class BulkOperation : public WriteOperation {
           change.set_named(true);
           change.set_retry(NewRetry(retry, *record));
           bytes += change.ByteSizeLong();
+          changes_key = change.deleted() && !change.document().empty();
           if (change.deleted()) document->now.reset();
           if (!change.document().empty()) document->now = change.document();
           if (entries->empty() || each_alone_) {
@@ -184,6 +186,7 @@ class BulkOperation : public WriteOperation {
       }
       SetOutcome(status, *record, response_.add_outcomes());
       if (!status.ok() && request_.ordered()) return absl::OkStatus();
+      if (changes_key) return absl::OkStatus();  // the next operation must see the document under its new key
     }
     return absl::OkStatus();
   }
@@ -212,8 +215,9 @@ class BulkOperation : public WriteOperation {
       return absl::OkStatus();
     }
     TERRANE_ASSIGN_OR_RETURN(
-        const Modification modification,
+        Modification modification,
         Modification::Parse(core_, copy(), ModifyKindOf(part), part.filter(), part.update(), part.now_ms()));
+    modification.AllowKeyChange(core_, call_, copy());
     const std::string& shard_key = part.key().shard_key();
     const int64_t wall_ms = core_.clock->Wall().count();
     if (document.now && modification.Matches(*document.now)) {

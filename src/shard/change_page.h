@@ -7,7 +7,8 @@
 
 namespace terrane::shard {
 
-// The view must have all entries up to request.until(). Reads from the disk. kOutOfRange: the oplog no longer has all
+// The view must have all changes of the request's collections up to request.until(), also those that were prepared.
+// Reads from the disk. kOutOfRange: the oplog no longer has all
 // changes from request.from() on, or an older program has written some of them.
 absl::Status ReadChangePage(const storage::ReadView& view, const terrane::v1::ShardChangesRequest& request,
                             terrane::v1::ShardChangesResponse* page);

@@ -1,5 +1,6 @@
 #include "shard/change_service.h"
 
+#include <algorithm>
 #include <future>
 
 #include "rpc/unary.h"
@@ -40,6 +41,15 @@ absl::Status CloseTime(const Core& core, uint64_t time) {
   return now == term ? absl::OkStatus() : Unavailable("this replica has lost its leadership meanwhile");
 }
 
+// Whether the transaction may commit at a time of the page.
+bool MayCountInPage(const v1::ShardChangesRequest* request, const Prepared& prepared) {
+  const auto is_wanted = [request](const v1::WriteEntry& part) {
+    return std::binary_search(request->collections().begin(), request->collections().end(), part.collection_id());
+  };
+  const auto& parts = prepared.entry().parts();
+  return prepared.time() <= request->until() && std::any_of(parts.begin(), parts.end(), is_wanted);
+}
+
 class ShardChangeService final : public v1::ShardChanges::CallbackService {
  public:
   ShardChangeService(const Core* core, Executor* workers) : core_(*core), workers_(workers) {}
@@ -49,6 +59,8 @@ class ShardChangeService final : public v1::ShardChanges::CallbackService {
     return rpc::RunBlocking(context, workers_, [=, this](const rpc::Call& call) -> absl::Status {
       if (call.cancelled()) return absl::CancelledError("the proxy has given up");
       TERRANE_RETURN_IF_ERROR(CloseTime(core_, request->until()));
+      // Also when a stream opens: a backup then copies the documents, which must have all changes up to this time.
+      TERRANE_RETURN_IF_ERROR(core_.transactions->BlockUntilUnlocked(std::bind_front(&MayCountInPage, request)));
       TERRANE_ASSIGN_OR_RETURN(const uint64_t now, core_.proposer->ReadTime(0));
       response->set_now(now);
       return request->from() == 0 ? absl::OkStatus() : ReadChangePage(*core_.store->View(), *request, response);

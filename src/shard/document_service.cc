@@ -94,6 +94,14 @@ class DocumentService final : public v1::ShardDocuments::CallbackService {
                              v1::ShardCommitResponse* response) override {
     return Run(context, request, response, *core_.transactions, &TransactionPath::Commit);
   }
+  ServerUnaryReactor* Prepare(CallbackServerContext* context, const v1::ShardPrepareRequest* request,
+                              v1::ShardPrepareResponse* response) override {
+    return Run(context, request, response, *core_.transactions, &TransactionPath::Prepare);
+  }
+  ServerUnaryReactor* Resolve(CallbackServerContext* context, const v1::ShardResolveRequest* request,
+                              v1::ShardResolveResponse* response) override {
+    return Run(context, request, response, *core_.transactions, &TransactionPath::Resolve);
+  }
 
  private:
   template <typename Path, typename Method, typename Request, typename Response>
@@ -196,6 +204,11 @@ void AddDocumentMethods(const Core* core, ReadPath* reads, WritePath* writes, fr
   add(
       core->transactions, &TransactionPath::Commit,
       +[](const v1::ShardCommitRequest& request) { return request.ByteSizeLong() <= kSmallBytes; });
+  add(
+      core->transactions, &TransactionPath::Prepare,
+      +[](const v1::ShardPrepareRequest& request) { return request.ByteSizeLong() <= kSmallBytes; });
+  add(
+      core->transactions, &TransactionPath::Resolve, +[](const v1::ShardResolveRequest&) { return true; });
 }
 
 }  // namespace terrane::shard

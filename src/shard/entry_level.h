@@ -36,8 +36,12 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
     case Entry::kEndIndexCheck:
       return 3;
     case Entry::kReserveTime:
-    case Entry::kTransaction:
       return kTransactionsLevel;
+    case Entry::kTransaction:
+      return entry.transaction().has_prepared() ? kPrepareLevel : kTransactionsLevel;
+    case Entry::kPrepare:
+    case Entry::kResolve:
+      return kPrepareLevel;
     case Entry::kPin:
       return entry.pin().keep_from() != 0 ? kWayBackLevel : kFirstFeatureLevel;
     case Entry::kCreateChunk:

@@ -3,12 +3,15 @@
 //   2. move the clock to the transaction's time, so that all later entries have later times
 //   3. wait until the log has reserved that time, so that the same holds for later leaders
 //   4. wait for the entries with earlier times
-//   5. run the request over the overlay
+//   5. wait for the transactions that were prepared up to that time, because their commits may count before it
+//   6. run the request over the overlay
 #include <algorithm>
 
 #include "frames/methods.h"
+#include "ownership/convert.h"
 #include "routing/named_documents.h"
 #include "rpc/transaction_errors.h"
+#include "shard/request_gate.h"
 #include "shard/transaction_path.h"
 #include "shard/transaction_statement.h"
 
@@ -19,6 +22,28 @@ namespace v1 = terrane::v1;
 namespace {
 
 constexpr size_t kFewNamed = 4;  // a statement about more documents goes to a worker
+
+// Whether a search may meet a document that the transaction has locked.
+template <typename Request>
+bool MayMeet(const Request& request, const Prepared& prepared) {
+  const auto in_chunk = [&](const v1::Route& route) {
+    return prepared.LocksIn(CopyId(route.copy_id()), FromProto(route.range()));
+  };
+  if constexpr (requires { request.next(); }) {
+    if (std::any_of(request.next().begin(), request.next().end(), in_chunk)) return true;
+  }
+  if constexpr (requires { request.others(); }) {
+    if (std::any_of(request.others().begin(), request.others().end(), in_chunk)) return true;
+  }
+  const CopyId copy(request.route().copy_id());
+  if constexpr (requires { request.key(); }) {
+    if (request.has_key()) return prepared.LocksIn(copy, RangeOfKey(request.key().shard_key()));
+  }
+  if constexpr (requires { request.range(); }) {
+    if (request.has_range()) return prepared.LocksIn(copy, FromProto(request.range()));
+  }
+  return in_chunk(request.route());
+}
 
 // Its callbacks keep it alive.
 class StatementRun : public std::enable_shared_from_this<StatementRun> {
@@ -36,6 +61,7 @@ class StatementRun : public std::enable_shared_from_this<StatementRun> {
     copy_ = CopyId(messages->first.route().copy_id());
     named_ = routing::NamedDocuments(messages->first);
     result_ = &messages->second;
+    may_meet_ = [request = &messages->first](const Prepared& prepared) { return MayMeet(*request, prepared); };
     run_ = [this, path, method, messages](DoneCallback done) {
       (path->*method)(call_, &messages->first, &messages->second, std::move(done));
     };
@@ -81,9 +107,24 @@ class StatementRun : public std::enable_shared_from_this<StatementRun> {
     };
     const bool concerned = named_.empty() || core_.proposer->GateMayChange() || std::ranges::any_of(named_, latched);
     if (concerned &&
-        core_.proposer->AwaitUpTo(time_, [self = shared_from_this()] { self->OnWorker(&StatementRun::Run); }))
+        core_.proposer->AwaitUpTo(time_, [self = shared_from_this()] { self->OnWorker(&StatementRun::AwaitLocks); }))
       return;
-    Run();
+    AwaitLocks();
+  }
+
+  void AwaitLocks() {
+    if (!core_.applier->locks().Any()) return Run();
+    const auto blocks = [this](const Prepared& prepared) {
+      const auto is_locked = [&](const DocumentPlace& one) {
+        return prepared.Locks(DocumentLatch(copy_, one.first, one.second));
+      };
+      return prepared.time() <= time_ &&
+             (named_.empty() ? may_meet_(prepared) : std::ranges::any_of(named_, is_locked));
+    };
+    const auto then = [self = shared_from_this()](bool unlocked) {
+      unlocked ? self->OnWorker(&StatementRun::Run) : self->End(rpc::DocumentLocked());
+    };
+    if (!core_.transactions->AwaitUnlocked(blocks, then)) Run();
   }
 
   void Run() {
@@ -116,7 +157,8 @@ class StatementRun : public std::enable_shared_from_this<StatementRun> {
   const v1::ShardEvaluateRequest& request_;
   v1::ShardEvaluateResponse& response_;
   const DoneCallback done_;
-  std::function<void(DoneCallback)> run_;  // owns what the next two refer to
+  std::function<void(DoneCallback)> run_;  // owns what the next three refer to
+  Locks::Condition may_meet_;
   routing::DocumentNames named_;
   const google::protobuf::MessageLite* result_ = nullptr;
   CopyId copy_;

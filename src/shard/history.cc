@@ -38,7 +38,8 @@ void History::TurnOn(uint64_t time) {
   on_until_ = time + HybridSpan(std::chrono::minutes(10));
 }
 
-void History::Record(CopyId copy, const DocumentPlace& place, uint64_t time, std::optional<std::string> before) {
+void History::Record(CopyId copy, const DocumentPlace& place, uint64_t time, std::optional<std::string> before,
+                     uint64_t commit_time) {
   std::lock_guard lock(mutex_);
   if (time > on_until_) {
     horizon_ = std::max(horizon_, time);
@@ -46,7 +47,8 @@ void History::Record(CopyId copy, const DocumentPlace& place, uint64_t time, std
   }
   Number& newest = newest_[DocumentLatch(copy, place.first, place.second)];
   changes_.push_back({.copy = copy,
-                      .time = time,
+                      .time = commit_time != 0 ? commit_time : time,
+                      .entry_time = time,
                       .previous = std::exchange(newest, first_ + changes_.size()),
                       .shard_key = std::string(place.first),
                       .id = std::string(place.second),
@@ -78,24 +80,33 @@ void History::ForgetOldest() {
   if (changes_.empty()) newest_.rehash(0);
 }
 
-void History::NoteArrival(CopyId copy, uint64_t time) {
+void History::NoteArrival(CopyId copy, uint64_t time, std::optional<Source> source) {
   std::lock_guard lock(mutex_);
-  std::erase_if(arrivals_, [this](const auto& arrival) { return arrival.second <= horizon_; });
-  arrivals_[copy] = time;
+  std::erase_if(arrivals_, [this](const auto& arrival) { return arrival.second.time <= horizon_; });
+  arrivals_[copy] = {.time = time, .source = on_wanted_ ? std::move(source) : std::nullopt};
 }
 
 void History::Expire(uint64_t time) {
   std::lock_guard lock(mutex_);
   while (!changes_.empty() && changes_.front().time + HybridSpan(kTransactionLifetime) < time) ForgetOldest();
+  while (!inherited_.empty() && inherited_.front().arrival + HybridSpan(kTransactionLifetime) < time)
+    ForgetOldestInherited();
 }
 
-absl::Status History::CheckReaches(CopyId copy, uint64_t time) const {
-  if (const auto arrival = arrivals_.find(copy); arrival != arrivals_.end() && time < arrival->second) {
-    return rpc::SnapshotUnavailable("a chunk has moved since the transaction began");
+absl::StatusOr<std::shared_ptr<const History>> History::CheckReaches(CopyId copy, uint64_t time) const {
+  const auto found = arrivals_.find(copy);
+  if (found != arrivals_.end() && time < found->second.time) {
+    const Arrival& arrival = found->second;
+    if (horizon_ <= arrival.time && arrival.inherited != nullptr) return arrival.inherited;
+    if (horizon_ > arrival.time || !arrival.source)
+      return rpc::SnapshotUnavailable("a chunk has moved since the transaction began");
+    arrival.wanted = true;
+    on_wanted_();
+    return rpc::ChunkMoving();
   }
   if (time < horizon_)
     return rpc::SnapshotUnavailable("the shard's history does not reach back to the transaction's time");
-  return absl::OkStatus();
+  return nullptr;
 }
 
 const History::Change* History::FirstAfter(CopyId copy, const DocumentPlace& place, uint64_t time) const {
@@ -103,8 +114,9 @@ const History::Change* History::FirstAfter(CopyId copy, const DocumentPlace& pla
   const Change* found = nullptr;
   for (Number number = newest == newest_.end() ? 0 : newest->second; number >= first_;) {
     const Change& change = changes_[number - first_];
-    if (change.time <= time) break;
-    if (change.copy == copy && DocumentPlace(change.shard_key, change.id) == place) found = &change;
+    if (change.entry_time <= time) break;
+    if (change.time > time && change.copy == copy && DocumentPlace(change.shard_key, change.id) == place)
+      found = &change;
     number = change.previous;
   }
   return found;
@@ -112,14 +124,21 @@ const History::Change* History::FirstAfter(CopyId copy, const DocumentPlace& pla
 
 absl::StatusOr<bool> History::ChangedAfter(CopyId copy, const DocumentPlace& place, uint64_t time) const {
   std::lock_guard lock(mutex_);
-  TERRANE_RETURN_IF_ERROR(CheckReaches(copy, time));
+  TERRANE_ASSIGN_OR_RETURN(const auto inherited, CheckReaches(copy, time));
+  if (inherited != nullptr) {
+    if (absl::StatusOr<bool> changed = inherited->ChangedAfter(copy, place, time); changed.value_or(true))
+      return changed;
+  }
   return FirstAfter(copy, place, time) != nullptr;
 }
 
 absl::StatusOr<std::optional<History::Version>> History::At(CopyId copy, const DocumentPlace& place,
                                                             uint64_t time) const {
   std::lock_guard lock(mutex_);
-  TERRANE_RETURN_IF_ERROR(CheckReaches(copy, time));
+  TERRANE_ASSIGN_OR_RETURN(const auto inherited, CheckReaches(copy, time));
+  if (inherited != nullptr) {
+    if (auto old = inherited->At(copy, place, time); !old.ok() || *old) return old;
+  }
   const Change* const change = FirstAfter(copy, place, time);
   if (change == nullptr) return std::nullopt;
   if (change->version_lost) return VersionLost();
@@ -128,20 +147,26 @@ absl::StatusOr<std::optional<History::Version>> History::At(CopyId copy, const D
 
 absl::Status History::VisitAfter(CopyId copy, uint64_t time,
                                  const std::function<void(const DocumentPlace&, const Version&)>& visit) const {
-  constexpr Number kAtOnce = 256;  // the applier waits meanwhile
   std::unique_lock lock(mutex_);
-  TERRANE_RETURN_IF_ERROR(CheckReaches(copy, time));
-  const auto later =
-      std::partition_point(changes_.begin(), changes_.end(), [time](const Change& one) { return one.time <= time; });
+  TERRANE_ASSIGN_OR_RETURN(const auto inherited, CheckReaches(copy, time));
+  if (inherited != nullptr) {
+    lock.unlock();
+    TERRANE_RETURN_IF_ERROR(inherited->VisitAfter(copy, time, visit));
+    lock.lock();
+    TERRANE_RETURN_IF_ERROR(CheckReaches(copy, time).status());
+  }
+  const auto later = std::partition_point(changes_.begin(), changes_.end(),
+                                          [time](const Change& one) { return one.entry_time <= time; });
   const Number end = first_ + changes_.size();
   for (Number number = first_ + static_cast<Number>(later - changes_.begin()); number < end; ++number) {
     if (number % kAtOnce == 0) {
       lock.unlock();
       lock.lock();
-      TERRANE_RETURN_IF_ERROR(CheckReaches(copy, time));
+      TERRANE_RETURN_IF_ERROR(CheckReaches(copy, time).status());
     }
+    if (number < first_) continue;  // forgotten meanwhile, and not needed: it counts before the horizon
     const Change& change = changes_[number - first_];
-    if (change.copy != copy) continue;
+    if (change.copy != copy || change.time <= time) continue;
     if (change.version_lost) return VersionLost();
     visit({change.shard_key, change.id}, change.before);
   }
@@ -150,7 +175,7 @@ absl::Status History::VisitAfter(CopyId copy, uint64_t time,
 
 size_t History::bytes() const {
   std::lock_guard lock(mutex_);
-  return key_bytes_ + version_bytes_;
+  return key_bytes_ + version_bytes_ + inherited_bytes_;
 }
 
 }  // namespace terrane::shard

@@ -7,6 +7,7 @@
 #include "common/logging.h"
 #include "common/status.h"
 #include "ownership/state_records.h"
+#include "shard/transaction_path.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -58,6 +59,9 @@ absl::StatusOr<v1::IndexesStatus> IndexBuilder::Set(const v1::SetIndexes& entry)
     if (known == nullptr) return Unavailable("the copy is no longer on this shard");
     loop_->Poke();
   }
+  // A transaction that has passed the gate with its Prepare changes its documents later.
+  if (known != nullptr && known->write_gate.closed())
+    TERRANE_RETURN_IF_ERROR(core_.transactions->BlockUntilUnlocked(core_.transactions->PreparedByNow(copy)));
   v1::IndexesStatus status = StatusOfIndexes(known.get(), entry);
   if (status.settled()) return status;
   TERRANE_ASSIGN_OR_RETURN(const Ownership ownership, LoadOwnership(*core_.store->View()));
@@ -90,6 +94,8 @@ void IndexBuilder::Run() {
 }
 
 bool IndexBuilder::Step(CopyId copy, const IndexesOfCopy& indexes) {
+  // These transactions were checked without the index. Their documents must be in the store before it is complete.
+  if (!core_.transactions->BlockUntilUnlocked(core_.transactions->PreparedByNow(copy)).ok()) return false;
   auto entry =
       NextIndexStep(*core_.store, *core_.applier->View(), copy, indexes, options_, [this] { return Stopping(); });
   absl::Status status = entry.status();

@@ -155,6 +155,7 @@ class InsertOperation : public WriteOperation {
     std::vector<int> to_send;
     for (size_t i = 0; i < results.size(); ++i) {
       const absl::Status status = core_.proposer->StatusOf(results[i]);
+      if (!status.ok() && rpc::ReasonOf(status) == v1::ErrorDetail::DOCUMENT_LOCKED) return Finish(status);
       const bool duplicate = absl::IsAlreadyExists(status);  // a unique index has refused the entry
       if (duplicate && entry_of_[i].size() > 1) {
         to_send.insert(to_send.end(), entry_of_[i].begin(), entry_of_[i].end());

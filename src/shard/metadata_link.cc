@@ -29,6 +29,10 @@ class GrpcMetadataLink final : public MetadataLink {
                                                        std::chrono::milliseconds timeout) override {
     return Call<v1::ShardHeartbeatResponse>(request, &v1::Metadata::Stub::ShardHeartbeat, timeout);
   }
+  absl::StatusOr<v1::FindShardResponse> FindShard(const v1::FindShardRequest& request,
+                                                  std::chrono::milliseconds timeout) override {
+    return Call<v1::FindShardResponse>(request, &v1::Metadata::Stub::FindShard, timeout);
+  }
   void SetEndpoints(std::vector<std::string> endpoints) override {
     client_.tracker().SetEndpoints(std::move(endpoints));
   }

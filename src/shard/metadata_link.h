@@ -29,6 +29,8 @@ class MetadataLink {
                                                                       std::chrono::milliseconds timeout) = 0;
   virtual absl::StatusOr<terrane::v1::ShardHeartbeatResponse> Heartbeat(
       const terrane::v1::ShardHeartbeatRequest& request, std::chrono::milliseconds timeout) = 0;
+  virtual absl::StatusOr<terrane::v1::FindShardResponse> FindShard(const terrane::v1::FindShardRequest& request,
+                                                                   std::chrono::milliseconds timeout) = 0;
   // Replaces the addresses of the metadata nodes.
   virtual void SetEndpoints(std::vector<std::string> endpoints) { (void)endpoints; }
   // Ends running and later calls soon, with CANCELLED.

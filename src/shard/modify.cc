@@ -41,6 +41,7 @@ class ModifyOperation : public WriteOperation {
         Modification::Parse(core_, copy(), request_.kind(), request_.filter(), request_.update(), request_.now_ms());
     if (!modification.ok()) return Finish(modification.status());
     modification_ = *std::move(modification);
+    modification_.AllowKeyChange(core_, call_, copy());
     if (request_.has_returned()) {
       if (absl::Status status = modification_.Return(request_.returned()); !status.ok()) return Finish(status);
     }

@@ -70,6 +70,7 @@ class ModifyManyOperation : public WriteOperation {
     TERRANE_RETURN_IF_ERROR(Admit(bytes));
     TERRANE_ASSIGN_OR_RETURN(modification_, Modification::Parse(core_, copy(), request_.kind(), request_.filter(),
                                                                 request_.update(), request_.now_ms()));
+    if (request_.limit() == 1) modification_.AllowKeyChange(core_, call_, copy());
     return request_.has_returned() ? modification_.Return(request_.returned()) : absl::OkStatus();
   }
 

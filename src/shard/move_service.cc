@@ -5,8 +5,10 @@
 #include "common/logging.h"
 #include "ownership/convert.h"
 #include "rpc/unary.h"
+#include "shard/collection_drop.h"
 #include "shard/index_builder.h"
 #include "shard/reshard_steps.h"
+#include "shard/transaction_path.h"
 #include "terrane/v1/shard.grpc.pb.h"
 
 namespace terrane::shard {
@@ -33,13 +35,21 @@ class MoveService final : public v1::ShardMove::CallbackService {
                           v1::StepResponse* response) override {
     v1::ShardEntry entry;
     *entry.mutable_pin() = request->entry();
+    response->set_locked_ms(
+        core_.transactions->LockedFor(CopyId(request->entry().copy_id()), FromProto(request->entry().range())).count());
     return Step(context, std::move(entry), request->entry().move(), response);
   }
   ServerUnaryReactor* Fence(CallbackServerContext* context, const v1::FenceStep* request,
                             v1::StepResponse* response) override {
     v1::ShardEntry entry;
     *entry.mutable_fence() = request->entry();
-    return Step(context, std::move(entry), request->entry().move(), response);
+    return rpc::RunUnary(context, nullptr, [&](const rpc::Call&, rpc::Done done) {
+      if (const auto term = core_.proposer->ServingTerm(); !term.ok()) return done(term.status());
+      core_.transactions->Fence(std::move(entry), [this, move = FromProto(request->entry().move()), response,
+                                                   done = std::move(done)](const absl::StatusOr<EntryResult>& result) {
+        done(result.ok() ? Fill(*result, move, response) : result.status());
+      });
+    });
   }
   ServerUnaryReactor* FenceReads(CallbackServerContext* context, const v1::FenceReadsStep* request,
                                  v1::StepResponse* response) override {
@@ -62,6 +72,13 @@ class MoveService final : public v1::ShardMove::CallbackService {
   }
   ServerUnaryReactor* DropCopy(CallbackServerContext* context, const v1::DropCopyStep* request,
                                v1::StepResponse* response) override {
+    if (request->entry().move().migration_id() == 0) {
+      return rpc::RunBlocking(context, slow_, [=, this](const rpc::Call& call) -> absl::Status {
+        if (call.cancelled()) return absl::CancelledError("the caller has given up");
+        TERRANE_ASSIGN_OR_RETURN(const EntryResult result, DropWithOutcomes(core_, request->entry()));
+        return Fill(result, {}, response);
+      });
+    }
     v1::ShardEntry entry;
     *entry.mutable_drop_copy() = request->entry();
     return Step(context, std::move(entry), request->entry().move(), response);

@@ -29,12 +29,12 @@ void AppendHybridTime(uint64_t time, std::string* bytes) {
   bytes->push_back(static_cast<char>(time));
 }
 
-// False also for an entry that is neither a write nor a transaction.
+// False also for an entry that has no writes for the gate.
 template <typename Condition>
 bool AllWrites(const v1::ShardEntry& entry, Condition holds) {
   if (entry.has_write()) return holds(entry.write());
-  return entry.has_transaction() &&
-         std::all_of(entry.transaction().parts().begin(), entry.transaction().parts().end(), holds);
+  const auto& parts = entry.has_prepare() ? entry.prepare().parts() : entry.transaction().parts();
+  return (entry.has_transaction() || entry.has_prepare()) && std::all_of(parts.begin(), parts.end(), holds);
 }
 
 }  // namespace
@@ -52,6 +52,17 @@ absl::Status Proposer::TakeOverTime(uint64_t time) {
   return rpc::WithReason(FailedPrecondition("the clock of the source shard is ", hybrid_->Ahead(time).count(),
                                             " ms ahead of the target's; the limit is ", HybridClock::kMaxAhead.count(),
                                             " ms: set the clocks of their machines"),
+                         v1::ErrorDetail::CLOCK_AHEAD);
+}
+
+absl::Status Proposer::TakeOverPrepareTime(uint64_t time) {
+  // The other shards cannot refuse the time of a commit, so a wrong clock would spread to them.
+  const bool is_ahead = clock_is_ahead_;
+  if (!is_ahead && hybrid_->ObserveForeign(time)) return absl::OkStatus();
+  return rpc::WithReason(FailedPrecondition("the clock of shard ", applier_->shard(),
+                                            is_ahead ? " is too far ahead of the metadata service's"
+                                                     : " lags too far behind another shard's",
+                                            " for a commit over several shards: set the clocks of the machines"),
                          v1::ErrorDetail::CLOCK_AHEAD);
 }
 
@@ -96,7 +107,9 @@ void Proposer::Propose(Term term, v1::ShardEntry entry, std::function<void(Propo
   entry.AppendToString(&bytes);
   const auto served = [this](const v1::WriteEntry& write) { return Serves(write); };
   const auto certain = [this](const v1::WriteEntry& write) { return !MayBeRefused(write) && Serves(write); };
-  const bool changes_gate = !entry.has_reserve_time() && !AllWrites(entry, served);
+  const bool changes_gate = !entry.has_reserve_time() && !entry.has_resolve() && !AllWrites(entry, served);
+  // The next write of these documents must count later than the commit, however far ahead its time is.
+  if (entry.has_resolve()) hybrid_->ObserveOwn(entry.resolve().commit_time());
   std::lock_guard lock(order_);
   const uint64_t time = hybrid_->Next();
   AppendHybridTime(time, &bytes);

@@ -55,6 +55,10 @@ class Proposer {
   // so before it logs what the source has written: a new owner must never write an earlier time than the old one did.
   // kFailedPrecondition: that time is too far ahead of this replica's clock.
   absl::Status TakeOverTime(uint64_t time);
+  // The same before the commit of a transaction that other shards have prepared. It also fails after SetClockIsAhead(true).
+  absl::Status TakeOverPrepareTime(uint64_t time);
+  // Whether LogWall() is more than a second ahead of the metadata service's clock.
+  void SetClockIsAhead(bool is_ahead) { clock_is_ahead_ = is_ahead; }
 
   // Returns the time at which a transaction reads: `asked`, or the present for 0. All entries that are proposed from now on
   // get later times. kFailedPrecondition: `asked` is too far ahead of this replica's clock.
@@ -103,6 +107,7 @@ class Proposer {
   const LeaderEndpoint leader_endpoint_;
   std::atomic<replication::ReplicatedLog*> log_{nullptr};
   std::atomic<bool> admitted_{true};
+  std::atomic<bool> clock_is_ahead_{false};
   std::atomic<uint32_t> cluster_level_{0};  // 0: not heard yet
   std::mutex order_;                        // held from choosing a time until the entry is in the log's queue
   // The number of proposed entries that may change the gate's answers and are neither applied nor refused. Increased

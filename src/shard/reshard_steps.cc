@@ -1,5 +1,6 @@
 #include "shard/reshard_steps.h"
 
+#include <future>
 #include <set>
 #include <utility>
 #include <vector>
@@ -7,6 +8,7 @@
 #include "common/status.h"
 #include "ownership/convert.h"
 #include "shard/rekeyed_page.h"
+#include "shard/transaction_path.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -14,6 +16,17 @@ namespace v1 = terrane::v1;
 namespace {
 
 constexpr std::chrono::seconds kReshardEntryTimeout(5);
+
+absl::StatusOr<EntryResult> LogReshardEntry(const Core& core, v1::ShardEntry entry) {
+  if (entry.reshard().kind() != v1::ReshardEntry::FENCE)
+    return core.proposer->ProposeAndWait(std::move(entry), kReshardEntryTimeout);
+  const auto applied = std::make_shared<std::promise<absl::StatusOr<EntryResult>>>();
+  std::future<absl::StatusOr<EntryResult>> result = applied->get_future();
+  core.transactions->Fence(std::move(entry),
+                           [applied](absl::StatusOr<EntryResult> got) { applied->set_value(std::move(got)); });
+  if (result.wait_for(kReshardEntryTimeout) == std::future_status::ready) return result.get();
+  return absl::DeadlineExceededError("the entry was not applied in time; it may be later");
+}
 
 }  // namespace
 
@@ -39,8 +52,7 @@ absl::Status RunReshardStep(const Core& core, const v1::ReshardStep& step, v1::R
   if (step.after_time() != 0) TERRANE_RETURN_IF_ERROR(core.proposer->TakeOverTime(step.after_time()));
   v1::ShardEntry entry;
   *entry.mutable_reshard() = step.entry();
-  TERRANE_ASSIGN_OR_RETURN(const EntryResult result,
-                           core.proposer->ProposeAndWait(std::move(entry), kReshardEntryTimeout));
+  TERRANE_ASSIGN_OR_RETURN(const EntryResult result, LogReshardEntry(core, std::move(entry)));
   TERRANE_RETURN_IF_ERROR(ToStatus(result, FromProto(step.entry().move())));
   const auto ownership = core.applier->View();
   const Filling* const filling = ownership->FillingOf(CollectionId(step.entry().collection_id()));

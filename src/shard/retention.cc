@@ -13,6 +13,7 @@ namespace v1 = terrane::v1;
 namespace {
 
 constexpr std::chrono::seconds kEntryTimeout(10);
+constexpr std::chrono::milliseconds kBetweenQuestionsForOutcome(60'000);
 // An entry that removes retry records ends with either of these.
 constexpr int kRemovedPerEntry = 1000;
 constexpr size_t kRemovedBytes = 4 << 20;
@@ -61,17 +62,18 @@ size_t Retention::ExpireRetries(WallTime now) {
   const auto ownership = core_->applier->View();
   size_t removed = 0;
   std::map<std::pair<CopyId, std::string>, Walk> walks;
+  NeededOutcomes outcomes(core_->list_prepared);
   for (const OwnedChunk* chunk : ownership->All()) {
     if (chunk->state != ChunkState::kOwned) continue;
     const std::pair key(chunk->copy, chunk->range.min);
-    if (now_ms >= walks_[key].next_ms) removed += ExpireIn(*chunk, now_ms);
+    if (now_ms >= walks_[key].next_ms) removed += ExpireIn(*chunk, now_ms, &outcomes);
     walks[key] = std::move(walks_[key]);
   }
   walks_ = std::move(walks);  // forgets chunks that are gone
   return removed;
 }
 
-size_t Retention::ExpireIn(const OwnedChunk& chunk, int64_t now_ms) {
+size_t Retention::ExpireIn(const OwnedChunk& chunk, int64_t now_ms, NeededOutcomes* outcomes) {
   Walk& walk = walks_[{chunk.copy, chunk.range.min}];
   KeyRange range = chunk.range;
   // Records that are written from now on do not expire before this time.
@@ -79,6 +81,7 @@ size_t Retention::ExpireIn(const OwnedChunk& chunk, int64_t now_ms) {
   if (walk.resume > range.min && range.Contains(walk.resume)) range.min = walk.resume;
   const auto view = core_->store->View(chunk.copy);
   if (!view.ok()) return 0;
+  outcomes->ForgetAnswers();
   v1::ExpireRetries found;
   size_t removed = 0;
   size_t visited = 0;
@@ -93,6 +96,10 @@ size_t Retention::ExpireIn(const OwnedChunk& chunk, int64_t now_ms) {
     if (!record.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) continue;
     if (record.expires_ms() >= now_ms) {
       walk.earliest_ms = std::min(walk.earliest_ms, record.expires_ms());
+      continue;
+    }
+    if (!outcomes->CheckUnneeded(record).ok()) {
+      walk.earliest_ms = std::min(walk.earliest_ms, now_ms + kBetweenQuestionsForOutcome.count());
       continue;
     }
     v1::Change* change = found.add_removed();

@@ -6,6 +6,7 @@
 #include <map>
 
 #include "shard/core.h"
+#include "shard/doubts.h"
 
 namespace terrane::shard {
 
@@ -32,7 +33,7 @@ class Retention {
   // `now`. `now` must have been compared with other clocks, so that a wrong clock removes nothing (trap T44). Only the
   // leader of the owner does this; the target of a move gets the removals through the oplog (trap T23: two copies must
   // not expire records on their own). Returns how many were removed. Cheap for chunks in which nothing can have
-  // expired.
+  // expired. The outcome of a transaction stays while another shard may need it.
   size_t ExpireRetries(WallTime now);
   // Whether the last ExpireRetries stopped in the middle of a chunk. Then call it again at once: each write leaves a
   // record, so under many writes single steps would never catch up.
@@ -46,7 +47,7 @@ class Retention {
     int64_t earliest_ms = 0;  // when the first of the records expires that this round has kept
   };
 
-  size_t ExpireIn(const OwnedChunk& chunk, int64_t now_ms);
+  size_t ExpireIn(const OwnedChunk& chunk, int64_t now_ms, NeededOutcomes* outcomes);
   size_t Remove(const OwnedChunk& chunk, int64_t now_ms, terrane::v1::ExpireRetries* found);
 
   const Core* const core_;

@@ -34,6 +34,7 @@
 #include "shard/backup_service.h"
 #include "shard/change_service.h"
 #include "shard/document_service.h"
+#include "shard/doubt_watch.h"
 #include "shard/expiry.h"
 #include "shard/imports.h"
 #include "shard/index_builder.h"
@@ -49,6 +50,7 @@
 #include "shard/space_watch.h"
 #include "shard/splitter.h"
 #include "shard/statistics.h"
+#include "shard/transaction_service.h"
 #include "storage/store_disk.h"
 #include "storage/write_watch.h"
 #include "transfer/export_service.h"
@@ -91,7 +93,8 @@ class ShardServerImpl final : public ShardServer {
         slow_("shard-slow", kSlowWorkers),
         pool_(Channels()),
         metadata_(MetadataLink::Connect(metadata_endpoints_.All(), Channels())),
-        outcome_metadata_(MetadataLink::Connect(metadata_endpoints_.All(), Channels())) {}
+        outcome_metadata_(MetadataLink::Connect(metadata_endpoints_.All(), Channels())),
+        others_(outcome_metadata_.get(), &pool_) {}
   ~ShardServerImpl() override { Stop(); }
 
   absl::Status Start() { return parts_.Start(); }
@@ -148,6 +151,9 @@ class ShardServerImpl final : public ShardServer {
          [this] {
            attendance_->Stop();
            outcomes_->Stop();
+           others_.Cancel();
+           doubts_->Stop();
+           inheritance_->Stop();
          }},
         {[this] { return StartUpkeep(); },
          [this] {
@@ -219,6 +225,9 @@ class ShardServerImpl final : public ShardServer {
     host.clock = &clock_;
     host.hybrid = hybrid_;
     host.history_bytes = static_cast<size_t>(options_.history_bytes);
+    host.want_history = [this] {
+      if (Periodic* inheritance = running_inheritance_.load()) inheritance->Poke();
+    };
     host.feature_level = options_.feature_level;
     host.leader_endpoint = [this] { return LeaderEndpoint(); };
     host.on_serving = [this](Term) {
@@ -235,6 +244,7 @@ class ShardServerImpl final : public ShardServer {
     host_->mutable_core()->ask_metadata = [this] {
       if (OutcomeWatch* outcomes = running_outcomes_.load()) outcomes->Poke();
     };
+    host_->mutable_core()->list_prepared = [this](const std::string& shard) { return others_.ListPrepared(shard); };
     return absl::OkStatus();
   }
 
@@ -404,6 +414,7 @@ class ShardServerImpl final : public ShardServer {
         [this](const absl::Status& why) { return options_.on_rejoin && TakeOverDamage(why); }));
     services_.push_back(MakeBackupService(&host_->core(), &slow_));
     services_.push_back(MakeChangeService(&host_->core(), &changes_));
+    services_.push_back(MakeTransactionService(&host_->core()));
     services_.push_back(MakeFileService(files_.get()));
     std::vector<grpc::Service*> services;
     for (const auto& service : services_) services.push_back(service.get());
@@ -458,9 +469,18 @@ class ShardServerImpl final : public ShardServer {
     };
     outcomes_ = std::make_unique<OutcomeWatch>(&host_->core(), outcome_metadata_.get());
     running_outcomes_ = outcomes_.get();
+    doubts_ = std::make_unique<DoubtWatch>(&host_->core(), &others_);
+    inheritance_ = std::make_unique<Periodic>(std::chrono::hours(1), [this] { InheritHistories(); });
+    running_inheritance_ = inheritance_.get();
     attendance_ = std::make_unique<Attendance>(&host_->core(), metadata_.get(), statistics_.get(), std::move(options));
     running_attendance_ = attendance_.get();
     return absl::OkStatus();
+  }
+
+  void InheritHistories() {
+    History& history = host_->applier().history();
+    for (const History::Want& want : history.Wanted())
+      history.Inherit(want, others_.ReadHistory(want.shard, want.request));
   }
 
   absl::Status StartUpkeep() {
@@ -540,6 +560,7 @@ class ShardServerImpl final : public ShardServer {
   rpc::ChannelPool pool_;
   std::unique_ptr<MetadataLink> metadata_;
   std::unique_ptr<MetadataLink> outcome_metadata_;  // separate, so that heartbeats do not delay it
+  OtherShards others_;
   std::unique_ptr<replication::GrpcTransport> transport_;
   std::unique_ptr<SegmentFiles> files_;
   std::unique_ptr<Pacer> pacer_;
@@ -558,10 +579,13 @@ class ShardServerImpl final : public ShardServer {
   std::unique_ptr<frames::Loops> loops_;  // null: those of the common server
   std::unique_ptr<rpc::Server> server_;
   std::unique_ptr<OutcomeWatch> outcomes_;
+  std::unique_ptr<DoubtWatch> doubts_;
+  std::unique_ptr<Periodic> inheritance_;  // runs when a transaction needs the history of a chunk's former owner
   std::unique_ptr<Attendance> attendance_;
   // Null until these objects exist. The apply thread and requests use them, and both may run earlier.
   std::atomic<Attendance*> running_attendance_{nullptr};
   std::atomic<OutcomeWatch*> running_outcomes_{nullptr};
+  std::atomic<Periodic*> running_inheritance_{nullptr};
   std::unique_ptr<Retention> retention_;
   std::unique_ptr<Expiry> expiry_;
   std::unique_ptr<Periodic> retention_loop_;

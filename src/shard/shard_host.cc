@@ -27,6 +27,7 @@ absl::StatusOr<std::unique_ptr<ShardHost>> ShardHost::Open(Options options) {
   applier.provide_files = host->options_.provide_files;
   applier.feature_level = host->options_.feature_level;
   applier.history_bytes = host->options_.history_bytes;
+  applier.want_history = host->options_.want_history;
   applier.may_add_in_background = host->options_.given_store == nullptr;
   TERRANE_ASSIGN_OR_RETURN(host->applier_, Applier::Open(std::move(applier), core.store, host->hybrid_));
   host->proposer_ = std::make_unique<Proposer>(host->hybrid_, host->applier_.get(), host->options_.leader_endpoint);

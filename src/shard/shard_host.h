@@ -39,7 +39,8 @@ class ShardHost {
     Executor* given_executor = nullptr;
     uint32_t feature_level = kFeatureLevel;
     size_t history_bytes = History::kUsualBytes;
-    Timer* given_timer = nullptr;  // as given_executor
+    Timer* given_timer = nullptr;        // as given_executor
+    std::function<void()> want_history;  // as in History's constructor
   };
 
   // Opens the store and loads the state. Returns the errors of storage::Store::Open.

@@ -1,6 +1,7 @@
 #include "shard/transaction_statement.h"
 
 #include "rpc/transaction_errors.h"
+#include "shard/candidates.h"
 #include "shard/index_lookup.h"
 #include "shard/request_gate.h"
 #include "shard/transaction_path.h"
@@ -53,6 +54,13 @@ absl::Status TransactionStatement::CollectOne(v1::WriteEntry* write) {
     TERRANE_RETURN_IF_ERROR(CheckUnchanged(core_, copy_, {change.shard_key(), change.id()}, time_));
     TERRANE_RETURN_IF_ERROR(core_.transactions->claims().CheckFree(request_.transaction(), latch));
     v1::EvaluatedChange* const collected = response_.add_changes();
+    if (change.deleted() && !change.document().empty()) {
+      v1::Change& moved = *collected->mutable_moved();
+      TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern pattern, PatternOf(core_, copy_));
+      TERRANE_ASSIGN_OR_RETURN(*moved.mutable_shard_key(), pattern.EncodeFromDocument(change.document()));
+      moved.set_id(change.id());
+      moved.mutable_document()->swap(*change.mutable_document());
+    }
     collected->mutable_shard_key()->swap(*change.mutable_shard_key());
     collected->mutable_id()->swap(*change.mutable_id());
     collected->mutable_document()->swap(*change.mutable_document());

@@ -29,6 +29,7 @@ class TransactionStatement {
   std::vector<replication::ProposeResult> Collect(std::vector<terrane::v1::ShardEntry> entries);
   // An error of the whole statement, such as a conflict. The operation may have taken it for that of one document.
   const absl::Status& failure() const { return failure_; }
+  bool may_change_key() const { return request_.may_change_key(); }
 
  private:
   using UniqueValue = std::pair<uint32_t, std::string>;  // index, encoded values

@@ -8,8 +8,10 @@
 #include "document/object_id.h"
 #include "document/update_request.h"
 #include "rpc/status.h"
+#include "rpc/transaction_errors.h"
 #include "shard/candidates.h"
 #include "shard/request_query.h"
+#include "shard/transaction_path.h"
 #include "shard/transaction_statement.h"
 #include "shard/write_gate.h"
 
@@ -45,6 +47,12 @@ absl::Status WriteOperation::CheckOpen() const {
 absl::StatusOr<WriteOperation::Ground> WriteOperation::Stand() {
   TERRANE_RETURN_IF_ERROR(call_.Check(*core_.clock));
   TERRANE_ASSIGN_OR_RETURN(const Term term, core_.proposer->ServingTerm());
+  if (const Locks& locks = core_.applier->locks(); locks.Any() && WaitsForLocks()) {
+    blocker_ = locks.Find([this](const Prepared& prepared) {
+      return std::ranges::any_of(hold_.names(), [&prepared](LatchName name) { return prepared.Locks(name); });
+    });
+    if (blocker_ != nullptr) return rpc::DocumentLocked();
+  }
   auto view = core_.store->View(copy(), call_.reach());
   // Part of the copy may have been removed since Admit. Then this error names the new owner.
   TERRANE_RETURN_IF_ERROR(CheckOwned());
@@ -113,6 +121,8 @@ void WriteOperation::AfterEarlyWrites(std::function<void()> then) {
 
 void WriteOperation::Finish(absl::Status status) {
   hold_.Release();
+  if (absl::IsUnavailable(status) && rpc::ReasonOf(status) == v1::ErrorDetail::DOCUMENT_LOCKED)
+    return AnswerWhenUnlocked(status);
   // These only ask to repeat the request, so they need no confirmation.
   if (!unconfirmed_ || absl::IsUnavailable(status) || absl::IsAborted(status)) return Answer(std::move(status));
   const Term term = *unconfirmed_;
@@ -124,6 +134,15 @@ void WriteOperation::Finish(absl::Status status) {
     if (confirmed.ok()) confirmed = self->StillLeads(term);
     self->Answer(confirmed.ok() ? status : confirmed);
   });
+}
+
+// The latches are released before. Otherwise two transactions and two writers could wait for each other across shards.
+void WriteOperation::AnswerWhenUnlocked(const absl::Status& locked) {
+  // Without a blocker, the applier has refused a unique value.
+  Locks::Condition blocks = core_.transactions->PreparedByNow(copy());
+  if (blocker_ != nullptr) blocks = [blocker = blocker_](const Prepared& one) { return &one == blocker.get(); };
+  const auto answer = [self = shared_from_this(), locked](bool) { self->Answer(locked); };
+  if (!core_.transactions->AwaitUnlocked(std::move(blocks), answer)) Answer(locked);
 }
 
 absl::Status WriteOperation::StillLeads(Term term) const {
@@ -145,6 +164,10 @@ std::string WriteOperation::NewRetry(const v1::RetryId& id, v1::RetryRecord coun
 }
 
 absl::Status WriteOperation::CheckKind(const v1::RetryRecord& record, WriteKind kind, bool returns) {
+  if (record.of_key_change() && kind == WriteKind::kUpdate) {
+    return rpc::WithReason(absl::AlreadyExistsError("an update with this retry id has changed the shard key"),
+                           v1::ErrorDetail::SHARD_KEY_CHANGED);
+  }
   const bool found_nothing = record.matched() + record.deleted() + record.inserted() == 0;
   const WriteKind stored = found_nothing && kind != WriteKind::kInsert             ? kind
                            : record.deleted() > 0                                  ? WriteKind::kDelete
@@ -206,7 +229,9 @@ absl::Status Modification::CheckShardKey(std::string_view document, std::string_
   const auto encoded = pattern_.EncodeFromDocument(document);
   if (!encoded.ok()) return rpc::WithReason(encoded.status(), v1::ErrorDetail::SHARD_KEY_MISSING);
   if (*encoded == shard_key) return absl::OkStatus();
-  return rpc::WithReason(InvalidArgument("an update must not change the value of the shard key ", pattern_.ToString()),
+  return rpc::WithReason(InvalidArgument("an update must not change the value of the shard key ", pattern_.ToString(),
+                                         ", unless it changes one document, and either runs in a transaction or is a "
+                                         "single update with that key in its filter"),
                          v1::ErrorDetail::SHARD_KEY_CHANGED);
 }
 
@@ -221,10 +246,19 @@ absl::StatusOr<std::string> Modification::Apply(std::string_view document, std::
       return rpc::WithReason(Annotate(status, "an update must not change the shard key"),
                              v1::ErrorDetail::SHARD_KEY_CHANGED);
     }
-    TERRANE_RETURN_IF_ERROR(status);
+    if (!allows_key_change_) TERRANE_RETURN_IF_ERROR(status);
   }
   TERRANE_RETURN_IF_ERROR(CheckIndexable(indexes_.get(), *changed));
   return changed;
+}
+
+void Modification::AllowKeyChange(const Core& core, const CallState& call, CopyId copy) {
+  if (call.statement == nullptr || !may_change_shard_key_ || deletes() || !call.statement->may_change_key()) return;
+  // A resharding would get the deletion and the insert in any order, perhaps under the same new key.
+  const auto ownership = core.applier->View();
+  const auto is_resharded = [](const OwnedChunk* chunk) { return !chunk->next_shard_key.empty(); };
+  allows_key_change_ =
+      core.proposer->Knows(kPrepareLevel) && std::ranges::none_of(ownership->OfCopy(copy), is_resharded);
 }
 
 absl::Status Modification::Return(const v1::ReturnedDocument& returned) {
@@ -259,6 +293,7 @@ absl::Status Modification::Change(std::string_view document, std::string_view sh
   TERRANE_RETURN_IF_ERROR(SetAnswer(document, changed, counts));
   if (changed == document) return absl::OkStatus();
   counts->set_modified(1);
+  if (allows_key_change_ && !CheckShardKey(changed, shard_key).ok()) change->set_deleted(true);
   change->set_document(std::move(changed));
   change->set_replaced(kind_ == v1::ShardModifyRequest::REPLACE);
   return absl::OkStatus();

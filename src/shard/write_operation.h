@@ -62,11 +62,14 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
   // Call it with the latches held. Returns the term for proposals and a view of the applied state, which contains all
   // earlier writes to the latched documents. The ownership is checked after taking the view: part of the copy may have
   // moved away while this write waited for its latches, and its documents would look deleted.
+  // DOCUMENT_LOCKED: a prepared transaction has locked a latched document. Pass it to Finish.
   struct Ground {
     Term term;
     std::shared_ptr<const storage::ReadView> view;
   };
   absl::StatusOr<Ground> Stand();
+  // False: Stand() does not look for locks.
+  virtual bool WaitsForLocks() const { return true; }
 
   terrane::v1::ShardEntry NewEntry() const;
   // Whether each change needs an entry of its own, because a unique index may refuse it when it is applied.
@@ -89,13 +92,15 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
 
   // Releases the latches and answers. An answer without a log entry, such as "nothing matches" or "already exists", is
   // a read. It is sent only if this replica led when it read the data, which the lease or the other replicas confirm
-  // (trap T03).
+  // (trap T03). DOCUMENT_LOCKED is sent when the lock has ended, or after half a second; the proxy then sends the
+  // request again.
   void Finish(absl::Status status);
 
   // The serialized retry record of a write to a document, with its time of expiry.
   std::string NewRetry(const terrane::v1::RetryId& id, terrane::v1::RetryRecord counts) const;
   // kInvalidArgument: a write of another kind made the record, so its retry id was used twice. `returns`: whether this
-  // write returns a document.
+  // write returns a document. kAlreadyExists with SHARD_KEY_CHANGED: the write has run as a transaction, which its proxy
+  // must finish.
   static absl::Status CheckKind(const terrane::v1::RetryRecord& record, WriteKind kind, bool returns = false);
 
   // The retry record of this write on this document; nullopt: there is none.
@@ -113,10 +118,12 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
   void Answer(absl::Status status) { std::exchange(done_, nullptr)(std::move(status)); }
   // Returns OK if this replica still leads in `term`.
   absl::Status StillLeads(Term term) const;
+  void AnswerWhenUnlocked(const absl::Status& locked);
 
   DoneCallback done_;
   // The term of the last Stand(), until an entry of that term is applied, which proves that this replica led.
   std::optional<Term> unconfirmed_;
+  SharedPrepared blocker_;  // whose lock Stand() has met
 };
 
 // What Modify, ModifyMany and Bulk do to each matching document, in parsed form.
@@ -137,6 +144,10 @@ class Modification {
   // From now on the counts contain the document to return. kInvalidArgument: the projection is wrong.
   absl::Status Return(const terrane::v1::ReturnedDocument& returned);
   bool returns() const { return returns_; }
+
+  // For a statement of a transaction that changes one document. Change() then sets both `deleted` and `document` if the
+  // update changes the shard key.
+  void AllowKeyChange(const Core& core, const CallState& call, CopyId copy);
 
   // Changes a matching document. Sets `document` or `deleted` of the change, or neither if the document stays as it is,
   // and the counts. kInvalidArgument with BAD_UPDATE, SHARD_KEY_CHANGED or NOT_INDEXABLE.
@@ -165,6 +176,7 @@ class Modification {
   document::Update update_;
   document::ShardKeyPattern pattern_;
   bool may_change_shard_key_ = true;
+  bool allows_key_change_ = false;
   std::shared_ptr<const IndexesOfCopy> indexes_;  // null: there are none
   bool returns_ = false;
   bool returns_after_ = false;

@@ -125,22 +125,20 @@ TEST_F(TransactionsTest, CommitsOnceWhenTheAnswerIsLostAndTheProxyDies) {
   EXPECT_EQ(CounterOf(*second, "t.a"), 1);
 }
 
-TEST_F(TransactionsTest, ReadsTwoShardsAtOneTimeButRefusesToChangeBoth) {
+TEST_F(TransactionsTest, ChangesTwoCollectionsTogetherAlsoAfterOneHasMovedAway) {
   StartWithCounters({.shards = 2});
   const auto both = [](client::Transaction& transaction) {
     TERRANE_RETURN_IF_ERROR(Increment(transaction, "t.a"));
     return Increment(transaction, "t.b");
   };
   std::atomic<int64_t> commits = 0;
-  absl::Status last;
-  std::jthread writer([&] {
-    while ((last = cluster_->client().RunTransaction(both)).ok()) ++commits;
+  std::jthread writer([&](const std::stop_token& stop) {
+    for (; !stop.stop_requested(); ++commits) ASSERT_EQ(cluster_->client().RunTransaction(both), absl::OkStatus());
   });
   EXPECT_TRUE(Await([&] { return commits > 10; }));
   MoveAway("t.b");
-  writer.join();
-  EXPECT_EQ(rpc::ReasonOf(last), v1::ErrorDetail::NOT_IN_TRANSACTION);
-  EXPECT_THAT(last.ToString(), ::testing::ContainsRegex("t.a on s. and t.b on s.*terrane chunk move"));
+  EXPECT_TRUE(Await([&, before = commits.load()] { return commits > before + 10; }));
+  writer = {};
   const auto reader = *cluster_->client().BeginTransaction();
   EXPECT_EQ(CounterOf(*reader, "t.b"), commits);
   EXPECT_EQ(Increment(cluster_->client(), "t.a"), absl::OkStatus());

@@ -35,6 +35,9 @@ class MetadataWithAClock : public MetadataLink {
     response.set_wall_ms((Clock::System()->Wall() + ahead.load()).count());
     return response;
   }
+  absl::StatusOr<v1::FindShardResponse> FindShard(const v1::FindShardRequest&, std::chrono::milliseconds) override {
+    return Unavailable("away");
+  }
   void Cancel() override {}
 
   std::promise<v1::RegisterShardRequest> registration;

@@ -69,6 +69,39 @@ TEST(HistoryTest, KeepsNothingWhileNoTransactionReads) {
   EXPECT_EQ(history.bytes(), 0);
 }
 
+TEST(HistoryTest, AnswersForTimesBeforeAMoveWhenItHasInheritedTheOldVersions) {
+  History former;
+  former.TurnOn(1);
+  former.Record(kHistoryCopy, {"k", "large"}, 3, std::string(9 << 20, 'x'));
+  former.Record(kHistoryCopy, {"k", "a"}, 8, "first", /*commit_time=*/6);
+  former.Record(kHistoryCopy, {"z", "of another chunk"}, 9, std::string(9 << 20, 'x'));
+  int wishes = 0;
+  History history(History::kUsualBytes, [&wishes] { ++wishes; });
+  const CopyId copy(2);
+  history.TurnOn(1);
+  history.NoteArrival(copy, 20, History::Source{"s1", kHistoryCopy, {"", "m"}, Position(7)});
+  history.Record(copy, {"k", "a"}, 30, "second");
+  EXPECT_TRUE(history.Wanted().empty());
+  EXPECT_TRUE(absl::IsUnavailable(history.At(copy, {"k", "a"}, 5).status()));
+  ASSERT_EQ(wishes, 1);
+  const History::Want want = history.Wanted().at(0);
+  history.Inherit(want, former.Export(want.request));
+  EXPECT_EQ(**history.At(copy, {"k", "a"}, 5).value(), "first");
+  EXPECT_EQ(**history.At(copy, {"k", "a"}, 6).value(), "second");
+  EXPECT_FALSE(history.ChangedAfter(copy, {"k", "large"}, 3).value());
+  EXPECT_TRUE(absl::IsAborted(history.ChangedAfter(copy, {"k", "large"}, 2).status()));
+  history.Expire(UINT64_MAX / 2);
+  EXPECT_EQ(history.bytes(), 0);
+}
+
+TEST(HistoryTest, RefusesTimesBeforeAMoveWhenTheFormerOwnerDoesNotAnswer) {
+  History history(History::kUsualBytes, [] {});
+  history.NoteArrival(CopyId(2), 20, History::Source{"s1", kHistoryCopy, {}, Position(7)});
+  EXPECT_TRUE(absl::IsUnavailable(history.At(CopyId(2), {"k", "a"}, 5).status()));
+  history.Inherit(history.Wanted().at(0), absl::UnavailableError("away"));
+  EXPECT_TRUE(absl::IsAborted(history.At(CopyId(2), {"k", "a"}, 5).status()));
+}
+
 TEST(HistoryTest, RefusesTimesBeforeARestartOrTheArrivalOfACopy) {
   History history;
   history.Reset(10);

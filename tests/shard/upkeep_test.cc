@@ -507,6 +507,9 @@ class FakeMetadata : public MetadataLink {
                                                        std::chrono::milliseconds) override {
     return Unavailable("away");
   }
+  absl::StatusOr<v1::FindShardResponse> FindShard(const v1::FindShardRequest&, std::chrono::milliseconds) override {
+    return Unavailable("away");
+  }
   void Cancel() override {}
 
  private:

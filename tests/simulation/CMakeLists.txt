@@ -21,7 +21,7 @@ endif()
 add_library(system_simulation_support STATIC system.cc system_clients.cc system_documents.cc system_fiber.cc
                                              system_import.cc system_indexes.cc system_ledger.cc system_metadata.cc system_nemesis.cc
                                              system_operation.cc system_proxy.cc system_raft.cc system_serve.cc
-                                             system_shard.cc system_shard_export.cc system_shard_indexes.cc
+                                             system_shard.cc system_shard_doubts.cc system_shard_export.cc system_shard_indexes.cc
                                              system_shard_steps.cc
                                              system_simulation.cc system_statement.cc system_store.cc
                                              system_transaction_ledger.cc system_transaction_plan.cc

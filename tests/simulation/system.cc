@@ -80,6 +80,11 @@ bool SimulatedSystem::ClientsWentOn() {
   return true;
 }
 
+bool SimulatedSystem::LocksEnded() {
+  return std::ranges::none_of(
+      shard_replicas, [](const auto& replica) { return replica->alive() && replica->applier()->locks().Any(); });
+}
+
 // Everybody who lives has applied the same.
 bool SimulatedSystem::Quiet() {
   for (const auto& group : shard_groups) {
@@ -123,6 +128,7 @@ SystemResult SimulatedSystem::Run() {
   run_until(
       [this] { return std::all_of(clients.begin(), clients.end(), [](const Client& client) { return !client.busy; }); },
       kPatience, "an operation does not end after the faults did");
+  run_until([this] { return LocksEnded(); }, kPatience, "a lock does not end after the faults did");
   run_until([this] { return Quiet(); }, kPatience, "a replica does not catch up after the faults ended");
   // Everything is read once more.
   size_t answers = 0;

@@ -90,12 +90,15 @@ struct SimulatedSystem {
   RaftReplica* LeaderOf(const RaftGroup& group);
   // A step of a move or a commit was applied for the first time in the group: faults are aimed at such moments.
   void Aim(const RaftGroup& group);
+  // The same between the steps of a commit over several shards.
+  void AimAtProxy();
   // Kills it, or stops it for a while, within so much time.
   void StrikeWithin(RaftReplica* victim, Time most);
 
   // ---- the end (system.cc) ----
   bool MovesEnded();
   bool ClientsWentOn();
+  bool LocksEnded();
   bool Quiet();
 
   const SystemOptions options;

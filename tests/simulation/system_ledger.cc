@@ -143,15 +143,16 @@ void SystemLedger::ShardApplied(ShardReplica& replica, Position position, const 
   World& world = system_.world;
   world.Note(position.value() * 31 + static_cast<uint64_t>(entry.entry_case()));
   if (entry.has_reserve_time()) return world.Probe("time reserved");
-  if (entry.has_transaction()) {
+  if (entry.has_transaction() || entry.has_prepare() || entry.has_resolve()) {
     if (!result.status.ok()) return world.Probe("commit refused at apply");
     if (world.Chance(200)) system_.Aim(replica.group());
-    return system_.transactions.Applied(entry);
+    if (entry.has_prepare() || entry.transaction().has_prepared()) system_.AimAtProxy();
+    return system_.transactions.Applied(replica.shard(), entry);
   }
   if (entry.has_expire_retries()) return world.Probe("outcomes expired");
   if (entry.has_write()) {
     if (!result.status.ok()) return world.Probe("write refused at apply");
-    system_.transactions.Applied(entry);
+    system_.transactions.Applied(replica.shard(), entry);
     return WriteApplied(entry.write(), entry.hybrid_time());
   }
   const auto* outcome = std::any_cast<shard::EntryResult>(&result.value);
@@ -232,6 +233,7 @@ void SystemLedger::NoteStep(ShardReplica& replica, const v1::ShardEntry& entry, 
     }
     case v1::ShardEntry::kFence:
       if (applied) world.Probe("F");
+      if (result.outcome == Outcome::kLocked) world.Probe("F refused by a lock");
       if (result.outcome == Outcome::kStaleToken) world.Probe("F with an old token refused");
       break;
     case v1::ShardEntry::kFenceReads:

@@ -1,6 +1,7 @@
 #include "simulation/system_metadata.h"
 
 #include "common/status.h"
+#include "metadata/find_shard.h"
 #include "metadata/invariants.h"
 #include "migration/ranges.h"
 #include "rpc/status.h"
@@ -200,6 +201,12 @@ void MetaNode::GetMigration(uint64_t id, Reply<v1::GetMigrationResponse> reply) 
   });
 }
 
+void MetaNode::FindShard(const v1::FindShardRequest& request, Reply<v1::FindShardResponse> reply) {
+  Barrier([this, request, reply = std::move(reply)](const absl::Status& status) {
+    status.ok() ? reply(metadata::FindShardIn(state(), request)) : reply(status);
+  });
+}
+
 void MetaNode::ShardHeartbeat(Reply<v1::ShardHeartbeatResponse> reply) {
   if (absl::Status status = CheckLeader(); !status.ok()) return reply(status);
   v1::ShardHeartbeatResponse response;
@@ -296,6 +303,7 @@ absl::StatusOr<migration::MoveContext> MetaNode::ContextOf(const v1::Migration& 
   context.collection = entry->record.name();
   context.shard_key = entry->record.shard_key();
   context.epoch = entry->record.epoch();
+  context.may_have_locks = system_.options.transactions;
   context.schema_revision = entry->record.schema_revision();
   context.indexes.assign(entry->record.indexes().begin(), entry->record.indexes().end());
   const std::string leader = trackers_[record.source()].Current();

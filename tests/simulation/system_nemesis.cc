@@ -193,6 +193,16 @@ void SimulatedSystem::Aim(const RaftGroup& group) {
   if (victim != nullptr) StrikeWithin(victim, 6ms);
 }
 
+void SimulatedSystem::AimAtProxy() {
+  if (!faults || !world.Chance(aim_permille / 2)) return;
+  world.After(world.Between(0ms, 3ms), [this, proxy = proxies[world.random().Below(proxies.size())].get()] {
+    if (!faults || !proxy->alive()) return;
+    world.Probe("proxy killed during a commit");
+    proxy->Kill();
+    Restart(proxy, world.Between(10ms, 200ms));
+  });
+}
+
 void SimulatedSystem::StrikeWithin(RaftReplica* victim, Time most) {
   world.After(world.Between(0ms, most), [this, victim, choice = world.random().Below(10)] {
     if (!faults || !victim->alive() || victim->paused()) return;

@@ -12,20 +12,27 @@ namespace {
 
 constexpr Time kRefreshTimeout = 2s;
 
-void DeliverCommit(ShardReplica* replica, const Message& request, Time timeout, ShardReplica::Reply<Message> reply) {
+bool IsStepOfCommit(uint16_t method) {
+  return method == frames::kMethodOf<v1::ShardCommitRequest> || method == frames::kMethodOf<v1::ShardPrepareRequest> ||
+         method == frames::kMethodOf<v1::ShardResolveRequest>;
+}
+
+void DeliverCommit(ShardReplica* replica, uint16_t method, const Message& request, Time timeout,
+                   ShardReplica::Reply<Message> reply) {
   SimulatedSystem& system = replica->system();
   Time delay{0};
   // If one of several chunks moves meanwhile, the repetition is refused although the first attempt may have committed.
-  const bool several = static_cast<const v1::ShardCommitRequest&>(*request).parts_size() > 1;
+  const auto* const commit = dynamic_cast<const v1::ShardCommitRequest*>(request.get());
+  const bool several = commit != nullptr && commit->parts_size() > 1;
   if (system.faults && system.world.Chance(system.commit_fault_permille * (several ? 8 : 1))) {
     system.world.Probe("commit delayed, or its answer lost");
     if (system.world.Chance(400)) {
-      delay = system.world.Between(5ms, 1500ms);
+      delay = system.world.Between(5ms, system.world.Chance(700) ? 1500ms : 3000ms);
     } else {
       reply = [](const absl::StatusOr<Message>&) {};
     }
   }
-  replica->After(delay, [=] { replica->Serve(frames::kMethodOf<v1::ShardCommitRequest>, *request, timeout, reply); });
+  replica->After(delay, [=] { replica->Serve(method, *request, timeout, reply); });
 }
 
 }  // namespace
@@ -50,10 +57,9 @@ class Proxy::Attempt final : public frames::Peer, public std::enable_shared_from
     proxy_.world().Call<Message>(
         &proxy_, &replica_, "request", timeout,
         [&replica = replica_, method, sent, timeout, arrived = std::make_shared<bool>()](auto reply) {
-          if (method != frames::kMethodOf<v1::ShardCommitRequest>)
-            return replica.Serve(method, *sent, timeout, std::move(reply));
+          if (!IsStepOfCommit(method)) return replica.Serve(method, *sent, timeout, std::move(reply));
           // The proxy takes the refusal of its only attempt as final. It may, because TCP delivers nothing twice.
-          if (!std::exchange(*arrived, true)) DeliverCommit(&replica, sent, timeout, std::move(reply));
+          if (!std::exchange(*arrived, true)) DeliverCommit(&replica, method, sent, timeout, std::move(reply));
         },
         [self = shared_from_this(), call](absl::StatusOr<Message> answer) {
           self->proxy_.attempts_.erase(self->number_);

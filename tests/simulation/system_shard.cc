@@ -7,6 +7,7 @@
 #include "shard/document_service.h"
 #include "shard/outcome_watch.h"
 #include "shard/request_gate.h"
+#include "shard/transaction_path.h"
 #include "simulation/system.h"
 #include "simulation/system_import.h"
 
@@ -41,6 +42,7 @@ Position ShardReplica::OpenMachine() {
       if (fenced) world().Probe("a fence met a leader change");
       if (chunk->state == shard::ChunkState::kComplete) world().Probe("K met a leader change");
     }
+    if (applier()->locks().Any()) world().Probe("a lock met a leader change");
   };
   options.on_leader_stop = [this](Term) { EndTasks(); };
   options.hybrid = hybrid_.get();
@@ -48,6 +50,7 @@ Position ShardReplica::OpenMachine() {
   options.given_executor = executor_.get();
   options.given_timer = timer_.get();
   options.history_bytes = system_.history_bytes;
+  options.want_history = [this] { After(Time(0), [this] { InheritHistories(); }); };
   if (system_.outcomes_expire) options.retry_lifetime = 800ms;
   auto host = shard::ShardHost::Open(std::move(options));
   if (!host.ok()) world().Fail(StrCat(name(), " does not open: ", host.status().ToString()));
@@ -63,6 +66,8 @@ Position ShardReplica::OpenMachine() {
   indexing_ = false;
   After(kOutcomeTick, [this] { WatchOutcomes(); });
   After(kOutcomeTick, [this] { BuildIndexes(); });
+  doubts_ = {};
+  After(kOutcomeTick, [this] { WatchDoubts(); });
   return store_.AppliedPosition();
 }
 
@@ -114,6 +119,10 @@ void ShardReplica::CountAnswer(const absl::StatusOr<Message>& answer) {
       return world().Probe("stale route");
     case v1::ErrorDetail::ROUTE_AHEAD:
       return world().Probe("request ahead of its shard");
+    case v1::ErrorDetail::DOCUMENT_LOCKED:
+      return world().Probe("request waited for a lock");
+    case v1::ErrorDetail::CHUNK_MOVING:
+      return world().Probe("transaction waited for a move");
     default:
       return;
   }
@@ -142,11 +151,14 @@ void ShardReplica::Upkeep() {
   const uint64_t applied = store_.AppliedPosition().value();
   if (applied > kKeptOplog) applier()->AllowOplogTrim(Position(applied - kKeptOplog));
   ReapTasks();
-  if (system_.outcomes_expire && Serving()) ExpireTransactionOutcomes();
+  if (!system_.outcomes_expire || !Serving()) return;
+  for (const v1::ShardEntry& entry : ExpiredOutcomes(/*with_prepared=*/false))
+    host_->proposer().Propose(entry, [](const absl::StatusOr<EntryResult>&) {});
 }
 
 // The records of plain writes and of batches stay, because clients may repeat those only while the records live.
-void ShardReplica::ExpireTransactionOutcomes() {
+std::vector<v1::ShardEntry> ShardReplica::ExpiredOutcomes(bool with_prepared) {
+  std::vector<v1::ShardEntry> entries;
   const int64_t now_ms = host_->proposer().LogWall().count();
   const auto ownership = applier()->View();
   for (const shard::OwnedChunk* chunk : ownership->All()) {
@@ -162,14 +174,16 @@ void ShardReplica::ExpireTransactionOutcomes() {
       record.ParseFromString(std::string(cursor->record()));
       const bool of_batch = cursor->id() != cursor->shard_key();
       if (record.decision() == v1::RetryRecord::NO_TRANSACTION || of_batch || record.expires_ms() >= now_ms) continue;
+      if (record.has_prepared() != with_prepared) continue;
       v1::Change* change = expire->add_removed();
       change->set_shard_key(std::string(cursor->shard_key()));
       change->set_id(std::string(cursor->id()));
       change->set_retry(std::string(cursor->record()));
       change->set_retry_removed(true);
     }
-    if (!expire->removed().empty()) host_->proposer().Propose(entry, [](const absl::StatusOr<EntryResult>&) {});
+    if (!expire->removed().empty()) entries.push_back(std::move(entry));
   }
+  return entries;
 }
 
 void ShardReplica::FirstApplied(const raft::Entry& entry, const replication::ApplyResult& result) {
@@ -191,9 +205,11 @@ void ShardReplica::ProposeEntry(v1::ShardEntry entry, std::function<void(absl::S
     };
   }
   // The attempt that it belongs to may be over when its turn comes.
-  auto propose = [this, entry = std::move(entry), done = std::move(done)] { host_->proposer().Propose(entry, done); };
+  auto propose = [this, entry = std::move(entry), done = std::move(done)] {
+    entry.has_fence() ? host_->core().transactions->Fence(entry, done) : host_->proposer().Propose(entry, done);
+  };
   if (!world().Chance(system_.slow_proposal_permille)) return propose();
-  After(world().Between(5ms, 2500ms), propose);
+  After(world().Between(5ms, system_.winding_up ? 20ms : 2500ms), propose);
 }
 
 absl::Status ShardReplica::TakeOverTime(uint64_t time) {

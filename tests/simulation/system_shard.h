@@ -1,6 +1,6 @@
 // A replica of a shard of the simulated system: the product's ShardHost with its requests for documents, above a store
 // in memory and a simulated log. Written anew, because the product's have threads: move service, export service,
-// splitter, retention and outcome watch.
+// splitter, retention, and the watches for switches and transactions in doubt.
 #pragma once
 
 #include <functional>
@@ -13,6 +13,7 @@
 #include "common/hybrid_clock.h"
 #include "migration/steps.h"
 #include "rpc/leader_tracker.h"
+#include "shard/doubts.h"
 #include "shard/shard_host.h"
 #include "simulation/system_executor.h"
 #include "simulation/system_raft.h"
@@ -107,7 +108,21 @@ class ShardReplica final : public RaftReplica {
   void SetIndexes(const v1::SetIndexes& entry, Reply<migration::StepAnswer> reply);
   void BuildIndexes();
 
-  void ExpireTransactionOutcomes();
+  // The entries that remove the expired outcomes which name other shards, or those which do not.
+  std::vector<v1::ShardEntry> ExpiredOutcomes(bool with_prepared);
+
+  // system_shard_doubts.cc
+  template <typename Response>
+  void CallShard(const std::string& name, const char* what, std::function<void(ShardReplica&, Reply<Response>)> handle,
+                 Reply<Response> done);
+  template <typename Request, typename Response>
+  void ServeOtherShard(void (shard::TransactionPath::*method)(shard::CallState, const Request*, Response*,
+                                                              shard::DoneCallback),
+                       const Request& request, Reply<Response> reply);
+  void WatchDoubts();
+  void AskOwner(const shard::Doubt& doubt, const v1::FindShardResponse& owner);
+  void ExpireOutcomesOfSeveralShards();
+  void InheritHistories();
 
   void WatchOutcomes();
   void AskForOutcome(const shard::OwnedChunk& chunk);
@@ -128,6 +143,8 @@ class ShardReplica final : public RaftReplica {
   std::vector<std::shared_ptr<BlockingTask>> tasks_;  // splits, and imports that are ending
   std::map<std::pair<MigrationId, CopyId>, Time> undecided_since_;
   rpc::LeaderTracker metadata_;
+  std::map<std::string, rpc::LeaderTracker> other_shards_;
+  shard::Doubts doubts_;
   bool outcome_poked_ = false;
   bool forgetting_ = false;  // ForgetMoves is proposed
   bool indexing_ = false;    // a step of an index is proposed

@@ -5,6 +5,7 @@
 #include "ownership/state_records.h"
 #include "shard/index_audit.h"
 #include "shard/index_steps.h"
+#include "shard/transaction_path.h"
 #include "simulation/system.h"
 
 namespace terrane::simulation {
@@ -40,6 +41,7 @@ void ShardReplica::BuildIndexes() {
   const auto ownership = applier()->View();
   for (const auto& [copy, indexes] : *applier()->AllIndexes()) {
     if (indexes->Settled() || !shard::HasDocuments(*ownership, copy)) continue;
+    if (applier()->locks().Find(host_->core().transactions->PreparedByNow(copy)) != nullptr) continue;
     auto entry = shard::NextIndexStep(store_, *ownership, copy, *indexes,
                                       {.range_documents = 1 + world().random().Below(3)}, [] { return false; });
     if (!entry.ok()) return;

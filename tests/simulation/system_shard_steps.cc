@@ -5,6 +5,7 @@
 #include "ownership/convert.h"
 #include "ownership/state_records.h"
 #include "rpc/status.h"
+#include "shard/transaction_path.h"
 #include "simulation/system.h"
 #include "simulation/system_import.h"
 #include "simulation/system_shard.h"
@@ -152,7 +153,13 @@ void ShardReplica::HandleStep(const migration::StepRequest& request, Reply<StepA
           },
           [&](const v1::PinStep& step) {
             *entry.mutable_pin() = step.entry();
-            Step(std::move(entry), step.entry().move(), std::move(reply));
+            const auto locked = host_->core().transactions->LockedFor(CopyId(step.entry().copy_id()),
+                                                                      shard::FromProto(step.entry().range()));
+            Step(std::move(entry), step.entry().move(),
+                 [locked, reply = std::move(reply)](absl::StatusOr<StepAnswer> answer) {
+                   if (answer.ok()) std::get<v1::StepResponse>(*answer).set_locked_ms(locked.count());
+                   reply(std::move(answer));
+                 });
           },
           [&](const v1::FenceStep& step) {
             system_.transactions.Glance(step.entry().range());

@@ -37,9 +37,28 @@ void TransactionLedger::Told(TransactionRecord* record, TransactionOutcome outco
   if (record->outcome != TransactionOutcome::kUnknown) return Fail(*record, "is reported as committed and as aborted");
   record->outcome = outcome;
   record->ended = world_.now();
+  for (const auto& [name, part] : parts_) {
+    if (part.commit_time != 0 && LabelOf(part.entry.transaction()) == LabelOf(record->id))
+      Fail(*record, StrCat("is answered before shard ", std::get<0>(name), " has applied its part"));
+  }
 }
 
-void TransactionLedger::Applied(const v1::ShardEntry& entry) {
+void TransactionLedger::Resolved(const std::string& shard, const v1::ResolveEntry& resolve) {
+  const auto part = parts_.extract({shard, resolve.attempt().session(), resolve.attempt().statement()});
+  if (!part) return;
+  if (resolve.commit_time() == 0) world_.Probe("prepared part aborted");
+  if (resolve.commit_time() == part.mapped().commit_time) return;
+  world_.Fail(StrCat(LabelOf(part.mapped().entry.transaction()), " is resolved on ", shard, " with time ",
+                     resolve.commit_time(), "; its commit has ", part.mapped().commit_time));
+}
+
+void TransactionLedger::Applied(const std::string& shard, const v1::ShardEntry& entry) {
+  if (entry.has_resolve()) return Resolved(shard, entry.resolve());
+  if (entry.has_prepare()) {
+    const v1::RetryId& attempt = entry.prepare().attempt();
+    parts_.emplace(PartName(shard, attempt.session(), attempt.statement()), Part{entry.prepare(), entry.hybrid_time()});
+    return;
+  }
   Commit commit{.time = entry.hybrid_time()};
   v1::RetryRecord outcome;
   const auto collect = [&](const v1::WriteEntry& write) {
@@ -52,6 +71,17 @@ void TransactionLedger::Applied(const v1::ShardEntry& entry) {
   };
   collect(entry.write());
   for (const v1::WriteEntry& part : entry.transaction().parts()) collect(part);
+  const v1::PreparedParts prepared = outcome.prepared();
+  for (const std::string& holder : prepared.shards()) {
+    const auto part = parts_.find({holder, prepared.attempt().session(), prepared.attempt().statement()});
+    if (part == parts_.end())
+      return world_.Fail(StrCat(LabelOf(outcome.id()), " commits without its part on ", holder));
+    if (commit.time <= part->second.time)
+      return world_.Fail(StrCat(LabelOf(outcome.id()), " commits before its Prepare"));
+    part->second.commit_time = commit.time;
+    for (const v1::WriteEntry& write : part->second.entry.parts()) collect(write);
+  }
+  if (outcome.has_prepared()) world_.Probe("commit changed several shards");
   if (outcome.decision() == v1::RetryRecord::ABORTED) world_.Probe("shard stored an abort");
   if (entry.transaction().parts_size() > 1) world_.Probe("commit changed several chunks");
   if (commit.changes.empty()) return;

@@ -6,12 +6,15 @@
 // With the times and changes in the shards' logs, which show a fault even if no client happened to look:
 //   outcomes   A transaction is applied once if its client heard "committed", and never if it heard "aborted".
 //   snapshots  Each read shows the versions at the transaction's time, and the transaction's own changes.
-//   commits    One entry has exactly the transaction's changes. Nobody wrote these documents since the snapshot.
+//   commits    One entry, with the parts that it names, has exactly the transaction's changes.
+//              Nobody wrote these documents since the snapshot.
+//   parts      A prepared part is applied exactly if its attempt has committed, and before its client hears that.
 //   freshness  If the first statement names a document, the snapshot has all acknowledged writes of that document.
 #pragma once
 
 #include <map>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "simulation/system_statement.h"
@@ -39,8 +42,8 @@ class TransactionLedger {
   TransactionRecord* Begin(const v1::RetryId& id);
   // A client may ask many times, and must always hear the same.
   void Told(TransactionRecord* record, testing::TransactionOutcome outcome);
-  // A write or a transaction has taken effect in a shard's log.
-  void Applied(const v1::ShardEntry& entry);
+  // A write or a step of a commit has taken effect in a shard's log.
+  void Applied(const std::string& shard, const v1::ShardEntry& entry);
   // `last`: all documents, as a client has read them after everything else.
   void CheckAtEnd(const Contents& last);
 
@@ -53,8 +56,15 @@ class TransactionLedger {
     uint64_t time = 0;
     Contents changes;
   };
+  struct Part {
+    v1::PrepareEntry entry;
+    uint64_t time = 0;
+    uint64_t commit_time = 0;  // 0: not committed so far
+  };
+  using PartName = std::tuple<std::string, std::string, int64_t>;  // shard and attempt
 
   void Fail(const TransactionRecord& record, std::string_view what);
+  void Resolved(const std::string& shard, const v1::ResolveEntry& resolve);
   void CheckLists(const Contents& last);
   void CheckSums(const TransactionRecord& record);
   void CheckAgainstLog(const TransactionRecord& record);
@@ -68,6 +78,7 @@ class TransactionLedger {
   std::map<std::string, TransactionRecord> records_;             // by session and number
   std::multimap<std::string, Commit> commits_;                   // likewise
   std::map<std::string, std::map<uint64_t, Version>> versions_;  // by document and hybrid time
+  std::map<PartName, Part> parts_;                               // between Prepare and Resolve
 };
 
 }  // namespace terrane::simulation

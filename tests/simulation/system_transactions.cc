@@ -224,8 +224,6 @@ class TransactionClient {
         return End(run, kAborted, "snapshot unavailable");
       case v1::ErrorDetail::NO_SUCH_TRANSACTION:
         return End(run, kAborted, "no such transaction");
-      case v1::ErrorDetail::NOT_IN_TRANSACTION:
-        return End(run, kAborted, "changes on two shards refused");
       case v1::ErrorDetail::CLOCK_AHEAD:
         return End(run, kAborted, "snapshot too far ahead of a shard's clock");
       default:
@@ -266,8 +264,8 @@ void TransactionWorkload::Start() {
   }
 }
 
-void TransactionWorkload::Applied(const v1::ShardEntry& entry) {
-  ledger_->Applied(entry);
+void TransactionWorkload::Applied(const std::string& shard, const v1::ShardEntry& entry) {
+  ledger_->Applied(shard, entry);
 }
 
 void TransactionWorkload::Glance(const v1::KeyRange& range) {

@@ -20,7 +20,7 @@ class TransactionWorkload {
 
   void Start();
   // A write or a transaction has taken effect in a shard's log.
-  void Applied(const v1::ShardEntry& entry);
+  void Applied(const std::string& shard, const v1::ShardEntry& entry);
   // A new client reads the documents of this range now. If their owner or leader changes next, no entry in the log shows
   // the time of this snapshot, and the successor must still not write before it.
   void Glance(const v1::KeyRange& range);

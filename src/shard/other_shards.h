@@ -1,0 +1,49 @@
+// A shard's calls to other shards, about transactions. The metadata service tells where they are.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "rpc/channel.h"
+#include "shard/metadata_link.h"
+#include "terrane/v1/shard.pb.h"
+
+namespace terrane::rpc {
+class LeaderClient;
+}
+
+namespace terrane::shard {
+
+// Thread-safe. Each call blocks for at most a second or two.
+class OtherShards {
+ public:
+  // Both must outlive this object.
+  OtherShards(MetadataLink* metadata, rpc::ChannelPool* pool);
+  ~OtherShards();
+
+  absl::StatusOr<terrane::v1::FindShardResponse> Find(const terrane::v1::FindShardRequest& request);
+  absl::StatusOr<terrane::v1::AskOutcomeResponse> AskOutcome(const terrane::v1::FindShardResponse& owner,
+                                                             const terrane::v1::AskOutcomeRequest& request);
+  // A removed shard holds nothing.
+  absl::StatusOr<terrane::v1::ListPreparedResponse> ListPrepared(const std::string& shard);
+  absl::StatusOr<terrane::v1::ChunkHistory> ReadHistory(const std::string& shard,
+                                                        const terrane::v1::ReadHistoryRequest& request);
+  // Ends running and later calls soon, also those of the MetadataLink.
+  void Cancel();
+
+ private:
+  absl::StatusOr<terrane::v1::FindShardResponse> FindByName(const std::string& shard);
+  template <typename Response, typename Request, typename Method>
+  absl::StatusOr<Response> Call(const terrane::v1::FindShardResponse& shard, Method method, const Request& request);
+
+  MetadataLink& metadata_;
+  rpc::ChannelPool* const pool_;
+  std::mutex mutex_;
+  std::map<std::string, std::unique_ptr<rpc::LeaderClient>> clients_;  // by shard; never removed
+  bool cancelled_ = false;
+};
+
+}  // namespace terrane::shard
