@@ -5,7 +5,7 @@ foreach(name support_test common document query routing frames rpc access web ra
     add_subdirectory(${name})
   endif()
 endforeach()
-foreach(name fuzz model simulation cluster changes resharding build lint clients drivers production import_from packaging docs)
+foreach(name fuzz model simulation cluster changes transactions resharding build lint clients drivers production import_from packaging docs)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${name}/CMakeLists.txt)
     add_subdirectory(${name})
   endif()

@@ -5,7 +5,7 @@ set_tests_properties(drivers.InstallsLockedPackages PROPERTIES TIMEOUT 600 FIXTU
 
 set(with_python KeepsMongoPortsOverRestarts PyMongoSurvivesMovesAndFailovers AppliesWritesOnceWhenProxyIsKilled
                 PyMongoTransactionsSurviveMovesAndFailovers RepeatsCommitAtAnotherProxy PyMongoWatchesChanges
-                ReshardsACollectionOfPyMongoUnderTraffic)
+                ReshardsACollectionOfPyMongoUnderTraffic PyMongoTransactionsCrossShards)
 set(with_node OldestNodeDriverSurvivesMovesAndFailovers NewestNodeDriverSurvivesMovesAndFailovers
               MongooseSurvivesMovesAndFailovers MongoshSurvivesMovesAndFailovers MongoshShowsAndChangesTheCluster
               NodeTransactionsSurviveMovesAndFailovers)

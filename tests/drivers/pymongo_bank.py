@@ -1,6 +1,6 @@
 """Transfers and audits in transactions of PyMongo, in the rounds of application.py. usage: pymongo_bank.py URI
 
-Accounts have numbers as _id, and receipts have strings. They share a collection, so that they are always on one shard.
+Accounts have numbers as _id, and receipts have strings. They share a collection, which may be sharded.
 """
 import random
 import sys

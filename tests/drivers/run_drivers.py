@@ -78,14 +78,18 @@ def survives_moves_and_failovers(cluster: Cluster, command: list[str]) -> None:
     cluster.run("check")
 
 
-def keeps_the_sum(cluster: Cluster, command: list[str]) -> None:
+def keeps_the_sum(cluster: Cluster, command: list[str], sharded: bool = False) -> None:
+    """A sharded bank begins on two shards. The moves then join its chunks on one shard and part them again."""
     uri = cluster.start(replicas=3, proxies=2)
+    if sharded:
+        cluster.run("collection", "create", "app.bank", "--chunks", "2")
+        assert len({info["chunk"]["shard"] for info in cluster.chunks("app.bank")}) == 2
     work = cluster.directory.parent
     with Application([*command, uri], work, environment(work)) as application:
         application.await_round()
         # One shard loses its leader between two moves, and the other right after the start of a move.
         for kill in ("before", "during", None, None) * CYCLES:
-            (bank,) = cluster.chunks("app.bank")
+            bank = cluster.chunks("app.bank")[0]
             owner = bank["chunk"]["shard"]
             if kill == "before":
                 cluster.run("cluster", "restart", cluster.kill_leader(owner))
@@ -140,6 +144,7 @@ TESTS: dict[str, Callable[[Cluster], None]] = {
     "PyMongoSurvivesMovesAndFailovers": lambda c: survives_moves_and_failovers(c, [sys.executable, str(HERE / "pymongo_work.py")]),
     "NodeTransactionsSurviveMovesAndFailovers": lambda c: keeps_the_sum(c, node("node_bank.js")),
     "PyMongoTransactionsSurviveMovesAndFailovers": lambda c: keeps_the_sum(c, [sys.executable, str(HERE / "pymongo_bank.py")]),
+    "PyMongoTransactionsCrossShards": lambda c: keeps_the_sum(c, [sys.executable, str(HERE / "pymongo_bank.py")], sharded=True),
     "RepeatsCommitAtAnotherProxy": repeats_commit_at_another_proxy,
     "MongoshShowsAndChangesTheCluster": mongosh_shows_and_changes_the_cluster,
     "AppliesWritesOnceWhenProxyIsKilled": applies_writes_once_when_proxy_is_killed,

@@ -1,0 +1,191 @@
+// Commits over two shards, and what becomes of them when a process dies between the steps.
+#include "common/feature_level.h"
+#include "transactions/shards_fixture.h"
+
+namespace terrane::testing {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+
+TEST_F(SeveralShardsTest, ChangesBothShardsOrNone) {
+  ASSERT_NO_FATAL_FAILURE(StartWithCounters());
+  ASSERT_EQ(first_->RunTransaction(IncrementBoth), absl::OkStatus());
+  for (const char* changed_by_another : {"t.a", "t.b"}) {
+    ASSERT_NO_FATAL_FAILURE(BeginIncrements());
+    ASSERT_EQ(Increment(*second_, changed_by_another), absl::OkStatus());
+    EXPECT_EQ(rpc::ReasonOf(transaction_->Commit()), v1::ErrorDetail::WRITE_CONFLICT);
+    EXPECT_FALSE(IsLocked("t.b"));
+  }
+  EXPECT_EQ(CounterOf(*second_, "t.a"), 2);
+  EXPECT_EQ(CounterOf(*second_, "t.b"), 2);
+  EXPECT_FALSE(LogSays("s2-a", "without its proxy"));
+  Run({"check"});
+}
+
+TEST_F(SeveralShardsTest, AbortsWhenTheProxyDiesBeforeTheCommit) {
+  ASSERT_NO_FATAL_FAILURE(StartWithCounters());
+  ASSERT_NO_FATAL_FAILURE(StopBeforeTheCommit());
+  ASSERT_EQ(cluster_->processes().Restart("s2-a"), absl::OkStatus());
+  EXPECT_TRUE(Await([&] { return IsLocked("t.b"); }));
+  EXPECT_EQ(CounterOf(*second_, "t.b"), 0);
+  EXPECT_TRUE(second_->Insert("t.b", {Bson(R"({"_id": 2})")}).ok());
+  StartProcess("s1-a");
+  EXPECT_EQ(Increment(*second_, "t.b"), absl::OkStatus());
+  StartProcess("p1");
+  EXPECT_EQ(rpc::ReasonOf(transaction_->Commit()), v1::ErrorDetail::NO_SUCH_TRANSACTION);
+  EXPECT_EQ(CounterOf(*second_, "t.a"), 0);
+  EXPECT_EQ(CounterOf(*second_, "t.b"), 1);
+}
+
+TEST_F(SeveralShardsTest, AppliesThePreparedPartWhenTheProxyDiesAfterTheCommitAndThePrimaryDocumentMoves) {
+  ASSERT_NO_FATAL_FAILURE(StartWithCounters({.shards = 3}));
+  ASSERT_NO_FATAL_FAILURE(StopAfterTheCommit());
+  MoveTo("t.a", "s3");
+  StartProcess("s2-a");
+  EXPECT_EQ(Increment(*second_, "t.b"), absl::OkStatus());
+  EXPECT_EQ(CounterOf(*second_, "t.b"), 2);
+  StartProcess("p1");
+  EXPECT_EQ(transaction_->Commit(), absl::OkStatus());
+  EXPECT_EQ(CounterOf(*second_, "t.b"), 2);
+  Run({"check"});
+}
+
+TEST_F(SeveralShardsTest, KeepsTheOutcomeOfADroppedCollectionUntilAllShardsHaveIt) {
+  ASSERT_NO_FATAL_FAILURE(StartWithCounters());
+  ASSERT_NO_FATAL_FAILURE(StopAfterTheCommit());
+  // The name is free at once, whatever the command says about the rest.
+  (void)second_->DropCollection("t.a", {.deadline = std::chrono::seconds(2)});
+  ASSERT_TRUE(Eventually([&] { return LogSays("m1", "shard s2 may need the outcome"); }));
+  StartProcess("s2-a");
+  EXPECT_TRUE(Await([&] { return CounterOf(*second_, "t.b") == 1; }));
+}
+
+TEST_F(SeveralShardsTest, AbortsWhenTheCollectionOfThePrimaryDocumentIsDroppedBeforeTheCommit) {
+  ASSERT_NO_FATAL_FAILURE(StartWithCounters());
+  ASSERT_NO_FATAL_FAILURE(StopBeforeTheCommit());
+  ASSERT_EQ(cluster_->processes().Kill("s2-a"), absl::OkStatus());
+  StartProcess("s1-a");
+  ASSERT_EQ(second_->DropCollection("t.a"), absl::OkStatus());
+  StartProcess("s2-a");
+  EXPECT_EQ(Increment(*second_, "t.b"), absl::OkStatus());
+  EXPECT_EQ(CounterOf(*second_, "t.b"), 1);
+}
+
+TEST_F(SeveralShardsTest, LetsAMoveWaitForALockWithoutUsingAnAttempt) {
+  ASSERT_NO_FATAL_FAILURE(StartWithCounters({.shards = 3}));
+  ASSERT_NO_FATAL_FAILURE(StopBeforeTheCommit());
+  Run({"chunk", "move", "t.b", "--key", R"({"_id": 1})", "--to", "s3"});
+  const auto last = [&] { return std::ranges::max(Moves(), {}, &v1::Migration::id); };
+  ASSERT_TRUE(Eventually([&] { return last().reason().find("has locked a document") != std::string::npos; }));
+  EXPECT_EQ(last().stage(), v1::Migration::VERIFYING);
+  EXPECT_TRUE(second_->Insert("t.b", {Bson(R"({"_id": 2})")}).ok());
+  StartProcess("s1-a");
+  ASSERT_TRUE(Eventually([&] { return last().stage() == v1::Migration::DONE; }));
+  EXPECT_EQ(last().attempt(), 1);
+  EXPECT_EQ(CounterOf(*second_, "t.b"), 0);
+}
+
+TEST_F(SeveralShardsTest, ContinuesAnOpenTransactionAtTheNewOwners) {
+  ASSERT_NO_FATAL_FAILURE(StartWithCounters());
+  Run({"insert", "t.b", R"({"_id": 2, "n": 0})"});
+  ASSERT_NO_FATAL_FAILURE(BeginIncrements());
+  const auto loser = second_->BeginTransaction().value();
+  const std::string other = Bson(R"({"_id": 2})");
+  const std::string increment = Bson(R"({"$inc": {"n": 1}})");
+  ASSERT_TRUE(loser->Update("t.b", other, increment).ok());
+  ASSERT_TRUE(second_->Update("t.b", other, increment).ok());
+  MoveTo("t.b", "s1");
+  MoveTo("t.a", "s2");
+  ASSERT_TRUE(second_->Update("t.b", other, increment).ok());
+  EXPECT_THAT(transaction_->Find("t.b").value(),
+              ElementsAre(Bson(R"({"_id": 1, "n": 1})"), Bson(R"({"_id": 2, "n": 0})")));
+  EXPECT_EQ(transaction_->Commit(), absl::OkStatus());
+  EXPECT_EQ(rpc::ReasonOf(loser->Commit()), v1::ErrorDetail::WRITE_CONFLICT);
+  EXPECT_EQ(CounterOf(*second_, "t.a"), 1);
+  EXPECT_EQ(CounterOf(*second_, "t.b"), 1);
+}
+
+TEST_F(SeveralShardsTest, HoldsAChangeStreamUntilThePreparedPartIsApplied) {
+  ASSERT_NO_FATAL_FAILURE(StartWithCounters());
+  v1::ReadChangesRequest stream = Open("t.b");
+  ASSERT_NO_FATAL_FAILURE(StopAfterTheCommit());
+  ASSERT_EQ(cluster_->processes().Pause("s1-a"), absl::OkStatus());
+  StartProcess("s2-a");
+  ASSERT_TRUE(second_->Insert("t.b", {Bson(R"({"_id": 2})")}).ok());
+  auto events = std::async(std::launch::async, [&] { return Kinds(&stream); });
+  EXPECT_TRUE(Await([&] { return IsLocked("t.b"); }));
+  ASSERT_EQ(cluster_->processes().Resume("s1-a"), absl::OkStatus());
+  EXPECT_THAT(events.get(), ElementsAre("update t.b", "insert t.b"));
+}
+
+TEST_F(SeveralShardsTest, ClosesACollectionOnlyWhenItsPreparedChangesAreApplied) {
+  ASSERT_NO_FATAL_FAILURE(StartWithCounters());
+  ASSERT_NO_FATAL_FAILURE(StopAfterTheCommit());
+  ASSERT_EQ(cluster_->processes().Pause("s1-a"), absl::OkStatus());
+  StartProcess("s2-a");
+  v1::SetWriteGateRequest close;
+  close.set_name("t.b");
+  close.mutable_gate()->set_closed(true);
+  v1::SetWriteGateResponse closed;
+  EXPECT_NE(second_->Administer(close, &closed, {.deadline = std::chrono::seconds(2)}), absl::OkStatus());
+  ASSERT_EQ(cluster_->processes().Resume("s1-a"), absl::OkStatus());
+  ASSERT_EQ(second_->Administer(close, &closed), absl::OkStatus());
+  EXPECT_EQ(CounterOf(*second_, "t.b"), 1);
+  EXPECT_EQ(rpc::ReasonOf(second_->RunTransaction(IncrementBoth)), v1::ErrorDetail::WRITES_CLOSED);
+  EXPECT_EQ(CounterOf(*second_, "t.a"), 1);
+}
+
+TEST_F(SeveralShardsTest, WithdrawsTheLocksOfABatchThatHasCommittedBefore) {
+  ASSERT_NO_FATAL_FAILURE(StartWithCounters());
+  std::vector<v1::ApplyOperation> batch(2);
+  batch[0].set_collection("t.a");
+  batch[1].set_collection("t.b");
+  for (v1::ApplyOperation& operation : batch) {
+    operation.mutable_operation()->mutable_update()->set_filter(Bson(R"({"_id": 1})"));
+    operation.mutable_operation()->mutable_update()->set_update(Bson(R"({"$inc": {"n": 1}})"));
+  }
+  v1::RetryId id;
+  id.set_session(std::string(16, 'b'));
+  ASSERT_EQ(second_->Apply(batch, {.retry = id}).value().modified(), 2);
+  ASSERT_EQ(first_->Apply(batch, {.retry = id}).value().modified(), 2);
+  EXPECT_FALSE(IsLocked("t.b"));
+  EXPECT_EQ(CounterOf(*second_, "t.a"), 1);
+  EXPECT_EQ(CounterOf(*second_, "t.b"), 1);
+}
+
+TEST_F(SeveralShardsTest, ReshardsACollectionThatTransactionsChangeAllTheTime) {
+  ASSERT_NO_FATAL_FAILURE(StartWithCounters());
+  Run({"collection", "create", "t.c"});
+  constexpr int kDocuments = 8;
+  for (int id = 0; id < kDocuments; ++id)
+    Run({"insert", "t.c", StrCat(R"({"_id": )", id, R"(, "g": )", id, R"(, "n": 0})")});
+  std::atomic<int64_t> commits = 0;
+  std::jthread writer([&](const std::stop_token& stop) {
+    for (; !stop.stop_requested(); ++commits) {
+      ASSERT_EQ(first_->RunTransaction([](client::Transaction& transaction) {
+        return transaction.Update("t.c", "", Bson(R"({"$inc": {"n": 1}})"), {.multi = true}).status();
+      }),
+                absl::OkStatus());
+    }
+  });
+  ASSERT_TRUE(Await([&] { return commits > 10; }));
+  Run({"collection", "reshard", "t.c", "--shard-key", R"({"g": "hashed"})"});
+  EXPECT_TRUE(Await([&, before = commits.load()] { return commits > before + 10; }));
+  writer = {};
+  EXPECT_EQ(second_->Count("t.c", Bson(StrCat(R"({"n": )", commits.load(), "}"))).value(), kDocuments);
+}
+
+TEST_F(SeveralShardsTest, RefusesTwoShardsUntilTheUpgradeIsFinished) {
+  const std::vector<std::string> older = {StrCat("--test-feature-level=", kPrepareLevel - 1)};
+  using local_cluster::Role;
+  ASSERT_NO_FATAL_FAILURE(StartWithCounters({.flags = {{Role::kMetadata, older}}}));
+  const absl::Status refused = first_->RunTransaction(IncrementBoth);
+  EXPECT_EQ(rpc::ReasonOf(refused), v1::ErrorDetail::NOT_IN_TRANSACTION);
+  EXPECT_THAT(refused.ToString(), HasSubstr("terrane upgrade finish"));
+  EXPECT_EQ(CounterOf(*second_, "t.a"), 0);
+  EXPECT_EQ(first_->RunTransaction([](client::Transaction& one) { return Increment(one, "t.b"); }), absl::OkStatus());
+}
+
+}  // namespace
+}  // namespace terrane::testing

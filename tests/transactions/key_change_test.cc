@@ -1,0 +1,89 @@
+// Updates that change the shard key, and so take their document to another shard.
+#include "transactions/shards_fixture.h"
+
+namespace terrane::testing {
+namespace {
+
+class KeyChangeTest : public SeveralShardsTest {
+ protected:
+  // The keys from "m" on lie on another shard than those before.
+  void SetUp() override {
+    ASSERT_NO_FATAL_FAILURE(StartWithCounters());
+    Run({"collection", "create", "t.c", "--shard-key", R"({"k": 1})"});
+    Run({"chunk", "split", "t.c", "--at", R"({"k": "m"})"});
+    MoveTo("t.c", Chunks("t.c")[0].shard() == "s1" ? "s2" : "s1", R"({"k": "m"})");
+    Run({"insert", "t.c", R"({"_id": 1, "k": "a", "n": 0})"});
+  }
+  std::string Stored() {
+    std::string all;
+    const auto cursor = second_->Find("t.c", {.ordered = true});
+    for (auto next = cursor->Next(); next.ok() && *next; next = cursor->Next()) all += document::ToRelaxedJson(**next);
+    std::erase_if(all, [](char letter) { return letter == ' ' || letter == '"'; });
+    return all;
+  }
+  static std::string KeyTo(std::string_view key) {
+    return Bson(StrCat(R"({"$set": {"k": ")", key, R"("}, "$inc": {"n": 1}})"));
+  }
+  static client::CallOptions WithId(int64_t statement) {
+    v1::RetryId id;
+    id.set_session(std::string(16, 'k'));
+    id.set_statement(statement);
+    return {.retry = id};
+  }
+};
+
+TEST_F(KeyChangeTest, MovesTheDocumentOnceAlsoWhenTheUpdateIsRepeated) {
+  v1::ReadChangesRequest stream = Open("t.c");
+  for (client::Client* proxy : {first_.get(), second_.get()})
+    EXPECT_EQ(proxy->Update("t.c", Bson(R"({"_id": 1, "k": "a"})"), KeyTo("x"), {.call = WithId(1)}).value().modified,
+              1);
+  EXPECT_EQ(Stored(), "{_id:1,k:x,n:1}");
+  EXPECT_THAT(Kinds(&stream), ::testing::UnorderedElementsAre("delete t.c", "insert t.c"));
+  // The filter has no _id, and matches another document the second time.
+  Run({"insert", "t.c", R"({"_id": 2, "k": "x", "n": 0})"});
+  for (client::Client* proxy : {first_.get(), second_.get()})
+    EXPECT_EQ(proxy->Update("t.c", Bson(R"({"k": "x"})"), KeyTo("b"), {.call = WithId(2)}).value().modified, 1);
+  EXPECT_EQ(Stored(), "{_id:1,k:b,n:2}{_id:2,k:x,n:0}");
+  for (client::Client* proxy : {first_.get(), second_.get()}) {
+    const auto changed = proxy->FindAndModify("t.c", Bson(R"({"k": "x"})"), {.document = KeyTo("y")},
+                                              {.return_new = true, .call = WithId(3)});
+    EXPECT_EQ(changed.value().document, Bson(R"({"_id": 2, "k": "y", "n": 1})"));
+  }
+  EXPECT_EQ(first_->Replace("t.c", Bson(R"({"k": "b"})"), Bson(R"({"k": "z"})")).value().modified, 1);
+  EXPECT_EQ(Stored(), "{_id:2,k:y,n:1}{_id:1,k:z}");
+  Run({"check"});
+}
+
+TEST_F(KeyChangeTest, KeepsTheDocumentWhenItCannotMove) {
+  Run({"insert", "t.c", R"({"_id": 1, "k": "x"})"});
+  const std::string before = Stored();
+  const std::string filter = Bson(R"({"k": "a"})");
+  const auto reason = [](const auto& result) { return rpc::ReasonOf(result.status()); };
+  EXPECT_EQ(reason(first_->Update("t.c", filter, KeyTo("x"))), v1::ErrorDetail::DUPLICATE_KEY);
+  EXPECT_EQ(reason(first_->Update("t.c", filter, Bson(R"({"$unset": {"k": 1}})"))), v1::ErrorDetail::SHARD_KEY_CHANGED);
+  EXPECT_EQ(reason(first_->Update("t.c", filter, KeyTo("y"), {.multi = true})), v1::ErrorDetail::SHARD_KEY_CHANGED);
+  const auto transaction = first_->BeginTransaction().value();
+  EXPECT_EQ(reason(transaction->Update("t.c", filter, KeyTo("x"))), v1::ErrorDetail::DUPLICATE_KEY);
+  EXPECT_NE(transaction->Commit(), absl::OkStatus());
+  EXPECT_EQ(Stored(), before);
+}
+
+TEST_F(KeyChangeTest, ShowsTheNewKeyToTheNextStatementOfATransaction) {
+  const auto transaction = first_->BeginTransaction().value();
+  EXPECT_EQ(transaction->Update("t.c", Bson(R"({"n": 0})"), KeyTo("x")).value().modified, 1);
+  EXPECT_THAT(transaction->Find("t.c").value(), ::testing::ElementsAre(Bson(R"({"_id": 1, "k": "x", "n": 1})")));
+  EXPECT_EQ(Stored(), "{_id:1,k:a,n:0}");
+  ASSERT_EQ(transaction->Commit(), absl::OkStatus());
+  std::vector<v1::ApplyOperation> batch;
+  for (const auto& [from, to] : {std::pair("x", "y"), std::pair("y", "b")}) {
+    batch.emplace_back().set_collection("t.c");
+    v1::BulkOperation::Update& update = *batch.back().mutable_operation()->mutable_update();
+    update.set_filter(Bson(StrCat(R"({"_id": 1, "k": ")", from, R"("})")));
+    update.set_update(KeyTo(to));
+  }
+  EXPECT_EQ(first_->Apply(batch).value().modified(), 2);
+  EXPECT_EQ(Stored(), "{_id:1,k:b,n:3}");
+}
+
+}  // namespace
+}  // namespace terrane::testing
