@@ -8,6 +8,7 @@
 #include <set>
 
 #include "client/client.h"
+#include "client/transaction.h"
 #include "common/process.h"
 #include "common/random.h"
 #include "document/builder.h"
@@ -19,6 +20,7 @@
 #include "metadata/state_machine.h"
 #include "replication/replicated_log.h"
 #include "rpc/channel.h"
+#include "rpc/status.h"
 #include "support/await.h"
 #include "support/format_fixture.h"
 #include "support/settings.h"
@@ -73,6 +75,9 @@ constexpr const char* kTypes[] = {
 };
 
 constexpr char kReshardedCollection[] = "format.resharded";
+// On s1 and on s2. A transaction inserts a document into each.
+constexpr char kCommittedCollection[] = "format.committed";
+constexpr char kPreparedCollection[] = "format.prepared";
 
 class FormatTest : public ::testing::Test {
  protected:
@@ -242,6 +247,12 @@ TEST_F(FormatTest, OpensAClusterOfLevel10AndKeepsItsCollectionClosed) {
   EXPECT_THAT(client_->DeleteMany(kTypesCollection, "").status().ToString(), HasSubstr("closed to writes"));
 }
 
+TEST_F(FormatTest, OpensAClusterOfLevel11AndAppliesItsPreparedTransaction) {
+  ASSERT_NO_FATAL_FAILURE(OpenAndContinue(kPreparedFixture));
+  EXPECT_EQ(client_->Count(kCommittedCollection).value(), 1);
+  EXPECT_TRUE(testing::Await([&] { return client_->Count(kPreparedCollection).value_or(0) == 1; }));
+}
+
 TEST_F(FormatTest, AClusterFileOfANewerFormatIsRefusedByName) {
   const auto unpacked = UnpackFormatFixture();
   ASSERT_TRUE(unpacked.ok()) << unpacked.status();
@@ -354,6 +365,36 @@ class MakeFormatTest : public FormatTest {
     ASSERT_TRUE(ReshardingReaches(v1::Resharding::CATCHING_UP));
     ASSERT_EQ(client_->Delete(kReshardedCollection, document::Builder().Append("n", 7).Finish()).value(), 1);
   }
+  void CreateOn(const char* collection, const std::string& shard) {
+    v1::CreateUnshardedRequest create;
+    create.set_name(collection);
+    ASSERT_TRUE(client_->CreateUnsharded(create).ok());
+    if (client_->ListChunks(collection).value().chunks(0).chunk().shard() == shard) return;
+    v1::MoveChunkRequest move;
+    move.set_collection(collection);
+    move.set_target(shard);
+    const uint64_t id = client_->MoveChunk(move).value().migration().id();
+    ASSERT_TRUE(Await(id, [](const Migration& record) { return record.stage() == Migration::DONE; }).ok());
+  }
+  // Stops the metadata service, so that s2 cannot ask for the outcome, and then s2.
+  void LeaveATransactionPrepared() {
+    const std::string document = document::Builder().Append("_id", 1).Finish();
+    std::atomic<bool> over = false;
+    const auto transaction = client_->BeginTransaction({.cancelled = [&over] { return over.load(); }}).value();
+    for (const char* collection : {kCommittedCollection, kPreparedCollection})
+      ASSERT_TRUE(transaction->Insert(collection, {document}).ok());
+    ASSERT_TRUE(cluster_->StopProcess("m1").ok());
+    ASSERT_TRUE(cluster_->Pause("s1-a").ok());
+    const auto commit = std::async(std::launch::async, [&] { return transaction->Commit(); });
+    EXPECT_TRUE(testing::Await([&] {
+      const auto removed = client_->Delete(kPreparedCollection, document, false, {.deadline = std::chrono::seconds(1)});
+      return rpc::ReasonOf(removed.status()) == v1::ErrorDetail::DOCUMENT_LOCKED;
+    }));
+    EXPECT_TRUE(cluster_->StopProcess("s2-a").ok());
+    EXPECT_TRUE(cluster_->Resume("s1-a").ok());
+    EXPECT_TRUE(testing::Await([&] { return client_->Count(kCommittedCollection).value_or(0) == 1; }));
+    over = true;
+  }
   void PauseAt(const std::string& stage) {
     const absl::Status set = test::SetSetting(cluster_->ProxyEndpoints().front(), "test.pause_at", stage);
     ASSERT_TRUE(set.ok()) << set;
@@ -395,6 +436,8 @@ TEST_F(MakeFormatTest, DISABLED_Make) {
   split.set_at(Key(100));
   ASSERT_TRUE(client_->SplitChunk(split).ok());
 
+  ASSERT_NO_FATAL_FAILURE(CreateOn(kCommittedCollection, "s1"));
+  ASSERT_NO_FATAL_FAILURE(CreateOn(kPreparedCollection, "s2"));
   Move(5, Migration::DONE);
   ASSERT_NO_FATAL_FAILURE(PauseAt("copying"));
   const uint64_t aborted = Move(195, Migration::COPYING);
@@ -417,6 +460,7 @@ TEST_F(MakeFormatTest, DISABLED_Make) {
   for (const std::string& line : AllDocuments()) list << line << "\n";
   list.close();
   ASSERT_TRUE(list.good());
+  ASSERT_NO_FATAL_FAILURE(LeaveATransactionPrepared());
   ASSERT_NO_FATAL_FAILURE(Stop());
   for (const auto& process : fs::directory_iterator(directory_)) {
     for (const char* name : {"log", "stdout"}) {
