@@ -34,6 +34,7 @@ constexpr Section kSections[] = {
     {"moves-under-load", BenchMovesUnderLoad, false, true},
     {"many-chunks", BenchManyChunks, false, true},
     {"pauses", BenchPauses},
+    {"across-shards", BenchAcrossShards, false, true},
     {"failover", BenchFailover},
     {"idle", BenchIdle},
     {"security", BenchSecurity},

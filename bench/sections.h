@@ -55,6 +55,8 @@ absl::Status BenchMovesUnderLoad(const BenchOptions& options, Table* table);
 absl::Status BenchManyChunks(const BenchOptions& options, Table* table);
 // The pauses of many moves of small chunks, as a client with >= 200 operations/s on the chunk sees them.
 absl::Status BenchPauses(const BenchOptions& options, Table* table);
+// Transactions of two updates on one shard and on two, beside single updates; the pauses of moves with and without them.
+absl::Status BenchAcrossShards(const BenchOptions& options, Table* table);
 // How long the metadata service takes no command when its leader is killed.
 absl::Status BenchFailover(const BenchOptions& options, Table* table);
 // CPU and memory of an idle cluster of three shards.
