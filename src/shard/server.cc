@@ -85,7 +85,7 @@ class ShardServerImpl final : public ShardServer {
  public:
   explicit ShardServerImpl(ShardServerOptions options)
       : options_(std::move(options)),
-        clock_(options_.clock_offset),
+        clock_(options_.clock_offset, options_.clock_jump),
         own_hybrid_(&clock_),
         hybrid_(options_.hybrid_clock != nullptr ? options_.hybrid_clock : &own_hybrid_),
         metadata_endpoints_(options_.metadata, options_.directory / "metadata-nodes"),

@@ -1,14 +1,17 @@
-// Money moves between shards while chunks move and processes die. Snapshots, a change stream and a backup must always show
-// the same sum. TERRANE_LONG=1 runs it for 30 minutes, TERRANE_BANK_SECONDS=n for another time.
+// Money moves between shards while chunks move, processes die and clocks jump. Snapshots, a change stream and a backup must
+// always show the same sum. TERRANE_LONG=1 runs it for 30 minutes, TERRANE_BANK_SECONDS=n for another time.
 #include <cstdio>
 #include <random>
 
+#include "common/clock_jump.h"
+#include "common/hybrid_clock.h"
 #include "transactions/shards_fixture.h"
 
 namespace terrane::testing {
 namespace {
 
 constexpr int kAccounts = 60;
+constexpr int kAccountsOfOneWriter = 20;
 constexpr const char* kBank = "bank.accounts";
 
 std::chrono::seconds BankTime() {
@@ -41,11 +44,21 @@ class BankTest : public SeveralShardsTest {
     return balances;
   }
 
-  // Each change of a leader is a jump of its shard's clock.
+  // A shard may refuse a transaction while the clocks are far apart. No other error is allowed.
+  bool IsRefusedForClocks(const absl::Status& status) {
+    const bool is_refused = has_jumped_far_ && rpc::ReasonOf(status) == v1::ErrorDetail::CLOCK_AHEAD;
+    refusals_ += is_refused ? 1 : 0;
+    return is_refused;
+  }
+
   void OpenBank() {
-    MiniClusterOptions options{.shards = 3, .replicas = 3, .proxies = 2};
-    for (const char* name : {"s1-a", "s2-b", "s3-c"}) options.process_flags[name] = {"--test-clock-offset=150ms"};
+    MiniClusterOptions options{.shards = 3, .replicas = 3, .metadata = 3, .proxies = 2};
+    options.flags[local_cluster::Role::kShard] = {"--test-clock-jump=jump"};
     ASSERT_NO_FATAL_FAILURE(StartWith(options));
+    for (const local_cluster::ProcessInfo& one : cluster_->processes().Processes()) {
+      if (one.process.role == local_cluster::Role::kShard)
+        clocks_[one.process.name] = MapClockJump(one.directory / "jump").value();
+    }
     first_ = cluster_->NewClient({.deadline = kPatient});
     v1::CreateCollectionRequest create;
     create.set_name(kBank);
@@ -58,40 +71,48 @@ class BankTest : public SeveralShardsTest {
   }
 
   void Transfer(const std::stop_token& stop, unsigned seed) {
-    for (std::mt19937 random(seed); !stop.stop_requested(); ++transfers_) {
+    for (std::mt19937 random(seed); !stop.stop_requested();) {
       const std::array<int64_t, 2> ids = {static_cast<int64_t>(random() % kAccounts),
                                           static_cast<int64_t>(random() % kAccounts)};
-      ASSERT_EQ(first_->RunTransaction([&](client::Transaction& transaction) {
+      const absl::Status status = first_->RunTransaction([&](client::Transaction& transaction) {
         TERRANE_RETURN_IF_ERROR(transaction.Update(kBank, Account(ids[0]), Bson(R"({"$inc": {"n": -1}})")).status());
         return transaction.Update(kBank, Account(ids[1]), Bson(R"({"$inc": {"n": 1}})")).status();
-      }),
-                absl::OkStatus());
+      });
+      if (IsRefusedForClocks(status)) continue;
+      ASSERT_EQ(status, absl::OkStatus());
+      ++transfers_;
       std::lock_guard lock(mutex_);
       --expected_[ids[0]];
       ++expected_[ids[1]];
     }
   }
   void Audit(const std::stop_token& stop) {
-    for (; !stop.stop_requested(); ++audits_) {
+    while (!stop.stop_requested()) {
       const absl::StatusOr<Balances> balances = Snapshot(*first_);
+      if (IsRefusedForClocks(balances.status())) continue;
+      ++audits_;
       ASSERT_EQ(balances.status(), absl::OkStatus());
       ASSERT_EQ(balances->size(), kAccounts);
       ASSERT_EQ(Sum(*balances), 0);
     }
   }
-  // A plain write waits for locks, elections and switches. A lost one would show in the end.
-  void Touch(const std::stop_token& stop) {
-    for (; !stop.stop_requested(); ++touches_) {
-      const auto began = std::chrono::steady_clock::now();
-      ASSERT_EQ(first_->Update(kBank, Account(touches_ % kAccounts), Bson(R"({"$inc": {"touched": 1}})")).status(),
+  // Writes some accounts in turn, outside of transactions. A lost write would show in the end. Each write waits for a lock, so
+  // no lock lasts longer than from the start of one write to the end of the next write of the same account.
+  void Touch(const std::stop_token& stop, int first) {
+    std::vector began(kAccountsOfOneWriter, std::chrono::steady_clock::now());
+    for (size_t next = 0; !stop.stop_requested(); next = (next + 1) % began.size(), ++touches_) {
+      const auto before = std::exchange(began[next], std::chrono::steady_clock::now());
+      ASSERT_EQ(first_->Update(kBank, Account(first + static_cast<int64_t>(next)), Bson(R"({"$inc": {"touched": 1}})"))
+                    .status(),
                 absl::OkStatus());
-      longest_write_ =
-          std::max<std::chrono::duration<double>>(longest_write_, std::chrono::steady_clock::now() - began);
+      std::lock_guard lock(mutex_);
+      longest_lock_ = std::max<std::chrono::duration<double>>(longest_lock_, std::chrono::steady_clock::now() - before);
     }
   }
   // Applies the next page of the stream. The sum must be right whenever the time changes.
   void Follow() {
     const absl::StatusOr<v1::ReadChangesResponse> page = Read(stream_);
+    if (IsRefusedForClocks(page.status())) return;
     ASSERT_EQ(page.status(), absl::OkStatus());
     for (const v1::ChangeEvent& event : page->events()) {
       ASSERT_GE(event.time(), stream_time_);
@@ -111,6 +132,29 @@ class BankTest : public SeveralShardsTest {
     move.set_key(chunk.range().min());
     move.set_target(chunk.shard() == "s1" ? "s2" : chunk.shard() == "s2" ? "s3" : "s1");
     EXPECT_EQ(first_->MoveChunk(move).status(), absl::OkStatus());
+  }
+  // The clocks stay near enough for all transactions.
+  void JumpALittle() {
+    for (const auto& [replica, jump] : clocks_) *jump = static_cast<int64_t>(random_() % 200);
+  }
+  // The clocks of one shard jump by some seconds, and return when the cluster has noticed that.
+  void JumpFar(int64_t ms) {
+    has_jumped_far_ = true;
+    const std::string shard = Chunks(kBank).at(random_() % 6).shard();
+    for (const auto& [replica, jump] : clocks_) {
+      if (replica.starts_with(shard)) *jump = ms;
+    }
+    EXPECT_TRUE(Await([&, refusals = refusals_.load(), transfers = transfers_.load()] {
+      return refusals_ > refusals || transfers_ > transfers + 500;
+    }));
+    for (const auto& [replica, jump] : clocks_) *jump = 0;
+    ++far_jumps_;
+    // The times in the logs never go back, so they can still be ahead of the clocks.
+    EXPECT_TRUE(Eventually([&] {
+      const absl::StatusOr<v1::ReadChangesResponse> page = Read({});
+      return page.ok() && WallOfHybrid(page->complete_time()) <= Clock::System()->Wall();
+    }));
+    AwaitTransfers();
   }
   void KillAndStart(const std::string& name) {
     ASSERT_EQ(cluster_->processes().Kill(name), absl::OkStatus());
@@ -132,9 +176,13 @@ class BankTest : public SeveralShardsTest {
   std::mt19937 random_{1};
   std::atomic<int64_t> transfers_ = 0;
   int64_t audits_ = 0;
-  int64_t touches_ = 0;
-  std::chrono::duration<double> longest_write_{0};
-  std::mutex mutex_;
+  std::atomic<int64_t> touches_ = 0;
+  std::map<std::string, std::shared_ptr<ClockJump>> clocks_;  // by replica
+  std::atomic<bool> has_jumped_far_ = false;
+  int far_jumps_ = 0;
+  std::atomic<int64_t> refusals_ = 0;
+  std::mutex mutex_;  // guards the next two
+  std::chrono::duration<double> longest_lock_{0};
   Balances expected_;
   v1::ReadChangesRequest stream_;
   Balances streamed_;
@@ -142,7 +190,7 @@ class BankTest : public SeveralShardsTest {
   uint64_t streamed_until_ = 0;
 };
 
-TEST_F(BankTest, KeepsItsSumInSnapshotsStreamsAndBackupsWhileChunksMoveAndProcessesDie) {
+TEST_F(BankTest, KeepsItsSumInSnapshotsStreamsAndBackupsWhileChunksMoveProcessesDieAndClocksJump) {
   ASSERT_NO_FATAL_FAILURE(OpenBank());
   stream_ = Open(kBank);
   stream_.set_full_document(true);
@@ -152,7 +200,8 @@ TEST_F(BankTest, KeepsItsSumInSnapshotsStreamsAndBackupsWhileChunksMoveAndProces
   for (unsigned seed = 0; seed < 4; ++seed)
     clients.emplace_back([this, seed](const std::stop_token& stop) { Transfer(stop, seed); });
   clients.emplace_back([this](const std::stop_token& stop) { Audit(stop); });
-  clients.emplace_back([this](const std::stop_token& stop) { Touch(stop); });
+  for (int first = 0; first < kAccounts; first += kAccountsOfOneWriter)
+    clients.emplace_back([this, first](const std::stop_token& stop) { Touch(stop, first); });
   clients.emplace_back([this](const std::stop_token& stop) {
     while (!stop.stop_requested()) ASSERT_NO_FATAL_FAILURE(Follow());
   });
@@ -160,11 +209,16 @@ TEST_F(BankTest, KeepsItsSumInSnapshotsStreamsAndBackupsWhileChunksMoveAndProces
   const auto end = std::chrono::steady_clock::now() + BankTime();
   int rounds = 0;
   for (; !HasFailure() && (rounds < 4 || std::chrono::steady_clock::now() < end); ++rounds) {
+    JumpALittle();
     AwaitTransfers();
     if (rounds == 1 || rounds == 3) Run({"backup", "create", backup});
     MoveAChunk();
+    if (rounds % 5 == 2) {
+      ASSERT_NO_FATAL_FAILURE(KillMetadataLeader());
+    }
     ASSERT_NO_FATAL_FAILURE(KillAndStart(rounds % 2 == 0 ? LeaderOfAShard() : StrCat("p", 1 + rounds / 2 % 2)));
     EXPECT_TRUE(Eventually([&] { return first_->Status().value().active_migrations().empty(); }));
+    if (rounds % 10 == 3 || rounds % 10 == 8) JumpFar(rounds % 10 == 3 ? 3000 : -3000);
   }
   clients.clear();
   ASSERT_FALSE(HasFailure());
@@ -177,12 +231,14 @@ TEST_F(BankTest, KeepsItsSumInSnapshotsStreamsAndBackupsWhileChunksMoveAndProces
   }
   const auto touched =
       first_->Aggregate(kBank, Bson(R"({"0": {"$group": {"_id": 0, "n": {"$sum": "$touched"}}}})"))->Next();
-  EXPECT_EQ(document::FindDirect(*touched.value(), "n")->AsInt64(), touches_);
+  EXPECT_EQ(document::FindDirect(*touched.value(), "n")->AsInt64(), touches_.load());
   Run({"check"});
   const auto moved = std::ranges::count(Moves(), v1::Migration::DONE, &v1::Migration::stage);
-  std::printf("%s\n", StrCat(rounds, " kills, ", moved, " moves, ", transfers_.load(), " transfers, ", audits_,
-                             " sums, ", touches_, " plain writes; the longest took ", longest_write_.count(), " s")
-                          .c_str());
+  std::printf("%s\n",
+              StrCat(rounds, " kills of shard leaders and proxies, ", moved, " moves, ", far_jumps_,
+                     " jumps of 3 s with ", refusals_.load(), " refusals, ", transfers_.load(), " transfers, ", audits_,
+                     " sums, ", touches_.load(), " plain writes; no lock lasted over ", longest_lock_.count(), " s")
+                  .c_str());
 
   const auto other = MiniCluster::Start().value();
   const CliResult restored = other->Terrane({"restore", backup});
