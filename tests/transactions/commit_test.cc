@@ -106,7 +106,7 @@ TEST_F(SeveralShardsTest, ContinuesAnOpenTransactionAtTheNewOwners) {
   EXPECT_EQ(CounterOf(*second_, "t.b"), 1);
 }
 
-TEST_F(SeveralShardsTest, HoldsAChangeStreamUntilThePreparedPartIsApplied) {
+TEST_F(SeveralShardsTest, T78_HoldsAChangeStreamUntilThePreparedPartIsApplied) {
   ASSERT_NO_FATAL_FAILURE(StartWithCounters());
   v1::ReadChangesRequest stream = Open("t.b");
   ASSERT_NO_FATAL_FAILURE(StopAfterTheCommit());
