@@ -63,7 +63,10 @@ absl::Status EvaluatedCall::AddChanges() {
       return rpc::WriteConflict("another open transaction has changed the same document", change.claim());
     }
     transaction_.NoteClaim(change.claim());
-    if (change.has_moved()) moved_ = std::move(*change.mutable_moved());
+    if (change.has_moved()) {
+      changes.PassOnRetries(collection_, change);
+      moved_ = std::move(*change.mutable_moved());
+    }
     changes.Put(collection_, &change);
   }
   transaction_.memory_.Force(static_cast<int64_t>(changes.MemoryBytes()));

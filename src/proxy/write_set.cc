@@ -16,6 +16,12 @@ void WriteSet::Put(CollectionId collection, v1::EvaluatedChange* change) {
   for (const uint64_t value : change->unique_values()) unique_values_[value] = &key;
 }
 
+void WriteSet::PassOnRetries(CollectionId collection, const v1::EvaluatedChange& change) {
+  std::set<std::string>& records = retries_[{collection, change.moved().shard_key(), change.id()}];
+  if (auto earlier = retries_.extract({collection, change.shard_key(), change.id()})) records.merge(earlier.mapped());
+  for (const std::string& record : change.retries()) bytes_ += records.insert(record).second ? record.size() : 0;
+}
+
 bool WriteSet::MayCollide(CollectionId collection, const v1::EvaluatedChange& change) const {
   return std::any_of(change.unique_values().begin(), change.unique_values().end(), [&](uint64_t value) {
     const auto holder = unique_values_.find(value);
@@ -79,11 +85,20 @@ void WriteSet::AddTo(const routing::ChunkMap& map, std::string_view shard,
       part->set_token(route->token.value());
     }
     Describe(key, versions.back(), part->add_changes());
+    const auto retries = retries_.find(key);
+    if (retries == retries_.end()) continue;
+    for (const std::string& record : retries->second) {
+      v1::Change& change = *part->add_changes();
+      change.set_shard_key(std::get<1>(key));
+      change.set_id(std::get<2>(key));
+      change.set_retry(record);
+    }
   }
 }
 
 void WriteSet::Clear() {
   unique_values_ = {};
+  retries_.clear();
   documents_.clear();
   bytes_ = 0;
 }

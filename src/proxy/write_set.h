@@ -28,6 +28,8 @@ class WriteSet {
 
   // Takes the document out of `change`.
   void Put(CollectionId collection, v1::EvaluatedChange* change);
+  // For a change of the shard key. The commit will store the document's retry records under the new key too.
+  void PassOnRetries(CollectionId collection, const v1::EvaluatedChange& change);
   // Whether another document of this set has had one of the change's unique values.
   bool MayCollide(CollectionId collection, const v1::EvaluatedChange& change) const;
   // Sets `own` and `own_is_partial`. Without `names`, the request gets all changes of the collection.
@@ -71,6 +73,7 @@ class WriteSet {
 
   std::map<Key, std::vector<Version>, KeyOrder> documents_;  // the oldest version first; at least one
   absl::flat_hash_map<uint64_t, const Key*> unique_values_;  // with the document that has taken each one last
+  std::map<Key, std::set<std::string>> retries_;  // of documents that have changed their shard key, by the new one
   std::multiset<Step> pinned_;
   Step step_ = 0;
   size_t bytes_ = 0;

@@ -14,12 +14,11 @@ using replication::ApplyResult;
 
 namespace {
 
-// The outcome is the only retry record of a transaction.
 void SetCommitTime(v1::OplogEntry* transaction) {
   for (v1::WriteEntry& part : *transaction->mutable_parts()) {
     for (v1::Change& change : *part.mutable_changes()) {
       v1::RetryRecord outcome;
-      if (change.retry().empty() || !outcome.ParseFromString(change.retry())) continue;
+      if (change.retry().empty() || !outcome.ParseFromString(change.retry()) || !outcome.has_prepared()) continue;
       outcome.mutable_prepared()->set_commit_time(transaction->hybrid_time());
       change.set_retry(outcome.SerializeAsString());
     }

@@ -22,7 +22,7 @@ void AddUniqueValues(const IndexesOfCopy& indexes, const v1::WriteEntry& part, v
   for (const CopyIndex& index : indexes.indexes) {
     if (!index.ChecksUnique()) continue;
     for (const v1::Change& change : part.changes()) {
-      if (change.deleted()) continue;
+      if (change.document().empty()) continue;
       const auto entries = index.key->EntriesOf(change.document());
       if (!entries.ok()) continue;  // then the index fails
       for (const std::string& values : entries->values)

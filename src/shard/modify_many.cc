@@ -203,6 +203,8 @@ class ModifyManyOperation : public WriteOperation {
       for (const storage::FoundRetry& found : records) {
         if (!page.Contains(found.shard_key)) continue;
         TERRANE_RETURN_IF_ERROR(CountRecord(Key(found.shard_key, found.id), found.record, passed_over));
+        // A document that has changed its shard key has the record under both keys.
+        if (request_.limit() == 1 && !counted_.empty()) break;
       }
       return absl::OkStatus();
     }

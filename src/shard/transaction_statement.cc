@@ -1,5 +1,6 @@
 #include "shard/transaction_statement.h"
 
+#include "document/key_encoding.h"
 #include "rpc/transaction_errors.h"
 #include "shard/candidates.h"
 #include "shard/index_lookup.h"
@@ -60,6 +61,7 @@ absl::Status TransactionStatement::CollectOne(v1::WriteEntry* write) {
       TERRANE_ASSIGN_OR_RETURN(*moved.mutable_shard_key(), pattern.EncodeFromDocument(change.document()));
       moved.set_id(change.id());
       moved.mutable_document()->swap(*change.mutable_document());
+      TERRANE_RETURN_IF_ERROR(AddRetries(change, collected));
     }
     collected->mutable_shard_key()->swap(*change.mutable_shard_key());
     collected->mutable_id()->swap(*change.mutable_id());
@@ -68,6 +70,22 @@ absl::Status TransactionStatement::CollectOne(v1::WriteEntry* write) {
   }
   const auto indexes = core_.applier->IndexesOf(copy_);
   return indexes != nullptr && indexes->ChecksUnique() ? CheckUnique(first) : absl::OkStatus();
+}
+
+// A repeated write without the shard key may meet the document under its new key first. It must find its record there too.
+absl::Status TransactionStatement::AddRetries(const v1::Change& left, v1::EvaluatedChange* collected) const {
+  constexpr size_t kMostRetryBytes = 1 << 20;
+  const std::string place = left.shard_key() + left.id();
+  const auto cursor = stored_->Retries(copy_, {place, document::PrefixEnd(place)});
+  v1::RetryRecord record;
+  for (size_t bytes = 0; cursor->Valid() && bytes < kMostRetryBytes; cursor->Next()) {
+    std::string stored(cursor->record());
+    bytes += stored.size();
+    if (!record.ParseFromString(stored)) return DataLoss("a stored retry record is damaged");
+    // The outcome of a transaction is always found by its key.
+    if (record.decision() == v1::RetryRecord::NO_TRANSACTION) collected->add_retries(std::move(stored));
+  }
+  return cursor->status();
 }
 
 // Such a change counts as a write. Applications use it to make sure that a document stays as they have read it.

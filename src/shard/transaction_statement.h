@@ -35,6 +35,7 @@ class TransactionStatement {
   using UniqueValue = std::pair<uint32_t, std::string>;  // index, encoded values
 
   absl::Status CollectOne(terrane::v1::WriteEntry* write);
+  absl::Status AddRetries(const terrane::v1::Change& left, terrane::v1::EvaluatedChange* collected) const;
   // Sets the document of a change that has matched it but left it as it was. False: the change has found nothing.
   absl::StatusOr<bool> Complete(terrane::v1::Change* change) const;
   // Checks the changes of the response from `first` on, and names their unique values.

@@ -71,7 +71,7 @@ absl::Status TransactionWrite::CheckParts() const {
       const Verdict verdict = ownership->CheckKey(route, change.shard_key(), /*write=*/true);
       if (!verdict.serves()) return ForTransaction(ToStatus(verdict, core_.shard));
       TERRANE_RETURN_IF_ERROR(CheckUnchanged(core_, route.copy, {change.shard_key(), change.id()}, changes_.time));
-      if (!change.deleted()) TERRANE_RETURN_IF_ERROR(CheckIndexable(indexes.get(), change.document()));
+      if (!change.document().empty()) TERRANE_RETURN_IF_ERROR(CheckIndexable(indexes.get(), change.document()));
     }
   }
   return absl::OkStatus();

@@ -54,6 +54,29 @@ TEST_F(KeyChangeTest, MovesTheDocumentOnceAlsoWhenTheUpdateIsRepeated) {
   Run({"check"});
 }
 
+TEST_F(KeyChangeTest, RecognizesARepeatedWriteWithoutTheShardKeyUnderEachNewKey) {
+  const std::string id = Bson(R"({"_id": 1})");
+  const auto key = [](std::string_view value) { return Bson(StrCat(R"({"k": ")", value, R"("})")); };
+  const auto write = [&] {
+    const std::string increment = Bson(R"({"$inc": {"once": 1}})");
+    EXPECT_EQ(first_->Update("t.c", id, increment, {.call = WithId(1)}).value().modified, 1);
+    EXPECT_EQ(first_->FindAndModify("t.c", id, {.document = increment}, {.call = WithId(2)}).value().document,
+              Bson(R"({"_id": 1, "k": "y", "n": 1, "once": 1})"));
+  };
+  ASSERT_TRUE(second_->Update("t.c", key("a"), KeyTo("y")).ok());
+  write();
+  ASSERT_TRUE(second_->Update("t.c", key("y"), KeyTo("x")).ok());
+  write();
+  ASSERT_EQ(second_->RunTransaction([&](client::Transaction& transaction) {
+    TERRANE_RETURN_IF_ERROR(transaction.Update("t.c", key("x"), KeyTo("z")).status());
+    return transaction.Update("t.c", key("z"), KeyTo("b")).status();
+  }),
+            absl::OkStatus());
+  write();
+  EXPECT_EQ(Stored(), "{_id:1,k:b,n:4,once:2}");
+  Run({"check"});
+}
+
 TEST_F(KeyChangeTest, KeepsTheDocumentWhenItCannotMove) {
   Run({"insert", "t.c", R"({"_id": 1, "k": "x"})"});
   const std::string before = Stored();
