@@ -13,7 +13,12 @@ namespace v1 = terrane::v1;
 
 TransactionStatement::TransactionStatement(const Core* core, Term term, uint64_t time,
                                            const v1::ShardEvaluateRequest* request, v1::ShardEvaluateResponse* response)
-    : core_(*core), term_(term), time_(time), request_(*request), response_(*response) {
+    : core_(*core),
+      term_(term),
+      time_(time),
+      request_(*request),
+      response_(*response),
+      prepared_(core->applier->locks().Any() ? core->applier->locks().All() : nullptr) {
   for (const v1::Change& change : request_.own()) {
     own_.emplace_hint(own_.end(), DocumentPlace(change.shard_key(), change.id()), change.document());
   }
@@ -143,6 +148,13 @@ absl::Status TransactionStatement::CheckNotStored(const CopyIndex& index, const 
   for (; entry->Valid(); entry->Next()) {
     const DocumentPlace holder(entry->shard_key(), entry->id());
     if (latest_.contains(holder)) continue;
+    // The statement has waited only for the locks of its own documents. The holder may have given up the value by now.
+    const auto locks = [name = DocumentLatch(copy_, holder.first, holder.second)](const Prepared& one) {
+      return one.Locks(name);
+    };
+    if (prepared_ != nullptr && FindPrepared(*prepared_, locks) != nullptr)
+      return rpc::WriteConflict(
+          StrCat("another transaction changes the document that has the same value in the ", index.Name()));
     TERRANE_ASSIGN_OR_RETURN(const auto seen, overlay_->GetDocument(copy_, holder.first, holder.second));
     if (seen) {
       const auto had = index.key->EntriesOf(*seen);

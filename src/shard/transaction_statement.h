@@ -48,8 +48,9 @@ class TransactionStatement {
   const uint64_t time_;
   const terrane::v1::ShardEvaluateRequest& request_;
   terrane::v1::ShardEvaluateResponse& response_;
-  OwnChanges own_;  // from before this statement
-  CopyId copy_;     // this field and the next two: of the last overlay
+  const std::shared_ptr<const PreparedList> prepared_;  // from before all views of this statement; null: none
+  OwnChanges own_;                                      // from before this statement
+  CopyId copy_;                                         // this field and the next two: of the last overlay
   View stored_;
   View overlay_;
   absl::Status failure_;

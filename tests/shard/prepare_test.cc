@@ -194,6 +194,17 @@ TEST_F(PrepareTest, KeepsTheUniqueValuesOfAPreparedDocumentFree) {
   EXPECT_EQ(rpc::ReasonOf(Prepare(3).status()), Reason::WRITE_CONFLICT);
 }
 
+TEST_F(PrepareTest, ReportsNoDuplicateWhenAPreparedChangeMayHaveFreedTheValue) {
+  Set({Definition(1, R"({"k": 1, "n": 1})", /*unique=*/true)});
+  const uint64_t prepared = Prepare(1).value();
+  v1::ShardEvaluateRequest insert;
+  insert.set_method(frames::kMethodOf<v1::ShardInsertRequest>);
+  insert.set_request(InsertOf({R"({"_id": 2, "k": "a", "n": 0})"}, RouteTo()).SerializeAsString());
+  EXPECT_EQ(rpc::ReasonOf(Call(&TransactionPath::Evaluate, insert).status()), Reason::WRITE_CONFLICT);
+  Resolve(1, prepared + 1);
+  EXPECT_EQ(Call(&TransactionPath::Evaluate, insert).value().changes_size(), 1);
+}
+
 TEST_F(PrepareTest, FailsANewUniqueIndexWhenAPreparedDocumentIsADuplicate) {
   const uint64_t prepared = Prepare(1).value();
   ASSERT_EQ(Insert(R"({"_id": 2, "k": "a", "n": 1})"), absl::OkStatus());
