@@ -1,7 +1,7 @@
 // Applies the entries of transactions over several shards, and refuses what would pass their locks.
 //
-// A prepared transaction must be able to commit. So its chunks are not fenced, and no other write changes its documents or
-// takes its unique values. Only the drop of a collection does not wait.
+// A prepared transaction must be able to commit. So its chunks are not fenced or dropped, and no other write changes its
+// documents or takes its unique values.
 #include <algorithm>
 #include <utility>
 
@@ -116,7 +116,8 @@ bool Applier::RefuseIfLocked(const v1::ShardEntry& entry, ApplyResult* result) c
                                                        : entry.drop_empty_copy().move());
   const std::vector<CopyRange> chunks = ChunksClosedBy(entry);
   const auto locks = [&chunks](const Prepared& one) { return one.LocksIn(chunks); };
-  if (chunks.empty() || ownership_.IsDead(move) || FindPrepared(prepared_.list(), locks) == nullptr) return false;
+  const bool is_late = !entry.has_drop_copy() && ownership_.IsDead(move);
+  if (chunks.empty() || is_late || FindPrepared(prepared_.list(), locks) == nullptr) return false;
   EntryResult refusal = Refuse(entry.has_drop_empty_copy() ? Outcome::kNotEmpty : Outcome::kLocked,
                                "a transaction over several shards has locked a document of the chunk");
   result->status = ToStatus(refusal, move);

@@ -201,6 +201,17 @@ void TransactionPath::Commit(CallState call, const v1::ShardCommitRequest* reque
 
 void TransactionPath::AskOutcome(CallState call, const v1::AskOutcomeRequest* request, v1::AskOutcomeResponse* response,
                                  DoneCallback done) {
+  const auto lacks_chunk = [this, request] {
+    return core_->applier->View()->At(CopyId(request->route().copy_id()), request->primary().shard_key()) == nullptr;
+  };
+  if (request->route().frozen() && lacks_chunk() && core_->proposer->ServingTerm().ok()) {
+    // A replica that has lost its leadership may have missed the chunk's arrival.
+    return core_->proposer->log()->ReadIndex(
+        [lacks_chunk, response, done = std::move(done)](const absl::Status& status) {
+          response->set_lacks_chunk(lacks_chunk());
+          done(status);
+        });
+  }
   std::make_shared<AskOutcomeOperation>(core_, std::move(call), request, response, std::move(done))->Start();
 }
 

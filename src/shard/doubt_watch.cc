@@ -23,6 +23,7 @@ void DoubtWatch::AskAll() {
     if (!question || silent.contains(owner->route().shard())) continue;
     const absl::StatusOr<v1::AskOutcomeResponse> answer = others_.AskOutcome(*owner, *question);
     if (answer.ok() && answer->has_resolve()) Resolve(answer->resolve());
+    if (answer.ok() && answer->lacks_chunk() && IsStillTheOwner(doubt, *owner)) Resolve(doubt.Aborted());
     if (rpc::IsUnanswered(answer.status())) silent.insert(owner->route().shard());
     failure.Update(answer.status());
   }
@@ -30,6 +31,12 @@ void DoubtWatch::AskAll() {
     LogWarn("shard", "documents stay locked, because the outcome of a transaction is not known; asking again",
             {{"transactions", due.size()}, {"status", failure}});
   }
+}
+
+// Then no move has taken the chunk away, but the drop of its collection. That drop has waited for all commits.
+bool DoubtWatch::IsStillTheOwner(const Doubt& doubt, const v1::FindShardResponse& before) {
+  const absl::StatusOr<v1::FindShardResponse> now = others_.Find(doubt.OwnerRequest());
+  return now.ok() && now->route().SerializeAsString() == before.route().SerializeAsString();
 }
 
 void DoubtWatch::Resolve(const v1::ResolveEntry& resolve) {

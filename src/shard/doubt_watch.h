@@ -19,6 +19,7 @@ class DoubtWatch {
 
  private:
   void AskAll();
+  bool IsStillTheOwner(const Doubt& doubt, const terrane::v1::FindShardResponse& before);
   void Resolve(const terrane::v1::ResolveEntry& resolve);
 
   const Core& core_;

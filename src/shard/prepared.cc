@@ -27,6 +27,8 @@ std::vector<CopyRange> ChunksClosedBy(const v1::ShardEntry& entry) {
   };
   if (entry.has_fence()) add(entry.fence());
   if (entry.has_drop_empty_copy()) add(entry.drop_empty_copy());
+  // Otherwise change streams and backups would lack this part of a transaction that has committed before the drop.
+  if (entry.has_drop_copy() && entry.drop_copy().move().migration_id() == 0) add(entry.drop_copy());
   if (entry.reshard().kind() == v1::ReshardEntry::FENCE) {
     for (const v1::Route& chunk : entry.reshard().chunks()) add(chunk);
   }

@@ -227,14 +227,16 @@ TEST_F(PrepareTest, FencesOnlyWhenTheLocksHaveEndedAndLetsNoNewOneIn) {
   EXPECT_EQ(rpc::ReasonOf(Prepare(2, R"({"_id": 2, "k": "b"})").status()), Reason::CHUNK_MOVING);
 }
 
-TEST_F(PrepareTest, ResolvesAlsoAfterItsCollectionWasDropped) {
+TEST_F(PrepareTest, DropsACollectionOnlyWhenItsPreparedChangesAreInTheOplog) {
+  const uint64_t from = Now();
   const uint64_t prepared = Prepare(1).value();
   v1::ShardEntry drop;
   *drop.mutable_drop_copy() = OnSource<v1::DropCopy>({});
   *drop.mutable_drop_copy()->mutable_range() = RouteTo().range();
-  ASSERT_EQ(Propose(drop).outcome, Outcome::kApplied);
+  EXPECT_EQ(Propose(drop).outcome, Outcome::kLocked);
   Resolve(1, prepared + 1);
-  EXPECT_FALSE(host_->applier().locks().Any());
+  EXPECT_EQ(Propose(drop).outcome, Outcome::kApplied);
+  EXPECT_THAT(Streamed(from, Now()), ::testing::ElementsAre(1));
 }
 
 TEST_F(PrepareTest, CommitsOnlyAnAttemptThatNoShardHasGivenUp) {

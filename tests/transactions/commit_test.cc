@@ -72,6 +72,27 @@ TEST_F(SeveralShardsTest, AbortsWhenTheCollectionOfThePrimaryDocumentIsDroppedBe
   EXPECT_EQ(CounterOf(*second_, "t.b"), 1);
 }
 
+TEST_F(SeveralShardsTest, EndsALockWhenTheDropOfThePrimaryDocumentWaitsForThatLock) {
+  ASSERT_NO_FATAL_FAILURE(StartWithCounters());
+  ASSERT_EQ(second_->DropCollection("t.b"), absl::OkStatus());
+  Run({"collection", "create", "t.b", "--shard-key", R"({"_id": 1})"});
+  Run({"chunk", "split", "t.b", "--at", R"({"_id": 1})"});
+  if (Chunks("t.b")[0].shard() != "s1") MoveTo("t.b", "s1", R"({"_id": 0})");
+  if (Chunks("t.b")[1].shard() != "s2") MoveTo("t.b", "s2");
+  Run({"insert", "t.b", R"({"_id": 1, "n": 0})"});
+  transaction_ = first_->BeginTransaction({.cancelled = [this] { return giving_up_.load(); }}).value();
+  ASSERT_TRUE(transaction_->Insert("t.b", {Bson(R"({"_id": 0})")}).ok());
+  ASSERT_EQ(Increment(*transaction_, "t.b"), absl::OkStatus());
+  ASSERT_EQ(cluster_->processes().Kill("s1-a"), absl::OkStatus());
+  ASSERT_NO_FATAL_FAILURE(CommitUntilLocked());
+  ASSERT_NO_FATAL_FAILURE(KillFirstProxy());
+  ASSERT_EQ(cluster_->processes().Kill("s2-a"), absl::OkStatus());
+  StartProcess("s1-a");
+  (void)second_->DropCollection("t.b", {.deadline = std::chrono::seconds(2)});
+  StartProcess("s2-a");
+  EXPECT_TRUE(Eventually([&] { return LogSays("s2-a", "without its proxy"); }));
+}
+
 TEST_F(SeveralShardsTest, LetsAMoveWaitForALockWithoutUsingAnAttempt) {
   ASSERT_NO_FATAL_FAILURE(StartWithCounters({.shards = 3}));
   ASSERT_NO_FATAL_FAILURE(StopBeforeTheCommit());
