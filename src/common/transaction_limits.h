@@ -10,5 +10,7 @@ inline constexpr std::chrono::seconds kTransactionLifetime{60};
 // Of the changed documents with their keys. The largest document fits, and the commit stays one log entry.
 inline constexpr size_t kTransactionBytes = size_t{20} << 20;
 inline constexpr size_t kTransactionDocuments = 10'000;
+// A transaction usually holds its locks for some milliseconds. One that is older than this may have lost its proxy.
+inline constexpr std::chrono::milliseconds kOldLock{100};
 
 }  // namespace terrane

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/status.h"
+#include "common/transaction_limits.h"
 #include "metadata/reshard_plan.h"
 #include "metadata/reshard_step.h"
 #include "migration/limits.h"
@@ -117,10 +118,12 @@ absl::StatusOr<bool> ReshardStep::CopyChanges(const std::vector<uint64_t>& fence
   TERRANE_RETURN_IF_ERROR(Fill(std::move(changes), deadline));
   progress_.set_changes(progress_.changes() + count);
   bool all = true;
+  has_old_lock_ = false;
   for (int i = 0; i < progress_.cursors_size(); ++i) {
     const auto& page = std::get<v1::RekeyedPage>(answers[static_cast<size_t>(i)]);
     progress_.mutable_cursors(i)->set_position(page.reached());
     all = all && page.done();
+    has_old_lock_ = has_old_lock_ || std::chrono::milliseconds(page.locked_ms()) >= kOldLock;
   }
   return all;
 }

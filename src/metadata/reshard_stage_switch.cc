@@ -52,13 +52,15 @@ absl::Status ReshardStep::CatchUp() {
     // No fence is set while a shard of the new chunks is away.
     TERRANE_RETURN_IF_ERROR(Seal(/*after_time=*/0, Soon()).status());
     const std::chrono::nanoseconds round = calls_.Now() - began;
-    if (node_.clock()->Wall() < rests_until || IsHeldAt("catching_up")) {
+    // A shard with a lock refuses its fence, while the others would hold their writers.
+    if (node_.clock()->Wall() < rests_until || has_old_lock_ || IsHeldAt("catching_up")) {
       TERRANE_RETURN_IF_ERROR(calls_.Sleep(kBetweenRoundsAtRest));
     } else if (IsTimeToSwitch(round, std::exchange(before, round), max_pause)) {
       return Switch();
     }
   }
   TERRANE_RETURN_IF_ERROR(Advance(v1::Resharding::CATCHING_UP));
+  if (has_old_lock_) return Unavailable("a transaction has locked a document, and its outcome is not known yet");
   if (!has_all || before == std::chrono::hours(1) || before <= max_pause / 4) return absl::OkStatus();
   return Unavailable("the last changes take too long for a pause of ", max_pause.count(), " ms");
 }

@@ -62,6 +62,7 @@ class ReshardStep {
   const uint32_t carrier_;  // id of the collection with the record
   v1::Resharding record_;
   v1::ReshardingProgress& progress_ = *record_.mutable_progress();
+  bool has_old_lock_ = false;  // in the last answers to CopyChanges
 };
 
 }  // namespace terrane::metadata

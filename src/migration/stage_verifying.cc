@@ -3,6 +3,7 @@
 #include <cmath>
 
 #include "common/strings.h"
+#include "common/transaction_limits.h"
 #include "migration/stage_steps.h"
 
 namespace terrane::migration {
@@ -21,8 +22,6 @@ constexpr MonotonicTime kMeasureInterval = milliseconds(500);
 // For a way back that waits for a wish: between two questions to the standby, and between two moves of the pin.
 constexpr milliseconds kStandbyInterval(1000);
 constexpr MonotonicTime kPinInterval = std::chrono::seconds(10);
-// A transaction usually holds its locks for some milliseconds. One that is older than this may have lost its proxy.
-constexpr milliseconds kOldLock(100);
 constexpr MonotonicTime kFreshLocks = milliseconds(500);
 
 std::string ToMs(Milliseconds time) {

@@ -1,5 +1,6 @@
 #include "shard/reshard_steps.h"
 
+#include <algorithm>
 #include <future>
 #include <set>
 #include <utility>
@@ -40,6 +41,8 @@ absl::Status ReadRekeyed(const Core& core, const v1::ReadRekeyedRequest& request
     if (whole_collection || chunk->copy == CopyId(request.route().copy_id())) copies.insert(chunk->copy);
   }
   if (copies.empty()) return NotFound("the shard has no such chunk");
+  for (const CopyId copy : copies)
+    page->set_locked_ms(std::max<int64_t>(page->locked_ms(), core.transactions->LockedFor(copy, KeyRange()).count()));
   const std::vector<CopyId> list(copies.begin(), copies.end());
   TERRANE_ASSIGN_OR_RETURN(storage::CopyReferences references, core.store->Reference(list));
   return ReadRekeyedPage(*core.store->View(std::move(references)), request, page);

@@ -7,6 +7,7 @@
 #include "shard/change_page.h"
 #include "shard/collection_drop.h"
 #include "shard/doubts.h"
+#include "shard/reshard_steps.h"
 #include "shard/retention.h"
 #include "shard/transaction_path.h"
 
@@ -225,6 +226,19 @@ TEST_F(PrepareTest, FencesOnlyWhenTheLocksHaveEndedAndLetsNoNewOneIn) {
   Resolve(1, prepared + 1);
   EXPECT_EQ(FenceWholeChunk().value().outcome, Outcome::kApplied);
   EXPECT_EQ(rpc::ReasonOf(Prepare(2, R"({"_id": 2, "k": "b"})").status()), Reason::CHUNK_MOVING);
+}
+
+TEST_F(PrepareTest, TellsAReshardingTheAgeOfTheOldestLock) {
+  const uint64_t prepared = Prepare(1).value();
+  Resolve(99, prepared + HybridSpan(std::chrono::minutes(1)));  // moves the clock
+  v1::ReadRekeyedRequest request;
+  request.set_kind(v1::ReadRekeyedRequest::CHANGES);
+  *request.mutable_route() = RouteTo();
+  request.set_new_key(document::Builder().Append("n", 1).Finish());
+  request.set_after(host_->store().AppliedPosition().value());
+  v1::RekeyedPage page;
+  ASSERT_EQ(ReadRekeyed(host_->core(), request, &page), absl::OkStatus());
+  EXPECT_GE(page.locked_ms(), 60'000);
 }
 
 TEST_F(PrepareTest, DropsACollectionOnlyWhenItsPreparedChangesAreInTheOplog) {
