@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <future>
 
+#include "rpc/transaction_errors.h"
 #include "rpc/unary.h"
 #include "shard/change_page.h"
 #include "shard/transaction_path.h"
@@ -56,18 +57,27 @@ class ShardChangeService final : public v1::ShardChanges::CallbackService {
 
   grpc::ServerUnaryReactor* Read(grpc::CallbackServerContext* context, const v1::ShardChangesRequest* request,
                                  v1::ShardChangesResponse* response) override {
-    return rpc::RunBlocking(context, workers_, [=, this](const rpc::Call& call) -> absl::Status {
-      if (call.cancelled()) return absl::CancelledError("the proxy has given up");
-      TERRANE_RETURN_IF_ERROR(CloseTime(core_, request->until()));
+    return rpc::RunUnary(context, workers_, [=, this](const rpc::Call& call, const rpc::Done& done) {
+      if (call.cancelled()) return done(absl::CancelledError("the proxy has given up"));
+      if (absl::Status open = CloseTime(core_, request->until()); !open.ok()) return done(open);
+      const auto read = [=, this] { done(ReadClosed(*request, response)); };
+      // The wait takes no worker, so that the streams of other collections continue.
+      const auto later = [=, this](bool unlocked) {
+        if (!unlocked) return done(rpc::DocumentLocked());
+        if (!workers_->Post(read)) done(Unavailable("the server is overloaded or stopping"));
+      };
       // Also when a stream opens: a backup then copies the documents, which must have all changes up to this time.
-      TERRANE_RETURN_IF_ERROR(core_.transactions->BlockUntilUnlocked(std::bind_front(&MayCountInPage, request)));
-      TERRANE_ASSIGN_OR_RETURN(const uint64_t now, core_.proposer->ReadTime(0));
-      response->set_now(now);
-      return request->from() == 0 ? absl::OkStatus() : ReadChangePage(*core_.store->View(), *request, response);
+      if (!core_.transactions->AwaitUnlocked(std::bind_front(&MayCountInPage, request), later)) read();
     });
   }
 
  private:
+  absl::Status ReadClosed(const v1::ShardChangesRequest& request, v1::ShardChangesResponse* response) const {
+    TERRANE_ASSIGN_OR_RETURN(const uint64_t now, core_.proposer->ReadTime(0));
+    response->set_now(now);
+    return request.from() == 0 ? absl::OkStatus() : ReadChangePage(*core_.store->View(), request, response);
+  }
+
   const Core& core_;
   Executor* const workers_;
 };
