@@ -17,7 +17,8 @@ void DoubtWatch::AskAll() {
   for (const Doubt& doubt : due) {
     const absl::StatusOr<v1::FindShardResponse> owner = others_.Find(doubt.OwnerRequest());
     failure.Update(owner.status());
-    if (!owner.ok()) break;
+    if (rpc::IsUnanswered(owner.status())) break;
+    if (!owner.ok()) continue;
     const std::optional<v1::AskOutcomeRequest> question = doubt.Question(*owner);
     if (!question) Resolve(doubt.Aborted());
     if (!question || silent.contains(owner->route().shard())) continue;

@@ -72,25 +72,48 @@ TEST_F(SeveralShardsTest, AbortsWhenTheCollectionOfThePrimaryDocumentIsDroppedBe
   EXPECT_EQ(CounterOf(*second_, "t.b"), 1);
 }
 
-TEST_F(SeveralShardsTest, EndsALockWhenTheDropOfThePrimaryDocumentWaitsForThatLock) {
-  ASSERT_NO_FATAL_FAILURE(StartWithCounters());
-  ASSERT_EQ(second_->DropCollection("t.b"), absl::OkStatus());
-  Run({"collection", "create", "t.b", "--shard-key", R"({"_id": 1})"});
-  Run({"chunk", "split", "t.b", "--at", R"({"_id": 1})"});
-  if (Chunks("t.b")[0].shard() != "s1") MoveTo("t.b", "s1", R"({"_id": 0})");
-  if (Chunks("t.b")[1].shard() != "s2") MoveTo("t.b", "s2");
-  Run({"insert", "t.b", R"({"_id": 1, "n": 0})"});
-  transaction_ = first_->BeginTransaction({.cancelled = [this] { return giving_up_.load(); }}).value();
-  ASSERT_TRUE(transaction_->Insert("t.b", {Bson(R"({"_id": 0})")}).ok());
-  ASSERT_EQ(Increment(*transaction_, "t.b"), absl::OkStatus());
-  ASSERT_EQ(cluster_->processes().Kill("s1-a"), absl::OkStatus());
-  ASSERT_NO_FATAL_FAILURE(CommitUntilLocked());
-  ASSERT_NO_FATAL_FAILURE(KillFirstProxy());
+// The drop of a collection waits for a lock, and that lock waits for a primary document of the same collection.
+class DropOfBothPartsTest : public SeveralShardsTest {
+ protected:
+  // t.b has a chunk on s1 and one on s2. s2 has prepared its part. s1 and p1 are dead, and no commit is stored.
+  void SetUp() override {
+    ASSERT_NO_FATAL_FAILURE(StartWithCounters());
+    for (const char* name : {"t.a", "t.b"}) ASSERT_EQ(second_->DropCollection(name), absl::OkStatus());
+    Run({"collection", "create", "t.b", "--shard-key", R"({"_id": 1})"});
+    Run({"chunk", "split", "t.b", "--at", R"({"_id": 1})"});
+    if (Chunks("t.b")[0].shard() != "s1") MoveTo("t.b", "s1", R"({"_id": 0})");
+    if (Chunks("t.b")[1].shard() != "s2") MoveTo("t.b", "s2");
+    Run({"insert", "t.b", R"({"_id": 1, "n": 0})"});
+    transaction_ = first_->BeginTransaction({.cancelled = [this] { return giving_up_.load(); }}).value();
+    ASSERT_TRUE(transaction_->Insert("t.b", {Bson(R"({"_id": 0})")}).ok());
+    ASSERT_EQ(Increment(*transaction_, "t.b"), absl::OkStatus());
+    ASSERT_TRUE(Eventually([&] { return ReportedChunksOfS1() == 1; }));
+    ASSERT_EQ(cluster_->processes().Kill("s1-a"), absl::OkStatus());
+    ASSERT_NO_FATAL_FAILURE(CommitUntilLocked());
+    ASSERT_NO_FATAL_FAILURE(KillFirstProxy());
+    (void)second_->DropCollection("t.b", {.deadline = std::chrono::seconds(2)});
+  }
+  int64_t ReportedChunksOfS1() { return second_->ListShards().value().shards(0).statistics().chunks(); }
+  bool EndsTheLock() {
+    return Eventually([&] { return LogSays("s2-a", "without its proxy"); });
+  }
+};
+
+TEST_F(DropOfBothPartsTest, EndsTheLockWhenThePrimaryDocumentIsDroppedFirst) {
   ASSERT_EQ(cluster_->processes().Kill("s2-a"), absl::OkStatus());
   StartProcess("s1-a");
-  (void)second_->DropCollection("t.b", {.deadline = std::chrono::seconds(2)});
+  ASSERT_TRUE(Eventually([&] { return ReportedChunksOfS1() == 0; }));
   StartProcess("s2-a");
-  EXPECT_TRUE(Eventually([&] { return LogSays("s2-a", "without its proxy"); }));
+  EXPECT_TRUE(EndsTheLock());
+}
+
+TEST_F(DropOfBothPartsTest, EndsTheLockWhenTheShardOfThePrimaryDocumentIsRemoved) {
+  v1::RemoveShardRequest remove;
+  remove.set_shard("s1");
+  remove.set_dead(true);
+  v1::RemoveShardResponse removed;
+  ASSERT_EQ(second_->Administer(remove, &removed), absl::OkStatus());
+  EXPECT_TRUE(EndsTheLock());
 }
 
 TEST_F(SeveralShardsTest, LetsAMoveWaitForALockWithoutUsingAnAttempt) {
