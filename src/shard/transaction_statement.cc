@@ -82,14 +82,19 @@ absl::Status TransactionStatement::AddRetries(const v1::Change& left, v1::Evalua
   constexpr size_t kMostRetryBytes = 1 << 20;
   const std::string place = left.shard_key() + left.id();
   const auto cursor = stored_->Retries(copy_, {place, document::PrefixEnd(place)});
-  v1::RetryRecord record;
-  for (size_t bytes = 0; cursor->Valid() && bytes < kMostRetryBytes; cursor->Next()) {
+  std::multimap<int64_t, std::string> newest;  // by their times of expiry
+  size_t bytes = 0;
+  for (v1::RetryRecord record; cursor->Valid(); cursor->Next()) {
+    if (stored_->reach() != storage::Reach::kDisk) return Aborted("this takes longer");
     std::string stored(cursor->record());
-    bytes += stored.size();
     if (!record.ParseFromString(stored)) return DataLoss("a stored retry record is damaged");
     // The outcome of a transaction is always found by its key.
-    if (record.decision() == v1::RetryRecord::NO_TRANSACTION) collected->add_retries(std::move(stored));
+    if (record.decision() != v1::RetryRecord::NO_TRANSACTION || stored.size() > kMostRetryBytes) continue;
+    bytes += stored.size();
+    newest.emplace(record.expires_ms(), std::move(stored));
+    while (bytes > kMostRetryBytes) bytes -= newest.extract(newest.begin()).mapped().size();
   }
+  for (auto& [expires_ms, stored] : newest) collected->add_retries(std::move(stored));
   return cursor->status();
 }
 

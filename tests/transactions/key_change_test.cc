@@ -77,6 +77,14 @@ TEST_F(KeyChangeTest, RecognizesARepeatedWriteWithoutTheShardKeyUnderEachNewKey)
   Run({"check"});
 }
 
+TEST_F(KeyChangeTest, MovesALargeDocumentThatAFindAndModifyHasReturned) {
+  const std::string filter = Bson(R"({"k": "a"})");
+  const std::string grow =
+      document::Builder().Append("$set", document::Builder().Append("text", std::string(11 << 20, 'x'))).Finish();
+  ASSERT_TRUE(first_->FindAndModify("t.c", filter, {.document = grow}, {.return_new = true}).ok());
+  EXPECT_EQ(first_->Update("t.c", filter, KeyTo("x")).status(), absl::OkStatus());
+}
+
 TEST_F(KeyChangeTest, KeepsTheDocumentWhenItCannotMove) {
   Run({"insert", "t.c", R"({"_id": 1, "k": "x"})"});
   const std::string before = Stored();
