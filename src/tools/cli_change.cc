@@ -127,7 +127,7 @@ void AddChangeCommands(Command& root, Cli& cli) {
 
   Command& replace = add("replace", "Replace the first matching document", RunReplace);
   replace.Example("terrane replace shop.orders '{\"_id\": 1}' '{\"customer\": \"c-17\", \"total\": 3}'");
-  replace.Add("document", &write->document, "The new document; _id and shard key stay").Required();
+  replace.Add("document", &write->document, "The new document; _id stays").Required();
   replace.Add("--upsert", &write->upsert, "Insert a document if none matches");
   AddReturnOptions(replace, *write, /*deletes=*/false);
   AddWriteOptions(replace, *write);
