@@ -111,6 +111,7 @@ TEST_F(DropOfBothPartsTest, EndsTheLockWhenTheShardOfThePrimaryDocumentIsRemoved
   v1::RemoveShardRequest remove;
   remove.set_shard("s1");
   remove.set_dead(true);
+  remove.set_lose_chunks(1);
   v1::RemoveShardResponse removed;
   ASSERT_EQ(second_->Administer(remove, &removed), absl::OkStatus());
   EXPECT_TRUE(EndsTheLock());
