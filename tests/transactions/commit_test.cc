@@ -83,17 +83,17 @@ class DropOfBothPartsTest : public SeveralShardsTest {
     Run({"chunk", "split", "t.b", "--at", R"({"_id": 1})"});
     if (Chunks("t.b")[0].shard() != "s1") MoveTo("t.b", "s1", R"({"_id": 0})");
     if (Chunks("t.b")[1].shard() != "s2") MoveTo("t.b", "s2");
-    Run({"insert", "t.b", R"({"_id": 1, "n": 0})"});
+    for (const char* document : {R"({"_id": -1})", R"({"_id": 1, "n": 0})"}) Run({"insert", "t.b", document});
     transaction_ = first_->BeginTransaction({.cancelled = [this] { return giving_up_.load(); }}).value();
     ASSERT_TRUE(transaction_->Insert("t.b", {Bson(R"({"_id": 0})")}).ok());
     ASSERT_EQ(Increment(*transaction_, "t.b"), absl::OkStatus());
-    ASSERT_TRUE(Eventually([&] { return ReportedChunksOfS1() == 1; }));
+    ASSERT_TRUE(Eventually([&] { return ReportedDocumentsOfS1() == 1; }));
     ASSERT_EQ(cluster_->processes().Kill("s1-a"), absl::OkStatus());
     ASSERT_NO_FATAL_FAILURE(CommitUntilLocked());
     ASSERT_NO_FATAL_FAILURE(KillFirstProxy());
     (void)second_->DropCollection("t.b", {.deadline = std::chrono::seconds(2)});
   }
-  int64_t ReportedChunksOfS1() { return second_->ListShards().value().shards(0).statistics().chunks(); }
+  int64_t ReportedDocumentsOfS1() { return second_->ListShards().value().shards(0).statistics().documents(); }
   bool EndsTheLock() {
     return Eventually([&] { return LogSays("s2-a", "without its proxy"); });
   }
@@ -102,7 +102,7 @@ class DropOfBothPartsTest : public SeveralShardsTest {
 TEST_F(DropOfBothPartsTest, EndsTheLockWhenThePrimaryDocumentIsDroppedFirst) {
   ASSERT_EQ(cluster_->processes().Kill("s2-a"), absl::OkStatus());
   StartProcess("s1-a");
-  ASSERT_TRUE(Eventually([&] { return ReportedChunksOfS1() == 0; }));
+  ASSERT_TRUE(Eventually([&] { return ReportedDocumentsOfS1() == 0; }));
   StartProcess("s2-a");
   EXPECT_TRUE(EndsTheLock());
 }
