@@ -137,7 +137,8 @@ std::string ProgressText(const v1::ShowMigrationResponse& response) {
     default:
       break;
   }
-  for (const std::string& why : {m.stage() == Migration::COPYING ? "" : p.pace(), m.reason()}) {
+  const bool shows_pace = m.stage() != Migration::COPYING && p.pace() != m.reason();
+  for (const std::string& why : {shows_pace ? p.pace() : "", m.reason()}) {
     if (!why.empty()) StrAppend(&text, text.ends_with(' ') ? "" : "   ", why);
   }
   if (p.seconds_left() >= 1) StrAppend(&text, "   about ", FormatMillis(1000 * std::round(p.seconds_left())), " left");

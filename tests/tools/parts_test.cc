@@ -195,5 +195,15 @@ TEST(InterruptTest, TheFirstIsNotedAndTheOldHandlerComesBack) {
   EXPECT_EQ(Interrupted(), 0);
 }
 
+TEST(MigrationTextTest, SaysOnlyOnceWhyAMoveWaits) {
+  v1::ShowMigrationResponse response;
+  response.mutable_migration()->set_stage(v1::Migration::VERIFYING);
+  response.mutable_migration()->set_reason("it waits");
+  response.mutable_progress()->set_pace("it waits");
+  const std::string text = ProgressText(response);
+  EXPECT_TRUE(text.ends_with("it waits"));
+  EXPECT_EQ(text.find("it waits"), text.rfind("it waits"));
+}
+
 }  // namespace
 }  // namespace terrane::tools
