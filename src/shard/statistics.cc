@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/hybrid_clock.h"
 #include "ownership/state_records.h"
 
 namespace terrane::shard {
@@ -60,6 +61,12 @@ void StatisticsCollector::WriteMetrics(metrics::Page* page) const {
   page->Gauge("terrane_shard_disk_size_bytes", "Size of that disk.", shard, sizes.disk_total_bytes());
   page->Gauge("terrane_shard_cache_used_bytes", "Memory that the cache of data files uses.", shard,
               sizes.cache().used_bytes());
+  const std::shared_ptr<const PreparedList> prepared = core_->applier->locks().All();
+  const std::chrono::duration<double> age =
+      prepared->empty() ? WallTime(0) : core_->proposer->LogWall() - WallOfHybrid(prepared->front()->time());
+  page->Gauge("terrane_shard_prepared_transactions", "Transactions that lock documents until their outcome is known.",
+              shard, prepared->size());
+  page->Gauge("terrane_shard_oldest_lock_seconds", "Age of the oldest of these locks.", shard, age.count());
 }
 
 void StatisticsCollector::AddReplicas(v1::ShardStatistics* statistics) const {

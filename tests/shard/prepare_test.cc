@@ -9,6 +9,7 @@
 #include "shard/doubts.h"
 #include "shard/reshard_steps.h"
 #include "shard/retention.h"
+#include "shard/statistics.h"
 #include "shard/transaction_path.h"
 
 namespace terrane::shard {
@@ -138,6 +139,19 @@ class PrepareTest : public IndexesTest {
     return ids;
   }
 };
+
+TEST_F(PrepareTest, ShowsALockInTheMetricsUntilItEnds) {
+  const auto scrape = [this] {
+    metrics::Page page;
+    StatisticsCollector(&host_->core()).WriteMetrics(&page);
+    return page.Text();
+  };
+  ASSERT_EQ(Prepare(1).status(), absl::OkStatus());
+  EXPECT_THAT(scrape(), ::testing::ContainsRegex("\nterrane_shard_prepared_transactions[^\n]* 1\n"));
+  Resolve(1, 0);
+  EXPECT_THAT(scrape(), ::testing::ContainsRegex("\nterrane_shard_prepared_transactions[^\n]* 0\n"));
+  EXPECT_THAT(scrape(), ::testing::ContainsRegex("\nterrane_shard_oldest_lock_seconds[^\n]* 0\n"));
+}
 
 TEST_F(PrepareTest, KeepsWritersAwayUntilTheOutcomeAlsoAfterARestart) {
   const uint64_t prepared = Prepare(1).value();
