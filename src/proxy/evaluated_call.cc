@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/transaction_limits.h"
+#include "document/builder.h"
 #include "proxy/replaced.h"
 #include "proxy/statement.h"
 #include "proxy/too_old.h"
@@ -10,6 +11,20 @@
 #include "rpc/transaction_errors.h"
 
 namespace terrane::proxy {
+namespace {
+
+// The client knows the _id of its own insert, but not that of a document which an update has chosen.
+absl::Status NameDuplicateId(const absl::Status& error, std::string_view inserted) {
+  std::optional<v1::ErrorDetail> detail = rpc::DetailOf(error);
+  const auto id = document::FindDirect(inserted, "_id");
+  if (!id || !detail || detail->reason() != v1::ErrorDetail::DUPLICATE_KEY || detail->has_duplicate()) return error;
+  detail->mutable_duplicate()->set_index("_id_");
+  detail->mutable_duplicate()->set_key(document::Builder().Append("_id", 1).Finish());
+  detail->mutable_duplicate()->set_values(document::Builder().Append("_id", *id).Finish());
+  return rpc::WithDetail(error, *detail);
+}
+
+}  // namespace
 
 absl::Status EvaluatedCall::Wrap(uint16_t method, const google::protobuf::MessageLite& inner,
                                  const routing::DocumentNames& names, google::protobuf::MessageLite* result) {
@@ -85,7 +100,8 @@ void EvaluatedCall::InsertUnderNewKey(const CallScope& scope, frames::Done done)
                                                    /*write=*/true, kInsert);
   *insert->request.add_documents() = *std::exchange(moved_, std::nullopt);
   insert->then = [this, done = std::move(done)](CallEnd, absl::Status status, InsertCall& call) {
-    if (status.ok() && call.response.outcomes(0).code() != 0) status = rpc::StatusOfPart(call.response.outcomes(0));
+    if (status.ok() && call.response.outcomes(0).code() != 0)
+      status = NameDuplicateId(rpc::StatusOfPart(call.response.outcomes(0)), call.request.documents(0).document());
     // Otherwise a commit would store the deletion alone.
     if (!status.ok()) transaction_.Fail(status);
     done(std::move(status));

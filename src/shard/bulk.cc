@@ -225,7 +225,7 @@ class BulkOperation : public WriteOperation {
     }
     if (!part.upsert() || modification.deletes()) return absl::OkStatus();
     TERRANE_ASSIGN_OR_RETURN(std::string upsert, modification.Upsert(shard_key, wall_ms));
-    return modification.Insert(std::move(upsert), part.key().id(), document.now.has_value(), change, counts);
+    return modification.Insert(std::move(upsert), shard_key, part.key().id(), document.now.has_value(), change, counts);
   }
 
   static void SetOutcome(const absl::Status& status, const v1::RetryRecord& counts,

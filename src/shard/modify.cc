@@ -116,7 +116,9 @@ class ModifyOperation : public WriteOperation {
     std::optional<std::string_view> required_key;
     if (!anywhere_) required_key = shard_key_;
     TERRANE_ASSIGN_OR_RETURN(upsert_, modification_.Upsert(required_key, core_.clock->Wall().count()));
-    TERRANE_ASSIGN_OR_RETURN(shard_key_, modification_.pattern().EncodeFromDocument(*upsert_));
+    if (anywhere_) {
+      TERRANE_ASSIGN_OR_RETURN(shard_key_, modification_.pattern().EncodeFromDocument(*upsert_));
+    }
     TERRANE_ASSIGN_OR_RETURN(id_, document::EncodeIdFromDocument(*upsert_));
     return absl::OkStatus();
   }
@@ -206,7 +208,7 @@ class ModifyOperation : public WriteOperation {
     if (!upsert_) {
       TERRANE_ASSIGN_OR_RETURN(upsert_, modification_.Upsert(shard_key_, core_.clock->Wall().count()));
     }
-    return modification_.Insert(*std::move(upsert_), id_, id_is_taken, change, counts);
+    return modification_.Insert(*std::move(upsert_), shard_key_, id_, id_is_taken, change, counts);
   }
 
   bool Upserts() const { return request_.upsert() && !modification_.deletes(); }

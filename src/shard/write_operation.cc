@@ -230,8 +230,8 @@ absl::Status Modification::CheckShardKey(std::string_view document, std::string_
   if (!encoded.ok()) return rpc::WithReason(encoded.status(), v1::ErrorDetail::SHARD_KEY_MISSING);
   if (*encoded == shard_key) return absl::OkStatus();
   return rpc::WithReason(InvalidArgument("an update must not change the value of the shard key ", pattern_.ToString(),
-                                         ", unless it changes one document, and either runs in a transaction or is a "
-                                         "single update with that key in its filter"),
+                                         ", unless it changes one document, no resharding runs, and it is part of a "
+                                         "transaction or a single update with that key in its filter"),
                          v1::ErrorDetail::SHARD_KEY_CHANGED);
 }
 
@@ -243,7 +243,7 @@ absl::StatusOr<std::string> Modification::Apply(std::string_view document, std::
     absl::Status status = CheckShardKey(*changed, shard_key);
     if (rpc::ReasonOf(status) == v1::ErrorDetail::SHARD_KEY_MISSING) {
       // The old document had the shard key, so the update has removed it.
-      return rpc::WithReason(Annotate(status, "an update must not change the shard key"),
+      return rpc::WithReason(Annotate(status, "an update must leave a valid shard key"),
                              v1::ErrorDetail::SHARD_KEY_CHANGED);
     }
     if (!allows_key_change_) TERRANE_RETURN_IF_ERROR(status);
@@ -303,13 +303,16 @@ absl::StatusOr<std::string> Modification::Upsert(std::optional<std::string_view>
   auto made = update_.ApplyAsUpsert(plain_filter_.value_or(filter_), wall_ms, pattern_.paths());
   if (!made.ok()) return rpc::WithReason(made.status(), v1::ErrorDetail::BAD_UPDATE);
   std::string document = document::WithId(*made);
-  if (shard_key) TERRANE_RETURN_IF_ERROR(CheckShardKey(document, *shard_key));
+  if (shard_key) {
+    const absl::Status key = CheckShardKey(document, *shard_key);
+    if (!allows_key_change_ || rpc::ReasonOf(key) != v1::ErrorDetail::SHARD_KEY_CHANGED) TERRANE_RETURN_IF_ERROR(key);
+  }
   TERRANE_RETURN_IF_ERROR(CheckIndexable(indexes_.get(), document));
   return document;
 }
 
-absl::Status Modification::Insert(std::string document, std::string_view id, bool id_is_taken, v1::Change* change,
-                                  v1::RetryRecord* counts) const {
+absl::Status Modification::Insert(std::string document, std::string_view shard_key, std::string_view id,
+                                  bool id_is_taken, v1::Change* change, v1::RetryRecord* counts) const {
   TERRANE_ASSIGN_OR_RETURN(const std::string own_id, document::EncodeIdFromDocument(document));
   if (own_id != id) return InvalidArgument("the upserted document has another _id than the request");
   std::string named_id = document::Builder().Append("_id", *document::FindDirect(document, "_id")).Finish();
@@ -325,6 +328,7 @@ absl::Status Modification::Insert(std::string document, std::string_view id, boo
   counts->set_inserted(1);
   counts->set_upserted_id(std::move(named_id));
   TERRANE_RETURN_IF_ERROR(SetAnswer(std::nullopt, document, counts));
+  if (allows_key_change_ && !CheckShardKey(document, shard_key).ok()) change->set_deleted(true);
   change->set_document(std::move(document));
   return absl::OkStatus();
 }

@@ -154,12 +154,12 @@ class Modification {
   absl::Status Change(std::string_view document, std::string_view shard_key, int64_t wall_ms,
                       terrane::v1::Change* change, terrane::v1::RetryRecord* counts) const;
   // Returns the document that an upsert inserts. Its `_id` is generated if filter and update contain none. It must have
-  // `shard_key`, if that is given. Errors as above.
+  // `shard_key`, if that is given and a change of the key is not allowed. Errors as above.
   absl::StatusOr<std::string> Upsert(std::optional<std::string_view> shard_key, int64_t wall_ms) const;
   // Inserts that document under the encoded `id`. kInvalidArgument: its _id is another one. kAlreadyExists: the id is
-  // taken, by a document that does not match.
-  absl::Status Insert(std::string document, std::string_view id, bool id_is_taken, terrane::v1::Change* change,
-                      terrane::v1::RetryRecord* counts) const;
+  // taken, by a document that does not match. A document with another key than `shard_key` leaves it, as in Change.
+  absl::Status Insert(std::string document, std::string_view shard_key, std::string_view id, bool id_is_taken,
+                      terrane::v1::Change* change, terrane::v1::RetryRecord* counts) const;
 
  private:
   absl::StatusOr<std::string> Apply(std::string_view document, std::string_view shard_key, int64_t wall_ms) const;

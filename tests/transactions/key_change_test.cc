@@ -77,6 +77,28 @@ TEST_F(KeyChangeTest, RecognizesARepeatedWriteWithoutTheShardKeyUnderEachNewKey)
   Run({"check"});
 }
 
+TEST_F(KeyChangeTest, InsertsAnUpsertUnderTheKeyThatItsUpdateSets) {
+  v1::ReadChangesRequest stream = Open("t.c");
+  for (client::Client* proxy : {first_.get(), second_.get()}) {
+    const auto named =
+        proxy->Update("t.c", Bson(R"({"_id": 2, "k": "b"})"), KeyTo("x"), {.upsert = true, .call = WithId(1)});
+    EXPECT_EQ(named.value().upserted_id, Bson(R"({"_id": 2})"));
+    const std::string with_id = Bson(R"({"$set": {"k": "y"}, "$setOnInsert": {"_id": 3}})");
+    EXPECT_EQ(proxy->Update("t.c", Bson(R"({"k": "b"})"), with_id, {.upsert = true, .call = WithId(2)}).status(),
+              absl::OkStatus());
+  }
+  std::vector<v1::ApplyOperation> batch(1);
+  batch[0].set_collection("t.c");
+  v1::BulkOperation::Update& update = *batch[0].mutable_operation()->mutable_update();
+  update.set_filter(Bson(R"({"_id": 4, "k": "z"})"));
+  update.set_update(KeyTo("c"));
+  update.set_upsert(true);
+  EXPECT_EQ(first_->Apply(batch).status(), absl::OkStatus());
+  EXPECT_EQ(Stored(), "{_id:1,k:a,n:0}{_id:4,k:c,n:1}{_id:2,k:x,n:1}{_id:3,k:y}");
+  EXPECT_THAT(Kinds(&stream), ::testing::ElementsAre("insert t.c", "insert t.c", "insert t.c"));
+  Run({"check"});
+}
+
 TEST_F(KeyChangeTest, MovesALargeDocumentThatAFindAndModifyHasReturned) {
   const std::string filter = Bson(R"({"k": "a"})");
   const std::string grow =
@@ -90,7 +112,8 @@ TEST_F(KeyChangeTest, KeepsTheDocumentWhenItCannotMove) {
   const std::string before = Stored();
   const std::string filter = Bson(R"({"k": "a"})");
   const auto reason = [](const auto& result) { return rpc::ReasonOf(result.status()); };
-  EXPECT_EQ(reason(first_->Update("t.c", filter, KeyTo("x"))), v1::ErrorDetail::DUPLICATE_KEY);
+  const absl::Status taken = first_->Update("t.c", filter, KeyTo("x")).status();
+  EXPECT_EQ(rpc::DetailOf(taken).value_or(v1::ErrorDetail()).duplicate().values(), Bson(R"({"_id": 1})"));
   EXPECT_EQ(reason(first_->Update("t.c", filter, Bson(R"({"$unset": {"k": 1}})"))), v1::ErrorDetail::SHARD_KEY_CHANGED);
   EXPECT_EQ(reason(first_->Update("t.c", filter, KeyTo("y"), {.multi = true})), v1::ErrorDetail::SHARD_KEY_CHANGED);
   const auto transaction = first_->BeginTransaction().value();
