@@ -73,10 +73,9 @@ int Main(int argc, char** argv) {
   CommandLine command_line("terrane-bench", "Measures Terrane against limits that are measured in the same run.",
                            VersionLine("terrane-bench"));
   command_line.Add("quick", &options.quick, "short runs, to see that everything works");
-  command_line.Add("sections", &names,
-                   "only these: requests, slow-syncs, replicas, raft-host, move, large-move, moves-under-load, "
-                   "many-chunks, pauses, failover, idle, security, overload, backup, mysql, peers, "
-                   "queries, transactions");
+  std::string known;
+  for (const Section& section : kSections) known.append(known.empty() ? "" : ", ").append(section.name);
+  command_line.Add("sections", &names, "only these: " + known);
   command_line.Add(
       "peers", &peers,
       "also the sections peers, queries and transactions, which measure other databases beside Terrane; `./dev bench` "
