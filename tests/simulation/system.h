@@ -130,6 +130,7 @@ struct SimulatedSystem {
   Time think_max{30ms};
   Time fault_pause_max{500ms};
 
+  Time commits_held_until{0};  // no commit reaches a shard before
   uint32_t collection = 0;
   uint64_t settled_indexes = 0;  // the schema revision at which all shards had the indexes
   rpc::LeaderTracker operator_tracker;

@@ -17,6 +17,18 @@ bool IsStepOfCommit(uint16_t method) {
          method == frames::kMethodOf<v1::ShardResolveRequest>;
 }
 
+// Once in some seeds, no commit arrives until the shards with locks have stopped waiting. A single late commit would rarely
+// succeed: its repetition would decide in time, or another transaction would change its documents.
+Time HoldCommit(SimulatedSystem& system, const v1::ShardCommitRequest& commit) {
+  World& world = system.world;
+  if (system.faults && system.commits_held_until == Time(0) && commit.outcome().has_prepared() &&
+      world.Chance(system.commit_fault_permille * 2)) {
+    system.commits_held_until = world.now() + world.Between(2200ms, 3000ms);
+    world.Probe("commit held until the other shards give up");
+  }
+  return std::max(Time(0), system.commits_held_until - world.now());
+}
+
 void DeliverCommit(ShardReplica* replica, uint16_t method, const Message& request, Time timeout,
                    ShardReplica::Reply<Message> reply) {
   SimulatedSystem& system = replica->system();
@@ -32,6 +44,7 @@ void DeliverCommit(ShardReplica* replica, uint16_t method, const Message& reques
       reply = [](const absl::StatusOr<Message>&) {};
     }
   }
+  if (commit != nullptr) delay += HoldCommit(system, *commit);
   replica->After(delay, [=] { replica->Serve(method, *request, timeout, reply); });
 }
 

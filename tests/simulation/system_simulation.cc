@@ -124,6 +124,7 @@ const std::vector<std::string>& Probes::Names() {
       "commit changed several chunks",
       "commit refused at apply",
       "commit delayed, or its answer lost",
+      "commit held until the other shards give up",
       "commit recovered at another proxy",
       "two commits at once",
       "shard stored an abort",
