@@ -109,13 +109,14 @@ void MoveTask::Answered(StepKind kind, MonotonicTime sent, MonotonicTime now, ab
     seen.import = std::move(*import);
     seen.import_at = now;
     const auto code = static_cast<absl::StatusCode>(seen.import->error_code());
-    NoteSilence(code == absl::StatusCode::kUnavailable || code == absl::StatusCode::kDeadlineExceeded, now,
-                &seen.source_silent);
+    const bool is_silent = code == absl::StatusCode::kUnavailable || code == absl::StatusCode::kDeadlineExceeded;
+    NoteSilence(is_silent, now, &seen.source_silent);
     if (seen.import->has_mirror() && !seen.mirror_began) seen.mirror_began = now;
-    if (!IsRefusal(code)) {
+    // The target asks the source's replicas in turn. A dead one must not hide that the others refuse.
+    if (IsRefusal(code)) {
+      if (!seen.import_refused) seen.import_refused = now;
+    } else if (!is_silent) {
       seen.import_refused.reset();
-    } else if (!seen.import_refused) {
-      seen.import_refused = now;
     }
   } else if (auto* verify = std::get_if<v1::VerifyStatus>(&*answer)) {
     const bool again = seen.verify && seen.verify->done() && !seen.verify->equal();

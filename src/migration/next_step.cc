@@ -236,6 +236,7 @@ void StageContext::EndAttempt(bool abort, const std::string& why) {
 
 bool StageContext::RefusedForGood(StepKind kind, std::string* why) const {
   if (kind == StepKind::kImport && seen.import_refused &&
+      IsRefusal(static_cast<absl::StatusCode>(seen.import->error_code())) &&
       seen.import_at - *seen.import_refused >= kImportRefusedAborts) {
     *why = StrCat("the import was refused for ", kImportRefusedAborts.count(), " s: ", seen.import->error());
     return true;

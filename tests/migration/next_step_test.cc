@@ -403,6 +403,27 @@ TEST(NextStepTest, AnImportThatIsRefusedForAMinuteAborts) {
   }
 }
 
+TEST(NextStepTest, AbortsARefusedImportAlsoWhenOneReplicaOfTheSourceIsDead) {
+  for (const absl::StatusCode silence : {absl::StatusCode::kUnavailable, absl::StatusCode::kDeadlineExceeded}) {
+    for (const Stage stage : {Stage::kCopying, Stage::kCatchingUp}) {
+      Conversation move;
+      move.Enter(stage);
+      for (int second = 0; second < 60; second += 2) {
+        move.AnswerImportFailed(absl::StatusCode::kOutOfRange, "the oplog begins at 66");
+        move.Pass(1000);
+        move.AnswerImportFailed(silence, "no answer in time");
+        move.Pass(1000);
+      }
+      move.AnswerImportFailed(silence, "no answer in time");
+      EXPECT_EQ(move.Proposes(), "") << "the next answer may be a success";
+      move.Pass(1000);
+      move.AnswerImportFailed(absl::StatusCode::kOutOfRange, "the oplog begins at 66");
+      ASSERT_EQ(move.Proposes(), "abort");
+      EXPECT_EQ(move.command().end_attempt().why(), "the import was refused for 60 s: the oplog begins at 66");
+    }
+  }
+}
+
 TEST(NextStepTest, T28_FencingIsNotEnteredWhenThePauseDoesNotFit) {
   Conversation move;
   move.Enter(Stage::kVerifying);
