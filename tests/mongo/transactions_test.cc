@@ -63,8 +63,8 @@ TEST_F(DriverTransactionsTest, FindsTheOutcomeAtAnotherProxyAfterItsCollectionHa
   const bool on_first = cluster_->client().ListChunks("t.c")->chunks(0).chunk().shard() == "s1";
   Do(StrCat("{'moveCollection': 't.c', '$db': 'admin', 'toShard': '", on_first ? "s2" : "s1", "'}"));
   EXPECT_EQ(committed.Commit(&other), "ok");
-  EXPECT_EQ(overtaken.Commit(), kNoSnapshot);
-  EXPECT_EQ(Stored(), 1);
+  EXPECT_EQ(overtaken.Commit(), "ok");  // it continues at the new owner
+  EXPECT_EQ(Stored(), 2);
   EXPECT_EQ(NumberAt(other.Call("{'drop': 'c'}"), "ok"), 1);
   EXPECT_EQ(committed.Commit(&other), "251");  // a driver must not run it again
 }
