@@ -30,7 +30,7 @@ namespace terrane::migration {
 
 // After this many failed switches the move is aborted.
 inline constexpr uint32_t kMaxAttempts = 3;
-// A move is aborted if its import was refused for this long without a break, for example because the target's disk is
+// A move is aborted if its import was refused for this long without a success, for example because the target's disk is
 // full or the source cannot read a block. That is long enough for a failover, or for another replica to take over.
 inline constexpr std::chrono::seconds kImportRefusedAborts{60};
 
@@ -77,7 +77,7 @@ struct Observations {
   // Kept when the stage changes:
   std::optional<v1::ImportStatus> import;
   MonotonicTime import_at{0};
-  // Since when all answers have said that the import was refused. Not set if a replica was merely unreachable.
+  // Since when all answers have said that the import was refused. An unreachable replica neither sets nor clears it.
   std::optional<MonotonicTime> import_refused;
   std::optional<Milliseconds> metadata_commit;  // how long the last commit of this coordinator took
   MonotonicTime metadata_commit_at{0};
