@@ -1,4 +1,4 @@
-# The bench (`./dev bench`): docs/performance.md explains what it measures.
+# The bench (`./dev bench`): docs/reference/performance.md explains what it measures.
 find_program(GRPC_CPP_PLUGIN grpc_cpp_plugin REQUIRED)
 set(generated ${CMAKE_CURRENT_BINARY_DIR})
 add_custom_command(

@@ -1,4 +1,4 @@
-# Every library that Terrane links, all from Debian packages (packages.txt, docs/dependencies.md).
+# Every library that Terrane links, all from Debian packages (packages.txt, docs/internals/dependencies.md).
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 find_package(absl REQUIRED)

@@ -1,4 +1,4 @@
-# The one-way arrows of docs/architecture.md, enforced by the build.
+# The one-way arrows of docs/internals/architecture.md, enforced by the build.
 #
 # Each src/<name> is one static library. Its headers are reachable only through a directory that contains a link to
 # that one folder, so `#include "shard/gate.h"` compiles only in a target that depends on the library `shard`, directly
@@ -11,7 +11,7 @@ set(TERRANE_FORBIDDEN_ROOT ${CMAKE_BINARY_DIR}/forbidden)
 file(GLOB TERRANE_ROCKSDB_HEADERS RELATIVE /usr/include /usr/include/rocksdb/*.h /usr/include/rocksdb/utilities/*.h)
 foreach(header ${TERRANE_ROCKSDB_HEADERS})
   file(CONFIGURE OUTPUT ${TERRANE_FORBIDDEN_ROOT}/${header}
-       CONTENT "#error \"only src/storage may include rocksdb/ (docs/architecture.md)\"\n")
+       CONTENT "#error \"only src/storage may include rocksdb/ (docs/internals/architecture.md)\"\n")
 endforeach()
 
 # terrane_whole(target)

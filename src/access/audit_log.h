@@ -1,4 +1,4 @@
-// The audit log of a proxy: one line of JSON for each event (docs/security.md). It never contains a password.
+// The audit log of a proxy: one line of JSON for each event (docs/operations/security.md). It never contains a password.
 #pragma once
 
 #include <google/protobuf/message.h>

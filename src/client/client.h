@@ -278,7 +278,7 @@ class Client {
                                         const std::function<void(const terrane::v1::CheckEvent&)>& event,
                                         CallOptions options = {}) = 0;
 
-  // The results of a pipeline: the BSON of an array of stages (docs/aggregation.md).
+  // The results of a pipeline: the BSON of an array of stages (docs/guide/aggregation.md).
   virtual std::unique_ptr<Cursor> Aggregate(std::string_view collection, std::string_view pipeline,
                                             FindOptions options = {});
   // How the search of a find is done. Runs it.

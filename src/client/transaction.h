@@ -1,4 +1,4 @@
-// Transactions of the C++ client (docs/transactions.md).
+// Transactions of the C++ client (docs/guide/transactions.md).
 //
 //   absl::Status status = client->RunTransaction([&](client::Transaction& transaction) {
 //     TERRANE_RETURN_IF_ERROR(transaction.Update("bank.accounts", ada, withdraw).status());

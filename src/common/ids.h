@@ -1,4 +1,4 @@
-// Types for the ids and numbers of docs/glossary.md.
+// Types for the ids and numbers of docs/reference/glossary.md.
 #pragma once
 
 #include <compare>

@@ -11,7 +11,7 @@
 
 namespace terrane {
 
-// docs/configuration.md lists them.
+// docs/reference/configuration.md lists them.
 enum ExitCode : int {
   kExitOk = 0,
   kExitFailure = 1,         // the command failed

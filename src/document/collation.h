@@ -1,4 +1,4 @@
-// Compares texts as a dictionary does, and if wanted without regard to case or accents. docs/filters.md lists the options.
+// Compares texts as a dictionary does, and if wanted without regard to case or accents. docs/reference/filters.md lists the options.
 //
 // The order is that of Unicode's root collation for ASCII and for Latin letters with accents. Greek and Cyrillic letters
 // lose case and accents too. All other characters count by their code points. Shards and proxies exchange sort keys, so a

@@ -1,5 +1,5 @@
 // Aggregation expressions compute a value from a document: {$add: ["$price", 1]}. They mean what they mean in MongoDB;
-// docs/expressions.md lists the operators and the few differences. Errors name what is not supported.
+// docs/reference/expressions.md lists the operators and the few differences. Errors name what is not supported.
 //
 //   Evaluation evaluation(now_ms);            // one for each statement and thread
 //   for (std::string_view document : documents) {

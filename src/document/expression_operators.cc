@@ -1,4 +1,4 @@
-// The table of all operators. docs/expressions.md describes each of them, which a test checks.
+// The table of all operators. docs/reference/expressions.md describes each of them, which a test checks.
 #include <algorithm>
 
 #include "document/expression_functions.h"

@@ -1,4 +1,4 @@
-// Commands that change the records of moves. docs/migration.md describes the stages, and what each of them means for
+// Commands that change the records of moves. docs/internals/move-protocol.md describes the stages, and what each of them means for
 // the shards.
 #include <algorithm>
 

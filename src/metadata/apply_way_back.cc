@@ -1,4 +1,4 @@
-// The reversible window (docs/migration.md). The way back is a move of its own, and the reversible move only shows what
+// The reversible window (docs/internals/move-protocol.md). The way back is a move of its own, and the reversible move only shows what
 // that one is doing.
 #include "metadata/transition.h"
 #include "migration/next_step.h"

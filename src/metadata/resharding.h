@@ -1,4 +1,4 @@
-// What the record of a resharding says about its collections (docs/resharding.md). Pure.
+// What the record of a resharding says about its collections (docs/operations/resharding.md). Pure.
 #pragma once
 
 #include "terrane/v1/metadata_state.pb.h"

@@ -5,7 +5,7 @@
 // or late: shards check move and attempt when they apply a step, and the metadata service compares stage and attempt.
 // Only the record is kept; observations may be lost at any time (trap T43).
 //
-// Whatever was observed, these invariants hold (docs/migration.md):
+// Whatever was observed, these invariants hold (docs/internals/move-protocol.md):
 //   I5  F is sent only in FENCING. K and G are sent only after F was answered, and the commit only after all
 //       three were, in the same attempt.
 //   I6  A shard is told that an attempt has ended, which opens its fence, only when the record says so. An

@@ -1,5 +1,5 @@
 // Lets MongoDB's drivers use a proxy. The gateway poses as the router of a sharded cluster (mongos), and turns commands
-// into the statements of the gRPC API. It has no query engine and no retries of its own. docs/mongodb.md is its manual.
+// into the statements of the gRPC API. It has no query engine and no retries of its own. docs/guide/mongodb.md is its manual.
 #pragma once
 
 #include <functional>

@@ -1,4 +1,4 @@
-// The errors of statements whose collection has got another shard key (docs/resharding.md).
+// The errors of statements whose collection has got another shard key (docs/operations/resharding.md).
 #pragma once
 
 #include "common/status.h"

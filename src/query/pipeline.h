@@ -1,4 +1,4 @@
-// Aggregation pipelines: [{$match: ..}, {$group: ..}, ..]. They mean what they mean in MongoDB; docs/aggregation.md
+// Aggregation pipelines: [{$match: ..}, {$group: ..}, ..]. They mean what they mean in MongoDB; docs/guide/aggregation.md
 // lists stages, accumulators, limits and the few differences. run.h and flow.h execute them.
 //
 // A pipeline over several shards is split. The first part runs where the documents are, once for each range of them:

@@ -1,4 +1,4 @@
-// The mapping file, which says how tables become collections (docs/mysql.md). Pure.
+// The mapping file, which says how tables become collections (docs/operations/mysql.md). Pure.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// Converts between the cells of a column and BSON values (docs/mysql.md has the table). Pure.
+// Converts between the cells of a column and BSON values (docs/operations/mysql.md has the table). Pure.
 #pragma once
 
 #include <optional>

@@ -1,4 +1,4 @@
-// Identifies a replica's directory: the files LOCK, identity and peers (docs/data-layout.md, "A replica's directory").
+// Identifies a replica's directory: the files LOCK, identity and peers (docs/internals/data-layout.md, "A replica's directory").
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Writes the files in log/: batches, in segments of a fixed size. docs/data-layout.md describes the format;
+// Writes the files in log/: batches, in segments of a fixed size. docs/internals/data-layout.md describes the format;
 // log_recovery.h reads it.
 #pragma once
 

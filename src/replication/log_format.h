@@ -1,4 +1,4 @@
-// The format of the files in log/ (docs/data-layout.md): sectors, batches, records and segment headers. Pure.
+// The format of the files in log/ (docs/internals/data-layout.md): sectors, batches, records and segment headers. Pure.
 #pragma once
 
 #include <cstdint>

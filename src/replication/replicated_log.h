@@ -219,7 +219,7 @@ class ReplicatedLog {
   virtual void ReadIndex(std::function<void(absl::Status)> done) = 0;
 
   // Whether a read may be answered now without ReadIndex: this replica leads and is ready, and no other one can lead,
-  // because a majority has recently promised to elect none (leases, docs/raft.md). Cheap.
+  // because a majority has recently promised to elect none (leases, docs/internals/raft.md). Cheap.
   virtual bool HasLease() const = 0;
 
   // Committed entries may wait a moment, so that many are applied together. Call this if a request waits for their effect

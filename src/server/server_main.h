@@ -20,7 +20,7 @@
 
 namespace terrane::server {
 
-// Settings of every process. docs/configuration.md describes them.
+// Settings of every process. docs/reference/configuration.md describes them.
 struct CommonSettings {
   std::string directory;
   std::string listen = "127.0.0.1:0";

@@ -3,7 +3,7 @@
 // ends the process.
 //
 // The old data is set aside as data/raft.damaged and data/store.damaged; only the latest is kept. The server then
-// starts again in the same process and on the same address, with an empty directory and without a vote (docs/raft.md,
+// starts again in the same process and on the same address, with an empty directory and without a vote (docs/internals/raft.md,
 // "Members and their directories"). A shard with one replica has no peers to start from, so it refuses to start, or its
 // process ends.
 #pragma once

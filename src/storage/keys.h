@@ -1,4 +1,4 @@
-// The keys of the column families (docs/data-layout.md). Internal to this library and its tests. Numbers are big
+// The keys of the column families (docs/internals/data-layout.md). Internal to this library and its tests. Numbers are big
 // endian; numbers in brackets are sizes in bytes.
 //
 //   documents  copy (4) . shard key . id . length of shard key (4)

@@ -1,5 +1,5 @@
 // All data of a replica of a shard, in a RocksDB database: documents, index entries, retry records, oplog and state.
-// docs/data-layout.md describes the keys. Only this library uses RocksDB.
+// docs/internals/data-layout.md describes the keys. Only this library uses RocksDB.
 //
 // Only the apply thread writes, through ApplyBatch, Ingest and TrimOplog, and the store's janitor, which removes copies
 // that can no longer be read. Any thread may read, through ReadView.
@@ -39,7 +39,7 @@ namespace terrane::storage {
 
 class StoreDisk;
 
-// The newest format that this program knows (docs/data-layout.md). It refuses directories with a newer one.
+// The newest format that this program knows (docs/internals/data-layout.md). It refuses directories with a newer one.
 inline constexpr uint32_t kFormatVersion = 2;
 
 struct DiskUsage {

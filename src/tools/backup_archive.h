@@ -1,4 +1,4 @@
-// The files of an archive (docs/backup.md, backup_archive.proto), and how to read them. kDataLoss names a file that is
+// The files of an archive (docs/operations/backup.md, backup_archive.proto), and how to read them. kDataLoss names a file that is
 // damaged or missing.
 #pragma once
 

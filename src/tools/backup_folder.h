@@ -1,4 +1,4 @@
-// A copy of all documents (docs/backup.md): manifest.json, and files of BSON documents. The manifest is written last, so a
+// A copy of all documents (docs/operations/backup.md): manifest.json, and files of BSON documents. The manifest is written last, so a
 // folder without it holds no copy. `folder` is "base-1/" or the like in an archive, and empty in a backup of format 1.
 #pragma once
 

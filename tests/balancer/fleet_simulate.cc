@@ -1,4 +1,4 @@
-// fleet_simulate: the planner against a model of a large cluster. Prints the table of docs/performance.md, and draws its
+// fleet_simulate: the planner against a model of a large cluster. Prints the table of docs/reference/performance.md, and draws its
 // picture.
 #include <algorithm>
 #include <fstream>

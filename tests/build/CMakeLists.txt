@@ -1,4 +1,4 @@
-# The arrows of docs/architecture.md: compiles one-line files with the include paths of each library.
+# The arrows of docs/internals/architecture.md: compiles one-line files with the include paths of each library.
 set(include_dir ${CMAKE_CURRENT_BINARY_DIR}/includes)
 foreach(name common document query routing rpc raft replication storage ownership transfer shard migration metadata proxy
              client local_cluster tools)

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """Proves that the build refuses wrong arrows: each library is asked, with the include paths that its own sources get, to
-include a header of every other library and one of RocksDB. What docs/architecture.md allows must be found, all else must
+include a header of every other library and one of RocksDB. What docs/internals/architecture.md allows must be found, all else must
 fail."""
 import concurrent.futures
 import glob

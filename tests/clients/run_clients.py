@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Runs the programs of docs/clients.md, as they stand there, against a local cluster.
+"""Runs the programs of docs/guide/clients.md, as they stand there, against a local cluster.
 
 Each runs twice: the second time its documents are there already, and one of them has 5 MB.
 
@@ -15,13 +15,13 @@ import tempfile
 from pathlib import Path
 
 SOURCE, TERRANE = (Path(argument).resolve() for argument in sys.argv[1:3])
-PAGE = (SOURCE / "docs/clients.md").read_text()
+PAGE = (SOURCE / "docs/guide/clients.md").read_text()
 LARGE = 5_000_000  # bytes; gRPC clients take 4 MB unless told otherwise
 
 
 def block(language: str) -> str:
     found = re.search(rf"```{language}\n(.*?)```", PAGE, re.S)
-    assert found, f"docs/clients.md has no program in {language}"
+    assert found, f"docs/guide/clients.md has no program in {language}"
     return found.group(1)
 
 

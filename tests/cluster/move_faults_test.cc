@@ -1,4 +1,4 @@
-// A move survives the death of any process in any stage (docs/migration.md, crash table), on real processes: the stage
+// A move survives the death of any process in any stage (docs/internals/move-protocol.md, crash table), on real processes: the stage
 // is held by the setting test.pause_at and read from the migration's record before the kill, so no case can miss it.
 #include <gtest/gtest.h>
 

@@ -39,11 +39,11 @@ def sources() -> list[Path]:
     return [SOURCE / name for name in listed.stdout.split("\0") if name and not name.startswith("docs/")]
 
 
-pages = sorted(DOCS.glob("*.md"))
+pages = sorted(DOCS.rglob("*.md"))
 index = (DOCS / "README.md").read_text()
 for page in [*pages, SOURCE / "README.md"]:
     check_links(page)
-    if page.parent == DOCS and page.name != "README.md" and f"]({page.name})" not in index:
+    if page.name != "README.md" and f"]({page.relative_to(DOCS)})" not in index:
         problems.append(f"docs/README.md does not name {page.name}")
 
 traps = set(re.findall(r"^- \*\*(T\d\d)\*\*", (DOCS / "traps.md").read_text(), re.M))
@@ -53,20 +53,20 @@ for path in sources():
     text = path.read_text(errors="replace")
     name = path.relative_to(SOURCE)
     problems += [f"{name} names docs/{page}, which does not exist"
-                 for page in set(re.findall(r"\bdocs/([\w-]+\.md)", text)) if not (DOCS / page).exists()]
-    problems += [f"{name} names trap {trap}, which docs/traps.md does not have"
+                 for page in set(re.findall(r"\bdocs/([\w/-]+\.md)", text)) if not (DOCS / page).exists()]
+    problems += [f"{name} names trap {trap}, which docs/internals/traps.md does not have"
                  for trap in set(re.findall(r"\btrap (T\d\d)\b", text)) - traps]
 
 architecture = (DOCS / "architecture.md").read_text()
-problems += [f"docs/architecture.md does not name the library src/{folder.name}"
+problems += [f"docs/internals/architecture.md does not name the library src/{folder.name}"
              for folder in sorted((SOURCE / "src").iterdir()) if folder.is_dir() and f"`{folder.name}`" not in architecture]
 
 dependencies = (DOCS / "dependencies.md").read_text()
 for line in (SOURCE / "packages.txt").read_text().splitlines():
-    problems += [f"docs/dependencies.md does not name the package {package.split(':')[0]}"
+    problems += [f"docs/internals/dependencies.md does not name the package {package.split(':')[0]}"
                  for package in line.split("#")[0].split() if package.split(":")[0] not in dependencies]
 
-rows = [line for line in (DOCS / "configuration.md").read_text().splitlines() if line.startswith("|")]
+rows = [line for line in (DOCS / "reference/configuration.md").read_text().splitlines() if line.startswith("|")]
 for program in sys.argv[2:]:
     help_text = subprocess.run([program, "--help"], capture_output=True, text=True, check=True).stdout
     settings = re.findall(r"^  (?:-\w,)?--([a-z][a-z-]+)(?:=(\S+(?: \S+)*))?", help_text, re.M)
@@ -77,9 +77,9 @@ for program in sys.argv[2:]:
             continue
         described = [row for row in rows if f"`{setting}`" in row.split("|")[1]]
         if not described:
-            problems.append(f"docs/configuration.md does not describe --{setting} of {Path(program).name}")
+            problems.append(f"docs/reference/configuration.md does not describe --{setting} of {Path(program).name}")
         elif default and f"`{default}`" not in described[0]:
-            problems.append(f"docs/configuration.md does not say that --{setting} is {default} by default")
+            problems.append(f"docs/reference/configuration.md does not say that --{setting} is {default} by default")
 
 print("\n".join(problems) or f"{len(pages)} pages are in order")
 sys.exit(1 if problems else 0)

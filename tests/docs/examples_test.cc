@@ -1,4 +1,4 @@
-// The examples of docs/filters.md, docs/updates.md and docs/expressions.md do what the pages say.
+// The examples of docs/reference/filters.md, docs/reference/updates.md and docs/reference/expressions.md do what the pages say.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -21,7 +21,7 @@ namespace terrane::document {
 namespace {
 
 std::string ReadPage(const std::string& name) {
-  std::ifstream file(std::string(TERRANE_SOURCE_DIR "/docs/") + name);
+  std::ifstream file(std::string(TERRANE_SOURCE_DIR "/docs/reference/") + name);
   std::stringstream text;
   text << file.rdbuf();
   return text.str();

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Starts the two clusters of docs/install.md from the settings that the page prints. Its machines are loopback addresses.
+"""Starts the two clusters of docs/operations/install.md from the settings that the page prints. Its machines are loopback addresses.
 
 usage: installation.py SOURCE DIRECTORY-OF-PROGRAMS
 """
@@ -16,19 +16,19 @@ SOURCE, PROGRAMS = (Path(argument).resolve() for argument in sys.argv[1:3])
 MACHINES = (1, 2, 3)
 START_LIMIT = 60  # seconds
 
-page = (SOURCE / "docs/install.md").read_text()
+page = (SOURCE / "docs/operations/install.md").read_text()
 
 
 def found(pattern: str, what: str) -> str:
     match = re.search(pattern, page, re.M | re.S)
-    assert match, f"docs/install.md has no {what}"
+    assert match, f"docs/operations/install.md has no {what}"
     return match.group(1)
 
 
 node_settings = textwrap.dedent(found(r"^ +```toml\n(.*?)^ +```", "settings of terrane serve"))
 join = found(r"add the line `(join = .*?)`", "line for the nodes that join")
 role_settings: dict[str, str] = dict(re.findall(r"^`(\w+)\.toml`:\n\n```toml\n(.*?)^```", page, re.M | re.S))
-assert set(role_settings) == {"meta", "shard", "proxy"}, f"docs/install.md has settings for {sorted(role_settings)}"
+assert set(role_settings) == {"meta", "shard", "proxy"}, f"docs/operations/install.md has settings for {sorted(role_settings)}"
 first_use = found(r"^### 4\. First use\n\n```sh\n(.*?)^```", "first use")
 
 

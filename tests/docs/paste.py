@@ -26,14 +26,14 @@ EXPECTED = {
         r"-> s2",
         r"no problem found",
     ],
-    "docs/replicas.md": [
+    "docs/operations/replicas.md": [
         r"3 metadata nodes, 2 shards with 6 replicas in all, 1 proxy",
         r"s1-a is stopped",
         r"s1-a is running",
         r"replica +endpoint +role",
         r"cluster \S+ is stopped",
     ],
-    "docs/transactions.md": [r"committed 2 operations: inserted 1, matched 1, modified 1"],
+    "docs/guide/transactions.md": [r"committed 2 operations: inserted 1, matched 1, modified 1"],
 }[PAGE]
 
 

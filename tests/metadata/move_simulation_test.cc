@@ -1,5 +1,5 @@
 // The switch in small: the real metadata state and the real NextStep, two coordinators that act on what they read some
-// time ago, shards as in docs/migration.md, messages and commands that are lost, late or doubled. One seed decides
+// time ago, shards as in docs/internals/move-protocol.md, messages and commands that are lost, late or doubled. One seed decides
 // everything. What must hold is checked after every step; then one coordinator and a network that works must bring the
 // move to its end.
 #include <gtest/gtest.h>

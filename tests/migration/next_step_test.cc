@@ -1,4 +1,4 @@
-// Moves as conversations. The numbers I1 .. are those of docs/migration.md.
+// Moves as conversations. The numbers I1 .. are those of docs/internals/move-protocol.md.
 #include "migration/next_step.h"
 
 #include <gmock/gmock.h>

@@ -204,7 +204,7 @@ TEST_F(GatewayTest, CreatesACollectionOnceWhenManyClientsWriteToIt) {
 }
 
 TEST(ManualTest, NamesEveryCommand) {
-  std::ifstream file(TERRANE_SOURCE_DIR "/docs/mongodb.md");
+  std::ifstream file(TERRANE_SOURCE_DIR "/docs/guide/mongodb.md");
   const std::string page(std::istreambuf_iterator<char>(file), {});
   for (const std::string_view name : CommandNames()) EXPECT_NE(page.find(StrCat("`", name, "`")), page.npos) << name;
 }

@@ -1,4 +1,4 @@
-// The gate and the switch, rule by rule. The numbers of traps are those of docs/traps.md.
+// The gate and the switch, rule by rule. The numbers of traps are those of docs/internals/traps.md.
 #include "ownership/ownership.h"
 
 #include "gtest/gtest.h"

@@ -25,8 +25,8 @@ def run(*command: str | Path, env: dict[str, str] | None = None) -> str:
 
 
 def program_of_the_manual() -> str:
-    found = re.search(r"```cpp\n(.*?)```", (SOURCE / "docs/clients.md").read_text(), re.S)
-    assert found, "docs/clients.md has no program in C++"
+    found = re.search(r"```cpp\n(.*?)```", (SOURCE / "docs/guide/clients.md").read_text(), re.S)
+    assert found, "docs/guide/clients.md has no program in C++"
     return found.group(1)
 
 

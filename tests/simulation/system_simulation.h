@@ -8,7 +8,7 @@
 // and the log below Raft. Written anew, because the product's have threads: the hosts of the other parts
 // (system_raft.h, system_shard.h, system_import.h, system_metadata.h, and the routes in system_proxy.h).
 //
-// What is checked is in system_ledger.h and system_transaction_ledger.h. docs/testing.md tells how to work with it.
+// What is checked is in system_ledger.h and system_transaction_ledger.h. docs/internals/testing.md tells how to work with it.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // tests/fixtures/format-1: the directory of a whole cluster as the first program with a format wrote it. See
-// docs/data-layout.md, "Formats".
+// docs/internals/data-layout.md, "Formats".
 #pragma once
 
 #include <stdlib.h>

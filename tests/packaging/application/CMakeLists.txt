@@ -1,4 +1,4 @@
-# An application outside the repository, with the installed client. orders.cc is the program of docs/clients.md.
+# An application outside the repository, with the installed client. orders.cc is the program of docs/guide/clients.md.
 cmake_minimum_required(VERSION 3.25)
 project(application LANGUAGES CXX)
 find_package(Terrane REQUIRED)
