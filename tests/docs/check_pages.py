@@ -46,7 +46,7 @@ for page in [*pages, SOURCE / "README.md"]:
     if page.name != "README.md" and f"]({page.relative_to(DOCS)})" not in index:
         problems.append(f"docs/README.md does not name {page.name}")
 
-traps = set(re.findall(r"^- \*\*(T\d\d)\*\*", (DOCS / "traps.md").read_text(), re.M))
+traps = set(re.findall(r"^- \*\*(T\d\d)\*\*", (DOCS / "internals/traps.md").read_text(), re.M))
 for path in sources():
     if path.suffix not in {".cc", ".h", ".py", ".sh", ".txt", ".cmake", ".proto", ".json", ""} or not path.is_file():
         continue
@@ -57,11 +57,11 @@ for path in sources():
     problems += [f"{name} names trap {trap}, which docs/internals/traps.md does not have"
                  for trap in set(re.findall(r"\btrap (T\d\d)\b", text)) - traps]
 
-architecture = (DOCS / "architecture.md").read_text()
+architecture = (DOCS / "internals/architecture.md").read_text()
 problems += [f"docs/internals/architecture.md does not name the library src/{folder.name}"
              for folder in sorted((SOURCE / "src").iterdir()) if folder.is_dir() and f"`{folder.name}`" not in architecture]
 
-dependencies = (DOCS / "dependencies.md").read_text()
+dependencies = (DOCS / "internals/dependencies.md").read_text()
 for line in (SOURCE / "packages.txt").read_text().splitlines():
     problems += [f"docs/internals/dependencies.md does not name the package {package.split(':')[0]}"
                  for package in line.split("#")[0].split() if package.split(":")[0] not in dependencies]
