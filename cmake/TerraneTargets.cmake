@@ -26,11 +26,12 @@ function(terrane_whole name)
 endfunction()
 
 # terrane_library(name DEPS targets... [ROCKSDB] [FILE_BY_FILE])
-# Compiles src/<name>/*.cc into the library <name>, and links it alone once, so that a symbol of a library that it does
+# Compiles src/<name>, less mains/, into the library <name>, and links it alone once, so that a symbol of a library that it does
 # not depend on fails the build. See terrane_whole for what FILE_BY_FILE leaves out.
 function(terrane_library name)
   cmake_parse_arguments(ARG "ROCKSDB;FILE_BY_FILE" "" "DEPS" ${ARGN})
-  file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
+  list(FILTER sources EXCLUDE REGEX "/mains/[^/]+$")
   if(NOT sources)
     add_library(${name} INTERFACE)
     return()

@@ -5,7 +5,7 @@
 #include <map>
 
 #include "common/status.h"
-#include "document/filter_node.h"
+#include "document/filter/filter_node.h"
 #include "document/reference.h"
 #include "document/validate.h"
 

@@ -4,9 +4,9 @@
 
 #include "common/status.h"
 #include "common/strings.h"
-#include "document/expression.h"
+#include "document/expression/expression.h"
 #include "document/filter.h"
-#include "document/projection_tree.h"
+#include "document/projection/projection_tree.h"
 #include "document/validate.h"
 
 namespace terrane::document {

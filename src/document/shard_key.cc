@@ -9,9 +9,9 @@
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/bytes.h"
-#include "document/condition_range.h"
 #include "document/extended_json.h"
-#include "document/filter_node.h"
+#include "document/filter/condition_range.h"
+#include "document/filter/filter_node.h"
 #include "document/key_encoding.h"
 #include "document/validate.h"
 

@@ -2,7 +2,7 @@
 
 #include "common/status.h"
 #include "document/builder.h"
-#include "document/update_plan.h"
+#include "document/update/update_plan.h"
 #include "document/validate.h"
 
 namespace terrane::document {

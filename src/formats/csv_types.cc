@@ -12,7 +12,7 @@
 #include "absl/time/time.h"
 #include "common/status.h"
 #include "document/extended_json.h"
-#include "document/json_dates.h"
+#include "document/json/json_dates.h"
 
 namespace terrane::formats {
 namespace {

@@ -5,7 +5,7 @@
 #include "common/random.h"
 #include "common/status.h"
 #include "document/extended_json.h"
-#include "document/index_key.h"
+#include "document/index/index_key.h"
 #include "document/shard_key.h"
 #include "metadata/collection_frontend.h"
 #include "metadata/index_backend.h"

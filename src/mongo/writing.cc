@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "document/reference.h"
-#include "document/update_request.h"
+#include "document/update/update_request.h"
 #include "mongo/admin.h"
 #include "rpc/part_status.h"
 

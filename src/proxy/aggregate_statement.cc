@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "common/status.h"
-#include "document/expression.h"
+#include "document/expression/expression.h"
 #include "document/extended_json.h"
 #include "document/filter.h"
 #include "document/projection.h"

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "document/expression.h"
+#include "document/expression/expression.h"
 #include "document/shard_key.h"
 #include "query/output.h"
 #include "terrane/v1/documents.pb.h"

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "common/status.h"
-#include "document/update_request.h"
+#include "document/update/update_request.h"
 #include "document/validate.h"
 #include "proxy/find_first.h"
 #include "proxy/key_change.h"

@@ -7,9 +7,9 @@
 #include "common/status.h"
 #include "document/extended_json.h"
 #include "document/filter.h"
-#include "document/filter_parts.h"
+#include "document/filter/filter_parts.h"
 #include "document/key_encoding.h"
-#include "document/update_request.h"
+#include "document/update/update_request.h"
 #include "document/validate.h"
 #include "rpc/status.h"
 

@@ -4,7 +4,7 @@
 #include <iterator>
 
 #include "common/status.h"
-#include "document/percentile.h"
+#include "document/expression/percentile.h"
 #include "query/options.h"
 
 namespace terrane::query {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "document/expression.h"
+#include "document/expression/expression.h"
 #include "document/sort_order.h"
 #include "document/value.h"
 

@@ -8,8 +8,8 @@
 
 #include "common/status.h"
 #include "document/builder.h"
+#include "document/expression/percentile.h"
 #include "document/key_encoding.h"
-#include "document/percentile.h"
 
 namespace terrane::query {
 namespace {

@@ -12,7 +12,7 @@
 
 #include "absl/status/status.h"
 #include "document/collation.h"
-#include "document/expression_sum.h"
+#include "document/expression/expression_sum.h"
 #include "document/value.h"
 #include "query/accumulator.h"
 #include "query/gathered.h"

@@ -5,7 +5,7 @@
 
 #include "common/status.h"
 #include "document/builder.h"
-#include "document/expression_node.h"
+#include "document/expression/expression_node.h"
 #include "document/limits.h"
 
 namespace terrane::query {

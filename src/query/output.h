@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "document/expression.h"
+#include "document/expression/expression.h"
 #include "document/pipeline_target.h"
 #include "document/value.h"
 #include "query/variables.h"

@@ -6,7 +6,7 @@
 
 #include "common/status.h"
 #include "document/builder.h"
-#include "document/expression.h"
+#include "document/expression/expression.h"
 #include "query/field_path.h"
 
 namespace terrane::query {

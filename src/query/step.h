@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "document/expression.h"
+#include "document/expression/expression.h"
 #include "document/filter.h"
+#include "document/projection/transform.h"
 #include "document/sort_order.h"
-#include "document/transform.h"
 #include "document/value.h"
 #include "query/accumulator.h"
 #include "query/output.h"

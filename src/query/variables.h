@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "document/expression.h"
+#include "document/expression/expression.h"
 #include "document/value.h"
 
 namespace terrane::query {

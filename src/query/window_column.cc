@@ -4,7 +4,7 @@
 #include <functional>
 
 #include "common/status.h"
-#include "document/expression_decimal.h"
+#include "document/expression/expression_decimal.h"
 
 namespace terrane::query {
 

@@ -5,7 +5,7 @@
 
 #include "common/status.h"
 #include "document/builder.h"
-#include "document/expression_decimal.h"
+#include "document/expression/expression_decimal.h"
 #include "query/options.h"
 
 namespace terrane::query {

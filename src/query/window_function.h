@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
-#include "document/expression.h"
+#include "document/expression/expression.h"
 #include "document/sort_order.h"
 #include "document/value.h"
 #include "query/accumulator.h"

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "document/builder.h"
-#include "document/update_description.h"
+#include "document/update/update_description.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

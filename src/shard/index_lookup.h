@@ -9,7 +9,7 @@
 #include "common/ids.h"
 #include "common/key_range.h"
 #include "document/filter.h"
-#include "document/index_key.h"
+#include "document/index/index_key.h"
 #include "shard/core.h"
 #include "shard/indexes.h"
 #include "storage/read_view.h"

@@ -24,7 +24,7 @@
 
 #include "absl/status/statusor.h"
 #include "common/ids.h"
-#include "document/index_key.h"
+#include "document/index/index_key.h"
 #include "ownership/ownership.h"
 #include "storage/apply_batch.h"
 #include "storage/read_view.h"

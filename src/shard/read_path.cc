@@ -7,7 +7,7 @@
 
 #include "common/crc32c.h"
 #include "common/status.h"
-#include "document/expression.h"
+#include "document/expression/expression.h"
 #include "document/filter.h"
 #include "document/projection.h"
 #include "ownership/convert.h"

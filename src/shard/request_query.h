@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
-#include "document/expression.h"
+#include "document/expression/expression.h"
 #include "document/filter.h"
 #include "document/projection.h"
 

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "common/status.h"
-#include "document/expression.h"
+#include "document/expression/expression.h"
 #include "document/projection.h"
 #include "ownership/convert.h"
 #include "rpc/status.h"

@@ -6,7 +6,7 @@
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/object_id.h"
-#include "document/update_request.h"
+#include "document/update/update_request.h"
 #include "rpc/status.h"
 #include "rpc/transaction_errors.h"
 #include "shard/candidates.h"

@@ -10,7 +10,7 @@
 #include "absl/strings/str_format.h"
 #include "common/crc32c.h"
 #include "common/status.h"
-#include "document/json_dates.h"
+#include "document/json/json_dates.h"
 #include "tools/backup_folder.h"
 
 namespace terrane::tools {

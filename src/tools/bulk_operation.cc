@@ -7,8 +7,8 @@
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
-#include "document/json_tokens.h"
-#include "document/json_wrappers.h"
+#include "document/json/json_tokens.h"
+#include "document/json/json_wrappers.h"
 
 namespace terrane::tools {
 namespace {
@@ -108,7 +108,7 @@ class OperationReader {
     return absl::OkStatus();
   }
 
-  // Operators or stages. Array filters travel with the operators (document/update_request.h).
+  // Operators or stages. Array filters travel with the operators (document/update/update_request.h).
   absl::Status TakeUpdate(std::string* bson) {
     const auto is_array = [this](const JsonMember& member) {
       return json_.tokens()[member.value].kind == TokenKind::kArray;

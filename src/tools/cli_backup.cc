@@ -5,7 +5,7 @@
 #include "absl/strings/str_format.h"
 #include "common/process.h"
 #include "common/units.h"
-#include "document/json_dates.h"
+#include "document/json/json_dates.h"
 #include "tools/backup_maker.h"
 #include "tools/cli_command.h"
 #include "tools/interrupt.h"

@@ -1,7 +1,7 @@
 // terrane update|replace|delete
 #include "common/process.h"
 #include "document/extended_json.h"
-#include "document/update_request.h"
+#include "document/update/update_request.h"
 #include "tools/cli_write.h"
 #include "tools/interrupt.h"
 #include "tools/json.h"

@@ -6,7 +6,7 @@
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
-#include "document/index_key.h"
+#include "document/index/index_key.h"
 
 namespace terrane::tools {
 namespace {

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "document/expression.h"
+#include "document/expression/expression.h"
 #include "document/extended_json.h"
 #include "document/filter.h"
 #include "document/projection.h"

@@ -5,7 +5,7 @@
 #include <cstdlib>
 #include <random>
 
-#include "document/expression.h"
+#include "document/expression/expression.h"
 #include "document/filter.h"
 #include "document/projection.h"
 #include "document/shard_key.h"

@@ -4,7 +4,7 @@
 #include <cmath>
 #include <limits>
 
-#include "document/expression_sum.h"
+#include "document/expression/expression_sum.h"
 #include "expressions.h"
 
 namespace terrane::document {

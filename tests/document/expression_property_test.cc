@@ -5,7 +5,7 @@
 #include <cstdlib>
 
 #include "document/builder.h"
-#include "document/expression_node.h"
+#include "document/expression/expression_node.h"
 #include "document/validate.h"
 #include "expressions.h"
 #include "random_expressions.h"

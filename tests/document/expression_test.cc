@@ -1,5 +1,5 @@
 // Paths, variables, comparison and conditions, and the limits of expressions.
-#include "document/expression.h"
+#include "document/expression/expression.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

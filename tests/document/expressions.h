@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "document/expression.h"
+#include "document/expression/expression.h"
 #include "documents.h"
 
 namespace terrane::document {

@@ -1,5 +1,5 @@
 // Long lists of keys, cut for the shards.
-#include "document/filter_parts.h"
+#include "document/filter/filter_parts.h"
 
 #include <gtest/gtest.h>
 

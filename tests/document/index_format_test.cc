@@ -6,7 +6,7 @@
 #include <string>
 
 #include "absl/strings/escaping.h"
-#include "document/index_key.h"
+#include "document/index/index_key.h"
 #include "documents.h"
 
 namespace terrane::document {

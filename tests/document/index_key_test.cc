@@ -1,5 +1,5 @@
 // Entries of indexes, and the search for them.
-#include "document/index_key.h"
+#include "document/index/index_key.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -6,7 +6,7 @@
 #include <cstdlib>
 #include <utility>
 
-#include "document/index_key.h"
+#include "document/index/index_key.h"
 #include "documents.h"
 #include "random_searches.h"
 

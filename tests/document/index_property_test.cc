@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "document/index_key.h"
+#include "document/index/index_key.h"
 #include "documents.h"
 #include "random_searches.h"
 

@@ -3,10 +3,10 @@
 #include <gtest/gtest.h>
 
 #include "document/filter.h"
-#include "document/index_key.h"
+#include "document/index/index_key.h"
 #include "document/projection.h"
 #include "document/sort_order.h"
-#include "document/update_request.h"
+#include "document/update/update_request.h"
 #include "documents.h"
 
 namespace terrane::document {

@@ -5,7 +5,7 @@
 
 #include <optional>
 
-#include "document/expression.h"
+#include "document/expression/expression.h"
 #include "document/filter.h"
 #include "documents.h"
 

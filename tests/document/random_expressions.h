@@ -10,7 +10,7 @@
 
 #include "common/random.h"
 #include "document/builder.h"
-#include "document/expression_node.h"
+#include "document/expression/expression_node.h"
 #include "document/value.h"
 
 namespace terrane::document {

@@ -1,5 +1,5 @@
 // Stages that make one document from one. A case is a line: the document, the stage, the result or the error.
-#include "document/transform.h"
+#include "document/projection/transform.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "document/update_description.h"
+#include "document/update/update_description.h"
 
 #include <gtest/gtest.h>
 

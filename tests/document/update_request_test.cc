@@ -1,5 +1,5 @@
 // The three forms in which a request carries an update.
-#include "document/update_request.h"
+#include "document/update/update_request.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -23,7 +23,7 @@ class RandomRequests {
   // A document that can be stored: with an `_id`, and without doubled names at the top level.
   std::string Document();
   std::string Filter(int depth = 2);
-  // As a request carries it (document/update_request.h): operators, a replacement or stages.
+  // As a request carries it (document/update/update_request.h): operators, a replacement or stages.
   std::string Update();
   std::string Projection();
   std::string SortOrder();

@@ -58,7 +58,7 @@ def mutate(tree, options):
     if tree.configure()[0] != 0 or tree.build([f"{folder}_test" for folder in options.folders])[0] != 0:
         sys.exit("the tree does not build")
     drawn = random.Random(options.seed)
-    files = sorted(path for folder in options.folders for path in glob.glob(f"{tree.path}/src/{folder}/*.cc"))
+    files = sorted(path for folder in options.folders for path in glob.glob(f"{tree.path}/src/{folder}/**/*.cc", recursive=True))
     sites = [(path, *site) for path in files for site in candidates(path)]
     killed = survived = 0
     while killed + survived < options.count:

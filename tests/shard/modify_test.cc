@@ -1,5 +1,5 @@
 // What one page or one choice of documents to change may cost and must not repeat.
-#include "document/update_request.h"
+#include "document/update/update_request.h"
 #include "rpc/status.h"
 #include "shard/request_gate.h"
 #include "shard_fixture.h"

@@ -5,7 +5,7 @@
 
 #include "common/status.h"
 #include "document/builder.h"
-#include "document/index_key.h"
+#include "document/index/index_key.h"
 #include "simulation/system.h"
 
 namespace terrane::simulation {

@@ -1,0 +1,113 @@
+// Operators that compare and decide.
+#include <algorithm>
+
+#include "document/expression/expression_functions.h"
+
+namespace terrane::document::expression {
+namespace {
+
+// The same order as Compare, without the way through CanonicalNumber for the most frequent types.
+int CompareFast(const Call& call) {
+  const Operand& a = call[0];
+  const Operand& b = call[1];
+  const auto plain = [](const Operand& value) {
+    return value && (value->type() == Type::kDouble || value->type() == Type::kInt32);
+  };
+  if (!plain(a) || !plain(b)) return call.Compare(a, b);
+  const auto number = [](ValueView value) {
+    return value.type() == Type::kDouble ? value.AsDouble() : static_cast<double>(value.AsInt32());
+  };
+  const double left = number(*a);
+  const double right = number(*b);
+  if (left < right) return -1;
+  if (left > right) return 1;
+  return left == right ? 0 : call.Compare(a, b);  // NaN
+}
+
+}  // namespace
+
+Result Cmp(const Call& call) {
+  const int order = CompareFast(call);
+  return call.Int32(order < 0 ? -1 : order > 0 ? 1 : 0);
+}
+Result Eq(const Call& call) {
+  return Call::Bool(CompareFast(call) == 0);
+}
+Result Ne(const Call& call) {
+  return Call::Bool(CompareFast(call) != 0);
+}
+Result Gt(const Call& call) {
+  return Call::Bool(CompareFast(call) > 0);
+}
+Result Gte(const Call& call) {
+  return Call::Bool(CompareFast(call) >= 0);
+}
+Result Lt(const Call& call) {
+  return Call::Bool(CompareFast(call) < 0);
+}
+Result Lte(const Call& call) {
+  return Call::Bool(CompareFast(call) <= 0);
+}
+Result Not(const Call& call) {
+  return Call::Bool(!IsTrue(call[0]));
+}
+
+Result And(const ExpressionNode& node, Evaluation* evaluation) {
+  for (const NodePtr& operand : node.operands) {
+    TERRANE_ASSIGN_OR_RETURN(const Operand value, (*operand)(evaluation));
+    if (!IsTrue(value)) return Call::Bool(false);
+  }
+  return Call::Bool(true);
+}
+
+Result Or(const ExpressionNode& node, Evaluation* evaluation) {
+  for (const NodePtr& operand : node.operands) {
+    TERRANE_ASSIGN_OR_RETURN(const Operand value, (*operand)(evaluation));
+    if (IsTrue(value)) return Call::Bool(true);
+  }
+  return Call::Bool(false);
+}
+
+Result IfNull(const ExpressionNode& node, Evaluation* evaluation) {
+  for (size_t i = 0; i + 1 < node.operands.size(); ++i) {
+    TERRANE_ASSIGN_OR_RETURN(const Operand value, (*node.operands[i])(evaluation));
+    if (!IsNullish(value)) return value;
+  }
+  return (*node.operands.back())(evaluation);
+}
+
+// For $cond and $switch: condition, value, condition, value, ..., value for all other cases.
+Result Cond(const ExpressionNode& node, Evaluation* evaluation) {
+  size_t i = 0;
+  for (; i + 1 < node.operands.size(); i += 2) {
+    TERRANE_ASSIGN_OR_RETURN(const Operand condition, (*node.operands[i])(evaluation));
+    if (IsTrue(condition)) return (*node.operands[i + 1])(evaluation);
+  }
+  if (i < node.operands.size()) return (*node.operands[i])(evaluation);
+  return Call(node, evaluation).Wrong("has no branch for this document and no default");
+}
+
+absl::StatusOr<NodePtr> ParseSwitch(NodeParser& parser, const Operator& op, ValueView operand) {
+  static constexpr Operator kBranch("$switch", "case then", nullptr);
+  NodePtr node = NodeParser::Make(Cond, &op);
+  TERRANE_ASSIGN_OR_RETURN(const auto specs, parser.Named(op, operand));
+  if (specs[0]->type() != Type::kArray) {
+    return InvalidArgument("expression operator $switch needs an array of branches, not a value of type ",
+                           TypeName(specs[0]->type()));
+  }
+  for (const Field& element : Fields(specs[0]->AsDocument())) {
+    TERRANE_ASSIGN_OR_RETURN(const auto branch, parser.Named(kBranch, element.value));
+    for (const std::optional<ValueView>& spec : branch) {
+      TERRANE_ASSIGN_OR_RETURN(NodePtr child, parser.Parse(*spec));
+      node->operands.push_back(std::move(child));
+    }
+  }
+  if (node->operands.empty()) return InvalidArgument("expression operator $switch needs at least one branch");
+  if (specs[1]) {
+    TERRANE_ASSIGN_OR_RETURN(NodePtr child, parser.Parse(*specs[1]));
+    node->operands.push_back(std::move(child));
+  }
+  return parser.Fold(std::move(node));
+}
+
+}  // namespace terrane::document::expression

@@ -1,0 +1,70 @@
+#include "document/expression/expression_text.h"
+
+#include <algorithm>
+#include <cmath>
+#include <cstdio>
+#include <cstring>
+
+#include "absl/strings/escaping.h"
+#include "common/strings.h"
+#include "document/expression/expression_dates.h"
+
+namespace terrane::document::expression {
+namespace {
+
+std::string DoubleToText(double value) {
+  if (std::isnan(value)) return "NaN";
+  if (std::isinf(value)) return value < 0 ? "-Infinity" : "Infinity";
+  char text[32];
+  std::snprintf(text, sizeof(text), "%.16g", value);
+  return text;
+}
+
+}  // namespace
+
+bool IsContinuation(char c) {
+  return (static_cast<unsigned char>(c) & 0xC0) == 0x80;
+}
+
+size_t FindText(std::string_view text, std::string_view wanted, size_t from) {
+  if (from > text.size()) return std::string_view::npos;
+  if (wanted.empty()) return from;
+  const void* found = ::memmem(text.data() + from, text.size() - from, wanted.data(), wanted.size());
+  return found == nullptr ? std::string_view::npos : static_cast<size_t>(static_cast<const char*>(found) - text.data());
+}
+
+size_t CountCodePoints(std::string_view text) {
+  return static_cast<size_t>(std::ranges::count_if(text, [](char c) { return !IsContinuation(c); }));
+}
+
+size_t ByteOfCodePoint(std::string_view text, size_t n) {
+  for (size_t i = 0; i < text.size(); ++i) {
+    if (!IsContinuation(text[i]) && n-- == 0) return i;
+  }
+  return text.size();
+}
+
+std::optional<std::string> ToText(ValueView value) {
+  switch (value.type()) {
+    case Type::kString:
+    case Type::kSymbol:
+      return std::string(value.AsString());
+    case Type::kInt32:
+    case Type::kInt64:
+      return std::to_string(value.AsInt64());
+    case Type::kDouble:
+      return DoubleToText(value.AsDouble());
+    case Type::kDecimal128:
+      return DecimalToString(value.AsDecimal128());
+    case Type::kBool:
+      return value.AsBool() ? "true" : "false";
+    case Type::kDate:
+      return DateToText(value.AsDateMs());
+    case Type::kObjectId:
+      return absl::BytesToHexString(ToAbsl(value.AsObjectId()));
+    default:
+      return std::nullopt;
+  }
+}
+
+}  // namespace terrane::document::expression

@@ -1,0 +1,239 @@
+// Changes documents as projections and stages say.
+#include <algorithm>
+
+#include "common/status.h"
+#include "document/builder.h"
+#include "document/bytes.h"
+#include "document/expression/expression_node.h"
+#include "document/filter/filter_node.h"
+#include "document/limits.h"
+#include "document/projection/projection_tree.h"
+
+namespace terrane::document {
+namespace {
+
+using NodeKind = ProjectionNode::Kind;
+using Mode = ProjectionTree::Mode;
+
+void AppendHead(ValueView value, std::string_view name, std::string* out) {
+  AppendElementHead(static_cast<uint8_t>(value.type()), name, out);
+}
+
+// Keeps or leaves out fields. Cuts arrays for $slice and "a.$".
+class Selection {
+ public:
+  Selection(bool keep, std::optional<size_t> matched_index) : keep_(keep), matched_index_(matched_index) {}
+
+  absl::Status Document(const ProjectionNode& node, std::string_view bson, std::string* out) {
+    const size_t start = OpenDocument(out);
+    for (const Field& field : Fields(bson)) {
+      const ProjectionNode* child = node.Child(field.name);
+      if (child == nullptr) {
+        if (!keep_) out->append(field.element);
+      } else {
+        TERRANE_RETURN_IF_ERROR(Chosen(*child, field, out));
+      }
+    }
+    CloseDocument(start, out);
+    return absl::OkStatus();
+  }
+
+ private:
+  // A field that the tree names.
+  absl::Status Chosen(const ProjectionNode& node, const Field& field, std::string* out) {
+    const bool is_array = field.value.type() == Type::kArray;
+    switch (node.kind) {
+      case NodeKind::kWhole:
+        if (keep_) out->append(field.element);
+        return absl::OkStatus();
+      case NodeKind::kSlice:
+        if (!is_array) {
+          out->append(field.element);
+        } else {
+          AppendHead(field.value, field.name, out);
+          Slice(node, field.value.AsDocument(), out);
+        }
+        return absl::OkStatus();
+      case NodeKind::kMatchedElement:
+        if (!is_array || array_found_) {
+          out->append(field.element);
+          return absl::OkStatus();
+        }
+        break;
+      case NodeKind::kFirstElement:
+      case NodeKind::kExpression:
+        return absl::OkStatus();  // added later
+      case NodeKind::kInner:
+        if (field.value.IsContainer()) break;
+        return Scalar(node, field, field.name, out);
+    }
+    AppendHead(field.value, field.name, out);
+    return is_array ? Array(node, field.value.AsDocument(), out) : Document(node, field.value.AsDocument(), out);
+  }
+
+  // A value without the fields that the tree names. If computed fields are to be added, they replace it.
+  absl::Status Scalar(const ProjectionNode& node, const Field& field, std::string_view name, std::string* out) const {
+    if (!keep_) {
+      AppendHead(field.value, name, out);
+      out->append(field.value.bytes());
+    } else if (node.adds) {
+      AppendElementHead(static_cast<uint8_t>(Type::kDocument), name, out);
+      CloseDocument(OpenDocument(out), out);
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status Array(const ProjectionNode& node, std::string_view bson, std::string* out) {
+    // The first array on the path of "a.$" is cut to the element that the filter has matched.
+    const bool cut = node.matched && !array_found_;
+    array_found_ |= node.matched;
+    if (cut && !matched_index_)
+      return InvalidArgument("projection: the filter has matched no element for the path with $");
+    const size_t start = OpenDocument(out);
+    size_t index = 0;
+    size_t place = 0;
+    for (const Field& element : Fields(bson)) {
+      if (cut && place++ != *matched_index_) continue;
+      const size_t before = out->size();
+      const std::string name = std::to_string(index);
+      if (node.kind == NodeKind::kMatchedElement) {
+        AppendHead(element.value, name, out);
+        out->append(element.value.bytes());
+      } else if (element.value.IsContainer()) {
+        AppendHead(element.value, name, out);
+        const std::string_view inside = element.value.AsDocument();
+        TERRANE_RETURN_IF_ERROR(element.value.type() == Type::kArray ? Array(node, inside, out)
+                                                                     : Document(node, inside, out));
+      } else {
+        TERRANE_RETURN_IF_ERROR(Scalar(node, element, name, out));
+      }
+      if (out->size() > before) ++index;
+    }
+    CloseDocument(start, out);
+    return absl::OkStatus();
+  }
+
+  static void Slice(const ProjectionNode& node, std::string_view array, std::string* out) {
+    std::vector<ValueView> elements;
+    for (const Field& element : Fields(array)) elements.push_back(element.value);
+    const auto size = static_cast<int64_t>(elements.size());
+    const int64_t begin =
+        node.start < 0 ? std::max<int64_t>(size + std::max(node.start, -size), 0) : std::min(node.start, size);
+    const int64_t count = std::min(node.count, size - begin);
+    const size_t start = OpenDocument(out);
+    for (int64_t i = 0; i < count; ++i) {
+      const ValueView element = elements[static_cast<size_t>(begin + i)];
+      AppendHead(element, std::to_string(i), out);
+      out->append(element.bytes());
+    }
+    CloseDocument(start, out);
+  }
+
+  const bool keep_;
+  const std::optional<size_t> matched_index_;
+  bool array_found_ = false;
+};
+
+// Adds computed fields. A field that is there already keeps its place.
+class Addition {
+ public:
+  explicit Addition(Evaluation* evaluation) : evaluation_(evaluation) {}
+
+  absl::Status Document(const ProjectionNode& node, std::string_view bson, std::string* out) {
+    const size_t start = OpenDocument(out);
+    std::vector<bool> done(node.children.size());
+    for (const Field& field : Fields(bson)) {
+      const ProjectionNode* child = node.Child(field.name);
+      if (child == nullptr || !child->adds) {
+        out->append(field.element);
+      } else {
+        done[static_cast<size_t>(child - node.children.data())] = true;
+        TERRANE_RETURN_IF_ERROR(Child(*child, field.value, out));
+      }
+    }
+    for (size_t i = 0; i < done.size(); ++i) {
+      const ProjectionNode& child = node.children[i];
+      if (child.adds && !done[i]) TERRANE_RETURN_IF_ERROR(Child(child, std::nullopt, out));
+    }
+    CloseDocument(start, out);
+    return absl::OkStatus();
+  }
+
+  // Whether an array or object was added, so that the result may have too many levels.
+  bool nests() const { return nests_; }
+
+ private:
+  absl::Status Child(const ProjectionNode& node, const std::optional<ValueView>& old, std::string* out) {
+    if (node.kind == NodeKind::kInner) {
+      const ValueView value = old.value_or(ValueView());
+      AppendElementHead(static_cast<uint8_t>(value.type() == Type::kArray ? Type::kArray : Type::kDocument), node.name,
+                        out);
+      return Inside(node, value, out);
+    }
+    TERRANE_ASSIGN_OR_RETURN(const std::optional<ValueView> value,
+                             node.expression ? node.expression->Evaluate(evaluation_) : FirstElement(node));
+    if (!value) return absl::OkStatus();
+    nests_ |= value->IsContainer();
+    AppendHead(*value, node.name, out);
+    out->append(value->bytes());
+    // The same value can be added to each element of an array.
+    if (out->size() <= kMaxDocumentBytes) return absl::OkStatus();
+    return InvalidArgument("field '", node.name, "' would make the document larger than ", kMaxDocumentBytes >> 20,
+                           " MiB");
+  }
+
+  // Adds the fields below the node to a value, or to each element of an array. They replace other values.
+  absl::Status Inside(const ProjectionNode& node, ValueView value, std::string* out) {
+    nests_ = true;
+    if (value.type() != Type::kArray) {
+      static const std::string empty = Builder().Finish();
+      return Document(node, value.type() == Type::kDocument ? value.AsDocument() : std::string_view(empty), out);
+    }
+    const size_t start = OpenDocument(out);
+    for (const Field& element : Fields(value.AsDocument())) {
+      const bool is_array = element.value.type() == Type::kArray;
+      AppendElementHead(static_cast<uint8_t>(is_array ? Type::kArray : Type::kDocument), element.name, out);
+      TERRANE_RETURN_IF_ERROR(Inside(node, element.value, out));
+    }
+    CloseDocument(start, out);
+    return absl::OkStatus();
+  }
+
+  // The first element that meets the conditions of $elemMatch, in an array of its own.
+  absl::StatusOr<std::optional<ValueView>> FirstElement(const ProjectionNode& node) {
+    const std::optional<ValueView> array = FindDirect(evaluation_->document(), node.name);
+    if (!array || array->type() != Type::kArray) return std::nullopt;
+    const FilterNode& conditions = *node.element->children[0];
+    for (const Field& element : Fields(array->AsDocument())) {
+      const bool matches = node.element->kind == FilterNode::Kind::kElementMatches
+                               ? MatchesValue(conditions, element.value)
+                               : element.value.IsContainer() && MatchesDocument(conditions, element.value.AsDocument());
+      if (matches) return evaluation_->Keep(Value::Array(ArrayBuilder().Add(element.value).Finish()));
+    }
+    return std::nullopt;
+  }
+
+  Evaluation* const evaluation_;
+  bool nests_ = false;
+};
+
+}  // namespace
+
+absl::StatusOr<std::string> ApplyProjectionTree(const ProjectionTree& tree, std::string_view doc,
+                                                Evaluation* evaluation, std::optional<size_t> matched_index) {
+  std::string selected;
+  if (tree.mode != Mode::kAdd) {
+    TERRANE_RETURN_IF_ERROR(Selection(tree.mode == Mode::kKeep, matched_index).Document(tree.root, doc, &selected));
+    if (!tree.root.adds) return selected;
+    doc = selected;
+  }
+  std::string out;
+  Addition addition(evaluation);
+  TERRANE_RETURN_IF_ERROR(addition.Document(tree.root, doc, &out));
+  if (addition.nests() && !expression::HasLevels(out, kMaxNesting)) {
+    return InvalidArgument("computed fields would make a document with more than ", kMaxNesting, " levels");
+  }
+  return out;
+}
+
+}  // namespace terrane::document

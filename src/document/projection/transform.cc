@@ -1,0 +1,106 @@
+#include "document/projection/transform.h"
+
+#include <algorithm>
+#include <array>
+
+#include "common/status.h"
+#include "document/limits.h"
+#include "document/projection/projection_tree.h"
+
+namespace terrane::document {
+
+struct TransformNode {
+  std::string stage;
+  ProjectionTree tree;
+  // $replaceRoot and $replaceWith: the new document. Then the tree is not used.
+  std::optional<Expression> root;
+};
+
+namespace {
+
+constexpr std::array<std::string_view, 6> kStages = {"$project", "$addFields",   "$set",
+                                                     "$unset",   "$replaceRoot", "$replaceWith"};
+
+absl::StatusOr<ProjectionTree> ParseUnset(ValueView operand) {
+  std::vector<std::string_view> paths;
+  const auto add = [&paths](ValueView path) {
+    if (path.type() != Type::kString) return false;
+    paths.push_back(path.AsString());
+    return true;
+  };
+  bool valid = true;
+  if (operand.type() == Type::kArray) {
+    for (const Field& element : Fields(operand.AsDocument())) valid = valid && add(element.value);
+  } else {
+    valid = add(operand);
+  }
+  if (!valid || paths.empty()) return InvalidArgument("stage $unset needs the name of a field, or an array of names");
+  return MakeUnsetTree(paths, "stage $unset");
+}
+
+// `newRoot` of $replaceRoot, or the whole operand of $replaceWith.
+absl::StatusOr<Expression> ParseRoot(std::string_view stage, ValueView operand) {
+  if (stage == "$replaceRoot") {
+    const std::optional<ValueView> root =
+        operand.type() == Type::kDocument ? FindDirect(operand.AsDocument(), "newRoot") : std::nullopt;
+    if (!root || ++Fields(operand.AsDocument()).begin() != std::default_sentinel) {
+      return InvalidArgument("stage $replaceRoot needs an object with the single field 'newRoot'");
+    }
+    operand = *root;
+  }
+  absl::StatusOr<Expression> expression = Expression::Parse(operand);
+  if (!expression.ok()) return Annotate(expression.status(), StrCat("stage ", stage));
+  return expression;
+}
+
+}  // namespace
+
+bool Transform::Knows(std::string_view stage) {
+  return std::ranges::find(kStages, stage) != kStages.end();
+}
+
+absl::StatusOr<Transform> Transform::Parse(std::string_view stage, ValueView operand) {
+  if (!Knows(stage)) return InvalidArgument("stage ", stage, " is not supported");
+  auto node = std::make_shared<TransformNode>();
+  node->stage = std::string(stage);
+  Transform transform;
+  if (stage.starts_with("$replace")) {
+    TERRANE_ASSIGN_OR_RETURN(node->root, ParseRoot(stage, operand));
+    transform.fields_ = node->root->fields();
+  } else {
+    if (stage == "$unset") {
+      TERRANE_ASSIGN_OR_RETURN(node->tree, ParseUnset(operand));
+    } else {
+      if (operand.type() != Type::kDocument ||
+          (stage == "$project" && Fields(operand.AsDocument()).begin() == std::default_sentinel)) {
+        return InvalidArgument("stage ", stage, " needs an object with at least one field");
+      }
+      const ProjectionStyle style = stage == "$project" ? ProjectionStyle::kProject : ProjectionStyle::kAddFields;
+      TERRANE_ASSIGN_OR_RETURN(node->tree, ParseProjectionTree(operand.AsDocument(), style, StrCat("stage ", stage)));
+    }
+    transform.fields_ = node->tree.fields();
+  }
+  transform.root_ = std::move(node);
+  return transform;
+}
+
+absl::StatusOr<std::string> Transform::Apply(std::string_view document, Evaluation* evaluation) const {
+  evaluation->Begin(document);
+  const auto subject = [this] { return StrCat("stage ", root_->stage); };
+  if (!root_->root) {
+    absl::StatusOr<std::string> result = ApplyProjectionTree(root_->tree, document, evaluation, std::nullopt);
+    return result.ok() ? std::move(result) : Annotate(result.status(), subject());
+  }
+  const absl::StatusOr<std::optional<ValueView>> root = root_->root->Evaluate(evaluation);
+  if (!root.ok()) return Annotate(root.status(), subject());
+  if (!*root || (*root)->type() != Type::kDocument) {
+    return InvalidArgument(subject(), " needs an object as the new document, but the expression gives ",
+                           *root ? TypeName((*root)->type()) : "nothing");
+  }
+  if ((*root)->bytes().size() > kMaxDocumentBytes) {
+    return InvalidArgument(subject(), " would make a document larger than ", kMaxDocumentBytes >> 20, " MiB");
+  }
+  return std::string((*root)->AsDocument());
+}
+
+}  // namespace terrane::document

@@ -1,0 +1,48 @@
+#include "document/update/update_request.h"
+
+#include <vector>
+
+#include "common/status.h"
+#include "document/builder.h"
+#include "document/extended_json.h"
+#include "document/validate.h"
+
+namespace terrane::document {
+namespace {
+
+constexpr std::string_view kArrayFilters = "arrayFilters";
+
+}  // namespace
+
+absl::StatusOr<Update> ParseUpdateRequest(std::string_view bson) {
+  TERRANE_RETURN_IF_ERROR(Annotate(ValidateStructure(bson), "update"));
+  const auto first = Fields(bson).begin();
+  if (first == std::default_sentinel || !first->name.starts_with("$")) {
+    const bool stages = first != std::default_sentinel && first->name == "0";
+    return stages ? Update::ParsePipeline(bson) : Update::Parse(bson);
+  }
+  const auto given = FindDirect(bson, kArrayFilters);
+  if (!given) return Update::Parse(bson);
+  if (given->type() != Type::kArray) return InvalidArgument(kArrayFilters, " must be an array of filters");
+  std::vector<std::string> filters;
+  for (const Field& filter : Fields(given->AsDocument())) {
+    if (filter.value.type() != Type::kDocument) {
+      return InvalidArgument(kArrayFilters, ": element ", filter.name, " is not a filter such as {\"x\": 1}");
+    }
+    filters.emplace_back(filter.value.AsDocument());
+  }
+  Builder operators;
+  for (const Field& field : Fields(bson)) {
+    if (field.name != kArrayFilters) operators.Append(field.name, field.value);
+  }
+  return Update::Parse(operators.Finish(), filters);
+}
+
+absl::StatusOr<std::string> UpdateFromJson(std::string_view json) {
+  const size_t begin = json.find_first_not_of(" \t\r\n");
+  if (begin == json.npos || json[begin] != '[') return DocumentFromJson(json, JsonMode::kUpdate);
+  TERRANE_ASSIGN_OR_RETURN(const Value stages, ValueFromJson(json, JsonMode::kQuery));
+  return std::string(stages.view().AsDocument());
+}
+
+}  // namespace terrane::document
