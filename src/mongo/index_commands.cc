@@ -74,7 +74,7 @@ Task Register(Command& command, const Indexes& present, Indexes& wanted, std::ve
 }
 
 absl::Status WhyFailed(const v1::Index& index) {
-  // The shards give only a sentence (shard/index_steps.cc).
+  // The shards give only a sentence (shard/jobs/index_steps.cc).
   constexpr std::string_view kDuplicate = "two documents have the same value: ";
   const std::string_view problem = index.problem();
   if (!problem.starts_with(kDuplicate))

@@ -11,7 +11,7 @@
 #include "absl/status/statusor.h"
 #include "metadata/server.h"
 #include "proxy/server.h"
-#include "shard/server.h"
+#include "shard/server/server.h"
 
 namespace terrane::node {
 

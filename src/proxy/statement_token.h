@@ -10,7 +10,7 @@
 // - The records are only needed for changes that were made after the token: by calls whose answers were lost, or by
 //   someone who repeats the statement from an older token. So a token is refused when it is older than
 //   rpc::kRetryIdProtects. If a repeated run is slower than the first one, the shard stops it before it reaches
-//   documents whose records have expired (shard/modify_many.cc).
+//   documents whose records have expired (shard/write/modify_many.cc).
 //
 // Versions can be mixed. An older proxy answers UNIMPLEMENTED instead of ignoring a token. Shards get only requests and
 // fields that all versions know.

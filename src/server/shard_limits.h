@@ -6,7 +6,7 @@
 #include "common/command_line.h"
 #include "common/status.h"
 #include "common/store_memory.h"
-#include "shard/server.h"
+#include "shard/server/server.h"
 #include "storage/store.h"
 
 namespace terrane::server {

@@ -41,7 +41,7 @@ class SegmentFiles {
     // Called when an entry cannot be applied for now because a file is missing. If this replica leads, it should
     // transfer the leadership. May be null.
     std::function<void()> hand_on;
-    // Whether a restart would add this file to the store again (shard/pending_segments.h). Null: never.
+    // Whether a restart would add this file to the store again (shard/state/pending_segments.h). Null: never.
     std::function<bool(std::string_view name)> is_pending;
     std::chrono::milliseconds hold_timeout{10000};  // how long to wait for a majority
     // If all peers that answer lack a file, the others are waited for this long.

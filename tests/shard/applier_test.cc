@@ -1,5 +1,5 @@
 // The state machine by itself: entries that it cannot take.
-#include "shard/applier.h"
+#include "shard/state/applier.h"
 
 #include <gtest/gtest.h>
 

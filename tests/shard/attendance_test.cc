@@ -1,5 +1,5 @@
 // What the heartbeats say of the own clock.
-#include "shard/attendance.h"
+#include "shard/server/attendance.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Which documents a read looks at.
-#include "shard/candidates.h"
+#include "shard/read/candidates.h"
 
 #include "shard_fixture.h"
 

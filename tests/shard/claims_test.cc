@@ -1,4 +1,4 @@
-#include "shard/claims.h"
+#include "shard/transaction/claims.h"
 
 #include <gtest/gtest.h>
 

@@ -19,7 +19,7 @@
 #include "rpc/channel.h"
 #include "rpc/server.h"
 #include "rpc/status.h"
-#include "shard/server.h"
+#include "shard/server/server.h"
 #include "support/await.h"
 #include "support/temp_directory.h"
 #include "terrane/v1/metadata.grpc.pb.h"

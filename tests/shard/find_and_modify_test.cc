@@ -1,6 +1,6 @@
 // Changes that return their document, and several operations in one call.
 #include "rpc/status.h"
-#include "shard/retention.h"
+#include "shard/jobs/retention.h"
 #include "shard_fixture.h"
 
 namespace terrane::shard {

@@ -12,7 +12,7 @@
 #include "ownership/state_records.h"
 #include "replication/file_system.h"
 #include "replication/sealed_lines.h"
-#include "shard/shard_host.h"
+#include "shard/server/shard_host.h"
 #include "support/await.h"
 #include "support/format_fixture.h"
 

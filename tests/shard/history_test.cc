@@ -1,4 +1,4 @@
-#include "shard/history.h"
+#include "shard/state/history.h"
 
 #include <gtest/gtest.h>
 

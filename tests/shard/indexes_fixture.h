@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "fake_log.h"
-#include "shard/index_builder.h"
-#include "shard/index_lookup.h"
+#include "shard/jobs/index_builder.h"
+#include "shard/read/index_lookup.h"
 #include "shard_fixture.h"
 
 namespace terrane::shard {

@@ -1,5 +1,5 @@
 // The threads on which steps of moves run.
-#include "shard/move_service.h"
+#include "shard/server/move_service.h"
 
 #include <grpcpp/grpcpp.h>
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "common/status.h"
-#include "shard/imports.h"
+#include "shard/jobs/imports.h"
 #include "support/await.h"
 
 namespace terrane::shard {

@@ -11,7 +11,7 @@
 #include "absl/status/status.h"
 #include "rpc/channel.h"
 #include "rpc/server.h"
-#include "shard/shard_host.h"
+#include "shard/server/shard_host.h"
 #include "support/fault_file_system.h"
 #include "support/power_cut_disk.h"
 #include "transfer/export_service.h"

@@ -4,13 +4,13 @@
 #include "frames/methods.h"
 #include "indexes_fixture.h"
 #include "rpc/transaction_errors.h"
-#include "shard/change_page.h"
-#include "shard/collection_drop.h"
-#include "shard/doubts.h"
-#include "shard/reshard_steps.h"
-#include "shard/retention.h"
-#include "shard/statistics.h"
-#include "shard/transaction_path.h"
+#include "shard/jobs/collection_drop.h"
+#include "shard/jobs/reshard_steps.h"
+#include "shard/jobs/retention.h"
+#include "shard/read/change_page.h"
+#include "shard/server/statistics.h"
+#include "shard/transaction/doubts.h"
+#include "shard/transaction/transaction_path.h"
 
 namespace terrane::shard {
 namespace {

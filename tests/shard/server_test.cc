@@ -1,5 +1,5 @@
 // A whole shard server on loopback, with a metadata service that a test controls.
-#include "shard/server.h"
+#include "shard/server/server.h"
 
 #include <grpcpp/grpcpp.h>
 

@@ -20,8 +20,8 @@
 #include "gtest/gtest.h"
 #include "ownership/ownership_support.h"
 #include "ownership/state_records.h"
-#include "shard/admin_service.h"
-#include "shard/shard_host.h"
+#include "shard/server/admin_service.h"
+#include "shard/server/shard_host.h"
 #include "support/power_cut_disk.h"
 #include "support/temp_directory.h"
 

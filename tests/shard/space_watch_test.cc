@@ -1,4 +1,4 @@
-#include "shard/space_watch.h"
+#include "shard/server/space_watch.h"
 
 #include <gtest/gtest.h>
 

@@ -6,7 +6,7 @@
 #include <thread>
 
 #include "rpc/status.h"
-#include "shard/splitter.h"
+#include "shard/jobs/splitter.h"
 #include "shard_fixture.h"
 #include "storage/segment.h"
 

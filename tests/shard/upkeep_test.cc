@@ -4,9 +4,9 @@
 #include <mutex>
 
 #include "rpc/status.h"
-#include "shard/outcome_watch.h"
-#include "shard/retention.h"
-#include "shard/splitter.h"
+#include "shard/jobs/outcome_watch.h"
+#include "shard/jobs/retention.h"
+#include "shard/jobs/splitter.h"
 #include "shard_fixture.h"
 #include "support/await.h"
 #include "support/clocks.h"

@@ -4,10 +4,10 @@
 
 #include "ownership/convert.h"
 #include "rpc/status.h"
-#include "shard/document_service.h"
-#include "shard/outcome_watch.h"
+#include "shard/jobs/outcome_watch.h"
 #include "shard/request_gate.h"
-#include "shard/transaction_path.h"
+#include "shard/server/document_service.h"
+#include "shard/transaction/transaction_path.h"
 #include "simulation/system.h"
 #include "simulation/system_import.h"
 

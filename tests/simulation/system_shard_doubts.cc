@@ -1,9 +1,9 @@
-// What a shard asks other shards about transactions, as in src/shard/doubt_watch.cc, retention.cc and server.cc.
+// What a shard asks other shards about transactions, as in src/shard/transaction/doubt_watch.cc, retention.cc and server.cc.
 #include <utility>
 
 #include "ownership/convert.h"
-#include "shard/transaction_path.h"
-#include "shard/transaction_service.h"
+#include "shard/server/transaction_service.h"
+#include "shard/transaction/transaction_path.h"
 #include "simulation/system.h"
 #include "simulation/system_shard.h"
 

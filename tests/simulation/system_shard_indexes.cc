@@ -3,9 +3,9 @@
 #include "common/feature_level.h"
 #include "common/status.h"
 #include "ownership/state_records.h"
-#include "shard/index_audit.h"
-#include "shard/index_steps.h"
-#include "shard/transaction_path.h"
+#include "shard/jobs/index_audit.h"
+#include "shard/jobs/index_steps.h"
+#include "shard/transaction/transaction_path.h"
 #include "simulation/system.h"
 
 namespace terrane::simulation {

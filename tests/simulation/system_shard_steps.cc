@@ -1,11 +1,11 @@
-// Steps of moves and splits at the leader of a shard, as in src/shard/move_service.cc, import_manager.cc and
+// Steps of moves and splits at the leader of a shard, as in src/shard/server/move_service.cc, import_manager.cc and
 // splitter.cc.
 #include <utility>
 
 #include "ownership/convert.h"
 #include "ownership/state_records.h"
 #include "rpc/status.h"
-#include "shard/transaction_path.h"
+#include "shard/transaction/transaction_path.h"
 #include "simulation/system.h"
 #include "simulation/system_import.h"
 #include "simulation/system_shard.h"

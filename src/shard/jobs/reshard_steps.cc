@@ -1,0 +1,70 @@
+#include "shard/jobs/reshard_steps.h"
+
+#include <algorithm>
+#include <future>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "common/status.h"
+#include "ownership/convert.h"
+#include "shard/state/rekeyed_page.h"
+#include "shard/transaction/transaction_path.h"
+
+namespace terrane::shard {
+namespace v1 = terrane::v1;
+
+namespace {
+
+constexpr std::chrono::seconds kReshardEntryTimeout(5);
+
+absl::StatusOr<EntryResult> LogReshardEntry(const Core& core, v1::ShardEntry entry) {
+  if (entry.reshard().kind() != v1::ReshardEntry::FENCE)
+    return core.proposer->ProposeAndWait(std::move(entry), kReshardEntryTimeout);
+  const auto applied = std::make_shared<std::promise<absl::StatusOr<EntryResult>>>();
+  std::future<absl::StatusOr<EntryResult>> result = applied->get_future();
+  core.transactions->Fence(std::move(entry),
+                           [applied](absl::StatusOr<EntryResult> got) { applied->set_value(std::move(got)); });
+  if (result.wait_for(kReshardEntryTimeout) == std::future_status::ready) return result.get();
+  return absl::DeadlineExceededError("the entry was not applied in time; it may be later");
+}
+
+}  // namespace
+
+absl::Status ReadRekeyed(const Core& core, const v1::ReadRekeyedRequest& request, v1::RekeyedPage* page) {
+  TERRANE_RETURN_IF_ERROR(core.proposer->ServingTerm().status());
+  const auto ownership = core.applier->View();
+  const bool whole_collection = request.kind() == v1::ReadRekeyedRequest::CHANGES;
+  std::set<CopyId> copies;
+  for (const OwnedChunk* chunk : ownership->All()) {
+    if (chunk->collection != CollectionId(request.route().collection_id())) continue;
+    if (whole_collection || chunk->copy == CopyId(request.route().copy_id())) copies.insert(chunk->copy);
+  }
+  if (copies.empty()) return NotFound("the shard has no such chunk");
+  for (const CopyId copy : copies)
+    page->set_locked_ms(std::max<int64_t>(page->locked_ms(), core.transactions->LockedFor(copy, KeyRange()).count()));
+  const std::vector<CopyId> list(copies.begin(), copies.end());
+  TERRANE_ASSIGN_OR_RETURN(storage::CopyReferences references, core.store->Reference(list));
+  return ReadRekeyedPage(*core.store->View(std::move(references)), request, page);
+}
+
+absl::Status RunReshardStep(const Core& core, const v1::ReshardStep& step, v1::ReshardAnswer* answer) {
+  TERRANE_RETURN_IF_ERROR(core.proposer->ServingTerm().status());
+  TERRANE_RETURN_IF_ERROR(core.proposer->CheckKnows(kReshardingLevel, "the steps of a resharding"));
+  if (!step.entry().parts().empty()) TERRANE_RETURN_IF_ERROR(core.store->CheckSpace(step.ByteSizeLong()));
+  if (step.after_time() != 0) TERRANE_RETURN_IF_ERROR(core.proposer->TakeOverTime(step.after_time()));
+  v1::ShardEntry entry;
+  *entry.mutable_reshard() = step.entry();
+  TERRANE_ASSIGN_OR_RETURN(const EntryResult result, LogReshardEntry(core, std::move(entry)));
+  TERRANE_RETURN_IF_ERROR(ToStatus(result, FromProto(step.entry().move())));
+  const auto ownership = core.applier->View();
+  const Filling* const filling = ownership->FillingOf(CollectionId(step.entry().collection_id()));
+  if (filling != nullptr && !filling->collision.empty()) return InvalidArgument(filling->collision);
+  TERRANE_ASSIGN_OR_RETURN(const uint64_t time, core.proposer->ReadTime(0));
+  answer->set_time(time);
+  answer->set_position(result.position.value());
+  storage::ToProto(result.digest.documents, answer->mutable_digest());
+  return absl::OkStatus();
+}
+
+}  // namespace terrane::shard

@@ -1,0 +1,142 @@
+#include "shard/jobs/retention.h"
+
+#include <algorithm>
+
+#include "common/logging.h"
+#include "common/strings.h"
+#include "ownership/convert.h"
+#include "shard/oplog_times.h"
+
+namespace terrane::shard {
+namespace v1 = terrane::v1;
+
+namespace {
+
+constexpr std::chrono::seconds kEntryTimeout(10);
+constexpr std::chrono::milliseconds kBetweenQuestionsForOutcome(60'000);
+// An entry that removes retry records ends with either of these.
+constexpr int kRemovedPerEntry = 1000;
+constexpr size_t kRemovedBytes = 4 << 20;
+
+}  // namespace
+
+std::string PlaceOfRetry(const storage::RetryCursor& cursor) {
+  std::string place = StrCat(cursor.shard_key(), cursor.id(), cursor.session());
+  for (int shift = 56; shift >= 0; shift -= 8) {
+    place.push_back(static_cast<char>(static_cast<uint64_t>(cursor.statement()) >> shift));
+  }
+  return place;
+}
+
+void Retention::TrimOplog() {
+  const Position first = core_->store->FirstOplogPosition();
+  const Position applied = core_->store->AppliedPosition();
+  const WallTime old = std::max(core_->clock->Wall() - options_.oplog_age, WallTime(0));
+  // The last old entry stays. It tells change streams that no change after it is missing.
+  Position keep(PositionOfTime(*core_->store->View(), HybridSpan(old)).value_or(first).value() - 1);
+  const uint64_t bytes = core_->store->Statistics().oplog_bytes;
+  if (bytes > options_.oplog_bytes && applied > first) {
+    const double excess = 1.0 - static_cast<double>(options_.oplog_bytes) / static_cast<double>(bytes);
+    const auto positions = static_cast<uint64_t>(static_cast<double>(applied.value() - first.value()) * excess);
+    keep = std::max(keep, Position(first.value() + positions));
+  }
+  if (keep <= first) return;
+  const uint64_t positions = keep.value() - first.value();
+  // An oplog may have few but large entries, so the size counts too.
+  const double share = static_cast<double>(positions) / static_cast<double>(applied.value() - first.value() + 1);
+  if (positions >= options_.trim_at_least || static_cast<double>(bytes) * share >= options_.trim_at_least_bytes) {
+    core_->applier->AllowOplogTrim(keep);
+  }
+}
+
+bool Retention::HasMoreToExpire() const {
+  return std::any_of(walks_.begin(), walks_.end(), [](const auto& walk) { return !walk.second.resume.empty(); });
+}
+
+size_t Retention::ExpireRetries(WallTime now) {
+  if (!core_->proposer->ServingTerm().ok()) {
+    walks_.clear();
+    return 0;
+  }
+  const int64_t now_ms = now.count();
+  const auto ownership = core_->applier->View();
+  size_t removed = 0;
+  std::map<std::pair<CopyId, std::string>, Walk> walks;
+  NeededOutcomes outcomes(core_->list_prepared);
+  for (const OwnedChunk* chunk : ownership->All()) {
+    if (chunk->state != ChunkState::kOwned) continue;
+    const std::pair key(chunk->copy, chunk->range.min);
+    if (now_ms >= walks_[key].next_ms) removed += ExpireIn(*chunk, now_ms, &outcomes);
+    walks[key] = std::move(walks_[key]);
+  }
+  walks_ = std::move(walks);  // forgets chunks that are gone
+  return removed;
+}
+
+size_t Retention::ExpireIn(const OwnedChunk& chunk, int64_t now_ms, NeededOutcomes* outcomes) {
+  Walk& walk = walks_[{chunk.copy, chunk.range.min}];
+  KeyRange range = chunk.range;
+  // Records that are written from now on do not expire before this time.
+  if (walk.resume.empty()) walk.earliest_ms = now_ms + core_->retry_lifetime.count();
+  if (walk.resume > range.min && range.Contains(walk.resume)) range.min = walk.resume;
+  const auto view = core_->store->View(chunk.copy);
+  if (!view.ok()) return 0;
+  outcomes->ForgetAnswers();
+  v1::ExpireRetries found;
+  size_t removed = 0;
+  size_t visited = 0;
+  size_t visited_bytes = 0;
+  size_t found_bytes = 0;
+  auto cursor = (*view)->Retries(chunk.copy, range);
+  for (; cursor->Valid() && ++visited <= options_.retries_per_step && visited_bytes < options_.retry_bytes_per_step;
+       cursor->Next()) {
+    v1::RetryRecord record;
+    const std::string_view bytes = cursor->record();
+    visited_bytes += bytes.size();
+    if (!record.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) continue;
+    if (record.expires_ms() >= now_ms) {
+      walk.earliest_ms = std::min(walk.earliest_ms, record.expires_ms());
+      continue;
+    }
+    if (!outcomes->CheckUnneeded(record).ok()) {
+      walk.earliest_ms = std::min(walk.earliest_ms, now_ms + kBetweenQuestionsForOutcome.count());
+      continue;
+    }
+    v1::Change* change = found.add_removed();
+    change->set_shard_key(std::string(cursor->shard_key()));
+    change->set_id(std::string(cursor->id()));
+    // Only what names the record. The record itself may contain a document that a find-and-modify has returned.
+    v1::RetryRecord name;
+    *name.mutable_id() = std::move(*record.mutable_id());
+    change->set_retry(name.SerializeAsString());
+    change->set_retry_removed(true);
+    found_bytes += change->ByteSizeLong();
+    if (found.removed_size() < kRemovedPerEntry && found_bytes < kRemovedBytes) continue;
+    removed += Remove(chunk, now_ms, &found);
+    found_bytes = 0;
+  }
+  removed += Remove(chunk, now_ms, &found);
+  // The next step begins with the first record that this one has not read. After the last record, a new round begins
+  // when the next record can expire.
+  walk.resume = cursor->Valid() ? PlaceOfRetry(*cursor) : std::string();
+  walk.next_ms = walk.resume.empty() ? walk.earliest_ms : now_ms;
+  return removed;
+}
+
+size_t Retention::Remove(const OwnedChunk& chunk, int64_t now_ms, v1::ExpireRetries* found) {
+  const auto count = static_cast<size_t>(found->removed_size());
+  if (count == 0) return 0;
+  found->set_copy_id(chunk.copy.value());
+  *found->mutable_range() = ToProto(chunk.range);
+  found->set_before_ms(now_ms);
+  v1::ShardEntry entry;
+  entry.mutable_expire_retries()->Swap(found);
+  found->Clear();
+  const auto result = core_->proposer->ProposeAndWait(std::move(entry), kEntryTimeout);
+  if (result.ok()) return count;
+  LogWarn("shard", "could not remove expired retry records; trying again later",
+          {{"copy", chunk.copy}, {"status", result.status()}});
+  return 0;
+}
+
+}  // namespace terrane::shard

@@ -1,0 +1,36 @@
+#include "shard/read/request_query.h"
+
+#include <optional>
+
+#include "common/status.h"
+#include "rpc/status.h"
+
+namespace terrane::shard {
+
+absl::StatusOr<document::Filter> ParseFilter(std::string_view bson, int64_t now_ms) {
+  if (bson.empty()) return document::Filter();
+  auto filter = document::Filter::Parse(bson, now_ms == 0 ? std::nullopt : std::optional(now_ms));
+  if (!filter.ok()) return rpc::WithReason(filter.status(), terrane::v1::ErrorDetail::BAD_FILTER);
+  return filter;
+}
+
+absl::StatusOr<document::Projection> ParseProjection(std::string_view bson, int64_t now_ms) {
+  if (bson.empty()) return document::Projection();
+  auto projection = document::Projection::Parse(bson);
+  absl::Status status = projection.status();
+  if (status.ok() && projection->depends_on_statement() && now_ms == 0) {
+    status = InvalidArgument("projection: $$NOW and $rand need the time of the request");
+  }
+  if (!status.ok()) return rpc::WithReason(std::move(status), terrane::v1::ErrorDetail::BAD_FILTER);
+  return projection;
+}
+
+absl::StatusOr<std::string> Project(const document::Projection& projection, std::string_view document,
+                                    const document::Filter& filter, document::Evaluation* evaluation) {
+  if (projection.keeps_everything()) return std::string(document);
+  auto result = projection.Apply(document, filter, evaluation);
+  if (!result.ok()) return rpc::WithReason(result.status(), terrane::v1::ErrorDetail::BAD_FILTER);
+  return result;
+}
+
+}  // namespace terrane::shard

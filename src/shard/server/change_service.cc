@@ -1,0 +1,91 @@
+#include "shard/server/change_service.h"
+
+#include <algorithm>
+#include <future>
+
+#include "rpc/transaction_errors.h"
+#include "rpc/unary.h"
+#include "shard/read/change_page.h"
+#include "shard/transaction/transaction_path.h"
+#include "terrane/v1/changes.grpc.pb.h"
+
+namespace terrane::shard {
+namespace v1 = terrane::v1;
+
+namespace {
+
+constexpr std::chrono::seconds kTimeToCloseTime(2);
+
+// Runs start(done), and waits for the status that `done` gets.
+template <typename Start>
+absl::Status AwaitLog(Start start) {
+  const auto ended = std::make_shared<std::promise<absl::Status>>();
+  std::future<absl::Status> result = ended->get_future();
+  start([ended](const absl::Status& status) { ended->set_value(status); });
+  if (result.wait_for(kTimeToCloseTime) == std::future_status::ready) return result.get();
+  return Unavailable("the log of this replica makes no progress");
+}
+
+// When this returns, the store has all entries up to `time`. No leader will log another one. The steps are those of a
+// transaction's read (evaluate.cc).
+absl::Status CloseTime(const Core& core, uint64_t time) {
+  TERRANE_ASSIGN_OR_RETURN(const Term term, core.proposer->ServingTerm());
+  TERRANE_RETURN_IF_ERROR(core.proposer->CheckKnows(kTransactionsLevel, "change streams"));
+  TERRANE_RETURN_IF_ERROR(core.proposer->ReadTime(time).status());
+  TimeReservation& reservation = core.transactions->reservation();
+  while (!reservation.Covers(term, time))
+    TERRANE_RETURN_IF_ERROR(AwaitLog([&](auto done) { reservation.Extend(term, time, done); }));
+  TERRANE_RETURN_IF_ERROR(AwaitLog([&](auto done) {
+    if (!core.proposer->AwaitUpTo(time, [done] { done(absl::OkStatus()); })) done(absl::OkStatus());
+  }));
+  TERRANE_ASSIGN_OR_RETURN(const Term now, core.proposer->ServingTerm());
+  return now == term ? absl::OkStatus() : Unavailable("this replica has lost its leadership meanwhile");
+}
+
+// Whether the transaction may commit at a time of the page.
+bool MayCountInPage(const v1::ShardChangesRequest* request, const Prepared& prepared) {
+  const auto is_wanted = [request](const v1::WriteEntry& part) {
+    return std::binary_search(request->collections().begin(), request->collections().end(), part.collection_id());
+  };
+  const auto& parts = prepared.entry().parts();
+  return prepared.time() <= request->until() && std::any_of(parts.begin(), parts.end(), is_wanted);
+}
+
+class ShardChangeService final : public v1::ShardChanges::CallbackService {
+ public:
+  ShardChangeService(const Core* core, Executor* workers) : core_(*core), workers_(workers) {}
+
+  grpc::ServerUnaryReactor* Read(grpc::CallbackServerContext* context, const v1::ShardChangesRequest* request,
+                                 v1::ShardChangesResponse* response) override {
+    return rpc::RunUnary(context, workers_, [=, this](const rpc::Call& call, const rpc::Done& done) {
+      if (call.cancelled()) return done(absl::CancelledError("the proxy has given up"));
+      if (absl::Status open = CloseTime(core_, request->until()); !open.ok()) return done(open);
+      const auto read = [=, this] { done(ReadClosed(*request, response)); };
+      // The wait takes no worker, so that the streams of other collections continue.
+      const auto later = [=, this](bool unlocked) {
+        if (!unlocked) return done(rpc::DocumentLocked());
+        if (!workers_->Post(read)) done(Unavailable("the server is overloaded or stopping"));
+      };
+      // Also when a stream opens: a backup then copies the documents, which must have all changes up to this time.
+      if (!core_.transactions->AwaitUnlocked(std::bind_front(&MayCountInPage, request), later)) read();
+    });
+  }
+
+ private:
+  absl::Status ReadClosed(const v1::ShardChangesRequest& request, v1::ShardChangesResponse* response) const {
+    TERRANE_ASSIGN_OR_RETURN(const uint64_t now, core_.proposer->ReadTime(0));
+    response->set_now(now);
+    return request.from() == 0 ? absl::OkStatus() : ReadChangePage(*core_.store->View(), request, response);
+  }
+
+  const Core& core_;
+  Executor* const workers_;
+};
+
+}  // namespace
+
+std::unique_ptr<grpc::Service> MakeChangeService(const Core* core, Executor* workers) {
+  return std::make_unique<ShardChangeService>(core, workers);
+}
+
+}  // namespace terrane::shard

@@ -1,0 +1,214 @@
+#include "shard/server/document_service.h"
+
+#include "common/status.h"
+#include "frames/methods.h"
+#include "rpc/transaction_errors.h"
+#include "rpc/unary.h"
+#include "shard/transaction/transaction_path.h"
+#include "terrane/v1/shard.grpc.pb.h"
+
+namespace terrane::shard {
+namespace v1 = terrane::v1;
+
+namespace {
+
+using grpc::CallbackServerContext;
+using grpc::ServerUnaryReactor;
+
+CallState StateOf(const rpc::Call& call) {
+  return {call.deadline(), [&call] { return call.cancelled(); }};
+}
+
+// Records how long the request took since `begin`.
+DoneCallback Measured(const Core& core, MonotonicTime begin, DoneCallback done) {
+  return [&core, begin, done = std::move(done)](absl::Status status) {
+    const auto lasted = std::chrono::duration_cast<std::chrono::microseconds>(core.clock->Now() - begin);
+    core.counts->foreground_us.Record(static_cast<uint64_t>(lasted.count()));
+    core.counts->paced_us.Record(static_cast<uint64_t>(lasted.count()));
+    done(std::move(status));
+  };
+}
+
+class DocumentService final : public v1::ShardDocuments::CallbackService {
+ public:
+  DocumentService(const Core* core, ReadPath* reads, WritePath* writes)
+      : core_(*core), reads_(*reads), writes_(*writes) {}
+
+  ServerUnaryReactor* Insert(CallbackServerContext* context, const v1::ShardInsertRequest* request,
+                             v1::ShardInsertResponse* response) override {
+    return Run(context, request, response, writes_, &WritePath::Insert);
+  }
+  ServerUnaryReactor* Modify(CallbackServerContext* context, const v1::ShardModifyRequest* request,
+                             v1::ShardModifyResponse* response) override {
+    return Run(context, request, response, writes_, &WritePath::Modify);
+  }
+  ServerUnaryReactor* ModifyUnsharded(CallbackServerContext* context, const v1::ShardModifyUnshardedRequest* request,
+                                      v1::ShardModifyResponse* response) override {
+    return Run(context, request, response, writes_, &WritePath::ModifyUnsharded);
+  }
+  ServerUnaryReactor* ModifyMany(CallbackServerContext* context, const v1::ShardModifyManyRequest* request,
+                                 v1::ShardModifyManyResponse* response) override {
+    return Run(context, request, response, writes_, &WritePath::ModifyMany);
+  }
+  ServerUnaryReactor* FindAndModify(CallbackServerContext* context, const v1::ShardFindAndModifyRequest* request,
+                                    v1::ShardFindAndModifyResponse* response) override {
+    return Run(context, request, response, writes_, &WritePath::FindAndModify);
+  }
+  ServerUnaryReactor* Bulk(CallbackServerContext* context, const v1::ShardBulkRequest* request,
+                           v1::ShardBulkResponse* response) override {
+    return Run(context, request, response, writes_, &WritePath::Bulk);
+  }
+  ServerUnaryReactor* Get(CallbackServerContext* context, const v1::ShardGetRequest* request,
+                          v1::ShardGetResponse* response) override {
+    return Run(context, request, response, reads_, &ReadPath::Get);
+  }
+  ServerUnaryReactor* Scan(CallbackServerContext* context, const v1::ShardScanRequest* request,
+                           v1::ShardScanResponse* response) override {
+    return Run(context, request, response, reads_, &ReadPath::Scan);
+  }
+  ServerUnaryReactor* Sorted(CallbackServerContext* context, const v1::ShardSortedRequest* request,
+                             v1::ShardSortedResponse* response) override {
+    return Run(context, request, response, reads_, &ReadPath::Sorted);
+  }
+  ServerUnaryReactor* Count(CallbackServerContext* context, const v1::ShardCountRequest* request,
+                            v1::ShardCountResponse* response) override {
+    return Run(context, request, response, reads_, &ReadPath::Count);
+  }
+  ServerUnaryReactor* Explain(CallbackServerContext* context, const v1::ShardExplainRequest* request,
+                              v1::ShardExplainResponse* response) override {
+    return Run(context, request, response, reads_, &ReadPath::Explain);
+  }
+  ServerUnaryReactor* FindFirst(CallbackServerContext* context, const v1::ShardFindFirstRequest* request,
+                                v1::ShardFindFirstResponse* response) override {
+    return Run(context, request, response, reads_, &ReadPath::FindFirst);
+  }
+  ServerUnaryReactor* Aggregate(CallbackServerContext* context, const v1::ShardAggregateRequest* request,
+                                v1::ShardAggregateResponse* response) override {
+    return Run(context, request, response, reads_, &ReadPath::Aggregate);
+  }
+  ServerUnaryReactor* Evaluate(CallbackServerContext* context, const v1::ShardEvaluateRequest* request,
+                               v1::ShardEvaluateResponse* response) override {
+    return Run(context, request, response, *core_.transactions, &TransactionPath::Evaluate);
+  }
+  ServerUnaryReactor* Commit(CallbackServerContext* context, const v1::ShardCommitRequest* request,
+                             v1::ShardCommitResponse* response) override {
+    return Run(context, request, response, *core_.transactions, &TransactionPath::Commit);
+  }
+  ServerUnaryReactor* Prepare(CallbackServerContext* context, const v1::ShardPrepareRequest* request,
+                              v1::ShardPrepareResponse* response) override {
+    return Run(context, request, response, *core_.transactions, &TransactionPath::Prepare);
+  }
+  ServerUnaryReactor* Resolve(CallbackServerContext* context, const v1::ShardResolveRequest* request,
+                              v1::ShardResolveResponse* response) override {
+    return Run(context, request, response, *core_.transactions, &TransactionPath::Resolve);
+  }
+
+ private:
+  template <typename Path, typename Method, typename Request, typename Response>
+  ServerUnaryReactor* Run(CallbackServerContext* context, const Request* request, Response* response, Path& path,
+                          Method method) {
+    return rpc::RunUnary(
+        context, core_.executor,
+        [this, request, response, &path, method, begin = core_.clock->Now()](const rpc::Call& call, rpc::Done done) {
+          (path.*method)(StateOf(call), request, response, Measured(core_, begin, std::move(done)));
+        });
+  }
+
+  const Core& core_;
+  ReadPath& reads_;
+  WritePath& writes_;
+};
+
+// Runs the method on a worker.
+template <typename Path, typename State, typename Request, typename Response>
+void RunLater(const Core& core, Path* path, void (Path::*method)(State, const Request*, Response*, DoneCallback),
+              const rpc::Call& call, const Request* request, Response* response, DoneCallback done) {
+  const auto run = [=, &call] { (path->*method)(StateOf(call), request, response, done); };
+  if (!core.executor->Post(run)) done(Unavailable("too many requests are waiting here; try again"));
+}
+
+// A larger request takes so much time that others should not wait for it.
+constexpr size_t kSmallBytes = 16 << 10;
+
+// Runs the method on this thread if it needs no disk.
+template <typename Path, typename State, typename Request, typename Response>
+void RunHere(const Core& core, Path* path, void (Path::*method)(State, const Request*, Response*, DoneCallback),
+             const rpc::Call& call, const Request* request, Response* response, DoneCallback done) {
+  CallState state = StateOf(call);
+  state.may_block = false;
+  (path->*method)(state, request, response, [=, &core, &call, done = std::move(done)](absl::Status status) {
+    if (!absl::IsAborted(status) || rpc::MayRunAgain(status)) return done(std::move(status));
+    response->Clear();
+    RunLater(core, path, method, call, request, response, done);
+  });
+}
+
+}  // namespace
+
+std::unique_ptr<grpc::Service> MakeDocumentService(const Core* core, ReadPath* reads, WritePath* writes) {
+  return std::make_unique<DocumentService>(core, reads, writes);
+}
+
+void AddDocumentMethods(const Core* core, ReadPath* reads, WritePath* writes, frames::Methods* methods) {
+  // `here`: whether the request can run on the thread that has read it.
+  const auto add = [&]<typename Path, typename State, typename Request, typename Response>(
+                       Path* path, void (Path::*method)(State, const Request*, Response*, DoneCallback),
+                       bool (*here)(const Request&)) {
+    methods->Add<Request, Response>(
+        [=](const rpc::Call& call, const Request* request, Response* response, rpc::Done done) {
+          DoneCallback measured = Measured(*core, core->clock->Now(), std::move(done));
+          const auto run =
+              here(*request) ? &RunHere<Path, State, Request, Response> : &RunLater<Path, State, Request, Response>;
+          run(*core, path, method, call, request, response, std::move(measured));
+        });
+  };
+  add(
+      reads, &ReadPath::Get, +[](const v1::ShardGetRequest&) { return true; });
+  add(
+      reads, &ReadPath::Scan, +[](const v1::ShardScanRequest& request) {
+        // An index may lead to few documents. Later pages belong to a long search.
+        return !request.filter().empty() && request.filter().size() <= kSmallBytes && request.resume().empty();
+      });
+  add(
+      reads, &ReadPath::Sorted, +[](const v1::ShardSortedRequest&) { return false; });
+  add(
+      reads, &ReadPath::Count, +[](const v1::ShardCountRequest&) { return false; });
+  add(
+      reads, &ReadPath::Explain, +[](const v1::ShardExplainRequest&) { return false; });
+  add(
+      reads, &ReadPath::FindFirst, +[](const v1::ShardFindFirstRequest&) { return false; });
+  add(
+      reads, &ReadPath::Aggregate, +[](const v1::ShardAggregateRequest&) { return false; });
+  add(
+      writes, &WritePath::Insert, +[](const v1::ShardInsertRequest& request) {
+        return request.documents_size() == 1 && request.documents(0).document().size() <= kSmallBytes;
+      });
+  add(
+      writes, &WritePath::Modify, +[](const v1::ShardModifyRequest& request) {
+        // Without an id it searches, and that needs the disk.
+        return !request.key().id().empty() && request.update().size() <= kSmallBytes;
+      });
+  add(
+      writes, &WritePath::ModifyUnsharded, +[](const v1::ShardModifyUnshardedRequest&) { return false; });
+  add(
+      writes, &WritePath::ModifyMany, +[](const v1::ShardModifyManyRequest&) { return false; });
+  add(
+      writes, &WritePath::FindAndModify, +[](const v1::ShardFindAndModifyRequest& request) {
+        return !request.key().id().empty() && request.update().size() <= kSmallBytes;
+      });
+  add(
+      writes, &WritePath::Bulk, +[](const v1::ShardBulkRequest&) { return false; });
+  add(
+      core->transactions, &TransactionPath::Evaluate,
+      +[](const v1::ShardEvaluateRequest& request) { return request.ByteSizeLong() <= kSmallBytes; });
+  add(
+      core->transactions, &TransactionPath::Commit,
+      +[](const v1::ShardCommitRequest& request) { return request.ByteSizeLong() <= kSmallBytes; });
+  add(
+      core->transactions, &TransactionPath::Prepare,
+      +[](const v1::ShardPrepareRequest& request) { return request.ByteSizeLong() <= kSmallBytes; });
+  add(
+      core->transactions, &TransactionPath::Resolve, +[](const v1::ShardResolveRequest&) { return true; });
+}
+
+}  // namespace terrane::shard

@@ -1,0 +1,25 @@
+// The gRPC service ShardMove: the steps of a move, and of creating, splitting and dropping chunks.
+#pragma once
+
+#include <memory>
+
+#include "common/executor.h"
+#include "shard/core.h"
+#include "shard/jobs/splitter.h"
+#include "transfer/import_controller.h"
+
+namespace grpc {
+class Service;
+}
+
+namespace terrane::shard {
+
+class IndexBuilder;
+
+// A step that is a single log entry is proposed at once and answered when it is applied. The target's work runs on
+// `steps` and splits on `slow`, so that a fenced chunk does not wait for work that reads whole chunks. The arguments
+// must outlive the service.
+std::unique_ptr<grpc::Service> MakeMoveService(const Core* core, Splitter* splitter, ImportController* imports,
+                                               Executor* steps, Executor* slow, IndexBuilder* indexes = nullptr);
+
+}  // namespace terrane::shard

@@ -1,0 +1,619 @@
+#include "shard/server/server.h"
+
+#include <grpcpp/impl/service_type.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <csignal>
+#include <cstdlib>
+#include <fstream>
+#include <mutex>
+#include <sstream>
+#include <thread>
+#include <utility>
+
+#include "common/clock_with_offset.h"
+#include "common/directories.h"
+#include "common/end_refused.h"
+#include "common/executor.h"
+#include "common/hybrid_clock.h"
+#include "common/known_endpoints.h"
+#include "common/logging.h"
+#include "common/parts.h"
+#include "common/process.h"
+#include "common/status.h"
+#include "frames/loop.h"
+#include "frames/methods.h"
+#include "replication/file_system.h"
+#include "replication/grpc_transport.h"
+#include "replication/log_metrics.h"
+#include "rpc/channel.h"
+#include "rpc/server.h"
+#include "shard/jobs/expiry.h"
+#include "shard/jobs/imports.h"
+#include "shard/jobs/index_builder.h"
+#include "shard/jobs/outcome_watch.h"
+#include "shard/jobs/retention.h"
+#include "shard/jobs/splitter.h"
+#include "shard/metadata_link.h"
+#include "shard/periodic.h"
+#include "shard/server/admin_service.h"
+#include "shard/server/attendance.h"
+#include "shard/server/backup_service.h"
+#include "shard/server/change_service.h"
+#include "shard/server/document_service.h"
+#include "shard/server/move_service.h"
+#include "shard/server/rejoin.h"
+#include "shard/server/replica_changes.h"
+#include "shard/server/shard_host.h"
+#include "shard/server/slow_requests.h"
+#include "shard/server/space_watch.h"
+#include "shard/server/statistics.h"
+#include "shard/server/transaction_service.h"
+#include "shard/transaction/doubt_watch.h"
+#include "storage/store_disk.h"
+#include "storage/write_watch.h"
+#include "transfer/export_service.h"
+#include "transfer/file_service.h"
+#include "transfer/import_manager.h"
+#include "transfer/segment_files.h"
+
+namespace terrane::shard {
+namespace {
+
+constexpr int kStepWorkers = 8;  // short requests, and steps of moves that wait for a log entry
+constexpr int kChangeWorkers = 4;
+constexpr int kSlowWorkers = 8;  // splits and audits, which read whole chunks, and changes of replicas
+constexpr std::chrono::seconds kGrace{1};
+constexpr std::chrono::seconds kExpiryPerRound{2};
+constexpr std::chrono::seconds kRetentionInterval{5};
+constexpr std::chrono::milliseconds kStoreWatchInterval{100};
+constexpr std::chrono::seconds kCutOff{2};  // without contact to its leader for this long, a follower serves no targets
+
+absl::Status Check(const ShardServerOptions& options) {
+  if (options.shard.empty()) return InvalidArgument("the shard has no name (--name s1)");
+  if (options.metadata.empty()) {
+    return InvalidArgument("no endpoint of the metadata service is given (--metadata host:port,...)");
+  }
+  if (options.failure_domain.size() > 120) return InvalidArgument("--failure-domain has at most 120 bytes");
+  if (options.replica.value() == 0) return InvalidArgument("replicas are counted from 1");
+  if (options.listener != nullptr) return absl::OkStatus();
+  return rpc::CheckListenAddress(options.listen, options.tls, options.insecure);
+}
+
+class ShardServerImpl final : public ShardServer {
+ public:
+  explicit ShardServerImpl(ShardServerOptions options)
+      : options_(std::move(options)),
+        clock_(options_.clock_offset, options_.clock_jump),
+        own_hybrid_(&clock_),
+        hybrid_(options_.hybrid_clock != nullptr ? options_.hybrid_clock : &own_hybrid_),
+        metadata_endpoints_(options_.metadata, options_.directory / "metadata-nodes"),
+        steps_("shard-step", kStepWorkers),
+        slow_("shard-slow", kSlowWorkers),
+        pool_(Channels()),
+        metadata_(MetadataLink::Connect(metadata_endpoints_.All(), Channels())),
+        outcome_metadata_(MetadataLink::Connect(metadata_endpoints_.All(), Channels())),
+        others_(outcome_metadata_.get(), &pool_) {}
+  ~ShardServerImpl() override { Stop(); }
+
+  absl::Status Start() { return parts_.Start(); }
+
+  std::string address() const override { return server_->address(); }
+
+  void Stop() override {
+    std::lock_guard lock(stop_mutex_);
+    if (std::exchange(stopped_, true)) return;
+    {
+      std::lock_guard damage(damage_mutex_);
+      ending_ = true;
+    }
+    if (host_ && host_->proposer().log() != nullptr) HandOn(*host_->proposer().log());
+    parts_.Stop();
+  }
+
+ private:
+  // The parts of this server, in the order in which they start.
+  std::vector<Parts::Part> AllParts() {
+    return {
+        {[] { return absl::OkStatus(); },
+         [this] {
+           steps_.Stop();
+           slow_.Stop();
+           changes_.Stop();
+           if (refuse_.joinable()) refuse_.join();
+         }},
+        {[this] { return OpenHost(); },
+         [this] {
+           if (host_) host_->Stop();
+         }},
+        {[this] { return MakeFiles(); }, [this] { files_->Stop(); }},
+        {[this] { return MakeImports(); }, [this] { imports_->Stop(); }},
+        {[this] { return WatchSpace(); },
+         [this] {
+           if (space_peers_) space_peers_->Stop();
+           if (space_) space_->Stop();
+         }},
+        {[this] { return FindGroup(); }, nullptr},
+        // A replica without peers that knows its cluster opens its log before it listens, because others learn its
+        // address only later. So a directory that belongs to another replica is refused before anything is served.
+        {[this] { return grouped_ || cluster_.empty() ? absl::OkStatus() : OpenLog(cluster_); }, nullptr},
+        // Requests that wait for the log are answered when the log stops. So the server shuts down on a thread of its
+        // own while the other parts stop.
+        {[this] { return Listen(); },
+         [this] {
+           if (server_) refuse_ = std::thread([this] { server_->Shutdown(kGrace); });
+           if (exports_) exports_->Stop();
+           if (indexes_) indexes_->Stop();
+         }},
+        {[this] { return grouped_ ? OpenLog(cluster_) : absl::OkStatus(); }, nullptr},
+        {[this] { return WatchMetadata(); },
+         [this] {
+           attendance_->Stop();
+           outcomes_->Stop();
+           others_.Cancel();
+           doubts_->Stop();
+           inheritance_->Stop();
+         }},
+        {[this] { return StartUpkeep(); },
+         [this] {
+           metrics_.reset();
+           retention_loop_->Stop();
+           store_watch_->Stop();
+         }},
+    };
+  }
+
+  rpc::ChannelOptions Channels() {
+    return {.tls = options_.tls, .hybrid_clock = hybrid_, .listener = options_.listener};
+  }
+
+  std::filesystem::path ClusterFile() const { return options_.directory / "cluster"; }
+
+  // Returns the cluster's id, from the options or as the metadata service named it at an earlier start. "": not known
+  // yet.
+  absl::StatusOr<std::string> KnownCluster() const {
+    if (!options_.cluster.empty()) return options_.cluster;
+    std::ifstream file(ClusterFile());
+    std::string cluster;
+    file >> cluster;
+    return cluster;
+  }
+
+  // Finds out the cluster and whether there are peers, and makes the transport to them.
+  absl::Status FindGroup() {
+    TERRANE_ASSIGN_OR_RETURN(cluster_, KnownCluster());
+    grouped_ = options_.members.size() > 1 || options_.join;
+    if (cluster_.empty()) {
+      return grouped_ ? InvalidArgument("a group of several replicas needs --cluster") : absl::OkStatus();
+    }
+    transport_ = replication::MakeGrpcTransport(
+        {.identity = IdentityIn(cluster_),
+         .members = options_.members,
+         .tls = options_.tls,
+         .feature_level = options_.feature_level,
+         .checkpoint_bytes_per_second = static_cast<uint64_t>(options_.checkpoint_bytes_per_second),
+         .peers = options_.peers,
+         .start_again = options_.start_alone});
+    return absl::OkStatus();
+  }
+
+  replication::Identity IdentityIn(const std::string& cluster) const {
+    return {.cluster = cluster, .group = options_.shard, .replica = options_.replica};
+  }
+
+  std::string LeaderEndpoint() const {
+    const replication::ReplicatedLog* log = host_ ? host_->proposer().log() : nullptr;
+    if (log == nullptr) return "";
+    for (const replication::MemberStatus& member : log->Members()) {
+      if (member.leads && member.replica != options_.replica) return member.address;
+    }
+    return "";
+  }
+
+  absl::Status OpenHost() {
+    TERRANE_RETURN_IF_ERROR(MakeDirectories(options_.directory));
+    ShardHost::Options host;
+    host.shard = options_.shard;
+    host.store.directory = options_.directory / "store";
+    host.store.format = static_cast<uint32_t>(options_.storage_format);
+    host.store.block_cache_bytes = options_.store_memory.cache_bytes;
+    host.store.write_buffer_bytes = options_.store_memory.write_buffer_bytes;
+    host.store.disk_reserve_bytes = static_cast<uint64_t>(options_.disk_reserve_bytes);
+    if (options_.disk_faults) host.store.faults = storage::MakeDiskFaultStoreDisk(options_.disk_faults);
+    if (options_.on_rejoin) host.store.on_damage = [this](const absl::Status& why) { return TakeOverDamage(why); };
+    host.clock = &clock_;
+    host.hybrid = hybrid_;
+    host.history_bytes = static_cast<size_t>(options_.history_bytes);
+    host.want_history = [this] {
+      if (Periodic* inheritance = running_inheritance_.load()) inheritance->Poke();
+    };
+    host.feature_level = options_.feature_level;
+    host.leader_endpoint = [this] { return LeaderEndpoint(); };
+    host.on_serving = [this](Term) {
+      if (Attendance* attendance = running_attendance_.load()) attendance->Poke();
+    };
+    host.on_leader_stop = [this](Term) {
+      if (imports_) imports_->LeaderStopped();
+    };
+    host.provide_files = [this](CopyId copy, std::span<const storage::SegmentFile> files) {
+      return files_->Provide(copy, files);
+    };
+    TERRANE_ASSIGN_OR_RETURN(host_, ShardHost::Open(std::move(host)));
+    host_->proposer().SetAdmitted(false);
+    host_->mutable_core()->ask_metadata = [this] {
+      if (OutcomeWatch* outcomes = running_outcomes_.load()) outcomes->Poke();
+    };
+    host_->mutable_core()->list_prepared = [this](const std::string& shard) { return others_.ListPrepared(shard); };
+    return absl::OkStatus();
+  }
+
+  // The other replicas of this shard, by the current configuration.
+  std::vector<PeerReplica> Others() const {
+    std::vector<PeerReplica> others;
+    const replication::ReplicatedLog* log = host_->proposer().log();
+    if (log == nullptr) {
+      for (const replication::Member& member : options_.members) others.push_back({member.replica, member.address});
+    } else {
+      for (const replication::MemberStatus& member : log->Members()) {
+        others.push_back({member.replica, member.address, member.voter});
+      }
+    }
+    std::erase_if(others, [this](const PeerReplica& peer) { return peer.replica == options_.replica; });
+    return others;
+  }
+
+  // Returns OK if targets of moves should read from this replica, because it follows a leader.
+  absl::Status Follows() const {
+    const replication::ReplicatedLog* log = host_->proposer().log();
+    if (log == nullptr) return Unavailable("this replica has just started");
+    // This passes by itself too: another replica may lead soon, or the target learns that this one leads.
+    if (log->Leader().is_leader) return Unavailable("this replica leads");
+    const std::optional<MonotonicTime> heard = log->LeaderContact();
+    if (heard && Clock::System()->Now() - *heard < kCutOff) return absl::OkStatus();
+    return Unavailable("this replica has not heard from its leader recently");
+  }
+  Position Committed() const {
+    const replication::ReplicatedLog* log = host_->proposer().log();
+    return log == nullptr ? Position(0) : log->Committed();
+  }
+
+  std::string OwnEndpoint() const {
+    for (const replication::Member& member : options_.members) {
+      if (member.replica == options_.replica) return member.address;
+    }
+    return options_.advertise.empty() ? server_->address() : options_.advertise;
+  }
+
+  absl::Status MakeFiles() {
+    SegmentFiles::Options options;
+    options.store = &host_->store();
+    options.peers = MakeGrpcPeerReplicas(&pool_, [this] { return Others(); });
+    options.endpoint = [this] { return OwnEndpoint(); };
+    options.ownership = [this] { return host_->applier().View(); };
+    options.log_first = [this] {
+      const replication::ReplicatedLog* log = host_->proposer().log();
+      return log == nullptr ? Position(0) : log->Statistics().first;
+    };
+    options.hand_on = [this] {
+      replication::ReplicatedLog* log = host_->proposer().log();
+      if (log == nullptr || !log->Leader().is_leader) return;
+      log->TransferLeadership().IgnoreError();  // SegmentFiles calls this again
+    };
+    options.is_pending = [this](std::string_view name) { return host_->applier().pending_segments().Needs(name); };
+    files_ = std::make_unique<SegmentFiles>(std::move(options));
+    return absl::OkStatus();
+  }
+
+  absl::Status MakeImports() {
+    ImportManager::Options options = ImportOptions(&host_->core(), &pool_);
+    options.host.hold = [this](const MoveRef& move, CopyId copy, std::span<const storage::SegmentFile> files,
+                               const std::function<bool()>& cancelled) {
+      return files_->HoldOnMajority(move, copy, files, cancelled);
+    };
+    options.host.peers = [this] { return MakeGrpcPeerReplicas(&pool_, [this] { return Others(); }); };
+    pacer_ = std::make_unique<Pacer>(&host_->core().counts->paced_us, [this] { return HealthOf(host_->core()); });
+    options.host.pacer = host_->mutable_core()->pacer = pacer_.get();
+    options.host.replay = std::bind_front(&ReadPath::Replay, &host_->reads());
+    imports_ = std::make_unique<ImportManager>(std::move(options));
+    return absl::OkStatus();
+  }
+
+  absl::Status WatchSpace() {
+    space_peers_ = MakeGrpcPeerReplicas(&pool_, [this] { return Others(); });
+    SpaceWatch::Options options;
+    options.leads = [this] { return host_->proposer().ServingTerm().ok(); };
+    options.disk = [this] { return host_->store().Disk(); };
+    options.others = [this] { return space_peers_->Others(); };
+    options.free_bytes = [this](const PeerReplica& peer) { return space_peers_->FreeBytes(peer); };
+    options.hand_on = [this](ReplicaId to) { return host_->proposer().log()->TransferLeadership(to); };
+    space_ = std::make_unique<SpaceWatch>(std::move(options));
+    host_->mutable_core()->hand_on_for_space = [this](uint64_t needed) { return space_->MayHandOn(needed); };
+    return absl::OkStatus();
+  }
+
+  absl::Status OpenLog(const std::string& cluster) {
+    replication::ReplicatedLog::Options log;
+    log.directory = options_.directory / "raft";
+    log.identity = IdentityIn(cluster);
+    log.members = options_.members;
+    if (options_.listener != nullptr) log.address = options_.advertise;  // the settings of a node name only itself
+    log.join = options_.join;
+    log.on_rejoin = options_.on_rejoin;
+    log.disk_reserve_bytes = static_cast<uint64_t>(options_.disk_reserve_bytes);
+    if (log.members.empty()) {
+      log.members.push_back({options_.replica, options_.advertise.empty() ? options_.listen : options_.advertise});
+    }
+    log.feature_level = options_.feature_level;
+    log.timeouts = options_.timeouts;
+    log.clock = options_.raft_clock;
+    log.transport = transport_.get();
+    if (options_.disk_faults) {
+      faulty_files_ = replication::MakeDiskFaultFileSystem(replication::FileSystem::System(), options_.disk_faults);
+      log.file_system = faulty_files_.get();
+    }
+    TERRANE_RETURN_IF_ERROR(host_->OpenLog(std::move(log)));
+    // In a group with several voters, the peers recognize an outdated directory. The only voter must first ask the
+    // metadata service (trap T51).
+    const Membership membership = MembersOf(*host_->proposer().log());
+    if (!IsOnlyVoter(membership, options_.replica)) host_->proposer().SetAdmitted(true);
+    absl::Status met;
+    {
+      std::lock_guard lock(damage_mutex_);
+      log_opened_ = true;
+      met = std::exchange(met_early_, absl::OkStatus());
+    }
+    if (!met.ok() && !TakeOverDamage(met))
+      EndRefused("shard", "the store is damaged, and no other replica has its data", met);
+    return absl::OkStatus();
+  }
+
+  // Handles damage that the store finds while running (storage::StoreOptions::on_damage). If another voter has the
+  // data, this replica starts again from its peers. Returns false if there is none. Called on any thread.
+  bool TakeOverDamage(const absl::Status& why) {
+    {
+      std::lock_guard lock(damage_mutex_);
+      if (ending_) return true;
+      if (!log_opened_) {
+        // Only the log knows the other members. OpenLog continues with this damage.
+        met_early_.Update(why);
+        return true;
+      }
+      bool others = false;
+      for (const replication::MemberStatus& member : host_->proposer().log()->Members()) {
+        others = others || (member.voter && member.replica != options_.replica);
+      }
+      if (!others) return false;
+    }
+    options_.on_rejoin(why);
+    return true;
+  }
+
+  absl::Status Listen() {
+    statistics_ = std::make_unique<StatisticsCollector>(&host_->core(), options_.store_memory);
+    splitter_ = std::make_unique<Splitter>(&host_->core());
+    exports_ = ExportService::Make({.store = &host_->store(),
+                                    .ownership = [this] { return host_->applier().View(); },
+                                    .follows = [this] { return Follows(); },
+                                    .committed = [this] { return Committed(); },
+                                    .pacer = pacer_.get(),
+                                    .samples = &host_->core().counts->samples,
+                                    .replay = std::bind_front(&ReadPath::Replay, &host_->reads())});
+    services_.push_back(MakeDocumentService(&host_->core(), &host_->reads(), &host_->writes()));
+    AddDocumentMethods(&host_->core(), &host_->reads(), &host_->writes(), &methods_);
+    if (options_.listener == nullptr) loops_ = std::make_unique<frames::Loops>("shard-loop", rpc::LoopsOfServer());
+    indexes_ = std::make_unique<IndexBuilder>(&host_->core());
+    services_.push_back(
+        MakeMoveService(&host_->core(), splitter_.get(), imports_.get(), &steps_, &slow_, indexes_.get()));
+    services_.push_back(MakeAdminService(
+        &host_->core(), statistics_.get(), &steps_, &slow_, [this] { return exports_->Counters(); },
+        [this] {
+          Attendance* attendance = running_attendance_.load();
+          return attendance == nullptr ? std::string() : attendance->Waiting();
+        },
+        [this](const absl::Status& why) { return options_.on_rejoin && TakeOverDamage(why); }));
+    services_.push_back(MakeBackupService(&host_->core(), &slow_));
+    services_.push_back(MakeChangeService(&host_->core(), &changes_));
+    services_.push_back(MakeTransactionService(&host_->core()));
+    services_.push_back(MakeFileService(files_.get()));
+    std::vector<grpc::Service*> services;
+    for (const auto& service : services_) services.push_back(service.get());
+    services.push_back(exports_->service());
+    if (transport_ && transport_->service() != nullptr) services.push_back(transport_->service());
+    TERRANE_ASSIGN_OR_RETURN(
+        server_, rpc::Server::Start({.address = options_.listen,
+                                     .tls = options_.tls,
+                                     .insecure = options_.insecure,
+                                     .introduction = "this is a replica of shard " + options_.shard + "; ask a proxy",
+                                     .hybrid_clock = hybrid_,
+                                     .methods = &methods_,
+                                     .loops = loops_.get(),
+                                     .listener = options_.listener,
+                                     .gate = options_.listener == nullptr ? &slow_requests_ : nullptr},
+                                    services));
+    return absl::OkStatus();
+  }
+
+  // Starts to register with the metadata service, and to ask it how switches have ended.
+  absl::Status WatchMetadata() {
+    Attendance::Options options;
+    options.endpoint = options_.advertise.empty() ? server_->address() : options_.advertise;
+    options.registration.set_cluster(cluster_);
+    options.registration.set_shard(options_.shard);
+    options.registration.set_replica_id(options_.replica.value());
+    options.registration.set_failure_domain(options_.failure_domain);
+    options.replica = options_.replica;
+    if (options_.join) {
+      // The group's leader reports the new replica once it has added it.
+    } else if (options_.members.size() > 1) {
+      for (const replication::Member& member : options_.members) AddReplica(member.replica, member.address, &options);
+    } else {
+      AddReplica(options_.replica, options.endpoint, &options);
+    }
+    options.on_cluster = [this](const std::string& told) { OpenFirstLog(told); };
+    options.on_admitted = [this] { host_->proposer().SetAdmitted(true); };
+    options.on_metadata = [this](std::vector<std::string> endpoints) {
+      if (!metadata_endpoints_.Learn(std::move(endpoints))) return;
+      metadata_->SetEndpoints(metadata_endpoints_.All());
+      outcome_metadata_->SetEndpoints(metadata_endpoints_.All());
+    };
+    options.on_refused = [this](const absl::Status& why) {
+      if (options_.on_refused) options_.on_refused();
+      EndRefused("shard", "the metadata service refuses this replica", why);
+    };
+    options.on_removed = [this](const absl::Status& why) {
+      if (options_.listener == nullptr) EndRefused("shard", "this replica stops serving", why);
+      // The node's proxy finishes the requests of its clients first.
+      LogError("shard", "this node stops", {{"status", why}});
+      kill(getpid(), SIGTERM);
+    };
+    outcomes_ = std::make_unique<OutcomeWatch>(&host_->core(), outcome_metadata_.get());
+    running_outcomes_ = outcomes_.get();
+    doubts_ = std::make_unique<DoubtWatch>(&host_->core(), &others_);
+    inheritance_ = std::make_unique<Periodic>(std::chrono::hours(1), [this] { InheritHistories(); });
+    running_inheritance_ = inheritance_.get();
+    attendance_ = std::make_unique<Attendance>(&host_->core(), metadata_.get(), statistics_.get(), std::move(options));
+    running_attendance_ = attendance_.get();
+    return absl::OkStatus();
+  }
+
+  void InheritHistories() {
+    History& history = host_->applier().history();
+    for (const History::Want& want : history.Wanted())
+      history.Inherit(want, others_.ReadHistory(want.shard, want.request));
+  }
+
+  absl::Status StartUpkeep() {
+    retention_ = std::make_unique<Retention>(
+        &host_->core(), RetentionOptions{.oplog_age = options_.keep_changes,
+                                         .oplog_bytes = static_cast<uint64_t>(options_.keep_changes_bytes)});
+    expiry_ = std::make_unique<Expiry>(&host_->core(), &host_->writes());
+    store_watch_ = std::make_unique<Periodic>(kStoreWatchInterval, [this] { HandOnIfTheStoreHangs(); });
+    retention_loop_ = std::make_unique<Periodic>(kRetentionInterval, [this] {
+      retention_->TrimOplog();
+      ExpireRetries();
+      ExpireDocuments();
+      files_->Tidy();
+      host_->applier().kept_views().Expire();
+    });
+    metrics_.emplace([this](metrics::Page* page) {
+      statistics_->WriteMetrics(page);
+      if (const auto* log = host_->proposer().log()) replication::WriteLogMetrics(*log, options_.shard, page);
+    });
+    return absl::OkStatus();
+  }
+
+  // Takes several steps, to keep up with any rate of writes. The time is limited, because each step reads from the
+  // disk.
+  void ExpireRetries() {
+    const MonotonicTime end = Clock::System()->Now() + kExpiryPerRound;
+    do {
+      const std::optional<WallTime> now = attendance_->TrustedWall();
+      if (!now) return;
+      retention_->ExpireRetries(*now);
+    } while (retention_->HasMoreToExpire() && Clock::System()->Now() < end && !Ending());
+  }
+  void ExpireDocuments() {
+    if (const std::optional<WallTime> now = attendance_->TrustedWall()) expiry_->Run(*now, [this] { return Ending(); });
+  }
+  bool Ending() {
+    std::lock_guard lock(damage_mutex_);
+    return ending_;
+  }
+
+  // Transfers the leadership if a write to the store hangs. The log does not notice this, because it watches only its
+  // own writes. While the apply thread hangs, nothing is acknowledged, so clients soon send no more writes, and the log
+  // has none to watch. Without this function the replica would lead as long as its heartbeats continue (trap T56).
+  void HandOnIfTheStoreHangs() {
+    replication::ReplicatedLog* log = host_->proposer().log();
+    const MonotonicTime began = storage::WriteUnderWaySince(host_->store());
+    if (log == nullptr || began.count() == 0) return;
+    // Wait twice as long as the log does, because RocksDB may delay a write for a moment.
+    const MonotonicTime under_way = Clock::System()->Now() - began;
+    if (under_way < 2 * options_.timeouts.slow_disk || !log->Leader().is_leader) return;
+    LogWarn("shard", "transfers leadership: a write to the store takes too long",
+            {{"ms", std::chrono::duration_cast<std::chrono::milliseconds>(under_way).count()}});
+    log->TransferLeadership().IgnoreError();  // the next round tries again
+  }
+
+  static void AddReplica(ReplicaId replica, const std::string& endpoint, Attendance::Options* options) {
+    v1::ShardReplica* added = options->registration.add_replicas();
+    added->set_replica_id(replica.value());
+    added->set_endpoint(endpoint);
+  }
+
+  // Called at the first start of a directory, when the metadata service has named the cluster.
+  void OpenFirstLog(const std::string& cluster) {
+    absl::Status status = WriteFileDurably(ClusterFile(), cluster + "\n");
+    if (status.ok()) status = OpenLog(cluster);
+    if (!status.ok()) EndRefused("shard", "the log cannot be opened", status);
+  }
+
+  const ShardServerOptions options_;
+  ClockWithOffset clock_;
+  HybridClock own_hybrid_;
+  HybridClock* const hybrid_;
+  KnownEndpoints metadata_endpoints_;
+  Executor steps_;
+  Executor slow_;
+  Executor changes_{"changes", kChangeWorkers};
+  rpc::ChannelPool pool_;
+  std::unique_ptr<MetadataLink> metadata_;
+  std::unique_ptr<MetadataLink> outcome_metadata_;  // separate, so that heartbeats do not delay it
+  OtherShards others_;
+  std::unique_ptr<replication::GrpcTransport> transport_;
+  std::unique_ptr<SegmentFiles> files_;
+  std::unique_ptr<Pacer> pacer_;
+  std::unique_ptr<ImportManager> imports_;
+  std::unique_ptr<replication::FileSystem> faulty_files_;  // for the log, if there are disk_faults
+  std::unique_ptr<ShardHost> host_;
+  std::unique_ptr<PeerReplicas> space_peers_;
+  std::unique_ptr<SpaceWatch> space_;  // uses host_
+  std::unique_ptr<StatisticsCollector> statistics_;
+  std::unique_ptr<Splitter> splitter_;
+  std::unique_ptr<IndexBuilder> indexes_;
+  std::unique_ptr<ExportService> exports_;
+  std::vector<std::unique_ptr<grpc::Service>> services_;
+  frames::Methods methods_;
+  SlowRequests slow_requests_{options_.slow_request};
+  std::unique_ptr<frames::Loops> loops_;  // null: those of the common server
+  std::unique_ptr<rpc::Server> server_;
+  std::unique_ptr<OutcomeWatch> outcomes_;
+  std::unique_ptr<DoubtWatch> doubts_;
+  std::unique_ptr<Periodic> inheritance_;  // runs when a transaction needs the history of a chunk's former owner
+  std::unique_ptr<Attendance> attendance_;
+  // Null until these objects exist. The apply thread and requests use them, and both may run earlier.
+  std::atomic<Attendance*> running_attendance_{nullptr};
+  std::atomic<OutcomeWatch*> running_outcomes_{nullptr};
+  std::atomic<Periodic*> running_inheritance_{nullptr};
+  std::unique_ptr<Retention> retention_;
+  std::unique_ptr<Expiry> expiry_;
+  std::unique_ptr<Periodic> retention_loop_;
+  std::unique_ptr<Periodic> store_watch_;
+  std::optional<metrics::Source> metrics_;
+  std::string cluster_;   // "" if it was not known at this start
+  bool grouped_ = false;  // by the options, there are other replicas
+  std::thread refuse_;    // shuts the server down while the log answers waiting requests
+  Parts parts_{AllParts()};
+  std::mutex stop_mutex_;
+  bool stopped_ = false;
+  std::mutex damage_mutex_;
+  bool log_opened_ = false;  // so it can name the members; guarded by damage_mutex_, like the next two
+  bool ending_ = false;      // Stop was called
+  absl::Status met_early_;   // damage that the store found before the log was open
+};
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<ShardServer>> ShardServer::Start(ShardServerOptions options) {
+  TERRANE_RETURN_IF_ERROR(Check(options));
+  const auto start = [](ShardServerOptions of_life) -> absl::StatusOr<std::unique_ptr<ShardServer>> {
+    auto server = std::make_unique<ShardServerImpl>(std::move(of_life));
+    TERRANE_RETURN_IF_ERROR(server->Start());
+    return server;
+  };
+  const bool grouped = options.join || options.members.size() > 1;
+  return grouped ? StartRejoining(std::move(options), start) : start(std::move(options));
+}
+
+}  // namespace terrane::shard

@@ -1,0 +1,90 @@
+#include "shard/server/shard_host.h"
+
+#include <utility>
+
+#include "common/status.h"
+#include "shard/transaction/transaction_path.h"
+
+namespace terrane::shard {
+
+ShardHost::ShardHost(Options options)
+    : options_(std::move(options)),
+      own_hybrid_(options_.clock),
+      hybrid_(options_.hybrid != nullptr ? options_.hybrid : &own_hybrid_) {}
+
+absl::StatusOr<std::unique_ptr<ShardHost>> ShardHost::Open(Options options) {
+  std::unique_ptr<ShardHost> host(new ShardHost(std::move(options)));
+  Core& core = host->core_;
+  core.store = host->options_.given_store;
+  if (core.store == nullptr) {
+    TERRANE_ASSIGN_OR_RETURN(host->store_, storage::Store::Open(host->options_.store));
+    core.store = host->store_.get();
+  }
+  Applier::Options applier;
+  applier.shard = host->options_.shard;
+  applier.on_serving = host->options_.on_serving;
+  applier.on_leader_stop = host->options_.on_leader_stop;
+  applier.provide_files = host->options_.provide_files;
+  applier.feature_level = host->options_.feature_level;
+  applier.history_bytes = host->options_.history_bytes;
+  applier.want_history = host->options_.want_history;
+  applier.may_add_in_background = host->options_.given_store == nullptr;
+  TERRANE_ASSIGN_OR_RETURN(host->applier_, Applier::Open(std::move(applier), core.store, host->hybrid_));
+  host->proposer_ = std::make_unique<Proposer>(host->hybrid_, host->applier_.get(), host->options_.leader_endpoint);
+  core.executor = host->options_.given_executor;
+  if (core.executor == nullptr) {
+    host->executor_ = std::make_unique<Executor>("shard", host->options_.workers);
+    core.executor = host->executor_.get();
+  }
+  host->latches_ = std::make_unique<Latches>(core.executor, [host = host.get()] { host->HurryLog(); });
+  core.shard = host->options_.shard;
+  core.clock = host->options_.clock;
+  core.applier = host->applier_.get();
+  core.proposer = host->proposer_.get();
+  core.latches = host->latches_.get();
+  core.early_writes = &host->early_writes_;
+  core.counts = &host->counts_;
+  core.retry_lifetime = host->options_.retry_lifetime;
+  host->reads_ = std::make_unique<ReadPath>(&core);
+  host->writes_ = std::make_unique<WritePath>(&core);
+  Timer* timer = host->options_.given_timer;
+  if (timer == nullptr) {
+    host->timer_ = std::make_unique<Timer>();
+    timer = host->timer_.get();
+  }
+  host->transactions_ = std::make_unique<TransactionPath>(&core, host->reads_.get(), host->writes_.get(), timer);
+  core.transactions = host->transactions_.get();
+  return host;
+}
+
+absl::Status ShardHost::OpenLog(replication::ReplicatedLog::Options options) {
+  TERRANE_ASSIGN_OR_RETURN(
+      log_, replication::ReplicatedLog::Open(std::move(options), applier_.get(),
+                                             [this](replication::ReplicatedLog* log) { proposer_->SetLog(log); }));
+  used_log_ = log_.get();
+  return absl::OkStatus();
+}
+
+void ShardHost::HurryLog() {
+  if (replication::ReplicatedLog* log = proposer_->log(); log != nullptr) log->Hurry();
+}
+
+void ShardHost::UseLog(replication::ReplicatedLog* log) {
+  used_log_ = log;
+  proposer_->SetLog(log);
+}
+
+void ShardHost::Stop() {
+  core_.store->Interrupt();
+  (timer_ != nullptr ? *timer_ : *options_.given_timer).Stop();  // ends all claims
+  // First the queued requests run until they end or propose an entry. Then the log answers the proposals.
+  core_.executor->Stop();
+  if (used_log_ != nullptr) used_log_->Stop();
+  if (applier_->AddsInBackground()) applier_->MakeDurable().IgnoreError();  // waits for the segments
+}
+
+ShardHost::~ShardHost() {
+  if (core_.executor != nullptr) Stop();
+}
+
+}  // namespace terrane::shard

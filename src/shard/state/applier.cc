@@ -1,0 +1,245 @@
+#include "shard/state/applier.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "common/logging.h"
+#include "common/status.h"
+#include "ownership/convert.h"
+#include "ownership/state_records.h"
+
+namespace terrane::shard {
+namespace v1 = terrane::v1;
+using replication::ApplyResult;
+using replication::CommittedEntry;
+
+Applier::Applier(Options options, storage::Store* store, HybridClock* hybrid)
+    : options_(std::move(options)), store_(store), hybrid_(hybrid) {}
+
+absl::StatusOr<std::unique_ptr<Applier>> Applier::Open(Options options, storage::Store* store, HybridClock* hybrid) {
+  std::unique_ptr<Applier> applier(new Applier(std::move(options), store, hybrid));
+  TERRANE_RETURN_IF_ERROR(applier->Load());
+  return applier;
+}
+
+absl::Status Applier::Load() {
+  const std::shared_ptr<const storage::ReadView> view = store_->View();
+  TERRANE_ASSIGN_OR_RETURN(const uint32_t level, LoadFeatureLevel(*view));
+  if (level > options_.feature_level) {
+    return FailedPrecondition("the data of shard ", options_.shard, " has feature level ", level,
+                              ", and this program knows ", options_.feature_level, ": start a newer version");
+  }
+  feature_level_ = level;
+  store_format_ = store_->Statistics().format;
+  TERRANE_ASSIGN_OR_RETURN(ownership_, LoadOwnership(*view));
+  TERRANE_ASSIGN_OR_RETURN(chunk_records_, ChunkRecords::Load(*view));
+  TERRANE_ASSIGN_OR_RETURN(hybrid_time_, LoadHybridTime(*view));
+  saved_hybrid_time_ = hybrid_time_;
+  hybrid_->ObserveOwn(hybrid_time_);
+  history_.Reset(hybrid_time_);
+  ownership_.TakeChanges();
+  TERRANE_ASSIGN_OR_RETURN(indexes_, Indexes::Load(*view, ownership_));
+  PublishIndexes();
+  TERRANE_ASSIGN_OR_RETURN(prepared_, PreparedStore::Load(*view));
+  locks_.Publish(prepared_.list());
+  scheduled_drops_.clear();
+  {
+    // These drops removed data of the old state. The loaded state says which drops are still due.
+    std::lock_guard lock(finished_drops_->mutex);
+    finished_drops_->done.clear();
+  }
+  TERRANE_RETURN_IF_ERROR(pending_segments_.Load(*view));
+  Publish();
+  ScheduleDrops();
+  return absl::OkStatus();
+}
+
+std::shared_ptr<const Ownership> Applier::View() const {
+  std::lock_guard lock(view_mutex_);
+  return view_;
+}
+
+void Applier::Publish() {
+  auto view = std::make_shared<const Ownership>(ownership_);
+  std::lock_guard lock(view_mutex_);
+  view_.swap(view);
+}
+
+Position Applier::AppliedPosition() {
+  return store_->AppliedPosition();
+}
+
+absl::Status Applier::Apply(std::span<const CommittedEntry> batch, std::span<ApplyResult> results) {
+  if (batch.empty()) return absl::OkStatus();
+  batch_ = store_->NewBatch();
+  {
+    std::lock_guard lock(finished_drops_->mutex);
+    for (const auto& [copy, range] : finished_drops_->done) ownership_.ForgetDropping(copy, range);
+    finished_drops_->done.clear();
+  }
+  for (size_t i = 0; i < batch.size(); ++i) {
+    if (batch[i].internal) continue;
+    v1::ShardEntry entry;
+    const bool parsed = entry.ParseFromArray(batch[i].data.data(), static_cast<int>(batch[i].data.size()));
+    if (!parsed) entry.Clear();
+    if (absl::Status newer = CheckKnown(batch[i].position, entry); !newer.ok()) {
+      TERRANE_RETURN_IF_ERROR(Commit(Position(batch[i].position.value() - 1)));
+      batch_.reset();
+      return newer;
+    }
+    // An entry that adds segment files gets a batch of its own. The changes before it are committed first, and the
+    // ingest makes them durable, so that they are not applied again on top of the new data after a crash (trap T61).
+    const bool ingests = entry.has_ingest_segment();
+    // The other kind reads documents from the store.
+    if (ingests || entry.has_index_range()) {
+      TERRANE_RETURN_IF_ERROR(Commit(Position(batch[i].position.value() - 1)));
+    }
+    hybrid_time_ = std::max(hybrid_time_, entry.hybrid_time());
+    entry_time_ = std::max(entry_time_, entry.hybrid_time());
+    hybrid_->ObserveOwn(entry_time_);
+    if (ingests) {
+      TERRANE_RETURN_IF_ERROR(ApplyIngest(batch[i].position, entry, &results[i]));
+      TERRANE_RETURN_IF_ERROR(Commit(batch[i].position));
+      continue;
+    }
+    TERRANE_RETURN_IF_ERROR(ApplyEntry(batch[i].position, &entry, &results[i]));
+    if (batch_->SizeBytes() > options_.max_batch_bytes) TERRANE_RETURN_IF_ERROR(Commit(batch[i].position));
+  }
+  TERRANE_RETURN_IF_ERROR(Commit(batch.back().position));
+  batch_.reset();
+  ScheduleDrops();
+  history_.Expire(entry_time_);
+  return TrimOplog();
+}
+
+absl::Status Applier::CheckKnown(Position position, const v1::ShardEntry& entry) const {
+  // The log's checksums are correct, so this directory is not damaged, and the peers have the same entry. So this is not
+  // kDataLoss, after which the replica would start again from its peers.
+  if (entry.entry_case() == v1::ShardEntry::ENTRY_NOT_SET) {
+    return replication::NeedsNewerProgram(StrCat("entry ", position.value(), " of the log of shard ", options_.shard,
+                                                 " is not one that this program knows; start a newer version of it"));
+  }
+  if (entry.raise_level().level() > options_.feature_level) {
+    return replication::NeedsNewerProgram(StrCat("shard ", options_.shard, " was raised to feature level ",
+                                                 entry.raise_level().level(), ", and this program knows ",
+                                                 options_.feature_level, "; start a newer version of it"));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Applier::Commit(Position applied) {
+  if (applied <= store_->AppliedPosition()) return absl::OkStatus();
+  const bool visible =
+      SaveOwnership(&ownership_, batch_.get(), feature_level() >= kPlacementLevel ? &chunk_records_ : nullptr);
+  const bool indexes_changed = indexes_.Save(ownership_, batch_.get());
+  if (indexes_changed) index_changes_ |= 1;
+  if (hybrid_time_ != saved_hybrid_time_) SaveHybridTime(hybrid_time_, batch_.get());
+  TERRANE_RETURN_IF_ERROR(batch_->Commit(applied));
+  pending_segments_.Committed();
+  saved_hybrid_time_ = hybrid_time_;
+  if (indexes_changed) PublishIndexes();
+  if (visible) Publish();
+  if (prepared_.TakeChanged()) locks_.Publish(prepared_.list());
+  return absl::OkStatus();
+}
+
+void Applier::ScheduleDrops() {
+  std::erase_if(scheduled_drops_, [this](const auto& scheduled) {
+    return std::none_of(ownership_.dropping().begin(), ownership_.dropping().end(), [&](const v1::DropCopy& dropping) {
+      return CopyId(dropping.copy_id()) == scheduled.first && FromProto(dropping.range()) == scheduled.second;
+    });
+  });
+  for (const v1::DropCopy& dropping : ownership_.dropping()) {
+    const CopyId copy(dropping.copy_id());
+    const KeyRange range = FromProto(dropping.range());
+    const bool whole = ownership_.OfCopy(copy).empty();
+    if (std::find(scheduled_drops_.begin(), scheduled_drops_.end(), std::pair(copy, range)) != scheduled_drops_.end()) {
+      continue;
+    }
+    scheduled_drops_.emplace_back(copy, range);
+    // The other move of a merge may still need its files. SegmentFiles::Tidy removes these later.
+    if (std::ranges::none_of(ownership_.OfCopy(copy), [](const OwnedChunk* rest) { return rest->import.has_value(); }))
+      store_->RemoveSegmentFiles(copy);
+    store_->ScheduleDrop(copy, whole ? std::nullopt : std::optional(range),
+                         [finished = finished_drops_, copy, range](absl::Status status) {
+                           if (!status.ok()) {
+                             LogWarn("shard", "could not remove a dropped copy; trying again at the next start",
+                                     {{"copy", copy}, {"status", status}});
+                             return;
+                           }
+                           std::lock_guard lock(finished->mutex);
+                           finished->done.emplace_back(copy, range);
+                         });
+  }
+}
+
+void Applier::AllowOplogTrim(Position position) {
+  uint64_t now = trim_allowed_.load(std::memory_order_relaxed);
+  while (now < position.value() && !trim_allowed_.compare_exchange_weak(now, position.value())) {
+  }
+}
+
+absl::Status Applier::TrimOplog() {
+  Position position(trim_allowed_.load(std::memory_order_relaxed));
+  if (const auto pin = ownership_.LeastPin()) position = std::min(position, *pin);
+  if (position <= store_->FirstOplogPosition()) return absl::OkStatus();
+  return store_->TrimOplog(position);
+}
+
+absl::StatusOr<Position> Applier::MakeDurable() {
+  // Then the next start need not add the segments again.
+  if (pending_segments_.Await(std::nullopt).ok()) {
+    batch_ = store_->NewBatch();
+    const Position applied = store_->AppliedPosition();
+    const size_t empty = batch_->SizeBytes();
+    TERRANE_RETURN_IF_ERROR(SettleSegments(applied, std::nullopt));
+    if (batch_->SizeBytes() > empty) TERRANE_RETURN_IF_ERROR(batch_->Commit(applied));
+    pending_segments_.Committed();
+    batch_.reset();
+  }
+  return store_->MakeDurable();
+}
+
+absl::StatusOr<Position> Applier::MakeDurableSoon() {
+  return store_->MakeDurableSoon();
+}
+
+uint32_t Applier::FeatureLevel() {
+  // The second storage format came with that level.
+  return store_format_ > 1 ? std::max(feature_level(), kWayBackLevel) : feature_level();
+}
+
+absl::Status Applier::TakeCheckpoint(const std::filesystem::path& directory) {
+  // A checkpoint has no segment files, so it must not name any.
+  TERRANE_RETURN_IF_ERROR(pending_segments_.Await(std::nullopt));
+  TERRANE_RETURN_IF_ERROR(MakeDurable().status());
+  return store_->TakeCheckpoint(directory);
+}
+
+absl::Status Applier::InstallCheckpoint(const std::filesystem::path& directory) {
+  {
+    // Requests check the ownership after they have taken their view of the store. Publish an empty ownership until the
+    // new one is loaded, so that none is served meanwhile. The old one would allow chunks that have moved away since.
+    auto nothing = std::make_shared<const Ownership>();
+    std::lock_guard lock(view_mutex_);
+    view_.swap(nothing);
+  }
+  pending_segments_.Forget();
+  TERRANE_RETURN_IF_ERROR(store_->InstallCheckpoint(directory));
+  return Load();
+}
+
+void Applier::OnLeaderStart(Term term) {
+  hybrid_->ObserveOwn(hybrid_time_);  // earlier leaders may have served reads at all reserved times
+  if (options_.on_leader_start) options_.on_leader_start(term);
+}
+
+void Applier::OnServing(Term term) {
+  if (options_.on_serving) options_.on_serving(term);
+}
+
+void Applier::OnLeaderStop(Term term) {
+  if (options_.on_leader_stop) options_.on_leader_stop(term);
+}
+
+}  // namespace terrane::shard

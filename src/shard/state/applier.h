@@ -1,0 +1,216 @@
+// The shard's state machine: applies each entry of the log once, in order, with the same result on every replica.
+//
+// Several entries are stored as one batch: documents, retry records, oplog, ownership, digests and applied position,
+// all or nothing.
+//
+// - Within a batch, reads see what earlier entries of the batch have written; otherwise digests would be wrong (trap
+//   T70).
+// - Each entry is checked again here, in log order, because a fence may have been logged since it was proposed (trap
+//   T01). A refused entry changes only the applied position and the hybrid time.
+// - The hybrid time of the log is stored too. After a restart or a checkpoint, earlier entries are not read again, but
+//   new entries must not get an earlier time, even if the clock was set back (trap T44).
+// - After a batch the new ownership is published for requests, and only then the proposers get their answers.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "common/feature_level.h"
+#include "common/hybrid_clock.h"
+#include "document/shard_key.h"
+#include "ownership/ownership.h"
+#include "ownership/state_records.h"
+#include "replication/state_machine.h"
+#include "shard/state/history.h"
+#include "shard/state/indexes.h"
+#include "shard/state/kept_views.h"
+#include "shard/state/locks.h"
+#include "shard/state/pending_segments.h"
+#include "storage/store.h"
+#include "terrane/v1/shard_log.pb.h"
+
+namespace terrane::shard {
+
+// The results for proposers: for a WriteEntry only a status, which is the gate's refusal with its ErrorDetail, or OK.
+// A PrepareEntry, and a TransactionEntry with `has_prepared`, also get their hybrid time as the value.
+// For all other entries an EntryResult as the value and its ToStatus() as the status.
+class Applier : public replication::StateMachine {
+ public:
+  struct Options {
+    std::string shard;                          // this shard's name, for routes in refusals
+    size_t max_batch_bytes = 16 << 20;          // more entries than this are stored in several batches
+    std::function<void(Term)> on_leader_start;  // called on the apply thread, like the next ones
+    std::function<void(Term)> on_serving;
+    // Called when an entry's segment files are missing or damaged: fetches them (SegmentFiles::Provide). May block.
+    // kNotFound: no replica has them, so this replica needs a peer's whole state. Null: a missing file is an error.
+    std::function<absl::Status(CopyId, std::span<const storage::SegmentFile>)> provide_files;
+    std::function<void(Term)> on_leader_stop;
+    uint32_t feature_level = kFeatureLevel;  // of this program; other values are for tests
+    size_t history_bytes = History::kUsualBytes;
+    std::function<void()> want_history;  // as in History's constructor
+    bool may_add_in_background = false;  // segments, on a thread of its own
+  };
+
+  // Loads the stored state. kDataLoss: a record is damaged. kFailedPrecondition: the state belongs to a newer program.
+  // `store` and `hybrid` must outlive the result.
+  static absl::StatusOr<std::unique_ptr<Applier>> Open(Options options, storage::Store* store, HybridClock* hybrid);
+
+  // ---- for request threads; thread-safe, never blocks ----------------------------------------------------------
+
+  // The ownership after the last batch that changed it. States, tokens, fences, pins and progress of imports are up to
+  // date. Digests of owned chunks are not; read those from the store (LoadOwnership()).
+  std::shared_ptr<const Ownership> View() const;
+
+  // The indexes of a copy after the last batch that changed them; null if it has none. Also for the next function.
+  std::shared_ptr<const IndexesOfCopy> IndexesOf(CopyId copy) const;
+  std::shared_ptr<const Indexes::Map> AllIndexes() const;
+  // Grows with each change of indexes. It is odd while the store may have a change that IndexesOf does not show yet.
+  uint64_t IndexChanges() const { return index_changes_.load(); }
+
+  // Whether entries leave their segments to pending_segments().
+  bool AddsInBackground() const { return options_.may_add_in_background && feature_level() >= kWayBackLevel; }
+  const PendingSegments& pending_segments() const { return pending_segments_; }
+  KeptViews& kept_views() { return kept_views_; }
+  const History& history() const { return history_; }
+  History& history() { return history_; }
+  Locks& locks() { return locks_; }
+  const std::string& shard() const { return options_.shard; }
+  // The feature level to which the log was raised. No entry above it may be proposed.
+  uint32_t feature_level() const { return feature_level_.load(std::memory_order_relaxed); }
+
+  // Allows removing oplog entries before `position`. The next batch does it, but keeps all entries that a pin needs.
+  void AllowOplogTrim(Position position);
+
+  // ---- replication::StateMachine, on the apply thread ----------------------------------------------------------
+
+  Position AppliedPosition() override;
+  absl::Status Apply(std::span<const replication::CommittedEntry> batch,
+                     std::span<replication::ApplyResult> results) override;
+  absl::StatusOr<Position> MakeDurable() override;
+  absl::StatusOr<Position> MakeDurableSoon() override;
+  absl::Status TakeCheckpoint(const std::filesystem::path& directory) override;
+  absl::Status InstallCheckpoint(const std::filesystem::path& directory) override;
+  uint32_t FeatureLevel() override;
+  void OnLeaderStart(Term term) override;
+  void OnServing(Term term) override;
+  void OnLeaderStop(Term term) override;
+
+ private:
+  Applier(Options options, storage::Store* store, HybridClock* hybrid);
+  absl::Status Load();
+  // Returns why only a newer program can apply the entry, or OK.
+  absl::Status CheckKnown(Position position, const terrane::v1::ShardEntry& entry) const;
+
+  // apply_entries.cc
+  absl::Status ApplyEntry(Position position, terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
+  absl::Status IngestFiles(Position position, CopyId copy, std::span<const storage::SegmentFile> files);
+  // Waits for the pending segments of a copy; nullopt: of all.
+  absl::Status SettleSegments(Position position, std::optional<CopyId> copy);
+  absl::Status ApplyKeepView(Position position, const terrane::v1::KeepView& entry, replication::ApplyResult* result);
+  absl::Status ApplyIngest(Position position, const terrane::v1::ShardEntry& entry, replication::ApplyResult* result);
+  void ApplyFence(Position position, const terrane::v1::ShardEntry& entry, replication::ApplyResult* result);
+  void ApplyReserveTime(Position position, const terrane::v1::ShardEntry& entry);
+  void ApplyRaiseLevel(Position position, const terrane::v1::RaiseLevel& entry, replication::ApplyResult* result);
+  void ApplyRelease(Position position, const terrane::v1::ShardEntry& entry, replication::ApplyResult* result);
+  std::optional<History::Source> FormerOwner(const terrane::v1::CompleteEntry& entry) const;
+  void ApplyComplete(Position position, const terrane::v1::CompleteEntry& entry, replication::ApplyResult* result);
+
+  // apply_indexes.cc
+  void ApplySetIndexes(Position position, const terrane::v1::SetIndexes& entry, replication::ApplyResult* result);
+  absl::Status ApplyIndexRange(Position position, const terrane::v1::IndexRange& entry,
+                               replication::ApplyResult* result);
+  void ApplyEndIndexCheck(Position position, const terrane::v1::EndIndexCheck& entry, replication::ApplyResult* result);
+  // Sets `duplicate` if the write would give two documents the same values in a unique index.
+  absl::Status FindDuplicates(CopyId copy, const terrane::v1::WriteEntry& write, absl::Status* duplicate);
+  void PublishIndexes();
+
+  // apply_reshard.cc
+  absl::Status ApplyReshard(Position position, terrane::v1::ReshardEntry* entry, replication::ApplyResult* result);
+  absl::Status FillChange(CopyId copy, terrane::v1::Change* change, Filling* filling);
+  // The key of a document under the other pattern of a resharding; empty: it can have none.
+  std::string OtherKeyOf(const std::string& pattern, std::string_view document);
+  void NoteLeftKey(const OwnedChunk& chunk, const terrane::v1::Change& change, std::string_view old,
+                   terrane::v1::ChangeNote* note);
+
+  // apply_prepared.cc
+  absl::Status ApplyPrepare(terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
+  absl::Status ApplyResolve(Position position, const terrane::v1::ShardEntry& entry);
+  // For OplogEntry.prepared_since.
+  uint64_t PreparedSince(uint64_t entry_time) const;
+  absl::Status CheckNotLocked(const terrane::v1::WriteEntry& write) const;
+  // Whether a prepared transaction has taken these values.
+  bool IsTaken(CopyId copy, const CopyIndex& index, std::string_view values) const;
+  // Returns true, and sets the result, if the entry would close a chunk that has a lock.
+  bool RefuseIfLocked(const terrane::v1::ShardEntry& entry, replication::ApplyResult* result) const;
+
+  // apply_changes.cc
+  absl::Status ApplyWrite(Position position, terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
+  absl::Status ApplyTransaction(Position position, terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
+  // Sets the result's status if the gate, a lock or a unique index refuses the write.
+  absl::Status AdmitWrite(const terrane::v1::WriteEntry* write, replication::ApplyResult* result);
+  absl::Status AdmitParts(const google::protobuf::RepeatedPtrField<terrane::v1::WriteEntry>& parts,
+                          replication::ApplyResult* result);
+  absl::Status WriteChanges(terrane::v1::WriteEntry* write, terrane::v1::OplogEntry* oplog);
+  absl::Status ApplyImportBatch(Position position, terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
+  absl::Status ApplyExpireRetries(Position position, terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
+  // Writes one change and updates the chunk's digest. `note` is for the writes of clients, `commit_time` for prepared
+  // changes.
+  absl::Status WriteChange(OwnedChunk* chunk, const terrane::v1::Change& change,
+                           terrane::v1::ChangeNote* note = nullptr, uint64_t commit_time = 0);
+  absl::Status WriteRetry(CopyId copy, const terrane::v1::Change& change, ChunkDigest* removed, ChunkDigest* added);
+  void WriteOplog(Position position, const terrane::v1::OplogEntry& entry);
+
+  // Stores the collected changes. All entries up to `applied` are then done.
+  absl::Status Commit(Position applied);
+  void Publish();
+  // Tells the store to remove dropped copies, if it was not told before.
+  void ScheduleDrops();
+  absl::Status TrimOplog();
+
+  const Options options_;
+  storage::Store* const store_;
+  HybridClock* const hybrid_;
+  std::atomic<uint32_t> store_format_{1};
+  History history_{options_.history_bytes, options_.want_history};
+  Locks locks_;
+  PendingSegments pending_segments_{store_};
+  KeptViews kept_views_;
+
+  // Used only on the apply thread:
+  Ownership ownership_;
+  ChunkRecords chunk_records_;
+  Indexes indexes_;
+  PreparedStore prepared_;
+  uint64_t hybrid_time_ = 0;        // the greatest one that the applied entries have or reserve
+  uint64_t entry_time_ = 0;         // of the last applied entry
+  uint64_t saved_hybrid_time_ = 0;  // the value in the store
+  std::unique_ptr<storage::ApplyBatch> batch_;
+  std::vector<std::pair<CopyId, KeyRange>> scheduled_drops_;
+  std::vector<std::string_view> keys_;       // reused memory
+  document::ShardKeyPattern other_pattern_;  // the last one of OtherKeyOf
+
+  std::atomic<uint64_t> index_changes_{0};  // written by the apply thread
+  mutable std::mutex view_mutex_;
+  std::shared_ptr<const Ownership> view_;
+  std::shared_ptr<const Indexes::Map> index_view_ = std::make_shared<const Indexes::Map>();
+
+  // Drops that the store has finished. The next batch removes them from the ownership. Shared, because the store's
+  // janitor may still use it after the applier is gone.
+  struct FinishedDrops {
+    std::mutex mutex;
+    std::vector<std::pair<CopyId, KeyRange>> done;
+  };
+  const std::shared_ptr<FinishedDrops> finished_drops_ = std::make_shared<FinishedDrops>();
+
+  std::atomic<uint64_t> trim_allowed_{0};
+  std::atomic<uint32_t> feature_level_{kFirstFeatureLevel};  // only the apply thread changes it
+};
+
+}  // namespace terrane::shard

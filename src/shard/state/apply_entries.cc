@@ -1,0 +1,287 @@
+// Applies the entries that change the ownership. Ownership decides about them; this file adds their effects on oplog,
+// clock and files.
+#include <unistd.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "common/status.h"
+#include "ownership/convert.h"
+#include "ownership/state_records.h"
+#include "shard/state/applier.h"
+#include "storage/segment.h"
+
+namespace terrane::shard {
+namespace v1 = terrane::v1;
+using replication::ApplyResult;
+
+namespace {
+
+void Answer(EntryResult outcome, const v1::MoveRef& move, ApplyResult* result) {
+  result->status = ToStatus(outcome, FromProto(move));
+  result->value = std::move(outcome);
+}
+void Answer(EntryResult outcome, ApplyResult* result) {
+  Answer(std::move(outcome), v1::MoveRef(), result);
+}
+
+// The copy whose documents an entry of a move or an index reads, changes or drops; nullopt: there is none.
+std::optional<CopyId> CopyUsedBy(const v1::ShardEntry& entry) {
+  for (const uint32_t copy :
+       {entry.import_batch().copy_id(), entry.begin_range_repair().copy_id(), entry.complete().copy_id(),
+        entry.end_attempt().copy_id(), entry.drop_copy().copy_id(), entry.set_indexes().copy_id(),
+        entry.index_range().copy_id(), entry.keep_view().copy_id()}) {
+    if (copy != 0) return CopyId(copy);
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+absl::Status Applier::ApplyEntry(Position position, v1::ShardEntry* entry, ApplyResult* result) {
+  if (const std::optional<CopyId> copy = entry->has_write() ? std::nullopt : CopyUsedBy(*entry))
+    TERRANE_RETURN_IF_ERROR(SettleSegments(position, copy));
+  if (RefuseIfLocked(*entry, result)) return absl::OkStatus();
+  switch (entry->entry_case()) {
+    case v1::ShardEntry::kWrite:
+      return ApplyWrite(position, entry, result);
+    case v1::ShardEntry::kTransaction:
+      return ApplyTransaction(position, entry, result);
+    case v1::ShardEntry::kPrepare:
+      return ApplyPrepare(entry, result);
+    case v1::ShardEntry::kResolve:
+      return ApplyResolve(position, *entry);
+    case v1::ShardEntry::kReserveTime:
+      ApplyReserveTime(position, *entry);
+      break;
+    case v1::ShardEntry::kImportBatch:
+      return ApplyImportBatch(position, entry, result);
+    case v1::ShardEntry::kExpireRetries:
+      return ApplyExpireRetries(position, entry, result);
+    case v1::ShardEntry::kFence:
+      ApplyFence(position, *entry, result);
+      break;
+    case v1::ShardEntry::kReleaseCopy:
+      ApplyRelease(position, *entry, result);
+      break;
+    case v1::ShardEntry::kComplete:
+      ApplyComplete(position, entry->complete(), result);
+      break;
+    case v1::ShardEntry::kCreateChunk:
+      Answer(ownership_.ApplyCreateChunk(entry->create_chunk(), position), result);
+      break;
+    case v1::ShardEntry::kSplitBegin:
+      Answer(ownership_.ApplySplitBegin(entry->split_begin(), position), result);
+      break;
+    case v1::ShardEntry::kSplit:
+      Answer(ownership_.ApplySplit(entry->split(), position), result);
+      break;
+    case v1::ShardEntry::kSplitEnd:
+      Answer(ownership_.ApplySplitEnd(entry->split_end(), position), result);
+      break;
+    case v1::ShardEntry::kPin:
+      Answer(ownership_.ApplyPin(entry->pin(), position), entry->pin().move(), result);
+      break;
+    case v1::ShardEntry::kFenceReads:
+      Answer(ownership_.ApplyFenceReads(entry->fence_reads(), position), entry->fence_reads().move(), result);
+      break;
+    case v1::ShardEntry::kEndAttempt:
+      Answer(ownership_.ApplyEndAttempt(entry->end_attempt(), position), entry->end_attempt().move(), result);
+      break;
+    case v1::ShardEntry::kPrepareCopy:
+      Answer(ownership_.ApplyPrepare(entry->prepare_copy(), position), entry->prepare_copy().move(), result);
+      break;
+    case v1::ShardEntry::kBeginRangeRepair:
+      Answer(ownership_.ApplyBeginRepair(entry->begin_range_repair(), position), entry->begin_range_repair().move(),
+             result);
+      break;
+    case v1::ShardEntry::kOwnCopy:
+      if (ownership_.MissesComplete(entry->own_copy())) {
+        return replication::NeedsCheckpoint(position, StrCat("entry ", position.value(), " of shard ", options_.shard,
+                                                             ": the move of copy ", entry->own_copy().copy_id(),
+                                                             " is committed, but this replica has refused to complete "
+                                                             "it (K): its data differs from that of the others"));
+      }
+      Answer(ownership_.ApplyOwn(entry->own_copy(), position), entry->own_copy().move(), result);
+      break;
+    case v1::ShardEntry::kDropCopy:
+      Answer(ownership_.ApplyDropCopy(entry->drop_copy(), position), entry->drop_copy().move(), result);
+      break;
+    case v1::ShardEntry::kRecertify:
+      Answer(ownership_.ApplyRecertify(entry->recertify(), position), result);
+      break;
+    case v1::ShardEntry::kForgetMoves:
+      Answer(ownership_.ApplyForgetMoves(entry->forget_moves(), position), result);
+      break;
+    case v1::ShardEntry::kDropEmptyCopy:
+      Answer(ownership_.ApplyDropEmpty(entry->drop_empty_copy(), position), entry->drop_empty_copy().move(), result);
+      break;
+    case v1::ShardEntry::kSetIndexes:
+      ApplySetIndexes(position, entry->set_indexes(), result);
+      break;
+    case v1::ShardEntry::kIndexRange:
+      return ApplyIndexRange(position, entry->index_range(), result);
+    case v1::ShardEntry::kEndIndexCheck:
+      ApplyEndIndexCheck(position, entry->end_index_check(), result);
+      break;
+    case v1::ShardEntry::kKeepView:
+      return ApplyKeepView(position, entry->keep_view(), result);
+    case v1::ShardEntry::kReshard:
+      return ApplyReshard(position, entry->mutable_reshard(), result);
+    case v1::ShardEntry::kRaiseLevel:
+      ApplyRaiseLevel(position, entry->raise_level(), result);
+      break;
+    case v1::ShardEntry::kIngestSegment:  // Apply() passes it to ApplyIngest
+    case v1::ShardEntry::ENTRY_NOT_SET:
+      return Internal("entry ", position.value(), " must be applied by Apply() itself");
+  }
+  return absl::OkStatus();
+}
+
+void Applier::ApplyFence(Position position, const v1::ShardEntry& entry, ApplyResult* result) {
+  const v1::FenceEntry& fence = entry.fence();
+  EntryResult outcome = ownership_.ApplyFence(fence, position);
+  if (outcome.outcome == Outcome::kApplied) {
+    v1::OplogEntry oplog;
+    oplog.set_hybrid_time(entry.hybrid_time());
+    oplog.set_collection_id(fence.collection_id());
+    oplog.set_copy_id(fence.copy_id());
+    v1::FenceRecord* record = oplog.mutable_fence();
+    *record->mutable_move() = fence.move();
+    *record->mutable_range() = fence.range();
+    record->set_token(fence.token());
+    *record->mutable_digest() = storage::ToProto(outcome.digest);
+    WriteOplog(position, oplog);
+  }
+  Answer(std::move(outcome), fence.move(), result);
+}
+
+void Applier::ApplyRaiseLevel(Position position, const v1::RaiseLevel& entry, ApplyResult* result) {
+  if (entry.level() > feature_level()) {
+    SaveFeatureLevel(entry.level(), batch_.get());
+    // The store has it with the next Commit(). Only proposers read this value, and a proposal made too early is refused
+    // in the same way on all replicas: none of them is older than this level.
+    feature_level_ = entry.level();
+  }
+  Answer(EntryResult{.outcome = Outcome::kApplied, .position = position, .digest = {}, .why = {}}, result);
+}
+
+void Applier::ApplyRelease(Position position, const v1::ShardEntry& entry, ApplyResult* result) {
+  const v1::ReleaseCopy& release = entry.release_copy();
+  EntryResult outcome = ownership_.ApplyRelease(release, position);
+  if (outcome.outcome == Outcome::kApplied) {
+    v1::OplogEntry oplog;
+    oplog.set_hybrid_time(entry.hybrid_time());
+    oplog.set_collection_id(release.collection_id());
+    oplog.set_copy_id(release.copy_id());
+    v1::MovedRecord* moved = oplog.mutable_moved();
+    *moved->mutable_range() = release.range();
+    *moved->mutable_to() = release.to();
+    moved->set_complete(release.complete());
+    WriteOplog(position, oplog);
+  }
+  Answer(std::move(outcome), release.move(), result);
+}
+
+std::optional<History::Source> Applier::FormerOwner(const v1::CompleteEntry& entry) const {
+  // The copy of a merge has two.
+  const std::vector<const OwnedChunk*> chunks = ownership_.OfCopy(CopyId(entry.copy_id()));
+  if (feature_level() < kPrepareLevel || chunks.size() != 1 || !chunks[0]->import) return std::nullopt;
+  const Import& import = *chunks[0]->import;
+  return History::Source{import.source, import.source_copy, chunks[0]->range, Position(entry.fence())};
+}
+
+void Applier::ApplyComplete(Position position, const v1::CompleteEntry& entry, ApplyResult* result) {
+  EntryResult outcome = ownership_.ApplyComplete(entry, position);
+  if (outcome.outcome == Outcome::kApplied)
+    history_.NoteArrival(CopyId(entry.copy_id()), entry_time_, FormerOwner(entry));
+  // The leader has taken over the source's time before it proposed K (ImportTail), so the entry's own time is later. An
+  // older leader has not.
+  if (outcome.outcome == Outcome::kApplied) hybrid_->ObserveForeign(entry.source_hybrid_time());
+  Answer(std::move(outcome), entry.move(), result);
+}
+
+absl::Status Applier::IngestFiles(Position position, CopyId copy, std::span<const storage::SegmentFile> files) {
+  absl::Status status = store_->Ingest(files);
+  if (options_.provide_files && (absl::IsNotFound(status) || absl::IsDataLoss(status))) {
+    status = options_.provide_files(copy, files);
+    if (absl::IsNotFound(status)) {
+      return replication::NeedsCheckpoint(
+          position, StrCat("entry ", position.value(), " of shard ", options_.shard, ": ", MessageOf(status)));
+    }
+    if (status.ok()) status = store_->Ingest(files);
+  }
+  return Annotate(status, StrCat("while ingesting the segment of entry ", position.value()));
+}
+
+absl::Status Applier::SettleSegments(Position position, std::optional<CopyId> copy) {
+  return pending_segments_.Settle(copy, std::bind_front(&Applier::IngestFiles, this, position), batch_.get());
+}
+
+absl::Status Applier::ApplyKeepView(Position position, const v1::KeepView& entry, ApplyResult* result) {
+  TERRANE_RETURN_IF_ERROR(Commit(position));
+  const CopyId copy(entry.copy_id());
+  absl::StatusOr<std::shared_ptr<const storage::ReadView>> view = store_->View(copy);
+  // The copy has been dropped, and a view without it says so.
+  kept_views_.Keep(copy, view.ok() ? *std::move(view) : store_->View());
+  Answer(EntryResult{.outcome = Outcome::kApplied, .position = position, .digest = {}, .why = {}}, result);
+  return absl::OkStatus();
+}
+
+absl::Status Applier::ApplyIngest(Position position, const v1::ShardEntry& entry, ApplyResult* result) {
+  const v1::IngestSegment& ingest = entry.ingest_segment();
+  EntryResult outcome = ownership_.CheckIngest(ingest);
+  if (outcome.outcome == Outcome::kApplied) {
+    std::vector<storage::SegmentFile> files;
+    std::vector<std::string> names;
+    for (const v1::SegmentFile& file : ingest.files()) {
+      files.push_back(storage::FromProto(file));
+      names.push_back(file.name());
+    }
+    if (!files.empty()) {
+      // This replica must fetch a missing file now, because its peers keep theirs only until it has applied the entry.
+      const auto is_here = [this](const std::string& name) {
+        return access(store_->SegmentPath(name).c_str(), R_OK) == 0;
+      };
+      if (AddsInBackground() && std::ranges::all_of(names, is_here)) {
+        pending_segments_.Add(ingest, options_.provide_files, batch_.get());
+      } else {
+        TERRANE_RETURN_IF_ERROR(IngestFiles(position, CopyId(ingest.copy_id()), files));
+      }
+      batch_->MarkIngested(names);
+      // Usually indexes are built after the last segment.
+      indexes_.StartAgain(CopyId(ingest.copy_id()), batch_.get());
+    }
+    outcome = ownership_.ApplyIngest(ingest, position);
+    v1::OplogEntry oplog;
+    oplog.set_hybrid_time(entry.hybrid_time());
+    oplog.set_copy_id(ingest.copy_id());
+    oplog.set_origin(ingest.move().migration_id());
+    *oplog.mutable_ingest() = ingest;
+    WriteOplog(position, oplog);
+  }
+  Answer(std::move(outcome), ingest.move(), result);
+  return absl::OkStatus();
+}
+
+void Applier::ApplyReserveTime(Position position, const v1::ShardEntry& entry) {
+  hybrid_time_ = std::max(hybrid_time_, entry.reserve_time().until());
+  history_.TurnOn(entry_time_);
+  // The oldest entry of the oplog tells change streams how far back it is complete, also if no client writes.
+  v1::OplogEntry mark;
+  mark.set_hybrid_time(entry.hybrid_time());
+  WriteOplog(position, mark);
+}
+
+void Applier::WriteOplog(Position position, const v1::OplogEntry& entry) {
+  std::string bytes = entry.SerializeAsString();
+  if (const uint64_t since = PreparedSince(entry.hybrid_time()); since != 0) {
+    v1::OplogEntry rest;
+    rest.set_prepared_since(since);
+    rest.AppendToString(&bytes);
+  }
+  batch_->PutOplog(position, bytes);
+}
+
+}  // namespace terrane::shard

@@ -1,0 +1,328 @@
+#include "shard/state/indexes.h"
+
+#include <algorithm>
+
+#include "common/status.h"
+#include "document/extended_json.h"
+#include "document/key_encoding.h"
+#include "ownership/ownership_result.h"
+#include "rpc/status.h"
+
+namespace terrane::shard {
+namespace v1 = terrane::v1;
+
+namespace {
+
+DocumentPlace PlaceOf(const v1::DocumentPlace& place) {
+  return {place.shard_key(), place.id()};
+}
+
+// The index must be there.
+template <typename Copy>
+auto* FindIn(Copy* indexes, uint32_t id) {
+  return &*std::ranges::find(indexes->indexes, id, &CopyIndex::id);
+}
+
+absl::StatusOr<CopyIndex> ParseIndex(const v1::CopyIndex& record) {
+  const v1::Index& definition = record.definition();
+  if (definition.format() != document::kIndexFormat) {
+    return FailedPrecondition("index ", definition.name(), " has format ", definition.format(),
+                              ", which only a newer version knows");
+  }
+  TERRANE_ASSIGN_OR_RETURN(document::IndexKey key,
+                           document::IndexKey::Parse(definition.key(), definition.sparse(), definition.filter()));
+  return CopyIndex{record, std::make_shared<const document::IndexKey>(std::move(key))};
+}
+
+std::string DescribeId(const DocumentPlace& place) {
+  std::string_view rest = place.second;
+  const auto id = document::DecodeKey(&rest);
+  return id.ok() ? document::ToRelaxedJson(*id) : "?";
+}
+
+}  // namespace
+
+bool CopyIndex::Covers(const DocumentPlace& place) const {
+  if (HasAll()) return true;
+  return record.state() == v1::CopyIndex::ADDING && record.has_reached() && place <= PlaceOf(record.reached());
+}
+
+std::string CopyIndex::Name() const {
+  return StrCat(record.definition().unique() ? "unique index " : "index ", record.definition().name());
+}
+
+bool IndexesOfCopy::ChecksUnique() const {
+  return std::ranges::any_of(indexes, &CopyIndex::ChecksUnique);
+}
+
+bool IndexesOfCopy::Settled() const {
+  return std::ranges::all_of(indexes, [](const CopyIndex& index) {
+    return index.record.state() == v1::CopyIndex::COMPLETE || index.record.state() == v1::CopyIndex::FAILED;
+  });
+}
+
+v1::CopyIndexes IndexesOfCopy::Save() const {
+  v1::CopyIndexes record;
+  record.set_collection_id(collection.value());
+  record.set_schema_revision(schema_revision);
+  if (write_gate.number() != 0) *record.mutable_write_gate() = write_gate;
+  for (const CopyIndex& index : indexes) *record.add_indexes() = index.record;
+  return record;
+}
+
+std::string IndexesRecord(CopyId copy) {
+  std::string name = "indexes/";
+  for (int shift = 24; shift >= 0; shift -= 8) name.push_back(static_cast<char>(copy.value() >> shift));
+  return name;
+}
+
+absl::StatusOr<std::shared_ptr<const IndexesOfCopy>> ParseIndexes(std::string_view record) {
+  v1::CopyIndexes stored;
+  if (!stored.ParseFromArray(record.data(), static_cast<int>(record.size()))) {
+    return DataLoss("a record of indexes is damaged");
+  }
+  auto indexes = std::make_shared<IndexesOfCopy>();
+  indexes->collection = CollectionId(stored.collection_id());
+  indexes->schema_revision = stored.schema_revision();
+  indexes->write_gate = stored.write_gate();
+  for (const v1::CopyIndex& one : stored.indexes()) {
+    TERRANE_ASSIGN_OR_RETURN(CopyIndex index, ParseIndex(one));
+    indexes->indexes.push_back(std::move(index));
+  }
+  indexes->saved = record;
+  return indexes;
+}
+
+absl::StatusOr<Indexes> Indexes::Load(const storage::ReadView& view, const Ownership& ownership) {
+  Indexes result;
+  for (const OwnedChunk* chunk : ownership.All()) {
+    if (result.copies_.contains(chunk->copy)) continue;
+    TERRANE_ASSIGN_OR_RETURN(const auto record, view.GetState(IndexesRecord(chunk->copy)));
+    if (!record) continue;
+    TERRANE_ASSIGN_OR_RETURN(result.copies_[chunk->copy], ParseIndexes(*record));
+  }
+  return result;
+}
+
+const IndexesOfCopy* Indexes::Find(CopyId copy) const {
+  if (copies_.empty()) return nullptr;
+  const auto found = copies_.find(copy);
+  return found == copies_.end() ? nullptr : found->second.get();
+}
+
+IndexesOfCopy& Indexes::Mutable(CopyId copy) {
+  std::shared_ptr<const IndexesOfCopy>& present = copies_[copy];
+  auto next = present == nullptr ? std::make_shared<IndexesOfCopy>() : std::make_shared<IndexesOfCopy>(*present);
+  IndexesOfCopy& result = *next;
+  present = std::move(next);
+  changed_.insert(copy);
+  return result;
+}
+
+EntryResult Indexes::ApplySet(const v1::SetIndexes& entry, Position position, storage::ApplyBatch* batch) {
+  const CopyId copy(entry.copy_id());
+  const IndexesOfCopy* known = Find(copy);
+  if (known != nullptr && known->schema_revision >= entry.schema_revision()) {
+    return Done(Outcome::kAlready, position);
+  }
+  std::vector<CopyIndex> next;
+  for (const v1::Index& definition : entry.indexes()) {
+    const CopyIndex* old = nullptr;
+    if (known != nullptr) {
+      const auto found = std::ranges::find(known->indexes, definition.id(), &CopyIndex::id);
+      if (found != known->indexes.end()) old = &*found;
+    }
+    v1::CopyIndex record;
+    if (old != nullptr) record = old->record;
+    *record.mutable_definition() = definition;
+    absl::StatusOr<CopyIndex> index = ParseIndex(record);
+    // The metadata service has checked the definition. A newer one would have raised the feature level.
+    if (!index.ok()) return Refuse(Outcome::kWrongState, std::string(MessageOf(index.status())));
+    if (definition.state() == v1::Index::FAILED && index->record.state() != v1::CopyIndex::FAILED) {
+      index->record.set_state(v1::CopyIndex::FAILED);
+      index->record.set_problem(definition.problem());
+      index->record.clear_reached();
+      batch->DeleteIndex(copy, definition.id());
+    }
+    next.push_back(*std::move(index));
+  }
+  if (known != nullptr) {
+    for (const CopyIndex& index : known->indexes) {
+      if (std::ranges::find(next, index.id(), &CopyIndex::id) == next.end()) batch->DeleteIndex(copy, index.id());
+    }
+  }
+  IndexesOfCopy& indexes = Mutable(copy);
+  indexes.collection = CollectionId(entry.collection_id());
+  indexes.schema_revision = entry.schema_revision();
+  indexes.write_gate = entry.write_gate();
+  indexes.indexes = std::move(next);
+  return Done(Outcome::kApplied, position);
+}
+
+void Indexes::Fail(CopyId copy, uint32_t index, std::string why, storage::ApplyBatch* batch) {
+  CopyIndex& failed = *FindIn(&Mutable(copy), index);
+  failed.record.set_state(v1::CopyIndex::FAILED);
+  failed.record.clear_reached();
+  failed.record.set_problem(std::move(why));
+  batch->DeleteIndex(copy, index);
+}
+
+EntryResult Indexes::ApplyEndCheck(const v1::EndIndexCheck& entry, Position position, storage::ApplyBatch* batch) {
+  const CopyId copy(entry.copy_id());
+  const IndexesOfCopy* known = Find(copy);
+  if (known == nullptr) return Refuse(Outcome::kNoSuchChunk, StrCat("copy ", copy.value(), " has no indexes here"));
+  const auto index = std::ranges::find(known->indexes, entry.index(), &CopyIndex::id);
+  if (index == known->indexes.end() || index->record.state() != v1::CopyIndex::CHECKING) {
+    return Done(Outcome::kAlready, position);
+  }
+  if (entry.problem().empty()) {
+    FindIn(&Mutable(copy), entry.index())->record.set_state(v1::CopyIndex::COMPLETE);
+  } else {
+    Fail(copy, entry.index(), entry.problem(), batch);
+  }
+  return Done(Outcome::kApplied, position);
+}
+
+std::vector<uint32_t> Indexes::Begin(const v1::IndexRange& entry) const {
+  std::vector<uint32_t> result;
+  const IndexesOfCopy* known = Find(CopyId(entry.copy_id()));
+  if (known == nullptr) return result;
+  for (const CopyIndex& index : known->indexes) {
+    if (index.record.state() != v1::CopyIndex::ADDING) continue;
+    if (std::ranges::find(entry.indexes(), index.id()) == entry.indexes().end()) continue;
+    if (index.record.has_reached() == entry.has_from() && PlaceOf(index.record.reached()) == PlaceOf(entry.from())) {
+      result.push_back(index.id());
+    }
+  }
+  return result;
+}
+
+void Indexes::Finish(const v1::IndexRange& entry, const std::vector<uint32_t>& indexes, int64_t documents) {
+  IndexesOfCopy& copy = Mutable(CopyId(entry.copy_id()));
+  for (const uint32_t id : indexes) {
+    CopyIndex& index = *FindIn(&copy, id);
+    if (index.record.state() != v1::CopyIndex::ADDING) continue;  // it has failed
+    index.record.set_added(index.record.added() + documents);
+    if (entry.has_to()) {
+      *index.record.mutable_reached() = entry.to();
+    } else {
+      index.record.clear_reached();
+      index.record.set_state(index.record.definition().unique() ? v1::CopyIndex::CHECKING : v1::CopyIndex::COMPLETE);
+    }
+  }
+}
+
+void Indexes::Add(CopyId copy, uint32_t index, const DocumentPlace& place, std::string_view document,
+                  storage::ApplyBatch* batch) {
+  const std::shared_ptr<const IndexesOfCopy> present = copies_[copy];
+  const auto found = std::ranges::find(present->indexes, index, &CopyIndex::id);
+  Exchange(copy, *found, place, std::nullopt, document, batch);
+}
+
+void Indexes::Exchange(CopyId copy, const CopyIndex& index, const DocumentPlace& place,
+                       std::optional<std::string_view> old, std::optional<std::string_view> now,
+                       storage::ApplyBatch* batch) {
+  document::IndexKey::Entries before;
+  document::IndexKey::Entries after;
+  if (old) {
+    // They were computed in the same way when they were added, so this cannot fail.
+    if (auto entries = index.key->EntriesOf(*old); entries.ok()) before = *std::move(entries);
+  }
+  if (now) {
+    auto entries = index.key->EntriesOf(*now);
+    if (!entries.ok()) {
+      return Fail(copy, index.id(), StrCat("document ", DescribeId(place), ": ", MessageOf(entries.status())), batch);
+    }
+    after = *std::move(entries);
+  }
+  const auto has = [](const document::IndexKey::Entries& entries, const std::string& values) {
+    return std::ranges::binary_search(entries.values, values);
+  };
+  for (const std::string& values : before.values) {
+    if (!has(after, values)) batch->DeleteIndexEntry(copy, index.id(), values, place.first, place.second);
+  }
+  for (const std::string& values : after.values) {
+    if (!has(before, values)) batch->PutIndexEntry(copy, index.id(), values, place.first, place.second);
+  }
+  if (after.arrays && !FindIn(copies_[copy].get(), index.id())->record.arrays()) {
+    FindIn(&Mutable(copy), index.id())->record.set_arrays(true);
+  }
+}
+
+void Indexes::Replace(CopyId copy, const DocumentPlace& place, std::optional<std::string_view> old,
+                      std::optional<std::string_view> now, storage::ApplyBatch* batch) {
+  if (copies_.empty()) return;
+  const auto found = copies_.find(copy);
+  if (found == copies_.end()) return;
+  const std::shared_ptr<const IndexesOfCopy> present = found->second;  // a change makes a new version
+  for (const CopyIndex& index : present->indexes) {
+    if (index.Covers(place)) Exchange(copy, index, place, old, now, batch);
+  }
+}
+
+void Indexes::StartAgain(CopyId copy, storage::ApplyBatch* batch) {
+  const IndexesOfCopy* known = Find(copy);
+  if (known == nullptr) return;
+  const auto untouched = [](const CopyIndex& index) {
+    return index.record.state() == v1::CopyIndex::ADDING && !index.record.has_reached();
+  };
+  if (std::ranges::all_of(known->indexes, untouched)) return;
+  for (CopyIndex& index : Mutable(copy).indexes) {
+    if (untouched(index)) continue;
+    batch->DeleteIndex(copy, index.id());
+    index.record.set_state(v1::CopyIndex::ADDING);
+    index.record.clear_reached();
+    index.record.clear_problem();
+    index.record.clear_added();
+  }
+}
+
+bool Indexes::Save(const Ownership& ownership, storage::ApplyBatch* batch) {
+  for (auto copy = copies_.begin(); copy != copies_.end();) {
+    if (!ownership.OfCopy(copy->first).empty()) {
+      ++copy;
+      continue;
+    }
+    // The data of the copy is removed together with the entries.
+    changed_.insert(copy->first);
+    copy = copies_.erase(copy);
+  }
+  if (changed_.empty()) return false;
+  for (const CopyId copy : changed_) {
+    if (Find(copy) == nullptr) {
+      batch->DeleteState(IndexesRecord(copy));
+      continue;
+    }
+    auto indexes = std::make_shared<IndexesOfCopy>(*copies_[copy]);
+    indexes->saved = indexes->Save().SerializeAsString();
+    batch->PutState(IndexesRecord(copy), indexes->saved);
+    copies_[copy] = std::move(indexes);
+  }
+  changed_.clear();
+  return true;
+}
+
+absl::Status CheckIndexable(const IndexesOfCopy* indexes, std::string_view document) {
+  if (indexes == nullptr) return absl::OkStatus();
+  for (const CopyIndex& index : indexes->indexes) {
+    if (index.record.state() == v1::CopyIndex::FAILED) continue;
+    const auto entries = index.key->EntriesOf(document);
+    if (!entries.ok()) {
+      return rpc::WithReason(Annotate(entries.status(), index.Name()), v1::ErrorDetail::NOT_INDEXABLE);
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status DuplicateValues(const CopyIndex& index, std::string_view values) {
+  v1::ErrorDetail detail;
+  detail.set_reason(v1::ErrorDetail::DUPLICATE_KEY);
+  detail.mutable_duplicate()->set_index(index.record.definition().name());
+  detail.mutable_duplicate()->set_key(index.record.definition().key());
+  detail.mutable_duplicate()->set_values(index.key->Decode(values));
+  return rpc::WithDetail(absl::AlreadyExistsError(StrCat("another document has the same value in the ", index.Name(),
+                                                         ": ", index.key->Describe(values))),
+                         detail);
+}
+
+}  // namespace terrane::shard

@@ -1,0 +1,123 @@
+#include "shard/state/pending_segments.h"
+
+#include <algorithm>
+
+#include "common/status.h"
+
+namespace terrane::shard {
+namespace v1 = terrane::v1;
+namespace {
+
+constexpr std::string_view kPendingRecord = "pending_segments";
+
+bool IsOf(const v1::IngestSegment& entry, std::optional<CopyId> copy) {
+  return !copy || CopyId(entry.copy_id()) == *copy;
+}
+
+}  // namespace
+
+std::vector<storage::SegmentFile> FilesOf(const v1::IngestSegment& segment) {
+  std::vector<storage::SegmentFile> files;
+  for (const v1::SegmentFile& file : segment.files()) files.push_back(storage::FromProto(file));
+  return files;
+}
+
+absl::Status PendingSegments::Load(const storage::ReadView& view) {
+  TERRANE_ASSIGN_OR_RETURN(const std::optional<std::string> bytes, view.GetState(kPendingRecord));
+  v1::PendingSegments record;
+  if (bytes && !record.ParseFromString(*bytes))
+    return DataLoss("the record '", kPendingRecord, "' of the state is damaged");
+  for (const v1::IngestSegment& entry : record.segments()) Begin(entry, nullptr);
+  return absl::OkStatus();
+}
+
+void PendingSegments::Begin(const v1::IngestSegment& entry, const TakeFiles& provide) {
+  std::unique_lock lock(mutex_);
+  for (const v1::SegmentFile& file : entry.files()) needed_.insert(file.name());
+  Segment* const segment = &segments_.emplace_back(Segment{entry, std::nullopt});
+  lock.unlock();
+  if (thread_ == nullptr) thread_ = std::make_unique<Executor>("ingest", 1);
+  const auto add = [this, segment, provide] {
+    const std::vector<storage::SegmentFile> files = FilesOf(segment->entry);
+    absl::Status status = store_.IngestAside(files);
+    if (provide && (absl::IsNotFound(status) || absl::IsDataLoss(status)) &&
+        provide(CopyId(segment->entry.copy_id()), files).ok())
+      status = store_.IngestAside(files);
+    std::lock_guard done(mutex_);
+    segment->result = std::move(status);
+    finished_.notify_all();
+  };
+  if (!thread_->Post(add)) add();
+}
+
+void PendingSegments::Add(const v1::IngestSegment& segment, const TakeFiles& provide, storage::ApplyBatch* batch) {
+  {
+    // The store has these for good, so the record stays short however large the chunk is.
+    std::lock_guard lock(mutex_);
+    segments_.remove_if([](const Segment& old) { return old.result && old.result->ok(); });
+  }
+  Begin(segment, provide);
+  Save(batch);
+}
+
+bool PendingSegments::Finished(std::optional<CopyId> copy) const {
+  return std::ranges::none_of(segments_,
+                              [&](const Segment& segment) { return IsOf(segment.entry, copy) && !segment.result; });
+}
+
+absl::Status PendingSegments::Settle(std::optional<CopyId> copy, const TakeFiles& again, storage::ApplyBatch* batch) {
+  const auto concerned = [&](const Segment& segment) { return IsOf(segment.entry, copy); };
+  if (std::ranges::none_of(segments_, concerned)) return absl::OkStatus();
+  std::unique_lock lock(mutex_);
+  finished_.wait(lock, [&] { return Finished(copy); });
+  lock.unlock();
+  for (const Segment& segment : segments_) {
+    if (concerned(segment) && !segment.result->ok())
+      TERRANE_RETURN_IF_ERROR(again(CopyId(segment.entry.copy_id()), FilesOf(segment.entry)));
+  }
+  lock.lock();
+  segments_.remove_if(concerned);
+  lock.unlock();
+  Save(batch);
+  return absl::OkStatus();
+}
+
+void PendingSegments::Save(storage::ApplyBatch* batch) {
+  changed_ = true;
+  if (segments_.empty()) return batch->DeleteState(kPendingRecord);
+  v1::PendingSegments record;
+  for (const Segment& segment : segments_) *record.add_segments() = segment.entry;
+  batch->PutState(kPendingRecord, record.SerializeAsString());
+}
+
+void PendingSegments::Committed() {
+  if (!std::exchange(changed_, false)) return;
+  std::lock_guard lock(mutex_);
+  needed_.clear();
+  for (const Segment& segment : segments_) {
+    for (const v1::SegmentFile& file : segment.entry.files()) needed_.insert(file.name());
+  }
+}
+
+void PendingSegments::Forget() {
+  std::unique_lock lock(mutex_);
+  finished_.wait(lock, [&] { return Finished(std::nullopt); });
+  segments_.clear();
+  needed_.clear();
+}
+
+absl::Status PendingSegments::Await(std::optional<CopyId> copy) const {
+  std::unique_lock lock(mutex_);
+  finished_.wait(lock, [&] { return Finished(copy); });
+  for (const Segment& segment : segments_) {
+    if (IsOf(segment.entry, copy)) TERRANE_RETURN_IF_ERROR(*segment.result);
+  }
+  return absl::OkStatus();
+}
+
+bool PendingSegments::Needs(std::string_view file) const {
+  std::lock_guard lock(mutex_);
+  return needed_.contains(file);
+}
+
+}  // namespace terrane::shard

@@ -1,0 +1,176 @@
+#include "shard/state/rekeyed_page.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "common/status.h"
+#include "document/builder.h"
+#include "document/extended_json.h"
+#include "document/key_encoding.h"
+#include "document/shard_key.h"
+#include "ownership/convert.h"
+#include "routing/resume_key.h"
+#include "shard/jobs/retention.h"
+
+namespace terrane::shard {
+namespace v1 = terrane::v1;
+
+namespace {
+
+// A page also ends when so many bytes were read.
+constexpr size_t kMostScannedForRekeying = size_t{16} << 20;
+// So many bytes of retry records follow a document whose new key changes.
+constexpr int64_t kMostFollowingRetryBytes = 1 << 20;
+constexpr size_t kLongestIdText = 200;
+
+class Rekeyer {
+ public:
+  Rekeyer(const storage::ReadView* view, const v1::ReadRekeyedRequest* request, document::ShardKeyPattern pattern,
+          v1::RekeyedPage* page)
+      : view_(*view), request_(*request), pattern_(std::move(pattern)), page_(*page) {}
+
+  absl::Status ReadDocuments() {
+    const bool samples = request_.kind() == v1::ReadRekeyedRequest::SAMPLE;
+    const auto cursor = view_.Documents(copy(), FromProto(request_.route().range()), /*for_scan=*/true);
+    if (const auto from = routing::DecodeResume(request_.resume())) cursor->Seek(from->shard_key, from->id);
+    for (int64_t number = 0; cursor->Valid() && !IsFull(); cursor->Next(), ++number) {
+      scanned_ += cursor->document().size();
+      TERRANE_ASSIGN_OR_RETURN(const std::string key, KeyOf(cursor->document()));
+      if (samples && number % std::max<int64_t>(request_.every(), 1) != 0) continue;
+      Add(key, cursor->id(), samples ? "" : cursor->document(), "");
+    }
+    page_.set_done(!cursor->Valid());
+    if (cursor->Valid()) page_.set_resume(routing::EncodeResume(cursor->shard_key(), cursor->id()));
+    return cursor->status();
+  }
+
+  // Leaves out the records whose documents are gone, because their new keys are unknown.
+  absl::Status ReadRetries() {
+    KeyRange range = FromProto(request_.route().range());
+    range.min = std::max(range.min, request_.resume());
+    const auto cursor = view_.Retries(copy(), range);
+    std::pair<std::string, std::string> place;
+    std::string key;
+    for (; cursor->Valid() && !IsFull(); cursor->Next()) {
+      scanned_ += cursor->record().size();
+      if (place.first != cursor->shard_key() || place.second != cursor->id()) {
+        place = {std::string(cursor->shard_key()), std::string(cursor->id())};
+        TERRANE_ASSIGN_OR_RETURN(key, PresentKeyOf(copy(), place.first, place.second));
+      }
+      if (!key.empty()) Add(key, cursor->id(), "", cursor->record());
+    }
+    page_.set_done(!cursor->Valid());
+    if (cursor->Valid()) page_.set_resume(PlaceOfRetry(*cursor));
+    return cursor->status();
+  }
+
+  absl::Status ReadChanges() {
+    const Position applied = view_.AppliedPosition();
+    TERRANE_ASSIGN_OR_RETURN(const auto cursor, view_.Oplog(Position(request_.after() + 1)));
+    for (v1::OplogEntry entry; cursor->Valid() && cursor->position() <= applied; cursor->Next()) {
+      if (IsFull()) {
+        page_.set_reached(cursor->position().value() - 1);
+        return absl::OkStatus();
+      }
+      const std::string_view bytes = cursor->entry();
+      scanned_ += bytes.size();
+      if (!entry.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
+        return DataLoss("oplog entry ", cursor->position().value(), " cannot be read");
+      int first = 0;
+      TERRANE_RETURN_IF_ERROR(AddChanges(entry, entry, &first));
+      for (const v1::WriteEntry& part : entry.parts()) TERRANE_RETURN_IF_ERROR(AddChanges(entry, part, &first));
+    }
+    page_.set_reached(std::max(applied.value(), request_.after()));
+    page_.set_done(true);
+    return cursor->status();
+  }
+
+ private:
+  CopyId copy() const { return CopyId(request_.route().copy_id()); }
+  bool IsFull() const { return bytes_ > request_.most_bytes() || scanned_ >= kMostScannedForRekeying; }
+
+  absl::StatusOr<std::string> KeyOf(std::string_view document) const {
+    absl::StatusOr<std::string> key = pattern_.EncodeFromDocument(document);
+    if (key.ok()) return key;
+    return InvalidArgument("the document ", IdText(document), " cannot have the new key: ", MessageOf(key.status()));
+  }
+
+  // Empty: there is no such document.
+  absl::StatusOr<std::string> PresentKeyOf(CopyId copy, std::string_view shard_key, std::string_view id) {
+    TERRANE_ASSIGN_OR_RETURN(const std::optional<std::string> document, view_.GetDocument(copy, shard_key, id));
+    if (!document) return "";
+    scanned_ += document->size();
+    return KeyOf(*document);
+  }
+
+  v1::Change* Add(std::string_view key, std::string_view id, std::string_view document, std::string_view retry) {
+    v1::Change* const change = page_.add_changes();
+    change->set_shard_key(key.data(), key.size());
+    change->set_id(id.data(), id.size());
+    if (!document.empty()) change->set_document(document.data(), document.size());
+    if (!retry.empty()) change->set_retry(retry.data(), retry.size());
+    bytes_ += static_cast<int64_t>(key.size() + id.size() + document.size() + retry.size());
+    return change;
+  }
+
+  // `first`: the number of the part's first note; afterwards that of the next part.
+  template <typename Part>
+  absl::Status AddChanges(const v1::OplogEntry& entry, const Part& part, int* first) {
+    int note = std::exchange(*first, *first + part.changes_size());
+    if (part.collection_id() != request_.route().collection_id()) return absl::OkStatus();
+    for (const v1::Change& change : part.changes()) {
+      // The new chunks remove their expired records themselves.
+      if (change.retry_removed()) return absl::OkStatus();
+      if (note >= entry.notes_size()) return absl::OutOfRangeError("a change in the oplog has no note");
+      TERRANE_RETURN_IF_ERROR(AddChange(CopyId(part.copy_id()), change, entry.notes(note++).left_key()));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status AddChange(CopyId copy, const v1::Change& change, const std::string& left_key) {
+    if (!left_key.empty()) Add(left_key, change.id(), "", change.deleted() ? change.retry() : "")->set_deleted(true);
+    if (change.deleted()) return absl::OkStatus();
+    TERRANE_ASSIGN_OR_RETURN(const std::string key, change.document().empty()
+                                                        ? PresentKeyOf(copy, change.shard_key(), change.id())
+                                                        : KeyOf(change.document()));
+    if (key.empty()) return absl::OkStatus();
+    Add(key, change.id(), change.document(), change.retry());
+    if (left_key.empty()) return absl::OkStatus();
+    const std::string place = change.shard_key() + change.id();
+    const auto cursor = view_.Retries(copy, {place, document::PrefixEnd(place)});
+    for (const int64_t end = bytes_ + kMostFollowingRetryBytes; cursor->Valid() && bytes_ < end; cursor->Next())
+      Add(key, change.id(), "", cursor->record());
+    return cursor->status();
+  }
+
+  const storage::ReadView& view_;
+  const v1::ReadRekeyedRequest& request_;
+  const document::ShardKeyPattern pattern_;
+  v1::RekeyedPage& page_;
+  int64_t bytes_ = 0;  // of the page
+  size_t scanned_ = 0;
+};
+
+}  // namespace
+
+absl::Status ReadRekeyedPage(const storage::ReadView& view, const v1::ReadRekeyedRequest& request,
+                             v1::RekeyedPage* page) {
+  if (view.AppliedPosition().value() < request.min_position()) return Unavailable("this replica lags behind");
+  TERRANE_ASSIGN_OR_RETURN(document::ShardKeyPattern pattern, document::ShardKeyPattern::Parse(request.new_key()));
+  Rekeyer rekeyer(&view, &request, std::move(pattern), page);
+  if (request.kind() == v1::ReadRekeyedRequest::CHANGES) return rekeyer.ReadChanges();
+  return request.kind() == v1::ReadRekeyedRequest::RETRIES ? rekeyer.ReadRetries() : rekeyer.ReadDocuments();
+}
+
+std::string IdText(std::string_view document) {
+  const std::optional<document::ValueView> id = document::FindDirect(document, "_id");
+  std::string text =
+      document::ToRelaxedJson(document::Builder().Append("_id", id.value_or(document::ValueView())).Finish());
+  if (text.size() <= kLongestIdText) return text;
+  size_t end = kLongestIdText;
+  while ((static_cast<unsigned char>(text[end]) & 0xc0) == 0x80) --end;  // within a character
+  return text.substr(0, end) + "...";
+}
+
+}  // namespace terrane::shard

@@ -1,0 +1,25 @@
+// Decides whether a write passes the gate of its collection (v1::WriteGate). Pure.
+//
+// The gate travels with the indexes of a copy. So the target of a move has it before the commit.
+#pragma once
+
+#include <cstdint>
+
+#include "absl/status/status.h"
+#include "common/status.h"
+#include "rpc/status.h"
+#include "shard/state/indexes.h"
+
+namespace terrane::shard {
+
+// `copy` may be null. kFailedPrecondition with WRITES_CLOSED.
+inline absl::Status CheckWriteGate(const IndexesOfCopy* copy, uint64_t writer) {
+  const uint64_t admitted = copy != nullptr && copy->write_gate.closed() ? copy->write_gate.number() : 0;
+  if (writer == admitted) return absl::OkStatus();
+  return rpc::WithReason(writer == 0 ? FailedPrecondition("the collection is closed to writes, by a cutover or by ",
+                                                          "`terrane collection close`")
+                                     : FailedPrecondition("the collection no longer admits writer ", writer),
+                         terrane::v1::ErrorDetail::WRITES_CLOSED);
+}
+
+}  // namespace terrane::shard

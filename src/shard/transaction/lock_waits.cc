@@ -1,0 +1,61 @@
+// How requests and fences wait for the locks of prepared transactions.
+#include <future>
+
+#include "rpc/transaction_errors.h"
+#include "shard/transaction/transaction_path.h"
+
+namespace terrane::shard {
+
+namespace v1 = terrane::v1;
+
+namespace {
+
+constexpr std::chrono::milliseconds kFenceWaitsForLocks{100};
+// The coordinator repeats a refused fence well within this time.
+constexpr std::chrono::milliseconds kClosedForFence{300};
+
+}  // namespace
+
+bool TransactionPath::AwaitUnlocked(Locks::Condition blocks, std::function<void(bool)> then,
+                                    std::chrono::nanoseconds limit) {
+  return core_->applier->locks().Await(std::move(blocks), timer_, limit, std::move(then));
+}
+
+absl::Status TransactionPath::BlockUntilUnlocked(Locks::Condition blocks) {
+  const auto ended = std::make_shared<std::promise<bool>>();
+  std::future<bool> unlocked = ended->get_future();
+  if (!AwaitUnlocked(std::move(blocks), [ended](bool in_time) { ended->set_value(in_time); })) return absl::OkStatus();
+  return unlocked.get() ? absl::OkStatus() : rpc::DocumentLocked();
+}
+
+Locks::Condition TransactionPath::PreparedByNow(CopyId copy) const {
+  const std::shared_ptr<const PreparedList> all = core_->applier->locks().All();
+  return [copy, newest = all->empty() ? 0 : all->back()->time()](const Prepared& prepared) {
+    return prepared.time() <= newest && prepared.LocksIn(copy, KeyRange());
+  };
+}
+
+std::chrono::milliseconds TransactionPath::LockedFor(CopyId copy, const KeyRange& range) const {
+  const SharedPrepared oldest =
+      core_->applier->locks().Find([&](const Prepared& one) { return one.LocksIn(copy, range); });
+  return oldest == nullptr ? std::chrono::milliseconds(0) : core_->proposer->LogWall() - WallOfHybrid(oldest->time());
+}
+
+void TransactionPath::Fence(v1::ShardEntry entry, std::function<void(absl::StatusOr<EntryResult>)> done) {
+  const std::vector<CopyRange> chunks = ChunksClosedBy(entry);
+  const MonotonicTime now = core_->clock->Now();
+  closures_.AwaitFence(chunks, now, now + kClosedForFence);
+  const auto applied = [this, chunks, done = std::move(done)](absl::StatusOr<EntryResult> result) {
+    if (!result.ok() || result->outcome != Outcome::kLocked) closures_.AwaitFence(chunks, core_->clock->Now(), {});
+    done(std::move(result));
+  };
+  // The applier decides, also after the time is over: a Prepare may still be on its way through the log.
+  const auto propose = [this, entry = std::move(entry), applied] { core_->proposer->Propose(entry, applied); };
+  const auto later = [this, propose, applied](bool) {
+    if (!core_->executor->Post(propose)) applied(Unavailable("the server is overloaded or stopping"));
+  };
+  if (!AwaitUnlocked([chunks](const Prepared& one) { return one.LocksIn(chunks); }, later, kFenceWaitsForLocks))
+    propose();
+}
+
+}  // namespace terrane::shard

@@ -1,0 +1,99 @@
+// A shard's part of a transaction whose primary document lies on another shard: Prepare locks the documents, and Resolve
+// applies or forgets their changes.
+#include <any>
+
+#include "rpc/transaction_errors.h"
+#include "shard/transaction/transaction_write.h"
+
+namespace terrane::shard {
+
+namespace v1 = terrane::v1;
+
+namespace {
+
+// Each replica has the prepared changes in memory, and each write looks through their list.
+constexpr size_t kMostPrepared = 4096;
+constexpr size_t kMostPreparedBytes = size_t{256} << 20;
+
+class PrepareOperation : public TransactionWrite {
+ public:
+  PrepareOperation(const Core* core, CallState call, const v1::ShardPrepareRequest* request,
+                   v1::ShardPrepareResponse* response, DoneCallback done)
+      : TransactionWrite(core, std::move(call), &request->route(),
+                         {request->entry().transaction(), request->time(), request->entry().parts(), true},
+                         std::move(done)),
+        entry_(request->entry()),
+        response_(*response) {}
+
+  void Start() {
+    if (entry_.parts().empty() || entry_.parts(0).changes().empty())
+      return End(InvalidArgument("there are no changes"));
+    Begin({});
+  }
+
+ private:
+  absl::Status CheckOwned() const override {
+    const std::string_view key = entry_.parts(0).changes(0).shard_key();
+    return CheckKeys(core_, route_, {&key, 1}, /*write=*/true);
+  }
+
+  absl::Status Decide() override {
+    TERRANE_ASSIGN_OR_RETURN(const Ground ground, Stand());
+    const std::shared_ptr<const PreparedList> all = core_.applier->locks().All();
+    // An attempt sends this shard the same documents each time.
+    if (const auto before = FindPrepared(*all, [this](const Prepared& one) { return one.Is(entry_.attempt()); })) {
+      response_.set_time(before->time());
+      End(absl::OkStatus());
+      return absl::OkStatus();
+    }
+    TERRANE_RETURN_IF_ERROR(CheckYoung());
+    TERRANE_RETURN_IF_ERROR(CheckParts());
+    if (core_.transactions->closures().AwaitsFence(entry_, core_.clock->Now())) return rpc::ChunkMoving();
+    size_t bytes = 0;
+    for (const SharedPrepared& prepared : *all) bytes += prepared->bytes();
+    if (all->size() >= kMostPrepared || bytes >= kMostPreparedBytes)
+      return rpc::SnapshotUnavailable(StrCat("too many transactions wait for their outcome on shard ", core_.shard));
+    std::vector<v1::ShardEntry> entries(1);
+    *entries[0].mutable_prepare() = entry_;
+    const auto self = std::static_pointer_cast<PrepareOperation>(shared_from_this());
+    Propose(ground.term, std::move(entries), [self](const std::vector<replication::ProposeResult>& results) {
+      if (const auto* time = std::any_cast<uint64_t>(&results[0].value)) self->response_.set_time(*time);
+      self->End(self->core_.proposer->StatusOf(results[0]));
+    });
+    return absl::OkStatus();
+  }
+
+  const v1::PrepareEntry& entry_;
+  v1::ShardPrepareResponse& response_;
+};
+
+}  // namespace
+
+void TransactionPath::Prepare(CallState call, const v1::ShardPrepareRequest* request,
+                              v1::ShardPrepareResponse* response, DoneCallback done) {
+  if (!call.may_block && !claims_.HeldBy(request->entry().transaction()).empty())
+    return done(Aborted("this may need the disk"));
+  std::make_shared<PrepareOperation>(core_, std::move(call), request, response, std::move(done))->Start();
+}
+
+// It needs no latches, because the locks keep all writers away. It is logged even if nothing is prepared here: only an
+// applied entry proves that this replica leads, and that no Prepare is on its way through the log.
+void TransactionPath::Resolve(CallState, const v1::ShardResolveRequest* request, v1::ShardResolveResponse*,
+                              DoneCallback done) {
+  v1::ShardEntry entry;
+  *entry.mutable_resolve() = request->entry();
+  core_->proposer->Propose(
+      std::move(entry), [done = std::move(done)](const absl::StatusOr<EntryResult>& result) { done(result.status()); });
+}
+
+void TransactionPath::ListPrepared(CallState, const v1::ListPreparedRequest*, v1::ListPreparedResponse* response,
+                                   DoneCallback done) {
+  if (absl::Status follows = core_->proposer->ServingTerm().status(); !follows.ok()) return done(follows);
+  core_->proposer->log()->ReadIndex([this, response, done = std::move(done)](const absl::Status& status) {
+    const std::shared_ptr<const PreparedList> all = core_->applier->locks().All();
+    for (const SharedPrepared& prepared : *all) *response->add_attempts() = prepared->entry().attempt();
+    done(status);
+  });
+}
+
+}  // namespace terrane::shard

@@ -1,0 +1,71 @@
+// A leader serves a transaction's reads only at times that its log has reserved. Later leaders begin after these times.
+// Otherwise one with a slower clock could write into a snapshot that was read already.
+#pragma once
+
+#include <functional>
+#include <mutex>
+#include <vector>
+
+#include "shard/state/proposer.h"
+
+namespace terrane::shard {
+
+// Thread-safe; does not block.
+class TimeReservation {
+ public:
+  TimeReservation(Proposer* proposer, const Clock* clock) : proposer_(*proposer), clock_(*clock) {}
+
+  // Whether an applied entry of this term reserves `time`. Renews a reservation that ends soon.
+  bool Covers(Term term, uint64_t time) {
+    std::unique_lock lock(mutex_);
+    if (term != term_ || time > until_) return false;
+    if (time + HybridSpan(kRenewBefore) > until_) Renew(std::move(lock), term, time);
+    return true;
+  }
+
+  // Calls `then` on the apply thread when the next reservation has been applied or has failed. Ask Covers again then.
+  void Extend(Term term, uint64_t time, std::function<void(absl::Status)> then) {
+    std::unique_lock lock(mutex_);
+    waiting_.push_back(std::move(then));
+    Renew(std::move(lock), term, time);
+  }
+
+ private:
+  // A new leader's clock may jump this far, so it is less than HybridClock::kMaxAhead.
+  static constexpr std::chrono::milliseconds kLength{300};
+  static constexpr std::chrono::milliseconds kRenewBefore{50};
+
+  void Renew(std::unique_lock<std::mutex> lock, Term term, uint64_t time) {
+    if (std::exchange(renewing_, true)) return;
+    lock.unlock();
+    // From the wall clock, or the reservations of several leaders in a row would add up.
+    const uint64_t until = std::max(HybridSpan(clock_.Wall() + kLength), time + HybridSpan(2 * kRenewBefore));
+    terrane::v1::ShardEntry entry;
+    entry.mutable_reserve_time()->set_until(until);
+    proposer_.Propose(term, std::move(entry), [this, term, until](const replication::ProposeResult& result) {
+      Renewed(proposer_.StatusOf(result), term, until);
+    });
+  }
+
+  void Renewed(const absl::Status& status, Term term, uint64_t until) {
+    std::unique_lock lock(mutex_);
+    renewing_ = false;
+    if (status.ok()) {
+      term_ = term;
+      until_ = until;
+    }
+    const auto waiting = std::exchange(waiting_, {});
+    lock.unlock();
+    for (const auto& then : waiting) then(status);
+  }
+
+  Proposer& proposer_;
+  const Clock& clock_;
+  std::mutex mutex_;
+  Term term_;
+  uint64_t until_ = 0;
+  bool renewing_ = false;
+  std::vector<std::function<void(absl::Status)>> waiting_;  // only while renewing_
+};
+
+}  // namespace terrane::shard

@@ -1,0 +1,75 @@
+// Transactions. The proxy keeps an open transaction; the shard evaluates its statements and checks its commit.
+#pragma once
+
+#include "shard/core.h"
+#include "shard/read/read_path.h"
+#include "shard/transaction/claims.h"
+#include "shard/transaction/closures.h"
+#include "shard/transaction/time_reservation.h"
+#include "shard/write/write_path.h"
+
+namespace terrane::shard {
+
+// Thread-safe. Request and response must live until `done` is called, on any thread, perhaps during the call.
+class TransactionPath {
+ public:
+  TransactionPath(const Core* core, ReadPath* reads, WritePath* writes, Timer* timer)
+      : core_(core),
+        reads_(reads),
+        writes_(writes),
+        timer_(timer),
+        claims_(core->latches, core->clock, timer),
+        reservation_(core->proposer, core->clock) {}
+
+  // evaluate.cc
+  void Evaluate(CallState call, const terrane::v1::ShardEvaluateRequest* request,
+                terrane::v1::ShardEvaluateResponse* response, DoneCallback done);
+  // commit.cc
+  void Commit(CallState call, const terrane::v1::ShardCommitRequest* request,
+              terrane::v1::ShardCommitResponse* response, DoneCallback done);
+  void AskOutcome(CallState call, const terrane::v1::AskOutcomeRequest* request,
+                  terrane::v1::AskOutcomeResponse* response, DoneCallback done);
+  // prepare.cc
+  void Prepare(CallState call, const terrane::v1::ShardPrepareRequest* request,
+               terrane::v1::ShardPrepareResponse* response, DoneCallback done);
+  void Resolve(CallState call, const terrane::v1::ShardResolveRequest* request,
+               terrane::v1::ShardResolveResponse* response, DoneCallback done);
+  void ListPrepared(CallState call, const terrane::v1::ListPreparedRequest* request,
+                    terrane::v1::ListPreparedResponse* response, DoneCallback done);
+
+  // ---- waiting for locks (lock_waits.cc) ----------------------------------------------------------------------------
+
+  // After this time a request is answered with DOCUMENT_LOCKED, well before its proxy would look for another leader.
+  static constexpr std::chrono::milliseconds kLongestLockWait{500};
+
+  // As Locks::Await.
+  bool AwaitUnlocked(Locks::Condition blocks, std::function<void(bool)> then,
+                     std::chrono::nanoseconds limit = kLongestLockWait);
+  // The same, but blocks. Returns OK or DOCUMENT_LOCKED.
+  absl::Status BlockUntilUnlocked(Locks::Condition blocks);
+  // The transactions that have a lock in this copy now.
+  Locks::Condition PreparedByNow(CopyId copy) const;
+  // How long the oldest lock of the chunk has stood; 0: there is none.
+  std::chrono::milliseconds LockedFor(CopyId copy, const KeyRange& range) const;
+  // As Proposer::Propose, for the fence of a move or a resharding. Keeps new locks away from its chunks, and waits a moment
+  // for the old ones. Other writers continue meanwhile. After the outcome kLocked, call it again soon.
+  void Fence(terrane::v1::ShardEntry entry, std::function<void(absl::StatusOr<EntryResult>)> done);
+
+  Claims& claims() { return claims_; }
+  Closures& closures() { return closures_; }
+  TimeReservation& reservation() { return reservation_; }
+
+ private:
+  const Core* const core_;
+  ReadPath* const reads_;
+  WritePath* const writes_;
+  Timer* const timer_;
+  Claims claims_;
+  Closures closures_;
+  TimeReservation reservation_;
+};
+
+// WRITE_CONFLICT: the document is locked, or was written after `time`, even if it has the same content again.
+absl::Status CheckUnchanged(const Core& core, CopyId copy, const DocumentPlace& place, uint64_t time);
+
+}  // namespace terrane::shard

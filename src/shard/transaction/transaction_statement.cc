@@ -1,0 +1,179 @@
+#include "shard/transaction/transaction_statement.h"
+
+#include "document/key_encoding.h"
+#include "rpc/transaction_errors.h"
+#include "shard/read/candidates.h"
+#include "shard/read/index_lookup.h"
+#include "shard/request_gate.h"
+#include "shard/transaction/transaction_path.h"
+
+namespace terrane::shard {
+
+namespace v1 = terrane::v1;
+
+TransactionStatement::TransactionStatement(const Core* core, Term term, uint64_t time,
+                                           const v1::ShardEvaluateRequest* request, v1::ShardEvaluateResponse* response)
+    : core_(*core),
+      term_(term),
+      time_(time),
+      request_(*request),
+      response_(*response),
+      prepared_(core->applier->locks().Any() ? core->applier->locks().All() : nullptr) {
+  for (const v1::Change& change : request_.own()) {
+    own_.emplace_hint(own_.end(), DocumentPlace(change.shard_key(), change.id()), change.document());
+  }
+}
+
+absl::StatusOr<TransactionStatement::View> TransactionStatement::Overlay(View stored, CopyId copy) {
+  TERRANE_ASSIGN_OR_RETURN(const Term term, core_.proposer->ServingTerm());
+  if (term != term_) return Unavailable("the leader changed during the request");
+  copy_ = copy;
+  stored_ = std::move(stored);
+  overlay_ = OverlayView(stored_, copy, &core_.applier->history(), time_, &own_);
+  return overlay_;
+}
+
+std::vector<replication::ProposeResult> TransactionStatement::Collect(std::vector<v1::ShardEntry> entries) {
+  std::vector<replication::ProposeResult> results(entries.size());
+  absl::Status status;
+  for (size_t i = 0; i < entries.size(); ++i) {
+    const int before = response_.changes_size();
+    if (status.ok()) status = CollectOne(entries[i].mutable_write());
+    if (!status.ok()) response_.mutable_changes()->DeleteSubrange(before, response_.changes_size() - before);
+    results[i].outcome = replication::ProposeOutcome::kApplied;
+    results[i].status = status;
+  }
+  // An operation collects again only after a refusal of everything.
+  latest_.clear();
+  taken_.clear();
+  if (!absl::IsAlreadyExists(status)) failure_.Update(status);
+  return results;
+}
+
+absl::Status TransactionStatement::CollectOne(v1::WriteEntry* write) {
+  const int first = response_.changes_size();
+  for (v1::Change& change : *write->mutable_changes()) {
+    TERRANE_ASSIGN_OR_RETURN(const bool found, Complete(&change));
+    if (!found) continue;
+    // The commit checks both again. Here they only save the rest of a transaction that cannot succeed.
+    const LatchName latch = DocumentLatch(copy_, change.shard_key(), change.id());
+    TERRANE_RETURN_IF_ERROR(CheckUnchanged(core_, copy_, {change.shard_key(), change.id()}, time_));
+    TERRANE_RETURN_IF_ERROR(core_.transactions->claims().CheckFree(request_.transaction(), latch));
+    v1::EvaluatedChange* const collected = response_.add_changes();
+    if (change.deleted() && !change.document().empty()) {
+      v1::Change& moved = *collected->mutable_moved();
+      TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern pattern, PatternOf(core_, copy_));
+      TERRANE_ASSIGN_OR_RETURN(*moved.mutable_shard_key(), pattern.EncodeFromDocument(change.document()));
+      moved.set_id(change.id());
+      moved.mutable_document()->swap(*change.mutable_document());
+      TERRANE_RETURN_IF_ERROR(AddRetries(change, collected));
+    }
+    collected->mutable_shard_key()->swap(*change.mutable_shard_key());
+    collected->mutable_id()->swap(*change.mutable_id());
+    collected->mutable_document()->swap(*change.mutable_document());
+    collected->set_claim(latch);
+  }
+  const auto indexes = core_.applier->IndexesOf(copy_);
+  return indexes != nullptr && indexes->ChecksUnique() ? CheckUnique(first) : absl::OkStatus();
+}
+
+// A repeated write without the shard key may meet the document under its new key first. It must find its record there too.
+absl::Status TransactionStatement::AddRetries(const v1::Change& left, v1::EvaluatedChange* collected) const {
+  constexpr size_t kMostRetryBytes = 1 << 20;
+  const std::string place = left.shard_key() + left.id();
+  const auto cursor = stored_->Retries(copy_, {place, document::PrefixEnd(place)});
+  std::multimap<int64_t, std::string> newest;  // by their times of expiry
+  size_t bytes = 0;
+  for (v1::RetryRecord record; cursor->Valid(); cursor->Next()) {
+    if (stored_->reach() != storage::Reach::kDisk) return Aborted("this takes longer");
+    std::string stored(cursor->record());
+    if (!record.ParseFromString(stored)) return DataLoss("a stored retry record is damaged");
+    // The outcome of a transaction is always found by its key.
+    if (record.decision() != v1::RetryRecord::NO_TRANSACTION || stored.size() > kMostRetryBytes) continue;
+    bytes += stored.size();
+    newest.emplace(record.expires_ms(), std::move(stored));
+    while (bytes > kMostRetryBytes) bytes -= newest.extract(newest.begin()).mapped().size();
+  }
+  for (auto& [expires_ms, stored] : newest) collected->add_retries(std::move(stored));
+  return cursor->status();
+}
+
+// Such a change counts as a write. Applications use it to make sure that a document stays as they have read it.
+absl::StatusOr<bool> TransactionStatement::Complete(v1::Change* change) const {
+  if (change->deleted() || !change->document().empty()) return true;
+  v1::RetryRecord counts;
+  if (!counts.ParseFromString(change->retry()) || counts.matched() == 0) return false;
+  for (const v1::EvaluatedChange& earlier : response_.changes()) {
+    if (earlier.id() == change->id() && earlier.shard_key() == change->shard_key()) return false;
+  }
+  TERRANE_ASSIGN_OR_RETURN(auto document, overlay_->GetDocument(copy_, change->shard_key(), change->id()));
+  if (!document) return Internal("a statement has matched a document that its snapshot does not have");
+  change->set_document(*std::move(document));
+  return true;
+}
+
+absl::Status TransactionStatement::CheckUnique(int first) {
+  TERRANE_ASSIGN_OR_RETURN(const auto indexes, IndexesIn(core_, *stored_, copy_));
+  if (indexes == nullptr) return absl::OkStatus();
+  const auto values_of = [](const CopyIndex& index, std::string_view document) {
+    document::IndexKey::Entries none;
+    return document.empty() || !index.ChecksUnique() ? none.values
+                                                     : index.key->EntriesOf(document).value_or(none).values;
+  };
+  if (latest_.empty()) {
+    latest_ = own_;
+    for (const auto& [place, document] : own_) {
+      for (const CopyIndex& index : indexes->indexes) {
+        for (const std::string& values : values_of(index, document))
+          taken_[{index.id(), values}] = {place, document.data()};
+      }
+    }
+  }
+  for (int i = first; i < response_.changes_size(); ++i) {
+    v1::EvaluatedChange& change = *response_.mutable_changes(i);
+    const DocumentPlace place(change.shard_key(), change.id());
+    latest_[place] = change.document();
+    for (const CopyIndex& index : indexes->indexes) {
+      for (const std::string& values : values_of(index, change.document())) {
+        auto& [holder, version] = taken_[{index.id(), values}];
+        if (version != nullptr && latest_[holder].data() == version) return NoteDuplicate(index, values);
+        holder = place;
+        version = change.document().data();
+        TERRANE_RETURN_IF_ERROR(CheckNotStored(index, values));
+        change.add_unique_values(DocumentLatch(copy_, index.record.definition().name(), values));
+      }
+    }
+  }
+  return absl::OkStatus();
+}
+
+// Looks at the latest state, as the commit will.
+absl::Status TransactionStatement::CheckNotStored(const CopyIndex& index, const std::string& values) const {
+  const auto entry = stored_->IndexEntries(copy_, index.id(), RangeOfKey(values));
+  for (; entry->Valid(); entry->Next()) {
+    const DocumentPlace holder(entry->shard_key(), entry->id());
+    if (latest_.contains(holder)) continue;
+    // The statement has waited only for the locks of its own documents. The holder may have given up the value by now.
+    const auto locks = [name = DocumentLatch(copy_, holder.first, holder.second)](const Prepared& one) {
+      return one.Locks(name);
+    };
+    if (prepared_ != nullptr && FindPrepared(*prepared_, locks) != nullptr)
+      return rpc::WriteConflict(
+          StrCat("another transaction changes the document that has the same value in the ", index.Name()));
+    TERRANE_ASSIGN_OR_RETURN(const auto seen, overlay_->GetDocument(copy_, holder.first, holder.second));
+    if (seen) {
+      const auto had = index.key->EntriesOf(*seen);
+      if (had.ok() && std::ranges::binary_search(had->values, values)) return NoteDuplicate(index, values);
+    }
+    return rpc::WriteConflict(StrCat("another write has taken the same value in the ", index.Name()));
+  }
+  return entry->status();
+}
+
+absl::Status TransactionStatement::NoteDuplicate(const CopyIndex& index, std::string_view values) const {
+  // The transaction may have freed the value, by a change that this request does not have.
+  if (request_.own_is_partial()) response_.set_needs_all_own(true);
+  return DuplicateValues(index, values);
+}
+
+}  // namespace terrane::shard

@@ -1,0 +1,63 @@
+// A read or write that runs as a statement of a transaction (CallState::statement). It reads the transaction's snapshot.
+// Its changes go back to the proxy instead of into the log. So it leaves nothing on the shard, and may be sent twice.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "shard/core.h"
+#include "shard/transaction/overlay_view.h"
+#include "terrane/v1/shard.pb.h"
+
+namespace terrane::shard {
+
+// Use it on one thread at a time. Core, request and response must outlive it.
+class TransactionStatement {
+ public:
+  using View = std::shared_ptr<const storage::ReadView>;
+
+  // The leader of `term` has reserved `time`, and has applied what was written before it.
+  TransactionStatement(const Core* core, Term term, uint64_t time, const terrane::v1::ShardEvaluateRequest* request,
+                       terrane::v1::ShardEvaluateResponse* response);
+
+  // Turns a view of the store into the transaction's.
+  absl::StatusOr<View> Overlay(View stored, CopyId copy);
+  // Takes entries that were decided with the last overlay, and returns the results that the log would give. After a
+  // refusal all further ones are refused, because the transaction is over.
+  std::vector<replication::ProposeResult> Collect(std::vector<terrane::v1::ShardEntry> entries);
+  // An error of the whole statement, such as a conflict. The operation may have taken it for that of one document.
+  const absl::Status& failure() const { return failure_; }
+  bool may_change_key() const { return request_.may_change_key(); }
+
+ private:
+  using UniqueValue = std::pair<uint32_t, std::string>;  // index, encoded values
+
+  absl::Status CollectOne(terrane::v1::WriteEntry* write);
+  absl::Status AddRetries(const terrane::v1::Change& left, terrane::v1::EvaluatedChange* collected) const;
+  // Sets the document of a change that has matched it but left it as it was. False: the change has found nothing.
+  absl::StatusOr<bool> Complete(terrane::v1::Change* change) const;
+  // Checks the changes of the response from `first` on, and names their unique values.
+  absl::Status CheckUnique(int first);
+  absl::Status CheckNotStored(const CopyIndex& index, const std::string& values) const;
+  absl::Status NoteDuplicate(const CopyIndex& index, std::string_view values) const;
+
+  const Core& core_;
+  const Term term_;
+  const uint64_t time_;
+  const terrane::v1::ShardEvaluateRequest& request_;
+  terrane::v1::ShardEvaluateResponse& response_;
+  const std::shared_ptr<const PreparedList> prepared_;  // from before all views of this statement; null: none
+  OwnChanges own_;                                      // from before this statement
+  CopyId copy_;                                         // this field and the next two: of the last overlay
+  View stored_;
+  View overlay_;
+  absl::Status failure_;
+  // Only with unique indexes:
+  OwnChanges latest_;  // own_ and the collected changes
+  // For each value, the version that has taken it last. The value is free again if latest_ has another version.
+  std::map<UniqueValue, std::pair<DocumentPlace, const char*>> taken_;
+};
+
+}  // namespace terrane::shard

@@ -1,0 +1,109 @@
+#include "shard/transaction/transaction_write.h"
+
+#include <algorithm>
+
+#include "common/transaction_limits.h"
+#include "rpc/transaction_errors.h"
+
+namespace terrane::shard {
+
+namespace v1 = terrane::v1;
+
+void TransactionWrite::Begin(std::vector<LatchName> more) {
+  latches_ = std::move(more);
+  if (absl::Status status = AdmitChanges(); !status.ok()) return End(status);
+  Latch();
+}
+
+absl::Status TransactionWrite::AdmitChanges() {
+  size_t bytes = 0;
+  for (const v1::WriteEntry& part : changes_.parts) {
+    for (const v1::Change& change : part.changes()) {
+      latches_.push_back(DocumentLatch(CopyId(part.copy_id()), change.shard_key(), change.id()));
+      bytes += change.document().size();
+    }
+  }
+  TERRANE_RETURN_IF_ERROR(Admit(bytes));
+  if (!changes_.of_several_shards) return core_.proposer->CheckKnows(kTransactionsLevel, "transactions");
+  if (absl::Status old = core_.proposer->CheckKnows(kPrepareLevel, "changes on several shards"); !old.ok())
+    return absl::IsUnavailable(old) ? old : rpc::WithReason(old, v1::ErrorDetail::NOT_IN_TRANSACTION);
+  // The holder of a claim may wait for a lock that this transaction has on another shard.
+  for (const LatchName name : latches_) TERRANE_RETURN_IF_ERROR(claims_.CheckFree(changes_.transaction, name));
+  return absl::OkStatus();
+}
+
+// The claim keeps its time limit while this waits for the other latches. So a deadlock with a writer ends by itself.
+void TransactionWrite::Latch() {
+  std::vector<LatchName> claimed = claims_.HeldBy(changes_.transaction);
+  std::vector<LatchName> missing = latches_;
+  std::erase_if(missing, [&](LatchName name) { return std::ranges::binary_search(claimed, name); });
+  if (!claimed.empty() && std::ranges::any_of(missing, [this](LatchName name) { return core_.latches->Holds(name); })) {
+    // The holder may wait for a claimed document. Taking all latches in their order avoids the wait.
+    claims_.Take(changes_.transaction).Release();
+    return Latch();
+  }
+  const auto self = std::static_pointer_cast<TransactionWrite>(shared_from_this());
+  core_.latches->Acquire(std::move(missing), [self, claimed = std::move(claimed)](Latches::Hold hold) {
+    Latches::Hold claim = self->claims_.Take(self->changes_.transaction);
+    if (claim.names() != claimed) {  // it has ended meanwhile
+      claim.Release();
+      hold.Release();
+      return self->Latch();
+    }
+    hold.Join(std::move(claim));
+    self->hold_ = std::move(hold);
+    if (absl::Status status = self->Decide(); !status.ok()) self->End(status);
+  });
+}
+
+absl::Status TransactionWrite::CheckYoung() const {
+  const auto age = core_.proposer->LogWall() - WallOfHybrid(changes_.time);
+  if (age <= std::min<WallTime>(kTransactionLifetime, core_.retry_lifetime / 2)) return absl::OkStatus();
+  return rpc::SnapshotUnavailable(StrCat("the transaction began more than ", kTransactionLifetime.count(), " s ago"));
+}
+
+absl::Status TransactionWrite::CheckParts() const {
+  const auto ownership = core_.applier->View();
+  for (const v1::WriteEntry& part : changes_.parts) {
+    const RequestRoute route{CollectionId(part.collection_id()), CopyId(part.copy_id()), Token(part.token())};
+    const auto indexes = core_.applier->IndexesOf(route.copy);
+    for (const v1::Change& change : part.changes()) {
+      const Verdict verdict = ownership->CheckKey(route, change.shard_key(), /*write=*/true);
+      if (!verdict.serves()) return ForTransaction(ToStatus(verdict, core_.shard));
+      TERRANE_RETURN_IF_ERROR(CheckUnchanged(core_, route.copy, {change.shard_key(), change.id()}, changes_.time));
+      if (!change.document().empty()) TERRANE_RETURN_IF_ERROR(CheckIndexable(indexes.get(), change.document()));
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status TransactionWrite::ForTransaction(absl::Status refusal) const {
+  if (refusal.ok() || (changes_.parts.empty() && !changes_.of_several_shards)) return refusal;
+  const v1::ErrorDetail::Reason reason = rpc::ReasonOf(refusal);
+  // The statements have found no duplicate in the snapshot.
+  if (absl::IsAlreadyExists(refusal) || reason == v1::ErrorDetail::DOCUMENT_LOCKED)
+    return rpc::WriteConflict(MessageOf(refusal));
+  if (reason != v1::ErrorDetail::CHUNK_FENCED) return refusal;
+  // The proxy would hold the requests of the route's chunk, which may be another one. Older proxies do not wait.
+  return core_.proposer->Knows(kPrepareLevel) ? rpc::ChunkMoving()
+                                              : rpc::SnapshotUnavailable("a chunk of the transaction is moving");
+}
+
+void TransactionWrite::End(absl::Status status) {
+  // A transaction with locks on other shards waits for no fence, because the same switch may wait for those locks.
+  if (changes_.of_several_shards) status = ForTransaction(std::move(status));
+  claims_.Take(changes_.transaction).Release();
+  Finish(std::move(status));
+}
+
+absl::Status CheckUnchanged(const Core& core, CopyId copy, const DocumentPlace& place, uint64_t time) {
+  const LatchName name = DocumentLatch(copy, place.first, place.second);
+  // This comes first: when a lock has ended, the history has its change.
+  if (core.applier->locks().Find([name](const Prepared& prepared) { return prepared.Locks(name); }))
+    return rpc::WriteConflict("another transaction is committing a change of the same document", name);
+  TERRANE_ASSIGN_OR_RETURN(const bool changed, core.applier->history().ChangedAfter(copy, place, time));
+  if (!changed) return absl::OkStatus();
+  return rpc::WriteConflict("another write has changed a document since the transaction began", name);
+}
+
+}  // namespace terrane::shard

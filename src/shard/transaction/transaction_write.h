@@ -1,0 +1,52 @@
+// What Commit and Prepare share. They latch all documents of a transaction and check them. They never wait for a lock: its
+// holder was prepared after this transaction had read, so only one of the two can commit. Private to the transaction path.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "shard/transaction/transaction_path.h"
+#include "shard/write/write_operation.h"
+
+namespace terrane::shard {
+
+class TransactionWrite : public WriteOperation {
+ protected:
+  using Parts = google::protobuf::RepeatedPtrField<terrane::v1::WriteEntry>;
+  // The request must live until the operation is answered.
+  struct Changes {
+    const terrane::v1::RetryId& transaction;
+    uint64_t time;  // of the snapshot
+    const Parts& parts;
+    bool of_several_shards;
+  };
+
+  TransactionWrite(const Core* core, CallState call, const terrane::v1::Route* route, const Changes& changes,
+                   DoneCallback done)
+      : WriteOperation(core, std::move(call), route, std::move(done)),
+        changes_(changes),
+        claims_(core->transactions->claims()) {}
+
+  // Admits the request, and takes the latches of the changes and `more`. Then calls Decide.
+  void Begin(std::vector<LatchName> more);
+  // Ends the operation, unless it returns an error.
+  virtual absl::Status Decide() = 0;
+
+  // A message that was lost for long must not pass after "aborted" has expired.
+  absl::Status CheckYoung() const;
+  absl::Status CheckParts() const;
+  // Turns the refusal of a write into that of a transaction.
+  absl::Status ForTransaction(absl::Status refusal) const;
+  void End(absl::Status status);
+
+ private:
+  bool WaitsForLocks() const override { return false; }
+  absl::Status AdmitChanges();
+  void Latch();
+
+  const Changes changes_;
+  Claims& claims_;
+  std::vector<LatchName> latches_;
+};
+
+}  // namespace terrane::shard

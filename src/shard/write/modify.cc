@@ -1,0 +1,264 @@
+// Changes, replaces, deletes or upserts one document.
+#include <optional>
+
+#include "common/status.h"
+#include "document/sort_order.h"
+#include "shard/read/candidates.h"
+#include "shard/read/first_in_order.h"
+#include "shard/write/write_operation.h"
+#include "shard/write/write_path.h"
+
+namespace terrane::shard {
+namespace v1 = terrane::v1;
+using replication::ProposeResult;
+
+namespace {
+
+constexpr int kMaxSelections = 32;
+
+class ModifyOperation : public WriteOperation {
+ public:
+  ModifyOperation(const Core* core, CallState call, const v1::ShardModifyRequest* request,
+                  v1::ShardModifyResponse* response, DoneCallback done)
+      : WriteOperation(core, std::move(call), &request->route(), std::move(done)),
+        request_(*request),
+        response_(*response),
+        shard_key_(request->key().shard_key()),
+        id_(request->key().id()) {}
+
+  // Chooses the document in the whole collection.
+  ModifyOperation(const Core* core, CallState call, const v1::ShardModifyUnshardedRequest* request,
+                  v1::ShardModifyResponse* response, DoneCallback done)
+      : WriteOperation(core, std::move(call), &request->route(), std::move(done)),
+        request_(request->change()),
+        response_(*response),
+        anywhere_(true) {}
+
+  void Start() {
+    const size_t bytes = request_.kind() == v1::ShardModifyRequest::DELETE ? 0 : request_.update().size() + 1;
+    if (absl::Status status = Admit(bytes); !status.ok()) return Finish(status);
+    auto modification =
+        Modification::Parse(core_, copy(), request_.kind(), request_.filter(), request_.update(), request_.now_ms());
+    if (!modification.ok()) return Finish(modification.status());
+    modification_ = *std::move(modification);
+    modification_.AllowKeyChange(core_, call_, copy());
+    if (request_.has_returned()) {
+      if (absl::Status status = modification_.Return(request_.returned()); !status.ok()) return Finish(status);
+    }
+    if (absl::Status status = ParseOrder(); !status.ok()) return Finish(status);
+    if (!id_.empty()) return LatchDocument();
+    // The request names no document, so this operation chooses one. Attempts of the same write choose one after the
+    // other, so that a retry finds the document that the first attempt has changed (trap T67).
+    const std::string_view among = anywhere_ ? request_.filter() : shard_key_;
+    Acquire({SelectionLatch(copy(), among)}, [self = Self()](Latches::Hold hold) {
+      self->selection_ = std::move(hold);
+      self->AfterEarlyWrites([self] { self->Select(); });
+    });
+  }
+
+ private:
+  absl::Status CheckOwned() const override {
+    const std::string_view key = shard_key_;
+    return anywhere_ ? CheckRange(core_, route_, KeyRange(), true) : CheckKeys(core_, route_, {&key, 1}, true);
+  }
+
+  std::shared_ptr<ModifyOperation> Self() { return std::static_pointer_cast<ModifyOperation>(shared_from_this()); }
+
+  absl::Status ParseOrder() {
+    if (request_.sort().empty()) return absl::OkStatus();
+    TERRANE_ASSIGN_OR_RETURN(order_, document::SortOrder::Parse(request_.sort()));
+    place_ = request_.sort_key();
+    return absl::OkStatus();
+  }
+
+  void Select() {
+    if (absl::Status status = TrySelect(); !status.ok()) return End(status);
+    if (!id_.empty()) LatchDocument();
+  }
+
+  // Chooses a document and sets id_. If there is nothing to write, ends the operation and leaves id_ empty.
+  absl::Status TrySelect() {
+    if (++selections_ > kMaxSelections) return Unavailable("the matching documents change too fast");
+    TERRANE_ASSIGN_OR_RETURN(const Ground ground, Stand());
+    if (request_.has_retry()) {
+      const CopyId copies[] = {copy()};
+      TERRANE_ASSIGN_OR_RETURN(
+          const auto records, ground.view->FindRetry(copies, request_.retry().session(), request_.retry().statement()));
+      for (const storage::FoundRetry& found : records) {
+        v1::RetryRecord record;
+        if ((!anywhere_ && found.shard_key != shard_key_) || !record.ParseFromString(found.record)) continue;
+        TERRANE_RETURN_IF_ERROR(CheckKind(record, modification_.write_kind(), modification_.returns()));
+        Repeat(record);
+        End(absl::OkStatus());
+        return absl::OkStatus();
+      }
+    }
+    TERRANE_ASSIGN_OR_RETURN(const auto cursor, Choices(*ground.view));
+    for (int visited = 1; cursor->Valid(); cursor->Next(), ++visited) {
+      if (visited % kCheckEvery == 0) TERRANE_RETURN_IF_ERROR(call_.Check(*core_.clock));
+      if (!modification_.Matches(cursor->document())) continue;
+      const bool in_key_order = order_.parts().empty();
+      if (!in_key_order) {
+        std::string place = modification_.collation().KeyOf(order_, cursor->document());
+        if (!id_.empty() && place >= place_) continue;
+        place_ = std::move(place);
+      }
+      shard_key_ = cursor->shard_key();
+      id_ = cursor->id();
+      if (in_key_order) return absl::OkStatus();
+    }
+    TERRANE_RETURN_IF_ERROR(cursor->status());
+    if (!id_.empty()) return absl::OkStatus();
+    if (!Upserts()) {
+      End(CheckOpen());
+      return absl::OkStatus();
+    }
+    std::optional<std::string_view> required_key;
+    if (!anywhere_) required_key = shard_key_;
+    TERRANE_ASSIGN_OR_RETURN(upsert_, modification_.Upsert(required_key, core_.clock->Wall().count()));
+    if (anywhere_) {
+      TERRANE_ASSIGN_OR_RETURN(shard_key_, modification_.pattern().EncodeFromDocument(*upsert_));
+    }
+    TERRANE_ASSIGN_OR_RETURN(id_, document::EncodeIdFromDocument(*upsert_));
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<std::unique_ptr<storage::DocumentCursor>> Choices(const storage::ReadView& view) const {
+    if (!anywhere_) return view.Documents(copy(), RangeOfKey(shard_key_));
+    // No index has the order of a collation.
+    if (!modification_.collation().is_simple())
+      return CandidatesAfter(core_, view, copy(), KeyRange(), modification_.filter(), /*resume=*/"");
+    return CandidatesForFirst(core_, call_, view, copy(), KeyRange(), modification_.filter(), order_);
+  }
+
+  void LatchDocument() {
+    Acquire({DocumentLatch(copy(), shard_key_, id_)}, [self = Self()](Latches::Hold hold) {
+      self->hold_ = std::move(hold);
+      self->Latched();
+    });
+  }
+
+  void Latched() {
+    const auto ground = Stand();
+    if (!ground.ok()) return End(ground.status());
+    auto change = Decide(*ground->view);
+    if (!change.ok()) return End(change.status());
+    if (choose_again_) {
+      choose_again_ = false;
+      id_.clear();
+      place_.clear();
+      upsert_.reset();
+      hold_.Release();
+      return Select();
+    }
+    if (!*change) return End(response_.repeated() ? absl::OkStatus() : CheckOpen());
+    std::vector<v1::ShardEntry> entries;
+    entries.push_back(NewEntry());
+    *entries.back().mutable_write()->add_changes() = **std::move(change);
+    auto then = [self = Self()](std::vector<ProposeResult> results) {
+      absl::Status status = self->core_.proposer->StatusOf(results[0]);
+      if (!status.ok()) self->response_.Clear();
+      self->End(std::move(status));
+    };
+    Propose(ground->term, std::move(entries), std::move(then), request_.durable());
+  }
+
+  // Returns the change to propose, or nullopt if there is none, and sets the response. Sets choose_again_ if another
+  // write has changed the chosen document first.
+  absl::StatusOr<std::optional<v1::Change>> Decide(const storage::ReadView& view) {
+    if (request_.has_retry()) {
+      TERRANE_ASSIGN_OR_RETURN(const auto record, FindRecord(view, copy(), shard_key_, id_, request_.retry()));
+      if (record) {
+        TERRANE_RETURN_IF_ERROR(CheckKind(*record, modification_.write_kind(), modification_.returns()));
+        Repeat(*record);
+        return std::nullopt;
+      }
+    }
+    TERRANE_ASSIGN_OR_RETURN(const auto old, view.GetDocument(copy(), shard_key_, id_));
+    v1::Change change;
+    change.set_shard_key(shard_key_);
+    change.set_id(id_);
+    // If a search has found the document, a repeated write begins with a search too.
+    change.set_named(!request_.key().id().empty() && request_.sort_key().empty());
+    v1::RetryRecord counts;
+    if (old && !upsert_ && Qualifies(*old)) {
+      TERRANE_RETURN_IF_ERROR(modification_.Change(*old, shard_key_, core_.clock->Wall().count(), &change, &counts));
+    } else if (request_.key().id().empty() && (!upsert_ || (old && modification_.Matches(*old)))) {
+      choose_again_ = true;  // another write was faster
+      return std::nullopt;
+    } else if (Upserts()) {
+      TERRANE_RETURN_IF_ERROR(Upsert(old.has_value(), &change, &counts));
+    } else {
+      return std::nullopt;
+    }
+    Answer(counts);
+    const bool nothing = change.document().empty() && !change.deleted();
+    if (nothing && !request_.has_retry()) return std::nullopt;
+    if (request_.has_retry()) change.set_retry(NewRetry(request_.retry(), std::move(counts)));
+    return change;
+  }
+
+  // Whether the document still matches, and has the place in the order with which it was chosen.
+  bool Qualifies(std::string_view document) const {
+    return modification_.Matches(document) &&
+           (place_.empty() || modification_.collation().KeyOf(order_, document) == place_);
+  }
+
+  absl::Status Upsert(bool id_is_taken, v1::Change* change, v1::RetryRecord* counts) {
+    if (!upsert_) {
+      TERRANE_ASSIGN_OR_RETURN(upsert_, modification_.Upsert(shard_key_, core_.clock->Wall().count()));
+    }
+    return modification_.Insert(*std::move(upsert_), shard_key_, id_, id_is_taken, change, counts);
+  }
+
+  bool Upserts() const { return request_.upsert() && !modification_.deletes(); }
+
+  void Answer(const v1::RetryRecord& counts) {
+    response_.set_matched(counts.matched());
+    response_.set_modified(counts.modified());
+    response_.set_deleted(counts.deleted());
+    response_.set_upserted_id(counts.upserted_id());
+    if (counts.has_answer()) *response_.mutable_answer() = counts.answer();
+  }
+  void Repeat(const v1::RetryRecord& record) {
+    Answer(record);
+    response_.set_repeated(true);
+  }
+
+  void End(absl::Status status) {
+    selection_.Release();
+    Finish(std::move(status));
+  }
+
+  const v1::ShardModifyRequest& request_;
+  v1::ShardModifyResponse& response_;
+  const bool anywhere_ = false;  // the request names no shard key, so shard_key_ is chosen together with id_
+  std::string shard_key_;
+  std::string id_;
+  Modification modification_;
+  document::SortOrder order_;  // without parts: by id
+  std::string place_;          // of the chosen document in this order
+  Latches::Hold selection_;
+  std::optional<std::string> upsert_;
+  int selections_ = 0;
+  bool choose_again_ = false;
+};
+
+}  // namespace
+
+void WritePath::Modify(CallState call, const v1::ShardModifyRequest* request, v1::ShardModifyResponse* response,
+                       DoneCallback done) {
+  std::make_shared<ModifyOperation>(core_, std::move(call), request, response, std::move(done))->Start();
+}
+
+void WritePath::ModifyUnsharded(CallState call, const v1::ShardModifyUnshardedRequest* request,
+                                v1::ShardModifyResponse* response, DoneCallback done) {
+  if (absl::Status status = CheckAnswersLevel(*core_); !status.ok()) return done(std::move(status));
+  const v1::KeyRange& range = request->route().range();
+  if (!range.min().empty() || !range.unbounded() || request->change().has_key()) {
+    return done(InvalidArgument("a change of an unsharded collection names no key, and its route covers all keys"));
+  }
+  std::make_shared<ModifyOperation>(core_, std::move(call), request, response, std::move(done))->Start();
+}
+
+}  // namespace terrane::shard
