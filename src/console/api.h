@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
-#include "proxy/entrance.h"
+#include "proxy/server/entrance.h"
 
 namespace terrane::console {
 

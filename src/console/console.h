@@ -4,7 +4,7 @@
 // the header Authorization and never in a cookie, and the content type must be JSON. So other web pages cannot make calls.
 #pragma once
 
-#include "proxy/entrance.h"
+#include "proxy/server/entrance.h"
 #include "web/http.h"
 
 namespace terrane::console {

@@ -5,8 +5,8 @@
 #include "document/limits.h"
 #include "mongo/cluster_time.h"
 #include "mongo/collations.h"
-#include "proxy/change_position.h"
-#include "proxy/change_streams.h"
+#include "proxy/changes/change_position.h"
+#include "proxy/changes/change_streams.h"
 #include "query/pipeline.h"
 #include "rpc/status.h"
 

@@ -13,7 +13,7 @@
 #include "common/clock.h"
 #include "common/random.h"
 #include "mongo/results.h"
-#include "proxy/transaction.h"
+#include "proxy/transaction/transaction.h"
 
 namespace terrane::v1 {
 class ReadChangesRequest;

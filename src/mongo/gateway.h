@@ -8,7 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "mongo/task.h"
-#include "proxy/server.h"
+#include "proxy/server/server.h"
 #include "rpc/credentials.h"
 
 namespace terrane::mongo {

@@ -7,7 +7,7 @@
 #include "mongo/local_pipeline.h"
 #include "mongo/reading.h"
 #include "mongo/variables.h"
-#include "proxy/distinct_pipeline.h"
+#include "proxy/pipeline/distinct_pipeline.h"
 
 namespace terrane::mongo {
 

@@ -12,7 +12,7 @@
 #include "common/budget.h"
 #include "common/call_counter.h"
 #include "mongo/bson.h"
-#include "proxy/find_stream.h"
+#include "proxy/read/find_stream.h"
 
 namespace terrane::mongo {
 

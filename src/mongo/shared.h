@@ -15,7 +15,7 @@
 #include "mongo/cursors.h"
 #include "mongo/sessions.h"
 #include "mongo/task.h"
-#include "proxy/entrance.h"
+#include "proxy/server/entrance.h"
 
 namespace terrane::mongo {
 

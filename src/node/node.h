@@ -10,7 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "metadata/server.h"
-#include "proxy/server.h"
+#include "proxy/server/server.h"
 #include "shard/server/server.h"
 
 namespace terrane::node {

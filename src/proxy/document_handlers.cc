@@ -5,15 +5,15 @@
 
 #include "common/status.h"
 #include "document/extended_json.h"
-#include "proxy/bulk_statement.h"
-#include "proxy/distinct_pipeline.h"
-#include "proxy/find_and_modify_statement.h"
-#include "proxy/find_plan.h"
-#include "proxy/insert_statement.h"
-#include "proxy/modify_many_statement.h"
-#include "proxy/modify_statement.h"
-#include "proxy/read_statements.h"
-#include "proxy/replaced.h"
+#include "proxy/pipeline/distinct_pipeline.h"
+#include "proxy/read/find_plan.h"
+#include "proxy/read/read_statements.h"
+#include "proxy/route/replaced.h"
+#include "proxy/write/bulk_statement.h"
+#include "proxy/write/find_and_modify_statement.h"
+#include "proxy/write/insert_statement.h"
+#include "proxy/write/modify_many_statement.h"
+#include "proxy/write/modify_statement.h"
 
 namespace terrane::proxy {
 namespace {

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "frames/methods.h"
-#include "proxy/find_stream.h"
+#include "proxy/read/find_stream.h"
 #include "terrane/v1/documents.pb.h"
 
 namespace terrane::proxy {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "proxy/replaced.h"
+#include "proxy/route/replaced.h"
 #include "rpc/retry_id_lifetime.h"
 
 namespace terrane::proxy {

@@ -10,9 +10,9 @@
 #include "common/budget.h"
 #include "common/clock.h"
 #include "common/executor.h"
-#include "proxy/catalog.h"
-#include "proxy/name_changes.h"
-#include "proxy/routed_call.h"
+#include "proxy/route/catalog.h"
+#include "proxy/route/name_changes.h"
+#include "proxy/route/routed_call.h"
 #include "terrane/v1/common.pb.h"
 
 namespace google::protobuf {

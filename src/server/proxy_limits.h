@@ -3,7 +3,7 @@
 
 #include "common/command_line.h"
 #include "console/console.h"
-#include "proxy/server.h"
+#include "proxy/server/server.h"
 #include "server/server_main.h"
 
 namespace terrane::server {

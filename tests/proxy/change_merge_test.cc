@@ -1,4 +1,4 @@
-#include "proxy/change_merge.h"
+#include "proxy/changes/change_merge.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Calls of the admin API on their way through a proxy.
-#include "proxy/cluster_forwarder.h"
+#include "proxy/server/cluster_forwarder.h"
 
 #include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>

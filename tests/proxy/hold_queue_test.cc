@@ -1,4 +1,4 @@
-#include "proxy/hold_queue.h"
+#include "proxy/route/hold_queue.h"
 
 #include <gtest/gtest.h>
 

@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "proxy/statement.h"
-#include "proxy/transactions.h"
+#include "proxy/transaction/transactions.h"
 #include "rpc/transaction_errors.h"
 #include "support/manual_timer.h"
 

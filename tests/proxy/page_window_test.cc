@@ -1,4 +1,4 @@
-#include "proxy/page_window.h"
+#include "proxy/read/page_window.h"
 
 #include <gtest/gtest.h>
 

@@ -9,7 +9,7 @@
 #include "document/builder.h"
 #include "document/shard_key.h"
 #include "fakes.h"
-#include "proxy/server.h"
+#include "proxy/server/server.h"
 #include "rpc/channel.h"
 #include "rpc/unary.h"
 #include "support/await.h"

@@ -1,10 +1,10 @@
-#include "proxy/router.h"
+#include "proxy/route/router.h"
 
 #include <gtest/gtest.h>
 
 #include "common/status.h"
 #include "document/builder.h"
-#include "proxy/retry_decision.h"
+#include "proxy/route/retry_decision.h"
 #include "rpc/status.h"
 
 namespace terrane::proxy {

@@ -1,5 +1,5 @@
 // What a resume token of an update or delete of many documents keeps, and when it is refused.
-#include "proxy/statement_token.h"
+#include "proxy/write/statement_token.h"
 
 #include <gtest/gtest.h>
 

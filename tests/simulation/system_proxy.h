@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "proxy/proxy_host.h"
+#include "proxy/server/proxy_host.h"
 #include "rpc/leader_tracker.h"
 #include "simulation/system_executor.h"
 #include "simulation/system_serve.h"

@@ -1,0 +1,214 @@
+#include "proxy/changes/change_merge.h"
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <optional>
+
+#include "common/change_scope.h"
+#include "common/hybrid_clock.h"
+#include "common/status.h"
+#include "document/builder.h"
+#include "document/collation.h"
+#include "query/run.h"
+#include "rpc/status.h"
+
+namespace terrane::proxy {
+namespace {
+
+using document::Builder;
+using document::Value;
+using CollectionName = v1::ChangeSourcesResponse::Name;
+
+constexpr int64_t kChangePageBytes = int64_t{4} << 20;
+constexpr int64_t kLeastShardPageBytes = int64_t{16} << 10;
+constexpr std::array<std::string_view, 7> kStagesOfChanges = {"$match", "$project",     "$addFields",  "$set",
+                                                              "$unset", "$replaceRoot", "$replaceWith"};
+constexpr std::array<std::string_view, 4> kOperationTypes = {"insert", "update", "replace", "delete"};
+
+Builder NamespaceOf(std::string_view collection) {
+  const size_t dot = collection.find('.');
+  Builder name;
+  name.Append("db", collection.substr(0, dot)).Append("coll", collection.substr(dot + 1));
+  return name;
+}
+
+Builder BeginEvent(const ChangePosition& position, std::string_view type) {
+  constexpr uint64_t kSecond = HybridSpan(std::chrono::seconds(1));
+  Builder event;
+  event.Append("_id", Builder().Append("_data", TokenOf(position.Next()))).Append("operationType", type);
+  event.Append("clusterTime", Value::Timestamp(static_cast<uint32_t>(position.time / kSecond),
+                                               static_cast<uint32_t>(position.time % kSecond)));
+  event.Append("wallTime", Value::Date(WallOfHybrid(position.time).count()));
+  return event;
+}
+
+// Exactly one of the pointers is set.
+struct PlacedChange {
+  ChangePosition position;
+  const v1::ShardChange* of_document = nullptr;
+  const CollectionName* of_name = nullptr;
+};
+
+class ChangeMerge {
+ public:
+  explicit ChangeMerge(const ChangeRound* round)
+      : round_(*round),
+        end_{round->until + 1, "", 0},
+        run_(round->pipeline, {.seed = round->until, .check = round->check},
+             [this](std::string_view event) { passed_ = event; }) {}
+
+  absl::StatusOr<v1::ReadChangesResponse> Merge(std::span<const v1::ShardChangesResponse> pages) {
+    for (const CollectionName& name : round_.sources.names()) AddName(name);
+    for (size_t i = 0; i < pages.size(); ++i) AddPage(round_.sources.shards(static_cast<int>(i)), pages[i]);
+    std::sort(changes_.begin(), changes_.end(),
+              [](const PlacedChange& a, const PlacedChange& b) { return a.position < b.position; });
+    for (const PlacedChange& change : changes_) {
+      if (!(change.position < end_)) break;
+      if (change.position < round_.from) continue;
+      if (bytes_ < kChangePageBytes && (round_.limit == 0 || page_.events_size() < round_.limit)) {
+        const absl::Status added = change.of_name != nullptr ? AddNameEvent(change) : AddDocumentEvent(change);
+        if (added.ok()) continue;
+        if (page_.events().empty()) return added;
+      }
+      end_ = change.position;
+      page_.set_ended(false);
+      page_.set_more(true);
+      break;
+    }
+    end_ = std::max(end_, round_.from);
+    page_.set_resume_token(TokenOf(end_));
+    page_.set_complete_time(end_.time - 1);
+    return std::move(page_);
+  }
+
+ private:
+  void AddName(const CollectionName& name) {
+    names_[name.collection_id()].push_back(&name);
+    if (!name.dropped() && name.renamed_to().empty()) return;
+    const std::string& scope = round_.scope;
+    if (!IsInScope(name.name(), scope) && (name.dropped() || !IsInScope(name.renamed_to(), scope))) return;
+    const auto add = [&](uint32_t number) { changes_.push_back({{name.until(), "", number}, nullptr, &name}); };
+    add(kNameEvent);
+    if (name.database_ended() && !IsOneCollection(scope)) add(kDatabaseEvent);
+    if (IsOneCollection(scope) || (name.database_ended() && !scope.empty())) add(kInvalidateEvent);
+  }
+
+  void AddPage(const std::string& shard, const v1::ShardChangesResponse& page) {
+    for (const v1::ShardChange& change : page.changes())
+      changes_.push_back({{change.time(), shard, change.number()}, &change, nullptr});
+    if (page.next_time() == 0) return;
+    end_ = std::min(end_, ChangePosition{page.next_time(), shard, page.next_number()});
+    page_.set_more(true);
+  }
+
+  // Null: the collection was dropped. A proxy with old routes may write to it a little longer.
+  const CollectionName* NameAt(uint32_t collection, uint64_t time) {
+    for (const CollectionName* name : names_[collection]) {
+      if (name->until() == 0 || time < name->until()) return name;
+    }
+    return nullptr;
+  }
+
+  absl::Status AddDocumentEvent(const PlacedChange& placed) {
+    const v1::ShardChange& change = *placed.of_document;
+    const CollectionName* const name = NameAt(change.collection_id(), change.time());
+    if (name == nullptr || !IsInScope(name->name(), round_.scope)) return absl::OkStatus();
+    if (!v1::ShardChange::Kind_IsValid(change.kind()))
+      return absl::UnimplementedError("a shard is newer than this proxy");
+    Builder event = BeginEvent(placed.position, kOperationTypes[static_cast<size_t>(change.kind())]);
+    if (!change.document().empty()) event.AppendDocument("fullDocument", change.document());
+    event.Append("ns", NamespaceOf(name->name())).AppendDocument("documentKey", change.key());
+    if (!change.description().empty()) event.AppendDocument("updateDescription", change.description());
+    return Deliver(placed.position, change.collection_id(), event.Finish());
+  }
+
+  absl::Status AddNameEvent(const PlacedChange& placed) {
+    const CollectionName& name = *placed.of_name;
+    const ChangePosition& position = placed.position;
+    if (position.number == kInvalidateEvent) {
+      end_ = position.Next();
+      page_.set_ended(true);
+      page_.set_more(false);
+      return Deliver(position, 0, BeginEvent(position, "invalidate").Finish());
+    }
+    if (position.number == kDatabaseEvent) {
+      const Builder database = Builder().Append("db", name.name().substr(0, name.name().find('.')));
+      return Deliver(position, 0, BeginEvent(position, "dropDatabase").Append("ns", database).Finish());
+    }
+    Builder event = BeginEvent(position, name.dropped() ? "drop" : "rename");
+    event.Append("ns", NamespaceOf(name.name()));
+    if (!name.dropped()) event.Append("to", NamespaceOf(name.renamed_to()));
+    return Deliver(position, name.collection_id(), event.Finish());
+  }
+
+  absl::Status Deliver(const ChangePosition& position, uint32_t collection, std::string event) {
+    if (!round_.pipeline.steps().empty()) {
+      passed_.clear();
+      if (round_.check) TERRANE_RETURN_IF_ERROR(round_.check());
+      TERRANE_RETURN_IF_ERROR(run_.Add(event));
+      if (passed_.empty()) return absl::OkStatus();
+      const std::optional<document::ValueView> id = document::FindDirect(passed_, "_id");
+      if (!id || !document::Equal(*id, *document::FindDirect(event, "_id"))) {
+        return rpc::WithReason(
+            FailedPrecondition("the pipeline has changed or removed the _id of an event, which is its resume token"),
+            v1::ErrorDetail::BAD_UPDATE);
+      }
+      event = std::move(passed_);
+    }
+    bytes_ += static_cast<int64_t>(event.size());
+    v1::ChangeEvent& added = *page_.add_events();
+    added.set_document(std::move(event));
+    added.set_resume_token(TokenOf(position.Next()));
+    added.set_time(position.time);
+    added.set_collection_id(collection);
+    return absl::OkStatus();
+  }
+
+  const ChangeRound& round_;
+  ChangePosition end_;                                            // all changes before it are known
+  std::map<uint32_t, std::vector<const CollectionName*>> names_;  // the older ones first
+  std::vector<PlacedChange> changes_;
+  std::string passed_;  // what the pipeline has made of the last event
+  query::Run run_;
+  v1::ReadChangesResponse page_;
+  int64_t bytes_ = 0;
+};
+
+}  // namespace
+
+absl::StatusOr<query::Pipeline> ParseChangePipeline(std::string_view stages, int64_t now_ms) {
+  if (stages.empty()) return query::Pipeline();
+  TERRANE_ASSIGN_OR_RETURN(query::Pipeline pipeline, query::Pipeline::Parse(stages, now_ms));
+  for (const document::Field& element : document::Fields(stages)) {
+    const std::string_view name = document::Fields(element.value.AsDocument()).begin()->name;
+    if (name == document::kCollationOperator || std::ranges::find(kStagesOfChanges, name) != kStagesOfChanges.end())
+      continue;
+    return InvalidArgument("stage ", name,
+                           " is not allowed in a change stream; expected $match, $project, $addFields, ",
+                           "$set, $unset, $replaceRoot or $replaceWith");
+  }
+  return pipeline;
+}
+
+v1::ShardChangesRequest RequestForShard(const ChangeRound& round, const std::string& shard) {
+  v1::ShardChangesRequest request;
+  request.set_from(round.from.time + (shard < round.from.shard ? 1 : 0));
+  if (shard == round.from.shard) request.set_skip(round.from.number);
+  request.set_until(round.until);
+  for (const CollectionName& name : round.sources.names()) request.add_collections(name.collection_id());
+  std::sort(request.mutable_collections()->begin(), request.mutable_collections()->end());
+  request.set_full_document(round.full_document);
+  // A client that takes few events at a time would have the rest read again and again.
+  const bool few = round.limit > 0 && round.pipeline.steps().empty();
+  const int64_t bytes = few ? std::min(kChangePageBytes, round.limit * int64_t{2048}) : kChangePageBytes;
+  request.set_most_bytes(std::max(bytes / round.sources.shards_size(), kLeastShardPageBytes));
+  return request;
+}
+
+absl::StatusOr<v1::ReadChangesResponse> MergeChanges(const ChangeRound& round,
+                                                     std::span<const v1::ShardChangesResponse> pages) {
+  return ChangeMerge(&round).Merge(pages);
+}
+
+}  // namespace terrane::proxy

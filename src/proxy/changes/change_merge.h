@@ -1,0 +1,41 @@
+// Merges the pages of all shards and the changes of names into the events of a change stream. Pure.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "proxy/changes/change_position.h"
+#include "query/pipeline.h"
+#include "terrane/v1/changes.pb.h"
+
+namespace terrane::proxy {
+
+// kInvalidArgument: a stage is wrong, or needs more than one event.
+absl::StatusOr<query::Pipeline> ParseChangePipeline(std::string_view stages, int64_t now_ms);
+
+// What is asked of the cluster for one page of a stream.
+struct ChangeRound {
+  std::string scope;
+  ChangePosition from;
+  uint64_t until = 0;  // at least from.time - 1
+  bool full_document = false;
+  int32_t limit = 0;  // of events; 0: none
+  query::Pipeline pipeline;
+  std::function<absl::Status()> check;  // as in query::RunSettings
+  v1::ChangeSourcesResponse sources;
+};
+
+// The request for one of round.sources.shards().
+v1::ShardChangesRequest RequestForShard(const ChangeRound& round, const std::string& shard);
+
+// `pages` has the answers to these requests, in the order of the shards. The events are BSON. Errors come from the
+// pipeline; if it fails after some events, the page ends with these instead. kFailedPrecondition with BAD_UPDATE: it has changed the _id of an event.
+absl::StatusOr<v1::ReadChangesResponse> MergeChanges(const ChangeRound& round,
+                                                     std::span<const v1::ShardChangesResponse> pages);
+
+}  // namespace terrane::proxy

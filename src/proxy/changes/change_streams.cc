@@ -1,0 +1,284 @@
+#include "proxy/changes/change_streams.h"
+
+#include <algorithm>
+#include <deque>
+#include <future>
+
+#include "access/operations.h"
+#include "document/extended_json.h"
+#include "document/utf8.h"
+#include "proxy/changes/change_merge.h"
+#include "proxy/read/find_plan.h"
+#include "proxy/route/shard_links.h"
+#include "rpc/leader_client.h"
+#include "terrane/v1/changes.grpc.pb.h"
+
+namespace terrane::proxy {
+namespace {
+
+using std::chrono::milliseconds;
+
+constexpr milliseconds kLongestWaitForEvents(60'000);
+constexpr milliseconds kFirstPauseOfStream(5);
+constexpr milliseconds kLongestPauseOfStream(100);
+constexpr milliseconds kTimeForChangePage(3000);
+// A new leader's clock may be ahead by the time that the old one has reserved.
+constexpr milliseconds kPatienceWithClocks(1000);
+constexpr size_t kLongestScope = 255;
+
+absl::StatusOr<std::string> StagesOfStream(const v1::ReadChangesRequest& request) {
+  if (request.format() != v1::EXTENDED_JSON || request.pipeline().empty()) return request.pipeline();
+  TERRANE_ASSIGN_OR_RETURN(const auto value, document::ValueFromJson(request.pipeline(), document::JsonMode::kQuery));
+  if (value.type() != document::Type::kArray) return InvalidArgument("expected an array of stages");
+  return std::string(value.view().AsDocument());
+}
+
+// `from.time` is 0 if the stream begins now.
+absl::StatusOr<ChangeRound> RoundOf(const v1::ReadChangesRequest& request) {
+  const std::string& scope = request.scope();
+  if (scope.starts_with('.') || scope.ends_with('.') || scope.size() > kLongestScope || !document::IsUtf8(scope))
+    return InvalidArgument("scope: expected database.collection, a database, or nothing");
+  if (request.max_wait_ms() < 0 || request.max_wait_ms() > kLongestWaitForEvents.count())
+    return InvalidArgument("max_wait_ms: expected 0 to ", kLongestWaitForEvents.count());
+  if (request.limit() < 0) return InvalidArgument("limit: expected 0 or more");
+  if (request.start_time() >= INT64_MAX) return InvalidArgument("start_time: expected a hybrid time");
+  if (request.start_time() != 0 && !request.resume_token().empty())
+    return InvalidArgument("give either resume_token or start_time, not both");
+  ChangeRound round;
+  round.scope = scope;
+  round.full_document = request.full_document();
+  round.limit = request.limit();
+  round.from.time = request.start_time();
+  if (!request.resume_token().empty()) {
+    TERRANE_ASSIGN_OR_RETURN(round.from, ParseChangeToken(request.resume_token()));
+  }
+  const absl::StatusOr<std::string> stages = StagesOfStream(request);
+  if (!stages.ok()) return Annotate(stages.status(), "pipeline");
+  TERRANE_ASSIGN_OR_RETURN(round.pipeline, ParseChangePipeline(*stages, Clock::System()->Wall().count()));
+  return round;
+}
+
+class ChangeService final : public v1::Changes::CallbackService {
+ public:
+  explicit ChangeService(ChangeStreams* streams) : streams_(*streams) {}
+
+  grpc::ServerUnaryReactor* Read(grpc::CallbackServerContext* context, const v1::ReadChangesRequest* request,
+                                 v1::ReadChangesResponse* response) override {
+    return rpc::RunUnary(context, nullptr, [=, this](const rpc::Call& call, rpc::Done done) {
+      streams_.Read(call, request, response, std::move(done));
+    });
+  }
+
+ private:
+  ChangeStreams& streams_;
+};
+
+}  // namespace
+
+// One call. Its steps run one after another on the workers, and its callbacks keep it alive.
+class ChangeStreams::Reading : public std::enable_shared_from_this<Reading> {
+ public:
+  Reading(ChangeStreams* streams, const frames::Call* call, const v1::ReadChangesRequest* request,
+          v1::ReadChangesResponse* response, frames::Done done)
+      : streams_(*streams),
+        parts_(streams->parts_),
+        call_(*call),
+        request_(*request),
+        response_(*response),
+        done_(std::move(done)) {}
+
+  void Post() {
+    if (streams_.workers_.Post([self = shared_from_this()] { self->Step(); })) return;
+    done_(Unavailable("this proxy is overloaded or stopping"));
+  }
+
+ private:
+  static MonotonicTime Now() { return Clock::System()->Now(); }
+
+  void Step() {
+    if (call_.cancelled()) return done_(absl::CancelledError("the call was cancelled"));
+    if (!round_) {
+      absl::StatusOr<ChangeRound> parsed = RoundOf(request_);
+      if (!parsed.ok()) return done_(parsed.status());
+      round_ = *std::move(parsed);
+      round_->check = [this] { return StillWanted(); };
+      opens_ = round_->from.time == 0;
+      wait_until_ = began_ + milliseconds(request_.max_wait_ms());
+      deadline_ = call_.DeadlineOr(milliseconds(request_.max_wait_ms()) + parts_.default_deadline);
+      wait_until_ = std::min<MonotonicTime>(wait_until_, deadline_ - (deadline_ - began_) / 4);
+    }
+    const absl::Status status = opens_ ? Open() : ReadPage();
+    if (!status.ok()) return Failed(status);
+    first_failure_.reset();
+    const bool has_news = !response_.events().empty() || response_.ended() || response_.resharded_time() != 0;
+    if (opens_ || has_news || Now() >= wait_until_ || streams_.interrupted_ || UserNow() != user_)
+      return done_(absl::OkStatus());
+    response_.more() ? Post() : PauseUntil(wait_until_);
+  }
+
+  absl::Status StillWanted() const {
+    if (call_.cancelled()) return absl::CancelledError("the call was cancelled");
+    if (streams_.interrupted_) return Unavailable("this proxy is stopping");
+    return Now() < deadline_ ? absl::OkStatus() : absl::DeadlineExceededError("the pipeline takes too long");
+  }
+
+  // Changes when the caller's password or roles change, or when the cluster gets its first user.
+  std::string UserNow() const {
+    const access::Account* const entered = access::AccountOf(call_);
+    const access::SharedAccount now = entered == nullptr ? nullptr : parts_.users->Find(entered->user.name());
+    return StrCat(parts_.users->HasUsers() ? "+" : "-", now == nullptr ? "" : now->user.SerializeAsString());
+  }
+
+  // An answer without events, after which the stream stands where it stood.
+  absl::Status Stay() {
+    response_.Clear();
+    response_.set_resume_token(TokenOf(round_->from));
+    response_.set_complete_time(round_->from.time - 1);
+    return absl::OkStatus();
+  }
+
+  void Failed(const absl::Status& status) {
+    if (!first_failure_) first_failure_ = Now();
+    const bool passes =
+        absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
+        (rpc::ReasonOf(status) == v1::ErrorDetail::CLOCK_AHEAD && Now() < *first_failure_ + kPatienceWithClocks);
+    if (passes && !streams_.interrupted_ && Now() + kLongestPauseOfStream < deadline_) return PauseUntil(deadline_);
+    if (absl::IsOutOfRange(status)) {
+      return done_(Annotate(status, "the change stream cannot resume, because its history is lost"));
+    }
+    // The client must not take NOT_LEADER for a statement about this proxy.
+    done_(absl::IsUnavailable(status) ? Unavailable(MessageOf(status)) : status);
+  }
+
+  void PauseUntil(MonotonicTime latest) {
+    const std::chrono::nanoseconds pause = std::min<std::chrono::nanoseconds>(pause_, latest - Now());
+    pause_ = std::min(2 * pause_, kLongestPauseOfStream);
+    parts_.timer->After(pause, [self = shared_from_this()] { self->Post(); });
+  }
+
+  // The first round learns the latest time of any shard. The second one moves all clocks to it. So the stream has exactly
+  // the writes that begin after this call.
+  absl::Status Open() {
+    for (int round = 0; round < 2; ++round) {
+      round_->until = parts_.hybrid->Next();
+      TERRANE_RETURN_IF_ERROR(AskSources());
+      TERRANE_RETURN_IF_ERROR(AskShards().status());
+    }
+    response_.set_resume_token(TokenOf({round_->until + 1, "", 0}));
+    response_.set_complete_time(round_->until);
+    return absl::OkStatus();
+  }
+
+  absl::Status ReadPage() {
+    if (!parts_.hybrid->ObserveForeign(round_->from.time)) return Stay();  // the stream begins in the future
+    round_->until = parts_.hybrid->Next();
+    TERRANE_RETURN_IF_ERROR(AskSources());
+    TERRANE_ASSIGN_OR_RETURN(const std::vector<v1::ShardChangesResponse> pages, AskShards());
+    if (UserNow() != user_) return Stay();  // the guard decides again at the next call
+    TERRANE_ASSIGN_OR_RETURN(response_, MergeChanges(*round_, pages));
+    TERRANE_ASSIGN_OR_RETURN(round_->from, ParseChangeToken(response_.resume_token()));
+    for (const v1::ChangeSourcesResponse::Name& name : round_->sources.names()) {
+      if (!name.resharded() || response_.resharded_time() != 0) continue;
+      response_.set_resharded(name.name());
+      response_.set_resharded_time(name.until());
+    }
+    for (v1::ChangeEvent& event : *response_.mutable_events())
+      event.set_document(InFormat(request_.format(), std::move(*event.mutable_document())));
+    return absl::OkStatus();
+  }
+
+  absl::Status AskSources() {
+    v1::ChangeSourcesRequest request;
+    request.set_scope(round_->scope);
+    request.set_from(round_->from.time);
+    request.set_until(round_->until);
+    const absl::Status status =
+        parts_.metadata->Call(std::min<MonotonicTime>(deadline_, Now() + kTimeForChangePage),
+                              [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext* context) {
+                                return v1::ChangeSources::NewStub(channel)->Get(context, request, &round_->sources);
+                              });
+    if (absl::IsUnimplemented(status))
+      return FailedPrecondition("change streams need a newer version of the metadata service");
+    return status.ok() ? TakeTime(round_->sources.now(), "the metadata service") : status;
+  }
+
+  absl::StatusOr<std::vector<v1::ShardChangesResponse>> AskShards() {
+    struct Question {
+      std::string endpoint;
+      v1::ShardChangesRequest request;
+      grpc::ClientContext context;
+      std::unique_ptr<v1::ShardChanges::Stub> stub;
+      std::shared_ptr<std::promise<absl::Status>> answered = std::make_shared<std::promise<absl::Status>>();
+      std::future<absl::Status> answer = answered->get_future();
+    };
+    const auto& shards = round_->sources.shards();
+    std::vector<v1::ShardChangesResponse> pages(static_cast<size_t>(shards.size()));
+    std::deque<Question> questions;
+    for (const std::string& shard : shards) {
+      v1::ShardChangesResponse* const page = &pages[questions.size()];
+      Question& question = questions.emplace_back();
+      question.endpoint = parts_.links->For(shard)->Leader();
+      if (question.endpoint.empty()) {
+        question.answered->set_value(Unavailable("this proxy does not know its address yet"));
+        continue;
+      }
+      question.request = RequestForShard(*round_, shard);
+      question.context.set_deadline(
+          rpc::SystemDeadline(std::min<MonotonicTime>(deadline_, Now() + kTimeForChangePage)));
+      question.stub = v1::ShardChanges::NewStub(parts_.metadata->pool()->Get(question.endpoint));
+      question.stub->async()->Read(
+          &question.context, &question.request, page,
+          [answered = question.answered](const grpc::Status& status) { answered->set_value(rpc::FromGrpc(status)); });
+    }
+    absl::Status first;
+    for (size_t i = 0; i < questions.size(); ++i) {
+      const std::string& shard = shards[static_cast<int>(i)];
+      const absl::Status status = questions[i].answer.get();
+      ShardLink& link = *parts_.links->For(shard);
+      if (status.ok()) {
+        link.Answered(questions[i].endpoint);
+        first.Update(TakeTime(pages[i].now(), "shard " + shard));
+      } else {
+        link.Failed(questions[i].endpoint, status);
+        first.Update(
+            Annotate(absl::IsDeadlineExceeded(status) ? Unavailable("no answer in time") : status, "shard " + shard));
+      }
+    }
+    if (!first.ok()) return first;
+    return pages;
+  }
+
+  absl::Status TakeTime(uint64_t time, std::string_view source) const {
+    if (parts_.hybrid->ObserveForeign(time)) return absl::OkStatus();
+    return rpc::WithReason(FailedPrecondition("the clock of ", source, " is ", parts_.hybrid->Ahead(time).count(),
+                                              " ms ahead of this proxy's; the limit is ",
+                                              HybridClock::kMaxAhead.count(), " ms: set the clocks of the machines"),
+                           v1::ErrorDetail::CLOCK_AHEAD);
+  }
+
+  ChangeStreams& streams_;
+  const Parts& parts_;
+  const frames::Call& call_;
+  const v1::ReadChangesRequest& request_;
+  v1::ReadChangesResponse& response_;
+  const frames::Done done_;
+  const MonotonicTime began_ = Now();
+  const std::string user_ = UserNow();
+  std::optional<ChangeRound> round_;  // set by the first step, like the next three
+  bool opens_ = false;
+  MonotonicTime wait_until_;
+  MonotonicTime deadline_;
+  std::optional<MonotonicTime> first_failure_;  // of the rounds that have failed in a row
+  milliseconds pause_ = kFirstPauseOfStream;
+};
+
+void ChangeStreams::Read(const frames::Call& call, const v1::ReadChangesRequest* request,
+                         v1::ReadChangesResponse* response, frames::Done done) {
+  std::make_shared<Reading>(this, &call, request, response, std::move(done))->Post();
+}
+
+std::unique_ptr<grpc::Service> ChangeStreams::MakeService() {
+  return std::make_unique<ChangeService>(this);
+}
+
+}  // namespace terrane::proxy

@@ -1,0 +1,232 @@
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "common/status.h"
+#include "document/expression/expression.h"
+#include "document/extended_json.h"
+#include "document/filter.h"
+#include "document/projection.h"
+#include "proxy/pipeline/pipeline_reads.h"
+#include "proxy/pipeline/pipeline_writer.h"
+#include "proxy/read/find_plan.h"
+#include "proxy/read/page_deadline.h"
+#include "proxy/read/page_window.h"
+#include "proxy/read/read_statements.h"
+#include "query/flow.h"
+#include "query/pipeline.h"
+#include "rpc/status.h"
+
+namespace terrane::proxy {
+namespace {
+
+constexpr int kAnswersInFlight = 2;
+constexpr int64_t kAnswerBytes = 1 << 20;
+
+// Pulls the results from the pipeline's flow, and hands them to the client or to the writer of $out or $merge. Computing
+// them takes long, so it does not happen on the threads that read answers.
+class AggregateStatement : public std::enable_shared_from_this<AggregateStatement> {
+ public:
+  AggregateStatement(const StatementContext& context, const v1::AggregateRequest& request,
+                     std::shared_ptr<FindStream> stream)
+      : context_{.statement = context,
+                 .collection = request.collection(),
+                 .read = request.read(),
+                 .deadline = PageDeadline(context, stream->call()),
+                 .strand = std::make_shared<Strand>(context.environment->executor)},
+        format_(request.format()),
+        stream_(std::move(stream)) {}
+
+  void Run(const v1::AggregateRequest& request) {
+    if (absl::Status bad = Plan(request); !bad.ok()) return stream_->Finish(bad);
+    context_.strand->Start([this] { Begin(); }, [self = shared_from_this()] { self->Step(); });
+  }
+
+ private:
+  absl::Status Plan(const v1::AggregateRequest& request) {
+    TERRANE_RETURN_IF_ERROR(CheckRead(context_.read));
+    TERRANE_ASSIGN_OR_RETURN(const std::string stages, Stages(request));
+    const int64_t now_ms = context_.statement.NowMs();
+    auto pipeline = query::Pipeline::Parse(stages, now_ms);
+    if (!pipeline.ok()) return rpc::WithReason(pipeline.status(), v1::ErrorDetail::BAD_FILTER);
+    pipeline_ = *std::move(pipeline);
+    if (context_.statement.collection == nullptr && !pipeline_.makes_documents())
+      return InvalidArgument("a pipeline without a collection must begin with $documents");
+    // The results are complete only here, so the projection is applied here. If they are stored documents, they match
+    // the filter.
+    const std::string filter = pipeline_.keeps_documents() ? pipeline_.filter() : std::string();
+    TERRANE_ASSIGN_OR_RETURN(PlannedProjection projection,
+                             PlanProjection(request.format(), request.projection(), filter, now_ms));
+    projection_ = std::move(projection.parsed);
+    if (projection_.uses_match()) {
+      TERRANE_ASSIGN_OR_RETURN(matched_, document::Filter::Parse(filter));
+    }
+    evaluation_.emplace(now_ms, static_cast<uint64_t>(now_ms));
+    if (pipeline_.output() != nullptr) TERRANE_RETURN_IF_ERROR(MakeWriter(*pipeline_.output()));
+    reads_.emplace(&context_, writer_ != nullptr);
+    const query::RunSettings settings{.seed = static_cast<uint64_t>(Now().count()),
+                                      .check = [this] { return MayContinue(); },
+                                      .spill = request.allow_disk_use() ? environment().spill : nullptr};
+    flow_.emplace(writer_ != nullptr ? pipeline_.WithoutOutput() : pipeline_, settings, &*reads_);
+    return absl::OkStatus();
+  }
+
+  static absl::StatusOr<std::string> Stages(const v1::AggregateRequest& request) {
+    if (request.format() != v1::EXTENDED_JSON) return request.pipeline();
+    const auto value = document::ValueFromJson(request.pipeline(), document::JsonMode::kQuery);
+    const absl::Status bad =
+        !value.ok() ? Annotate(value.status(), "pipeline")
+        : value->type() != document::Type::kArray
+            ? InvalidArgument("pipeline: expected an array of stages, such as [{\"$match\": {\"total\": 5}}]")
+            : absl::OkStatus();
+    if (!bad.ok()) return rpc::WithReason(bad, v1::ErrorDetail::BAD_FILTER);
+    return std::string(value->view().AsDocument());
+  }
+
+  absl::Status MakeWriter(const query::Output& output) {
+    stage_ = output.replaces_collection ? "$out" : "$merge";
+    if (stream_->call().attachment() != nullptr) {
+      return rpc::WithReason(FailedPrecondition(stage_, " cannot run in a transaction or at a snapshot"),
+                             v1::ErrorDetail::NOT_IN_TRANSACTION);
+    }
+    if (environment().administer == nullptr) return FailedPrecondition(stage_, " needs the metadata service");
+    if (!output.replaces_collection && !pipeline_.collation().is_simple())
+      return InvalidArgument("$merge cannot follow a collation, because it finds its matches by their bytes");
+    writer_ = output.replaces_collection ? PipelineWriter::ForOut(&context_, &output)
+                                         : PipelineWriter::ForMerge(&context_, &output, pipeline_.now_ms());
+    return absl::OkStatus();
+  }
+
+  const StatementEnvironment& environment() const { return *context_.statement.environment; }
+  MonotonicTime Now() const { return context_.statement.clock().Now(); }
+
+  // Runs on the thread of the request, so it only asks for the first page.
+  void Begin() {
+    if (writer_ != nullptr) writer_->Open(UntilWritten());
+    if (writer_ != nullptr || pipeline_.makes_documents()) return context_.strand->StepAgain();
+    Step();
+  }
+
+  void Step() {
+    if (context_.strand->is_overloaded() && flow_)
+      error_.Update(Unavailable("too many requests are waiting here; try again"));
+    if (error_.ok() && flow_ && !waits_for_client_ && !waits_for_writer_) error_.Update(Produce());
+    if (!error_.ok()) flow_.reset();
+    if (!flow_) memory_.Force(0);
+    if (!waits_for_client_ && (flow_ || waits_for_writer_) && Now() - last_answer_ > kSignOfLife) Answer();
+    if (flow_ || context_.strand->is_waiting()) return;
+    if (writer_ != nullptr && !std::exchange(is_closing_, true)) writer_->Close(error_, UntilWritten());
+    if (context_.strand->is_waiting()) return;
+    context_.strand->Stop();
+    // The error loses its reason. Clients send a request again if that says that it was not begun.
+    if (has_merged_ && (absl::IsUnavailable(error_) || absl::IsDeadlineExceeded(error_)))
+      error_ = MakeStatus(error_.code(), "a part of the results may be written: ", MessageOf(error_));
+    error_.ok() ? stream_->WriteAndFinish(std::move(answer_), error_) : stream_->Finish(error_);
+  }
+
+  absl::Status Produce() {
+    reads_->BeginTurn();
+    query::Pulled pulled = query::Pulled::kDocument;
+    while (pulled == query::Pulled::kDocument && bytes_ < kAnswerBytes) {
+      std::string result;
+      TERRANE_ASSIGN_OR_RETURN(pulled, flow_->Pull(&result));
+      if (pulled == query::Pulled::kDocument) TERRANE_RETURN_IF_ERROR(Add(std::move(result)));
+    }
+    TERRANE_RETURN_IF_ERROR(MayContinue());
+    if (pulled == query::Pulled::kEnd) flow_.reset();
+    if (!unwritten_.empty() && pulled != query::Pulled::kWaiting) {
+      bytes_ = 0;
+      has_merged_ = !pipeline_.output()->replaces_collection;
+      writer_->Write(std::exchange(unwritten_, {}), UntilWritten());
+      if (!waits_for_writer_) context_.strand->StepAgain();
+    } else if (flow_ && !answer_.documents().empty()) {
+      Answer();
+    } else if (flow_) {
+      reads_->Continue();
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status MayContinue() {
+    const frames::Call* const caller = context_.statement.caller;
+    if (caller != nullptr && caller->cancelled()) return absl::CancelledError("the caller went away");
+    if (memory_.Resize(flow_->memory_bytes())) return absl::OkStatus();
+    return absl::ResourceExhaustedError(
+        "all pipelines and sorts of this proxy together need more memory than max-pipeline-bytes allows; "
+        "try again later, set a limit, or create an index for the sort order");
+  }
+
+  absl::Status Add(std::string result) {
+    if (writer_ == nullptr && !projection_.keeps_everything()) {
+      absl::StatusOr<std::string> projected = projection_.Apply(result, matched_, &*evaluation_);
+      if (!projected.ok()) return rpc::WithReason(projected.status(), v1::ErrorDetail::BAD_FILTER);
+      result = *std::move(projected);
+    }
+    bytes_ += static_cast<int64_t>(result.size());
+    if (writer_ != nullptr) {
+      unwritten_.push_back(std::move(result));
+    } else {
+      *answer_.add_documents() = InFormat(format_, std::move(result));
+    }
+    return absl::OkStatus();
+  }
+
+  // An answer without documents shows that the pipeline is still running.
+  void Answer() {
+    if (writer_ == nullptr) bytes_ = 0;
+    last_answer_ = Now();
+    waits_for_client_ = true;
+    const auto write = [this](std::function<void(bool)> written) {
+      stream_->WriteThen(std::exchange(answer_, v1::FindResponse()), std::move(written));
+    };
+    window_->Write(write, context_.strand->Await([this](bool ok) {
+      waits_for_client_ = false;
+      if (!ok) error_.Update(absl::CancelledError("the client has gone"));
+    }));
+  }
+
+  // The callback for a function of the writer.
+  frames::Done UntilWritten() {
+    waits_for_writer_ = true;
+    return [this, had_failed = !error_.ok()](const absl::Status& status) {
+      waits_for_writer_ = false;
+      if (status.ok()) return;
+      error_ = had_failed ? status : Annotate(UnlessGone(status, writer_->target()), stage_);
+    };
+  }
+
+  const PipelineContext context_;
+  const v1::DocumentFormat format_;
+  const std::shared_ptr<FindStream> stream_;
+  const std::shared_ptr<PageWindow> window_ = std::make_shared<PageWindow>(kAnswersInFlight);
+  query::Pipeline pipeline_;
+  document::Projection projection_;
+  document::Filter matched_;                        // chooses the element for a path of the projection that ends with $
+  std::optional<document::Evaluation> evaluation_;  // for the projection
+  std::optional<PipelineReads> reads_;
+  std::optional<query::Flow> flow_;                      // nullopt: it has ended
+  Budget::Share memory_{environment().pipeline_memory};  // of flow_
+  std::unique_ptr<PipelineWriter> writer_;               // null: the results go to the client
+  std::string_view stage_;                               // of the writer
+  // The results that are not handed over yet.
+  v1::FindResponse answer_;
+  std::vector<std::string> unwritten_;
+  int64_t bytes_ = 0;
+  bool waits_for_client_ = false;
+  bool waits_for_writer_ = false;
+  bool has_merged_ = false;
+  bool is_closing_ = false;
+  absl::Status error_;
+  MonotonicTime last_answer_ = Now();
+};
+
+}  // namespace
+
+void RunAggregate(const StatementContext& context, const v1::AggregateRequest& request,
+                  std::shared_ptr<FindStream> stream) {
+  std::make_shared<AggregateStatement>(context, request, std::move(stream))->Run(request);
+}
+
+}  // namespace terrane::proxy

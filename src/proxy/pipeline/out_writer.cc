@@ -1,0 +1,168 @@
+// $out: fills a temporary collection that has the indexes of the target, and then gives it the target's name. So readers
+// see the old documents or the new ones, and after an error the target is as it was.
+#include <algorithm>
+#include <chrono>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "access/roles.h"
+#include "proxy/pipeline/pipeline_writer.h"
+#include "rpc/part_status.h"
+#include "terrane/v1/cluster.pb.h"
+
+namespace terrane::proxy {
+namespace {
+
+constexpr std::chrono::milliseconds kBetweenLooksAtIndexes{20};
+
+class OutWriter final : public PipelineWriter {
+ public:
+  OutWriter(const PipelineContext* context, const query::Output& output)
+      : PipelineWriter(context, output),
+        temporary_(StrCat(access::DatabaseIn(target_), ".tmp.agg_out.", NewUniqueId().substr(0, 16))) {}
+
+  void Open(const frames::Done& done) override {
+    CheckTarget([this, done](const absl::Status& checked) {
+      if (!checked.ok()) return done(checked);
+      ListIndexesOfTarget([this, done](const absl::Status& listed) {
+        if (!listed.ok()) return done(listed);
+        copied_ = Definitions();
+        may_exist_ = true;
+        Create(temporary_,
+               [this, done](const absl::Status& created) { created.ok() ? CopyIndexes(0, done) : done(created); });
+      });
+    });
+  }
+
+  void Write(std::vector<std::string> results, const frames::Done& done) override {
+    std::vector<v1::BulkOperation> inserts(results.size());
+    for (size_t i = 0; i < results.size(); ++i) inserts[i].set_insert(std::move(results[i]));
+    RunOperations(std::move(inserts), [done](absl::Status status, const std::vector<v1::BulkResult>& outcomes) {
+      for (const v1::BulkResult& outcome : outcomes) {
+        if (outcome.code() != 0) status.Update(rpc::StatusOfPart(outcome));
+      }
+      done(status);
+    });
+  }
+
+  void Close(const absl::Status& outcome, const frames::Done& done) override {
+    if (!outcome.ok()) return CleanUp(outcome, done);
+    CheckTarget([this, done](const absl::Status& checked) {
+      if (!checked.ok()) return CleanUp(checked, done);
+      ListIndexesOfTarget([this, done](absl::Status status) {
+        if (status.ok() && Definitions() != copied_)
+          status = FailedPrecondition("the indexes of ", target_, " have changed while the pipeline ran");
+        status.ok() ? Rename(done) : CleanUp(status, done);
+      });
+    });
+  }
+
+ private:
+  void Rename(const frames::Done& done) {
+    v1::RenameCollectionRequest request;
+    request.set_name(temporary_);
+    request.set_to(target_);
+    request.set_replace(true);
+    Administer<v1::RenameCollectionResponse>(request, [this, done](const absl::Status& renamed, const auto&) {
+      renamed.ok() ? RefreshRoutes(renamed, done) : CleanUp(renamed, done);
+    });
+  }
+
+  // Sets indexes_. A missing target has none.
+  void ListIndexesOfTarget(const frames::Done& done) {
+    ListIndexes(target_, [this, done](const absl::Status& listed) {
+      std::erase_if(indexes_, [](const v1::Index& index) { return index.state() == v1::Index::FAILED; });
+      done(IsNoSuchCollection(listed) ? absl::OkStatus() : listed);
+    });
+  }
+
+  // Of indexes_. Another $out may have replaced the target by a collection with the same indexes under other ids.
+  std::set<std::string> Definitions() const {
+    std::set<std::string> definitions;
+    for (v1::Index index : indexes_) {
+      index.clear_id();
+      index.clear_state();
+      index.clear_format();
+      definitions.insert(index.SerializeAsString());
+    }
+    return definitions;
+  }
+
+  void CheckTarget(const frames::Done& done) {
+    const auto refreshed = [this, done](const absl::Status& status) {
+      const auto map = context_.statement.environment->calls->table->Get();
+      const routing::CollectionRoutes* const routes = map->FindCollection(target_);
+      if (!status.ok() || routes == nullptr || routes->unsharded) return done(status);
+      done(FailedPrecondition(target_, " is sharded, and only an unsharded collection can be replaced; use $merge"));
+    };
+    context_.statement.environment->calls->refresher->Refresh(context_.deadline(), context_.strand->Await(refreshed));
+  }
+
+  // Sets indexes_.
+  void ListIndexes(const std::string& collection, const frames::Done& done) {
+    v1::ListIndexesRequest request;
+    request.set_collection(collection);
+    Administer<v1::ListIndexesResponse>(request,
+                                        [this, done](const absl::Status& status, const v1::ListIndexesResponse& list) {
+                                          indexes_.clear();
+                                          for (const v1::IndexInfo& info : list.indexes())
+                                            indexes_.push_back(info.index());
+                                          done(status);
+                                        });
+  }
+
+  void CopyIndexes(size_t next, const frames::Done& done) {
+    if (indexes_.empty()) return done(absl::OkStatus());
+    if (next == indexes_.size()) return AwaitIndexes(context_.deadline(), done);
+    v1::CreateIndexRequest request;
+    request.set_collection(temporary_);
+    *request.mutable_index() = indexes_[next];
+    Administer<v1::CreateIndexResponse>(request, [this, next, done](const absl::Status& status, const auto&) {
+      status.ok() ? CopyIndexes(next + 1, done) : done(status);
+    });
+  }
+
+  // Only a unique index that is ready refuses duplicates.
+  void AwaitIndexes(MonotonicTime deadline, const frames::Done& done) {
+    ListIndexes(temporary_, [this, deadline, done](const absl::Status& status) {
+      const auto is_ready = [](const v1::Index& index) { return index.state() == v1::Index::READY; };
+      if (!status.ok() || std::ranges::all_of(indexes_, is_ready)) return done(status);
+      if (context_.statement.clock().Now() >= deadline)
+        return done(absl::DeadlineExceededError(StrCat("the indexes of ", target_, " were not copied in time")));
+      const auto again = [this, deadline, done] { AwaitIndexes(deadline, done); };
+      context_.statement.environment->calls->timer->After(kBetweenLooksAtIndexes, context_.strand->Await(again));
+    });
+  }
+
+  void CleanUp(const absl::Status& error, const frames::Done& done) {
+    if (!may_exist_) return done(error);
+    v1::DropCollectionRequest request;
+    request.set_name(temporary_);
+    Administer<v1::DropCollectionResponse>(request, [this, error, done](const absl::Status& dropped, const auto&) {
+      if (dropped.ok() || absl::IsNotFound(dropped)) return RefreshRoutes(error, done);
+      done(Annotate(error, StrCat("the temporary collection ", temporary_, " may be left")));
+    });
+  }
+
+  // So that the next request at this proxy sees the change. If the refresh fails, the routes arrive later.
+  void RefreshRoutes(const absl::Status& outcome, const frames::Done& done) {
+    const auto refreshed = [outcome, done](const absl::Status&) { done(outcome); };
+    context_.statement.environment->calls->refresher->Refresh(context_.deadline(), context_.strand->Await(refreshed));
+  }
+
+  const std::string temporary_;
+  bool may_exist_ = false;  // the temporary collection
+  std::vector<v1::Index> indexes_;
+  std::set<std::string> copied_;  // the definitions that the target had at the beginning
+};
+
+}  // namespace
+
+std::unique_ptr<PipelineWriter> PipelineWriter::ForOut(const PipelineContext* context, const query::Output* output) {
+  return std::make_unique<OutWriter>(context, *output);
+}
+
+}  // namespace terrane::proxy

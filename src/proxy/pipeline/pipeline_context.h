@@ -1,0 +1,34 @@
+// What the parts of a running aggregation share.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "common/status.h"
+#include "proxy/pipeline/strand.h"
+#include "proxy/statement.h"
+#include "rpc/status.h"
+
+namespace terrane::proxy {
+
+struct PipelineContext {
+  StatementContext statement;  // its collection is null if the pipeline has none
+  std::string collection;      // the name in the request
+  v1::ReadOptions read;
+  std::function<MonotonicTime()> deadline;  // for the next request
+  std::shared_ptr<Strand> strand;           // on which all parts run
+};
+
+inline bool IsNoSuchCollection(const absl::Status& status) {
+  return absl::IsNotFound(status) && rpc::ReasonOf(status) == v1::ErrorDetail::NO_SUCH_COLLECTION;
+}
+
+// A caller would take NO_SUCH_COLLECTION for a sign that nothing has happened, so the error gets another code.
+inline absl::Status UnlessGone(const absl::Status& status, std::string_view collection) {
+  if (!IsNoSuchCollection(status)) return status;
+  return Aborted("collection ", collection, " was dropped or renamed while the pipeline ran");
+}
+
+}  // namespace terrane::proxy

@@ -1,0 +1,51 @@
+// Reads the collections of a pipeline from the shards, page by page, as its flow asks for them.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "proxy/pipeline/pipeline_context.h"
+#include "query/flow.h"
+
+namespace terrane::proxy {
+
+// Use it on the strand only. It must live until the strand is no longer waiting.
+class PipelineReads final : public query::FlowHost {
+ public:
+  // `writes`: the pipeline ends with $out or $merge. `context` must outlive this object.
+  PipelineReads(const PipelineContext* context, bool writes);
+
+  std::unique_ptr<query::Source> Read(const std::string& collection, const query::Pipeline& part) override;
+  bool WantsPause() override;
+
+  // Call it before each series of pulls.
+  void BeginTurn();
+  // Call it after kWaiting, when more results are wanted. Requests the pages for which the flow waits, and sees to the
+  // next step.
+  void Continue();
+
+ private:
+  struct Reading;
+  class Reader;
+  struct Known {
+    std::shared_ptr<const OpenCollection> collection;  // null: there is none
+    bool has_answered = false;
+  };
+
+  std::string FullName(const std::string& collection) const;
+  void Request(const std::shared_ptr<Reading>& reading);
+  void Open(const std::shared_ptr<Reading>& reading);
+  absl::Status Walk(const std::shared_ptr<Reading>& reading, const OpenCollection& collection);
+  void Ended(const std::shared_ptr<Reading>& reading, const absl::Status& status);
+
+  const PipelineContext& context_;
+  const bool writes_;
+  std::map<std::string, Known> known_;  // by the names of Read. A name keeps its meaning once a shard has answered
+  std::vector<std::shared_ptr<Reading>> wanted_;
+  MonotonicTime turn_ends_;
+  bool has_paused_ = false;
+};
+
+}  // namespace terrane::proxy

@@ -1,0 +1,54 @@
+#include "proxy/pipeline/strand.h"
+
+namespace terrane::proxy {
+
+void Strand::Start(const Task& first, Task step) {
+  step_ = std::move(step);
+  first();
+  if (EndStep()) Schedule();
+}
+
+void Strand::Arrive(Task task) {
+  // The step can end the statement, and free the caller's reference, before this function has returned.
+  const std::shared_ptr<Strand> self = shared_from_this();
+  {
+    std::lock_guard lock(mutex_);
+    arrived_.push_back(std::move(task));
+    if (std::exchange(is_running_, true)) return;
+  }
+  Schedule();
+}
+
+void Strand::Schedule() {
+  const Task run = [self = shared_from_this()] {
+    self->RunStep();
+    if (self->EndStep()) self->Schedule();
+  };
+  while (!executor_.Post(run)) {
+    is_overloaded_ = true;
+    RunStep();
+    if (!EndStep()) return;
+  }
+}
+
+void Strand::RunStep() {
+  std::vector<Task> tasks;
+  {
+    std::lock_guard lock(mutex_);
+    tasks.swap(arrived_);
+  }
+  for (const Task& task : tasks) {
+    --expected_;
+    task();
+  }
+  step_();
+}
+
+bool Strand::EndStep() {
+  if (is_stopped_) step_ = nullptr;
+  std::lock_guard lock(mutex_);
+  is_running_ = !arrived_.empty();
+  return is_running_;
+}
+
+}  // namespace terrane::proxy

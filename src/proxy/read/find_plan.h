@@ -1,0 +1,71 @@
+// What Find and FindOne share: the parsed request, and the tokens with which a search continues.
+#pragma once
+
+#include <chrono>
+#include <deque>
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "document/projection.h"
+#include "proxy/route/page_walk.h"
+#include "proxy/route/replaced.h"
+#include "proxy/route/router.h"
+#include "proxy/statement.h"
+#include "terrane/v1/documents.pb.h"
+
+namespace terrane::proxy {
+
+// A search that finds nothing for this long sends an answer, to show that it is still running.
+inline constexpr std::chrono::seconds kSignOfLife{1};
+
+struct FindPlan {
+  FilterPlan keys;
+  // BSON, for reading ranges. Unlike `keys.filter`, it also tests shard key and _id, because a range may contain other
+  // documents than the one that a full key names.
+  std::string filter;
+  // BSON; empty: whole documents. The shards apply it, because they know what the filter has matched.
+  std::string projection;
+};
+
+// kInvalidArgument with BAD_FILTER: the filter, projection or read mode is unknown or wrong.
+absl::StatusOr<FindPlan> PlanFind(const StatementContext& context, v1::DocumentFormat format, const std::string& filter,
+                                  const std::string& projection, const v1::ReadOptions& read);
+template <typename Request>
+absl::StatusOr<FindPlan> PlanFind(const StatementContext& context, const Request& request) {
+  return PlanFind(context, request.format(), request.filter(), request.projection(), request.read());
+}
+
+struct PlannedProjection {
+  std::string bson;  // empty: whole documents
+  document::Projection parsed;
+};
+
+// `filter` is the BSON of the filter that the documents match, or empty; `now_ms` is $$NOW in it. kInvalidArgument with
+// BAD_FILTER: the projection is wrong, or does not fit the filter.
+absl::StatusOr<PlannedProjection> PlanProjection(v1::DocumentFormat format, const std::string& projection,
+                                                 std::string_view filter, int64_t now_ms);
+
+// A token with which a client continues this search. Clients cannot read it. It stays valid when chunks move or are
+// split.
+std::string ResumeTokenOf(CollectionId collection, const std::deque<WalkPiece>& pieces, int64_t now_ms);
+// Removes everything before the token's position. `*now_ms` becomes that of the first request, if it is set.
+// kInvalidArgument: it is not a token, or belongs to another collection.
+absl::Status ResumeWalk(const std::string& token, CollectionId collection, std::deque<WalkPiece>* pieces,
+                        int64_t* now_ms);
+
+// Converts a document from a shard to the client's format.
+std::string InFormat(v1::DocumentFormat format, std::string document);
+
+// A search that began before a resharding continues in the old collection. `Token` is the message in a resume token.
+template <typename Token>
+absl::Status FollowToken(const std::string& bytes, StatementContext* context) {
+  const CollectionId replaced = context->collection->replaces;
+  if (bytes.empty() || replaced.value() == 0) return absl::OkStatus();
+  Token token;
+  if (!token.ParseFromString(bytes) || token.route().collection_id() != replaced.value()) return absl::OkStatus();
+  context->collection = context->environment->catalog->Frozen(*context->collection);
+  return context->collection != nullptr ? absl::OkStatus() : FrozenCollectionIsGone();
+}
+
+}  // namespace terrane::proxy

@@ -1,0 +1,73 @@
+#include "proxy/read/sorted_parts.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "proxy/route/routed_call.h"
+
+namespace terrane::proxy {
+
+std::vector<SortedPart> SortedPartsOf(const routing::ChunkMap& map, CollectionId collection,
+                                      const std::vector<KeyRange>& ranges) {
+  std::vector<SortedPart> parts;
+  std::map<std::pair<ShardName, CopyId>, size_t> known;
+  const routing::ChunkRoute* last = nullptr;
+  for (const KeyRange& range : ranges) {
+    for (std::string from = range.min;;) {
+      const routing::ChunkRoute* const route = map.Find(collection, from);
+      if (route == nullptr) {
+        parts.emplace_back().chunks.push_back({.range = {from, range.max}, .copy = {}, .token = {}, .shard = {}});
+        break;
+      }
+      if (route != last) {
+        const auto [place, added] = known.try_emplace({route->shard, route->copy}, parts.size());
+        if (added) parts.emplace_back();
+        parts[place->second].chunks.push_back(*route);
+        last = route;
+      }
+      if (!route->range.max || (range.max && *route->range.max >= *range.max)) break;
+      from = *route->range.max;
+    }
+  }
+  return parts;
+}
+
+std::vector<SortedPart> Divided(const routing::ChunkMap& map, CollectionId collection, const SortedPart& part) {
+  std::vector<SortedPart> parts;
+  if (part.again == SortedPart::Again::kAlone) {
+    for (const routing::ChunkRoute& chunk : part.chunks) parts.emplace_back().chunks.push_back(chunk);
+  } else {
+    std::vector<KeyRange> ranges;
+    for (const routing::ChunkRoute& chunk : part.chunks) ranges.push_back(chunk.range);
+    parts = SortedPartsOf(map, collection, ranges);
+  }
+  for (SortedPart& one : parts) one.after = part.after;
+  return parts;
+}
+
+bool SetOthers(const routing::ChunkMap& map, CollectionId collection, const SortedPart& part,
+               const routing::ChunkRoute& first, v1::ShardSortedRequest* request) {
+  request->clear_others();
+  const auto same = [&first](const routing::ChunkRoute& route, const routing::ChunkRoute& known) {
+    return route.range == known.range && route.copy == known.copy && route.shard == first.shard;
+  };
+  if (!same(first, part.chunks.front())) return false;
+  for (size_t i = 1; i < part.chunks.size(); ++i) {
+    const routing::ChunkRoute* const route = map.Find(collection, part.chunks[i].range.min);
+    if (route == nullptr || !same(*route, part.chunks[i])) return false;
+    ToProto(collection, *route, request->add_others());
+  }
+  return true;
+}
+
+bool ComesBefore(const v1::SortedPlace& a, const v1::SortedPlace& b, bool descending_keys) {
+  if (const int fields = a.fields().compare(b.fields()); fields != 0) return fields < 0;
+  const auto less = [](const v1::DocumentId& x, const v1::DocumentId& y) {
+    const int keys = x.shard_key().compare(y.shard_key());
+    return keys != 0 ? keys < 0 : x.id() < y.id();
+  };
+  return descending_keys ? less(b.key(), a.key()) : less(a.key(), b.key());
+}
+
+}  // namespace terrane::proxy

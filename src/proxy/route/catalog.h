@@ -1,0 +1,54 @@
+// Finds collections by name and parses their shard keys.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <shared_mutex>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "common/clock.h"
+#include "common/ids.h"
+#include "document/shard_key.h"
+#include "proxy/route/route_refresher.h"
+#include "routing/route_table.h"
+
+namespace terrane::proxy {
+
+struct OpenCollection {
+  CollectionId id;
+  document::ShardKeyPattern pattern;
+  bool unsharded = false;
+  CollectionId replaces;  // the collection that had the name under another shard key; 0: none
+};
+
+// Thread-safe.
+class Catalog {
+ public:
+  // Both must outlive this object.
+  Catalog(const routing::RouteTable* table, RouteRefresher* refresher) : table_(table), refresher_(refresher) {}
+
+  // Calls then(collection). If the collection is known, that happens during this call; otherwise after the metadata
+  // service was asked once, or at the deadline. Errors:
+  //   kInvalidArgument              `name` is not the name of a collection
+  //   kNotFound NO_SUCH_COLLECTION  there is no such collection
+  //   kUnavailable                  it is not known here, and the metadata service does not answer
+  void Open(std::string_view name, MonotonicTime deadline,
+            std::function<void(absl::StatusOr<std::shared_ptr<const OpenCollection>>)> then);
+  // What a resharding has replaced by this collection; null if that cannot be read any more.
+  std::shared_ptr<const OpenCollection> Frozen(const OpenCollection& collection) const;
+
+ private:
+  // Null if it is not known here.
+  absl::StatusOr<std::shared_ptr<const OpenCollection>> Known(std::string_view name);
+
+  const routing::RouteTable* const table_;
+  RouteRefresher* const refresher_;
+  std::shared_mutex mutex_;
+  // By id, because ids are never used again and shard keys never change. An entry is replaced when its collection is
+  // sharded. Entries of dropped collections stay; they are few and small.
+  std::map<CollectionId, std::shared_ptr<const OpenCollection>> open_;
+};
+
+}  // namespace terrane::proxy

@@ -1,0 +1,282 @@
+#include "proxy/route/routed_call.h"
+
+#include "common/status.h"
+#include "frames/errors.h"
+#include "frames/loop.h"
+#include "proxy/route/replaced.h"
+#include "proxy/route/retry_decision.h"
+#include "rpc/status.h"
+#include "rpc/unary.h"
+
+namespace terrane::proxy {
+namespace {
+
+absl::Status ShuttingDown() {
+  return Unavailable("this proxy is shutting down; send the request to another one");
+}
+
+// How often a request may be sent again without a pause after it was refused.
+constexpr int kQuickRetries = 4;
+
+// A request that was on so many connections when they broke may be the reason. It then travels alone.
+constexpr int kBrokenTogether = 2;
+
+// A shard gives up at most this long before the deadline (frames::AnswerTime).
+constexpr std::chrono::milliseconds kLastMoment{50};
+
+}  // namespace
+
+void CallsInFlight::Add(Transmission* transmission, const ShardLink* link, std::string leader) {
+  Part& part = PartOf(transmission);
+  std::lock_guard lock(part.mutex);
+  part.transmissions.insert_or_assign(transmission, Place{link, std::move(leader)});
+  if (cancelled_) transmission->TryCancel();
+}
+
+void CallsInFlight::Remove(Transmission* transmission) {
+  Part& part = PartOf(transmission);
+  std::lock_guard lock(part.mutex);
+  part.transmissions.erase(transmission);
+}
+
+void CallsInFlight::CancelAtOtherLeaders(const ShardLink* link, std::string_view leader) {
+  for (Part& part : parts_) {
+    std::lock_guard lock(part.mutex);
+    for (const auto& [transmission, place] : part.transmissions) {
+      if (place.link == link && !place.leader.empty() && place.leader != leader) transmission->TryCancel();
+    }
+  }
+}
+
+void CallsInFlight::CancelAll() {
+  cancelled_ = true;
+  for (Part& part : parts_) {
+    std::lock_guard lock(part.mutex);
+    for (const auto& [transmission, place] : part.transmissions) transmission->TryCancel();
+  }
+}
+
+void RoutedCall::Start() {
+  if (scope_.caller == nullptr || scope_.caller->attachment() == nullptr) return Attempt();
+  evaluated_ = std::make_unique<EvaluatedCall>(InTransaction::Of(*scope_.caller), scope_.collection, write_);
+  evaluated_->Begin([self = shared_from_this()] { self->Attempt(); });
+}
+
+void RoutedCall::Evaluate(uint16_t method, const google::protobuf::MessageLite& request,
+                          const routing::DocumentNames& names, google::protobuf::MessageLite* response,
+                          std::function<void(absl::Status)> then) {
+  if (absl::Status over = evaluated_->Wrap(method, request, names, response); !over.ok()) return then(over);
+  transmission_->Send(kEvaluate, evaluated_->request, &evaluated_->response, std::move(then));
+}
+
+void RoutedCall::Attempt() {
+  // A request that came by gRPC or has waited is on a thread without connections for frames.
+  if (environment_->frames != nullptr && !environment_->frames->HasPeersHere()) {
+    return environment_->frames->Post([self = shared_from_this()] { self->Attempt(); });
+  }
+  const MonotonicTime now = environment_->clock->Now();
+  if (scope_.caller != nullptr && scope_.caller->cancelled())
+    return End(CallEnd::kAnswered, absl::CancelledError("the caller went away"));
+  if (environment_->in_flight->ended()) return End(CallEnd::kAnswered, ShuttingDown());
+  if (now >= scope_.deadline) {
+    if (last_error_.ok()) last_error_ = absl::DeadlineExceededError("the deadline is over");
+    return End(CallEnd::kAnswered, last_error_);
+  }
+  if (by_name_) return Send(now);
+  const auto map = environment_->table->Get();
+  const routing::ChunkRoute* route = map->Find(scope_.collection, key_);
+  frozen_ = map->FindFrozen(scope_.collection) != nullptr;
+  if (frozen_ && (!scope_.may_read_frozen || in_transaction())) return End(CallEnd::kAnswered, CollectionReplaced());
+  if (route == nullptr) {
+    if (map->FindCollection(scope_.collection) == nullptr && map->revision() > Revision(0)) {
+      // The statement was planned with the old shard key. It must begin again.
+      if (map->IsReplaced(scope_.collection)) {
+        return End(CallEnd::kAnswered,
+                   scope_.may_read_frozen && !in_transaction() ? FrozenCollectionIsGone() : CollectionReplaced());
+      }
+      return End(CallEnd::kAnswered,
+                 rpc::WithReason(NotFound("the collection was dropped"), v1::ErrorDetail::NO_SUCH_COLLECTION));
+    }
+    last_error_ = Unavailable("the owner of the chunk is not known");
+    return Refresh();
+  }
+  if (!Fits(*route)) return End(CallEnd::kReplan, absl::OkStatus());
+  route_ = *route;
+  if (waits_for_moves_ && JoinHold()) return;
+  Send(now);
+}
+
+void RoutedCall::Send(MonotonicTime now) {
+  link_ = environment_->links->For(route_.shard);
+  endpoint_ = AnyReplica() ? link_->Any(replicas_tried_) : link_->Leader();
+  if (endpoint_.empty()) {
+    last_error_ = Unavailable("no endpoint of shard ", route_.shard, " is known");
+    return Refresh();
+  }
+  if (broken_connections_ >= kBrokenTogether) {
+    own_stub_.reset();
+    own_stub_ = environment_->links->OwnConnection(endpoint_);
+    if (own_stub_ == nullptr) return Pause();  // too many have one
+  }
+  transmission_.emplace(
+      environment_->frames, link_, endpoint_, own_stub_.get(),
+      link_->replicated() ? std::min<MonotonicTime>(scope_.deadline, now + attempt_timeout_) : scope_.deadline);
+  environment_->in_flight->Add(&*transmission_, link_, AnyReplica() ? "" : endpoint_);
+  Transmit(&*transmission_, route_,
+           [self = shared_from_this()](absl::Status status) { self->Answered(std::move(status)); });
+}
+
+void RoutedCall::AttemptAgain() {
+  if (scope_.caller != nullptr) scope_.caller->NoteResent();
+  Attempt();
+}
+
+void RoutedCall::End(CallEnd end, absl::Status status) {
+  status = ForApplication(status);
+  if (!in_transaction()) return Ended(end, std::move(status));
+  status = evaluated_->End(std::move(status));
+  if (!status.ok() || !evaluated_->HasChangedKey()) return Ended(end, std::move(status));
+  evaluated_->InsertUnderNewKey(
+      scope_, [self = shared_from_this(), end](absl::Status inserted) { self->Ended(end, std::move(inserted)); });
+}
+
+void RoutedCall::Answered(absl::Status status) {
+  environment_->in_flight->Remove(&*transmission_);
+  if (frames::IsBroken(status)) ++broken_connections_;
+  if (status.ok()) {
+    if (!AnyReplica()) link_->Answered(endpoint_);
+    const absl::StatusOr<bool> accepted = in_transaction() ? evaluated_->Accept(route_) : true;
+    return accepted.value_or(true) ? End(CallEnd::kAnswered, accepted.status()) : Attempt();
+  }
+  maybe_applied_ = maybe_applied_ || MayBeApplied(status, rpc::DetailOf(status));
+  // A write may have happened. The client repeats it with its RetryId.
+  if (environment_->in_flight->ended()) {
+    return End(CallEnd::kAnswered,
+               write_ ? rpc::WithReason(ShuttingDown(), v1::ErrorDetail::OUTCOME_UNKNOWN) : ShuttingDown());
+  }
+  // The shard is shutting down, or another leader was announced. (If the application has cancelled, Attempt ends the
+  // call.) If this becomes the final answer, kUnavailable tells the application to try again.
+  const bool cancelled = absl::IsCancelled(status);
+  if (cancelled) status = Unavailable("the request was interrupted: ", MessageOf(status));
+  // The deadline has ended another wait for the same lock, and the earlier answer says more.
+  if (absl::IsDeadlineExceeded(status) && rpc::ReasonOf(last_error_) == v1::ErrorDetail::DOCUMENT_LOCKED &&
+      environment_->clock->Now() + kLastMoment >= scope_.deadline) {
+    return End(CallEnd::kAnswered, last_error_);
+  }
+  auto detail = rpc::DetailOf(status);
+  last_error_ = status;
+  // All requests may be repeated: every write carries a RetryId (document_service.h), or is an insert whose caller knows
+  // that an earlier attempt may have inserted the documents.
+  switch (Decide(status, detail, /*repeatable=*/true, link_->replicated())) {
+    case NextMove::kReturn:
+      // If a disk is full, operators need to know whose. The other errors concern the request, not the shard.
+      return End(CallEnd::kAnswered,
+                 absl::IsResourceExhausted(status) ? Annotate(status, StrCat("shard ", route_.shard)) : status);
+    case NextMove::kLearnRoute:
+      // A shard may leave out its own name.
+      if (detail->route().shard().empty()) detail->mutable_route()->set_shard(route_.shard);
+      environment_->table->Learn(detail->route());
+      if (detail->route().token() > route_.token.value() && quick_retries_++ < kQuickRetries) return AttemptAgain();
+      return Refresh();
+    case NextMove::kRefreshRoute: {
+      // A newer route may have arrived in the meantime.
+      const auto map = environment_->table->Get();
+      const routing::ChunkRoute* route = map->Find(scope_.collection, key_);
+      if (route != nullptr && route->token > route_.token && quick_retries_++ < kQuickRetries) return AttemptAgain();
+      return Refresh();
+    }
+    case NextMove::kHold:
+      return Hold(status, detail);
+    case NextMove::kPause:
+      if (!waits_for_moves_ && detail->reason() == v1::ErrorDetail::CHUNK_MOVING)
+        return End(CallEnd::kAnswered, status);
+      return Pause();
+    case NextMove::kSendAgain:
+      return AttemptAgain();
+    case NextMove::kOtherReplica:
+      last_error_ = Annotate(status, StrCat("shard ", route_.shard, " at ", endpoint_));
+      if (rpc::NothingWasSent(status)) {
+        no_connection_ = MessageOf(last_error_);
+        no_connection_at_ = endpoint_;
+      } else if (absl::IsDeadlineExceeded(status) && no_connection_at_ == endpoint_) {
+        // The deadline has cut this attempt short, so the earlier error says more. But the outcome is that of this one.
+        last_error_ = absl::Status(status.code(), StrCat(no_connection_, "; then ", MessageOf(status)));
+      }
+      // The replica may be paused, or the request may need more time.
+      if (absl::IsDeadlineExceeded(status)) attempt_timeout_ *= 2;
+      if (AnyReplica()) {
+        if (++replicas_tried_ < link_->replicas()) return AttemptAgain();
+        replicas_tried_ = 0;
+        (void)link_->Failed(endpoint_, status);
+        return Pause();
+      }
+      // kUnavailable makes the link look for another leader. The application still gets the original error.
+      if (absl::IsDataLoss(status)) status = Unavailable("a damaged replica");
+      if (link_->Failed(endpoint_, status) && quick_retries_++ < kQuickRetries) return AttemptAgain();
+      // If the call was cancelled because another leader was announced (CancelAtOtherLeaders), send it there at once.
+      if (cancelled && link_->Leader() != endpoint_ && quick_retries_++ < kQuickRetries) {
+        return AttemptAgain();
+      }
+      return Pause();
+  }
+}
+
+HoldQueue::Request RoutedCall::HeldRequest() {
+  return {scope_.deadline, Bytes(), write_ || in_transaction(),
+          [self = shared_from_this()](const absl::Status& status) { self->Resume(status); }};
+}
+
+bool RoutedCall::JoinHold() {
+  if (std::exchange(probing_, false)) return false;
+  HoldQueue::Request request = HeldRequest();
+  switch (environment_->holds->Join(scope_.collection, route_, request)) {
+    case HoldQueue::Answer::kHeld:
+      return true;
+    case HoldQueue::Answer::kRefused:
+      Resume(rpc::WithReason(Unavailable("too many requests wait for a chunk that is being moved; try again"),
+                             v1::ErrorDetail::HOLD_EXPIRED));
+      return true;
+    case HoldQueue::Answer::kSendAgain:
+    case HoldQueue::Answer::kNoHold:
+      return false;
+  }
+  return false;
+}
+
+void RoutedCall::Hold(const absl::Status& status, const std::optional<v1::ErrorDetail>& detail) {
+  HoldQueue::Request request = HeldRequest();
+  const MoveRef attempt{MigrationId(detail->migration_id()), terrane::Attempt(detail->attempt())};
+  switch (environment_->holds->OnFenced(scope_.collection, route_, attempt, *environment_->table, key_, request)) {
+    case HoldQueue::Answer::kHeld:
+      return;
+    case HoldQueue::Answer::kSendAgain:
+    case HoldQueue::Answer::kNoHold:
+      if (quick_retries_++ < kQuickRetries) return AttemptAgain();
+      return Pause();
+    case HoldQueue::Answer::kRefused:
+      return End(CallEnd::kAnswered,
+                 rpc::WithReason(Annotate(status, "held as long as allowed"), v1::ErrorDetail::HOLD_EXPIRED));
+  }
+}
+
+void RoutedCall::Resume(const absl::Status& status) {
+  if (!status.ok()) return End(CallEnd::kAnswered, status);
+  probing_ = true;
+  quick_retries_ = 0;
+  AttemptAgain();
+}
+
+void RoutedCall::Refresh() {
+  environment_->refresher->Refresh(scope_.deadline, [self = shared_from_this()](const absl::Status& status) {
+    if (!status.ok()) self->last_error_ = Annotate(self->last_error_, "the metadata service does not answer");
+    self->Pause();
+  });
+}
+
+void RoutedCall::Pause() {
+  const auto pause = backoff_.Next(environment_->clock->Now(), scope_.deadline);
+  if (!pause) return End(CallEnd::kAnswered, last_error_);
+  environment_->timer->After(*pause, [self = shared_from_this()] { self->AttemptAgain(); });
+}
+
+}  // namespace terrane::proxy

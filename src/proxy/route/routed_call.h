@@ -1,0 +1,258 @@
+// Sends a request to the shard that owns a key, and repeats it until there is an answer or the deadline passes.
+// Outdated routes, switches, changes of leaders and unknown outcomes are handled here. This header includes gRPC.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <utility>
+
+#include "common/clock.h"
+#include "common/ids.h"
+#include "common/timer.h"
+#include "proxy/route/holds.h"
+#include "proxy/route/route_refresher.h"
+#include "proxy/route/shard_links.h"
+#include "proxy/route/transmission.h"
+#include "proxy/transaction/evaluated_call.h"
+#include "routing/range_proto.h"
+#include "routing/route_table.h"
+#include "rpc/retry_policy.h"
+#include "rpc/unary.h"
+
+namespace terrane::proxy {
+
+// The running calls, so that they can be cancelled when the process ends or a shard's leader changes. Thread-safe.
+class CallsInFlight {
+ public:
+  // `transmission` must stay valid until Remove. `leader` is the endpoint of the replica, if it was asked because it leads;
+  // empty if any replica may answer.
+  void Add(Transmission* transmission, const ShardLink* link, std::string leader);
+  void Remove(Transmission* transmission);
+  // Another replica leads the shard now. Cancels the calls that were sent to earlier leaders, which may be paused or
+  // cut off. They are then sent again to the new leader.
+  void CancelAtOtherLeaders(const ShardLink* link, std::string_view leader);
+  // Cancels all running and all later calls, because the proxy is shutting down.
+  void CancelAll();
+  bool ended() const { return cancelled_.load(std::memory_order_relaxed); }
+
+ private:
+  static constexpr size_t kParts = 8;
+  struct Place {
+    const ShardLink* link;
+    std::string leader;
+  };
+  struct Part {
+    std::mutex mutex;
+    std::unordered_map<Transmission*, Place> transmissions;
+  };
+  Part& PartOf(Transmission* one) { return parts_[reinterpret_cast<uintptr_t>(one) / 64 % kParts]; }
+  std::array<Part, kParts> parts_;
+  std::atomic<bool> cancelled_{false};
+};
+
+// What calls need. Owned by the proxy, which outlives them.
+struct CallEnvironment {
+  routing::RouteTable* table;
+  ShardLinks* links;
+  Holds* holds;
+  RouteRefresher* refresher;
+  Clock* clock;  // of all deadlines
+  Timer* timer;
+  CallsInFlight* in_flight;
+  frames::PeerFinder* frames = nullptr;  // null: all requests travel by gRPC
+  rpc::RetryPolicy retries;
+};
+
+// The request that a call belongs to.
+struct CallScope {
+  CollectionId collection;
+  MonotonicTime deadline{};
+  // The application's call, valid until it is answered. May be null.
+  const rpc::Call* caller = nullptr;
+  // The call may read the collection as it was when a resharding replaced it. That is linearizable only for a statement
+  // that began before. An earlier answer from the same collection proves this.
+  bool may_read_frozen = false;
+  uint64_t writer = 0;  // see v1::WriteGate
+};
+
+enum class CallEnd {
+  kAnswered,  // `status` is the answer
+  // Nothing was sent, because the keys of the request lie in several chunks now. `status` is OK.
+  kReplan,
+};
+
+class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
+ public:
+  virtual ~RoutedCall() = default;
+
+  // Call these two before Start. The request goes to this shard, whatever it owns.
+  void SendTo(std::string shard) {
+    route_.shard = std::move(shard);
+    by_name_ = true;
+  }
+  // The request joins no hold, and CHUNK_MOVING ends the call. For a transaction that has locks on other shards.
+  void DoNotWaitForMoves() { waits_for_moves_ = false; }
+
+  // Does not block. The call keeps itself alive until it ends.
+  void Start();
+
+  // Whether a shard may have applied the request in an attempt that got an error. Read it when the call has ended.
+  bool maybe_applied() const { return maybe_applied_; }
+
+ protected:
+  RoutedCall(const CallEnvironment* environment, CallScope scope, std::string key, bool write)
+      : environment_(environment), scope_(scope), key_(std::move(key)), write_(write), backoff_(environment->retries) {}
+
+  // Sends the request with this route. `then` is called as Transmission::Send says.
+  virtual void Transmit(Transmission* transmission, const routing::ChunkRoute& route,
+                        std::function<void(absl::Status)> then) = 0;
+  // Whether any replica may answer the request, which is then a read.
+  virtual bool AnyReplica() const = 0;
+  // Whether all keys of the request lie in the route's range. The key given to the constructor does.
+  virtual bool Fits(const routing::ChunkRoute& route) const = 0;
+  virtual int64_t Bytes() const = 0;
+  // Called exactly once, on a thread of gRPC, a loop, the timer or a worker. Must not block. The status can be shown to
+  // applications.
+  virtual void Ended(CallEnd end, absl::Status status) = 0;
+
+  const CallScope& scope() const { return scope_; }
+  bool frozen() const { return frozen_; }
+  bool in_transaction() const { return evaluated_ != nullptr; }
+  // As Transmit, for a statement of a transaction.
+  void Evaluate(uint16_t method, const google::protobuf::MessageLite& request, const routing::DocumentNames& names,
+                google::protobuf::MessageLite* response, std::function<void(absl::Status)> then);
+
+ private:
+  void Attempt();
+  void Send(MonotonicTime now);
+  void AttemptAgain();
+  void Answered(absl::Status status);
+  void Hold(const absl::Status& status, const std::optional<v1::ErrorDetail>& detail);
+  // Returns true if the request waits in a hold, or the call has ended.
+  bool JoinHold();
+  HoldQueue::Request HeldRequest();
+  void Resume(const absl::Status& status);
+  void Refresh();
+  void Pause();
+  void End(CallEnd end, absl::Status status);
+
+  const CallEnvironment* const environment_;
+  const CallScope scope_;
+  const std::string key_;
+  const bool write_;
+  rpc::Backoff backoff_;
+  std::unique_ptr<EvaluatedCall> evaluated_;  // null: the call is not in a transaction
+  bool maybe_applied_ = false;
+  bool by_name_ = false;
+  bool waits_for_moves_ = true;
+  bool frozen_ = false;  // route_ is one of a frozen collection
+  int quick_retries_ = 0;
+  size_t replicas_tried_ = 0;  // replicas already tried for a read that any of them may answer
+  // Limit for one try, if the shard has several replicas. Longer after each try that timed out; otherwise slow requests
+  // would never end.
+  std::chrono::nanoseconds attempt_timeout_ = std::chrono::seconds(1);
+  bool probing_ = false;  // sent from a hold as a test, so it does not join the hold again
+  routing::ChunkRoute route_;
+  ShardLink* link_ = nullptr;
+  std::string endpoint_;
+  int broken_connections_ = 0;           // while this request was on them
+  std::shared_ptr<ShardStub> own_stub_;  // a connection for this request alone; null: it travels with others
+  std::optional<Transmission> transmission_;
+  absl::Status last_error_;
+  std::string no_connection_;  // what the last attempt said that could not connect, and where that was
+  std::string no_connection_at_;
+};
+
+// The methods of a shard. The types select the right overload of each.
+inline constexpr ShardMethod<v1::ShardInsertRequest, v1::ShardInsertResponse> kInsert =
+    &ShardStub::async_interface::Insert;
+inline constexpr ShardMethod<v1::ShardModifyRequest, v1::ShardModifyResponse> kModify =
+    &ShardStub::async_interface::Modify;
+inline constexpr ShardMethod<v1::ShardModifyUnshardedRequest, v1::ShardModifyResponse> kModifyUnsharded =
+    &ShardStub::async_interface::ModifyUnsharded;
+inline constexpr ShardMethod<v1::ShardModifyManyRequest, v1::ShardModifyManyResponse> kModifyMany =
+    &ShardStub::async_interface::ModifyMany;
+inline constexpr ShardMethod<v1::ShardFindAndModifyRequest, v1::ShardFindAndModifyResponse> kFindAndModify =
+    &ShardStub::async_interface::FindAndModify;
+inline constexpr ShardMethod<v1::ShardFindFirstRequest, v1::ShardFindFirstResponse> kFindFirst =
+    &ShardStub::async_interface::FindFirst;
+inline constexpr ShardMethod<v1::ShardBulkRequest, v1::ShardBulkResponse> kBulk = &ShardStub::async_interface::Bulk;
+inline constexpr ShardMethod<v1::ShardGetRequest, v1::ShardGetResponse> kGet = &ShardStub::async_interface::Get;
+inline constexpr ShardMethod<v1::ShardScanRequest, v1::ShardScanResponse> kScan = &ShardStub::async_interface::Scan;
+inline constexpr ShardMethod<v1::ShardSortedRequest, v1::ShardSortedResponse> kSorted =
+    &ShardStub::async_interface::Sorted;
+inline constexpr ShardMethod<v1::ShardCountRequest, v1::ShardCountResponse> kCount = &ShardStub::async_interface::Count;
+inline constexpr ShardMethod<v1::ShardExplainRequest, v1::ShardExplainResponse> kExplain =
+    &ShardStub::async_interface::Explain;
+inline constexpr ShardMethod<v1::ShardAggregateRequest, v1::ShardAggregateResponse> kAggregate =
+    &ShardStub::async_interface::Aggregate;
+inline constexpr ShardMethod<v1::ShardEvaluateRequest, v1::ShardEvaluateResponse> kEvaluate =
+    &ShardStub::async_interface::Evaluate;
+inline constexpr ShardMethod<v1::ShardCommitRequest, v1::ShardCommitResponse> kCommit =
+    &ShardStub::async_interface::Commit;
+inline constexpr ShardMethod<v1::ShardPrepareRequest, v1::ShardPrepareResponse> kPrepare =
+    &ShardStub::async_interface::Prepare;
+inline constexpr ShardMethod<v1::ShardResolveRequest, v1::ShardResolveResponse> kResolve =
+    &ShardStub::async_interface::Resolve;
+
+inline void ToProto(CollectionId collection, const routing::ChunkRoute& route, v1::Route* wire) {
+  wire->set_collection_id(collection.value());
+  wire->set_copy_id(route.copy.value());
+  wire->set_token(route.token.value());
+  wire->set_shard(route.shard);
+  routing::ToProto(route.range, wire->mutable_range());
+}
+
+// A call with its request and response. `key` determines the shard.
+template <typename Request, typename Response>
+class ShardCall final : public RoutedCall {
+ public:
+  using Method = ShardMethod<Request, Response>;
+  using FitsFn = std::function<bool(const routing::ChunkRoute&)>;
+  using Then = std::function<void(CallEnd, absl::Status, ShardCall&)>;
+
+  ShardCall(const CallEnvironment* environment, CallScope scope, std::string key, bool write, Method method)
+      : RoutedCall(environment, scope, std::move(key), write), method_(method) {}
+
+  Request request;
+  Response response;
+  FitsFn fits;  // null: always true
+  Then then;    // required
+
+ protected:
+  void Transmit(Transmission* transmission, const routing::ChunkRoute& route,
+                std::function<void(absl::Status)> done) override {
+    ToProto(scope().collection, route, request.mutable_route());
+    if (frozen()) request.mutable_route()->set_frozen(true);
+    request.mutable_route()->set_writer(scope().writer);
+    if (scope().caller != nullptr) request.mutable_route()->set_request(scope().caller->id());
+    response.Clear();
+    if (in_transaction()) {
+      return Evaluate(frames::kMethodOf<Request>, request, routing::NamedDocuments(request), &response,
+                      std::move(done));
+    }
+    transmission->Send(method_, request, &response, std::move(done));
+  }
+  bool AnyReplica() const override {
+    if constexpr (requires { request.read(); }) return request.read().mode() == v1::FOLLOWER && !in_transaction();
+    return false;
+  }
+  bool Fits(const routing::ChunkRoute& route) const override { return !fits || fits(route); }
+  int64_t Bytes() const override { return request.ByteSizeLong(); }
+  void Ended(CallEnd end, absl::Status status) override {
+    Then last = std::move(then);
+    then = nullptr;
+    last(end, std::move(status), *this);
+  }
+
+ private:
+  const Method method_;
+};
+
+}  // namespace terrane::proxy

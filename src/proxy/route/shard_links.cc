@@ -1,0 +1,109 @@
+#include "proxy/route/shard_links.h"
+
+#include <grpcpp/channel.h>
+
+#include <algorithm>
+#include <mutex>
+
+namespace terrane::proxy {
+namespace {
+
+// Of requests that travel alone. After a shard has restarted twice, this may be many requests at once.
+constexpr int kMostOwnConnections = 64;
+
+rpc::ChannelOptions WithConnections(rpc::ChannelOptions options, int connections) {
+  options.connections = connections;
+  return options;
+}
+
+}  // namespace
+
+std::string ShardLink::Any(size_t attempt) {
+  std::string leader = tracker_.Current();
+  std::shared_lock lock(mutex_);
+  std::vector<std::string> others;
+  for (const std::string& replica : replicas_) {
+    if (replica != leader) others.push_back(replica);
+  }
+  return attempt < others.size() ? others[next_any_.fetch_add(1) % others.size()] : leader;
+}
+
+size_t ShardLink::replicas() const {
+  std::shared_lock lock(mutex_);
+  return replicas_.size();
+}
+
+std::string ShardLink::Update(const routing::ShardEndpoints& endpoints) {
+  tracker_.SetEndpoints(endpoints.replicas);
+  replicated_ = endpoints.replicas.size() > 1;
+  std::unique_lock lock(mutex_);
+  replicas_ = endpoints.replicas;
+  // Use the announced leader only if it has changed. An old heartbeat must not replace what the replicas themselves
+  // have answered since.
+  if (endpoints.leader.empty() || endpoints.leader == announced_leader_) return "";
+  announced_leader_ = endpoints.leader;
+  lock.unlock();
+  tracker_.Learn(endpoints.leader);
+  return endpoints.leader;
+}
+
+void ShardLink::Answered(std::string_view endpoint) {
+  if (replicated()) tracker_.Learn(endpoint);
+}
+
+ShardStub* ShardLink::StubOf(const std::string& endpoint) {
+  const auto pick = [](Stubs& stubs) {
+    return stubs.stubs[stubs.next.fetch_add(1, std::memory_order_relaxed) % stubs.stubs.size()].get();
+  };
+  {
+    std::shared_lock lock(mutex_);
+    auto it = stubs_.find(endpoint);
+    if (it != stubs_.end()) return pick(*it->second);
+  }
+  std::unique_lock lock(mutex_);
+  std::unique_ptr<Stubs>& stubs = stubs_[endpoint];
+  if (stubs == nullptr) {
+    stubs = std::make_unique<Stubs>();
+    for (int i = 0; i < connections_; ++i) stubs->stubs.push_back(v1::ShardDocuments::NewStub(pool_->Get(endpoint)));
+  }
+  return pick(*stubs);
+}
+
+ShardLinks::ShardLinks(rpc::ChannelOptions options, int connections)
+    : connections_(std::max(1, connections)), channels_(options), pool_(WithConnections(options, connections)) {}
+
+std::shared_ptr<ShardStub> ShardLinks::OwnConnection(const std::string& endpoint) {
+  if (own_connections_.fetch_add(1) >= kMostOwnConnections) {
+    --own_connections_;
+    return nullptr;
+  }
+  rpc::ChannelOptions options = channels_;
+  options.own_connection = true;
+  return {v1::ShardDocuments::NewStub(rpc::MakeChannel(endpoint, options)).release(), [this](const ShardStub* stub) {
+            delete stub;
+            --own_connections_;
+          }};
+}
+
+ShardLink* ShardLinks::For(std::string_view shard) {
+  {
+    std::shared_lock lock(mutex_);
+    auto it = links_.find(shard);
+    if (it != links_.end()) return it->second.get();
+  }
+  std::unique_lock lock(mutex_);
+  auto it = links_.find(shard);
+  if (it == links_.end())
+    it = links_.emplace(std::string(shard), std::make_unique<ShardLink>(&pool_, connections_)).first;
+  return it->second.get();
+}
+
+void ShardLinks::Update(const routing::ChunkMap& map,
+                        const std::function<void(const ShardLink*, std::string_view leader)>& on_leader) {
+  for (const auto& [name, endpoints] : map.shards()) {
+    ShardLink* link = For(name);
+    if (const std::string leader = link->Update(endpoints); !leader.empty()) on_leader(link, leader);
+  }
+}
+
+}  // namespace terrane::proxy

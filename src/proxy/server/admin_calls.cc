@@ -1,0 +1,124 @@
+#include "proxy/server/admin_calls.h"
+
+#include <algorithm>
+#include <future>
+
+#include "absl/strings/numbers.h"
+#include "rpc/any_method.h"
+#include "rpc/leader_client.h"
+#include "terrane/v1/access.pb.h"
+#include "terrane/v1/backup.pb.h"
+#include "terrane/v1/cluster.pb.h"
+#include "terrane/v1/placement.pb.h"
+
+namespace terrane::proxy {
+namespace {
+
+using google::protobuf::Message;
+
+constexpr std::chrono::seconds kAdminDeadline{30};
+constexpr std::chrono::hours kSplitDeadline{1};  // it reads the whole chunk
+constexpr std::chrono::seconds kAdminAttempt{7};
+constexpr std::chrono::hours kAllTheTime{24 * 365};  // so only the deadline limits the call
+
+template <typename... Types>
+bool IsOneOf(const Message& message) {
+  return ((message.GetDescriptor() == Types::descriptor()) || ...);
+}
+
+// Whether a request may be sent again when its outcome is unknown.
+bool MayBeRepeated(const Message& request) {
+  // A second split would split a half. The others wait for shards, which may take longer than an attempt.
+  if (IsOneOf<v1::SplitChunkRequest, v1::FinishUpgradeRequest, v1::StepDownRequest, v1::RemoveShardRequest>(request))
+    return false;
+  const google::protobuf::FieldDescriptor* const id = request.GetDescriptor()->FindFieldByName("request_id");
+  return id == nullptr || !request.GetReflection()->GetString(request, id).empty();
+}
+
+void KeepReadable(const access::Account& account, v1::ListCollectionsResponse* list) {
+  auto& collections = *list->mutable_collections();
+  const auto hidden = [&](const v1::CollectionInfo& info) {
+    return !access::Allows(account.user.roles(), {access::Level::kRead, access::DatabaseIn(info.collection().name())});
+  };
+  collections.erase(std::remove_if(collections.begin(), collections.end(), hidden), collections.end());
+}
+
+absl::Status CancelOperation(access::Operations& operations, const access::Account& account, const std::string& text) {
+  uint64_t id = 0;
+  if (!absl::SimpleHexAtoi(text, &id))
+    return InvalidArgument("id: expected 16 hex digits, as the list of operations has");
+  return operations.Cancel(account, id);
+}
+
+}  // namespace
+
+bool AdminCalls::IsLocal(const Message& request) {
+  return IsOneOf<v1::StartLoginRequest, v1::FinishLoginRequest, v1::WhoAmIRequest, v1::ListOperationsRequest,
+                 v1::CancelOperationRequest>(request);
+}
+
+absl::Status AdminCalls::Run(const frames::Call& call, std::string_view client, const Message& request,
+                             Message* response) {
+  if (IsLocal(request)) return RunLocal(call, client, request, response);
+  TERRANE_RETURN_IF_ERROR(PassOn(call, request, response));
+  if (auto* const status = dynamic_cast<v1::StatusResponse*>(response)) complete_status_(status);
+  const access::Account* const account = access::AccountOf(call);
+  auto* const collections = dynamic_cast<v1::ListCollectionsResponse*>(response);
+  if (collections != nullptr && account != nullptr) KeepReadable(*account, collections);
+  if (IsOneOf<v1::UserChangeResponse, v1::RestoreUsersResponse, v1::DropCollectionResponse>(*response)) {
+    // The next request at this proxy meets the change. If the refresh fails, the change arrives with the routes.
+    const auto refreshed = std::make_shared<std::promise<void>>();
+    refresher_.Refresh(call.DeadlineOr(kAdminDeadline), [refreshed](const absl::Status&) { refreshed->set_value(); });
+    refreshed->get_future().wait();
+  }
+  return absl::OkStatus();
+}
+
+absl::Status AdminCalls::PassOn(const frames::Call& call, const Message& request, Message* response) {
+  const auto attempt = [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext* context) {
+    response->Clear();
+    context->AddMetadata(rpc::kPassedOnKey, "1");
+    return rpc::CallMethod(channel.get(), context, request, response);
+  };
+  const bool repeatable = MayBeRepeated(request);
+  const MonotonicTime deadline =
+      call.DeadlineOr(IsOneOf<v1::SplitChunkRequest>(request) ? kSplitDeadline : kAdminDeadline);
+  // A request that must not be repeated may use all the time until the deadline.
+  return metadata_.Call(deadline, attempt, repeatable ? kAdminAttempt : kAllTheTime, repeatable);
+}
+
+absl::Status AdminCalls::RunLocal(const frames::Call& call, std::string_view client, const Message& request,
+                                  Message* response) {
+  if (const auto* const start = dynamic_cast<const v1::StartLoginRequest*>(&request)) {
+    TERRANE_ASSIGN_OR_RETURN(const access::Logins::Challenge challenge, guard_.logins().Start(start->message()));
+    auto& answer = static_cast<v1::StartLoginResponse&>(*response);
+    answer.set_message(challenge.message);
+    answer.set_conversation(challenge.conversation);
+    return absl::OkStatus();
+  }
+  if (const auto* const finish = dynamic_cast<const v1::FinishLoginRequest*>(&request)) {
+    TERRANE_ASSIGN_OR_RETURN(const access::Logins::Success success,
+                             guard_.FinishLogin(finish->conversation(), finish->message(), client));
+    auto& answer = static_cast<v1::FinishLoginResponse&>(*response);
+    answer.set_message(success.message);
+    answer.set_token(success.token);
+    answer.set_valid_seconds(std::chrono::seconds(access::kTokenLifetime).count());
+    return absl::OkStatus();
+  }
+  const access::Account* const account = access::AccountOf(call);
+  if (account == nullptr) return FailedPrecondition("a proxy does not pass this call on");
+  if (const auto* const cancel = dynamic_cast<const v1::CancelOperationRequest*>(&request))
+    return CancelOperation(guard_.operations(), *account, cancel->id());
+  if (auto* const me = dynamic_cast<v1::WhoAmIResponse*>(response)) {
+    me->set_name(account->user.name());
+    *me->mutable_roles() = account->user.roles();
+    return absl::OkStatus();
+  }
+  for (v1::Operation& operation : guard_.operations().List(*account)) {
+    if (operation.id() != frames::RequestIdText(call.id()))
+      *static_cast<v1::ListOperationsResponse*>(response)->add_operations() = std::move(operation);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace terrane::proxy

@@ -1,0 +1,50 @@
+// The unary calls of the admin API, for requests that have passed the proxy's guard. The proxy answers those about logins
+// and running requests itself, and passes the others on to the leader of the metadata service.
+#pragma once
+
+#include <google/protobuf/message.h>
+
+#include <functional>
+#include <string_view>
+
+#include "access/guard.h"
+#include "frames/call.h"
+#include "proxy/route/route_refresher.h"
+
+namespace terrane::rpc {
+class LeaderClient;
+}
+namespace terrane::v1 {
+class StatusResponse;
+}
+
+namespace terrane::proxy {
+
+// Thread-safe.
+class AdminCalls {
+ public:
+  // `complete_status` adds to each status what only this proxy knows; it may block. All must outlive this object.
+  AdminCalls(rpc::LeaderClient* metadata, access::Guard* guard, RouteRefresher* refresher,
+             std::function<void(v1::StatusResponse*)> complete_status)
+      : metadata_(*metadata), guard_(*guard), refresher_(*refresher), complete_status_(std::move(complete_status)) {}
+
+  // Calls the method that takes this type of request; `response` must have the type that it gives. `client` is the address
+  // of the caller, and needed for logins only.
+  // Blocks, unless IsLocal. A request is repeated when the leader changes, if that does no harm.
+  absl::Status Run(const frames::Call& call, std::string_view client, const google::protobuf::Message& request,
+                   google::protobuf::Message* response);
+  static bool IsLocal(const google::protobuf::Message& request);
+
+ private:
+  absl::Status RunLocal(const frames::Call& call, std::string_view client, const google::protobuf::Message& request,
+                        google::protobuf::Message* response);
+  absl::Status PassOn(const frames::Call& call, const google::protobuf::Message& request,
+                      google::protobuf::Message* response);
+
+  rpc::LeaderClient& metadata_;
+  access::Guard& guard_;
+  RouteRefresher& refresher_;
+  const std::function<void(v1::StatusResponse*)> complete_status_;
+};
+
+}  // namespace terrane::proxy

@@ -1,0 +1,119 @@
+#include "proxy/server/document_service.h"
+
+#include <memory>
+#include <utility>
+
+#include "common/status.h"
+#include "proxy/read/read_statements.h"
+#include "rpc/stream.h"
+#include "rpc/unary.h"
+#include "terrane/v1/documents.grpc.pb.h"
+
+namespace terrane::proxy {
+namespace {
+
+class GrpcFindStream final : public FindStream {
+ public:
+  explicit GrpcFindStream(std::shared_ptr<rpc::ServerStream<v1::FindResponse>> stream) : stream_(std::move(stream)) {}
+  const frames::Call& call() const override { return stream_->call(); }
+  void WriteThen(v1::FindResponse page, std::function<void(bool)> then) override {
+    stream_->WriteThen(std::move(page), std::move(then));
+  }
+  void WriteAndFinish(v1::FindResponse page, absl::Status status) override {
+    stream_->WriteAndFinish(std::move(page), std::move(status));
+  }
+  void Finish(absl::Status status) override { stream_->Finish(std::move(status)); }
+
+ private:
+  const std::shared_ptr<rpc::ServerStream<v1::FindResponse>> stream_;
+};
+
+class DocumentService final : public v1::Documents::CallbackService {
+ public:
+  explicit DocumentService(const DocumentHandlers* handlers) : handlers_(*handlers) {}
+
+  grpc::ServerWriteReactor<v1::FindResponse>* Find(grpc::CallbackServerContext* context,
+                                                   const v1::FindRequest* request) override {
+    return rpc::RunStream<v1::FindResponse>(context, nullptr, [this, request](auto stream) {
+      handlers_.Find(request, std::make_shared<GrpcFindStream>(std::move(stream)));
+    });
+  }
+
+  grpc::ServerWriteReactor<v1::FindResponse>* FindSorted(grpc::CallbackServerContext* context,
+                                                         const v1::FindRequest* request) override {
+    return Find(context, request);
+  }
+  grpc::ServerWriteReactor<v1::FindResponse>* Aggregate(grpc::CallbackServerContext* context,
+                                                        const v1::AggregateRequest* request) override {
+    return rpc::RunStream<v1::FindResponse>(context, nullptr, [this, request](auto stream) {
+      handlers_.Aggregate(request, std::make_shared<GrpcFindStream>(std::move(stream)));
+    });
+  }
+  grpc::ServerUnaryReactor* Explain(grpc::CallbackServerContext* context, const v1::ExplainRequest* request,
+                                    v1::ExplainResponse* response) override {
+    return Run<&DocumentHandlers::Explain>(context, request, response);
+  }
+  grpc::ServerUnaryReactor* Distinct(grpc::CallbackServerContext* context, const v1::DistinctRequest* request,
+                                     v1::DistinctResponse* response) override {
+    return Run<&DocumentHandlers::Distinct>(context, request, response);
+  }
+
+  grpc::ServerUnaryReactor* Insert(grpc::CallbackServerContext* context, const v1::InsertRequest* request,
+                                   v1::InsertResponse* response) override {
+    return Run<&DocumentHandlers::Insert>(context, request, response);
+  }
+  grpc::ServerUnaryReactor* FindOne(grpc::CallbackServerContext* context, const v1::FindOneRequest* request,
+                                    v1::FindOneResponse* response) override {
+    return Run<&DocumentHandlers::FindOne>(context, request, response);
+  }
+  grpc::ServerUnaryReactor* Update(grpc::CallbackServerContext* context, const v1::UpdateRequest* request,
+                                   v1::UpdateResponse* response) override {
+    return Run<&DocumentHandlers::Update>(context, request, response);
+  }
+  grpc::ServerUnaryReactor* Replace(grpc::CallbackServerContext* context, const v1::ReplaceRequest* request,
+                                    v1::UpdateResponse* response) override {
+    return Run<&DocumentHandlers::Replace>(context, request, response);
+  }
+  grpc::ServerUnaryReactor* Delete(grpc::CallbackServerContext* context, const v1::DeleteRequest* request,
+                                   v1::DeleteResponse* response) override {
+    return Run<&DocumentHandlers::Delete>(context, request, response);
+  }
+  grpc::ServerUnaryReactor* UpdateMany(grpc::CallbackServerContext* context, const v1::UpdateManyRequest* request,
+                                       v1::UpdateManyResponse* response) override {
+    return Run<&DocumentHandlers::UpdateMany>(context, request, response);
+  }
+  grpc::ServerUnaryReactor* DeleteMany(grpc::CallbackServerContext* context, const v1::DeleteManyRequest* request,
+                                       v1::DeleteManyResponse* response) override {
+    return Run<&DocumentHandlers::DeleteMany>(context, request, response);
+  }
+  grpc::ServerUnaryReactor* FindAndModify(grpc::CallbackServerContext* context, const v1::FindAndModifyRequest* request,
+                                          v1::FindAndModifyResponse* response) override {
+    return Run<&DocumentHandlers::FindAndModify>(context, request, response);
+  }
+  grpc::ServerUnaryReactor* BulkWrite(grpc::CallbackServerContext* context, const v1::BulkWriteRequest* request,
+                                      v1::BulkWriteResponse* response) override {
+    return Run<&DocumentHandlers::BulkWrite>(context, request, response);
+  }
+  grpc::ServerUnaryReactor* Count(grpc::CallbackServerContext* context, const v1::CountRequest* request,
+                                  v1::CountResponse* response) override {
+    return Run<&DocumentHandlers::Count>(context, request, response);
+  }
+
+ private:
+  template <auto kHandler, typename Request, typename Response>
+  grpc::ServerUnaryReactor* Run(grpc::CallbackServerContext* context, const Request* request, Response* response) {
+    return rpc::RunUnary(context, nullptr, [=, this](const rpc::Call& call, rpc::Done done) {
+      (handlers_.*kHandler)(call, request, response, std::move(done));
+    });
+  }
+
+  const DocumentHandlers& handlers_;
+};
+
+}  // namespace
+
+std::unique_ptr<grpc::Service> MakeDocumentService(const DocumentHandlers* handlers) {
+  return std::make_unique<DocumentService>(handlers);
+}
+
+}  // namespace terrane::proxy

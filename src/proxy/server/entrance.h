@@ -1,0 +1,36 @@
+// What a front end for another protocol can use of a proxy. The proxy owns all of it. Everything is thread-safe.
+#pragma once
+
+#include <chrono>
+#include <functional>
+
+#include "access/guard.h"
+#include "common/hybrid_clock.h"
+#include "frames/loop.h"
+#include "proxy/document_handlers.h"
+#include "proxy/route/catalog.h"
+#include "proxy/route/route_refresher.h"
+#include "proxy/server/admin_calls.h"
+#include "proxy/transaction/transactions.h"
+#include "routing/route_table.h"
+
+namespace terrane::proxy {
+
+class ChangeStreams;
+
+struct Entrance {
+  frames::Loops* loops = nullptr;  // requests that begin on these change no threads
+  const DocumentHandlers* documents = nullptr;
+  Transactions* transactions = nullptr;
+  ChangeStreams* changes = nullptr;
+  HybridClock* hybrid_clock = nullptr;  // requests to shards carry its time
+  Catalog* catalog = nullptr;
+  const routing::RouteTable* routes = nullptr;
+  RouteRefresher* refresher = nullptr;
+  AdminCalls* admin = nullptr;
+  access::Guard* guard = nullptr;  // each request must pass it
+  std::chrono::milliseconds default_deadline{};
+  std::function<void()> interrupt;  // ProxyServer::Interrupt
+};
+
+}  // namespace terrane::proxy

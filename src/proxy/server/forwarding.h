@@ -1,0 +1,62 @@
+// What the admin services of a proxy share. Includes gRPC.
+#pragma once
+
+#include <vector>
+
+#include "common/executor.h"
+#include "proxy/server/admin_calls.h"
+#include "rpc/leader_client.h"
+#include "rpc/unary.h"
+
+namespace terrane::proxy {
+
+// All pointers must outlive the services.
+struct Forwarding {
+  AdminCalls* admin = nullptr;
+  rpc::LeaderClient* metadata = nullptr;
+  Executor* workers = nullptr;
+  Executor* slow = nullptr;  // for calls that read whole chunks, so that others do not wait for them
+  // The admin services of a metadata node at the same address, if there is one. They get the calls that a proxy has passed
+  // on, which are meant for that node.
+  std::vector<grpc::Service*> local;
+};
+
+// The base of a service whose calls go to the metadata service.
+template <typename Service>
+class Forwarder : public Service::CallbackService {
+ public:
+  explicit Forwarder(const Forwarding& forwarding) : forwarding_(forwarding) {
+    for (grpc::Service* service : forwarding.local) {
+      if (auto* const found = dynamic_cast<Base*>(service)) local_ = found;
+    }
+  }
+
+ protected:
+  using Base = typename Service::CallbackService;
+  using Context = grpc::CallbackServerContext;
+  using Reactor = grpc::ServerUnaryReactor;
+
+  // The service of the metadata node here, if the call is meant for it. Otherwise null.
+  Base* LocalFor(const Context& context) const {
+    return context.client_metadata().contains(rpc::kPassedOnKey) ? local_ : nullptr;
+  }
+  template <typename Request, typename Response>
+  Reactor* Pass(Reactor* (Base::*method)(Context*, const Request*, Response*), Context* context, const Request* request,
+                Response* response, bool slow = false) const {
+    if (Base* const local = LocalFor(*context)) return (local->*method)(context, request, response);
+    return Run(context, request, response, slow ? forwarding_.slow : forwarding_.workers);
+  }
+  Reactor* Run(Context* context, const google::protobuf::Message* request, google::protobuf::Message* response,
+               Executor* executor) const {
+    return rpc::RunBlocking(context, executor, [=, this](const rpc::Call& call) {
+      return forwarding_.admin->Run(call, rpc::AddressOfCaller(*context), *request, response);
+    });
+  }
+  const Forwarding& forwarding() const { return forwarding_; }
+
+ private:
+  const Forwarding forwarding_;
+  Base* local_ = nullptr;
+};
+
+}  // namespace terrane::proxy

@@ -1,0 +1,214 @@
+#include "proxy/server/metadata_watcher.h"
+
+#include <atomic>
+#include <memory>
+#include <utility>
+
+#include "common/logging.h"
+#include "common/random.h"
+#include "common/status.h"
+#include "rpc/retry_policy.h"
+#include "terrane/v1/metadata.grpc.pb.h"
+
+namespace terrane::proxy {
+namespace {
+
+constexpr std::chrono::seconds kRefreshTimeout{2};
+constexpr rpc::RetryPolicy kReconnect{.first = std::chrono::milliseconds(20),
+                                      .greatest = std::chrono::milliseconds(200)};
+constexpr MonotonicTime kForEver = std::chrono::hours(24 * 365 * 100);
+
+// If this fails, a rename takes longer. An older metadata service does not know it.
+void Confirm(v1::Metadata::Stub& stub, const std::string& watcher, uint64_t revision) {
+  grpc::ClientContext context;
+  context.set_deadline(std::chrono::system_clock::now() + std::chrono::milliseconds(500));
+  v1::ConfirmRoutesRequest request;
+  v1::ConfirmRoutesResponse response;
+  request.set_watcher(watcher);
+  request.set_revision(revision);
+  stub.ConfirmRoutes(&context, request, &response).IgnoreError();
+}
+
+}  // namespace
+
+void MetadataWatcher::Start(std::string endpoint, uint32_t feature_level) {
+  endpoint_ = std::move(endpoint);
+  feature_level_ = feature_level;
+  watch_thread_ = std::thread([this] { WatchLoop(); });
+  refresh_thread_ = std::thread([this] { RefreshLoop(); });
+}
+
+MetadataWatcher::~MetadataWatcher() {
+  Stop();
+}
+
+void MetadataWatcher::Stop() {
+  {
+    std::lock_guard lock(mutex_);
+    stopping_ = true;
+    if (watch_context_ != nullptr) watch_context_->TryCancel();
+  }
+  wake_.notify_all();
+  client_->Cancel();
+  if (watch_thread_.joinable()) watch_thread_.join();
+  if (refresh_thread_.joinable()) refresh_thread_.join();
+}
+
+void MetadataWatcher::Refresh(MonotonicTime deadline, std::function<void(absl::Status)> then) {
+  struct Waiter {
+    std::atomic<bool> answered{false};
+    std::function<void(absl::Status)> then;  // only the thread that sets `answered` may use it
+  };
+  auto waiter = std::make_shared<Waiter>();
+  waiter->then = std::move(then);
+  auto answer = [waiter](absl::Status status) {
+    if (!waiter->answered.exchange(true)) std::exchange(waiter->then, nullptr)(std::move(status));
+  };
+  const Timer::Id id = timer_->After(deadline - Clock::System()->Now(),
+                                     [answer] { answer(absl::DeadlineExceededError("no answer in time")); });
+  Enqueue([this, id, answer](absl::Status status) {
+    timer_->Cancel(id);
+    answer(std::move(status));
+  });
+}
+
+void MetadataWatcher::Enqueue(std::function<void(absl::Status)> then) {
+  {
+    std::lock_guard lock(mutex_);
+    if (!stopping_) {
+      waiting_.push_back(std::move(then));
+      wake_.notify_all();
+      return;
+    }
+  }
+  then(absl::CancelledError("the proxy is shutting down"));
+}
+
+void MetadataWatcher::RefreshIfIdle() {
+  std::lock_guard lock(mutex_);
+  if (stopping_ || refreshing_ || !waiting_.empty()) return;
+  waiting_.push_back([](const absl::Status&) {});
+  wake_.notify_all();
+}
+
+void MetadataWatcher::WatchLoop() {
+  rpc::Backoff backoff(kReconnect);
+  bool reported = false;
+  for (;;) {
+    const std::string endpoint = client_->tracker().Current();
+    const Revision before = table_->Get()->revision();
+    const absl::Status status = WatchOnce(endpoint);
+    {
+      std::lock_guard lock(mutex_);
+      if (stopping_) return;
+    }
+    const bool hint = client_->tracker().Failed(endpoint, status);
+    if (table_->Get()->revision() > before) {
+      backoff = rpc::Backoff(kReconnect);
+      reported = false;
+    }
+    if (!reported && backoff.attempts() >= 5) {
+      LogWarn("proxy", "cannot get routes from the metadata service; using the known ones",
+              {{"endpoint", endpoint}, {"status", status}, {"revision", before}});
+      reported = true;
+    }
+    const auto pause = backoff.Next(Clock::System()->Now(), kForEver);
+    if (!hint && !Pause(*pause)) return;
+  }
+}
+
+absl::Status MetadataWatcher::WatchOnce(const std::string& endpoint) {
+  if (endpoint.empty()) return Unavailable("no endpoint");
+  const std::shared_ptr<grpc::Channel> channel = client_->pool()->Get(endpoint);
+  if (!rpc::AwaitConnection(channel.get(), Clock::System()->Now() + rpc::kConnectPatience)) return rpc::NoConnection();
+  grpc::ClientContext context;
+  {
+    std::lock_guard lock(mutex_);
+    if (stopping_) return absl::CancelledError();
+    watch_context_ = &context;
+    watched_ = endpoint;
+  }
+  v1::WatchRequest request;
+  request.set_from_revision(table_->Get()->revision().value());
+  request.set_watcher(NewUniqueBytes());
+  request.set_endpoint(endpoint_);
+  request.set_feature_level(feature_level_);
+  request.set_in_parts(true);
+  const auto stub = v1::Metadata::NewStub(channel);
+  const auto reader = stub->Watch(&context, request);
+  v1::WatchEvent event;
+  v1::WatchEvent earlier_parts;
+  while (reader->Read(&event)) {
+    if (event.more() || !earlier_parts.chunks().empty()) {
+      for (v1::Chunk& chunk : *event.mutable_chunks()) *earlier_parts.add_chunks() = std::move(chunk);
+      if (event.more()) continue;
+      event.mutable_chunks()->Swap(earlier_parts.mutable_chunks());
+    }
+    if (event.metadata_size() > 0) on_nodes_({event.metadata().begin(), event.metadata().end()});
+    users_->Apply(event);
+    table_->Apply(event);
+    if (event.collections_size() > 0) Confirm(*stub, request.watcher(), event.revision());
+    if (!earlier_parts.chunks().empty()) {
+      // Clear() would keep the memory.
+      v1::WatchEvent().Swap(&earlier_parts);
+      v1::WatchEvent().Swap(&event);
+    }
+    std::lock_guard lock(mutex_);
+    wake_.notify_all();
+  }
+  const absl::Status status = rpc::FromGrpc(reader->Finish());
+  std::lock_guard lock(mutex_);
+  watch_context_ = nullptr;
+  watched_.clear();
+  return status.ok() ? Unavailable("the stream of routes ended") : status;
+}
+
+void MetadataWatcher::RefreshLoop() {
+  std::unique_lock lock(mutex_);
+  for (;;) {
+    wake_.wait(lock, [this] { return stopping_ || !waiting_.empty(); });
+    auto waiting = std::exchange(waiting_, {});
+    refreshing_ = !stopping_;
+    const bool stopping = stopping_;
+    lock.unlock();
+    const absl::Status status = stopping ? absl::CancelledError("the proxy is shutting down") : RefreshOnce();
+    for (const auto& then : waiting) then(status);
+    waiting.clear();
+    lock.lock();
+    refreshing_ = false;
+    if (stopping_ && waiting_.empty()) return;
+  }
+}
+
+absl::Status MetadataWatcher::RefreshOnce() {
+  v1::GetRoutesRequest request;
+  request.set_watches(true);
+  request.set_feature_level(feature_level_);
+  v1::WatchEvent event;
+  const absl::Status status =
+      client_->Call(Clock::System()->Now() + kRefreshTimeout, [&](const auto& channel, grpc::ClientContext* context) {
+        event.Clear();
+        return v1::Metadata::NewStub(channel)->GetRoutes(context, request, &event);
+      });
+  if (!status.ok()) return status;
+  if (!event.on_stream()) {
+    users_->Apply(event);
+    table_->Apply(event);
+  }
+  // The answer came from the leader, so a stream from another node is outdated. End it.
+  const std::string leader = client_->tracker().Current();
+  std::unique_lock lock(mutex_);
+  if (watch_context_ != nullptr && watched_ != leader) watch_context_->TryCancel();
+  const auto has_arrived = [&] { return table_->Get()->revision().value() >= event.revision(); };
+  wake_.wait_for(lock, kRefreshTimeout, [&] { return stopping_ || has_arrived(); });
+  return has_arrived() ? absl::OkStatus() : Unavailable("the proxy is still reading the routes");
+}
+
+bool MetadataWatcher::Pause(std::chrono::nanoseconds pause) {
+  std::unique_lock lock(mutex_);
+  // New refreshes notify `wake_` too, but the condition ignores them.
+  wake_.wait_for(lock, pause, [this] { return stopping_; });
+  return !stopping_;
+}
+
+}  // namespace terrane::proxy

@@ -1,0 +1,71 @@
+// Keeps a RouteTable up to date. It reads a Watch stream from the metadata leader, opens a new one when it breaks, and
+// fetches all routes on request. While the metadata service is away, the proxy continues with the routes that it has.
+#pragma once
+
+#include <condition_variable>
+#include <functional>
+#include <mutex>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "access/user_directory.h"
+#include "common/clock.h"
+#include "common/timer.h"
+#include "proxy/route/route_refresher.h"
+#include "routing/route_table.h"
+#include "rpc/leader_client.h"
+
+namespace terrane::proxy {
+
+// Thread-safe.
+class MetadataWatcher final : public RouteRefresher {
+ public:
+  // `client`, `table` and `timer` must outlive this object. `on_nodes` gets the addresses of the metadata nodes when the
+  // service names them, on the watcher's thread.
+  MetadataWatcher(rpc::LeaderClient* client, routing::RouteTable* table, access::UserDirectory* users, Timer* timer,
+                  std::function<void(std::vector<std::string>)> on_nodes)
+      : client_(client), table_(table), users_(users), timer_(timer), on_nodes_(std::move(on_nodes)) {}
+  // Calls Stop().
+  ~MetadataWatcher() override;
+
+  // Starts two threads. Call it once; requests wait until then. The metadata service learns the proxy's address and
+  // feature level.
+  void Start(std::string endpoint, uint32_t feature_level);
+
+  // `then` is called on a thread of the watcher or timer.
+  void Refresh(MonotonicTime deadline, std::function<void(absl::Status)> then) override;
+  void RefreshIfIdle() override;
+
+  // Answers all waiting refreshes with CANCELLED. May be called twice.
+  void Stop();
+
+ private:
+  // Adds `then` to the next refresh.
+  void Enqueue(std::function<void(absl::Status)> then);
+  void WatchLoop();
+  // Reads a stream until it breaks.
+  absl::Status WatchOnce(const std::string& endpoint);
+  void RefreshLoop();
+  absl::Status RefreshOnce();
+  bool Pause(std::chrono::nanoseconds pause);
+
+  rpc::LeaderClient* const client_;
+  routing::RouteTable* const table_;
+  access::UserDirectory* const users_;  // gets each event before the table, so there are never routes without users
+  Timer* const timer_;
+  const std::function<void(std::vector<std::string>)> on_nodes_;
+  std::string endpoint_;  // const after Start, like the next one
+  uint32_t feature_level_ = 0;
+  std::mutex mutex_;
+  std::condition_variable wake_;
+  bool stopping_ = false;
+  bool refreshing_ = false;
+  std::vector<std::function<void(absl::Status)>> waiting_;
+  grpc::ClientContext* watch_context_ = nullptr;
+  std::string watched_;  // endpoint of the stream
+  std::thread watch_thread_;
+  std::thread refresh_thread_;
+};
+
+}  // namespace terrane::proxy

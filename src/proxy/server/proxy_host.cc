@@ -1,0 +1,44 @@
+#include "proxy/server/proxy_host.h"
+
+#include <memory>
+#include <string_view>
+
+namespace terrane::proxy {
+
+ProxyHost::ProxyHost(Options options)
+    : options_(std::move(options)),
+      links_(options_.channels, options_.connections),
+      holds_(options_.holds, options_.clock, options_.executor, options_.timer),
+      session_(options_.random != nullptr ? NewUniqueBytes(*options_.random) : NewUniqueBytes()) {}
+
+void ProxyHost::Start(RouteRefresher* refresher, frames::PeerFinder* frames) {
+  table_.AddListener([this, last = table_.Get()](const std::shared_ptr<const routing::ChunkMap>& map) mutable {
+    if (&std::exchange(last, map)->shards() != &map->shards()) {
+      links_.Update(*map, [this](const ShardLink* link, std::string_view leader) {
+        in_flight_.CancelAtOtherLeaders(link, leader);
+      });
+    }
+    holds_.OnRoutes(*map);
+    name_changes_.OnRoutes(map, options_.clock->Wall());
+  });
+  holds_.OnLongHold([refresher] { refresher->RefreshIfIdle(); });
+  catalog_ = std::make_unique<Catalog>(&table_, refresher);
+  calls_ = {.table = &table_,
+            .links = &links_,
+            .holds = &holds_,
+            .refresher = refresher,
+            .clock = options_.clock,
+            .timer = options_.timer,
+            .in_flight = &in_flight_,
+            .frames = frames,
+            .retries = {.random = options_.random}};
+  statements_ = {&calls_,           catalog_.get(), &session_,      options_.default_deadline, options_.executor,
+                 &pipeline_memory_, &name_changes_, options_.spill, options_.administer,       &transactions_};
+}
+
+void ProxyHost::Interrupt() {
+  holds_.Stop();
+  in_flight_.CancelAll();
+}
+
+}  // namespace terrane::proxy

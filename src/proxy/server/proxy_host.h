@@ -1,0 +1,71 @@
+// A proxy without its network: the routes, held requests and repeated calls behind the document API.
+#pragma once
+
+#include <chrono>
+
+#include "common/clock.h"
+#include "common/executor.h"
+#include "common/random.h"
+#include "common/timer.h"
+#include "proxy/document_handlers.h"
+#include "proxy/route/catalog.h"
+#include "proxy/route/holds.h"
+#include "proxy/route/routed_call.h"
+#include "proxy/route/shard_links.h"
+#include "proxy/statement.h"
+#include "proxy/transaction/transaction_handlers.h"
+#include "routing/route_table.h"
+
+namespace terrane::proxy {
+
+// Thread-safe after Start. All pointers must outlive this object.
+class ProxyHost {
+ public:
+  struct Options {
+    HoldLimits holds;
+    std::chrono::milliseconds default_deadline{10'000};  // for requests without a deadline
+    int64_t max_pipeline_bytes = 1 << 30;                // of all running pipelines and sorts
+    int64_t max_transaction_bytes = 256 << 20;           // of all open transactions
+    rpc::ChannelOptions channels;                        // to the shards
+    int connections = 1;                                 // to each replica of a shard
+    Clock* clock = Clock::System();
+    Executor* executor = nullptr;  // resumes held requests, and merges the results of pipelines
+    Timer* timer = nullptr;
+    query::SpillSpace* spill = nullptr;  // this one and the next: as in StatementEnvironment
+    AdminHook administer = nullptr;
+    Random* random = nullptr;  // for simulations with one thread; null: the system's randomness
+  };
+  explicit ProxyHost(Options options);
+
+  // Requests may come afterwards. `frames`: null for gRPC only.
+  void Start(RouteRefresher* refresher, frames::PeerFinder* frames);
+
+  // Answers all running and later requests with UNAVAILABLE, soon.
+  void Interrupt();
+
+  routing::RouteTable* table() { return &table_; }
+  Catalog* catalog() { return catalog_.get(); }
+  ShardLinks* links() { return &links_; }
+  Holds* holds() { return &holds_; }
+  const DocumentHandlers* documents() const { return &documents_; }
+  Transactions* transactions() { return &transactions_; }
+  const TransactionHandlers* transaction_handlers() const { return &transaction_handlers_; }
+
+ private:
+  const Options options_;
+  Budget pipeline_memory_{options_.max_pipeline_bytes};
+  routing::RouteTable table_;
+  NameChanges name_changes_;
+  ShardLinks links_;
+  Holds holds_;
+  CallsInFlight in_flight_;
+  ProxySession session_;
+  std::unique_ptr<Catalog> catalog_;
+  CallEnvironment calls_{};
+  StatementEnvironment statements_{};
+  const DocumentHandlers documents_{&statements_};
+  Transactions transactions_{&statements_, options_.max_transaction_bytes};
+  const TransactionHandlers transaction_handlers_{&statements_, &transactions_};
+};
+
+}  // namespace terrane::proxy

@@ -1,0 +1,110 @@
+#include "proxy/server/recovery_service.h"
+
+#include <algorithm>
+
+#include "rpc/any_method.h"
+#include "rpc/unary.h"
+#include "terrane/v1/backup.grpc.pb.h"
+
+namespace terrane::proxy {
+namespace {
+
+constexpr std::chrono::seconds kTimeForReplica(1);
+
+std::string GroupOf(const std::string& shard) {
+  return shard.empty() ? "meta" : shard;
+}
+
+// kFailedPrecondition: the group has a leader, or can elect one without losing anything.
+absl::Status CheckNeedsRecovery(const v1::InspectGroupResponse& group, const v1::LogReport& survivor) {
+  int present = 0;
+  for (const v1::InspectedReplica& replica : group.replicas()) {
+    if (replica.log().has_leader()) return FailedPrecondition("the group has a leader, so it needs no recovery");
+    const auto& voters = survivor.voters();
+    if (replica.log().has_data() && std::count(voters.begin(), voters.end(), replica.log().replica_id()) > 0) ++present;
+  }
+  if (2 * present <= survivor.voters_size()) return absl::OkStatus();
+  return FailedPrecondition(present, " of ", survivor.voters_size(),
+                            " voters answer and have data, so the group can elect a leader; check their connections");
+}
+
+class RecoveryService final : public v1::Recovery::CallbackService {
+ public:
+  using Context = grpc::CallbackServerContext;
+  RecoveryService(const routing::RouteTable* routes, const KnownEndpoints* metadata, rpc::ChannelPool* pool,
+                  Executor* workers)
+      : routes_(*routes), metadata_(*metadata), pool_(*pool), workers_(workers) {}
+
+  grpc::ServerUnaryReactor* Inspect(Context* context, const v1::InspectGroupRequest* request,
+                                    v1::InspectGroupResponse* response) override {
+    return rpc::RunBlocking(context, workers_,
+                            [=, this](const rpc::Call&) { return AskAll(request->shard(), response); });
+  }
+
+  grpc::ServerUnaryReactor* Recover(Context* context, const v1::RecoverGroupRequest* request,
+                                    v1::RecoverGroupResponse*) override {
+    return rpc::RunBlocking(context, workers_, [=, this](const rpc::Call&) -> absl::Status {
+      v1::InspectGroupResponse group;
+      TERRANE_RETURN_IF_ERROR(AskAll(request->shard(), &group));
+      const auto survivor = std::ranges::find(group.replicas(), request->endpoint(), &v1::InspectedReplica::endpoint);
+      if (survivor == group.replicas().end()) return NotFound("the group has no replica at ", request->endpoint());
+      if (!survivor->has_log()) return FailedPrecondition(request->endpoint(), ": ", survivor->error());
+      TERRANE_RETURN_IF_ERROR(CheckNeedsRecovery(group, survivor->log()));
+      v1::ContinueAloneRequest order;
+      v1::ContinueAloneResponse done;
+      order.set_group(GroupOf(request->shard()));
+      order.set_last(request->last());
+      const absl::Status status = Ask(request->endpoint(), order, &done);
+      // The survivor starts again at once, often before its answer has left.
+      return rpc::NobodyAnswered(status) && !rpc::NothingWasSent(status) ? absl::OkStatus() : status;
+    });
+  }
+
+ private:
+  absl::Status Ask(const std::string& endpoint, const google::protobuf::Message& request,
+                   google::protobuf::Message* response) const {
+    grpc::ClientContext context;
+    context.set_deadline(std::chrono::system_clock::now() + kTimeForReplica);
+    return rpc::FromGrpc(rpc::CallMethod(pool_.Get(endpoint).get(), &context, request, response));
+  }
+
+  absl::Status AskAll(const std::string& shard, v1::InspectGroupResponse* group) const {
+    std::vector<std::string> endpoints = metadata_.All();
+    if (!shard.empty()) {
+      const std::shared_ptr<const routing::ChunkMap> map = routes_.Get();
+      const routing::ShardEndpoints* const known = map->FindShard(shard);
+      if (known == nullptr) return rpc::WithReason(NotFound("no shard ", shard), v1::ErrorDetail::NO_SUCH_SHARD);
+      endpoints = known->replicas;
+    }
+    v1::DescribeLogRequest question;
+    question.set_group(GroupOf(shard));
+    for (const std::string& endpoint : endpoints) {
+      v1::LogReport report;
+      const absl::Status status = Ask(endpoint, question, &report);
+      // A metadata node can be known by two addresses.
+      const auto is_same = [&](const v1::InspectedReplica& other) {
+        return other.log().replica_id() == report.replica_id();
+      };
+      if (status.ok() && std::ranges::any_of(group->replicas(), is_same)) continue;
+      v1::InspectedReplica& replica = *group->add_replicas();
+      replica.set_endpoint(endpoint);
+      replica.set_error(std::string(MessageOf(status)));
+      if (status.ok()) *replica.mutable_log() = report;
+    }
+    return absl::OkStatus();
+  }
+
+  const routing::RouteTable& routes_;
+  const KnownEndpoints& metadata_;
+  rpc::ChannelPool& pool_;
+  Executor* const workers_;
+};
+
+}  // namespace
+
+std::unique_ptr<grpc::Service> MakeRecoveryService(const routing::RouteTable* routes, const KnownEndpoints* metadata,
+                                                   rpc::ChannelPool* pool, Executor* workers) {
+  return std::make_unique<RecoveryService>(routes, metadata, pool, workers);
+}
+
+}  // namespace terrane::proxy

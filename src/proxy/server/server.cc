@@ -1,0 +1,261 @@
+#include "proxy/server/server.h"
+
+#include <grpcpp/grpcpp.h>
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+#include "common/executor.h"
+#include "common/hybrid_clock.h"
+#include "common/known_endpoints.h"
+#include "common/logging.h"
+#include "common/status.h"
+#include "common/timer.h"
+#include "proxy/changes/change_streams.h"
+#include "proxy/pipeline/temporary_files.h"
+#include "proxy/server/backup_service.h"
+#include "proxy/server/cluster_forwarder.h"
+#include "proxy/server/document_service.h"
+#include "proxy/server/entrance.h"
+#include "proxy/server/metadata_watcher.h"
+#include "proxy/server/open_doors.h"
+#include "proxy/server/proxy_host.h"
+#include "proxy/server/recovery_service.h"
+#include "proxy/server/transport_report.h"
+#include "rpc/address_map.h"
+#include "rpc/server.h"
+#include "rpc/shared_listener.h"
+#include "terrane/v1/cluster.pb.h"
+
+namespace terrane::proxy {
+namespace {
+
+constexpr int kAdminWorkers = 8;
+constexpr int kSlowWorkers = 8;          // for calls that read whole chunks
+constexpr int kWorkers = 2;              // resume held requests
+constexpr int kConnectionsPerShard = 2;  // one HTTP/2 connection is served by one thread at a time
+constexpr std::chrono::milliseconds kGrace{1000};
+// After this time of the grace, calls that still wait are answered with UNAVAILABLE. At its end gRPC would cancel them,
+// and clients would take that for the end of their request.
+constexpr std::chrono::milliseconds kLastAnswers{800};
+constexpr std::chrono::milliseconds kBetweenLooksAtRequests{100};
+
+absl::Status Check(const ProxyServerOptions& options) {
+  if (options.metadata.empty())
+    return InvalidArgument("no endpoint of the metadata service is given (--metadata host:port,...)");
+  for (const std::string& endpoint : options.metadata) {
+    if (endpoint.find(':') == std::string::npos)
+      return InvalidArgument("metadata endpoint '", endpoint, "' has no port");
+  }
+  if (options.default_deadline.count() <= 0) return InvalidArgument("the default deadline must be positive");
+  return absl::OkStatus();
+}
+
+// When to stop waiting, so that the reason still reaches the caller before its deadline.
+MonotonicTime InTimeFor(MonotonicTime deadline) {
+  return deadline -
+         std::min<std::chrono::nanoseconds>((deadline - Clock::System()->Now()) / 2, std::chrono::seconds(1));
+}
+
+class ProxyServerImpl final : public ProxyServer {
+ public:
+  explicit ProxyServerImpl(ProxyServerOptions options)
+      : options_(std::move(options)),
+        workers_("proxy", kWorkers),
+        admin_("admin", kAdminWorkers, 1024),
+        slow_("admin-slow", kSlowWorkers, 1024),
+        metadata_endpoints_(options_.metadata,
+                            options_.directory.empty() ? options_.directory : options_.directory / "metadata-nodes"),
+        metadata_pool_(Channels()),
+        metadata_(&metadata_pool_, metadata_endpoints_.All()),
+        temporary_files_(options_.directory, options_.max_spill_bytes),
+        host_({.holds = {.time = options_.max_hold,
+                         .requests = options_.max_held_requests,
+                         .bytes = options_.max_held_bytes},
+               .default_deadline = options_.default_deadline,
+               .max_pipeline_bytes = options_.max_pipeline_bytes,
+               .max_transaction_bytes = options_.max_transaction_bytes,
+               .channels = Channels(),
+               .connections = kConnectionsPerShard,
+               .executor = &workers_,
+               .timer = &timer_,
+               .spill = options_.directory.empty() || options_.max_spill_bytes == 0 ? nullptr : &temporary_files_,
+               .administer = std::bind_front(&ProxyServerImpl::Administer, this)}),
+        guard_({.limits = options_.limits,
+                .audit_log = options_.audit_log,
+                .needs_certificate = options_.needs_certificate_or_login,
+                .shares_address = options_.listener != nullptr,
+                .refresh = [this](const frames::Call& call, frames::Done done) {
+                  watcher_->Refresh(InTimeFor(call.DeadlineOr(options_.default_deadline)), std::move(done));
+                }}) {}
+  ~ProxyServerImpl() override { Stop(); }
+
+  absl::Status Start() {
+    TERRANE_RETURN_IF_ERROR(guard_.audit().Check());
+    watcher_ = std::make_unique<MetadataWatcher>(&metadata_, host_.table(), &guard_.users(), &timer_,
+                                                 [this](std::vector<std::string> nodes) {
+                                                   if (metadata_endpoints_.Learn(std::move(nodes)))
+                                                     metadata_.tracker().SetEndpoints(metadata_endpoints_.All());
+                                                 });
+    if (options_.listener == nullptr) own_loops_ = std::make_unique<frames::Loops>("proxy-loop", rpc::LoopsOfServer());
+    frames::Loops* const loops = own_loops_ ? own_loops_.get() : options_.listener->loops();
+    TERRANE_ASSIGN_OR_RETURN(auto tls, rpc::TlsOfClient(options_.tls));
+    frames::Clients::Options clients{
+        .loops = loops, .hybrid_clock = &hybrid_, .tls = std::move(tls), .address_of = rpc::MappedAddress};
+    if (options_.listener != nullptr) {
+      clients.inside = [listener = options_.listener](std::string_view endpoint) {
+        return listener->MethodsAt(endpoint);
+      };
+    }
+    frames_ = std::make_unique<frames::Clients>(std::move(clients));
+    host_.Start(watcher_.get(), frames_.get());
+    host_.documents()->AddTo(&methods_);
+    services_.push_back(MakeDocumentService(host_.documents()));
+    host_.transaction_handlers()->AddTo(&methods_);
+    services_.push_back(host_.transaction_handlers()->MakeService());
+    services_.push_back(changes_.MakeService());
+    MakeAdminServices();
+    std::vector<grpc::Service*> services;
+    for (const auto& service : services_) services.push_back(service.get());
+    TERRANE_ASSIGN_OR_RETURN(
+        server_, rpc::Server::Start({.address = options_.listen,
+                                     .tls = options_.tls,
+                                     .insecure = options_.insecure,
+                                     .introduction = "this proxy may be of an older version than its client",
+                                     .hybrid_clock = &hybrid_,
+                                     .methods = &methods_,
+                                     .loops = loops,
+                                     .listener = options_.listener,
+                                     .gate = &guard_,
+                                     .serves_applications = true},
+                                    services));
+    if (options_.limits.max_request_time.count() > 0) CancelOverdueRequests();
+    watcher_->Start(server_->address(), options_.feature_level);
+    return absl::OkStatus();
+  }
+
+  std::string address() const override { return server_->address(); }
+
+  Entrance entrance() override {
+    return {.loops = own_loops_ ? own_loops_.get() : options_.listener->loops(),
+            .documents = host_.documents(),
+            .transactions = host_.transactions(),
+            .changes = &changes_,
+            .hybrid_clock = &hybrid_,
+            .catalog = host_.catalog(),
+            .routes = host_.table(),
+            .refresher = watcher_.get(),
+            .admin = admin_calls_.get(),
+            .guard = &guard_,
+            .default_deadline = options_.default_deadline,
+            .interrupt = [this] { Interrupt(); }};
+  }
+
+  void Interrupt() override {
+    changes_.Interrupt();
+    metadata_.Cancel();
+    host_.Interrupt();
+  }
+
+  void Stop() override {
+    std::lock_guard lock(stop_mutex_);
+    if (stopped_) return;
+    stopped_ = true;
+    host_.holds()->Stop();
+    changes_.Interrupt();
+    timer_.After(kLastAnswers, [this] { Interrupt(); });
+    if (server_ != nullptr) server_->Shutdown(kGrace);
+    if (frames_ != nullptr) frames_->Stop();
+    if (watcher_ != nullptr) watcher_->Stop();
+    timer_.Stop();
+    changes_.Stop();
+    workers_.Stop();
+    admin_.Stop();
+    slow_.Stop();
+  }
+
+ private:
+  void MakeAdminServices() {
+    admin_calls_ =
+        std::make_unique<AdminCalls>(&metadata_, &guard_, watcher_.get(), [this](v1::StatusResponse* status) {
+          AddTransports(*frames_, status);
+          for (std::string& door : OpenDoors(ProtectionOf(*status))) status->add_open(std::move(door));
+        });
+    const Forwarding forwarding{admin_calls_.get(), &metadata_, &admin_, &slow_, options_.local_admin};
+    for (auto& service : MakeClusterForwarders(forwarding)) services_.push_back(std::move(service));
+    services_.push_back(MakeBackupService(forwarding, host_.table()));
+    services_.push_back(MakeRecoveryService(host_.table(), &metadata_endpoints_, &metadata_pool_, &admin_));
+  }
+
+  // The call has its own time limit, so that a pipeline can clean up after its client has gone.
+  void Administer(const google::protobuf::Message& request, google::protobuf::Message* response, frames::Done done) {
+    const auto run = [this, &request, response, done] {
+      done(admin_calls_->Run(frames::Call(std::nullopt), "", request, response));
+    };
+    if (!admin_.Post(run)) done(Unavailable("too many requests are waiting here; try again"));
+  }
+
+  Protection ProtectionOf(const v1::StatusResponse& status) {
+    const auto is_remote = [](const auto& process) { return !rpc::IsLoopback(process.endpoint()); };
+    const auto has_remote = [&](const v1::Shard& shard) { return std::ranges::any_of(shard.replicas(), is_remote); };
+    const bool required = !options_.tls.ca.empty() && options_.tls.clients == rpc::ClientCertificates::kRequired;
+    return {.beyond_loopback = !rpc::IsLoopback(options_.listen) || std::ranges::any_of(status.metadata(), is_remote) ||
+                               std::ranges::any_of(status.shards(), has_remote),
+            .tls = !options_.tls.empty(),
+            .needs_certificate = required || options_.needs_certificate_or_login,
+            .names_kind = rpc::HolderOf(options_.tls) != frames::Holder::kUnnamed,
+            .users = guard_.users().HasUsers()};
+  }
+
+  void CancelOverdueRequests() {
+    if (stopped_) return;  // a stopped timer runs its functions at once
+    guard_.operations().CancelOverdue();
+    timer_.After(kBetweenLooksAtRequests, [this] { CancelOverdueRequests(); });
+  }
+
+  rpc::ChannelOptions Channels() {
+    return {.tls = options_.tls, .hybrid_clock = &hybrid_, .listener = options_.listener};
+  }
+
+  const ProxyServerOptions options_;
+  HybridClock own_hybrid_{Clock::System()};
+  // The greatest time that a client or shard has named.
+  HybridClock& hybrid_ = options_.hybrid_clock != nullptr ? *options_.hybrid_clock : own_hybrid_;
+  Timer timer_;
+  Executor workers_;
+  Executor admin_;
+  Executor slow_;
+  KnownEndpoints metadata_endpoints_;
+  rpc::ChannelPool metadata_pool_;
+  rpc::LeaderClient metadata_;
+  TemporaryFiles temporary_files_;
+  ProxyHost host_;
+  access::Guard guard_;
+  ChangeStreams changes_{{.metadata = &metadata_,
+                          .links = host_.links(),
+                          .users = &guard_.users(),
+                          .hybrid = &hybrid_,
+                          .timer = &timer_,
+                          .default_deadline = options_.default_deadline}};
+  std::unique_ptr<MetadataWatcher> watcher_;
+  std::unique_ptr<AdminCalls> admin_calls_;
+  frames::Methods methods_;
+  std::unique_ptr<frames::Loops> own_loops_;  // null: those of the common server
+  std::unique_ptr<frames::Clients> frames_;
+  std::vector<std::unique_ptr<grpc::Service>> services_;
+  std::unique_ptr<rpc::Server> server_;
+  std::mutex stop_mutex_;
+  std::atomic<bool> stopped_{false};
+};
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<ProxyServer>> ProxyServer::Start(ProxyServerOptions options) {
+  TERRANE_RETURN_IF_ERROR(Check(options));
+  auto server = std::make_unique<ProxyServerImpl>(std::move(options));
+  TERRANE_RETURN_IF_ERROR(server->Start());
+  return server;
+}
+
+}  // namespace terrane::proxy

@@ -1,0 +1,240 @@
+// Runs the operations of one request as a transaction. They do not depend on answers to the client, so the proxy may run
+// them again after a conflict.
+//
+// All attempts, also those of other proxies, have the same id and store their outcome under the same key. So at most one
+// commits. That key follows from the request alone, because the attempts may change different documents.
+#include "common/transaction_limits.h"
+#include "proxy/document_handlers.h"
+#include "proxy/transaction/transaction_handlers.h"
+#include "proxy/write/bulk_parts.h"
+#include "rpc/part_status.h"
+#include "rpc/transaction_errors.h"
+
+namespace terrane::proxy {
+namespace {
+
+absl::Status OfOperation(int index, const absl::Status& error) {
+  v1::ErrorDetail detail = rpc::DetailOf(error).value_or(v1::ErrorDetail());
+  detail.set_operation(index + 1);
+  return rpc::WithDetail(Annotate(error, StrCat("operation ", index + 1)), detail);
+}
+
+// Its callbacks keep it alive. It does one thing at a time.
+class AtomicBatch : public std::enable_shared_from_this<AtomicBatch> {
+ public:
+  AtomicBatch(const StatementEnvironment* environment, Transactions* transactions, const frames::Call& call,
+              const v1::ApplyRequest* request, v1::ApplyResponse* response, frames::Done done)
+      : environment_(*environment),
+        transactions_(*transactions),
+        call_(call),
+        request_(*request),
+        response_(*response),
+        done_(std::move(done)),
+        deadline_(call.DeadlineOr(environment->default_deadline)),
+        backoff_(environment->calls->retries) {
+    *token_.mutable_transaction() =
+        request->has_retry() ? request->retry() : environment->session->Take(request->operations_size());
+  }
+
+  // The outcome lies under the first shard key that an operation names. If none does, it lies under a key of nulls in the
+  // first collection.
+  void ChooseKey(int first) {
+    if (first == request_.operations_size()) return Begin();
+    NextBulk(first);
+    environment_.catalog->Open(bulk_.collection(), deadline_, [self = shared_from_this(), first](const auto& opened) {
+      if (!opened.ok()) return self->done_(OfOperation(first, opened.status()));
+      const auto frozen = self->asks_frozen_ ? self->environment_.catalog->Frozen(**opened) : nullptr;
+      self->met_frozen_ = self->met_frozen_ || frozen != nullptr;
+      self->Continue(
+          [self, first, collection = frozen != nullptr ? frozen : *opened] { self->ChooseKeyIn(*collection, first); });
+    });
+  }
+
+ private:
+  void ChooseKeyIn(const OpenCollection& collection, int first) {
+    const auto choose = [&](std::string shard_key) {
+      token_.set_collection_id(collection.id.value());
+      token_.mutable_primary()->set_shard_key(std::move(shard_key));
+      // No document has this id, so the batch shares no latch with other writes.
+      const v1::RetryId& id = token_.transaction();
+      token_.mutable_primary()->set_id(
+          document::EncodeId(document::Value::Binary(StrCat(id.session(), id.statement()), 0)));
+    };
+    for (int i = 0; i < bulk_.operations_size(); ++i) {
+      const BulkPart part = PrepareBulkPart(collection, bulk_, i, bulk_.retry(), /*now_ms=*/1);
+      if (!part.bad.ok())
+        return met_frozen_ ? ChooseAgain(/*asks_frozen=*/false) : done_(OfOperation(first + i, part.bad));
+      if (part.statement && !part.statement->plan.shard_key) continue;
+      choose(part.statement ? *part.statement->plan.shard_key : part.operation.key().shard_key());
+      return Begin();
+    }
+    if (first == 0) {
+      std::string nulls;
+      for (size_t i = 0; i < collection.pattern.paths().size(); ++i)
+        nulls += collection.pattern.EncodeField(i, document::ValueView());
+      choose(std::move(nulls));
+    }
+    ChooseKey(first + bulk_.operations_size());
+  }
+
+  void ChooseAgain(bool asks_frozen) {
+    asks_frozen_ = asks_frozen;
+    met_frozen_ = false;
+    ChooseKey(0);
+  }
+
+  // An attempt from before a resharding has stored its outcome under the key that the old shard keys chose.
+  void Begin() {
+    if (met_frozen_) {
+      former_ = token_;
+      return ChooseAgain(/*asks_frozen=*/false);
+    }
+    const std::optional<v1::RecoveryToken> former = std::exchange(former_, std::nullopt);
+    if (!former || former->SerializeAsString() == token_.SerializeAsString()) return Attempt({});
+    SettleOutcome(environment_, call_, *former,
+                  [self = shared_from_this()](const absl::StatusOr<v1::RetryRecord>& outcome) {
+                    if (!outcome.ok()) return self->done_(outcome.status());
+                    outcome->decision() == v1::RetryRecord::COMMITTED ? self->Answer(*outcome, absl::OkStatus())
+                                                                      : self->Attempt({});
+                  });
+  }
+
+  bool IsReplaced() const { return environment_.calls->table->Get()->IsReplaced(CollectionId(token_.collection_id())); }
+
+  // Takes the next operations of one collection.
+  void NextBulk(int first) {
+    bulk_.Clear();
+    results_.Clear();
+    bulk_.set_collection(request_.operations(first).collection());
+    bulk_.set_format(request_.format());
+    *bulk_.mutable_retry() = token_.transaction();
+    bulk_.mutable_retry()->set_statement(token_.transaction().statement() + first);
+    for (int i = first; i < request_.operations_size() && request_.operations(i).collection() == bulk_.collection();
+         ++i) {
+      *bulk_.add_operations() = request_.operations(i).operation();
+    }
+  }
+
+  void Attempt(std::vector<uint64_t> claims) {
+    counts_.Clear();
+    transaction_ = transactions_.Unlisted({.id = token_.transaction(), .claims = std::move(claims)});
+    transaction_->SetPrimary(CollectionId(token_.collection_id()), token_.primary());
+    call_.Attach(transaction_->ForCall());
+    RunFrom(0);
+  }
+
+  void RunFrom(int first) {
+    if (first == request_.operations_size()) {
+      call_.Attach(nullptr);
+      return transaction_->SendCommit(call_, counts_, [self = shared_from_this()](const auto& outcome, bool) {
+        if (!outcome.ok()) return self->Failed(outcome.status());
+        self->Answer(*outcome,
+                     FailedPrecondition(
+                         "a batch with this retry id was refused before, and has written nothing. Take a new id"));
+      });
+    }
+    NextBulk(first);
+    DocumentHandlers(&environment_)
+        .BulkWrite(call_, &bulk_, &results_, [self = shared_from_this(), first](const absl::Status& status) {
+          self->Continue([self, first, status] {
+            const absl::Status all = status.ok() ? self->Count(first) : OfOperation(first, status);
+            all.ok() ? self->RunFrom(first + self->results_.results_size()) : self->Failed(all);
+          });
+        });
+  }
+
+  absl::Status Count(int first) {
+    for (const v1::BulkResult& result : results_.results()) {
+      const int index = first + result.index();
+      if (result.code() != 0) return OfOperation(index, rpc::StatusOfPart(result));
+      const int inserted = result.inserted_id().empty() && result.upserted_id().empty() ? 0 : 1;
+      if (request_.operations(index).must_match() && inserted + result.matched() + result.deleted() == 0) {
+        return OfOperation(index, FailedPrecondition("no document matches"));
+      }
+      counts_.set_inserted(counts_.inserted() + inserted);
+      counts_.set_matched(counts_.matched() + result.matched());
+      counts_.set_modified(counts_.modified() + result.modified());
+      counts_.set_deleted(counts_.deleted() + result.deleted());
+    }
+    return absl::OkStatus();
+  }
+
+  void Failed(const absl::Status& error) {
+    call_.Attach(nullptr);
+    transaction_->Fail(error);
+    if (rpc::MayRunAgain(error)) {
+      const auto pause = backoff_.Next(environment_.calls->clock->Now(), deadline_);
+      if (!pause) return Unanswered(error);
+      if (IsReplaced()) return ChooseAgain(/*asks_frozen=*/true);
+      // With claims the next attempt waits on the shard, in a queue.
+      std::vector<uint64_t> claims = transaction_->ClaimsForRepeat();
+      if (!claims.empty()) return Attempt(std::move(claims));
+      environment_.calls->timer->After(*pause, [self = shared_from_this()] { self->Attempt({}); });
+      return;
+    }
+    if (rpc::IsUnanswered(error)) return Unanswered(error);
+    // An earlier call may have committed, and so caused this error. Or it may still be running.
+    SettleOutcome(environment_, call_, token_,
+                  [self = shared_from_this(), error](const absl::StatusOr<v1::RetryRecord>& outcome) {
+                    outcome.ok() ? self->Answer(*outcome, error) : self->done_(outcome.status());
+                  });
+  }
+
+  void Answer(const v1::RetryRecord& outcome, const absl::Status& if_aborted) {
+    response_.set_inserted(outcome.inserted());
+    response_.set_matched(outcome.matched());
+    response_.set_modified(outcome.modified());
+    response_.set_deleted(outcome.deleted());
+    done_(outcome.decision() == v1::RetryRecord::COMMITTED ? absl::OkStatus() : if_aborted);
+  }
+
+  void Unanswered(const absl::Status& last) {
+    done_(rpc::WithReason(Unavailable("the batch has not ended in time: ", MessageOf(last),
+                                      request_.operations_size() > 100
+                                          ? ". A long batch needs a longer deadline, or filters with shard key and _id"
+                                          : ""),
+                          v1::ErrorDetail::OUTCOME_UNKNOWN));
+  }
+
+  // A long batch continues on a worker. So it does not delay other requests, and its stack stays small.
+  void Continue(std::function<void()> step) {
+    constexpr int kFewOperations = 8;
+    if (request_.operations_size() <= kFewOperations) return step();
+    if (!environment_.executor->Post(std::move(step))) Unanswered(Unavailable("the proxy is overloaded or stopping"));
+  }
+
+  const StatementEnvironment& environment_;
+  Transactions& transactions_;
+  const frames::Call& call_;
+  const v1::ApplyRequest& request_;
+  v1::ApplyResponse& response_;
+  const frames::Done done_;
+  const MonotonicTime deadline_;
+  rpc::Backoff backoff_;
+  v1::RecoveryToken token_;
+  bool asks_frozen_ = request_.has_retry();  // the key is chosen as it was before a resharding
+  bool met_frozen_ = false;
+  std::optional<v1::RecoveryToken> former_;   // as that choice has made it
+  std::shared_ptr<Transaction> transaction_;  // this field and the next ones: of the current attempt
+  v1::RetryRecord counts_;
+  v1::BulkWriteRequest bulk_;
+  v1::BulkWriteResponse results_;
+};
+
+}  // namespace
+
+void TransactionHandlers::Apply(const frames::Call& call, const v1::ApplyRequest* request, v1::ApplyResponse* response,
+                                frames::Done done) const {
+  const auto operations = static_cast<size_t>(request->operations_size());
+  if (operations == 0 || operations > kTransactionDocuments) {
+    return done(InvalidArgument("there are ", operations, " operations; expected 1 to ", kTransactionDocuments));
+  }
+  if (request->has_retry()) {
+    if (absl::Status bad = CheckRetryId(request->retry()); !bad.ok()) return done(bad);
+    if (request->retry().statement() > INT64_MAX - request->operations_size())
+      return done(InvalidArgument("retry.statement is too large"));
+  }
+  std::make_shared<AtomicBatch>(environment_, transactions_, call, request, response, std::move(done))->ChooseKey(0);
+}
+
+}  // namespace terrane::proxy

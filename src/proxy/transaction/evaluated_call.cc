@@ -1,0 +1,126 @@
+#include "proxy/transaction/evaluated_call.h"
+
+#include <algorithm>
+
+#include "common/transaction_limits.h"
+#include "document/builder.h"
+#include "proxy/route/replaced.h"
+#include "proxy/route/too_old.h"
+#include "proxy/statement.h"
+#include "rpc/part_status.h"
+#include "rpc/transaction_errors.h"
+
+namespace terrane::proxy {
+namespace {
+
+// The client knows the _id of its own insert, but not that of a document which an update has chosen.
+absl::Status NameDuplicateId(const absl::Status& error, std::string_view inserted) {
+  std::optional<v1::ErrorDetail> detail = rpc::DetailOf(error);
+  const auto id = document::FindDirect(inserted, "_id");
+  if (!id || !detail || detail->reason() != v1::ErrorDetail::DUPLICATE_KEY || detail->has_duplicate()) return error;
+  detail->mutable_duplicate()->set_index("_id_");
+  detail->mutable_duplicate()->set_key(document::Builder().Append("_id", 1).Finish());
+  detail->mutable_duplicate()->set_values(document::Builder().Append("_id", *id).Finish());
+  return rpc::WithDetail(error, *detail);
+}
+
+}  // namespace
+
+absl::Status EvaluatedCall::Wrap(uint16_t method, const google::protobuf::MessageLite& inner,
+                                 const routing::DocumentNames& names, google::protobuf::MessageLite* result) {
+  result_ = result;
+  request.Clear();
+  response.Clear();
+  *request.mutable_transaction() = transaction_.id_;
+  request.set_method(method);
+  request.set_may_change_key(true);
+  inner.SerializeToString(request.mutable_request());
+  std::lock_guard lock(transaction_.mutex_);
+  TERRANE_RETURN_IF_ERROR(transaction_.CheckOpen());
+  request.set_time(transaction_.time_);
+  if (transaction_.time_ == 0) request.mutable_claims()->Add(transaction_.claims_.begin(), transaction_.claims_.end());
+  const routing::DocumentNames all;
+  transaction_.changes_.AddTo(collection_, with_all_own_ ? all : names, statement_->step, &request);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<bool> EvaluatedCall::Accept(const routing::ChunkRoute& route) {
+  if (!result_->ParseFromString(response.response())) return Internal("the shard's answer cannot be read");
+  std::lock_guard lock(transaction_.mutex_);
+  TERRANE_RETURN_IF_ERROR(transaction_.CheckOpen());
+  const auto collides = [this](const v1::EvaluatedChange& change) {
+    return transaction_.changes_.MayCollide(collection_, change);
+  };
+  if (request.own_is_partial() &&
+      (response.needs_all_own() || std::any_of(response.changes().begin(), response.changes().end(), collides))) {
+    with_all_own_ = true;
+    return false;
+  }
+  transaction_.time_ = response.time();
+  if (!request.claims().empty()) transaction_.claimed_at_.emplace(collection_, route.range.min);
+  TERRANE_RETURN_IF_ERROR(transaction_.FixNames());
+  if (!response.changes().empty()) TERRANE_RETURN_IF_ERROR(AddChanges());
+  return true;
+}
+
+absl::Status EvaluatedCall::AddChanges() {
+  v1::RecoveryToken& primary = transaction_.primary_;
+  if (!primary.has_primary()) {
+    primary.set_collection_id(collection_.value());
+    primary.mutable_primary()->set_shard_key(response.changes(0).shard_key());
+    primary.mutable_primary()->set_id(response.changes(0).id());
+  }
+  WriteSet& changes = transaction_.changes_;
+  for (v1::EvaluatedChange& change : *response.mutable_changes()) {
+    // A transaction with claims has priority.
+    if (!transaction_.intents_.Take(change.claim(), *transaction_.environment_.calls->clock) &&
+        !transaction_.claimed_at_) {
+      return rpc::WriteConflict("another open transaction has changed the same document", change.claim());
+    }
+    transaction_.NoteClaim(change.claim());
+    if (change.has_moved()) {
+      changes.PassOnRetries(collection_, change);
+      moved_ = std::move(*change.mutable_moved());
+    }
+    changes.Put(collection_, &change);
+  }
+  transaction_.memory_.Force(static_cast<int64_t>(changes.MemoryBytes()));
+  if (changes.bytes() <= kTransactionBytes && changes.documents() <= kTransactionDocuments) return absl::OkStatus();
+  const std::string limit =
+      changes.bytes() > kTransactionBytes ? StrCat(kTransactionBytes >> 20, " MiB of") : StrCat(kTransactionDocuments);
+  return rpc::WithReason(
+      absl::ResourceExhaustedError(StrCat("the transaction changes more than ", limit,
+                                          " documents; nothing was written. Divide it into smaller ones")),
+      v1::ErrorDetail::TRANSACTION_TOO_LARGE);
+}
+
+void EvaluatedCall::InsertUnderNewKey(const CallScope& scope, frames::Done done) {
+  using InsertCall = ShardCall<v1::ShardInsertRequest, v1::ShardInsertResponse>;
+  const auto insert = std::make_shared<InsertCall>(transaction_.environment_.calls, scope, moved_->shard_key(),
+                                                   /*write=*/true, kInsert);
+  *insert->request.add_documents() = *std::exchange(moved_, std::nullopt);
+  insert->then = [this, done = std::move(done)](CallEnd, absl::Status status, InsertCall& call) {
+    if (status.ok() && call.response.outcomes(0).code() != 0)
+      status = NameDuplicateId(rpc::StatusOfPart(call.response.outcomes(0)), call.request.documents(0).document());
+    // Otherwise a commit would store the deletion alone.
+    if (!status.ok()) transaction_.Fail(status);
+    done(std::move(status));
+  };
+  insert->Start();
+}
+
+absl::Status EvaluatedCall::End(absl::Status status) {
+  if (!status.ok()) {
+    status = NameTooOldShard(status, "transactions");
+    if (absl::IsNotFound(status) && transaction_.time() != 0)
+      status = rpc::SnapshotUnavailable("a collection was dropped after the transaction began");
+    if (IsCollectionReplaced(status))
+      status = rpc::SnapshotUnavailable("a collection was resharded after the transaction began");
+    // A read may fail only because its cursor was closed. Before the snapshot, a dropped collection is just a missing one.
+    if (write_ && !absl::IsNotFound(status)) transaction_.Fail(status);
+  }
+  transaction_.shard_calls_.Pass();
+  return status;
+}
+
+}  // namespace terrane::proxy

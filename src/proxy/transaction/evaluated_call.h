@@ -1,0 +1,55 @@
+// The part of a routed call that belongs to a transaction. It wraps the request with the snapshot's time and the own
+// changes, and adds the changes of the answer to the transaction.
+#pragma once
+
+#include <memory>
+#include <optional>
+
+#include "proxy/transaction/transaction.h"
+
+namespace terrane::proxy {
+
+struct CallScope;
+
+// Its RoutedCall uses it on one thread at a time.
+class EvaluatedCall {
+ public:
+  EvaluatedCall(std::shared_ptr<InTransaction> statement, CollectionId collection, bool write)
+      : statement_(std::move(statement)),
+        transaction_(*statement_->transaction),
+        collection_(collection),
+        write_(write) {}
+
+  // Calls `then` when the transaction's earlier calls have ended. End must follow.
+  template <typename Then>
+  void Begin(Then then) {
+    transaction_.shard_calls_.Take(std::move(then));
+  }
+  // Fills `request` for one attempt. Accept will fill `result`. An error: the transaction is over.
+  absl::Status Wrap(uint16_t method, const google::protobuf::MessageLite& inner, const routing::DocumentNames& names,
+                    google::protobuf::MessageLite* result);
+  // Takes the `response` from the owner of this route. False: send the request again.
+  absl::StatusOr<bool> Accept(const routing::ChunkRoute& route);
+  // Returns the status for the statement.
+  absl::Status End(absl::Status status);
+  // After End: an update has deleted its document, because it has changed the shard key.
+  bool HasChangedKey() const { return moved_.has_value(); }
+  void InsertUnderNewKey(const CallScope& scope, frames::Done done);
+
+  v1::ShardEvaluateRequest request;
+  v1::ShardEvaluateResponse response;
+
+ private:
+  // REQUIRES: the transaction's mutex
+  absl::Status AddChanges();
+
+  const std::shared_ptr<InTransaction> statement_;
+  Transaction& transaction_;
+  const CollectionId collection_;
+  const bool write_;
+  bool with_all_own_ = false;
+  std::optional<v1::Change> moved_;
+  google::protobuf::MessageLite* result_ = nullptr;
+};
+
+}  // namespace terrane::proxy

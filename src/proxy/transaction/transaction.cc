@@ -1,0 +1,168 @@
+#include "proxy/transaction/transaction.h"
+
+#include <algorithm>
+
+#include "common/hybrid_clock.h"
+#include "common/transaction_limits.h"
+#include "proxy/statement.h"
+#include "rpc/transaction_errors.h"
+
+namespace terrane::proxy {
+namespace {
+
+absl::Status NameHasChanged(std::string_view name) {
+  return rpc::SnapshotUnavailable(
+      StrCat("collection ", name, " was dropped, renamed or resharded after the transaction began"));
+}
+
+}  // namespace
+
+InTransaction::~InTransaction() {
+  if (step == 0 || step == WriteSet::kLatest) return;
+  std::lock_guard lock(transaction->mutex_);
+  transaction->changes_.Unpin(step);
+}
+
+Transaction::Transaction(const StatementEnvironment* environment, Options options)
+    : environment_(*environment),
+      id_(std::move(options.id)),
+      began_(environment->calls->clock->Now()),
+      commands_(environment->calls->timer),
+      shard_calls_(environment->calls->timer),
+      time_(options.time),
+      memory_(options.memory),
+      intents_(options.intents),
+      claims_(std::move(options.claims)) {}
+
+uint64_t Transaction::time() const {
+  std::lock_guard lock(mutex_);
+  return time_;
+}
+
+v1::RecoveryToken Transaction::Token() const {
+  v1::RecoveryToken token = primary_;
+  *token.mutable_transaction() = id_;
+  token.set_time(time_);
+  return token;
+}
+
+std::string Transaction::RecoveryToken() const {
+  std::lock_guard lock(mutex_);
+  return primary_.has_primary() ? Token().SerializeAsString() : "";
+}
+
+std::vector<uint64_t> Transaction::ClaimsForRepeat() const {
+  std::lock_guard lock(mutex_);
+  return rpc::ReasonOf(failure_) == v1::ErrorDetail::WRITE_CONFLICT ? claims_ : std::vector<uint64_t>();
+}
+
+void Transaction::NoteClaim(uint64_t claim) {
+  // The first documents that were changed, and room for those of conflicts.
+  const size_t most = failure_.ok() ? 32 : 64;
+  if (claim == 0 || std::ranges::find(claims_, claim) != claims_.end()) return;
+  if (claims_.size() >= most && !failure_.ok()) claims_.erase(claims_.begin());
+  if (claims_.size() < most) claims_.push_back(claim);
+}
+
+void Transaction::SetPrimary(CollectionId collection, const v1::DocumentId& key) {
+  std::lock_guard lock(mutex_);
+  primary_.set_collection_id(collection.value());
+  *primary_.mutable_primary() = key;
+}
+
+absl::Status Transaction::CheckOpen() {
+  if (state_ == State::kOpen && environment_.calls->clock->Now() - began_ > kTransactionLifetime) {
+    Close(State::kAborted, Aborted("it was open for more than ", kTransactionLifetime.count(), " s"));
+  }
+  if (state_ == State::kOpen) return absl::OkStatus();
+  if (state_ == State::kAborted) return rpc::NoSuchTransaction(MessageOf(failure_));
+  return FailedPrecondition(state_ == State::kCommitted ? "the transaction has been committed"
+                                                        : "the commit of the transaction has begun");
+}
+
+void Transaction::Close(State state, const absl::Status& why) {
+  state_ = state;
+  failure_ = why;
+  if (const auto detail = rpc::DetailOf(why)) NoteClaim(detail->claim());
+  changes_.Clear();
+  intents_.Release();
+  memory_.Force(0);
+  names_.reset();
+  opened_early_.clear();
+  missing_.clear();
+}
+
+void Transaction::Fail(const absl::Status& why) {
+  std::lock_guard lock(mutex_);
+  if (state_ != State::kOpen) return;
+  // The transaction has seen no such collection, so the other document is newer than what it has read.
+  const bool overtaken = missing_has_come_ && absl::IsAlreadyExists(why);
+  Close(State::kAborted, overtaken ? rpc::WriteConflict(MessageOf(why)) : why);
+}
+
+void Transaction::BeginStatement(std::optional<int64_t> index, frames::Done then) {
+  commands_.Take([this, self = shared_from_this(), index, then = std::move(then)] {
+    std::unique_lock lock(mutex_);
+    if (state_ == State::kOpen && index && *index != statements_) {
+      Close(State::kAborted, Aborted("a statement has index ", *index, "; expected ", statements_));
+    }
+    ++statements_;
+    absl::Status status = CheckOpen();
+    lock.unlock();
+    if (!status.ok()) commands_.Pass();
+    then(std::move(status));
+  });
+}
+
+absl::Status Transaction::EndStatement(absl::Status status) {
+  if (!status.ok()) Fail(status);
+  {
+    std::lock_guard lock(mutex_);
+    const bool of_document = absl::IsInvalidArgument(failure_) || absl::IsAlreadyExists(failure_);
+    if (state_ == State::kAborted && !of_document) {
+      status = absl::IsAborted(failure_) && !rpc::MayRunAgain(failure_) ? CheckOpen() : failure_;
+    }
+  }
+  commands_.Pass();
+  return status;
+}
+
+std::shared_ptr<InTransaction> Transaction::ForCursor() {
+  std::lock_guard lock(mutex_);
+  return std::make_shared<InTransaction>(shared_from_this(), changes_.documents() == 0 ? 0 : changes_.Pin());
+}
+
+absl::Status Transaction::NoteOpened(std::string_view name,
+                                     const absl::StatusOr<std::shared_ptr<const OpenCollection>>& opened) {
+  if (!opened.ok() && !absl::IsNotFound(opened.status())) return opened.status();
+  std::lock_guard lock(mutex_);
+  if (opened.ok() && missing_.contains(name)) missing_has_come_ = true;
+  if (names_ == nullptr) {
+    if (state_ == State::kOpen && time_ != 0 &&
+        environment_.name_changes->MayHaveChangedAfter(name, WallOfHybrid(time_))) {
+      return rpc::SnapshotUnavailable(
+          StrCat("its time is too long ago, or collection ", name, " was dropped, renamed or resharded since"));
+    }
+    if (!opened.ok() && state_ == State::kOpen) missing_.emplace(name);
+    if (opened.ok() && state_ == State::kOpen) opened_early_.insert_or_assign(std::string(name), (*opened)->id);
+    return opened.status();
+  }
+  // A collection that was created later has neither name nor id in this map. Its history shows it as empty.
+  const routing::CollectionRoutes* const by_id = opened.ok() ? names_->FindCollection((*opened)->id) : nullptr;
+  if (names_->FindCollection(name) == by_id) return opened.status();
+  return NameHasChanged(name);
+}
+
+absl::Status Transaction::FixNames() {
+  if (names_ != nullptr) return absl::OkStatus();
+  auto names = environment_.calls->table->Get();
+  for (const auto& [name, id] : opened_early_) {
+    const routing::CollectionRoutes* const now = names->FindCollection(name);
+    if (now == nullptr || now->id != id) return NameHasChanged(name);
+  }
+  names_ = std::move(names);
+  opened_early_.clear();
+  return absl::OkStatus();
+}
+
+}  // namespace terrane::proxy

@@ -1,0 +1,154 @@
+// A transaction at its proxy: the time of its snapshot and its changes. Shards store nothing for it before the commit.
+//
+//   open --Commit--> committing --> committed
+//     +--any error, Abort--+-----> aborted
+//
+// Once a commit may have reached the shard, only an outcome that the shard has stored ends `committing`.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "common/budget.h"
+#include "frames/call.h"
+#include "proxy/route/catalog.h"
+#include "proxy/transaction/intents.h"
+#include "proxy/transaction/turns.h"
+#include "proxy/transaction/write_set.h"
+
+namespace terrane::proxy {
+
+class Transaction;
+struct StatementEnvironment;
+
+// Attached to a call, it makes the call a statement of the transaction.
+struct InTransaction final : frames::Call::Attachment {
+  InTransaction(std::shared_ptr<Transaction> transaction, WriteSet::Step step)
+      : transaction(std::move(transaction)), step(step) {}
+  InTransaction(const InTransaction&) = delete;
+  ~InTransaction() override;
+
+  // Null: the call is not in a transaction.
+  static std::shared_ptr<InTransaction> Of(const frames::Call& call) {
+    return std::static_pointer_cast<InTransaction>(call.attachment());
+  }
+
+  const std::shared_ptr<Transaction> transaction;
+  const WriteSet::Step step;  // the own changes that it sees; pinned, unless it is 0 or kLatest
+};
+
+// Thread-safe; never blocks.
+class Transaction : public std::enable_shared_from_this<Transaction> {
+ public:
+  struct Options {
+    v1::RetryId id;
+    uint64_t time = 0;             // of the snapshot; 0: the first shard chooses it
+    std::vector<uint64_t> claims;  // ClaimsForRepeat of the attempt before
+    Budget* memory = nullptr;
+    Intents* intents = nullptr;
+  };
+  Transaction(const StatementEnvironment* environment, Options options);
+
+  const v1::RetryId& id() const { return id_; }
+  // 0: no shard has answered yet.
+  uint64_t time() const;
+  // Empty while nothing is changed.
+  std::string RecoveryToken() const;
+  // Empty unless a conflict has ended this transaction.
+  std::vector<uint64_t> ClaimsForRepeat() const;
+
+  // ---- statements --------------------------------------------------------------------------------------------------
+
+  // Calls `then` when the commands before have ended. If it gets OK, run the statement and call EndStatement. `index`, if it
+  // is given, must be the number of statements so far.
+  void BeginStatement(std::optional<int64_t> index, frames::Done then);
+  // An error aborts the transaction. Returns what the client must hear: a statement reports some errors for single
+  // documents, although they concern the whole transaction.
+  absl::Status EndStatement(absl::Status status);
+  // For the calls of a statement. Those of a cursor see no later changes.
+  std::shared_ptr<InTransaction> ForCall() {
+    return std::make_shared<InTransaction>(shared_from_this(), WriteSet::kLatest);
+  }
+  std::shared_ptr<InTransaction> ForCursor();
+  // Takes what the catalog has answered for a name. Returns its error, or SNAPSHOT_UNAVAILABLE if the name meant something
+  // else at the time of the snapshot.
+  absl::Status NoteOpened(std::string_view name, const absl::StatusOr<std::shared_ptr<const OpenCollection>>& opened);
+  // Aborts the transaction, if it is still open.
+  void Fail(const absl::Status& why);
+
+  // ---- the end (transaction_end.cc); `call` must live until `done` is called ------------------------------------------
+
+  // After kUnavailable, kDeadlineExceeded and kCancelled the outcome is unknown; call it again.
+  void Commit(const frames::Call& call, frames::Done done);
+  // kFailedPrecondition: the commit has begun.
+  void Abort(const frames::Call& call, frames::Done done);
+
+  // ---- for batches, whose attempts all have the same id -------------------------------------------------------------
+
+  // Call it before the first statement. Otherwise the primary document is the first one that is changed.
+  void SetPrimary(CollectionId collection, const v1::DocumentId& key);
+  // Returns the stored outcome. `in_doubt`: a commit may be stored despite an error.
+  using Decided = std::function<void(absl::StatusOr<v1::RetryRecord>, bool in_doubt)>;
+  // Sends the changes once, with `counts` for the outcome (commit_run.cc).
+  void SendCommit(const frames::Call& call, v1::RetryRecord counts, Decided then);
+
+ private:
+  friend class EvaluatedCall;
+  friend class CommitRun;
+  friend struct InTransaction;
+  enum class State { kOpen, kCommitting, kCommitted, kAborted };
+
+  // REQUIRES: mutex_, as do the next four.
+  absl::Status CheckOpen();
+  absl::Status FixNames();
+  void Close(State state, const absl::Status& why);
+  void NoteClaim(uint64_t claim);
+  v1::RecoveryToken Token() const;
+
+  // The steps of a commit, which has the turn of commands_.
+  void CheckMissing(const frames::Call& call, frames::Done done);
+  void Decide(const frames::Call& call, frames::Done done);
+  void Refused(const frames::Call& call, const absl::Status& refusal, frames::Done done);
+  absl::Status Conclude(absl::Status outcome);
+  void ReleaseClaims(const frames::Call& call, std::function<void()> then);
+
+  const StatementEnvironment& environment_;
+  const v1::RetryId id_;
+  const MonotonicTime began_;
+  Turns commands_;
+  Turns shard_calls_;  // each one builds on the time and the changes of those before it
+
+  mutable std::mutex mutex_;
+  State state_ = State::kOpen;
+  absl::Status failure_;   // why it is aborted
+  bool in_doubt_ = false;  // a commit was sent, and its answer is unknown
+  int64_t statements_ = 0;
+  uint64_t time_;
+  WriteSet changes_;
+  Budget::Share memory_;
+  Intents::Holder intents_;
+  v1::RecoveryToken primary_;  // only collection and document; never changes once it has them
+  // The names of collections when the time was chosen. Null before that, and after the end.
+  std::shared_ptr<const routing::ChunkMap> names_;
+  // What names meant to the statements before that. names_ must agree with it.
+  std::map<std::string, CollectionId, std::less<>> opened_early_;
+  // Names that had no collection before the time was chosen. The commit checks that they had no documents at that time.
+  std::set<std::string, std::less<>> missing_;
+  bool missing_has_come_ = false;  // one of them has a collection now
+  std::vector<uint64_t> claims_;   // the first call claims those of earlier attempts; then this attempt's are added
+  std::optional<std::pair<CollectionId, std::string>> claimed_at_;  // a key of the shard that holds claims
+};
+
+// Returns the outcome of a transaction. If the shard has none, it stores "aborted" first, so that a late commit fails.
+// All shards have applied a commit when it is returned.
+void SettleOutcome(const StatementEnvironment& environment, const frames::Call& call, const v1::RecoveryToken& token,
+                   std::function<void(absl::StatusOr<v1::RetryRecord>)> then);
+// OK if the outcome is a commit.
+absl::Status StatusOfOutcome(const absl::StatusOr<v1::RetryRecord>& outcome);
+
+}  // namespace terrane::proxy

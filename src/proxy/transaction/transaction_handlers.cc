@@ -1,0 +1,205 @@
+#include "proxy/transaction/transaction_handlers.h"
+
+#include "proxy/document_handlers.h"
+#include "proxy/statement.h"
+#include "rpc/part_status.h"
+#include "terrane/v1/transactions.grpc.pb.h"
+
+namespace terrane::proxy {
+namespace {
+
+// Takes all pages of a stream for one answer.
+class AllPages final : public FindStream {
+ public:
+  AllPages(const frames::Call& call, const Clock* clock, v1::FindResponse* response, frames::Done done)
+      : call_(call.deadline(), std::nullopt, clock), response_(*response), done_(std::move(done)) {
+    call_.Attach(call.attachment());
+    call_.SetId(call.id());
+  }
+
+  const frames::Call& call() const override { return call_; }
+  void WriteThen(v1::FindResponse page, std::function<void(bool)> then) override { then(Take(&page)); }
+  void WriteAndFinish(v1::FindResponse page, absl::Status status) override {
+    if (status.ok()) Take(&page);
+    Finish(std::move(status));
+  }
+  void Finish(absl::Status status) override {
+    if (finished_.exchange(true)) return;
+    if (too_large_)
+      status = absl::ResourceExhaustedError(
+          "the results of a statement have more than 16 MiB; read them in parts, with a limit");
+    done_(std::move(status));
+  }
+
+ private:
+  bool Take(v1::FindResponse* page) {
+    if (finished_ || too_large_) return false;
+    for (std::string& document : *page->mutable_documents()) {
+      bytes_ += document.size();
+      too_large_ = bytes_ > (size_t{16} << 20) && !response_.documents().empty();
+      if (too_large_) return false;
+      response_.add_documents(std::move(document));
+    }
+    if (!page->resume_token().empty()) response_.set_resume_token(page->resume_token());
+    return true;
+  }
+
+  const frames::Call call_;  // its own, because a statement may use it after the answer
+  v1::FindResponse& response_;
+  const frames::Done done_;
+  size_t bytes_ = 0;
+  bool too_large_ = false;
+  std::atomic<bool> finished_ = false;  // a statement may finish its stream twice
+};
+
+// A bulk answers after about a second and says where to continue. A statement must run all operations, or a commit would
+// store only a part.
+void RunWholeBulk(const StatementEnvironment* environment, const frames::Call& call, const v1::BulkWriteRequest& whole,
+                  v1::BulkWriteResponse* results, frames::Done done) {
+  const int first = results->results_size();
+  const auto step =
+      std::make_shared<std::pair<v1::BulkWriteRequest, v1::BulkWriteResponse>>(whole, v1::BulkWriteResponse());
+  step->first.mutable_operations()->DeleteSubrange(0, first);
+  if (whole.has_retry()) step->first.mutable_retry()->set_statement(whole.retry().statement() + first);
+  DocumentHandlers(environment)
+      .BulkWrite(call, &step->first, &step->second,
+                 [=, &call, &whole, done = std::move(done)](const absl::Status& status) {
+                   for (v1::BulkResult& result : *step->second.mutable_results()) {
+                     result.set_index(first + result.index());
+                     *results->add_results() = std::move(result);
+                   }
+                   if (!status.ok() || step->second.next() == 0) return done(status);
+                   RunWholeBulk(environment, call, whole, results, done);
+                 });
+}
+
+void RunStatement(const StatementEnvironment* environment, const frames::Call& call, const v1::StatementRequest& in,
+                  v1::StatementResponse* out, frames::Done done) {
+  using Request = v1::StatementRequest;
+  const DocumentHandlers documents(environment);
+  switch (in.statement_case()) {
+    case Request::kInsert:
+      return documents.Insert(call, &in.insert(), out->mutable_insert(), std::move(done));
+    case Request::kFind:
+      return documents.Find(&in.find(), std::make_shared<AllPages>(call, environment->calls->clock, out->mutable_find(),
+                                                                   std::move(done)));
+    case Request::kAggregate:
+      return documents.Aggregate(&in.aggregate(), std::make_shared<AllPages>(call, environment->calls->clock,
+                                                                             out->mutable_find(), std::move(done)));
+    case Request::kFindOne:
+      return documents.FindOne(call, &in.find_one(), out->mutable_find_one(), std::move(done));
+    case Request::kUpdate:
+      return documents.Update(call, &in.update(), out->mutable_update(), std::move(done));
+    case Request::kReplace:
+      return documents.Replace(call, &in.replace(), out->mutable_update(), std::move(done));
+    case Request::kRemove:
+      return documents.Delete(call, &in.remove(), out->mutable_remove(), std::move(done));
+    case Request::kCount:
+      return documents.Count(call, &in.count(), out->mutable_count(), std::move(done));
+    case Request::kDistinct:
+      return documents.Distinct(call, &in.distinct(), out->mutable_distinct(), std::move(done));
+    case Request::kFindAndModify:
+      return documents.FindAndModify(call, &in.find_and_modify(), out->mutable_find_and_modify(), std::move(done));
+    case Request::kBulkWrite:
+      return RunWholeBulk(environment, call, in.bulk_write(), out->mutable_bulk_write(), std::move(done));
+    case Request::STATEMENT_NOT_SET:
+      break;
+  }
+  done(InvalidArgument("the statement is empty or unknown; expected one such as insert, find or update"));
+}
+
+absl::Status FirstFailedPart(const v1::StatementResponse& response) {
+  if (!response.insert().errors().empty()) return rpc::StatusOfPart(response.insert().errors(0));
+  for (const v1::BulkResult& result : response.bulk_write().results()) {
+    if (result.code() != 0) return Annotate(rpc::StatusOfPart(result), StrCat("operation ", result.index() + 1));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckTransactionId(const v1::RetryId& id) {
+  if (CheckRetryId(id).ok()) return absl::OkStatus();
+  return InvalidArgument("transaction needs a session of 16 random bytes, and a statement number that is not negative");
+}
+
+class TransactionService final : public v1::Transactions::CallbackService {
+ public:
+  using Context = grpc::CallbackServerContext;
+  explicit TransactionService(const TransactionHandlers* handlers) : handlers_(*handlers) {}
+
+  grpc::ServerUnaryReactor* Run(Context* context, const v1::StatementRequest* in, v1::StatementResponse* out) override {
+    return Serve<&TransactionHandlers::Run>(context, in, out);
+  }
+  grpc::ServerUnaryReactor* Commit(Context* context, const v1::CommitRequest* in, v1::CommitResponse* out) override {
+    return Serve<&TransactionHandlers::Commit>(context, in, out);
+  }
+  grpc::ServerUnaryReactor* Abort(Context* context, const v1::AbortRequest* in, v1::AbortResponse* out) override {
+    return Serve<&TransactionHandlers::Abort>(context, in, out);
+  }
+  grpc::ServerUnaryReactor* Apply(Context* context, const v1::ApplyRequest* in, v1::ApplyResponse* out) override {
+    return Serve<&TransactionHandlers::Apply>(context, in, out);
+  }
+
+ private:
+  template <auto kHandler, typename Request, typename Response>
+  grpc::ServerUnaryReactor* Serve(Context* context, const Request* in, Response* out) {
+    return rpc::RunUnary(context, nullptr, [=, this](const rpc::Call& call, rpc::Done done) {
+      (handlers_.*kHandler)(call, in, out, std::move(done));
+    });
+  }
+
+  const TransactionHandlers& handlers_;
+};
+
+}  // namespace
+
+void TransactionHandlers::Run(const frames::Call& call, const v1::StatementRequest* request,
+                              v1::StatementResponse* response, frames::Done done) const {
+  if (absl::Status bad = CheckTransactionId(request->transaction()); !bad.ok()) return done(bad);
+  const auto found = request->index() == 0 ? transactions_->Begin(request->transaction())
+                                           : transactions_->Find(request->transaction());
+  if (!found.ok()) return done(found.status());
+  Transaction* const transaction = found->get();
+  call.Attach(transaction->ForCall());  // keeps it alive
+  transaction->BeginStatement(request->index(), [=, this, &call, done = std::move(done)](absl::Status open) mutable {
+    if (!open.ok()) return done(std::move(open));
+    RunStatement(environment_, call, *request, response, [=, this, &call, done = std::move(done)](absl::Status status) {
+      status.Update(FirstFailedPart(*response));
+      if (call.cancelled()) status.Update(absl::CancelledError("the client went away during a statement"));
+      status = transaction->EndStatement(std::move(status));
+      response->set_recovery_token(transaction->RecoveryToken());
+      transactions_->Trim();
+      done(std::move(status));
+    });
+  });
+}
+
+void TransactionHandlers::Commit(const frames::Call& call, const v1::CommitRequest* request, v1::CommitResponse*,
+                                 frames::Done done) const {
+  if (absl::Status bad = CheckTransactionId(request->transaction()); !bad.ok()) return done(bad);
+  if (request->recovery_token().empty()) {
+    // It would work here. But repeated at another proxy, it would be taken for a transaction that has written nothing.
+    const auto known = transactions_->Find(request->transaction());
+    if (known.ok() && !(*known)->RecoveryToken().empty())
+      return done(InvalidArgument("recovery_token is empty; expected that of the last statement"));
+  }
+  transactions_->Commit(call, request->transaction(), request->recovery_token(), std::move(done));
+}
+
+void TransactionHandlers::Abort(const frames::Call& call, const v1::AbortRequest* request, v1::AbortResponse*,
+                                frames::Done done) const {
+  if (absl::Status bad = CheckTransactionId(request->transaction()); !bad.ok()) return done(bad);
+  transactions_->Abort(call, request->transaction(), std::move(done));
+}
+
+void TransactionHandlers::AddTo(frames::Methods* methods) const {
+  methods->Add<v1::StatementRequest, v1::StatementResponse>(std::bind_front(&TransactionHandlers::Run, this));
+  methods->Add<v1::CommitRequest, v1::CommitResponse>(std::bind_front(&TransactionHandlers::Commit, this));
+  methods->Add<v1::AbortRequest, v1::AbortResponse>(std::bind_front(&TransactionHandlers::Abort, this));
+  methods->Add<v1::ApplyRequest, v1::ApplyResponse>(std::bind_front(&TransactionHandlers::Apply, this));
+}
+
+std::unique_ptr<grpc::Service> TransactionHandlers::MakeService() const {
+  return std::make_unique<TransactionService>(this);
+}
+
+}  // namespace terrane::proxy

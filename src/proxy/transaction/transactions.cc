@@ -1,0 +1,148 @@
+#include "proxy/transaction/transactions.h"
+
+#include "common/transaction_limits.h"
+#include "document/key_encoding.h"
+#include "proxy/statement.h"
+#include "rpc/transaction_errors.h"
+
+namespace terrane::proxy {
+namespace {
+
+// Shards store the key without looking into it, and their order relies on well-formed keys.
+bool IsWellFormed(const v1::DocumentId& key, const routing::CollectionRoutes& collection) {
+  const auto pattern = collection.shard_key.empty() ? document::ShardKeyPattern()
+                                                    : document::ShardKeyPattern::Parse(collection.shard_key);
+  const auto has_values = [](std::string_view rest, size_t values) {
+    while (values > 0 && document::DecodeKey(&rest).ok()) --values;
+    return values == 0 && rest.empty();
+  };
+  if (!pattern.ok() || !has_values(key.id(), 1)) return false;
+  const std::string_view shard_key = key.shard_key();
+  if (!pattern->hashed()) return has_values(shard_key, pattern->paths().size());
+  return shard_key.size() >= document::kHashBytes &&
+         has_values(shard_key.substr(document::kHashBytes), pattern->paths().size() - 1);
+}
+
+absl::Status WrongRecoveryToken() {
+  return InvalidArgument("the recovery token is not one of this transaction; expected that of its last statement");
+}
+
+}  // namespace
+
+std::shared_ptr<Transaction> Transactions::Unlisted(Transaction::Options options) {
+  options.memory = &memory_;
+  return std::make_shared<Transaction>(&environment_, std::move(options));
+}
+
+absl::StatusOr<std::shared_ptr<Transaction>> Transactions::Begin(const v1::RetryId& id, bool with_intents) {
+  std::unique_lock lock(mutex_);
+  const auto [found, is_new] = by_session_.try_emplace(id.session());
+  if (is_new) found->second = entries_.emplace(entries_.end());
+  Entry& entry = *found->second;
+  Transaction::Options options{.id = id, .intents = with_intents ? &intents_ : nullptr};
+  const std::shared_ptr<Transaction> before = entry.transaction;
+  if (before != nullptr) {
+    if (id.statement() == before->id().statement()) before->Fail(Aborted("its first statement has come twice"));
+    if (id.statement() <= before->id().statement())
+      return FailedPrecondition("the session has begun a transaction with this number or a greater one before");
+    static const absl::Status replaced = Aborted("its session has begun another one");
+    before->Fail(replaced);
+    options.claims = before->ClaimsForRepeat();
+  }
+  std::shared_ptr<Transaction> transaction = Unlisted(std::move(options));
+  entry = {transaction, environment_.calls->clock->Now()};
+  entries_.splice(entries_.end(), entries_, found->second);
+  const bool sweeps = std::exchange(sweeps_, true);
+  lock.unlock();
+  if (!sweeps) SweepLater();
+  return transaction;
+}
+
+absl::StatusOr<std::shared_ptr<Transaction>> Transactions::Find(const v1::RetryId& id) {
+  std::lock_guard lock(mutex_);
+  const auto found = by_session_.find(id.session());
+  if (found == by_session_.end() || found->second->transaction->id().statement() != id.statement()) {
+    return rpc::NoSuchTransaction(
+        StrCat("this proxy does not know it. It was open for more than ", kTransactionLifetime.count(),
+               " s, or began at another proxy, or this one has restarted or needed its memory"));
+  }
+  found->second->used = environment_.calls->clock->Now();
+  entries_.splice(entries_.end(), entries_, found->second);
+  return found->second->transaction;
+}
+
+void Transactions::Commit(const frames::Call& call, const v1::RetryId& id, std::string_view token, frames::Done done) {
+  const absl::StatusOr<std::shared_ptr<Transaction>> known = Find(id);
+  if (known.ok()) return (*known)->Commit(call, std::move(done));
+  if (token.empty()) return done(known.status());  // it has changed nothing
+  v1::RecoveryToken parsed;
+  if (!parsed.ParseFromString(std::string(token)) || parsed.transaction().session() != id.session() ||
+      parsed.transaction().statement() != id.statement()) {
+    return done(WrongRecoveryToken());
+  }
+  done = [unknown = known.status(), done = std::move(done)](const absl::Status& status) {
+    done(rpc::MayRunAgain(status) ? unknown : status);
+  };
+  if (environment_.calls->table->Get()->FindCollection(CollectionId(parsed.collection_id())) != nullptr)
+    return Recover(call, parsed, std::move(done));
+  environment_.calls->refresher->Refresh(
+      call.DeadlineOr(environment_.default_deadline), [this, &call, parsed, done](const absl::Status& status) {
+        status.ok() ? Recover(call, parsed, done)
+                    : done(Unavailable("the outcome of the transaction is unknown: ", MessageOf(status)));
+      });
+}
+
+void Transactions::Recover(const frames::Call& call, const v1::RecoveryToken& token, frames::Done done) {
+  const auto map = environment_.calls->table->Get();
+  const routing::CollectionRoutes* const collection = map->FindCollection(CollectionId(token.collection_id()));
+  if (collection != nullptr && !IsWellFormed(token.primary(), *collection)) return done(WrongRecoveryToken());
+  SettleOutcome(environment_, call, token,
+                [done = std::move(done)](const auto& outcome) { done(StatusOfOutcome(outcome)); });
+}
+
+void Transactions::Abort(const frames::Call& call, const v1::RetryId& id, frames::Done done) {
+  const absl::StatusOr<std::shared_ptr<Transaction>> known = Find(id);
+  known.ok() ? (*known)->Abort(call, std::move(done)) : done(known.status());
+}
+
+void Transactions::EndSessions(std::optional<std::string_view> session) {
+  const absl::Status why = Aborted("its session was ended");
+  std::lock_guard lock(mutex_);
+  if (!session) {
+    for (const Entry& entry : entries_) entry.transaction->Fail(why);
+  } else if (const auto found = by_session_.find(ToAbsl(*session)); found != by_session_.end()) {
+    found->second->transaction->Fail(why);
+  }
+}
+
+void Transactions::ForgetIdlest(std::string_view why) {
+  Transaction& transaction = *entries_.front().transaction;
+  transaction.Fail(Aborted(why));
+  by_session_.erase(transaction.id().session());
+  entries_.pop_front();
+}
+
+void Transactions::Trim() {
+  constexpr int64_t kEntryBytes = 1024;
+  std::lock_guard lock(mutex_);
+  while (entries_.size() > 1 &&
+         memory_.used() + static_cast<int64_t>(entries_.size()) * kEntryBytes > memory_.limit()) {
+    ForgetIdlest("the proxy needed its memory for other transactions (max-transaction-bytes)");
+  }
+}
+
+void Transactions::SweepLater() {
+  static constexpr std::chrono::seconds kPause{5};
+  environment_.calls->timer->After(kPause, [this, asked = environment_.calls->clock->Now()] {
+    const MonotonicTime now = environment_.calls->clock->Now();
+    std::unique_lock lock(mutex_);
+    while (!entries_.empty() && now - entries_.front().used > kTransactionLifetime + kPause)
+      ForgetIdlest("it was open for too long");
+    sweeps_ = !entries_.empty() && now - asked > kPause / 2;  // a timer that has stopped calls at once
+    if (!sweeps_) return;
+    lock.unlock();
+    SweepLater();
+  });
+}
+
+}  // namespace terrane::proxy

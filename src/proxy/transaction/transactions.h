@@ -1,0 +1,60 @@
+// The last transaction of each session at this proxy. A proxy may forget any of them: an open one is then aborted, and the
+// outcome of a commit is stored on its shard.
+#pragma once
+
+#include <list>
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "absl/container/flat_hash_map.h"
+#include "proxy/transaction/transaction.h"
+
+namespace terrane::proxy {
+
+// Thread-safe; never blocks. Calls must live until `done` is called.
+class Transactions {
+ public:
+  // Beyond `most_bytes`, the transactions that were idle longest are aborted. Stop the environment's timer before this object
+  // is destroyed.
+  Transactions(const StatementEnvironment* environment, int64_t most_bytes)
+      : environment_(*environment), memory_(most_bytes) {}
+
+  // Aborts the session's open transaction. kFailedPrecondition: the session has used this number or a greater one.
+  absl::StatusOr<std::shared_ptr<Transaction>> Begin(const v1::RetryId& id, bool with_intents = false);
+  // NO_SUCH_TRANSACTION if it is not known here.
+  absl::StatusOr<std::shared_ptr<Transaction>> Find(const v1::RetryId& id);
+  // A transaction that belongs to no session: a batch, or a single read at a time.
+  std::shared_ptr<Transaction> Unlisted(Transaction::Options options);
+
+  // As Transaction::Commit. Asks the shard that the token names if the transaction is not known here.
+  void Commit(const frames::Call& call, const v1::RetryId& id, std::string_view token, frames::Done done);
+  void Abort(const frames::Call& call, const v1::RetryId& id, frames::Done done);
+  // Aborts the open transaction of this session, or of all sessions for nullopt.
+  void EndSessions(std::optional<std::string_view> session);
+
+  // Call it after a statement, which may have taken memory.
+  void Trim();
+
+ private:
+  struct Entry {
+    std::shared_ptr<Transaction> transaction;
+    MonotonicTime used{};
+  };
+  using Entries = std::list<Entry>;
+
+  void Recover(const frames::Call& call, const v1::RecoveryToken& token, frames::Done done);
+  // REQUIRES: mutex_
+  void ForgetIdlest(std::string_view why);
+  void SweepLater();
+
+  const StatementEnvironment& environment_;
+  Budget memory_;  // for changes
+  Intents intents_;
+  std::mutex mutex_;
+  Entries entries_;  // the one that was idle longest comes first
+  absl::flat_hash_map<std::string, Entries::iterator> by_session_;
+  bool sweeps_ = false;
+};
+
+}  // namespace terrane::proxy

@@ -1,0 +1,106 @@
+#include "proxy/transaction/write_set.h"
+
+#include <algorithm>
+
+namespace terrane::proxy {
+
+void WriteSet::Put(CollectionId collection, v1::EvaluatedChange* change) {
+  auto& [key, versions] = *documents_.try_emplace({collection, change->shard_key(), change->id()}).first;
+  if (versions.empty()) bytes_ += change->shard_key().size() + change->id().size();
+  while (!versions.empty() && pinned_.lower_bound(versions.back().step) == pinned_.end()) {
+    bytes_ -= versions.back().document.size();
+    versions.pop_back();
+  }
+  bytes_ += change->document().size();
+  versions.push_back({++step_, std::move(*change->mutable_document())});
+  for (const uint64_t value : change->unique_values()) unique_values_[value] = &key;
+}
+
+void WriteSet::PassOnRetries(CollectionId collection, const v1::EvaluatedChange& change) {
+  std::set<std::string>& records = retries_[{collection, change.moved().shard_key(), change.id()}];
+  if (auto earlier = retries_.extract({collection, change.shard_key(), change.id()})) records.merge(earlier.mapped());
+  for (const std::string& record : change.retries()) bytes_ += records.insert(record).second ? record.size() : 0;
+}
+
+bool WriteSet::MayCollide(CollectionId collection, const v1::EvaluatedChange& change) const {
+  return std::any_of(change.unique_values().begin(), change.unique_values().end(), [&](uint64_t value) {
+    const auto holder = unique_values_.find(value);
+    return holder != unique_values_.end() && *holder->second != KeyView(collection, change.shard_key(), change.id());
+  });
+}
+
+void WriteSet::Describe(const Key& key, const Version& version, v1::Change* change) {
+  change->set_shard_key(std::get<1>(key));
+  change->set_id(std::get<2>(key));
+  version.document.empty() ? change->set_deleted(true) : change->set_document(version.document);
+}
+
+void WriteSet::AddTo(CollectionId collection, const routing::DocumentNames& names, Step step,
+                     v1::ShardEvaluateRequest* request) const {
+  const auto add = [&](const auto& document) {
+    const auto& [key, versions] = document;
+    const auto visible =
+        std::find_if(versions.rbegin(), versions.rend(), [step](const Version& one) { return one.step <= step; });
+    if (visible != versions.rend()) Describe(key, *visible, request->add_own());
+  };
+  const auto in_collection = [&](auto document) {
+    return document != documents_.end() && std::get<0>(document->first) == collection;
+  };
+  auto next = documents_.lower_bound(KeyView(collection, "", ""));
+  if (!in_collection(next)) return;
+  request->set_own_is_partial(!names.empty());
+  for (; names.empty() && in_collection(next); ++next) add(*next);
+  std::set<const Key*> added;  // a bulk may name a document many times
+  for (const auto& [shard_key, id] : names) {
+    const auto named = documents_.find(KeyView(collection, shard_key, id));
+    if (named != documents_.end() && added.insert(&named->first).second) add(*named);
+  }
+}
+
+std::optional<WriteSet::Placement> WriteSet::PlacementIn(const routing::ChunkMap& map) const {
+  Placement placement;
+  for (const auto& [key, versions] : documents_) {
+    const auto& [collection, shard_key, id] = key;
+    const routing::ChunkRoute* const route = map.Find(collection, shard_key);
+    if (route == nullptr || map.FindFrozen(collection) != nullptr) return std::nullopt;
+    if (placement.empty() || placement.back().shard != route->shard)
+      placement.push_back({route->shard, collection, shard_key});
+    ++placement.back().documents;
+  }
+  return placement;
+}
+
+void WriteSet::AddTo(const routing::ChunkMap& map, std::string_view shard,
+                     google::protobuf::RepeatedPtrField<v1::WriteEntry>* parts) const {
+  parts->Clear();
+  const routing::ChunkRoute* last = nullptr;
+  v1::WriteEntry* part = nullptr;
+  for (const auto& [key, versions] : documents_) {
+    const routing::ChunkRoute* const route = map.Find(std::get<0>(key), std::get<1>(key));
+    if (route->shard != shard) continue;
+    if (std::exchange(last, route) != route) {
+      part = parts->Add();
+      part->set_collection_id(std::get<0>(key).value());
+      part->set_copy_id(route->copy.value());
+      part->set_token(route->token.value());
+    }
+    Describe(key, versions.back(), part->add_changes());
+    const auto retries = retries_.find(key);
+    if (retries == retries_.end()) continue;
+    for (const std::string& record : retries->second) {
+      v1::Change& change = *part->add_changes();
+      change.set_shard_key(std::get<1>(key));
+      change.set_id(std::get<2>(key));
+      change.set_retry(record);
+    }
+  }
+}
+
+void WriteSet::Clear() {
+  unique_values_ = {};
+  retries_.clear();
+  documents_.clear();
+  bytes_ = 0;
+}
+
+}  // namespace terrane::proxy

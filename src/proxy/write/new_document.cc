@@ -1,0 +1,62 @@
+#include "proxy/write/new_document.h"
+
+#include <xxhash.h>
+
+#include <iterator>
+#include <utility>
+
+#include "common/status.h"
+#include "document/builder.h"
+#include "document/limits.h"
+#include "document/object_id.h"
+#include "document/validate.h"
+#include "proxy/route/router.h"
+#include "rpc/status.h"
+
+namespace terrane::proxy {
+namespace {
+
+std::string ObjectIdOf(const v1::RetryId& retry) {
+  const XXH128_hash_t hash = XXH3_128bits_withSeed(retry.session().data(), retry.session().size(), retry.statement());
+  XXH128_canonical_t canonical;
+  XXH128_canonicalFromHash(&canonical, hash);
+  return std::string(reinterpret_cast<const char*>(canonical.digest), 12);
+}
+
+// The document with its _id as the first field. If it has none, it gets an ObjectId.
+std::string WithIdFirst(std::string_view bson, const std::optional<v1::RetryId>& retry) {
+  if (!retry || document::FindDirect(bson, "_id")) return document::WithId(bson);
+  document::Builder with_id;
+  with_id.Append("_id", document::Value::ObjectId(ObjectIdOf(*retry)));
+  for (const document::Field& field : document::Fields(bson)) with_id.AppendElement(field.element);
+  return with_id.Finish();
+}
+
+}  // namespace
+
+absl::StatusOr<NewDocument> MakeNewDocument(const document::ShardKeyPattern& pattern, v1::DocumentFormat format,
+                                            std::string_view document, const std::optional<v1::RetryId>& retry) {
+  TERRANE_ASSIGN_OR_RETURN(std::string bson, ToBson(format, document, "document", v1::ErrorDetail::BAD_DOCUMENT));
+  if (absl::Status bad = document::ValidateDocument(bson); !bad.ok()) {
+    return rpc::WithReason(bad, bson.size() > document::kMaxDocumentBytes ? v1::ErrorDetail::DOCUMENT_TOO_LARGE
+                                                                          : v1::ErrorDetail::BAD_DOCUMENT);
+  }
+  const document::Fields::Iterator first = document::Fields(bson).begin();
+  const bool begins_with_id = first != std::default_sentinel && first->name == "_id";
+  if (!begins_with_id) bson = WithIdFirst(bson, retry);
+  if (bson.size() > document::kMaxDocumentBytes) {
+    return rpc::WithReason(InvalidArgument("the document has ", bson.size(), " bytes with its _id; the limit is ",
+                                           document::kMaxDocumentBytes),
+                           v1::ErrorDetail::DOCUMENT_TOO_LARGE);
+  }
+  auto shard_key = pattern.EncodeFromDocument(bson);
+  if (!shard_key.ok()) return rpc::WithReason(shard_key.status(), v1::ErrorDetail::SHARD_KEY_MISSING);
+  std::string id = document::EncodeId(document::Fields(bson).begin()->value);
+  return NewDocument{.shard_key = *std::move(shard_key), .id = std::move(id), .document = std::move(bson)};
+}
+
+std::string IdOf(std::string_view document) {
+  return document::Builder().Append("_id", document::Fields(document).begin()->value).Finish();
+}
+
+}  // namespace terrane::proxy
