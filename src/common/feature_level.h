@@ -18,7 +18,7 @@
 //   level 11 transactions over several shards
 //
 // To add an entry: raise kFeatureLevel once in each version that adds any, and give the entry its level in LevelOf() of
-// shard/state/entry_level.h or metadata/command_level.h. A new field of an old kind needs that as well, because
+// shard/state/entry_level.h or metadata/state/command_level.h. A new field of an old kind needs that as well, because
 // older replicas would ignore it, and their data would differ. The same holds for requests: an older server ignores
 // new fields. So a field that changes what a request means belongs into a new method, or is sent only to servers whose
 // level is known to be high enough.

@@ -1,7 +1,7 @@
 #include "metadata/node.h"
 
 #include "common/status.h"
-#include "metadata/command_level.h"
+#include "metadata/state/command_level.h"
 #include "metadata/waiting.h"
 #include "rpc/status.h"
 

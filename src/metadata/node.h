@@ -12,10 +12,10 @@
 
 #include "common/clock.h"
 #include "common/feature_level.h"
-#include "metadata/command_times.h"
 #include "metadata/proxy_registry.h"
 #include "metadata/shard_registry.h"
-#include "metadata/state_machine.h"
+#include "metadata/state/command_times.h"
+#include "metadata/state/state_machine.h"
 #include "metadata/stream_readers.h"
 #include "migration/metadata_gateway.h"
 #include "migration/shard_gateway.h"

@@ -15,7 +15,7 @@
 
 #include "absl/status/status.h"
 #include "common/clock.h"
-#include "metadata/state.h"
+#include "metadata/state/state.h"
 #include "rpc/channel.h"
 #include "terrane/v1/shard.pb.h"
 

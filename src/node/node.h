@@ -9,7 +9,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "metadata/server.h"
+#include "metadata/server/server.h"
 #include "proxy/server/server.h"
 #include "shard/server/server.h"
 

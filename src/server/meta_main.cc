@@ -1,6 +1,6 @@
 // terrane-meta: one node of the chunk metadata service.
 #include "common/version.h"
-#include "metadata/server.h"
+#include "metadata/server/server.h"
 #include "server/first_admin.h"
 #include "server/server_main.h"
 #include "server/start_again.h"

@@ -17,7 +17,7 @@
 #include "local_cluster/cluster_file.h"
 #include "local_cluster/free_ports.h"
 #include "local_cluster/local_cluster.h"
-#include "metadata/state_machine.h"
+#include "metadata/state/state_machine.h"
 #include "replication/replicated_log.h"
 #include "rpc/channel.h"
 #include "rpc/status.h"

@@ -1,9 +1,9 @@
 // A proxy gets more routes than fit into one part of the stream.
 #include "cluster/balanced_cluster.h"
 #include "document/shard_key.h"
-#include "metadata/event_parts.h"
-#include "metadata/snapshot_file.h"
-#include "metadata/state.h"
+#include "metadata/server/event_parts.h"
+#include "metadata/state/snapshot_file.h"
+#include "metadata/state/state.h"
 
 namespace terrane::testing {
 namespace {

@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "common/start_number.h"
-#include "metadata/state.h"
+#include "metadata/state/state.h"
 #include "state_fixture.h"
 
 namespace terrane::metadata {

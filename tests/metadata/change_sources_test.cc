@@ -1,4 +1,4 @@
-#include "metadata/change_sources.h"
+#include "metadata/server/change_sources.h"
 
 #include <gmock/gmock.h>
 

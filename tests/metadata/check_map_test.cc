@@ -4,7 +4,7 @@
 #include <functional>
 
 #include "common/status.h"
-#include "metadata/check.h"
+#include "metadata/health/check.h"
 #include "state_fixture.h"
 
 namespace terrane::metadata {

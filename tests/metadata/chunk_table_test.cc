@@ -1,4 +1,4 @@
-#include "metadata/chunk_table.h"
+#include "metadata/state/chunk_table.h"
 
 #include <gtest/gtest.h>
 

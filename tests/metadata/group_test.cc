@@ -9,7 +9,7 @@
 
 #include "common/clock.h"
 #include "fake_shard.h"
-#include "metadata/server.h"
+#include "metadata/server/server.h"
 #include "rpc/channel.h"
 #include "rpc/leader_client.h"
 #include "support/await.h"

@@ -1,5 +1,5 @@
 // What happens when this node begins to lead, with a clock that the test moves and no log.
-#include "metadata/leader_tasks.h"
+#include "metadata/server/leader_tasks.h"
 
 #include <gtest/gtest.h>
 

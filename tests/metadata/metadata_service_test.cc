@@ -1,5 +1,5 @@
 // The service of routes on a node whose log the test holds in its hands.
-#include "metadata/metadata_service.h"
+#include "metadata/server/metadata_service.h"
 
 #include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>

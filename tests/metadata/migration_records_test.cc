@@ -1,7 +1,7 @@
 // The commands of a move: which are taken, which are refused, and what stays behind.
 #include <gtest/gtest.h>
 
-#include "metadata/state.h"
+#include "metadata/state/state.h"
 #include "state_fixture.h"
 
 namespace terrane::metadata {

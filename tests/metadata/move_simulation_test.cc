@@ -11,8 +11,8 @@
 
 #include "common/random.h"
 #include "common/strings.h"
-#include "metadata/invariants.h"
-#include "metadata/state.h"
+#include "metadata/state/invariants.h"
+#include "metadata/state/state.h"
 #include "migration/move_task.h"
 
 namespace terrane::metadata {

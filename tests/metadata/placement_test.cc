@@ -1,8 +1,8 @@
 // The commands for merges, pins, zones, drains and removed shards.
 #include <gmock/gmock.h>
 
-#include "metadata/event_parts.h"
-#include "metadata/shard_warnings.h"
+#include "metadata/health/shard_warnings.h"
+#include "metadata/server/event_parts.h"
 #include "migration/ranges.h"
 #include "state_fixture.h"
 

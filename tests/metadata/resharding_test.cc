@@ -1,11 +1,11 @@
 // The record of a resharding, and the decisions that need no shard.
-#include "metadata/resharding.h"
+#include "metadata/state/resharding.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "document/builder.h"
-#include "metadata/reshard_plan.h"
+#include "metadata/reshard/reshard_plan.h"
 #include "state_fixture.h"
 
 namespace terrane::metadata {

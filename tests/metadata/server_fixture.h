@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "fake_shard.h"
-#include "metadata/server.h"
+#include "metadata/server/server.h"
 #include "rpc/channel.h"
 #include "support/temp_directory.h"
 #include "terrane/v1/cluster.grpc.pb.h"

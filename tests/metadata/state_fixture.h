@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "common/strings.h"
-#include "metadata/invariants.h"
-#include "metadata/state.h"
+#include "metadata/state/invariants.h"
+#include "metadata/state/state.h"
 #include "migration/stages.h"
 
 namespace terrane::metadata {

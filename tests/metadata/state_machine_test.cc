@@ -1,5 +1,5 @@
 // The snapshot file and the state machine that lives in it.
-#include "metadata/state_machine.h"
+#include "metadata/state/state_machine.h"
 
 #include <gtest/gtest.h>
 
@@ -8,7 +8,7 @@
 #include <sstream>
 #include <thread>
 
-#include "metadata/snapshot_file.h"
+#include "metadata/state/snapshot_file.h"
 #include "support/temp_directory.h"
 
 namespace terrane::metadata {

@@ -1,4 +1,4 @@
-#include "metadata/state.h"
+#include "metadata/state/state.h"
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,7 @@
 #include <gtest/gtest.h>
 
 #include "access/roles.h"
-#include "metadata/command_level.h"
+#include "metadata/state/command_level.h"
 #include "state_fixture.h"
 
 namespace terrane::metadata {

@@ -1,4 +1,4 @@
-#include "metadata/watch_hub.h"
+#include "metadata/state/watch_hub.h"
 
 #include <gtest/gtest.h>
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "metadata/invariants.h"
+#include "metadata/state/invariants.h"
 #include "ownership/convert.h"
 #include "ownership/state_records.h"
 #include "simulation/system.h"

@@ -23,7 +23,7 @@
 #include <string>
 #include <vector>
 
-#include "metadata/state.h"
+#include "metadata/state/state.h"
 #include "ownership/ownership.h"
 #include "replication/state_machine.h"
 #include "simulation/system_raft.h"

@@ -1,8 +1,8 @@
 #include "simulation/system_metadata.h"
 
 #include "common/status.h"
-#include "metadata/find_shard.h"
-#include "metadata/invariants.h"
+#include "metadata/server/find_shard.h"
+#include "metadata/state/invariants.h"
 #include "migration/ranges.h"
 #include "rpc/status.h"
 #include "simulation/system.h"

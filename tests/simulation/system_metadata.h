@@ -8,8 +8,8 @@
 #include <set>
 #include <string>
 
-#include "metadata/state.h"
-#include "metadata/watch_hub.h"
+#include "metadata/state/state.h"
+#include "metadata/state/watch_hub.h"
 #include "migration/coordinator_loop.h"
 #include "rpc/leader_tracker.h"
 #include "simulation/system_raft.h"

@@ -10,7 +10,7 @@
 namespace terrane::proxy {
 namespace {
 
-// The limit of Collections.Create (metadata/collection_frontend.cc).
+// The limit of Collections.Create (metadata/catalog/collection_frontend.cc).
 constexpr size_t kMaxNameBytes = 120;
 
 absl::StatusOr<std::shared_ptr<const OpenCollection>> OpenRoutes(const routing::CollectionRoutes& routes) {

@@ -1,0 +1,148 @@
+#include "metadata/catalog/collection_changes.h"
+
+#include <algorithm>
+
+#include "common/collection_name.h"
+#include "common/random.h"
+#include "common/status.h"
+#include "metadata/catalog/collection_backend.h"
+#include "metadata/catalog/collection_creation.h"
+#include "metadata/catalog/collection_frontend.h"
+#include "metadata/catalog/index_frontend.h"
+#include "metadata/node.h"
+#include "metadata/shard_reports.h"
+#include "rpc/status.h"
+
+namespace terrane::metadata {
+namespace {
+
+std::string IdOr(const std::string& request_id) {
+  return request_id.empty() ? NewUniqueBytes() : request_id;
+}
+
+// Returns the shard with the most free space.
+std::string Roomiest(const Node& node, const std::vector<std::string>& shards) {
+  const auto free = [&](const std::string& shard) {
+    const auto report = node.registry().Find(shard);
+    return report ? report->statistics.disk_free_bytes() : 0;
+  };
+  return *std::ranges::max_element(shards, {}, free);
+}
+
+absl::Status NotEmpty(const std::string& name, const v1::ChunkDigest& digest) {
+  const std::string what =
+      digest.documents().count() > 0
+          ? StrCat(name, " has ", digest.documents().count(),
+                   digest.documents().count() == 1 ? " document" : " documents", ", so it")
+          : StrCat(name, " had documents within the last half hour, which could be written again. It");
+  return rpc::WithReason(
+      FailedPrecondition(what, " can only be sharded by {\"_id\": 1}. For another key, use terrane collection reshard"),
+      v1::ErrorDetail::NOT_EMPTY);
+}
+
+// Finds out early what the shard checks again when it removes the chunk.
+absl::Status CheckEmpty(Node& node, const std::string& name, MonotonicTime deadline) {
+  const auto chunk = node.Read([&](const State& state) -> std::optional<v1::Chunk> {
+    const auto* entry = state.FindCollection(name);
+    if (entry == nullptr || !entry->record.unsharded()) return std::nullopt;
+    return entry->chunks.begin()->second;
+  });
+  if (!chunk) return absl::OkStatus();  // the command will say what is wrong
+  const ShardReports reports = DescribeShards(node, deadline);
+  const auto report = reports.find(chunk->shard());
+  if (report == reports.end() || !report->second.ok()) {
+    return Unavailable("shard ", chunk->shard(), ", which has ", name, ", does not answer");
+  }
+  const v1::ChunkDigest digest = SumOf(PartsOf(*report->second, chunk->copy_id(), chunk->range()));
+  const bool empty = digest.documents().count() == 0 && digest.retries().count() == 0;
+  return empty ? absl::OkStatus() : NotEmpty(name, digest);
+}
+
+// Shards do not know names, so a proxy that has not heard of a rename uses the wrong collection. And a replaced collection
+// accepts writes until its shards have dropped it. The rename is committed, so it does not wait long for either.
+void AwaitRename(Node& node, const std::string& to, uint64_t revision, MonotonicTime deadline) {
+  const MonotonicTime until = std::min<MonotonicTime>(deadline, node.clock()->Now() + std::chrono::seconds(3));
+  node.proxies().AwaitConfirmations(revision, until - node.clock()->Now());
+  node.machine().WaitUntil(until, [&](const State& state) {
+    return std::ranges::none_of(state.collections(), [&](const auto& entry) {
+      return entry.second.record.state() == v1::Collection::DROPPING && entry.second.record.name() == to;
+    });
+  });
+}
+
+}  // namespace
+
+absl::StatusOr<v1::CreateCollectionResponse> CreateUnsharded(Node& node, CollectionBackend& backend,
+                                                             const v1::CreateUnshardedRequest& request,
+                                                             MonotonicTime deadline) {
+  TERRANE_RETURN_IF_ERROR(CheckCollectionName(request.name()));
+  TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
+  AwaitEarlierCall(node, backend, request.name(), deadline);
+  TERRANE_ASSIGN_OR_RETURN(const std::vector<std::string> shards, ShardsForChunks(node, deadline));
+  v1::MetadataCommand command;
+  command.set_request_id(IdOr(request.request_id()));
+  command.mutable_create_unsharded()->set_name(request.name());
+  command.mutable_create_unsharded()->set_shard(Roomiest(node, shards));
+  TERRANE_ASSIGN_OR_RETURN(const v1::CommandResult result, node.Commit(std::move(command), deadline));
+  return AwaitCreation(node, backend, result.collection(),
+                       "All unsharded collections of a database are on one shard, so start its replicas", deadline);
+}
+
+absl::StatusOr<v1::RenameCollectionResponse> RenameCollection(Node& node, const v1::RenameCollectionRequest& request,
+                                                              MonotonicTime deadline) {
+  TERRANE_RETURN_IF_ERROR(CheckCollectionName(request.to()));
+  TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
+  v1::MetadataCommand command;
+  command.set_request_id(IdOr(request.request_id()));
+  auto* rename = command.mutable_rename_collection();
+  rename->set_name(request.name());
+  rename->set_to(request.to());
+  rename->set_replace(request.replace());
+  ExchangeTimes(node, {request.name(), request.to()}, deadline);
+  auto result = node.Commit(std::move(command), deadline);
+  if (absl::IsNotFound(result.status())) return NoSuchCollection(node, request.name());
+  TERRANE_RETURN_IF_ERROR(result.status());
+  ExchangeTimes(node, {request.to()}, deadline);
+  if (request.name() != request.to()) AwaitRename(node, request.to(), result->revision(), deadline);
+  v1::RenameCollectionResponse response;
+  *response.mutable_collection() = result->collection();
+  return response;
+}
+
+absl::StatusOr<v1::CreateCollectionResponse> ShardCollection(Node& node, CollectionBackend& backend,
+                                                             const v1::ShardCollectionRequest& request,
+                                                             MonotonicTime deadline) {
+  std::string key = UnshardedKey();
+  TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern pattern,
+                           ReadShardKey(request.shard_key().empty() ? key : request.shard_key()));
+  const bool by_id = !pattern.hashed() && pattern.paths().size() == 1 && pattern.paths()[0] == "_id";
+  if (!by_id) key = pattern.spec();
+  TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
+  v1::MetadataCommand command;
+  command.set_request_id(IdOr(request.request_id()));
+  auto* shard = command.mutable_shard_collection();
+  shard->set_name(request.name());
+  shard->set_shard_key(key);
+  const bool in_place = by_id && request.split_points().empty() && request.chunks() <= 1;
+  if (!in_place) {
+    TERRANE_RETURN_IF_ERROR(CheckEmpty(node, request.name(), deadline));
+    TERRANE_ASSIGN_OR_RETURN(const std::vector<std::string> shards, ShardsForChunks(node, deadline));
+    shard->mutable_shards()->Add(shards.begin(), shards.end());
+    TERRANE_ASSIGN_OR_RETURN(const std::vector<std::string> points,
+                             SplitPoints(request.chunks(), request.split_points(), pattern, shards.size()));
+    shard->mutable_split_points()->Add(points.begin(), points.end());
+  }
+  std::unique_lock no_index_meanwhile(node.sharding_mutex());
+  if (by_id) TERRANE_RETURN_IF_ERROR(CheckIndexesAllowKey(node, request.name(), key));
+  auto result = node.Commit(std::move(command), deadline);
+  no_index_meanwhile.unlock();
+  if (absl::IsNotFound(result.status())) return NoSuchCollection(node, request.name());
+  TERRANE_RETURN_IF_ERROR(result.status());
+  auto made = AwaitCreation(node, backend, result->collection(), "", deadline);
+  // The shard has refused to remove the old chunk, so the new collection was dropped.
+  if (absl::IsAborted(made.status()))
+    return Aborted(request.name(), " was written to or dropped meanwhile, so it was not sharded");
+  return made;
+}
+
+}  // namespace terrane::metadata

@@ -1,0 +1,288 @@
+#include "metadata/catalog/index_backend.h"
+
+#include <algorithm>
+#include <condition_variable>
+#include <map>
+#include <mutex>
+#include <set>
+#include <vector>
+
+#include "common/executor.h"
+#include "common/logging.h"
+#include "common/status.h"
+#include "common/timer.h"
+#include "metadata/catalog/collection_steps.h"
+#include "metadata/node.h"
+
+namespace terrane::metadata {
+namespace {
+
+constexpr std::chrono::seconds kSetIndexesTimeout(5);
+constexpr std::chrono::milliseconds kShortestAsk(2);
+constexpr std::chrono::milliseconds kLongestAsk(500);
+
+using Copy = std::pair<std::string, uint32_t>;  // shard, copy id
+
+std::set<Copy> CopiesOf(const State::CollectionEntry& entry) {
+  std::set<Copy> copies;
+  for (const auto& [min, chunk] : entry.chunks) copies.emplace(chunk.shard(), chunk.copy_id());
+  return copies;
+}
+
+// A collection whose shards do not all have its latest indexes yet.
+struct Building {
+  uint64_t schema_revision = 0;
+  std::map<Copy, v1::IndexesStatus> settled;  // at this revision
+  std::map<Copy, v1::IndexesStatus> under_way;
+  std::map<Copy, std::string> errors;
+  std::set<Copy> asked;
+  bool proposing = false;
+  bool pausing = false;
+  std::chrono::milliseconds pause = kShortestAsk;
+};
+
+}  // namespace
+
+class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loop> {
+ public:
+  explicit Loop(Node* node) : node_(node), executor_("indexes", 1) {}
+
+  void Stop() {
+    timer_.Stop();
+    executor_.Stop();
+  }
+  void Post(std::function<void(Loop&)> fn) {
+    (void)executor_.Post([self = weak_from_this(), fn = std::move(fn)] {
+      if (auto loop = self.lock()) fn(*loop);
+    });
+  }
+
+  void StartLeading(Term term) {
+    term_ = term;
+    leading_ = true;
+    done_.clear();
+    Forget();
+    Look();
+  }
+  void StopLeading() {
+    leading_ = false;
+    Forget();
+  }
+
+  // Begins with collections whose indexes have changed, or that got new copies.
+  void Look() {
+    if (!leading_) return;
+    std::vector<uint32_t> changed;
+    node_->Read([&](const State& state) {
+      std::erase_if(done_, [&](const auto& done) { return state.FindCollection(CollectionId(done.first)) == nullptr; });
+      {
+        std::lock_guard lock(mutex_);
+        std::erase_if(told_,
+                      [&](const auto& told) { return state.FindCollection(CollectionId(told.first)) == nullptr; });
+        told_changed_.notify_all();
+      }
+      for (const auto& [id, entry] : state.collections()) {
+        const bool has_schema = entry.record.next_index_id() != 0 || entry.record.has_write_gate();
+        if (!has_schema || entry.record.state() != v1::Collection::READY) continue;
+        const bool building = std::ranges::any_of(
+            entry.record.indexes(), [](const v1::Index& index) { return index.state() == v1::Index::BUILDING; });
+        const auto done = done_.find(id);
+        if (building || done == done_.end() || done->second != entry.record.schema_revision()) changed.push_back(id);
+      }
+    });
+    for (const uint32_t id : changed) Advance(id);
+  }
+
+  std::optional<IndexProgress> Progress(CollectionId collection) const {
+    std::lock_guard lock(mutex_);
+    const auto found = progress_.find(collection.value());
+    return found == progress_.end() ? std::nullopt : std::optional(found->second);
+  }
+
+  bool AwaitShards(CollectionId collection, uint64_t revision, MonotonicTime deadline) {
+    std::unique_lock lock(mutex_);
+    told_.try_emplace(collection.value());
+    return told_changed_.wait_for(lock, deadline - node_->clock()->Now(), [&] {
+      const auto told = told_.find(collection.value());
+      return told == told_.end() || told->second >= revision;
+    });
+  }
+
+ private:
+  void Forget() {
+    building_.clear();
+    std::lock_guard lock(mutex_);
+    progress_.clear();
+  }
+
+  void Advance(uint32_t id) {
+    const auto entry = node_->Read([id](const State& state) -> std::optional<State::CollectionEntry> {
+      const auto* found = state.FindCollection(CollectionId(id));
+      if (found == nullptr || found->record.state() != v1::Collection::READY) return std::nullopt;
+      return *found;
+    });
+    if (!entry) {
+      building_.erase(id);
+      return;
+    }
+    Building& building = building_[id];
+    if (building.schema_revision != entry->record.schema_revision()) {
+      building = Building();
+      building.schema_revision = entry->record.schema_revision();
+    }
+    if (building.pausing || building.proposing || !building.asked.empty()) return;
+    const std::set<Copy> copies = CopiesOf(*entry);
+    // A copy that has moved away will never answer. Its successor got this revision before the commit of the move.
+    std::erase_if(building.errors, [&](const auto& error) { return !copies.contains(error.first); });
+    std::erase_if(building.under_way, [&](const auto& one) { return !copies.contains(one.first); });
+    bool all = true;
+    for (const Copy& copy : copies) {
+      if (building.settled.contains(copy)) continue;
+      all = false;
+      Ask(entry->record, copy, &building);
+    }
+    if (!all) return;
+    Publish(id, building);
+    Finish(*entry, &building);
+  }
+
+  void Ask(const v1::Collection& collection, const Copy& copy, Building* building) {
+    building->asked.insert(copy);
+    node_->shards().Send(
+        copy.first, IndexesStep(collection, copy.second), kSetIndexesTimeout,
+        [self = weak_from_this(), id = collection.id(), copy,
+         revision = collection.schema_revision()](absl::StatusOr<migration::StepAnswer> answer) {
+          auto loop = self.lock();
+          if (!loop) return;
+          loop->Post([=, answer = std::move(answer)](Loop& loop) { loop.OnAnswer(id, copy, revision, answer); });
+        });
+  }
+
+  void OnAnswer(uint32_t id, const Copy& copy, uint64_t revision, const absl::StatusOr<migration::StepAnswer>& answer) {
+    const auto found = building_.find(id);
+    if (found == building_.end() || found->second.schema_revision != revision) return;
+    Building& building = found->second;
+    building.asked.erase(copy);
+    if (!answer.ok()) {
+      building.errors[copy] = StrCat("shard ", copy.first, ": ", MessageOf(answer.status()));
+    } else {
+      building.errors.erase(copy);
+      const auto& status = std::get<v1::IndexesStatus>(*answer);
+      (status.settled() ? building.settled : building.under_way)[copy] = status;
+      if (status.settled()) building.under_way.erase(copy);
+    }
+    Publish(id, building);
+    if (!building.asked.empty()) return;
+    if (building.under_way.empty() && building.errors.empty()) return Advance(id);
+    Pause(id, &building);
+  }
+
+  void Publish(uint32_t id, const Building& building) {
+    IndexProgress progress;
+    for (const auto* part : {&building.settled, &building.under_way}) {
+      for (const auto& [copy, status] : *part) {
+        progress.documents += status.documents();
+        progress.added += status.documents_added();
+      }
+    }
+    if (!building.errors.empty()) progress.waiting = building.errors.begin()->second;
+    std::lock_guard lock(mutex_);
+    progress_[id] = std::move(progress);
+    if (!building.asked.empty() || !building.errors.empty()) return;
+    told_[id] = building.schema_revision;
+    told_changed_.notify_all();
+  }
+
+  void Pause(uint32_t id, Building* building) {
+    building->pausing = true;
+    timer_.After(building->pause, [self = weak_from_this(), id, revision = building->schema_revision] {
+      auto loop = self.lock();
+      if (!loop) return;
+      loop->Post([=](Loop& loop) {
+        const auto found = loop.building_.find(id);
+        if (found == loop.building_.end() || found->second.schema_revision != revision) return;
+        found->second.pausing = false;
+        loop.Advance(id);
+      });
+    });
+    building->pause = std::min(building->pause * 2, kLongestAsk);
+  }
+
+  // All copies have answered that nothing is left to build.
+  void Finish(const State::CollectionEntry& entry, Building* building) {
+    const uint32_t id = entry.record.id();
+    for (const v1::Index& index : entry.record.indexes()) {
+      if (index.state() != v1::Index::BUILDING) continue;
+      v1::MetadataCommand command;
+      auto* end = command.mutable_end_index_build();
+      end->set_collection_id(id);
+      end->set_index_id(index.id());
+      for (const auto& [copy, status] : building->settled) {
+        end->add_copies(copy.second);
+        for (const v1::CopyIndex& built : status.indexes()) {
+          if (built.definition().id() == index.id() && built.state() == v1::CopyIndex::FAILED) {
+            end->set_problem(built.problem());
+          }
+        }
+      }
+      building->proposing = true;
+      node_->Propose(term_, std::move(command),
+                     [self = weak_from_this(), id](const absl::StatusOr<v1::CommandResult>& result) {
+                       auto loop = self.lock();
+                       if (!loop) return;
+                       const bool done = result.ok() && result->code() == 0;
+                       loop->Post([=](Loop& loop) { loop.OnProposed(id, done); });
+                     });
+      return;  // the next index follows after the answer
+    }
+    done_[id] = building->schema_revision;
+    building_.erase(id);
+    std::lock_guard lock(mutex_);
+    progress_.erase(id);
+  }
+
+  void OnProposed(uint32_t id, bool done) {
+    const auto found = building_.find(id);
+    if (found == building_.end()) return;
+    found->second.proposing = false;
+    // If it was refused, a chunk has moved to a copy that was not asked yet.
+    done ? Advance(id) : Pause(id, &found->second);
+  }
+
+  Node* const node_;
+  bool leading_ = false;
+  Term term_;
+  std::map<uint32_t, Building> building_;
+  std::map<uint32_t, uint64_t> done_;  // the revision at which all copies had the indexes
+  mutable std::mutex mutex_;
+  std::map<uint32_t, IndexProgress> progress_;
+  std::map<uint32_t, uint64_t> told_;  // the last revision that all copies know; they may still be building
+  std::condition_variable told_changed_;
+  Timer timer_;
+  Executor executor_;
+};
+
+IndexBackend::IndexBackend(Node* node) : loop_(std::make_shared<Loop>(node)) {}
+IndexBackend::~IndexBackend() {
+  Stop();
+}
+void IndexBackend::StartLeading(Term term) {
+  loop_->Post([term](Loop& loop) { loop.StartLeading(term); });
+}
+void IndexBackend::StopLeading() {
+  loop_->Post([](Loop& loop) { loop.StopLeading(); });
+}
+void IndexBackend::Changed() {
+  loop_->Post([](Loop& loop) { loop.Look(); });
+}
+std::optional<IndexProgress> IndexBackend::Progress(CollectionId collection) const {
+  return loop_->Progress(collection);
+}
+bool IndexBackend::AwaitShards(CollectionId collection, uint64_t schema_revision, MonotonicTime deadline) const {
+  return loop_->AwaitShards(collection, schema_revision, deadline);
+}
+void IndexBackend::Stop() {
+  loop_->Stop();
+}
+
+}  // namespace terrane::metadata

@@ -1,0 +1,145 @@
+#include "metadata/catalog/index_frontend.h"
+
+#include <algorithm>
+
+#include "common/random.h"
+#include "common/status.h"
+#include "document/extended_json.h"
+#include "document/index/index_key.h"
+#include "document/shard_key.h"
+#include "metadata/catalog/collection_frontend.h"
+#include "metadata/catalog/index_backend.h"
+#include "metadata/node.h"
+#include "rpc/status.h"
+
+namespace terrane::metadata {
+namespace {
+
+constexpr std::chrono::seconds kDropPatience(3);
+constexpr size_t kMaxIndexName = 120;
+constexpr int kMaxIndexes = 64;  // of a collection; each costs every write a little
+
+// BSON, or the BSON of a JSON text.
+absl::StatusOr<std::string> ReadObject(const std::string& text, std::string_view what) {
+  if (!text.starts_with('{') || text.ends_with('\0')) return text;
+  auto bson = document::DocumentFromJson(text, document::JsonMode::kQuery);
+  return bson.ok() ? bson : Annotate(bson.status(), what);
+}
+
+// Checks the definition and fills in what the request may leave out.
+absl::StatusOr<v1::Index> Complete(v1::Index index) {
+  TERRANE_ASSIGN_OR_RETURN(*index.mutable_key(), ReadObject(index.key(), "key"));
+  TERRANE_ASSIGN_OR_RETURN(*index.mutable_filter(), ReadObject(index.filter(), "filter"));
+  if (!index.filter().empty() && index.sparse()) return InvalidArgument("an index has a filter or is sparse, not both");
+  TERRANE_ASSIGN_OR_RETURN(const document::IndexKey key,
+                           document::IndexKey::Parse(index.key(), index.sparse(), index.filter()));
+  if (index.has_expire_after_seconds()) {
+    if (key.parts().size() != 1) return InvalidArgument("an index with expire_after_seconds has one field");
+    if (index.expire_after_seconds() < 0) return InvalidArgument("expire_after_seconds must not be negative");
+    if (index.expire_after_seconds() > INT32_MAX) {
+      return InvalidArgument("expire_after_seconds must not be above ", INT32_MAX, " (68 years)");
+    }
+  }
+  if (index.name().empty()) index.set_name(key.DefaultName().substr(0, kMaxIndexName));
+  if (index.name().size() > kMaxIndexName) {
+    return InvalidArgument("the name of an index has at most ", kMaxIndexName, " bytes");
+  }
+  const bool printable = std::ranges::all_of(index.name(), [](unsigned char c) { return c >= ' ' && c != 0x7f; });
+  if (!printable) return InvalidArgument("the name of an index must not contain control characters");
+  index.clear_id();
+  index.clear_state();
+  index.clear_problem();
+  index.set_format(document::kIndexFormat);
+  return index;
+}
+
+std::optional<v1::Collection> Find(Node& node, const std::string& name) {
+  return node.Read([&](const State& state) {
+    const auto* entry = state.FindCollection(name);
+    return entry == nullptr ? std::nullopt : std::optional(entry->record);
+  });
+}
+
+}  // namespace
+
+absl::Status CheckUnique(const v1::Collection& collection, const v1::Index& index) {
+  if (!index.unique() || collection.unsharded()) return absl::OkStatus();
+  TERRANE_ASSIGN_OR_RETURN(const auto pattern, document::ShardKeyPattern::Parse(collection.shard_key()));
+  TERRANE_ASSIGN_OR_RETURN(const auto key, document::IndexKey::Parse(index.key()));
+  for (const std::string& path : pattern.paths()) {
+    if (std::ranges::find(key.parts(), path, &document::IndexKey::Part::path) != key.parts().end()) continue;
+    return InvalidArgument("a unique index of a sharded collection must contain the shard key, ", pattern.ToString(),
+                           ": documents with other keys can be on other shards. Unsharded collections can have any");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckIndexesAllowKey(Node& node, const std::string& name, const std::string& shard_key) {
+  v1::Collection sharded = Find(node, name).value_or(v1::Collection());
+  sharded.clear_unsharded();
+  sharded.set_shard_key(shard_key);
+  for (const v1::Index& index : sharded.indexes()) {
+    if (index.state() == v1::Index::FAILED || CheckUnique(sharded, index).ok()) continue;
+    return FailedPrecondition(name, " has the unique index ", index.name(), ", which does not contain the shard key. ",
+                              "Several shards cannot enforce it; drop it first");
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<v1::CreateIndexResponse> CreateIndex(Node& node, const v1::CreateIndexRequest& request,
+                                                    MonotonicTime deadline) {
+  TERRANE_ASSIGN_OR_RETURN(const v1::Index index, Complete(request.index()));
+  std::shared_lock not_sharded_meanwhile(node.sharding_mutex());
+  TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
+  const std::optional<v1::Collection> collection = Find(node, request.collection());
+  if (!collection) return NoSuchCollection(node, request.collection());
+  TERRANE_RETURN_IF_ERROR(CheckUnique(*collection, index));
+  const bool known =
+      std::ranges::any_of(collection->indexes(), [&](const v1::Index& one) { return one.name() == index.name(); });
+  if (!known && collection->indexes_size() >= kMaxIndexes) {
+    return FailedPrecondition(request.collection(), " has ", kMaxIndexes, " indexes, which is the limit");
+  }
+  v1::MetadataCommand command;
+  command.set_request_id(request.request_id().empty() ? NewUniqueBytes() : request.request_id());
+  command.mutable_create_index()->set_collection(request.collection());
+  *command.mutable_create_index()->mutable_index() = index;
+  TERRANE_ASSIGN_OR_RETURN(const v1::CommandResult result, node.Commit(std::move(command), deadline));
+  v1::CreateIndexResponse response;
+  *response.mutable_index() = result.index();
+  return response;
+}
+
+absl::Status DropIndex(Node& node, const IndexBackend& backend, const v1::DropIndexRequest& request,
+                       MonotonicTime deadline) {
+  TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
+  if (!Find(node, request.collection())) return NoSuchCollection(node, request.collection());
+  v1::MetadataCommand command;
+  command.set_request_id(request.request_id().empty() ? NewUniqueBytes() : request.request_id());
+  command.mutable_drop_index()->set_collection(request.collection());
+  command.mutable_drop_index()->set_name(request.name());
+  TERRANE_ASSIGN_OR_RETURN(const v1::CommandResult result, node.Commit(std::move(command), deadline));
+  // A unique index refuses writes until its shard has dropped it. A shard that is away does that later.
+  backend.AwaitShards(CollectionId(result.collection().id()), result.collection().schema_revision(),
+                      std::min<MonotonicTime>(deadline, node.clock()->Now() + kDropPatience));
+  return absl::OkStatus();
+}
+
+absl::StatusOr<v1::ListIndexesResponse> ListIndexes(Node& node, const IndexBackend& backend,
+                                                    const v1::ListIndexesRequest& request, MonotonicTime deadline) {
+  TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
+  const std::optional<v1::Collection> collection = Find(node, request.collection());
+  if (!collection) return NoSuchCollection(node, request.collection());
+  const std::optional<IndexProgress> progress = backend.Progress(CollectionId(collection->id()));
+  v1::ListIndexesResponse response;
+  for (const v1::Index& index : collection->indexes()) {
+    v1::IndexInfo* info = response.add_indexes();
+    *info->mutable_index() = index;
+    if (index.state() != v1::Index::BUILDING || !progress) continue;
+    info->set_documents(progress->documents);
+    info->set_documents_added(progress->added);
+    info->set_waiting(progress->waiting);
+  }
+  return response;
+}
+
+}  // namespace terrane::metadata

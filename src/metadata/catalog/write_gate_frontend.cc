@@ -1,0 +1,45 @@
+#include "metadata/catalog/write_gate_frontend.h"
+
+#include <algorithm>
+
+#include "common/random.h"
+#include "common/status.h"
+#include "metadata/catalog/collection_frontend.h"
+#include "metadata/catalog/index_backend.h"
+#include "metadata/node.h"
+
+namespace terrane::metadata {
+namespace {
+
+// Of one call, because this node may stop to lead while it waits. The client repeats the call.
+constexpr std::chrono::seconds kWriteGatePatience(2);
+// Leaves room to count on.
+constexpr uint64_t kGreatestGateNumber = uint64_t{1} << 62;
+
+}  // namespace
+
+absl::StatusOr<v1::SetWriteGateResponse> SetWriteGate(Node& node, const IndexBackend& backend,
+                                                      const v1::SetWriteGateRequest& request, MonotonicTime deadline) {
+  if (!request.has_gate()) return InvalidArgument("gate is missing");
+  if (request.gate().number() > kGreatestGateNumber) return InvalidArgument("gate.number must not be above 2^62");
+  TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
+  v1::MetadataCommand command;
+  command.set_request_id(request.request_id().empty() ? NewUniqueBytes() : request.request_id());
+  command.mutable_set_write_gate()->set_collection(request.name());
+  *command.mutable_set_write_gate()->mutable_gate() = request.gate();
+  const absl::StatusOr<v1::CommandResult> result = node.Commit(std::move(command), deadline);
+  if (absl::IsNotFound(result.status())) return NoSuchCollection(node, request.name());
+  TERRANE_RETURN_IF_ERROR(result.status());
+  const CollectionId id(result->collection().id());
+  if (!backend.AwaitShards(id, result->collection().schema_revision(),
+                           std::min<MonotonicTime>(deadline, node.clock()->Now() + kWriteGatePatience))) {
+    const std::string why = backend.Progress(id).value_or(IndexProgress()).waiting;
+    return Unavailable("not all shards of ", request.name(), " have the new write gate yet", why.empty() ? "" : ": ",
+                       why);
+  }
+  v1::SetWriteGateResponse response;
+  *response.mutable_gate() = result->collection().write_gate();
+  return response;
+}
+
+}  // namespace terrane::metadata

@@ -1,0 +1,237 @@
+#include "metadata/health/status_report.h"
+
+#include <grpcpp/grpcpp.h>
+
+#include "common/disk.h"
+#include "common/status.h"
+#include "common/units.h"
+#include "metadata/health/shard_warnings.h"
+#include "metadata/levels.h"
+#include "metadata/node.h"
+#include "metadata/placement/survey.h"
+#include "metadata/range_text.h"
+#include "metadata/shard_reports.h"
+#include "metadata/state/resharding.h"
+#include "metadata/waiting.h"
+#include "rpc/status.h"
+#include "rpc/unary.h"
+#include "terrane/v1/metadata.grpc.pb.h"
+
+namespace terrane::metadata {
+namespace {
+
+using migration::Stage;
+
+constexpr std::chrono::milliseconds kProbe(300);
+// A move that stays longer in one stage is reported as a problem.
+constexpr int64_t kSlowStageMs = 30'000;
+constexpr double kLowDisk = 0.05;
+// The leader hears from a healthy replica many times a second, so a longer silence is reported.
+constexpr int64_t kReplicaSilenceMs = 3'000;
+
+// Calls another node without changing anything. If the node does not lead, it answers NOT_LEADER, which also shows that
+// it is reachable.
+struct Probe {
+  grpc::ClientContext context;
+  v1::GetMigrationRequest request;
+  v1::GetMigrationResponse response;
+  std::unique_ptr<v1::Metadata::Stub> stub;
+};
+
+Waiting<bool> StartProbe(rpc::ChannelPool* pool, const std::string& endpoint) {
+  auto probe = std::make_shared<Probe>();
+  probe->stub = v1::Metadata::NewStub(pool->Get(endpoint));
+  probe->context.set_deadline(std::chrono::system_clock::now() + kProbe);
+  Waiting<bool> waiting;
+  probe->stub->async()->GetMigration(&probe->context, &probe->request, &probe->response,
+                                     [probe, waiting](grpc::Status status) {
+                                       const absl::Status result = rpc::FromGrpc(status);
+                                       waiting.Set(result.ok() || rpc::DetailOf(result).has_value());
+                                     });
+  return waiting;
+}
+
+void AddMetadataNodes(Node& node, rpc::ChannelPool* pool, v1::StatusResponse* response) {
+  std::vector<std::pair<size_t, Waiting<bool>>> probes;
+  const std::vector<replication::MemberStatus> members = node.Members();
+  for (size_t i = 0; i < members.size(); ++i) {
+    auto* info = response->add_metadata();
+    info->set_replica_id(members[i].replica.value());
+    info->set_endpoint(members[i].address);
+    info->set_learner(!members[i].voter);
+    info->set_feature_level(members[i].feature_level);
+    if (members[i].replica == node.options().replica) {
+      info->set_leader(true);
+      info->set_reachable(true);
+      info->set_term(node.log().Leader().term.value());
+      info->set_applied(node.log().Applied().value());
+    } else {
+      probes.emplace_back(i, StartProbe(pool, members[i].address));
+    }
+  }
+  const MonotonicTime until = node.clock()->Now() + 2 * kProbe;
+  for (auto& [i, probe] : probes) {
+    response->mutable_metadata(static_cast<int>(i))->set_reachable(probe.Wait(until).value_or(false));
+  }
+  int voters = 0;
+  int reachable = 0;
+  for (const auto& info : response->metadata()) {
+    voters += info.learner() ? 0 : 1;
+    reachable += info.reachable() && !info.learner() ? 1 : 0;
+    if (!info.reachable()) {
+      response->add_problems(StrCat("metadata node ", info.replica_id(), " at ", info.endpoint(), " does not answer"));
+    }
+  }
+  const int more = reachable - (voters / 2 + 1);
+  if (voters > 1 && more == 0) {
+    response->add_problems("no further metadata node may fail: exactly a majority answers");
+  }
+}
+
+// Asks the replicas of a shard that does not report, whether they know why.
+void AskSilentShard(rpc::ChannelPool* pool, const v1::Shard& shard, v1::StatusResponse* response) {
+  for (const ReplicaAnswer& answer : AskReplicas(pool, shard, kProbe)) {
+    if (!answer.report || answer.report->problem().empty()) continue;
+    response->add_problems(StrCat("replica ", answer.replica.replica_id(), " of shard ", shard.name(), " at ",
+                                  answer.replica.endpoint(), " waits: ", answer.report->problem()));
+  }
+}
+
+void CheckReplicas(const std::string& shard, const v1::ShardStatistics& statistics, v1::StatusResponse* response) {
+  int voters = 0;
+  int answering = 0;
+  for (const v1::ReplicaStatus& replica : statistics.replicas()) {
+    const bool answers = replica.leader() || replica.silent_ms() < kReplicaSilenceMs;
+    voters += replica.learner() ? 0 : 1;
+    answering += !replica.learner() && answers ? 1 : 0;
+    if (!answers) {
+      response->add_problems(StrCat("replica ", replica.replica_id(), " of shard ", shard, " at ", replica.endpoint(),
+                                    " has not been heard of for ", replica.silent_ms() / 1000, " s"));
+    }
+  }
+  if (voters > 1 && answering == voters / 2 + 1) {
+    response->add_problems(
+        StrCat("no further replica of shard ", shard, " may fail: exactly a majority of its voters answers"));
+  }
+}
+
+void CheckDisk(const std::string& shard, const v1::ShardStatistics& statistics, v1::StatusResponse* response) {
+  const int64_t total = statistics.disk_total_bytes();
+  const int64_t free = statistics.disk_free_bytes();
+  if (total == 0) return;  // unknown
+  const int64_t reserve = statistics.disk_reserve_bytes() > 0
+                              ? statistics.disk_reserve_bytes()
+                              : static_cast<int64_t>(DefaultDiskReserve(static_cast<uint64_t>(total)));
+  const auto low = static_cast<int64_t>(kLowDisk * static_cast<double>(total));
+  if (free < reserve) {
+    response->add_problems(StrCat("shard ", shard, " refuses writes: ", FormatBytes(free),
+                                  " of its disk are free, and ", FormatBytes(reserve),
+                                  " are kept in reserve (--disk-reserve). Make room, or move chunks to another shard"));
+  } else if (free < std::max(low, reserve + reserve / 4)) {
+    response->add_problems(StrCat("shard ", shard, " has only ", FormatBytes(free),
+                                  " of disk left, and refuses writes below ", FormatBytes(reserve),
+                                  ". Make room, or move chunks to another shard"));
+  }
+}
+
+void CheckShard(const v1::Shard& shard, const ShardRegistry& registry, rpc::ChannelPool* pool, MonotonicTime now,
+                v1::StatusResponse* response) {
+  const auto silence = std::chrono::duration_cast<std::chrono::seconds>(now - registry.SilentSince(shard.name()));
+  const std::optional<ShardRegistry::Report> report = registry.Find(shard.name());
+  if (silence >= kShardSilence) {
+    response->add_problems(StrCat("shard ", shard.name(), " has been silent for ", silence.count(), " s",
+                                  report ? "" : ", for as long as this metadata leader is listening"));
+    AskSilentShard(pool, shard, response);
+  }
+  if (!report) return;
+  const auto& statistics = report->statistics;
+  if (silence < kShardSilence) CheckReplicas(shard.name(), statistics, response);
+  CheckDisk(shard.name(), statistics, response);
+}
+
+void CheckMoves(Node& node, v1::StatusResponse* response) {
+  const int64_t now_ms = node.clock()->Wall().count();
+  for (const auto& record : response->active_migrations()) {
+    const Stage stage = migration::StageOf(record);
+    const int64_t since = now_ms - record.stage_since_ms();
+    const bool in_window = stage == Stage::kReversible || migration::WaitsForWish(record);
+    if (stage == Stage::kPlanned || stage == Stage::kCopying || in_window || since < kSlowStageMs + record.mirror_ms())
+      continue;
+    // A way back has waited in its stage before the wish came. The reversible move counts from the wish.
+    if (record.reverses() != 0 && stage == Stage::kVerifying) continue;
+    response->add_problems(StrCat("migration ", record.id(), " has been in ", migration::NameOf(stage), " for ",
+                                  since / 1000, " s", record.reason().empty() ? "" : ": ", record.reason(),
+                                  " (terrane move show ", record.id(), ")"));
+  }
+}
+
+// The levels of all processes. Names those that cannot read what the cluster may write.
+void AddLevels(const Node& node, v1::StatusResponse* response) {
+  const std::vector<ProcessLevel> processes = LevelsOfProcesses(node);
+  response->set_possible_level(PossibleLevel(processes, response->feature_level()));
+  for (v1::ProxyInfo& proxy : node.proxies().List()) *response->add_proxies() = std::move(proxy);
+  for (const ProcessLevel& process : processes) {
+    if (process.level == 0 || process.level >= response->feature_level()) continue;
+    response->add_problems(StrCat(process.name, " runs an older version, which knows feature level ", process.level,
+                                  "; the cluster uses level ", response->feature_level(), ": start a newer version"));
+  }
+}
+
+}  // namespace
+
+absl::StatusOr<v1::StatusResponse> MakeStatusReport(Node& node, rpc::ChannelPool* pool,
+                                                    const std::vector<std::string>& balancer_warnings,
+                                                    MonotonicTime deadline) {
+  TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
+  v1::StatusResponse response;
+  std::map<std::string, int64_t> chunks;  // from the map, which is newer than the heartbeats
+  node.Read([&](const State& state) {
+    chunks = state.ChunksOfShards();
+    response.set_cluster(state.cluster());
+    response.set_revision(state.revision().value());
+    response.set_chunks(static_cast<int64_t>(state.chunk_count()));
+    response.set_feature_level(state.feature_level());
+    for (const auto& [name, shard] : state.shards()) *response.add_shards() = shard;
+    for (const auto& [id, record] : state.migrations()) {
+      if (migration::IsEnded(migration::StageOf(record))) continue;
+      v1::Migration& active = *response.add_active_migrations();
+      active = record;
+      const auto* entry = state.FindCollection(CollectionId(record.collection_id()));
+      if (entry != nullptr) WriteRangeText(entry->record, &active);
+    }
+    for (const auto& [name, shard] : state.removed_shards()) response.add_removed_shards(name);
+    if (!state.lost_chunks().empty()) {
+      response.add_problems(StrCat(state.lost_chunks().size(), " chunks of a removed shard wait for ",
+                                   state.lost_chunks().begin()->second.heir(), " to take them over"));
+    }
+    for (const auto& [id, entry] : state.collections()) {
+      if (IsBeingResharded(entry.record) && entry.record.resharding().stopped()) {
+        response.add_warnings(StrCat("the resharding of ", entry.record.name(), " is stopped. Its shards keep all ",
+                                     "their changes, and its chunks do not move, until it is resumed or cancelled"));
+      }
+      if (entry.record.state() == v1::Collection::CREATING && !IsBeingFilled(entry.record)) {
+        response.add_problems(StrCat("collection ", entry.record.name(),
+                                     " is not usable yet: its shards have not all confirmed their chunks"));
+      }
+    }
+  });
+  if (response.shards().empty()) response.add_problems("no shard has registered: nothing can be stored");
+  AddMetadataNodes(node, pool, &response);
+  const MonotonicTime now = node.clock()->Now();
+  const balancer::Policy policy = PolicyOf(node);
+  response.set_balancer(policy.Describe(node.clock()->Wall()));
+  for (auto& shard : *response.mutable_shards()) {
+    CheckShard(shard, node.registry(), pool, now, &response);
+    node.registry().Describe(&shard);
+    shard.mutable_statistics()->set_chunks(chunks[shard.name()]);
+    for (std::string& warning : WarningsAbout(shard, policy)) response.add_warnings(std::move(warning));
+    response.set_documents(response.documents() + shard.statistics().documents());
+    response.set_bytes(response.bytes() + shard.statistics().document_bytes());
+  }
+  response.mutable_warnings()->Add(balancer_warnings.begin(), balancer_warnings.end());
+  CheckMoves(node, &response);
+  AddLevels(node, &response);
+  return response;
+}
+
+}  // namespace terrane::metadata

@@ -1,0 +1,69 @@
+// The host of the planner (balancer/planner.h). While this node leads, it surveys the cluster and begins the first steps of
+// the plan. It keeps nothing that a new leader would need: drains and moves are in the state, the rest is measured again.
+#pragma once
+
+#include <condition_variable>
+#include <mutex>
+#include <set>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "common/executor.h"
+#include "common/ids.h"
+#include "metadata/placement/survey.h"
+
+namespace terrane::metadata {
+
+// Thread-safe.
+class BalancerLoop {
+ public:
+  // All must outlive this object.
+  BalancerLoop(Node* node, ChunkFrontend* chunks, Surveyor* surveyor)
+      : node_(*node), chunks_(*chunks), surveyor_(*surveyor), splitters_("balancer-split", kSplitsAtOnce) {}
+  ~BalancerLoop() { Stop(); }
+
+  // Call it once, when the node has its log.
+  void Start();
+  // Does not block.
+  void BeginStop();
+  // Waits for the running round and splits. Cancel the calls to shards first. May be called twice.
+  void Stop();
+  // Begins the next round at once.
+  void Poke();
+  // Of the latest round; none if the balancer has nothing to look after.
+  std::vector<std::string> Warnings() const;
+
+ private:
+  static constexpr int kSplitsAtOnce = 4;
+
+  void Run();
+  // Returns whether moves or splits are under way.
+  bool Round();
+  // Makes a note in the snapshot while the set of shards is new.
+  void WaitForNewShards(Survey* survey);
+  bool BeginSteps(const Survey& survey, const balancer::Plan& plan);
+  absl::Status BeginMove(const Survey& survey, const balancer::Step& step);
+  void BeginSplit(const Survey& survey, const balancer::Step& step);
+  // The chunk as the state has it now. kAborted: it has changed since the survey.
+  absl::StatusOr<v1::Chunk> Unchanged(const Survey& survey, balancer::ChunkIndex index);
+
+  Node& node_;
+  ChunkFrontend& chunks_;
+  Surveyor& surveyor_;
+  // Used only by the thread:
+  Term term_;
+  std::set<std::string> known_shards_;
+  MonotonicTime settled_at_{0};
+
+  mutable std::mutex mutex_;
+  std::condition_variable wake_;
+  bool stopping_ = false;
+  bool poked_ = false;
+  std::set<std::string> splitting_;  // shards; each does one split at a time
+  std::vector<std::string> warnings_;
+  Executor splitters_;
+  std::thread thread_;
+};
+
+}  // namespace terrane::metadata

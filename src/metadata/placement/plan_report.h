@@ -1,0 +1,14 @@
+// Shows a plan to people. Pure.
+#pragma once
+
+#include "metadata/placement/survey.h"
+#include "terrane/v1/placement.pb.h"
+
+namespace terrane::metadata {
+
+v1::PlacementPlan ReportPlan(const Survey& survey, const balancer::Plan& plan);
+
+// Adds empty shards with disks like that of the first one.
+void ImagineShards(int count, Survey* survey);
+
+}  // namespace terrane::metadata

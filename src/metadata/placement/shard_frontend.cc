@@ -1,0 +1,220 @@
+#include "metadata/placement/shard_frontend.h"
+
+#include <algorithm>
+#include <cmath>
+#include <set>
+#include <thread>
+
+#include "absl/strings/str_join.h"
+#include "balancer/consolidation.h"
+#include "balancer/explanation.h"
+#include "common/random.h"
+#include "common/status.h"
+#include "common/units.h"
+#include "metadata/catalog/collection_creation.h"
+#include "metadata/node.h"
+#include "metadata/placement/plan_report.h"
+#include "metadata/shard_reports.h"
+
+namespace terrane::metadata {
+namespace {
+
+constexpr std::chrono::seconds kTimeForHeirs(4);
+
+std::string Chunks(int64_t n) {
+  return StrCat(n, n == 1 ? " chunk" : " chunks");
+}
+
+// Refuses a drain that could not end. `plan` was made as if the shards were draining.
+absl::Status CheckCanEnd(const Survey& survey, const balancer::Plan& plan, const std::set<std::string>& names) {
+  const std::vector<balancer::Chunk>& chunks = survey.snapshot.chunks;
+  const auto shard_of = [&](balancer::ChunkIndex i) -> const std::string& {
+    return survey.snapshot.shards[chunks[i].shard].name;
+  };
+  for (balancer::ChunkIndex i = 0; i < chunks.size(); ++i) {
+    if (!chunks[i].pinned || chunks[i].moving_to != balancer::kNoShard || !names.contains(shard_of(i))) continue;
+    return FailedPrecondition(survey.NameOf(i), " is pinned to ", shard_of(i),
+                              ". To move pinned chunks too, repeat the command with --unpin");
+  }
+  for (const balancer::Obstacle& obstacle : plan.obstacles) {
+    if (!names.contains(shard_of(obstacle.chunk))) continue;
+    balancer::Obstacle plain = obstacle;
+    plain.goal = balancer::Goal::kBytes;  // the shard does not drain yet
+    return FailedPrecondition(survey.NameOf(obstacle.chunk), " ",
+                              balancer::Describe(survey.snapshot, survey.policy, plain));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<v1::PlacementPlan> DrainNow(Node& node, Survey survey, const v1::DrainShardsRequest& request,
+                                           const std::string& request_id, MonotonicTime deadline) {
+  const std::set<std::string> names(request.shards().begin(), request.shards().end());
+  std::vector<balancer::Shard>& shards = survey.snapshot.shards;
+  for (balancer::Shard& shard : shards) {
+    if (!names.contains(shard.name)) continue;
+    if (!shard.answers && !request.cancel()) {
+      return FailedPrecondition("shard ", shard.name,
+                                " does not answer, so its chunks cannot move. Start its replicas. ",
+                                "If it is dead for good: terrane shard remove ", shard.name);
+    }
+    shard.draining = !request.cancel();
+  }
+  for (balancer::Chunk& chunk : survey.snapshot.chunks)
+    chunk.pinned = chunk.pinned && !(request.unpin() && names.contains(shards[chunk.shard].name));
+  const balancer::Plan plan = balancer::MakePlan(survey.snapshot, survey.policy, balancer::Scope::kDrains);
+  if (!request.cancel()) TERRANE_RETURN_IF_ERROR(CheckCanEnd(survey, plan, names));
+  v1::PlacementPlan report = ReportPlan(survey, plan);
+  report.mutable_chosen()->Add(names.begin(), names.end());
+  if (request.dry_run()) return report;
+  v1::MetadataCommand command;
+  command.set_request_id(request_id.empty() ? NewUniqueBytes() : request_id);
+  command.set_note(StrCat(request.cancel() ? "an operator cancels the drain of " : "an operator drains ",
+                          absl::StrJoin(names, ", ")));
+  v1::MetadataCommand::DrainShards& drain = *command.mutable_drain_shards();
+  drain.set_cancel(request.cancel());
+  drain.set_unpin(request.unpin());
+  for (const v1::ShardBalance& shard : report.shards()) {
+    if (!names.contains(shard.name())) continue;
+    drain.add_names(shard.name());
+    drain.add_bytes(shard.bytes());
+  }
+  TERRANE_RETURN_IF_ERROR(node.Commit(std::move(command), deadline).status());
+  return report;
+}
+
+// A removed shard ends its processes.
+absl::Status CheckNoMetadataNode(const Node& node, const v1::Shard& shard) {
+  for (const replication::MemberStatus& member : node.Members()) {
+    if (std::ranges::count(shard.replicas(), member.address, &v1::ShardReplica::endpoint) == 0) continue;
+    return FailedPrecondition("the node at ", member.address, " runs shard ", shard.name(),
+                              " and the metadata service, and would stop. Leave the shard drained. ",
+                              "If the node is dead for good, first: terrane metadata remove ", member.replica.value());
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckConfirmed(const Node& node, const v1::RemoveShardRequest& request, int64_t chunks) {
+  if (request.dead() && request.lose_chunks() == chunks) return absl::OkStatus();
+  const std::string& name = request.shard();
+  if (chunks == 0) {
+    return FailedPrecondition("shard ", name, " does not answer. It has no chunks, so nothing is lost. Make sure that ",
+                              "its processes are stopped for good, then: terrane shard remove ", name, " --dead");
+  }
+  const auto report = node.registry().Find(name);
+  std::string old_copies;
+  node.Read([&](const State& state) {
+    for (const auto& [id, move] : state.migrations()) {
+      if (move.target() != name ||
+          (move.stage() != v1::Migration::COMMITTED && move.stage() != v1::Migration::REVERSIBLE))
+        continue;
+      StrAppend(&old_copies, move.source(), " still has an older copy from move ", id,
+                ", and would delete it; save its directory first. ");
+    }
+  });
+  return FailedPrecondition(
+      "shard ", name, " does not answer, and has ", Chunks(chunks),
+      report ? StrCat(" with ", report->statistics.documents(), " documents (",
+                      FormatBytes(report->statistics.document_bytes()), ")")
+             : "",
+      ". Removing it LOSES them: the chunks begin again, empty, on other shards. ", old_copies,
+      "If one replica is left, use terrane ", "shard recover instead. If a process of ", name,
+      " still runs, proxies with old routes can write to it, and those writes are lost too. Make sure that all are ",
+      "stopped for good, then: terrane shard remove ", name, " --dead --lose-chunks ", chunks);
+}
+
+// The shard's oplog goes with it.
+absl::Status AwaitChangeStreams(Node& node, const v1::Shard& shard, MonotonicTime deadline) {
+  constexpr std::chrono::milliseconds kBetweenLooksAtStreams(50);
+  const MonotonicTime end = (node.clock()->Now() + deadline) / 2;
+  while (node.stream_readers().NeedTime(shard.emptied_time(), node.clock()->Now())) {
+    TERRANE_RETURN_IF_ERROR(node.CheckLeader());
+    if (node.clock()->Now() >= end) {
+      return FailedPrecondition("a change stream is still reading the changes that shard ", shard.name(),
+                                " has made. Repeat the command when the stream has caught up");
+    }
+    std::this_thread::sleep_for(kBetweenLooksAtStreams);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<v1::PlacementPlan> DrainShards(Node& node, Surveyor& surveyor, const v1::DrainShardsRequest& request,
+                                              MonotonicTime deadline) {
+  if (request.shards().empty()) return InvalidArgument("shards: name at least one");
+  TERRANE_ASSIGN_OR_RETURN(Survey survey, surveyor.Take(deadline));
+  for (const std::string& name : request.shards()) TERRANE_RETURN_IF_ERROR(CheckShardExists(node, name));
+  return DrainNow(node, std::move(survey), request, "", deadline);
+}
+
+absl::StatusOr<v1::PlacementPlan> ConsolidateShards(Node& node, Surveyor& surveyor,
+                                                    const v1::ConsolidateShardsRequest& request,
+                                                    MonotonicTime deadline) {
+  if (request.keep() < 0) return InvalidArgument("keep must not be negative");
+  if (!std::isfinite(request.most_requests_per_second()) || request.most_requests_per_second() < 0)
+    return InvalidArgument("most_requests_per_second must be 0 or greater");
+  TERRANE_ASSIGN_OR_RETURN(Survey survey, surveyor.Take(deadline));
+  v1::DrainShardsRequest drain;
+  drain.set_dry_run(request.dry_run());
+  if (node.Read([&](const State& state) { return state.ResultOf(request.request_id()).has_value(); })) {
+    // The request is a repetition, so its shards are draining.
+    drain.set_dry_run(true);
+    for (const v1::Shard& shard : survey.shards) {
+      if (shard.has_drain()) drain.add_shards(shard.name());
+    }
+  } else {
+    balancer::ConsolidationWish wish{.keep = request.keep()};
+    for (const v1::Shard& shard : survey.shards) {
+      wish.worth.push_back(
+          {.replicas = shard.replicas_size(), .runs_metadata = !CheckNoMetadataNode(node, shard).ok()});
+    }
+    if (request.most_requests_per_second() > 0) wish.most_load = request.most_requests_per_second();
+    TERRANE_ASSIGN_OR_RETURN(const auto chosen, balancer::ChooseShardsToDrain(survey.snapshot, survey.policy, wish));
+    for (const balancer::ShardIndex shard : chosen) drain.add_shards(survey.snapshot.shards[shard].name);
+  }
+  return DrainNow(node, std::move(survey), drain, request.request_id(), deadline);
+}
+
+absl::StatusOr<v1::RemoveShardResponse> RemoveShard(Node& node, const v1::RemoveShardRequest& request,
+                                                    MonotonicTime deadline) {
+  TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
+  TERRANE_RETURN_IF_ERROR(node.CheckLevel(kPlacementLevel));
+  const std::string& name = request.shard();
+  v1::RemoveShardResponse response;
+  if (node.Read([&](const State& state) { return state.IsRemoved(name); })) return response;
+  TERRANE_RETURN_IF_ERROR(CheckShardExists(node, name));
+  v1::Shard shard;
+  int64_t chunks = 0;
+  node.Read([&](const State& state) {
+    if (const v1::Shard* const found = state.FindShard(name)) shard = *found;
+    if (state.ChunksOfShards().contains(name)) chunks = state.ChunksOfShards().at(name);
+  });
+  TERRANE_RETURN_IF_ERROR(CheckNoMetadataNode(node, shard));
+  const absl::Status answer = AskLeaders(node, {name}, deadline).at(name);
+  if (absl::IsCancelled(answer)) return Unavailable(MessageOf(answer));  // this node is shutting down
+  if (answer.ok() && chunks > 0) {
+    return FailedPrecondition("shard ", name, request.dead() ? " is not dead, and" : "", " still has ", Chunks(chunks),
+                              ". Move them away first: terrane shard drain ", name, " --wait");
+  }
+  if (answer.ok()) TERRANE_RETURN_IF_ERROR(AwaitChangeStreams(node, shard, deadline));
+  v1::MetadataCommand command;
+  command.set_request_id(NewUniqueBytes());
+  command.set_note(StrCat("an operator removes ", answer.ok() ? "" : "the dead shard ", name));
+  v1::MetadataCommand::RemoveShard& remove = *command.mutable_remove_shard();
+  remove.set_name(name);
+  if (!answer.ok()) {
+    TERRANE_RETURN_IF_ERROR(CheckConfirmed(node, request, chunks));
+    remove.set_dead(true);
+    remove.set_lost_chunks(chunks);
+    TERRANE_ASSIGN_OR_RETURN(const std::vector<std::string> heirs, ShardsForChunks(node, deadline));
+    remove.mutable_heirs()->Add(heirs.begin(), heirs.end());
+    response.set_lost_chunks(chunks);
+  }
+  TERRANE_RETURN_IF_ERROR(node.Commit(std::move(command), deadline).status());
+  node.machine().WaitUntil(
+      std::min<MonotonicTime>(node.clock()->Now() + kTimeForHeirs, (node.clock()->Now() + deadline) / 2),
+      [](const State& state) { return state.lost_chunks().empty(); });
+  return response;
+}
+
+}  // namespace terrane::metadata

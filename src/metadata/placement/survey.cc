@@ -1,0 +1,286 @@
+#include "metadata/placement/survey.h"
+
+#include <algorithm>
+#include <set>
+#include <thread>
+
+#include "balancer/explanation.h"
+#include "common/status.h"
+#include "document/shard_key.h"
+#include "metadata/node.h"
+#include "metadata/range_text.h"
+#include "metadata/state/resharding.h"
+#include "metadata/waiting.h"
+#include "migration/ranges.h"
+
+namespace terrane::metadata {
+namespace {
+
+constexpr std::chrono::seconds kTimeToMeasure(2);
+// A shard that is silent for less than this may be electing a leader.
+constexpr std::chrono::seconds kShortSilence(60);
+constexpr std::chrono::minutes kStaysIndivisible(10);
+// A shard removes an old copy in its own time, and its files shrink only with compactions.
+constexpr std::chrono::minutes kTimeToFreeSpace(10);
+// The state's lock is released after so many chunks, so that no switch waits for a survey.
+constexpr int kChunksInASlice = 2048;
+constexpr size_t kMostWarningsOfAKind = 5;
+
+using Measures = std::map<std::string, v1::MeasureResponse>;
+
+// Leaves out the shards that do not answer.
+Measures MeasureShards(Node& node, std::vector<std::string> names, MonotonicTime deadline) {
+  std::erase_if(names, [&](const std::string& name) {
+    return node.clock()->Now() - node.registry().SilentSince(name) >= kShardSilence;
+  });
+  const MonotonicTime until = std::min<MonotonicTime>(deadline, node.clock()->Now() + kTimeToMeasure);
+  Measures measures;
+  // A first call may reach a replica that does not lead, and learns the leader.
+  for (int round = 0; round < 3 && !names.empty(); ++round) {
+    std::map<std::string, Waiting<absl::StatusOr<v1::MeasureResponse>>> waiting;
+    for (const std::string& name : names) {
+      node.shards().Measure(
+          name, kTimeToMeasure,
+          [answer = waiting[name]](absl::StatusOr<v1::MeasureResponse> measure) { answer.Set(std::move(measure)); });
+    }
+    std::erase_if(names, [&](const std::string& name) {
+      auto answer = waiting[name].Wait(until);
+      if (!answer || !answer->ok()) return !answer || !absl::IsUnavailable(answer->status());
+      measures[name] = **std::move(answer);
+      return true;
+    });
+  }
+  return measures;
+}
+
+// The shard's records that fill the chunk. There are several after a merge. Empty: the shard has other borders by now.
+std::vector<const v1::ChunkMeasure*> MeasuresOf(const v1::MeasureResponse& report, const v1::Chunk& chunk) {
+  const auto place = [](const auto& part) {
+    return std::pair<uint32_t, std::string_view>(part.copy_id(), part.range().min());
+  };
+  std::vector<const v1::ChunkMeasure*> parts;
+  auto reached = place(chunk);
+  for (auto part = std::ranges::lower_bound(report.chunks(), reached, {}, place);
+       part != report.chunks().end() && place(*part) == reached; ++part) {
+    parts.push_back(&*part);
+    if (part->range().unbounded() == chunk.range().unbounded() && part->range().max() == chunk.range().max())
+      return parts;
+    reached.second = part->range().max();
+  }
+  return {};
+}
+
+}  // namespace
+
+// Adds what the state has to one survey.
+class Surveyor::Reader {
+ public:
+  Reader(Surveyor* surveyor, const Measures* measures, Survey* survey)
+      : surveyor_(*surveyor), measures_(*measures), survey_(*survey), snapshot_(survey->snapshot) {}
+
+  void ReadShards(const State& state) {
+    for (const auto& [name, record] : state.shards()) {
+      numbers_[name] = static_cast<balancer::ShardIndex>(snapshot_.shards.size());
+      survey_.shards.push_back(record);
+      snapshot_.shards.push_back({.name = name,
+                                  .tags = {record.tags().begin(), record.tags().end()},
+                                  .answers = measures_.contains(name),
+                                  .draining = record.has_drain()});
+    }
+    for (const auto& [id, record] : state.migrations()) {
+      if (!migration::IsEnded(migration::StageOf(record))) survey_.open_moves.push_back(record);
+      const bool has_left = record.complete() != 0 && record.way_back() == 0 && numbers_.contains(record.source());
+      if (has_left && survey_.policy.disk_size == 0 &&
+          survey_.wall - WallTime(record.stage_since_ms()) < kTimeToFreeSpace)
+        snapshot_.shards[numbers_[record.source()]].freeing_bytes += record.fence_digest().documents().bytes();
+    }
+    for (const auto& [id, entry] : state.collections()) {
+      if (entry.record.state() == v1::Collection::READY) AddCollection(entry.record);
+    }
+    snapshot_.chunks.reserve(state.chunk_count());
+    if (!state.lost_chunks().empty()) snapshot_.unsettled = "the chunks of a dead shard are being replaced";
+  }
+
+  // Continues with the chunk at `from`, and sets it to the next one. Returns whether there is more.
+  bool ReadSlice(const State& state, uint32_t collection, std::string* from) {
+    const auto* const entry = state.FindCollection(CollectionId(survey_.collections[collection].id()));
+    if (entry == nullptr) return false;
+    auto chunk = entry->chunks.lower_bound(*from);
+    for (int n = 0; chunk != entry->chunks.end() && n < kChunksInASlice; ++chunk, ++n)
+      AddChunk(state, collection, chunk->second);
+    if (chunk == entry->chunks.end()) return false;
+    *from = chunk->first;
+    return true;
+  }
+
+  void Finish() {
+    Node& node = surveyor_.node_;
+    std::vector<int64_t> bytes(snapshot_.shards.size());
+    for (const balancer::Chunk& chunk : snapshot_.chunks) bytes[chunk.shard] += chunk.bytes;
+    for (size_t i = 0; i < survey_.shards.size(); ++i) {
+      balancer::Shard& shard = snapshot_.shards[i];
+      const auto report = node.registry().Find(shard.name);
+      v1::ShardStatistics statistics = report ? report->statistics : v1::ShardStatistics();
+      statistics.set_document_bytes(bytes[i]);
+      std::tie(shard.disk_bytes, shard.used_bytes) = DiskOf(statistics, survey_.policy);
+      if (!shard.answers && node.clock()->Now() - node.registry().SilentSince(shard.name) < kShortSilence)
+        unknown_.insert(shard.name);
+    }
+    // In a large cluster some shard is always in doubt, and hardly changes the mean.
+    if (50 * unknown_.size() > snapshot_.shards.size())
+      snapshot_.unsettled = StrCat("the balancer waits for figures of shard ", *unknown_.begin());
+    surveyor_.loads_ = std::move(loads_);
+  }
+
+ private:
+  void AddCollection(const v1::Collection& record) {
+    survey_.collections.push_back(record);
+    const auto pattern = document::ShardKeyPattern::Parse(record.shard_key());
+    balancer::Collection& collection = snapshot_.collections.emplace_back();
+    collection.name = record.name();
+    collection.hashed = pattern.ok() && pattern->hashed();
+    collection.unsharded = record.unsharded();
+    for (const v1::Zone& zone : record.zones())
+      collection.zones.push_back({migration::FromProto(zone.range()), zone.name()});
+  }
+
+  // Adds a shard that was removed, or has registered since ReadShards.
+  balancer::ShardIndex NumberOf(const std::string& shard) {
+    const auto [number, is_new] =
+        numbers_.try_emplace(shard, static_cast<balancer::ShardIndex>(snapshot_.shards.size()));
+    if (is_new) snapshot_.shards.push_back({.name = shard, .answers = false});
+    return number->second;
+  }
+
+  void AddChunk(const State& state, uint32_t collection, const v1::Chunk& record) {
+    const auto index = static_cast<balancer::ChunkIndex>(snapshot_.chunks.size());
+    const ChunkFrontend::ChunkName name(record.collection_id(), record.range().min());
+    const std::chrono::milliseconds since_move = survey_.wall - WallTime(record.moved_ms());
+    balancer::Chunk chunk{
+        .min = name.second,
+        .collection = collection,
+        .copy = record.copy_id(),
+        .shard = NumberOf(record.shard()),
+        .busy = record.migration_id() != 0 || busy_.contains(name) || IsBeingResharded(survey_.collections[collection]),
+        .pinned = record.pinned(),
+        .resting = since_move < survey_.policy.rest,
+        .young = survey_.wall - WallTime(record.cut_ms()) < survey_.policy.merge_after,
+        .indivisible = surveyor_.indivisible_until_.contains(name)};
+    if (since_move < kBetweenRequiredMoves) survey_.just_moved.insert(index);
+    const v1::Migration* const move = state.FindMigration(record.migration_id());
+    if (move != nullptr && migration::BeforeCommit(migration::StageOf(*move)) && move->reverses() == 0)
+      chunk.moving_to = NumberOf(move->target());
+    if (const auto report = measures_.find(record.shard()); report != measures_.end())
+      AddFigures(MeasuresOf(report->second, record), name, index, &chunk);
+    snapshot_.chunks.push_back(std::move(chunk));
+  }
+
+  void AddFigures(const std::vector<const v1::ChunkMeasure*>& parts, const ChunkFrontend::ChunkName& name,
+                  balancer::ChunkIndex index, balancer::Chunk* chunk) {
+    const v1::ChunkMeasure* hottest = nullptr;
+    for (const v1::ChunkMeasure* const part : parts) {
+      chunk->bytes += part->bytes();
+      chunk->load += static_cast<float>(part->requests_per_second());
+      if (hottest == nullptr || part->requests_per_second() > hottest->requests_per_second()) hottest = part;
+    }
+    if (hottest == nullptr) {
+      chunk->busy = true;
+      unknown_.insert(snapshot_.shards[chunk->shard].name);
+    }
+    if (hottest == nullptr || !hottest->has_requests_per_second()) {
+      const auto known = surveyor_.loads_.find(name);
+      chunk->load = known == surveyor_.loads_.end() ? 0 : known->second;
+    } else if (hottest->shape() != v1::ChunkMeasure::UNKNOWN) {
+      chunk->shape = hottest->shape() == v1::ChunkMeasure::SPREAD    ? balancer::Shape::kSpread
+                     : hottest->shape() == v1::ChunkMeasure::ONE_KEY ? balancer::Shape::kOneKey
+                                                                     : balancer::Shape::kWandering;
+      survey_.load_keys[index] = hottest->key();
+    }
+    if (chunk->load >= 1) loads_.emplace_hint(loads_.end(), name, chunk->load);
+  }
+
+  Surveyor& surveyor_;
+  const Measures& measures_;
+  Survey& survey_;
+  balancer::Snapshot& snapshot_;
+  const std::set<ChunkFrontend::ChunkName> busy_ = surveyor_.chunks_.BusyChunks();
+  std::map<std::string, balancer::ShardIndex> numbers_;
+  std::set<std::string> unknown_;  // shards whose figures are incomplete
+  std::map<ChunkFrontend::ChunkName, float> loads_;
+};
+
+balancer::Policy PolicyOf(const Node& node) {
+  return node.Read([](const State& state) {
+    return balancer::ReadPolicy([&](const std::string& name) { return state.Setting(name); });
+  });
+}
+
+std::pair<int64_t, int64_t> DiskOf(const v1::ShardStatistics& statistics, const balancer::Policy& policy) {
+  if (policy.disk_size > 0) return {policy.disk_size, statistics.document_bytes()};
+  return {statistics.disk_total_bytes(), statistics.disk_total_bytes() - statistics.disk_free_bytes()};
+}
+
+absl::StatusOr<Survey> Surveyor::Take(MonotonicTime deadline) {
+  TERRANE_RETURN_IF_ERROR(node_.Barrier(deadline));
+  TERRANE_RETURN_IF_ERROR(node_.CheckLevel(kPlacementLevel));
+  std::vector<std::string> names;
+  node_.Read([&](const State& state) {
+    for (const auto& [name, shard] : state.shards()) names.push_back(name);
+  });
+  const Measures measures = MeasureShards(node_, std::move(names), deadline);
+  Survey survey;
+  survey.policy = PolicyOf(node_);
+  survey.wall = node_.clock()->Wall();
+  std::lock_guard lock(mutex_);
+  std::erase_if(indivisible_until_, [&](const auto& entry) { return entry.second < node_.clock()->Now(); });
+  Reader reader(this, &measures, &survey);
+  node_.Read([&](const State& state) { reader.ReadShards(state); });
+  for (uint32_t collection = 0; collection < survey.collections.size(); ++collection) {
+    std::string from;
+    while (node_.Read([&](const State& state) { return reader.ReadSlice(state, collection, &from); }))
+      std::this_thread::yield();
+  }
+  reader.Finish();
+  return survey;
+}
+
+void Surveyor::NoteIndivisible(const ChunkFrontend::ChunkName& chunk) {
+  std::lock_guard lock(mutex_);
+  indivisible_until_[chunk] = node_.clock()->Now() + kStaysIndivisible;
+}
+
+v1::KeyRange Survey::RangeOf(balancer::ChunkIndex chunk) const {
+  return migration::ToProto(snapshot.RangeOf(chunk));
+}
+
+std::string Survey::NameOf(balancer::ChunkIndex chunk) const {
+  const v1::Collection& collection = collections[snapshot.chunks[chunk].collection];
+  return collection.unsharded() ? collection.name()
+                                : StrCat(collection.name(), " ", RangeText(collection, RangeOf(chunk)));
+}
+
+std::vector<std::string> Survey::Warnings(const balancer::Plan& plan) const {
+  std::vector<std::string> warnings;
+  for (const auto& [index, key] : load_keys) {
+    const balancer::Chunk& chunk = snapshot.chunks[index];
+    if (!balancer::HasHotKey(snapshot, policy, index) || warnings.size() == kMostWarningsOfAKind) continue;
+    warnings.push_back(StrCat(NameOf(index), " on ", snapshot.shards[chunk.shard].name, " has one hot key, ",
+                              KeyText(collections[chunk.collection], key), ": it gets most of ",
+                              static_cast<int64_t>(chunk.load), " requests/s, so a split would not spread them"));
+  }
+  const bool drains = std::ranges::any_of(shards, &v1::Shard::has_drain);
+  for (const v1::Collection& collection : collections) {
+    if (drains && IsBeingResharded(collection))
+      warnings.push_back(StrCat("the chunks of ", collection.name(), " do not move while it is being resharded"));
+  }
+  const size_t shown = std::min(plan.obstacles.size(), kMostWarningsOfAKind);
+  for (size_t i = 0; i < shown; ++i) {
+    warnings.push_back(
+        StrCat(NameOf(plan.obstacles[i].chunk), " ", balancer::Describe(snapshot, policy, plan.obstacles[i])));
+  }
+  if (shown < plan.obstacles.size())
+    warnings.push_back(StrCat(plan.obstacles.size() - shown, " more chunks cannot leave their shards"));
+  return warnings;
+}
+
+}  // namespace terrane::metadata

@@ -1,0 +1,66 @@
+// Makes the planner's snapshot from the metadata state and from what the shards measure.
+#pragma once
+
+#include <map>
+#include <mutex>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "balancer/planner.h"
+#include "common/clock.h"
+#include "metadata/placement/chunk_frontend.h"
+#include "terrane/v1/metadata_state.pb.h"
+
+namespace terrane::metadata {
+
+// The state may have changed while this was made. So each command that follows from it names its preconditions.
+struct Survey {
+  balancer::Snapshot snapshot;
+  balancer::Policy policy;
+  WallTime wall{0};
+  std::vector<v1::Collection> collections;                // like those of the snapshot
+  std::vector<v1::Shard> shards;                          // the same
+  std::vector<v1::Migration> open_moves;                  // that have not ended
+  std::map<balancer::ChunkIndex, std::string> load_keys;  // ChunkMeasure.key
+  std::set<balancer::ChunkIndex> just_moved;              // within kBetweenRequiredMoves
+
+  v1::KeyRange RangeOf(balancer::ChunkIndex chunk) const;
+  // shop.orders [-inf, {"k": 10})
+  std::string NameOf(balancer::ChunkIndex chunk) const;
+  // Sentences about hot keys, and about chunks that should move and cannot.
+  std::vector<std::string> Warnings(const balancer::Plan& plan) const;
+};
+
+// A drain tries a chunk again after this time, if its move was aborted.
+inline constexpr std::chrono::seconds kBetweenRequiredMoves(3);
+
+balancer::Policy PolicyOf(const Node& node);
+// The size of the shard's disk and how much of it is used, by the policy. 0: unknown.
+std::pair<int64_t, int64_t> DiskOf(const v1::ShardStatistics& statistics, const balancer::Policy& policy);
+
+// Thread-safe.
+class Surveyor {
+ public:
+  // Both must outlive this object.
+  Surveyor(Node* node, const ChunkFrontend* chunks) : node_(*node), chunks_(*chunks) {}
+
+  // Blocks while it asks the shards. kFailedPrecondition: the cluster's feature level is too low.
+  absl::StatusOr<Survey> Take(MonotonicTime deadline);
+  // A split of the chunk has failed, and would fail again. It is not tried for some minutes.
+  void NoteIndivisible(const ChunkFrontend::ChunkName& chunk);
+
+ private:
+  class Reader;
+
+  Node& node_;
+  const ChunkFrontend& chunks_;
+  std::mutex mutex_;
+  // The last known loads. A chunk keeps its load after a move, until its new shard has measured it.
+  std::map<ChunkFrontend::ChunkName, float> loads_;
+  std::map<ChunkFrontend::ChunkName, MonotonicTime> indivisible_until_;
+};
+
+}  // namespace terrane::metadata

@@ -1,0 +1,96 @@
+#include "metadata/reshard/reshard_frontend.h"
+
+#include <mutex>
+#include <utility>
+
+#include "common/random.h"
+#include "common/status.h"
+#include "metadata/catalog/collection_creation.h"
+#include "metadata/catalog/collection_frontend.h"
+#include "metadata/catalog/index_frontend.h"
+#include "metadata/node.h"
+#include "metadata/reshard/resharder.h"
+#include "metadata/state/resharding.h"
+#include "rpc/retry_id_lifetime.h"
+
+namespace terrane::metadata {
+namespace {
+
+// Proxies hold a request for 5 s, and the commit and a failover need a part of that.
+constexpr int64_t kLongestReshardPauseMs = 2000;
+constexpr int64_t kLongestKeepMs = int64_t{24} * 3600 * 1000;
+
+absl::StatusOr<v1::Resharding> WantedResharding(const v1::ReshardRequest& request) {
+  if (request.shard_key().empty()) return InvalidArgument("shard_key is missing");
+  TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern pattern, ReadShardKey(request.shard_key()));
+  // With a hashed key, this checks only the numbers.
+  TERRANE_RETURN_IF_ERROR(SplitPoints(request.chunks(), request.split_points(), {}, /*shards=*/1).status());
+  if (request.max_pause_ms() < 0 || request.max_pause_ms() > kLongestReshardPauseMs)
+    return InvalidArgument("max_pause_ms must lie between 0 and ", kLongestReshardPauseMs);
+  if (request.keep_old_ms() < 0 || request.keep_old_ms() > kLongestKeepMs)
+    return InvalidArgument("keep_old_ms must lie between 0 and ", kLongestKeepMs, " (a day)");
+  v1::Resharding wanted;
+  wanted.set_new_key(pattern.spec());
+  wanted.set_chunks(request.chunks());
+  *wanted.mutable_split_points() = request.split_points();
+  wanted.set_max_pause_ms(request.max_pause_ms() != 0 ? request.max_pause_ms() : kDefaultMaxPauseMs);
+  wanted.set_keep_old_ms(request.keep_old_ms() != 0 ? request.keep_old_ms()
+                                                    : std::chrono::milliseconds(rpc::kRetryIdProtects).count());
+  return wanted;
+}
+
+absl::StatusOr<v1::ReshardingStatus> CommitForResharding(Node& node, const std::string& name,
+                                                         const std::string& request_id, v1::MetadataCommand command,
+                                                         MonotonicTime deadline) {
+  command.set_request_id(request_id.empty() ? NewUniqueBytes() : request_id);
+  const absl::StatusOr<v1::CommandResult> result = node.Commit(std::move(command), deadline);
+  if (absl::IsNotFound(result.status())) return NoSuchCollection(node, name);
+  TERRANE_RETURN_IF_ERROR(result.status());
+  v1::ReshardingStatus status;
+  if (result->collection().has_resharding()) *status.mutable_resharding() = result->collection().resharding();
+  return status;
+}
+
+}  // namespace
+
+absl::StatusOr<v1::ReshardingStatus> StartResharding(Node& node, const v1::ReshardRequest& request,
+                                                     MonotonicTime deadline) {
+  v1::MetadataCommand command;
+  v1::MetadataCommand::StartResharding& start = *command.mutable_start_resharding();
+  start.set_collection(request.name());
+  TERRANE_ASSIGN_OR_RETURN(*start.mutable_wanted(), WantedResharding(request));
+  const std::unique_lock no_index_meanwhile(node.sharding_mutex());
+  TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
+  TERRANE_RETURN_IF_ERROR(CheckIndexesAllowKey(node, request.name(), start.wanted().new_key()));
+  return CommitForResharding(node, request.name(), request.request_id(), std::move(command), deadline);
+}
+
+absl::StatusOr<v1::ReshardingStatus> SteerResharding(Node& node, const v1::SteerReshardingRequest& request,
+                                                     MonotonicTime deadline) {
+  if (request.wish() == v1::RESHARDING_WISH_UNSET || !v1::ReshardingWish_IsValid(request.wish()))
+    return InvalidArgument("wish is ", static_cast<int>(request.wish()), "; expected stop, resume, cancel or finish");
+  TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
+  v1::MetadataCommand command;
+  command.mutable_steer_resharding()->set_collection(request.name());
+  command.mutable_steer_resharding()->set_wish(request.wish());
+  return CommitForResharding(node, request.name(), request.request_id(), std::move(command), deadline);
+}
+
+absl::StatusOr<v1::ReshardingStatus> ShowResharding(Node& node, const Resharder& resharder, const std::string& name,
+                                                    MonotonicTime deadline) {
+  TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
+  v1::ReshardingStatus status;
+  bool runs = false;
+  const bool exists = node.Read([&](const State& state) {
+    const State::CollectionEntry* const entry = state.FindCollection(name);
+    if (entry == nullptr) return false;
+    if (entry->record.has_resharding()) *status.mutable_resharding() = entry->record.resharding();
+    runs = IsBeingResharded(entry->record) && !status.resharding().stopped();
+    return true;
+  });
+  if (!exists) return NoSuchCollection(node, name);
+  if (runs) status.set_waiting(resharder.Waiting(status.resharding().id()));
+  return status;
+}
+
+}  // namespace terrane::metadata

@@ -1,0 +1,249 @@
+// The stages before and after the copy.
+#include "metadata/reshard/reshard_stages.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/logging.h"
+#include "common/status.h"
+#include "metadata/catalog/collection_creation.h"
+#include "metadata/catalog/collection_steps.h"
+#include "metadata/reshard/reshard_plan.h"
+#include "metadata/reshard/reshard_step.h"
+#include "metadata/shard_reports.h"
+#include "metadata/state/resharding.h"
+#include "migration/stages.h"
+#include "rpc/status.h"
+
+namespace terrane::metadata {
+namespace {
+
+constexpr int64_t kSampledKeys = 10'000;
+constexpr std::chrono::seconds kTimeForReshardBarrier(2);
+constexpr std::chrono::milliseconds kBetweenLooksAtIndexes(50);
+
+bool MayRemoveOldDocuments(const State& state, const v1::Resharding& record, WallTime now) {
+  if (now.count() - record.stage_since_ms() >= record.keep_old_ms()) return true;
+  const State::CollectionEntry* const old = state.FindCollection(CollectionId(record.source()));
+  if (old == nullptr) return true;
+  // A shard that drains should not have to wait for them.
+  return std::ranges::any_of(old->chunks, [&](const auto& chunk) {
+    const v1::Shard* const shard = state.FindShard(chunk.second.shard());
+    return shard == nullptr || shard->has_drain();
+  });
+}
+
+absl::Status CheckIsAtRest(const State& state, const v1::Collection& collection) {
+  for (const auto& [id, move] : state.migrations()) {
+    if (move.collection_id() == collection.id() && !migration::IsEnded(migration::StageOf(move)))
+      return Unavailable("move ", id, " has not ended");
+  }
+  for (const v1::Index& index : collection.indexes()) {
+    if (index.state() == v1::Index::BUILDING) return Unavailable("index ", index.name(), " is being built");
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+ReshardOutcome RunReshardStage(ReshardCalls* calls, CollectionId collection) {
+  Node& node = calls->node();
+  const auto read = [&] {
+    return node.Read([&](const State& state) {
+      const State::CollectionEntry* const entry = state.FindCollection(collection);
+      if (entry == nullptr) return v1::Collection();
+      const bool is_due = KeepsOldDocuments(entry->record) &&
+                          MayRemoveOldDocuments(state, entry->record.resharding(), node.clock()->Wall());
+      return IsBeingResharded(entry->record) || is_due ? entry->record : v1::Collection();
+    });
+  };
+  const uint64_t id = read().resharding().id();
+  if (id == 0) return {};
+  // With an old record, this leader would write into a collection that serves already.
+  if (absl::Status leads = node.Barrier(calls->Now() + kTimeForReshardBarrier); !leads.ok()) return {id, leads};
+  const v1::Collection carrier = read();
+  if (carrier.resharding().id() != id) return {id, absl::OkStatus()};
+  ReshardStep step(calls, carrier);
+  const absl::Status status = step.Run();
+  const bool is_hopeless = absl::IsInvalidArgument(status) || absl::IsOutOfRange(status) ||
+                           rpc::ReasonOf(status) == v1::ErrorDetail::DIGEST_MISMATCH;
+  if (!is_hopeless) return {id, status};
+  LogWarn("resharding", "cancels itself", {{"id", id}, {"collection", carrier.name()}, {"why", status}});
+  v1::MetadataCommand::AdvanceResharding failure;
+  failure.set_reason(std::string(MessageOf(status)));
+  return {id, step.Advance(v1::Resharding::CANCELLING, std::move(failure))};
+}
+
+absl::Status ReshardStep::Run() {
+  switch (record_.stage()) {
+    case v1::Resharding::PREPARING:
+      return Prepare();
+    case v1::Resharding::CREATING:
+      return Create();
+    case v1::Resharding::COPYING:
+      return CopyPage();
+    case v1::Resharding::CATCHING_UP:
+      return progress_.fences_remain() ? OpenFences() : CatchUp();
+    case v1::Resharding::SWITCHING: {
+      v1::MetadataCommand::AdvanceResharding interrupted;
+      interrupted.set_reason("the metadata service was interrupted during the switch");
+      return Advance(v1::Resharding::CATCHING_UP, std::move(interrupted));
+    }
+    case v1::Resharding::SWITCHED:
+      return End(v1::ReshardEntry::END, v1::Resharding::KEEPING_OLD);
+    case v1::Resharding::CANCELLING:
+      return End(v1::ReshardEntry::CANCEL, v1::Resharding::CANCELLED);
+    default:
+      return Advance(v1::Resharding::DONE);
+  }
+}
+
+absl::Status ReshardStep::Advance(v1::Resharding::Stage to, v1::MetadataCommand::AdvanceResharding details) {
+  details.set_collection_id(carrier_);
+  details.set_id(record_.id());
+  details.set_from(record_.stage());
+  details.set_attempt(record_.attempt());
+  details.set_to(to);
+  *details.mutable_progress() = progress_;
+  v1::MetadataCommand command;
+  *command.mutable_advance_resharding() = std::move(details);
+  TERRANE_RETURN_IF_ERROR(calls_.Commit(std::move(command)));
+  if (to != record_.stage())
+    LogInfo("resharding", "enters a stage", {{"id", record_.id()}, {"stage", v1::Resharding::Stage_Name(to)}});
+  record_.set_stage(to);
+  return absl::OkStatus();
+}
+
+std::set<std::string> ReshardStep::ShardsOf(uint32_t collection) const {
+  return node_.Read([&](const State& state) {
+    std::set<std::string> shards;
+    const State::CollectionEntry* const entry = state.FindCollection(CollectionId(collection));
+    if (entry == nullptr) return shards;
+    for (const auto& [min, chunk] : entry->chunks) {
+      if (!state.IsRemoved(chunk.shard())) shards.insert(chunk.shard());
+    }
+    return shards;
+  });
+}
+
+v1::ReshardEntry ReshardStep::Entry(uint32_t collection, v1::ReshardEntry::Kind kind) const {
+  v1::ReshardEntry entry;
+  entry.set_kind(kind);
+  entry.mutable_move()->set_migration_id(record_.id());
+  entry.mutable_move()->set_attempt(record_.attempt());
+  entry.set_collection_id(collection);
+  if (kind == v1::ReshardEntry::PIN) entry.set_other_key(record_.new_key());
+  if (kind == v1::ReshardEntry::BEGIN_FILLING) entry.set_other_key(record_.old_key());
+  if (kind == v1::ReshardEntry::OPEN) entry.mutable_move()->set_attempt(record_.attempt() - 1);
+  return entry;
+}
+
+ReshardStep::Questions ReshardStep::ForShardsOf(uint32_t collection, v1::ReshardEntry::Kind kind) const {
+  v1::ReshardStep step;
+  *step.mutable_entry() = Entry(collection, kind);
+  Questions questions;
+  for (const std::string& shard : ShardsOf(collection)) questions.push_back({shard, step});
+  return questions;
+}
+
+absl::Status ReshardStep::CheckStillWanted() const {
+  const bool wanted = node_.Read([&](const State& state) {
+    const State::CollectionEntry* const entry = state.FindCollection(CollectionId(carrier_));
+    if (entry == nullptr || !IsBeingResharded(entry->record)) return false;
+    const v1::Resharding& now = entry->record.resharding();
+    return now.id() == record_.id() && now.stage() == record_.stage() && !now.stopped();
+  });
+  return wanted ? absl::OkStatus() : Aborted("the resharding was stopped");
+}
+
+absl::Status ReshardStep::Prepare() {
+  std::vector<v1::Chunk> chunks;
+  TERRANE_RETURN_IF_ERROR(node_.Read([&](const State& state) {
+    const State::CollectionEntry* const entry = state.FindCollection(CollectionId(record_.source()));
+    if (entry == nullptr) return Aborted("the collection was dropped");
+    for (const auto& [min, chunk] : entry->chunks) chunks.push_back(chunk);
+    return CheckIsAtRest(state, entry->record);
+  }));
+  TERRANE_ASSIGN_OR_RETURN(const std::vector<std::string> shards, ShardsForChunks(node_, Soon()));
+  const ShardReports reports = DescribeShards(node_, Soon());
+  int64_t documents = 0;
+  for (const v1::Chunk& chunk : chunks) {
+    const auto report = reports.find(chunk.shard());
+    if (report == reports.end() || !report->second.ok())
+      return Unavailable("shard ", chunk.shard(), " does not answer");
+    documents += SumOf(PartsOf(*report->second, chunk.copy_id(), chunk.range())).documents().count();
+  }
+  progress_.set_documents_total(documents);
+  TERRANE_ASSIGN_OR_RETURN(const auto pattern, document::ShardKeyPattern::Parse(record_.new_key()));
+  std::vector<std::string> points;
+  if (pattern.hashed() || !record_.split_points().empty()) {
+    TERRANE_ASSIGN_OR_RETURN(points, SplitPoints(record_.chunks(), record_.split_points(), pattern, shards.size()));
+  } else {
+    TERRANE_ASSIGN_OR_RETURN(std::vector<std::string> keys, SampleKeys());
+    const int wanted = record_.chunks() > 0 ? record_.chunks() : static_cast<int>(shards.size()) * kChunksPerShard;
+    points = SplitPointsOfSample(std::move(keys), wanted);
+  }
+  v1::MetadataCommand::AdvanceResharding target;
+  target.mutable_shards()->Add(shards.begin(), shards.end());
+  target.mutable_split_points()->Add(points.begin(), points.end());
+  return Advance(v1::Resharding::CREATING, std::move(target));
+}
+
+absl::StatusOr<std::vector<std::string>> ReshardStep::SampleKeys() {
+  std::vector<std::string> keys;
+  v1::ReadRekeyedRequest request;
+  request.set_kind(v1::ReadRekeyedRequest::SAMPLE);
+  request.set_every(progress_.documents_total() / std::max<int64_t>(kSampledKeys, int64_t{10} * record_.chunks()));
+  for (std::optional<v1::Chunk> chunk = SourceChunkFrom(""); chunk;) {
+    TERRANE_RETURN_IF_ERROR(CheckStillWanted());
+    TERRANE_ASSIGN_OR_RETURN(const v1::RekeyedPage page, ReadChunk(*chunk, request));
+    for (const v1::Change& change : page.changes()) keys.push_back(change.shard_key());
+    request.set_resume(page.resume());
+    if (page.done()) chunk = chunk->range().unbounded() ? std::nullopt : SourceChunkFrom(chunk->range().max());
+  }
+  return keys;
+}
+
+absl::Status ReshardStep::Create() {
+  Questions chunks, indexes;
+  node_.Read([&](const State& state) {
+    const State::CollectionEntry* const target = state.FindCollection(CollectionId(record_.target()));
+    if (target == nullptr) return;
+    for (const auto& [min, chunk] : target->chunks) {
+      chunks.push_back({chunk.shard(), CreateStep(target->record, chunk)});
+      if (!target->record.indexes().empty())
+        indexes.push_back({chunk.shard(), IndexesStep(target->record, chunk.copy_id())});
+    }
+  });
+  const MonotonicTime deadline = Soon() + static_cast<int64_t>(chunks.size()) * kBetweenLooksAtIndexes;
+  TERRANE_RETURN_IF_ERROR(calls_.Ask(chunks, deadline).status());
+  TERRANE_RETURN_IF_ERROR(calls_.Ask(ForShardsOf(record_.target(), v1::ReshardEntry::BEGIN_FILLING), Soon()).status());
+  // The indexes of the empty chunks are complete at once, and each document then brings its entries.
+  const auto is_settled = [](const migration::StepAnswer& one) { return std::get<v1::IndexesStatus>(one).settled(); };
+  while (true) {
+    TERRANE_ASSIGN_OR_RETURN(const auto answers, calls_.Ask(indexes, deadline));
+    if (std::ranges::all_of(answers, is_settled)) break;
+    TERRANE_RETURN_IF_ERROR(calls_.Sleep(kBetweenLooksAtIndexes));
+  }
+  const Questions pins = ForShardsOf(record_.source(), v1::ReshardEntry::PIN);
+  TERRANE_ASSIGN_OR_RETURN(const auto pinned, calls_.Ask(pins, Soon()));
+  for (size_t i = 0; i < pins.size(); ++i) {
+    v1::ReshardingProgress::Cursor& cursor = *progress_.add_cursors();
+    cursor.set_shard(pins[i].shard);
+    cursor.set_position(std::get<v1::ReshardAnswer>(pinned[i]).position());
+  }
+  return Advance(v1::Resharding::COPYING);
+}
+
+absl::Status ReshardStep::End(v1::ReshardEntry::Kind kind, v1::Resharding::Stage next) {
+  Questions questions = ForShardsOf(record_.source(), kind);
+  // A cancelled target is dropped, which ends its filling.
+  if (kind == v1::ReshardEntry::END)
+    std::ranges::move(ForShardsOf(record_.target(), kind), std::back_inserter(questions));
+  TERRANE_RETURN_IF_ERROR(calls_.Ask(questions, Soon()).status());
+  progress_.clear_cursors();
+  progress_.clear_fences_remain();
+  return Advance(next);
+}
+
+}  // namespace terrane::metadata

@@ -1,0 +1,68 @@
+// One step of a resharding, with its record as it was when the step began. Private to the files reshard_stage*.cc.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "metadata/reshard/reshard_calls.h"
+
+namespace terrane::metadata {
+
+class ReshardStep {
+ public:
+  // `collection` carries the record.
+  ReshardStep(ReshardCalls* calls, const v1::Collection& collection)
+      : calls_(*calls), node_(calls->node()), carrier_(collection.id()), record_(collection.resharding()) {}
+
+  // kInvalidArgument, kOutOfRange and DIGEST_MISMATCH say that the resharding cannot succeed.
+  absl::Status Run();
+  // Stores the progress, with this stage.
+  absl::Status Advance(v1::Resharding::Stage to, v1::MetadataCommand::AdvanceResharding details = {});
+
+ private:
+  using Questions = std::vector<ReshardCalls::Question>;
+  static constexpr std::chrono::seconds kTimeForShards{5};
+  static constexpr int64_t kPageBytes = 1 << 20;
+
+  // reshard_stages.cc
+  MonotonicTime Soon() const { return calls_.Now() + kTimeForShards; }
+  std::set<std::string> ShardsOf(uint32_t collection) const;
+  // The same step for each shard of the collection.
+  Questions ForShardsOf(uint32_t collection, v1::ReshardEntry::Kind kind) const;
+  v1::ReshardEntry Entry(uint32_t collection, v1::ReshardEntry::Kind kind) const;
+  // kAborted if an operator has stopped or cancelled the resharding since the step began.
+  absl::Status CheckStillWanted() const;
+  absl::Status Prepare();
+  absl::StatusOr<std::vector<std::string>> SampleKeys();
+  absl::Status Create();
+  absl::Status End(v1::ReshardEntry::Kind kind, v1::Resharding::Stage next);
+
+  // reshard_stage_copy.cc
+  // The first old chunk that begins at or after `min`; nullopt: there is none.
+  std::optional<v1::Chunk> SourceChunkFrom(const std::string& min) const;
+  absl::StatusOr<v1::RekeyedPage> ReadChunk(const v1::Chunk& chunk, v1::ReadRekeyedRequest request);
+  absl::Status Fill(std::vector<v1::Change> changes, MonotonicTime deadline);
+  absl::Status CopyPage();
+  // Brings one page of changes from each shard. Returns whether these were all. `fences`: their positions, by cursor.
+  absl::StatusOr<bool> CopyChanges(const std::vector<uint64_t>& fences, MonotonicTime deadline);
+
+  // reshard_stage_switch.cc
+  // Whether the setting for tests holds moves, and so this resharding, at that point.
+  bool IsHeldAt(std::string_view point) const;
+  absl::Status CatchUp();
+  absl::Status OpenFences();
+  absl::Status Switch();
+  absl::StatusOr<v1::MetadataCommand::AdvanceResharding> FenceAndProve();
+  absl::StatusOr<v1::Digest> Seal(uint64_t after_time, MonotonicTime deadline);
+
+  ReshardCalls& calls_;
+  Node& node_;
+  const uint32_t carrier_;  // id of the collection with the record
+  v1::Resharding record_;
+  v1::ReshardingProgress& progress_ = *record_.mutable_progress();
+  bool has_old_lock_ = false;  // in the last answers to CopyChanges
+};
+
+}  // namespace terrane::metadata

@@ -1,0 +1,99 @@
+#include "metadata/reshard/resharder.h"
+
+#include <utility>
+#include <vector>
+
+#include "common/logging.h"
+#include "metadata/node.h"
+#include "metadata/reshard/reshard_stages.h"
+#include "metadata/state/resharding.h"
+
+namespace terrane::metadata {
+namespace {
+
+constexpr std::chrono::milliseconds kAfterFailedReshardStep(200);
+constexpr std::chrono::milliseconds kBetweenLooksAtOldDocuments(500);
+constexpr std::chrono::hours kWithoutResharding(1);
+
+bool HasReshardingWork(const v1::Collection& collection) {
+  if (!IsBeingResharded(collection)) return KeepsOldDocuments(collection);
+  const v1::Resharding& record = collection.resharding();
+  return !record.stopped() || record.stage() == v1::Resharding::SWITCHING || record.progress().fences_remain();
+}
+
+}  // namespace
+
+struct Resharder::Pause {
+  std::chrono::milliseconds length;
+  bool ends_with_change = true;
+};
+
+void Resharder::Lead(std::optional<Term> term) {
+  std::lock_guard lock(mutex_);
+  term_ = term;
+  changed_ = true;
+  waiting_.clear();
+  wake_.notify_all();
+}
+
+void Resharder::Changed() {
+  std::lock_guard lock(mutex_);
+  changed_ = true;
+  wake_.notify_all();
+}
+
+std::string Resharder::Waiting(uint64_t id) const {
+  std::lock_guard lock(mutex_);
+  return id == waiting_id_ ? waiting_ : "";
+}
+
+void Resharder::Stop() {
+  {
+    std::lock_guard lock(mutex_);
+    stopping_ = true;
+    wake_.notify_all();
+  }
+  if (thread_.joinable()) thread_.join();
+}
+
+void Resharder::Run() {
+  std::unique_lock lock(mutex_);
+  while (!stopping_) {
+    changed_ = false;
+    Pause pause{kWithoutResharding};
+    if (const std::optional<Term> term = term_) {
+      lock.unlock();
+      pause = RunSteps(*term);
+      lock.lock();
+    }
+    wake_.wait_for(lock, pause.length, [&] { return stopping_ || (changed_ && pause.ends_with_change); });
+  }
+}
+
+Resharder::Pause Resharder::RunSteps(Term term) {
+  const std::vector<uint32_t> collections = node_.Read([](const State& state) {
+    std::vector<uint32_t> ids;
+    for (const auto& [id, entry] : state.collections()) {
+      if (HasReshardingWork(entry.record)) ids.push_back(id);
+    }
+    return ids;
+  });
+  Pause pause{collections.empty() ? kWithoutResharding : kBetweenLooksAtOldDocuments};
+  for (const uint32_t collection : collections) {
+    ReshardCalls calls(&node_, term, &entries_, [this, term] {
+      std::lock_guard lock(mutex_);
+      return stopping_ || term_ != term;
+    });
+    const ReshardOutcome outcome = RunReshardStage(&calls, CollectionId(collection));
+    if (outcome.id == 0) continue;
+    const std::string waiting(MessageOf(outcome.status));
+    pause = {outcome.status.ok() ? std::chrono::milliseconds(0) : kAfterFailedReshardStep, /*ends_with_change=*/false};
+    std::lock_guard lock(mutex_);
+    if (!waiting.empty() && waiting_.empty()) LogInfo("resharding", "waits", {{"id", outcome.id}, {"why", waiting}});
+    waiting_id_ = outcome.id;
+    waiting_ = waiting;
+  }
+  return pause;
+}
+
+}  // namespace terrane::metadata

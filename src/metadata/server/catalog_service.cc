@@ -1,0 +1,116 @@
+#include "metadata/server/catalog_service.h"
+
+#include "access/roles.h"
+#include "common/collection_name.h"
+#include "common/random.h"
+#include "metadata/catalog/collection_creation.h"
+#include "metadata/node.h"
+#include "metadata/old_disk.h"
+#include "metadata/server/user_service.h"
+#include "rpc/stream.h"
+#include "rpc/unary.h"
+#include "terrane/v1/backup.grpc.pb.h"
+
+namespace terrane::metadata {
+namespace {
+
+constexpr std::chrono::seconds kTimeForCatalog(30);
+
+v1::Catalog CatalogOf(const State& state) {
+  v1::Catalog catalog;
+  catalog.set_cluster(state.cluster());
+  catalog.set_feature_level(state.feature_level());
+  for (const auto& [id, entry] : state.collections()) {
+    if (entry.record.state() != v1::Collection::READY) continue;
+    (*catalog.add_collections() = entry.record).clear_resharding();
+    for (const auto& [min, chunk] : entry.chunks) *catalog.add_chunks() = chunk;
+  }
+  for (const auto& [name, user] : state.users()) *catalog.add_users() = user;
+  for (const auto& [name, shard] : state.shards()) catalog.add_shards(name);
+  catalog.mutable_settings()->insert(state.settings().begin(), state.settings().end());
+  return catalog;
+}
+
+absl::StatusOr<v1::CreateCollectionResponse> CreateWithChunks(Node& node, CollectionBackend& backend,
+                                                              const v1::RestoreCollectionRequest& request,
+                                                              MonotonicTime deadline) {
+  TERRANE_RETURN_IF_ERROR(CheckCollectionName(request.name()));
+  TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern pattern, ReadShardKey(request.shard_key()));
+  TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
+  AwaitEarlierCall(node, backend, request.name(), deadline);
+  v1::MetadataCommand command;
+  command.set_request_id(request.request_id().empty() ? NewUniqueBytes() : request.request_id());
+  v1::MetadataCommand::CreateCollection& create = *command.mutable_create_collection();
+  create.set_name(request.name());
+  create.set_shard_key(pattern.spec());
+  for (const v1::Chunk& chunk : request.chunks()) {
+    if (!create.shards().empty()) create.add_split_points(chunk.range().min());
+    create.add_shards(chunk.shard());
+  }
+  TERRANE_ASSIGN_OR_RETURN(const v1::CommandResult result, node.Commit(std::move(command), deadline));
+  return AwaitCreation(node, backend, result.collection(), "Start it, and repeat the command", deadline);
+}
+
+absl::Status CreateMissingUsers(Node& node, const v1::RestoreUsersRequest& request, MonotonicTime deadline) {
+  // The first user of a cluster must be an administrator.
+  for (const bool admins : {true, false}) {
+    for (const v1::User& user : request.users()) {
+      if (access::IsClusterAdmin(user.roles()) != admins) continue;
+      absl::Status created = CreateUser(node, user, "", deadline);
+      if (!created.ok() && !absl::IsAlreadyExists(created)) return created;
+    }
+  }
+  return absl::OkStatus();
+}
+
+class CatalogService final : public v1::Backups::CallbackService {
+ public:
+  using Context = grpc::CallbackServerContext;
+  CatalogService(Node* node, CollectionBackend* backend, const OldDiskCheck* old_disk, Executor* executor)
+      : node_(*node), backend_(*backend), old_disk_(*old_disk), executor_(executor) {}
+
+  grpc::ServerUnaryReactor* GetCatalog(Context* context, const v1::GetCatalogRequest*, v1::Catalog* catalog) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) -> absl::Status {
+      const MonotonicTime deadline = call.DeadlineOr(kTimeForCatalog);
+      TERRANE_RETURN_IF_ERROR(node_.Barrier(deadline));
+      // No backup may begin, and no recovery may end, with a catalog that a shard is about to prove old.
+      TERRANE_RETURN_IF_ERROR(old_disk_.AwaitFirstRound(deadline));
+      *catalog = node_.Read(CatalogOf);
+      return absl::OkStatus();
+    });
+  }
+  grpc::ServerUnaryReactor* RestoreCollection(Context* context, const v1::RestoreCollectionRequest* request,
+                                              v1::CreateCollectionResponse* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) -> absl::Status {
+      TERRANE_ASSIGN_OR_RETURN(*response,
+                               CreateWithChunks(node_, backend_, *request, call.DeadlineOr(kTimeForCatalog)));
+      return absl::OkStatus();
+    });
+  }
+  grpc::ServerUnaryReactor* RestoreUsers(Context* context, const v1::RestoreUsersRequest* request,
+                                         v1::RestoreUsersResponse*) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      return CreateMissingUsers(node_, *request, call.DeadlineOr(kTimeForCatalog));
+    });
+  }
+  grpc::ServerWriteReactor<v1::BackupPart>* ReadChunks(Context* context, const v1::ReadChunksRequest*) override {
+    return rpc::RunStream<v1::BackupPart>(context, nullptr, [](const auto& stream) {
+      stream->Finish(absl::UnimplementedError("this is a metadata node; ask a proxy"));
+    });
+  }
+
+ private:
+  Node& node_;
+  CollectionBackend& backend_;
+  const OldDiskCheck& old_disk_;
+  Executor* const executor_;
+};
+
+}  // namespace
+
+std::unique_ptr<grpc::Service> MakeCatalogService(Node* node, CollectionBackend* backend, const OldDiskCheck* old_disk,
+                                                  Executor* executor) {
+  return std::make_unique<CatalogService>(node, backend, old_disk, executor);
+}
+
+}  // namespace terrane::metadata

@@ -1,0 +1,17 @@
+// Which shards a change stream must ask, and which names the collections had. Pure.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "metadata/state/state.h"
+#include "terrane/v1/changes.pb.h"
+
+namespace terrane::metadata {
+
+// For the changes from the hybrid time `from` on. kOutOfRange: some of them were on a shard that is removed, or the names
+// of that time are forgotten.
+absl::StatusOr<v1::ChangeSourcesResponse> SourcesOfChanges(const State& state, std::string_view scope, uint64_t from);
+
+}  // namespace terrane::metadata

@@ -1,0 +1,387 @@
+#include "metadata/server/cluster_service.h"
+
+#include <atomic>
+#include <functional>
+#include <mutex>
+
+#include "common/executor.h"
+#include "common/random.h"
+#include "common/status.h"
+#include "metadata/catalog/collection_backend.h"
+#include "metadata/catalog/collection_changes.h"
+#include "metadata/catalog/collection_frontend.h"
+#include "metadata/catalog/index_frontend.h"
+#include "metadata/catalog/write_gate_frontend.h"
+#include "metadata/health/check.h"
+#include "metadata/health/status_report.h"
+#include "metadata/health/verify_replicas.h"
+#include "metadata/levels.h"
+#include "metadata/node.h"
+#include "metadata/node_changes.h"
+#include "metadata/placement/chunk_frontend.h"
+#include "metadata/replica_frontend.h"
+#include "metadata/reshard/reshard_frontend.h"
+#include "metadata/server/catalog_service.h"
+#include "metadata/server/placement_service.h"
+#include "metadata/server/user_service.h"
+#include "metadata/settings.h"
+#include "rpc/stream.h"
+#include "rpc/unary.h"
+#include "terrane/v1/cluster.grpc.pb.h"
+
+namespace terrane::metadata {
+namespace {
+
+constexpr int kThreads = 12;
+constexpr int kSlowThreads = 8;  // for calls that read whole chunks
+constexpr std::chrono::seconds kDefaultDeadline(30);
+constexpr std::chrono::hours kCheckDeadline(24);
+constexpr std::chrono::hours kSplitDeadline(1);
+
+template <typename T>
+absl::Status Fill(absl::StatusOr<T> answer, T* response) {
+  if (!answer.ok()) return std::move(answer).status();
+  *response = *std::move(answer);
+  return absl::OkStatus();
+}
+
+class CollectionsService final : public v1::Collections::CallbackService {
+ public:
+  CollectionsService(Node* node, CollectionBackend* backend, Executor* executor)
+      : node_(*node), backend_(*backend), executor_(executor) {}
+
+  grpc::ServerUnaryReactor* Create(grpc::CallbackServerContext* context, const v1::CreateCollectionRequest* request,
+                                   v1::CreateCollectionResponse* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      return Fill(CreateCollection(node_, backend_, *request, call.DeadlineOr(kDefaultDeadline)), response);
+    });
+  }
+  grpc::ServerUnaryReactor* Drop(grpc::CallbackServerContext* context, const v1::DropCollectionRequest* request,
+                                 v1::DropCollectionResponse*) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      return DropCollection(node_, *request, call.DeadlineOr(kDefaultDeadline));
+    });
+  }
+  grpc::ServerUnaryReactor* List(grpc::CallbackServerContext* context, const v1::ListCollectionsRequest*,
+                                 v1::ListCollectionsResponse* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      return Fill(ListCollections(node_, call.DeadlineOr(kDefaultDeadline)), response);
+    });
+  }
+  grpc::ServerUnaryReactor* CreateUnsharded(grpc::CallbackServerContext* context,
+                                            const v1::CreateUnshardedRequest* request,
+                                            v1::CreateCollectionResponse* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      return Fill(metadata::CreateUnsharded(node_, backend_, *request, call.DeadlineOr(kDefaultDeadline)), response);
+    });
+  }
+  grpc::ServerUnaryReactor* Rename(grpc::CallbackServerContext* context, const v1::RenameCollectionRequest* request,
+                                   v1::RenameCollectionResponse* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      return Fill(RenameCollection(node_, *request, call.DeadlineOr(kDefaultDeadline)), response);
+    });
+  }
+  grpc::ServerUnaryReactor* Shard(grpc::CallbackServerContext* context, const v1::ShardCollectionRequest* request,
+                                  v1::CreateCollectionResponse* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      return Fill(ShardCollection(node_, backend_, *request, call.DeadlineOr(kDefaultDeadline)), response);
+    });
+  }
+  grpc::ServerUnaryReactor* Reshard(grpc::CallbackServerContext* context, const v1::ReshardRequest* request,
+                                    v1::ReshardingStatus* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      return Fill(StartResharding(node_, *request, call.DeadlineOr(kDefaultDeadline)), response);
+    });
+  }
+  grpc::ServerUnaryReactor* SteerResharding(grpc::CallbackServerContext* context,
+                                            const v1::SteerReshardingRequest* request,
+                                            v1::ReshardingStatus* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      return Fill(metadata::SteerResharding(node_, *request, call.DeadlineOr(kDefaultDeadline)), response);
+    });
+  }
+  grpc::ServerUnaryReactor* ShowResharding(grpc::CallbackServerContext* context,
+                                           const v1::ShowReshardingRequest* request,
+                                           v1::ReshardingStatus* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      return Fill(
+          metadata::ShowResharding(node_, backend_.resharder(), request->name(), call.DeadlineOr(kDefaultDeadline)),
+          response);
+    });
+  }
+  grpc::ServerUnaryReactor* CreateIndex(grpc::CallbackServerContext* context, const v1::CreateIndexRequest* request,
+                                        v1::CreateIndexResponse* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      return Fill(metadata::CreateIndex(node_, *request, call.DeadlineOr(kDefaultDeadline)), response);
+    });
+  }
+  grpc::ServerUnaryReactor* DropIndex(grpc::CallbackServerContext* context, const v1::DropIndexRequest* request,
+                                      v1::DropIndexResponse*) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      return metadata::DropIndex(node_, backend_.indexes(), *request, call.DeadlineOr(kDefaultDeadline));
+    });
+  }
+  grpc::ServerUnaryReactor* SetWriteGate(grpc::CallbackServerContext* context, const v1::SetWriteGateRequest* request,
+                                         v1::SetWriteGateResponse* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      return Fill(metadata::SetWriteGate(node_, backend_.indexes(), *request, call.DeadlineOr(kDefaultDeadline)),
+                  response);
+    });
+  }
+  grpc::ServerUnaryReactor* ListIndexes(grpc::CallbackServerContext* context, const v1::ListIndexesRequest* request,
+                                        v1::ListIndexesResponse* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      return Fill(metadata::ListIndexes(node_, backend_.indexes(), *request, call.DeadlineOr(kDefaultDeadline)),
+                  response);
+    });
+  }
+
+ private:
+  Node& node_;
+  CollectionBackend& backend_;
+  Executor* const executor_;
+};
+
+class ClusterRpc final : public v1::Cluster::CallbackService {
+ public:
+  ClusterRpc(Node* node, ChunkFrontend* chunks, BalancerLoop* balancer, rpc::ChannelPool* pool, Executor* executor,
+             Executor* slow)
+      : node_(*node),
+        pool_(pool),
+        chunks_(*chunks),
+        balancer_(*balancer),
+        replicas_(node, pool),
+        executor_(executor),
+        slow_(slow) {}
+
+  void Cancel() {
+    cancelled_ = true;
+    replicas_.Cancel();
+  }
+
+  grpc::ServerUnaryReactor* Status(grpc::CallbackServerContext* context, const v1::StatusRequest*,
+                                   v1::StatusResponse* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      return Fill(MakeStatusReport(node_, pool_, balancer_.Warnings(), call.DeadlineOr(kDefaultDeadline)), response);
+    });
+  }
+  grpc::ServerUnaryReactor* ListChunks(grpc::CallbackServerContext* context, const v1::ListChunksRequest* request,
+                                       v1::ListChunksResponse* response) override {
+    return Chunks(context, request, response, &ChunkFrontend::List);
+  }
+  grpc::ServerUnaryReactor* SplitChunk(grpc::CallbackServerContext* context, const v1::SplitChunkRequest* request,
+                                       v1::SplitChunkResponse* response) override {
+    return rpc::RunBlocking(context, slow_, [=, this](const rpc::Call& call) {
+      return Fill(chunks_.Split(*request, call.DeadlineOr(kSplitDeadline)), response);
+    });
+  }
+  grpc::ServerUnaryReactor* MoveChunk(grpc::CallbackServerContext* context, const v1::MoveChunkRequest* request,
+                                      v1::MoveChunkResponse* response) override {
+    return Chunks(context, request, response, &ChunkFrontend::Move);
+  }
+  grpc::ServerUnaryReactor* ListMigrations(grpc::CallbackServerContext* context,
+                                           const v1::ListMigrationsRequest* request,
+                                           v1::ListMigrationsResponse* response) override {
+    return Chunks(context, request, response, &ChunkFrontend::ListMigrations);
+  }
+  grpc::ServerUnaryReactor* ShowMigration(grpc::CallbackServerContext* context, const v1::ShowMigrationRequest* request,
+                                          v1::ShowMigrationResponse* response) override {
+    return Chunks(context, request, response, &ChunkFrontend::ShowMigration);
+  }
+  grpc::ServerUnaryReactor* AbortMigration(grpc::CallbackServerContext* context,
+                                           const v1::AbortMigrationRequest* request,
+                                           v1::AbortMigrationResponse* response) override {
+    return Chunks(context, request, response, &ChunkFrontend::AbortMigration);
+  }
+  grpc::ServerUnaryReactor* DecideMigration(grpc::CallbackServerContext* context,
+                                            const v1::DecideMigrationRequest* request,
+                                            v1::DecideMigrationResponse* response) override {
+    return Chunks(context, request, response, &ChunkFrontend::DecideMigration);
+  }
+
+  grpc::ServerUnaryReactor* ListShards(grpc::CallbackServerContext* context, const v1::ListShardsRequest*,
+                                       v1::ListShardsResponse* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) -> absl::Status {
+      TERRANE_RETURN_IF_ERROR(node_.Barrier(call.DeadlineOr(kDefaultDeadline)));
+      std::map<std::string, int64_t> chunks;
+      node_.Read([&](const State& state) {
+        for (const auto& [name, shard] : state.shards()) *response->add_shards() = shard;
+        chunks = state.ChunksOfShards();
+      });
+      for (auto& shard : *response->mutable_shards()) {
+        node_.registry().Describe(&shard);
+        shard.mutable_statistics()->set_chunks(chunks[shard.name()]);
+      }
+      return absl::OkStatus();
+    });
+  }
+
+  grpc::ServerUnaryReactor* ChangeReplica(grpc::CallbackServerContext* context, const v1::ChangeReplicaRequest* request,
+                                          v1::ChangeReplicaResponse* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      return Fill(replicas_.ChangeReplica(*request, call.DeadlineOr(kDefaultDeadline)), response);
+    });
+  }
+  grpc::ServerUnaryReactor* StepDown(grpc::CallbackServerContext* context, const v1::StepDownRequest* request,
+                                     v1::StepDownResponse* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      return Fill(replicas_.StepDown(*request, call.DeadlineOr(kDefaultDeadline)), response);
+    });
+  }
+
+  grpc::ServerUnaryReactor* ChangeMetadataNode(grpc::CallbackServerContext* context,
+                                               const v1::ChangeMetadataNodeRequest* request,
+                                               v1::ChangeMetadataNodeResponse* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      return Fill(metadata::ChangeMetadataNode(node_, *request, call.DeadlineOr(kDefaultDeadline)), response);
+    });
+  }
+  grpc::ServerUnaryReactor* FinishUpgrade(grpc::CallbackServerContext* context, const v1::FinishUpgradeRequest* request,
+                                          v1::FinishUpgradeResponse* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      return Fill(metadata::FinishUpgrade(node_, *request, call.DeadlineOr(kDefaultDeadline)), response);
+    });
+  }
+
+  grpc::ServerWriteReactor<v1::CheckEvent>* Check(grpc::CallbackServerContext* context,
+                                                  const v1::CheckRequest* request) override {
+    return rpc::RunStream<v1::CheckEvent>(
+        context, slow_, [this, request = *request](std::shared_ptr<rpc::ServerStream<v1::CheckEvent>> stream) {
+          const MonotonicTime deadline = stream->call().DeadlineOr(kCheckDeadline);
+          const absl::Status status = RunCheck(
+              node_, request, deadline, [&] { return cancelled_ || stream->cancelled(); },
+              [&](v1::CheckEvent event) { return stream->Write(std::move(event)); });
+          // kUnavailable tells the client to try another node.
+          stream->Finish(absl::IsCancelled(status) && cancelled_ ? Unavailable("shutting down") : status);
+        });
+  }
+
+  grpc::ServerWriteReactor<v1::CheckEvent>* Verify(grpc::CallbackServerContext* context,
+                                                   const v1::VerifyCollectionRequest* request) override {
+    return rpc::RunStream<v1::CheckEvent>(
+        context, slow_, [this, request = *request](std::shared_ptr<rpc::ServerStream<v1::CheckEvent>> stream) {
+          // Two repairs could take two replicas of one shard at once.
+          std::unique_lock repairing(repair_mutex_, std::defer_lock);
+          if (request.repair() && !repairing.try_lock())
+            return stream->Finish(FailedPrecondition("another verification with --repair is running"));
+          const absl::Status status = VerifyReplicas(
+              node_, pool_, request, stream->call().DeadlineOr(kCheckDeadline),
+              [&] { return cancelled_ || stream->cancelled(); },
+              [&](v1::CheckEvent event) { stream->Write(std::move(event)); });
+          stream->Finish(absl::IsCancelled(status) && cancelled_ ? Unavailable("shutting down") : status);
+        });
+  }
+
+  grpc::ServerUnaryReactor* SetSetting(grpc::CallbackServerContext* context, const v1::SetSettingRequest* request,
+                                       v1::SetSettingResponse* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) -> absl::Status {
+      TERRANE_RETURN_IF_ERROR(CheckSetting(request->name(), request->value()));
+      if (request->name() == balancer::kEnabledSetting && request->value() == "on") {
+        TERRANE_RETURN_IF_ERROR(node_.CheckLeader());
+        TERRANE_RETURN_IF_ERROR(node_.CheckLevel(kPlacementLevel));
+      }
+      v1::MetadataCommand command;
+      command.set_request_id(NewUniqueBytes());
+      command.mutable_set_setting()->set_name(request->name());
+      command.mutable_set_setting()->set_value(request->value());
+      TERRANE_ASSIGN_OR_RETURN(v1::CommandResult result,
+                               node_.Commit(std::move(command), call.DeadlineOr(kDefaultDeadline)));
+      response->set_revision(result.revision());
+      return absl::OkStatus();
+    });
+  }
+  grpc::ServerUnaryReactor* ListSettings(grpc::CallbackServerContext* context, const v1::ListSettingsRequest*,
+                                         v1::ListSettingsResponse* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) -> absl::Status {
+      TERRANE_RETURN_IF_ERROR(node_.Barrier(call.DeadlineOr(kDefaultDeadline)));
+      node_.Read([&](const State& state) {
+        for (const auto& [name, value] : state.settings()) (*response->mutable_settings())[name] = value;
+        for (v1::SettingInfo& info : DescribeSettings(state.settings())) *response->add_known() = std::move(info);
+      });
+      return absl::OkStatus();
+    });
+  }
+
+ private:
+  template <typename Request, typename Response>
+  grpc::ServerUnaryReactor* Chunks(grpc::CallbackServerContext* context, const Request* request, Response* response,
+                                   absl::StatusOr<Response> (ChunkFrontend::*method)(const Request&, MonotonicTime)) {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      return Fill(std::invoke(method, chunks_, *request, call.DeadlineOr(kDefaultDeadline)), response);
+    });
+  }
+
+  Node& node_;
+  rpc::ChannelPool* const pool_;
+  ChunkFrontend& chunks_;
+  BalancerLoop& balancer_;
+  ReplicaFrontend replicas_;
+  std::mutex repair_mutex_;
+  std::atomic<bool> cancelled_ = false;
+  Executor* const executor_;
+  Executor* const slow_;
+};
+
+}  // namespace
+
+class ClusterService::Impl {
+ public:
+  Impl(Node* node, migration::Coordinator* coordinator, CollectionBackend* backend, const OldDiskCheck* old_disk,
+       rpc::ChannelPool* pool)
+      : executor_("admin", kThreads),
+        slow_("admin-slow", kSlowThreads),
+        collections_(node, backend, &executor_),
+        chunks_(node, coordinator),
+        surveyor_(node, &chunks_),
+        balancer_(node, &chunks_, &surveyor_),
+        cluster_(node, &chunks_, &balancer_, pool, &executor_, &slow_),
+        placement_(MakePlacementService(node, &chunks_, &surveyor_, &balancer_, &executor_)),
+        users_(MakeUserService(node, &executor_)),
+        catalog_(MakeCatalogService(node, backend, old_disk, &executor_)) {}
+  std::vector<grpc::Service*> services() {
+    return {&collections_, &cluster_, placement_.get(), users_.get(), catalog_.get()};
+  }
+  void Start() { balancer_.Start(); }
+  void Cancel() {
+    balancer_.BeginStop();
+    cluster_.Cancel();
+  }
+  void Stop() {
+    balancer_.Stop();
+    executor_.Stop();
+    slow_.Stop();
+  }
+
+ private:
+  Executor executor_;
+  Executor slow_;
+  CollectionsService collections_;
+  ChunkFrontend chunks_;
+  Surveyor surveyor_;
+  BalancerLoop balancer_;
+  ClusterRpc cluster_;
+  const std::unique_ptr<grpc::Service> placement_;
+  const std::unique_ptr<grpc::Service> users_;
+  const std::unique_ptr<grpc::Service> catalog_;
+};
+
+ClusterService::ClusterService(Node* node, migration::Coordinator* coordinator, CollectionBackend* backend,
+                               const OldDiskCheck* old_disk, rpc::ChannelPool* pool)
+    : impl_(std::make_unique<Impl>(node, coordinator, backend, old_disk, pool)) {}
+ClusterService::~ClusterService() {
+  Stop();
+}
+std::vector<grpc::Service*> ClusterService::services() {
+  return impl_->services();
+}
+void ClusterService::Start() {
+  impl_->Start();
+}
+void ClusterService::Cancel() {
+  impl_->Cancel();
+}
+void ClusterService::Stop() {
+  impl_->Stop();
+}
+
+}  // namespace terrane::metadata

@@ -1,0 +1,78 @@
+#include "metadata/server/leader_tasks.h"
+
+#include "balancer/policy.h"
+#include "common/logging.h"
+#include "common/random.h"
+
+namespace terrane::metadata {
+
+void LeaderTasks::OnApplied(const std::vector<Applied>& applied) {
+  std::vector<uint64_t> migrations;
+  bool collections = false;
+  bool settings = false;
+  for (const Applied& one : applied) {
+    migrations.insert(migrations.end(), one.migrations.begin(), one.migrations.end());
+    collections |= !one.collections.empty();
+    settings |= one.settings;
+  }
+  if (collections || !migrations.empty()) backend_.Changed();
+  if (!migrations.empty()) coordinator_.RecordsChanged(std::move(migrations));
+  if (settings) coordinator_.SettingsChanged();
+}
+
+// The id comes last: after a crash in between, the next leader does everything again.
+void LeaderTasks::BeginCluster(Term term) {
+  v1::MetadataCommand raise;
+  raise.mutable_raise_level()->set_level(node_.options().feature_level);
+  const std::optional<v1::User>& admin = node_.options().first_admin;
+  node_.Propose(term, std::move(raise), [this, term, &admin](const absl::StatusOr<v1::CommandResult>& raised) {
+    if (!admin || !raised.ok()) return;
+    v1::MetadataCommand create;
+    *create.mutable_create_user()->mutable_user() = *admin;
+    node_.Propose(term, std::move(create), [this, term](const absl::StatusOr<v1::CommandResult>& created) {
+      if (created.ok()) return NameCluster(term);
+      LogWarn("metadata", "could not create the first administrator", {{"status", created.status()}});
+    });
+  });
+  if (!admin) NameCluster(term);
+}
+
+void LeaderTasks::NameCluster(Term term) {
+  if (node_.options().balances_new_cluster && node_.options().feature_level >= kPlacementLevel) {
+    v1::MetadataCommand enable;
+    enable.mutable_set_setting()->set_name(balancer::kEnabledSetting);
+    enable.mutable_set_setting()->set_value("on");
+    // If it is lost, so is the next command.
+    node_.Propose(term, std::move(enable), [](const absl::StatusOr<v1::CommandResult>&) {});
+  }
+  v1::MetadataCommand command;
+  command.mutable_initialize_cluster()->set_cluster(cluster_.empty() ? NewUniqueId() : cluster_);
+  node_.Propose(term, std::move(command), [](const absl::StatusOr<v1::CommandResult>& result) {
+    if (!result.ok()) LogWarn("metadata", "could not give the cluster an id", {{"status", result.status()}});
+  });
+}
+
+void LeaderTasks::OnLeaderStart(Term term) {
+  LogInfo("metadata", "became the leader", {{"term", term}});
+  // Shards send heartbeats only to the leader, so this node begins to listen now.
+  node_.registry().Clear();
+  if (node_.Read([](const State& state) { return state.cluster().empty(); })) {
+    BeginCluster(term);
+  } else if (node_.options().first_admin && node_.Read([](const State& state) { return state.users().empty(); })) {
+    LogWarn("metadata",
+            "admin-password-file is only for a new cluster; this one has no users until `terrane user create`");
+  }
+  if (old_disk_ != nullptr) old_disk_->StartLeading();
+  coordinator_.StartLeading(term);
+  backend_.StartLeading(term);
+}
+
+void LeaderTasks::OnLeaderStop(Term term) {
+  LogInfo("metadata", "no longer the leader", {{"term", term}});
+  coordinator_.StopLeading();
+  backend_.StopLeading();
+  node_.registry().Clear();
+  service_.CutOffWatchers();
+}
+
+}  // namespace terrane::metadata

@@ -1,0 +1,229 @@
+#include "metadata/server/server.h"
+
+#include <thread>
+
+#include "common/directories.h"
+#include "common/end_refused.h"
+#include "common/hybrid_clock.h"
+#include "common/logging.h"
+#include "common/status.h"
+#include "metadata/node.h"
+#include "metadata/old_disk.h"
+#include "metadata/server/change_source_service.h"
+#include "metadata/server/cluster_service.h"
+#include "metadata/server/leader_tasks.h"
+#include "metadata/server/metadata_service.h"
+#include "metadata/server/state_metrics.h"
+#include "migration/coordinator.h"
+#include "migration/rpc_shard_gateway.h"
+#include "replication/grpc_transport.h"
+#include "replication/log_metrics.h"
+#include "replication/unusable.h"
+#include "rpc/server.h"
+
+namespace terrane::metadata {
+namespace {
+
+constexpr std::string_view kGroup = "meta";
+// Names the cluster in the data directory if no id was given. The first leader then generates the id, and only the
+// replicated state contains it.
+constexpr std::string_view kUnnamedCluster = "unnamed";
+constexpr std::chrono::milliseconds kGrace(500);
+
+class Server final : public MetadataServer {
+ public:
+  explicit Server(MetadataServerOptions options)
+      : options_(std::move(options)),
+        pool_(rpc::ChannelOptions{.tls = options_.tls, .hybrid_clock = &hybrid_, .listener = options_.listener}) {}
+
+  ~Server() override { Stop(); }
+
+  absl::Status Open() {
+    if (options_.listener == nullptr) {
+      TERRANE_RETURN_IF_ERROR(rpc::CheckListenAddress(options_.listen, options_.tls, options_.insecure));
+    }
+    std::vector<replication::Member> members = options_.members;
+    if (members.empty()) {
+      members.push_back({options_.replica, options_.advertise.empty() ? options_.listen : options_.advertise});
+    }
+    TERRANE_ASSIGN_OR_RETURN(machine_,
+                             MetadataStateMachine::Open(options_.directory / "state", options_.feature_level));
+    Assemble();
+    TERRANE_RETURN_IF_ERROR(OpenLog(members));
+    metrics_.emplace([this](metrics::Page* page) {
+      replication::WriteLogMetrics(*log_, kGroup, page);
+      if (log_->Leader().is_leader) node_->Read([page](const State& state) { WriteStateMetrics(state, page); });
+    });
+    TERRANE_RETURN_IF_ERROR(Listen());
+    cluster_service_->Start();
+    return absl::OkStatus();
+  }
+
+  std::string address() const override { return server_->address(); }
+  std::vector<grpc::Service*> admin_services() override { return cluster_service_->services(); }
+
+  void Stop() override {
+    if (stopped_) return;
+    stopped_ = true;
+    metrics_.reset();
+    if (log_) (void)log_->TransferLeadership();
+    if (machine_) machine_->Interrupt();
+    if (metadata_service_) metadata_service_->CutOffWatchers();
+    // Shutdown waits for running handlers. Some of them wait for the log and return when it stops, so it has its own
+    // thread.
+    std::thread refuse([this] {
+      if (server_) server_->Shutdown(kGrace);
+    });
+    if (old_disk_) old_disk_->Stop();
+    if (coordinator_) coordinator_->Stop();
+    if (backend_) backend_->Stop();
+    if (log_) log_->Stop();
+    // Cancel calls to shards, so that handlers which wait for them return. The coordinator must have stopped before,
+    // because it may end a move when a shard refuses a step. The check is cancelled first, so it does not report
+    // cancelled calls as problems.
+    if (cluster_service_) cluster_service_->Cancel();
+    if (shards_) shards_->Cancel();
+    refuse.join();
+    change_workers_.Stop();
+    if (metadata_service_) metadata_service_->Stop();
+    if (cluster_service_) cluster_service_->Stop();
+    shards_.reset();
+  }
+
+ private:
+  void Assemble() {
+    node_ = std::make_unique<Node>(Node::Options{.replica = options_.replica,
+                                                 .feature_level = options_.feature_level,
+                                                 .first_admin = options_.first_admin,
+                                                 .balances_new_cluster = options_.balances_new_cluster,
+                                                 .hybrid_clock = &hybrid_},
+                                   machine_.get());
+    shards_ = migration::MakeRpcShardGateway(
+        &pool_, [this](const std::string& shard) { return node_->Endpoints(shard); },
+        [this](const std::string& shard) {
+          return node_->Read([&](const State& state) { return state.IsRemoved(shard); });
+        });
+    node_->SetShards(shards_.get());
+    coordinator_ = std::make_unique<migration::Coordinator>(node_->clock(), node_.get(), shards_.get());
+    backend_ = std::make_unique<CollectionBackend>(node_.get());
+    old_disk_ = std::make_unique<OldDiskCheck>(
+        node_.get(), &pool_, [](const absl::Status& why) { EndRefused("metadata", "this node must not serve", why); });
+    metadata_service_ = std::make_unique<MetadataService>(node_.get(), [this](const std::string& shard) -> std::string {
+      const std::string missing = options_.shares_disk ? old_disk_->Missing(shard) : "";
+      if (missing.empty()) return "";
+      return "this disk may be an old copy until the other shards have answered: " + missing;
+    });
+    cluster_service_ =
+        std::make_unique<ClusterService>(node_.get(), coordinator_.get(), backend_.get(), old_disk_.get(), &pool_);
+    tasks_ = std::make_unique<LeaderTasks>(node_.get(), coordinator_.get(), backend_.get(), metadata_service_.get(),
+                                           options_.cluster, old_disk_.get());
+    change_sources_ = MakeChangeSourceService(node_.get(), &change_workers_);
+    machine_->SetListener(tasks_.get());
+  }
+
+  absl::Status OpenLog(const std::vector<replication::Member>& members) {
+    replication::ReplicatedLog::Options log;
+    log.directory = options_.directory;
+    log.identity = {options_.cluster.empty() ? std::string(kUnnamedCluster) : options_.cluster, std::string(kGroup),
+                    options_.replica};
+    log.members = members;
+    if (options_.listener != nullptr) log.address = options_.advertise;  // the settings of a node name only itself
+    log.join = options_.join;
+    log.feature_level = options_.feature_level;
+    log.timeouts = options_.timeouts;
+    transport_ = replication::MakeGrpcTransport({.identity = log.identity,
+                                                 .members = members,
+                                                 .tls = options_.tls,
+                                                 .feature_level = options_.feature_level,
+                                                 .peers = options_.peers,
+                                                 .start_again = options_.start_again});
+    log.transport = transport_.get();
+    if (options_.start_again) {
+      log.on_rejoin = [this](const absl::Status& why) {
+        if (absl::Status marked = replication::MarkUnusable(options_.directory); !marked.ok()) {
+          LogError("metadata", "cannot start again from the peers", {{"status", marked}, {"why", why}});
+        }
+        options_.start_again();
+      };
+    }
+    TERRANE_ASSIGN_OR_RETURN(log_, replication::ReplicatedLog::Open(std::move(log), machine_.get()));
+    node_->SetLog(log_.get());
+    return absl::OkStatus();
+  }
+
+  absl::Status Listen() {
+    std::vector<grpc::Service*> services = {metadata_service_->service(), change_sources_.get()};
+    if (options_.listener == nullptr) {
+      for (grpc::Service* service : cluster_service_->services()) services.push_back(service);
+    }
+    if (transport_->service() != nullptr) services.push_back(transport_->service());
+    TERRANE_ASSIGN_OR_RETURN(server_, rpc::Server::Start({.address = options_.listen,
+                                                          .tls = options_.tls,
+                                                          .insecure = options_.insecure,
+                                                          .introduction = "this is a metadata node; ask a proxy",
+                                                          .hybrid_clock = &hybrid_,
+                                                          .listener = options_.listener},
+                                                         services));
+    node_->SetAddress(options_.advertise.empty() ? server_->address() : options_.advertise);
+    return absl::OkStatus();
+  }
+
+  const MetadataServerOptions options_;
+  bool stopped_ = false;
+  HybridClock own_hybrid_{Clock::System()};
+  // The greatest time that any caller or shard has named.
+  HybridClock& hybrid_ = options_.hybrid_clock != nullptr ? *options_.hybrid_clock : own_hybrid_;
+  rpc::ChannelPool pool_;
+  // In the order of construction. Each object uses some of those before it.
+  std::unique_ptr<MetadataStateMachine> machine_;
+  std::unique_ptr<Node> node_;
+  std::unique_ptr<migration::ShardGateway> shards_;
+  std::unique_ptr<migration::Coordinator> coordinator_;
+  std::unique_ptr<CollectionBackend> backend_;
+  std::unique_ptr<OldDiskCheck> old_disk_;
+  std::unique_ptr<MetadataService> metadata_service_;
+  std::unique_ptr<ClusterService> cluster_service_;
+  Executor change_workers_{"changes", 2};
+  std::unique_ptr<grpc::Service> change_sources_;
+  std::unique_ptr<LeaderTasks> tasks_;
+  std::unique_ptr<replication::GrpcTransport> transport_;
+  std::unique_ptr<replication::ReplicatedLog> log_;
+  std::unique_ptr<rpc::Server> server_;
+  std::optional<metrics::Source> metrics_;
+};
+
+// Moves the data aside; only the latest is kept. Durable on return.
+absl::Status SetAside(const std::filesystem::path& directory) {
+  std::filesystem::path aside = directory;
+  aside += ".damaged";
+  std::error_code error;
+  std::filesystem::remove_all(aside, error);
+  if (!error) std::filesystem::rename(directory, aside, error);
+  if (error) return Unavailable("cannot set ", directory.native(), " aside: ", error.message());
+  return SyncDirectory(directory.parent_path());
+}
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<MetadataServer>> MetadataServer::Start(MetadataServerOptions options) {
+  const bool grouped = options.join || options.members.size() > 1;
+  if (replication::IsMarkedUnusable(options.directory)) {
+    TERRANE_RETURN_IF_ERROR(SetAside(options.directory));
+    options.join = true;
+  }
+  auto server = std::make_unique<Server>(options);
+  absl::Status status = server->Open();
+  if (absl::IsDataLoss(status) && grouped) {
+    LogWarn("metadata", "sets its data aside and starts again from its peers",
+            {{"directory", options.directory.native()}, {"why", MessageOf(status)}});
+    server.reset();
+    TERRANE_RETURN_IF_ERROR(SetAside(options.directory));
+    options.join = true;
+    server = std::make_unique<Server>(options);
+    status = server->Open();
+  }
+  TERRANE_RETURN_IF_ERROR(status);
+  return server;
+}
+
+}  // namespace terrane::metadata

@@ -1,0 +1,23 @@
+#include "metadata/server/state_metrics.h"
+
+#include "migration/stages.h"
+
+namespace terrane::metadata {
+
+void WriteStateMetrics(const State& state, metrics::Page* page) {
+  int64_t running = 0;
+  const v1::Migration* last_switch = nullptr;
+  for (const auto& [id, move] : state.migrations()) {
+    if (!migration::IsEnded(migration::StageOf(move))) ++running;
+    if (move.figures().write_pause_ms() > 0) last_switch = &move;
+  }
+  page->Gauge("terrane_cluster_collections", "Collections of the cluster.", {}, state.collections().size());
+  page->Gauge("terrane_cluster_chunks", "Chunks of all collections.", {}, state.chunk_count());
+  page->Gauge("terrane_cluster_users", "Users; with none, clients need no login.", {}, state.users().size());
+  page->Gauge("terrane_cluster_running_moves", "Moves that have not ended.", {}, running);
+  page->Counter("terrane_cluster_moves_total", "Moves that were begun.", {}, state.next_migration_id() - 1);
+  page->Gauge("terrane_cluster_last_write_pause_seconds", "How long the newest move that has switched has held writes.",
+              {}, last_switch == nullptr ? 0 : last_switch->figures().write_pause_ms() / 1000);
+}
+
+}  // namespace terrane::metadata

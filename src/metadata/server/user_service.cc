@@ -1,0 +1,104 @@
+#include "metadata/server/user_service.h"
+
+#include "access/passwords.h"
+#include "access/roles.h"
+#include "common/random.h"
+#include "metadata/node.h"
+#include "rpc/unary.h"
+#include "terrane/v1/access.grpc.pb.h"
+
+namespace terrane::metadata {
+namespace {
+
+constexpr std::chrono::seconds kTimeForUsers(30);
+
+absl::Status CommitChangeOfUser(Node& node, v1::MetadataCommand command, const std::string& request_id,
+                                MonotonicTime deadline) {
+  command.set_request_id(request_id.empty() ? NewUniqueBytes() : request_id);
+  return node.Commit(std::move(command), deadline).status();
+}
+
+class UserService final : public v1::Users::CallbackService {
+ public:
+  using Context = grpc::CallbackServerContext;
+  UserService(Node* node, Executor* executor) : node_(*node), executor_(executor) {}
+
+  grpc::ServerUnaryReactor* Create(Context* context, const v1::CreateUserRequest* request,
+                                   v1::UserChangeResponse*) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) -> absl::Status {
+      v1::User user;
+      user.set_name(request->name());
+      *user.mutable_roles() = request->roles();
+      if (!request->password().empty()) {
+        TERRANE_ASSIGN_OR_RETURN(*user.mutable_keys(), access::MakePasswordKeys(request->password()));
+      }
+      return CreateUser(node_, user, request->request_id(), call.DeadlineOr(kTimeForUsers));
+    });
+  }
+
+  grpc::ServerUnaryReactor* Update(Context* context, const v1::UpdateUserRequest* request,
+                                   v1::UserChangeResponse*) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) -> absl::Status {
+      TERRANE_RETURN_IF_ERROR(access::CheckUserName(request->name()));
+      TERRANE_RETURN_IF_ERROR(access::CheckRoles(request->grant()));
+      TERRANE_RETURN_IF_ERROR(access::CheckRoles(request->revoke()));
+      v1::MetadataCommand command;
+      v1::MetadataCommand::UpdateUser& update = *command.mutable_update_user();
+      update.set_name(request->name());
+      update.set_revoke_all(request->revoke_all());
+      *update.mutable_revoke() = request->revoke();
+      *update.mutable_grant() = request->grant();
+      if (!request->password().empty()) {
+        TERRANE_ASSIGN_OR_RETURN(*update.mutable_keys(), access::MakePasswordKeys(request->password()));
+      }
+      return CommitChangeOfUser(node_, std::move(command), request->request_id(), call.DeadlineOr(kTimeForUsers));
+    });
+  }
+
+  grpc::ServerUnaryReactor* Drop(Context* context, const v1::DropUserRequest* request,
+                                 v1::UserChangeResponse*) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) -> absl::Status {
+      TERRANE_RETURN_IF_ERROR(access::CheckUserName(request->name()));
+      v1::MetadataCommand command;
+      command.mutable_drop_user()->set_name(request->name());
+      return CommitChangeOfUser(node_, std::move(command), request->request_id(), call.DeadlineOr(kTimeForUsers));
+    });
+  }
+
+  grpc::ServerUnaryReactor* List(Context* context, const v1::ListUsersRequest*,
+                                 v1::ListUsersResponse* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) -> absl::Status {
+      TERRANE_RETURN_IF_ERROR(node_.Barrier(call.DeadlineOr(kTimeForUsers)));
+      node_.Read([&](const State& state) {
+        for (const auto& [name, user] : state.users()) {
+          v1::UserInfo& info = *response->add_users();
+          info.set_name(name);
+          *info.mutable_roles() = user.roles();
+          info.set_has_password(user.has_keys());
+        }
+      });
+      return absl::OkStatus();
+    });
+  }
+
+ private:
+  Node& node_;
+  Executor* const executor_;
+};
+
+}  // namespace
+
+absl::Status CreateUser(Node& node, const v1::User& user, const std::string& request_id, MonotonicTime deadline) {
+  TERRANE_RETURN_IF_ERROR(access::CheckUserName(user.name()));
+  TERRANE_RETURN_IF_ERROR(access::CheckRoles(user.roles()));
+  if (user.has_keys()) TERRANE_RETURN_IF_ERROR(access::CheckPasswordKeys(user.keys()));
+  v1::MetadataCommand command;
+  *command.mutable_create_user()->mutable_user() = user;
+  return CommitChangeOfUser(node, std::move(command), request_id, deadline);
+}
+
+std::unique_ptr<grpc::Service> MakeUserService(Node* node, Executor* executor) {
+  return std::make_unique<UserService>(node, executor);
+}
+
+}  // namespace terrane::metadata

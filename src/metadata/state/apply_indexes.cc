@@ -1,0 +1,102 @@
+// Commands for the definitions of indexes. The shards build them (index_backend.h).
+#include <algorithm>
+
+#include "metadata/state/transition.h"
+
+namespace terrane::metadata {
+namespace {
+
+// Whether two indexes would have the same entries.
+bool SameEntries(const v1::Index& a, const v1::Index& b) {
+  return a.key() == b.key() && a.filter() == b.filter() && a.sparse() == b.sparse();
+}
+
+bool SameDefinition(v1::Index a, v1::Index b) {
+  for (v1::Index* index : {&a, &b}) {
+    index->clear_id();
+    index->clear_state();
+    index->clear_problem();
+  }
+  return a.SerializeAsString() == b.SerializeAsString();
+}
+
+}  // namespace
+
+absl::Status Transition::Apply(const v1::MetadataCommand::CreateIndex& command) {
+  TERRANE_ASSIGN_OR_RETURN(State::CollectionEntry * entry, ReadyCollection(command.collection()));
+  v1::Collection& record = entry->record;
+  if (ReplacementOf(record.id()) != 0 && !IsBeingResharded(record)) {
+    return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
+                  StrCat(record.name(), " is being sharded; create the index afterwards"));
+  }
+  for (const v1::Index& known : record.indexes()) {
+    if (SameDefinition(known, command.index())) {
+      *out_.result.mutable_collection() = record;
+      *out_.result.mutable_index() = known;
+      return absl::OkStatus();
+    }
+    if (known.name() == command.index().name() || SameEntries(known, command.index())) {
+      return Refuse(absl::StatusCode::kAlreadyExists, v1::ErrorDetail::INDEX_CONFLICT,
+                    known.name() == command.index().name()
+                        ? StrCat(record.name(), " has another index with the name ", known.name())
+                        : StrCat(record.name(), " has an index with this key, ", known.name(), ", and other options"));
+    }
+  }
+  TERRANE_RETURN_IF_ERROR(RefuseWhileResharded(record, "create the index"));
+  const uint64_t revision = Change();
+  v1::Index* index = record.add_indexes();
+  *index = command.index();
+  record.set_next_index_id(std::max(1u, record.next_index_id()) + 1);
+  index->set_id(record.next_index_id() - 1);
+  index->set_state(v1::Index::BUILDING);
+  index->clear_problem();
+  record.set_schema_revision(revision);
+  out_.collections.push_back(record.id());
+  *out_.result.mutable_collection() = record;
+  *out_.result.mutable_index() = *index;
+  return absl::OkStatus();
+}
+
+absl::Status Transition::Apply(const v1::MetadataCommand::DropIndex& command) {
+  TERRANE_ASSIGN_OR_RETURN(State::CollectionEntry * entry, ReadyCollection(command.collection()));
+  v1::Collection& record = entry->record;
+  auto* indexes = record.mutable_indexes();
+  const auto index = std::ranges::find(*indexes, command.name(), [](const v1::Index& one) { return one.name(); });
+  if (index == indexes->end()) {
+    return Refuse(absl::StatusCode::kNotFound, v1::ErrorDetail::NO_SUCH_INDEX,
+                  StrCat(record.name(), " has no index ", command.name()));
+  }
+  TERRANE_RETURN_IF_ERROR(RefuseWhileResharded(record, "drop the index"));
+  const uint64_t revision = Change();
+  indexes->erase(index);
+  record.set_schema_revision(revision);
+  out_.collections.push_back(record.id());
+  *out_.result.mutable_collection() = record;
+  return absl::OkStatus();
+}
+
+absl::Status Transition::Apply(const v1::MetadataCommand::EndIndexBuild& command) {
+  const auto entry = state_.collections_.find(command.collection_id());
+  if (entry == state_.collections_.end()) return absl::OkStatus();
+  for (v1::Index& index : *entry->second.record.mutable_indexes()) {
+    if (index.id() != command.index_id() || index.state() != v1::Index::BUILDING) continue;
+    if (command.problem().empty()) {
+      // A chunk that has moved since got its copy with all indexes (stage_copying.cc), but that copy has not been asked yet.
+      for (const auto& [min, chunk] : entry->second.chunks) {
+        if (std::ranges::find(command.copies(), chunk.copy_id()) == command.copies().end()) {
+          return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
+                        StrCat("copy ", chunk.copy_id(), " has not been asked for its indexes"));
+        }
+      }
+    }
+    const uint64_t revision = Change();
+    // All copies must hear that it has failed, because a unique index would still refuse writes.
+    if (!command.problem().empty()) entry->second.record.set_schema_revision(revision);
+    index.set_state(command.problem().empty() ? v1::Index::READY : v1::Index::FAILED);
+    index.set_problem(command.problem());
+    out_.collections.push_back(command.collection_id());
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace terrane::metadata

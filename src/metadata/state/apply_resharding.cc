@@ -1,0 +1,220 @@
+// Commands for the record of a resharding. The collection that has the name carries it.
+//
+//   PREPARING -> CREATING -> COPYING -> CATCHING_UP <-> SWITCHING -> SWITCHED -> KEEPING_OLD -> DONE
+//       +-----------+-----------+------------+--------------+--> CANCELLING -> CANCELLED
+#include "document/shard_key.h"
+#include "metadata/state/transition.h"
+
+namespace terrane::metadata {
+namespace {
+
+using Record = v1::Resharding;
+
+bool IsReshardingEdge(const Record& record, Record::Stage to) {
+  const Record::Stage from = record.stage();
+  if (to == Record::CANCELLING) return IsBeforeSwitch(record);
+  if (from == Record::SWITCHING && to == Record::CATCHING_UP) return true;
+  if (from == Record::DONE || from == Record::CANCELLED) return false;
+  return to == from || to == from + 1;
+}
+
+// mongosh sends 1.0 for 1.
+bool IsSameShardKey(const std::string& a, const std::string& b) {
+  const auto first = document::ShardKeyPattern::Parse(a), second = document::ShardKeyPattern::Parse(b);
+  return first.ok() && second.ok() && first->hashed() == second->hashed() && first->paths() == second->paths();
+}
+
+}  // namespace
+
+absl::Status Transition::RefuseWhileResharded(const v1::Collection& collection, std::string_view afterwards) {
+  if (!IsBeingResharded(collection)) return absl::OkStatus();
+  return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
+                StrCat(collection.name(), " is being resharded; ", afterwards, " afterwards"));
+}
+
+void Transition::EnterStage(v1::Collection* collection, Record::Stage stage) {
+  collection->mutable_resharding()->set_stage(stage);
+  collection->mutable_resharding()->set_stage_since_ms(now_ms_);
+  out_.collections.push_back(collection->id());
+  // The proxies forget the old routes.
+  if (stage == Record::DONE) *out_.delta.add_collections() = *collection;
+}
+
+absl::Status Transition::CheckMayReshard(const v1::Collection& collection) {
+  const auto refuse = [this](std::string why) {
+    return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN, std::move(why));
+  };
+  for (const auto& [id, other] : state_.collections_) {
+    if (!IsBeingResharded(other.record)) continue;
+    // The caller may lack the right to know the other name.
+    return refuse(id == collection.id() ? StrCat(collection.name(), " is being resharded already")
+                                        : "another collection is being resharded, and only one can be at a time");
+  }
+  if (ReplacementOf(collection.id()) != 0) return refuse(StrCat(collection.name(), " is being sharded already"));
+  TERRANE_RETURN_IF_ERROR(RefuseWhileClosed(collection, "reshard it"));
+  if (!collection.zones().empty())
+    return refuse(StrCat(collection.name(), " has zones, which are ranges of its present key; remove them first"));
+  if (!state_.lost_chunks_.empty()) return refuse("the chunks of a dead shard are being replaced; try again soon");
+  for (const auto& [id, move] : state_.migrations_) {
+    if (move.collection_id() != collection.id() || move.reversible_ms() == 0 ||
+        migration::IsEnded(migration::StageOf(move)))
+      continue;
+    return refuse(StrCat("move ", id, " of ", collection.name(), " can still be taken back; finish it first"));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Transition::Apply(const v1::MetadataCommand::StartResharding& command) {
+  TERRANE_ASSIGN_OR_RETURN(State::CollectionEntry* const entry, ReadyCollection(command.collection()));
+  v1::Collection& collection = entry->record;
+  const Record& wanted = command.wanted();
+  const bool is_under_way = IsBeingResharded(collection) && collection.resharding().stage() != Record::CANCELLING;
+  const std::string& coming_key = is_under_way ? collection.resharding().new_key() : collection.shard_key();
+  if (IsSameShardKey(coming_key, wanted.new_key()) && (is_under_way || !collection.unsharded())) {
+    *out_.result.mutable_collection() = collection;
+    if (!is_under_way) out_.result.mutable_collection()->clear_resharding();
+    return absl::OkStatus();
+  }
+  TERRANE_RETURN_IF_ERROR(CheckMayReshard(collection));
+  TERRANE_RETURN_IF_ERROR(CheckSplitPoints(wanted.split_points()));
+  Change();
+  if (KeepsOldDocuments(collection)) EnterStage(&collection, Record::DONE);
+  Record& record = *collection.mutable_resharding() = Record();
+  record.set_id(state_.next_migration_id_++);
+  record.set_attempt(1);
+  record.set_source(collection.id());
+  record.set_old_key(collection.shard_key());
+  record.set_was_unsharded(collection.unsharded());
+  record.set_new_key(wanted.new_key());
+  record.set_chunks(wanted.chunks());
+  *record.mutable_split_points() = wanted.split_points();
+  record.set_max_pause_ms(wanted.max_pause_ms());
+  record.set_keep_old_ms(wanted.keep_old_ms());
+  record.set_began_ms(now_ms_);
+  EnterStage(&collection, Record::PREPARING);
+  *out_.result.mutable_collection() = collection;
+  return absl::OkStatus();
+}
+
+absl::Status Transition::Apply(const v1::MetadataCommand::SteerResharding& command) {
+  TERRANE_ASSIGN_OR_RETURN(State::CollectionEntry* const entry, ReadyCollection(command.collection()));
+  v1::Collection& collection = entry->record;
+  const auto refuse = [&](std::string_view why) {
+    return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN, StrCat(collection.name(), why));
+  };
+  if (!collection.has_resharding()) return refuse(" is not being resharded");
+  Record& record = *collection.mutable_resharding();
+  const bool is_cancelled = record.stage() >= Record::CANCELLING;
+  if (command.wish() == v1::FINISH_RESHARDING) {
+    if (IsBeforeSwitch(record) || is_cancelled) return refuse(" has not been switched to the new key");
+    Change();
+    record.set_keep_old_ms(0);
+    if (record.stage() == Record::KEEPING_OLD) EnterStage(&collection, Record::DONE);
+  } else if (is_cancelled) {
+    if (command.wish() != v1::CANCEL_RESHARDING) return refuse(" is not being resharded: that was cancelled");
+  } else if (!IsBeforeSwitch(record)) {
+    return refuse(" has its new key already. To go back, reshard it again");
+  } else if (command.wish() == v1::CANCEL_RESHARDING) {
+    Change();
+    CancelResharding(&collection, "an operator has cancelled it", /*failed=*/false);
+  } else {
+    Change();
+    record.set_stopped(command.wish() == v1::STOP_RESHARDING);
+    out_.collections.push_back(collection.id());
+  }
+  *out_.result.mutable_collection() = collection;
+  return absl::OkStatus();
+}
+
+void Transition::EndSwitchAttempt(v1::Collection* collection) {
+  for (auto& [min, chunk] : state_.collections_[collection->id()].chunks) {
+    chunk.set_token(chunk.token() + 1);
+    Tell(chunk);
+  }
+  Record& record = *collection->mutable_resharding();
+  record.set_attempt(record.attempt() + 1);
+  record.mutable_progress()->set_fences_remain(true);
+}
+
+void Transition::CancelResharding(v1::Collection* collection, const std::string& why, bool failed) {
+  Record& record = *collection->mutable_resharding();
+  // Drop clears the chunks in the update for proxies. So it must run before EndSwitchAttempt adds the new tokens.
+  if (record.target() != 0) Drop(record.target());
+  if (record.stage() == Record::SWITCHING) EndSwitchAttempt(collection);
+  record.set_reason(why);
+  record.set_failed(failed);
+  record.clear_stopped();
+  record.clear_split_points();
+  EnterStage(collection, Record::CANCELLING);
+}
+
+absl::Status Transition::CreateReshardTarget(v1::Collection* source,
+                                             const v1::MetadataCommand::AdvanceResharding& command) {
+  TERRANE_RETURN_IF_ERROR(CheckChunks(command.shards(), command.split_points()));
+  Record& record = *source->mutable_resharding();
+  v1::Collection& target =
+      AddCollection(source->name(), record.new_key(), command.shards(), command.split_points(), source->id()).record;
+  *target.mutable_indexes() = source->indexes();
+  target.set_next_index_id(source->next_index_id());
+  record.set_target(target.id());
+  record.clear_chunks();
+  record.clear_split_points();
+  return absl::OkStatus();
+}
+
+absl::Status Transition::SwitchToTarget(v1::Collection* source, const v1::MetadataCommand::AdvanceResharding& command) {
+  if (command.source_digest().SerializeAsString() != command.target_digest().SerializeAsString()) {
+    return Refuse(absl::StatusCode::kDataLoss, v1::ErrorDetail::DIGEST_MISMATCH,
+                  StrCat("the copy differs from the collection. It has ", command.target_digest().count(), " of ",
+                         command.source_digest().count(), " documents"));
+  }
+  v1::Collection& target = state_.collections_[source->resharding().target()].record;
+  Record& record = *target.mutable_resharding() = source->resharding();
+  *record.mutable_progress() = command.progress();
+  *record.mutable_proof() = command.source_digest();
+  record.set_pause_ms(command.pause_ms());
+  record.clear_stopped();
+  record.clear_reason();
+  EnterStage(&target, Record::SWITCHED);
+  v1::MetadataCommand::CollectionReady ready;
+  ready.set_collection_id(target.id());
+  TERRANE_RETURN_IF_ERROR(Apply(ready));
+  source->clear_resharding();
+  return absl::OkStatus();
+}
+
+absl::Status Transition::Apply(const v1::MetadataCommand::AdvanceResharding& command) {
+  const auto entry = state_.collections_.find(command.collection_id());
+  v1::Collection* const collection = entry == state_.collections_.end() ? nullptr : &entry->second.record;
+  if (collection == nullptr || collection->state() != v1::Collection::READY ||
+      collection->resharding().id() != command.id() || collection->resharding().stage() != command.from() ||
+      collection->resharding().attempt() != command.attempt()) {
+    return Refuse(absl::StatusCode::kAborted, v1::ErrorDetail::STALE_ATTEMPT, "the resharding has changed meanwhile");
+  }
+  Record& record = *collection->mutable_resharding();
+  const bool changes_stage = command.to() != command.from();
+  if (!IsReshardingEdge(record, command.to())) {
+    return Refuse(absl::StatusCode::kInvalidArgument, v1::ErrorDetail::UNKNOWN,
+                  StrCat("a resharding cannot go from ", Record::Stage_Name(command.from()), " to ",
+                         Record::Stage_Name(command.to())));
+  }
+  if (command.to() == Record::SWITCHING && record.stopped())
+    return Refuse(absl::StatusCode::kAborted, v1::ErrorDetail::STALE_ATTEMPT, "the resharding was stopped");
+  if (changes_stage && command.to() == Record::SWITCHED) return SwitchToTarget(collection, command);
+  if (changes_stage && command.to() == Record::CREATING)
+    TERRANE_RETURN_IF_ERROR(CreateReshardTarget(collection, command));
+  Change();
+  *record.mutable_progress() = command.progress();
+  if (command.to() == Record::CANCELLING) {
+    CancelResharding(collection, command.reason(), /*failed=*/true);
+  } else if (changes_stage) {
+    if (command.from() == Record::SWITCHING) {
+      EndSwitchAttempt(collection);
+      record.set_reason(command.reason());
+    }
+    EnterStage(collection, command.to());
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace terrane::metadata

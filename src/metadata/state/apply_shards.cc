@@ -1,0 +1,180 @@
+// Commands for the life of a shard after it has registered: its tags, its drain and its removal.
+#include <algorithm>
+#include <set>
+
+#include "metadata/state/transition.h"
+
+namespace terrane::metadata {
+namespace {
+
+constexpr size_t kMostTags = 100;
+
+bool TakesPart(const v1::Migration& record, const std::string& shard) {
+  return !migration::IsEnded(migration::StageOf(record)) && (record.source() == shard || record.target() == shard);
+}
+
+}  // namespace
+
+absl::StatusOr<v1::Shard*> Transition::LiveShard(const std::string& name) {
+  if (state_.IsRemoved(name)) {
+    return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::SHARD_REMOVED, WasRemoved(name));
+  }
+  const auto shard = state_.shards_.find(name);
+  if (shard != state_.shards_.end()) return &shard->second;
+  return Refuse(absl::StatusCode::kNotFound, v1::ErrorDetail::NO_SUCH_SHARD, StrCat("no shard ", name));
+}
+
+absl::Status Transition::Apply(const v1::MetadataCommand::TagShard& command) {
+  TERRANE_ASSIGN_OR_RETURN(v1::Shard* const shard, LiveShard(command.name()));
+  std::set<std::string> tags(shard->tags().begin(), shard->tags().end());
+  for (const std::string& tag : command.remove()) tags.erase(tag);
+  tags.insert(command.add().begin(), command.add().end());
+  if (tags.size() > kMostTags) {
+    return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
+                  StrCat("a shard has at most ", kMostTags, " tags"));
+  }
+  if (std::ranges::equal(tags, shard->tags())) return absl::OkStatus();
+  Change();
+  shard->mutable_tags()->Assign(tags.begin(), tags.end());
+  return absl::OkStatus();
+}
+
+absl::Status Transition::Apply(const v1::MetadataCommand::NoteFailureDomain& command) {
+  TERRANE_ASSIGN_OR_RETURN(v1::Shard* const shard, LiveShard(command.shard()));
+  Change();
+  shard->mutable_failure_domains()->erase(command.replica_id());
+  if (!command.domain().empty()) (*shard->mutable_failure_domains())[command.replica_id()] = command.domain();
+  return absl::OkStatus();
+}
+
+absl::Status Transition::Apply(const v1::MetadataCommand::DrainShards& command) {
+  const std::set<std::string> names(command.names().begin(), command.names().end());
+  for (const std::string& name : names) TERRANE_RETURN_IF_ERROR(LiveShard(name).status());
+  const auto stays = [&](const auto& entry) { return !entry.second.has_drain() && !names.contains(entry.first); };
+  if (!command.cancel() && std::ranges::none_of(state_.shards_, stays)) {
+    return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
+                  "no shard would be left for the chunks. Add one first (terrane shard add)");
+  }
+  for (int i = 0; i < command.names_size(); ++i) {
+    v1::Shard& shard = state_.shards_[command.names(i)];
+    if (shard.has_drain() != command.cancel()) continue;
+    Change();
+    shard.mutable_drain()->set_began_ms(now_ms_);
+    shard.mutable_drain()->set_bytes(i < command.bytes_size() ? command.bytes(i) : 0);
+    if (command.cancel()) shard.clear_drain();
+  }
+  if (command.cancel()) return absl::OkStatus();
+  for (auto& [id, record] : state_.migrations_) {
+    if (!names.contains(record.target()) || record.reverses() != 0 ||
+        !migration::BeforeCommit(migration::StageOf(record)))
+      continue;
+    Change();
+    Abort(&record, StrCat("shard ", record.target(), " drains"));
+  }
+  if (!command.unpin()) return absl::OkStatus();
+  for (auto& [id, entry] : state_.collections_) {
+    for (auto& [min, chunk] : entry.chunks) {
+      if (!chunk.pinned() || !names.contains(chunk.shard())) continue;
+      Change();
+      chunk.clear_pinned();
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Transition::Apply(const v1::MetadataCommand::RemoveShard& command) {
+  const std::string& name = command.name();
+  if (state_.IsRemoved(name)) return absl::OkStatus();
+  TERRANE_ASSIGN_OR_RETURN(const v1::Shard* const shard, LiveShard(name));
+  const auto refuse = [this](std::string why) {
+    return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN, std::move(why));
+  };
+  if (state_.shards_.size() == 1) return refuse(StrCat(name, " is the only shard. Add another one first"));
+  const auto counted = state_.chunks_of_shards_.find(name);
+  const int64_t chunks = counted == state_.chunks_of_shards_.end() ? 0 : counted->second;
+  if (chunks != (command.dead() ? command.lost_chunks() : 0))
+    return refuse(StrCat(name, " has ", chunks, chunks == 1 ? " chunk" : " chunks", " now"));
+  const bool is_heir =
+      std::ranges::any_of(state_.lost_chunks_, [&](const auto& lost) { return lost.second.heir() == name; });
+  if (is_heir && !command.dead()) return refuse(StrCat(name, " is taking over the chunks of a dead shard"));
+  for (const auto& [id, record] : state_.migrations_) {
+    if (command.dead() || !TakesPart(record, name)) continue;
+    return RefuseMigration(
+        absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::MIGRATION_CONFLICT, record,
+        StrCat(name, " takes part in move ", id, ", which has not ended (terrane move show ", id, ")"));
+  }
+  for (const std::string& heir : command.heirs()) TERRANE_RETURN_IF_ERROR(LiveShard(heir).status());
+  if ((chunks > 0 || is_heir) && (command.heirs().empty() || std::ranges::count(command.heirs(), name) > 0))
+    return refuse(StrCat("no other shard can take over the chunks of ", name));
+  Change();
+  for (auto& [id, entry] : state_.collections_) {
+    if (chunks > 0 && IsBeingResharded(entry.record) && IsBeforeSwitch(entry.record.resharding()))
+      CancelResharding(&entry.record, StrCat("shard ", name, " was removed with its chunks"), /*failed=*/true);
+  }
+  // The shard can no longer say whether a collection is empty, so none gets another shard key.
+  for (const auto& [id, entry] : state_.collections_) {
+    const uint32_t replacement = entry.chunks.begin()->second.shard() == name ? ReplacementOf(id) : 0;
+    if (replacement != 0) Drop(replacement);
+  }
+  for (auto& [id, record] : state_.migrations_) {
+    if (!TakesPart(record, name)) continue;
+    if (migration::BeforeCommit(migration::StageOf(record))) Abort(&record, StrCat("shard ", name, " was removed"));
+  }
+  if (chunks > 0 || is_heir) LoseChunks(command);
+  state_.removed_shards_[name] = *shard;
+  if (chunks > 0 && ServesStreams()) state_.removed_shards_[name].set_emptied_time(hybrid_time_);
+  state_.shards_.erase(name);
+  out_.delta.add_removed_shards(name);
+  return absl::OkStatus();
+}
+
+void Transition::LoseChunks(const v1::MetadataCommand::RemoveShard& command) {
+  std::vector<v1::LostChunk> lost;
+  std::erase_if(state_.lost_chunks_, [&](const auto& earlier) {
+    if (earlier.second.heir() == command.name()) lost.push_back(earlier.second);
+    return earlier.second.heir() == command.name();
+  });
+  for (const auto& [id, entry] : state_.collections_) {
+    if (entry.record.state() == v1::Collection::DROPPING) continue;
+    for (const auto& [min, chunk] : entry.chunks) {
+      if (chunk.shard() != command.name()) continue;
+      lost.emplace_back().set_collection_id(id);
+      lost.back().set_min(min);
+    }
+  }
+  int turn = 0;
+  for (v1::LostChunk& chunk : lost) {
+    // The unsharded collections of a database stay together.
+    const bool unsharded = state_.collections_[chunk.collection_id()].record.unsharded();
+    chunk.set_heir(command.heirs(unsharded ? 0 : turn++ % command.heirs_size()));
+    chunk.set_id(state_.next_migration_id_++);
+    chunk.set_copy_id(state_.next_copy_id_++);
+    state_.lost_chunks_[chunk.id()] = chunk;
+  }
+}
+
+void Transition::PassToHeir(uint64_t lost_id) {
+  const v1::LostChunk lost = std::move(state_.lost_chunks_.extract(lost_id).mapped());
+  v1::Chunk& chunk = state_.collections_[lost.collection_id()].chunks.at(lost.min());
+  // Only when the collection is dropped. The chunk stays on the removed shard, where the drop counts as done.
+  if (chunk.migration_id() != 0) return;
+  GiveChunk(&chunk, lost.heir(), lost.copy_id());
+  chunk.clear_pinned();
+  Tell(chunk);
+}
+
+absl::Status Transition::Apply(const v1::MetadataCommand::ReplaceLostChunk& command) {
+  const auto lost = state_.lost_chunks_.find(command.id());
+  if (lost == state_.lost_chunks_.end()) return absl::OkStatus();
+  const State::CollectionEntry& entry = state_.collections_[lost->second.collection_id()];
+  if (entry.record.schema_revision() != command.schema_revision() ||
+      entry.chunks.at(lost->second.min()).migration_id() != 0)
+    return Refuse(absl::StatusCode::kAborted, v1::ErrorDetail::UNKNOWN,
+                  "the chunk or its indexes have changed meanwhile");
+  Change();
+  out_.collections.push_back(entry.record.id());  // an index may wait for this chunk
+  PassToHeir(command.id());
+  return absl::OkStatus();
+}
+
+}  // namespace terrane::metadata

@@ -1,0 +1,125 @@
+// Commands for collections that are not sharded, and for names.
+#include "metadata/state/transition.h"
+
+namespace terrane::metadata {
+
+absl::StatusOr<State::CollectionEntry*> Transition::ReadyCollection(const std::string& name) {
+  const auto id = state_.names_.find(name);
+  if (id == state_.names_.end()) {
+    return Refuse(absl::StatusCode::kNotFound, v1::ErrorDetail::NO_SUCH_COLLECTION, StrCat("no collection ", name));
+  }
+  State::CollectionEntry& entry = state_.collections_[id->second];
+  if (entry.record.state() != v1::Collection::READY) {
+    return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
+                  StrCat("collection ", name, " is still being created"));
+  }
+  return &entry;
+}
+
+absl::Status Transition::Apply(const v1::MetadataCommand::CreateUnsharded& command) {
+  if (state_.FindCollection(command.name()) != nullptr) {
+    return Refuse(absl::StatusCode::kAlreadyExists, v1::ErrorDetail::COLLECTION_EXISTS,
+                  StrCat("collection ", command.name(), " exists"));
+  }
+  const std::string home = state_.HomeOfDatabase(DatabaseOf(command.name()));
+  Strings shards;
+  *shards.Add() = home.empty() ? command.shard() : home;
+  TERRANE_RETURN_IF_ERROR(CheckChunks(shards, {}));
+  v1::Collection& record = AddCollection(command.name(), UnshardedKey(), shards, {}).record;
+  record.set_unsharded(true);
+  *out_.result.mutable_collection() = record;
+  return absl::OkStatus();
+}
+
+absl::Status Transition::Apply(const v1::MetadataCommand::RenameCollection& command) {
+  TERRANE_ASSIGN_OR_RETURN(State::CollectionEntry * entry, ReadyCollection(command.name()));
+  v1::Collection& record = entry->record;
+  *out_.result.mutable_collection() = record;
+  if (command.name() == command.to()) return absl::OkStatus();
+  if (record.unsharded() && DatabaseOf(command.name()) != DatabaseOf(command.to())) {
+    return Refuse(absl::StatusCode::kInvalidArgument, v1::ErrorDetail::UNKNOWN,
+                  StrCat(command.name(), " is not sharded, so it can only be renamed within its database: all such ",
+                         "collections of a database are on one shard"));
+  }
+  TERRANE_RETURN_IF_ERROR(RefuseWhileResharded(record, "rename it"));
+  if (ReplacementOf(record.id()) != 0) {
+    return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
+                  StrCat(command.name(), " is being sharded; rename it afterwards"));
+  }
+  const auto taken = state_.names_.find(command.to());
+  if (taken != state_.names_.end() && !command.replace()) {
+    return Refuse(absl::StatusCode::kAlreadyExists, v1::ErrorDetail::COLLECTION_EXISTS,
+                  StrCat("collection ", command.to(), " exists"));
+  }
+  Change();
+  if (taken != state_.names_.end()) Drop(taken->second);
+  v1::NameChange change;
+  change.set_renamed_to(command.to());
+  NoteNameChange(record, std::move(change));
+  state_.names_.erase(record.name());
+  record.set_name(command.to());
+  state_.names_[record.name()] = record.id();
+  *out_.delta.add_collections() = record;
+  out_.collections.push_back(record.id());
+  *out_.result.mutable_collection() = record;
+  return absl::OkStatus();
+}
+
+absl::Status Transition::Apply(const v1::MetadataCommand::ShardCollection& command) {
+  TERRANE_ASSIGN_OR_RETURN(State::CollectionEntry * entry, ReadyCollection(command.name()));
+  v1::Collection& record = entry->record;
+  *out_.result.mutable_collection() = record;
+  const bool by_id = command.shard_key() == UnshardedKey();
+  if (!record.unsharded()) {
+    // The same command may have come before.
+    if (record.shard_key() == command.shard_key()) return absl::OkStatus();
+    return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
+                  StrCat(command.name(), " is sharded already, by another key; see terrane collection reshard"));
+  }
+  if (ReplacementOf(record.id()) != 0 || IsBeingResharded(record)) {
+    return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
+                  StrCat(command.name(), " is being sharded already"));
+  }
+  if (by_id && command.split_points().empty()) {
+    Change();
+    record.clear_unsharded();
+    *out_.delta.add_collections() = record;
+    out_.collections.push_back(record.id());
+    *out_.result.mutable_collection() = record;
+    return absl::OkStatus();
+  }
+  TERRANE_RETURN_IF_ERROR(RefuseWhileClosed(record, "shard it by this key"));
+  if (!record.indexes().empty()) {
+    return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
+                  StrCat(command.name(), " has indexes. Shard it by _id, or use terrane collection reshard"));
+  }
+  const v1::Chunk& chunk = entry->chunks.begin()->second;
+  if (chunk.migration_id() != 0) {
+    return RefuseMigration(
+        absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::MIGRATION_CONFLICT,
+        *FindMigration(chunk.migration_id()),
+        StrCat(command.name(), " is in migration ", chunk.migration_id(), "; shard it when that has ended"));
+  }
+  TERRANE_RETURN_IF_ERROR(CheckChunks(command.shards(), command.split_points()));
+  v1::Collection& replacement =
+      AddCollection(command.name(), command.shard_key(), command.shards(), command.split_points(), record.id()).record;
+  replacement.set_replacement_move(state_.next_migration_id_++);
+  *out_.result.mutable_collection() = replacement;
+  return absl::OkStatus();
+}
+
+absl::Status Transition::Apply(const v1::MetadataCommand::GiveUpSharding& command) {
+  const auto entry = state_.collections_.find(command.collection_id());
+  if (entry == state_.collections_.end() || entry->second.record.state() == v1::Collection::DROPPING) {
+    return absl::OkStatus();
+  }
+  if (entry->second.record.replaces() == 0 || entry->second.record.state() != v1::Collection::CREATING) {
+    return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
+                  StrCat("collection ", command.collection_id(), " is not going to replace another one"));
+  }
+  Change();
+  Drop(command.collection_id());
+  return absl::OkStatus();
+}
+
+}  // namespace terrane::metadata

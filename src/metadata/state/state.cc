@@ -1,0 +1,358 @@
+#include "metadata/state/state.h"
+
+#include "absl/strings/escaping.h"
+#include "common/hybrid_clock.h"
+#include "common/strings.h"
+#include "document/builder.h"
+#include "metadata/state/invariants.h"
+#include "metadata/state/transition.h"
+
+namespace terrane::metadata {
+
+// ---- applying -------------------------------------------------------------------------------------------------------
+
+Applied State::Apply(const v1::MetadataCommand& command) {
+  Applied out;
+  if (!command.request_id().empty()) {
+    if (auto known = requests_.find(command.request_id()); known != requests_.end()) {
+      if (out.result.ParseFromString(known->second)) return out;
+      out.result.Clear();
+    }
+  }
+  Transition transition(this, command.now_ms(), command.request_id(), &out);
+  absl::Status status = transition.Run(command);
+  if (transition.changed() && !command.note().empty()) {
+    v1::PlacementEvent& event = history_.emplace_back();
+    event.set_wall_ms(command.now_ms());
+    event.set_text(command.note());
+    event.set_migration_id(out.result.migration().id());
+    if (history_.size() > kKeptHistory) history_.pop_front();
+  }
+  out.result.set_code(static_cast<int>(status.code()));
+  out.result.set_message(std::string(MessageOf(status)));
+  out.result.set_revision(revision_);
+  out.delta.set_revision(revision_);
+  if (status.ok() && !command.request_id().empty()) {
+    requests_[command.request_id()] = out.result.SerializeAsString();
+    request_order_.push_back(command.request_id());
+    while (request_order_.size() > kRememberedRequests) {
+      requests_.erase(request_order_.front());
+      request_order_.pop_front();
+    }
+  }
+  return out;
+}
+
+absl::Status Transition::Run(const v1::MetadataCommand& command) {
+  // A command may have been proposed just before the level was raised.
+  hybrid_time_ = command.hybrid_time() != 0 ? command.hybrid_time() : HybridSpan(WallTime(now_ms_));
+  switch (command.command_case()) {
+    case v1::MetadataCommand::kInitializeCluster:
+      return Apply(command.initialize_cluster());
+    case v1::MetadataCommand::kRegisterShard:
+      return Apply(command.register_shard());
+    case v1::MetadataCommand::kCreateCollection:
+      return Apply(command.create_collection());
+    case v1::MetadataCommand::kCollectionReady:
+      return Apply(command.collection_ready());
+    case v1::MetadataCommand::kDropCollection:
+      return Apply(command.drop_collection());
+    case v1::MetadataCommand::kCollectionGone:
+      return Apply(command.collection_gone());
+    case v1::MetadataCommand::kSplitChunk:
+      return Apply(command.split_chunk());
+    case v1::MetadataCommand::kStartMigration:
+      return Apply(command.start_migration());
+    case v1::MetadataCommand::kAdvanceMigration:
+      return Apply(command.advance_migration());
+    case v1::MetadataCommand::kEndAttempt:
+      return Apply(command.end_attempt());
+    case v1::MetadataCommand::kCommitMigration:
+      return Apply(command.commit_migration());
+    case v1::MetadataCommand::kRequestAbort:
+      return Apply(command.request_abort());
+    case v1::MetadataCommand::kWishWayBack:
+      return Apply(command.wish_way_back());
+    case v1::MetadataCommand::kFreeChunk:
+      return Apply(command.free_chunk());
+    case v1::MetadataCommand::kForgetMigrations:
+      return Apply(command.forget_migrations());
+    case v1::MetadataCommand::kSetSetting:
+      return Apply(command.set_setting());
+    case v1::MetadataCommand::kRaiseLevel:
+      return Apply(command.raise_level());
+    case v1::MetadataCommand::kCreateUnsharded:
+      return Apply(command.create_unsharded());
+    case v1::MetadataCommand::kRenameCollection:
+      return Apply(command.rename_collection());
+    case v1::MetadataCommand::kShardCollection:
+      return Apply(command.shard_collection());
+    case v1::MetadataCommand::kGiveUpSharding:
+      return Apply(command.give_up_sharding());
+    case v1::MetadataCommand::kCreateIndex:
+      return Apply(command.create_index());
+    case v1::MetadataCommand::kDropIndex:
+      return Apply(command.drop_index());
+    case v1::MetadataCommand::kEndIndexBuild:
+      return Apply(command.end_index_build());
+    case v1::MetadataCommand::kCreateUser:
+      return Apply(command.create_user());
+    case v1::MetadataCommand::kUpdateUser:
+      return Apply(command.update_user());
+    case v1::MetadataCommand::kDropUser:
+      return Apply(command.drop_user());
+    case v1::MetadataCommand::kMergeChunks:
+      return Apply(command.merge_chunks());
+    case v1::MetadataCommand::kPinChunk:
+      return Apply(command.pin_chunk());
+    case v1::MetadataCommand::kSetZone:
+      return Apply(command.set_zone());
+    case v1::MetadataCommand::kTagShard:
+      return Apply(command.tag_shard());
+    case v1::MetadataCommand::kDrainShards:
+      return Apply(command.drain_shards());
+    case v1::MetadataCommand::kRemoveShard:
+      return Apply(command.remove_shard());
+    case v1::MetadataCommand::kReplaceLostChunk:
+      return Apply(command.replace_lost_chunk());
+    case v1::MetadataCommand::kNoteFailureDomain:
+      return Apply(command.note_failure_domain());
+    case v1::MetadataCommand::kStartResharding:
+      return Apply(command.start_resharding());
+    case v1::MetadataCommand::kSteerResharding:
+      return Apply(command.steer_resharding());
+    case v1::MetadataCommand::kAdvanceResharding:
+      return Apply(command.advance_resharding());
+    case v1::MetadataCommand::kSetWriteGate:
+      return Apply(command.set_write_gate());
+    case v1::MetadataCommand::COMMAND_NOT_SET:
+      return Refuse(absl::StatusCode::kUnimplemented, v1::ErrorDetail::NOT_SUPPORTED,
+                    "a command that this version does not know");
+  }
+  return Refuse(absl::StatusCode::kUnimplemented, v1::ErrorDetail::NOT_SUPPORTED,
+                "a command that this version does not know");
+}
+
+uint64_t Transition::Change() {
+  if (!changed_) ++state_.revision_;
+  changed_ = true;
+  return state_.revision_;
+}
+
+absl::Status Transition::Refuse(absl::StatusCode code, v1::ErrorDetail::Reason reason, std::string message) {
+  out_.result.mutable_detail()->set_reason(reason);
+  return absl::Status(code, message);
+}
+
+absl::Status Transition::RefuseMigration(absl::StatusCode code, v1::ErrorDetail::Reason reason,
+                                         const v1::Migration& record, std::string message) {
+  out_.result.mutable_detail()->set_migration_id(record.id());
+  out_.result.mutable_detail()->set_attempt(record.attempt());
+  Answer(record);
+  return Refuse(code, reason, std::move(message));
+}
+
+v1::Chunk* Transition::FindExact(uint32_t collection, const v1::KeyRange& range) {
+  auto entry = state_.collections_.find(collection);
+  if (entry == state_.collections_.end()) return nullptr;
+  auto chunk = entry->second.chunks.find(range.min());
+  if (chunk == entry->second.chunks.end() || !migration::SameRange(chunk->second.range(), range)) return nullptr;
+  return &chunk->second;
+}
+
+void Transition::CountChunks(const std::string& shard, int64_t more) {
+  if ((state_.chunks_of_shards_[shard] += more) != 0) return;
+  state_.chunks_of_shards_.erase(shard);
+  const auto emptied = state_.shards_.find(shard);
+  if (emptied != state_.shards_.end() && ServesStreams()) emptied->second.set_emptied_time(hybrid_time_);
+}
+
+void Transition::GiveChunk(v1::Chunk* chunk, const std::string& shard, uint32_t copy) {
+  CountChunks(chunk->shard(), -1);
+  CountChunks(shard, 1);
+  chunk->set_shard(shard);
+  chunk->set_copy_id(copy);
+  chunk->set_token(chunk->token() + 1);
+}
+
+void Transition::Tell(const v1::Chunk& chunk) {
+  auto entry = state_.collections_.find(chunk.collection_id());
+  if (entry != state_.collections_.end() && entry->second.record.state() == v1::Collection::READY) {
+    *out_.delta.add_chunks() = chunk;
+  }
+}
+
+void Transition::Tell(const v1::Migration& record) {
+  out_.migrations.push_back(record.id());
+}
+
+// ---- reading --------------------------------------------------------------------------------------------------------
+
+const State::CollectionEntry* State::FindCollection(std::string_view name) const {
+  auto id = names_.find(name);
+  return id == names_.end() ? nullptr : FindCollection(CollectionId(id->second));
+}
+
+const State::CollectionEntry* State::FindCollection(CollectionId id) const {
+  auto entry = collections_.find(id.value());
+  return entry == collections_.end() ? nullptr : &entry->second;
+}
+
+const v1::Chunk* State::FindChunk(CollectionId collection, std::string_view key) const {
+  const CollectionEntry* entry = FindCollection(collection);
+  return entry == nullptr ? nullptr : entry->chunks.Containing(key);
+}
+
+const v1::Shard* State::FindShard(std::string_view name) const {
+  auto shard = shards_.find(name);
+  return shard == shards_.end() ? nullptr : &shard->second;
+}
+
+const v1::Migration* State::FindMigration(uint64_t id) const {
+  auto record = migrations_.find(id);
+  return record == migrations_.end() ? nullptr : &record->second;
+}
+
+std::string State::Setting(std::string_view name) const {
+  auto setting = settings_.find(name);
+  return setting == settings_.end() ? "" : setting->second;
+}
+
+std::optional<v1::CommandResult> State::ResultOf(const std::string& request_id) const {
+  const auto known = requests_.find(request_id);
+  v1::CommandResult result;
+  if (known == requests_.end() || !result.ParseFromString(known->second)) return std::nullopt;
+  return result;
+}
+
+v1::WatchEvent State::Routes() const {
+  v1::WatchEvent event;
+  event.set_revision(revision_);
+  event.set_snapshot(true);
+  const auto add = [&event](const CollectionEntry& entry) {
+    *event.add_collections() = entry.record;
+    for (const auto& [min, chunk] : entry.chunks) *event.add_chunks() = chunk;
+  };
+  for (const auto& [id, entry] : collections_) {
+    if (entry.record.state() != v1::Collection::READY) continue;
+    add(entry);
+    const CollectionEntry* const frozen = FindCollection(CollectionId(entry.record.replaces()));
+    if (frozen != nullptr && KeepsOldDocuments(entry.record)) add(*frozen);
+  }
+  for (const auto& [name, shard] : shards_) *event.add_shards() = shard;
+  for (const auto& [name, user] : users_) *event.mutable_users()->add_users() = user;
+  return event;
+}
+
+std::string_view DatabaseOf(std::string_view collection) {
+  return collection.substr(0, collection.find('.'));
+}
+
+std::string UnshardedKey() {
+  return document::Builder().Append("_id", 1).Finish();
+}
+
+std::string WasRemoved(std::string_view shard) {
+  return StrCat("shard ", shard, " was removed from the cluster for good. A new shard needs another name and an empty ",
+                "directory");
+}
+
+bool State::IsListed(const v1::Collection& collection) {
+  return collection.state() != v1::Collection::DROPPING &&
+         !(collection.state() == v1::Collection::CREATING && collection.replaces() != 0);
+}
+
+std::string State::HomeOfDatabase(std::string_view database) const {
+  for (const auto& [id, entry] : collections_) {
+    if (entry.record.unsharded() && entry.record.state() != v1::Collection::DROPPING &&
+        DatabaseOf(entry.record.name()) == database) {
+      for (const auto& [lost_id, lost] : lost_chunks_) {
+        if (lost.collection_id() == id) return lost.heir();
+      }
+      return entry.chunks.begin()->second.shard();
+    }
+  }
+  return "";
+}
+
+size_t State::chunk_count() const {
+  size_t count = 0;
+  for (const auto& [id, entry] : collections_) count += entry.chunks.size();
+  return count;
+}
+
+// ---- whole ----------------------------------------------------------------------------------------------------------
+
+v1::MetadataState State::ToProto() const {
+  v1::MetadataState proto;
+  proto.set_revision(revision_);
+  proto.set_next_collection_id(next_collection_id_);
+  proto.set_next_copy_id(next_copy_id_);
+  proto.set_next_migration_id(next_migration_id_);
+  proto.set_dead_below(dead_below_);
+  if (feature_level_ != kFirstFeatureLevel) proto.set_feature_level(feature_level_);
+  proto.set_cluster(cluster_);
+  for (const auto& [id, entry] : collections_) {
+    *proto.add_collections() = entry.record;
+    for (const auto& [min, chunk] : entry.chunks) *proto.add_chunks() = chunk;
+  }
+  for (const auto& [name, shard] : shards_) *proto.add_shards() = shard;
+  for (const auto& [name, shard] : removed_shards_) *proto.add_removed_shards() = shard;
+  for (const auto& [id, lost] : lost_chunks_) *proto.add_lost_chunks() = lost;
+  proto.mutable_history()->Add(history_.begin(), history_.end());
+  proto.mutable_name_changes()->Add(name_changes_.begin(), name_changes_.end());
+  proto.set_names_known_after(names_known_after_);
+  for (const auto& [id, record] : migrations_) *proto.add_migrations() = record;
+  for (const auto& [name, value] : settings_) (*proto.mutable_settings())[name] = value;
+  for (const auto& [name, user] : users_) *proto.add_users() = user;
+  // Request ids may contain any bytes, so they are written in hex. Protobuf would write a string that is not UTF-8, but
+  // refuse to read it again.
+  for (const auto& id : request_order_) {
+    std::string text = absl::BytesToHexString(ToAbsl(id));
+    proto.add_recent_order(text);
+    (*proto.mutable_recent_requests())[std::move(text)] = requests_.at(id);
+  }
+  return proto;
+}
+
+absl::StatusOr<State> State::FromProto(const v1::MetadataState& proto) {
+  if (auto broken = CheckInvariants(proto); !broken.empty()) {
+    return DataLoss("the metadata state contradicts itself: ", broken.front(),
+                    broken.size() > 1 ? StrCat(" (and ", broken.size() - 1, " more)") : "");
+  }
+  State state;
+  state.revision_ = proto.revision();
+  state.next_collection_id_ = std::max(1u, proto.next_collection_id());
+  state.next_copy_id_ = std::max(1u, proto.next_copy_id());
+  state.next_migration_id_ = std::max<uint64_t>(1, proto.next_migration_id());
+  state.dead_below_ = std::max<uint64_t>(1, proto.dead_below());
+  state.feature_level_ = LevelFrom(proto.feature_level());
+  state.cluster_ = proto.cluster();
+  for (const auto& record : proto.collections()) {
+    state.collections_[record.id()].record = record;
+    if (IsListed(record)) state.names_[record.name()] = record.id();
+  }
+  for (const auto& chunk : proto.chunks()) {
+    state.collections_[chunk.collection_id()].chunks.Add(chunk);
+    ++state.chunks_of_shards_[chunk.shard()];
+  }
+  for (const auto& shard : proto.shards()) state.shards_[shard.name()] = shard;
+  for (const auto& shard : proto.removed_shards()) state.removed_shards_[shard.name()] = shard;
+  for (const auto& lost : proto.lost_chunks()) state.lost_chunks_[lost.id()] = lost;
+  state.history_.assign(proto.history().begin(), proto.history().end());
+  state.name_changes_.assign(proto.name_changes().begin(), proto.name_changes().end());
+  state.names_known_after_ = proto.names_known_after();
+  for (const auto& record : proto.migrations()) state.migrations_[record.id()] = record;
+  for (const auto& [name, value] : proto.settings()) state.settings_[name] = value;
+  for (const auto& user : proto.users()) state.users_[user.name()] = user;
+  for (const auto& text : proto.recent_order()) {
+    auto known = proto.recent_requests().find(text);
+    if (known == proto.recent_requests().end()) continue;
+    const std::string id = absl::HexStringToBytes(text);
+    state.requests_[id] = known->second;
+    state.request_order_.push_back(id);
+  }
+  return state;
+}
+
+}  // namespace terrane::metadata

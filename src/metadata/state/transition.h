@@ -1,0 +1,161 @@
+// Applies one command to the state. Private to src/metadata. The files apply_*.cc contain a function for each command.
+//
+// Each function checks everything before it changes anything, so a refused command has no effect.
+#pragma once
+
+#include <string>
+
+#include "common/status.h"
+#include "metadata/state/resharding.h"
+#include "metadata/state/state.h"
+#include "migration/ranges.h"
+#include "migration/stages.h"
+
+namespace terrane::metadata {
+
+class Transition {
+ public:
+  Transition(State* state, int64_t now_ms, std::string request_id, Applied* out)
+      : state_(*state), now_ms_(now_ms), request_id_(std::move(request_id)), out_(*out) {}
+
+  // Returns OK if the command is done. If there was nothing to do, `changed` stays false.
+  absl::Status Run(const v1::MetadataCommand& command);
+  bool changed() const { return changed_; }
+
+ private:
+  // apply_cluster.cc
+  absl::Status Apply(const v1::MetadataCommand::InitializeCluster& command);
+  absl::Status Apply(const v1::MetadataCommand::RegisterShard& command);
+  absl::Status Apply(const v1::MetadataCommand::SetSetting& command);
+  absl::Status Apply(const v1::MetadataCommand::RaiseLevel& command);
+  // apply_collections.cc
+  absl::Status Apply(const v1::MetadataCommand::CreateCollection& command);
+  absl::Status Apply(const v1::MetadataCommand::CollectionReady& command);
+  absl::Status Apply(const v1::MetadataCommand::DropCollection& command);
+  absl::Status Apply(const v1::MetadataCommand::CollectionGone& command);
+  absl::Status Apply(const v1::MetadataCommand::SplitChunk& command);
+  // apply_unsharded.cc
+  absl::Status Apply(const v1::MetadataCommand::CreateUnsharded& command);
+  absl::Status Apply(const v1::MetadataCommand::RenameCollection& command);
+  absl::Status Apply(const v1::MetadataCommand::ShardCollection& command);
+  absl::Status Apply(const v1::MetadataCommand::GiveUpSharding& command);
+  // apply_write_gate.cc
+  absl::Status Apply(const v1::MetadataCommand::SetWriteGate& command);
+  absl::Status RefuseWhileClosed(const v1::Collection& collection, std::string_view afterwards);
+  // apply_resharding.cc
+  absl::Status Apply(const v1::MetadataCommand::StartResharding& command);
+  absl::Status Apply(const v1::MetadataCommand::SteerResharding& command);
+  absl::Status Apply(const v1::MetadataCommand::AdvanceResharding& command);
+  absl::Status CheckMayReshard(const v1::Collection& collection);
+  absl::Status CreateReshardTarget(v1::Collection* source, const v1::MetadataCommand::AdvanceResharding& command);
+  absl::Status SwitchToTarget(v1::Collection* source, const v1::MetadataCommand::AdvanceResharding& command);
+  void EnterStage(v1::Collection* collection, v1::Resharding::Stage stage);
+  // Gives up the fences: all chunks get the next token.
+  void EndSwitchAttempt(v1::Collection* collection);
+  void CancelResharding(v1::Collection* collection, const std::string& why, bool failed);
+  // `afterwards` says what to do, such as "rename it".
+  absl::Status RefuseWhileResharded(const v1::Collection& collection, std::string_view afterwards);
+  // apply_indexes.cc
+  absl::Status Apply(const v1::MetadataCommand::CreateIndex& command);
+  absl::Status Apply(const v1::MetadataCommand::DropIndex& command);
+  absl::Status Apply(const v1::MetadataCommand::EndIndexBuild& command);
+  // apply_users.cc
+  absl::Status Apply(const v1::MetadataCommand::CreateUser& command);
+  absl::Status Apply(const v1::MetadataCommand::UpdateUser& command);
+  absl::Status Apply(const v1::MetadataCommand::DropUser& command);
+  // Stores the user, or removes it if `user` is null.
+  absl::Status PutUser(const std::string& name, const v1::User* user);
+  // apply_migrations.cc
+  absl::Status Apply(const v1::MetadataCommand::StartMigration& command);
+  absl::Status Apply(const v1::MetadataCommand::AdvanceMigration& command);
+  absl::Status Apply(const v1::MetadataCommand::EndAttempt& command);
+  absl::Status Apply(const v1::MetadataCommand::CommitMigration& command);
+  absl::Status Apply(const v1::MetadataCommand::RequestAbort& command);
+  absl::Status Apply(const v1::MetadataCommand::ForgetMigrations& command);
+  absl::Status Apply(const v1::MetadataCommand::FreeChunk& command);
+  // Adds the record of a move of the chunk, which must be free.
+  v1::Migration& AddMigration(v1::Chunk* chunk, const std::string& target, uint32_t target_copy);
+  // Refuses a target that does not take this range now.
+  absl::Status CheckTarget(const v1::Chunk& chunk, const std::string& target);
+  // Ends a move that is not committed, without waiting for the coordinator.
+  void Abort(v1::Migration* record, const std::string& why);
+  // apply_placement.cc
+  absl::Status Apply(const v1::MetadataCommand::MergeChunks& command);
+  absl::Status Apply(const v1::MetadataCommand::PinChunk& command);
+  absl::Status Apply(const v1::MetadataCommand::SetZone& command);
+  // Makes one chunk of this one and the next, which must be free and have the same copy.
+  void Join(v1::Chunk* left);
+  // Call it after a move has changed its stage. If it is a half of a merge, the other half follows.
+  void FollowPartner(const v1::Migration& record);
+  // apply_shards.cc
+  absl::Status Apply(const v1::MetadataCommand::TagShard& command);
+  absl::Status Apply(const v1::MetadataCommand::DrainShards& command);
+  absl::Status Apply(const v1::MetadataCommand::RemoveShard& command);
+  absl::Status Apply(const v1::MetadataCommand::ReplaceLostChunk& command);
+  absl::Status Apply(const v1::MetadataCommand::NoteFailureDomain& command);
+  // Refuses the command if the shard is unknown or removed.
+  absl::StatusOr<v1::Shard*> LiveShard(const std::string& name);
+  void LoseChunks(const v1::MetadataCommand::RemoveShard& command);
+  void PassToHeir(uint64_t lost_id);
+  // apply_way_back.cc
+  absl::Status Apply(const v1::MetadataCommand::WishWayBack& command);
+  // For a move that has just entered REVERSIBLE: hands its chunk to a new way back, if one is wanted and possible.
+  void OpenWindow(v1::Migration* record);
+  // Call it after each change of a move. If that is a way back, gives the reversible move the stage that fits.
+  void FollowWayBack(const v1::Migration& back);
+  // For a way back whose attempt has ended: forgets the wish if it is fulfilled, or has failed too often.
+  void SettleWish(v1::Migration* back, const v1::MetadataCommand::EndAttempt& command);
+
+  // Call it when the command takes effect. Returns the new revision.
+  uint64_t Change();
+  absl::Status Refuse(absl::StatusCode code, v1::ErrorDetail::Reason reason, std::string message);
+  absl::Status RefuseMigration(absl::StatusCode code, v1::ErrorDetail::Reason reason, const v1::Migration& record,
+                               std::string message);
+
+  // The ready collection with this name. Refuses the command if there is none.
+  absl::StatusOr<State::CollectionEntry*> ReadyCollection(const std::string& name);
+  using Strings = google::protobuf::RepeatedPtrField<std::string>;
+  // Refuses chunks on unknown shards or with bounds that are not in order.
+  absl::Status CheckChunks(const Strings& shards, const Strings& split_points);
+  absl::Status CheckSplitPoints(const Strings& split_points);
+  // Adds a collection with its chunks, in the state CREATING. The name must be free, or that of the collection that this
+  // one `replaces`.
+  State::CollectionEntry& AddCollection(const std::string& name, const std::string& shard_key, const Strings& shards,
+                                        const Strings& split_points, uint32_t replaces = 0);
+  // Ends the collection's moves and makes it DROPPING. The same for one that was going to replace it.
+  enum class Ending { kDropped, kDroppedWithDatabase, kReplaced };
+  void Drop(uint32_t id, Ending ending = Ending::kDropped);
+  // The collection loses the name that it has now.
+  void NoteNameChange(const v1::Collection& collection, v1::NameChange change);
+  bool ServesStreams() const { return state_.feature_level() >= kChangeStreamsLevel; }
+  // The collection that is going to replace this one; 0: none.
+  uint32_t ReplacementOf(uint32_t id) const;
+
+  // The chunk with exactly this range; null if there is none.
+  v1::Chunk* FindExact(uint32_t collection, const v1::KeyRange& range);
+  v1::Migration* FindMigration(uint64_t id);
+  // Refuses the command unless the record has this stage and attempt.
+  absl::StatusOr<v1::Migration*> Compare(uint64_t id, uint32_t attempt, const v1::Migration::Stage* stage);
+  void Tell(const v1::Chunk& chunk);
+  void CountChunks(const std::string& shard, int64_t more);
+  // The chunk gets this owner and the next token.
+  void GiveChunk(v1::Chunk* chunk, const std::string& shard, uint32_t copy);
+  // For the fields that replicas of a smaller level do not keep.
+  int64_t PlacementTime() const { return state_.feature_level() >= kPlacementLevel ? now_ms_ : 0; }
+  void Tell(const v1::Migration& record);
+  void Answer(const v1::Migration& record) { *out_.result.mutable_migration() = record; }
+  void EnterStage(v1::Migration* record, migration::Stage stage);
+  // Gives the source a new token, because the fence of the current attempt is given up.
+  void RaiseToken(v1::Migration* record);
+  // Allows another move or a split of the chunk.
+  void FreeChunk(const v1::Migration& record);
+
+  State& state_;
+  const int64_t now_ms_;
+  const std::string request_id_;
+  Applied& out_;
+  uint64_t hybrid_time_ = 0;  // of the command
+  bool changed_ = false;
+};
+
+}  // namespace terrane::metadata
