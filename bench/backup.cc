@@ -4,14 +4,14 @@
 #include <future>
 #include <thread>
 
+#include "backup/backup_maker.h"
+#include "backup/restorer.h"
 #include "chunk_moves.h"
 #include "common/directories.h"
+#include "common/private_file.h"
 #include "document/builder.h"
 #include "load.h"
 #include "sections.h"
-#include "tools/backup_maker.h"
-#include "tools/private_file.h"
-#include "tools/restorer.h"
 
 namespace terrane::bench {
 namespace {

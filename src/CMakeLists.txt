@@ -1,6 +1,7 @@
 # In the order of the arrows: a library may depend on those above it only (docs/internals/architecture.md).
 foreach(name common document query routing frames rpc access web raft replication storage ownership transfer shard
-             migration balancer metadata proxy mongo console client local_cluster node formats relational cutover tools)
+             migration balancer metadata proxy mongo console client local_cluster node formats relational cutover
+             streams backup importer tools)
   add_subdirectory(${name})
 endforeach()
 add_subdirectory(server)

@@ -1,6 +1,7 @@
 add_subdirectory(support)
 foreach(name support_test common document query routing frames rpc access web raft replication storage ownership transfer shard
-             migration balancer metadata proxy mongo client local_cluster node formats relational cutover tools)
+             migration balancer metadata proxy mongo client local_cluster node formats relational cutover
+             streams backup importer tools)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${name}/CMakeLists.txt)
     add_subdirectory(${name})
   endif()

@@ -7,11 +7,11 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_replace.h"
 #include "common/key_range.h"
+#include "common/plural.h"
+#include "common/progress.h"
 #include "common/strings.h"
 #include "common/time_text.h"
 #include "common/units.h"
-#include "tools/plural.h"
-#include "tools/progress.h"
 
 namespace terrane::tools {
 namespace {

@@ -4,7 +4,7 @@
 #include <cmath>
 
 #include "absl/strings/str_join.h"
-#include "tools/plural.h"
+#include "common/plural.h"
 #include "tools/table.h"
 
 namespace terrane::tools {

@@ -38,7 +38,10 @@ ARROWS = {
     "formats": ["document"],
     "relational": ["document"],
     "cutover": ["relational", "client"],
-    "tools": ["local_cluster", "access", "formats", "cutover"],
+    "streams": ["client"],
+    "backup": ["streams"],
+    "importer": ["client", "formats"],
+    "tools": ["local_cluster", "access", "cutover", "backup", "importer"],
 }
 # Named by the architecture as what must never be: roles do not include each other.
 NEVER = [("proxy", "shard"), ("shard", "proxy"), ("shard", "metadata"), ("proxy", "metadata"), ("client", "proxy"),

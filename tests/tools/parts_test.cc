@@ -4,13 +4,13 @@
 
 #include <sstream>
 
+#include "common/progress.h"
 #include "common/suggest.h"
 #include "document/builder.h"
 #include "terrane/v1/cluster.pb.h"
 #include "tools/interrupt.h"
 #include "tools/json.h"
 #include "tools/migration_text.h"
-#include "tools/progress.h"
 #include "tools/table.h"
 
 namespace terrane::tools {

@@ -1,0 +1,178 @@
+#include "backup/backup_changes.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "backup/backup_archive.h"
+#include "common/hybrid_clock.h"
+#include "document/value.h"
+#include "streams/change_reader.h"
+
+namespace terrane::tools {
+namespace {
+
+constexpr size_t kChangeFileBytes = size_t{16} << 20;
+constexpr int64_t kWaitForChangesMs = 1;
+
+// Empty if the field is missing or has another type.
+std::string_view PartOfEvent(std::string_view event, std::string_view path, document::Type type) {
+  const std::optional<document::ValueView> value = document::FindField(event, path);
+  if (!value || value->type() != type) return "";
+  return type == document::Type::kString ? value->AsString() : value->AsDocument();
+}
+
+std::string CollectionOfEvent(std::string_view event, std::string_view field) {
+  const std::string_view names = PartOfEvent(event, field, document::Type::kDocument);
+  if (names.empty()) return "";
+  return StrCat(PartOfEvent(names, "db", document::Type::kString), ".",
+                PartOfEvent(names, "coll", document::Type::kString));
+}
+
+absl::Status AddArchivedChange(const v1::ChangeEvent& event, v1::ArchivedChanges* file) {
+  const std::string_view type = PartOfEvent(event.document(), "operationType", document::Type::kString);
+  if (type == "dropDatabase") return absl::OkStatus();  // each of its collections has had an event
+  v1::ArchivedChange change;
+  change.set_time(event.time());
+  change.set_collection_id(event.collection_id());
+  change.set_collection(CollectionOfEvent(event.document(), "ns"));
+  change.set_key(std::string(PartOfEvent(event.document(), "documentKey", document::Type::kDocument)));
+  bool known = false;
+  if (type == "insert" || type == "update" || type == "replace") {
+    change.set_kind(type == "insert" ? v1::ArchivedChange::INSERT : v1::ArchivedChange::REPLACE);
+    change.set_document(std::string(PartOfEvent(event.document(), "fullDocument", document::Type::kDocument)));
+    known = !change.key().empty() && !change.document().empty();
+  } else if (type == "delete") {
+    change.set_kind(v1::ArchivedChange::DELETE);
+    known = !change.key().empty();
+  } else if (type == "drop") {
+    change.set_kind(v1::ArchivedChange::DROP);
+    known = true;
+  } else if (type == "rename") {
+    change.set_kind(v1::ArchivedChange::RENAME);
+    change.set_renamed_to(CollectionOfEvent(event.document(), "to"));
+    known = !change.renamed_to().empty();
+  }
+  if (!known || change.collection_id() == 0 || change.collection().empty()) {
+    return FailedPrecondition("the cluster has sent a change '", type, "' of '", change.collection(),
+                              "' that this program cannot archive: use the version of the cluster");
+  }
+  *file->add_changes() = std::move(change);
+  return absl::OkStatus();
+}
+
+class ChangeArchiver {
+ public:
+  ChangeArchiver(client::Client* client, ArchiveWriter* archive, const client::CallOptions* call)
+      : client_(*client), archive_(*archive), call_(*call) {}
+
+  absl::Status Run(const std::function<absl::Status(int64_t)>& stored) {
+    TERRANE_ASSIGN_OR_RETURN(base_, archive_.LastBase());
+    TERRANE_ASSIGN_OR_RETURN(const int64_t now_ms, SaveCatalog());
+    v1::ReadChangesRequest request;
+    request.set_resume_token(base_.resume_token());
+    request.set_full_document(true);
+    request.set_max_wait_ms(kWaitForChangesMs);
+    for (bool complete = false; !complete;) {
+      v1::ArchivedChanges file;
+      v1::ReadChangesResponse page;
+      for (size_t bytes = 0; !complete && bytes < kChangeFileBytes;) {
+        TERRANE_ASSIGN_OR_RETURN(page, ReadPageOfChanges(client_, request, call_));
+        for (const v1::ChangeEvent& event : page.events()) {
+          if (page.resharded_time() != 0 && event.time() >= page.resharded_time()) break;
+          TERRANE_RETURN_IF_ERROR(AddArchivedChange(event, &file));
+          request.set_resume_token(event.resume_token());
+          bytes += event.document().size();
+        }
+        const bool passes_switch =
+            page.resharded_time() != 0 &&
+            (page.complete_time() >= page.resharded_time() ||
+             (!page.events().empty() && page.events().rbegin()->time() >= page.resharded_time()));
+        if (passes_switch) return EndAtSwitch(&file, request.resume_token(), page);
+        request.set_resume_token(page.resume_token());
+        complete = page.complete_time() >= EndOfMoment(now_ms);
+      }
+      // A collection may have been created since the catalog was read, and its changes need its shard key.
+      if (complete && !file.changes().empty()) TERRANE_RETURN_IF_ERROR(SaveCatalog().status());
+      const int64_t until_ms = complete ? now_ms : WallOfHybrid(page.complete_time()).count() - 1;
+      TERRANE_RETURN_IF_ERROR(SaveChanges(&file, page.resume_token(), until_ms));
+      TERRANE_RETURN_IF_ERROR(stored(file.changes_size()));
+    }
+    return absl::OkStatus();
+  }
+
+ private:
+  // The base has the collection's documents under its old key, so it ends before the switch. The token stays before it,
+  // too, so that the next call finds the same. A shard with a slow clock may give the first new writes earlier times.
+  absl::Status EndAtSwitch(v1::ArchivedChanges* file, const std::string& token, const v1::ReadChangesResponse& page) {
+    const WallTime until = WallOfHybrid(page.resharded_time()) - HybridClock::kMaxAhead;
+    TERRANE_RETURN_IF_ERROR(SaveChanges(file, token, until.count()));
+    return absl::OutOfRangeError(StrCat(page.resharded(), " was resharded"));
+  }
+
+  // Returns a moment after the catalog was read.
+  absl::StatusOr<int64_t> SaveCatalog() {
+    v1::ArchivedCatalog saved;
+    TERRANE_RETURN_IF_ERROR(client_.Administer(v1::GetCatalogRequest(), saved.mutable_catalog(), call_));
+    TERRANE_ASSIGN_OR_RETURN(const v1::ListShardsResponse shards, client_.ListShards(call_));
+    for (const v1::Shard& shard : shards.shards()) {
+      if (!shard.tags().empty()) *(*saved.mutable_tags())[shard.name()].mutable_tags() = shard.tags();
+    }
+    const uint32_t crc = ChecksumOfMessage(saved);
+    TERRANE_ASSIGN_OR_RETURN(const v1::ReadChangesResponse now, OpenChanges(client_, call_));
+    saved.set_time(now.complete_time());
+    if (base_.catalogs() == 0 || crc != base_.catalog_crc32c()) {
+      const uint32_t number = base_.catalogs() + 1;
+      TERRANE_RETURN_IF_ERROR(WriteArchiveFile(archive_, base_, ArchiveFile::kCatalog, number, saved).status());
+      TERRANE_RETURN_IF_ERROR(Record([&](v1::ArchivedBase& base) {
+        base.set_catalogs(number);
+        base.set_catalog_crc32c(crc);
+      }));
+    }
+    return WallOfHybrid(saved.time()).count();
+  }
+
+  absl::Status SaveChanges(v1::ArchivedChanges* file, const std::string& token, int64_t until_ms) {
+    uint32_t crc = base_.changes_crc32c();
+    uint32_t files = base_.change_files();
+    if (!file->changes().empty()) {
+      file->set_previous_crc32c(crc);
+      TERRANE_ASSIGN_OR_RETURN(crc, WriteArchiveFile(archive_, base_, ArchiveFile::kChanges, ++files, *file));
+    }
+    return Record([&](v1::ArchivedBase& base) {
+      base.set_change_files(files);
+      base.set_changes_crc32c(crc);
+      base.set_changes(base.changes() + file->changes_size());
+      base.set_change_bytes(base.change_bytes() + static_cast<int64_t>(file->ByteSizeLong()));
+      base.set_resume_token(token);
+      base.set_until_ms(std::max(base.until_ms(), until_ms));
+    });
+  }
+
+  absl::Status Record(const std::function<void(v1::ArchivedBase&)>& change) {
+    return archive_.ChangeLastBase([&](v1::ArchivedBase& base) {
+      change(base);
+      base_ = base;
+    });
+  }
+
+  client::Client& client_;
+  ArchiveWriter& archive_;
+  const client::CallOptions& call_;
+  v1::ArchivedBase base_;
+};
+
+}  // namespace
+
+absl::StatusOr<v1::ReadChangesResponse> OpenChanges(client::Client& client, const client::CallOptions& call) {
+  return ReadPageOfChanges(client, {}, call);
+}
+
+absl::Status ArchiveChanges(client::Client& client, ArchiveWriter& archive, const client::CallOptions& call,
+                            const std::function<absl::Status(int64_t)>& stored) {
+  return ChangeArchiver(&client, &archive, &call).Run(stored);
+}
+
+}  // namespace terrane::tools

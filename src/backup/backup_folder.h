@@ -1,0 +1,69 @@
+// A copy of all documents (docs/operations/backup.md): manifest.json, and files of BSON documents. The manifest is written last, so a
+// folder without it holds no copy. `folder` is "base-1/" or the like in an archive, and empty in a backup of format 1.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <utility>
+
+#include "absl/status/statusor.h"
+#include "backup/backup_store.h"
+#include "terrane/v1/backup.pb.h"
+
+namespace terrane::tools {
+
+inline constexpr uint32_t kSingleCopyFormat = 1;
+inline constexpr uint32_t kArchiveFormat = 2;
+inline constexpr char kManifestName[] = "manifest.json";
+// Of a cluster, while a restore into it has not finished.
+inline constexpr char kRestoreSetting[] = "restore.unfinished";
+
+// Gets a line about the work so far, on any thread, one call at a time. Its error ends the work.
+using Tell = std::function<absl::Status(const std::string&)>;
+
+// These two serve the manifests of copies and of archives. The second returns the text that it has parsed. kNotFound: the
+// store holds no backup.
+absl::StatusOr<std::string> ManifestJson(const google::protobuf::Message& manifest);
+absl::StatusOr<std::string> ReadManifestJson(const BackupStore& store, const std::string& folder,
+                                             google::protobuf::Message* manifest);
+
+// Durable on return.
+absl::Status WriteManifest(BackupStore& store, const std::string& folder, const v1::BackupManifest& manifest);
+// kDataLoss names a damaged file, here and below.
+absl::StatusOr<v1::BackupManifest> ReadManifest(const BackupStore& store, const std::string& folder);
+
+// Reads a file of documents in blocks, and compares it with its size and checksum at the last one. Not thread-safe.
+class BackupFileReader {
+ public:
+  BackupFileReader(const BackupStore* store, const std::string& folder, v1::BackupManifest::File expected)
+      : store_(*store), name_(folder + expected.name()), expected_(std::move(expected)) {}
+
+  // A block may end within a document.
+  absl::StatusOr<std::string> Next();
+  bool ended() const { return ended_; }
+  std::string path() const { return store_.PathOf(name_); }
+
+ private:
+  const BackupStore& store_;
+  const std::string name_;
+  const v1::BackupManifest::File expected_;
+  int64_t bytes_ = 0;
+  uint32_t crc_ = 0;
+  bool ended_ = false;
+};
+
+// Reads all files of the manifest.
+absl::Status CheckDocumentFiles(const BackupStore& store, const std::string& folder, const v1::BackupManifest& manifest,
+                                const Tell& tell);
+
+// Of all chunks together: documents, bytes, and the sum of their hashes.
+v1::Digest TotalOf(const v1::BackupManifest& manifest);
+void AddDigest(const v1::Digest& digest, v1::Digest* total);
+// 32 hex digits.
+std::string SumText(const v1::Digest& digest);
+
+// Runs work(0) to work(jobs - 1) on up to `threads` threads. Begins no more jobs after an error, and returns the first one.
+absl::Status RunJobs(size_t jobs, size_t threads, const std::function<absl::Status(size_t)>& work);
+
+}  // namespace terrane::tools

@@ -1,0 +1,65 @@
+// What `terrane backup create` does: it begins an archive, resumes its base, or adds the latest changes.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "backup/backup_archive.h"
+#include "backup/backup_archive_writer.h"
+#include "backup/backup_folder.h"
+#include "client/client.h"
+
+namespace terrane::tools {
+
+struct MadeBackup {
+  std::optional<v1::BackupManifest> copy;  // unset: only changes were added
+  std::optional<v1::ArchivedBase> base;    // unset: the copy is a backup of format 1
+  int64_t changes = 0;                     // that were added
+};
+
+// Not thread-safe; calls block.
+class BackupMaker {
+ public:
+  // `call` is for the short calls. `warn` gets what the operator must know, on the caller's thread.
+  BackupMaker(client::Client* client, BackupStore* store, client::CallOptions call, Tell tell,
+              std::function<void(const std::string&)> warn);
+
+  // Call it first. Writes nothing if the cluster or the place is of no use.
+  absl::Status Begin();
+  // False: the cluster has no change streams, so the backup is a single copy of format 1.
+  bool archives() const { return archive_.has_value(); }
+  // Afterwards the backup has every write that was acknowledged before the call. An archive gets a new base if it has none,
+  // or if the cluster no longer has the changes since its end. For an archive the call may be repeated, also after an error.
+  absl::StatusOr<MadeBackup> Make();
+  // Waits between two backups to an archive. Meanwhile the cluster removes no shard whose changes the archive lacks.
+  // `sleep` waits for the given time, or returns false at once to end the pause. Returns false then.
+  bool Pause(std::chrono::milliseconds length, const std::function<bool(std::chrono::milliseconds)>& sleep);
+
+ private:
+  absl::StatusOr<MadeBackup> ExtendArchive();
+  // kOutOfRange: a new base is needed.
+  absl::Status ContinueBase(const v1::ArchivedBase& base);
+  absl::Status AddChanges(bool tells);
+  absl::Status BeginBase(const v1::BackupArchive& archive);
+  absl::StatusOr<v1::BackupManifest> CopyWhileArchiving(const v1::ArchivedBase& base);
+  absl::StatusOr<v1::BackupManifest> FinishBase(const v1::ArchivedBase& base);
+  absl::Status RemoveFiles(const v1::ArchivedBase& base, ArchiveFile kind, uint32_t count,
+                           const v1::BackupManifest& except = {});
+
+  client::Client& client_;
+  BackupStore& store_;
+  const client::CallOptions call_;
+  const Tell tell_;
+  const std::function<void(const std::string&)> warn_;
+  std::optional<ArchiveWriter> archive_;
+  bool has_checked_files_ = false;
+  int64_t changes_ = 0;  // of this Make
+};
+
+// Whether a later attempt may succeed without the operator's help.
+bool IsPassingBackupError(const absl::Status& status);
+
+}  // namespace terrane::tools

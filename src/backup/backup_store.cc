@@ -1,0 +1,21 @@
+#include "backup/backup_store.h"
+
+#include <utility>
+
+#include "backup/backup_store_directory.h"
+#include "backup/backup_store_s3.h"
+#include "common/status.h"
+
+namespace terrane::tools {
+
+absl::StatusOr<std::unique_ptr<BackupStore>> OpenBackupStore(const std::string& place, const std::string& s3_endpoint,
+                                                             std::function<bool()> cancelled) {
+  if (place.starts_with(kS3Scheme)) return OpenS3Store(place, s3_endpoint, std::move(cancelled));
+  if (place.empty() || place.starts_with("s3:") || place.find("://") != std::string::npos)
+    return InvalidArgument("the place of the backup is '", place, "'; expected a directory or s3://BUCKET/PREFIX");
+  if (!s3_endpoint.empty())
+    return InvalidArgument("--s3-endpoint is given, but ", place, " is a directory; expected s3://BUCKET/PREFIX");
+  return OpenDirectoryStore(place);
+}
+
+}  // namespace terrane::tools

@@ -1,0 +1,279 @@
+#include "backup/backup_store_s3.h"
+
+#include <openssl/sha.h>
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <cstdlib>
+#include <mutex>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_format.h"
+#include "backup/curl_library.h"
+#include "common/status.h"
+
+namespace terrane::tools {
+namespace {
+
+constexpr int kS3Attempts = 4;
+constexpr std::chrono::milliseconds kFirstS3Pause(100);  // each further one is four times as long
+constexpr long kS3ConnectSeconds = 10;
+constexpr long kS3SilenceSeconds = 60;
+
+struct S3Place {
+  std::string endpoint;  // without a slash at the end
+  std::string bucket;
+  std::string prefix;  // empty, or with a slash at the end
+  std::string region;
+  std::string key_id;
+  std::string secret;
+  std::string session_token;
+  std::string ca_file;
+};
+
+struct S3Request {
+  const char* method = "GET";
+  std::string target;     // what follows the bucket in the URL
+  std::string_view body;  // of a PUT
+  std::string range;      // "0-99"; empty: everything
+};
+struct S3Answer {
+  long code = 0;
+  std::string body;
+};
+
+std::string S3Variable(const char* name) {
+  const char* const value = std::getenv(name);
+  return value == nullptr ? "" : value;
+}
+
+// libcurl 7.88 signs the URL as it is, so the URL must have the encoding that the signature prescribes.
+std::string S3Escape(std::string_view text, bool keep_slashes) {
+  std::string escaped;
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (absl::ascii_isalnum(byte) || c == '-' || c == '.' || c == '_' || c == '~' || (c == '/' && keep_slashes)) {
+      escaped.push_back(c);
+    } else {
+      absl::StrAppendFormat(&escaped, "%%%02X", byte);
+    }
+  }
+  return escaped;
+}
+
+std::string S3PayloadHash(std::string_view body) {
+  std::array<unsigned char, SHA256_DIGEST_LENGTH> hash{};
+  SHA256(reinterpret_cast<const unsigned char*>(body.data()), body.size(), hash.data());
+  std::string hex;
+  for (const unsigned char byte : hash) absl::StrAppendFormat(&hex, "%02x", byte);
+  return hex;
+}
+
+// The text of an element of an error's XML, such as Code. Empty: there is none.
+std::string_view S3ErrorPart(std::string_view xml, std::string_view element) {
+  const size_t tag = xml.find(StrCat("<", element, ">"));
+  if (tag == std::string_view::npos) return "";
+  xml.remove_prefix(tag + element.size() + 2);
+  return xml.substr(0, std::min<size_t>(xml.find('<'), 300));
+}
+
+class S3Store final : public BackupStore {
+ public:
+  S3Store(S3Place place, std::function<bool()> cancelled)
+      : place_(std::move(place)), cancelled_(std::move(cancelled)) {}
+  ~S3Store() override {
+    for (CURL* const handle : idle_) curl_.easy_cleanup(handle);
+  }
+
+  std::string PathOf(std::string_view name) const override {
+    std::string path = StrCat(kS3Scheme, place_.bucket, "/", place_.prefix, name);
+    if (name.empty()) path.pop_back();
+    return path;
+  }
+
+  absl::StatusOr<std::string> Read(const std::string& name, size_t offset, size_t most) const override {
+    S3Request request{.target = TargetOf(name)};
+    if (most != kWholeFile) {
+      request.range = StrCat(offset, "-", offset + most - 1);
+    } else if (offset != 0) {
+      request.range = StrCat(offset, "-");
+    }
+    TERRANE_ASSIGN_OR_RETURN(S3Answer answer, Send(request));
+    if (answer.code == 416) return std::string();  // the file ends before `offset`
+    TERRANE_RETURN_IF_ERROR(StatusOf(answer, name));
+    // A server may ignore the range.
+    if (answer.code == 200) answer.body.erase(0, offset);
+    if (answer.body.size() > most) answer.body.resize(most);
+    return std::move(answer.body);
+  }
+
+  absl::StatusOr<bool> IsEmpty() const override {
+    const std::string query = "?list-type=2&max-keys=2&prefix=" + S3Escape(place_.prefix, false);
+    TERRANE_ASSIGN_OR_RETURN(const S3Answer answer, Send({.target = query}));
+    TERRANE_RETURN_IF_ERROR(StatusOf(answer, ""));
+    const size_t first = answer.body.find("<Key>");
+    if (first == std::string::npos) return true;
+    // Consoles create a folder as an object whose name ends with a slash.
+    return first == answer.body.rfind("<Key>") && answer.body.find("/</Key>") != std::string::npos;
+  }
+
+  absl::Status BeginWriting() override { return absl::OkStatus(); }
+
+  absl::Status Write(const std::string& name, std::string_view content) override {
+    TERRANE_ASSIGN_OR_RETURN(const S3Answer answer, Send({.method = "PUT", .target = TargetOf(name), .body = content}));
+    return StatusOf(answer, name);
+  }
+
+  absl::Status Remove(const std::string& name) override {
+    TERRANE_ASSIGN_OR_RETURN(const S3Answer answer, Send({.method = "DELETE", .target = TargetOf(name)}));
+    const absl::Status status = StatusOf(answer, name);
+    return absl::IsNotFound(status) ? absl::OkStatus() : status;
+  }
+
+ private:
+  std::string TargetOf(const std::string& name) const { return "/" + S3Escape(place_.prefix + name, true); }
+
+  static bool IsBusy(const S3Answer& answer) {
+    if (answer.code == 400) return S3ErrorPart(answer.body, "Code") == "RequestTimeout";
+    return answer.code == 408 || answer.code == 429 || (answer.code >= 500 && answer.code != 501);
+  }
+
+  absl::Status StatusOf(const S3Answer& answer, const std::string& name) const {
+    if (answer.code / 100 == 2) return absl::OkStatus();
+    const std::string_view code = S3ErrorPart(answer.body, "Code");
+    if (code == "NoSuchBucket")
+      return FailedPrecondition(place_.endpoint, " has no bucket ", place_.bucket, "; create it first");
+    if (answer.code == 404) return NotFound(PathOf(name), " does not exist");
+    const std::string text = StrCat(PathOf(name), ": ", place_.endpoint, " answers ", answer.code, " ", code, " (",
+                                    S3ErrorPart(answer.body, "Message"), ")");
+    if (answer.code == 401 || answer.code == 403)
+      return absl::PermissionDeniedError(text + "; check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION");
+    return IsBusy(answer) ? Unavailable(text) : FailedPrecondition(text);
+  }
+
+  absl::StatusOr<S3Answer> Send(const S3Request& request) const {
+    std::chrono::milliseconds pause = kFirstS3Pause;
+    for (int attempt = 1;; ++attempt, pause *= 4) {
+      CURL* const handle = TakeHandle();
+      if (handle == nullptr) return absl::ResourceExhaustedError("libcurl cannot begin a request");
+      absl::StatusOr<S3Answer> answer = SendOnce(handle, request);
+      curl_.easy_reset(handle);
+      {
+        std::lock_guard lock(mutex_);
+        idle_.push_back(handle);
+      }
+      if (attempt == kS3Attempts || !(answer.ok() ? IsBusy(*answer) : absl::IsUnavailable(answer.status())))
+        return answer;
+      std::this_thread::sleep_for(pause);
+    }
+  }
+
+  // A handle keeps its connection for the next request.
+  CURL* TakeHandle() const {
+    std::lock_guard lock(mutex_);
+    if (idle_.empty()) return curl_.easy_init();
+    CURL* const handle = idle_.back();
+    idle_.pop_back();
+    return handle;
+  }
+
+  static size_t Receive(char* bytes, size_t, size_t size, void* body) {
+    static_cast<std::string*>(body)->append(bytes, size);
+    return size;
+  }
+  static int AskCancelled(void* store, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
+    const std::function<bool()>& cancelled = static_cast<const S3Store*>(store)->cancelled_;
+    return cancelled && cancelled() ? 1 : 0;
+  }
+
+  absl::StatusOr<S3Answer> SendOnce(CURL* handle, const S3Request& request) const {
+    CURLcode code = CURLE_OK;
+    const auto set = [&](CURLoption option, auto value) {
+      if (code == CURLE_OK) code = curl_.easy_setopt(handle, option, value);
+    };
+    // The server compares the body with this hash, so it stores nothing that was damaged on the way.
+    curl_slist* headers = curl_.slist_append(nullptr, ("x-amz-content-sha256: " + S3PayloadHash(request.body)).c_str());
+    if (!place_.session_token.empty())
+      headers = curl_.slist_append(headers, ("x-amz-security-token: " + place_.session_token).c_str());
+    if (std::string_view(request.method) == "PUT") {
+      headers = curl_.slist_append(headers, "content-type: application/octet-stream");
+      set(CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(request.body.size()));
+      set(CURLOPT_POSTFIELDS, request.body.empty() ? "" : request.body.data());
+    }
+    S3Answer answer;
+    std::array<char, CURL_ERROR_SIZE> cause{};
+    set(CURLOPT_URL, StrCat(place_.endpoint, "/", S3Escape(place_.bucket, false), request.target).c_str());
+    set(CURLOPT_CUSTOMREQUEST, request.method);
+    set(CURLOPT_HTTPHEADER, headers);
+    if (!request.range.empty()) set(CURLOPT_RANGE, request.range.c_str());
+    set(CURLOPT_AWS_SIGV4, StrCat("aws:amz:", place_.region, ":s3").c_str());
+    set(CURLOPT_USERNAME, place_.key_id.c_str());
+    set(CURLOPT_PASSWORD, place_.secret.c_str());
+    if (!place_.ca_file.empty()) set(CURLOPT_CAINFO, place_.ca_file.c_str());
+    set(CURLOPT_NOSIGNAL, 1L);
+    set(CURLOPT_CONNECTTIMEOUT, kS3ConnectSeconds);
+    set(CURLOPT_LOW_SPEED_LIMIT, 1L);
+    set(CURLOPT_LOW_SPEED_TIME, kS3SilenceSeconds);
+    set(CURLOPT_WRITEFUNCTION, &Receive);
+    set(CURLOPT_WRITEDATA, &answer.body);
+    set(CURLOPT_XFERINFOFUNCTION, &AskCancelled);
+    set(CURLOPT_XFERINFODATA, this);
+    // An interrupted command may still remove what it has written.
+    set(CURLOPT_NOPROGRESS, std::string_view(request.method) == "DELETE" ? 1L : 0L);
+    set(CURLOPT_ERRORBUFFER, cause.data());
+    if (code == CURLE_OK) code = curl_.easy_perform(handle);
+    if (code == CURLE_OK) code = curl_.easy_getinfo(handle, CURLINFO_RESPONSE_CODE, &answer.code);
+    curl_.slist_free_all(headers);
+    if (code == CURLE_OK) return answer;
+    if (code == CURLE_ABORTED_BY_CALLBACK) return absl::CancelledError("interrupted");
+    const bool lasts = code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE ||
+                       code == CURLE_URL_MALFORMAT || code == CURLE_UNKNOWN_OPTION;
+    return MakeStatus(lasts ? absl::StatusCode::kFailedPrecondition : absl::StatusCode::kUnavailable, "the store at ",
+                      place_.endpoint, ": ", cause[0] == '\0' ? curl_.easy_strerror(code) : cause.data());
+  }
+
+  const CurlLibrary& curl_ = Curl();
+  const S3Place place_;
+  const std::function<bool()> cancelled_;
+  mutable std::mutex mutex_;
+  mutable std::vector<CURL*> idle_;  // guarded by mutex_
+};
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<BackupStore>> OpenS3Store(std::string_view place, std::string endpoint,
+                                                         std::function<bool()> cancelled) {
+  std::string path(place.substr(kS3Scheme.size()));
+  if (!path.ends_with('/')) path.push_back('/');
+  for (const char* const odd : {"//", "/./", "/../"}) {
+    if (("/" + path).find(odd) != std::string::npos)
+      return InvalidArgument(place, " has a part that is empty, '.' or '..'; expected s3://BUCKET/PREFIX");
+  }
+  if (endpoint.empty()) endpoint = S3Variable("AWS_ENDPOINT_URL");
+  if (endpoint.ends_with('/')) endpoint.pop_back();
+  if (!(endpoint.starts_with("https://") || endpoint.starts_with("http://")) ||
+      endpoint.find_first_of("@?#") != std::string::npos) {
+    return InvalidArgument(place, " needs the address of its store in --s3-endpoint or AWS_ENDPOINT_URL; expected ",
+                           "https://HOST[:PORT] or http://HOST[:PORT]");
+  }
+  const size_t slash = path.find('/');
+  S3Place parts{.endpoint = std::move(endpoint),
+                .bucket = path.substr(0, slash),
+                .prefix = path.substr(slash + 1),
+                .region = S3Variable("AWS_REGION"),
+                .key_id = S3Variable("AWS_ACCESS_KEY_ID"),
+                .secret = S3Variable("AWS_SECRET_ACCESS_KEY"),
+                .session_token = S3Variable("AWS_SESSION_TOKEN"),
+                .ca_file = S3Variable("AWS_CA_BUNDLE")};
+  if (parts.region.empty()) parts.region = "us-east-1";
+  if (parts.key_id.empty() || parts.secret.empty())
+    return InvalidArgument(place, " needs the environment variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+  TERRANE_RETURN_IF_ERROR(Curl().status);
+  return std::make_unique<S3Store>(std::move(parts), std::move(cancelled));
+}
+
+}  // namespace terrane::tools

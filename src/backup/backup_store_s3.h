@@ -1,0 +1,20 @@
+// A backup in an S3-compatible store. libcurl sends and signs the requests.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "backup/backup_store.h"
+
+namespace terrane::tools {
+
+inline constexpr std::string_view kS3Scheme = "s3://";
+
+// See OpenBackupStore. The bucket must exist; it is named in the path of each request. Keys come only from the environment.
+// A request is sent up to four times if the connection fails or the server is busy.
+absl::StatusOr<std::unique_ptr<BackupStore>> OpenS3Store(std::string_view place, std::string endpoint,
+                                                         std::function<bool()> cancelled);
+
+}  // namespace terrane::tools

@@ -1,0 +1,183 @@
+#include "backup/restore_documents.h"
+
+#include <cstring>
+#include <mutex>
+#include <utility>
+
+#include "document/builder.h"
+#include "document/key_encoding.h"
+#include "document/limits.h"
+#include "document/value.h"
+
+namespace terrane::tools {
+namespace {
+
+constexpr size_t kRestoreThreads = 4;
+constexpr size_t kRestoreBatchDocuments = 2000;
+constexpr size_t kRestoreBatchBytes = size_t{2} << 20;
+
+// Hands out the documents of files in batches. Thread-safe.
+class BatchReader {
+ public:
+  explicit BatchReader(std::vector<BackupFileReader> files) : files_(std::move(files)) {}
+
+  // Empty at the end, or after Stop.
+  absl::StatusOr<std::vector<std::string>> Next() {
+    std::lock_guard lock(mutex_);
+    std::vector<std::string> batch;
+    size_t bytes = 0;
+    while (file_ < files_.size() && batch.size() < kRestoreBatchDocuments && bytes < kRestoreBatchBytes) {
+      const size_t left = block_.size() - used_;
+      uint32_t size = 0;
+      if (left >= sizeof size) {
+        std::memcpy(&size, block_.data() + used_, sizeof size);
+        if (size <= sizeof size || size > document::kMaxDocumentBytes) return Damaged();
+      }
+      if (size != 0 && size <= left) {
+        batch.push_back(block_.substr(used_, size));
+        used_ += size;
+        bytes += size;
+      } else if (!files_[file_].ended()) {
+        TERRANE_ASSIGN_OR_RETURN(std::string next, files_[file_].Next());
+        next.insert(0, block_, std::exchange(used_, 0));
+        block_ = std::move(next);
+      } else if (left == 0) {
+        ++file_;
+      } else {
+        return Damaged();
+      }
+    }
+    return batch;
+  }
+  void Stop() {
+    std::lock_guard lock(mutex_);
+    file_ = files_.size();
+  }
+
+ private:
+  absl::Status Damaged() const { return DataLoss(files_[file_].path(), " cannot be read as BSON documents"); }
+
+  std::mutex mutex_;
+  std::vector<BackupFileReader> files_;
+  size_t file_ = 0;
+  std::string block_;
+  size_t used_ = 0;  // bytes of block_
+};
+
+// Returns the places of the documents that exist already.
+absl::StatusOr<std::vector<size_t>> InsertRestored(client::Client& client, const std::string& collection,
+                                                   const std::vector<std::string>& documents,
+                                                   client::CallOptions call) {
+  std::vector<size_t> existing;
+  if (documents.empty()) return existing;
+  call.without_retry_records = call.without_ids = true;
+  TERRANE_ASSIGN_OR_RETURN(const client::InsertResult result, client.Insert(collection, documents, call));
+  for (const v1::WriteError& error : result.errors) {
+    const auto code = static_cast<absl::StatusCode>(error.code());
+    if (code != absl::StatusCode::kAlreadyExists) return Annotate({code, error.message()}, "a document is refused");
+    existing.push_back(static_cast<size_t>(error.index()));
+  }
+  return existing;
+}
+
+using ChangeList = std::vector<const v1::ArchivedChange*>;
+
+absl::Status DeleteChanged(client::Client& client, const std::string& collection, const ChangeList& changes,
+                           const client::CallOptions& call) {
+  if (changes.empty()) return absl::OkStatus();
+  std::vector<v1::BulkOperation> operations;
+  for (const v1::ArchivedChange* change : changes) {
+    document::Builder filter;
+    // Without $eq, a value that is a document could be taken for operators.
+    for (const document::Field& field : document::Fields(change->key()))
+      filter.Append(field.name, document::Builder().Append("$eq", field.value));
+    operations.emplace_back().mutable_remove()->set_filter(filter.Finish());
+  }
+  client::BulkWriteOptions options{.unordered = true, .cancelled = call.cancelled};
+  if (call.deadline) options.idle_deadline = *call.deadline;
+  TERRANE_ASSIGN_OR_RETURN(const client::BulkWriteResult done, client.BulkWrite(collection, operations, options));
+  for (const v1::BulkResult& result : done.results) {
+    if (result.code() != 0)
+      return Annotate({static_cast<absl::StatusCode>(result.code()), result.message()}, "a delete is refused");
+  }
+  return absl::OkStatus();
+}
+
+// Returns the changes whose documents exist already.
+absl::StatusOr<ChangeList> InsertChanged(client::Client& client, const std::string& collection,
+                                         const ChangeList& changes, const client::CallOptions& call) {
+  std::vector<std::string> documents;
+  for (const v1::ArchivedChange* change : changes) documents.push_back(change->document());
+  TERRANE_ASSIGN_OR_RETURN(const std::vector<size_t> places, InsertRestored(client, collection, documents, call));
+  ChangeList existing;
+  for (const size_t place : places) existing.push_back(changes.at(place));
+  return existing;
+}
+
+// Each change is of another document. A delete and an insert give the very bytes of the backup. A replacement would not:
+// it keeps the old `_id` if the new one is an equal number of another type.
+absl::Status ApplyLastChanges(client::Client& client, const std::string& collection, const ChangeList& changes,
+                              const client::CallOptions& call) {
+  ChangeList deletes, inserts;
+  for (const v1::ArchivedChange* change : changes) {
+    if (change->kind() != v1::ArchivedChange::INSERT) deletes.push_back(change);
+    if (change->kind() != v1::ArchivedChange::DELETE) inserts.push_back(change);
+  }
+  TERRANE_RETURN_IF_ERROR(DeleteChanged(client, collection, deletes, call));
+  // An older or a newer version may be in the way.
+  TERRANE_ASSIGN_OR_RETURN(const ChangeList existing, InsertChanged(client, collection, inserts, call));
+  TERRANE_RETURN_IF_ERROR(DeleteChanged(client, collection, existing, call));
+  // Now a document exists only if this batch was sent twice.
+  return InsertChanged(client, collection, existing, call).status();
+}
+
+}  // namespace
+
+absl::Status InsertSavedDocuments(client::Client& client, const std::string& collection,
+                                  std::vector<BackupFileReader> files, const client::CallOptions& call,
+                                  const std::function<absl::Status(int64_t)>& inserted) {
+  BatchReader reader(std::move(files));
+  std::mutex mutex;
+  const auto insert_all = [&]() -> absl::Status {
+    while (true) {
+      TERRANE_ASSIGN_OR_RETURN(const std::vector<std::string> batch, reader.Next());
+      if (batch.empty()) return absl::OkStatus();
+      TERRANE_RETURN_IF_ERROR(InsertRestored(client, collection, batch, call).status());
+      std::lock_guard lock(mutex);
+      TERRANE_RETURN_IF_ERROR(inserted(static_cast<int64_t>(batch.size())));
+    }
+  };
+  return RunJobs(kRestoreThreads, kRestoreThreads, [&](size_t) {
+    absl::Status status = insert_all();
+    if (!status.ok()) reader.Stop();
+    return status;
+  });
+}
+
+absl::Status ApplySavedChanges(client::Client& client, const std::map<uint32_t, std::string>& names,
+                               const v1::ArchivedChanges& file, const client::CallOptions& call) {
+  std::map<std::pair<uint32_t, std::string>, const v1::ArchivedChange*> last;
+  for (const v1::ArchivedChange& change : file.changes()) {
+    if (change.key().empty() || !names.contains(change.collection_id())) continue;
+    std::string key;
+    for (const document::Field& field : document::Fields(change.key())) document::AppendKey(field.value, &key);
+    last[{change.collection_id(), std::move(key)}] = &change;
+  }
+  std::vector<ChangeList> batches;
+  size_t bytes = 0;
+  for (const auto& [key, change] : last) {
+    if (batches.empty() || batches.back().front()->collection_id() != change->collection_id() ||
+        batches.back().size() == kRestoreBatchDocuments || bytes >= kRestoreBatchBytes) {
+      batches.emplace_back();
+      bytes = 0;
+    }
+    batches.back().push_back(change);
+    bytes += change->key().size() + change->document().size();
+  }
+  return RunJobs(batches.size(), kRestoreThreads, [&](size_t job) {
+    const std::string& collection = names.at(batches[job].front()->collection_id());
+    return Annotate(ApplyLastChanges(client, collection, batches[job], call), collection);
+  });
+}
+
+}  // namespace terrane::tools

@@ -1,0 +1,142 @@
+#include "backup/restore_plan.h"
+
+#include <charconv>
+#include <set>
+#include <utility>
+
+#include "backup/backup_archive.h"
+#include "backup/restore_catalog.h"
+#include "common/plural.h"
+#include "common/status.h"
+
+namespace terrane::tools {
+namespace {
+
+// The first one may have been read before the moment, although its time is later.
+constexpr uint32_t kCatalogsAfterMoment = 2;
+
+absl::StatusOr<v1::ArchivedCatalog> ReadSavedCatalog(const BackupStore& store, const v1::ArchivedBase& base,
+                                                     uint32_t number) {
+  v1::ArchivedCatalog catalog;
+  TERRANE_RETURN_IF_ERROR(ReadArchiveFile(store, base, ArchiveFile::kCatalog, number, &catalog).status());
+  return catalog;
+}
+
+// The first catalog is older than every moment of its base.
+absl::StatusOr<uint32_t> LastCatalogUpTo(const BackupStore& store, const v1::ArchivedBase& base, uint64_t time) {
+  uint32_t least = 1;
+  for (uint32_t most = base.catalogs(); least < most;) {
+    const uint32_t middle = most - (most - least) / 2;
+    TERRANE_ASSIGN_OR_RETURN(const v1::ArchivedCatalog catalog, ReadSavedCatalog(store, base, middle));
+    if (catalog.time() <= time) {
+      least = middle;
+    } else {
+      most = middle - 1;
+    }
+  }
+  return least;
+}
+
+v1::BackupManifest CopyOfCollections(const v1::BackupManifest& copy, const v1::Catalog& catalog) {
+  std::set<uint32_t> ids;
+  for (const v1::Collection& collection : catalog.collections()) ids.insert(collection.id());
+  v1::BackupManifest rest;
+  for (const v1::BackupManifest::File& file : copy.files()) {
+    if (ids.contains(file.collection_id())) *rest.add_files() = file;
+  }
+  for (int i = 0; i < copy.digests_size(); ++i) {
+    if (!ids.contains(copy.catalog().chunks(i).collection_id())) continue;
+    *rest.mutable_catalog()->add_chunks() = copy.catalog().chunks(i);
+    *rest.add_digests() = copy.digests(i);
+  }
+  return rest;
+}
+
+absl::StatusOr<RestorePlan> PlanSingleCopy(const BackupStore& store, const Tell& tell) {
+  RestorePlan plan;
+  TERRANE_ASSIGN_OR_RETURN(plan.copy, ReadManifest(store, ""));
+  TERRANE_RETURN_IF_ERROR(CheckDocumentFiles(store, "", plan.copy, tell));
+  plan.moment_ms = plan.copy.created_ms();
+  *plan.catalog.mutable_catalog() = plan.copy.catalog();
+  return plan;
+}
+
+// `everything`: also checks the files that this moment does not need.
+absl::StatusOr<RestorePlan> PlanMoment(const BackupStore& store, const v1::ArchivedBase& base, int64_t moment_ms,
+                                       bool everything, const Tell& tell) {
+  RestorePlan plan{.moment_ms = moment_ms, .folder = FolderOfBase(base), .base = base};
+  const uint64_t time = EndOfMoment(moment_ms);
+  TERRANE_ASSIGN_OR_RETURN(const v1::BackupManifest copy, ReadManifest(store, plan.folder));
+  TERRANE_ASSIGN_OR_RETURN(const uint32_t last, LastCatalogUpTo(store, base, time));
+  TERRANE_ASSIGN_OR_RETURN(v1::ArchivedCatalog before, ReadSavedCatalog(store, base, last));
+  std::vector<v1::ArchivedCatalog> later;
+  for (uint32_t number = last + 1; number <= base.catalogs() && later.size() < kCatalogsAfterMoment; ++number) {
+    TERRANE_ASSIGN_OR_RETURN(later.emplace_back(), ReadSavedCatalog(store, base, number));
+  }
+  for (uint32_t number = 1; everything && number <= base.catalogs(); ++number)
+    TERRANE_RETURN_IF_ERROR(ReadSavedCatalog(store, base, number).status());
+  CatalogAtMoment catalog(std::move(before));
+  const auto take = [&](const v1::ArchivedChanges& file) {
+    for (const v1::ArchivedChange& change : file.changes()) {
+      if (change.time() > time) break;
+      catalog.Apply(change);
+      ++plan.changes;
+    }
+    return tell(StrCat("checking the files: ", Plural(plan.changes, "change")));
+  };
+  TERRANE_RETURN_IF_ERROR(ReadArchivedChanges(store, base, everything ? UINT64_MAX : time, take));
+  plan.catalog = catalog.Finish(later, &plan.warnings);
+  plan.copy = CopyOfCollections(copy, plan.catalog.catalog());
+  TERRANE_RETURN_IF_ERROR(CheckDocumentFiles(store, plan.folder, everything ? copy : plan.copy, tell));
+  return plan;
+}
+
+absl::StatusOr<std::vector<v1::ArchivedBase>> FinishedBases(const BackupStore& store,
+                                                            const v1::BackupArchive& archive) {
+  std::vector<v1::ArchivedBase> bases;
+  for (const v1::ArchivedBase& base : archive.bases()) {
+    if (base.from_ms() != 0) bases.push_back(base);
+  }
+  if (!bases.empty()) return bases;
+  return NotFound(store.PathOf(""), " holds no finished backup. To continue it, repeat terrane backup create");
+}
+
+}  // namespace
+
+std::string RestorePlan::Mark() const {
+  return StrCat(catalog.catalog().cluster(), "-", moment_ms);
+}
+
+absl::StatusOr<RestorePlan> PlanRestore(const BackupStore& store, std::optional<int64_t> moment_ms,
+                                        const std::string& mark, const Tell& tell) {
+  TERRANE_ASSIGN_OR_RETURN(const v1::BackupArchive archive, ReadArchive(store));
+  if (archive.format() == kSingleCopyFormat) {
+    if (!moment_ms) return PlanSingleCopy(store, tell);
+    return InvalidArgument(store.PathOf(""), " is a backup of format 1, which has only one moment; leave out --to");
+  }
+  TERRANE_ASSIGN_OR_RETURN(const std::vector<v1::ArchivedBase> bases, FinishedBases(store, archive));
+  int64_t moment = moment_ms.value_or(bases.back().until_ms());
+  // The archive may have grown since the restore began.
+  if (!moment_ms && mark.starts_with(archive.cluster() + "-"))
+    std::from_chars(mark.data() + archive.cluster().size() + 1, mark.data() + mark.size(), moment);
+  for (auto base = bases.rbegin(); base != bases.rend(); ++base) {
+    if (base->from_ms() <= moment && moment <= base->until_ms()) return PlanMoment(store, *base, moment, false, tell);
+  }
+  std::string covered;
+  for (const v1::ArchivedBase& base : bases)
+    StrAppend(&covered, covered.empty() ? "" : ", ", MomentText(base.from_ms()), " to ", MomentText(base.until_ms()));
+  return InvalidArgument("the archive does not cover ", MomentText(moment), ". It covers ", covered);
+}
+
+absl::StatusOr<RestorePlan> VerifyBackupFiles(const BackupStore& store, const Tell& tell) {
+  TERRANE_ASSIGN_OR_RETURN(const v1::BackupArchive archive, ReadArchive(store));
+  if (archive.format() == kSingleCopyFormat) return PlanSingleCopy(store, tell);
+  TERRANE_ASSIGN_OR_RETURN(const std::vector<v1::ArchivedBase> bases, FinishedBases(store, archive));
+  RestorePlan plan;
+  for (const v1::ArchivedBase& base : bases) {
+    TERRANE_ASSIGN_OR_RETURN(plan, PlanMoment(store, base, base.until_ms(), true, tell));
+  }
+  return plan;
+}
+
+}  // namespace terrane::tools

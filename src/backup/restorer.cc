@@ -1,0 +1,305 @@
+#include "backup/restorer.h"
+
+#include <algorithm>
+#include <map>
+#include <thread>
+#include <utility>
+
+#include "absl/strings/str_join.h"
+#include "backup/backup_archive.h"
+#include "backup/restore_documents.h"
+#include "backup/restore_layout.h"
+#include "common/plural.h"
+#include "common/units.h"
+#include "terrane/v1/placement.pb.h"
+
+namespace terrane::tools {
+namespace {
+
+constexpr std::chrono::milliseconds kBetweenLooksAtRestore(100);
+// Names the backup while it is restored, so that --resume continues nothing else.
+// Follow the name in the setting. A resumed restore must not go back: after the first change the digests of the copy no
+// longer hold, and a unique index may refuse the changes.
+constexpr char kAtChanges[] = " changes";
+constexpr char kAtIndexes[] = " indexes";
+
+std::string UnfinishedRestoreOf(const v1::Catalog& catalog) {
+  const auto mark = catalog.settings().find(kRestoreSetting);
+  return mark == catalog.settings().end() ? "" : mark->second;
+}
+
+class Restorer {
+ public:
+  // `present`: the catalog of the cluster, before this restore.
+  Restorer(client::Client* client, const BackupStore* store, RestorePlan* plan, v1::Catalog present,
+           const RestoreSettings* settings, const Tell* tell)
+      : client_(*client),
+        store_(*store),
+        plan_(*plan),
+        present_(std::move(present)),
+        settings_(*settings),
+        tell_(*tell),
+        layout_(plan_.catalog, {present_.shards().begin(), present_.shards().end()}) {
+    for (const v1::Collection& collection : present_.collections()) existing_[collection.name()] = &collection;
+    for (const v1::Chunk& chunk : catalog().chunks()) saved_[chunk.collection_id()].chunks.push_back(&chunk);
+    for (const v1::BackupManifest::File& file : plan_.copy.files()) saved_[file.collection_id()].files.push_back(&file);
+    for (int i = 0; i < plan_.copy.digests_size(); ++i)
+      AddDigest(plan_.copy.digests(i), &saved_[plan_.copy.catalog().chunks(i).collection_id()].digest);
+  }
+
+  absl::Status Run() {
+    TERRANE_ASSIGN_OR_RETURN(const std::string stage, CheckTarget());
+    if (stage.empty()) {
+      TERRANE_RETURN_IF_ERROR(Enter(""));
+      for (const v1::Collection& collection : catalog().collections())
+        TERRANE_RETURN_IF_ERROR(Annotate(RestoreDocuments(collection), collection.name()));
+    }
+    if (plan_.changes > 0 && stage != kAtIndexes) {
+      TERRANE_RETURN_IF_ERROR(Enter(kAtChanges));
+      TERRANE_RETURN_IF_ERROR(ApplyChanges());
+      TERRANE_RETURN_IF_ERROR(Enter(kAtIndexes));
+    }
+    TERRANE_RETURN_IF_ERROR(SetTags());
+    for (const v1::Collection& collection : catalog().collections()) {
+      TERRANE_RETURN_IF_ERROR(Annotate(BuildIndexes(collection), collection.name()));
+      TERRANE_RETURN_IF_ERROR(Annotate(SetZonesAndPins(collection), collection.name()));
+    }
+    for (const auto& [name, value] : catalog().settings()) {
+      if (name != kRestoreSetting) TERRANE_RETURN_IF_ERROR(client_.SetSetting(name, value, settings_.call));
+    }
+    TERRANE_RETURN_IF_ERROR(client_.SetSetting(kRestoreSetting, "", settings_.call));
+    if (settings_.without_users || catalog().users().empty()) return absl::OkStatus();
+    // This comes last, because this client may have no login afterwards.
+    v1::RestoreUsersRequest users;
+    v1::RestoreUsersResponse done;
+    *users.mutable_users() = catalog().users();
+    return client_.Administer(users, &done, settings_.call);
+  }
+
+ private:
+  // What the plan has of one collection.
+  struct Saved {
+    std::vector<const v1::Chunk*> chunks;
+    std::vector<const v1::BackupManifest::File*> files;
+    v1::Digest digest;  // of the files
+  };
+
+  const v1::Catalog& catalog() const { return plan_.catalog.catalog(); }
+  absl::Status Enter(const char* stage) {
+    return client_.SetSetting(kRestoreSetting, plan_.Mark() + stage, settings_.call);
+  }
+
+  // Returns the stage to continue with.
+  absl::StatusOr<std::string> CheckTarget() const {
+    if (present_.shards().empty()) return FailedPrecondition("the cluster has no shard");
+    if (present_.feature_level() < catalog().feature_level()) {
+      return FailedPrecondition("the backup has feature level ", catalog().feature_level(), ", and the cluster has ",
+                                present_.feature_level(), "; see terrane upgrade status");
+    }
+    if (existing_.empty()) return "";
+    const std::string mark = UnfinishedRestoreOf(present_);
+    const bool begun = mark == plan_.Mark() || mark == plan_.Mark() + kAtChanges || mark == plan_.Mark() + kAtIndexes;
+    const std::string stage = begun ? mark.substr(plan_.Mark().size()) : "";
+    std::map<std::string, const v1::Collection*> wanted;
+    for (const v1::Collection& collection : catalog().collections()) wanted[collection.name()] = &collection;
+    for (const auto& [name, collection] : existing_) {
+      const auto saved = wanted.find(name);
+      const bool fits = begun && saved != wanted.end() && saved->second->shard_key() == collection->shard_key() &&
+                        saved->second->unsharded() == collection->unsharded();
+      if (settings_.resume && fits) continue;
+      return FailedPrecondition("the cluster is not empty: it has ", name,
+                                fits ? ". A restore of this backup was interrupted; to continue it, add --resume"
+                                     : ". Restore into a new cluster");
+    }
+    if (!stage.empty() && wanted.size() != existing_.size())
+      return FailedPrecondition("a collection was dropped since the restore began. Restore into a new cluster");
+    return stage;
+  }
+
+  absl::Status Create(const v1::Collection& collection) {
+    const bool exists = existing_.contains(collection.name());
+    if (collection.unsharded()) {
+      v1::CreateUnshardedRequest request;
+      request.set_name(collection.name());
+      return exists ? absl::OkStatus() : client_.CreateUnsharded(request, settings_.call).status();
+    }
+    v1::RestoreCollectionRequest request;
+    v1::CreateCollectionResponse response;
+    request.set_name(collection.name());
+    request.set_shard_key(collection.shard_key());
+    // Also if it exists, so that the next collections lie as they would without an interruption.
+    for (const v1::Chunk* saved : saved_[collection.id()].chunks) {
+      v1::Chunk& chunk = *request.add_chunks() = *saved;
+      chunk.set_shard(layout_.Place(collection, *saved));
+    }
+    return exists ? absl::OkStatus() : client_.Administer(request, &response, settings_.call);
+  }
+
+  absl::Status RestoreDocuments(const v1::Collection& collection) {
+    TERRANE_RETURN_IF_ERROR(Create(collection));
+    std::vector<BackupFileReader> files;
+    for (const v1::BackupManifest::File* file : saved_[collection.id()].files)
+      files.emplace_back(&store_, plan_.folder, *file);
+    // A document exists already if a batch was sent twice. The digests show whether it is the right one.
+    TERRANE_RETURN_IF_ERROR(
+        InsertSavedDocuments(client_, collection.name(), std::move(files), settings_.call, [this](int64_t count) {
+          documents_ += count;
+          return tell_(StrCat("restoring: ", FormatCount(documents_), " of ", FormatCount(total_), " documents"));
+        }));
+    // A shard may answer a write before it has applied it, and its digests lag behind until then. A count waits for
+    // those writes on every shard of the collection.
+    TERRANE_RETURN_IF_ERROR(client_.Count(collection.name(), "", settings_.call).status());
+    return Compare(collection);
+  }
+
+  // Chunks may have been split or merged since the copy, but the sum of their digests stays.
+  absl::Status Compare(const v1::Collection& collection) {
+    TERRANE_ASSIGN_OR_RETURN(const v1::ListChunksResponse restored,
+                             client_.ListChunks(collection.name(), settings_.call));
+    v1::Digest is;
+    for (const v1::ChunkInfo& chunk : restored.chunks()) {
+      if (!chunk.has_digest()) return Unavailable("shard ", chunk.chunk().shard(), " does not answer");
+      AddDigest(chunk.digest().documents(), &is);
+    }
+    const v1::Digest& was = saved_[collection.id()].digest;
+    if (is.SerializeAsString() == was.SerializeAsString()) return absl::OkStatus();
+    return DataLoss("it has ", FormatCount(is.count()), " documents with the digest ", SumText(is),
+                    ", and the backup has ", FormatCount(was.count()), " with ", SumText(was),
+                    ". An application or a TTL index may have changed it. Drop the collection, and repeat the "
+                    "command with --resume");
+  }
+
+  absl::Status ApplyChanges() {
+    std::map<uint32_t, std::string> names;
+    for (const v1::Collection& collection : catalog().collections()) names[collection.id()] = collection.name();
+    int64_t applied = 0;
+    return ReadArchivedChanges(store_, *plan_.base, EndOfMoment(plan_.moment_ms), [&](const v1::ArchivedChanges& file) {
+      TERRANE_RETURN_IF_ERROR(ApplySavedChanges(client_, names, file, settings_.call));
+      applied += file.changes_size();
+      return tell_(StrCat("restoring: ", FormatCount(applied), " of ", FormatCount(plan_.changes), " changes"));
+    });
+  }
+
+  absl::Status BuildIndexes(const v1::Collection& collection) {
+    for (const v1::Index& index : collection.indexes()) {
+      if (index.state() == v1::Index::FAILED) continue;
+      v1::CreateIndexRequest request;
+      request.set_collection(collection.name());
+      *request.mutable_index() = index;
+      TERRANE_RETURN_IF_ERROR(client_.CreateIndex(request, settings_.call).status());
+    }
+    for (bool building = !collection.indexes().empty(); building;) {
+      TERRANE_ASSIGN_OR_RETURN(const v1::ListIndexesResponse list,
+                               client_.ListIndexes(collection.name(), settings_.call));
+      building = false;
+      for (const v1::IndexInfo& info : list.indexes()) {
+        if (info.index().state() == v1::Index::FAILED) TERRANE_RETURN_IF_ERROR(CheckFailed(collection, info.index()));
+        if (info.index().state() != v1::Index::BUILDING || std::exchange(building, true)) continue;
+        TERRANE_RETURN_IF_ERROR(
+            tell_(StrCat("building the index ", info.index().name(), " of ", collection.name(), ": ",
+                         FormatCount(info.documents_added()), " of ", FormatCount(info.documents()))));
+      }
+      if (building) std::this_thread::sleep_for(kBetweenLooksAtRestore);
+    }
+    return absl::OkStatus();
+  }
+
+  // An index that was still being built at the backup may fail, as it would have there.
+  absl::Status CheckFailed(const v1::Collection& collection, const v1::Index& failed) {
+    const auto saved = std::ranges::find(collection.indexes(), failed.name(), &v1::Index::name);
+    if (saved != collection.indexes().end() && saved->state() == v1::Index::READY)
+      return FailedPrecondition("the index ", failed.name(), " cannot be built: ", failed.problem());
+    const std::string warning =
+        StrCat("the index ", failed.name(), " of ", collection.name(), " cannot be built: ", failed.problem());
+    if (std::ranges::count(plan_.warnings, warning) == 0) plan_.warnings.push_back(warning);
+    return absl::OkStatus();
+  }
+
+  absl::Status SetZonesAndPins(const v1::Collection& collection) {
+    for (const v1::Zone& zone : collection.zones()) {
+      v1::SetZoneRequest request;
+      v1::SetZoneResponse response;
+      request.set_collection(collection.name());
+      *request.mutable_zone() = zone;
+      const absl::Status status = client_.Administer(request, &response, settings_.call);
+      // The cluster refuses a zone that has no shard.
+      if (!absl::IsFailedPrecondition(status)) TERRANE_RETURN_IF_ERROR(status);
+      if (!status.ok())
+        plan_.warnings.push_back(StrCat("a zone of ", collection.name(), " is left out: ", MessageOf(status)));
+    }
+    int64_t unpinned = 0;
+    for (const v1::Chunk* chunk : saved_[collection.id()].chunks) {
+      if (!chunk->pinned()) continue;
+      TERRANE_ASSIGN_OR_RETURN(const bool pins, IsOnItsShard(collection, *chunk));
+      unpinned += pins ? 0 : 1;
+      if (!pins) continue;
+      v1::PinChunkRequest request;
+      v1::PinChunkResponse response;
+      request.set_collection(collection.name());
+      request.set_key(chunk->range().min());
+      request.set_pinned(true);
+      TERRANE_RETURN_IF_ERROR(client_.Administer(request, &response, settings_.call));
+    }
+    if (unpinned > 0) {
+      plan_.warnings.push_back(
+          StrCat(collection.name(), " has lost ", Plural(unpinned, "pin"), " of chunks that lie on other shards now"));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<bool> IsOnItsShard(const v1::Collection& collection, const v1::Chunk& pinned) {
+    const std::string successor = layout_.SuccessorOf(pinned.shard());
+    if (!collection.unsharded()) return !successor.empty();
+    // The cluster has chosen its shard.
+    TERRANE_ASSIGN_OR_RETURN(const v1::ListChunksResponse list, client_.ListChunks(collection.name(), settings_.call));
+    return list.chunks_size() == 1 && list.chunks(0).chunk().shard() == successor;
+  }
+
+  absl::Status SetTags() {
+    for (const auto& [shard, tags] : plan_.catalog.tags()) {
+      v1::TagShardRequest request;
+      v1::TagShardResponse response;
+      request.set_shard(layout_.SuccessorOf(shard));
+      *request.mutable_add() = tags.tags();
+      if (request.shard().empty()) {
+        plan_.warnings.push_back(StrCat("the cluster has no shard ", shard, " for the tags ",
+                                        absl::StrJoin(tags.tags(), ", "), "; see terrane zone list"));
+      } else {
+        TERRANE_RETURN_IF_ERROR(client_.Administer(request, &response, settings_.call));
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  client::Client& client_;
+  const BackupStore& store_;
+  RestorePlan& plan_;
+  const v1::Catalog present_;
+  const RestoreSettings& settings_;
+  const Tell& tell_;
+  const int64_t total_ = TotalOf(plan_.copy).count();
+  RestoreLayout layout_;
+  std::map<std::string, const v1::Collection*> existing_;  // of present_
+  std::map<uint32_t, Saved> saved_;
+  int64_t documents_ = 0;
+};
+
+}  // namespace
+
+absl::StatusOr<RestorePlan> Restore(client::Client& client, const BackupStore& store, const RestoreSettings& settings,
+                                    const Tell& tell) {
+  v1::Catalog present;
+  if (!settings.moment_ms) {
+    // A place without a backup is reported before a cluster that does not answer.
+    TERRANE_RETURN_IF_ERROR(ReadArchive(store).status());
+    TERRANE_RETURN_IF_ERROR(client.Administer(v1::GetCatalogRequest(), &present, settings.call));
+  }
+  const std::string mark = present.collections().empty() ? "" : UnfinishedRestoreOf(present);
+  TERRANE_ASSIGN_OR_RETURN(RestorePlan plan, PlanRestore(store, settings.moment_ms, mark, tell));
+  // Checking the files may have taken hours.
+  TERRANE_RETURN_IF_ERROR(client.Administer(v1::GetCatalogRequest(), &present, settings.call));
+  TERRANE_RETURN_IF_ERROR(Restorer(&client, &store, &plan, std::move(present), &settings, &tell).Run());
+  return plan;
+}
+
+}  // namespace terrane::tools

@@ -1,0 +1,26 @@
+// Brings a backup into an empty cluster, through a proxy.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "backup/restore_plan.h"
+#include "client/client.h"
+
+namespace terrane::tools {
+
+struct RestoreSettings {
+  std::optional<int64_t> moment_ms;  // unset: the last one of the backup, or that of the restore that is resumed
+  bool resume = false;               // the cluster may have collections of the backup
+  bool without_users = false;
+  client::CallOptions call;  // for each call
+};
+
+// Checks the files. Creates the collections with their chunks (restore_layout.h), inserts the documents, and compares the
+// digest of each collection with that of the copy. Then applies the changes up to the moment, builds the indexes, and sets
+// tags, zones, pins, settings and users. Each step may be repeated. Returns what it has restored. kDataLoss: a file is
+// damaged, or a digest differs.
+absl::StatusOr<RestorePlan> Restore(client::Client& client, const BackupStore& store, const RestoreSettings& settings,
+                                    const Tell& tell);
+
+}  // namespace terrane::tools

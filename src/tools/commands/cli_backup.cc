@@ -1,0 +1,247 @@
+// terrane backup create|list|verify, terrane restore.
+#include <algorithm>
+#include <thread>
+
+#include "absl/strings/str_format.h"
+#include "backup/backup_maker.h"
+#include "backup/restorer.h"
+#include "common/process.h"
+#include "common/progress.h"
+#include "common/units.h"
+#include "document/json/json_dates.h"
+#include "tools/cli_command.h"
+#include "tools/interrupt.h"
+#include "tools/json.h"
+#include "tools/table.h"
+
+namespace terrane::tools {
+namespace {
+
+constexpr std::chrono::seconds kTimeForBackupCall(60);
+constexpr std::chrono::seconds kBetweenFollowingBackups(10);
+constexpr std::chrono::milliseconds kBetweenLooksForInterrupt(50);
+
+struct BackupOptions {
+  std::string place;
+  std::string s3_endpoint;
+  Wait follow;
+  RestoreSettings restore;
+};
+
+bool BackupIsInterrupted() {
+  return Interrupted() != 0;
+}
+
+// False: the command is interrupted.
+bool SleepBetweenBackups(std::chrono::milliseconds length) {
+  for (; length.count() > 0 && !BackupIsInterrupted(); length -= kBetweenLooksForInterrupt)
+    std::this_thread::sleep_for(std::min(length, kBetweenLooksForInterrupt));
+  return !BackupIsInterrupted();
+}
+
+absl::StatusOr<std::unique_ptr<BackupStore>> StoreOfBackup(const BackupOptions& options) {
+  return OpenBackupStore(options.place, options.s3_endpoint, BackupIsInterrupted);
+}
+
+std::string CoveredMoments(const v1::ArchivedBase& base) {
+  return StrCat(MomentText(base.from_ms()), " to ", MomentText(base.until_ms()));
+}
+
+// Shows the progress of a long command, and ends it at Ctrl-C.
+class LongCommand {
+ public:
+  explicit LongCommand(Cli* cli) : cli_(*cli), progress_(cli->err, cli->err_is_terminal, !cli->json) {}
+
+  const Tell& tell() const { return tell_; }
+  client::CallOptions Call() const {
+    return {.deadline = cli_.deadline.value_or(kTimeForBackupCall), .cancelled = BackupIsInterrupted};
+  }
+  void Erase() { progress_.Erase(); }
+  void Warn(const std::string& text) {
+    Erase();
+    cli_.err << (cli_.json ? JsonObject().Add("warning", text).Finish() : "warning: " + text) << std::endl;
+  }
+  void CountTimeAnew() { began_ = std::chrono::steady_clock::now(); }
+
+  // `done`: "backed up".
+  void Report(std::string_view done, const RestorePlan& content, std::string_view more) {
+    const v1::Digest total = TotalOf(content.copy);
+    const v1::Catalog& catalog = content.catalog.catalog();
+    JsonObject object;
+    object.Add("cluster", catalog.cluster())
+        .Add("created_ms", content.moment_ms)
+        .Add("collections", catalog.collections_size());
+    object.Add("chunks", catalog.chunks_size()).Add("users", catalog.users_size()).Add("documents", total.count());
+    object.Add("bytes", total.bytes()).Add("digest", SumText(total));
+    Print(object, content.base, content.changes,
+          StrCat(done, " ", Plural(total.count(), "document"), " (", FormatBytes(total.bytes()), ")",
+                 content.changes == 0 ? "" : " and " + Plural(content.changes, "change"), " of ",
+                 Plural(catalog.collections_size(), "collection")),
+          StrCat("\n  as of   ", MomentText(content.moment_ms), "\n  digest  ", SumText(total), more));
+  }
+
+  void Report(const MadeBackup& made, const std::string& place) {
+    if (!made.copy) {
+      return Print(JsonObject().Add("created_ms", made.base->until_ms()), made.base, made.changes,
+                   "added " + Plural(made.changes, "change"), "; the archive covers " + CoveredMoments(*made.base));
+    }
+    RestorePlan content{.moment_ms = made.base ? made.base->until_ms() : made.copy->created_ms(),
+                        .copy = *made.copy,
+                        .base = made.base,
+                        .changes = made.changes};
+    *content.catalog.mutable_catalog() = made.copy->catalog();
+    Report("backed up", content, StrCat("\n  restore terrane restore ", place, ", into an empty cluster"));
+  }
+
+ private:
+  void Print(JsonObject object, const std::optional<v1::ArchivedBase>& base, int64_t changes, const std::string& head,
+             const std::string& tail) {
+    Erase();
+    const double seconds = std::chrono::duration<double>(std::chrono::steady_clock::now() - began_).count();
+    if (base) {
+      object.Add("base", int64_t{base->number()}).Add("from_ms", base->from_ms()).Add("until_ms", base->until_ms());
+      object.Add("changes", changes);
+    }
+    cli_.Line(cli_.json ? object.Add("seconds", seconds).Finish()
+                        : StrCat(head, " in ", absl::StrFormat("%.1f", seconds), " s", tail));
+    cli_.out.flush();
+  }
+
+  Cli& cli_;
+  const InterruptWatch watch_;
+  ProgressLine progress_;
+  std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
+  const Tell tell_ = [this](const std::string& line) {
+    progress_.Update(line);
+    return BackupIsInterrupted() ? absl::CancelledError("interrupted") : absl::OkStatus();
+  };
+};
+
+absl::StatusOr<int> CreateBackup(Cli& cli, const BackupOptions& options) {
+  const std::chrono::milliseconds pause = options.follow.limit.value_or(kBetweenFollowingBackups);
+  TERRANE_ASSIGN_OR_RETURN(const auto store, StoreOfBackup(options));
+  TERRANE_ASSIGN_OR_RETURN(const auto client, cli.Connect());
+  LongCommand command(&cli);
+  BackupMaker maker(client.get(), store.get(), command.Call(), command.tell(),
+                    [&](const std::string& text) { command.Warn(text); });
+  TERRANE_RETURN_IF_ERROR(maker.Begin());
+  if (options.follow.wanted && !maker.archives())
+    return FailedPrecondition("--follow needs change streams, which this cluster lacks; see terrane upgrade status");
+  for (bool first = true; first || (options.follow.wanted && maker.Pause(pause, SleepBetweenBackups)); first = false) {
+    if (!first) command.CountTimeAnew();
+    const absl::StatusOr<MadeBackup> made = maker.Make();
+    command.Erase();
+    if (made.ok()) {
+      command.Report(*made, options.place);
+    } else if (BackupIsInterrupted()) {
+      if (!first) break;
+      return absl::CancelledError(maker.archives() ? "interrupted. To continue, repeat the command"
+                                                   : "interrupted; there is no backup");
+    } else if (!first && (IsPassingBackupError(made.status()) || absl::IsOutOfRange(made.status()))) {
+      command.Warn(StrCat("the backup is tried again: ", MessageOf(made.status())));
+    } else {
+      return made.status();
+    }
+  }
+  return kExitOk;
+}
+
+absl::StatusOr<int> ListBackups(Cli& cli, const BackupOptions& options) {
+  TERRANE_ASSIGN_OR_RETURN(const auto store, StoreOfBackup(options));
+  TERRANE_ASSIGN_OR_RETURN(v1::BackupArchive archive, ReadArchive(*store));
+  if (archive.format() == kSingleCopyFormat) {
+    TERRANE_ASSIGN_OR_RETURN(const v1::BackupManifest copy, ReadManifest(*store, ""));
+    archive.set_cluster(copy.catalog().cluster());
+    v1::ArchivedBase& base = *archive.add_bases();
+    base.set_number(1);
+    base.set_from_ms(copy.created_ms());
+    base.set_until_ms(copy.created_ms());
+    base.set_documents(TotalOf(copy).count());
+    base.set_bytes(TotalOf(copy).bytes());
+  }
+  std::vector<std::string> objects;
+  std::vector<std::vector<std::string>> rows = {{"base", "from", "until", "documents", "size", "changes", "size"}};
+  for (const v1::ArchivedBase& base : archive.bases()) {
+    const bool finished = base.from_ms() != 0;
+    JsonObject object;
+    object.Add("number", int64_t{base.number()}).Add("finished", finished).Add("from_ms", base.from_ms());
+    object.Add("until_ms", finished ? base.until_ms() : 0).Add("documents", base.documents());
+    object.Add("bytes", base.bytes()).Add("changes", base.changes()).Add("change_bytes", base.change_bytes());
+    objects.push_back(object.Finish());
+    rows.push_back({StrCat(base.number()), "unfinished"});
+    if (!finished) continue;
+    rows.back() = {StrCat(base.number()),           MomentText(base.from_ms()), MomentText(base.until_ms()),
+                   Count(base.documents()),         FormatBytes(base.bytes()),  Count(base.changes()),
+                   FormatBytes(base.change_bytes())};
+  }
+  if (cli.json) {
+    JsonObject object;
+    object.Add("cluster", archive.cluster()).Add("format", int64_t{archive.format()});
+    cli.Line(object.AddRaw("bases", JsonArray(objects)).Finish());
+    return kExitOk;
+  }
+  cli.Line(StrCat("backup of the cluster ", archive.cluster(), ", format ", archive.format()));
+  const Column number{.right = true};
+  for (const std::string& line : Table({number, {}, {}, number, number, number, number}, rows)) cli.Line(line);
+  return kExitOk;
+}
+
+absl::StatusOr<int> VerifyBackup(Cli& cli, const BackupOptions& options) {
+  TERRANE_ASSIGN_OR_RETURN(const auto store, StoreOfBackup(options));
+  LongCommand command(&cli);
+  TERRANE_ASSIGN_OR_RETURN(const RestorePlan plan, VerifyBackupFiles(*store, command.tell()));
+  command.Report("checked", plan, "; all files have their checksums");
+  return kExitOk;
+}
+
+absl::StatusOr<int> RestoreBackup(Cli& cli, const BackupOptions& options) {
+  TERRANE_ASSIGN_OR_RETURN(const auto store, StoreOfBackup(options));
+  TERRANE_ASSIGN_OR_RETURN(const auto client, cli.Connect());
+  LongCommand command(&cli);
+  RestoreSettings settings = options.restore;
+  settings.call = command.Call();
+  const absl::StatusOr<RestorePlan> plan = Restore(*client, *store, settings, command.tell());
+  command.Erase();
+  if (absl::IsCancelled(plan.status()))
+    return absl::CancelledError("interrupted. To continue, repeat the command with --resume");
+  TERRANE_RETURN_IF_ERROR(plan.status());
+  for (const std::string& warning : plan->warnings) command.Warn(warning);
+  const int users = settings.without_users ? 0 : plan->catalog.catalog().users_size();
+  command.Report("restored", *plan,
+                 StrCat("; equal in all collections", plan->changes == 0 ? "" : " before the changes",
+                        users == 0 ? "" : StrCat("\n  users   ", users, ", so clients must log in")));
+  return kExitOk;
+}
+
+}  // namespace
+
+void AddBackupCommands(Command& root, Cli& cli) {
+  const auto options = std::make_shared<BackupOptions>();
+  const auto add = [&](Command& parent, const std::string& name, const std::string& help,
+                       absl::StatusOr<int> (*run)(Cli&, const BackupOptions&)) -> Command& {
+    Command& command = AddCommand(parent, cli, name, help, options, run);
+    command.Example(command.Words() + " /backups/shop");
+    command.Add("folder", &options->place, "Directory of the backup on this machine, or s3://BUCKET/PREFIX").Required();
+    command.Add("--s3-endpoint", &options->s3_endpoint, "Address of the S3 store (default: AWS_ENDPOINT_URL)")
+        .Type("URL");
+    return command;
+  };
+  Command& group = root.AddCommand("backup", "A copy of the whole cluster: create, list, verify");
+  group.ListedAs(kCopiesListing).Hint("To bring a backup into an empty cluster: terrane restore FOLDER");
+  Command& create =
+      add(group, "create", "Copy the cluster while it serves, or add its changes to a backup", CreateBackup);
+  create.Add("--follow", &options->follow, "Add changes until Ctrl-C, with this pause (default 10s)");
+  add(group, "list", "Show which moments a backup can restore", ListBackups);
+  add(group, "verify", "Compare the files of a backup with their checksums", VerifyBackup);
+  Command& restore = add(root, "restore", "Bring a backup into an empty cluster", RestoreBackup);
+  restore.ListedAs(kCopiesListing).Example("terrane restore /backups/shop --to 2026-01-31T12:00:00Z");
+  restore.Add("--to", "TIME", "The moment to restore, with its time zone (default: the last one)",
+              [moment = &options->restore.moment_ms](const std::string& text) -> absl::Status {
+                TERRANE_ASSIGN_OR_RETURN(*moment, document::ParseIsoDate(text));
+                return absl::OkStatus();
+              });
+  restore.Add("--resume", &options->restore.resume, "Continue a restore that was interrupted");
+  restore.Add("--without-users", &options->restore.without_users, "Leave out the users of the backup");
+}
+
+}  // namespace terrane::tools

@@ -1,0 +1,59 @@
+#include "importer/source_schema.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "document/extended_json.h"
+
+namespace terrane::tools {
+namespace {
+
+using testing::ElementsAre;
+using testing::IsEmpty;
+using testing::StartsWith;
+
+SourceSchema SchemaOfJson(std::string_view options, std::vector<std::string> indexes) {
+  for (std::string& index : indexes) index = document::DocumentFromJson(index, document::JsonMode::kQuery).value();
+  return TranslateSchema(document::DocumentFromJson(options).value(), indexes);
+}
+
+TEST(SourceSchema, AcceptsTheSpellingsOfOldServers) {
+  const SourceSchema schema = SchemaOfJson(
+      R"({"capped": false, "validator": {}, "flags": 1, "collation": {"locale": "simple"}})",
+      {R"({"v": 1, "key": {"_id": 1}, "name": "_id_"})",
+       R"({"key": {"a": -1.0}, "name": "a", "ns": "d.c", "unique": 1, "sparse": 0, "expireAfterSeconds": 5.0})"});
+  EXPECT_THAT(schema.not_copied, IsEmpty());
+  ASSERT_EQ(schema.indexes.size(), 1u);
+  EXPECT_EQ(document::ToRelaxedJson(schema.indexes[0].key()), R"({"a": -1})");
+  EXPECT_TRUE(schema.indexes[0].unique());
+  EXPECT_FALSE(schema.indexes[0].sparse());
+  EXPECT_EQ(schema.indexes[0].expire_after_seconds(), 5);
+}
+
+TEST(SourceSchema, NamesWhatTerraneLacks) {
+  const SourceSchema schema = SchemaOfJson(
+      R"({"capped": true, "size": 4096, "validator": {"a": 1}, "expireAfterSeconds": 0, "future": 1})",
+      {R"({"key": {"_fts": "text", "_ftsx": 1}, "name": "t", "weights": {"a": 1}})",
+       R"({"key": {"a.$**": 1}, "name": "w"})", R"({"key": {"a": 1}, "name": "c", "collation": {"locale": "de"}})"});
+  EXPECT_THAT(schema.not_copied,
+              ElementsAre(StartsWith("option capped:"), StartsWith("option validator:"),
+                          StartsWith("option expireAfterSeconds:"), StartsWith("option future:"),
+                          "index t: Terrane has no text indexes", "index w: Terrane has no wildcard indexes",
+                          StartsWith("option collation of index c:")));
+  ASSERT_EQ(schema.indexes.size(), 1u);
+  EXPECT_EQ(schema.indexes[0].name(), "c");
+}
+
+TEST(SourceSchema, MakesAHashedIndexAscendingUnlessThatExists) {
+  const SourceSchema schema = SchemaOfJson(
+      "{}", {R"({"key": {"a": "hashed"}, "name": "a_hashed"})", R"({"key": {"b": "hashed"}, "name": "b_hashed"})",
+             R"({"key": {"a": 1}, "name": "a_1", "unique": true})"});
+  EXPECT_THAT(schema.not_copied, IsEmpty());
+  EXPECT_EQ(schema.notes.size(), 2u);
+  ASSERT_EQ(schema.indexes.size(), 2u);
+  EXPECT_EQ(schema.indexes[0].name(), "a_1");
+  EXPECT_EQ(document::ToRelaxedJson(schema.indexes[1].key()), R"({"b": 1})");
+}
+
+}  // namespace
+}  // namespace terrane::tools
