@@ -17,7 +17,7 @@ from typing import Any
 UNUSED = ("/usr/share/doc/*", "/usr/share/man/*", "/usr/share/locale/*", "/usr/share/info/*", "/usr/share/lintian/*",
           "/usr/lib/*/gconv/*")
 NAME = "terrane:latest"
-COMMAND = ("serve", "--dir", "/data", "--listen", "0.0.0.0:7420", "--insecure")
+COMMAND = ("serve", "--dir", "/data", "--listen", "0.0.0.0:7420", "--mongo-listen", "0.0.0.0:27017", "--insecure")
 
 
 def run(*command: str | Path) -> None:
@@ -42,7 +42,8 @@ def make_layout(root: Path, image: str, architecture: str) -> None:
     run("umoci", "new", "--image", image)
     run("umoci", "raw", "add-layer", "--image", image, root)
     run("umoci", "config", "--image", image, "--architecture", architecture, "--config.user", "terrane", "--config.volume", "/data",
-        "--config.exposedports", "7420/tcp", "--config.workingdir", "/data", "--config.entrypoint", "terrane",
+        "--config.exposedports", "7420/tcp", "--config.exposedports", "27017/tcp",
+        "--config.workingdir", "/data", "--config.entrypoint", "terrane",
         *(f"--config.cmd={word}" for word in COMMAND))
     run("umoci", "gc", "--layout", layout)
 

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """Starts the two clusters of docs/operations/install.md from the settings that the page prints. Its machines are loopback addresses.
+A driver must reach each of them.
 
 usage: installation.py SOURCE DIRECTORY-OF-PROGRAMS
 """
@@ -11,6 +12,8 @@ import tempfile
 import textwrap
 import time
 from pathlib import Path
+
+from pymongo import MongoClient
 
 SOURCE, PROGRAMS = (Path(argument).resolve() for argument in sys.argv[1:3])
 MACHINES = (1, 2, 3)
@@ -29,6 +32,7 @@ node_settings = textwrap.dedent(found(r"^ +```toml\n(.*?)^ +```", "settings of t
 join = found(r"add the line `(join = .*?)`", "line for the nodes that join")
 role_settings: dict[str, str] = dict(re.findall(r"^`(\w+)\.toml`:\n\n```toml\n(.*?)^```", page, re.M | re.S))
 assert set(role_settings) == {"meta", "shard", "proxy"}, f"docs/operations/install.md has settings for {sorted(role_settings)}"
+drivers = found(r"Drivers connect to `mongodb://(.*?)`", "address for drivers").split(",")
 first_use = found(r"^### 4\. First use\n\n```sh\n(.*?)^```", "first use")
 
 
@@ -71,6 +75,10 @@ class Cluster:
         environment = dict(os.environ, PATH=f"{PROGRAMS}:{os.environ['PATH']}", TERRANE_PROXY=self.proxy)
         commands = re.sub(r"^export TERRANE_PROXY=.*", "", first_use, flags=re.M)
         subprocess.run(["bash", "-e", "-v"], input=commands, text=True, env=environment, check=True)
+        for count, address in enumerate(drivers, 1):
+            with MongoClient(on_loopback(address)) as client:
+                client.shop.orders.insert_one({"customer": address})
+                assert client.shop.orders.count_documents({}) == count, f"{address} lacks documents"
 
     def __enter__(self) -> "Cluster":
         return self
