@@ -8,6 +8,7 @@ endfunction()
 docs_script(PagesAreInOrder check_pages.py ${programs}/terrane-meta ${programs}/terrane-shard ${programs}/terrane-proxy
             ${programs}/terrane-node)
 docs_script(FirstStepsWork paste.py ${programs} README.md)
+docs_script(TutorialWorks paste.py ${programs} docs/guide/tutorial.md)
 docs_script(ReplicaSetsWork paste.py ${programs} docs/operations/replicas.md)
 docs_script(TransactionsWork paste.py ${programs} docs/guide/transactions.md)
 docs_script(InstallationWorks installation.py ${programs})

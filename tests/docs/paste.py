@@ -3,6 +3,7 @@
 
 usage: paste.py SOURCE DIRECTORY-OF-PROGRAMS PAGE      PAGE: one that EXPECTED names
 """
+import contextlib
 import os
 import re
 import signal
@@ -14,6 +15,7 @@ from pathlib import Path
 
 SOURCE, PROGRAMS = (Path(argument).resolve() for argument in sys.argv[1:3])
 PAGE = sys.argv[3]
+TUTORIAL = "docs/guide/tutorial.md"
 # In this order.
 EXPECTED = {
     "README.md": [
@@ -34,7 +36,23 @@ EXPECTED = {
         r"cluster \S+ is stopped",
     ],
     "docs/guide/transactions.md": [r"committed 2 operations: inserted 1, matched 1, modified 1"],
+    TUTORIAL: [
+        r"\{'_id': 700, 'name': 'c-700', 'visits': 0\}",
+        r"500\}, \+inf\) +s2 ",
+        r"source +s1 .* 500 documents, sum (\w+)\n +target +s2 .* 500 documents, sum \1\n",
+        r"rolled back: s1 owns the chunk again",
+        r"500\}, \+inf\) +s1 ",
+        r"\n([1-9]\d*) acknowledged, \1 stored",
+        r"no problem found: 2 chunks, 1000 documents",
+    ],
 }[PAGE]
+# A reader pauses between blocks. The test waits for a write instead, so that each owner of the chunk gets some.
+AWAIT_WRITE = """
+trap 'touch stop' EXIT
+visited() { terrane find shop.customers '{"visits": {"$gt": 0}}'; }
+before=$(visited)
+while [ ! -e stop ] && [ "$(visited)" = "$before" ]; do kill -0 $!; sleep 0.1; done
+"""
 
 
 def own_network() -> list[str]:
@@ -44,9 +62,26 @@ def own_network() -> list[str]:
     return enter if permitted else []
 
 
+def tutorial_steps(blocks: list[str]) -> str:
+    """Joins all blocks. They use this program's Python, which has PyMongo."""
+    writer = next(number for number, block in enumerate(blocks) if " &\n" in block)
+    return f'python3() {{ "{sys.executable}" "$@"; }}\n' + "".join(blocks[:writer]) + AWAIT_WRITE.join(blocks[writer:])
+
+
+def on_own_address(steps: str) -> str:
+    """Keeps the tutorial away from other servers where it cannot have its own network."""
+    host = f"127.74.{os.getpid() // 250 % 250}.{os.getpid() % 250 + 1}"
+    settings = f"TERRANE_LISTEN={host}:7420 TERRANE_PROXY={host}:7420 TERRANE_MONGO_LISTEN={host}:27017 TERRANE_HTTP_LISTEN=off"
+    return f"export {settings}\n" + steps.replace("127.0.0.1", host)
+
+
+network = own_network()
 blocks = re.findall(r"^```sh\n(.*?)^```", (SOURCE / PAGE).read_text(), re.M | re.S)
-steps = next(block for block in blocks if re.search("terrane (serve|cluster start) --dir /tmp/", block))
-example = re.search(r"--dir (/tmp/\w+)", steps)
+if PAGE == TUTORIAL:
+    steps = tutorial_steps(blocks) if network else on_own_address(tutorial_steps(blocks))
+else:
+    steps = next(block for block in blocks if re.search("terrane (serve|cluster start) --dir /tmp/", block))
+example = re.search(r"(?:--dir|mkdir) (/tmp/\w+)", steps)
 assert example, "the commands name no directory below /tmp"
 with tempfile.TemporaryDirectory(prefix="terrane-docs-") as work:
     directory = f"{work}/cluster"
@@ -55,16 +90,16 @@ with tempfile.TemporaryDirectory(prefix="terrane-docs-") as work:
     environment.pop("TERRANE_PROXY", None)
     try:
         # The first command that fails ends the shell.
-        shell = subprocess.run([*own_network(), "bash", "-e", "-v"], input=steps, text=True, stdout=subprocess.PIPE,
+        shell = subprocess.run([*network, "bash", "-e", "-v"], input=steps, text=True, stdout=subprocess.PIPE,
                                stderr=subprocess.STDOUT, env=environment, timeout=150, check=False)
         print(shell.stdout)
     finally:
         subprocess.run([PROGRAMS / "terrane", "cluster", "stop", "--dir", directory], capture_output=True, check=False)
         for node in Path(directory).glob("*/pid"):  # of `terrane serve`; it removes the file when it stops
-            number = int(node.read_text())
-            os.kill(number, signal.SIGTERM)
-            while node.exists():
-                time.sleep(0.05)
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # the page has just stopped it
+                os.kill(int(node.read_text()), signal.SIGTERM)
+                while node.exists():
+                    time.sleep(0.05)
 assert shell.returncode == 0, f"a command failed with exit code {shell.returncode}"
 position = 0
 for expected in EXPECTED:
