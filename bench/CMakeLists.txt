@@ -13,16 +13,30 @@ target_link_libraries(bench_echo PUBLIC gRPC::grpc++ protobuf::libprotobuf)
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cc ${CMAKE_CURRENT_SOURCE_DIR}/without_peers.cc)
 add_library(bench_sections STATIC ${sources})
+terrane_whole(bench_sections)
 target_include_directories(bench_sections PUBLIC .)
 target_link_libraries(bench_sections PUBLIC bench_echo tools client storage replication metadata routing version)
 add_executable(terrane-bench main.cc without_peers.cc)
+terrane_whole(terrane-bench)
 target_link_libraries(terrane-bench PRIVATE bench_sections)
 
 # The same program with the section `peers`. Only `./dev bench --peers` builds it, since it needs libpq-dev.
 file(GLOB peer_sources CONFIGURE_DEPENDS peers/*.cc)
 add_executable(terrane-bench-peers EXCLUDE_FROM_ALL main.cc ${peer_sources})
+terrane_whole(terrane-bench-peers)
 target_link_libraries(terrane-bench-peers PRIVATE bench_sections pq)
 add_library(keep_session MODULE EXCLUDE_FROM_ALL peers/keep_session.c)
 set_target_properties(keep_session PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 add_dependencies(terrane-bench-peers keep_session)
-set_target_properties(terrane-bench terrane-bench-peers PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+
+# The section `mongodb` needs this load generator, and finds its Python program by the link beside it.
+add_executable(terrane-bench-load mongodb/load.cc mongodb/shop_client.cc)
+terrane_whole(terrane-bench-load)
+target_include_directories(terrane-bench-load SYSTEM PRIVATE ${MONGOC_INCLUDE_DIRS})
+target_link_libraries(terrane-bench-load PRIVATE ${MONGOC_LINK_LIBRARIES} pthread)
+add_custom_command(TARGET terrane-bench-load POST_BUILD VERBATIM
+  COMMAND ${CMAKE_COMMAND} -E create_symlink ${CMAKE_CURRENT_SOURCE_DIR}/mongodb/versus.py ${CMAKE_BINARY_DIR}/bin/terrane-bench-mongodb)
+add_dependencies(terrane-bench terrane-bench-load)
+add_dependencies(terrane-bench-peers terrane-bench-load)
+
+set_target_properties(terrane-bench terrane-bench-peers terrane-bench-load PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)

@@ -20,8 +20,7 @@ namespace {
 struct Section {
   const char* name;
   absl::Status (*run)(const BenchOptions&, Table*);
-  bool with_peers = false;  // it needs other databases, so it runs only when it is asked for
-  bool is_long = false;     // so it runs only when it is named
+  bool only_if_named = false;  // it takes long, or needs another database
 };
 
 constexpr Section kSections[] = {
@@ -30,20 +29,19 @@ constexpr Section kSections[] = {
     {"replicas", BenchReplicas},
     {"raft-host", BenchRaftHost},
     {"move", BenchMove},
-    {"large-move", BenchLargeMove, false, true},
-    {"moves-under-load", BenchMovesUnderLoad, false, true},
-    {"many-chunks", BenchManyChunks, false, true},
+    {"large-move", BenchLargeMove, true},
+    {"moves-under-load", BenchMovesUnderLoad, true},
+    {"many-chunks", BenchManyChunks, true},
     {"pauses", BenchPauses},
-    {"across-shards", BenchAcrossShards, false, true},
+    {"across-shards", BenchAcrossShards, true},
     {"failover", BenchFailover},
     {"idle", BenchIdle},
     {"security", BenchSecurity},
     {"overload", BenchOverload},
     {"backup", BenchBackup},
-    {"mysql", BenchMysql, false, true},
+    {"mysql", BenchMysql, true},
     {"peers", BenchPeers, true},
-    {"queries", BenchQueries, true},
-    {"transactions", BenchTransactions, true},
+    {"mongodb", BenchMongodb, true},
 };
 
 bool Contains(const std::vector<std::string>& names, const std::string& name) {
@@ -51,6 +49,9 @@ bool Contains(const std::vector<std::string>& names, const std::string& name) {
 }
 
 int RunSections(const BenchOptions& options, const std::vector<std::string>& names, const std::string& report) {
+  if (Contains(names, "mongodb")) {
+    if (const int code = CheckMongodb(options); code != kExitOk) return code;
+  }
   Table table;
   absl::Status status;
   for (const Section& section : kSections) {
@@ -62,6 +63,18 @@ int RunSections(const BenchOptions& options, const std::vector<std::string>& nam
   status.Update(table.WriteJson(report));
   std::printf("written to %s\n", report.c_str());
   return status.ok() ? kExitOk : kExitFailure;
+}
+
+void AddMongodbOptions(CommandLine* command_line, MongodbOptions* options) {
+  command_line->Add("parts", &options->parts,
+                    "section mongodb: only these of queries, requests, writes, chunks, moves");
+  command_line->Add("orders", &options->orders, 0, 100'000'000,
+                    "section mongodb: documents; 0 means 500000, and 200000 for chunks and moves");
+  command_line->Add("shards", &options->shards, 0, 16,
+                    "section mongodb: shards, hashed by _id; 0 means one process; chunks and moves always have 2");
+  command_line->Add("replicas", &options->replicas, 1, 5, "section mongodb: replicas of each shard, 1, 3 or 5");
+  command_line->Add("least", &options->least, "section mongodb: fail if a row's ratio is below this");
+  command_line->Add("mean", &options->mean, "section mongodb: fail if a table's geometric mean is below this");
 }
 
 int Main(int argc, char** argv) {
@@ -76,11 +89,9 @@ int Main(int argc, char** argv) {
   std::string known;
   for (const Section& section : kSections) known.append(known.empty() ? "" : ", ").append(section.name);
   command_line.Add("sections", &names, "only these: " + known);
-  command_line.Add(
-      "peers", &peers,
-      "also the sections peers, queries and transactions, which measure other databases beside Terrane; `./dev bench` "
-      "installs them");
+  command_line.Add("peers", &peers, "also the section peers, beside PostgreSQL, which `./dev bench` installs");
   command_line.Add("megabytes", &options.megabytes, 1, 100'000, "size of the chunk in the section large-move");
+  AddMongodbOptions(&command_line, &options.mongodb);
   command_line.Add("dir", &directory, "where data goes (default: a new directory under /tmp)");
   command_line.Add("report", &report, "file to write");
   if (const auto code = command_line.Parse(argc, argv)) return *code;
@@ -90,12 +101,17 @@ int Main(int argc, char** argv) {
       return kExitUsage;
     }
   }
+  if (options.mongodb != MongodbOptions() && !Contains(names, "mongodb")) {
+    std::fprintf(stderr,
+                 "error: --parts, --orders, --shards, --replicas, --least and --mean need --sections mongodb\n");
+    return kExitUsage;
+  }
   const bool all = names.empty();
   for (const Section& section : kSections) {
-    if (section.with_peers ? peers : all && !section.is_long) names.emplace_back(section.name);
+    if (all && !section.only_if_named) names.emplace_back(section.name);
   }
-  if (std::any_of(std::begin(kSections), std::end(kSections),
-                  [&](const Section& section) { return section.with_peers && Contains(names, section.name); })) {
+  if (peers) names.emplace_back("peers");
+  if (Contains(names, "peers")) {
     if (const absl::Status ready = CheckPeers(); !ready.ok()) {
       std::fprintf(stderr, "error: %s\n", std::string(MessageOf(ready)).c_str());
       return kExitFailure;

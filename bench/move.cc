@@ -7,7 +7,6 @@
 #include "document/shard_key.h"
 #include "load.h"
 #include "process_usage.h"
-#include "redis_reshard.h"
 #include "sections.h"
 #include "storage/store.h"
 
@@ -135,7 +134,7 @@ absl::Status BenchMove(const BenchOptions& options, Table* table) {
 }
 
 absl::Status BenchLargeMove(const BenchOptions& options, Table* table) {
-  constexpr int64_t kMostMegabytesForPeers = 2000;  // Redis has everything in memory
+  constexpr int64_t kMostMegabytesForPeers = 2000;
   const int64_t megabytes = options.quick ? 100 : options.megabytes;
   const int64_t documents = megabytes * 1'000'000 / static_cast<int64_t>(MovedDocument(0).size());
   TERRANE_ASSIGN_OR_RETURN(const auto cluster, StartCluster(options, "large-move", 2, {"--cache=64MiB"}));
@@ -143,12 +142,7 @@ absl::Status BenchLargeMove(const BenchOptions& options, Table* table) {
                                                                  .deadline = std::chrono::minutes(5)}));
   TERRANE_RETURN_IF_ERROR(FillInOrder(client.get(), kCollection, documents, 1));
   std::optional<double> plain;
-  std::optional<double> redis;
   if (megabytes <= kMostMegabytesForPeers) {
-    const absl::StatusOr<double> resharded = RedisReshard(options.directory, documents);
-    if (!absl::IsNotFound(resharded.status())) {
-      TERRANE_ASSIGN_OR_RETURN(redis, resharded);
-    }
     TERRANE_ASSIGN_OR_RETURN(plain, PlainCopy(options.directory, documents));
   }
   const std::string section = StrCat("move of ", megabytes, " MB");
@@ -168,7 +162,6 @@ absl::Status BenchLargeMove(const BenchOptions& options, Table* table) {
     table->Add(
         {section, StrCat(way, ": copy"), moved.figures().copy_mb_per_s(), "MB/s", plain, "plain scan+SST+ingest", ""});
     table->Add({section, StrCat(way, ": with verification"), whole, "MB/s", plain, "plain scan+SST+ingest", ""});
-    if (redis) table->Add({section, StrCat(way, ": the same"), whole, "MB/s", redis, "reshard of Redis Cluster", ""});
     table->Add({section, StrCat(way, ": largest process"), memory, "MB", std::nullopt, "", "cache of 64 MiB"});
   }
   return absl::OkStatus();

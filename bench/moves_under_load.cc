@@ -115,7 +115,8 @@ double MsAt(const Histogram& us, double fraction) {
   return static_cast<double>(us.Percentile(fraction)) / 1000;
 }
 
-void AddRows(const std::string& section, const MovingFigures& moving, const MovingFigures& without, Table* table) {
+void AddMovingRows(const std::string& section, const MovingFigures& moving, const MovingFigures& without,
+                   Table* table) {
   const auto count = static_cast<int64_t>(moving.longest_write_us.Count());
   const std::string moves = StrCat(count, " moves");
   table->Add({section, "moved", moving.megabytes / moving.seconds, "MB/s", std::nullopt, "",
@@ -183,8 +184,8 @@ absl::Status BenchMovesUnderLoad(const BenchOptions& options, Table* table) {
       return absl::OkStatus();
     }));
   }
-  AddRows("moves under load", governed, without, table);
-  AddRows("the same, governor off", ungoverned, without, table);
+  AddMovingRows("moves under load", governed, without, table);
+  AddMovingRows("the same, governor off", ungoverned, without, table);
   return absl::OkStatus();
 }
 

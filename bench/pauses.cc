@@ -8,7 +8,7 @@ namespace terrane::bench {
 namespace {
 
 using BenchClock = std::chrono::steady_clock;
-constexpr const char* kCollection = "bench.pauses";
+constexpr const char* kPausedCollection = "bench.pauses";
 constexpr int kDocuments = 2'000;
 
 }  // namespace
@@ -19,28 +19,28 @@ absl::Status BenchPauses(const BenchOptions& options, Table* table) {
   const std::string proxy = cluster->ProxyEndpoints().front();
   TERRANE_ASSIGN_OR_RETURN(auto admin,
                            client::Client::Connect({.proxies = {proxy}, .deadline = std::chrono::seconds(20)}));
-  TERRANE_RETURN_IF_ERROR(CreateCollection(admin.get(), kCollection, 1));
+  TERRANE_RETURN_IF_ERROR(CreateCollection(admin.get(), kPausedCollection, 1));
   std::vector<std::string> documents;
   for (int n = 0; n < kDocuments; ++n) {
     documents.push_back(document::Builder().Append("_id", n).Append("v", int64_t{0}).Finish());
   }
-  TERRANE_RETURN_IF_ERROR(admin->Insert(kCollection, documents).status());
+  TERRANE_RETURN_IF_ERROR(admin->Insert(kPausedCollection, documents).status());
 
   TERRANE_ASSIGN_OR_RETURN(auto writer, client::Client::Connect({.proxies = {proxy}}));
   TERRANE_ASSIGN_OR_RETURN(auto reader, client::Client::Connect({.proxies = {proxy}}));
   const std::string raise = document::Builder().Append("$inc", document::Builder().Append("v", int64_t{1})).Finish();
   const auto by_id = [](int64_t n) { return document::Builder().Append("_id", n % kDocuments).Finish(); };
-  Probe writes([&](int64_t n) { return writer->Update(kCollection, by_id(n), raise).status(); });
-  Probe reads([&](int64_t n) { return reader->FindOne(kCollection, by_id(n)).status(); });
+  Probe writes([&](int64_t n) { return writer->Update(kPausedCollection, by_id(n), raise).status(); });
+  Probe reads([&](int64_t n) { return reader->FindOne(kPausedCollection, by_id(n)).status(); });
 
   Histogram write_pauses, read_pauses, fence_to_commit;  // microseconds
   const auto start = BenchClock::now();
   for (int move = 0; move < moves; ++move) {
-    TERRANE_ASSIGN_OR_RETURN(const auto chunks, ChunksOf(admin.get(), kCollection));
+    TERRANE_ASSIGN_OR_RETURN(const auto chunks, ChunksOf(admin.get(), kPausedCollection));
     writes.Take();
     reads.Take();
-    TERRANE_ASSIGN_OR_RETURN(const terrane::v1::Migration moved,
-                             MoveAndWait(admin.get(), kCollection, chunks[0], chunks[0].shard() == "s1" ? "s2" : "s1"));
+    TERRANE_ASSIGN_OR_RETURN(const terrane::v1::Migration moved, MoveAndWait(admin.get(), kPausedCollection, chunks[0],
+                                                                             chunks[0].shard() == "s1" ? "s2" : "s1"));
     write_pauses.Record(static_cast<uint64_t>(writes.Take()));
     read_pauses.Record(static_cast<uint64_t>(reads.Take()));
     fence_to_commit.Record(static_cast<uint64_t>(moved.figures().write_pause_ms() * 1000));

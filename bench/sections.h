@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "local_cluster/local_cluster.h"
@@ -12,11 +13,23 @@
 
 namespace terrane::bench {
 
+// Arguments of mongodb/versus.py.
+struct MongodbOptions {
+  std::vector<std::string> parts;  // empty: all
+  int64_t orders = 0;              // 0: the default of each part
+  int64_t shards = 0;
+  int64_t replicas = 1;
+  double least = 0;
+  double mean = 0;
+  friend bool operator==(const MongodbOptions&, const MongodbOptions&) = default;
+};
+
 struct BenchOptions {
   bool quick = false;
   int64_t megabytes = 1000;         // of the large move
   std::filesystem::path directory;  // an empty one of its own, on the disk to measure
   std::filesystem::path programs;
+  MongodbOptions mongodb;
   std::chrono::milliseconds Length() const { return std::chrono::milliseconds(quick ? 1'000 : 5'000); }
   // Systems that are compared take turns, so that a slow moment of the machine does not hit only one of them. The median
   // of these rounds counts.
@@ -72,11 +85,11 @@ absl::Status BenchMysql(const BenchOptions& options, Table* table);
 // Point reads and durable writes of Terrane, PostgreSQL and bare echoes, at 1, 16 and 64 clients, and the import of a file
 // beside COPY. In peers/; the program without that folder only returns an error.
 absl::Status BenchPeers(const BenchOptions& options, Table* table);
-// Finds by an index and groups of a whole collection, in `terrane serve` and PostgreSQL. Also in peers/.
-absl::Status BenchQueries(const BenchOptions& options, Table* table);
-// Transactions of two updates beside single updates, and one contended counter; also in PostgreSQL.
-absl::Status BenchTransactions(const BenchOptions& options, Table* table);
-// OK if the sections in peers/ find the programs that they need. The error says how to get them.
+// OK if the section `peers` finds the programs that it needs. The error says how to get them.
 absl::Status CheckPeers();
+// The same queries, requests, writes and moves in Terrane and in a real MongoDB. The work is in mongodb/.
+absl::Status BenchMongodb(const BenchOptions& options, Table* table);
+// Checks the options and programs of the section `mongodb`. Prints what is wrong, and returns an exit code.
+int CheckMongodb(const BenchOptions& options);
 
 }  // namespace terrane::bench

@@ -14,12 +14,12 @@
 namespace terrane::bench {
 namespace {
 
-class Processes : public TcpEcho {
+class TcpEchoProcesses : public TcpEcho {
  public:
   // `processes`: the one that clients connect to is the last.
-  Processes(std::vector<std::unique_ptr<Child>> processes, uint16_t port)
+  TcpEchoProcesses(std::vector<std::unique_ptr<Child>> processes, uint16_t port)
       : processes_(std::move(processes)), port_(port) {}
-  ~Processes() override {
+  ~TcpEchoProcesses() override {
     while (!processes_.empty()) processes_.pop_back();
   }
   uint16_t port() const override { return port_; }
@@ -44,7 +44,7 @@ absl::StatusOr<std::unique_ptr<TcpEcho>> TcpEcho::Start(int hops) {
     if (!absl::SimpleAtoi(process->line(), &port)) return Internal("an echo printed no port: ", process->line());
     processes.push_back(std::move(process));
   }
-  return std::make_unique<Processes>(std::move(processes), static_cast<uint16_t>(port));
+  return std::make_unique<TcpEchoProcesses>(std::move(processes), static_cast<uint16_t>(port));
 }
 
 absl::StatusOr<std::unique_ptr<TcpEchoClient>> TcpEchoClient::Connect(uint16_t port) {

@@ -12,12 +12,4 @@ absl::Status BenchPeers(const BenchOptions&, Table*) {
   return CheckPeers();
 }
 
-absl::Status BenchQueries(const BenchOptions&, Table*) {
-  return CheckPeers();
-}
-
-absl::Status BenchTransactions(const BenchOptions&, Table*) {
-  return CheckPeers();
-}
-
 }  // namespace terrane::bench

@@ -31,10 +31,6 @@ absl::StatusOr<std::string> FirstValue(pg_conn* connection, PGresult* owned) {
       if (PQntuples(result.get()) == 0) return NotFound("the query found no row");
       return std::string(PQgetvalue(result.get(), 0, 0), static_cast<size_t>(PQgetlength(result.get(), 0, 0)));
     default:
-      if (const char* const state = PQresultErrorField(result.get(), PG_DIAG_SQLSTATE);
-          state != nullptr && std::string_view(state) == "40001") {
-        return Aborted("PostgreSQL could not serialize the transaction");
-      }
       return Unavailable("PostgreSQL: ", WithoutNewline(PQerrorMessage(connection)));
   }
 }

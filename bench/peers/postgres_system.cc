@@ -9,43 +9,17 @@ namespace {
 
 constexpr const char* kSelect = "select document from documents where id = $1";
 
-const std::string kIncrementWhere =
-    "update documents set document = jsonb_set(document, '{v}', to_jsonb((document->'v')::bigint + 1)) where ";
-const std::string kIncrement = kIncrementWhere + "id = $1";
-const std::string kIncrementTwo = kIncrementWhere + "id in ($1, $2)";
-
-absl::StatusOr<int> RunRepeatableRead(PostgresClient& client, Connection& statements, const std::vector<int64_t>& ids) {
-  for (int tries = 1;; ++tries) {
-    absl::Status status = client.Run("begin isolation level repeatable read").status();
-    for (const int64_t id : ids) {
-      if (status.ok()) status = statements.Increment(id);
-    }
-    status.Update(client.Run(status.ok() ? "commit" : "rollback").status());
-    if (status.ok()) return tries;
-    if (!absl::IsAborted(status)) return status;
-  }
-}
-
 class PreparedConnection : public Connection {
  public:
   static absl::StatusOr<std::unique_ptr<Connection>> Open(const PostgresAddress& address) {
     TERRANE_ASSIGN_OR_RETURN(auto client, PostgresClient::Connect(address));
     TERRANE_RETURN_IF_ERROR(client->Prepare("read", kSelect));
     TERRANE_RETURN_IF_ERROR(client->Prepare("write", kInsertPoint));
-    TERRANE_RETURN_IF_ERROR(client->Prepare("increment", kIncrement));
-    TERRANE_RETURN_IF_ERROR(client->Prepare("increment two", kIncrementTwo));
     return std::make_unique<PreparedConnection>(std::move(client));
   }
   explicit PreparedConnection(std::unique_ptr<PostgresClient> client) : client_(std::move(client)) {}
   absl::Status Read(int64_t id) override { return client_->RunPrepared("read", {StrCat(id)}).status(); }
   absl::Status Write(int64_t id) override { return client_->RunPrepared("write", PointRow(id)).status(); }
-  absl::Status IncrementAtOnce(int64_t first, int64_t second) override {
-    return client_->RunPrepared("increment two", {StrCat(first), StrCat(second)}).status();
-  }
-  absl::Status Increment(int64_t id) override { return client_->RunPrepared("increment", {StrCat(id)}).status(); }
-  absl::StatusOr<int> IncrementTogether(const std::vector<int64_t>& ids) override {
-    return RunRepeatableRead(*client_, *this, ids);
-  }
 
  private:
   const std::unique_ptr<PostgresClient> client_;
@@ -57,13 +31,6 @@ class PooledConnection : public Connection {
   explicit PooledConnection(std::unique_ptr<PostgresClient> client) : client_(std::move(client)) {}
   absl::Status Read(int64_t id) override { return client_->RunUnprepared(kSelect, {StrCat(id)}).status(); }
   absl::Status Write(int64_t id) override { return client_->RunUnprepared(kInsertPoint, PointRow(id)).status(); }
-  absl::Status IncrementAtOnce(int64_t first, int64_t second) override {
-    return client_->RunUnprepared(kIncrementTwo, {StrCat(first), StrCat(second)}).status();
-  }
-  absl::Status Increment(int64_t id) override { return client_->RunUnprepared(kIncrement, {StrCat(id)}).status(); }
-  absl::StatusOr<int> IncrementTogether(const std::vector<int64_t>& ids) override {
-    return RunRepeatableRead(*client_, *this, ids);
-  }
 
  private:
   const std::unique_ptr<PostgresClient> client_;

@@ -6,7 +6,6 @@
 #include <limits>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -20,16 +19,6 @@ class Connection {
   virtual absl::Status Read(int64_t id) = 0;
   // Inserts the document; it is durable on return.
   virtual absl::Status Write(int64_t id) = 0;
-  // Adds 1 to the field `v` of a document. This one and the next two exist if SystemInfo::transactions says so.
-  virtual absl::Status Increment(int64_t /*id*/) { return absl::UnimplementedError("no updates"); }
-  // The same for two documents, both or none, in one request.
-  virtual absl::Status IncrementAtOnce(int64_t /*first*/, int64_t /*second*/) {
-    return absl::UnimplementedError("no batches");
-  }
-  // The same for each id, one statement at a time, in a transaction with snapshot isolation. Returns the number of tries.
-  virtual absl::StatusOr<int> IncrementTogether(const std::vector<int64_t>& /*ids*/) {
-    return absl::UnimplementedError("no transactions");
-  }
 };
 
 enum class SystemKind { kTerrane, kPeer, kEcho };
@@ -39,7 +28,6 @@ struct SystemInfo {
   std::string name;                                    // with the version
   std::string settings;                                // in a few words
   int most_clients = std::numeric_limits<int>::max();  // loads with more clients leave it out
-  bool transactions = true;
 };
 
 // A running system, filled with the documents. The processes end with the object.

@@ -1,6 +1,6 @@
 #include <filesystem>
 
-#include "client/transaction.h"
+#include "client/client.h"
 #include "common/status.h"
 #include "common/version.h"
 #include "document/builder.h"
@@ -22,37 +22,8 @@ class ProxyConnection : public Connection {
     return found ? absl::OkStatus() : NotFound("document ", id, " is gone");
   }
   absl::Status Write(int64_t id) override { return client_->Insert(kPointCollection, {PointDocument(id)}).status(); }
-  absl::Status Increment(int64_t id) override { return IncrementBy(*client_, id); }
-  absl::Status IncrementAtOnce(int64_t first, int64_t second) override {
-    std::vector<v1::ApplyOperation> operations;
-    for (const int64_t id : {first, second}) {
-      v1::ApplyOperation& one = operations.emplace_back();
-      one.set_collection(kPointCollection);
-      one.set_must_match(true);
-      one.mutable_operation()->mutable_update()->set_filter(document::Builder().Append("_id", id).Finish());
-      one.mutable_operation()->mutable_update()->set_update(increment_);
-    }
-    return client_->Apply(operations).status();
-  }
-  absl::StatusOr<int> IncrementTogether(const std::vector<int64_t>& ids) override {
-    int tries = 0;
-    TERRANE_RETURN_IF_ERROR(client_->RunTransaction([&](client::Transaction& transaction) {
-      ++tries;
-      for (const int64_t id : ids) TERRANE_RETURN_IF_ERROR(IncrementBy(transaction, id));
-      return absl::OkStatus();
-    }));
-    return tries;
-  }
 
  private:
-  template <typename Writer>
-  absl::Status IncrementBy(Writer& writer, int64_t id) {
-    TERRANE_ASSIGN_OR_RETURN(
-        const auto result, writer.Update(kPointCollection, document::Builder().Append("_id", id).Finish(), increment_));
-    return result.modified == 1 ? absl::OkStatus() : NotFound("document ", id, " is gone");
-  }
-
-  const std::string increment_ = document::Builder().Append("$inc", document::Builder().Append("v", 1)).Finish();
   const std::unique_ptr<client::Client> client_;
 };
 
@@ -111,8 +82,7 @@ class Gateway : public System {
         info_{.kind = SystemKind::kTerrane,
               .name = servers->info().name + ", OP_MSG",
               .settings = "the same servers by the MongoDB protocol; with lsid, inserts with txnNumber",
-              .most_clients = 16,
-              .transactions = false} {}
+              .most_clients = 16} {}
   const SystemInfo& info() const override { return info_; }
   absl::StatusOr<std::unique_ptr<Connection>> Connect() override { return ConnectByMongoProtocol(endpoint_); }
   double CpuSeconds() const override { return servers_->CpuSeconds(); }
