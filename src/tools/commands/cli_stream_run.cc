@@ -2,12 +2,11 @@
 #include "common/hybrid_clock.h"
 #include "common/process.h"
 #include "common/progress.h"
-#include "common/random.h"
 #include "common/time_text.h"
 #include "document/utf8.h"
 #include "streams/stream_file.h"
 #include "streams/stream_kafka.h"
-#include "streams/stream_records.h"
+#include "streams/stream_run.h"
 #include "tools/commands/cli_changes.h"
 #include "tools/commands/cli_stream.h"
 #include "tools/interrupt.h"
@@ -16,10 +15,6 @@
 namespace terrane::tools {
 namespace {
 
-// After a kill, Kafka gets the events of this time again.
-constexpr std::chrono::milliseconds kBetweenPositionsWithEvents(250);
-// The position must advance without events too, or the cluster would forget it.
-constexpr std::chrono::seconds kBetweenPositionsWithoutEvents(5);
 constexpr size_t kLongestStreamName = 255;
 
 struct StreamOptions : ChangeOptions {
@@ -31,37 +26,38 @@ std::string ShapeOfEvents(const StreamOptions& options) {
                 options.pipeline.empty() ? "" : " --pipeline ", options.pipeline);
 }
 
-// Reads a page, delivers it, and only then stores the position after it.
-class StreamRun {
+// Runs a stream with the options of the command line, and prints what it does.
+class StreamCommand {
  public:
-  StreamRun(Cli* cli, client::Client* client, const StreamOptions* options, StreamAddress address,
-            v1::ReadChangesRequest request)
+  StreamCommand(Cli* cli, client::Client* client, const StreamOptions* options, StreamAddress address)
       : cli_(*cli),
         client_(*client),
         options_(*options),
         address_(std::move(address)),
-        request_(std::move(request)),
-        records_(client, cli->Call()),
         progress_(cli->err, cli->err_is_terminal, !cli->json) {}
 
-  absl::Status Run() {
-    TERRANE_ASSIGN_OR_RETURN(const uint64_t end, EndOfChanges(cli_, client_, options_));
-    TERRANE_ASSIGN_OR_RETURN(target_, OpenTarget());
-    TERRANE_ASSIGN_OR_RETURN(v1::ReadChangesResponse page, Begin());
-    absl::Status status = Follow(std::move(page), end);
-    if (status.ok() || absl::IsCancelled(status)) {
-      TERRANE_RETURN_IF_ERROR(records_.Store(record_));
-      Report();
-      return absl::OkStatus();
-    }
-    // This only saves repeated events, so the first error is the one to report.
-    if (has_unstored_events_) records_.Store(record_).IgnoreError();
-    return status;
+  absl::Status Run(v1::ReadChangesRequest request) {
+    StreamRun::Options stream{
+        .request = std::move(request), .is_named = !options_.name.empty(), .is_file = !address_.IsKafka()};
+    stream.record.name = stream.is_named ? options_.name : address_.DefaultName();
+    stream.record.scope = options_.scope;
+    stream.record.target = address_.Text();
+    stream.record.options = ShapeOfEvents(options_);
+    TERRANE_ASSIGN_OR_RETURN(stream.end, EndOfChanges(cli_, client_, options_));
+    TERRANE_ASSIGN_OR_RETURN(const auto target, OpenTarget());
+    StreamRecords records(&client_, cli_.Call());
+    StreamRun run(&records, target.get(), std::move(stream),
+                  {.read = std::bind_front(AwaitChanges, std::ref(cli_), std::ref(client_)),
+                   .cancelled = [] { return Interrupted() != 0; },
+                   .warn = std::bind_front(&StreamCommand::Warn, this),
+                   .began = std::bind_front(&StreamCommand::ShowBeginning, this),
+                   .delivered = std::bind_front(&StreamCommand::ShowProgress, this)});
+    TERRANE_RETURN_IF_ERROR(run.Run());
+    Report(run.record(), run.delivered());
+    return absl::OkStatus();
   }
 
  private:
-  static MonotonicTime Now() { return Clock::System()->Now(); }
-
   void Warn(const std::string& text) {
     progress_.Erase();
     cli_.err << (cli_.json ? JsonObject().Add("warning", text).Finish() : "warning: " + text) << std::endl;
@@ -80,100 +76,25 @@ class StreamRun {
                                       .warn = [this](const std::string& text) { Warn(text); }});
   }
 
-  // Reads the first page before it claims the stream. So a command that the cluster refuses stores nothing.
-  absl::StatusOr<v1::ReadChangesResponse> Begin() {
-    record_.name = options_.name.empty() ? address_.DefaultName() : options_.name;
-    record_.scope = options_.scope;
-    record_.target = address_.Text();
-    record_.options = ShapeOfEvents(options_);
-    record_.run = NewUniqueId();
-    TERRANE_ASSIGN_OR_RETURN(record_.cluster, records_.Cluster());
-    TERRANE_ASSIGN_OR_RETURN(const std::optional<StreamRecord> stored, records_.Find(record_.name));
-    TERRANE_ASSIGN_OR_RETURN(record_, ContinueStream(record_, !options_.name.empty(), stored, target_->LastToken()));
-    continues_ = stored || !record_.token.empty();
-    if (continues_) ContinueAt(record_, &request_);
-    TERRANE_ASSIGN_OR_RETURN(v1::ReadChangesResponse page, Read(/*is_endless=*/false));
-    if (request_.start_time() != 0) {
-      record_.time = request_.start_time() - 1;
-    } else if (!continues_) {
-      Advance(page);  // a stream that begins now has no events in its first page
-    }
-    TERRANE_ASSIGN_OR_RETURN(own_collection_, records_.Claim(record_));
-    stored_at_ = Now();
-    if (stored && stored->options != record_.options) Warn("the last run had other options: " + stored->options);
-    if (!cli_.json) {
-      progress_.Keep(StrCat("stream ", record_.name, continues_ ? " continues" : " begins", ": ",
-                            ScopeText(record_.scope), " -> ", record_.target,
-                            continues_ && !options_.since.empty() ? "; --since counts only for a new stream" : ""));
-    }
-    continues_ = true;
-    return page;
+  void ShowBeginning(const StreamRecord& record, bool continues) {
+    if (cli_.json) return;
+    progress_.Keep(StrCat("stream ", record.name, continues ? " continues" : " begins", ": ", ScopeText(record.scope),
+                          " -> ", record.target,
+                          continues && !options_.since.empty() ? "; --since counts only for a new stream" : ""));
   }
 
-  absl::StatusOr<v1::ReadChangesResponse> Read(bool is_endless) {
-    absl::StatusOr<v1::ReadChangesResponse> page = AwaitChanges(cli_, client_, request_, is_endless);
-    if (!absl::IsOutOfRange(page.status()) || !continues_) return page;
-    return MakeStatus(absl::StatusCode::kOutOfRange, MessageOf(page.status()),
-                      ". The target has missed changes. To begin anew, run terrane stream forget ", record_.name,
-                      address_.IsKafka() ? "" : " and move the file away");
+  void ShowProgress(const StreamRecord& record, int64_t events) {
+    const auto lag = std::max(Clock::System()->Wall() - WallOfHybrid(record.time), WallTime(0));
+    progress_.Update(StrCat(Plural(events, "event"), ", lag ", FormatMillis(static_cast<double>(lag.count()))));
   }
 
-  // A page that has `ended` is no end here: the stream follows the next collection of that name.
-  absl::Status Follow(v1::ReadChangesResponse page, uint64_t end) {
-    while (true) {
-      TERRANE_RETURN_IF_ERROR(Deliver(page));
-      if (page.complete_time() >= end || Interrupted() != 0) return absl::OkStatus();
-      TERRANE_RETURN_IF_ERROR(StoreIfDue());
-      ContinueAt(record_, &request_);
-      TERRANE_ASSIGN_OR_RETURN(page, Read(/*is_endless=*/!options_.until_now));
-    }
-  }
-
-  absl::Status Deliver(const v1::ReadChangesResponse& page) {
-    std::vector<std::string_view> events;
-    std::string_view last_event;
-    for (const v1::ChangeEvent& event : page.events()) {
-      // Otherwise each stored position would be an event, which needs a new position.
-      if (event.collection_id() == own_collection_) continue;
-      events.emplace_back(event.document());
-      last_event = event.resume_token();
-    }
-    TERRANE_RETURN_IF_ERROR(target_->Deliver(events));
-    Advance(page);
-    if (events.empty()) return absl::OkStatus();
-    record_.last_event = last_event;
-    has_unstored_events_ = true;
-    delivered_ += static_cast<int64_t>(events.size());
-    const auto lag = std::max(Clock::System()->Wall() - WallOfHybrid(record_.time), WallTime(0));
-    progress_.Update(StrCat(Plural(delivered_, "event"), ", lag ", FormatMillis(static_cast<double>(lag.count()))));
-    return absl::OkStatus();
-  }
-
-  void Advance(const v1::ReadChangesResponse& page) {
-    record_.token = page.resume_token();
-    record_.time = page.complete_time();
-  }
-
-  absl::Status StoreIfDue() {
-    const std::chrono::milliseconds pause =
-        has_unstored_events_ ? kBetweenPositionsWithEvents : kBetweenPositionsWithoutEvents;
-    if (Now() < stored_at_ + pause) return absl::OkStatus();
-    absl::Status status = records_.Store(record_);
-    stored_at_ = Now();
-    if (status.ok()) has_unstored_events_ = false;
-    if (!absl::IsUnavailable(status) && !absl::IsDeadlineExceeded(status) && !absl::IsResourceExhausted(status))
-      return status;
-    Warn(std::string(MessageOf(status)));  // the old position loses nothing, so the stream continues
-    return absl::OkStatus();
-  }
-
-  void Report() {
+  void Report(const StreamRecord& record, int64_t events) {
     progress_.Erase();
-    const WallTime until = WallOfHybrid(record_.time);
+    const WallTime until = WallOfHybrid(record.time);
     JsonObject object;
-    object.Add("name", record_.name).Add("events", delivered_).Add("until_ms", int64_t{until.count()});
-    cli_.Line(cli_.json ? object.Add("resume_token", record_.token).Finish()
-                        : StrCat("delivered ", Plural(delivered_, "event"), ", up to ", UtcText(until),
+    object.Add("name", record.name).Add("events", events).Add("until_ms", int64_t{until.count()});
+    cli_.Line(cli_.json ? object.Add("resume_token", record.token).Finish()
+                        : StrCat("delivered ", Plural(events, "event"), ", up to ", UtcText(until),
                                  ". To continue, repeat the command"));
   }
 
@@ -181,16 +102,7 @@ class StreamRun {
   client::Client& client_;
   const StreamOptions& options_;
   const StreamAddress address_;
-  v1::ReadChangesRequest request_;
-  StreamRecords records_;
   ProgressLine progress_;
-  std::unique_ptr<StreamTarget> target_;
-  StreamRecord record_;     // has only positions that the target has acknowledged
-  bool continues_ = false;  // the stream has a position from before the next page
-  uint32_t own_collection_ = 0;
-  MonotonicTime stored_at_;
-  bool has_unstored_events_ = false;
-  int64_t delivered_ = 0;
 };
 
 absl::StatusOr<int> RunStream(Cli& cli, const StreamOptions& options) {
@@ -206,7 +118,7 @@ absl::StatusOr<int> RunStream(Cli& cli, const StreamOptions& options) {
   TERRANE_ASSIGN_OR_RETURN(const auto client, cli.Connect());
   NoteMissingCollection(cli, *client, options.scope);
   const InterruptWatch interrupts;
-  TERRANE_RETURN_IF_ERROR(StreamRun(&cli, client.get(), &options, address, std::move(request)).Run());
+  TERRANE_RETURN_IF_ERROR(StreamCommand(&cli, client.get(), &options, address).Run(std::move(request)));
   // A signal is the usual end of an endless stream.
   return options.until_now && Interrupted() != 0 ? 128 + Interrupted() : kExitOk;
 }
