@@ -1,0 +1,59 @@
+"""A case is a command with the collection that it runs on."""
+from dataclasses import dataclass
+from typing import Any
+
+from values import Document, is_document, long
+
+COLLECTION = "c"
+COMMANDS = ("find", "count", "distinct", "aggregate", "insert", "update", "delete", "findAndModify")
+# No two documents have the same value in one of these fields, and it is never an array.
+UNIQUE_FIELDS = ("_id", "serial")
+
+
+@dataclass(frozen=True)
+class Layout:
+    """The chunks between the borders lie on two shards in turn."""
+    key: Document
+    borders: list[Document]
+
+
+LAYOUTS = {
+    "unsharded": Layout({}, []),
+    "ranged": Layout({"_id": 1}, [{"_id": border} for border in (3, 6, 10)]),
+    "compound": Layout({"region": 1, "_id": 1}, [{"region": region, "_id": 6} for region in (0, 2, 3)]),
+    "hashed": Layout({"region": "hashed"}, [{"region": long(border)} for border in (-2**62, 0, 2**62)]),
+}
+
+
+@dataclass(frozen=True)
+class Case:
+    layout: str
+    indexes: list[Document]
+    documents: list[Document]
+    command: Document
+
+    @property
+    def verb(self) -> str:
+        return next(iter(self.command))
+
+    @property
+    def sharded(self) -> bool:
+        return self.layout != "unsharded"
+
+    @property
+    def writes(self) -> bool:
+        return self.verb in ("insert", "update", "delete", "findAndModify")
+
+    @staticmethod
+    def from_json(line: Any) -> "Case":
+        if not is_document(line) or not is_document(line.get("command")):
+            raise ValueError("a case must be an object with a command")
+        case = Case(line.get("layout", "unsharded"), line.get("indexes", []), line.get("documents", []), line["command"])
+        if not isinstance(case.layout, str) or case.layout not in LAYOUTS:
+            raise ValueError(f"the layout must be one of {', '.join(LAYOUTS)}")
+        if not case.command or case.verb not in COMMANDS or case.command[case.verb] != COLLECTION:
+            raise ValueError(f'the command must be one of {", ".join(COMMANDS)}, on the collection "{COLLECTION}"')
+        for name, parts, needed in ("documents", case.documents, "_id"), ("indexes", case.indexes, "key"):
+            if not isinstance(parts, list) or not all(is_document(part) and needed in part for part in parts):
+                raise ValueError(f"{name} must be a list of objects with the field {needed}")
+        return case

@@ -1,0 +1,128 @@
+#!/usr/bin/python3 -B
+"""Sends generated commands to Terrane and to a real MongoDB, and shrinks each difference to a small case.
+
+Needs mongod and mongos on the PATH. Exits with 1 if a difference is not in known_differences.toml, and with 2 if it cannot compare.
+"""
+import argparse
+import itertools
+import lzma
+import os
+import shutil
+import sys
+import tempfile
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+
+import known
+import recordings
+from cases import LAYOUTS, Case
+from comparison import compare
+from connection import ServerFailure
+from generate import USUAL_LAYOUTS, generate
+from promises import promises_of
+from servers import MongoDB, terrane_cluster
+from shrinker import shrink
+from survey import Server, Survey
+
+RECORDED_COMMANDS = 2500
+
+
+def parse_arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--terrane", required=True, type=Path, metavar="PROGRAM", help="the terrane program")
+    parser.add_argument("--commands", type=int, default=5000, metavar="N", help="how many to generate (default 5000)")
+    parser.add_argument("--seed", type=int, default=1, help="the same seed gives the same commands (default 1)")
+    parser.add_argument("--layouts", nargs="+", choices=LAYOUTS, default=USUAL_LAYOUTS, help="shard keys to use in turn (default all)")
+    parser.add_argument("--replay", type=Path, metavar="FILE", help="run the cases of this file instead, one on each line")
+    parser.add_argument("--save", type=Path, metavar="FILE", help="where to write unknown differences (default a temporary file)")
+    ending = parser.add_mutually_exclusive_group()
+    ending.add_argument("--first", action="store_true", help="stop at the first unknown difference")
+    ending.add_argument("--record", action="store_true", help="write MongoDB's answers to the fixtures: a case for each known "
+                        f"difference and, without --replay, up to {RECORDED_COMMANDS} generated cases")
+    arguments = parser.parse_args()
+    if arguments.commands < 1:
+        parser.error(f"--commands is {arguments.commands}, but must be at least 1")
+    if not arguments.terrane.is_file() or not os.access(arguments.terrane, os.X_OK):
+        parser.error(f"--terrane: {arguments.terrane} is not a program")
+    if arguments.save and (arguments.save.is_dir() or not os.access(arguments.save.parent, os.W_OK)):
+        parser.error(f"--save: cannot write the file {arguments.save}")
+    if missing := [program for program in ("mongod", "mongos") if not shutil.which(program)]:
+        parser.error(f"the PATH lacks {' and '.join(missing)}; use ./dev compare")
+    return arguments
+
+
+def cases_in(path: Path) -> list[Case]:
+    cases = [case for case, _ in recordings.read(path)]
+    if not cases:
+        raise ValueError(f"{path} has no cases")
+    for number, case in enumerate(cases, 1):
+        if not promises_of(case):
+            raise ValueError(f"{path}, case {number}: it is malformed, or its answer depends on the order of documents; sort by _id")
+    return cases
+
+
+def generated_cases(arguments: argparse.Namespace) -> Iterator[tuple[int, Case]]:
+    """Sharded cases come last, because an idle MongoDB cluster uses CPU time too."""
+    for sharded in False, True:
+        numbered = enumerate(itertools.islice(generate(arguments.seed, arguments.layouts), arguments.commands))
+        yield from ((number, case) for number, case in numbered if case.sharded == sharded)
+
+
+def record_shrunk(survey: Survey, terrane: Server, entries: known.Known) -> None:
+    """Renews the answers of the recorded cases, and adds a case for each known difference that has none."""
+    kept = [(case, survey.mongodb(case)) for case, _ in recordings.read(recordings.SHRUNK)]
+    shown = {entries.label(difference) for case, answer in kept if (difference := compare(case, answer, terrane(case)))}
+    for differences in survey.known.values():
+        for difference in sorted(differences, key=lambda one: len(str(one))):
+            if entries.label(difference) not in shown:
+                small = shrink(difference, survey.check)
+                if (label := entries.label(small)) and label not in shown:
+                    shown.add(label)
+                    kept.append((small.case, small.mongodb))
+    recordings.write(recordings.SHRUNK, recordings.lines_of(kept))
+
+
+def save_unknown(survey: Survey, path: Path | None) -> None:
+    path = path or Path(tempfile.mkdtemp(prefix="terrane-differences-")) / "unknown.jsonl"
+    recordings.write(path, ({**vars(one.case), "mongodb": one.mongodb, "terrane": one.terrane}
+                            for differences in survey.unknown.values() for one in differences))
+    print(f"To run the unknown differences again: ./dev compare --replay {path}")
+
+
+def run(arguments: argparse.Namespace, cases: Iterable[tuple[int, Case]], entries: known.Known) -> int:
+    agreed: list[recordings.Recording] = []
+    with terrane_cluster(arguments.terrane) as terrane, MongoDB() as mongodb:
+        survey = Survey(mongodb.answer, terrane.answer, entries)
+        try:
+            for done, (number, case) in enumerate(cases, 1):
+                if (answer := survey.run(case)) and number < RECORDED_COMMANDS:
+                    agreed.append((case, answer))
+                if arguments.first and survey.unknown:
+                    break
+                if done % 2500 == 0:
+                    print(f"{done} commands, {len(survey.unknown)} unknown kinds", flush=True)
+        finally:
+            print(survey.report(), flush=True)
+            if survey.unknown:
+                save_unknown(survey, arguments.save)
+        if arguments.record:
+            if not arguments.replay:
+                recordings.write(recordings.GENERATED, recordings.lines_of(agreed, compact=True))
+            record_shrunk(survey, terrane.answer, entries)
+    return 1 if survey.unknown else 0
+
+
+def main() -> int:
+    arguments = parse_arguments()
+    try:
+        cases = enumerate(cases_in(arguments.replay)) if arguments.replay else generated_cases(arguments)
+        return run(arguments, cases, known.Known(known.FILE.read_text()))
+    except (OSError, ValueError, lzma.LZMAError, ServerFailure) as error:
+        print(f"error: {error}", file=sys.stderr)
+        return 2
+    except KeyboardInterrupt:
+        return 130
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,98 @@
+"""Runs cases on one server. Collections are reused, because creating one costs as much as hundreds of commands."""
+from collections import Counter
+from dataclasses import dataclass, field
+
+from cases import COLLECTION, LAYOUTS, Case, Layout
+from connection import Connection, ServerFailure
+from values import Document, Scalar, long, parse, text
+
+REPLY_FIELDS = ("n", "nModified", "upserted", "values", "value", "lastErrorObject")
+
+
+@dataclass
+class _Contents:
+    indexes: list[Document] = field(default_factory=list)
+    documents: list[Document] = field(default_factory=list)
+
+
+def _without(documents: list[Document], others: list[Document]) -> list[Document]:
+    return [parse(line) for line in (Counter(map(text, documents)) - Counter(map(text, others))).elements()]
+
+
+class Database:
+    def __init__(self, connection: Connection) -> None:
+        self._connection = connection
+        self._contents: dict[str, _Contents] = {}
+
+    def answer(self, case: Case) -> Document:
+        """The reply without server details. A write adds how the collection has changed: `removed` ids and `stored` documents."""
+        name = case.layout + ("_indexed" if case.indexes else "")
+        try:
+            self._prepare(name, case)
+            answer = self._run(name, case.command)
+            if case.writes:
+                after = self._connection.require(name, {"find": COLLECTION, "batchSize": 100_000})["cursor"]["firstBatch"]
+                answer["removed"] = [document["_id"] for document in _without(case.documents, after)]
+                answer["stored"] = _without(after, case.documents)
+                if answer["removed"] or answer["stored"]:
+                    self._contents[name].documents = after
+        except ServerFailure as failure:
+            raise ServerFailure(f"{failure}\nThe case was: {text(vars(case))}") from failure
+        return answer
+
+    def _run(self, name: str, command: Document) -> Document:
+        reply = self._connection.ask(name, command)
+        documents: list[Document] = []
+        while reply["ok"] and "cursor" in reply:
+            cursor = reply["cursor"]
+            documents += cursor.get("firstBatch", cursor.get("nextBatch"))
+            if cursor["id"] == long(0):
+                return {"documents": documents}
+            reply = self._connection.ask(name, {"getMore": cursor["id"], "collection": COLLECTION, "batchSize": 5})
+        if not reply["ok"]:
+            return {"error": reply.get("code", 0), "message": reply["errmsg"]}
+        answer = {part: reply[part] for part in REPLY_FIELDS if part in reply}
+        if errors := reply.get("writeErrors"):
+            answer.update(error=errors[0]["code"], message=errors[0]["errmsg"], failed=[one["index"] for one in errors])
+        return answer
+
+    def _prepare(self, name: str, case: Case) -> None:
+        if name not in self._contents:
+            self._create(name, LAYOUTS[case.layout])
+            self._contents[name] = _Contents()
+        contents = self._contents[name]
+        if contents.documents is case.documents and contents.indexes is case.indexes:
+            return
+        require = self._connection.require
+        for index in _without(contents.indexes, case.indexes):
+            require(name, {"dropIndexes": COLLECTION, "index": index["name"]})
+        if ids := [document["_id"] for document in _without(contents.documents, case.documents)]:
+            require(name, {"delete": COLLECTION, "deletes": [{"q": {"_id": {"$in": ids}}, "limit": 0}]})
+        if indexes := _without(case.indexes, contents.indexes):
+            require(name, {"createIndexes": COLLECTION, "indexes": indexes})
+        deleted = set(map(text, ids))
+        if missing := _without(case.documents, [document for document in contents.documents if text(document["_id"]) not in deleted]):
+            require(name, {"insert": COLLECTION, "documents": missing, "ordered": False})
+        self._contents[name] = _Contents(case.indexes, case.documents)
+
+    def _create(self, name: str, layout: Layout) -> None:
+        require = self._connection.require
+        if not layout.key:
+            require(name, {"create": COLLECTION})
+            return
+        namespace = f"{name}.{COLLECTION}"
+        require("admin", {"balancerStop": 1})
+        require("admin", {"shardCollection": namespace, "key": layout.key})
+        for border in _without(layout.borders, [chunk["min"] for chunk in self._chunks(namespace)]):
+            require("admin", {"split": namespace, "middle": border})
+        chunks = self._chunks(namespace)
+        shards = [shard["_id"] for shard in require("admin", {"listShards": 1})["shards"]]
+        first = shards.index(chunks[0]["shard"])
+        for number, chunk in enumerate(chunks):
+            if (target := shards[(first + number) % 2]) != chunk["shard"]:
+                require("admin", {"moveChunk": namespace, "bounds": [chunk["min"], chunk["max"]], "to": target})
+
+    def _chunks(self, namespace: str) -> list[Document]:
+        require = self._connection.require
+        uuid: Scalar = require("config", {"find": "collections", "filter": {"_id": namespace}})["cursor"]["firstBatch"][0]["uuid"]
+        return list(require("config", {"find": "chunks", "filter": {"uuid": uuid}, "sort": {"min": 1}})["cursor"]["firstBatch"])

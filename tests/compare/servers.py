@@ -1,0 +1,64 @@
+"""Starts the servers on free loopback ports. They end with this process, even if it is killed."""
+import contextlib
+import json
+import os
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+
+from cases import Case
+from connection import Connection, ServerFailure
+from database import Database
+from values import Document
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
+from mongodb_servers import ServerError, mongodb_servers  # noqa: E402
+
+
+def _scratch() -> Path:
+    """Memory if it has room, since each write waits for the disk."""
+    with contextlib.suppress(OSError):
+        space = os.statvfs("/dev/shm")
+        if space.f_bavail * space.f_frsize > 4 << 30:
+            return Path("/dev/shm")
+    return Path(tempfile.gettempdir())
+
+
+@contextlib.contextmanager
+def terrane_cluster(program: Path) -> Iterator[Database]:
+    directory = tempfile.mkdtemp(prefix="terrane-compare-", dir=_scratch())
+    # The script stops the cluster when its input closes.
+    script = '"$0" cluster start --dir "$1" --mongo --json; exec >/dev/null; read -r _; "$0" cluster stop --dir "$1"; rm -rf "$1"'
+    with subprocess.Popen(["sh", "-c", script, program.resolve(), directory], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                          start_new_session=True) as keeper:
+        assert keeper.stdout
+        output = keeper.stdout.read().decode()
+        if "mongo_uri" not in output:
+            raise ServerFailure(f"{program} did not start a cluster. {output}")
+        with contextlib.closing(Connection("Terrane", json.loads(output)["mongo_uri"])) as connection:
+            yield Database(connection)
+
+
+class MongoDB(contextlib.ExitStack):
+    """A single mongod for unsharded cases and a cluster for sharded ones. Each starts with its first case."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._databases: dict[bool, Database] = {}
+
+    def answer(self, case: Case) -> Document:
+        if case.sharded not in self._databases:
+            self._databases[case.sharded] = self._start(2 if case.sharded else 0)
+        return self._databases[case.sharded].answer(case)
+
+    def _start(self, shards: int) -> Database:
+        try:
+            uri = self.enter_context(mongodb_servers(shards=shards, directory=_scratch(), cache_gb=0.25)).uri
+        except ServerError as error:
+            raise ServerFailure(str(error)) from error
+        connection = self.enter_context(contextlib.closing(Connection("MongoDB", uri)))
+        version = connection.require("admin", {"buildInfo": 1})["version"]
+        print(f"started MongoDB {version}" + (f" with {shards} shards" if shards else ""), flush=True)
+        return Database(connection)
