@@ -12,6 +12,12 @@
 
 namespace terrane::tools {
 
+// Lets the request continue at the position of the stream.
+inline void ContinueAt(const StreamRecord& record, v1::ReadChangesRequest* request) {
+  request->set_resume_token(record.token);
+  request->set_start_time(record.token.empty() ? record.time + 1 : 0);
+}
+
 // Calls block. Not thread-safe.
 class StreamRun {
  public:

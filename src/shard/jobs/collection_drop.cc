@@ -2,6 +2,7 @@
 
 #include <future>
 
+#include "common/status.h"
 #include "ownership/convert.h"
 #include "shard/transaction/doubts.h"
 #include "shard/transaction/transaction_path.h"

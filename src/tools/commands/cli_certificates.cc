@@ -5,6 +5,7 @@
 #include "absl/strings/str_split.h"
 #include "access/authority.h"
 #include "access/roles.h"
+#include "common/clock.h"
 #include "common/directories.h"
 #include "common/private_file.h"
 #include "common/process.h"

@@ -81,8 +81,7 @@ struct CopyTotals {
 absl::Status NoteOwnCollections(Cli& cli, client::Client& target, const std::vector<SourceCollection>& copied) {
   const auto database = [](const std::string& name) { return name.substr(0, name.find('.')); };
   std::set<std::string> known;  // collections and their databases
-  for (const SourceCollection& collection : copied)
-    known.insert({collection.FullName(), database(collection.FullName())});
+  for (const SourceCollection& collection : copied) known.insert({collection.FullName(), collection.database});
   TERRANE_ASSIGN_OR_RETURN(const v1::ListCollectionsResponse list, target.ListCollections(cli.Call()));
   for (const v1::CollectionInfo& info : list.collections()) {
     const std::string& name = info.collection().name();

@@ -7,6 +7,7 @@
 #include "common/process.h"
 #include "streams/change_reader.h"
 #include "streams/stream_records.h"
+#include "streams/stream_run.h"
 #include "tools/json.h"
 #include "tools/table.h"
 
