@@ -6,7 +6,7 @@
 #include <cstdlib>
 #include <string>
 
-#include "absl/strings/escaping.h"
+#include "common/hex.h"
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/update.h"
@@ -59,7 +59,7 @@ int main(int argc, char** argv) {
   }
   const absl::Status status =
       terrane::demo::Plant(argv[1], argv[2], terrane::CopyId(static_cast<uint32_t>(std::strtoul(argv[3], nullptr, 10))),
-                           absl::HexStringToBytes(argv[4]), absl::HexStringToBytes(argv[5]));
+                           terrane::BytesOfHex(argv[4]), terrane::BytesOfHex(argv[5]));
   if (!status.ok()) {
     std::fprintf(stderr, "error: %s\n", status.ToString().c_str());
     return 1;

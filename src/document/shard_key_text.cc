@@ -4,6 +4,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
+#include "common/hex.h"
 #include "common/status.h"
 #include "document/extended_json.h"
 
@@ -23,7 +24,7 @@ absl::StatusOr<std::string> ReadHash(const ShardKeyPattern& pattern, std::string
     return InvalidArgument("\"", kHash, digits, "\": expected 1 to ", 2 * kHashBytes, " hex digits after ", kHash);
   }
   padded.resize(2 * kHashBytes, '0');
-  return absl::HexStringToBytes(padded);
+  return BytesOfHex(padded);
 }
 
 }  // namespace

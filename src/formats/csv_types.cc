@@ -10,6 +10,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/time/time.h"
+#include "common/hex.h"
 #include "common/status.h"
 #include "document/extended_json.h"
 #include "document/json/json_dates.h"
@@ -146,7 +147,7 @@ std::optional<Value> ReadObjectId(std::string_view text) {
   }
   const bool is_id = text.size() == kObjectIdDigits &&
                      std::all_of(text.begin(), text.end(), [](char c) { return absl::ascii_isxdigit(c); });
-  return is_id ? std::optional(Value::ObjectId(absl::HexStringToBytes(ToAbsl(text)))) : std::nullopt;
+  return is_id ? std::optional(Value::ObjectId(BytesOfHex(text))) : std::nullopt;
 }
 
 std::string NumberText(double value, bool decimal_comma) {

@@ -29,21 +29,17 @@ int SendWithoutSignal(BIO* bio, const char* bytes, int size) {
   return sent;
 }
 
-BIO* SocketOf(int fd) {
+// A filter that writes by itself, and leaves all else to OpenSSL's socket behind it.
+BIO* WriterOf(int fd) {
   static const BIO_METHOD* const method = [] {
-    const BIO_METHOD* const usual = BIO_s_socket();
-    BIO_METHOD* const own = BIO_meth_new(BIO_TYPE_SOCKET, "socket without SIGPIPE");
+    BIO_METHOD* const own = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_FILTER, "writes without SIGPIPE");
     BIO_meth_set_write(own, SendWithoutSignal);
-    BIO_meth_set_read(own, BIO_meth_get_read(usual));
-    BIO_meth_set_puts(own, BIO_meth_get_puts(usual));
-    BIO_meth_set_ctrl(own, BIO_meth_get_ctrl(usual));
-    BIO_meth_set_create(own, BIO_meth_get_create(usual));
-    BIO_meth_set_destroy(own, BIO_meth_get_destroy(usual));
+    BIO_meth_set_ctrl(own, [](BIO* bio, int command, long number, void* pointer) {
+      return BIO_ctrl(BIO_next(bio), command, number, pointer);
+    });
     return own;
   }();
-  BIO* const bio = BIO_new(method);
-  BIO_set_fd(bio, fd, BIO_NOCLOSE);
-  return bio;
+  return BIO_push(BIO_new(method), BIO_new_socket(fd, BIO_NOCLOSE));
 }
 
 std::string PeerAddress(int fd) {
@@ -106,8 +102,7 @@ Origin Stream::origin() const {
 Stream::Stream(int fd, SslPtr ssl) : fd_(fd), ssl_(std::move(ssl)) {
   PrepareSocket(fd_);
   if (ssl_ == nullptr) return;
-  BIO* const socket = SocketOf(fd_);
-  SSL_set_bio(ssl_.get(), socket, socket);
+  SSL_set_bio(ssl_.get(), BIO_new_socket(fd_, BIO_NOCLOSE), WriterOf(fd_));
 }
 
 Stream::Stream(Stream&& other) noexcept

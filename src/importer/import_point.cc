@@ -2,6 +2,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
+#include "common/hex.h"
 #include "common/random.h"
 #include "common/status.h"
 
@@ -25,7 +26,7 @@ ImportPoint ImportPoint::New(WallTime now) {
 
 absl::StatusOr<ImportPoint> ImportPoint::Parse(std::string_view text) {
   const size_t dash = text.find('-');
-  ImportPoint point{.id = absl::HexStringToBytes(ToAbsl(text.substr(0, dash)))};
+  ImportPoint point{.id = BytesOfHex(text.substr(0, dash))};
   if (dash == std::string_view::npos || !absl::SimpleAtoi(ToAbsl(text.substr(dash + 1)), &point.done) ||
       point.done < 0 || point.id.size() != kSecondsBytes + kRandomBytes || point.ToString() != text) {
     return InvalidArgument("\"", text,

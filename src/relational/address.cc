@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
+#include "common/hex.h"
 #include "common/status.h"
 
 namespace terrane::relational {
@@ -21,7 +21,7 @@ std::string WithoutPercents(std::string_view text) {
   for (size_t i = 0; i < text.size(); ++i) {
     if (text[i] == '%' && i + 2 < text.size() && absl::ascii_isxdigit(text[i + 1]) &&
         absl::ascii_isxdigit(text[i + 2])) {
-      plain += absl::HexStringToBytes(ToAbsl(text.substr(i + 1, 2)));
+      plain += BytesOfHex(text.substr(i + 1, 2));
       i += 2;
     } else {
       plain += text[i];

@@ -9,6 +9,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "common/hex.h"
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/utf8.h"
@@ -230,7 +231,7 @@ absl::StatusOr<MaybeValue> ValueOfCell(const Member& member, std::string_view ce
       if (member.column.kind == Kind::kBinary) return MaybeValue(Value::Binary(cell, kUuidSubtype));
       const std::string hex = absl::StrReplaceAll(ToAbsl(cell), {{"-", ""}});
       if (hex.size() != 32 || !std::all_of(hex.begin(), hex.end(), absl::ascii_isxdigit)) return Unfit(cell, "a UUID");
-      return MaybeValue(Value::Binary(absl::HexStringToBytes(hex), kUuidSubtype));
+      return MaybeValue(Value::Binary(BytesOfHex(hex), kUuidSubtype));
     }
     case Form::kJson:
       break;

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "absl/strings/escaping.h"
+#include "common/hex.h"
 #include "common/logging.h"
 #include "common/status.h"
 #include "replication/lone_start.h"
@@ -32,7 +33,7 @@ absl::StatusOr<std::optional<InstallMarker>> ReadInstallMarker(FileSystem* file_
   raft::Configuration configuration;
   for (const auto& [name, value] : lines) {
     if (name == "configuration") {
-      std::optional<raft::Configuration> stated = raft::DecodeConfiguration(absl::HexStringToBytes(value));
+      std::optional<raft::Configuration> stated = raft::DecodeConfiguration(BytesOfHex(value));
       if (!stated) return DataLoss("file ", path.string(), " is damaged: it names no valid members");
       configuration = *std::move(stated);
       continue;

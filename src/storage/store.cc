@@ -3,6 +3,9 @@
 #include <rocksdb/cache.h>
 #include <rocksdb/env.h>
 #include <rocksdb/utilities/checkpoint.h>
+#if __has_include(<rocksdb/advanced_cache.h>)  // defines Cache since RocksDB 8
+#include <rocksdb/advanced_cache.h>
+#endif
 
 #include <algorithm>
 #include <condition_variable>

@@ -6,6 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_replace.h"
+#include "common/hex.h"
 #include "common/random.h"
 #include "common/status.h"
 #include "common/units.h"
@@ -47,7 +48,7 @@ std::string ToUuid(std::string_view session) {
 absl::StatusOr<std::string> ParseRetrySession(std::string_view uuid, WallTime now) {
   std::string hex(uuid);
   std::erase(hex, '-');
-  std::string session = absl::HexStringToBytes(hex);
+  std::string session = BytesOfHex(hex);
   if (session.size() != kSessionBytes || ToUuid(session) != absl::AsciiStrToLower(ToAbsl(uuid))) {
     return InvalidArgument("\"", uuid, "\" is not a UUID, such as ", ToUuid(std::string(kSessionBytes, '\x5a')));
   }

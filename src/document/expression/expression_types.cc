@@ -4,7 +4,7 @@
 #include <cmath>
 
 #include "absl/strings/charconv.h"
-#include "absl/strings/escaping.h"
+#include "common/hex.h"
 #include "document/expression/expression_dates.h"
 #include "document/expression/expression_decimal.h"
 #include "document/expression/expression_functions.h"
@@ -111,7 +111,7 @@ absl::StatusOr<Value> ConvertToObjectId(ValueView value) {
                        return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F');
                      });
   if (!valid) return InvalidArgument("the text does not have the 24 hexadecimal digits of an objectId");
-  return Value::ObjectId(absl::HexStringToBytes(ToAbsl(text)));
+  return Value::ObjectId(BytesOfHex(text));
 }
 
 // The error says why it is not possible. `value` must not be null.

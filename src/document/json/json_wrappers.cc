@@ -7,6 +7,7 @@
 
 #include "absl/strings/charconv.h"
 #include "absl/strings/escaping.h"
+#include "common/hex.h"
 #include "common/status.h"
 #include "document/bytes.h"
 #include "document/json/json_dates.h"
@@ -112,7 +113,7 @@ class Wrapper {
     std::optional<std::string_view> text = String(token);
     bool hex = text && text->size() == 24 && text->find_first_not_of("0123456789abcdefABCDEF") == text->npos;
     if (!hex) return json_.ErrorAt(Offset(token), "$oid needs a string of 24 hex digits");
-    return Value::ObjectId(absl::HexStringToBytes(ToAbsl(*text)));
+    return Value::ObjectId(BytesOfHex(*text));
   }
 
   absl::StatusOr<Value> ReadDate() const {
@@ -239,7 +240,7 @@ class Wrapper {
       if (!dash) hex.push_back((*text)[i]);
     }
     if (!ok) return Needs(members_[0].value, "a string like \"01234567-89ab-cdef-0123-456789abcdef\"");
-    return Value::Binary(absl::HexStringToBytes(hex), 4);
+    return Value::Binary(BytesOfHex(hex), 4);
   }
 
   absl::StatusOr<Value> ReadRegex() const {

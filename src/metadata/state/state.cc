@@ -1,6 +1,7 @@
 #include "metadata/state/state.h"
 
 #include "absl/strings/escaping.h"
+#include "common/hex.h"
 #include "common/hybrid_clock.h"
 #include "common/strings.h"
 #include "document/builder.h"
@@ -348,7 +349,7 @@ absl::StatusOr<State> State::FromProto(const v1::MetadataState& proto) {
   for (const auto& text : proto.recent_order()) {
     auto known = proto.recent_requests().find(text);
     if (known == proto.recent_requests().end()) continue;
-    const std::string id = absl::HexStringToBytes(text);
+    const std::string id = BytesOfHex(text);
     state.requests_[id] = known->second;
     state.request_order_.push_back(id);
   }

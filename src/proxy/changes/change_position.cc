@@ -5,6 +5,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_format.h"
+#include "common/hex.h"
 #include "common/hybrid_clock.h"
 #include "common/status.h"
 #include "common/strings.h"
@@ -48,8 +49,7 @@ absl::StatusOr<ChangePosition> ParseChangeToken(std::string_view whole) {
   ChangePosition position;
   if (token.size() >= kShortestToken && token.find_first_not_of("0123456789abcdef") == std::string_view::npos) {
     position.time = FromHexDigits<uint64_t>(token.substr(kTokenFormat.size(), kTimeDigits));
-    position.shard =
-        absl::HexStringToBytes(ToAbsl(token.substr(kTokenFormat.size() + kTimeDigits, token.size() - kShortestToken)));
+    position.shard = BytesOfHex(token.substr(kTokenFormat.size() + kTimeDigits, token.size() - kShortestToken));
     position.number = FromHexDigits<uint32_t>(token.substr(token.size() - kNumberDigits));
   }
   const bool is_exact = whole == (has_head ? TokenOf(position) : TokenWithoutHead(position));

@@ -3,7 +3,7 @@
 #include <map>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
+#include "common/hex.h"
 #include "common/process.h"
 #include "common/units.h"
 #include "document/shard_key_text.h"
@@ -124,7 +124,7 @@ absl::StatusOr<std::string> KeyOf(const MoveOptions& options, const document::Sh
       !std::all_of(hex.begin(), hex.end(), [](unsigned char c) { return absl::ascii_isxdigit(c); })) {
     return InvalidArgument("--chunk: \"", hex, "\" is not hex (see range.min in terrane chunk list --json)");
   }
-  return absl::HexStringToBytes(hex);
+  return BytesOfHex(hex);
 }
 
 absl::StatusOr<int> MoveChunk(Cli& cli, const MoveOptions& options) {
