@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# ./dev package: makes the Debian packages of a finished build.
+# ./dev package: makes the Debian packages and the archive of a finished build.
 #   packages.sh BUILD_DIRECTORY OUTPUT_DIRECTORY
 set -euo pipefail
 readonly BUILD=$1 OUTPUT=$2
@@ -15,6 +15,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cpack --config "$BUILD/CPackConfig.cmake" -R "$version" -B "$work" >"$work/log" 2>&1 || { cat "$work/log" >&2; exit 1; }
 mkdir -p "$OUTPUT"
-rm -f "$OUTPUT"/terrane_*.deb "$OUTPUT"/libterrane-dev_*.deb
+rm -f "$OUTPUT"/terrane_*.deb "$OUTPUT"/libterrane-dev_*.deb "$OUTPUT"/terrane-*-linux-*.tar.gz
 mv "$work"/*.deb "$OUTPUT"
-ls -sh "$OUTPUT"/*"$version"*.deb
+"$(dirname "${BASH_SOURCE[0]}")/archive.py" "$BUILD" "$version" "$OUTPUT"
+ls -sh "$OUTPUT"/*"$version"*

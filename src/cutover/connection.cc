@@ -69,6 +69,7 @@ absl::StatusOr<std::unique_ptr<Connection>> Connection::Open(const relational::A
   library.mysql_options(handle, MYSQL_OPT_PROTOCOL, &protocol);
   library.mysql_options(handle, MYSQL_OPT_LOCAL_INFILE, &no);
   library.mysql_options(handle, MYSQL_SET_CHARSET_NAME, "utf8mb4");
+  if (!library.plugins.empty()) library.mysql_options(handle, MYSQL_PLUGIN_DIR, library.plugins.c_str());
   if (!address.option_file.empty()) library.mysql_options(handle, MYSQL_READ_DEFAULT_FILE, address.option_file.c_str());
   if (!address.tls_ca.empty()) {
     library.mysql_options(handle, MYSQL_OPT_SSL_CA, address.tls_ca.c_str());

@@ -3,6 +3,8 @@
 
 #include <mysql.h>
 
+#include <string>
+
 #include "absl/status/status.h"
 
 namespace terrane::cutover {
@@ -21,6 +23,7 @@ namespace terrane::cutover {
 // The members have the names of the functions.
 struct MariadbLibrary {
   absl::Status status;  // call the functions only if it is OK
+  std::string plugins;  // their folder; empty: the library chooses
   // NOLINTNEXTLINE: `name` is declared
 #define TERRANE_MARIADB_MEMBER(name) decltype(&::mysql_##name) mysql_##name = nullptr;
   TERRANE_MARIADB_FUNCTIONS(TERRANE_MARIADB_MEMBER)

@@ -1,0 +1,79 @@
+#!/usr/bin/python3
+"""Makes an archive of the programs with their own libraries: archive.py BUILD_DIRECTORY VERSION OUTPUT_DIRECTORY
+
+It runs wherever it is unpacked. It takes only the C library from the system, which must not be older than the one here.
+"""
+import platform
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[1]
+PROGRAMS = ("terrane", "terrane-meta", "terrane-node", "terrane-proxy", "terrane-shard")
+MARIADB_PLUGINS = "libmariadb3/plugin"  # beside libmariadb; MySQL 8 needs one to log in
+
+
+def run(*command: str | Path) -> str:
+    return subprocess.check_output(command, text=True)
+
+
+def loaded_at_run_time() -> dict[str, Path]:
+    """ldd does not know what the programs open with dlopen."""
+    names = [name for source in ROOT.glob("src/**/*.cc") for name in re.findall(r'dlopen\("([^"]+)"', source.read_text())]
+    found = {name: Path(run("c++", f"-print-file-name={name}").strip()).resolve(strict=True) for name in names}
+    plugins = (found["libmariadb.so.3"].parent / MARIADB_PLUGINS).glob("*.so")
+    return found | {f"{MARIADB_PLUGINS}/{plugin.name}": plugin for plugin in plugins}
+
+
+def libraries_of(programs: list[Path]) -> dict[str, Path]:
+    """By their names in lib/."""
+    libraries = loaded_at_run_time()
+    for name, path in re.findall(r"^\s+(\S+) => (\S+)", run("ldd", *programs, *libraries.values()), re.M):
+        if not path.startswith("/"):
+            sys.exit(f"archive: the library {name} is missing")
+        libraries[name] = Path(path).resolve()
+    of_the_system = {Path(line).name for line in run("dpkg-query", "--listfiles", "libc6").splitlines()}
+    return {name: path for name, path in libraries.items() if Path(name).name not in of_the_system}
+
+
+def add_licenses(libraries: list[Path], folder: Path) -> None:
+    owners = run("dpkg-query", "--search", *(f"*/{path.parent.name}/{path.name}" for path in libraries))
+    packages = sorted({"librocksdb-dev", *re.findall(r"^([^\s:]+):", owners, re.M)})  # RocksDB is linked statically
+    shutil.copytree("/usr/share/common-licenses", folder / "common-licenses")
+    for package in packages:
+        shutil.copy(f"/usr/share/doc/{package}/copyright", folder / package)
+    sources = run("dpkg-query", "--show", "--showformat=${Package}: ${source:Package} ${source:Version}\n", *packages)
+    (folder / "README").write_text(f"The libraries are unchanged builds of these source packages of Debian.\n\n{sources}")
+
+
+def fill(build: Path, top: Path) -> None:
+    programs = [build / "bin" / name for name in PROGRAMS]
+    (top / "bin").mkdir(parents=True)
+    for program in programs:
+        run("strip", "-o", top / "bin" / program.name, program)
+        # Unlike a RUNPATH, an RPATH also holds for the libraries of libraries.
+        run("patchelf", "--force-rpath", "--set-rpath", "$ORIGIN/../lib", top / "bin" / program.name)
+    libraries = libraries_of(programs)
+    for name, path in libraries.items():
+        (top / "lib" / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(path, top / "lib" / name)
+    add_licenses(list(libraries.values()), top / "licenses")
+    for name in ("README.md", "LICENSE"):
+        shutil.copy(ROOT / name, top)
+    shutil.copytree(ROOT / "docs", top / "docs")
+
+
+def main(build: Path, version: str, output: Path) -> None:
+    name = f"terrane-{version}-linux-{platform.machine()}"
+    with tempfile.TemporaryDirectory() as work:
+        fill(build, Path(work, name))
+        run("tar", "-czf", output.resolve() / f"{name}.tar.gz", "--owner=0", "--group=0", "--mode=a+rX", "--sort=name", "-C", work, name)
+
+
+if __name__ == "__main__":
+    if len(sys.argv) != 4:
+        sys.exit(__doc__)
+    main(Path(sys.argv[1]), sys.argv[2], Path(sys.argv[3]))
