@@ -32,6 +32,10 @@ void GatheredDeviation::Add(double number) {
 
 void GatheredDeviation::Merge(const GatheredDeviation& other) {
   if (other.count == 0) return;
+  if (count == 0) {  // the square of a large mean is infinite, and zero times that is NaN
+    *this = other;
+    return;
+  }
   const double ours = static_cast<double>(count);
   const double theirs = static_cast<double>(other.count);
   const double distance = other.mean - mean;

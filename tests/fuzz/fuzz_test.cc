@@ -157,6 +157,12 @@ absl::Status RunOver(const query::Pipeline& pipeline, const std::vector<std::str
   return run.Finish();
 }
 
+std::string JsonLines(const std::vector<std::string>& documents) {
+  std::string lines;
+  for (const std::string& document : documents) lines += ToCanonicalJson(document) + "\n";
+  return lines;
+}
+
 TEST(FuzzTest, Pipelines) {
   Fuzz(30'000, 20, [](uint64_t seed) {
     RandomRequests draw(seed);
@@ -174,13 +180,22 @@ TEST(FuzzTest, Pipelines) {
     const absl::StatusOr<query::Pipeline> sent = query::Pipeline::FromBson(split.shard.ToBson());
     EXPECT_TRUE(sent.ok()) << sent.status() << "\n" << ToCanonicalJson(bson);
     if (!sent.ok()) return true;
+    const auto has = [&](const char* name) { return bson.find(name) != bson.npos; };
+    // Two shards, each with a part of the documents. Deviations of two parts would be rounded in another way.
+    const auto middle = documents.begin() + static_cast<ptrdiff_t>(has("$stdDev") ? 0 : seed % documents.size());
     std::vector<std::string> parts;
     std::vector<std::string> merged;
-    const bool merges = RunOver(*sent, documents, &parts).ok() && RunOver(split.merge, parts, &merged).ok();
+    absl::Status merges = RunOver(*sent, {documents.begin(), middle}, &parts);
+    if (merges.ok()) merges = RunOver(*sent, {middle, documents.end()}, &parts);
+    if (merges.ok()) merges = RunOver(split.merge, parts, &merged);
     for (const std::string& result : merged) ExpectValid(result, bson, documents[0]);
-    const bool random = bson.find("$rand") != bson.npos;
-    if (whole.ok() && merges && !random) {
-      EXPECT_EQ(results.size(), merged.size()) << ToCanonicalJson(bson);
+    if (has("$rand") || has("$sample")) return true;
+    // A limit can end the whole pipeline before a document on which a shard fails.
+    if (!whole.ok() || !has("$limit")) {
+      EXPECT_EQ(merges.ok(), whole.ok()) << merges << "\n" << whole << "\n" << ToCanonicalJson(bson);
+    }
+    if (whole.ok() && merges.ok()) {
+      EXPECT_EQ(JsonLines(merged), JsonLines(results)) << ToCanonicalJson(bson) << "\nof\n" << JsonLines(documents);
     }
     return true;
   });
