@@ -235,11 +235,11 @@ class Switch(CutoverCase):
         self.cutover("finish")
         self.assertEqual([row["Trigger"] for row in self.sql("SHOW TRIGGERS")], ["own"])
 
-    @unittest.skipUnless(MYSQLD, "only MySQL has this right")
     def test_refuses_the_switch_if_it_could_not_restore_a_trigger(self) -> None:
         self.follow_counts()
-        self.sql(f"REVOKE SYSTEM_USER ON *.* FROM {self.user}")
-        self.assertIn("could not create the triggers of root@localhost again", self.cutover("switch", code=1))
+        self.sql(f"REVOKE {'SYSTEM_USER' if MYSQLD else 'SET USER'} ON *.* FROM {self.user}")
+        refusal = "could not create the triggers of root@localhost again" if MYSQLD else "`back` could not create it again"
+        self.assertIn(refusal, self.cutover("switch", code=1))
 
     def test_gives_up_while_a_transaction_is_open(self) -> None:
         self.follow_counts()

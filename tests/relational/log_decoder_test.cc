@@ -5,7 +5,7 @@
 #include <zlib.h>
 
 #include <filesystem>
-#include <iostream>
+#include <map>
 
 #include "common/random.h"
 #include "common/status.h"
@@ -86,20 +86,34 @@ TEST(LogDecoderTest, SurvivesDamagedLogs) {
   EXPECT_GT(refused, 1000);
 }
 
-// TERRANE_MYSQL_LOGS names a folder with logs of any server.
-TEST(LogDecoderTest, ReadsOrRefusesOtherLogs) {
-  const char* const folder = std::getenv("TERRANE_MYSQL_LOGS");
-  if (folder == nullptr) GTEST_SKIP() << "TERRANE_MYSQL_LOGS is not set";
+// By the name of the file. An undamaged log may be refused only if it reports a gap, or is of no released server.
+std::map<std::string, std::vector<std::string>> ChangesOfLogsIn(const std::filesystem::path& folder) {
+  std::map<std::string, std::vector<std::string>> changes;
   for (const auto& entry : std::filesystem::directory_iterator(folder)) {
     const std::string log = BytesOfLog(entry.path());
-    if (!log.starts_with("\xfe"
-                         "bin"))
-      continue;
+    if (!log.starts_with("\376bin")) continue;
     LastColumns reader;
-    const absl::Status status = reader.ReadAll(log);
-    EXPECT_TRUE(status.ok() || absl::IsDataLoss(status)) << status;
-    std::cout << entry.path().filename().native() << ": " << reader.changes.size() << " rows; " << status << " "
-              << (reader.unreadable.empty() ? "" : reader.unreadable.front()) << "\n";
+    EXPECT_THAT(reader.ReadAll(log).ToString(),
+                testing::MatchesRegex("OK|DATA_LOSS: .*(INCIDENT_EVENT|preview of MySQL 5.2).*"))
+        << entry.path();
+    changes[entry.path().filename()] = reader.changes;
+  }
+  return changes;
+}
+
+// TERRANE_MYSQL_LOGS names a folder with more logs, of any server.
+TEST(LogDecoderTest, ReadsOrRefusesOtherLogs) {
+  const std::filesystem::path fixtures = TERRANE_SOURCE_DIR "/tests/fixtures/mysql-log";
+  auto changes = ChangesOfLogsIn(fixtures);
+  for (const char* name : {"mariadb.000001", "mariadb-compressed.000002"}) {
+    EXPECT_THAT(changes[name], testing::ElementsAre(">-1", ">2", "-1>-10", "2>20", "-10>", "20>")) << name;
+    std::string damaged = BytesOfLog(fixtures / name);
+    damaged.at(damaged.size() / 2) ^= 1;
+    EXPECT_TRUE(absl::IsDataLoss(LastColumns().ReadAll(damaged))) << name;
+  }
+  if (const char* const folder = std::getenv("TERRANE_MYSQL_LOGS")) {
+    EXPECT_THAT(ChangesOfLogsIn(folder),
+                testing::Contains(testing::Pair(testing::_, testing::Not(testing::IsEmpty()))));
   }
 }
 
