@@ -7,7 +7,8 @@ add_custom_command(
           --plugin=protoc-gen-grpc=${GRPC_CPP_PLUGIN} ${CMAKE_CURRENT_SOURCE_DIR}/echo.proto
   DEPENDS echo.proto)
 add_library(bench_echo STATIC ${generated}/echo.pb.cc ${generated}/echo.grpc.pb.cc)
-target_compile_options(bench_echo PRIVATE -w)
+target_compile_options(bench_echo PRIVATE -w -g0)
+terrane_whole(bench_echo)
 target_include_directories(bench_echo SYSTEM PUBLIC ${generated})
 target_link_libraries(bench_echo PUBLIC gRPC::grpc++ protobuf::libprotobuf)
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
@@ -16,9 +17,11 @@ add_library(bench_sections STATIC ${sources})
 terrane_whole(bench_sections)
 target_include_directories(bench_sections PUBLIC .)
 target_link_libraries(bench_sections PUBLIC bench_echo tools client storage replication metadata routing version)
+terrane_precompiled(bench_sections)
 add_executable(terrane-bench main.cc without_peers.cc)
 terrane_whole(terrane-bench)
 target_link_libraries(terrane-bench PRIVATE bench_sections)
+terrane_precompiled(terrane-bench)
 
 # The same program with the section `peers`. Only `./dev bench --peers` builds it, since it needs libpq-dev.
 file(GLOB peer_sources CONFIGURE_DEPENDS peers/*.cc)

@@ -1,4 +1,4 @@
-# Every library that Terrane links, all from Debian packages (packages.txt, docs/internals/dependencies.md).
+# Every library that Terrane links, all from Debian packages (packages/build.txt, docs/internals/dependencies.md).
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 find_package(absl REQUIRED)
@@ -7,8 +7,6 @@ find_package(Protobuf REQUIRED)
 find_package(gRPC CONFIG REQUIRED)
 find_package(RocksDB CONFIG REQUIRED)
 find_package(spdlog CONFIG REQUIRED)
-find_package(GTest CONFIG REQUIRED)
-find_package(benchmark CONFIG REQUIRED)
 pkg_check_modules(BSON REQUIRED IMPORTED_TARGET libbson-1.0)
 pkg_check_modules(MONGOC REQUIRED libmongoc-1.0)
 pkg_check_modules(MARIADB REQUIRED libmariadb)

@@ -3,6 +3,7 @@ add_executable(terrane-demo demo.cc demo_main.cc journal.cc loader.cc moves.cc o
                             report.cc screen.cc traffic.cc)
 terrane_whole(terrane-demo)
 target_link_libraries(terrane-demo PRIVATE tools client document version)
+terrane_precompiled(terrane-demo)
 target_compile_definitions(terrane-demo PRIVATE TERRANE_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 add_executable(terrane-plant plant_main.cc)
 target_link_libraries(terrane-plant PRIVATE storage document)

@@ -11,10 +11,11 @@ target_link_libraries(proto PUBLIC protobuf::libprotobuf)
 # Services: stubs and skeletons, for the edges.
 add_library(proto_services STATIC ${service_sources})
 target_link_libraries(proto_services PUBLIC proto gRPC::grpc++)
+terrane_whole(proto_services)
 
 foreach(target proto proto_services)
   set_target_properties(${target} PROPERTIES OUTPUT_NAME terrane_${target})
-  target_compile_options(${target} PRIVATE -w -O1)
+  target_compile_options(${target} PRIVATE -w -g0 $<$<CONFIG:Release>:-O1>)
 endforeach()
 # The messages of each request.
 foreach(stem common documents shard shard_log transactions)

@@ -1,3 +1,4 @@
+include(Tests)
 add_subdirectory(support)
 foreach(name support_test common document query routing frames rpc access web raft replication storage ownership transfer shard
              migration balancer metadata proxy mongo client local_cluster node formats relational cutover
@@ -6,7 +7,8 @@ foreach(name support_test common document query routing frames rpc access web ra
     add_subdirectory(${name})
   endif()
 endforeach()
-foreach(name fuzz model simulation cluster changes transactions resharding build lint clients drivers production import_from packaging docs)
+foreach(name fuzz model simulation cluster changes transactions resharding build lint clients drivers production import_from
+             compare packaging docs)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${name}/CMakeLists.txt)
     add_subdirectory(${name})
   endif()

@@ -55,7 +55,8 @@ bool ShopClient::Transaction() {
   const auto body = [](mongoc_client_session_t* session, void* context, bson_t**, bson_error_t* error) {
     auto& self = *static_cast<ShopClient*>(context);
     const auto options = Own(bson_new());
-    return mongoc_client_session_append(session, options.get(), error) &&
+    bson_t* const with_session = options.get();  // a template argument loses the alignment of the type
+    return mongoc_client_session_append(session, with_session, error) &&
            self.Increment(self.AnyOrder(), "views", options.get()) &&
            self.Increment(self.AnyOrder(), "views", options.get());
   };

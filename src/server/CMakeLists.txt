@@ -6,6 +6,7 @@ add_library(server_main STATIC advertise.cc background.cc certificate_watch.cc f
 terrane_whole(server_main)
 target_include_directories(server_main PUBLIC ${TERRANE_INCLUDE_ROOT}/server)
 target_link_libraries(server_main PUBLIC access common replication rpc version web)
+terrane_precompiled(server_main)
 if(NOT TERRANE_SANITIZE)
   target_link_libraries(server_main PUBLIC PkgConfig::JEMALLOC)  # sanitizers have allocators of their own
 endif()
@@ -13,6 +14,7 @@ endif()
 add_library(proxy_program STATIC mongo_port.cc proxy_program.cc)
 target_link_libraries(proxy_program PUBLIC server_main console mongo)
 terrane_whole(proxy_program)
+terrane_precompiled(proxy_program)
 
 terrane_program(terrane-meta SOURCES meta_main.cc DEPS server_main metadata)
 terrane_program(terrane-shard SOURCES shard_main.cc huge_pages.cc DEPS server_main shard)

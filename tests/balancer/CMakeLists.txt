@@ -1,6 +1,4 @@
-add_library(fleet_support STATIC fleet.cc)
-target_include_directories(fleet_support PUBLIC ${CMAKE_SOURCE_DIR}/tests)
-target_link_libraries(fleet_support PUBLIC balancer)
+terrane_test_library(fleet_support OPTIMIZED SOURCES fleet.cc DEPS balancer)
 
 add_executable(fleet_simulate fleet_simulate.cc)
 target_link_libraries(fleet_simulate PRIVATE fleet_support)

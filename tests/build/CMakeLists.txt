@@ -1,14 +1,12 @@
 # The arrows of docs/internals/architecture.md: compiles one-line files with the include paths of each library.
 set(include_dir ${CMAKE_CURRENT_BINARY_DIR}/includes)
-foreach(name common document query routing rpc raft replication storage ownership transfer shard migration metadata proxy
-             client local_cluster tools)
-  get_target_property(type ${name} TYPE)
-  if(NOT type STREQUAL "INTERFACE_LIBRARY")
-    file(GENERATE OUTPUT ${include_dir}/${name} CONTENT "$<JOIN:$<TARGET_PROPERTY:${name},INCLUDE_DIRECTORIES>,\n>\n")
-  endif()
+get_property(libraries GLOBAL PROPERTY TERRANE_LIBRARIES)
+foreach(name ${libraries})
+  file(GENERATE OUTPUT ${include_dir}/${name} CONTENT "$<JOIN:$<TARGET_PROPERTY:${name},INCLUDE_DIRECTORIES>,\n>\n")
 endforeach()
 add_test(NAME build.WrongArrowsFail
          COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/wrong_arrows.py ${CMAKE_CXX_COMPILER} ${CMAKE_SOURCE_DIR}
                  ${include_dir})
 set_tests_properties(build.WrongArrowsFail PROPERTIES TIMEOUT 300)
 add_test(NAME build.PlantedMistakesFitTheCode COMMAND ${CMAKE_SOURCE_DIR}/tests/mutation/patches_apply.sh)
+add_test(NAME build.SkippedTestsAreNamed COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/skipped_tests.sh)

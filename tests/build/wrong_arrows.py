@@ -60,7 +60,7 @@ def preprocess(library, header):
     """None if the header can be included, else what the compiler said."""
     with open(os.path.join(INCLUDES, library)) as file:
         paths = [line for line in file.read().split("\n") if line]
-    command = [COMPILER, "-std=c++20", "-E", "-x", "c++", "-", "-o", os.devnull]
+    command = [COMPILER, "-std=c++20", "-M", "-x", "c++", "-", "-o", os.devnull]
     for path in paths:
         command += ["-I", path]
     run = subprocess.run(command, input=f'#include "{header}"\n', capture_output=True, text=True)
@@ -73,13 +73,16 @@ PUBLIC = {"storage": "storage/digest.h"}
 
 def header_of(library):
     """One with few includes, to be quick: a wrong arrow is found at the first line anyway."""
-    headers = sorted(glob.glob(f"{SOURCE}/src/{library}/*.h"), key=os.path.getsize)
+    headers = sorted(glob.glob(f"{SOURCE}/src/{library}/**/*.h", recursive=True), key=os.path.getsize)
     return PUBLIC.get(library) or (os.path.relpath(headers[0], f"{SOURCE}/src") if headers else None)
 
 
 built = set(os.listdir(INCLUDES))
+# src/server has the mains, which may include everything.
+folders = {entry.name for entry in os.scandir(f"{SOURCE}/src") if entry.is_dir()} - {"server"}
+assert folders == built == ARROWS.keys(), f"these need a terrane_library and ARROWS: {(folders ^ built) | (folders ^ ARROWS.keys())}"
 cases = []  # library, header, allowed, what a refusal must say
-for library in sorted(built & ARROWS.keys()):
+for library in sorted(built):
     for other in sorted(ARROWS):
         header = header_of(other)
         if header and other != library:

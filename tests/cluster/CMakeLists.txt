@@ -1,14 +1,10 @@
-# The programs from which users upgrade.
-set(old_release 5bbd9fd)
-set(old_programs ${CMAKE_BINARY_DIR}/releases/${old_release})
-add_custom_command(
-  OUTPUT ${old_programs}/done
-  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/old_programs.sh ${old_release} ${old_programs}
-  COMMAND ${CMAKE_COMMAND} -E touch ${old_programs}/done
-  DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/old_programs.sh
-  COMMENT "programs of ${old_release}, for the tests of upgrades")
-add_custom_target(old_programs DEPENDS ${old_programs}/done)
+terrane_cluster_test(cluster_test DEPS metadata support_certificates
+                     SERIAL Failover DeposedLeader Clock FaultPairs PulledCable HotSpot ManyMoves DetachedCluster UpgradeTest)
 
-terrane_cluster_test(cluster_test DEPS metadata support_certificates)
-target_compile_definitions(cluster_test PRIVATE TERRANE_OLD_PROGRAMS="${old_programs}")
-add_dependencies(cluster_test old_programs)
+# The programs from which users upgrade.
+foreach(release 5bbd9fd faaaf44)
+  add_test(NAME releases.${release}
+           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/old_programs.sh ${release} ${CMAKE_BINARY_DIR}/releases/${release})
+  set_tests_properties(releases.${release} PROPERTIES FIXTURES_SETUP old_programs RUN_SERIAL TRUE TIMEOUT 3600)
+endforeach()
+terrane_test_property(cluster_test "UpgradeTest|AdoptTest" FIXTURES_REQUIRED old_programs)

@@ -5,28 +5,43 @@
 # usage: old_programs.sh COMMIT DIRECTORY
 #
 # Without archive and history, as in a source package, DIRECTORY/missing says why, and those tests are skipped.
+# In CI that is a failure.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 commit=$1
-directory=$2
-programs=(terrane terrane-meta terrane-shard terrane-proxy)
+directory=$(realpath -m "$2")
+programs=(terrane-meta terrane-shard terrane-proxy)
 
+missing() {
+  echo "$*" | tee "$directory/missing"
+  exit 0
+}
+
+# The released programs need the libraries of Debian 12.
+unpack() {
+  local archive=$root/../shared/releases/$commit.tar.xz
+  [[ -f $archive ]] && tar -xJf "$archive" -C "$directory" --strip-components=1 && "$directory/terrane-shard" --version
+}
+
+build() {
+  git -C "$root" cat-file -e "$commit^{commit}" 2>/dev/null ||
+    missing "the history of $root lacks commit $commit; use a whole clone"
+  work=$(mktemp -d)
+  trap 'rm -rf "$work"' EXIT
+  git -C "$root" archive "$commit" | tar -x -C "$work"
+  cd "$work"
+  # The programs need neither the tests nor their libraries.
+  sed -i -E '/add_subdirectory\((tests|bench)\)/d; s/-O2 -g1/-Og -w/' CMakeLists.txt
+  sed -i '/find_package(benchmark/d' cmake/Dependencies.cmake
+  { cmake --preset release && ninja -C build/release -j "$(nproc)" "${programs[@]}"; } >"$directory/log" 2>&1 ||
+    missing "commit $commit does not build on this system: see $directory/log"
+  for program in "${programs[@]}"; do
+    strip -o "$directory/$program" "build/release/bin/$program"
+  done
+}
+
+[[ ! -f $directory/done ]] || exit 0
 rm -rf "$directory"
 mkdir -p "$directory"
-archive=$root/../shared/releases/$commit.tar.xz
-if [[ -f $archive ]]; then
-  tar -xJf "$archive" -C "$directory" --strip-components=1
-  exit 0
-fi
-if ! git -C "$root" cat-file -e "$commit^{commit}" 2>/dev/null; then
-  echo "neither $archive nor commit $commit in the history of $root" >"$directory/missing"
-  exit 0
-fi
-work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
-git -C "$root" archive "$commit" | tar -x -C "$work"
-(cd "$work" && cmake --preset release && ninja -C build/release "${programs[@]}") >"$directory/log" 2>&1 ||
-  { tail -20 "$directory/log" >&2; exit 1; }
-for program in "${programs[@]}"; do
-  strip -o "$directory/$program" "$work/build/release/bin/$program"
-done
+unpack || build
+touch "$directory/done"

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "client/client.h"
+#include "cluster/old_programs.h"
 #include "common/process.h"
 #include "common/random.h"
 #include "common/status.h"
@@ -343,17 +344,19 @@ TEST_F(ServeTest, ADiskThatWasPutBackIsRefused) {
   EXPECT_THAT(first.Output(), HasSubstr("old copy"));
 }
 
-class AdoptTest : public ServeTest {
+class AdoptTest : public ServeTest, public ::testing::WithParamInterface<OldRelease> {
  protected:
   static std::unique_ptr<MiniCluster> OldCluster(int shards) {
-    if (fs::exists(fs::path(TERRANE_OLD_PROGRAMS) / "missing")) return nullptr;
-    return MiniCluster::Start({.shards = shards, .programs = TERRANE_OLD_PROGRAMS}).value();
+    if (!GetParam().WhyMissing().empty()) return nullptr;
+    return MiniCluster::Start({.shards = shards, .programs = GetParam().Programs()}).value();
   }
 };
 
-TEST_F(AdoptTest, OpensALocalClusterOfTheFirstRelease) {
+INSTANTIATE_TEST_SUITE_P(Releases, AdoptTest, ::testing::ValuesIn(kOldReleases));
+
+TEST_P(AdoptTest, OpensALocalClusterOfTheRelease) {
   const auto old = OldCluster(1);
-  if (old == nullptr) GTEST_SKIP() << "the programs of the first release are missing";
+  if (old == nullptr) GTEST_SKIP() << GetParam().WhyMissing();
   ASSERT_EQ(old->Terrane({"collection", "create", "a.b"}).exit, 0);
   ASSERT_EQ(old->Terrane({"insert", "a.b", R"({"_id": 1, "text": "old"})"}).exit, 0);
   NodeProcess node(old->directory(), addresses_[0]);
@@ -366,9 +369,9 @@ TEST_F(AdoptTest, OpensALocalClusterOfTheFirstRelease) {
   EXPECT_EQ(*found, 1);
 }
 
-TEST_F(AdoptTest, RefusesALargerClusterWithWhatToDo) {
+TEST_P(AdoptTest, RefusesALargerClusterWithWhatToDo) {
   const auto old = OldCluster(2);
-  if (old == nullptr) GTEST_SKIP() << "the programs of the first release are missing";
+  if (old == nullptr) GTEST_SKIP() << GetParam().WhyMissing();
   ASSERT_TRUE(old->processes().Stop().ok());
   NodeProcess node(old->directory(), addresses_[0]);
   EXPECT_THAT(node.Start().ToString(), HasSubstr("terrane cluster start --dir " + old->directory().native()));

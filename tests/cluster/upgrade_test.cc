@@ -1,4 +1,4 @@
-// Versions that mix: upgrades from the first release, whose programs old_programs.sh provides, while clients work; and
+// Versions that mix: upgrades from each release, whose programs old_programs.sh provides, while clients work; and
 // replicas that are older than their cluster.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "cluster/old_programs.h"
 #include "common/feature_level.h"
 #include "common/status.h"
 #include "local_cluster/cluster_file.h"
@@ -28,14 +29,10 @@ namespace fs = std::filesystem;
 
 enum class Version { kOld, kNew };
 
-class UpgradeTest : public ::testing::Test {
+class UpgradeTest : public ::testing::TestWithParam<OldRelease> {
  protected:
   void SetUp() override {
-    if (std::ifstream missing(fs::path(TERRANE_OLD_PROGRAMS) / "missing"); missing) {
-      std::string why;
-      std::getline(missing, why);
-      GTEST_SKIP() << why;
-    }
+    if (const std::string why = GetParam().WhyMissing(); !why.empty()) GTEST_SKIP() << why;
     Use(Version::kOld);
     auto cluster = MiniCluster::Start({.replicas = 3, .metadata = 3, .proxies = 2, .programs = programs_.path()});
     ASSERT_TRUE(cluster.ok()) << cluster.status();
@@ -44,8 +41,7 @@ class UpgradeTest : public ::testing::Test {
 
   // Processes that start from now on have this version.
   void Use(Version version) {
-    const fs::path from =
-        version == Version::kOld ? fs::path(TERRANE_OLD_PROGRAMS) : fs::path(TERRANE_BINARY_DIR) / "bin";
+    const fs::path from = version == Version::kOld ? GetParam().Programs() : fs::path(TERRANE_BINARY_DIR) / "bin";
     for (const char* program : {"terrane-meta", "terrane-shard", "terrane-proxy"}) {
       fs::remove(programs_.path() / program);
       fs::create_symlink(from / program, programs_.path() / program);
@@ -89,7 +85,9 @@ class UpgradeTest : public ::testing::Test {
   std::unique_ptr<test::CounterWorkload> workload_;
 };
 
-TEST_F(UpgradeTest, RollingUpgradeUnderTraffic) {
+INSTANTIATE_TEST_SUITE_P(Releases, UpgradeTest, ::testing::ValuesIn(kOldReleases));
+
+TEST_P(UpgradeTest, RollingUpgradeUnderTraffic) {
   auto workload = test::CounterWorkload::Start(
       {.proxy = cluster_->Endpoint("p1"), .other_proxies = {cluster_->Endpoint("p2")}, .collection = "test.counters"});
   ASSERT_TRUE(workload.ok()) << workload.status();
@@ -103,9 +101,13 @@ TEST_F(UpgradeTest, RollingUpgradeUnderTraffic) {
   Change("p1", Version::kNew);
   ASSERT_FALSE(HasFatalFailure());
   CliResult finish = cluster_->Terrane({"upgrade", "finish", "--proxy=" + cluster_->Endpoint("p1")});
-  EXPECT_EQ(finish.exit, 1);
-  EXPECT_THAT(finish.err, HasSubstr("replica 1 of shard s2")) << "it is still the old program";
-  EXPECT_THAT(finish.err, HasSubstr("the proxy at 127.0.0.1"));
+  if (GetParam().feature_level < kFeatureLevel) {
+    EXPECT_EQ(finish.exit, 1);
+    EXPECT_THAT(finish.err, HasSubstr("replica 1 of shard s2")) << "it is still the old program";
+    EXPECT_THAT(finish.err, HasSubstr("the proxy at 127.0.0.1"));
+  } else {
+    EXPECT_EQ(finish.exit, 0) << finish.err;
+  }
 
   ChangeAll({"s2-a", "s2-b", "s2-c", "p2"}, Version::kNew);
   // One of each goes back, and forward again.

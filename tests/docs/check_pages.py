@@ -62,7 +62,7 @@ problems += [f"docs/internals/architecture.md does not name the library src/{fol
              for folder in sorted((SOURCE / "src").iterdir()) if folder.is_dir() and f"`{folder.name}`" not in architecture]
 
 dependencies = (DOCS / "internals/dependencies.md").read_text()
-for line in (SOURCE / "packages.txt").read_text().splitlines():
+for line in "".join(path.read_text() for path in (SOURCE / "packages").glob("*.txt")).splitlines():
     problems += [f"docs/internals/dependencies.md does not name the package {package.split(':')[0]}"
                  for package in line.split("#")[0].split() if package.split(":")[0] not in dependencies]
 

@@ -1,2 +1,2 @@
 # libbson is a second opinion here.
-terrane_test(document_test DEPS document PkgConfig::BSON FILE_BY_FILE)
+terrane_test(document_test DEPS document PkgConfig::BSON)

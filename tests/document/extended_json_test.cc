@@ -13,7 +13,7 @@
 #include "document/validate.h"
 #include "documents.h"
 
-namespace terrane::document {
+namespace terrane::document::extended_json_test {
 namespace {
 
 using testing::HasSubstr;
@@ -470,4 +470,4 @@ TEST(ExtendedJsonTest, DamagedTextNeverDoesHarm) {
 }
 
 }  // namespace
-}  // namespace terrane::document
+}  // namespace terrane::document::extended_json_test

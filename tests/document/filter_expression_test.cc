@@ -4,7 +4,7 @@
 #include "document/filter.h"
 #include "documents.h"
 
-namespace terrane::document {
+namespace terrane::document::filter_expression_test {
 namespace {
 
 constexpr int64_t kNow = 1700000000123;
@@ -120,4 +120,4 @@ TEST(FilterExpressionTest, WhatAnExpressionProvesHolds) {
 }
 
 }  // namespace
-}  // namespace terrane::document
+}  // namespace terrane::document::filter_expression_test

@@ -6,7 +6,7 @@
 #include "document/builder.h"
 #include "documents.h"
 
-namespace terrane::document {
+namespace terrane::document::filter_test {
 namespace {
 
 struct Case {
@@ -555,4 +555,4 @@ TEST(FilterTest, ElementFilters) {
 }
 
 }  // namespace
-}  // namespace terrane::document
+}  // namespace terrane::document::filter_test

@@ -9,7 +9,7 @@
 #include "document/filter.h"
 #include "documents.h"
 
-namespace terrane::document {
+namespace terrane::document::projection_test {
 namespace {
 
 struct Case {
@@ -166,4 +166,4 @@ TEST(ProjectionTest, RefusesByName) {
 }
 
 }  // namespace
-}  // namespace terrane::document
+}  // namespace terrane::document::projection_test

@@ -10,7 +10,7 @@
 #include "document/key_encoding.h"
 #include "documents.h"
 
-namespace terrane::document {
+namespace terrane::document::shard_key_test {
 namespace {
 
 ShardKeyPattern Pattern(const char* spec) {
@@ -339,4 +339,4 @@ TEST(ShardKeyTargetsTest, RandomFiltersNeverMissAMatch) {
 }
 
 }  // namespace
-}  // namespace terrane::document
+}  // namespace terrane::document::shard_key_test

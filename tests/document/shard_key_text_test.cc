@@ -6,7 +6,7 @@
 #include "common/status.h"
 #include "document/extended_json.h"
 
-namespace terrane::document {
+namespace terrane::document::shard_key_text_test {
 namespace {
 
 using testing::HasSubstr;
@@ -56,4 +56,4 @@ TEST(ShardKeyTextTest, ErrorsNameTheShardKey) {
 }
 
 }  // namespace
-}  // namespace terrane::document
+}  // namespace terrane::document::shard_key_text_test

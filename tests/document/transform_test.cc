@@ -5,7 +5,7 @@
 
 #include "documents.h"
 
-namespace terrane::document {
+namespace terrane::document::transform_test {
 namespace {
 
 struct TransformCase {
@@ -131,4 +131,4 @@ TEST(TransformTest, ReadsOnlyTheFieldsThatItNames) {
 }
 
 }  // namespace
-}  // namespace terrane::document
+}  // namespace terrane::document::transform_test

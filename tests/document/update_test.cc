@@ -10,7 +10,7 @@
 #include "document/limits.h"
 #include "documents.h"
 
-namespace terrane::document {
+namespace terrane::document::update_test {
 namespace {
 
 constexpr int64_t kNow = 1700000000123;
@@ -423,4 +423,4 @@ TEST(UpdateTest, Upsert) {
 }
 
 }  // namespace
-}  // namespace terrane::document
+}  // namespace terrane::document::update_test

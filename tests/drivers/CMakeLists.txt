@@ -12,7 +12,7 @@ set(with_node OldestNodeDriverSurvivesMovesAndFailovers NewestNodeDriverSurvives
 foreach(name ${with_python} ${with_node})
   add_test(NAME drivers.${name}
            COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/run_drivers.py $<TARGET_FILE:terrane> ${packages} ${name})
-  set_tests_properties(drivers.${name} PROPERTIES TIMEOUT 300 RUN_SERIAL TRUE LABELS cluster)
+  set_tests_properties(drivers.${name} PROPERTIES TIMEOUT 300 LABELS cluster)
 endforeach()
 list(TRANSFORM with_node PREPEND drivers.)
 set_tests_properties(${with_node} PROPERTIES FIXTURES_REQUIRED driver_packages)

@@ -1,38 +1,50 @@
 #!/usr/bin/env bash
-# affected.py must name each file that a change can concern, and no other.
+# With a record of what has passed, tidy.py must check each unit that a change can concern, and no other.
 set -euo pipefail
-affected=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)/affected.py
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-cd "$work"
-git init -q
-mkdir a b
-touch a/base.proto a/low.h b/alone.cc .clang-tidy README.md CMakeLists.txt b/CMakeLists.txt
-echo 'import "a/base.proto";' >a/api.proto
-echo '#include "a/low.h"' >a/high.h
-echo '#include "high.h"' >a/user.cc
-echo '#include "a/api.grpc.pb.h"' >a/service.cc
-git add .
-git -c user.name=test -c user.email=test@example.org commit -qm start
-all='a/high.h a/low.h a/service.cc a/user.cc b/alone.cc'
+mkdir -p "$work"/first/{tests/lint,src/{a/inner,b,c},proto,generated,cmake}
+cd "$work/first"
+cp "$root"/tests/lint/{*.py,*.cc} tests/lint
+cp "$root/.clang-tidy" .
+touch proto/base.proto generated/api.grpc.pb.h src/a/low.h src/a/inner/part.cc src/b/alone.cc
+echo 'import "base.proto";' >proto/api.proto
+echo '#include "a/low.h"' >src/a/high.h
+echo '#include "high.h"' >src/a/user.cc
+echo '#include "api.grpc.pb.h"' >src/c/service.cc
+a=src/a/inner/part.cc b=src/b/alone.cc c=src/c/service.cc flags='' headers=none
 
-# expect NAME CHANGE FILES [COMMIT]
-expect() {
-  local files found
+# Prints the first file of each unit that was checked.
+lint() {
+  local files file
+  mapfile -t files < <(find src -name '*.cc')
+  for file in "${files[@]}"; do
+    printf '{"directory": "%s", "file": "%s", "command": "c++ %s -o %s/CMakeFiles/x.dir/out.o -c %s"}\n' \
+      "$PWD" "$file" "-I$PWD/src -I$PWD/generated -DROOT=$PWD $flags" "${file:0:5}" "$file"
+  done | paste -sd, | sed 's/.*/[&]/' >compile_commands.json
+  { tests/lint/tidy.py --passed passed . "$headers" "${files[@]}" || true; } |
+    sed -nE 's/^lint: (checked|failed) (\S+).*/\2/p' | LC_ALL=C sort | paste -sd' '
+}
+
+# expect NAME CHANGE UNITS, in another checkout
+expect() (
+  cp -r "$work/first" "$work/$1"
+  cd "$work/$1"
   eval "$2"
-  mapfile -t files < <(find a b -name '*.cc' -o -name '*.h' | LC_ALL=C sort)
-  found=$("$affected" "${4:-HEAD}" "${files[@]}" | paste -sd' ')
+  found=$(lint)
   [[ $found == "$3" ]] || { echo "$1: expected '$3', got '$found'"; exit 1; }
   echo "$1: ok"
-  git checkout -q .
-  git clean -qf
-}
-expect NamesNothingAfterChangeOfText 'echo >>README.md' ''
-expect NamesChangedAndNewFiles 'echo >>b/alone.cc; touch b/new.cc' 'b/alone.cc b/new.cc'
-expect FollowsIncludes 'echo >>a/low.h' 'a/high.h a/low.h a/user.cc'
-expect FollowsIncludesOfRemovedHeader 'rm a/low.h' 'a/high.h a/user.cc'
-expect FollowsImportsOfProtos 'echo >>a/base.proto' 'a/service.cc'
-expect NamesFolderWithOtherFlags 'echo >>b/CMakeLists.txt' 'b/alone.cc'
-expect NamesAllWithOtherFlags 'echo >>CMakeLists.txt' "$all"
-expect NamesAllWithOtherChecks 'echo >>.clang-tidy' "$all"
-expect NamesAllWhenCommitIsUnknown true "$all" 0123456789abcdef0123456789abcdef01234567
+)
+expect NamesAllWithoutRecord true "$a $b $c"
+lint >/dev/null
+expect NamesNothingAfterChangeOfTextOrCmake 'echo >>README.md; echo >>cmake/a.cmake; flags=-O1' ''
+expect NamesChangedFile "echo >>$b" "$b"
+expect NamesNewFile 'touch src/b/new.cc' "$b"
+expect FollowsIncludes 'echo >>src/a/low.h' "$a"
+expect FollowsIncludesOfRemovedHeader 'rm src/a/low.h' "$a"
+expect FollowsImportsOfProtos 'echo >>proto/base.proto' "$c"
+expect NamesUnitOfHeaderThatIsNoLongerExempt 'headers=low.h' "$a"
+expect NamesAllWithOtherFlags 'flags=-DOTHER' "$a $b $c"
+expect NamesAllWithOtherChecks 'echo >>.clang-tidy' "$a $b $c"
+expect RecordsOnlyWhatPasses "echo 'int* pointer = 0;' >$b; echo >>$c; lint >/dev/null" "$b"

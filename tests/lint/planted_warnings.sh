@@ -4,6 +4,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
+./dev lint tests/lint/run.sh  # builds the plugin
 
 cat >"$work/planted.h" <<'CODE'
 struct Base {
@@ -69,4 +70,8 @@ expect FindsAliasThatOnlyLaterFileUses 2 'second.cc:2 misc-unused-alias-decls' '
 expect KeepsMacroFromLaterFile 2 '' '#define third 3'
 expect PassesWhenNamesClash 3 '' 'static int taken = 2;'
 expect FindsWarningWhenNamesClash 3 'second.cc:2 modernize-use-nullptr' 'static int* taken = 0;'
+expect FindsMisuseOfLibraryType 1 'second.cc:3 readability-container-size-empty' \
+  '#include <vector>\nbool None(const std::vector<int>& all) { return all.size() == 0; }'
+expect FindsLibraryClassInWrongNamespace 1 'second.cc:3 bugprone-forward-declaration-namespace' \
+  '#include <new>\nclass bad_alloc;  // NOLINT(readability-identifier-naming)'
 expect FindsCompileError 3 'second.cc:2 clang-diagnostic-error' 'int second = undeclared;'

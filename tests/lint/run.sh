@@ -1,15 +1,16 @@
 #!/usr/bin/env bash
 # ./dev lint: clang-tidy over C++, mypy and flake8 over Python, shellcheck over shell scripts.
 #   run.sh BUILD_DIRECTORY [--all | FILE...]
-# Without files: all that git knows, less tests/lint/exempt.txt. Without --all, clang-tidy then leaves out the files that no
-# change since tests/lint/passed.txt can concern.
+# Without files: all that git knows, less tests/lint/exempt.txt. Without --all, clang-tidy then leaves out the units that have
+# passed with the same inputs (tests/lint/passed-hashes.txt).
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 readonly BUILD=$1
 shift
 
-passed=
-(($#)) || passed=$(grep -v '^#' tests/lint/passed.txt)
+# ./dev lint builds the plugin.
+options=(--plugin "$PWD/build/lint/tests/lint/libown_code_plugin.so")
+(($#)) || options+=(--passed tests/lint/passed-hashes.txt)
 if (($#)) && [[ $1 != --all ]]; then
   files=("$@")
 else
@@ -50,20 +51,18 @@ if ((${#cpp[@]})); then
     fi
   done
   headers=$(IFS='|'; echo "${together[*]:-none}")
-  if [[ -n $passed ]]; then
-    affected=$(tests/lint/affected.py "$passed" "${inputs[@]}")
-    before=${#inputs[@]}
-    mapfile -t inputs < <(printf %s "$affected")
-    echo "lint: clang-tidy checks ${#inputs[@]} of $before inputs; the others are as they were when ${passed:0:7} passed"
-  fi
-  tests/lint/tidy.py "$BUILD" "(^|/)($headers)\$" "${inputs[@]}" || failed=1
+  tests/lint/tidy.py "${options[@]}" "$BUILD" "(^|/)($headers)\$" "${inputs[@]}" || failed=1
 fi
 if ((${#python[@]})); then
   flake8 --max-line-length 140 "${python[@]}" || failed=1
-  # One at a time: scripts of different folders may have the same name.
-  for file in "${python[@]}"; do
-    mypy --strict --ignore-missing-imports --no-error-summary --cache-dir "$BUILD/mypy" "$file" || failed=1
-  done
+  # One folder at a time: scripts of different folders may have the same name.
+  while read -r folder; do
+    scripts=()
+    for file in "${python[@]}"; do
+      if [[ $file == "$folder/${file##*/}" || ./$file == "$folder/${file##*/}" ]]; then scripts+=("$file"); fi
+    done
+    mypy --strict --ignore-missing-imports --no-error-summary --cache-dir "$BUILD/mypy" "${scripts[@]}" || failed=1
+  done < <(dirname "${python[@]}" | sort -u)
 fi
 if ((${#shell[@]})); then shellcheck "${shell[@]}" || failed=1; fi
 

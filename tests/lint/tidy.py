@@ -1,9 +1,10 @@
-#!/usr/bin/env python3
-"""Runs clang-tidy over C++ files: tidy.py BUILD_DIRECTORY HEADER_FILTER FILE...
+#!/usr/bin/python3 -B
+"""Runs clang-tidy over C++ files.
 
-clang-tidy spends most of its time in library headers, so source files with the same folder and flags share one
+clang-tidy spends most of its time in library headers, so source files with the same library and flags share one
 translation unit. The unit holds their text and does not #include them, because some checks look only at the main file.
 """
+import argparse
 import json
 import os
 import re
@@ -12,11 +13,17 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-CONFIG = Path(__file__).resolve().parents[2] / ".clang-tidy"
+from inputs import hash_of
+
+HERE = Path(__file__).resolve().parent
+ROOT = HERE.parents[1]
+CONFIG = ROOT / ".clang-tidy"
+RECORD_HEADER = "# The units that clang-tidy has passed: first file, and hash of all inputs. ./dev lint writes this file.\n"
 # At an #undef, readability-duplicate-include forgets the includes that it has seen.
 SEPARATOR = "#undef TERRANE_LINT_NEXT_FILE"
 COMMENT_OR_LITERAL = re.compile(r'''//[^\n]*|/\*.*?\*/|R"(\w*)\(.*?\)\1"|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\])\'''', re.S)
@@ -28,6 +35,10 @@ class Unit:
     files: list[Path]
     directory: str = ""
     command: tuple[str, ...] = ()  # without input and output
+
+    @property
+    def name(self) -> str:
+        return os.path.relpath(self.files[0], ROOT)
 
 
 def can_share(file: Path) -> bool:
@@ -41,26 +52,27 @@ def can_share(file: Path) -> bool:
 
 def plan(build: Path, files: list[Path]) -> list[Unit]:
     """Returns the units, largest first. A file without a compile command, such as a header, is a unit by itself."""
-    sharing = set(filter(can_share, files))
-    groups: dict[tuple[Path, str, tuple[str, ...]], set[Path]] = {}
+    sharing = {file: can_share(file) for file in files}
+    groups: dict[tuple[str, str, tuple[str, ...]], set[Path]] = {}
     for entry in json.loads((build / "compile_commands.json").read_text()):
         file = Path(entry["directory"], entry["file"]).resolve()
         if file in sharing:
             words = shlex.split(entry["command"])
             command = tuple(words[:words.index("-o")])  # CMake ends each command with -o OUTPUT -c INPUT
-            groups.setdefault((file.parent, entry["directory"], command), set()).add(file)
+            library = os.path.dirname(words[len(command) + 1].partition(".dir/")[0])
+            groups.setdefault((library if sharing[file] else str(file), entry["directory"], command), set()).add(file)
     units = [Unit(sorted(group), directory, command) for (_, directory, command), group in groups.items()]
     units += [Unit([file]) for file in sorted(set(files).difference(*groups.values()))]
     return sorted(units, key=lambda unit: -sum(file.stat().st_size for file in unit.files))
 
 
-def tidy(build: Path, header_filter: str, file: Path) -> tuple[bool, str]:
-    result = subprocess.run(["clang-tidy", "-p", str(build), "--quiet", f"--header-filter={header_filter}", str(file)],
+def tidy(build: Path, options: list[str], file: Path) -> tuple[bool, str]:
+    result = subprocess.run(["clang-tidy", "-p", str(build), "--quiet", *options, str(file)],
                             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
     return result.returncode == 0, re.sub(r"(?m)^\d+ .* generated\.\n", "", result.stdout)
 
 
-def tidy_joined(header_filter: str, unit: Unit) -> tuple[bool, str]:
+def tidy_joined(options: list[str], unit: Unit) -> tuple[bool, str]:
     """Checks the files as one. The output names the real files and lines; clang-tidy would ignore #line."""
     lines, places = [], []
     for file in unit.files:
@@ -71,35 +83,65 @@ def tidy_joined(header_filter: str, unit: Unit) -> tuple[bool, str]:
         joined = Path(work, "unit.cc")
         joined.write_text("".join(lines))
         shutil.copy(CONFIG, work)
-        arguments = [*unit.command, "-iquote", str(unit.files[0].parent), "-c", str(joined)]
+        arguments = [*unit.command, *sorted({f"-iquote{file.parent}" for file in unit.files}), "-c", str(joined)]
         entry = {"directory": unit.directory, "file": str(joined), "arguments": arguments}
         Path(work, "compile_commands.json").write_text(json.dumps([entry]))
-        passed, output = tidy(Path(work), header_filter, joined)
+        passed, output = tidy(Path(work), options, joined)
     return passed, re.sub(re.escape(str(joined)) + r":(\d+)", lambda match: places[int(match[1]) - 1], output)
 
 
-def check(build: Path, header_filter: str, unit: Unit) -> bool:
+def check(build: Path, options: list[str], unit: Unit) -> bool:
     if len(unit.files) == 1:
-        passed, output = tidy(build, header_filter, unit.files[0])
+        passed, output = tidy(build, options, unit.files[0])
     else:
-        passed, output = tidy_joined(header_filter, unit)
+        passed, output = tidy_joined(options, unit)
         # The compiler may object only because the files were joined: two of them define the same name, for example.
         if errors := re.findall(r"(?m)^.*error: .*\[clang-diagnostic-.*$", output):
             print(f"lint: splitting a unit of {len(unit.files)} files: {errors[0].replace('error: ', '')}", flush=True)
             blamed = [file for file in unit.files if any(error.startswith(f"{file}:") for error in errors)]
             others = [file for file in unit.files if file not in blamed]
             parts = [blamed, others] if blamed and others else [[file] for file in unit.files]
-            return all([check(build, header_filter, replace(unit, files=part)) for part in parts])
+            return all([check(build, options, replace(unit, files=part)) for part in parts])
     print(output, end="", flush=True)
     return passed
 
 
+def checks_in_use() -> str:
+    version = re.findall(r"version (\d+)", subprocess.check_output(["clang-tidy", "--version"], text=True))
+    return "".join([*version, CONFIG.read_text(), (HERE / "tidy.py").read_text(), (HERE / "own_code_plugin.cc").read_text()])
+
+
 def main() -> int:
-    build, header_filter = Path(sys.argv[1]), sys.argv[2]
-    units = plan(build, [Path(name).resolve() for name in sys.argv[3:]])
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--plugin", help="own_code_plugin.cc, compiled")
+    parser.add_argument("--passed", type=Path, help="skip the units of this record, and write it anew")
+    parser.add_argument("build", type=Path)
+    parser.add_argument("header_filter")
+    parser.add_argument("files", type=Path, nargs="*")
+    given = parser.parse_args()
+    options = [f"--header-filter={given.header_filter}"]
+    if given.plugin:
+        options += [f"--load={given.plugin}", "--checks=terrane-own-code"]
+    os.environ.setdefault("GLIBC_TUNABLES", "glibc.malloc.hugetlb=1")  # syntax trees are quicker to walk in huge pages
+    checks = checks_in_use() if given.passed else ""
+    known = set(given.passed.read_text().splitlines(keepends=True)) if given.passed and given.passed.exists() else set()
+
+    def line_if_passed(unit: Unit) -> str:
+        line = f"{unit.name} {hash_of(ROOT, unit.files, unit.command, checks, given.header_filter)}\n"
+        if line in known:
+            return line
+        start = time.monotonic()
+        passed = check(given.build, options, unit)
+        others = f" and {len(unit.files) - 1} more" if unit.files[1:] else ""
+        print(f"lint: {'checked' if passed else 'failed'} {unit.name}{others} in {time.monotonic() - start:.0f} s\n", end="", flush=True)
+        return line if passed else ""
+
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        results = list(pool.map(lambda unit: check(build, header_filter, unit), units))
-    return 0 if all(results) else 1
+        lines = list(pool.map(line_if_passed, plan(given.build, [file.resolve() for file in given.files])))
+    if given.passed:
+        given.passed.write_text(RECORD_HEADER + "".join(sorted(lines)))
+        print(f"lint: {sum(line in known for line in lines)} of {len(lines)} units had passed clang-tidy with the same inputs")
+    return 0 if all(lines) else 1
 
 
 if __name__ == "__main__":

@@ -1,2 +1,2 @@
 terrane_test(metadata_test DEPS metadata)
-target_include_directories(metadata_test PRIVATE ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/tests)
+target_include_directories(metadata_test PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})

@@ -1,1 +1,1 @@
-terrane_test(routing_test DEPS routing)
+terrane_test(routing_test OPTIMIZED DEPS routing)

@@ -17,9 +17,8 @@ export GIT_CEILING_DIRECTORIES=$work
 mapfile -t patches < <(realpath "$@")
 
 mkdir -p "$work"
-[[ -f $root/build/release/build.ninja ]] || (cd "$root" && cmake --preset release >/dev/null)
+"$root/dev" build system_simulate >"$work/build.log" || { tail -20 "$work/build.log"; exit 1; }
 cd "$root/build/release"
-ninja system_simulate >"$work/build.log" || { tail -20 "$work/build.log"; exit 1; }
 ninja -t commands system_simulate >"$work/commands"
 link=$(tail -1 "$work/commands")
 declare -A recompiled
@@ -31,14 +30,16 @@ compile() {
 
 # build PATCH DIRECTORY
 build() {
-  local files file command library patched="" libraries=""
+  local files file folder unit command library patched="" libraries=""
   mapfile -t files < <(sed -n 's|^+++ b/||p' "$1")
   (cd "$root" && cp --parents -t "$2" "${files[@]}" && cd "$2" && git apply "$1") || return
   for file in "${files[@]}"; do
     if ! command=$(grep -m1 -- " -c .*/$file$" "$work/commands"); then
       # The library is one compilation unit, so its other files may have inlined the correct code. -fPIC forbids that.
-      command=$(grep -m1 -- " -c .*/${file%/*}/CMakeFiles/.*/Unity/" "$work/commands") || return
-      library=$work/$(basename "${file%/*}").o
+      folder=$(cut -d/ -f1,2 <<<"$file")
+      unit=$(grep -rlF --include='*_cxx.cxx' "/$file\"" "$folder/CMakeFiles") || return
+      command=$(grep -m1 -- " -c .*/$unit$" "$work/commands") || return
+      library=$work/${unit//\//_}.o
       [[ -n ${recompiled[$library]:-} ]] || compile "$command" "${command##* -c }" "$library" "-O1 -fPIC" || return
       recompiled[$library]=yes
       [[ $libraries == *"$library"* ]] || libraries+=" '$library'"

@@ -9,7 +9,6 @@ namespace terrane::simulation {
 
 using raft::Entry;
 using raft::EntryType;
-using raft::Message;
 using raft::MessageType;
 using raft::Ready;
 using raft::operator+;
@@ -249,7 +248,7 @@ void RaftReplica::TakeReady() {
   for (const Entry& entry : ready.entries) {
     Check(group_.ledger.Appended(*core_->log().TermAt(entry.index - 1), entry));
   }
-  for (const Message& message : ready.messages) Post(message);
+  for (const raft::Message& message : ready.messages) Post(message);
   const bool snapshot = ready.snapshot.has_value();
   if (snapshot) {
     world().Probe("checkpoint installed");
@@ -334,12 +333,12 @@ void RaftReplica::AnnounceLeader() {
 
 // ---- network --------------------------------------------------------------------------------------------------------
 
-void RaftReplica::Post(const Message& message) {
+void RaftReplica::Post(const raft::Message& message) {
   RaftReplica* to = Find(message.to);
   world().Send(this, to, "raft", [to, message] { to->Deliver(message); });
 }
 
-void RaftReplica::Deliver(const Message& message) {
+void RaftReplica::Deliver(const raft::Message& message) {
   if (world().tracing()) world().Trace(StrCat("  ", group_.name, " ", raft::ToString(message)));
   if (message.type == MessageType::kInstallSnapshot && message.term >= core_->term()) {
     if (core_->WantsSnapshot(message, Now())) {
@@ -353,7 +352,7 @@ void RaftReplica::Deliver(const Message& message) {
 }
 
 // Fetches the data for a snapshot message, from whoever has enough.
-void RaftReplica::Fetch(const Message& message) {
+void RaftReplica::Fetch(const raft::Message& message) {
   fetching_ = true;
   RaftReplica* source =
       world().Chance(700) ? Find(message.from) : group_.replicas[world().random().Below(group_.replicas.size())];
@@ -369,7 +368,7 @@ void RaftReplica::Fetch(const Message& message) {
       [this, message](absl::StatusOr<Fetched> fetched) { FetchedCheckpoint(message, fetched); });
 }
 
-void RaftReplica::FetchedCheckpoint(Message message, const absl::StatusOr<Fetched>& fetched) {
+void RaftReplica::FetchedCheckpoint(raft::Message message, const absl::StatusOr<Fetched>& fetched) {
   fetching_ = false;
   if (!fetched.ok()) {
     core_->SnapshotFailed(message);
@@ -413,7 +412,7 @@ void RaftReplica::DiskDone(uint64_t writes) {
       (void)machine()->MakeDurable();
       installing_ = false;
     }
-    for (const Message& message : write.messages) Post(message);
+    for (const raft::Message& message : write.messages) Post(message);
     sequence = write.sequence;
   }
   disk_busy_ = false;

@@ -22,7 +22,7 @@ IOStatus Full(const std::string& path) {
   return IOStatus::NoSpace("injected", path);
 }
 
-uint64_t SizeOf(const std::string& path) {
+uint64_t SizeOnDisk(const std::string& path) {
   struct stat info;
   return stat(path.c_str(), &info) == 0 ? static_cast<uint64_t>(info.st_size) : 0;
 }
@@ -136,7 +136,7 @@ class FaultyFileSystem : public rocksdb::FileSystemWrapper {
     const FaultDisk::Operation operation = disk_->Begin();
     if (!operation) return Full(path);
     IOStatus status = FileSystemWrapper::ReopenWritableFile(path, options, result, debug);
-    const uint64_t size = SizeOf(path);
+    const uint64_t size = SizeOnDisk(path);
     if (status.ok()) disk_->Opened(path, size);
     return Wrap(path, size, result, std::move(status));
   }

@@ -1,0 +1,51 @@
+# The compiler parses the headers of libraries and of protoc once for many targets. No header of src/ is among them, so they
+# open no way around the arrows. The preset `lint` goes without them, and finds missing includes.
+
+set(TERRANE_BASIC_HEADERS
+    <algorithm> <atomic> <chrono> <condition_variable> <deque> <filesystem> <fstream> <functional> <future> <map> <memory>
+    <mutex> <optional> <set> <span> <sstream> <string> <thread> <unordered_map> <variant> <vector>
+    <absl/container/flat_hash_map.h> <absl/status/statusor.h> <absl/strings/str_format.h> <absl/strings/str_join.h>
+    <absl/strings/str_split.h>)
+# The stubs of services are left out: each target would instantiate the templates of all of them.
+set(TERRANE_RPC_HEADERS
+    ${TERRANE_BASIC_HEADERS} <grpcpp/grpcpp.h> <terrane/v1/cluster.pb.h> <terrane/v1/documents.pb.h>
+    <terrane/v1/metadata.pb.h> <terrane/v1/shard.pb.h> <terrane/v1/shard_log.pb.h> <terrane/v1/transactions.pb.h>)
+
+# terrane_headers(name HEADERS headers... [DEPS targets...] [OPTIONS options...])
+# Precompiles headers for targets with the same options.
+function(terrane_headers name)
+  cmake_parse_arguments(ARG "" "" "HEADERS;DEPS;OPTIONS" ${ARGN})
+  file(CONFIGURE OUTPUT ${name}.cc CONTENT "")
+  add_library(${name} OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_BINARY_DIR}/${name}.cc)
+  target_link_libraries(${name} PRIVATE common ${ARG_DEPS})
+  target_compile_options(${name} PRIVATE ${ARG_OPTIONS})
+  target_precompile_headers(${name} PRIVATE ${ARG_HEADERS})
+endfunction()
+
+# Sets `result` to whether the target depends on the library `rpc`, directly or not.
+function(terrane_uses_rpc target result)
+  set(waiting ${target})
+  set(seen)
+  while(waiting AND NOT rpc IN_LIST waiting)
+    list(POP_FRONT waiting next)
+    if(TARGET ${next} AND NOT next IN_LIST seen)
+      list(APPEND seen ${next})
+      get_property(libraries TARGET ${next} PROPERTY LINK_LIBRARIES)
+      list(APPEND waiting ${libraries})
+    endif()
+  endwhile()
+  if(rpc IN_LIST waiting)
+    set(${result} ON PARENT_SCOPE)
+  else()
+    set(${result} OFF PARENT_SCOPE)
+  endif()
+endfunction()
+
+# terrane_precompiled(target)
+# For a target with the options of the product. Call it after target_link_libraries.
+function(terrane_precompiled target)
+  terrane_uses_rpc(${target} uses_rpc)
+  if(uses_rpc)
+    target_precompile_headers(${target} REUSE_FROM rpc_headers)
+  endif()
+endfunction()

@@ -1,0 +1,89 @@
+// Shows ThreadSanitizer how Debian's gRPC and Abseil hand data from one thread to another. They are not instrumented, and
+// use futexes and atomics that the sanitizer cannot see. Programs of the preset `tsan` get these functions in front of the
+// libraries' own. Each one states only an order that the library guarantees.
+#include <dlfcn.h>
+#include <grpc/grpc.h>
+
+#include <cstdlib>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/synchronization/mutex.h"
+
+// NOLINTBEGIN(bugprone-reserved-identifier): clang-tidy does not find the header of GCC's sanitizer
+extern "C" void __tsan_acquire(void* address);
+extern "C" void __tsan_release(void* address);
+// NOLINTEND(bugprone-reserved-identifier)
+
+namespace {
+
+// The library's function that the caller replaces. It has the same symbol.
+template <typename Function>
+[[gnu::noinline]] Function* Original() {
+  Dl_info caller;
+  if (dladdr(__builtin_return_address(0), &caller) == 0 || caller.dli_sname == nullptr) std::abort();
+  return reinterpret_cast<Function*>(dlsym(RTLD_NEXT, caller.dli_sname));
+}
+
+grpc_event Completed(grpc_event event) {
+  if (event.type == GRPC_OP_COMPLETE && event.tag != nullptr) __tsan_acquire(event.tag);
+  return event;
+}
+
+}  // namespace
+
+// A mutex is unlocked before the next thread gets it. All mutexes of gRPC are Abseil's.
+
+void absl::Mutex::Lock() {
+  static auto* const original = Original<void(Mutex*)>();
+  original(this);
+  __tsan_acquire(this);
+}
+
+bool absl::Mutex::TryLock() {
+  static auto* const original = Original<bool(Mutex*)>();
+  const bool locked = original(this);
+  if (locked) __tsan_acquire(this);
+  return locked;
+}
+
+void absl::Mutex::Unlock() {
+  static auto* const original = Original<void(Mutex*)>();
+  __tsan_release(this);
+  original(this);
+}
+
+void absl::CondVar::Wait(Mutex* mutex) {
+  static auto* const original = Original<void(CondVar*, Mutex*)>();
+  __tsan_release(mutex);
+  original(this, mutex);
+  __tsan_acquire(mutex);
+}
+
+// The operations of a call start before a completion queue returns their tag. Callbacks run from such a queue too.
+
+grpc_call_error grpc_call_start_batch(grpc_call* call, const grpc_op* ops, size_t count, void* tag, void* reserved) {
+  static auto* const original = Original<decltype(grpc_call_start_batch)>();
+  if (tag != nullptr) __tsan_release(tag);
+  return original(call, ops, count, tag, reserved);
+}
+
+grpc_event grpc_completion_queue_next(grpc_completion_queue* queue, gpr_timespec deadline, void* reserved) {
+  static auto* const original = Original<decltype(grpc_completion_queue_next)>();
+  return Completed(original(queue, deadline, reserved));
+}
+
+grpc_event grpc_completion_queue_pluck(grpc_completion_queue* queue, void* tag, gpr_timespec deadline, void* reserved) {
+  static auto* const original = Original<decltype(grpc_completion_queue_pluck)>();
+  return Completed(original(queue, tag, deadline, reserved));
+}
+
+// A tag enters its queue before it leaves it. A new call reaches its handler that way.
+struct grpc_cq_completion;  // NOLINT(readability-identifier-naming)
+void grpc_cq_end_op(grpc_completion_queue* queue, void* tag, absl::Status error,
+                    void (*done)(void*, grpc_cq_completion*), void* argument, grpc_cq_completion* storage,
+                    bool internal) {
+  static auto* const original = Original<decltype(grpc_cq_end_op)>();
+  if (tag != nullptr) __tsan_release(tag);
+  original(queue, tag, std::move(error), done, argument, storage, internal);
+}
