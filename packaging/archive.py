@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Makes an archive of the programs with their own libraries: archive.py BUILD_DIRECTORY VERSION OUTPUT_DIRECTORY
 
-It runs wherever it is unpacked. It takes only the C library from the system, which must not be older than the one here.
+It runs wherever it is unpacked. Of the system's libraries it needs only the C library, which must not be older than the one here.
 """
 import platform
 import re

@@ -19,7 +19,8 @@ with tempfile.TemporaryDirectory(prefix="terrane unpacked ") as directory:
     archive, = work.glob("terrane-1.2.3-linux-*.tar.gz")
     subprocess.run(["tar", "-xzf", archive, "-C", work], check=True)
     top = work / archive.name.removesuffix(".tar.gz")
-    traced = dict(os.environ, LD_DEBUG="libs", LD_DEBUG_OUTPUT=str(work / "loaded"))
+    # libsasl2 also loads whichever optional plugins a system has, such as that for Kerberos.
+    traced = dict(os.environ, SASL_PATH=str(work / "none"), LD_DEBUG="libs", LD_DEBUG_OUTPUT=str(work / "loaded"))
 
     def terrane(*arguments: str) -> str:
         return subprocess.check_output([top / "bin/terrane", *arguments, "--dir", work / "cluster"], env=traced, text=True)
