@@ -7,3 +7,8 @@ foreach(name common document query routing frames rpc access web raft replicatio
   add_subdirectory(${name})
 endforeach()
 add_subdirectory(server)
+
+if(TERRANE_SANITIZE)
+  # With -Og, GCC refuses to inline what xxHash demands.
+  set_property(TARGET replication storage APPEND PROPERTY COMPILE_DEFINITIONS XXH_NO_INLINE_HINTS=1)
+endif()

@@ -31,7 +31,7 @@ build() {
   git -C "$root" archive "$commit" | tar -x -C "$work"
   cd "$work"
   # The programs need neither the tests nor their libraries.
-  sed -i -E '/add_subdirectory\((tests|bench)\)/d; s/-O2 -g1/-Og -w/' CMakeLists.txt
+  sed -i -E '/add_subdirectory\((tests|bench)\)/d; s/-O2 -g1/-O1 -w/' CMakeLists.txt
   sed -i '/find_package(benchmark/d' cmake/Dependencies.cmake
   { cmake --preset release && ninja -C build/release -j "$(nproc)" "${programs[@]}"; } >"$directory/log" 2>&1 ||
     missing "commit $commit does not build on this system: see $directory/log"
