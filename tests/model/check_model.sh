@@ -19,10 +19,10 @@ case $claim in
   steps) defines+=(-DSTEPS -DNWRITES=0) ;;
 esac
 spin "${defines[@]}" -a "$model.pml" >/dev/null
-# Most mistakes are found in less time than the optimizer would take.
-[[ $claim == unsafe ]] || compile+=(-O1)
+# Most mistakes are found in less time than the optimizer would take. The define DEEP marks the others.
+[[ $claim == unsafe && " $* " != *" DEEP "* ]] || compile+=(-O1)
 gcc -w -DCOLLAPSE "${compile[@]}" -o pan pan.c
-./pan -E -m1000000 -w26 "${search[@]}" >report
+GLIBC_TUNABLES=glibc.malloc.hugetlb=1 ./pan -E -m1000000 -w24 "${search[@]}" >report
 grep -E 'states, stored|errors:|assertion violated|acceptance cycle' report
 if grep -qE 'depth too small|out of memory' report; then exit 1; fi
 case $claim in

@@ -7,25 +7,32 @@ set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 seeds=${SEEDS:-1000}
 compiler=${CXX:-g++}
-command -v ccache >/dev/null && compiler="ccache $compiler"
 work=${WORK:-$(mktemp -d)}
 [[ -n ${WORK:-} ]] || trap 'rm -rf "$work"' EXIT
-flags=(-std=c++20 -O1 -Wall -Wno-missing-field-initializers)
+flags=(-std=c++20 -O1 -w)
+
+# Each file would spend most of its time in the standard headers.
+mkdir -p "$work"
+work=$(realpath "$work")
+grep -h '^#include <' "$root"/src/raft/*.h | sort -u >"$work/standard.h"
+$compiler "${flags[@]}" "$work/standard.h"
+flags+=(-include "$work/standard.h")
 
 # prepare NAME: a copy of what the simulator is made of, with the objects of the copy without a bug if there are any.
 prepare() {
   mkdir -p "$work/$1/tests" "$work/$1/src"
   cp -r "$root/src/raft" "$root/src/common" "$work/$1/src/"
   cp -r "$root/tests/simulation" "$work/$1/tests/"
+  (cd "$root/tests" && printf '#include "%s"\n' simulation/raft_*.cc) | grep -v _test >"$work/$1/simulator.cc"
   if [[ $1 != none ]]; then cp "$work"/none/*.o "$work/$1/"; fi
 }
 
 # build NAME: compiles what has no object in $work/NAME, and links.
 build() {
   local dir=$work/$1 source object
-  for source in "$dir"/src/raft/*.cc "$dir"/tests/simulation/raft_*.cc; do
+  for source in "$dir"/src/raft/*.cc "$dir/simulator.cc"; do
     object=$dir/$(basename "$source" .cc).o
-    [[ $source == *_test.cc || -e $object ]] && continue
+    [[ -e $object ]] && continue
     (cd "$dir" && $compiler "${flags[@]}" -Isrc -Itests -c "${source#"$dir"/}" -o "$object")
   done
   g++ "$dir"/*.o -o "$dir/raft_simulate"
