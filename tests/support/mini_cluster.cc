@@ -7,6 +7,7 @@
 #include <sstream>
 
 #include "common/status.h"
+#include "support/await.h"
 #include "tools/cli.h"
 
 namespace terrane::testing {
@@ -53,7 +54,7 @@ absl::StatusOr<std::unique_ptr<MiniCluster>> MiniCluster::Start(MiniClusterOptio
   if (options.disk_faults) local.flags[local_cluster::Role::kShard].push_back("--test-disk-faults=disk-faults");
   AddSanitizerFlags(&local.flags);
   TERRANE_ASSIGN_OR_RETURN(cluster->processes_, local_cluster::LocalCluster::Start(std::move(local)));
-  cluster->client_ = cluster->NewClient();
+  cluster->client_ = cluster->NewClient({.deadline = client::Options().deadline * kSlowness});
   return cluster;
 }
 

@@ -3,6 +3,7 @@
 // libraries' own. Each one states only an order that the library guarantees.
 #include <dlfcn.h>
 #include <grpc/grpc.h>
+#include <grpcpp/support/server_callback.h>
 
 #include <cstdlib>
 #include <utility>
@@ -86,4 +87,32 @@ void grpc_cq_end_op(grpc_completion_queue* queue, void* tag, absl::Status error,
   static auto* const original = Original<decltype(grpc_cq_end_op)>();
   if (tag != nullptr) __tsan_release(tag);
   original(queue, tag, std::move(error), done, argument, storage, internal);
+}
+
+// Two counters decide when a server's call is done or cancelled. Each step on them is acq_rel (server_callback.h), but the
+// library has its own copy of that code.
+
+void grpc::internal::ServerCallbackCall::ScheduleOnDone(bool inline_ondone) {
+  static auto* const original = Original<void(ServerCallbackCall*, bool)>();
+  __tsan_acquire(&callbacks_outstanding_);
+  original(this, inline_ondone);
+}
+
+void grpc::internal::ServerCallbackCall::CallOnCancel(ServerReactor* reactor) {
+  // OnCancel counts as an outstanding callback until it returns.
+  struct Cancellation final : ServerReactor {
+    Cancellation(ServerReactor* its_reactor, void* its_counter) : inner(its_reactor), counter(its_counter) {}
+    bool InternalInlineable() override { return inner->InternalInlineable(); }
+    void OnDone() override { std::abort(); }
+    void OnCancel() override {
+      inner->OnCancel();
+      __tsan_release(counter);
+      delete this;
+    }
+    ServerReactor* inner;
+    void* counter;
+  };
+  static auto* const original = Original<void(ServerCallbackCall*, ServerReactor*)>();
+  __tsan_acquire(&on_cancel_conditions_remaining_);
+  original(this, new Cancellation(reactor, &callbacks_outstanding_));
 }
