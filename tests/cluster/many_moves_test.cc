@@ -119,8 +119,14 @@ TEST_F(ManyMovesTest, KeepsTheOldCopyWhileTheNewOwnerIsAway) {
 
 TEST_F(ManyMovesTest, MovesBothWaysBetweenStorageFormats) {
   ASSERT_NO_FATAL_FAILURE(Fill(1, 500, 1000));
+  // On a busy machine, a list can come without the digest.
   const auto digest = [&] {
-    return cluster_->client().ListChunks("test.counters").value().chunks(0).digest().documents().SerializeAsString();
+    v1::ChunkDigest listed;
+    EXPECT_TRUE(Await([&] {
+      listed = cluster_->client().ListChunks("test.counters").value().chunks(0).digest();
+      return listed.has_documents();
+    }));
+    return listed.documents().SerializeAsString();
   };
   const std::string before = digest();
   for (int time = 0; time < 3; ++time) {
