@@ -29,7 +29,7 @@ RECORDED_COMMANDS = 2500
 
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--terrane", required=True, type=Path, metavar="PROGRAM", help="the terrane program; ./dev compare gives it, and MongoDB")
+    parser.add_argument("--terrane", required=True, type=Path, metavar="PROGRAM", help="the terrane program; ./dev compare gives it")
     parser.add_argument("--commands", type=int, default=5000, metavar="N", help="how many to generate (default 5000)")
     parser.add_argument("--seed", type=int, default=1, help="the same seed gives the same commands (default 1)")
     parser.add_argument("--layouts", nargs="+", choices=LAYOUTS, default=USUAL_LAYOUTS, help="shard keys to use in turn (default all)")
