@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "frames/frame.h"
 #include "frames/server_connection.h"
 
@@ -131,8 +132,17 @@ Server::~Server() {
 }
 
 void Server::Serve(int fd, bool encrypted) {
+  {
+    std::lock_guard lock(mutex_);
+    if (stopped_) {
+      close(fd);
+      return;
+    }
+    ++running_;  // the task uses this server, so Shutdown awaits it like a request
+  }
   Loop& loop = options_.loops->Next();
   loop.Post([this, &loop, fd, encrypted] {
+    const absl::Cleanup end = [this] { EndRequest(); };
     Stream stream = encrypted ? Stream(fd, options_.tls->Accept()) : Stream(fd);
     if (options_.serve) return options_.serve(this, &loop, std::move(stream));
     const auto connection = std::make_shared<ServerConnection>(this, &loop, std::move(stream));
