@@ -47,6 +47,9 @@ if(TERRANE_SANITIZE)
     # With this macro, protobuf's headers give maps another size than the packaged library does, and programs crash.
     # libstdc++ must still know about the sanitizer.
     add_compile_options(-U__SANITIZE_THREAD__ -D_GLIBCXX_TSAN=1)
+  else()
+    # As a shared library beside AddressSanitizer, UBSan ignores log_path.
+    add_link_options(-static-libasan -static-libubsan)
   endif()
 endif()
 if(TERRANE_COVERAGE)
