@@ -9,7 +9,7 @@ model_test(MoveEnds move ends)
 foreach(mistake TIMER EARLY UNKNOWN ABSENCE NOAPPLYCHECK NOTERM NOATTEMPT NOCASATT TOKENPROOF TOKENBACK FTOKEN)
   model_test(MoveFinds_${mistake} move unsafe NTIMEOUT=0 M_${mistake})
 endforeach()
-model_test(MoveFinds_READFENCE_VOLATILE move unsafe NTIMEOUT=0 M_READFENCE_VOLATILE DEEP)
+model_test(MoveFinds_READFENCE_VOLATILE move unsafe NTIMEOUT=0 M_READFENCE_VOLATILE BACKWARDS)
 model_test(MoveFinds_NODEAD_NOASK move endless M_NODEAD M_NOASK)
 
 model_test(WayBackIsSafe way_back safe)

@@ -19,8 +19,9 @@ case $claim in
   steps) defines+=(-DSTEPS -DNWRITES=0) ;;
 esac
 spin "${defines[@]}" -a "$model.pml" >/dev/null
-# Most mistakes are found in less time than the optimizer would take. The define DEEP marks the others.
-[[ $claim == unsafe && " $* " != *" DEEP "* ]] || compile+=(-O1)
+# Mistakes are found in less time than the optimizer would take; some only if the search begins at the other end.
+[[ $claim == unsafe ]] || compile+=(-O1)
+if [[ " $* " == *" BACKWARDS "* ]]; then compile+=(-DPERMUTED) search+=(-p_reverse -t_reverse); fi
 gcc -w -DCOLLAPSE "${compile[@]}" -o pan pan.c
 GLIBC_TUNABLES=glibc.malloc.hugetlb=1 ./pan -E -m1000000 -w24 "${search[@]}" >report
 grep -E 'states, stored|errors:|assertion violated|acceptance cycle' report
