@@ -145,6 +145,9 @@ TEST_F(FramesServerTest, IdleAndHalfConnectionsDisturbNobody) {
 
 TEST_F(FramesServerTest, AcceptsAgainWhenTheProcessHasDescriptorsAgain) {
   Start();
+  // UBSan opens a pipe when it first checks a type, so it has to meet the server's types now.
+  BlockingClient first({.address = address_});
+  ASSERT_TRUE(Await([&] { return Find(&first, "c", "x").ok(); }));
   rlimit usual{};
   ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &usual), 0);
   const rlimit few{100, usual.rlim_max};
