@@ -56,14 +56,14 @@ def reachable(library):
     return found
 
 
-def preprocess(library, header):
-    """None if the header can be included, else what the compiler said."""
+def preprocess(library, *headers):
+    """None if the headers can be included, else what the compiler said."""
     with open(os.path.join(INCLUDES, library)) as file:
         paths = [line for line in file.read().split("\n") if line]
     command = [COMPILER, "-std=c++20", "-M", "-x", "c++", "-", "-o", os.devnull]
     for path in paths:
         command += ["-I", path]
-    run = subprocess.run(command, input=f'#include "{header}"\n', capture_output=True, text=True)
+    run = subprocess.run(command, input="".join(f'#include "{header}"\n' for header in headers), capture_output=True, text=True)
     return None if run.returncode == 0 else run.stderr
 
 
@@ -94,12 +94,15 @@ for pair in NEVER:
 
 wrong = []
 with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-    for (library, header, allowed, said), error in zip(cases, pool.map(lambda case: preprocess(*case[:2]), cases)):
-        if allowed and error is not None:
-            wrong.append(f"src/{library} can not include {header}, but may:\n{error}")
-        elif not allowed and error is None:
+    # The allowed headers of a library share most of their includes, so one run takes them all.
+    for library in sorted(built):
+        if error := preprocess(library, *(header for name, header, allowed, _ in cases if allowed and name == library)):
+            wrong.append(f"src/{library} can not include a header, but may:\n{error}")
+    forbidden = [case for case in cases if not case[2]]
+    for (library, header, _, said), error in zip(forbidden, pool.map(lambda case: preprocess(*case[:2]), forbidden)):
+        if error is None:
             wrong.append(f"src/{library} can include {header}, but must not")
-        elif not allowed and said not in error:
+        elif said not in error:
             wrong.append(f"src/{library} with {header} fails for another reason:\n{error}")
 
 refused = sum(not allowed for _, _, allowed, _ in cases)
