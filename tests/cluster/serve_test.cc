@@ -216,6 +216,7 @@ TEST_F(ServeTest, ACommandFindsANodeThatIsJustStarting) {
 
 TEST_F(ServeTest, ACommandFindsTheNodeOfADirectory) {
   NodeProcess& node = Add();
+  ASSERT_TRUE(Await([&] { return std::filesystem::exists(node.directory() / "endpoint"); }));  // follows its health
   const std::vector<std::string> status = {"status", "--dir", node.directory()};
   EXPECT_EQ(EndOf(StartCommand(status).value()), 0) << Output();
   EXPECT_THAT(Output(), HasSubstr("node 1     " + node.address() + ", metadata (leader), s1 (leader)"));
