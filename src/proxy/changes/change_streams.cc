@@ -137,11 +137,14 @@ class ChangeStreams::Reading : public std::enable_shared_from_this<Reading> {
     return absl::OkStatus();
   }
 
-  void Failed(const absl::Status& status) {
+  void Failed(absl::Status status) {
+    // In a round that the deadline cuts short, a healthy shard is late too. The round before names the cause.
+    const bool is_late = absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
+    if (is_late && first_failure_ && Now() + kLongestPauseOfStream >= deadline_) status = last_failure_;
+    last_failure_ = status;
     if (!first_failure_) first_failure_ = Now();
-    const bool passes =
-        absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
-        (rpc::ReasonOf(status) == v1::ErrorDetail::CLOCK_AHEAD && Now() < *first_failure_ + kPatienceWithClocks);
+    const bool passes = is_late || (rpc::ReasonOf(status) == v1::ErrorDetail::CLOCK_AHEAD &&
+                                    Now() < *first_failure_ + kPatienceWithClocks);
     if (passes && !streams_.interrupted_ && Now() + kLongestPauseOfStream < deadline_) return PauseUntil(deadline_);
     if (absl::IsOutOfRange(status)) {
       return done_(Annotate(status, "the change stream cannot resume, because its history is lost"));
@@ -269,6 +272,7 @@ class ChangeStreams::Reading : public std::enable_shared_from_this<Reading> {
   MonotonicTime wait_until_;
   MonotonicTime deadline_;
   std::optional<MonotonicTime> first_failure_;  // of the rounds that have failed in a row
+  absl::Status last_failure_;
   milliseconds pause_ = kFirstPauseOfStream;
 };
 
