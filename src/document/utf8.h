@@ -9,4 +9,7 @@ namespace terrane::document {
 // normal character. (libbson's check accepts C0 80 as NUL if NUL is allowed.)
 bool IsUtf8(std::string_view text);
 
+// The longest beginning with at most so many bytes that does not end within a character.
+std::string_view Utf8Prefix(std::string_view text, size_t bytes);
+
 }  // namespace terrane::document

@@ -1,6 +1,7 @@
 #include "query/window_column.h"
 
 #include <algorithm>
+#include <cmath>
 #include <functional>
 
 #include "common/status.h"
@@ -28,14 +29,14 @@ absl::StatusOr<Value> WindowColumn::At(size_t row) {
   if (HasInput(row)) last_with_input_ = row;
   switch (function_.kind) {
     case Kind::kAccumulator:
-      return sliding_.Over(begin_, end_);
+      return Accumulate();
     case Kind::kDerivative:
       return Derivative();
     case Kind::kIntegral:
       return Integral();
     case Kind::kShift: {
       const auto other = static_cast<size_t>(static_cast<int64_t>(row) + function_.n);
-      return other < rows_.size() ? inputs_[other].value_or(Value()) : function_.otherwise;
+      return other < rows_.size() ? inputs_[other].value_or(function_.otherwise) : function_.otherwise;
     }
     case Kind::kExpMovingAvg:
       return MovingAverage(row);
@@ -117,6 +118,14 @@ absl::Status WindowColumn::Feed(size_t row, AccumulatorState* state, int64_t* by
   TERRANE_ASSIGN_OR_RETURN(const Point b, PointOf(row, function_.unit_ms != 0));
   const Value area = Value::Double((b.x - a.x) * (a.y + b.y) / 2);
   return state->Add(function_.accumulator, area.view(), "", state_.collation(), bytes);
+}
+
+absl::StatusOr<Value> WindowColumn::Accumulate() {
+  TERRANE_ASSIGN_OR_RETURN(Value value, sliding_.Over(begin_, end_));
+  // As in MongoDB, a window whose beginning moves has no deviation while it has a number that is not finite.
+  const bool slides = function_.window.first || function_.window.low;
+  const bool is_nan = value.type() == Type::kDouble && std::isnan(value.view().AsDouble());
+  return slides && is_nan && function_.name.starts_with("$stdDev") ? Value() : std::move(value);
 }
 
 absl::StatusOr<Value> WindowColumn::Derivative() const {

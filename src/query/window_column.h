@@ -42,6 +42,7 @@ class WindowColumn {
   bool HasInput(size_t row) const;
 
   absl::Status Feed(size_t row, AccumulatorState* state, int64_t* bytes) const;
+  absl::StatusOr<document::Value> Accumulate();
   absl::StatusOr<document::Value> Derivative() const;
   absl::StatusOr<document::Value> Integral();
   absl::StatusOr<document::Value> Interpolate(size_t row);

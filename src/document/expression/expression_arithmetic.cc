@@ -57,7 +57,13 @@ Result AddAll(const Call& call) {
       call.operands(), [](const Operand& value) { return value && value->type() == Type::kDecimal128; });
   for (const Operand& value : call.operands()) {
     if (IsNullish(value)) return Call::Null();
-    if (has_decimal && value->type() == Type::kDouble) {
+    if (has_date && value->IsNumber()) {  // each step gives a date again
+      NumberSum step;
+      step.Add(*value);
+      const std::optional<int64_t> ms = step.Milliseconds();
+      if (!ms) return call.Wrong("leaves the range of dates");
+      sum.Add(Value::Int64(*ms));
+    } else if (has_decimal && value->type() == Type::kDouble) {
       sum.Add(Value::Decimal(ToDecimal(*value)));  // with 15 digits; $sum takes all
     } else if (value->IsNumber()) {
       sum.Add(*value);
@@ -133,10 +139,9 @@ Result Mod(const Call& call) {
   }
   const double divisor = ToDouble(*call[1]);
   if (divisor == 0) return call.Wrong("cannot divide by 0");
-  // A double without a fraction counts as an integer if the dividend is one.
-  const std::optional<int64_t> whole = call[1]->ToInt64();
-  if (call[0]->type() == Type::kDouble || !whole) return call.Double(std::fmod(ToDouble(*call[0]), divisor));
-  const int64_t rest = *whole == -1 ? 0 : call[0]->AsInt64() % *whole;  // INT64_MIN % -1 overflows
+  if (AnyOfType(call, Type::kDouble)) return call.Double(std::fmod(ToDouble(*call[0]), divisor));
+  const int64_t whole = call[1]->AsInt64();
+  const int64_t rest = whole == -1 ? 0 : call[0]->AsInt64() % whole;  // INT64_MIN % -1 overflows
   return AnyOfType(call, Type::kInt64) ? call.Int64(rest) : call.IntOrLong(rest);
 }
 

@@ -100,7 +100,7 @@ absl::CivilDay AddToDay(absl::CivilDay day, Unit unit, int64_t amount) {
   return std::min(absl::CivilDay(month) + (day.day() - 1), last);
 }
 
-std::optional<int64_t> AddToDate(int64_t ms, Unit unit, int64_t amount, const absl::TimeZone& zone) {
+std::optional<int64_t> AddToDate(int64_t ms, Unit unit, int64_t amount, const TimeZone& zone) {
   if (unit <= Unit::kHour) {
     int64_t added = 0;
     const bool overflow = __builtin_mul_overflow(amount, kMsOfUnit[static_cast<size_t>(unit)], &added) ||
@@ -117,7 +117,7 @@ std::optional<int64_t> AddToDate(int64_t ms, Unit unit, int64_t amount, const ab
 
 // Operands: startDate, unit, amount, timezone.
 Result AddAmount(const Call& call, bool subtract) {
-  TERRANE_ASSIGN_OR_RETURN(const std::optional<absl::TimeZone> zone, ZoneOf(call, 3));
+  TERRANE_ASSIGN_OR_RETURN(const std::optional<TimeZone> zone, ZoneOf(call, 3));
   if (!zone || AnyNull(call)) return Call::Null();
   TERRANE_ASSIGN_OR_RETURN(const int64_t ms, ReadDate(call, call[0]));
   TERRANE_ASSIGN_OR_RETURN(const Unit unit, ReadUnit(call, call[1]));
@@ -139,7 +139,7 @@ Result DateSubtract(const Call& call) {
 
 // How many times a new unit begins between the dates.
 Result DateDiff(const Call& call) {
-  TERRANE_ASSIGN_OR_RETURN(const std::optional<absl::TimeZone> zone, ZoneOf(call, 3));
+  TERRANE_ASSIGN_OR_RETURN(const std::optional<TimeZone> zone, ZoneOf(call, 3));
   if (!zone || AnyNull(call)) return Call::Null();
   TERRANE_ASSIGN_OR_RETURN(const int64_t start, ReadDate(call, call[0]));
   TERRANE_ASSIGN_OR_RETURN(const int64_t end, ReadDate(call, call[1]));
@@ -165,7 +165,7 @@ Result DateDiff(const Call& call) {
 
 // Operands: date, unit, binSize, timezone, startOfWeek.
 Result DateTrunc(const Call& call) {
-  TERRANE_ASSIGN_OR_RETURN(const std::optional<absl::TimeZone> zone, ZoneOf(call, 3));
+  TERRANE_ASSIGN_OR_RETURN(const std::optional<TimeZone> zone, ZoneOf(call, 3));
   if (!zone || AnyNull(call)) return Call::Null();
   TERRANE_ASSIGN_OR_RETURN(const int64_t ms, ReadDate(call, call[0]));
   TERRANE_ASSIGN_OR_RETURN(const Unit unit, ReadUnit(call, call[1]));

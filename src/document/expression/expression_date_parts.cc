@@ -8,12 +8,12 @@ namespace {
 
 struct LocalDate {
   int64_t ms;
-  absl::TimeZone zone;
+  TimeZone zone;
 };
 
 // The date in operand 0 with the zone in operand `zone`. nullopt: one is null, and so is the result.
 absl::StatusOr<std::optional<LocalDate>> DateAndZone(const Call& call, size_t zone) {
-  TERRANE_ASSIGN_OR_RETURN(const std::optional<absl::TimeZone> found, ZoneOf(call, zone));
+  TERRANE_ASSIGN_OR_RETURN(const std::optional<TimeZone> found, ZoneOf(call, zone));
   if (IsNullish(call[0]) || !found) return std::nullopt;
   const std::optional<int64_t> ms = AsDate(call[0]);
   if (!ms) return call.Wrong("needs a date, not a value of type ", TypeText(call[0]));
@@ -64,21 +64,21 @@ absl::StatusOr<absl::CivilDay> DayFromParts(const Call& call, std::span<const in
 }
 
 Result DateToStringNow(const Call& call) {
-  TERRANE_ASSIGN_OR_RETURN(const std::optional<absl::TimeZone> zone, ZoneOf(call, 2));
+  TERRANE_ASSIGN_OR_RETURN(const std::optional<TimeZone> zone, ZoneOf(call, 2));
   if (IsNullish(call[0])) return call.Has(3) ? call.Late(3) : Call::Null();
   if (!zone || (call.Has(1) && IsNullish(call[1]))) return Call::Null();
   const std::optional<int64_t> ms = AsDate(call[0]);
   if (!ms) return call.Wrong("needs a date, not a value of type ", TypeText(call[0]));
   if (call.Has(1) && !IsString(call[1])) return call.Wrong("needs a string as format");
   // Only a date in UTC gets a Z by default.
-  std::string_view format = *zone == absl::UTCTimeZone() ? "%Y-%m-%dT%H:%M:%S.%LZ" : "%Y-%m-%dT%H:%M:%S.%L";
+  std::string_view format = *zone == TimeZone() ? "%Y-%m-%dT%H:%M:%S.%LZ" : "%Y-%m-%dT%H:%M:%S.%L";
   if (call.Has(1)) format = call[1]->AsString();
   const absl::StatusOr<std::string> text = FormatDate(ToLocal(*ms, *zone), format);
   return text.ok() ? call.String(*text) : call.Wrong(MessageOf(text.status()));
 }
 
 Result DateFromStringNow(const Call& call) {
-  TERRANE_ASSIGN_OR_RETURN(const std::optional<absl::TimeZone> zone, ZoneOf(call, 2));
+  TERRANE_ASSIGN_OR_RETURN(const std::optional<TimeZone> zone, ZoneOf(call, 2));
   if (IsNullish(call[0])) return call.Has(4) ? call.Late(4) : Call::Null();
   if (!zone || (call.Has(1) && IsNullish(call[1]))) return Call::Null();
   if (call.Has(1) && !IsString(call[1])) return call.Wrong("needs a string as format");
@@ -128,7 +128,8 @@ Result IsoWeekNumber(const Call& call) {
   return PartOfDate(call, [](const LocalTime& time) -> int64_t { return IsoWeekOf(DayIn(time)).week; });
 }
 Result IsoWeekYear(const Call& call) {
-  return PartOfDate(call, [](const LocalTime& time) -> int64_t { return IsoWeekOf(DayIn(time)).year; });
+  TERRANE_ASSIGN_OR_RETURN(const std::optional<LocalDate> date, DateAndZone(call, 1));
+  return date ? call.Int64(IsoWeekOf(DayIn(ToLocal(date->ms, date->zone))).year) : Call::Null();
 }
 Result IsoDayOfWeek(const Call& call) {
   return PartOfDate(call, [](const LocalTime& time) -> int64_t { return IsoWeekday(DayIn(time)); });
@@ -161,7 +162,7 @@ Result DateToParts(const Call& call) {
 }
 
 Result DateFromParts(const Call& call) {
-  TERRANE_ASSIGN_OR_RETURN(const std::optional<absl::TimeZone> zone, ZoneOf(call, kDatePartsZone));
+  TERRANE_ASSIGN_OR_RETURN(const std::optional<TimeZone> zone, ZoneOf(call, kDatePartsZone));
   if (!zone) return Call::Null();
   int64_t parts[std::size(kDateParts)];
   for (size_t i = 0; i < std::size(kDateParts); ++i) {

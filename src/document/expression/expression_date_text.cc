@@ -244,7 +244,7 @@ absl::StatusOr<std::string> FormatDate(const LocalTime& time, std::string_view f
   return out;
 }
 
-absl::StatusOr<int64_t> ParseDate(std::string_view text, std::string_view format, std::optional<absl::TimeZone> zone) {
+absl::StatusOr<int64_t> ParseDate(std::string_view text, std::string_view format, std::optional<TimeZone> zone) {
   if (format.empty()) {
     // ParseIsoDate needs a time zone after a time, but takes a day alone as midnight in UTC.
     constexpr size_t kDayBytes = 10;
@@ -255,14 +255,14 @@ absl::StatusOr<int64_t> ParseDate(std::string_view text, std::string_view format
       if (zone && ParseIsoDate(text).ok()) return InvalidArgument("the text names a time zone, and so does timezone");
       return ParseIsoDate(text);
     }
-    const LocalTime local = ToLocal(*without_zone, absl::UTCTimeZone());
-    return *FromLocal(local.second, local.millisecond, zone.value_or(absl::UTCTimeZone()));
+    const LocalTime local = ToLocal(*without_zone, TimeZone());
+    return *FromLocal(local.second, local.millisecond, zone.value_or(TimeZone()));
   }
   TERRANE_ASSIGN_OR_RETURN(const ReadParts parts, DateReader(text, format).Read());
   if (parts.offset && zone) return InvalidArgument("the text names a time zone, and so does timezone");
   TERRANE_ASSIGN_OR_RETURN(const absl::CivilDay day, DayOf(parts));
   const absl::CivilSecond second(day.year(), day.month(), day.day(), parts.hour, parts.minute, parts.second);
-  const absl::TimeZone in = parts.offset ? absl::FixedTimeZone(*parts.offset) : zone.value_or(absl::UTCTimeZone());
+  const TimeZone in = parts.offset ? TimeZone{.offset = *parts.offset} : zone.value_or(TimeZone());
   return *FromLocal(second, parts.millisecond, in);
 }
 

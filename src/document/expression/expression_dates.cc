@@ -42,37 +42,37 @@ bool HasZoneFile(const std::string& name) {
 
 }  // namespace
 
-std::optional<absl::TimeZone> FindTimeZone(std::string_view name) {
-  if (name == "UTC" || name == "GMT" || name == "Z") return absl::UTCTimeZone();
-  if (const std::optional<int> offset = ParseZoneOffset(name)) return absl::FixedTimeZone(*offset);
+std::optional<TimeZone> FindTimeZone(std::string_view name) {
+  if (name == "UTC" || name == "GMT" || name == "Z") return TimeZone();
+  if (const std::optional<int> offset = ParseZoneOffset(name)) return TimeZone{.offset = *offset};
   // A statement uses one zone again and again.
   struct Last {
     std::string name;
-    absl::TimeZone zone;
+    TimeZone zone;
   };
   thread_local Last last;
   if (!last.name.empty() && last.name == name) return last.zone;
   const std::string copy(name);
-  absl::TimeZone zone;
-  if (!HasZoneFile(copy) || !absl::LoadTimeZone(copy, &zone)) return std::nullopt;
+  TimeZone zone;
+  if (!HasZoneFile(copy) || !absl::LoadTimeZone(copy, &zone.rules)) return std::nullopt;
   last = {.name = copy, .zone = zone};
   return zone;
 }
 
-LocalTime ToLocal(int64_t ms, const absl::TimeZone& zone) {
+LocalTime ToLocal(int64_t ms, const TimeZone& zone) {
   const bool before = ms % kMsOfSecond < 0;
   const int64_t rest = ms % kMsOfSecond + (before ? kMsOfSecond : 0);
   const int64_t seconds = ms / kMsOfSecond - (before ? 1 : 0);
-  const absl::TimeZone::CivilInfo info = zone.At(absl::FromUnixSeconds(seconds));
-  return {.second = info.cs, .millisecond = static_cast<int>(rest), .offset = info.offset};
+  const absl::TimeZone::CivilInfo info = zone.rules.At(absl::FromUnixSeconds(seconds + zone.offset));
+  return {.second = info.cs, .millisecond = static_cast<int>(rest), .offset = info.offset + zone.offset};
 }
 
-std::optional<int64_t> FromLocal(absl::CivilSecond second, int64_t millisecond, const absl::TimeZone& zone) {
+std::optional<int64_t> FromLocal(absl::CivilSecond second, int64_t millisecond, const TimeZone& zone) {
   // Far from what a date can hold, Abseil's civil times would overflow.
   constexpr int64_t kLastYear = 290'000'000;
   if (second.year() > kLastYear || second.year() < -kLastYear) return std::nullopt;
   // A time that the change to summer time skips has the offset from before the change.
-  const absl::Time time = zone.At(second).pre;
+  const absl::Time time = zone.rules.At(second - zone.offset).pre;
   return absl::ToUnixSeconds(time) * kMsOfSecond + millisecond;
 }
 
@@ -98,7 +98,7 @@ int WeekOf(absl::CivilDay day) {
 }
 
 std::string DateToText(int64_t ms) {
-  return FormatDate(ToLocal(ms, absl::UTCTimeZone()), "%Y-%m-%dT%H:%M:%S.%LZ").value_or(std::to_string(ms));
+  return FormatDate(ToLocal(ms, TimeZone()), "%Y-%m-%dT%H:%M:%S.%LZ").value_or(std::to_string(ms));
 }
 
 std::optional<int64_t> AsDate(const Operand& value) {
@@ -115,12 +115,12 @@ std::optional<int64_t> AsDate(const Operand& value) {
   }
 }
 
-absl::StatusOr<std::optional<absl::TimeZone>> ZoneOf(const Call& call, size_t i) {
-  if (!call.Has(i)) return absl::UTCTimeZone();
+absl::StatusOr<std::optional<TimeZone>> ZoneOf(const Call& call, size_t i) {
+  if (!call.Has(i)) return TimeZone();
   if (IsNullish(call[i])) return std::nullopt;
   if (!IsString(call[i])) return call.Wrong("needs a string as timezone, not a value of type ", TypeText(call[i]));
   const std::string_view name = call[i]->AsString();
-  std::optional<absl::TimeZone> zone = FindTimeZone(name);
+  std::optional<TimeZone> zone = FindTimeZone(name);
   if (!zone) return call.Wrong("knows no timezone '", name, "'; write one like \"Europe/Berlin\" or \"+02:00\"");
   return zone;
 }

@@ -13,9 +13,16 @@
 
 namespace terrane::document::expression {
 
+// By default UTC. Abseil's own fixed zones turn into UTC beyond 24 hours.
+struct TimeZone {
+  absl::TimeZone rules = absl::UTCTimeZone();
+  int offset = 0;  // seconds, in addition to the rules
+  friend bool operator==(const TimeZone&, const TimeZone&) = default;
+};
+
 // "UTC", "+02:00", "-0530", "+03" or a name like "Europe/Berlin". nullopt: there is no such zone. The first use of a
 // name reads the file of the zone.
-std::optional<absl::TimeZone> FindTimeZone(std::string_view name);
+std::optional<TimeZone> FindTimeZone(std::string_view name);
 
 // A date as people in its time zone write it.
 struct LocalTime {
@@ -23,10 +30,10 @@ struct LocalTime {
   int millisecond = 0;
   int offset = 0;  // of the zone from UTC, in seconds
 };
-LocalTime ToLocal(int64_t ms, const absl::TimeZone& zone);
+LocalTime ToLocal(int64_t ms, const TimeZone& zone);
 // nullopt: outside the range of dates. A time that a change of the clock leaves out moves on by the gap; of two equal
 // ones it is the first.
-std::optional<int64_t> FromLocal(absl::CivilSecond second, int64_t millisecond, const absl::TimeZone& zone);
+std::optional<int64_t> FromLocal(absl::CivilSecond second, int64_t millisecond, const TimeZone& zone);
 
 // 1 (Monday) to 7.
 int IsoWeekday(absl::CivilDay day);
@@ -47,11 +54,11 @@ absl::StatusOr<std::string> FormatDate(const LocalTime& time, std::string_view f
 
 // Reads a date. An empty format means ISO 8601, where time and time zone can be left out. `zone` applies if the text
 // names none; nullopt: UTC. A text with its own zone is refused if there is a `zone`.
-absl::StatusOr<int64_t> ParseDate(std::string_view text, std::string_view format, std::optional<absl::TimeZone> zone);
+absl::StatusOr<int64_t> ParseDate(std::string_view text, std::string_view format, std::optional<TimeZone> zone);
 
 // What the operators on dates have in common. A timestamp and an ObjectId count as dates too.
 std::optional<int64_t> AsDate(const Operand& value);
 // The zone in operand i; UTC if it is not written. nullopt: it is null, and so is the result.
-absl::StatusOr<std::optional<absl::TimeZone>> ZoneOf(const Call& call, size_t i);
+absl::StatusOr<std::optional<TimeZone>> ZoneOf(const Call& call, size_t i);
 
 }  // namespace terrane::document::expression

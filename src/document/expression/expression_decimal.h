@@ -39,6 +39,8 @@ Decimal128 SquareRoot(Decimal128 value);
 Decimal128 NaturalLogarithm(Decimal128 value);
 // For all numbers.
 Decimal128 Exponential(Decimal128 value);
+// Pads with zeros to 34 digits, as MongoDB does for a power.
+Decimal128 WithAllDigits(Decimal128 value);
 // `base` to the power of `exponent`, as std::pow defines it.
 Decimal128 Power(Decimal128 base, Decimal128 exponent);
 

@@ -28,6 +28,17 @@ Decimal128 Shortened(Decimal128 value) {
   return PutTogether(parts);
 }
 
+// The same number, with the exponent that is nearest to the wanted one.
+Decimal128 WithExponent(Decimal128 value, int wanted) {
+  constexpr Uint128 kFullCoefficient = Uint128{1'000'000'000'000'000'000} * 1'000'000'000'000'000;  // 34 digits
+  DecimalParts parts = TakeApart(value);
+  if (parts.kind != DecimalParts::Kind::kFinite) return value;
+  if (parts.coefficient == 0) parts.exponent = wanted;
+  for (; parts.exponent < wanted && parts.coefficient % 10 == 0; ++parts.exponent) parts.coefficient /= 10;
+  for (; parts.exponent > wanted && parts.coefficient < kFullCoefficient; --parts.exponent) parts.coefficient *= 10;
+  return PutTogether(parts);
+}
+
 // value = number * 10^exponent with a number from 1 to 10, and for an even exponent to 100.
 struct Scaled {
   Decimal128 number;
@@ -56,12 +67,13 @@ TimesLn10 Ln10Times(int64_t n) {
 }  // namespace
 
 Decimal128 SquareRoot(Decimal128 value) {
-  if (!IsFinite(value) || IsZero(value)) return value;
+  const int half_exponent = TakeApart(value).exponent >> 1;  // rounds down, as IEEE 754 asks
+  if (!IsFinite(value) || IsZero(value)) return WithExponent(value, half_exponent);
   const Scaled scaled = Scale(value, /*even=*/true);
   static const Decimal128 half = Number("0.5");
   Decimal128 root = ToDecimal(Value::Double(std::sqrt(ToDouble(scaled.number))));
   for (int i = 0; i < 2; ++i) root = Multiply(Add(root, Divide(scaled.number, root)), half);
-  return Shortened(TimesTenTo(Shortened(root), scaled.exponent / 2));
+  return WithExponent(TimesTenTo(root, scaled.exponent / 2), half_exponent);
 }
 
 Decimal128 Exponential(Decimal128 value) {
@@ -89,6 +101,11 @@ Decimal128 NaturalLogarithm(Decimal128 value) {
   const Decimal128 change = Divide(Multiply(Whole(2), Minus(scaled.number, power)), Add(scaled.number, power));
   const TimesLn10 scale = Ln10Times(scaled.exponent);
   return Shortened(Add(Add(scale.high, Add(guess, change)), scale.low));
+}
+
+Decimal128 WithAllDigits(Decimal128 value) {
+  constexpr int kExponentOfZero = -6176;
+  return WithExponent(IsZero(value) ? Whole(0) : value, kExponentOfZero);
 }
 
 Decimal128 Power(Decimal128 base, Decimal128 exponent) {

@@ -89,7 +89,7 @@ Result Abs(const Call& call) {
   if (value.type() == Type::kDouble) return call.Double(std::fabs(value.AsDouble()));
   if (value.type() == Type::kDecimal128) {
     const Decimal128 number = value.AsDecimal128();
-    return call.Decimal(IsNegative(number) ? Negate(number) : number);
+    return call.Decimal(number.high >> 63 != 0 ? Negate(number) : number);
   }
   const int64_t number = value.AsInt64();
   if (number == std::numeric_limits<int64_t>::min()) return call.Wrong("has no result for the smallest long");
@@ -153,7 +153,7 @@ Result Pow(const Call& call) {
   const ValueView exponent = *call[1];
   if (Equal(base, Value::Int32(0)) && ToDouble(exponent) < 0) return call.Wrong("cannot raise 0 to a negative power");
   if (base.type() == Type::kDecimal128 || exponent.type() == Type::kDecimal128) {
-    return call.Decimal(Power(ToDecimal(base), ToDecimal(exponent)));
+    return call.Decimal(WithAllDigits(Power(ToDecimal(base), ToDecimal(exponent))));
   }
   if (base.type() != Type::kDouble && exponent.type() != Type::kDouble) {
     // Of the negative powers, only those of 1 and -1 are whole numbers.

@@ -131,7 +131,8 @@ class Search {
 
   // The next match as an object; missing after the last one.
   Result Next() {
-    const std::optional<Match> match = from_ > text_.size() ? std::nullopt : regex_.Find(text_, from_);
+    // No further search begins at the end of the text.
+    const std::optional<Match> match = from_ > 0 && from_ >= text_.size() ? std::nullopt : regex_.Find(text_, from_);
     if (!match) return Operand();
     points_ += CountCodePoints(text_.substr(counted_, match->begin - counted_));
     counted_ = match->begin;

@@ -212,10 +212,10 @@ Result IndexOfCp(const Call& call) {
   if (std::optional<Result> other = UnlessSearchable(call)) return *std::move(other);
   TERRANE_ASSIGN_OR_RETURN(const IndexRange range, SearchedPart(call));
   const std::string_view text = call[0]->AsString();
-  if (range.begin > CountCodePoints(text) || range.end < range.begin) return call.Int32(-1);
-  const size_t found =
-      FindBetween(text, call[1]->AsString(), ByteOfCodePoint(text, range.begin), ByteOfCodePoint(text, range.end));
-  if (found == std::string_view::npos) return call.Int32(-1);
+  if (text.empty()) return call.Int32(range.begin == 0 && call[1]->AsString().empty() ? 0 : -1);
+  // Unlike in $indexOfBytes, only the first character of a match must lie in the range.
+  const size_t found = FindText(text, call[1]->AsString(), ByteOfCodePoint(text, range.begin));
+  if (found >= ByteOfCodePoint(text, range.end)) return call.Int32(-1);
   return call.IntOrLong(static_cast<int64_t>(CountCodePoints(text.substr(0, found))));
 }
 

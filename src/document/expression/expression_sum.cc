@@ -73,7 +73,9 @@ double NumberSum::AsDouble() const {
 
 Decimal128 NumberSum::AsDecimal() const {
   using expression::ExactDecimal;
-  Decimal128 total = decimal_.value_or(Decimal128{.high = uint64_t{6176} << 49, .low = 0});
+  // A sum begins with 0, so 1E+3 gives 1000.
+  Decimal128 total{.high = uint64_t{6176} << 49, .low = 0};
+  if (decimal_) total = document::Add(total, *decimal_);
   if (whole_ != 0) {
     if (FitsLong(whole_)) {
       total = document::Add(total, ToDecimal(Value::Int64(static_cast<int64_t>(whole_))));
@@ -109,7 +111,7 @@ std::optional<int64_t> NumberSum::Milliseconds() const {
   }
   __int128 total = whole_;
   if (type_ == Type::kDouble) {
-    const double part = std::floor(sum_ + rest_ + 0.5);
+    const double part = std::round(sum_ + rest_);
     constexpr double kTooLarge = 0x1p100;
     if (!(std::fabs(part) < kTooLarge)) return std::nullopt;
     total += static_cast<__int128>(part);

@@ -1,8 +1,8 @@
 #include "document/expression/expression_text.h"
 
 #include <algorithm>
+#include <charconv>
 #include <cmath>
-#include <cstdio>
 #include <cstring>
 
 #include "absl/strings/escaping.h"
@@ -16,8 +16,11 @@ std::string DoubleToText(double value) {
   if (std::isnan(value)) return "NaN";
   if (std::isinf(value)) return value < 0 ? "-Infinity" : "Infinity";
   char text[32];
-  std::snprintf(text, sizeof(text), "%.16g", value);
-  return text;
+  // The fewest digits that give the same double again.
+  const bool plain = value == 0 || (std::fabs(value) >= 1e-4 && std::fabs(value) < 1e16);
+  return {
+      text,
+      std::to_chars(text, std::end(text), value, plain ? std::chars_format::fixed : std::chars_format::scientific).ptr};
 }
 
 }  // namespace

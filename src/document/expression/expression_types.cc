@@ -25,7 +25,7 @@ absl::Status NotANumber(std::string_view text) {
 
 absl::StatusOr<double> DoubleFromText(std::string_view text) {
   double value = 0;
-  const std::string_view digits = text.substr(text.starts_with('+') ? 1 : 0);
+  const std::string_view digits = text.substr(text.starts_with('+') && !text.starts_with("+-") ? 1 : 0);
   const auto [end, error] = absl::from_chars(digits.data(), digits.data() + digits.size(), value);
   if (error != std::errc() || end != digits.data() + digits.size()) return NotANumber(text);
   return value;
@@ -33,7 +33,7 @@ absl::StatusOr<double> DoubleFromText(std::string_view text) {
 
 absl::StatusOr<int64_t> WholeFromText(std::string_view text) {
   int64_t value = 0;
-  const std::string_view digits = text.substr(text.starts_with('+') ? 1 : 0);
+  const std::string_view digits = text.substr(text.starts_with('+') && !text.starts_with("+-") ? 1 : 0);
   const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), value);
   if (error != std::errc() || end != digits.data() + digits.size()) return NotANumber(text);
   return value;
@@ -161,7 +161,7 @@ constexpr Type kTargets[] = {Type::kDouble, Type::kString, Type::kObjectId, Type
 
 // Operands: input, to, onError, onNull.
 Result ConvertNow(const Call& call) {
-  if (IsNullish(call[1])) return Call::Null();
+  if (IsNullish(call[1])) return IsNullish(call[0]) && call.Has(3) ? call.Late(3) : Call::Null();
   const auto* const to = std::ranges::find_if(kTargets, [&call](Type type) {
     return IsString(call[1]) ? call[1]->AsString() == TypeName(type) : call[1]->ToInt64() == static_cast<int64_t>(type);
   });

@@ -45,20 +45,6 @@ absl::StatusOr<Value> Calculate(const UpdateAction& action, ValueView old) {
   return ints && fits ? Value::Int32(static_cast<int32_t>(result)) : Value::Int64(result);
 }
 
-// A missing field times a number is 0, with the type of the number.
-Value ZeroLike(ValueView operand) {
-  switch (operand.type()) {
-    case Type::kInt32:
-      return Value::Int32(0);
-    case Type::kInt64:
-      return Value::Int64(0);
-    case Type::kDecimal128:
-      return Value::Decimal(*DecimalFromString("0"));
-    default:
-      return Value::Double(0);
-  }
-}
-
 // The result is a long if one of the numbers is.
 Value ApplyBits(const std::vector<BitStep>& steps, ValueView old) {
   int64_t bits = old.AsInt64();
@@ -79,7 +65,9 @@ absl::Status ChangeValue(const UpdateAction& action, int64_t wall_ms, UpdateTree
     case ActionKind::kMul: {
       if (!node->value.IsNumber()) return WrongType(node->value);
       TERRANE_ASSIGN_OR_RETURN(Value result, Calculate(action, node->value));
-      tree->AssignOwned(node, std::move(result));
+      // An equal result keeps the sign of a zero, and the digits of a decimal.
+      if (result.type() != node->value.type() || !Equal(result, node->value))
+        tree->AssignOwned(node, std::move(result));
       break;
     }
     case ActionKind::kBit:
@@ -125,7 +113,7 @@ bool MakeValue(const UpdateAction& action, int64_t wall_ms, UpdateTree* tree, No
     case ActionKind::kPullAll:
       return false;
     case ActionKind::kMul:
-      tree->AssignOwned(node, ZeroLike(action.operand));
+      tree->AssignOwned(node, *Calculate(action, Value::Int32(0)));  // 0 cannot overflow
       return true;
     case ActionKind::kBit:
       tree->AssignOwned(node, ApplyBits(action.bits, Value::Int32(0)));
