@@ -1,8 +1,12 @@
 // Reads tables. Each row is a document.
+#include <algorithm>
 #include <deque>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "common/status.h"
 #include "formats/csv_columns.h"
+#include "formats/csv_habits.h"
 #include "formats/csv_rows.h"
 #include "formats/document_reader.h"
 #include "formats/text_encoding.h"
@@ -24,11 +28,14 @@ class CsvReader : public DocumentReader {
   // Reads the header, and the rows from which the types are guessed.
   absl::Status Begin() {
     std::string begin;
-    while (!ended_ && begin.find_first_of("\r\n") == std::string::npos && begin.size() < kSampleBytes) {
+    const size_t lines = kLinesOfPreamble + static_cast<size_t>(options_.skipped_lines.value_or(0));
+    for (size_t ends = 0; !ended_ && ends <= lines && begin.size() < kSampleBytes;) {
       TERRANE_RETURN_IF_ERROR(Read());
       begin.append(buffer_.data(), got_);
+      ends += static_cast<size_t>(std::count(buffer_.data(), buffer_.data() + got_, '\n'));
     }
     const bool remarks = begin.starts_with(kRemark);
+    if (!remarks) TERRANE_RETURN_IF_ERROR(BlankPreamble(&begin));
     separator_ = options_.separator.value_or(GuessSeparatorOf(begin, remarks));
     splitter_.emplace(separator_, remarks);
     splitter_->Feed(begin);
@@ -74,6 +81,8 @@ class CsvReader : public DocumentReader {
   }
 
   std::string Heading() const override { return columns_.Header(separator_); }
+  std::string GuessedTypes() const override { return guessed_; }
+  std::vector<std::string> Doubts() const override { return doubts_; }
 
  private:
   struct Row {
@@ -82,7 +91,44 @@ class CsvReader : public DocumentReader {
     bool too_long = false;
   };
 
+  // The rows of the sample that have cells.
+  struct Sample {
+    std::vector<std::vector<CsvCell>> rows;
+    std::vector<int64_t> lines;
+    bool all_quoted = true;
+  };
+  // How the cells of a column fit a type.
+  struct Fit {
+    size_t fitting = 0;
+    size_t others = 0;
+    size_t first_other = 0;  // a row
+    bool all() const { return fitting > 0 && others == 0; }
+  };
+
+  // Empties the lines before the header, so that the others keep their numbers.
+  absl::Status BlankPreamble(std::string* begin) {
+    int64_t lines = options_.skipped_lines.value_or(0);
+    if (!options_.skipped_lines && options_.columns.empty() && !begin->starts_with(kSeparatorLine)) {
+      const Preamble found = FindPreamble(*begin, options_.separator);
+      if (found.is_sure) {
+        lines = found.lines;
+        doubts_.push_back(StrCat("line ", lines + 1, " is taken as the header. To take line 1: --skip-lines 0"));
+      } else if (found.lines > 0) {
+        doubts_.push_back(StrCat("line 1 is taken as the header, but line ", found.lines + 1,
+                                 " looks more like one. To take that: --skip-lines ", found.lines));
+      }
+    }
+    std::string_view rest = *begin;
+    for (int64_t line = 0; line < lines; ++line) {
+      TakeLine(&rest);
+      if (rest.empty()) return InvalidArgument("--skip-lines: the first MiB of the file has no line ", lines + 1);
+    }
+    *begin = StrCat(std::string(static_cast<size_t>(lines), '\n'), rest);
+    return absl::OkStatus();
+  }
+
   static char GuessSeparatorOf(std::string_view text, bool remarks) {
+    text.remove_prefix(std::min(text.find_first_not_of("\r\n"), text.size()));
     while (remarks && text.starts_with(kRemark)) {
       text.remove_prefix(std::min(text.find_first_of("\r\n"), text.size()));
       text.remove_prefix(std::min(text.find_first_not_of("\r\n"), text.size()));
@@ -95,6 +141,7 @@ class CsvReader : public DocumentReader {
     TERRANE_RETURN_IF_ERROR(CheckUtf8(text, line, 1));
     absl::StatusOr<std::vector<CsvCell>> cells = SplitCells(text, separator);
     if (!cells.ok()) return Annotate(cells.status(), "the header");
+    trims_ = line > 0 && HasBlanksAfterSeparators({*cells});
     TERRANE_ASSIGN_OR_RETURN(columns_, CsvColumns::Parse(*cells, options_.types));
     return absl::OkStatus();
   }
@@ -104,45 +151,127 @@ class CsvReader : public DocumentReader {
   void GuessTypes() {
     using Kind = ColumnType::Kind;
     constexpr Kind kGuesses[] = {Kind::kNumber, Kind::kBool, Kind::kObjectId, Kind::kDate};
-    std::vector<std::vector<CsvCell>> rows;
-    bool all_quoted = true;
-    for (const Row& row : sample_) {
-      absl::StatusOr<std::vector<CsvCell>> cells = SplitCells(row.text, separator_);
-      if (!cells.ok()) continue;
-      for (const CsvCell& cell : *cells) all_quoted = all_quoted && (cell.quoted || cell.text.empty());
-      rows.push_back(*std::move(cells));
-    }
+    const Sample sample = SplitSample();
+    GuessDecimalComma(sample);
     for (size_t i = 0; i < columns_.columns().size(); ++i) {
-      if (columns_.columns()[i].typed || columns_.columns()[i].ignored) continue;
+      const CsvColumn& column = columns_.columns()[i];
+      if (column.typed || column.ignored) continue;
       for (const Kind kind : kGuesses) {
-        if (!AllAre(kind, rows, i, all_quoted)) continue;
+        if (!FitOf(kind, sample, i, options_.decimal_comma).all()) continue;
         columns_.SetType(i, {.kind = kind});
         break;
       }
+      if (column.type.kind == Kind::kString) {
+        for (const Kind kind : kGuesses) NoteDoubt(kind, sample, i);
+      }
+      if (column.type.kind == Kind::kNumber) NoteDoubtfulPoint(sample, i);
+      StrAppend(&guessed_, guessed_.empty() ? "" : ", ", Printable(column.name), ":", column.type.ToString());
     }
   }
 
-  bool AllAre(ColumnType::Kind kind, const std::vector<std::vector<CsvCell>>& rows, size_t column,
-              bool all_quoted) const {
+  Sample SplitSample() {
+    Sample sample;
+    for (const Row& row : sample_) {
+      absl::StatusOr<std::vector<CsvCell>> cells = SplitCells(row.text, separator_);
+      if (!cells.ok()) continue;
+      for (const CsvCell& cell : *cells) sample.all_quoted = sample.all_quoted && (cell.quoted || cell.text.empty());
+      sample.rows.push_back(*std::move(cells));
+      sample.lines.push_back(row.line);
+    }
+    trims_ = trims_ || HasBlanksAfterSeparators(sample.rows);
+    if (trims_) doubts_.emplace_back("blanks around cells are removed. To keep those of a column: --types NAME:string");
+    for (std::vector<CsvCell>& cells : sample.rows) Clean(&cells);
+    return sample;
+  }
+
+  // Where amounts have commas, spreadsheets separate by semicolons. No number that has a point may change by the guess.
+  void GuessDecimalComma(const Sample& sample) {
+    if (options_.decimal_comma || separator_ != ';') return;
+    bool has_amount = false;
+    for (size_t i = 0; i < columns_.columns().size(); ++i) {
+      const CsvColumn& column = columns_.columns()[i];
+      const bool is_text = column.ignored || (column.typed && column.type.kind <= ColumnType::Kind::kText);
+      const bool with_comma = FitOf(ColumnType::Kind::kNumber, sample, i, true).all();
+      const bool with_point = FitOf(ColumnType::Kind::kNumber, sample, i, false).all() || (column.typed && !with_comma);
+      for (const std::vector<CsvCell>& row : sample.rows) {
+        if (is_text || i >= row.size()) continue;
+        if (with_point && row[i].text.find_first_of(".,") != std::string::npos) return;
+        has_amount = has_amount || (with_comma && IsAmountWithComma(row[i].text));
+      }
+    }
+    options_.decimal_comma = has_amount;
+    if (has_amount)
+      doubts_.emplace_back("numbers are read with a decimal comma. To keep a column as text: --types NAME:string");
+  }
+
+  static std::string Printable(std::string_view text) { return absl::Utf8SafeCEscape(ToAbsl(text)); }
+
+  // For a column that stays text, although most of its cells have this type.
+  void NoteDoubt(ColumnType::Kind kind, const Sample& sample, size_t column) {
+    constexpr size_t kLongestQuote = 60;
+    const Fit fit = FitOf(kind, sample, column, options_.decimal_comma);
+    const bool has_commas = kind == ColumnType::Kind::kNumber && FitOf(kind, sample, column, true).all();
+    if (fit.others == 0 || (fit.fitting < fit.others && !has_commas)) return;
+    const std::string name = Printable(columns_.columns()[column].name);
+    const std::string& cell = sample.rows[fit.first_other][column].text;
+    doubts_.push_back(StrCat("the column ", name, " is text, because line ", sample.lines[fit.first_other], " has ",
+                             cell.size() > kLongestQuote ? "a long text" : StrCat("\"", Printable(cell), "\""), ". ",
+                             has_commas ? "If that is a number: --decimal-comma"
+                                        : StrCat("--missing TEXT leaves such cells out; --types ", name, ":",
+                                                 ColumnType{.kind = kind}.ToString(), " refuses their rows; --types ",
+                                                 name, ":string keeps the text")));
+  }
+
+  // Between semicolons, the point of 1.234 may separate thousands.
+  void NoteDoubtfulPoint(const Sample& sample, size_t column) {
+    if (separator_ != ';' || options_.decimal_comma || !FitOf(ColumnType::Kind::kNumber, sample, column, true).all())
+      return;
+    for (size_t row = 0; row < sample.rows.size(); ++row) {
+      if (column >= sample.rows[row].size() || sample.rows[row][column].text.find('.') == std::string::npos) continue;
+      doubts_.push_back(
+          StrCat("line ", sample.lines[row], " has ", Printable(sample.rows[row][column].text), " in the column ",
+                 Printable(columns_.columns()[column].name),
+                 ", which is read with a decimal point. If the point separates thousands: --decimal-comma"));
+      return;
+    }
+  }
+
+  Fit FitOf(ColumnType::Kind kind, const Sample& sample, size_t column, bool decimal_comma) const {
     using Kind = ColumnType::Kind;
-    bool any = false;
-    for (const std::vector<CsvCell>& row : rows) {
-      if (column >= row.size() || row[column].text.empty()) continue;
-      const CsvCell& cell = row[column];
-      if (cell.quoted && !all_quoted) return false;
+    const auto fits = [&](const CsvCell& cell) {
+      if (cell.quoted && !sample.all_quoted) return false;
       // 24 digits alone may be text, except in the column of ids. So may a day without a time.
       const bool may_be_text = columns_.columns()[column].name != "_id" && !cell.text.starts_with("ObjectId(");
       if (kind == Kind::kObjectId && may_be_text) return false;
       if (kind == Kind::kDate && !cell.text.ends_with('Z')) return false;
-      const auto value = ReadCell(cell, {.kind = kind}, options_.decimal_comma);
-      if (!value.ok() || !*value || (*value)->type() == document::Type::kNull) return false;
-      any = true;
+      const auto value = ReadCell(cell, {.kind = kind}, decimal_comma);
+      return value.ok() && *value && (*value)->type() != document::Type::kNull;
+    };
+    Fit fit;
+    for (size_t row = 0; row < sample.rows.size(); ++row) {
+      if (column >= sample.rows[row].size() || sample.rows[row][column].text.empty()) continue;
+      if (fits(sample.rows[row][column])) {
+        ++fit.fitting;
+      } else if (fit.others++ == 0) {
+        fit.first_other = row;
+      }
     }
-    return any;
+    return fit;
+  }
+
+  void Clean(std::vector<CsvCell>* cells) const {
+    const auto& columns = columns_.columns();
+    for (size_t i = 0; i < cells->size(); ++i) {
+      CsvCell& cell = (*cells)[i];
+      const bool is_exact = i < columns.size() && columns[i].typed && columns[i].type.kind <= ColumnType::Kind::kText;
+      if (trims_ && !cell.quoted && !is_exact) absl::StripAsciiWhitespace(&cell.text);
+      if (std::ranges::count(options_.missing, cell.text) > 0) cell = {};
+    }
   }
 
   absl::StatusOr<std::string> Convert(std::string_view text) const {
-    TERRANE_ASSIGN_OR_RETURN(const std::vector<CsvCell> cells, SplitCells(text, separator_));
+    TERRANE_ASSIGN_OR_RETURN(std::vector<CsvCell> cells, SplitCells(text, separator_));
+    Clean(&cells);
     return columns_.ToBson(cells, options_.decimal_comma);
   }
 
@@ -190,7 +319,10 @@ class CsvReader : public DocumentReader {
   }
 
   const std::unique_ptr<ByteSource> source_;
-  const CsvOptions options_;
+  CsvOptions options_;
+  bool trims_ = false;  // the cells without quotes
+  std::string guessed_;
+  std::vector<std::string> doubts_;
   std::vector<char> buffer_;
   size_t got_ = 0;  // bytes in buffer_
   bool ended_ = false;

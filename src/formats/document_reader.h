@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "formats/byte_source.h"
@@ -44,6 +45,10 @@ class DocumentReader {
 
   // The line that must come before documents of this file, such as the header of a table. Empty: none is needed.
   virtual std::string Heading() const { return ""; }
+  // The types that the reader has chosen itself: "id:number, name:string". Empty: none.
+  virtual std::string GuessedTypes() const { return ""; }
+  // A sentence for each doubtful decision, with the option that changes it.
+  virtual std::vector<std::string> Doubts() const { return {}; }
 };
 
 std::unique_ptr<DocumentReader> ReadJson(std::unique_ptr<ByteSource> utf8);
@@ -53,10 +58,12 @@ std::unique_ptr<DocumentReader> ReadBson(std::unique_ptr<ByteSource> source);
 
 // How a table is written.
 struct CsvOptions {
-  std::optional<char> separator;  // nullopt: guessed from the first row
-  bool decimal_comma = false;     // 1.234,50 instead of 1,234.50
-  std::string columns;            // the header of a file that has none: "id,name,zip:string"
-  std::string types;              // of columns of the header: "zip:string,total:decimal"
+  std::optional<char> separator;         // nullopt: guessed from the first row
+  bool decimal_comma = false;            // 1.234,50 instead of 1,234.50
+  std::string columns;                   // the header of a file that has none: "id,name,zip:string"
+  std::string types;                     // of columns of the header: "zip:string,total:decimal"
+  std::optional<int64_t> skipped_lines;  // before the header; nullopt: guessed
+  std::vector<std::string> missing;      // cells that count as empty, such as n/a
 };
 // Reads the header and the first rows before it returns. kInvalidArgument: the header is not valid, or does not match
 // the options.

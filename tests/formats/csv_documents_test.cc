@@ -227,5 +227,44 @@ TEST(WriteCsvTest, TheWayBackIsExact) {
   }
 }
 
+std::vector<std::string> DoubtsAbout(std::string text) {
+  return ReadCsv(std::make_unique<CutSource>(std::move(text), 50), {}).value()->Doubts();
+}
+
+TEST(ReadCsvTest, NamesTheCellThatMakesAColumnText) {
+  const std::string table = "id,amount\n1,n/a\n2,20.25\n3,7.75\n";
+  EXPECT_THAT(DoubtsAbout(table), ElementsAre(HasSubstr(R"(amount is text, because line 2 has "n/a". --missing)")));
+  EXPECT_THAT(Read(table).back(), HasSubstr(R"("amount": "7.75")"));
+  EXPECT_EQ(Read(table, {.missing = {"n/a"}}), Read("id,amount\n1,\n2,20.25\n3,7.75\n"));
+  EXPECT_THAT(DoubtsAbout("_id,n\n1,5\n2,5\nTotal,10\n"), ElementsAre(HasSubstr("--types _id:number")));
+  EXPECT_THAT(DoubtsAbout("id,name\n1,Ann\n2,Bo\n3,7\n"), ElementsAre());
+}
+
+TEST(ReadCsvTest, ReadsDecimalCommasOnlyWhereTheyAreSure) {
+  EXPECT_EQ(Read("id;total\n1;1234,50\n2;1.000,5\n"), Read("id,total\n1,1234.50\n2,1000.5\n"));
+  for (const char* unsure : {"id;parts\n1;1,2\n", "size;total\n1.250;12,50\n"})
+    EXPECT_THAT(DoubtsAbout(unsure), ::testing::Contains(HasSubstr("If that is a number: --decimal-comma"))) << unsure;
+  EXPECT_THAT(DoubtsAbout("id;n\n1;12\n2;1.234\n"), ElementsAre(HasSubstr("line 3 has 1.234 in the column n")));
+  EXPECT_THAT(DoubtsAbout("id;n\n1;1.5\n2;1.234\n"), ElementsAre());
+}
+
+TEST(ReadCsvTest, TrimsCellsWhenABlankFollowsEachSeparator) {
+  EXPECT_EQ(Read("id, city\n1, Berlin\n2, \" Bonn\"\n"), Read("id,city\n1,Berlin\n2,\" Bonn\"\n"));
+  EXPECT_THAT(Read("id,text\n1,a\n2, b\n").back(), HasSubstr(R"(" b")"));
+  EXPECT_THAT(DoubtsAbout("id, city\n1, Berlin\n"), ElementsAre(HasSubstr("blanks around cells are removed")));
+  EXPECT_THAT(Read("id, city\n1, Berlin\n", {.types = "city:string"}).back(), HasSubstr(R"(" Berlin")"));
+}
+
+TEST(ReadCsvTest, FindsTheHeaderBelowTitlesAndComments) {
+  const std::string table = "id;city\r\n1;Berlin\r\n";
+  for (const std::string before : {"# export\r\n# of May\r\n", "Cities\r\n\r\n", "Cities;\r\n;\r\n", "\r\n"})
+    EXPECT_EQ(Read(before + table), Read(table)) << before;
+  EXPECT_THAT(DoubtsAbout("#,name\nx,Ann\ny,Bo\n"), ElementsAre());
+  const std::string unsure = "name\nSmith,John\nDoe,Jane\n";
+  EXPECT_THAT(DoubtsAbout(unsure), ElementsAre(HasSubstr("To take that: --skip-lines 1")));
+  EXPECT_THAT(Read(unsure, {.skipped_lines = 1}), ElementsAre(R"({"Smith": "Doe", "John": "Jane"})"));
+  EXPECT_THAT(Read(unsure, {.skipped_lines = 9}), ElementsAre(HasSubstr("has no line 10")));
+}
+
 }  // namespace
 }  // namespace terrane::formats

@@ -27,6 +27,8 @@ constexpr int kMostWorkers = 64;
 struct ImportArguments {
   std::string collection, file, format, encoding, rejected, mode, resume, shard_key;
   std::string separator, columns, types;
+  std::vector<std::string> missing;
+  int64_t skipped_lines = -1;  // not given
   bool create = false, decimal_comma = false;
   int workers = 4;
   std::optional<std::string> from;
@@ -44,11 +46,13 @@ absl::StatusOr<FileFormat> FormatOf(const ImportArguments& arguments) {
 
 absl::StatusOr<formats::CsvOptions> CsvOptionsOf(const ImportArguments& arguments, FileFormat format) {
   if (format != FileFormat::kCsv && format != FileFormat::kTsv) {
-    const char* const option = !arguments.separator.empty() ? "--separator"
-                               : !arguments.columns.empty() ? "--columns"
-                               : !arguments.types.empty()   ? "--types"
-                               : arguments.decimal_comma    ? "--decimal-comma"
-                                                            : nullptr;
+    const char* const option = !arguments.separator.empty()   ? "--separator"
+                               : !arguments.columns.empty()   ? "--columns"
+                               : !arguments.types.empty()     ? "--types"
+                               : !arguments.missing.empty()   ? "--missing"
+                               : arguments.skipped_lines >= 0 ? "--skip-lines"
+                               : arguments.decimal_comma      ? "--decimal-comma"
+                                                              : nullptr;
     if (option != nullptr) return InvalidArgument(option, " is for tables; add --format csv if the file is one");
     return formats::CsvOptions();
   }
@@ -59,6 +63,8 @@ absl::StatusOr<formats::CsvOptions> CsvOptionsOf(const ImportArguments& argument
   options.decimal_comma = arguments.decimal_comma;
   options.columns = arguments.columns;
   options.types = arguments.types;
+  options.missing = arguments.missing;
+  if (arguments.skipped_lines >= 0) options.skipped_lines = arguments.skipped_lines;
   return options;
 }
 
@@ -183,7 +189,8 @@ absl::StatusOr<int> RunImportFrom(Cli& cli, const ImportArguments& arguments) {
       {"FILE", !arguments.file.empty()},           {"--format", !arguments.format.empty()},
       {"--encoding", !arguments.encoding.empty()}, {"--rejected", !arguments.rejected.empty()},
       {"--types", !arguments.types.empty()},       {"--separator", !arguments.separator.empty()},
-      {"--columns", !arguments.columns.empty()},   {"--decimal-comma", arguments.decimal_comma}};
+      {"--columns", !arguments.columns.empty()},   {"--decimal-comma", arguments.decimal_comma},
+      {"--missing", !arguments.missing.empty()},   {"--skip-lines", arguments.skipped_lines >= 0}};
   for (const auto& [name, given] : for_files) {
     if (given) return InvalidArgument("--from reads a server and takes no ", name);
   }
@@ -233,6 +240,9 @@ absl::StatusOr<int> RunImport(Cli& cli, const ImportArguments& arguments) {
   // A misspelt collection is found before the first document is sent.
   TERRANE_ASSIGN_OR_RETURN(options.shard_key, OpenCollection(cli, *client, arguments));
 
+  if (const std::string types = input.documents->GuessedTypes(); !types.empty() && !cli.json)
+    cli.err << "types: " << types << std::endl;
+  for (const std::string& doubt : input.documents->Doubts()) cli.Warn(doubt);
   RejectedFile rejected(rejected_path, {.append = options.point.done > 0, .heading = input.documents->Heading()});
   // If the file for refused documents cannot be written, they would be lost. So stop reading.
   options.interrupted = [&] { return Interrupted() != 0 || rejected.failed(); };
@@ -332,6 +342,9 @@ void AddImportCommand(Command& root, Cli& cli) {
   command.Add("--columns", &arguments->columns, "The columns of a table without a header, such as id,name,zip:string")
       .Type("COLUMN,..");
   command.Add("--separator", &arguments->separator, kSeparatorHelp).Type("CHARACTER");
+  command.Add("--skip-lines", &arguments->skipped_lines, 0, "How many lines stand before the header of a table");
+  command.Add("--missing", &arguments->missing, "A cell that counts as empty, such as n/a; may be repeated")
+      .Type("TEXT");
   command.Add("--decimal-comma", &arguments->decimal_comma, "Numbers of a table are written 1.234,50");
   command.Add("--workers", &arguments->workers, 1,
               "How many batches are sent at the same time, at most 64 (default 4)");
