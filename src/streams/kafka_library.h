@@ -28,7 +28,8 @@ namespace terrane::tools {
   F(produce)                       \
   F(purge)                         \
   F(topic_destroy)                 \
-  F(topic_new)
+  F(topic_new)                     \
+  F(version)
 
 // The members have the names of the functions.
 struct KafkaLibrary {

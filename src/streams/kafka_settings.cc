@@ -43,6 +43,9 @@ absl::Status SetForProducer(const KafkaSettings& settings, const std::string& na
   std::array<char, 512> cause{};  // may quote the value
   const auto result =
       Kafka().rd_kafka_conf_set(settings.get(), name.c_str(), value.c_str(), cause.data(), cause.size());
+  if (result != RD_KAFKA_CONF_OK && name.starts_with("sasl.oauthbearer.") &&
+      std::string_view(cause.data()).find("not supported") != std::string_view::npos)
+    return InvalidArgument(name, " needs librdkafka 1.9 or newer, built with libcurl; that of Debian 12 lacks libcurl");
   if (result == RD_KAFKA_CONF_UNKNOWN) return InvalidArgument("librdkafka has no setting of this name");
   if (result != RD_KAFKA_CONF_OK) return InvalidArgument("librdkafka refuses this value of ", name);
   return absl::OkStatus();
@@ -85,6 +88,25 @@ size_t MostKafkaBytes(const KafkaSettings& settings) {
   size_t size = digits.size();
   Kafka().rd_kafka_conf_get(settings.get(), "message.max.bytes", digits.data(), &size);
   return std::strtoull(digits.data(), nullptr, 10) - kHeadersOfKafkaMessage;  // librdkafka demands at least 1,000
+}
+
+std::string LimitsOfKafkaLibrary(int version, std::string_view text) {
+  struct Limit {
+    std::string_view word;  // in the settings
+    int fixed_in;
+    std::string_view subject;
+  };
+  constexpr std::array<Limit, 3> kLimits = {{{"scram-sha", 0x020601, "SCRAM with Kafka 4"},
+                                             {"gssapi", 0x020b00, "Kerberos with Kafka 4"},
+                                             {"sasl_", 0x020200, "A broker that demands SASL reauthentication"}}};
+  const auto dotted = [](int number) { return StrCat(number >> 16, ".", (number >> 8) & 0xff, ".", number & 0xff); };
+  const std::string settings = absl::AsciiStrToLower(ToAbsl(text));
+  std::string limits;
+  for (const Limit& limit : kLimits) {
+    if (version >> 8 >= limit.fixed_in || settings.find(limit.word) == std::string::npos) continue;
+    StrAppend(&limits, ". ", limit.subject, " needs librdkafka ", dotted(limit.fixed_in));
+  }
+  return limits.empty() ? limits : StrCat(limits, ". This machine has ", dotted(version >> 8));
 }
 
 }  // namespace terrane::tools

@@ -19,4 +19,8 @@ absl::StatusOr<KafkaSettings> MakeKafkaSettings(const std::string& brokers, std:
 // The most bytes that key and value of a message may have together.
 size_t MostKafkaBytes(const KafkaSettings& settings);
 
+// Sentences about what this version of librdkafka (0x020601ff is 2.6.1) cannot do with the user's settings, each after a
+// full stop. For the end of an error.
+std::string LimitsOfKafkaLibrary(int version, std::string_view text);
+
 }  // namespace terrane::tools

@@ -11,6 +11,7 @@ namespace terrane::tools {
 namespace {
 
 constexpr int kWaitForAcknowledgementsMs = 100;
+constexpr int kSurvivesDisconnects = 0x02030000;
 constexpr int kWaitForDescriptionMs = 2000;
 constexpr std::chrono::seconds kSilentWaitForKafka(2);
 
@@ -50,7 +51,8 @@ class StreamTopic final : public StreamTarget {
 
   absl::Status Deliver(std::span<const std::string_view> events) override {
     for (const std::string_view event : events) {
-      TERRANE_ASSIGN_OR_RETURN(KafkaMessage message, MessageOfEvent(event, options_.canonical, most_bytes_));
+      TERRANE_ASSIGN_OR_RETURN(KafkaMessage message,
+                               MessageOfEvent(event, options_.canonical, most_bytes_, options_.key_with_collection));
       if (message.is_shortened) {
         options_.warn(StrCat("the event ", TokenOfLine(message.value),
                              " is larger than message.max.bytes, so it goes without its document"));
@@ -85,6 +87,9 @@ class StreamTopic final : public StreamTarget {
                               is_fatal ? fatal.data() : kafka_.rd_kafka_err2str(error),
                               error == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE
                                   ? ". Set message.max.bytes in --kafka-settings to the limit of the topic"
+                                  : "",
+                              is_fatal && kafka_.rd_kafka_version() < kSurvivesDisconnects
+                                  ? ". Before librdkafka 2.3, a lost connection can cause this; then repeat the command"
                                   : "");
   }
 
@@ -94,7 +99,8 @@ class StreamTopic final : public StreamTarget {
     for (bool told = false; !is_done();) {
       if (options_.cancelled()) return absl::CancelledError("interrupted");
       const auto waited = std::chrono::steady_clock::now() - began;
-      const std::string cause = StrCat(address_.Text(), ": ", trouble_.empty() ? "no answer" : trouble_);
+      const std::string cause = StrCat(address_.Text(), ": ", trouble_.empty() ? "no answer" : trouble_,
+                                       LimitsOfKafkaLibrary(kafka_.rd_kafka_version(), options_.settings));
       if (!is_endless && waited >= options_.patience) return Unavailable("cannot write to ", cause);
       if (waited >= kSilentWaitForKafka && !std::exchange(told, true)) options_.warn("waiting for " + cause);
     }

@@ -15,6 +15,7 @@ namespace terrane::tools {
 struct KafkaOptions {
   std::string settings;  // the user's lines NAME=VALUE
   bool canonical = false;
+  bool key_with_collection = false;
   std::chrono::milliseconds patience{};  // with brokers that do not answer
   bool is_endless = false;               // once the topic is open, the target waits for them without limit
   std::function<bool()> cancelled;       // true ends the waiting with kCancelled

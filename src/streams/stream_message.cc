@@ -63,13 +63,20 @@ bool IsBeginningOfEventLine(std::string_view head) {
   return head.starts_with(kBeforeTokenOfLine) || kBeforeTokenOfLine.starts_with(head);
 }
 
-absl::StatusOr<KafkaMessage> MessageOfEvent(std::string_view event, bool canonical, size_t most_bytes) {
+absl::StatusOr<KafkaMessage> MessageOfEvent(std::string_view event, bool canonical, size_t most_bytes,
+                                            bool key_with_collection) {
   KafkaMessage message;
   message.is_for_all_partitions = IsAboutNoDocument(event);
   const auto key = document::FindDirect(event, message.is_for_all_partitions ? "_id" : "documentKey");
   if (!key) return FailedPrecondition("--pipeline: for Kafka, events must keep documentKey and operationType");
   // The key is always relaxed, so that --canonical does not send a document to another partition.
   message.key = document::ToRelaxedJson(*key);
+  if (key_with_collection && !message.is_for_all_partitions) {
+    const auto collection = document::FindDirect(event, "ns");
+    if (!collection) return FailedPrecondition("--pipeline: for --key-with-collection, events must keep ns");
+    message.key =
+        document::ToRelaxedJson(document::Builder().Append("ns", *collection).Append("documentKey", *key).Finish());
+  }
   message.value = LineOfEvent(event, canonical);
   message.is_shortened = message.key.size() + message.value.size() > most_bytes;
   if (message.is_shortened) message.value = LineOfEvent(ShortEventOf(event), canonical);

@@ -26,6 +26,7 @@ struct KafkaMessage {
 };
 // If key and value would have more than `most_bytes`, the value says only which document has changed.
 // kFailedPrecondition: a pipeline has removed the key.
-absl::StatusOr<KafkaMessage> MessageOfEvent(std::string_view event, bool canonical, size_t most_bytes);
+absl::StatusOr<KafkaMessage> MessageOfEvent(std::string_view event, bool canonical, size_t most_bytes,
+                                            bool key_with_collection = false);
 
 }  // namespace terrane::tools

@@ -135,5 +135,19 @@ TEST(KafkaSettingsTest, NamesTheWrongLineButNoValue) {
   }
 }
 
+TEST(StreamMessageTest, PutsTheCollectionIntoTheKeyOnRequest) {
+  const std::string key = R"("ns": {"db": "a", "coll": "b"}, "documentKey": {"_id": 7}})";
+  const std::string event = EventOfJson(R"({"_id": {"_data": "01"}, )" + key);
+  EXPECT_EQ(MessageOfEvent(event, false, 1000, /*key_with_collection=*/true)->key, "{" + key);
+  EXPECT_FALSE(MessageOfEvent(EventOfJson(EventLine("01", "text")), false, 1000, true).ok());
+}
+
+TEST(KafkaSettingsTest, NamesTheVersionThatASettingNeeds) {
+  EXPECT_EQ(LimitsOfKafkaLibrary(0x020002ff, "sasl.mechanism=SCRAM-SHA-512"),
+            ". SCRAM with Kafka 4 needs librdkafka 2.6.1. This machine has 2.0.2");
+  EXPECT_EQ(LimitsOfKafkaLibrary(0x020601ff, "sasl.mechanism=SCRAM-SHA-512"), "");
+  EXPECT_EQ(LimitsOfKafkaLibrary(0x020002ff, "security.protocol=SSL"), "");
+}
+
 }  // namespace
 }  // namespace terrane::tools

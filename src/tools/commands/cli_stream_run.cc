@@ -19,10 +19,12 @@ constexpr size_t kLongestStreamName = 255;
 
 struct StreamOptions : ChangeOptions {
   std::string to, name, kafka_settings;
+  bool key_with_collection = false;
 };
 
 std::string ShapeOfEvents(const StreamOptions& options) {
   return StrCat(options.IsCanonical() ? "--canonical" : "--relaxed", options.full_document ? " --full-document" : "",
+                options.key_with_collection ? " --key-with-collection" : "",
                 options.pipeline.empty() ? "" : " --pipeline ", options.pipeline);
 }
 
@@ -70,6 +72,7 @@ class StreamCommand {
     if (!settings.ok()) return Annotate(settings.status(), "--kafka-settings");
     return OpenStreamTopic(address_, {.settings = *std::move(settings),
                                       .canonical = options_.IsCanonical(),
+                                      .key_with_collection = options_.key_with_collection,
                                       .patience = cli_.Deadline(),
                                       .is_endless = !options_.until_now && !cli_.deadline,
                                       .cancelled = [] { return Interrupted() != 0; },
@@ -110,6 +113,8 @@ absl::StatusOr<int> RunStream(Cli& cli, const StreamOptions& options) {
   const std::filesystem::path directory = std::filesystem::current_path(error);
   if (error) return FailedPrecondition("cannot find the current directory: ", error.message());
   TERRANE_ASSIGN_OR_RETURN(const StreamAddress address, ParseStreamAddress(options.to, directory));
+  if (!address.IsKafka() && options.key_with_collection)
+    return InvalidArgument("--key-with-collection needs --to kafka://HOST:PORT/TOPIC");
   if (!address.IsKafka() && !options.kafka_settings.empty())
     return InvalidArgument("--kafka-settings needs --to kafka://HOST:PORT/TOPIC");
   if (options.name.size() > kLongestStreamName || !document::IsUtf8(options.name))
@@ -138,6 +143,7 @@ void AddStreamRunCommand(Command& group, Cli& cli) {
   command.Add("--full-document", &options->full_document, "Events of updates carry the whole new document");
   command.Add("--since", &options->since, "A new stream begins in the past: 10m, or 2026-01-31T12:00:00Z");
   command.Add("--until-now", &options->until_now, "End when the changes up to now are delivered");
+  command.Add("--key-with-collection", &options->key_with_collection, "For a compacted topic with several collections");
   command.Add("--kafka-settings", &options->kafka_settings, "Lines NAME=VALUE for librdkafka, as for TLS and SASL")
       .Type("FILE");
   command.Add("--relaxed", &options->relaxed, "Plain numbers and dates (default)");
