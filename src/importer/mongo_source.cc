@@ -1,8 +1,12 @@
 #include "importer/mongo_source.h"
 
 #include <algorithm>
+#include <array>
 #include <limits>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "common/status.h"
 #include "common/suggest.h"
 #include "document/builder.h"
@@ -253,6 +257,23 @@ absl::StatusOr<std::unique_ptr<MongoSource>> MongoSource::Connect(const std::str
     return mongoc_warning.empty() ? status : MakeStatus(status.code(), MessageOf(status), "; ", mongoc_warning);
   }
   return std::make_unique<MongocSource>(std::move(client));
+}
+
+std::vector<std::string> RemoveOptionsOfApplications(std::string* uri) {
+  constexpr std::array<std::string_view, 8> kOfApplications = {
+      "timeoutms", "maxconnecting", "uuidrepresentation", "servermonitoringmode", "maxlifetimems",
+      "tz_aware",  "connect",       "monitorcommands"};
+  std::vector<std::string> removed;
+  const size_t mark = uri->find('?');
+  if (mark == std::string::npos) return removed;
+  std::vector<std::string> kept;
+  for (const absl::string_view option : absl::StrSplit(uri->substr(mark + 1), '&')) {
+    const absl::string_view name = option.substr(0, option.find('='));
+    const bool is_known = std::ranges::count(kOfApplications, absl::AsciiStrToLower(name)) > 0;
+    is_known ? removed.emplace_back(name) : kept.emplace_back(option);
+  }
+  *uri = StrCat(uri->substr(0, mark), kept.empty() ? "" : "?", absl::StrJoin(kept, "&"));
+  return removed;
 }
 
 }  // namespace terrane::tools

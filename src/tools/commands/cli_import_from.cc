@@ -96,9 +96,12 @@ absl::Status NoteOwnCollections(Cli& cli, client::Client& target, const std::vec
 
 absl::StatusOr<int> ImportFromServer(Cli& cli, const std::string& uri, const std::string& selection,
                                      CopyOptions options) {
+  std::string plain_uri = uri;
+  for (const std::string& option : RemoveOptionsOfApplications(&plain_uri))
+    cli.Warn(StrCat("--from: the option ", option, " is ignored"));
   const char* const password = std::getenv("TERRANE_SOURCE_PASSWORD");
   TERRANE_ASSIGN_OR_RETURN(const std::unique_ptr<MongoSource> source,
-                           MongoSource::Connect(uri, password != nullptr ? password : "", cli.Deadline()));
+                           MongoSource::Connect(plain_uri, password != nullptr ? password : "", cli.Deadline()));
   TERRANE_ASSIGN_OR_RETURN(const std::vector<SourceCollection> collections, source->Collections(selection));
   TERRANE_ASSIGN_OR_RETURN(const std::unique_ptr<client::Client> target, cli.Connect());
   const InterruptWatch watch;
