@@ -36,7 +36,7 @@ absl::StatusOr<std::unique_ptr<client::Client>> ClientForBackup(const local_clus
 
 // As `terrane backup create`.
 absl::StatusOr<tools::MadeBackup> BackUp(client::Client& client, const std::filesystem::path& folder) {
-  TERRANE_ASSIGN_OR_RETURN(const auto store, tools::OpenBackupStore(folder, "", nullptr));
+  TERRANE_ASSIGN_OR_RETURN(const auto store, tools::OpenBackupStore(folder, "", std::chrono::minutes(1), nullptr));
   tools::BackupMaker maker(&client, store.get(), {.deadline = kBackupDeadline}, TellNobody, [](const std::string&) {});
   TERRANE_RETURN_IF_ERROR(maker.Begin());
   return maker.Make();
@@ -62,7 +62,7 @@ absl::Status CopyFilesPlainly(const std::filesystem::path& from, const std::file
 absl::StatusOr<double> SecondsToRestore(const BenchOptions& options, const std::filesystem::path& folder) {
   TERRANE_ASSIGN_OR_RETURN(const auto cluster, StartCluster(options, "restored", kBackupShards));
   TERRANE_ASSIGN_OR_RETURN(const auto client, ClientForBackup(*cluster));
-  TERRANE_ASSIGN_OR_RETURN(const auto store, tools::OpenBackupStore(folder, "", nullptr));
+  TERRANE_ASSIGN_OR_RETURN(const auto store, tools::OpenBackupStore(folder, "", std::chrono::minutes(1), nullptr));
   return SecondsOf([&] { return tools::Restore(*client, *store, {}, TellNobody).status(); });
 }
 

@@ -79,4 +79,5 @@ def main() -> None:
     print(f"{directory}/terrane-image.tar has {(directory / 'terrane-image.tar').stat().st_size // 1_000_000} MB")
 
 
-main()
+if __name__ == "__main__":
+    main()

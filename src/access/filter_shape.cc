@@ -56,11 +56,9 @@ std::string ShapeOf(std::string_view filter, bool json) {
 }
 
 std::string Excerpt(std::string_view text, size_t longest) {
-  size_t end = std::min(text.size(), longest);
-  while (end > 0 && end < text.size() && (static_cast<unsigned char>(text[end]) & 0xc0) == 0x80) --end;
-  const std::string_view begin = text.substr(0, end);
+  const std::string_view begin = document::Utf8Prefix(text, longest);
   return StrCat(document::IsUtf8(begin) ? std::string(begin) : absl::CHexEscape(ToAbsl(begin)),
-                end < text.size() ? "..." : "");
+                begin.size() < text.size() ? "..." : "");
 }
 
 }  // namespace terrane::access

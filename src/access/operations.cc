@@ -16,7 +16,6 @@ namespace {
 
 constexpr int kQueues = 4;  // that a request meets on its way: at the proxy, the shard, the log and the store
 
-constexpr size_t kMostListed = 1000;
 constexpr std::chrono::seconds kCancelledStatementsStay(5);
 
 double MillisecondsIn(std::chrono::nanoseconds duration) {
@@ -200,7 +199,7 @@ void Operations::LogEnd(const Running& running, std::chrono::nanoseconds lasted,
            {"left_out_before", *left_out}});
 }
 
-std::vector<v1::Operation> Operations::List(const Account& asking) const {
+std::vector<v1::Operation> Operations::List(const Account& asking, size_t most) const {
   std::vector<v1::Operation> list;
   const MonotonicTime now = clock_.Now();
   for (const Part& part : parts_) {
@@ -209,7 +208,7 @@ std::vector<v1::Operation> Operations::List(const Account& asking) const {
     std::ranges::copy_if(part.running, std::back_inserter(oldest),
                          [&](const Running* running) { return MaySee(asking, running->operation); });
     std::ranges::sort(oldest, {}, &Running::began);
-    oldest.resize(std::min(oldest.size(), kMostListed));
+    oldest.resize(std::min(oldest.size(), most));
     for (const Running* running : oldest) {
       const Operation& operation = running->operation;
       v1::Operation& shown = list.emplace_back();
@@ -224,7 +223,7 @@ std::vector<v1::Operation> Operations::List(const Account& asking) const {
     }
   }
   std::ranges::sort(list, std::greater(), &v1::Operation::running_ms);
-  list.resize(std::min(list.size(), kMostListed));
+  list.resize(std::min(list.size(), most));
   return list;
 }
 

@@ -63,7 +63,7 @@ class Operations {
   bool QueueIsTooLong() const;
 
   // Both are for the requests of `asking`, or for all if that is an administrator of the cluster.
-  std::vector<v1::Operation> List(const Account& asking) const;
+  std::vector<v1::Operation> List(const Account& asking, size_t most = 1000) const;  // the oldest ones
   // kNotFound: no such request runs.
   absl::Status Cancel(const Account& asking, uint64_t id);
   // Cancels the requests that have run for max_request_time. Call it a few times a second.

@@ -75,7 +75,7 @@ class Rules {
                                                                                     "name");
     Add<v1::SetWriteGateRequest>(Level::kAdmin, Kind::kCommand, "name");
     Add<v1::ShowReshardingRequest>(Level::kRead, Kind::kLook, "name");
-    Add<v1::SplitChunkRequest, v1::CheckRequest>(Level::kAdmin, Kind::kCommand, "collection");
+    Add<v1::SplitChunkRequest, v1::CheckRequest, v1::CompactRequest>(Level::kAdmin, Kind::kCommand, "collection");
   }
 
   void AddCluster() {

@@ -9,8 +9,9 @@
 namespace terrane::tools {
 
 absl::StatusOr<std::unique_ptr<BackupStore>> OpenBackupStore(const std::string& place, const std::string& s3_endpoint,
+                                                             std::chrono::milliseconds patience,
                                                              std::function<bool()> cancelled) {
-  if (place.starts_with(kS3Scheme)) return OpenS3Store(place, s3_endpoint, std::move(cancelled));
+  if (place.starts_with(kS3Scheme)) return OpenS3Store(place, s3_endpoint, patience, std::move(cancelled));
   if (place.empty() || place.starts_with("s3:") || place.find("://") != std::string::npos)
     return InvalidArgument("the place of the backup is '", place, "'; expected a directory or s3://BUCKET/PREFIX");
   if (!s3_endpoint.empty())

@@ -1,6 +1,7 @@
 // The place that holds the files of a backup: a directory, or a prefix in an S3-compatible store.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -37,6 +38,7 @@ class BackupStore {
 // `place` is a path or s3://BUCKET/PREFIX. For the latter, the environment gives the keys, and the endpoint if `s3_endpoint`
 // is empty. Requests end with kCancelled when `cancelled` returns true; it may be null. Touches nothing yet.
 absl::StatusOr<std::unique_ptr<BackupStore>> OpenBackupStore(const std::string& place, const std::string& s3_endpoint,
+                                                             std::chrono::milliseconds patience,
                                                              std::function<bool()> cancelled);
 
 }  // namespace terrane::tools

@@ -1,26 +1,31 @@
 #include "backup/backup_store_s3.h"
 
+#include <openssl/evp.h>
 #include <openssl/sha.h>
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <chrono>
-#include <cstdlib>
 #include <mutex>
 #include <thread>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_format.h"
 #include "backup/curl_library.h"
+#include "backup/s3_keys.h"
 #include "common/status.h"
 
 namespace terrane::tools {
 namespace {
 
-constexpr int kS3Attempts = 4;
-constexpr std::chrono::milliseconds kFirstS3Pause(100);  // each further one is four times as long
+constexpr std::chrono::milliseconds kFirstS3Pause(100);
+constexpr std::chrono::milliseconds kLongestS3Pause(2000);
+// An address that has never answered is more likely wrong than busy.
+constexpr std::chrono::milliseconds kPatienceWithUnknownStore(2000);
 constexpr long kS3ConnectSeconds = 10;
 constexpr long kS3SilenceSeconds = 60;
 
@@ -29,9 +34,6 @@ struct S3Place {
   std::string bucket;
   std::string prefix;  // empty, or with a slash at the end
   std::string region;
-  std::string key_id;
-  std::string secret;
-  std::string session_token;
   std::string ca_file;
 };
 
@@ -45,11 +47,6 @@ struct S3Answer {
   long code = 0;
   std::string body;
 };
-
-std::string S3Variable(const char* name) {
-  const char* const value = std::getenv(name);
-  return value == nullptr ? "" : value;
-}
 
 // libcurl 7.88 signs the URL as it is, so the URL must have the encoding that the signature prescribes.
 std::string S3Escape(std::string_view text, bool keep_slashes) {
@@ -73,6 +70,13 @@ std::string S3PayloadHash(std::string_view body) {
   return hex;
 }
 
+std::string S3ContentMd5(std::string_view body) {
+  std::array<unsigned char, EVP_MAX_MD_SIZE> hash{};
+  unsigned size = 0;
+  EVP_Digest(body.data(), body.size(), hash.data(), &size, EVP_md5(), nullptr);
+  return absl::Base64Escape({reinterpret_cast<const char*>(hash.data()), size});
+}
+
 // The text of an element of an error's XML, such as Code. Empty: there is none.
 std::string_view S3ErrorPart(std::string_view xml, std::string_view element) {
   const size_t tag = xml.find(StrCat("<", element, ">"));
@@ -83,8 +87,9 @@ std::string_view S3ErrorPart(std::string_view xml, std::string_view element) {
 
 class S3Store final : public BackupStore {
  public:
-  S3Store(S3Place place, std::function<bool()> cancelled)
-      : place_(std::move(place)), cancelled_(std::move(cancelled)) {}
+  S3Store(S3Place place, std::unique_ptr<S3KeySource> keys, std::chrono::milliseconds patience,
+          std::function<bool()> cancelled)
+      : place_(std::move(place)), keys_(std::move(keys)), patience_(patience), cancelled_(std::move(cancelled)) {}
   ~S3Store() override {
     for (CURL* const handle : idle_) curl_.easy_cleanup(handle);
   }
@@ -142,6 +147,11 @@ class S3Store final : public BackupStore {
     return answer.code == 408 || answer.code == 429 || (answer.code >= 500 && answer.code != 501);
   }
 
+  static bool RefusesKeys(const S3Answer& answer) {
+    if (answer.code == 400) return S3ErrorPart(answer.body, "Code").find("Token") != std::string_view::npos;
+    return answer.code == 401 || answer.code == 403;
+  }
+
   absl::Status StatusOf(const S3Answer& answer, const std::string& name) const {
     if (answer.code / 100 == 2) return absl::OkStatus();
     const std::string_view code = S3ErrorPart(answer.body, "Code");
@@ -150,24 +160,35 @@ class S3Store final : public BackupStore {
     if (answer.code == 404) return NotFound(PathOf(name), " does not exist");
     const std::string text = StrCat(PathOf(name), ": ", place_.endpoint, " answers ", answer.code, " ", code, " (",
                                     S3ErrorPart(answer.body, "Message"), ")");
+    if (code == "ExpiredToken") return FailedPrecondition(text, "; TERRANE_S3_KEYS_COMMAND can renew the keys");
     if (answer.code == 401 || answer.code == 403)
       return absl::PermissionDeniedError(text + "; check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION");
     return IsBusy(answer) ? Unavailable(text) : FailedPrecondition(text);
   }
 
   absl::StatusOr<S3Answer> Send(const S3Request& request) const {
-    std::chrono::milliseconds pause = kFirstS3Pause;
-    for (int attempt = 1;; ++attempt, pause *= 4) {
+    const auto began = std::chrono::steady_clock::now();
+    bool renewed = false;
+    for (std::chrono::milliseconds pause = kFirstS3Pause;; pause = std::min(2 * pause, kLongestS3Pause)) {
+      const S3Keys keys = keys_->Get();
       CURL* const handle = TakeHandle();
       if (handle == nullptr) return absl::ResourceExhaustedError("libcurl cannot begin a request");
-      absl::StatusOr<S3Answer> answer = SendOnce(handle, request);
+      absl::StatusOr<S3Answer> answer = SendOnce(handle, request, keys);
       curl_.easy_reset(handle);
       {
         std::lock_guard lock(mutex_);
         idle_.push_back(handle);
       }
-      if (attempt == kS3Attempts || !(answer.ok() ? IsBusy(*answer) : absl::IsUnavailable(answer.status())))
-        return answer;
+      if (answer.ok()) has_answered_ = true;
+      if (answer.ok() && RefusesKeys(*answer) && !std::exchange(renewed, true)) {
+        TERRANE_ASSIGN_OR_RETURN(const bool has_others, keys_->Renew(keys));
+        if (has_others) continue;
+      }
+      const bool may_pass = answer.ok() ? IsBusy(*answer) : absl::IsUnavailable(answer.status());
+      const auto limit = began + (has_answered_ ? patience_ : kPatienceWithUnknownStore);
+      // A single attempt can take all the time.
+      if (!may_pass || (pause > kFirstS3Pause && std::chrono::steady_clock::now() >= limit)) return answer;
+      if (cancelled_ && cancelled_()) return absl::CancelledError("interrupted");
       std::this_thread::sleep_for(pause);
     }
   }
@@ -190,17 +211,19 @@ class S3Store final : public BackupStore {
     return cancelled && cancelled() ? 1 : 0;
   }
 
-  absl::StatusOr<S3Answer> SendOnce(CURL* handle, const S3Request& request) const {
+  absl::StatusOr<S3Answer> SendOnce(CURL* handle, const S3Request& request, const S3Keys& keys) const {
     CURLcode code = CURLE_OK;
     const auto set = [&](CURLoption option, auto value) {
       if (code == CURLE_OK) code = curl_.easy_setopt(handle, option, value);
     };
     // The server compares the body with this hash, so it stores nothing that was damaged on the way.
     curl_slist* headers = curl_.slist_append(nullptr, ("x-amz-content-sha256: " + S3PayloadHash(request.body)).c_str());
-    if (!place_.session_token.empty())
-      headers = curl_.slist_append(headers, ("x-amz-security-token: " + place_.session_token).c_str());
+    if (!keys.session_token.empty())
+      headers = curl_.slist_append(headers, ("x-amz-security-token: " + keys.session_token).c_str());
     if (std::string_view(request.method) == "PUT") {
       headers = curl_.slist_append(headers, "content-type: application/octet-stream");
+      // Amazon demands it for buckets with Object Lock.
+      headers = curl_.slist_append(headers, ("content-md5: " + S3ContentMd5(request.body)).c_str());
       set(CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(request.body.size()));
       set(CURLOPT_POSTFIELDS, request.body.empty() ? "" : request.body.data());
     }
@@ -211,8 +234,8 @@ class S3Store final : public BackupStore {
     set(CURLOPT_HTTPHEADER, headers);
     if (!request.range.empty()) set(CURLOPT_RANGE, request.range.c_str());
     set(CURLOPT_AWS_SIGV4, StrCat("aws:amz:", place_.region, ":s3").c_str());
-    set(CURLOPT_USERNAME, place_.key_id.c_str());
-    set(CURLOPT_PASSWORD, place_.secret.c_str());
+    set(CURLOPT_USERNAME, keys.id.c_str());
+    set(CURLOPT_PASSWORD, keys.secret.c_str());
     if (!place_.ca_file.empty()) set(CURLOPT_CAINFO, place_.ca_file.c_str());
     set(CURLOPT_NOSIGNAL, 1L);
     set(CURLOPT_CONNECTTIMEOUT, kS3ConnectSeconds);
@@ -238,6 +261,9 @@ class S3Store final : public BackupStore {
 
   const CurlLibrary& curl_ = Curl();
   const S3Place place_;
+  const std::unique_ptr<S3KeySource> keys_;
+  const std::chrono::milliseconds patience_;
+  mutable std::atomic<bool> has_answered_{false};
   const std::function<bool()> cancelled_;
   mutable std::mutex mutex_;
   mutable std::vector<CURL*> idle_;  // guarded by mutex_
@@ -246,6 +272,7 @@ class S3Store final : public BackupStore {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<BackupStore>> OpenS3Store(std::string_view place, std::string endpoint,
+                                                         std::chrono::milliseconds patience,
                                                          std::function<bool()> cancelled) {
   std::string path(place.substr(kS3Scheme.size()));
   if (!path.ends_with('/')) path.push_back('/');
@@ -265,15 +292,11 @@ absl::StatusOr<std::unique_ptr<BackupStore>> OpenS3Store(std::string_view place,
                 .bucket = path.substr(0, slash),
                 .prefix = path.substr(slash + 1),
                 .region = S3Variable("AWS_REGION"),
-                .key_id = S3Variable("AWS_ACCESS_KEY_ID"),
-                .secret = S3Variable("AWS_SECRET_ACCESS_KEY"),
-                .session_token = S3Variable("AWS_SESSION_TOKEN"),
                 .ca_file = S3Variable("AWS_CA_BUNDLE")};
   if (parts.region.empty()) parts.region = "us-east-1";
-  if (parts.key_id.empty() || parts.secret.empty())
-    return InvalidArgument(place, " needs the environment variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+  TERRANE_ASSIGN_OR_RETURN(std::unique_ptr<S3KeySource> keys, S3KeySource::FromEnvironment());
   TERRANE_RETURN_IF_ERROR(Curl().status);
-  return std::make_unique<S3Store>(std::move(parts), std::move(cancelled));
+  return std::make_unique<S3Store>(std::move(parts), std::move(keys), patience, std::move(cancelled));
 }
 
 }  // namespace terrane::tools

@@ -12,9 +12,10 @@ namespace terrane::tools {
 
 inline constexpr std::string_view kS3Scheme = "s3://";
 
-// See OpenBackupStore. The bucket must exist; it is named in the path of each request. Keys come only from the environment.
-// A request is sent up to four times if the connection fails or the server is busy.
+// See OpenBackupStore. The bucket must exist; it is named in the path of each request.
+// A request is sent again for the time of `patience` if the connection fails or the server is busy.
 absl::StatusOr<std::unique_ptr<BackupStore>> OpenS3Store(std::string_view place, std::string endpoint,
+                                                         std::chrono::milliseconds patience,
                                                          std::function<bool()> cancelled);
 
 }  // namespace terrane::tools

@@ -22,6 +22,8 @@ constexpr std::chrono::milliseconds kBetweenLooksAtRestore(100);
 // longer hold, and a unique index may refuse the changes.
 constexpr char kAtChanges[] = " changes";
 constexpr char kAtIndexes[] = " indexes";
+// It describes the machines, and the new cluster has others.
+constexpr char kSettingOfCopies[] = "cluster.copies";
 
 std::string UnfinishedRestoreOf(const v1::Catalog& catalog) {
   const auto mark = catalog.settings().find(kRestoreSetting);
@@ -32,14 +34,14 @@ class Restorer {
  public:
   // `present`: the catalog of the cluster, before this restore.
   Restorer(client::Client* client, const BackupStore* store, RestorePlan* plan, v1::Catalog present,
-           const RestoreSettings* settings, const Tell* tell)
+           const RestoreLayout::TagsOfShards& shards, const RestoreSettings* settings, const Tell* tell)
       : client_(*client),
         store_(*store),
         plan_(*plan),
         present_(std::move(present)),
         settings_(*settings),
         tell_(*tell),
-        layout_(plan_.catalog, {present_.shards().begin(), present_.shards().end()}) {
+        layout_(plan_.catalog, shards) {
     for (const v1::Collection& collection : present_.collections()) existing_[collection.name()] = &collection;
     for (const v1::Chunk& chunk : catalog().chunks()) saved_[chunk.collection_id()].chunks.push_back(&chunk);
     for (const v1::BackupManifest::File& file : plan_.copy.files()) saved_[file.collection_id()].files.push_back(&file);
@@ -50,6 +52,7 @@ class Restorer {
   absl::Status Run() {
     TERRANE_ASSIGN_OR_RETURN(const std::string stage, CheckTarget());
     if (stage.empty()) {
+      TERRANE_RETURN_IF_ERROR(layout_.status());
       TERRANE_RETURN_IF_ERROR(Enter(""));
       for (const v1::Collection& collection : catalog().collections())
         TERRANE_RETURN_IF_ERROR(Annotate(RestoreDocuments(collection), collection.name()));
@@ -65,7 +68,8 @@ class Restorer {
       TERRANE_RETURN_IF_ERROR(Annotate(SetZonesAndPins(collection), collection.name()));
     }
     for (const auto& [name, value] : catalog().settings()) {
-      if (name != kRestoreSetting) TERRANE_RETURN_IF_ERROR(client_.SetSetting(name, value, settings_.call));
+      if (name != kRestoreSetting && name != kSettingOfCopies)
+        TERRANE_RETURN_IF_ERROR(client_.SetSetting(name, value, settings_.call));
     }
     TERRANE_RETURN_IF_ERROR(client_.SetSetting(kRestoreSetting, "", settings_.call));
     if (settings_.without_users || catalog().users().empty()) return absl::OkStatus();
@@ -256,17 +260,17 @@ class Restorer {
   }
 
   absl::Status SetTags() {
-    for (const auto& [shard, tags] : plan_.catalog.tags()) {
+    for (const auto& [shard, tags] : layout_.new_tags()) {
       v1::TagShardRequest request;
       v1::TagShardResponse response;
-      request.set_shard(layout_.SuccessorOf(shard));
-      *request.mutable_add() = tags.tags();
-      if (request.shard().empty()) {
-        plan_.warnings.push_back(StrCat("the cluster has no shard ", shard, " for the tags ",
-                                        absl::StrJoin(tags.tags(), ", "), "; see terrane zone list"));
-      } else {
-        TERRANE_RETURN_IF_ERROR(client_.Administer(request, &response, settings_.call));
-      }
+      request.set_shard(shard);
+      request.mutable_add()->Add(tags.begin(), tags.end());
+      TERRANE_RETURN_IF_ERROR(client_.Administer(request, &response, settings_.call));
+    }
+    for (const auto& [shard, tags] : plan_.catalog.tags()) {
+      if (std::ranges::all_of(tags.tags(), [&](const std::string& tag) { return layout_.HasZone(tag); })) continue;
+      plan_.warnings.push_back(StrCat("the cluster has no shard ", shard, " for the tags ",
+                                      absl::StrJoin(tags.tags(), ", "), "; see terrane zone list"));
     }
     return absl::OkStatus();
   }
@@ -298,7 +302,14 @@ absl::StatusOr<RestorePlan> Restore(client::Client& client, const BackupStore& s
   TERRANE_ASSIGN_OR_RETURN(RestorePlan plan, PlanRestore(store, settings.moment_ms, mark, tell));
   // Checking the files may have taken hours.
   TERRANE_RETURN_IF_ERROR(client.Administer(v1::GetCatalogRequest(), &present, settings.call));
-  TERRANE_RETURN_IF_ERROR(Restorer(&client, &store, &plan, std::move(present), &settings, &tell).Run());
+  v1::ListShardsResponse list;
+  TERRANE_RETURN_IF_ERROR(client.Administer(v1::ListShardsRequest(), &list, settings.call));
+  RestoreLayout::TagsOfShards shards;
+  for (const v1::Shard& shard : list.shards()) {
+    if (list.take_chunks().empty() || std::ranges::count(list.take_chunks(), shard.name()) > 0)
+      shards[shard.name()].insert(shard.tags().begin(), shard.tags().end());
+  }
+  TERRANE_RETURN_IF_ERROR(Restorer(&client, &store, &plan, std::move(present), shards, &settings, &tell).Run());
   return plan;
 }
 

@@ -99,6 +99,11 @@ std::string Describe(const Snapshot& snapshot, const Policy& policy, const Obsta
     case Obstacle::Kind::kPinned:
       return text + ": it is pinned (terrane chunk unpin)";
     case Obstacle::Kind::kNoShard:
+      for (const Shard& shard : snapshot.shards) {
+        if (!shard.incomplete || shard.draining || (!zone.empty() && std::ranges::count(shard.tags, zone) == 0))
+          continue;
+        return StrCat(text, ": shard ", shard.name, " is incomplete. Add replicas to it, or lower ", kCopiesSetting);
+      }
       return StrCat(text, ": ", others, " takes chunks (terrane shard ", zone.empty() ? "add" : "tag", ")");
     case Obstacle::Kind::kNoRoom:
       break;

@@ -43,7 +43,7 @@ Ledger::Ledger(const Snapshot& snapshot, const Policy& policy)
   // What the draining shards have will be on the others.
   ShardSums total;
   for (ShardIndex shard = 0; shard < snapshot.shards.size(); ++shard) {
-    if (!snapshot.shards[shard].answers) continue;
+    if (!Takes(shard) && !(snapshot.shards[shard].answers && snapshot.shards[shard].draining)) continue;
     total.bytes += sums(shard).bytes;
     total.load += sums(shard).load;
   }

@@ -33,7 +33,10 @@ class Ledger {
   const Plan& plan() const { return plan_; }
   const ShardSums& sums(ShardIndex shard) const { return plan_.after[shard]; }
   // Whether the shard may get chunks.
-  bool Takes(ShardIndex shard) const { return snapshot_.shards[shard].answers && !snapshot_.shards[shard].draining; }
+  bool Takes(ShardIndex shard) const {
+    const Shard& it = snapshot_.shards[shard];
+    return it.answers && !it.draining && !it.incomplete;
+  }
   // The shards that take chunks of this zone.
   const std::vector<ShardIndex>& Pool(int zone) const { return pools_[static_cast<size_t>(zone - kNoZone)]; }
   // The same, the emptiest first.

@@ -12,6 +12,7 @@
 
 namespace terrane::balancer {
 
+inline constexpr char kCopiesSetting[] = "cluster.copies";
 inline constexpr char kEnabledSetting[] = "balancer.enabled";
 inline constexpr char kWindowSetting[] = "balancer.window";
 inline constexpr char kShardMovesSetting[] = "balancer.moves_per_shard";

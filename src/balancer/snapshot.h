@@ -18,6 +18,7 @@ struct Shard {
   std::vector<std::string> tags;
   bool answers = true;  // false: its figures are unknown, and nothing moves from or to it
   bool draining = false;
+  bool incomplete = false;    // it has fewer voters than the cluster wants, so it gets no chunks
   int64_t disk_bytes = 0;     // 0: unknown, so there is room
   int64_t used_bytes = 0;     // of disk_bytes
   int64_t freeing_bytes = 0;  // of chunks that have just left, and may still be among used_bytes

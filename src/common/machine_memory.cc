@@ -70,4 +70,10 @@ MachineMemory MemoryForThisProcess() {
   return SmallerMemory(machine, CgroupMemoryLimit(ReadWholeFile("/proc/self/cgroup").value_or(""), "/sys/fs/cgroup"));
 }
 
+int64_t ScaledBudget(int64_t usual, int64_t least, const MachineMemory& memory) {
+  constexpr uint64_t kUsualMebibytes = 8192;
+  const auto mebibytes = static_cast<int64_t>(std::min(memory.bytes >> 20, kUsualMebibytes));
+  return std::max(usual * mebibytes / static_cast<int64_t>(kUsualMebibytes), std::min(least, usual));
+}
+
 }  // namespace terrane

@@ -23,4 +23,9 @@ std::optional<uint64_t> CgroupMemoryLimit(std::string_view membership, const std
 
 MachineMemory MemoryForThisProcess();
 
+// The default of a budget: `usual` with 8 GiB of memory or more, and in proportion below that, down to `least`.
+int64_t ScaledBudget(int64_t usual, int64_t least, const MachineMemory& memory = MemoryForThisProcess());
+// Enough for the largest message.
+inline constexpr int64_t kLeastMessageBudget = int64_t{64} << 20;
+
 }  // namespace terrane

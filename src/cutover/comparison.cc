@@ -28,6 +28,27 @@ std::string DifferentFields(std::string_view a, std::string_view b) {
   return names.empty() ? "the order of fields" : relational::Joined({names.begin(), names.end()}, ", ");
 }
 
+// The way back writes no generated column, so its statements cannot show a difference in one.
+std::multiset<std::string> GeneratedValues(const relational::Shape& shape, std::string_view bson) {
+  std::multiset<std::string> values;
+  const auto add = [&](const relational::TableShape& rows, document::ValueView row) {
+    for (const relational::Member& member : rows.members) {
+      if (!member.column.generated || member.field.empty() || row.type() != document::Type::kDocument) continue;
+      values.insert(
+          member.field +
+          document::EncodeKey(document::FindDirect(row.AsDocument(), member.field).value_or(document::ValueView())));
+    }
+  };
+  add(shape.root, document::ValueView(document::Type::kDocument, bson));
+  for (const relational::Embedding& embedding : shape.embedded) {
+    const document::ValueView rows = document::FindDirect(bson, embedding.field).value_or(document::ValueView());
+    add(embedding.rows, rows);
+    if (rows.type() != document::Type::kArray) continue;
+    for (const document::Field& row : document::Fields(rows.AsDocument())) add(embedding.rows, row.value);
+  }
+  return values;
+}
+
 class Comparer final : public Copier {
  public:
   Comparer(Sides sides, size_t collection, const ComparisonOptions& options)
@@ -80,7 +101,8 @@ class Comparer final : public Copier {
     bool is_equal = wanted.ok() && *wanted == pair.stored.value_or("");
     if (!is_equal && options_.is_switched && pair.rows && pair.stored) {
       const auto changes = ChangesOfRows(shape_, &*pair.rows, pair.stored);
-      is_equal = changes.ok() && changes->statements.empty();
+      is_equal = changes.ok() && changes->statements.empty() &&
+                 (!wanted.ok() || GeneratedValues(shape_, *wanted) == GeneratedValues(shape_, *pair.stored));
     }
     if (is_equal) {
       suspects_.erase(key);

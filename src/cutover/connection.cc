@@ -8,13 +8,15 @@
 #include "common/random.h"
 #include "common/status.h"
 #include "cutover/mariadb_library.h"
+#include "cutover/tls_mode.h"
 
 namespace terrane::cutover {
 namespace {
 
 constexpr unsigned kConnectSeconds = 10;
 constexpr std::chrono::seconds kFreshAnswer(1);
-constexpr unsigned kLockTimeout = 1205, kDeadlock = 1213;
+constexpr unsigned kLockTimeout = 1205, kDeadlock = 1213, kTlsError = 2026;
+constexpr char kNoTls[] = "TLS is required, but this MySQL does not offer it";
 
 // The way back must not let a deleted parent take rows along that still live in Terrane, and must keep a key of 0.
 constexpr char kSessionSettings[] =
@@ -44,6 +46,31 @@ absl::StatusCode CodeOfMysqlError(unsigned number) {
   return absl::StatusCode::kFailedPrecondition;
 }
 
+void AskForTls(MYSQL* handle, TlsMode mode, const std::string& ca) {
+  if (mode == TlsMode::kUnset) return;
+  // Up to 3.3, libmariadb checks the chain whenever it has an authority. Later versions are not trusted to.
+  constexpr TlsMode kFirstVerified = MARIADB_PACKAGE_VERSION_ID < 30400 ? TlsMode::kVerifyIdentity : TlsMode::kVerifyCa;
+  const my_bool encrypts = mode == TlsMode::kDisabled ? 0 : 1;
+  const my_bool verifies = mode >= kFirstVerified ? 1 : 0;
+  if (encrypts != 0 && !ca.empty()) Mariadb().mysql_options(handle, MYSQL_OPT_SSL_CA, ca.c_str());
+  Mariadb().mysql_options(handle, MYSQL_OPT_SSL_ENFORCE, &encrypts);
+  Mariadb().mysql_options(handle, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &verifies);
+}
+
+// libmariadb continues without TLS if the server has none, and may then send the password in clear text. So this reads
+// the server's greeting first. It allows no way to log in, and so sends nothing.
+bool LacksTls(const relational::Address& address) {
+  const std::unique_ptr<MYSQL, void (*)(MYSQL*)> handle(Mariadb().mysql_init(nullptr), Mariadb().mysql_close);
+  if (handle == nullptr) return false;
+  const unsigned protocol = MYSQL_PROTOCOL_TCP;
+  Mariadb().mysql_options(handle.get(), MYSQL_OPT_CONNECT_TIMEOUT, &kConnectSeconds);
+  Mariadb().mysql_options(handle.get(), MYSQL_OPT_PROTOCOL, &protocol);
+  Mariadb().mysql_options(handle.get(), MARIADB_OPT_RESTRICTED_AUTH, "none");
+  Mariadb().mysql_real_connect(handle.get(), address.host.c_str(), address.user.c_str(), "", nullptr, address.port,
+                               nullptr, 0);
+  return handle->server_capabilities != 0 && (handle->server_capabilities & CLIENT_SSL) == 0;
+}
+
 void AppendLittle(uint64_t number, int size, std::string* bytes) {
   for (int i = 0; i < size; ++i) *bytes += static_cast<char>(number >> (8 * i));
 }
@@ -57,12 +84,16 @@ absl::StatusOr<std::unique_ptr<Connection>> Connection::Open(const relational::A
   for (const std::string& file : {address.option_file, address.tls_ca}) {
     if (!file.empty() && !std::ifstream(file)) return InvalidArgument("cannot read the file ", file);
   }
+  TERRANE_ASSIGN_OR_RETURN(TlsMode tls, TlsModeOf(address));
+  if (tls >= TlsMode::kPreferred && tls < TlsMode::kVerifyIdentity && address.socket.empty() && LacksTls(address)) {
+    if (tls != TlsMode::kPreferred) return FailedPrecondition(kNoTls);
+    tls = TlsMode::kDisabled;
+  }
   MYSQL* const handle = library.mysql_init(nullptr);
   if (handle == nullptr) return absl::ResourceExhaustedError("no memory for a connection to MySQL");
   std::unique_ptr<Connection> connection(new Connection(handle));
   const auto seconds = static_cast<unsigned>(patience.count());
   const unsigned protocol = address.socket.empty() ? MYSQL_PROTOCOL_TCP : MYSQL_PROTOCOL_SOCKET, no = 0;
-  const my_bool yes = 1;
   library.mysql_options(handle, MYSQL_OPT_CONNECT_TIMEOUT, &kConnectSeconds);
   library.mysql_options(handle, MYSQL_OPT_READ_TIMEOUT, &seconds);
   library.mysql_options(handle, MYSQL_OPT_WRITE_TIMEOUT, &seconds);
@@ -71,17 +102,20 @@ absl::StatusOr<std::unique_ptr<Connection>> Connection::Open(const relational::A
   library.mysql_options(handle, MYSQL_SET_CHARSET_NAME, "utf8mb4");
   if (!library.plugins.empty()) library.mysql_options(handle, MYSQL_PLUGIN_DIR, library.plugins.c_str());
   if (!address.option_file.empty()) library.mysql_options(handle, MYSQL_READ_DEFAULT_FILE, address.option_file.c_str());
-  if (!address.tls_ca.empty()) {
-    library.mysql_options(handle, MYSQL_OPT_SSL_CA, address.tls_ca.c_str());
-    library.mysql_options(handle, MYSQL_OPT_SSL_ENFORCE, &yes);
-    library.mysql_options(handle, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &yes);
-  }
+  AskForTls(handle, tls, address.tls_ca);
   const bool by_socket = !address.socket.empty();
   if (library.mysql_real_connect(handle, by_socket ? "localhost" : address.host.c_str(), address.user.c_str(),
                                  address.password ? address.password->c_str() : nullptr, address.database.c_str(),
                                  address.port, by_socket ? address.socket.c_str() : nullptr,
-                                 CLIENT_FOUND_ROWS) == nullptr)
-    return connection->Error();
+                                 CLIENT_FOUND_ROWS) == nullptr) {
+    const bool may_lack_name = tls == TlsMode::kVerifyIdentity && library.mysql_errno(handle) == kTlsError;
+    if (!may_lack_name) return connection->Error();
+    return FailedPrecondition(
+        MessageOf(connection->Error()),
+        ". For the certificate that MySQL generates, which names no host, add tls_mode=verify_ca");
+  }
+  if (tls >= TlsMode::kRequired && !by_socket && library.mysql_get_ssl_cipher(handle) == nullptr)
+    return FailedPrecondition(kNoTls);
   connection->is_mariadb_ =
       std::string_view(library.mysql_get_server_info(handle)).find("MariaDB") != std::string::npos;
   TERRANE_RETURN_IF_ERROR(connection->Execute(kSessionSettings));
@@ -103,6 +137,13 @@ absl::Status Connection::Error() const {
 
 bool Connection::MissedLock() const {
   return IsAmong(Mariadb().mysql_errno(handle_), {kLockTimeout, kDeadlock});
+}
+
+bool Connection::RefusedOnlyTheRow() {
+  // Disk, engine, read only, unknown column or table, a trigger's definer or signal.
+  if (IsAmong(Mariadb().mysql_errno(handle_), {1021, 1030, 1036, 1054, 1114, 1146, 1290, 1449, 1644, 1792, 1836}))
+    return false;
+  return Execute("DO 0").ok() && (handle_->server_status & SERVER_STATUS_IN_TRANS) != 0;
 }
 
 int64_t Connection::Matched() const {

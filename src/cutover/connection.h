@@ -53,6 +53,9 @@ class Connection {
   bool IsMariadb() const { return is_mariadb_; }
   // Whether the last statement has waited too long for a lock, or was the victim of a deadlock.
   bool MissedLock() const;
+  // After a write has failed with kFailedPrecondition: whether the transaction continues, and other rows may pass. An
+  // expression of the table can raise any error.
+  bool RefusedOnlyTheRow();
 
  private:
   explicit Connection(st_mysql* handle) : handle_(handle) {}

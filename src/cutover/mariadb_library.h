@@ -18,6 +18,7 @@ namespace terrane::cutover {
   F(fetch_row)                       \
   F(field_count)                     \
   F(free_result)                     \
+  F(get_ssl_cipher)                  \
   F(get_server_info) F(init) F(net_read_packet) F(options) F(real_connect) F(real_query) F(sqlstate) F(use_result)
 
 // The members have the names of the functions.

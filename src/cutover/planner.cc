@@ -109,6 +109,9 @@ void NoteTables(const relational::Model& model, std::vector<Finding>* findings) 
               FormatCount(kEstimatedRowsPerSecond), " rows a second"));
   if (!without_case.empty())
     note("MySQL ignores letter case in these columns, but Terrane does not: " + relational::Joined(without_case, ", "));
+  for (size_t collection = 0; collection < model.shapes.size(); ++collection) {
+    for (std::string& rule : model.LostRules(collection)) note(std::move(rule));
+  }
   for (const relational::Cascade& cascade : model.cascades) {
     const std::string& collection = model.shapes[cascade.collection].collection;
     if (!cascade.obstacle.empty())

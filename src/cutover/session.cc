@@ -3,6 +3,7 @@
 #include <thread>
 
 #include "cutover/catalog.h"
+#include "cutover/reopen.h"
 #include "cutover/server_checks.h"
 #include "cutover/terrane_gate.h"
 #include "document/builder.h"
@@ -43,6 +44,20 @@ class Session {
 
   absl::Status Run() {
     TERRANE_RETURN_IF_ERROR(CheckMappingOf(state_, mapping_));
+    absl::Status status = RunRounds();
+    if (status.ok() || MayPass(status) || state_.phase != Phase::kSwitching) return status;
+    // No later session would get further, so MySQL opens again. A failed round may have left the state half changed.
+    if (absl::StatusOr<Record> stored = store_.Read();
+        stored.ok() && stored->state.phase == Phase::kSwitching && stored->tool == tool_) {
+      state_ = std::move(stored->state);
+      const absl::Status opened = GiveUp(Phase::kFollowing, MessageOf(status));
+      if (!opened.ok()) options_.tell(StrCat("MySQL is still closed: ", MessageOf(opened)));
+    }
+    return status;
+  }
+
+ private:
+  absl::Status RunRounds() {
     state_.rules = FingerprintOfRules(mapping_);
     const absl::Status prepared = rounds_.Prepare();
     // A switched collection was dropped or resharded, so nothing can be copied any more.
@@ -72,7 +87,6 @@ class Session {
     }
   }
 
- private:
   absl::Status Begin() {
     const bool finishes = options_.wish.kind == Wish::Kind::kFinish;
     if (!state_.marked || options_.wish.kind == Wish::Kind::kRerun || finishes)
@@ -314,7 +328,7 @@ class Session {
 }  // namespace
 
 absl::Status RunSession(client::Client& terrane, const relational::Mapping& mapping, const SessionOptions& options,
-                        bool* started) {
+                        int64_t* tool) {
   TERRANE_ASSIGN_OR_RETURN(const std::unique_ptr<Connection> mysql, Connection::Open(mapping.source, kSessionPatience));
   Marker marker(*mysql, mapping);
   TERRANE_RETURN_IF_ERROR(marker.Lock(options.lock_seconds));
@@ -324,8 +338,8 @@ absl::Status RunSession(client::Client& terrane, const relational::Mapping& mapp
       RefuseFindings(CheckRights(*mysql, model, mapping.source.database), Finding::Level::kBeforeRun));
   TERRANE_ASSIGN_OR_RETURN(const int64_t least, GreatestGateNumber(terrane, model));
   TERRANE_ASSIGN_OR_RETURN(Record record,
-                           RecordStore(terrane, mapping).TakeOver(options.may_begin && !*started, least));
-  *started = true;
+                           RecordStore(terrane, mapping).TakeOver(options.may_begin && *tool == 0, least));
+  *tool = record.tool;
   const Sides sides{*mysql, terrane, model, static_cast<uint64_t>(record.tool)};
   absl::Status status = Session(sides, mapping, options, marker, std::move(record)).Run();
   if (!absl::IsFailedPrecondition(status)) return status;

@@ -28,11 +28,11 @@ struct SessionOptions {
   std::function<bool()> interrupted;         // takes effect when a side is open
 };
 
-// Runs until the wish is answered, or the cutover is finished. `*started` is set once the tool has taken over.
+// Runs until the wish is answered, or the cutover is finished. `*tool` gets its number once it has taken over.
 //   kCancelled      it was interrupted
 //   kAlreadyExists  another tool has the lock
 //   kUnavailable, kDeadlineExceeded, kAborted  a new session may succeed
 absl::Status RunSession(client::Client& terrane, const relational::Mapping& mapping, const SessionOptions& options,
-                        bool* started);
+                        int64_t* tool);
 
 }  // namespace terrane::cutover

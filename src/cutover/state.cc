@@ -157,7 +157,7 @@ void Progress::Report(ValueView id, std::string_view why) {
     more_problems = true;
     return;
   }
-  why = why.substr(0, kLongestReason);
+  why = document::Utf8Prefix(why, kLongestReason);
   problems[std::move(key)] = {Value(id), document::IsUtf8(why) ? std::string(why) : absl::CHexEscape(ToAbsl(why))};
 }
 

@@ -41,6 +41,7 @@ absl::StatusOr<ImportedTable> ImportTable(Sides sides, size_t collection, bool r
     if (!absl::IsAlreadyExists(ready.status())) TERRANE_RETURN_IF_ERROR(ready.status());
     if (!ready.ok()) note(std::string(MessageOf(ready.status())));
   }
+  for (const std::string& rule : sides.model.LostRules(collection)) note(rule);
   return result;
 }
 

@@ -15,15 +15,18 @@ absl::StatusOr<int64_t> GreatestGateNumber(client::Client& terrane, const relati
   return static_cast<int64_t>(greatest);
 }
 
+absl::Status SetTerraneGate(client::Client& terrane, const std::string& collection, uint64_t writer, bool closed) {
+  v1::SetWriteGateRequest request;
+  request.set_name(collection);
+  request.mutable_gate()->set_number(writer);
+  request.mutable_gate()->set_closed(closed);
+  v1::SetWriteGateResponse response;
+  return terrane.Administer(request, &response);
+}
+
 absl::Status SetTerraneGates(Sides sides, bool closed) {
-  for (const relational::Shape& shape : sides.model.shapes) {
-    v1::SetWriteGateRequest request;
-    request.set_name(shape.collection);
-    request.mutable_gate()->set_number(sides.writer);
-    request.mutable_gate()->set_closed(closed);
-    v1::SetWriteGateResponse response;
-    TERRANE_RETURN_IF_ERROR(sides.terrane.Administer(request, &response));
-  }
+  for (const relational::Shape& shape : sides.model.shapes)
+    TERRANE_RETURN_IF_ERROR(SetTerraneGate(sides.terrane, shape.collection, sides.writer, closed));
   return absl::OkStatus();
 }
 

@@ -15,4 +15,7 @@ absl::StatusOr<int64_t> GreatestGateNumber(client::Client& terrane, const relati
 //   kFailedPrecondition  a collection is being resharded
 absl::Status SetTerraneGates(Sides sides, bool closed);
 
+// The same for one collection.
+absl::Status SetTerraneGate(client::Client& terrane, const std::string& collection, uint64_t writer, bool closed);
+
 }  // namespace terrane::cutover

@@ -68,7 +68,9 @@ absl::Status ToMysql::Attempt(const std::vector<std::string>& statements, absl::
   for (const std::string& statement : statements) {
     *refusal = sides_.mysql.Execute(statement);
     if (refusal->ok()) continue;
-    if (!absl::IsAlreadyExists(*refusal) && !absl::IsInvalidArgument(*refusal)) return *refusal;
+    const bool of_the_row = absl::IsAlreadyExists(*refusal) || absl::IsInvalidArgument(*refusal) ||
+                            (absl::IsFailedPrecondition(*refusal) && sides_.mysql.RefusedOnlyTheRow());
+    if (!of_the_row) return *refusal;
     return statements.size() > 1 ? sides_.mysql.Execute("ROLLBACK TO one_document") : absl::OkStatus();
   }
   return absl::OkStatus();

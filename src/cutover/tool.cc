@@ -2,6 +2,8 @@
 
 #include <thread>
 
+#include "cutover/reopen.h"
+
 namespace terrane::cutover {
 namespace {
 
@@ -9,18 +11,15 @@ constexpr std::chrono::milliseconds kBetweenSessions(500), kBetweenLooks(20);
 // A tool that was just killed may still have the lock.
 constexpr int kSecondsForTheLock = 3;
 
-bool MayPass(const absl::Status& status) {
-  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) || absl::IsAborted(status) ||
-         absl::IsResourceExhausted(status);
-}
-
 absl::Status RunSessions(client::Client& terrane, const relational::Mapping& mapping, const SessionOptions& options) {
-  bool started = false;
+  int64_t tool = 0;
   for (std::string last;;) {
-    absl::Status status = RunSession(terrane, mapping, options, &started);
+    absl::Status status = RunSession(terrane, mapping, options, &tool);
+    if (!status.ok() && !absl::IsAlreadyExists(status) && ReopenTerrane(terrane, mapping, tool, status).value_or(false))
+      options.tell("giving up the way back; Terrane takes writes again");
     // The server may not have noticed yet that this tool's last connection is gone.
     const bool waits_for_lock = absl::IsAlreadyExists(status) && options.may_begin;
-    if (!started || !(MayPass(status) || waits_for_lock)) return status;
+    if (tool == 0 || !(MayPass(status) || waits_for_lock)) return status;
     if (options.interrupted()) return absl::CancelledError("interrupted");
     const bool is_new = std::exchange(last, MessageOf(status)) != MessageOf(status);
     if (is_new || absl::IsAborted(status)) options.tell(StrCat("starting again: ", last));

@@ -15,6 +15,8 @@
 
 namespace terrane::frames {
 
+class WriteWatch;
+
 // Ends a call. Call it exactly once, on any thread.
 using Done = std::function<void(absl::Status)>;
 
@@ -72,6 +74,10 @@ class Call {
   void Attach(std::shared_ptr<Attachment> attachment) const { attachment_ = std::move(attachment); }
   const std::shared_ptr<Attachment>& attachment() const { return attachment_; }
 
+  // Call it before the work begins. Null: no write concern needs to know.
+  void WatchWrites(std::shared_ptr<WriteWatch> watch) const { write_watch_ = std::move(watch); }
+  const std::shared_ptr<WriteWatch>& write_watch() const { return write_watch_; }
+
   // Names the request in logs, also in those of the shards. 0: it has no id. Set it before the work begins.
   uint64_t id() const { return id_; }
   void SetId(uint64_t id) const { id_ = id; }
@@ -92,6 +98,7 @@ class Call {
   std::atomic<bool> cancelled_{false};
   mutable std::atomic<int64_t> resent_{0};
   mutable std::shared_ptr<Attachment> attachment_;
+  mutable std::shared_ptr<WriteWatch> write_watch_;
   mutable uint64_t id_ = 0;
   std::unique_ptr<Visit> visit_;
 };

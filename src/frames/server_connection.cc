@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/machine_memory.h"
 #include "common/status.h"
 
 namespace terrane::frames {
@@ -16,7 +17,7 @@ constexpr int kRunningOfAnApplication = 16;
 // Each connection may have this much of partial messages and of answers, whatever the others have.
 constexpr size_t kOwnBytes = size_t{256} << 10;
 // For the rest, all connections of the process share these two budgets.
-constexpr int64_t kSharedBytes = int64_t{512} << 20;
+const int64_t kSharedBytes = ScaledBudget(int64_t{512} << 20, 2 * kLeastMessageBudget);
 Budget partial_messages(kSharedBytes);
 Budget waiting_answers(kSharedBytes);
 

@@ -87,6 +87,9 @@ absl::Status Node::Barrier(MonotonicTime deadline) {
 void Node::Propose(Term term, v1::MetadataCommand command,
                    std::function<void(absl::StatusOr<v1::CommandResult>)> done) {
   if (absl::Status known = CheckLevel(LevelOf(command)); !known.ok()) return done(std::move(known));
+  // Protobuf writes a string that is not UTF-8, but does not read it. Such an entry would stop every replica for good.
+  if (!v1::MetadataCommand().ParseFromString(command.SerializeAsString()))
+    return done(InvalidArgument("the request has a text that is not UTF-8"));
   if (command.now_ms() == 0) command.set_now_ms(options_.clock->Wall().count());
   const uint64_t time = command_times_.Begin();
   if (CheckLevel(kChangeStreamsLevel).ok()) command.set_hybrid_time(time);

@@ -25,6 +25,11 @@ absl::Status CheckOnOrOff(const std::string& value) {
   return value == "on" || value == "off" ? absl::OkStatus() : InvalidArgument("must be on or off, not \"", value, "\"");
 }
 
+absl::Status CheckCopyCount(const std::string& value) {
+  if (value == "1" || value == "3" || value == "5") return absl::OkStatus();
+  return InvalidArgument("must be 1, 3 or 5, not \"", value, "\"");
+}
+
 absl::Status CheckWindow(const std::string& value) {
   return balancer::Window::Parse(value).status();
 }
@@ -76,6 +81,8 @@ const std::vector<Setting>& Settings() {
       {balancer::kRestSetting, StrCat(kPolicy.rest.count()),
        "For how many seconds the balancer leaves a chunk after its move, 0 to 1000000.", CheckNumber<0, 1'000'000>},
       {balancer::kWindowSetting, "", "When the balancer begins moves, in UTC, such as 22:00-06:00.", CheckWindow},
+      {balancer::kCopiesSetting, "",
+       "How many voters a shard needs to get chunks: 1, 3 or 5. Empty: as the data has now.", CheckCopyCount},
       {balancer::kDiskActionSetting, "warn", "What follows the warning about a disk: warn, or move chunks away.",
        CheckDiskAction},
       {balancer::kDiskLimitSetting, StrCat(kPolicy.disk_limit_percent),

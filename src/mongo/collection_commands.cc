@@ -48,6 +48,12 @@ Task Drop(Command& command) {
 }
 
 Task DropDatabase(Command& command) {
+  const bool says_no = command.value.type() == Type::kBool ? !command.value.AsBool() : command.value.ToInt64() == 0;
+  // A name might be meant for another database, or for a collection.
+  const bool names_other =
+      command.value.type() == Type::kString && command.value.AsString() != command.request.database;
+  if (says_no || names_other || command.value.type() == Type::kNull)
+    co_return Error(Code::kBadValue, "the value of dropDatabase must be 1");
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
   const std::vector<std::string> names = CollectionsIn(*command.shared.proxy.routes->Get(), command.request.database);
@@ -56,6 +62,7 @@ Task DropDatabase(Command& command) {
     v1::DropCollectionResponse response;
     request.set_name(name);
     request.set_ends_database(name == names.back());
+    if (name == names.front()) request.mutable_followers()->Assign(names.begin() + 1, names.end());
     const absl::Status status = co_await CallAdmin(command, request, &response);
     if (!status.ok() && !IsMissingCollection(status)) co_return status;
   }

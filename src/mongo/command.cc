@@ -132,8 +132,9 @@ absl::Status Command::ReadCommonOptions() {
   if (arguments.status().ok()) TERRANE_RETURN_IF_ERROR(ReadTransaction());
   TERRANE_RETURN_IF_ERROR(
       ReadOptionsOf(arguments.Document("$readPreference"), arguments.Document("readConcern"), &read));
-  const absl::StatusOr<v1::Durability> asked = DurabilityOf(arguments.Document("writeConcern"));
-  if (!asked.ok() && transaction_id && CodeOf(asked.status()) == Code::kUnsatisfiableWriteConcern) {
+  const absl::StatusOr<v1::Durability> asked =
+      DurabilityOf(arguments.Document("writeConcern"), transaction_id.has_value());
+  if (!asked.ok() && CodeOf(asked.status()) == Code::kUnsatisfiableWriteConcern) {
     // As in MongoDB, the transaction ends all the same.
     Builder error;
     AppendError(asked.status(), "", "", &error);

@@ -39,6 +39,7 @@ Task DropIndexes(Command& command);
 Task ListDatabases(Command& command);
 Task DbStats(Command& command);
 Task CollStats(Command& command);
+Task Compact(Command& command);
 
 // sharding_commands.cc
 Task ShardCollection(Command& command);

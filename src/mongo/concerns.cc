@@ -38,7 +38,7 @@ absl::Status ReadOptionsOf(std::string_view preference, std::string_view concern
   return absl::OkStatus();
 }
 
-absl::StatusOr<v1::Durability> DurabilityOf(std::string_view concern) {
+absl::StatusOr<v1::Durability> DurabilityOf(std::string_view concern, bool in_transaction) {
   constexpr int64_t kMostReplicas = 5;
   if (concern.empty()) return v1::MAJORITY;
   Arguments fields("writeConcern", concern);
@@ -51,7 +51,7 @@ absl::StatusOr<v1::Durability> DurabilityOf(std::string_view concern) {
   }
   const std::optional<int64_t> replicas = fields.Count("w");
   TERRANE_RETURN_IF_ERROR(fields.status());
-  if (replicas > kMostReplicas) {
+  if (in_transaction && replicas > kMostReplicas) {
     return Error(Code::kUnsatisfiableWriteConcern, "writeConcern.w is ", *replicas, ", but a shard has at most ",
                  kMostReplicas, " replicas");
   }

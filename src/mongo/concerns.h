@@ -9,6 +9,7 @@
 namespace terrane::mongo {
 
 absl::Status ReadOptionsOf(std::string_view preference, std::string_view concern, v1::ReadOptions* read);
-absl::StatusOr<v1::Durability> DurabilityOf(std::string_view concern);
+// The drivers' specification of transactions demands an error for a `w` that no shard can have.
+absl::StatusOr<v1::Durability> DurabilityOf(std::string_view concern, bool in_transaction = false);
 
 }  // namespace terrane::mongo

@@ -4,6 +4,7 @@
 
 #include "mongo/commands.h"
 #include "mongo/variables.h"
+#include "mongo/write_concern.h"
 
 namespace terrane::mongo {
 namespace {
@@ -36,6 +37,7 @@ constexpr Right kWritesData{Level::kWrite, Right::Scope::kDatabase, true};
 constexpr Right kReadsDatabase{Level::kRead, Right::Scope::kDatabase};
 constexpr Right kWritesDatabase{Level::kWrite, Right::Scope::kDatabase};
 constexpr Right kWritesNamed{Level::kWrite, Right::Scope::kNamed};
+constexpr Right kOwnsDatabase{Level::kAdmin, Right::Scope::kDatabase};
 constexpr Right kOwnsNamed{Level::kAdmin, Right::Scope::kNamed};
 constexpr Right kReadsCluster{Level::kRead};
 constexpr Right kOwnsCluster{Level::kAdmin};
@@ -86,6 +88,7 @@ constexpr KnownCommand kKnownCommands[] = {
     {"dropIndexes", DropIndexes, kWritesDatabase, kStable},
     {"dbStats", DbStats, kReadsDatabase},
     {"collStats", CollStats, kReadsDatabase},
+    {"compact", Compact, kOwnsDatabase},
     {"enableSharding", AtOnce<EnableSharding>, kOwnsNamed},
     {"shardCollection", ShardCollection, kOwnsNamed},
     {"reshardCollection", ReshardCollection, kOwnsNamed},
@@ -130,10 +133,10 @@ constexpr std::pair<std::string_view, std::string_view> kOldSpellings[] = {
     {"collstats", "collStats"}, {"findandmodify", "findAndModify"}, {"deleteIndexes", "dropIndexes"}};
 
 // MongoDB has these.
-constexpr std::string_view kMissingCommands[] = {
-    "addShard",     "bulkWrite", "collMod",     "compact",     "convertToCapped", "createRole", "createSearchIndexes",
-    "fsync",        "mapReduce", "mergeChunks", "movePrimary", "moveRange",       "profile",    "removeShard",
-    "setParameter", "validate"};
+constexpr std::string_view kMissingCommands[] = {"addShard",    "bulkWrite",           "collMod",   "convertToCapped",
+                                                 "createRole",  "createSearchIndexes", "fsync",     "mapReduce",
+                                                 "mergeChunks", "movePrimary",         "moveRange", "profile",
+                                                 "removeShard", "setParameter",        "validate"};
 
 const KnownCommand* LookUp(std::string_view name) {
   for (const KnownCommand& known : kKnownCommands) {
@@ -236,6 +239,8 @@ Task EnterAndRun(Command& command, const KnownCommand* known, const access::Need
   if (!admitted.ok()) return Ended(std::move(admitted));
   if (command.snapshot_time)
     command.Join(command.shared.proxy.transactions->Unlisted({.time = *command.snapshot_time}));
+  if (HasStrictWriteConcern(command))
+    return RunWithWriteConcern(command, [&command, known] { return RunAdmitted(command, known); });
   return RunAdmitted(command, known);
 }
 

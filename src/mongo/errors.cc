@@ -37,6 +37,7 @@ constexpr std::pair<int32_t, std::string_view> kCodeNames[] = {{1, "InternalErro
                                                                {53, "InvalidIdField"},
                                                                {59, "CommandNotFound"},
                                                                {61, "ShardKeyNotFound"},
+                                                               {64, "WriteConcernFailed"},
                                                                {66, "ImmutableField"},
                                                                {67, "CannotCreateIndex"},
                                                                {70, "ShardNotFound"},
@@ -129,11 +130,7 @@ Code CodeOfCanonical(absl::StatusCode code) {
 
 // Drivers refuse an answer with a string that is not UTF-8.
 std::string Presentable(std::string_view message) {
-  if (message.size() > kLongestMessage) {
-    size_t end = kLongestMessage;
-    while (end > 0 && (message[end] & 0xc0) == 0x80) --end;
-    message = message.substr(0, end);
-  }
+  message = document::Utf8Prefix(message, kLongestMessage);
   return document::IsUtf8(message) ? std::string(message) : absl::CHexEscape(ToAbsl(message));
 }
 
@@ -245,6 +242,7 @@ bool IsMissingCollection(const absl::Status& status) {
 void AppendError(const absl::Status& error, std::string_view collection, std::string_view inserted, Builder* out) {
   const Code code = CodeOf(error);
   out->Append("code", static_cast<int32_t>(code)).Append("codeName", NameOf(code));
+  if (code == Code::kWriteConcernFailed) out->Append("errInfo", Object("wtimeout", true));
   std::optional<v1::ErrorDetail> detail = rpc::DetailOf(error);
   if (!detail || detail->reason() != v1::ErrorDetail::DUPLICATE_KEY) {
     out->Append("errmsg", Presentable(MessageOf(error)));

@@ -33,6 +33,7 @@ enum class Code : int32_t {
   kInvalidIdField = 53,
   kCommandNotFound = 59,
   kShardKeyNotFound = 61,
+  kWriteConcernFailed = 64,
   kImmutableField = 66,
   kCannotCreateIndex = 67,
   kShardNotFound = 70,

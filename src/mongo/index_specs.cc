@@ -38,6 +38,8 @@ absl::StatusOr<v1::Index> ReadSpec(std::string_view spec, bool ignore_unknown_op
   index.set_hidden(fields.Flag("hidden"));
   index.set_filter(std::string(fields.Document("partialFilterExpression")));
   if (const auto seconds = fields.Count("expireAfterSeconds")) index.set_expire_after_seconds(*seconds);
+  if (const auto seconds = FindDirect(spec, "expireAfterSeconds"); seconds && seconds->type() == Type::kNull)
+    fields.Fail(Error(Code::kCannotCreateIndex, "expireAfterSeconds must be a number, not null"));
   fields.Ignore({"v", "ns", "background", "dropDups", "storageEngine"});
   fields.Refuse({"wildcardProjection", "prepareUnique"});
   fields.RefuseCollation();

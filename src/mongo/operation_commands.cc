@@ -9,7 +9,8 @@
 namespace terrane::mongo {
 
 Documents RunningOperations(const Command& command) {
-  const std::vector<v1::Operation> operations = command.shared.proxy.guard->operations().List(command.account());
+  const std::vector<v1::Operation> operations =
+      command.shared.proxy.guard->operations().List(command.account(), SIZE_MAX);
   std::lock_guard lock(command.shared.peers_mutex);
   std::map<std::string_view, const Peer*> drivers;
   for (const Peer* peer : command.shared.peers) drivers[peer->address] = peer;

@@ -10,6 +10,7 @@
 
 #include "common/budget.h"
 #include "common/executor.h"
+#include "common/machine_memory.h"
 #include "common/timer.h"
 #include "document/object_id.h"
 #include "mongo/cursors.h"
@@ -52,10 +53,10 @@ struct Shared {
   const std::string service_id = document::GenerateObjectId();
   const MonotonicTime started = Clock::System()->Now();
 
-  Budget request_memory{int64_t{512} << 20};  // for large requests
-  Budget answer_memory{
-      int64_t{512} << 20};  // for batches that are being filled, and answers that wait for their client
-  Budget cursor_memory{int64_t{1} << 30};
+  Budget request_memory{ScaledBudget(int64_t{512} << 20, 2 * kLeastMessageBudget)};  // for large requests
+  // For batches that are being filled, and answers that wait for their client.
+  Budget answer_memory{ScaledBudget(int64_t{512} << 20, kLeastMessageBudget)};
+  Budget cursor_memory{ScaledBudget(int64_t{1} << 30, kLeastMessageBudget)};
   CallCounter statements{""};  // that fill cursors
   Cursors cursors;
   Sessions sessions;

@@ -1,4 +1,4 @@
-// listDatabases, dbStats and collStats. A database exists while it has a collection.
+// listDatabases, dbStats, collStats and compact. A database exists while it has a collection.
 #include "mongo/admin.h"
 #include "mongo/commands.h"
 #include "mongo/config_collections.h"
@@ -24,6 +24,7 @@ Task MeasureDatabases(Command& command, std::map<std::string, DatabaseSize>* dat
     size.indexes += 1 + info.collection().indexes_size();
     size.documents += info.documents();
     size.bytes += info.bytes();
+    size.Add(info.disk_use());
   }
   co_return absl::OkStatus();
 }
@@ -39,7 +40,7 @@ Task ListDatabases(Command& command) {
   TERRANE_CO_RETURN_IF_ERROR(co_await MeasureDatabases(command, &databases));
   Documents entries;
   for (const auto& [name, size] : databases) {
-    entries.push_back(Object("name", name).Append("sizeOnDisk", size.bytes).Append("empty", false).Finish());
+    entries.push_back(Object("name", name).Append("sizeOnDisk", size.OnDisk()).Append("empty", false).Finish());
   }
   TERRANE_CO_RETURN_IF_ERROR(KeepMatches(filter, &entries));
   ArrayBuilder listed;
@@ -63,8 +64,10 @@ Task DbStats(Command& command) {
   Builder& reply = command.reply;
   reply.Append("db", command.request.database).Append("collections", Narrow(size.collections)).Append("views", 0);
   reply.Append("objects", Narrow(size.documents)).Append("avgObjSize", Narrow(size.Average()));
-  reply.Append("dataSize", bytes).Append("storageSize", bytes).Append("totalSize", bytes);
-  reply.Append("indexes", Narrow(size.indexes)).Append("indexSize", 0).Append("scaleFactor", Narrow(scale));
+  reply.Append("dataSize", bytes).Append("storageSize", Narrow(size.Stored() / scale));
+  reply.Append("totalSize", Narrow(size.OnDisk() / scale));
+  reply.Append("indexes", Narrow(size.indexes)).Append("indexSize", Narrow(size.index_bytes / scale));
+  reply.Append("scaleFactor", Narrow(scale));
   co_return absl::OkStatus();
 }
 
@@ -82,6 +85,19 @@ Task CollStats(Command& command) {
   command.reply = StorageStats(sizes.total, sizes.indexes, scale);
   command.reply.Append("ns", command.collection).Append("sharded", collection != nullptr && !collection->unsharded);
   command.reply.Append("nchunks", Narrow(sizes.total.chunks)).Append("shards", shards);
+  co_return absl::OkStatus();
+}
+
+Task Compact(Command& command) {
+  command.ReadCollection();
+  command.arguments.Ignore({"force", "freeSpaceTargetMB"});
+  command.arguments.Refuse({"dryRun"});
+  TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
+  v1::CompactRequest request;
+  v1::CompactResponse response;
+  request.set_collection(command.collection);
+  TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, request, &response));
+  command.reply.Append("bytesFreed", Narrow(response.freed_bytes()));
   co_return absl::OkStatus();
 }
 

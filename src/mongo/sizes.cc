@@ -17,6 +17,10 @@ Task MeasureCollection(Command& command, CollectionSizes* sizes) {
     sizes->total.Add(chunk);
     sizes->shards[chunk.chunk().shard()].Add(chunk);
   }
+  for (const auto& use : response.disk_use()) {
+    sizes->total.Add(use.second);
+    sizes->shards[use.first].Add(use.second);
+  }
   co_return absl::OkStatus();
 }
 
@@ -32,10 +36,11 @@ Builder StorageStats(const Size& size, const std::vector<v1::Index>& indexes, in
   const Value bytes = Narrow(size.bytes / scale);
   Builder stats =
       Object("count", Narrow(size.documents)).Append("size", bytes).Append("avgObjSize", Narrow(size.Average()));
-  stats.Append("storageSize", bytes).Append("totalSize", bytes).Append("capped", false);
+  stats.Append("storageSize", Narrow(size.Stored() / scale)).Append("totalSize", Narrow(size.OnDisk() / scale));
+  stats.Append("capped", false);
   stats.Append("nindexes", static_cast<int32_t>(indexes.size()))
       .Append("indexSizes", index_sizes)
-      .Append("totalIndexSize", 0);
+      .Append("totalIndexSize", Narrow(size.index_bytes / scale));
   return stats.Append("scaleFactor", Narrow(scale));
 }
 

@@ -1,5 +1,5 @@
 // The sizes of collections, from the running digests of their chunks. They count documents and keys before compression.
-// The shards do not measure indexes, so those have the size 0.
+// The shards estimate the use of their disks, for all indexes of a collection together.
 #pragma once
 
 #include <map>
@@ -17,11 +17,19 @@ struct Size {
     bytes += chunk.digest().documents().bytes();
     ++chunks;
   }
+  void Add(const v1::DiskUse& use) {
+    stored_bytes += use.documents();
+    index_bytes += use.indexes();
+  }
+  int64_t Stored() const { return stored_bytes == 0 ? bytes : stored_bytes; }  // older shards do not say it
+  int64_t OnDisk() const { return Stored() + index_bytes; }
   int64_t Average() const { return documents == 0 ? 0 : bytes / documents; }
 
   int64_t documents = 0;
   int64_t bytes = 0;
   int64_t chunks = 0;
+  int64_t stored_bytes = 0;
+  int64_t index_bytes = 0;
 };
 
 struct CollectionSizes {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 
 #include "absl/strings/numbers.h"
 #include "common/feature_level.h"
@@ -64,7 +65,7 @@ absl::Status TakePlace(const v1::StatusResponse& cluster, const std::string& nam
   };
   for (const v1::MetadataNode& node : cluster.metadata()) {
     if (!is_it(node)) continue;
-    if (node.reachable()) return FailedPrecondition("--replace: node ", name, " still answers; stop it first");
+    if (node.reachable()) return FailedPrecondition("node ", name, " still answers; stop it first");
     file->metadata_members = MembersOf(cluster);
     file->replaces = node.replica_id();
   }
@@ -72,7 +73,7 @@ absl::Status TakePlace(const v1::StatusResponse& cluster, const std::string& nam
     for (const v1::ShardReplica& replica : shard.replicas()) {
       if (!is_it(replica)) continue;
       if (shard.replicas_size() == 1) {
-        return FailedPrecondition("--replace: the only replica of shard ", shard.name(), " was on node ", name,
+        return FailedPrecondition("the only replica of shard ", shard.name(), " was on node ", name,
                                   ", so there is nothing to copy from. Start that node again with its directory");
       }
       file->shard = shard.name();
@@ -80,7 +81,7 @@ absl::Status TakePlace(const v1::StatusResponse& cluster, const std::string& nam
       file->replaces = replica.replica_id();
     }
   }
-  if (file->replaces == 0) return InvalidArgument("--replace: there is no node ", name, " (terrane status lists them)");
+  if (file->replaces == 0) return InvalidArgument("there is no node ", name, " (terrane status lists them)");
   return absl::OkStatus();
 }
 
@@ -97,7 +98,9 @@ std::string SilentNode(const v1::StatusResponse& cluster) {
   return "";
 }
 
-absl::Status ChooseShard(const v1::StatusResponse& cluster, const std::string& wanted, NodeFile* file) {
+absl::Status ChooseShard(const v1::StatusResponse& cluster, const JoinRequest& request, NodeFile* file) {
+  const std::string& wanted = request.shard;
+  const int usual = std::max(kUsualReplicas, cluster.copies());
   const auto was_removed = [&](const std::string& name) {
     return std::ranges::count(cluster.removed_shards(), name) > 0;
   };
@@ -116,14 +119,18 @@ absl::Status ChooseShard(const v1::StatusResponse& cluster, const std::string& w
     return absl::OkStatus();
   }
   for (const v1::Shard& shard : cluster.shards()) {
-    if (shard.replicas_size() >= kUsualReplicas || shard.has_drain()) continue;
+    if (shard.replicas_size() >= usual || shard.has_drain()) continue;
     file->shard = shard.name();
     file->shard_members = MembersOf(shard);
     return absl::OkStatus();
   }
   const std::string dead = SilentNode(cluster);
+  if (dead.empty() && request.may_begin_shard) {
+    file->shard = StrCat("s", free);
+    return absl::OkStatus();
+  }
   return FailedPrecondition(
-      "every shard has ", kUsualReplicas, " replicas. ",
+      "every shard has ", usual, " replicas. ",
       dead.empty() ? ""
                    : StrCat("To take the place of node ", dead, ", which does not answer: ", "--replace ", dead, ". "),
       "To begin a new shard on this node: --shard s", free);
@@ -136,22 +143,24 @@ absl::StatusOr<NodeFile> PlanJoin(const v1::StatusResponse& cluster, const JoinR
     return FailedPrecondition(
         "the cluster runs an older version, or its upgrade is not finished (terrane upgrade finish)");
   }
-  if (IsKnown(cluster, request.address)) {
-    return FailedPrecondition(
-        "a node at ", request.address,
-        " belongs to the cluster already. Start it with its own directory; if that is lost, choose "
-        "another address and --replace ",
-        request.address);
-  }
   NodeFile file;
   file.number = NextNumber(cluster);
   file.address = request.address;
-  if (!request.replaces.empty()) {
-    TERRANE_RETURN_IF_ERROR(TakePlace(cluster, request.replaces, &file));
-    return file;
+  if (IsKnown(cluster, request.address)) {
+    TERRANE_RETURN_IF_ERROR(
+        Annotate(TakePlace(cluster, request.address, &file), "this address belongs to the cluster already"));
+    file.number = std::exchange(file.replaces, 0);
+    if (file.shard_members.empty()) TERRANE_RETURN_IF_ERROR(ChooseShard(cluster, request, &file));
+    const auto is_it = [&](const replication::Member& member) { return member.address == request.address; };
+    std::erase_if(file.metadata_members, is_it);
+    std::erase_if(file.shard_members, is_it);
+  } else if (!request.replaces.empty()) {
+    TERRANE_RETURN_IF_ERROR(Annotate(TakePlace(cluster, request.replaces, &file), "--replace"));
+  } else {
+    if (cluster.metadata_size() < kUsualReplicas) file.metadata_members = MembersOf(cluster);
+    TERRANE_RETURN_IF_ERROR(ChooseShard(cluster, request, &file));
   }
-  if (cluster.metadata_size() < kUsualReplicas) file.metadata_members = MembersOf(cluster);
-  TERRANE_RETURN_IF_ERROR(ChooseShard(cluster, request.shard, &file));
+  if (file.metadata_members.empty()) file.metadata_contacts = MembersOf(cluster);
   return file;
 }
 

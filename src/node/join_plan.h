@@ -14,11 +14,13 @@
 namespace terrane::node {
 
 struct JoinRequest {
-  std::string address;   // of the new node
-  std::string shard;     // empty: any that needs a replica
-  std::string replaces;  // number or address of a node that is gone for good; empty: none
+  std::string address;           // of the new node
+  std::string shard;             // empty: any that needs a replica
+  std::string replaces;          // number or address of a node that is gone for good; empty: none
+  bool may_begin_shard = false;  // without `shard`, if all shards are complete and all nodes answer
 };
 
+// A node at the address of a member has lost its directory, and gets its old number and roles.
 // Returns the new node's file, without `cluster` and folders. kInvalidArgument and kFailedPrecondition say what to do
 // instead.
 absl::StatusOr<NodeFile> PlanJoin(const v1::StatusResponse& cluster, const JoinRequest& request);

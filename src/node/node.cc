@@ -5,16 +5,17 @@
 #include <atomic>
 #include <thread>
 
+#include "absl/strings/str_join.h"
 #include "common/call_counter.h"
 #include "common/endpoint.h"
+#include "common/executor.h"
 #include "common/hybrid_clock.h"
 #include "common/logging.h"
 #include "common/process.h"
-#include "common/random.h"
 #include "common/status.h"
 #include "frames/sockets.h"
-#include "node/adopt.h"
 #include "node/enter_groups.h"
+#include "node/identify.h"
 #include "node/join_plan.h"
 #include "node/node_file.h"
 #include "node/replacement_task.h"
@@ -26,71 +27,11 @@ namespace {
 
 constexpr std::chrono::milliseconds kGrace(1000);
 constexpr std::chrono::milliseconds kForRequests(800);
-constexpr std::chrono::seconds kJoinTime(10);
 constexpr std::chrono::milliseconds kShardStarts(3000);
 constexpr std::chrono::milliseconds kBetweenLooks(20);
-constexpr char kMetadataFolder[] = "metadata";
 constexpr char kUsualAddress[] = "127.0.0.1:7420";  // where the `terrane` command looks
 constexpr char kNameCharacters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_";
 constexpr size_t kNameLength = 64;
-
-client::Options Access(const std::string& endpoint, const rpc::TlsFiles& tls) {
-  client::Options options;
-  options.proxies = {endpoint};
-  options.deadline = kJoinTime;
-  options.is_node = true;
-  options.tls_ca_file = tls.ca;
-  options.tls_certificate_file = tls.certificate;
-  options.tls_key_file = tls.key;
-  return options;
-}
-
-// Asks `contact`, a node of the cluster, what the new node at `address` should be.
-absl::StatusOr<NodeFile> AskCluster(const std::string& contact, const NodeOptions& options,
-                                    const std::string& address) {
-  TERRANE_RETURN_IF_ERROR(Annotate(CheckEndpoint(contact), "--join"));
-  TERRANE_ASSIGN_OR_RETURN(const auto client, client::Client::Connect(Access(contact, options.tls)));
-  absl::StatusOr<v1::StatusResponse> cluster = client->Status();
-  if (!cluster.ok()) return absl::AbortedError(Annotate(cluster.status(), "--join").message());
-  TERRANE_ASSIGN_OR_RETURN(
-      NodeFile file, PlanJoin(*cluster, {.address = address, .shard = options.shard, .replaces = options.replaces}));
-  file.cluster = cluster->cluster();
-  if (!file.metadata_members.empty()) file.metadata_folder = kMetadataFolder;
-  file.shard_folder = file.shard;
-  return file;
-}
-
-absl::Status HasOwnCluster(const NodeOptions& options) {
-  return FailedPrecondition("--join: ", options.directory.native(),
-                            " contains a cluster of its own. Start with an empty directory to join another one");
-}
-
-// What this node is: as it was, as the cluster says that it joins, or the first of a new cluster.
-absl::StatusOr<NodeFile> Identify(const NodeOptions& options, const std::string& address) {
-  absl::StatusOr<NodeFile> known = NodeFile::Load(options.directory);
-  if (known.ok() && known->IsFounder() && !options.join.empty()) return HasOwnCluster(options);
-  if (known.ok() && !known->discarded.empty()) {
-    std::filesystem::remove_all(options.directory / known->discarded);
-    known->discarded.clear();
-  }
-  if (!absl::IsNotFound(known.status())) return known;
-  TERRANE_ASSIGN_OR_RETURN(std::optional<NodeFile> local, AdoptLocalCluster(options.directory));
-  if (local) {
-    if (!options.join.empty()) return HasOwnCluster(options);
-    local->address = address;
-    local->member = true;
-    return *std::move(local);
-  }
-  if (!options.join.empty()) return AskCluster(options.join, options, address);
-  if (!options.replaces.empty()) return InvalidArgument("--replace needs --join HOST:PORT, any node of the cluster");
-  NodeFile first;
-  first.cluster = NewUniqueId();
-  first.address = address;
-  if (!options.shard.empty()) first.shard = options.shard;
-  first.metadata_folder = kMetadataFolder;
-  first.shard_folder = first.shard;
-  return first;
-}
 
 class NodeImpl final : public Node {
  public:
@@ -120,6 +61,9 @@ class NodeImpl final : public Node {
                            .hybrid_clock = &hybrid_,
                            .counter = &requests_},
         address, (has_metadata ? 1 : 0) + 2 + 1);
+    peers_.Expect(file_.cluster, [this](const replication::ForeignCall& call) {
+      if (started_ && !claimed_.exchange(true)) claimed_ = claims_.Post([this, call] { YieldTo(call); });
+    });
     TERRANE_RETURN_IF_ERROR(listener_->Add({peers_.service()}));
     if (has_metadata) TERRANE_RETURN_IF_ERROR(StartMetadata());
     TERRANE_RETURN_IF_ERROR(StartProxy());
@@ -127,15 +71,16 @@ class NodeImpl final : public Node {
     TERRANE_RETURN_IF_ERROR(AwaitShard());
     begins_shard_ = false;
     listener_->SetServing(true);
-    if (file_.member) return absl::OkStatus();
-    if (file_.replaces == 0) return BecomeMember();
+    if (!file_.member && file_.replaces == 0) TERRANE_RETURN_IF_ERROR(BecomeMember());
+    started_ = true;
+    if (file_.member || file_.replaces == 0) return absl::OkStatus();
     const auto done = [this] {
       if (absl::Status saved = BecomeMember(); !saved.ok()) {
         LogWarn("node", "cannot note that the other node is removed; removes it again at the next start",
                 {{"status", saved}});
       }
     };
-    replacing_ = std::make_unique<ReplacementTask>(file_, Access(OtherNode(), options_.tls), done);
+    replacing_ = std::make_unique<ReplacementTask>(file_, Access(OtherNodes(), options_.tls), done);
     return absl::OkStatus();
   }
 
@@ -188,16 +133,36 @@ class NodeImpl final : public Node {
     std::vector<std::string> endpoints;
     if (!file_.metadata_folder.empty()) endpoints.push_back(file_.address);
     for (const replication::Member& member : file_.metadata_members) endpoints.push_back(member.address);
-    if (endpoints.empty()) endpoints.push_back(options_.join.empty() ? file_.address : options_.join);
+    for (const replication::Member& member : file_.metadata_contacts) endpoints.push_back(member.address);
+    if (endpoints.empty()) endpoints = options_.join;
+    if (endpoints.empty()) endpoints.push_back(file_.address);
     return endpoints;
   }
 
-  std::string OtherNode() const {
-    const auto& others = file_.shard_members.empty() ? file_.metadata_members : file_.shard_members;
-    for (const replication::Member& other : others) {
-      if (other.replica.value() != file_.replaces) return other.address;
+  // With commas between them.
+  std::string OtherNodes() const {
+    std::vector<std::string> addresses;
+    for (const auto* others : {&file_.shard_members, &file_.metadata_members, &file_.metadata_contacts}) {
+      for (const replication::Member& other : *others) {
+        if (other.replica.value() != file_.replaces) addresses.push_back(other.address);
+      }
     }
-    return options_.join;
+    return absl::StrJoin(addresses.empty() ? options_.join : addresses, ",");
+  }
+
+  // A founder without other nodes may have lost its directory while its cluster could not reach it. Applications would
+  // write into both clusters, so it stops serving. The next start decides what follows.
+  void YieldTo(const replication::ForeignCall& call) {
+    std::lock_guard lock(mutex_);
+    LogWarn("node", "another cluster has a member at the address of this node",
+            {{"cluster", call.cluster}, {"node", call.to}, {"caller", call.address}});
+    if (stopped_ || !file_.IsFounder() || !metadata_->IsAlone()) return;
+    NodeFile next = file_;
+    next.member = true;
+    next.claim = metadata_->StopAndAskIfUsed() ? NodeFile::Claim::kUsed : NodeFile::Claim::kUnused;
+    if (absl::Status saved = next.Save(options_.directory); !saved.ok())
+      LogError("node", "cannot note the call of the other cluster", {{"status", saved}});
+    options_.start_again();
   }
 
   absl::Status StartMetadata() {
@@ -257,6 +222,7 @@ class NodeImpl final : public Node {
   // Finds mistakes before they leave traces: a directory with a cluster, or a member that never comes.
   absl::Status CheckSettings() const {
     TERRANE_RETURN_IF_ERROR(Annotate(CheckEndpoint(options_.listen), "--listen"));
+    for (const std::string& peer : options_.join) TERRANE_RETURN_IF_ERROR(Annotate(CheckEndpoint(peer), "--join"));
     if (options_.shard.find_first_not_of(kNameCharacters) != std::string::npos || options_.shard.size() > kNameLength) {
       return InvalidArgument("--shard: the name may have up to ", kNameLength, " letters, digits, - and _");
     }
@@ -272,7 +238,7 @@ class NodeImpl final : public Node {
 
   // The groups keep the number of this node before it talks to them, so no other node can have it.
   absl::Status EnterCluster() {
-    TERRANE_ASSIGN_OR_RETURN(const auto cluster, client::Client::Connect(Access(OtherNode(), options_.tls)));
+    TERRANE_ASSIGN_OR_RETURN(const auto cluster, client::Client::Connect(Access(OtherNodes(), options_.tls)));
     const auto limit = std::chrono::steady_clock::now() + kJoinTime;
     while (true) {
       absl::Status status = EnterGroups(*cluster, file_);
@@ -280,7 +246,8 @@ class NodeImpl final : public Node {
       if (std::chrono::steady_clock::now() > limit)
         return absl::AbortedError(Annotate(status, "cannot join the cluster").message());
       if (absl::IsAlreadyExists(status)) {
-        TERRANE_ASSIGN_OR_RETURN(file_, AskCluster(OtherNode(), options_, file_.address));
+        TERRANE_ASSIGN_OR_RETURN(file_, AskCluster(OtherNodes(), options_, file_.address));
+        file_.listen = options_.listen;
         TERRANE_RETURN_IF_ERROR(file_.Save(options_.directory));
       } else {
         std::this_thread::sleep_for(kBetweenLooks);
@@ -292,7 +259,7 @@ class NodeImpl final : public Node {
   // is empty, and the node joins the other.
   void JoinShardInstead() const {
     if (!begins_shard_) return;
-    const auto cluster = client::Client::Connect(Access(OtherNode(), options_.tls));
+    const auto cluster = client::Client::Connect(Access(OtherNodes(), options_.tls));
     const auto status = cluster.ok() ? (*cluster)->Status() : cluster.status();
     if (!status.ok()) return;
     NodeFile next = file_;
@@ -354,6 +321,9 @@ class NodeImpl final : public Node {
   bool stopped_ = false;
   // While this node of an existing cluster starts for the first time and begins a shard.
   std::atomic<bool> begins_shard_{false};
+  std::atomic<bool> started_{false};
+  std::atomic<bool> claimed_{false};  // by another cluster
+  Executor claims_{"claims", 1};
 };
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "metadata/server/server.h"
@@ -19,9 +20,11 @@ struct NodeOptions {
   std::filesystem::path directory;
   std::string listen;     // host:port
   std::string advertise;  // host:port for other nodes; empty: the listening address
-  std::string join;       // address of any node of a cluster, for an empty directory; empty: begins a new cluster
-  std::string shard;      // with `join`: which shard to hold a replica of; empty: any that needs one
-  std::string replaces;   // with `join`: number or address of a node that is gone for good
+  // For an empty directory. One address: a node of the cluster. Several: the peers, among which the node looks for a cluster
+  // or waits for `terrane init`. None: it begins a new cluster, unless one calls it.
+  std::vector<std::string> join;
+  std::string shard;     // with `join`: which shard to hold a replica of; empty: any that needs one
+  std::string replaces;  // with `join`: number or address of a node that is gone for good
   // Settings of the roles. The node fills in directories, members and addresses.
   metadata::MetadataServerOptions metadata;
   shard::ShardServerOptions shard_server;
@@ -30,6 +33,11 @@ struct NodeOptions {
   bool insecure = false;
   // Starts the process again, after a role has found its data unusable and its group continues (replication/unusable.h).
   std::function<void()> start_again;
+  absl::Status may_found;  // an error is the answer to `terrane init`
+  // Gets a text for people, once, when the node has to wait for a cluster.
+  std::function<void(const std::string&)> on_waiting;
+
+  bool has_peer_list() const { return join.size() > 1; }
 };
 
 struct Addresses {

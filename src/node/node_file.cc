@@ -10,8 +10,8 @@
 namespace terrane::node {
 namespace {
 
-constexpr char kFileName[] = "node";
 constexpr int kFormat = 1;
+constexpr const char* kClaims[] = {"", "used", "unused"};
 
 // "1=db1:7420,2=db2:7420"
 std::string WriteMembers(const std::vector<replication::Member>& members) {
@@ -35,7 +35,7 @@ bool ReadMembers(const std::string& text, std::vector<replication::Member>* memb
 }  // namespace
 
 absl::StatusOr<NodeFile> NodeFile::Load(const std::filesystem::path& directory) {
-  const std::filesystem::path path = directory / kFileName;
+  const std::filesystem::path path = directory / kName;
   TERRANE_ASSIGN_OR_RETURN(const std::string text, ReadWholeFile(path));
   std::map<std::string, std::string> values;
   for (const std::string& line : std::vector<std::string>(absl::StrSplit(text, '\n', absl::SkipEmpty()))) {
@@ -56,10 +56,12 @@ absl::StatusOr<NodeFile> NodeFile::Load(const std::filesystem::path& directory) 
   file.shard_folder = values["shard-folder"];
   file.discarded = values["discarded"];
   file.member = values["member"] == "1";
+  if (!values["claim"].empty()) file.claim = values["claim"] == "unused" ? Claim::kUnused : Claim::kUsed;
   const bool good = format == kFormat && !file.cluster.empty() && !file.shard.empty() && !file.shard_folder.empty() &&
                     absl::SimpleAtoi(values["number"], &file.number) &&
                     absl::SimpleAtoi(values["replaces"], &file.replaces) &&
                     ReadMembers(values["metadata-members"], &file.metadata_members) &&
+                    ReadMembers(values["metadata-contacts"], &file.metadata_contacts) &&
                     ReadMembers(values["shard-members"], &file.shard_members);
   if (!good) return DataLoss(path.native(), " is damaged");
   return file;
@@ -67,11 +69,13 @@ absl::StatusOr<NodeFile> NodeFile::Load(const std::filesystem::path& directory) 
 
 absl::Status NodeFile::Save(const std::filesystem::path& directory) const {
   return WriteFileDurably(
-      directory / kFileName,
+      directory / kName,
       StrCat("format=", kFormat, "\ncluster=", cluster, "\nnumber=", number, "\naddress=", address, "\nlisten=", listen,
              "\nshard=", shard, "\nmetadata-folder=", metadata_folder, "\nshard-folder=", shard_folder,
-             "\nmember=", member ? 1 : 0, "\nmetadata-members=", WriteMembers(metadata_members), "\nshard-members=",
-             WriteMembers(shard_members), "\nreplaces=", replaces, "\ndiscarded=", discarded, "\n"));
+             "\nmember=", member ? 1 : 0, "\nmetadata-members=", WriteMembers(metadata_members),
+             "\nshard-members=", WriteMembers(shard_members), "\nreplaces=", replaces, "\ndiscarded=", discarded,
+             "\nmetadata-contacts=", WriteMembers(metadata_contacts), "\nclaim=", kClaims[static_cast<int>(claim)],
+             "\n"));
 }
 
 }  // namespace terrane::node

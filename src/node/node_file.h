@@ -13,6 +13,8 @@
 namespace terrane::node {
 
 struct NodeFile {
+  static constexpr char kName[] = "node";
+
   std::string cluster;          // id of the cluster
   uint64_t number = 1;          // also of its replicas, in each group
   std::string address;          // at which others reach it
@@ -26,6 +28,11 @@ struct NodeFile {
   // Until then: the members of the groups that it joins, without itself. Empty: it founds the group.
   std::vector<replication::Member> metadata_members;
   std::vector<replication::Member> shard_members;
+  // If it has no metadata node: those that there were when it joined.
+  std::vector<replication::Member> metadata_contacts;
+  // Another cluster has called this founder as its member, after or before clients had stored something here.
+  enum class Claim { kNone, kUsed, kUnused };
+  Claim claim = Claim::kNone;
   // A folder in D that is removed at the next start.
   std::string discarded;
   // The node whose place it takes, until that is removed. 0: none.

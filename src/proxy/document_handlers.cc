@@ -321,4 +321,19 @@ void DocumentHandlers::AddTo(frames::Methods* methods) const {
   add(&DocumentHandlers::Count);
 }
 
+void DocumentHandlers::CountCopies(const Call& call, const v1::CountCopiesRequest* request,
+                                   v1::CountCopiesResponse* response, Done done) const {
+  using Question = ShardCall<v1::CountCopiesRequest, v1::CountCopiesResponse>;
+  const auto question = std::make_shared<Question>(
+      environment_->calls, CallScope{CollectionId(), call.DeadlineOr(environment_->default_deadline)}, "",
+      /*write=*/false, kCountCopies);
+  question->SendTo(request->route().shard());
+  question->request = *request;
+  question->then = [response, done = std::move(done)](CallEnd, const absl::Status& status, Question& answered) {
+    *response = answered.response;
+    done(status);
+  };
+  question->Start();
+}
+
 }  // namespace terrane::proxy

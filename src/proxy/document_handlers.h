@@ -7,6 +7,7 @@
 #include "frames/methods.h"
 #include "proxy/read/find_stream.h"
 #include "terrane/v1/documents.pb.h"
+#include "terrane/v1/shard.pb.h"
 
 namespace terrane::proxy {
 
@@ -51,6 +52,10 @@ class DocumentHandlers {
 
   // Makes all but Find, Aggregate, Explain and Distinct available in frames. This object must outlive `methods`.
   void AddTo(frames::Methods* methods) const;
+
+  // Asks the shard that the request's route names.
+  void CountCopies(const frames::Call& call, const v1::CountCopiesRequest* request, v1::CountCopiesResponse* response,
+                   frames::Done done) const;
 
  private:
   // Opens the collection, then calls fn(StatementContext, Done).

@@ -46,9 +46,10 @@ absl::Status ReadAddressOptions(std::string_view options, Address* address) {
     std::string* const target = name == "socket"        ? &address->socket
                                 : name == "option_file" ? &address->option_file
                                 : name == "tls_ca"      ? &address->tls_ca
+                                : name == "tls_mode"    ? &address->tls_mode
                                                         : nullptr;
     if (target == nullptr || value.empty())
-      return BadAddress("takes only the options socket=, option_file= and tls_ca=");
+      return BadAddress("takes only the options socket=, option_file=, tls_ca= and tls_mode=");
     *target = WithoutPercents(value);
   }
   return absl::OkStatus();

@@ -16,6 +16,7 @@ struct Address {
   std::string socket;       // in place of host and port
   std::string option_file;  // its group [client] may have the password, and certificates
   std::string tls_ca;       // set: the connection uses TLS, and the server's certificate must name the host
+  std::string tls_mode;     // as MySQL's ssl-mode; it may ask for less than `tls_ca` alone
   std::string uri;          // without the password
 };
 

@@ -15,6 +15,7 @@
 #include "document/extended_json.h"
 #include "document/limits.h"
 #include "document/utf8.h"
+#include "relational/sql_text.h"
 
 namespace terrane::relational {
 namespace {
@@ -154,6 +155,25 @@ bool EqualAsJson(ValueView a, ValueView b) {
 std::string TextOfDouble(double number) {
   char text[32];
   return {text, std::to_chars(text, text + sizeof text, number).ptr};
+}
+
+std::string ExactJsonExpression(ValueView value) {
+  if (value.type() == Type::kDouble) {
+    const std::string text = TextOfDouble(value.AsDouble());
+    return text.find('e') == std::string::npos ? text + "e0" : text;
+  }
+  if (!value.IsContainer()) return "";
+  std::vector<std::string> exact;
+  for (const document::Field& field : document::Fields(value.AsDocument()))
+    exact.push_back(ExactJsonExpression(field.value));
+  if (std::ranges::all_of(exact, [](const std::string& one) { return one.empty(); })) return "";
+  auto part = exact.begin();
+  for (const document::Field& field : document::Fields(value.AsDocument())) {
+    if (part->empty()) *part = StrCat("CAST(", TextLiteral(JsonOfValue(field.value).value_or("")), " AS JSON)");
+    if (value.type() == Type::kDocument) *part = StrCat(TextLiteral(field.name), ", ", *part);
+    ++part;
+  }
+  return StrCat(value.type() == Type::kArray ? "JSON_ARRAY(" : "JSON_OBJECT(", Joined(exact, ", "), ")");
 }
 
 }  // namespace terrane::relational

@@ -19,4 +19,8 @@ bool EqualAsJson(document::ValueView a, document::ValueView b);
 // The shortest text that gives the same number again.
 std::string TextOfDouble(double number);
 
+// An expression of SQL for a value with doubles, because the JSON parser of MySQL 8 gets their last digits wrong. Empty: the
+// value has none.
+std::string ExactJsonExpression(document::ValueView value);
+
 }  // namespace terrane::relational

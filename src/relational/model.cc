@@ -132,6 +132,23 @@ std::optional<WantedIndex> IndexFor(const Shape& shape, std::optional<size_t> em
   return wanted;
 }
 
+// Empty: Terrane refuses the same duplicates.
+std::string_view WhyNotUnique(const Shape& shape, std::optional<size_t> embedding, const TableIndex& index) {
+  const TableShape& rows = RowsOf(shape, embedding);
+  const std::vector<size_t> columns = PositionsOf(rows.table, index.columns);
+  if (embedding) return "is not enforced by Terrane, because its rows are embedded";
+  if (!index.plain) return "is not enforced by Terrane, because it has an expression, a prefix or a hash";
+  const bool has_id =
+      std::ranges::all_of(rows.key, [&](size_t column) { return std::ranges::count(columns, column) > 0; });
+  const std::optional<WantedIndex> wanted = IndexFor(shape, embedding, index);
+  if (!has_id && !(wanted && wanted->unique))
+    return "is not enforced by Terrane, because documents lack its exact values";
+  const auto ignores_case = [&](size_t column) { return rows.table.columns[column].IgnoresCase(); };
+  return std::ranges::any_of(columns, ignores_case)
+             ? "is weaker in Terrane, which accepts values that differ only in case"
+             : "";
+}
+
 }  // namespace
 
 absl::StatusOr<Model> Model::Make(const Mapping& mapping, Tables tables) {
@@ -215,6 +232,26 @@ std::string Model::Description() const {
     }
   }
   return text;
+}
+
+std::vector<std::string> Model::LostRules(size_t collection) const {
+  const Shape& shape = shapes[collection];
+  std::vector<std::string> lost;
+  for (size_t i = 0; i <= shape.embedded.size(); ++i) {
+    const std::optional<size_t> embedding = i == 0 ? std::nullopt : std::optional(i - 1);
+    const TableShape& rows = RowsOf(shape, embedding);
+    for (const TableIndex& index : rows.table.indexes) {
+      const std::string_view why = index.unique ? WhyNotUnique(shape, embedding, index) : "";
+      if (!why.empty()) lost.push_back(StrCat("the unique key ", index.name, " of ", rows.table.name.table, " ", why));
+    }
+    for (const Member& member : rows.members) {
+      if (!member.column.generated || member.field.empty()) continue;
+      lost.push_back(
+          StrCat(rows.table.name.table, ".", member.column.name,
+                 " is generated. Terrane does not compute it: let the application set it, or drop it in the mapping"));
+    }
+  }
+  return lost;
 }
 
 }  // namespace terrane::relational

@@ -49,6 +49,8 @@ struct Model {
   std::vector<WantedIndex> CascadeIndexes(size_t collection) const;
   // The indexes of the tables, as far as Terrane can have them.
   std::vector<WantedIndex> TableIndexes(size_t collection) const;
+  // A sentence for each unique key and generated column that only MySQL looks after.
+  std::vector<std::string> LostRules(size_t collection) const;
   // Changes when the log must be read in another way.
   std::string Description() const;
 };

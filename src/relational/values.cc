@@ -296,6 +296,11 @@ std::string StoredLiteral(const Member& member, const Cell& cell) {
   if (member.utf8_bytes) return StrCat("CONVERT(", BytesLiteral(*cell), " USING ", QuoteName(column.charset), ")");
   if (column.kind == Kind::kSpatial)
     return StrCat("ST_GeomFromGeoJSON(", TextLiteral(*cell), ", 1, ", column.srid, ")");
+  if (column.type == "json") {  // MariaDB's is text, and keeps all digits
+    const absl::StatusOr<Value> value = ValueOfJson(*cell);
+    if (const std::string exact = value.ok() ? ExactJsonExpression(*value) : ""; !exact.empty())
+      return StrCat("CAST(", exact, " AS JSON)");
+  }
   // The server compares text with a large number as a double, which is not exact.
   if ((IsWhole(column.kind) || column.kind == Kind::kDecimal) && IsPlainNumber(*cell)) return *cell;
   return TextLiteral(*cell);

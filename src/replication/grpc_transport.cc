@@ -2,6 +2,7 @@
 
 #include <grpcpp/grpcpp.h>
 
+#include <algorithm>
 #include <condition_variable>
 #include <map>
 #include <mutex>
@@ -180,10 +181,12 @@ class GrpcTransportImpl : public GrpcTransport {
   // Requires mutex_.
   void Connect(const Member& member) {
     if (member.replica == options_.identity.replica || member.address.empty()) return;
+    const auto own = std::ranges::find(options_.members, options_.identity.replica, &Member::replica);
+    const std::string own_address = own == options_.members.end() ? "" : own->address;
     Peer& peer = peers_[member.replica];
     peer.address = member.address;
-    peer.urgent = std::make_unique<PeerLane>(Channel(member.address), options_.max_urgent_bytes);
-    peer.bulk = std::make_unique<PeerLane>(Channel(member.address), options_.max_bulk_bytes);
+    peer.urgent = std::make_unique<PeerLane>(Channel(member.address), options_.max_urgent_bytes, own_address);
+    peer.bulk = std::make_unique<PeerLane>(Channel(member.address), options_.max_bulk_bytes, own_address);
     peer.checkpoints = v1::RaftTransport::NewStub(Channel(member.address));
   }
 

@@ -37,8 +37,13 @@ std::vector<ReplicaId> Membership::Others() const {
   std::set<ReplicaId> others(core_.configuration().voters.begin(), core_.configuration().voters.end());
   others.insert(core_.configuration().learners.begin(), core_.configuration().learners.end());
   for (const Member& member : options_.members) others.insert(member.replica);
+  if (Joining()) others.insert(callers_.begin(), callers_.end());
   others.erase(options_.identity.replica);
   return {others.begin(), others.end()};
+}
+
+bool Membership::NoteCaller(ReplicaId id) {
+  return Joining() && AddressOf(id).empty() && callers_.insert(id).second;
 }
 
 std::vector<Member> Membership::Adopt() {

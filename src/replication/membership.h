@@ -8,6 +8,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -57,6 +58,9 @@ class Membership {
 
   std::string AddressOf(ReplicaId id) const;
   std::vector<ReplicaId> Others() const;
+  // A peer has called. Returns true if this replica waits to be added and has no address of the peer; it then greets that
+  // one too.
+  bool NoteCaller(ReplicaId id);
   // Call it after each change of the configuration. Forgets the starts of directories that the configuration no longer
   // names. Returns the addresses of the other members.
   std::vector<Member> Adopt();
@@ -112,6 +116,7 @@ class Membership {
   const Options options_;
   const raft::Core& core_;
   bool acknowledged_ = false;
+  std::set<ReplicaId> callers_;
   std::map<ReplicaId, StartId> heard_;
   std::map<ReplicaId, uint32_t> levels_;
   // Peers whose directories wait to be added. An entry ends when the configuration names this directory, or when the

@@ -26,10 +26,11 @@ uint64_t CostOf(const PeerBatch& batch) {
 
 }  // namespace
 
-PeerLane::PeerLane(std::shared_ptr<grpc::Channel> channel, uint64_t max_queued_bytes)
+PeerLane::PeerLane(std::shared_ptr<grpc::Channel> channel, uint64_t max_queued_bytes, std::string own_address)
     : channel_(std::move(channel)),
       stub_(v1::RaftTransport::NewStub(channel_)),
       max_queued_bytes_(max_queued_bytes),
+      own_address_(std::move(own_address)),
       thread_([this] { Run(); }) {}
 
 PeerLane::~PeerLane() {
@@ -83,7 +84,7 @@ void PeerLane::Stream() {
   }
   v1::RaftBatchSummary summary;
   std::unique_ptr<grpc::ClientWriter<v1::RaftBatch>> writer = stub_->Send(&context, &summary);
-  while (true) {
+  for (bool first = true;; first = false) {
     PeerBatch batch;
     {
       std::unique_lock lock(mutex_);
@@ -93,6 +94,7 @@ void PeerLane::Stream() {
       queued_bytes_ -= queue_.front().bytes;
       queue_.pop_front();
     }
+    if (first) batch.address = own_address_;
     if (!writer->Write(ToProto(std::move(batch)))) break;
   }
   {

@@ -18,7 +18,7 @@ namespace terrane::replication {
 // Thread-safe.
 class PeerLane {
  public:
-  PeerLane(std::shared_ptr<grpc::Channel> channel, uint64_t max_queued_bytes);
+  PeerLane(std::shared_ptr<grpc::Channel> channel, uint64_t max_queued_bytes, std::string own_address);
   ~PeerLane();
   // Does not block. Drops the batch if the queue is full.
   void Send(PeerBatch batch);
@@ -37,6 +37,7 @@ class PeerLane {
   const std::shared_ptr<grpc::Channel> channel_;
   const std::unique_ptr<v1::RaftTransport::Stub> stub_;
   const uint64_t max_queued_bytes_;
+  const std::string own_address_;
   std::mutex mutex_;
   std::condition_variable wake_;
   std::deque<Queued> queue_;

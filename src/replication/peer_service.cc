@@ -51,7 +51,7 @@ void IncomingStream::Begin(PeerService* service) {
 void IncomingStream::OnReadDone(bool ok) {
   if (!ok) return End();
   if (service_ == nullptr) {
-    service_ = find_(batch_.group());
+    service_ = find_(batch_);
     if (service_ == nullptr || !service_->streams_.Add(this)) {
       service_ = nullptr;
       return End();

@@ -101,7 +101,7 @@ grpc::ServerReadReactor<v1::RaftBatch>* RefuseStranger(grpc::CallbackServerConte
 class IncomingStream final : public grpc::ServerReadReactor<v1::RaftBatch> {
  public:
   // Finds the service of a group; null: there is none here.
-  using Find = std::function<PeerService*(const std::string& group)>;
+  using Find = std::function<PeerService*(const v1::RaftBatch& first)>;
 
   explicit IncomingStream(PeerService* service) { Begin(service); }
   // The first batch names the group.

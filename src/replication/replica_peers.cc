@@ -80,7 +80,11 @@ void Replica::CheckDiskLocked(MonotonicTime now) {
 }
 
 void Replica::GreetLocked(MonotonicTime now) {
-  if (!membership_.MustGreet() || now < next_greeting_) return;
+  // Voters without a leader ask for votes. A learner would be silent, and a process that has lost the directory of the only
+  // voter would not learn of the group.
+  const bool forsaken = core_.configuration().IsLearner(options_.identity.replica) &&
+                        now - freshness_.as_of().value_or(now) > options_.timeouts.election_min;
+  if ((!membership_.MustGreet() && !forsaken) || now < next_greeting_) return;
   next_greeting_ = now + kGreetingInterval;
   if (membership_.Joining() && ++greetings_ % kGreetingsForAWarning == 0) {
     LogWarn("replication", "still waits to be added to its group",
@@ -159,6 +163,10 @@ void Replica::TakeBatch(PeerBatch batch) {
                {"to", batch.to}});
     }
     return;
+  }
+  if (!batch.address.empty()) {
+    std::lock_guard lock(mutex_);
+    if (membership_.NoteCaller(batch.from)) options_.transport->SetMember({batch.from, batch.address});
   }
   if (!CheckAcknowledged(batch)) return;
   if (batch.acknowledged != start_) {

@@ -35,6 +35,7 @@ struct PeerBatch {
   Position replaced_at;                         // see raft.proto
   uint32_t feature_level = kFirstFeatureLevel;  // of the sender's program
   std::vector<raft::Message> messages;
+  std::string address;  // see raft.proto
 };
 
 class CheckpointSink;

@@ -10,6 +10,11 @@ namespace terrane::replication {
 
 class TransportSwitch::Impl final : public v1::RaftTransport::CallbackService {
  public:
+  void Expect(std::string cluster, std::function<void(const ForeignCall&)> on_foreign) {
+    cluster_ = std::move(cluster);
+    on_foreign_ = std::move(on_foreign);
+  }
+
   void Add(const std::string& group, PeerService* service) {
     std::lock_guard lock(mutex_);
     groups_[group] = service;
@@ -17,7 +22,11 @@ class TransportSwitch::Impl final : public v1::RaftTransport::CallbackService {
 
   grpc::ServerReadReactor<v1::RaftBatch>* Send(grpc::CallbackServerContext* context, v1::RaftBatchSummary*) override {
     if (auto* const refusal = RefuseStranger(context)) return refusal;
-    return new IncomingStream([this](const std::string& group) { return Find(group); });
+    return new IncomingStream([this](const v1::RaftBatch& first) -> PeerService* {
+      if (!on_foreign_ || first.cluster() == cluster_) return Find(first.group());
+      on_foreign_({first.cluster(), first.to(), first.address()});
+      return nullptr;
+    });
   }
   grpc::ServerWriteReactor<v1::CheckpointChunk>* FetchCheckpoint(grpc::CallbackServerContext* context,
                                                                  const v1::FetchCheckpointRequest* request) override {
@@ -50,6 +59,8 @@ class TransportSwitch::Impl final : public v1::RaftTransport::CallbackService {
     return found == groups_.end() ? nullptr : found->second;
   }
 
+  std::string cluster_;
+  std::function<void(const ForeignCall&)> on_foreign_;
   std::mutex mutex_;
   std::map<std::string, PeerService*> groups_;
 };
@@ -59,6 +70,10 @@ TransportSwitch::~TransportSwitch() = default;
 
 grpc::Service* TransportSwitch::service() {
   return impl_.get();
+}
+
+void TransportSwitch::Expect(std::string cluster, std::function<void(const ForeignCall&)> on_foreign) {
+  impl_->Expect(std::move(cluster), std::move(on_foreign));
 }
 
 void TransportSwitch::Add(const std::string& group, PeerService* service) {

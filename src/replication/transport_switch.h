@@ -2,6 +2,8 @@
 // to the group that they name.
 #pragma once
 
+#include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -13,6 +15,13 @@ namespace terrane::replication {
 
 class PeerService;
 
+// A member of another cluster has addressed this process as a replica of its group.
+struct ForeignCall {
+  std::string cluster;
+  uint64_t to = 0;      // the number of that replica
+  std::string address;  // of the caller; empty: its version does not say it
+};
+
 // Thread-safe. Must outlive the server; the groups' transports must live as long as the server runs.
 class TransportSwitch {
  public:
@@ -21,6 +30,8 @@ class TransportSwitch {
 
   // The service RaftTransport for all groups.
   grpc::Service* service();
+  // Ends the streams of all other clusters, and reports each. `on_foreign` must not block. Call it before the server starts.
+  void Expect(std::string cluster, std::function<void(const ForeignCall&)> on_foreign);
   // Called by a transport that has this object in its options.
   void Add(const std::string& group, PeerService* service);
 

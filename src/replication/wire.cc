@@ -94,6 +94,7 @@ v1::RaftBatch ToProto(PeerBatch batch) {
   proto.set_joining(batch.joining);
   proto.set_replaced_at(batch.replaced_at.value());
   proto.set_feature_level(batch.feature_level);
+  proto.set_address(std::move(batch.address));
   for (const raft::Message& message : batch.messages) Put(message, proto.add_messages());
   return proto;
 }
@@ -109,6 +110,7 @@ PeerBatch FromProto(v1::RaftBatch* proto) {
   batch.greeting = proto->greeting();
   batch.joining = proto->joining();
   batch.replaced_at = Position(proto->replaced_at());
+  batch.address = proto->address();
   batch.feature_level = LevelFrom(proto->feature_level());
   for (v1::RaftMessage& m : *proto->mutable_messages()) {
     raft::Message message;

@@ -18,7 +18,7 @@ constexpr unsigned kShards = BitOf(Holder::kShard);
 constexpr unsigned kMetadataNodes = BitOf(Holder::kMetadata);
 
 // The first fitting entry counts. A node has all roles, so it may call all of these.
-constexpr std::array<std::pair<std::string_view, unsigned>, 18> kInternalMethods = {{
+constexpr std::array<std::pair<std::string_view, unsigned>, 20> kInternalMethods = {{
     {"ShardDocuments/", kProxies},
     {"ShardBackup/", kProxies},
     {"ShardChanges/", kProxies},
@@ -32,6 +32,8 @@ constexpr std::array<std::pair<std::string_view, unsigned>, 18> kInternalMethods
     {"RaftTransport/Describe", kProxies},
     {"RaftTransport/ContinueAlone", kProxies},
     {"RaftTransport/", kMetadataNodes | kShards},
+    {"Founding/Greet", kMetadataNodes},
+    {"Founding/Promise", kMetadataNodes},
     {"Metadata/GetMigration", kMetadataNodes | kShards},
     {"Metadata/RegisterShard", kShards},
     {"Metadata/FindShard", kShards},

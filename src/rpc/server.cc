@@ -35,18 +35,21 @@ void EnablePlugins() {
 // Answers calls of methods that the server does not have, for instance because the client takes it for a proxy.
 class UnknownMethods final : public grpc::CallbackGenericService {
  public:
-  explicit UnknownMethods(std::string introduction) : introduction_(std::move(introduction)) {}
+  explicit UnknownMethods(const ServerOptions& options)
+      : introduction_(options.introduction), starting_(options.starting) {}
   grpc::ServerGenericBidiReactor* CreateReactor(grpc::GenericCallbackServerContext* context) override {
     class Refusal final : public grpc::ServerGenericBidiReactor {
      public:
-      explicit Refusal(const std::string& why) { Finish(grpc::Status(grpc::StatusCode::UNIMPLEMENTED, why)); }
+      explicit Refusal(const absl::Status& why) { Finish(ToGrpc(why)); }
       void OnDone() override { delete this; }
     };
-    return new Refusal(StrCat(introduction_, " (there is no ", context->method(), " here)"));
+    if (starting_) return new Refusal(NoConnection(introduction_));
+    return new Refusal(absl::UnimplementedError(StrCat(introduction_, " (there is no ", context->method(), " here)")));
   }
 
  private:
   const std::string introduction_;
+  const bool starting_;
 };
 
 class CountedCall final : public grpc::experimental::Interceptor {
@@ -108,7 +111,7 @@ absl::StatusOr<std::unique_ptr<frames::Server>> ServeFrames(const ServerOptions&
 }
 
 struct Server::Impl {
-  explicit Impl(std::string introduction) : unknown_methods(std::move(introduction)) {}
+  explicit Impl(const ServerOptions& options) : unknown_methods(options) {}
   UnknownMethods unknown_methods;
   std::unique_ptr<PeerGate> gate;  // null: only this process reaches the server
   std::shared_ptr<grpc::ServerCredentials> credentials;
@@ -127,7 +130,7 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& optio
                                                       const std::vector<grpc::Service*>& services) {
   if (options.listener != nullptr) {
     TERRANE_RETURN_IF_ERROR(options.listener->Add(services, options.methods, options.gate));
-    auto part = std::make_unique<Impl>("");
+    auto part = std::make_unique<Impl>(options);
     part->address = options.listener->listens();
     return std::unique_ptr<Server>(new Server(std::move(part)));
   }
@@ -139,7 +142,7 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& optio
   SetArguments(builder);
   auto interceptors = TimesOfServer(options.hybrid_clock);
   if (options.counter != nullptr) interceptors.push_back(std::make_unique<Counting>(options.counter));
-  auto impl = std::make_unique<Impl>(options.introduction);
+  auto impl = std::make_unique<Impl>(options);
   impl->credentials = credentials;
   if (listens) {
     impl->gate = std::make_unique<PeerGate>(HolderOf(options.tls), options.gate, options.serves_applications);
@@ -164,6 +167,8 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& optio
   if (impl->server == nullptr || (listens && impl->port == 0 && !options.address.starts_with("unix:"))) {
     return Unavailable("cannot listen on ", options.address, "; is the port in use?");
   }
+  if (auto* const health = impl->server->GetHealthCheckService(); health != nullptr && options.starting)
+    health->SetServingStatus(false);
   if (shares) {
     TERRANE_ASSIGN_OR_RETURN(impl->frames,
                              ServeFrames(options, std::move(port), impl->gate.get(), impl->acceptor.get()));

@@ -62,6 +62,9 @@ struct ServerOptions {
   frames::Gate* gate = nullptr;
   // `gate` decides on the calls of the public API. Otherwise those are for proxies and nodes only.
   bool serves_applications = false;
+  // Another server will take the address. Until then it is not healthy, and callers of unknown methods get the introduction
+  // as the reason why they cannot connect.
+  bool starting = false;
 };
 
 // Thread-safe.

@@ -159,8 +159,8 @@ bool NothingWasSent(const absl::Status& status) {
   return MessageOf(status).starts_with(kCannotConnect);
 }
 
-absl::Status NoConnection() {
-  return Unavailable(kCannotConnect, ": it is silent");
+absl::Status NoConnection(std::string_view why) {
+  return Unavailable(kCannotConnect, ": ", why);
 }
 
 bool NobodyListens(const absl::Status& status) {

@@ -44,6 +44,6 @@ bool NothingWasSent(const absl::Status& status);
 // Whether the other machine refuses connections: the process is not running, or not yet.
 bool NobodyListens(const absl::Status& status);
 // The kUnavailable status of a call that was not sent, because there was no connection in time.
-absl::Status NoConnection();
+absl::Status NoConnection(std::string_view why = "it is silent");
 
 }  // namespace terrane::rpc

@@ -94,7 +94,11 @@ absl::StatusOr<std::string> WithPort(const std::string& listen) {
 std::string ReachableAddress(std::string_view listen, const std::vector<std::string>& peers, const rpc::TlsFiles& tls) {
   const int family = HostOf(listen) == "0.0.0.0" ? AF_INET : AF_UNSPEC;
   std::string host;
-  for (size_t i = 0; i < peers.size() && host.empty(); ++i) host = AddressTowards(peers[i], family);
+  for (const std::string& peer : peers) {
+    // A list may contain the name of this machine, which often leads to a loopback address.
+    if (std::string own = AddressTowards(peer, family); !own.empty()) host = std::move(own);
+    if (!host.empty() && !host.starts_with("127.") && host != "::1") break;
+  }
   if (host.empty()) host = FirstAddress(family);
   if (host.empty()) host = "127.0.0.1";
   if (!tls.certificate.empty() && !rpc::IsCertificateFor(tls.certificate, host)) {

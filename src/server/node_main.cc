@@ -43,7 +43,9 @@ int main(int argc, char** argv) {
                    VersionLine("terrane-node"));
   common.Define(&line);
   line.Add("advertise", &options.advertise, "host:port at which other nodes reach this one; empty: found by itself");
-  line.Add("join", &options.join, "If the directory is empty: address of any node of the cluster that this one joins");
+  line.Add("join", &options.join,
+           "If the directory is empty: address of any node of the cluster. With a list, the node waits for one of them "
+           "or for terrane init");
   line.Add("shard", &options.shard,
            "If the directory is empty: the shard of which to hold a replica; a new name begins a shard");
   line.Add("replace", &options.replaces,
@@ -86,10 +88,17 @@ int main(int argc, char** argv) {
     }
     if (options.join.empty()) {
       TERRANE_ASSIGN_OR_RETURN(options.metadata.first_admin, admin.Read(node_file));
+    } else if (options.has_peer_list()) {
+      // Only a founder needs the password.
+      const auto first_admin = admin.Read(node_file);
+      options.metadata.first_admin = first_admin.value_or(std::nullopt);
+      options.may_found =
+          first_admin.ok() ? CheckProtected(common, mongo.asked(), admin.given()) : first_admin.status();
     }
+    options.on_waiting = server::AnnounceStart;
     TERRANE_ASSIGN_OR_RETURN(common.listen, server::WithPort(common.listen));
     if (options.advertise.empty() && server::ListensEverywhere(common.listen)) {
-      options.advertise = server::ReachableAddress(common.listen, {options.join}, common.tls);
+      options.advertise = server::ReachableAddress(common.listen, options.join, common.tls);
     }
     TERRANE_ASSIGN_OR_RETURN(options.shard_server.disk_faults, disk.Open(common.directory));
     options.directory = common.directory;

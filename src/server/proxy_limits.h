@@ -2,6 +2,7 @@
 #pragma once
 
 #include "common/command_line.h"
+#include "common/machine_memory.h"
 #include "console/console.h"
 #include "proxy/server/server.h"
 #include "server/server_main.h"
@@ -18,6 +19,10 @@ inline void DefineProxyLimits(CommandLine* line, proxy::ProxyServerOptions* opti
                  "Memory for all running pipelines and sorts together");
   line->AddBytes("max-spill-bytes", &options->max_spill_bytes, "Temporary files of all pipelines together; 0: none");
   line->AddBytes("max-transaction-bytes", &options->max_transaction_bytes, "Memory for all open transactions together");
+  // --help shows the usual values, and settings replace these.
+  for (int64_t* budget : {&options->max_held_bytes, &options->max_transaction_bytes})
+    *budget = ScaledBudget(*budget, int64_t{48} << 20);
+  options->max_pipeline_bytes = ScaledBudget(options->max_pipeline_bytes, int64_t{128} << 20);  // one largest pipeline
   access::RequestLimits& limits = options->limits;
   line->Add("max-requests", &limits.max_requests, 0, INT64_MAX,
             "How many requests for documents may run at once; more are refused as overload. 0: no limit");

@@ -25,6 +25,7 @@
 #include "server/open_files.h"
 #include "server/process_metrics.h"
 #include "server/protobuf_log.h"
+#include "server/service_manager.h"
 
 namespace terrane::server {
 namespace {
@@ -208,6 +209,12 @@ absl::Status CheckEndpoints(std::string_view setting, const std::vector<std::str
   return absl::OkStatus();
 }
 
+void AnnounceStart(const std::string& text) {
+  std::cout << text << std::flush;
+  LeaveTerminal();
+  NotifyReady();
+}
+
 int Serve(const std::string& program, const CommonSettings& settings,
           const std::function<absl::StatusOr<RunningServer>()>& start, const std::function<absl::Status()>& check) {
   StopSignal stop;  // before any thread
@@ -247,12 +254,11 @@ int Serve(const std::string& program, const CommonSettings& settings,
     if (server.ok()) server->stop();
     std::error_code ignored;
     fs::remove(directory / "pid", ignored);
-    return Fail(program, status);
+    return absl::IsCancelled(status) && StopSignal::Arrived() ? kExitOk : Fail(program, status);
   }
   LogInfo(program, "serving", {{"endpoint", server->address}});
   const std::string console = http.Serve(server->console);
-  std::cout << server->greeting << (server->greeting.empty() ? "" : console) << std::flush;
-  LeaveTerminal();
+  AnnounceStart(server->greeting.empty() ? "" : server->greeting + console);
   const int signal = stop.Wait();
   LogInfo(program, "stopping", {{"signal", signal}});
   StopRunning(*server, &http);

@@ -80,6 +80,9 @@ struct RunningServer {
   std::function<void()> interrupt;
 };
 
+// Prints the text, and lets whoever has started this process continue. Serve calls it at the latest.
+void AnnounceStart(const std::string& text);
+
 // Runs a process and returns its exit code. Creates and locks its directory, starts the log, calls `start`, writes
 // `pid` and `endpoint`, waits for SIGTERM or SIGINT, and stops. An error is written to the log and, as one line `error:
 // ...`, to standard error. `check` may refuse the settings before any port is opened.

@@ -20,6 +20,7 @@ inline void DefineShardLimits(CommandLine* line, shard::ShardServerOptions* opti
                  "Bytes per second for sending checkpoints to other replicas; 0: no limit");
   line->AddBytes("history-bytes", &options->history_bytes,
                  "Memory for old versions of documents, which transactions read");
+  options->history_bytes = ScaledBudget(options->history_bytes, int64_t{32} << 20);
   line->Add("keep-changes", &options->keep_changes, "How far back change streams can resume");
   line->AddBytes("keep-changes-bytes", &options->keep_changes_bytes,
                  "Disk space for those changes; beyond it, the oldest ones are removed earlier");

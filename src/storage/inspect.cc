@@ -46,8 +46,10 @@ void FillStatistics(const Database& database, StoreStatistics* statistics) {
     database.db()->GetProperty(database.handle(family), rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0", &files);
     statistics->level0_files = std::max<uint64_t>(statistics->level0_files, strtoull(files.c_str(), nullptr, 10));
   }
-  statistics->oplog_bytes = EstimateRange(database, Family::kOplog, RawRange{"", std::nullopt});
   statistics->first_oplog_position = Position(std::max<uint64_t>(1, database.oplog_first.load()));
+  // Without the trimmed entries that wait for a compaction, or the shard would trim for the same excess again.
+  statistics->oplog_bytes =
+      EstimateRange(database, Family::kOplog, RawRange{OplogKey(statistics->first_oplog_position), std::nullopt});
 }
 
 uint64_t EstimateRange(const Database& database, Family family, const RawRange& range) {

@@ -15,6 +15,7 @@
 #include "common/clock.h"
 #include "common/status.h"
 #include "common/units.h"
+#include "storage/compaction.h"
 #include "storage/copy_references.h"
 #include "storage/database.h"
 #include "storage/disk_env.h"
@@ -265,6 +266,15 @@ class StoreImpl : public Store {
     return Position(std::max<uint64_t>(1, Present()->oplog_first.load()));
   }
 
+  absl::StatusOr<CompactResult> Compact(const CompactWish& wish) override {
+    std::lock_guard lock(compaction_mutex_);
+    return CompactDatabase(*Present(), options_, wish);
+  }
+
+  uint64_t EstimateIndexBytes(CopyId copy) const override {
+    return EstimateRange(*Present(), Family::kIndexes, CopyRange(copy));
+  }
+
   MonotonicTime WriteBegan() const { return Present()->write_began(); }
 
   absl::StatusOr<DiskUsage> Disk() const override { return AskDisk(options_); }
@@ -359,6 +369,7 @@ class StoreImpl : public Store {
   std::shared_ptr<rocksdb::Cache> cache_;
   std::shared_ptr<FatalHandler> fatal_;
   RareFlush segments_flush_;
+  std::mutex compaction_mutex_;  // each step counts on the free space
 
   mutable std::mutex mutex_;
   mutable std::condition_variable applied_changed_;

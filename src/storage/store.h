@@ -47,6 +47,9 @@ struct DiskUsage {
   uint64_t total_bytes = 0;
   uint64_t free_bytes = 0;
   uint64_t reserve_bytes = 0;
+
+  // Large writes are refused a little above the reserve.
+  bool IsFull() const { return free_bytes < reserve_bytes + reserve_bytes / 8; }
 };
 
 struct StoreOptions {
@@ -88,6 +91,19 @@ struct StoreStatistics {
   uint64_t pending_drops = 0;
   uint64_t block_cache_bytes = 0;  // in use
   uint32_t format = 1;
+};
+
+struct CompactWish {
+  // Compacts only if so much of the files is deleted data. 0: in any case.
+  uint64_t least_percent = 0;
+  // At least those that are not deleted, with their keys. The rest of the files is taken for garbage.
+  uint64_t documents = 0;
+  uint64_t document_bytes = 0;
+  std::function<bool()> cancelled;  // asked between steps; may be null
+};
+struct CompactResult {
+  bool worked = false;
+  uint64_t freed_bytes = 0;
 };
 
 struct CopyOnDisk {
@@ -190,9 +206,13 @@ class Store {
   virtual void ScheduleDrop(CopyId copy, std::optional<KeyRange> range, std::function<void(absl::Status)> done) = 0;
 
   // Removes oplog entries before `position`. Reading them is refused from then on. The disk space is free after the next
-  // call for which they are durably removed. Call it on the apply thread.
+  // call for which they are durably removed. Do not call it while a batch is applied.
   virtual absl::Status TrimOplog(Position position) = 0;
   virtual Position FirstOplogPosition() const = 0;
+
+  // Rewrites files without their deleted data. Blocks. Thread-safe. kResourceExhausted: a step needs more space than is
+  // free. A store without files has nothing to do.
+  virtual absl::StatusOr<CompactResult> Compact(const CompactWish&) { return CompactResult(); }
 
   // ---- queries ----
   virtual absl::StatusOr<DiskUsage> Disk() const = 0;
@@ -205,6 +225,8 @@ class Store {
   virtual absl::StatusOr<std::vector<CopyOnDisk>> ListCopies() const = 0;
   // Estimated size of the documents in the range.
   virtual uint64_t EstimateBytes(CopyId copy, const KeyRange& range) const = 0;
+  // Estimated size of the copy's indexes in files.
+  virtual uint64_t EstimateIndexBytes(CopyId) const { return 0; }
   // A shard key near the middle of the range's data. There are documents before it and from it on. kFailedPrecondition:
   // the range contains only one shard key, or none.
   virtual absl::StatusOr<std::string> MiddleKey(CopyId copy, const KeyRange& range) = 0;

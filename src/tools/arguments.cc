@@ -364,6 +364,13 @@ absl::Status ReadWords(const Command& command, const std::vector<std::string>& w
     const bool split = std::any_of(plain.begin(), plain.end(), [](const std::string& text) {
       return text.starts_with("{") && !text.ends_with("}");
     });
+    // Some programs take a password after the name of a user.
+    const bool names_user = (command.parent() != nullptr && command.parent()->name() == "user") ||
+                            given.contains(FindOption(command, "--user"));
+    if (names_user && !split) {
+      return InvalidArgument("there is one word too many. A password does not belong on the command line. Usage: ",
+                             UsageLine(command));
+    }
     return InvalidArgument(
         "\"", *word, "\" is one word too many",
         split ? ": put JSON in single quotes, or the shell splits it at its spaces" : ". Usage: " + UsageLine(command));
@@ -403,6 +410,8 @@ absl::StatusOr<Request> Parse(const Command& root, std::vector<std::string> word
       request.help = true;
     } else if (word == "version" && command == &root) {
       request.version = true;
+    } else if (given.contains(FindOption(*command, "--user"))) {
+      return InvalidArgument(command->Words(), " has no such command. A password does not belong on the command line");
     } else {
       return NoCommand(*command, word);
     }

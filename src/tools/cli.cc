@@ -69,6 +69,7 @@ int RunCli(int argc, const char* const* argv, std::ostream& out, std::ostream& e
   root.Add("--deadline", &cli.deadline, "How long a call may take (default 10s; import 30s, split 10m)");
   root.Add("--json", &cli.json, "Print JSON, with the fields of the gRPC API");
   AddServeCommand(root, cli);
+  AddInitCommand(root, cli);
   AddClusterCommands(root, cli);
   AddStatusCommands(root, cli);
   AddCollectionCommands(root, cli);
@@ -121,6 +122,10 @@ int RunCli(int argc, const char* const* argv, std::ostream& out, std::ostream& e
     return Fail(cli, MakeStatus(absl::StatusCode::kUnknown, "cannot write the result: ", strerror(errno)));
   }
   return *exit;
+}
+
+void Cli::Warn(std::string_view text) const {
+  err << (json ? JsonObject().Add("warning", text).Finish() : StrCat("warning: ", text)) << std::endl;
 }
 
 }  // namespace terrane::tools

@@ -53,6 +53,7 @@ struct Cli {
   std::string password_file;
   mutable std::optional<std::string> password;  // once it was read, so that the command asks only once
   std::optional<std::chrono::milliseconds> deadline;
+  bool awaits_health = true;  // of a node at the usual address. One that waits for `terrane init` is not healthy
 
   // Returns a client for the cluster of --proxy; without it, that of --dir; without both, that of TERRANE_PROXY; else for
   // `terrane serve` on this machine, if it runs at its usual address.
@@ -68,6 +69,8 @@ struct Cli {
 
   // Prints a line of the result.
   void Line(std::string_view text) const { out << text << "\n"; }
+  // To standard error.
+  void Warn(std::string_view text) const;
 };
 
 // Adds the options that choose the cluster: --proxy, --dir, --tls-..., --user
@@ -75,11 +78,13 @@ void AddConnectionOptions(Command& root, Cli& cli);
 
 // Each adds its group of commands. `root` and `cli` outlive the parse and the command.
 void AddServeCommand(Command& root, Cli& cli);
+void AddInitCommand(Command& root, Cli& cli);
 void AddClusterCommands(Command& root, Cli& cli);
 void AddStatusCommands(Command& root, Cli& cli);
 void AddSettingsCommands(Command& root, Cli& cli);
 void AddCollectionCommands(Command& root, Cli& cli);
 void AddReshardCommand(Command& collection, Cli& cli);
+void AddCompactCommand(Command& collection, Cli& cli);
 void AddIndexCommands(Command& root, Cli& cli);
 void AddChunkCommands(Command& root, Cli& cli);
 void AddVerifyCommand(Command& root, Cli& cli);
@@ -117,6 +122,7 @@ void AddCutoverCommands(Command& root, Cli& cli);
 void AddRecoverCommands(Command& root, Cli& cli);
 
 // For Command::ListedAs, so that the main help fits one screen.
+inline constexpr char kNodesListing[] = "Run a database or a node; found a cluster of nodes";
 inline constexpr char kCopiesListing[] = "Copy the cluster, and bring it back";
 inline constexpr char kOtherSystemsListing[] = "Move in from a running MySQL; send changes to Kafka";
 inline constexpr char kServersListing[] = "Shards and metadata nodes: list, add, remove, ...";

@@ -137,7 +137,7 @@ absl::StatusOr<client::Options> Cli::ClientOptions() const {
     return options;
   }
   std::string proxies = OptionOr(proxy, "TERRANE_PROXY");
-  if (proxies.empty() && FindsServe(Tls())) proxies = kServeAddress;
+  if (proxies.empty() && (!awaits_health || FindsServe(Tls()))) proxies = kServeAddress;
   if (proxies.empty()) {
     return InvalidArgument(
         "which cluster? Give --proxy HOST:PORT, set TERRANE_PROXY, or give the --dir of a local cluster. No terrane "

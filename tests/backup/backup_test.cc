@@ -151,7 +151,10 @@ TEST(CatalogAtMomentTest, LeavesOutATtlIndexThatMayHaveBeenDropped) {
 }
 
 // Five chunks on s1, of a cluster with s1 and s2. The last one is pinned, and s2 has the tag of the first two.
-std::vector<std::string> ShardsOfRestoredChunks(const std::vector<std::string>& shards) {
+std::vector<std::string> ShardsOfRestoredChunks(const std::vector<std::string>& names, const std::string& tagged = "") {
+  RestoreLayout::TagsOfShards shards;
+  for (const std::string& name : names) shards.try_emplace(name);
+  if (!tagged.empty()) shards[tagged].insert("eu");
   v1::ArchivedCatalog saved;
   v1::Catalog& catalog = *saved.mutable_catalog() = CatalogWithBorders({"", "a", "b", "c", "d", ""});
   catalog.add_shards("s1");
@@ -162,6 +165,7 @@ std::vector<std::string> ShardsOfRestoredChunks(const std::vector<std::string>& 
   zone.set_name("eu");
   zone.mutable_range()->set_max("b");
   RestoreLayout layout(saved, shards);
+  if (!layout.status().ok()) return {"refused"};
   std::vector<std::string> placed;
   for (const v1::Chunk& chunk : catalog.chunks()) placed.push_back(layout.Place(catalog.collections(0), chunk));
   return placed;
@@ -173,7 +177,14 @@ TEST(RestoreLayoutTest, KeepsChunksTogetherWhenOnlyNamesDiffer) {
 
 TEST(RestoreLayoutTest, SpreadsChunksWithinZonesAndPinsWhenTheNumberOfShardsDiffers) {
   EXPECT_THAT(ShardsOfRestoredChunks({"s1", "s2", "s3"}), ElementsAre("s2", "s2", "s1", "s2", "s1"));
-  EXPECT_THAT(ShardsOfRestoredChunks({"x", "y", "z"}), ElementsAre("x", "y", "z", "x", "y"));
+  EXPECT_THAT(ShardsOfRestoredChunks({"x", "y", "z"}, "z"), ElementsAre("z", "z", "x", "y", "z"));
+}
+
+TEST(RestoreLayoutTest, FollowsTagsBeforeNamesAndGuessesNoZone) {
+  EXPECT_THAT(ShardsOfRestoredChunks({"s1", "s2", "s3"}, "s3"), ElementsAre("s3", "s3", "s1", "s2", "s1"));
+  EXPECT_THAT(ShardsOfRestoredChunks({"x", "y"}, "x"), ElementsAre("y", "y", "y", "y", "y"));
+  EXPECT_THAT(ShardsOfRestoredChunks({"x", "y"}), ElementsAre("refused"));
+  EXPECT_THAT(ShardsOfRestoredChunks({"x"}), ElementsAre("x", "x", "x", "x", "x"));
 }
 
 // Has no locks, like S3.

@@ -85,7 +85,7 @@ TEST(JoinPlanTest, TakesThePlaceOfANodeThatIsGone) {
 }
 
 TEST(JoinPlanTest, SaysWhatToDoInstead) {
-  EXPECT_THAT(PlanJoin(Cluster(2), {.address = "db2:7420"}).status().ToString(), HasSubstr("--replace db2:7420"));
+  EXPECT_THAT(PlanJoin(Cluster(2), {.address = "db2:7420"}).status().ToString(), HasSubstr("still answers"));
   v1::StatusResponse old = Cluster(1);
   old.set_feature_level(1);
   EXPECT_THAT(PlanJoin(old, {.address = "new:7420"}).status().ToString(), HasSubstr("terrane upgrade finish"));
@@ -93,6 +93,26 @@ TEST(JoinPlanTest, SaysWhatToDoInstead) {
   lost.mutable_metadata(0)->set_reachable(false);
   EXPECT_THAT(PlanJoin(lost, {.address = "new:7420", .replaces = "1"}).status().ToString(),
               HasSubstr("nothing to copy from"));
+}
+
+TEST(JoinPlanTest, AnEmptyNodeReturnsToThePlaceOfItsAddress) {
+  v1::StatusResponse cluster = Cluster(3);
+  cluster.mutable_metadata(1)->set_reachable(false);
+  for (const char* replaces : {"", "2", "a node that it once replaced"}) {
+    const NodeFile file = PlanJoin(cluster, {.address = "db2:7420", .replaces = replaces}).value();
+    EXPECT_EQ(file.number, 2U);
+    EXPECT_EQ(file.replaces, 0U);
+    EXPECT_EQ(file.metadata_members.size(), 2U);
+    EXPECT_EQ(file.shard_members.size(), 2U);
+  }
+}
+
+TEST(JoinPlanTest, AListedNodeBeginsAShardUnlessAnotherIsSilent) {
+  v1::StatusResponse cluster = Cluster(3);
+  const JoinRequest request{.address = "new:7420", .may_begin_shard = true};
+  EXPECT_EQ(PlanJoin(cluster, request).value().shard, "s2");
+  cluster.mutable_metadata(1)->set_reachable(false);
+  EXPECT_FALSE(PlanJoin(cluster, request).ok());
 }
 
 }  // namespace

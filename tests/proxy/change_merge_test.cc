@@ -27,6 +27,10 @@ TEST(ChangeTokenTest, BeginsWithATimestampAsMongoDbDoes) {
   EXPECT_FALSE(ParseChangeToken("82000000080001000001000000001b59000073310000000002").ok());
 }
 
+bool IsDeleteOfTransaction(const ChangePosition& change) {
+  return change.time % 3 == 0 && change.number % 2 == 1;
+}
+
 // Answers as a shard with these changes would, with a page of random length.
 v1::ShardChangesResponse PageOfShard(const std::vector<ChangePosition>& log, const v1::ShardChangesRequest& request,
                                      Random* random) {
@@ -35,14 +39,15 @@ v1::ShardChangesResponse PageOfShard(const std::vector<ChangePosition>& log, con
   for (const ChangePosition& change : log) {
     if (std::pair(change.time, change.number) < std::pair(request.from(), request.skip())) continue;
     if (change.time > request.until()) break;
-    if (page.changes_size() == room) {
+    if (page.next_time() == 0 && page.changes_size() == room) {
       page.set_next_time(change.time);
       page.set_next_number(change.number);
-      break;
     }
+    if (page.next_time() != 0 && (change.time != page.next_time() || !IsDeleteOfTransaction(change))) continue;
     v1::ShardChange& added = *page.add_changes();
     added.set_time(change.time);
     added.set_number(change.number);
+    added.set_goes_first(IsDeleteOfTransaction(change));
     added.set_collection_id(1);
     added.set_key(document::Builder().Finish());
   }
@@ -60,9 +65,23 @@ TEST(ChangeMergeTest, DeliversEachChangeOnceWhateverThePagesAre) {
     std::vector<std::string> expected;
     for (const char* shard : {"s1", "s10", "s2"}) round.sources.add_shards(shard);
     for (uint64_t time = 1; time <= 30; ++time) {
+      std::vector<ChangePosition> changes;
       for (const std::string& shard : round.sources.shards()) {
         for (uint32_t number = 0; !random.OneIn(2); ++number)
-          expected.push_back(TokenOf(logs[shard].emplace_back(ChangePosition{time, shard, number}).Next()));
+          changes.push_back(logs[shard].emplace_back(ChangePosition{time, shard, number}));
+      }
+      // A token of an earlier version can lie within such a time.
+      const bool from_old_token = time == 3 && !changes.empty() && random.OneIn(2);
+      if (from_old_token) {
+        round.from = changes.front();
+        round.until = time;
+        expected.clear();
+      }
+      const bool turns =
+          !from_old_token && std::ranges::stable_partition(changes, IsDeleteOfTransaction).size() < changes.size();
+      for (ChangePosition& change : changes) {
+        if (turns) change.shard.insert(0, 1, IsDeleteOfTransaction(change) ? kTurnOfDeletes : kTurnOfTheRest);
+        expected.push_back(TokenOf(change.Next()));
       }
     }
     ASSERT_TRUE(std::is_sorted(expected.begin(), expected.end()));

@@ -117,6 +117,18 @@ TEST_F(DropOfBothPartsTest, EndsTheLockWhenTheShardOfThePrimaryDocumentIsRemoved
   EXPECT_TRUE(EndsTheLock());
 }
 
+TEST_F(SeveralShardsTest, ShowsAStuckLockInTheStatus) {
+  ASSERT_NO_FATAL_FAILURE(StartWithCounters());
+  ASSERT_NO_FATAL_FAILURE(StopBeforeTheCommit());
+  const auto is_shown = [&] {
+    const v1::StatusResponse status = second_->Status().value();
+    return ::testing::Value(status.problems(), ::testing::Contains(HasSubstr("locked documents on shard s2")));
+  };
+  EXPECT_TRUE(Eventually(is_shown));
+  StartProcess("s1-a");
+  EXPECT_TRUE(Eventually([&] { return !is_shown(); }));
+}
+
 TEST_F(SeveralShardsTest, LetsAMoveWaitForALockWithoutUsingAnAttempt) {
   ASSERT_NO_FATAL_FAILURE(StartWithCounters({.shards = 3}));
   ASSERT_NO_FATAL_FAILURE(StopBeforeTheCommit());

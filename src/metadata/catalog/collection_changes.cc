@@ -9,6 +9,7 @@
 #include "metadata/catalog/collection_creation.h"
 #include "metadata/catalog/collection_frontend.h"
 #include "metadata/catalog/index_frontend.h"
+#include "metadata/catalog/write_gate_frontend.h"
 #include "metadata/node.h"
 #include "metadata/shard_reports.h"
 #include "rpc/status.h"
@@ -94,6 +95,8 @@ absl::StatusOr<v1::RenameCollectionResponse> RenameCollection(Node& node, const 
   TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
   v1::MetadataCommand command;
   command.set_request_id(IdOr(request.request_id()));
+  TERRANE_RETURN_IF_ERROR(CheckNotClosed(node, request.name(), command.request_id()));
+  if (request.replace()) TERRANE_RETURN_IF_ERROR(CheckNotClosed(node, request.to(), command.request_id()));
   auto* rename = command.mutable_rename_collection();
   rename->set_name(request.name());
   rename->set_to(request.to());

@@ -8,6 +8,7 @@
 #include "document/extended_json.h"
 #include "metadata/catalog/collection_backend.h"
 #include "metadata/node.h"
+#include "metadata/placement/copies.h"
 #include "metadata/shard_reports.h"
 #include "metadata/waiting.h"
 
@@ -61,13 +62,12 @@ absl::StatusOr<std::vector<std::string>> SplitPoints(
   return pattern.InitialSplitPoints(chunks > 0 ? chunks : static_cast<int>(shards) * kChunksPerShard);
 }
 
-absl::StatusOr<std::vector<std::string>> ShardsForChunks(Node& node, MonotonicTime deadline) {
+absl::StatusOr<std::vector<std::string>> ShardsForChunks(Node& node, MonotonicTime deadline,
+                                                         const std::string& without) {
   std::set<std::string> known;
   std::map<std::string, int64_t> chunks;
   node.Read([&](const State& state) {
-    for (const auto& [name, shard] : state.shards()) {
-      if (!shard.has_drain()) known.insert(name);
-    }
+    for (std::string& name : ShardsThatTakeChunks(state, without)) known.insert(std::move(name));
     chunks = state.ChunksOfShards();
   });
   if (known.empty()) {

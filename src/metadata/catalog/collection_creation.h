@@ -26,7 +26,8 @@ absl::StatusOr<std::vector<std::string>> SplitPoints(
     const document::ShardKeyPattern& pattern, size_t shards);
 // Returns the shards that answer, those with the fewest chunks first. So collections with one chunk are spread over the
 // shards.
-absl::StatusOr<std::vector<std::string>> ShardsForChunks(Node& node, MonotonicTime deadline);
+absl::StatusOr<std::vector<std::string>> ShardsForChunks(Node& node, MonotonicTime deadline,
+                                                         const std::string& without = "");
 
 // An earlier call may have started to create this collection without waiting for its end. Waits until it is ready or
 // dropped.

@@ -8,6 +8,7 @@
 #include "common/status.h"
 #include "common/suggest.h"
 #include "metadata/catalog/collection_creation.h"
+#include "metadata/catalog/write_gate_frontend.h"
 #include "metadata/node.h"
 #include "metadata/shard_reports.h"
 #include "rpc/status.h"
@@ -56,6 +57,12 @@ absl::Status DropCollection(Node& node, const v1::DropCollectionRequest& request
   TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
   v1::MetadataCommand command;
   command.set_request_id(request.request_id().empty() ? NewUniqueBytes() : request.request_id());
+  TERRANE_RETURN_IF_ERROR(CheckNotClosed(node, request.name(), command.request_id()));
+  for (const std::string& follower : request.followers()) {
+    if (DatabaseOf(follower) != DatabaseOf(request.name()))
+      return InvalidArgument("followers: ", follower, " is in another database");
+    TERRANE_RETURN_IF_ERROR(CheckNotClosed(node, follower, command.request_id()));
+  }
   command.mutable_drop_collection()->set_name(request.name());
   command.mutable_drop_collection()->set_ends_database(request.ends_database());
   ExchangeTimes(node, {request.name()}, deadline);
@@ -79,10 +86,16 @@ absl::StatusOr<v1::ListCollectionsResponse> ListCollections(Node& node, Monotoni
   struct Sum {
     int64_t documents = 0;
     int64_t bytes = 0;
+    v1::DiskUse disk;
   };
   std::map<uint32_t, Sum> sums;
   for (const auto& [name, report] : reports) {
     if (!report.ok()) continue;
+    for (const auto& [collection, use] : report->disk_use()) {
+      v1::DiskUse& sum = sums[collection].disk;
+      sum.set_documents(sum.documents() + use.documents());
+      sum.set_indexes(sum.indexes() + use.indexes());
+    }
     for (const auto& chunk : report->ownership().chunks()) {
       if (chunk.state() != v1::OwnedChunk::OWNED && chunk.state() != v1::OwnedChunk::WRITE_FENCED &&
           chunk.state() != v1::OwnedChunk::READ_FENCED) {
@@ -102,6 +115,7 @@ absl::StatusOr<v1::ListCollectionsResponse> ListCollections(Node& node, Monotoni
       info->set_chunks(static_cast<int64_t>(entry.chunks.size()));
       info->set_documents(sums[id].documents);
       info->set_bytes(sums[id].bytes);
+      if (sums[id].disk.documents() > 0) *info->mutable_disk_use() = sums[id].disk;
       std::set<std::string> silent;
       for (const auto& [min, chunk] : entry.chunks) {
         const auto report = reports.find(chunk.shard());

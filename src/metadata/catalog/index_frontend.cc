@@ -7,6 +7,7 @@
 #include "document/extended_json.h"
 #include "document/index/index_key.h"
 #include "document/shard_key.h"
+#include "document/utf8.h"
 #include "metadata/catalog/collection_frontend.h"
 #include "metadata/catalog/index_backend.h"
 #include "metadata/node.h"
@@ -40,7 +41,7 @@ absl::StatusOr<v1::Index> Complete(v1::Index index) {
       return InvalidArgument("expire_after_seconds must not be above ", INT32_MAX, " (68 years)");
     }
   }
-  if (index.name().empty()) index.set_name(key.DefaultName().substr(0, kMaxIndexName));
+  if (index.name().empty()) index.set_name(std::string(document::Utf8Prefix(key.DefaultName(), kMaxIndexName)));
   if (index.name().size() > kMaxIndexName) {
     return InvalidArgument("the name of an index has at most ", kMaxIndexName, " bytes");
   }

@@ -7,6 +7,7 @@
 #include "metadata/catalog/collection_frontend.h"
 #include "metadata/catalog/index_backend.h"
 #include "metadata/node.h"
+#include "rpc/status.h"
 
 namespace terrane::metadata {
 namespace {
@@ -40,6 +41,17 @@ absl::StatusOr<v1::SetWriteGateResponse> SetWriteGate(Node& node, const IndexBac
   v1::SetWriteGateResponse response;
   *response.mutable_gate() = result->collection().write_gate();
   return response;
+}
+
+absl::Status CheckNotClosed(const Node& node, const std::string& name, const std::string& request_id) {
+  const bool closed = node.Read([&](const State& state) {
+    const State::CollectionEntry* const entry = state.FindCollection(name);
+    return entry != nullptr && entry->record.write_gate().closed() && !state.ResultOf(request_id);
+  });
+  if (!closed) return absl::OkStatus();
+  return rpc::WithReason(FailedPrecondition(name, " is closed to writes, by a cutover or by hand. To drop, rename or ",
+                                            "replace it, first: terrane collection open ", name),
+                         v1::ErrorDetail::WRITES_CLOSED);
 }
 
 }  // namespace terrane::metadata

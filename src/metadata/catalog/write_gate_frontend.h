@@ -14,4 +14,7 @@ class Node;
 absl::StatusOr<v1::SetWriteGateResponse> SetWriteGate(Node& node, const IndexBackend& backend,
                                                       const v1::SetWriteGateRequest& request, MonotonicTime deadline);
 
+// Refuses to drop, rename or replace a closed collection. A request that has taken effect may be repeated.
+absl::Status CheckNotClosed(const Node& node, const std::string& name, const std::string& request_id);
+
 }  // namespace terrane::metadata

@@ -8,6 +8,7 @@
 #include "metadata/health/shard_warnings.h"
 #include "metadata/levels.h"
 #include "metadata/node.h"
+#include "metadata/placement/copies.h"
 #include "metadata/placement/survey.h"
 #include "metadata/range_text.h"
 #include "metadata/shard_reports.h"
@@ -25,6 +26,8 @@ using migration::Stage;
 constexpr std::chrono::milliseconds kProbe(300);
 // A move that stays longer in one stage is reported as a problem.
 constexpr int64_t kSlowStageMs = 30'000;
+// Longer than a failover of the shard that knows the outcome.
+constexpr int64_t kStuckLockMs = 5'000;
 constexpr double kLowDisk = 0.05;
 // The leader hears from a healthy replica many times a second, so a longer silence is reported.
 constexpr int64_t kReplicaSilenceMs = 3'000;
@@ -38,21 +41,28 @@ struct Probe {
   std::unique_ptr<v1::Metadata::Stub> stub;
 };
 
-Waiting<bool> StartProbe(rpc::ChannelPool* pool, const std::string& endpoint) {
+enum class Probed { kSilent, kAnswers, kForeign };
+
+Waiting<Probed> StartProbe(rpc::ChannelPool* pool, const std::string& endpoint, const std::string& cluster) {
   auto probe = std::make_shared<Probe>();
+  probe->request.set_cluster(cluster);
   probe->stub = v1::Metadata::NewStub(pool->Get(endpoint));
   probe->context.set_deadline(std::chrono::system_clock::now() + kProbe);
-  Waiting<bool> waiting;
-  probe->stub->async()->GetMigration(&probe->context, &probe->request, &probe->response,
-                                     [probe, waiting](grpc::Status status) {
-                                       const absl::Status result = rpc::FromGrpc(status);
-                                       waiting.Set(result.ok() || rpc::DetailOf(result).has_value());
-                                     });
+  Waiting<Probed> waiting;
+  probe->stub->async()->GetMigration(
+      &probe->context, &probe->request, &probe->response, [probe, waiting](grpc::Status status) {
+        const absl::Status result = rpc::FromGrpc(status);
+        if (result.ok() || rpc::DetailOf(result).has_value()) {
+          waiting.Set(Probed::kAnswers);
+        } else {
+          waiting.Set(absl::IsFailedPrecondition(result) ? Probed::kForeign : Probed::kSilent);
+        }
+      });
   return waiting;
 }
 
 void AddMetadataNodes(Node& node, rpc::ChannelPool* pool, v1::StatusResponse* response) {
-  std::vector<std::pair<size_t, Waiting<bool>>> probes;
+  std::vector<std::pair<size_t, Waiting<Probed>>> probes;
   const std::vector<replication::MemberStatus> members = node.Members();
   for (size_t i = 0; i < members.size(); ++i) {
     auto* info = response->add_metadata();
@@ -66,21 +76,26 @@ void AddMetadataNodes(Node& node, rpc::ChannelPool* pool, v1::StatusResponse* re
       info->set_term(node.log().Leader().term.value());
       info->set_applied(node.log().Applied().value());
     } else {
-      probes.emplace_back(i, StartProbe(pool, members[i].address));
+      probes.emplace_back(i, StartProbe(pool, members[i].address, response->cluster()));
     }
   }
   const MonotonicTime until = node.clock()->Now() + 2 * kProbe;
   for (auto& [i, probe] : probes) {
-    response->mutable_metadata(static_cast<int>(i))->set_reachable(probe.Wait(until).value_or(false));
+    v1::MetadataNode& info = *response->mutable_metadata(static_cast<int>(i));
+    const Probed probed = probe.Wait(until).value_or(Probed::kSilent);
+    info.set_reachable(probed == Probed::kAnswers);
+    if (info.reachable()) continue;
+    response->add_problems(
+        StrCat("metadata node ", info.replica_id(), " at ", info.endpoint(),
+               probed == Probed::kSilent
+                   ? " does not answer"
+                   : " is missing: a node of another cluster has its address. Keep applications away from it"));
   }
   int voters = 0;
   int reachable = 0;
   for (const auto& info : response->metadata()) {
     voters += info.learner() ? 0 : 1;
     reachable += info.reachable() && !info.learner() ? 1 : 0;
-    if (!info.reachable()) {
-      response->add_problems(StrCat("metadata node ", info.replica_id(), " at ", info.endpoint(), " does not answer"));
-    }
   }
   const int more = reachable - (voters / 2 + 1);
   if (voters > 1 && more == 0) {
@@ -147,6 +162,11 @@ void CheckShard(const v1::Shard& shard, const ShardRegistry& registry, rpc::Chan
   const auto& statistics = report->statistics;
   if (silence < kShardSilence) CheckReplicas(shard.name(), statistics, response);
   CheckDisk(shard.name(), statistics, response);
+  if (statistics.oldest_lock_ms() >= kStuckLockMs) {
+    response->add_problems(StrCat("a transaction has locked documents on shard ", shard.name(), " for ",
+                                  statistics.oldest_lock_ms() / 1000,
+                                  " s. The lock ends when the transaction's other shards answer"));
+  }
 }
 
 void CheckMoves(Node& node, v1::StatusResponse* response) {
@@ -191,6 +211,8 @@ absl::StatusOr<v1::StatusResponse> MakeStatusReport(Node& node, rpc::ChannelPool
     response.set_revision(state.revision().value());
     response.set_chunks(static_cast<int64_t>(state.chunk_count()));
     response.set_feature_level(state.feature_level());
+    response.set_copies(WantedCopies(state));
+    for (std::string& warning : WarningsAboutCopies(state)) response.add_warnings(std::move(warning));
     for (const auto& [name, shard] : state.shards()) *response.add_shards() = shard;
     for (const auto& [id, record] : state.migrations()) {
       if (migration::IsEnded(migration::StageOf(record))) continue;

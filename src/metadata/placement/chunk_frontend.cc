@@ -1,9 +1,11 @@
 #include "metadata/placement/chunk_frontend.h"
 
+#include "balancer/policy.h"
 #include "common/random.h"
 #include "common/status.h"
 #include "metadata/catalog/collection_frontend.h"
 #include "metadata/node.h"
+#include "metadata/placement/copies.h"
 #include "metadata/range_text.h"
 #include "metadata/shard_reports.h"
 #include "metadata/state/resharding.h"
@@ -46,6 +48,21 @@ absl::Status CheckMayDecide(Node& node, const v1::DecideMigrationRequest& reques
                  : "");
   }
   return absl::OkStatus();
+}
+
+// Without the setting, one chunk on an incomplete shard would lower the wanted number, and the balancer would send more.
+absl::Status KeepWantedCopies(Node& node, const std::string& target, MonotonicTime deadline) {
+  v1::MetadataCommand command;
+  node.Read([&](const State& state) {
+    const v1::Shard* const shard = state.FindShard(target);
+    const int wanted = WantedCopies(state);
+    if (shard == nullptr || VotersOf(*shard) >= wanted || !state.Setting(balancer::kCopiesSetting).empty()) return;
+    command.mutable_set_setting()->set_name(balancer::kCopiesSetting);
+    command.mutable_set_setting()->set_value(StrCat(wanted));
+  });
+  if (!command.has_set_setting()) return absl::OkStatus();
+  command.set_request_id(NewUniqueBytes());
+  return node.Commit(std::move(command), deadline).status();
 }
 
 }  // namespace
@@ -120,6 +137,9 @@ absl::StatusOr<v1::ListChunksResponse> ChunkFrontend::List(const v1::ListChunksR
     if (report == reports.end() || !report->second.ok()) continue;
     const auto parts = PartsOf(*report->second, info.chunk().copy_id(), info.chunk().range());
     if (!parts.empty()) *info.mutable_digest() = SumOf(parts);
+    const auto use = report->second->disk_use().find(info.chunk().collection_id());
+    if (!request.collection().empty() && use != report->second->disk_use().end())
+      (*response.mutable_disk_use())[report->first] = use->second;
   }
   return response;
 }
@@ -261,6 +281,7 @@ absl::StatusOr<v1::MoveChunkResponse> ChunkFrontend::Move(const v1::MoveChunkReq
     if (replaced->target() == request.target() && request.reversible_ms() + request.mirror_ms() == 0) return response;
     return FailedPrecondition("the chunk is on ", request.target(), " already, and is now pinned there");
   }
+  TERRANE_RETURN_IF_ERROR(KeepWantedCopies(*node_, request.target(), deadline));
   absl::StatusOr<v1::MoveChunkResponse> registered = Register(chunk, request, deadline);
   if (!registered.ok()) return Explain(registered.status(), chunk);
   return registered;

@@ -206,7 +206,7 @@ absl::StatusOr<v1::RemoveShardResponse> RemoveShard(Node& node, const v1::Remove
     TERRANE_RETURN_IF_ERROR(CheckConfirmed(node, request, chunks));
     remove.set_dead(true);
     remove.set_lost_chunks(chunks);
-    TERRANE_ASSIGN_OR_RETURN(const std::vector<std::string> heirs, ShardsForChunks(node, deadline));
+    TERRANE_ASSIGN_OR_RETURN(const std::vector<std::string> heirs, ShardsForChunks(node, deadline, name));
     remove.mutable_heirs()->Add(heirs.begin(), heirs.end());
     response.set_lost_chunks(chunks);
   }

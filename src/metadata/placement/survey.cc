@@ -8,6 +8,7 @@
 #include "common/status.h"
 #include "document/shard_key.h"
 #include "metadata/node.h"
+#include "metadata/placement/copies.h"
 #include "metadata/range_text.h"
 #include "metadata/state/resharding.h"
 #include "metadata/waiting.h"
@@ -79,13 +80,15 @@ class Surveyor::Reader {
       : surveyor_(*surveyor), measures_(*measures), survey_(*survey), snapshot_(survey->snapshot) {}
 
   void ReadShards(const State& state) {
+    const int copies = WantedCopies(state);
     for (const auto& [name, record] : state.shards()) {
       numbers_[name] = static_cast<balancer::ShardIndex>(snapshot_.shards.size());
       survey_.shards.push_back(record);
       snapshot_.shards.push_back({.name = name,
                                   .tags = {record.tags().begin(), record.tags().end()},
                                   .answers = measures_.contains(name),
-                                  .draining = record.has_drain()});
+                                  .draining = record.has_drain(),
+                                  .incomplete = VotersOf(record) < copies});
     }
     for (const auto& [id, record] : state.migrations()) {
       if (!migration::IsEnded(migration::StageOf(record))) survey_.open_moves.push_back(record);

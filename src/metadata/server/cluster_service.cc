@@ -12,6 +12,7 @@
 #include "metadata/catalog/collection_frontend.h"
 #include "metadata/catalog/index_frontend.h"
 #include "metadata/catalog/write_gate_frontend.h"
+#include "metadata/compact_frontend.h"
 #include "metadata/health/check.h"
 #include "metadata/health/status_report.h"
 #include "metadata/health/verify_replicas.h"
@@ -19,6 +20,7 @@
 #include "metadata/node.h"
 #include "metadata/node_changes.h"
 #include "metadata/placement/chunk_frontend.h"
+#include "metadata/placement/copies.h"
 #include "metadata/replica_frontend.h"
 #include "metadata/reshard/reshard_frontend.h"
 #include "metadata/server/catalog_service.h"
@@ -206,6 +208,7 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
       std::map<std::string, int64_t> chunks;
       node_.Read([&](const State& state) {
         for (const auto& [name, shard] : state.shards()) *response->add_shards() = shard;
+        for (std::string& name : ShardsThatTakeChunks(state)) response->add_take_chunks(std::move(name));
         chunks = state.ChunksOfShards();
       });
       for (auto& shard : *response->mutable_shards()) {
@@ -270,6 +273,15 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
               [&](v1::CheckEvent event) { stream->Write(std::move(event)); });
           stream->Finish(absl::IsCancelled(status) && cancelled_ ? Unavailable("shutting down") : status);
         });
+  }
+
+  grpc::ServerUnaryReactor* Compact(grpc::CallbackServerContext* context, const v1::CompactRequest* request,
+                                    v1::CompactResponse* response) override {
+    return rpc::RunBlocking(context, slow_, [=, this](const rpc::Call& call) {
+      return Fill(CompactReplicas(node_, pool_, *request, call.DeadlineOr(kCheckDeadline),
+                                  [&call] { return call.cancelled(); }),
+                  response);
+    });
   }
 
   grpc::ServerUnaryReactor* SetSetting(grpc::CallbackServerContext* context, const v1::SetSettingRequest* request,

@@ -186,6 +186,9 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
   grpc::ServerUnaryReactor* GetMigration(grpc::CallbackServerContext* context, const v1::GetMigrationRequest* request,
                                          v1::GetMigrationResponse* response) override {
     return rpc::RunBlocking(context, &executor_, [=, this](const rpc::Call& call) -> absl::Status {
+      const std::string cluster = node_.Read([](const State& state) { return state.cluster(); });
+      if (!cluster.empty() && !request->cluster().empty() && request->cluster() != cluster)
+        return FailedPrecondition("this is cluster ", cluster, ", not ", request->cluster());
       TERRANE_RETURN_IF_ERROR(node_.Barrier(call.DeadlineOr(kMetadataDeadline)));
       return node_.Read([&](const State& state) -> absl::Status {
         response->set_dead_below(state.dead_below());

@@ -61,6 +61,14 @@ class Server final : public MetadataServer {
 
   std::string address() const override { return server_->address(); }
   std::vector<grpc::Service*> admin_services() override { return cluster_service_->services(); }
+  bool IsAlone() const override { return log_->Members().size() == 1; }
+  bool StopAndAskIfUsed() override {
+    const bool knows_its_log = node_->Barrier(Clock::System()->Now() + std::chrono::seconds(10)).ok();
+    Stop();
+    return !knows_its_log || node_->Read([this](const State& state) {
+      return state.next_copy_id() > 1 || state.users().size() > (options_.first_admin ? 1U : 0U);
+    });
+  }
 
   void Stop() override {
     if (stopped_) return;

@@ -4,6 +4,7 @@
 #include <array>
 #include <map>
 #include <optional>
+#include <set>
 
 #include "common/change_scope.h"
 #include "common/hybrid_clock.h"
@@ -60,6 +61,7 @@ class ChangeMerge {
 
   absl::StatusOr<v1::ReadChangesResponse> Merge(std::span<const v1::ShardChangesResponse> pages) {
     for (const CollectionName& name : round_.sources.names()) AddName(name);
+    FindTimesWithTurns(pages);
     for (size_t i = 0; i < pages.size(); ++i) AddPage(round_.sources.shards(static_cast<int>(i)), pages[i]);
     std::sort(changes_.begin(), changes_.end(),
               [](const PlacedChange& a, const PlacedChange& b) { return a.position < b.position; });
@@ -94,11 +96,30 @@ class ChangeMerge {
     if (IsOneCollection(scope) || (name.database_ended() && !scope.empty())) add(kInvalidateEvent);
   }
 
+  void FindTimesWithTurns(std::span<const v1::ShardChangesResponse> pages) {
+    for (const v1::ShardChangesResponse& page : pages) {
+      for (const v1::ShardChange& change : page.changes()) {
+        if (change.goes_first()) times_with_turns_.insert(change.time());
+      }
+    }
+    const ChangePosition& from = round_.from;
+    if (from.shard.starts_with(kTurnOfDeletes) || from.shard.starts_with(kTurnOfTheRest)) {
+      times_with_turns_.insert(from.time);
+    } else if (!from.shard.empty()) {
+      times_with_turns_.erase(from.time);
+    }
+  }
+
+  ChangePosition PositionOf(uint64_t time, const std::string& shard, uint32_t number, bool goes_first) const {
+    if (!times_with_turns_.contains(time)) return {time, shard, number};
+    return {time, StrCat(std::string(1, goes_first ? kTurnOfDeletes : kTurnOfTheRest), shard), number};
+  }
+
   void AddPage(const std::string& shard, const v1::ShardChangesResponse& page) {
     for (const v1::ShardChange& change : page.changes())
-      changes_.push_back({{change.time(), shard, change.number()}, &change, nullptr});
+      changes_.push_back({PositionOf(change.time(), shard, change.number(), change.goes_first()), &change, nullptr});
     if (page.next_time() == 0) return;
-    end_ = std::min(end_, ChangePosition{page.next_time(), shard, page.next_number()});
+    end_ = std::min(end_, PositionOf(page.next_time(), shard, page.next_number(), /*goes_first=*/false));
     page_.set_more(true);
   }
 
@@ -168,6 +189,7 @@ class ChangeMerge {
   const ChangeRound& round_;
   ChangePosition end_;                                            // all changes before it are known
   std::map<uint32_t, std::vector<const CollectionName*>> names_;  // the older ones first
+  std::set<uint64_t> times_with_turns_;
   std::vector<PlacedChange> changes_;
   std::string passed_;  // what the pipeline has made of the last event
   query::Run run_;
@@ -193,8 +215,9 @@ absl::StatusOr<query::Pipeline> ParseChangePipeline(std::string_view stages, int
 
 v1::ShardChangesRequest RequestForShard(const ChangeRound& round, const std::string& shard) {
   v1::ShardChangesRequest request;
-  request.set_from(round.from.time + (shard < round.from.shard ? 1 : 0));
-  if (shard == round.from.shard) request.set_skip(round.from.number);
+  const std::string reached = round.from.shard.substr(round.from.shard.starts_with(kTurnOfTheRest) ? 1 : 0);
+  request.set_from(round.from.time + (shard < reached ? 1 : 0));
+  if (shard == reached) request.set_skip(round.from.number);
   request.set_until(round.until);
   for (const CollectionName& name : round.sources.names()) request.add_collections(name.collection_id());
   std::sort(request.mutable_collections()->begin(), request.mutable_collections()->end());

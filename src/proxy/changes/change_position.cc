@@ -52,6 +52,13 @@ absl::StatusOr<ChangePosition> ParseChangeToken(std::string_view whole) {
     position.shard = BytesOfHex(token.substr(kTokenFormat.size() + kTimeDigits, token.size() - kShortestToken));
     position.number = FromHexDigits<uint32_t>(token.substr(token.size() - kNumberDigits));
   }
+  // As in MongoDB, zeros at the end change nothing. No name contains one.
+  if (const size_t end = position.shard.find('\0'); end != std::string::npos) {
+    const size_t length = whole.size() - 2 * (position.shard.size() - end);
+    if (whole.find_first_not_of('0', length) == std::string_view::npos)
+      return ParseChangeToken(whole.substr(0, length));
+    position.time = 0;
+  }
   const bool is_exact = whole == (has_head ? TokenOf(position) : TokenWithoutHead(position));
   if (position.time != 0 && position.time < INT64_MAX && is_exact) return position;
   return InvalidArgument("resume token: expected the token of an event or an answer of a Terrane change stream");

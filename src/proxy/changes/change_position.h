@@ -24,6 +24,12 @@ struct ChangePosition {
   }
 };
 
+// A transaction may delete a document and insert its _id under another shard key. The delete must come first, for readers
+// who keep a copy by _id. So the shards have two turns at a time with such deletes, and `shard` begins with the mark of one.
+// Both sort before all names. A token of an earlier version has none, and its stream finishes that time in the old order.
+inline constexpr char kTurnOfDeletes = '\x01';
+inline constexpr char kTurnOfTheRest = '\x02';
+
 // The numbers of the events that a change of a name makes.
 inline constexpr uint32_t kNameEvent = 0;
 inline constexpr uint32_t kDatabaseEvent = 1;

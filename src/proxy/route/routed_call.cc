@@ -3,6 +3,7 @@
 #include "common/status.h"
 #include "frames/errors.h"
 #include "frames/loop.h"
+#include "frames/write_watch.h"
 #include "proxy/route/replaced.h"
 #include "proxy/route/retry_decision.h"
 #include "rpc/status.h"
@@ -57,6 +58,8 @@ void CallsInFlight::CancelAll() {
 }
 
 void RoutedCall::Start() {
+  if (write_ && scope_.caller != nullptr) watch_ = scope_.caller->write_watch().get();
+  if (watch_ != nullptr) began_ = environment_->clock->Now();
   if (scope_.caller == nullptr || scope_.caller->attachment() == nullptr) return Attempt();
   evaluated_ = std::make_unique<EvaluatedCall>(InTransaction::Of(*scope_.caller), scope_.collection, write_);
   evaluated_->Begin([self = shared_from_this()] { self->Attempt(); });
@@ -145,6 +148,7 @@ void RoutedCall::Answered(absl::Status status) {
   if (frames::IsBroken(status)) ++broken_connections_;
   if (status.ok()) {
     if (!AnyReplica()) link_->Answered(endpoint_);
+    if (watch_ != nullptr) watch_->NoteWritten(route_.shard);
     const absl::StatusOr<bool> accepted = in_transaction() ? evaluated_->Accept(route_) : true;
     return accepted.value_or(true) ? End(CallEnd::kAnswered, accepted.status()) : Attempt();
   }
@@ -165,6 +169,9 @@ void RoutedCall::Answered(absl::Status status) {
   }
   auto detail = rpc::DetailOf(status);
   last_error_ = status;
+  const bool no_leader = detail && detail->reason() == v1::ErrorDetail::NOT_LEADER && detail->leader_endpoint().empty();
+  if (no_leader && watch_ != nullptr && watch_->GivesUp(environment_->clock->Now() - began_))
+    return End(CallEnd::kAnswered, status);
   // All requests may be repeated: every write carries a RetryId (document_service.h), or is an insert whose caller knows
   // that an earlier attempt may have inserted the documents.
   switch (Decide(status, detail, /*repeatable=*/true, link_->replicated())) {

@@ -148,6 +148,8 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   const bool write_;
   rpc::Backoff backoff_;
   std::unique_ptr<EvaluatedCall> evaluated_;  // null: the call is not in a transaction
+  frames::WriteWatch* watch_ = nullptr;       // of the caller, for a write
+  MonotonicTime began_{};                     // set if there is a watch
   bool maybe_applied_ = false;
   bool by_name_ = false;
   bool waits_for_moves_ = true;
@@ -200,6 +202,8 @@ inline constexpr ShardMethod<v1::ShardPrepareRequest, v1::ShardPrepareResponse> 
     &ShardStub::async_interface::Prepare;
 inline constexpr ShardMethod<v1::ShardResolveRequest, v1::ShardResolveResponse> kResolve =
     &ShardStub::async_interface::Resolve;
+inline constexpr ShardMethod<v1::CountCopiesRequest, v1::CountCopiesResponse> kCountCopies =
+    &ShardStub::async_interface::CountCopies;
 
 inline void ToProto(CollectionId collection, const routing::ChunkRoute& route, v1::Route* wire) {
   wire->set_collection_id(collection.value());

@@ -40,7 +40,8 @@ class Transmission {
   template <typename Request, typename Response>
   void Send(ShardMethod<Request, Response> method, const Request& request, Response* response,
             std::function<void(absl::Status)> then) {
-    if (frame_.peer == nullptr) return SendByGrpc(method, request, response, std::move(then));
+    if (frame_.peer == nullptr || frames::kMethodOf<Request> == 0)
+      return SendByGrpc(method, request, response, std::move(then));
     frame_.peer->Call(
         frame_.call, frames::kMethodOf<Request>, request, deadline_,
         [=, this, &request, then = std::move(then)](absl::Status status, const frames::Reply& reply) mutable {

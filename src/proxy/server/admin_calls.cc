@@ -17,7 +17,7 @@ namespace {
 using google::protobuf::Message;
 
 constexpr std::chrono::seconds kAdminDeadline{30};
-constexpr std::chrono::hours kSplitDeadline{1};  // it reads the whole chunk
+constexpr std::chrono::hours kScanDeadline{1};  // for calls that read whole chunks
 constexpr std::chrono::seconds kAdminAttempt{7};
 constexpr std::chrono::hours kAllTheTime{24 * 365};  // so only the deadline limits the call
 
@@ -29,7 +29,8 @@ bool IsOneOf(const Message& message) {
 // Whether a request may be sent again when its outcome is unknown.
 bool MayBeRepeated(const Message& request) {
   // A second split would split a half. The others wait for shards, which may take longer than an attempt.
-  if (IsOneOf<v1::SplitChunkRequest, v1::FinishUpgradeRequest, v1::StepDownRequest, v1::RemoveShardRequest>(request))
+  if (IsOneOf<v1::SplitChunkRequest, v1::FinishUpgradeRequest, v1::StepDownRequest, v1::RemoveShardRequest,
+              v1::CompactRequest>(request))
     return false;
   const google::protobuf::FieldDescriptor* const id = request.GetDescriptor()->FindFieldByName("request_id");
   return id == nullptr || !request.GetReflection()->GetString(request, id).empty();
@@ -82,7 +83,7 @@ absl::Status AdminCalls::PassOn(const frames::Call& call, const Message& request
   };
   const bool repeatable = MayBeRepeated(request);
   const MonotonicTime deadline =
-      call.DeadlineOr(IsOneOf<v1::SplitChunkRequest>(request) ? kSplitDeadline : kAdminDeadline);
+      call.DeadlineOr(IsOneOf<v1::SplitChunkRequest, v1::CompactRequest>(request) ? kScanDeadline : kAdminDeadline);
   // A request that must not be repeated may use all the time until the deadline.
   return metadata_.Call(deadline, attempt, repeatable ? kAdminAttempt : kAllTheTime, repeatable);
 }

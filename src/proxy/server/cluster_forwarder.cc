@@ -66,6 +66,9 @@ class ClusterForwarder final : public Forwarder<v1::Cluster> {
   Reactor* ListChunks(Context* context, const v1::ListChunksRequest* in, v1::ListChunksResponse* out) override {
     return Pass(&Base::ListChunks, context, in, out);
   }
+  Reactor* Compact(Context* context, const v1::CompactRequest* in, v1::CompactResponse* out) override {
+    return Pass(&Base::Compact, context, in, out, /*slow=*/true);
+  }
   Reactor* SplitChunk(Context* context, const v1::SplitChunkRequest* in, v1::SplitChunkResponse* out) override {
     return Pass(&Base::SplitChunk, context, in, out, /*slow=*/true);
   }

@@ -7,6 +7,7 @@
 // It never withdraws an attempt whose Commit may be stored: then only the stored outcome ends the locks.
 #include <algorithm>
 
+#include "frames/write_watch.h"
 #include "proxy/route/too_old.h"
 #include "proxy/transaction/commit_calls.h"
 #include "proxy/transaction/transaction.h"
@@ -56,6 +57,7 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
     home_ = home->shard;
     std::map<std::string, WriteSet::Stretch> others;
     for (const WriteSet::Stretch& stretch : *placement_) {
+      if (call_.write_watch() != nullptr) call_.write_watch()->NoteWritten(stretch.shard);
       if (stretch.shard != home_) others.emplace(stretch.shard, stretch);
     }
     holders_.clear();

@@ -24,6 +24,7 @@ class KeyChange : public std::enable_shared_from_this<KeyChange> {
     if (key.id().empty())
       token_.mutable_primary()->set_id(
           document::EncodeId(document::Value::Binary(StrCat(retry.session(), retry.statement()), 0)));
+    own_call_.WatchWrites(context_.caller->write_watch());
     own_call_.SetId(context_.caller->id());
   }
 

@@ -1,6 +1,7 @@
 #include "shard/jobs/retention.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/logging.h"
 #include "common/strings.h"
@@ -29,24 +30,39 @@ std::string PlaceOfRetry(const storage::RetryCursor& cursor) {
 }
 
 void Retention::TrimOplog() {
+  constexpr std::chrono::seconds kKeptOnAFullDisk(10);
+  constexpr uint64_t kLeastOplogToTrim = 1 << 20;
   const Position first = core_->store->FirstOplogPosition();
   const Position applied = core_->store->AppliedPosition();
-  const WallTime old = std::max(core_->clock->Wall() - options_.oplog_age, WallTime(0));
+  const bool idle = std::exchange(applied_, applied) == applied;
   // The last old entry stays. It tells change streams that no change after it is missing.
-  Position keep(PositionOfTime(*core_->store->View(), HybridSpan(old)).value_or(first).value() - 1);
+  const auto last_older_than = [&](std::chrono::milliseconds age) {
+    const WallTime old = std::max(core_->clock->Wall() - age, WallTime(0));
+    return Position(PositionOfTime(*core_->store->View(), HybridSpan(old)).value_or(first).value() - 1);
+  };
   const uint64_t bytes = core_->store->Statistics().oplog_bytes;
-  if (bytes > options_.oplog_bytes && applied > first) {
-    const double excess = 1.0 - static_cast<double>(options_.oplog_bytes) / static_cast<double>(bytes);
-    const auto positions = static_cast<uint64_t>(static_cast<double>(applied.value() - first.value()) * excess);
-    keep = std::max(keep, Position(first.value() + positions));
+  const auto after_removing = [&](uint64_t excess) {
+    if (applied <= first || bytes == 0) return first;
+    const double share = static_cast<double>(std::min(excess, bytes)) / static_cast<double>(bytes);
+    return Position(first.value() +
+                    static_cast<uint64_t>(static_cast<double>(applied.value() - first.value()) * share));
+  };
+  Position keep =
+      std::max(last_older_than(options_.oplog_age), after_removing(bytes - std::min(bytes, options_.oplog_bytes)));
+  const storage::DiskUsage disk = core_->store->Disk().value_or(storage::DiskUsage());
+  if (disk.IsFull()) {
+    const uint64_t missing = disk.reserve_bytes + disk.reserve_bytes / 2 - disk.free_bytes;
+    keep = std::max(keep, std::min(after_removing(missing), last_older_than(kKeptOnAFullDisk)));
   }
-  if (keep <= first) return;
   const uint64_t positions = keep.value() - first.value();
   // An oplog may have few but large entries, so the size counts too.
   const double share = static_cast<double>(positions) / static_cast<double>(applied.value() - first.value() + 1);
-  if (positions >= options_.trim_at_least || static_cast<double>(bytes) * share >= options_.trim_at_least_bytes) {
+  const bool enough =
+      positions >= options_.trim_at_least || static_cast<double>(bytes) * share >= options_.trim_at_least_bytes;
+  if (positions > 0 && (enough || ((idle || disk.IsFull()) && bytes >= kLeastOplogToTrim)))
     core_->applier->AllowOplogTrim(keep);
-  }
+  // The store reports a failed write itself.
+  if (idle || disk.IsFull()) core_->applier->TrimOplogIfIdle().IgnoreError();
 }
 
 bool Retention::HasMoreToExpire() const {

@@ -26,7 +26,8 @@ class Retention {
  public:
   Retention(const Core* core, RetentionOptions options) : core_(core), options_(options) {}
 
-  // Lets the applier remove oplog entries that are too old or exceed the allowed size. Entries that a pin needs stay.
+  // Lets the applier remove oplog entries that are too old, exceed the allowed size or fill the disk. Entries that a
+  // pin needs stay.
   void TrimOplog();
 
   // Reads the next retry records of the chunks that this shard owns, and logs the removal of those that have expired at
@@ -52,6 +53,7 @@ class Retention {
 
   const Core* const core_;
   const RetentionOptions options_;
+  Position applied_;                                      // at the last TrimOplog
   std::map<std::pair<CopyId, std::string>, Walk> walks_;  // by copy and range.min
 };
 

@@ -44,14 +44,15 @@ class ChangePage {
   ChangePage(const v1::ShardChangesRequest* request, v1::ShardChangesResponse* page)
       : request_(*request), page_(*page) {}
 
-  bool full() const { return page_.next_time() != 0; }
+  bool ended() const { return ended_; }
 
   // Takes the entries in the order of the times at which they count, and those of one time in the order of the oplog.
   absl::Status Add(v1::OplogEntry* entry, size_t bytes) {
     const uint64_t time = TimeOfChanges(*entry);
-    if (time != time_ && scanned_ >= kMostScannedForChanges) page_.set_next_time(time);
+    if (!full() && time != time_ && scanned_ >= kMostScannedForChanges) page_.set_next_time(time);
     scanned_ += bytes;
-    if (full() || entry->origin() != 0) return absl::OkStatus();
+    ended_ = full() && time != page_.next_time();
+    if (ended_ || entry->origin() != 0) return absl::OkStatus();
     // Commits that other shards have decided can have the time of another entry.
     if (std::exchange(time_, time) != time) number_ = 0;
     first_number_ = number_;
@@ -62,27 +63,32 @@ class ChangePage {
   }
 
  private:
+  bool full() const { return page_.next_time() != 0; }
+
   absl::Status AddPart(v1::OplogEntry* entry, uint32_t collection,
                        google::protobuf::RepeatedPtrField<v1::Change>* changes) {
     const bool wanted = std::binary_search(request_.collections().begin(), request_.collections().end(), collection);
     const uint32_t skipped = time_ == request_.from() ? request_.skip() : 0;
     for (v1::Change& change : *changes) {
       const uint32_t number = number_++;
-      if (!wanted || full() || number < skipped || (change.document().empty() && !change.deleted())) continue;
+      const bool goes_first = change.deleted() && !entry->parts().empty();
+      if (!wanted || (full() && !goes_first) || number < skipped || (change.document().empty() && !change.deleted()))
+        continue;
       if (number - first_number_ >= static_cast<uint32_t>(entry->notes_size())) {
         return MakeStatus(absl::StatusCode::kOutOfRange, "an older version of Terrane has stored its changes of ",
                           UtcText(WallOfHybrid(entry->hybrid_time())));
       }
       v1::ChangeNote* const note = entry->mutable_notes(static_cast<int>(number - first_number_));
       if (note->kind() == v1::ChangeNote::NOTHING) continue;
-      if (bytes_ > 0 && bytes_ >= request_.most_bytes()) {
+      if (!full() && bytes_ > 0 && bytes_ >= request_.most_bytes()) {
         page_.set_next_time(time_);
         page_.set_next_number(number);
-        continue;
+        if (!goes_first) continue;
       }
       v1::ShardChange* const out = page_.add_changes();
       out->set_time(time_);
       out->set_number(number);
+      out->set_goes_first(goes_first);
       out->set_collection_id(collection);
       TakeChange(&change, note, request_.full_document(), out);
       bytes_ += static_cast<int64_t>(out->ByteSizeLong());
@@ -97,6 +103,7 @@ class ChangePage {
   uint32_t number_ = 0;        // of the next change
   int64_t bytes_ = 0;
   size_t scanned_ = 0;
+  bool ended_ = false;
 };
 
 // The entries that must wait, because later ones may count at earlier times. It keeps only their places.
@@ -108,7 +115,7 @@ class WaitingEntries {
   bool HasUpTo(uint64_t time) const { return !entries_.empty() && entries_.begin()->first <= time; }
 
   absl::Status PassOnUpTo(uint64_t time) {
-    for (v1::OplogEntry entry; HasUpTo(time) && !page_.full(); entries_.erase(entries_.begin())) {
+    for (v1::OplogEntry entry; HasUpTo(time) && !page_.ended(); entries_.erase(entries_.begin())) {
       const Position position(entries_.begin()->second);
       TERRANE_ASSIGN_OR_RETURN(const auto bytes, view_.GetOplog(position));
       if (!bytes) return absl::OutOfRangeError("its oplog was trimmed meanwhile");
@@ -141,7 +148,7 @@ absl::Status ReadChangePage(const storage::ReadView& view, const v1::ShardChange
     late_positions.insert(one.position());
     if (is_asked(one.commit_time())) waiting.Add(one.commit_time(), one.position());
   }
-  for (v1::OplogEntry entry; cursor->Valid() && !changes.full(); cursor->Next()) {
+  for (v1::OplogEntry entry; cursor->Valid() && !changes.ended(); cursor->Next()) {
     TERRANE_RETURN_IF_ERROR(ParseOplogEntry(cursor->entry(), cursor->position(), &entry));
     const uint64_t time = TimeOfChanges(entry);
     // The rest of the oplog counts at later times than this.

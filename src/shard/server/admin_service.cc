@@ -2,6 +2,7 @@
 
 #include <future>
 #include <memory>
+#include <set>
 #include <utility>
 
 #include "common/status.h"
@@ -9,6 +10,7 @@
 #include "ownership/convert.h"
 #include "ownership/state_records.h"
 #include "rpc/unary.h"
+#include "shard/jobs/compactor.h"
 #include "shard/jobs/index_audit.h"
 #include "shard/server/replica_changes.h"
 #include "terrane/v1/shard.grpc.pb.h"
@@ -44,6 +46,19 @@ absl::StatusOr<int64_t> CountMisplaced(const Core& core, const CallState& call, 
   }
   TERRANE_RETURN_IF_ERROR(cursor->status());
   return misplaced;
+}
+
+void AddDiskUse(const storage::Store& store, const Ownership& ownership, v1::DescribeResponse* response) {
+  // The store's estimate can miss a few documents.
+  constexpr uint64_t kBlock = 4096;
+  std::set<CopyId> counted;
+  for (const OwnedChunk* chunk : ownership.All()) {
+    if (!counted.insert(chunk->copy).second) continue;
+    v1::DiskUse& use = (*response->mutable_disk_use())[chunk->collection.value()];
+    use.set_documents(use.documents() +
+                      static_cast<int64_t>(std::max(store.EstimateBytes(chunk->copy, KeyRange()), kBlock)));
+    use.set_indexes(use.indexes() + static_cast<int64_t>(store.EstimateIndexBytes(chunk->copy)));
+  }
 }
 
 // Lowers the priority of the calling thread.
@@ -95,6 +110,7 @@ class AdminService final : public v1::ShardAdmin::CallbackService {
         uint64_t& revision = (*response->mutable_schema_revisions())[chunk->collection.value()];
         revision = std::max(revision, indexes->schema_revision);
       }
+      AddDiskUse(*core_.store, ownership, response);
       *response->mutable_statistics() = statistics_.Collect();
       TERRANE_ASSIGN_OR_RETURN(const auto copies, core_.store->ListCopies());
       for (const storage::CopyOnDisk& copy : copies) response->add_copies_on_disk(copy.copy.value());
@@ -154,6 +170,17 @@ class AdminService final : public v1::ShardAdmin::CallbackService {
         hashed = hash();
       }
       TERRANE_ASSIGN_OR_RETURN(*response, std::move(hashed));
+      return absl::OkStatus();
+    });
+  }
+
+  grpc::ServerUnaryReactor* Compact(grpc::CallbackServerContext* context, const v1::CompactStoreRequest*,
+                                    v1::CompactStoreResponse* response) override {
+    return rpc::RunBlocking(context, slow_, [this, response](const rpc::Call& call) -> absl::Status {
+      AwaitAnswered(core_, kDescribeWait).IgnoreError();
+      TERRANE_ASSIGN_OR_RETURN(const storage::CompactResult result,
+                               CompactStore(core_, /*least_percent=*/0, [&call] { return call.cancelled(); }));
+      response->set_freed_bytes(static_cast<int64_t>(result.freed_bytes));
       return absl::OkStatus();
     });
   }

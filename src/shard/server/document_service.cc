@@ -102,6 +102,20 @@ class DocumentService final : public v1::ShardDocuments::CallbackService {
                               v1::ShardResolveResponse* response) override {
     return Run(context, request, response, *core_.transactions, &TransactionPath::Resolve);
   }
+  ServerUnaryReactor* CountCopies(CallbackServerContext* context, const v1::CountCopiesRequest* request,
+                                  v1::CountCopiesResponse* response) override {
+    return rpc::RunBlocking(context, core_.executor, [=, this](const rpc::Call&) -> absl::Status {
+      TERRANE_RETURN_IF_ERROR(core_.proposer->ServingTerm().status());
+      const replication::ReplicatedLog& log = *core_.proposer->log();
+      response->set_position(request->position() != 0 ? request->position() : log.Committed().value());
+      for (const replication::MemberStatus& member : log.Members()) {
+        if (!member.voter) continue;
+        response->set_voters(response->voters() + 1);
+        if (member.match.value() >= response->position()) response->set_copies(response->copies() + 1);
+      }
+      return absl::OkStatus();
+    });
+  }
 
  private:
   template <typename Path, typename Method, typename Request, typename Response>

@@ -29,6 +29,7 @@
 #include "replication/log_metrics.h"
 #include "rpc/channel.h"
 #include "rpc/server.h"
+#include "shard/jobs/compactor.h"
 #include "shard/jobs/expiry.h"
 #include "shard/jobs/imports.h"
 #include "shard/jobs/index_builder.h"
@@ -159,6 +160,7 @@ class ShardServerImpl final : public ShardServer {
          [this] {
            metrics_.reset();
            retention_loop_->Stop();
+           compaction_loop_->Stop();
            store_watch_->Stop();
          }},
     };
@@ -489,6 +491,8 @@ class ShardServerImpl final : public ShardServer {
                                          .oplog_bytes = static_cast<uint64_t>(options_.keep_changes_bytes)});
     expiry_ = std::make_unique<Expiry>(&host_->core(), &host_->writes());
     store_watch_ = std::make_unique<Periodic>(kStoreWatchInterval, [this] { HandOnIfTheStoreHangs(); });
+    const auto compactor = std::make_shared<Compactor>(&host_->core(), [this] { return Ending(); });
+    compaction_loop_ = std::make_unique<Periodic>(Compactor::kInterval, [compactor] { compactor->Run(); });
     retention_loop_ = std::make_unique<Periodic>(kRetentionInterval, [this] {
       retention_->TrimOplog();
       ExpireRetries();
@@ -589,6 +593,7 @@ class ShardServerImpl final : public ShardServer {
   std::unique_ptr<Retention> retention_;
   std::unique_ptr<Expiry> expiry_;
   std::unique_ptr<Periodic> retention_loop_;
+  std::unique_ptr<Periodic> compaction_loop_;
   std::unique_ptr<Periodic> store_watch_;
   std::optional<metrics::Source> metrics_;
   std::string cluster_;   // "" if it was not known at this start

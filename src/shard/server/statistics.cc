@@ -35,6 +35,8 @@ v1::ShardStatistics StatisticsCollector::Sizes() const {
     statistics.set_disk_total_bytes(static_cast<int64_t>(disk->total_bytes));
     statistics.set_disk_reserve_bytes(static_cast<int64_t>(disk->reserve_bytes));
   }
+  if (const auto prepared = core_->applier->locks().All(); !prepared->empty())
+    statistics.set_oldest_lock_ms((core_->proposer->LogWall() - WallOfHybrid(prepared->front()->time())).count());
   AddReplicas(&statistics);
   AddOplog(&statistics);
   AddCache(&statistics);
@@ -62,11 +64,10 @@ void StatisticsCollector::WriteMetrics(metrics::Page* page) const {
   page->Gauge("terrane_shard_cache_used_bytes", "Memory that the cache of data files uses.", shard,
               sizes.cache().used_bytes());
   const std::shared_ptr<const PreparedList> prepared = core_->applier->locks().All();
-  const std::chrono::duration<double> age =
-      prepared->empty() ? WallTime(0) : core_->proposer->LogWall() - WallOfHybrid(prepared->front()->time());
   page->Gauge("terrane_shard_prepared_transactions", "Transactions that lock documents until their outcome is known.",
               shard, prepared->size());
-  page->Gauge("terrane_shard_oldest_lock_seconds", "Age of the oldest of these locks.", shard, age.count());
+  page->Gauge("terrane_shard_oldest_lock_seconds", "Age of the oldest of these locks.", shard,
+              static_cast<double>(sizes.oldest_lock_ms()) / 1000);
 }
 
 void StatisticsCollector::AddReplicas(v1::ShardStatistics* statistics) const {

@@ -71,6 +71,7 @@ Position Applier::AppliedPosition() {
 
 absl::Status Applier::Apply(std::span<const CommittedEntry> batch, std::span<ApplyResult> results) {
   if (batch.empty()) return absl::OkStatus();
+  std::lock_guard working(work_mutex_);
   batch_ = store_->NewBatch();
   {
     std::lock_guard lock(finished_drops_->mutex);
@@ -109,7 +110,8 @@ absl::Status Applier::Apply(std::span<const CommittedEntry> batch, std::span<App
   batch_.reset();
   ScheduleDrops();
   history_.Expire(entry_time_);
-  return TrimOplog();
+  const Position keep = TrimPosition();
+  return keep > store_->FirstOplogPosition() ? store_->TrimOplog(keep) : absl::OkStatus();
 }
 
 absl::Status Applier::CheckKnown(Position position, const v1::ShardEntry& entry) const {
@@ -179,14 +181,18 @@ void Applier::AllowOplogTrim(Position position) {
   }
 }
 
-absl::Status Applier::TrimOplog() {
-  Position position(trim_allowed_.load(std::memory_order_relaxed));
-  if (const auto pin = ownership_.LeastPin()) position = std::min(position, *pin);
-  if (position <= store_->FirstOplogPosition()) return absl::OkStatus();
-  return store_->TrimOplog(position);
+Position Applier::TrimPosition() const {
+  const Position position(trim_allowed_.load(std::memory_order_relaxed));
+  return std::min(position, ownership_.LeastPin().value_or(position));
+}
+
+absl::Status Applier::TrimOplogIfIdle() {
+  const std::unique_lock lock(work_mutex_, std::try_to_lock);
+  return lock.owns_lock() ? store_->TrimOplog(TrimPosition()) : absl::OkStatus();
 }
 
 absl::StatusOr<Position> Applier::MakeDurable() {
+  std::lock_guard working(work_mutex_);
   // Then the next start need not add the segments again.
   if (pending_segments_.Await(std::nullopt).ok()) {
     batch_ = store_->NewBatch();
@@ -217,6 +223,7 @@ absl::Status Applier::TakeCheckpoint(const std::filesystem::path& directory) {
 }
 
 absl::Status Applier::InstallCheckpoint(const std::filesystem::path& directory) {
+  std::lock_guard working(work_mutex_);
   {
     // Requests check the ownership after they have taken their view of the store. Publish an empty ownership until the
     // new one is loaded, so that none is served meanwhile. The old one would allow chunks that have moved away since.

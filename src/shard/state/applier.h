@@ -87,6 +87,8 @@ class Applier : public replication::StateMachine {
 
   // Allows removing oplog entries before `position`. The next batch does it, but keeps all entries that a pin needs.
   void AllowOplogTrim(Position position);
+  // Does it without a batch, unless one is being applied.
+  absl::Status TrimOplogIfIdle();
 
   // ---- replication::StateMachine, on the apply thread ----------------------------------------------------------
 
@@ -172,7 +174,7 @@ class Applier : public replication::StateMachine {
   void Publish();
   // Tells the store to remove dropped copies, if it was not told before.
   void ScheduleDrops();
-  absl::Status TrimOplog();
+  Position TrimPosition() const;
 
   const Options options_;
   storage::Store* const store_;
@@ -209,6 +211,7 @@ class Applier : public replication::StateMachine {
   };
   const std::shared_ptr<FinishedDrops> finished_drops_ = std::make_shared<FinishedDrops>();
 
+  std::mutex work_mutex_;  // held while the apply thread may change pins or the oplog
   std::atomic<uint64_t> trim_allowed_{0};
   std::atomic<uint32_t> feature_level_{kFirstFeatureLevel};  // only the apply thread changes it
 };

@@ -7,11 +7,12 @@
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
-#include "document/key_encoding.h"
 #include "document/shard_key.h"
+#include "document/utf8.h"
 #include "ownership/convert.h"
 #include "routing/resume_key.h"
 #include "shard/jobs/retention.h"
+#include "shard/state/carried_retries.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -20,8 +21,6 @@ namespace {
 
 // A page also ends when so many bytes were read.
 constexpr size_t kMostScannedForRekeying = size_t{16} << 20;
-// So many bytes of retry records follow a document whose new key changes.
-constexpr int64_t kMostFollowingRetryBytes = 1 << 20;
 constexpr size_t kLongestIdText = 200;
 
 class Rekeyer {
@@ -137,11 +136,15 @@ class Rekeyer {
     if (key.empty()) return absl::OkStatus();
     Add(key, change.id(), change.document(), change.retry());
     if (left_key.empty()) return absl::OkStatus();
-    const std::string place = change.shard_key() + change.id();
-    const auto cursor = view_.Retries(copy, {place, document::PrefixEnd(place)});
-    for (const int64_t end = bytes_ + kMostFollowingRetryBytes; cursor->Valid() && bytes_ < end; cursor->Next())
-      Add(key, change.id(), "", cursor->record());
-    return cursor->status();
+    absl::StatusOr<std::vector<v1::RetryRecord>> records = CarriedRetries(view_, copy, change);
+    if (!records.ok()) return Annotate(records.status(), IdText(change.document()));
+    for (v1::RetryRecord& record : *records) {
+      Add(key, change.id(), "", record.SerializeAsString());
+      if (record.has_answer() || record.answer_dropped()) continue;  // no updateMany counts it
+      record.set_left_behind(true);
+      Add(left_key, change.id(), "", record.SerializeAsString());
+    }
+    return absl::OkStatus();
   }
 
   const storage::ReadView& view_;
@@ -168,9 +171,7 @@ std::string IdText(std::string_view document) {
   std::string text =
       document::ToRelaxedJson(document::Builder().Append("_id", id.value_or(document::ValueView())).Finish());
   if (text.size() <= kLongestIdText) return text;
-  size_t end = kLongestIdText;
-  while ((static_cast<unsigned char>(text[end]) & 0xc0) == 0x80) --end;  // within a character
-  return text.substr(0, end) + "...";
+  return StrCat(document::Utf8Prefix(text, kLongestIdText), "...");
 }
 
 }  // namespace terrane::shard

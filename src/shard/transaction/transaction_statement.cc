@@ -5,6 +5,7 @@
 #include "shard/read/candidates.h"
 #include "shard/read/index_lookup.h"
 #include "shard/request_gate.h"
+#include "shard/state/carried_retries.h"
 #include "shard/transaction/transaction_path.h"
 
 namespace terrane::shard {
@@ -79,23 +80,12 @@ absl::Status TransactionStatement::CollectOne(v1::WriteEntry* write) {
 
 // A repeated write without the shard key may meet the document under its new key first. It must find its record there too.
 absl::Status TransactionStatement::AddRetries(const v1::Change& left, v1::EvaluatedChange* collected) const {
-  constexpr size_t kMostRetryBytes = 1 << 20;
-  const std::string place = left.shard_key() + left.id();
-  const auto cursor = stored_->Retries(copy_, {place, document::PrefixEnd(place)});
-  std::multimap<int64_t, std::string> newest;  // by their times of expiry
-  size_t bytes = 0;
-  for (v1::RetryRecord record; cursor->Valid(); cursor->Next()) {
-    if (stored_->reach() != storage::Reach::kDisk) return Aborted("this takes longer");
-    std::string stored(cursor->record());
-    if (!record.ParseFromString(stored)) return DataLoss("a stored retry record is damaged");
+  TERRANE_ASSIGN_OR_RETURN(const std::vector<v1::RetryRecord> records, CarriedRetries(*stored_, copy_, left));
+  for (const v1::RetryRecord& record : records) {
     // The outcome of a transaction is always found by its key.
-    if (record.decision() != v1::RetryRecord::NO_TRANSACTION || stored.size() > kMostRetryBytes) continue;
-    bytes += stored.size();
-    newest.emplace(record.expires_ms(), std::move(stored));
-    while (bytes > kMostRetryBytes) bytes -= newest.extract(newest.begin()).mapped().size();
+    if (record.decision() == v1::RetryRecord::NO_TRANSACTION) collected->add_retries(record.SerializeAsString());
   }
-  for (auto& [expires_ms, stored] : newest) collected->add_retries(std::move(stored));
-  return cursor->status();
+  return absl::OkStatus();
 }
 
 // Such a change counts as a write. Applications use it to make sure that a document stays as they have read it.

@@ -1,5 +1,6 @@
 // Changes, replaces, deletes or upserts one document.
 #include <optional>
+#include <utility>
 
 #include "common/status.h"
 #include "document/sort_order.h"
@@ -76,6 +77,21 @@ class ModifyOperation : public WriteOperation {
     if (!id_.empty()) LatchDocument();
   }
 
+  void SelectAgain() {
+    id_.clear();
+    place_.clear();
+    upsert_.reset();
+    hold_.Release();
+    Select();
+  }
+
+  // A unique index has refused the new document. Another write may just have stored one that matches the filter.
+  bool SearchesAgain() {
+    constexpr int kSearchesAfterDuplicates = 2;
+    if (!upsert_ || !request_.key().id().empty() || call_.statement != nullptr) return false;
+    return ++duplicates_ <= kSearchesAfterDuplicates && core_.executor->Post([self = Self()] { self->SelectAgain(); });
+  }
+
   // Chooses a document and sets id_. If there is nothing to write, ends the operation and leaves id_ empty.
   absl::Status TrySelect() {
     if (++selections_ > kMaxSelections) return Unavailable("the matching documents change too fast");
@@ -143,14 +159,7 @@ class ModifyOperation : public WriteOperation {
     if (!ground.ok()) return End(ground.status());
     auto change = Decide(*ground->view);
     if (!change.ok()) return End(change.status());
-    if (choose_again_) {
-      choose_again_ = false;
-      id_.clear();
-      place_.clear();
-      upsert_.reset();
-      hold_.Release();
-      return Select();
-    }
+    if (std::exchange(choose_again_, false)) return SelectAgain();
     if (!*change) return End(response_.repeated() ? absl::OkStatus() : CheckOpen());
     std::vector<v1::ShardEntry> entries;
     entries.push_back(NewEntry());
@@ -158,6 +167,7 @@ class ModifyOperation : public WriteOperation {
     auto then = [self = Self()](std::vector<ProposeResult> results) {
       absl::Status status = self->core_.proposer->StatusOf(results[0]);
       if (!status.ok()) self->response_.Clear();
+      if (absl::IsAlreadyExists(status) && self->SearchesAgain()) return;
       self->End(std::move(status));
     };
     Propose(ground->term, std::move(entries), std::move(then), request_.durable());
@@ -241,6 +251,7 @@ class ModifyOperation : public WriteOperation {
   Latches::Hold selection_;
   std::optional<std::string> upsert_;
   int selections_ = 0;
+  int duplicates_ = 0;
   bool choose_again_ = false;
 };
 

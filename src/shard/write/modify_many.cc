@@ -223,6 +223,7 @@ class ModifyManyOperation : public WriteOperation {
     if ((from_ && key <= *from_) || (!page_done_ && last_ && key > *last_)) return absl::OkStatus();
     v1::RetryRecord record;
     if (!record.ParseFromString(std::string(bytes))) return DataLoss("a stored retry record is damaged");
+    if (record.left_behind() && request_.limit() == 0) return absl::OkStatus();
     TERRANE_RETURN_IF_ERROR(CheckKind(record, modification_.write_kind(), modification_.returns()));
     TERRANE_RETURN_IF_ERROR(CheckAge(record));
     counted_[key] = std::move(record);

@@ -168,6 +168,9 @@ absl::Status WriteOperation::CheckKind(const v1::RetryRecord& record, WriteKind 
     return rpc::WithReason(absl::AlreadyExistsError("an update with this retry id has changed the shard key"),
                            v1::ErrorDetail::SHARD_KEY_CHANGED);
   }
+  if (returns && record.answer_dropped())
+    return FailedPrecondition(
+        "this write has taken effect before, but the document that it returned is no longer known");
   const bool found_nothing = record.matched() + record.deleted() + record.inserted() == 0;
   const WriteKind stored = found_nothing && kind != WriteKind::kInsert             ? kind
                            : record.deleted() > 0                                  ? WriteKind::kDelete

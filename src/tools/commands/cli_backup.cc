@@ -39,8 +39,9 @@ bool SleepBetweenBackups(std::chrono::milliseconds length) {
   return !BackupIsInterrupted();
 }
 
-absl::StatusOr<std::unique_ptr<BackupStore>> StoreOfBackup(const BackupOptions& options) {
-  return OpenBackupStore(options.place, options.s3_endpoint, BackupIsInterrupted);
+absl::StatusOr<std::unique_ptr<BackupStore>> StoreOfBackup(const Cli& cli, const BackupOptions& options) {
+  return OpenBackupStore(options.place, options.s3_endpoint, cli.deadline.value_or(std::chrono::minutes(1)),
+                         BackupIsInterrupted);
 }
 
 std::string CoveredMoments(const v1::ArchivedBase& base) {
@@ -119,7 +120,7 @@ class LongCommand {
 
 absl::StatusOr<int> CreateBackup(Cli& cli, const BackupOptions& options) {
   const std::chrono::milliseconds pause = options.follow.limit.value_or(kBetweenFollowingBackups);
-  TERRANE_ASSIGN_OR_RETURN(const auto store, StoreOfBackup(options));
+  TERRANE_ASSIGN_OR_RETURN(const auto store, StoreOfBackup(cli, options));
   TERRANE_ASSIGN_OR_RETURN(const auto client, cli.Connect());
   LongCommand command(&cli);
   BackupMaker maker(client.get(), store.get(), command.Call(), command.tell(),
@@ -147,7 +148,7 @@ absl::StatusOr<int> CreateBackup(Cli& cli, const BackupOptions& options) {
 }
 
 absl::StatusOr<int> ListBackups(Cli& cli, const BackupOptions& options) {
-  TERRANE_ASSIGN_OR_RETURN(const auto store, StoreOfBackup(options));
+  TERRANE_ASSIGN_OR_RETURN(const auto store, StoreOfBackup(cli, options));
   TERRANE_ASSIGN_OR_RETURN(v1::BackupArchive archive, ReadArchive(*store));
   if (archive.format() == kSingleCopyFormat) {
     TERRANE_ASSIGN_OR_RETURN(const v1::BackupManifest copy, ReadManifest(*store, ""));
@@ -187,7 +188,7 @@ absl::StatusOr<int> ListBackups(Cli& cli, const BackupOptions& options) {
 }
 
 absl::StatusOr<int> VerifyBackup(Cli& cli, const BackupOptions& options) {
-  TERRANE_ASSIGN_OR_RETURN(const auto store, StoreOfBackup(options));
+  TERRANE_ASSIGN_OR_RETURN(const auto store, StoreOfBackup(cli, options));
   LongCommand command(&cli);
   TERRANE_ASSIGN_OR_RETURN(const RestorePlan plan, VerifyBackupFiles(*store, command.tell()));
   command.Report("checked", plan, "; all files have their checksums");
@@ -195,7 +196,7 @@ absl::StatusOr<int> VerifyBackup(Cli& cli, const BackupOptions& options) {
 }
 
 absl::StatusOr<int> RestoreBackup(Cli& cli, const BackupOptions& options) {
-  TERRANE_ASSIGN_OR_RETURN(const auto store, StoreOfBackup(options));
+  TERRANE_ASSIGN_OR_RETURN(const auto store, StoreOfBackup(cli, options));
   TERRANE_ASSIGN_OR_RETURN(const auto client, cli.Connect());
   LongCommand command(&cli);
   RestoreSettings settings = options.restore;

@@ -1,4 +1,6 @@
 // terrane chunk list|split|move
+#include <unistd.h>
+
 #include <algorithm>
 #include <map>
 
@@ -9,6 +11,8 @@
 #include "document/shard_key_text.h"
 #include "tools/cli_command.h"
 #include "tools/json.h"
+#include "tools/move_warnings.h"
+#include "tools/prompt.h"
 #include "tools/table.h"
 
 namespace terrane::tools {
@@ -36,6 +40,7 @@ struct MoveOptions {
   std::chrono::milliseconds max_pause{0};  // 0: not given
   std::chrono::milliseconds reversible{0};
   std::chrono::milliseconds mirror{0};
+  bool yes = false;
 };
 
 // Encodes a shard key that the user has typed. `option` is named in errors.
@@ -127,6 +132,27 @@ absl::StatusOr<std::string> KeyOf(const MoveOptions& options, const document::Sh
   return BytesOfHex(hex);
 }
 
+// A script gets the warnings, and a person also a question.
+absl::Status ConfirmMove(Cli& cli, client::Client& client, const v1::Collection& collection,
+                         const v1::MoveChunkRequest& request, bool confirmed) {
+  // The move itself reports missing rights and a silent cluster.
+  const v1::StatusResponse cluster = client.Status(cli.Call()).value_or(v1::StatusResponse());
+  v1::KeyRange range;
+  if (!collection.zones().empty()) {
+    TERRANE_ASSIGN_OR_RETURN(const v1::ListChunksResponse list, client.ListChunks(collection.name(), cli.Call()));
+    for (const v1::ChunkInfo& info : list.chunks()) {
+      if (info.chunk().range().min() <= request.key()) range = info.chunk().range();
+    }
+  }
+  const std::vector<std::string> warnings = WarningsAboutMove(cluster, collection, range, request.target());
+  for (const std::string& warning : warnings) cli.Warn(warning);
+  const bool asks = !confirmed && !cli.json && cli.out_is_terminal && cli.err_is_terminal && isatty(STDIN_FILENO) != 0;
+  if (warnings.empty() || !asks) return absl::OkStatus();
+  const std::string answer = absl::AsciiStrToLower(Ask("Move it all the same? [y/N] ").value_or(""));
+  return answer == "y" || answer == "yes" ? absl::OkStatus()
+                                          : FailedPrecondition("nothing was moved; --yes leaves out the question");
+}
+
 absl::StatusOr<int> MoveChunk(Cli& cli, const MoveOptions& options) {
   if (options.key.empty() && !options.least_key) {
     return InvalidArgument("--key is missing: any shard key in the chunk that is to move. ",
@@ -142,6 +168,7 @@ absl::StatusOr<int> MoveChunk(Cli& cli, const MoveOptions& options) {
   request.set_max_pause_ms(options.max_pause.count());
   request.set_reversible_ms(options.reversible.count());
   request.set_mirror_ms(options.mirror.count());
+  TERRANE_RETURN_IF_ERROR(ConfirmMove(cli, *client, info.collection(), request, options.yes));
   absl::StatusOr<v1::MoveChunkResponse> response = client->MoveChunk(std::move(request), cli.Call());
   if (!response.ok()) return Explain(*client, response.status(), options.collection, options.target);
   const v1::Migration& m = response->migration();
@@ -193,6 +220,7 @@ void AddChunkCommands(Command& root, Cli& cli) {
   command.Add("--key", &move->key, "Any shard key in the chunk").Type("KEY");
   command.Add("--to", &move->target, "Name of the shard to which it moves").Type("SHARD").Required();
   command.Add("--wait", &move->wait, "Show the move until it has ended, or for this long");
+  command.Add("--yes", &move->yes, "Do not ask if the chunk leaves its zone or gets too few copies");
   command.Add("--max-pause", "DURATION",
               "How long writes to the chunk may wait while its owner changes, 1ms to 2s (default 2s)",
               [move](const std::string& value) -> absl::Status {

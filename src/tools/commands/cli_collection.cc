@@ -269,6 +269,7 @@ void AddCollectionCommands(Command& root, Cli& cli) {
   sharding.Add("--split-at", &shard->split_at, "Begin a chunk at this shard key; needs an empty collection")
       .Type("KEY");
   AddReshardCommand(group, cli);
+  AddCompactCommand(group, cli);
   auto rename = std::make_shared<RenameOptions>();
   Command& renaming = AddCommand(group, cli, "rename", "Give a collection another name", rename, RenameCollection);
   renaming.Example("terrane collection rename shop.orders shop.old_orders");

@@ -36,11 +36,12 @@ void AddServeCommand(Command& root, Cli& cli) {
   Command& command =
       AddCommand(root, cli, "serve", "Run a database on this machine, or add this machine to one", options, Serve)
           .TakeAnything();
+  command.ListedAs(kNodesListing);
   command.Example("terrane serve --dir /var/lib/terrane");
   command.Example("terrane serve --dir /var/lib/terrane --listen db2:7420 --join db1:7420");
   command.Add("--dir", &options->dir, "Directory for the data");
   command.Add("--listen", &options->listen, "Where to listen (default 127.0.0.1:7420)");
-  command.Add("--join", &options->join, "Address of any node of the cluster that this one joins");
+  command.Add("--join", &options->join, "Address of any node of the cluster, or a list of all nodes");
   command.Add("--shard", &options->shard, "The shard of which to hold a replica");
   command.Add("--replace", &options->replace, "A node that is gone for good, whose place this one takes");
   command.Add("--background", &options->background, "Return when the node serves");
