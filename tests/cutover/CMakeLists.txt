@@ -1,5 +1,7 @@
-# terrane import --from mysql://... and terrane cutover, with a real MariaDB. TERRANE_MYSQLD names MySQL's server instead.
-foreach(test import_test follow_test mishap_test switch_test after_switch_test)
-  add_test(NAME cutover.${test} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${test}.py $<TARGET_FILE:terrane>)
-  set_tests_properties(cutover.${test} PROPERTIES TIMEOUT 3000 LABELS cluster)
+# terrane import --from mysql://... and terrane cutover, with a real MariaDB, and with the MySQL that TERRANE_MYSQLD names.
+foreach(test import_test follow_test mishap_test switch_test after_switch_test constraints_test)
+  set(command /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${test}.py $<TARGET_FILE:terrane>)
+  add_test(NAME cutover.${test} COMMAND env -u TERRANE_MYSQLD ${command})
+  add_test(NAME cutover.mysql.${test} COMMAND env TERRANE_NEEDS_MYSQL=1 ${command})
+  set_tests_properties(cutover.${test} cutover.mysql.${test} PROPERTIES TIMEOUT 3000 LABELS cluster SKIP_RETURN_CODE 77)
 endforeach()

@@ -14,6 +14,9 @@ from cutover_servers import MYSQLD, Mysql, Relay, Terrane, wait_for
 
 PROGRAM = sys.argv.pop(1)
 SECRET = "open:se@same"
+if os.environ.get("TERRANE_NEEDS_MYSQL") and not MYSQLD:
+    print("test: Skipped\nit needs micromamba, or the variable TERRANE_MYSQLD")
+    sys.exit(77)
 
 
 class CutoverCase(unittest.TestCase):

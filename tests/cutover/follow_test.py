@@ -100,9 +100,10 @@ class Follow(CutoverCase):
         self.await_equal()
         self.assert_equal_table("t")
 
-    @unittest.skipIf(MYSQLD, "MySQL needs a plugin for this")
     def test_waits_for_a_commit_that_the_log_shows_before_select_does(self) -> None:
         self.follow_simple_table()
+        if MYSQLD:
+            self.sql("INSTALL PLUGIN rpl_semi_sync_master SONAME 'semisync_master.so'")
         # The server logs the commit, and shows it only when it has waited in vain for a replica.
         self.sql("SET GLOBAL rpl_semi_sync_master_wait_point = AFTER_SYNC, rpl_semi_sync_master_timeout = 300")
         self.addCleanup(self.sql, "SET GLOBAL rpl_semi_sync_master_enabled = OFF")

@@ -114,6 +114,7 @@ class Mishaps(CutoverCase):
         self.assert_recovers("the log has TRUNCATE for the table t")
 
     def test_collection_that_is_dropped(self) -> None:
+        self.command("collection", "open", f"{self.name}.t")
         self.db.t.drop()
         wait_for(lambda: self.db.t.count_documents({}) == 100 or self.tool.poll() is not None, "the new copy")
         self.assert_recovers("starting again")

@@ -29,10 +29,9 @@ def found(pattern: str, what: str) -> str:
 
 
 node_settings = textwrap.dedent(found(r"^ +```toml\n(.*?)^ +```", "settings of terrane serve"))
-join = found(r"add the line `(join = .*?)`", "line for the nodes that join")
 role_settings: dict[str, str] = dict(re.findall(r"^`(\w+)\.toml`:\n\n```toml\n(.*?)^```", page, re.M | re.S))
 assert set(role_settings) == {"meta", "shard", "proxy"}, f"docs/operations/install.md has settings for {sorted(role_settings)}"
-drivers = found(r"Drivers connect to `mongodb://(.*?)`", "address for drivers").split(",")
+drivers = found(r"Drivers connect to `mongodb://(db.*?)`", "address for drivers").split(",")
 first_use = found(r"^### 4\. First use\n\n```sh\n(.*?)^```", "first use")
 
 
@@ -59,6 +58,13 @@ class Cluster:
         file.write_text(for_machine(settings, machine, directory))
         with open(directory / f"{name}.log", "wb") as errors:
             self.processes.append(subprocess.Popen([PROGRAMS / f"terrane-{name}", "--config", file], stderr=errors))
+
+    def found(self) -> None:
+        end = time.monotonic() + START_LIMIT
+        while not all("waits" in log.read_text() for log in self.work.glob("db*/node.log")):
+            assert time.monotonic() < end, f"the nodes do not listen after {START_LIMIT} s"
+            time.sleep(0.1)
+        subprocess.run([str(PROGRAMS / "terrane"), "init", "--proxy", self.proxy], check=True)
 
     def await_health(self, *signs: str) -> None:
         status = [str(PROGRAMS / "terrane"), "status", "--proxy", self.proxy]
@@ -95,10 +101,9 @@ class Cluster:
 
 with tempfile.TemporaryDirectory(prefix="terrane-install-") as work:
     with Cluster(Path(work, "nodes"), "db3:7420") as cluster:
-        cluster.start(1, "node", node_settings)
-        Cluster(cluster.work, "db1:7420").await_health("1 of 1 node")
-        for machine in MACHINES[1:]:
-            cluster.start(machine, "node", node_settings + join)
+        for machine in MACHINES:
+            cluster.start(machine, "node", node_settings)
+        cluster.found()
         cluster.await_health("3 of 3 nodes", "3 replicas")
         cluster.use()
     with Cluster(Path(work, "roles"), "db3:7002") as cluster:

@@ -1,22 +1,18 @@
 # TLS, users, monitoring, backups and recovery, with real processes and the clients that operators have (run_production.py).
-set(names RefusesEachCommandWithoutItsRole AdmitsOnlyFittingPeers NamesTheCauseWhenTlsFails RenewsCertificatesWithoutRestart
-          ServeStaysOnLoopbackWithoutTlsAndUsers NodesJoinAndRecoverUnderTlsAndUsers PrometheusAnswersTheDashboard
-          ListsCancelsAndTracesRequests AnswersOverloadByName RestoresABackupTakenUnderWritesAndMoves
-          RefusesDamagedBackups RestoresConsistentMomentsIntoOtherShapes ResumesABackupIntoS3
-          BackupFollowsChangesOfCollections TakesANewBaseWhenChangesAreLost TakesANewBaseAfterAResharding
-          TakesANewBaseWhenAFileIsMissing KeepsBackupsOfFormat1
-          RecoversFromOneOfThreeDisks RefusesAMetadataSurvivorThatMissedAnIndex ConsoleShowsAndMovesChunks)
-list(APPEND names StreamsLoseNothingWhenKilled StreamsLeaveNoSilentGap)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS run_production.py)
+file(STRINGS run_production.py names REGEX "^    \"[A-Za-z0-9]+\": ")
+list(TRANSFORM names REPLACE "^ *\"([^\"]+)\".*" "\\1")
 foreach(name ${names})
   add_test(NAME production.${name}
            COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/run_production.py $<TARGET_FILE:terrane>
                    ${CMAKE_BINARY_DIR}/tests/drivers/npm ${name})
-  set_tests_properties(production.${name} PROPERTIES TIMEOUT 300 LABELS cluster)
+  set_tests_properties(production.${name} PROPERTIES TIMEOUT 300 LABELS cluster SKIP_RETURN_CODE 77)
 endforeach()
 # One uses the default ports, and one measures time.
 set_tests_properties(production.ServeStaysOnLoopbackWithoutTlsAndUsers production.AnswersOverloadByName
                      PROPERTIES RUN_SERIAL TRUE)
-set(with_node production.ConsoleShowsAndMovesChunks production.ResumesABackupIntoS3)
+set(with_node production.ConsoleShowsAndMovesChunks production.ResumesABackupIntoS3
+              production.BackupOutlastsABusyStoreAndItsKeys)
 set_tests_properties(${with_node} PROPERTIES FIXTURES_REQUIRED driver_packages)
 # The locked Node.js runs only on x86-64.
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)

@@ -24,7 +24,7 @@ ALLOWED = {
     "read": {"read", "readWrite", "admin"},
     "admin": {"admin"},
 }
-INTERNAL = ("Shard", "Raft", "Metadata/", "ChangeSources/")
+INTERNAL = ("Shard", "Raft", "Metadata/", "ChangeSources/", "Founding/")
 
 # The arguments name things that do not exist, so a command that is allowed changes little.
 IN_SHOP = {"collection": "shop.none"}
@@ -42,7 +42,7 @@ GRPC: dict[str, list[tuple[str, dict[str, Any]]]] = {
                        ("Collections/Rename", {**NAMED, "to": "shop.b"}),
                        ("Transactions/Run", {"insert": IN_SHOP}), ("Transactions/Apply", {"operations": [IN_SHOP]})],
     "admin:shop": [("Collections/Shard Collections/Reshard Collections/SteerResharding Collections/SetWriteGate", NAMED),
-                   ("Cluster/SplitChunk Cluster/Check", IN_SHOP)],
+                   ("Cluster/SplitChunk Cluster/Check Cluster/Compact", IN_SHOP)],
     "read": [("Cluster/Status Cluster/ListShards Cluster/ListMigrations Cluster/ShowMigration Cluster/ListSettings "
               "Cluster/ListChunks Placement/GetPlan Placement/ExplainChunk Placement/ListHistory Changes/Read", {})],
     "admin": [("Cluster/MoveChunk", IN_SHOP),
@@ -62,7 +62,8 @@ MONGO: dict[str, list[tuple[str, Any]]] = {
                   ("getMore", Int64(1))],
     "readWrite:shop": [("insert update delete findAndModify create drop createIndexes dropIndexes dropDatabase", ""),
                        ("renameCollection", "shop.none")],
-    "admin:shop": [("enableSharding", "shop"), ("shardCollection reshardCollection abortReshardCollection split", "shop.none")],
+    "admin:shop": [("enableSharding", "shop"), ("compact", "none"),
+                   ("shardCollection reshardCollection abortReshardCollection split", "shop.none")],
     "read": [("listShards balancerStatus serverStatus hostInfo getCmdLineOpts", 1)],
     "admin": [("balancerStart balancerStop", 1),
               ("moveChunk moveCollection createUser grantRolesToUser revokeRolesFromUser dropUser", "none"),

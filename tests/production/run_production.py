@@ -17,11 +17,17 @@ import archives
 import backups
 import certificates
 import console
+import founding
+import installations
 import monitoring
+import outside_servers
+import placement
 import recovery
+import resources
 import rights
 import serve
 import streams
+import writes
 from site_of_test import Site
 
 TESTS: dict[str, Callable[[Site], None]] = {
@@ -48,6 +54,26 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "ConsoleShowsAndMovesChunks": console.shows_and_moves_chunks,
     "StreamsLoseNothingWhenKilled": streams.lose_nothing_when_killed,
     "StreamsLeaveNoSilentGap": streams.leave_no_silent_gap,
+    "NodesReturnWithoutTheirDisks": founding.nodes_return_without_their_disks,
+    "OnlyInitFoundsWithAList": founding.only_init_founds_with_a_list,
+    "HiddenClusterStopsAFounder": founding.hidden_cluster_stops_a_founder,
+    "TwoNodesFoundNoSecondCluster": founding.two_nodes_found_no_second_cluster,
+    "GrowsToSixNodesWithoutLosingACopy": placement.grows_to_six_nodes_without_losing_a_copy,
+    "RestoreFollowsTheTagsOfTheTarget": placement.restore_follows_the_tags_of_the_target,
+    "AsksBeforeAChunkLeavesItsZone": placement.asks_before_a_chunk_leaves_its_zone,
+    "TakesWritesAgainAfterDeletesOnAFullDisk": resources.takes_writes_again_after_deletes_on_a_full_disk,
+    "GivesSpaceBackWhileIdle": resources.gives_space_back_while_idle,
+    "BudgetsFollowTheMemoryLimit": resources.budgets_follow_the_memory_limit,
+    "ObeysWriteConcerns": writes.obeys_write_concerns,
+    "UpsertsWithDifferentFiltersMeet": writes.upserts_with_different_filters_meet,
+    "RetryRecordsFollowAChangedKey": writes.retry_records_follow_a_changed_key,
+    "StreamDeletesBeforeItInsertsUnderANewKey": writes.stream_deletes_before_it_inserts_under_a_new_key,
+    "RefusesHarmfulMistakes": writes.refuses_harmful_mistakes,
+    "ShortensAnIndexNameBetweenCharacters": writes.shortens_an_index_name_between_characters,
+    "DriversReachTheInstallations": installations.drivers_reach_the_installations,
+    "BacksUpIntoMinio": outside_servers.backs_up_into_minio,
+    "BackupOutlastsABusyStoreAndItsKeys": outside_servers.backup_outlasts_a_busy_store_and_its_keys,
+    "ImportsFromMongodb": outside_servers.imports_from_mongodb,
 }
 LIMIT = 270  # seconds; less than ctest allows, so that the processes are stopped
 

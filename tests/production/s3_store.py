@@ -1,4 +1,5 @@
 """An S3-compatible store for one test: s3rver on loopback, behind a relay that checks signatures and can fail."""
+import base64
 import hashlib
 import hmac
 import http.client
@@ -54,6 +55,7 @@ class S3Store:
         port = int(wait_until(lambda: re.search(r"port (\d+)\.", (site.work / "s3rver.log").read_text()), "s3rver listens")[1])
         self.is_busy: Callable[[str, str], bool] = lambda method, name: False  # true: the request gets 503
         self.written: list[str] = []  # the last parts of the names
+        self.token = "token"  # all others have expired
         store = self
 
         class Relay(http.server.BaseHTTPRequestHandler):
@@ -65,6 +67,11 @@ class S3Store:
                 name = self.path.rsplit("/", 1)[-1]
                 if not is_signed(self.command, self.path, self.headers, body):
                     return self.answer(403, b"<Error><Code>SignatureDoesNotMatch</Code></Error>")
+                if self.headers["x-amz-security-token"] != store.token:
+                    return self.answer(400, b"<Error><Code>ExpiredToken</Code></Error>")
+                # As Amazon does with Object Lock.
+                if self.command == "PUT" and self.headers["content-md5"] != base64.b64encode(hashlib.md5(body).digest()).decode():
+                    return self.answer(400, b"<Error><Code>InvalidRequest</Code></Error>")
                 if store.is_busy(self.command, name):
                     return self.answer(503, b"<Error><Code>SlowDown</Code></Error>")
                 connection = http.client.HTTPConnection("127.0.0.1", port)

@@ -4,16 +4,18 @@ import json
 import os
 import socket
 import subprocess
+import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any, NoReturn, TypeVar
 
 import pymongo
 
 SOURCE = Path(__file__).resolve().parents[2]
 PASSWORD = "correct h\u00f6rse"  # of every user
 T = TypeVar("T")
+SKIPPED = 77
 
 
 def wait_until(condition: Callable[[], T | None], what: str) -> T:
@@ -31,7 +33,26 @@ def free_address() -> str:
         port = 8000 + int.from_bytes(os.urandom(2), "big") % 2000
         with socket.socket() as probe, contextlib.suppress(OSError):
             probe.bind(("127.0.0.1", port))
+            # Other tests see this name until the process ends, also while no server has the port.
+            with socket.socket(socket.AF_UNIX) as claim:
+                claim.bind(f"\0terrane-test-port-{port}")
+                claim.detach()
             return f"127.0.0.1:{port}"
+
+
+def skip(why: str) -> NoReturn:
+    print(f"test: Skipped\n{why}")
+    sys.exit(SKIPPED)
+
+
+def need_namespaces() -> None:
+    if subprocess.run(["unshare", "--net", "--mount", "true"], check=False).returncode != 0:
+        skip("it needs root, to make namespaces")
+
+
+def outside_program(variable: str) -> Path:
+    """./dev test sets the variable."""
+    return Path(os.environ.get(variable) or skip(f"it needs micromamba, or the variable {variable}"))
 
 
 class Site:
