@@ -8,7 +8,7 @@ foreach(name support_test common document query routing frames rpc access web ra
   endif()
 endforeach()
 foreach(name fuzz model simulation cluster changes transactions resharding build lint clients drivers production import_from
-             compare packaging docs)
+             compare soak packaging docs)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${name}/CMakeLists.txt)
     add_subdirectory(${name})
   endif()

@@ -1,0 +1,176 @@
+"""Uses all features of Terrane at once, as a black box, and checks every answer.
+
+A seed repeats each thread's choices, not their order. The last line is the verdict. After a finding the directory stays, with
+the logs, and with the operator's steps in `journal`. An error of a request is a finding, unless the request ran into a fault,
+or the manual announces it.
+"""
+import argparse
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+import traceback
+from collections import defaultdict
+from collections.abc import Callable
+from datetime import datetime, timedelta, timezone
+from functools import partial
+from pathlib import Path
+from random import Random
+from typing import Any
+
+from cluster import Cluster
+from dataset import ACCOUNTS, BALANCE, Doc, Dump, GROUP, INDEXES, KEYS, SHARDED, STILL, STUCK_SECONDS, UNSHARDED, key_of, still_document
+from faults import FAULTS, Faults
+from operations import Operator
+from run import CHECKS, Run
+from stream import Stream
+from workloads import Bank, Counters, Items, Unique, read_slowly, write_expiring, write_output
+
+
+def fill(run: Run) -> None:
+    db, random = run.db, Random(run.options.seed)
+    for name in SHARDED:
+        key = KEYS[1] if name == "seats" else random.choice([KEYS[1], KEYS[3]])
+        run.cluster.ask("collection", "create", f"t.{name}", "--shard-key", key, "--chunks", 3)
+    for setting, value in ("rest_seconds", 10), ("merge_after_seconds", 30), ("least_mb", 1):
+        run.cluster.ask("settings", "set", f"balancer.{setting}", value)
+    db.accounts.insert_many([key_of(n) | {"balance": BALANCE} for n in range(ACCOUNTS)], ordered=False)
+    db.counters.insert_many([key_of(n) | {"group": n // GROUP, "n": 0} for n in range(2 * GROUP)], ordered=False)
+    db.still.insert_many(map(still_document, range(STILL)), ordered=False)
+    for name in UNSHARDED:
+        db.create_collection(name)
+    db.names.create_index("values", unique=True)
+    db.seats.create_index([("a", 1), ("values", 1)], unique=True)
+    db.expiring.create_index("at", expireAfterSeconds=0)
+    for name, fields in INDEXES:
+        db[name].create_index(list(fields.items()), name="_".join(fields))
+
+
+def dump(run: Run, db: Any) -> Dump:
+    data: Dump = defaultdict(dict)
+    for name in db.list_collection_names():
+        documents = list(db[name].find())
+        data[name] = {document["_id"]: document for document in documents}
+        counts = len(documents), len(data[name]), db[name].estimated_document_count()
+        run.expect(len(set(counts)) == 1 or name == "expiring", "cursor", f"{name}: found, distinct, counted: {counts}")
+    return data
+
+
+def compare(run: Run, seen: Dump, right: Dump, check: str, text: str, without: str = "") -> None:
+    for name in sorted((seen.keys() | right.keys()) - {without}):
+        run.expect_same(seen[name].values(), right[name].values(), check, f"{name} {text}")
+
+
+def indexes_of(db: Any) -> list[tuple[str, Doc]]:
+    return [(name, dict(index)) for name in [*SHARDED, "names"] for index in db[name].list_indexes()]
+
+
+def examine(directory: Path, options: argparse.Namespace) -> Run:
+    with Cluster(options.terrane, directory / "live", options.replicas, options.faults) as cluster:
+        run = Run(cluster, options)
+        stream, operator, bank, unique, items = Stream(run), Operator(run), Bank(run), Unique(run), Items(run)
+        counters = [Counters(run, 0, run.db), Counters(run, 1, run.db_without_retries)]
+        renewed: set[int] = set()
+        fill(run)
+        cluster.ask("backup", "create", operator.archive)
+        if run.plant("error"):
+            with run.request("planted"):
+                run.db.command("noSuchCommand")
+        steps: list[tuple[Callable[[Random], None], float]] = [
+            (bank.transfer, 1), (bank.transfer, 1), (bank.audit, 1), (counters[0].step, 1), (counters[1].step, 1),
+            (items.step, 1), (partial(read_slowly, run), 1), (partial(read_slowly, run), 1),
+            (partial(write_output, run), 15), (partial(write_expiring, run, renewed), 1),
+            (lambda _: stream.read(), 1), (operator.step, 1), (operator.step, 1), (operator.drain, 1), (Faults(run, operator).step, 1)]
+        threads = [run.repeat(f"thread {n}", partial(partial, step), slowness)
+                   for n, (step, slowness) in enumerate(steps)]
+        threads += [run.repeat(f"racer {n}", unique.racer, 2) for n in range(3)]
+        cores = run.pace()
+        run.stop.set()
+        deadline = time.monotonic() + STUCK_SECONDS
+        for thread in threads:
+            thread.join(max(deadline - time.monotonic(), 0))
+            run.expect(not thread.is_alive(), "stuck", thread.name)
+        print(f"requests: {dict(run.done)}\noperator: {dict(operator.accepted)}\n"
+              f"excused errors: {dict(run.excused)}; {cores:.2f} cores", flush=True)
+        busy_until_ms = int(time.time() * 1000)
+
+        operator.finish()
+        stream.read_to_end()
+        data, indexes = dump(run, run.db), indexes_of(run.db)
+        bank.finish(data)
+        for group in counters:
+            group.check([d for d in data["counters"].values() if d["group"] == group.group], "at the end")
+        items.check(data["items"].values(), items.model.values(), "at the end")
+        run.expect_same(data["still"].values(), map(still_document, range(STILL)), "cursor", "at the end")
+        run.expect_same(renewed & data["expiring"].keys(), renewed, "ttl", "renewed documents")
+        compare(run, stream.rebuild(), data, "stream", f"rebuilt from {len(stream.events)} events")
+        if run.plant("backup"):
+            run.db.still.delete_one(key_of(6))
+        cluster.ask("backup", "create", operator.archive)
+        bases = cluster.ask("backup", "list", operator.archive)["bases"]
+        operator.check_alive()
+        run.db.client.close()
+        run.db_without_retries.client.close()
+
+    # The last moment must equal the cluster. One from the busy time must equal the stream up to there.
+    spans = [(base["from_ms"], min(base["until_ms"], busy_until_ms)) for base in bases if base["finished"]]
+    moment_ms = Random(options.seed).randint(*max(spans, key=lambda span: span[1] - span[0]))
+    moment = datetime.fromtimestamp(0, timezone.utc) + timedelta(milliseconds=moment_ms)
+    for name, to in ("last", []), ("earlier", ["--to", moment.isoformat(timespec="milliseconds")]):
+        with Cluster(options.terrane, directory / name, 1, []) as cluster:
+            cluster.ask("restore", operator.archive, *to)
+            db = cluster.connect()
+            restored = dump(run, db)
+            if to:
+                compare(run, restored, stream.rebuild(moment), "backup", f"as of {moment}", without="expiring")
+                bank.check_balances(restored, f"as of {moment}")
+            else:
+                compare(run, restored, data, "backup", "restored")
+                run.expect_same(indexes_of(db), indexes, "backup", "restored indexes")
+            db.client.close()
+    return run
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--seconds", type=float, default=60, help="of traffic; the checks add about a minute")
+    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--replicas", type=int, default=3, choices=[1, 3, 5])
+    parser.add_argument("--cores", type=float, default=1.5, help="the pace to aim at, for all processes together")
+    parser.add_argument("--terrane", type=Path, required=True, help=argparse.SUPPRESS)
+    parser.add_argument("--dir", help="where to make the directory of the run")
+    parser.add_argument("--keep", action="store_true", help="keep the directory of a clean run too")
+    parser.add_argument("--faults", nargs="*", choices=FAULTS, help="default: all that the number of replicas allows")
+    parser.add_argument("--plant", action="store_true", help="plant a mistake for each check, and fail if one is not found")
+    options = parser.parse_args()
+    if options.faults is None:
+        options.faults = [] if options.plant else [fault for fault in FAULTS if fault != "wipe" or options.replicas > 1]
+    if "wipe" in options.faults and options.replicas == 1:
+        parser.error("--faults wipe needs --replicas 3 or 5")
+    if not (options.seconds > 0 and options.cores > 0):
+        parser.error("--seconds and --cores must be greater than 0")
+    if "partition" in options.faults and subprocess.run(["unshare", "--net", "true"], check=False).returncode != 0:
+        print("soak: Skipped\npartitions need root; --faults kill wipe clock goes without them")
+        return 77
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    directory = Path(tempfile.mkdtemp(prefix=f"terrane-soak-{options.seed}-", dir=options.dir))
+    try:
+        run = examine(directory, options)
+    except (Exception, KeyboardInterrupt):
+        traceback.print_exc(file=sys.stdout)
+        print(f"FAILED: seed {options.seed} did not reach its end; see {directory}")
+        return 2
+    wrong = [f"no {check}" for check in CHECKS if not run.findings[check]] if options.plant else dict(run.findings)
+    if wrong:
+        print(f"FAILED: seed {options.seed} found {wrong}; see {directory}")
+        return 1
+    if not options.keep:
+        shutil.rmtree(directory)
+    print(f"all {len(CHECKS)} planted mistakes are found" if options.plant else f"CLEAN: seed {options.seed}, {run.done.total()} requests")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
