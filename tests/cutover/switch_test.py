@@ -217,6 +217,9 @@ class Switch(CutoverCase):
         self.app.orders.update_one({"_id": 1}, {"$set": {"total": 2}})
         self.await_rounds()
         self.assertEqual(self.sql("SELECT total, seen FROM orders WHERE id = 1"), [{"total": 2, "seen": seen}])
+        self.assertIn("2: twice", self.cutover("compare", code=1))
+        for row in self.sql("SELECT id, twice FROM orders"):
+            self.app.orders.update_one({"_id": row["id"]}, {"$set": {"twice": row["twice"]}})
         self.assertIn("no differences", self.cutover("compare"))
 
     def test_refuses_the_way_back_while_documents_do_not_fit(self) -> None:
