@@ -77,8 +77,8 @@ TEST(ChangeMergeTest, DeliversEachChangeOnceWhateverThePagesAre) {
         round.until = time;
         expected.clear();
       }
-      const bool turns =
-          !from_old_token && std::ranges::stable_partition(changes, IsDeleteOfTransaction).size() < changes.size();
+      const bool turns = !from_old_token && std::stable_partition(changes.begin(), changes.end(),
+                                                                  IsDeleteOfTransaction) != changes.begin();
       for (ChangePosition& change : changes) {
         if (turns) change.shard.insert(0, 1, IsDeleteOfTransaction(change) ? kTurnOfDeletes : kTurnOfTheRest);
         expected.push_back(TokenOf(change.Next()));
