@@ -58,7 +58,7 @@ class Run:
         self.reshardings: Counter[str] = Counter()
         self.pause = 0.1
         self.pids = [process["pid"] for process in cluster.processes()]
-        self.ticks: dict[int, int] = {}
+        self.ticks: dict[tuple[int, str], int] = {}
 
     def note(self, text: str) -> None:
         with self.lock, (self.cluster.directory.parent / "journal").open("a") as journal:
@@ -118,7 +118,9 @@ class Run:
     def cpu_seconds(self) -> float:
         for pid in self.pids:
             with suppress(OSError):
-                self.ticks[pid] = sum(map(int, Path(f"/proc/{pid}/stat").read_text().rsplit(")")[-1].split()[11:13]))
+                fields = Path(f"/proc/{pid}/stat").read_text().rsplit(")")[-1].split()
+                # An id is used again in a long run, but with another start time.
+                self.ticks[pid, fields[19]] = int(fields[11]) + int(fields[12])
         return sum(self.ticks.values()) / os.sysconf("SC_CLK_TCK") + sum(os.times()[:4])
 
     def pace(self) -> float:
@@ -128,6 +130,6 @@ class Run:
         while time.monotonic() - began < self.options.seconds:
             time.sleep(1)
             now = self.cpu_seconds()
-            self.pause = min(max(self.pause * ((now - last + 0.01) / self.options.cores) ** 0.5, 0.005), 5)
+            self.pause = min(max(self.pause * (max(now - last, 0.01) / self.options.cores) ** 0.5, 0.005), 5)
             last = now
         return (last - first) / (time.monotonic() - began)

@@ -79,13 +79,13 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
             with run.request("planted"):
                 run.db.command("noSuchCommand")
         steps: list[tuple[Callable[[Random], None], float]] = [
-            (bank.transfer, 1), (bank.transfer, 1), (bank.audit, 1), (counters[0].step, 1), (counters[1].step, 1),
+            (bank.transfer, 0.3), (bank.transfer, 0.3), (bank.audit, 1), (counters[0].step, 0.2), (counters[1].step, 0.2),
             (items.step, 1), (partial(read_slowly, run), 1), (partial(read_slowly, run), 1),
             (partial(write_output, run), 15), (partial(write_expiring, run, renewed), 1),
             (lambda _: stream.read(), 1), (operator.step, 1), (operator.step, 1), (operator.drain, 1), (Faults(run, operator).step, 1)]
         threads = [run.repeat(f"thread {n}", partial(partial, step), slowness)
                    for n, (step, slowness) in enumerate(steps)]
-        threads += [run.repeat(f"racer {n}", unique.racer, 2) for n in range(3)]
+        threads += [run.repeat(f"racer {n}", unique.racer, 0.2) for n in range(3)]
         cores = run.pace()
         run.stop.set()
         deadline = time.monotonic() + STUCK_SECONDS
