@@ -60,7 +60,7 @@ TEST(ReadCsvTest, IgnoresQuotesThatAreEverywhere) {
 TEST(ReadCsvTest, ReadsDecimalCommasIfTold) {
   EXPECT_THAT(Read("a;b\n1.234,50;-3,00\n", {.decimal_comma = true}),
               ElementsAre(R"({"a": {"$numberDouble": "1234.5"}, "b": {"$numberDouble": "-3.0"}})"));
-  EXPECT_THAT(Read("a;b\n1.234,50;-3,00\n"), ElementsAre(R"({"a": "1.234,50", "b": "-3,00"})"));
+  EXPECT_THAT(Read("a\tb\n1.234,50\t-3,00\n"), ElementsAre(R"({"a": "1.234,50", "b": "-3,00"})"));
 }
 
 TEST(ReadCsvTest, TakesTypesFromTheUserAndTheHeader) {

@@ -7,7 +7,7 @@ namespace {
 
 TEST(SettingsTest, ListsAllSettingsWithTheirCurrentValues) {
   const std::vector<v1::SettingInfo> unset = DescribeSettings({});
-  ASSERT_EQ(unset.size(), 22u);
+  ASSERT_EQ(unset.size(), 23u);
   EXPECT_EQ(unset[21].name(), "migration.moves_per_shard");
   EXPECT_EQ(unset[21].value(), "4");
   EXPECT_EQ(unset[21].default_value(), "4");
