@@ -84,7 +84,7 @@ class Mishaps(CutoverCase):
         self.await_rounds()
         self.assertEqual(self.state()["collections"][0]["reason"], "first copy")
         self.sql(*CHANGES, "ALTER TABLE t ADD stock INT DEFAULT 7 FIRST", *CHANGES)
-        self.assert_recovers("the definition of a table has changed")
+        self.assert_recovers("(the definition of a table|Table definition) has changed")  # MySQL may notice it first
         self.kill()
         self.sql(*CHANGES, "ALTER TABLE t DROP stock, MODIFY n BIGINT", *CHANGES)
         self.start()
@@ -100,7 +100,7 @@ class Mishaps(CutoverCase):
         relay.awaited = [b"START TRANSACTION"]
         self.sql(*CHANGES)
         self.start()
-        self.assert_recovers("the definition of a table has changed")
+        self.assert_recovers("(the definition of a table|Table definition) has changed")  # MySQL may notice it first
 
     def test_table_that_is_swapped_by_rename(self) -> None:
         self.sql("CREATE TABLE new LIKE t", "INSERT INTO new SELECT id, -n FROM t WHERE n > 50",
