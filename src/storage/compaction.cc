@@ -126,8 +126,11 @@ class FamilyCompaction {
   absl::Status CheckRoom(uint64_t input_bytes) const {
     const uint64_t needed = HasOlderSnapshot() ? input_bytes : std::min(input_bytes, most_output_);
     TERRANE_ASSIGN_OR_RETURN(const DiskUsage disk, AskDisk(options_));
-    // Writes may use the space above the reserve meanwhile, and deletes need some of the rest.
-    if (needed + std::min(disk.reserve_bytes, disk.free_bytes) / 4 <= disk.free_bytes) return absl::OkStatus();
+    TERRANE_ASSIGN_OR_RETURN(const uint64_t room, database_.compaction_room().Measure(database_.db()));
+    if (needed <= room) {
+      database_.compaction_room().ExpectGarbage(input_bytes - needed);
+      return database_.compaction_room().Measure(database_.db()).status();
+    }
     return MakeStatus(absl::StatusCode::kResourceExhausted, "a compaction needs up to ",
                       FormatBytes(static_cast<int64_t>(needed)), " while it runs, and the disk of ", disk.disk, " has ",
                       FormatBytes(static_cast<int64_t>(disk.free_bytes)), " free");
@@ -143,6 +146,9 @@ class FamilyCompaction {
     for (const TableFile& file : files) names.push_back(file.name);
     const rocksdb::Status status =
         database_.db()->CompactFiles(options, database_.handle(family_), names, static_cast<int>(level));
+    database_.compaction_room().ExpectGarbage(0);
+    database_.compaction_room().Measure(database_.db()).IgnoreError();
+    if (status.IsCompactionTooLarge()) return absl::ResourceExhaustedError("other compactions need the free space");
     if (status.IsAborted() || status.IsInvalidArgument()) return Aborted(status.ToString());
     return FromRocks(status, StrCat("compacting ", FamilyName(family_)));
   }
@@ -160,9 +166,16 @@ class FamilyCompaction {
 
 absl::StatusOr<CompactResult> CompactDatabase(const Database& database, const StoreOptions& options,
                                               const CompactWish& wish) {
+  TERRANE_ASSIGN_OR_RETURN(const uint64_t room, database.compaction_room().Measure(database.db()));
+  // RocksDB has had no room for its large steps, and would soon stop the writes.
+  constexpr uint64_t kTooManyFilesAtLevel0 = 20;
+  StoreStatistics statistics;
+  FillStatistics(database, &statistics);
+  const bool is_due = wish.least_percent == 0 ||
+                      (statistics.level0_files >= kTooManyFilesAtLevel0 && room < statistics.compaction_debt_bytes);
   const auto is_worth = [&](uint64_t all, uint64_t live) {
     const uint64_t garbage = all - std::min(all, live);
-    return wish.least_percent == 0 || (garbage >= kLeastGarbage && garbage >= all / 100 * wish.least_percent);
+    return is_due || (garbage >= kLeastGarbage && garbage >= all / 100 * wish.least_percent);
   };
   const RawRange kept{OplogKey(Position(database.oplog_first.load())), std::nullopt};
   const uint64_t live_documents = wish.document_bytes + kRecordOverhead * wish.documents;

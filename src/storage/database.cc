@@ -85,6 +85,7 @@ rocksdb::DBOptions DatabaseOptions(const StoreOptions& options, const std::share
   db.db_write_buffer_size = 3 * options.write_buffer_bytes;
   db.atomic_flush = true;  // there is no log that would make the families fit together
   db.bytes_per_sync = 1 << 20;
+  db.allow_fallocate = false;  // a small file would take the space of a large one while it is written
   db.keep_log_file_num = 3;
   db.info_log_level = rocksdb::WARN_LEVEL;
   db.stats_dump_period_sec = 0;
@@ -254,6 +255,8 @@ absl::StatusOr<std::shared_ptr<Database>> Database::Open(const std::filesystem::
     TERRANE_RETURN_IF_ERROR(database->FollowWal(db_options, descriptors));
     db_options.wal_filter = database->wal_chain_.get();
   }
+  database->compaction_room_ = std::make_shared<CompactionRoom>(options);
+  db_options.listeners.push_back(database->compaction_room_);
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* db = nullptr;
   rocksdb::Status status = rocksdb::DB::Open(db_options, path.string(), descriptors, &handles, &db);
@@ -263,6 +266,7 @@ absl::StatusOr<std::shared_ptr<Database>> Database::Open(const std::filesystem::
     return failure;
   }
   database->db_.reset(db);
+  database->compaction_room_->Measure(db).IgnoreError();
   database->default_handle_ = handles[0];
   for (size_t i = 0; i < kFamilies.size(); ++i) database->handles_[i] = handles[i + 1];
   if (database->wal_chain_ != nullptr && database->wal_chain_->hole()) {

@@ -21,6 +21,7 @@
 #include "absl/status/statusor.h"
 #include "common/clock.h"
 #include "common/ids.h"
+#include "storage/compaction_room.h"
 #include "storage/keys.h"
 #include "storage/store.h"
 #include "storage/wal_chain.h"
@@ -92,6 +93,7 @@ class Database {
   Database(const Database&) = delete;
   Database& operator=(const Database&) = delete;
 
+  CompactionRoom& compaction_room() const { return *compaction_room_; }
   rocksdb::DB* db() const { return db_.get(); }
   rocksdb::ColumnFamilyHandle* handle(Family family) const { return handles_[static_cast<size_t>(family)]; }
   const std::filesystem::path& path() const { return path_; }
@@ -150,6 +152,7 @@ class Database {
   std::filesystem::path path_;
   std::shared_ptr<FatalHandler> fatal_;
   std::shared_ptr<StoreDisk> faults_;  // owns the environment
+  std::shared_ptr<CompactionRoom> compaction_room_;
   std::unique_ptr<rocksdb::DB> db_;
   std::array<rocksdb::ColumnFamilyHandle*, kFamilies.size()> handles_{};
   rocksdb::ColumnFamilyHandle* default_handle_ = nullptr;
