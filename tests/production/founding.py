@@ -82,7 +82,7 @@ def hidden_cluster_stops_a_founder(site: Site) -> None:
         for node in nodes[1:]:
             node.process.send_signal(signal.SIGCONT)
         if not writes:
-            wait_until(lambda: first.status().get("cluster") == cluster, "the node is in its cluster again")
+            wait_until(lambda: bool(first.status().get("cluster") == cluster), "the node is in its cluster again")
             await_return(first, nodes, promotions)
     assert first.process.wait(60) == 4 and "which has acknowledged writes" in first.log()
     for node in nodes[1:]:

@@ -19,7 +19,7 @@ from site_of_test import Cluster, Site, wait_until
 def obeys_write_concerns(site: Site) -> None:
     nodes = three_nodes(site)
     leader = nodes[0].status()["shards"][0]["leader_endpoint"]
-    nodes.sort(key=lambda node: node.address != leader)
+    nodes.sort(key=lambda node: bool(node.address != leader))
     client = driver(site, nodes[0])
 
     def insert(name: str, **concern: Any) -> None:
@@ -125,7 +125,7 @@ def stream_deletes_before_it_inserts_under_a_new_key(site: Site) -> None:
     copy = set(range(12))
     for _ in range(48):  # each event comes from another stream, and the shards' pages end within the transaction
         with users.watch(resume_after={"_data": token["_data"] + "00"}, batch_size=1) as stream:
-            event = wait_until(stream.try_next, "the next event")
+            event: dict[str, Any] = wait_until(stream.try_next, "the next event")
         number = event["documentKey"]["_id"]
         assert (number in copy) == (event["operationType"] == "delete") and event["_id"]["_data"] > token["_data"]
         copy ^= {number}

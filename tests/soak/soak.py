@@ -67,6 +67,10 @@ def indexes_of(db: Any) -> list[tuple[str, Doc]]:
     return [(name, dict(index)) for name in [*SHARDED, "names"] for index in db[name].list_indexes()]
 
 
+def bound(step: Callable[[Random], None]) -> Callable[[Random], Callable[[], None]]:
+    return lambda random: partial(step, random)
+
+
 def examine(directory: Path, options: argparse.Namespace) -> Run:
     with Cluster(options.terrane, directory / "live", options.replicas, options.faults) as cluster:
         run = Run(cluster, options)
@@ -83,15 +87,17 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
             (items.step, 1), (partial(read_slowly, run), 1), (partial(read_slowly, run), 1),
             (partial(write_output, run), 15), (partial(write_expiring, run, renewed), 1),
             (lambda _: stream.read(), 1), (operator.step, 1), (operator.step, 1), (operator.drain, 1), (Faults(run, operator).step, 1)]
-        threads = [run.repeat(f"thread {n}", partial(partial, step), slowness)
+        threads = [run.repeat(f"thread {n}", bound(step), slowness)
                    for n, (step, slowness) in enumerate(steps)]
         threads += [run.repeat(f"racer {n}", unique.racer, 0.2) for n in range(3)]
-        cores = run.pace()
-        run.stop.set()
-        deadline = time.monotonic() + STUCK_SECONDS
-        for thread in threads:
-            thread.join(max(deadline - time.monotonic(), 0))
-            run.expect(not thread.is_alive(), "stuck", thread.name)
+        try:
+            cores = run.pace()
+        finally:  # a thread could start a server again after the cluster has stopped
+            run.stop.set()
+            deadline = time.monotonic() + STUCK_SECONDS
+            for thread in threads:
+                thread.join(max(deadline - time.monotonic(), 0))
+                run.expect(not thread.is_alive(), "stuck", thread.name)
         print(f"requests: {dict(run.done)}\noperator: {dict(operator.accepted)}\n"
               f"excused errors: {dict(run.excused)}; {cores:.2f} cores", flush=True)
         busy_until_ms = int(time.time() * 1000)
@@ -116,9 +122,10 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
 
     # The last moment must equal the cluster. One from the busy time must equal the stream up to there.
     spans = [(base["from_ms"], min(base["until_ms"], busy_until_ms)) for base in bases if base["finished"]]
-    moment_ms = Random(options.seed).randint(*max(spans, key=lambda span: span[1] - span[0]))
+    moment_ms = Random(options.seed).randint(*max(spans, key=lambda span: int(span[1] - span[0])))
     moment = datetime.fromtimestamp(0, timezone.utc) + timedelta(milliseconds=moment_ms)
-    for name, to in ("last", []), ("earlier", ["--to", moment.isoformat(timespec="milliseconds")]):
+    restores: dict[str, list[str]] = {"last": [], "earlier": ["--to", moment.isoformat(timespec="milliseconds")]}
+    for name, to in restores.items():
         with Cluster(options.terrane, directory / name, 1, []) as cluster:
             cluster.ask("restore", operator.archive, *to)
             db = cluster.connect()

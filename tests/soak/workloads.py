@@ -104,7 +104,7 @@ class Counters:
                 changed = self.counters.bulk_write([UpdateOne(f, add) for f in filters],
                                                    ordered=random.random() < 0.5).modified_count
             else:
-                skipped = {"_id": {"$ne": chosen[0]}} if self.run.plant("many") else {}
+                skipped: Doc = {"_id": {"$ne": chosen[0]}} if self.run.plant("many") else {}
                 changed = self.counters.update_many({"group": self.group, **skipped}, add).modified_count
             self.run.expect(changed == len(chosen), "many", f"{kind} reports {changed} of {len(chosen)} changes")
         for number in chosen:
@@ -215,7 +215,7 @@ class Items:
         if self.run.plant("index"):
             items.insert_one(key_of(-1) | {"x": value, "tags": [value]})
         searches: list[tuple[Doc, Callable[[Doc], bool]]] = [
-            ({"x": value}, lambda d: d["x"] == value),
+            ({"x": value}, lambda d: bool(d["x"] == value)),
             ({"tags": value}, lambda d: value in d["tags"]),
             ({"tags": {"$gte": value, "$lte": value}},
              lambda d: bool(d["tags"]) and min(d["tags"]) <= value <= max(d["tags"])),
