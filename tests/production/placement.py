@@ -95,3 +95,18 @@ def asks_before_a_chunk_leaves_its_zone(site: Site) -> None:
     script = site.attempt(*move("us", "s1"))
     assert script.returncode == 0 and "keys of zone us" in script.stderr
     assert "warning" not in site.attempt(*move("eu", "s1")).stderr
+
+
+def sorted_cursors_survive_a_merge(site: Site) -> None:
+    cluster = Cluster(site, secured=False)
+    cluster.run("balancer", "off")
+    cluster.run("collection", "create", "shop.orders", "--shard-key", '{"_id": 1}', "--split-at", '{"_id": 300}')
+    orders = cluster.mongo().shop.orders
+    orders.create_index("rank")
+    orders.insert_many({"_id": number, "rank": number * 37 % 600, "text": "." * 30_000} for number in range(600))
+    cursors = {field: orders.find(sort=[(field, 1)], batch_size=10) for field in ("_id", "rank")}
+    assert [next(cursor)[field] for field, cursor in cursors.items()] == [0, 0]
+    cluster.run("chunk", "merge", "shop.orders", "--key", '{"_id": 0}')
+    wait_until(lambda: len(shards_of(cluster, "shop.orders")) == 1, "the chunks have merged")
+    for field, cursor in cursors.items():
+        assert [document[field] for document in cursor] == list(range(1, 600)), field

@@ -66,6 +66,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "BudgetsFollowTheMemoryLimit": resources.budgets_follow_the_memory_limit,
     "ObeysWriteConcerns": writes.obeys_write_concerns,
     "UpsertsWithDifferentFiltersMeet": writes.upserts_with_different_filters_meet,
+    "SortedCursorsSurviveAMerge": placement.sorted_cursors_survive_a_merge,
     "RetryRecordsFollowAChangedKey": writes.retry_records_follow_a_changed_key,
     "StreamDeletesBeforeItInsertsUnderANewKey": writes.stream_deletes_before_it_inserts_under_a_new_key,
     "RefusesHarmfulMistakes": writes.refuses_harmful_mistakes,

@@ -170,7 +170,9 @@ class SortedFind : public std::enable_shared_from_this<SortedFind> {
       part->done = page->done();
       part->last_page = static_cast<size_t>(page->documents_size());
       if (page->has_reached()) part->after = std::move(*page->mutable_reached());
-      for (v1::SortedDocument& document : *page->mutable_documents()) part->documents.push_back(std::move(document));
+      for (v1::SortedDocument& document : *page->mutable_documents()) {
+        if (part->Has(document.place().key().shard_key())) part->documents.push_back(std::move(document));
+      }
     }
     std::lock_guard lock(mutex_);
     if (absl::IsUnimplemented(status) || page->no_order()) {  // UNIMPLEMENTED: an older shard

@@ -8,6 +8,11 @@
 
 namespace terrane::proxy {
 
+bool SortedPart::Has(std::string_view shard_key) const {
+  const auto next = std::ranges::partition_point(keys, [&](const KeyRange& range) { return range.min <= shard_key; });
+  return next != keys.begin() && std::prev(next)->Contains(shard_key);
+}
+
 std::vector<SortedPart> SortedPartsOf(const routing::ChunkMap& map, CollectionId collection,
                                       const std::vector<KeyRange>& ranges) {
   std::vector<SortedPart> parts;
@@ -18,14 +23,13 @@ std::vector<SortedPart> SortedPartsOf(const routing::ChunkMap& map, CollectionId
       const routing::ChunkRoute* const route = map.Find(collection, from);
       if (route == nullptr) {
         parts.emplace_back().chunks.push_back({.range = {from, range.max}, .copy = {}, .token = {}, .shard = {}});
+        parts.back().keys.push_back({from, range.max});
         break;
       }
-      if (route != last) {
-        const auto [place, added] = known.try_emplace({route->shard, route->copy}, parts.size());
-        if (added) parts.emplace_back();
-        parts[place->second].chunks.push_back(*route);
-        last = route;
-      }
+      const auto [place, added] = known.try_emplace({route->shard, route->copy}, parts.size());
+      if (added) parts.emplace_back();
+      if (std::exchange(last, route) != route) parts[place->second].chunks.push_back(*route);
+      parts[place->second].keys.push_back(route->range.Intersect(range));
       if (!route->range.max || (range.max && *route->range.max >= *range.max)) break;
       from = *route->range.max;
     }
@@ -36,11 +40,13 @@ std::vector<SortedPart> SortedPartsOf(const routing::ChunkMap& map, CollectionId
 std::vector<SortedPart> Divided(const routing::ChunkMap& map, CollectionId collection, const SortedPart& part) {
   std::vector<SortedPart> parts;
   if (part.again == SortedPart::Again::kAlone) {
-    for (const routing::ChunkRoute& chunk : part.chunks) parts.emplace_back().chunks.push_back(chunk);
+    auto keys = part.keys.begin();
+    for (const routing::ChunkRoute& chunk : part.chunks) {
+      parts.emplace_back().chunks.push_back(chunk);
+      for (; keys != part.keys.end() && chunk.range.Contains(keys->min); ++keys) parts.back().keys.push_back(*keys);
+    }
   } else {
-    std::vector<KeyRange> ranges;
-    for (const routing::ChunkRoute& chunk : part.chunks) ranges.push_back(chunk.range);
-    parts = SortedPartsOf(map, collection, ranges);
+    parts = SortedPartsOf(map, collection, part.keys);
   }
   for (SortedPart& one : parts) one.after = part.after;
   return parts;

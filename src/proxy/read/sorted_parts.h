@@ -16,12 +16,16 @@ namespace terrane::proxy {
 struct SortedPart {
   // In key order, at least one. If the owner of a range is not known, it is a part of its own with copy 0.
   std::vector<routing::ChunkRoute> chunks;
+  // Its documents have these shard keys; in order and disjoint. After a merge, other parts have the rest of the chunk.
+  std::vector<KeyRange> keys;
   std::optional<v1::SortedPlace> after;      // everything up to here was read
   bool done = false;                         // nothing is left to read
   std::deque<v1::SortedDocument> documents;  // read but not sent, in order
   size_t last_page = 0;                      // how many documents the last page had
   // The last request must be sent again: to the new owners of the chunks, or to each chunk alone.
   enum class Again { kNo, kNewOwners, kAlone } again = Again::kNo;
+
+  bool Has(std::string_view shard_key) const;
 };
 
 // `ranges` are in order and disjoint.
