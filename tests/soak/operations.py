@@ -75,9 +75,11 @@ class Operator:
         shard = random.choice(SHARDS)
         if self.run.stop.wait(random.uniform(0, min(60, self.run.options.seconds / 4))):
             return
+        self.run.drains_until = float("inf")
         self.do("drain", "shard", "drain", shard, "--unpin")
         self.run.stop.wait(random.uniform(1, 15))
         self.do("cancel drain", "shard", "drain", shard, "--cancel")
+        self.run.drains_until = time.monotonic()
 
     def restart(self, process: str) -> None:
         self.run.pids.append(self.cluster.ask("cluster", "restart", process)["pid"])

@@ -56,6 +56,7 @@ class Run:
         self.unplanted = set(CHECKS if options.plant else [])
         self.disturbed_until = 0.0
         self.reshardings: Counter[str] = Counter()
+        self.drains_until = 0.0
         self.pause = 0.1
         self.pids = [process["pid"] for process in cluster.processes()]
         self.ticks: dict[tuple[int, str], int] = {}
@@ -85,7 +86,7 @@ class Run:
             return due
 
     @contextmanager
-    def request(self, name: str, excuse: Callable[[], bool] = lambda: False) -> Iterator[Outcome]:
+    def request(self, name: str, excuse: Callable[[str], bool] = lambda _: False) -> Iterator[Outcome]:
         """Judges and swallows an error. A write that is not `ok` afterwards may have happened or not."""
         began, outcome = time.monotonic(), Outcome()
         try:
@@ -94,7 +95,7 @@ class Run:
             self.done[name] += 1
         except PyMongoError as error:
             text = str(error).split(", full error")[0]
-            documented = excuse() or any(name.startswith(start) and part in text for start, part in DOCUMENTED)
+            documented = excuse(text) or any(name.startswith(start) and part in text for start, part in DOCUMENTED)
             if documented or began < self.disturbed_until:
                 self.excused["documented" if documented else "fault"] += 1
                 self.note(f"excused {name}: {text:.300}")

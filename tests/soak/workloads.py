@@ -234,11 +234,15 @@ def read_slowly(run: Run, random: Random) -> None:
     """Nobody writes `still`, so a cursor must return each document once, however long it takes."""
     kind = random.choice(["plain", "tags", "rank", "a", "_id", "pipeline"])
     direction, still, seen = random.choice([1, -1]), run.db.still, []
-    before = run.reshardings["still"]
+    before, began = run.reshardings["still"], time.monotonic()
     if run.plant("cursor"):
         still.delete_one(key_of(5))
-    # A resharding removes the old documents of the one before it (resharding.md).
-    with run.request(f"cursor {kind}", excuse=lambda: run.reshardings["still"] > max(before, 1)):
+
+    def excuse(text: str) -> bool:
+        """The next resharding or a drain removes the old documents (resharding.md)."""
+        return "old order is no longer kept" in text and (run.reshardings["still"] > max(before, 1) or began < run.drains_until)
+
+    with run.request(f"cursor {kind}", excuse):
         cursor: Iterable[Doc]
         if kind == "pipeline":
             cursor = still.aggregate([{"$set": {"c": 1}}], batchSize=100)
