@@ -41,7 +41,8 @@ Task Drop(Command& command) {
   v1::DropCollectionRequest request;
   v1::DropCollectionResponse response;
   request.set_name(command.collection);
-  if (status.ok()) status = co_await ChangeCollections(command, request, &response);
+  // AdminCalls refreshes the routes after a drop.
+  if (status.ok()) status = co_await CallAdmin(command, request, &response);
   if (IsMissingCollection(status)) co_return Error(Code::kNamespaceNotFound, "ns not found");
   command.reply.Append("nIndexesWas", static_cast<int32_t>(indexes.size())).Append("ns", command.collection);
   co_return status;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/polling.h"
 #include "mongo/cluster_time.h"
 #include "mongo/concerns.h"
 #include "rpc/scram.h"
@@ -189,8 +190,7 @@ Task Command::PauseBeforeAskingAgain() {
   if (cancelled()) co_return absl::CancelledError("the proxy is shutting down");
   if (max_time && now >= began + *max_time)
     co_return absl::DeadlineExceededError("the work continues in the background");
-  const auto pause = std::clamp<std::chrono::nanoseconds>((now - began) / 10, std::chrono::milliseconds(1),
-                                                          std::chrono::milliseconds(200));
+  const std::chrono::nanoseconds pause = PauseBetweenLooks(now - began);
   co_return co_await UntilDone(
       [&](const frames::Done& done) { shared.timer.After(pause, [done] { done(absl::OkStatus()); }); });
 }

@@ -65,7 +65,7 @@ class Command {
 
   // Runs a function that may block.
   Task OnWorker(const std::function<absl::Status()>& work);
-  // Waits a tenth of the time that the command has run, from 1 to 200 ms. Fails if the command should end.
+  // Waits a small part of the time that the command has run (common/polling.h). Fails if the command should end.
   Task PauseBeforeAskingAgain();
   MonotonicTime DeadlineOr(std::chrono::nanoseconds otherwise) const { return call_->DeadlineOr(otherwise); }
 

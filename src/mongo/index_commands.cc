@@ -6,7 +6,7 @@
 #include "mongo/commands.h"
 #include "mongo/index_specs.h"
 #include "mongo/reading.h"
-#include "rpc/status.h"
+#include "proxy/write/failed_index.h"
 
 namespace terrane::mongo {
 namespace {
@@ -74,17 +74,8 @@ Task Register(Command& command, const Indexes& present, Indexes& wanted, std::ve
 }
 
 absl::Status WhyFailed(const v1::Index& index) {
-  // The shards give only a sentence (shard/jobs/index_steps.cc).
-  constexpr std::string_view kDuplicate = "two documents have the same value: ";
-  const std::string_view problem = index.problem();
-  if (!problem.starts_with(kDuplicate))
-    return Error(Code::kCannotCreateIndex, "Index build failed: ", index.name(), ": ", problem);
-  v1::ErrorDetail detail;
-  detail.set_reason(v1::ErrorDetail::DUPLICATE_KEY);
-  detail.mutable_duplicate()->set_index(index.name());
-  detail.mutable_duplicate()->set_key(index.key());
-  detail.mutable_duplicate()->set_values(document::DocumentFromJson(problem.substr(kDuplicate.size())).value_or(""));
-  return rpc::WithDetail(absl::AlreadyExistsError(index.problem()), detail);
+  if (absl::Status error = proxy::ErrorOfFailedIndex(index); absl::IsAlreadyExists(error)) return error;
+  return Error(Code::kCannotCreateIndex, "Index build failed: ", index.name(), ": ", index.problem());
 }
 
 // Returns whether all wanted indexes are ready.
@@ -173,10 +164,11 @@ Task CreateIndexes(Command& command) {
     wanted.push_back(*std::move(index));
   }
   // Another client may drop the collection, and begin to create it again, before the indexes are registered.
-  constexpr int kAttempts = 3;
+  // The first attempt may also meet routes that still have a dropped collection.
+  constexpr int kAttempts = 4;
   for (int attempt = 1;; ++attempt) {
     std::shared_ptr<const proxy::OpenCollection> collection;
-    TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
+    if (attempt > 1) TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
     TERRANE_CO_RETURN_IF_ERROR(co_await Open(command, IfMissing::kCreate, &collection));
     const absl::Status status = co_await BuildIndexes(command, wanted);
     if (attempt == kAttempts || (!IsMissingCollection(status) && !absl::IsFailedPrecondition(status))) co_return status;
