@@ -137,6 +137,19 @@ TEST_F(PipelinesTest, OutReplacesACollectionWhollyOrNotAtAll) {
   ExpectNoTemporaryCollection();
 }
 
+TEST_F(PipelinesTest, OutFailsWhenAResultCannotBeIndexed) {
+  Start();
+  Fill(1000);
+  Do(Inserting("{'_id': 'old'}", "d"));
+  Do("{'createIndexes': 'd', 'indexes': [{'key': {'n': 1}, 'name': 'n'}, {'key': {'a': 1, 'b': 1}, 'name': 'ab'}]}");
+  for (const std::string limit : {"{'$limit': 1}", "{'$limit': 1000}"}) {
+    EXPECT_THAT(Results("c", limit + ", {'$set': {'a': [1, 2], 'b': [3, 4]}}, {'$out': 'd'}"),
+                HasSubstr("'code': 171"));
+    EXPECT_EQ(Content("d"), "{'_id': 'old'}");
+    ExpectNoTemporaryCollection();
+  }
+}
+
 TEST_F(PipelinesTest, MergesAsItsOptionsSay) {
   Start();
   Do(Inserting("{'_id': 1, 'a': 10}, {'_id': 2, 'a': 20}"));

@@ -1,7 +1,6 @@
-// $out: fills a temporary collection that has the indexes of the target, and then gives it the target's name. So readers
-// see the old documents or the new ones, and after an error the target is as it was.
+// $out: fills a temporary collection, builds the indexes of the target on it, and then gives it the target's name. So
+// readers see the old documents or the new ones, and after an error the target is as it was.
 #include <algorithm>
-#include <chrono>
 #include <memory>
 #include <set>
 #include <string>
@@ -9,14 +8,14 @@
 #include <vector>
 
 #include "access/roles.h"
+#include "common/polling.h"
 #include "proxy/pipeline/pipeline_writer.h"
+#include "proxy/write/failed_index.h"
 #include "rpc/part_status.h"
 #include "terrane/v1/cluster.pb.h"
 
 namespace terrane::proxy {
 namespace {
-
-constexpr std::chrono::milliseconds kBetweenLooksAtIndexes{20};
 
 class OutWriter final : public PipelineWriter {
  public:
@@ -29,10 +28,9 @@ class OutWriter final : public PipelineWriter {
       if (!checked.ok()) return done(checked);
       ListIndexesOfTarget([this, done](const absl::Status& listed) {
         if (!listed.ok()) return done(listed);
-        copied_ = Definitions();
+        copied_ = indexes_;
         may_exist_ = true;
-        Create(temporary_,
-               [this, done](const absl::Status& created) { created.ok() ? CopyIndexes(0, done) : done(created); });
+        Create(temporary_, done);
       });
     });
   }
@@ -50,17 +48,21 @@ class OutWriter final : public PipelineWriter {
 
   void Close(const absl::Status& outcome, const frames::Done& done) override {
     if (!outcome.ok()) return CleanUp(outcome, done);
+    CopyIndexes(0, [this, done](const absl::Status& built) { built.ok() ? Replace(done) : CleanUp(built, done); });
+  }
+
+ private:
+  void Replace(const frames::Done& done) {
     CheckTarget([this, done](const absl::Status& checked) {
       if (!checked.ok()) return CleanUp(checked, done);
       ListIndexesOfTarget([this, done](absl::Status status) {
-        if (status.ok() && Definitions() != copied_)
+        if (status.ok() && Definitions(indexes_) != Definitions(copied_))
           status = FailedPrecondition("the indexes of ", target_, " have changed while the pipeline ran");
         status.ok() ? Rename(done) : CleanUp(status, done);
       });
     });
   }
 
- private:
   void Rename(const frames::Done& done) {
     v1::RenameCollectionRequest request;
     request.set_name(temporary_);
@@ -79,10 +81,10 @@ class OutWriter final : public PipelineWriter {
     });
   }
 
-  // Of indexes_. Another $out may have replaced the target by a collection with the same indexes under other ids.
-  std::set<std::string> Definitions() const {
+  // Another $out may have replaced the target by a collection with the same indexes under other ids.
+  static std::set<std::string> Definitions(const std::vector<v1::Index>& indexes) {
     std::set<std::string> definitions;
-    for (v1::Index index : indexes_) {
+    for (v1::Index index : indexes) {
       index.clear_id();
       index.clear_state();
       index.clear_format();
@@ -115,25 +117,32 @@ class OutWriter final : public PipelineWriter {
   }
 
   void CopyIndexes(size_t next, const frames::Done& done) {
-    if (indexes_.empty()) return done(absl::OkStatus());
-    if (next == indexes_.size()) return AwaitIndexes(context_.deadline(), done);
+    if (copied_.empty()) return done(absl::OkStatus());
+    if (next == copied_.size()) return AwaitIndexes(context_.statement.clock().Now(), done);
     v1::CreateIndexRequest request;
     request.set_collection(temporary_);
-    *request.mutable_index() = indexes_[next];
+    *request.mutable_index() = copied_[next];
     Administer<v1::CreateIndexResponse>(request, [this, next, done](const absl::Status& status, const auto&) {
       status.ok() ? CopyIndexes(next + 1, done) : done(status);
     });
   }
 
-  // Only a unique index that is ready refuses duplicates.
-  void AwaitIndexes(MonotonicTime deadline, const frames::Done& done) {
-    ListIndexes(temporary_, [this, deadline, done](const absl::Status& status) {
+  // The time of a build grows with the results, so only a deadline of the whole statement limits it.
+  void AwaitIndexes(MonotonicTime began, const frames::Done& done) {
+    ListIndexes(temporary_, [this, began, done](const absl::Status& status) {
       const auto is_ready = [](const v1::Index& index) { return index.state() == v1::Index::READY; };
       if (!status.ok() || std::ranges::all_of(indexes_, is_ready)) return done(status);
-      if (context_.statement.clock().Now() >= deadline)
-        return done(absl::DeadlineExceededError(StrCat("the indexes of ", target_, " were not copied in time")));
-      const auto again = [this, deadline, done] { AwaitIndexes(deadline, done); };
-      context_.statement.environment->calls->timer->After(kBetweenLooksAtIndexes, context_.strand->Await(again));
+      const auto failed = std::ranges::find(indexes_, v1::Index::FAILED, &v1::Index::state);
+      if (failed != indexes_.end()) return done(ErrorOfFailedIndex(*failed));
+      const frames::Call* const caller = context_.statement.caller;
+      if (caller != nullptr && caller->cancelled()) return done(absl::CancelledError("the caller went away"));
+      const auto& calls = *context_.statement.environment->calls;
+      if (calls.in_flight->ended()) return done(Unavailable("this proxy is shutting down"));
+      const MonotonicTime now = context_.statement.clock().Now();
+      if (now >= context_.deadline())
+        return done(absl::DeadlineExceededError(StrCat("the indexes of ", target_, " were not built in time")));
+      const auto again = [this, began, done] { AwaitIndexes(began, done); };
+      calls.timer->After(PauseBetweenLooks(now - began), context_.strand->Await(again));
     });
   }
 
@@ -156,7 +165,7 @@ class OutWriter final : public PipelineWriter {
   const std::string temporary_;
   bool may_exist_ = false;  // the temporary collection
   std::vector<v1::Index> indexes_;
-  std::set<std::string> copied_;  // the definitions that the target had at the beginning
+  std::vector<v1::Index> copied_;  // those that the target had at the beginning
 };
 
 }  // namespace
