@@ -2,13 +2,13 @@
 
 #include <algorithm>
 #include <map>
-#include <thread>
 #include <utility>
 
 #include "absl/strings/str_join.h"
 #include "backup/backup_archive.h"
 #include "backup/restore_documents.h"
 #include "backup/restore_layout.h"
+#include "client/index_builds.h"
 #include "common/plural.h"
 #include "common/units.h"
 #include "terrane/v1/placement.pb.h"
@@ -16,7 +16,8 @@
 namespace terrane::tools {
 namespace {
 
-constexpr std::chrono::milliseconds kBetweenLooksAtRestore(100);
+// So many collections build their indexes at once, which gives work to several shards.
+constexpr int kCollectionsBuiltAtOnce = 8;
 // Names the backup while it is restored, so that --resume continues nothing else.
 // Follow the name in the setting. A resumed restore must not go back: after the first change the digests of the copy no
 // longer hold, and a unique index may refuse the changes.
@@ -63,10 +64,9 @@ class Restorer {
       TERRANE_RETURN_IF_ERROR(Enter(kAtIndexes));
     }
     TERRANE_RETURN_IF_ERROR(SetTags());
-    for (const v1::Collection& collection : catalog().collections()) {
-      TERRANE_RETURN_IF_ERROR(Annotate(BuildIndexes(collection), collection.name()));
+    TERRANE_RETURN_IF_ERROR(BuildIndexes());
+    for (const v1::Collection& collection : catalog().collections())
       TERRANE_RETURN_IF_ERROR(Annotate(SetZonesAndPins(collection), collection.name()));
-    }
     for (const auto& [name, value] : catalog().settings()) {
       if (name != kRestoreSetting && name != kSettingOfCopies)
         TERRANE_RETURN_IF_ERROR(client_.SetSetting(name, value, settings_.call));
@@ -184,7 +184,18 @@ class Restorer {
     });
   }
 
-  absl::Status BuildIndexes(const v1::Collection& collection) {
+  absl::Status BuildIndexes() {
+    const auto& collections = catalog().collections();
+    int begun = 0;
+    for (int built = 0; built < collections.size(); ++built) {
+      for (; begun < std::min(built + kCollectionsBuiltAtOnce, collections.size()); ++begun)
+        TERRANE_RETURN_IF_ERROR(Annotate(CreateIndexes(collections[begun]), collections[begun].name()));
+      TERRANE_RETURN_IF_ERROR(Annotate(AwaitIndexes(collections[built]), collections[built].name()));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status CreateIndexes(const v1::Collection& collection) {
     for (const v1::Index& index : collection.indexes()) {
       if (index.state() == v1::Index::FAILED) continue;
       v1::CreateIndexRequest request;
@@ -192,19 +203,18 @@ class Restorer {
       *request.mutable_index() = index;
       TERRANE_RETURN_IF_ERROR(client_.CreateIndex(request, settings_.call).status());
     }
-    for (bool building = !collection.indexes().empty(); building;) {
-      TERRANE_ASSIGN_OR_RETURN(const v1::ListIndexesResponse list,
-                               client_.ListIndexes(collection.name(), settings_.call));
-      building = false;
-      for (const v1::IndexInfo& info : list.indexes()) {
-        if (info.index().state() == v1::Index::FAILED) TERRANE_RETURN_IF_ERROR(CheckFailed(collection, info.index()));
-        if (info.index().state() != v1::Index::BUILDING || std::exchange(building, true)) continue;
-        TERRANE_RETURN_IF_ERROR(
-            tell_(StrCat("building the index ", info.index().name(), " of ", collection.name(), ": ",
-                         FormatCount(info.documents_added()), " of ", FormatCount(info.documents()))));
-      }
-      if (building) std::this_thread::sleep_for(kBetweenLooksAtRestore);
-    }
+    return absl::OkStatus();
+  }
+
+  absl::Status AwaitIndexes(const v1::Collection& collection) {
+    if (collection.indexes().empty()) return absl::OkStatus();
+    const auto show = [&](const v1::IndexInfo& info) {
+      return tell_(StrCat("building the index ", info.index().name(), " of ", collection.name(), ": ",
+                          FormatCount(info.documents_added()), " of ", FormatCount(info.documents())));
+    };
+    TERRANE_ASSIGN_OR_RETURN(const std::vector<v1::Index> failed,
+                             client::AwaitIndexBuilds(client_, collection.name(), settings_.call, show));
+    for (const v1::Index& index : failed) TERRANE_RETURN_IF_ERROR(CheckFailed(collection, index));
     return absl::OkStatus();
   }
 
@@ -213,9 +223,8 @@ class Restorer {
     const auto saved = std::ranges::find(collection.indexes(), failed.name(), &v1::Index::name);
     if (saved != collection.indexes().end() && saved->state() == v1::Index::READY)
       return FailedPrecondition("the index ", failed.name(), " cannot be built: ", failed.problem());
-    const std::string warning =
-        StrCat("the index ", failed.name(), " of ", collection.name(), " cannot be built: ", failed.problem());
-    if (std::ranges::count(plan_.warnings, warning) == 0) plan_.warnings.push_back(warning);
+    plan_.warnings.push_back(
+        StrCat("the index ", failed.name(), " of ", collection.name(), " cannot be built: ", failed.problem()));
     return absl::OkStatus();
   }
 

@@ -3,16 +3,12 @@
 #include <algorithm>
 #include <thread>
 
+#include "common/polling.h"
 #include "cutover/collections.h"
 #include "cutover/to_terrane.h"
 #include "document/extended_json.h"
 
 namespace terrane::cutover {
-namespace {
-
-constexpr std::chrono::milliseconds kBetweenIndexLooks(50);
-
-}  // namespace
 
 absl::StatusOr<ImportedTable> ImportTable(Sides sides, size_t collection, bool replaces,
                                           const std::function<absl::Status(int64_t rows)>& progress) {
@@ -31,12 +27,16 @@ absl::StatusOr<ImportedTable> ImportTable(Sides sides, size_t collection, bool r
   const auto note = [&](const std::string& text) {
     if (std::find(result.notes.begin(), result.notes.end(), text) == result.notes.end()) result.notes.push_back(text);
   };
-  for (const relational::WantedIndex& index : sides.model.TableIndexes(collection)) {
-    absl::StatusOr<bool> ready;
+  // Builds that begin together share a pass over the documents. Each is awaited alone, because it may fail alone.
+  const std::vector<relational::WantedIndex> indexes = sides.model.TableIndexes(collection);
+  const auto began = std::chrono::steady_clock::now();
+  absl::StatusOr<bool> ready = EnsureIndexes(sides.terrane, name, indexes, note);
+  if (!absl::IsAlreadyExists(ready.status())) TERRANE_RETURN_IF_ERROR(ready.status());
+  for (const relational::WantedIndex& index : indexes) {
     while ((ready = EnsureIndexes(sides.terrane, name, {index}, note)).ok() && !*ready) {
       TERRANE_RETURN_IF_ERROR(progress(pass.rows));
       TERRANE_RETURN_IF_ERROR(sides.mysql.CheckAlive());
-      std::this_thread::sleep_for(kBetweenIndexLooks);
+      std::this_thread::sleep_for(PauseBetweenLooks(std::chrono::steady_clock::now() - began));
     }
     if (!absl::IsAlreadyExists(ready.status())) TERRANE_RETURN_IF_ERROR(ready.status());
     if (!ready.ok()) note(std::string(MessageOf(ready.status())));

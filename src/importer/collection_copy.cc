@@ -7,6 +7,7 @@
 #include "absl/strings/str_format.h"
 #include "common/clock.h"
 #include "common/plural.h"
+#include "common/polling.h"
 #include "document/extended_json.h"
 #include "importer/comparison.h"
 #include "importer/source_schema.h"
@@ -18,7 +19,6 @@ namespace {
 constexpr int64_t kBatchesSentAgain = 4;
 constexpr size_t kComparisonMemory = size_t{32} << 20;
 constexpr int64_t kComparedBetweenUpdates = 100;
-constexpr std::chrono::milliseconds kBetweenBuildChecks{100};
 
 // The progress of one pass over a collection.
 class PassProgress {
@@ -86,7 +86,7 @@ class CollectionCopy {
     const int64_t skip = GuessResumePosition();
     if (skip > 0) line_.Keep(StrCat(name_, ": resuming after ", Plural(skip, "document")));
     if (!options_.compare_only) TERRANE_RETURN_IF_ERROR(CopyDocuments(skip));
-    for (const v1::Index& index : indexes_) TERRANE_RETURN_IF_ERROR(CopyIndex(index));
+    TERRANE_RETURN_IF_ERROR(CopyIndexes());
     TERRANE_RETURN_IF_ERROR(Compare());
     if (skip > 0 && result_.missing.count > 0) {
       line_.Keep(
@@ -165,22 +165,42 @@ class CollectionCopy {
     return absl::OkStatus();
   }
 
-  absl::Status CopyIndex(const v1::Index& index) {
-    absl::Status status = AwaitIndex(index);
-    if (absl::IsNotFound(status) && !options_.compare_only) {
-      v1::CreateIndexRequest request;
-      request.set_collection(name_);
-      *request.mutable_index() = index;
-      const auto created = target_.CreateIndex(std::move(request), Call());
-      status = created.ok() ? AwaitIndex(created->index()) : created.status();
+  // Creates all before it waits for one, so that they share a pass over the documents.
+  absl::Status CopyIndexes() {
+    if (indexes_.empty()) return absl::OkStatus();
+    TERRANE_ASSIGN_OR_RETURN(const v1::ListIndexesResponse present, target_.ListIndexes(name_, Call()));
+    std::vector<absl::StatusOr<v1::Index>> begun;
+    for (const v1::Index& index : indexes_) {
+      TERRANE_RETURN_IF_ERROR(CheckInterrupt());
+      begun.push_back(BeginIndex(index, present));
+      if (!TargetRefuses(begun.back().status())) TERRANE_RETURN_IF_ERROR(begun.back().status());
     }
-    if (status.ok()) ++result_.indexes;
-    if (!TargetRefuses(status) && !absl::IsNotFound(status)) return status;
-    result_.not_copied.push_back(StrCat("index ", index.name(), ": ", MessageOf(status)));
+    for (size_t i = 0; i < begun.size(); ++i) {
+      absl::Status status = begun[i].ok() ? AwaitIndex(*begun[i]) : begun[i].status();
+      if (status.ok()) {
+        ++result_.indexes;
+      } else if (TargetRefuses(status) || absl::IsNotFound(status)) {
+        result_.not_copied.push_back(StrCat("index ", indexes_[i].name(), ": ", MessageOf(status)));
+      } else {
+        return status;
+      }
+    }
     return absl::OkStatus();
   }
 
+  // Returns the definition to wait for.
+  absl::StatusOr<v1::Index> BeginIndex(const v1::Index& index, const v1::ListIndexesResponse& present) {
+    const auto agrees = [&](const v1::IndexInfo& info) { return IndexesAgree(info.index(), index); };
+    if (options_.compare_only || std::ranges::any_of(present.indexes(), agrees)) return index;
+    v1::CreateIndexRequest request;
+    request.set_collection(name_);
+    *request.mutable_index() = index;
+    TERRANE_ASSIGN_OR_RETURN(const v1::CreateIndexResponse created, target_.CreateIndex(std::move(request), Call()));
+    return created.index();
+  }
+
   absl::Status AwaitIndex(const v1::Index& index) {
+    const MonotonicTime began = Clock::System()->Now();
     while (true) {
       TERRANE_RETURN_IF_ERROR(CheckInterrupt());
       TERRANE_ASSIGN_OR_RETURN(const v1::ListIndexesResponse list, target_.ListIndexes(name_, Call()));
@@ -193,7 +213,7 @@ class CollectionCopy {
       }
       line_.Update(StrCat(name_, "  building index ", index.name(), "  ", Count(found->documents_added()), " of ",
                           Count(found->documents()), found->waiting().empty() ? "" : "; waits: " + found->waiting()));
-      std::this_thread::sleep_for(kBetweenBuildChecks);
+      std::this_thread::sleep_for(PauseBetweenLooks(Clock::System()->Now() - began));
     }
   }
 
