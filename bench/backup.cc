@@ -4,8 +4,7 @@
 #include <future>
 #include <thread>
 
-#include "backup/backup_maker.h"
-#include "backup/restorer.h"
+#include "backup_calls.h"
 #include "chunk_moves.h"
 #include "common/directories.h"
 #include "common/private_file.h"
@@ -20,26 +19,8 @@ constexpr const char* kBackupCollection = "bench.backup";
 constexpr int kBackupShards = 2;
 constexpr std::chrono::minutes kBackupDeadline(1);
 
-absl::Status TellNobody(const std::string&) {
-  return absl::OkStatus();
-}
-
-absl::StatusOr<double> SecondsOf(const std::function<absl::Status()>& work) {
-  const auto start = std::chrono::steady_clock::now();
-  TERRANE_RETURN_IF_ERROR(work());
-  return std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count();
-}
-
 absl::StatusOr<std::unique_ptr<client::Client>> ClientForBackup(const local_cluster::LocalCluster& cluster) {
   return client::Client::Connect({.proxies = cluster.ProxyEndpoints(), .deadline = kBackupDeadline});
-}
-
-// As `terrane backup create`.
-absl::StatusOr<tools::MadeBackup> BackUp(client::Client& client, const std::filesystem::path& folder) {
-  TERRANE_ASSIGN_OR_RETURN(const auto store, tools::OpenBackupStore(folder, "", std::chrono::minutes(1), nullptr));
-  tools::BackupMaker maker(&client, store.get(), {.deadline = kBackupDeadline}, TellNobody, [](const std::string&) {});
-  TERRANE_RETURN_IF_ERROR(maker.Begin());
-  return maker.Make();
 }
 
 // One thread reads each file, writes it and syncs it.
@@ -62,8 +43,7 @@ absl::Status CopyFilesPlainly(const std::filesystem::path& from, const std::file
 absl::StatusOr<double> SecondsToRestore(const BenchOptions& options, const std::filesystem::path& folder) {
   TERRANE_ASSIGN_OR_RETURN(const auto cluster, StartCluster(options, "restored", kBackupShards));
   TERRANE_ASSIGN_OR_RETURN(const auto client, ClientForBackup(*cluster));
-  TERRANE_ASSIGN_OR_RETURN(const auto store, tools::OpenBackupStore(folder, "", std::chrono::minutes(1), nullptr));
-  return SecondsOf([&] { return tools::Restore(*client, *store, {}, TellNobody).status(); });
+  return SecondsOf([&] { return RestoreFrom(*client, folder); });
 }
 
 // Two clients read and update documents in turn, while `background` runs again and again. It may be null.

@@ -2,6 +2,8 @@
 
 #include <thread>
 
+#include "client/index_builds.h"
+#include "common/polling.h"
 #include "document/builder.h"
 #include "document/shard_key.h"
 
@@ -17,13 +19,19 @@ absl::Status CreateCollection(client::Client* client, const std::string& name, i
 }
 
 std::string MovedDocument(int64_t n) {
-  std::string pad(480, ' ');
+  std::string pad(455, ' ');
   uint64_t state = static_cast<uint64_t>(n) * 6364136223846793005u + 1;
   for (char& c : pad) {
     state = state * 6364136223846793005u + 1442695040888963407u;
     c = static_cast<char>('a' + (state >> 33) % 26);
   }
-  return document::Builder().Append("_id", n).Append("v", int64_t{0}).Append("pad", pad).Finish();
+  return document::Builder()
+      .Append("_id", n)
+      .Append("v", int64_t{0})
+      .Append("customer", static_cast<int32_t>(n * 7919 % 50'000))
+      .Append("total", static_cast<int32_t>((state >> 33) % 100'000))
+      .Append("pad", pad)
+      .Finish();
 }
 
 absl::Status FillInOrder(client::Client* client, const std::string& name, int64_t documents, int chunks) {
@@ -46,11 +54,13 @@ absl::Status FillInOrder(client::Client* client, const std::string& name, int64_
   return absl::OkStatus();
 }
 
+absl::Status IndexMovedDocuments(client::Client* client, const std::string& name) {
+  return client::BuildPlainIndexes(*client, name, {R"({"customer": 1})", R"({"total": 1})"});
+}
+
 absl::StatusOr<Migration> MoveAndWait(client::Client* client, const std::string& collection,
                                       const terrane::v1::Chunk& chunk, const std::string& target) {
-  // Asking costs CPU time too, so a long move is asked less often.
-  constexpr std::chrono::milliseconds kLongestWait{100};
-  std::chrono::milliseconds wait{10};
+  const auto began = std::chrono::steady_clock::now();
   terrane::v1::MoveChunkRequest request;
   request.set_collection(collection);
   request.set_key(chunk.range().min());
@@ -63,8 +73,7 @@ absl::StatusOr<Migration> MoveAndWait(client::Client* client, const std::string&
     if (migration.stage() == Migration::ABORTED || migration.stage() == Migration::ROLLED_BACK) {
       return FailedPrecondition("move ", migration.id(), " was aborted: ", migration.reason());
     }
-    std::this_thread::sleep_for(wait);
-    wait = std::min(kLongestWait, wait + std::chrono::milliseconds(2));
+    std::this_thread::sleep_for(PauseBetweenLooks(std::chrono::steady_clock::now() - began));
   }
 }
 

@@ -30,6 +30,7 @@ constexpr Section kSections[] = {
     {"raft-host", BenchRaftHost},
     {"move", BenchMove},
     {"large-move", BenchLargeMove, true},
+    {"indexed", BenchIndexed, true},
     {"moves-under-load", BenchMovesUnderLoad, true},
     {"many-chunks", BenchManyChunks, true},
     {"pauses", BenchPauses},
@@ -68,8 +69,6 @@ int RunSections(const BenchOptions& options, const std::vector<std::string>& nam
 void AddMongodbOptions(CommandLine* command_line, MongodbOptions* options) {
   command_line->Add("parts", &options->parts,
                     "section mongodb: only these of queries, requests, writes, chunks, moves");
-  command_line->Add("orders", &options->orders, 0, 100'000'000,
-                    "section mongodb: documents; 0 means 500000, and 200000 for chunks and moves");
   command_line->Add("shards", &options->shards, 0, 16,
                     "section mongodb: shards, hashed by _id; 0 means one process; chunks and moves always have 2");
   command_line->Add("replicas", &options->replicas, 1, 5, "section mongodb: replicas of each shard, 1, 3 or 5");
@@ -91,6 +90,10 @@ int Main(int argc, char** argv) {
   command_line.Add("sections", &names, "only these: " + known);
   command_line.Add("peers", &peers, "also the section peers, beside PostgreSQL, which `./dev bench` installs");
   command_line.Add("megabytes", &options.megabytes, 1, 100'000, "size of the chunk in the section large-move");
+  command_line.Add(
+      "orders", &options.orders, 0, 100'000'000,
+      "sections indexed and mongodb: documents; 0 means 500000, and 200000 for the parts chunks and moves");
+  command_line.Add("cache-mib", &options.cache_mib, 16, 1'000'000, "cache of each shard in the section indexed");
   AddMongodbOptions(&command_line, &options.mongodb);
   command_line.Add("dir", &directory, "where data goes (default: a new directory under /tmp)");
   command_line.Add("report", &report, "file to write");
@@ -102,8 +105,11 @@ int Main(int argc, char** argv) {
     }
   }
   if (options.mongodb != MongodbOptions() && !Contains(names, "mongodb")) {
-    std::fprintf(stderr,
-                 "error: --parts, --orders, --shards, --replicas, --least and --mean need --sections mongodb\n");
+    std::fprintf(stderr, "error: --parts, --shards, --replicas, --least and --mean need --sections mongodb\n");
+    return kExitUsage;
+  }
+  if (options.orders != 0 && !Contains(names, "mongodb") && !Contains(names, "indexed")) {
+    std::fprintf(stderr, "error: --orders needs --sections indexed or mongodb\n");
     return kExitUsage;
   }
   const bool all = names.empty();

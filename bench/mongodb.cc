@@ -30,7 +30,7 @@ absl::StatusOr<int> RunVersus(const BenchOptions& options, const std::string& ac
       action,
       "--programs=" + options.programs.string(),
       "--dir=" + options.directory.string(),
-      StrCat("--orders=", mongodb.orders),
+      StrCat("--orders=", options.orders),
       StrCat("--shards=", mongodb.shards),
       StrCat("--replicas=", mongodb.replicas),
       StrCat("--least=", mongodb.least),

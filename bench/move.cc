@@ -109,6 +109,7 @@ absl::Status BenchMove(const BenchOptions& options, Table* table) {
               static_cast<double>(ShardBytesToFiles(*cluster) - written_before) / static_cast<double>(document_bytes),
               "x", std::nullopt, "", "log, oplog and document, compactions so far included"});
 
+  TERRANE_RETURN_IF_ERROR(IndexMovedDocuments(client.get(), kCollection));
   TERRANE_ASSIGN_OR_RETURN(std::vector<terrane::v1::Chunk> chunks, ChunksOf(client.get(), kCollection));
   const auto other = [&] { return chunks[0].shard() == "s1" ? std::string("s2") : std::string("s1"); };
   TERRANE_ASSIGN_OR_RETURN(const terrane::v1::Migration quiet,
@@ -116,7 +117,7 @@ absl::Status BenchMove(const BenchOptions& options, Table* table) {
   TERRANE_ASSIGN_OR_RETURN(const double plain, PlainCopy(options.directory, documents));
   table->Add({"move, quiet", "copy rate", quiet.figures().copy_mb_per_s(), "MB/s", plain, "plain scan+SST+ingest", ""});
   table->Add({"move, quiet", "whole move", static_cast<double>(quiet.finished_ms() - quiet.created_ms()) / 1000, "s",
-              std::nullopt, "", StrCat(quiet.figures().bytes() / 1'000'000, " MB, verification included")});
+              std::nullopt, "", StrCat(quiet.figures().bytes() / 1'000'000, " MB, indexes and verification included")});
 
   TERRANE_ASSIGN_OR_RETURN(const LoadResult idle, Foreground(proxy, documents, options.Length()));
   TERRANE_ASSIGN_OR_RETURN(chunks, ChunksOf(client.get(), kCollection));
@@ -141,6 +142,7 @@ absl::Status BenchLargeMove(const BenchOptions& options, Table* table) {
   TERRANE_ASSIGN_OR_RETURN(auto client, client::Client::Connect({.proxies = cluster->ProxyEndpoints(),
                                                                  .deadline = std::chrono::minutes(5)}));
   TERRANE_RETURN_IF_ERROR(FillInOrder(client.get(), kCollection, documents, 1));
+  TERRANE_RETURN_IF_ERROR(IndexMovedDocuments(client.get(), kCollection));
   std::optional<double> plain;
   if (megabytes <= kMostMegabytesForPeers) {
     TERRANE_ASSIGN_OR_RETURN(plain, PlainCopy(options.directory, documents));
@@ -161,7 +163,7 @@ absl::Status BenchLargeMove(const BenchOptions& options, Table* table) {
                          static_cast<double>(moved.finished_ms() - moved.created_ms());
     table->Add(
         {section, StrCat(way, ": copy"), moved.figures().copy_mb_per_s(), "MB/s", plain, "plain scan+SST+ingest", ""});
-    table->Add({section, StrCat(way, ": with verification"), whole, "MB/s", plain, "plain scan+SST+ingest", ""});
+    table->Add({section, StrCat(way, ": whole move"), whole, "MB/s", plain, "plain scan+SST+ingest", ""});
     table->Add({section, StrCat(way, ": largest process"), memory, "MB", std::nullopt, "", "cache of 64 MiB"});
   }
   return absl::OkStatus();

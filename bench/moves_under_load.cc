@@ -120,8 +120,8 @@ void AddMovingRows(const std::string& section, const MovingFigures& moving, cons
   const auto count = static_cast<int64_t>(moving.longest_write_us.Count());
   const std::string moves = StrCat(count, " moves");
   table->Add({section, "moved", moving.megabytes / moving.seconds, "MB/s", std::nullopt, "",
-              StrCat("verification included; ", FormatBytes(static_cast<int64_t>(1e6 * moving.megabytes) / count),
-                     " in a move")});
+              StrCat("indexes and verification included; ",
+                     FormatBytes(static_cast<int64_t>(1e6 * moving.megabytes) / count), " in a move")});
   table->Add(
       {section, "p50", MsAt(moving.tally.good_us, 0.5), "ms", MsAt(without.tally.good_us, 0.5), "without moves", ""});
   table->Add({section, "p99", MsAt(moving.tally.good_us, 0.99), "ms", MsAt(without.tally.good_us, 0.99),
@@ -142,6 +142,7 @@ absl::Status OnNewCluster(const BenchOptions& options,
                                                                       .deadline = std::chrono::seconds(60)}));
   TERRANE_RETURN_IF_ERROR(
       FillInOrder(admin.get(), kLoadedCollection, kLoadedChunks * kDocumentsOfAChunk, kLoadedChunks));
+  TERRANE_RETURN_IF_ERROR(IndexMovedDocuments(admin.get(), kLoadedCollection));
   MovesUnderLoad bench(admin.get());
   TERRANE_RETURN_IF_ERROR(bench.Connect(cluster->ProxyEndpoints().front()));
   return measure(*admin, bench);

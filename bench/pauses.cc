@@ -22,9 +22,15 @@ absl::Status BenchPauses(const BenchOptions& options, Table* table) {
   TERRANE_RETURN_IF_ERROR(CreateCollection(admin.get(), kPausedCollection, 1));
   std::vector<std::string> documents;
   for (int n = 0; n < kDocuments; ++n) {
-    documents.push_back(document::Builder().Append("_id", n).Append("v", int64_t{0}).Finish());
+    documents.push_back(document::Builder()
+                            .Append("_id", n)
+                            .Append("v", int64_t{0})
+                            .Append("customer", n % 200)
+                            .Append("total", n)
+                            .Finish());
   }
   TERRANE_RETURN_IF_ERROR(admin->Insert(kPausedCollection, documents).status());
+  TERRANE_RETURN_IF_ERROR(IndexMovedDocuments(admin.get(), kPausedCollection));
 
   TERRANE_ASSIGN_OR_RETURN(auto writer, client::Client::Connect({.proxies = {proxy}}));
   TERRANE_ASSIGN_OR_RETURN(auto reader, client::Client::Connect({.proxies = {proxy}}));

@@ -46,6 +46,20 @@ ProcessUsage UsageOf(pid_t pid) {
   return usage;
 }
 
+double PeakMemoryMb(pid_t pid) {
+  std::ifstream status(StrCat("/proc/", pid, "/status"));
+  double kibibytes = 0;
+  for (std::string word; status >> word;) {
+    if (word == "VmHWM:") status >> kibibytes;
+  }
+  return kibibytes * 1024 / 1e6;
+}
+
+bool ResetPeakMemory(pid_t pid) {
+  std::ofstream file(StrCat("/proc/", pid, "/clear_refs"));
+  return (file << "5" << std::flush).good();  // see proc(5)
+}
+
 std::vector<pid_t> ChildrenOf(pid_t pid) {
   std::vector<pid_t> children;
   for (const auto& entry : std::filesystem::directory_iterator("/proc")) {

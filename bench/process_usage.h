@@ -21,6 +21,10 @@ struct ProcessUsage {
 // All zero if there is no such process.
 ProcessUsage UsageOf(pid_t pid);
 
+// The most resident memory since the start of the process, or since the last reset. That returns false if it fails.
+double PeakMemoryMb(pid_t pid);
+bool ResetPeakMemory(pid_t pid);
+
 std::vector<pid_t> ChildrenOf(pid_t pid);
 
 // CPU time of a process and of its children, whether they still run or not. Only grows.

@@ -16,7 +16,6 @@ namespace terrane::bench {
 // Arguments of mongodb/versus.py.
 struct MongodbOptions {
   std::vector<std::string> parts;  // empty: all
-  int64_t orders = 0;              // 0: the default of each part
   int64_t shards = 0;
   int64_t replicas = 1;
   double least = 0;
@@ -27,6 +26,8 @@ struct MongodbOptions {
 struct BenchOptions {
   bool quick = false;
   int64_t megabytes = 1000;         // of the large move
+  int64_t orders = 0;               // of the sections indexed and mongodb; 0: their defaults
+  int64_t cache_mib = 64;           // of each shard in the section indexed
   std::filesystem::path directory;  // an empty one of its own, on the disk to measure
   std::filesystem::path programs;
   MongodbOptions mongodb;
@@ -61,6 +62,8 @@ absl::Status BenchRaftHost(const BenchOptions& options, Table* table);
 absl::Status BenchMove(const BenchOptions& options, Table* table);
 // A large chunk moves there and back while nothing else runs: its speed, and the memory of the processes.
 absl::Status BenchLargeMove(const BenchOptions& options, Table* table);
+// Orders with four indexes are loaded, indexed, moved, resharded and restored: time, CPU and peak memory of the shards.
+absl::Status BenchIndexed(const BenchOptions& options, Table* table);
 // Open-loop reads and updates at half of the capacity, without and with chunks of 50 MB that move all the time.
 absl::Status BenchMovesUnderLoad(const BenchOptions& options, Table* table);
 // A metadata node and a proxy with a million chunks on 2,000 shards: start, memory, lookups and changes. Then three

@@ -9,6 +9,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_format.h"
 #include "client/client.h"
+#include "client/index_builds.h"
 #include "common/units.h"
 #include "common/version.h"
 #include "document/builder.h"
@@ -137,6 +138,21 @@ class Demo {
     return absl::OkStatus();
   }
 
+  absl::Status BuildIndexes(const char* collection, const std::vector<std::string>& keys) {
+    const auto start = DemoClock::now();
+    auto next_screen = start + kScreenInterval;
+    TERRANE_RETURN_IF_ERROR(client::BuildPlainIndexes(*admin_, collection, keys, [&](const v1::IndexInfo& info) {
+      if (info.documents() > 0 && DemoClock::now() >= next_screen) {
+        next_screen = DemoClock::now() + kScreenInterval;
+        const double fraction = static_cast<double>(info.documents_added()) / static_cast<double>(info.documents());
+        screen_.Progress(StrCat(collection, "  ", Screen::Bar(fraction), "  building indexes"));
+      }
+      return Interrupted();
+    }));
+    screen_.Say(StrCat(collection, ": ", keys.size(), " indexes built in ", Seconds(start)));
+    return absl::OkStatus();
+  }
+
   absl::Status Load() {
     TERRANE_RETURN_IF_ERROR(CreateCollection(kPackages, document::Builder().Append("_id", "hashed").Finish()));
     std::vector<std::string> packages;
@@ -154,13 +170,16 @@ class Demo {
           return true;
         }));
     package_count_ = static_cast<int64_t>(packages.size());
+    TERRANE_RETURN_IF_ERROR(BuildIndexes(kPackages, {R"({"section": 1, "size": -1})", R"({"depends": 1})"}));
     TERRANE_RETURN_IF_ERROR(CreateCollection(kOrders, document::Builder().Append("customer", "hashed").Finish()));
     int64_t next = 0;
-    return LoadWithProgress(kOrders, OrderCount(), [&](std::string* document) {
+    TERRANE_RETURN_IF_ERROR(LoadWithProgress(kOrders, OrderCount(), [&](std::string* document) {
       if (next == OrderCount()) return false;
       *document = GeneratedOrder(next++);
       return true;
-    });
+    }));
+    // The traffic changes `v`, so index entries change while their chunk moves.
+    return BuildIndexes(kOrders, {R"({"customer": 1})", R"({"state": 1, "v": -1})", R"({"lines.sku": 1})"});
   }
 
   // The chunks of the orders in key order, as they are now.
