@@ -37,7 +37,7 @@ std::shared_ptr<spdlog::logger> MakeLogger(spdlog::sink_ptr sink, LogLevel level
   logger->set_formatter(std::make_unique<spdlog::pattern_formatter>(
       "time=%Y-%m-%dT%H:%M:%S.%eZ level=%l pid=%P thread=%t %v", spdlog::pattern_time_type::utc));
   logger->set_level(ToSpdlog(level));
-  logger->flush_on(spdlog::level::err);
+  logger->flush_on(spdlog::level::info);  // the last lines of a killed process say what it was doing
   return logger;
 }
 
