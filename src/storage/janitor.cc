@@ -51,7 +51,7 @@ void Janitor::Schedule(CopyId copy, std::optional<KeyRange> range, std::function
   if (!range) references_->Close(copy);
   {
     std::lock_guard lock(mutex_);
-    waiting_.push_back({copy, std::move(range), std::move(done)});
+    waiting_.push_back({copy, std::move(range), std::move(done), ++scheduled_});
   }
   changed_.notify_all();
 }
@@ -111,8 +111,7 @@ void Janitor::Run() {
     busy_ = true;
     lock.unlock();
     std::shared_ptr<Database> database = database_();
-    absl::Status status =
-        drop->range ? DropPart(*database, drop->copy, *drop->range) : DropWhole(*database, drop->copy);
+    absl::Status status = drop->range ? DropPart(*database, drop->copy, *drop->range) : DropWhole(*database, *drop);
     database.reset();
     if (drop->done && !Interrupted()) drop->done(status);
     lock.lock();
@@ -121,17 +120,34 @@ void Janitor::Run() {
   }
 }
 
-absl::Status Janitor::DropWhole(Database& database, CopyId copy) {
+absl::Status Janitor::FlushFor(const Database& database, const Drop& drop) {
+  constexpr std::chrono::milliseconds kForMoreDrops(200);  // that can share the flush
+  std::unique_lock lock(mutex_);
+  const uint64_t before = scheduled_;
+  lock.unlock();
+  TERRANE_ASSIGN_OR_RETURN(const uint64_t applied, database.GetNumber(kAppliedName));
+  while (flushed_for_ < drop.number) {
+    TERRANE_ASSIGN_OR_RETURN(const uint64_t flushed, database.FlushedPosition());
+    if (flushed > applied) {
+      flushed_for_ = before;
+      break;
+    }
+    lock.lock();
+    if (changed_.wait_for(lock, kForMoreDrops, [this] { return stop_ || forget_; }))
+      return MakeStatus(absl::StatusCode::kCancelled, "the removal was interrupted");
+    const uint64_t scheduled = scheduled_;
+    lock.unlock();
+    TERRANE_ASSIGN_OR_RETURN(const bool durable, flush_.Try(database, "flushing before a drop"));
+    if (durable) flushed_for_ = scheduled;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Janitor::DropWhole(Database& database, const Drop& drop) {
   // Files are deleted durably at once. So everything written before must be durable first, above all the entry that
   // allows this.
-  TERRANE_ASSIGN_OR_RETURN(const uint64_t applied, database.GetNumber(kAppliedName));
-  while (true) {
-    TERRANE_ASSIGN_OR_RETURN(const bool durable, flush_.Try(database, applied, "flushing before a drop"));
-    if (durable) break;
-    std::unique_lock lock(mutex_);
-    if (changed_.wait_for(lock, std::chrono::milliseconds(500), [this] { return stop_ || forget_; }))
-      return MakeStatus(absl::StatusCode::kCancelled, "the removal was interrupted");
-  }
+  TERRANE_RETURN_IF_ERROR(FlushFor(database, drop));
+  const CopyId copy = drop.copy;
   RawRange range = CopyRange(copy);
   std::string end = range.max.value_or(std::string(64, '\xff'));
   rocksdb::WriteBatch rest;

@@ -42,11 +42,14 @@ class Janitor {
     CopyId copy;
     std::optional<KeyRange> range;
     std::function<void(absl::Status)> done;
+    uint64_t number = 0;
   };
 
   void Run();
   std::optional<Drop> TakeRunnable();
-  absl::Status DropWhole(Database& database, CopyId copy);
+  // Returns when all is durable that was written before this drop was scheduled.
+  absl::Status FlushFor(const Database& database, const Drop& drop);
+  absl::Status DropWhole(Database& database, const Drop& drop);
   absl::Status DropPart(Database& database, CopyId copy, const KeyRange& range);
   bool Interrupted() const;
   // Returns false if the work should end.
@@ -62,7 +65,10 @@ class Janitor {
   bool busy_ = false;
   bool forget_ = false;
   bool stop_ = false;
-  RareFlush flush_;  // used only by the thread
+  uint64_t scheduled_ = 0;  // number of the last drop
+  // Used only by the thread:
+  RareFlush flush_;
+  uint64_t flushed_for_ = 0;  // the drops up to this number
   std::thread thread_;
 };
 

@@ -2,8 +2,6 @@
 // requests feel. So on a busy store, a series of moves shares its flushes.
 #pragma once
 
-#include <optional>
-
 #include "common/clock.h"
 #include "common/status.h"
 #include "storage/database.h"
@@ -13,13 +11,11 @@ namespace terrane::storage {
 // Use it from one thread.
 class RareFlush {
  public:
-  // Returns whether all that was written up to now is durable, or at least all up to the applied position `since`. False:
-  // ask again later.
-  absl::StatusOr<bool> Try(const Database& database, std::optional<uint64_t> since, std::string_view context) {
+  // Returns whether all that was written up to now is durable. False: ask again later.
+  absl::StatusOr<bool> Try(const Database& database, std::string_view context) {
     constexpr uint64_t kEntriesOfABusyStore = 2000;
     constexpr std::chrono::seconds kBetweenFlushes(30);
     TERRANE_ASSIGN_OR_RETURN(const uint64_t flushed, database.FlushedPosition());
-    if (since && flushed > *since) return true;
     TERRANE_ASSIGN_OR_RETURN(const uint64_t applied, database.GetNumber(kAppliedName));
     const MonotonicTime now = Clock::System()->Now();
     if (applied > flushed + kEntriesOfABusyStore && now < not_before_) return false;

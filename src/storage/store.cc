@@ -214,7 +214,7 @@ class StoreImpl : public Store {
     }
     if (names.empty()) return absl::OkStatus();
     TERRANE_ASSIGN_OR_RETURN(const bool durable,
-                             segments_flush_.Try(*database, std::nullopt, "flushing before segments are removed"));
+                             segments_flush_.Try(*database, "flushing before segments are removed"));
     if (!durable) return absl::OkStatus();  // a later call removes them
     // Remove each file before its record. After a crash in between, the record is still there, and the removal is
     // repeated.
