@@ -45,7 +45,7 @@ class ApplyBatch {
   virtual void DeleteIndexEntry(CopyId copy, uint32_t index, std::string_view values, std::string_view shard_key,
                                 std::string_view id) = 0;
 
-  // Removes all entries of an index. Its id is not used again.
+  // Removes all entries of an index.
   virtual void DeleteIndex(CopyId copy, uint32_t index) = 0;
   // The documents that have an entry with these values, as pairs of shard key and id.
   virtual absl::StatusOr<std::vector<std::pair<std::string, std::string>>> FindIndexed(CopyId copy, uint32_t index,

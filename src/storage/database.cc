@@ -222,6 +222,8 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
       // Each insert asks several times for a key that is not there. The filter saves a search in memory each time.
       cf.memtable_prefix_bloom_size_ratio = 0.05;
       cf.memtable_whole_key_filtering = true;
+      // Only cursors read indexes. A filter of their whole keys would stay in memory for nothing.
+      table.whole_key_filtering = family != Family::kIndexes;
       break;
     case Family::kOplog:
     case Family::kState:

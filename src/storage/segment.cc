@@ -35,12 +35,12 @@ class SegmentWriterImpl : public SegmentWriter {
         copy_(copy),
         stem_(StrCat(SegmentNamePrefix(copy), label, "-", RandomName())),
         options_(options),
-        second_{Family::kRetries, {}, 0},
-        entries_{Family::kIndexes, {}, 0} {}
+        second_{Family::kRetries, {}, 0} {}
 
   ~SegmentWriterImpl() override {
     documents_.reset();
     retries_.reset();
+    entries_.reset();
     if (finished_) return;
     for (const std::string& name : made_) {
       EnvOf(options_.faults)->DeleteFile((directory_ / name).string()).PermitUncheckedError();
@@ -63,7 +63,7 @@ class SegmentWriterImpl : public SegmentWriter {
 
   absl::Status AddIndexEntry(uint32_t index, std::string_view values, std::string_view shard_key,
                              std::string_view id) override {
-    return Collect(&entries_, IndexKey(copy_, index, values, shard_key, id));
+    return Put(&entries_, Family::kIndexes, IndexKey(copy_, index, values, shard_key, id), {});
   }
 
   int64_t AddedBytes() const override { return built_.digest.documents.bytes + built_.digest.retries.bytes; }
@@ -72,7 +72,7 @@ class SegmentWriterImpl : public SegmentWriter {
     TERRANE_RETURN_IF_ERROR(Close(&documents_));
     TERRANE_RETURN_IF_ERROR(Close(&retries_));
     TERRANE_RETURN_IF_ERROR(WriteSorted(&second_));
-    TERRANE_RETURN_IF_ERROR(WriteSorted(&entries_));
+    TERRANE_RETURN_IF_ERROR(Close(&entries_));
     if (!built_.files.empty()) TERRANE_RETURN_IF_ERROR(SyncDirectory(options_.faults, directory_));
     finished_ = true;
     return built_;
@@ -146,8 +146,8 @@ class SegmentWriterImpl : public SegmentWriter {
   StoreOptions options_;
   std::unique_ptr<OpenFile> documents_;
   std::unique_ptr<OpenFile> retries_;
+  std::unique_ptr<OpenFile> entries_;
   SortedKeys second_;
-  SortedKeys entries_;
   std::vector<std::string> made_;
   BuiltSegment built_;
   bool finished_ = false;

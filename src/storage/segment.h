@@ -57,8 +57,8 @@ class SegmentWriter {
 
   // Add documents ordered by shard key and id, and retry records ordered by shard key, id, session and statement, each
   // once. kInvalidArgument: the order is wrong, and the segment can no longer be used. Calls for documents and retry
-  // records may alternate in any way. Index entries may come in any order; they, and the second index of the retry
-  // records, are sorted here: in memory up to a limit, beyond it in several files.
+  // records may alternate in any way. Index entries come in their order too. The second index of the retry
+  // records is sorted here: in memory up to a limit, beyond it in several files.
   virtual absl::Status AddDocument(std::string_view shard_key, std::string_view id, std::string_view document) = 0;
   virtual absl::Status AddRetry(std::string_view shard_key, std::string_view id, std::string_view session,
                                 int64_t statement, std::string_view record) = 0;

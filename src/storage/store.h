@@ -65,7 +65,7 @@ struct StoreOptions {
   // Copies are removed key by key in batches of this size, with pauses between them.
   size_t drop_batch_keys = 2000;
   std::chrono::milliseconds drop_pause{5};
-  // Memory for sorting a segment's index entries and the second index of its retry records.
+  // Memory for sorting the second index of a segment's retry records.
   size_t segment_sort_bytes = 32 << 20;
   // Called at most once, on any thread, for the first I/O error in the background. Null: logs the error and ends the
   // process with exit code 70. If the function returns, as in tests, all writes fail.

@@ -50,11 +50,20 @@ std::optional<FileOwner> OwnerOf(std::string_view name) {
   }
   return FileOwner{CopyId(copy), {MigrationId(id), Attempt(attempt)}};
 }
+// The file of an index begins like "c20-b4711-": copy and build.
+std::optional<std::pair<CopyId, Position>> BuildOf(std::string_view name) {
+  uint32_t copy = 0;
+  uint64_t build = 0;
+  if (!TakePart(&name, 'c', &copy) || !TakePart(&name, 'b', &build)) return std::nullopt;
+  return std::pair(CopyId(copy), Position(build));
+}
 
 // The name comes from the network and becomes part of a path.
 absl::Status CheckName(CopyId copy, std::string_view name) {
   const auto owner = OwnerOf(name);
-  if (owner && owner->copy == copy && name.find('/') == std::string_view::npos && name.ends_with(".sst")) {
+  const auto build = BuildOf(name);
+  const bool is_of_copy = (owner && owner->copy == copy) || (build && build->first == copy);
+  if (is_of_copy && name.find('/') == std::string_view::npos && name.ends_with(".sst")) {
     return absl::OkStatus();
   }
   return InvalidArgument("'", name, "' does not name a segment file of copy ", copy.value());
@@ -196,7 +205,7 @@ void SegmentFiles::AskToHold(const std::shared_ptr<Holding>& holding, const Peer
 absl::StatusOr<v1::HoldSegmentResponse> SegmentFiles::Hold(const v1::HoldSegmentRequest& request) {
   const MoveRef move = FromProto(request.move());
   const CopyId copy(request.copy_id());
-  if (options_.ownership()->IsDead(move)) {
+  if (move != MoveRef() && options_.ownership()->IsDead(move)) {
     return rpc::WithReason(
         FailedPrecondition("attempt ", move.attempt.value(), " of migration ", move.id.value(), " has ended"),
         v1::ErrorDetail::STALE_ATTEMPT);
@@ -352,7 +361,11 @@ void SegmentFiles::Tidy() {
   }
   // Read the ownership first. The store checks each file later, so it sees the files that an entry adds meanwhile.
   const std::shared_ptr<const Ownership> ownership = options_.ownership();
-  options_.store->RemoveSegmentFiles([&](std::string_view name) { return IsGarbage(*ownership, name); });
+  options_.store->RemoveSegmentFiles([&](std::string_view name) {
+    const auto build = BuildOf(name);
+    if (!build) return IsGarbage(*ownership, name);
+    return options_.build_has_ended && options_.build_has_ended(build->first, build->second);
+  });
 }
 
 }  // namespace terrane::shard

@@ -43,6 +43,8 @@ class SegmentFiles {
     std::function<void()> hand_on;
     // Whether a restart would add this file to the store again (shard/state/pending_segments.h). Null: never.
     std::function<bool(std::string_view name)> is_pending;
+    // Whether this replica has applied the last entry that can name a file of the index build. Null: never.
+    std::function<bool(CopyId, Position build)> build_has_ended;
     std::chrono::milliseconds hold_timeout{10000};  // how long to wait for a majority
     // If all peers that answer lack a file, the others are waited for this long.
     std::chrono::milliseconds patience{3000};
@@ -53,7 +55,8 @@ class SegmentFiles {
 
   // On the leader, before it proposes an entry that names the files. Returns when a majority of the voters, counting
   // this one, has them synced to disk. The other voters continue to fetch them. Blocks. kUnavailable: no majority in
-  // time. kCancelled: `cancelled`, which is called now and then, returned true, or Stop was called.
+  // time. kCancelled: `cancelled`, which is called now and then, returned true, or Stop was called. The files of an index
+  // have an empty `move`.
   absl::Status HoldOnMajority(const MoveRef& move, CopyId copy, std::span<const storage::SegmentFile> files,
                               const std::function<bool()>& cancelled);
 

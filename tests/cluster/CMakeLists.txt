@@ -1,6 +1,5 @@
-terrane_cluster_test(cluster_test DEPS metadata support_certificates
-                     SERIAL Failover DeposedLeader Clock FaultPairs PulledCable HotSpot ManyMoves DetachedCluster UpgradeTest
-                            WhereItIsNotPermitted)
+terrane_cluster_test(cluster_test DEPS metadata storage support_certificates
+                     SERIAL Failover DeposedLeader Clock FaultPairs PulledCable HotSpot ManyMoves DetachedCluster UpgradeTest)
 
 # The programs from which users upgrade.
 foreach(release 5bbd9fd faaaf44)

@@ -96,6 +96,9 @@ TEST_P(UpgradeTest, RollingUpgradeUnderTraffic) {
   ChangeAll({"m1", "m2", "m3", "s1-a", "s1-b", "s1-c"}, Version::kNew);
   ASSERT_FALSE(HasFatalFailure());
   // Between shards of different versions, both ways.
+  if (GetParam().feature_level >= 3) {
+    ASSERT_EQ(cluster_->Terrane({"index", "create", "test.counters", R"({"n": 1})"}).exit, 0);
+  }
   MoveAChunk("s1");
   MoveAChunk("s2");
   Change("p1", Version::kNew);
@@ -129,6 +132,7 @@ TEST_P(UpgradeTest, RollingUpgradeUnderTraffic) {
     EXPECT_EQ(shard.statistics().feature_level(), kFeatureLevel) << shard.name();
   }
   MoveAChunk("s1");
+  EXPECT_EQ(cluster_->Terrane({"verify", "test.counters"}).exit, 0);
   ASSERT_TRUE(workload_->AwaitProgress(100).ok());
   const absl::Status verified = workload_->StopAndVerify();
   EXPECT_TRUE(verified.ok()) << verified;

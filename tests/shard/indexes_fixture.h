@@ -41,16 +41,17 @@ class IndexesTest : public ShardFixture {
   terrane::v1::IndexesStatus Set(std::vector<terrane::v1::Index> indexes, CopyId copy = kCopy) {
     if (!builder_) builder_ = std::make_unique<IndexBuilder>(&host_->core(), small_ranges_);
     RaiseLevel();
-    terrane::v1::SetIndexes entry;
+    terrane::v1::SetIndexesStep step;
+    terrane::v1::SetIndexes& entry = *step.mutable_entry();
     entry.set_collection_id(kCollection.value());
     entry.set_copy_id(copy.value());
     entry.set_schema_revision(++revision_);
     for (terrane::v1::Index& index : indexes) *entry.add_indexes() = std::move(index);
     while (true) {
-      const auto status = builder_->Set(entry);
+      const auto status = builder_->Set(step);
       EXPECT_TRUE(status.ok()) << status.status();
       if (!status.ok() || status->settled()) return status.value_or(terrane::v1::IndexesStatus());
-      std::this_thread::yield();
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
     }
   }
   // Starts a write, which must propose one entry. Builds a unique index of `mail` before that entry gets into the log, and
@@ -94,7 +95,7 @@ class IndexesTest : public ShardFixture {
         }
       }
       std::vector<std::string> stored;
-      for (auto cursor = (*view)->IndexEntries(copy, index.id(), KeyRange()); cursor->Valid(); cursor->Next()) {
+      for (auto cursor = (*view)->IndexEntries(copy, index.prefix(), KeyRange()); cursor->Valid(); cursor->Next()) {
         stored.push_back(StrCat(cursor->values(), cursor->shard_key(), cursor->id()));
       }
       std::ranges::sort(expected);
@@ -142,7 +143,10 @@ class IndexesTest : public ShardFixture {
     return Write(&WritePath::Modify, request, &response);
   }
 
-  const IndexStepOptions small_ranges_{.range_documents = 3, .range_bytes = 1 << 20};
+  const IndexStepOptions small_ranges_{
+      .range_documents = 3,
+      .range_bytes = 1 << 20,
+      .sort = {.memory = 1000, .slice_bytes = 200, .slices_of_a_view = 2, .file_bytes = 300}};
   std::unique_ptr<IndexBuilder> builder_;
   uint64_t revision_ = 0;
 };

@@ -172,7 +172,8 @@ void SystemLedger::ShardApplied(ShardReplica& replica, Position position, const 
   if (entry.has_import_batch()) return;
   CheckOwners();
   const bool of_digests = entry.has_fence() || entry.has_complete() || entry.has_split() ||
-                          entry.has_ingest_segment() || entry.has_own_copy();
+                          entry.has_ingest_segment() || entry.has_own_copy() ||
+                          (entry.has_index_build_step() && !entry.index_build_step().has_last());
   if (of_digests) CheckDigests(replica);
   system_.Aim(replica.group());
 }

@@ -77,6 +77,7 @@ void ShardReplica::CloseMachine(bool power) {
   ReapTasks();
   undecided_since_.clear();
   outcome_poked_ = false;
+  index_steps_.clear();
   host_.reset();
   store_.PowerCut(power && store_.undurable() > 0 ? world().random().Below(store_.undurable() + 1) : 0);
 }
@@ -235,9 +236,10 @@ bool ShardReplica::FetchForApply(const raft::Entry& stopped, const absl::Status&
   v1::ShardEntry entry;
   entry.ParseFromArray(stopped.data.view().data(), static_cast<int>(stopped.data.view().size()));
   if (!absl::IsNotFound(status)) return false;
-  if (!entry.has_ingest_segment()) return false;
+  if (!entry.has_ingest_segment() && !entry.has_index_build_step()) return false;
   std::vector<storage::SegmentFile> files;
   for (const v1::SegmentFile& file : entry.ingest_segment().files()) files.push_back(storage::FromProto(file));
+  for (const v1::SegmentFile& file : entry.index_build_step().files()) files.push_back(storage::FromProto(file));
   world().Probe("segment file fetched at apply");
   FetchFiles(store_.Missing(files), std::move(again));
   return true;

@@ -13,6 +13,7 @@
 #include "common/hybrid_clock.h"
 #include "migration/steps.h"
 #include "rpc/leader_tracker.h"
+#include "shard/jobs/index_steps.h"
 #include "shard/server/shard_host.h"
 #include "shard/transaction/doubts.h"
 #include "simulation/system_executor.h"
@@ -107,6 +108,7 @@ class ShardReplica final : public RaftReplica {
 
   void SetIndexes(const v1::SetIndexes& entry, Reply<migration::StepAnswer> reply);
   void BuildIndexes();
+  void ProposeIndexStep(v1::ShardEntry entry);
 
   // The entries that remove the expired outcomes which name other shards, or those which do not.
   std::vector<v1::ShardEntry> ExpiredOutcomes(bool with_prepared);
@@ -148,6 +150,7 @@ class ShardReplica final : public RaftReplica {
   bool outcome_poked_ = false;
   bool forgetting_ = false;  // ForgetMoves is proposed
   bool indexing_ = false;    // a step of an index is proposed
+  std::map<CopyId, shard::IndexSteps> index_steps_;
 };
 
 }  // namespace terrane::simulation

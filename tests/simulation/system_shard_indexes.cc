@@ -19,6 +19,11 @@ void ShardReplica::SetIndexes(const v1::SetIndexes& entry, Reply<migration::Step
   }
   v1::ShardEntry logged;
   *logged.mutable_set_indexes() = entry;
+  if (host_->proposer().Knows(kSortedIndexesLevel) && world().Chance(150) &&
+      shard::IsTiny(store_, *applier()->View(), copy, {})) {
+    logged.mutable_set_indexes()->set_at_once(true);
+    world().Probe("index built at once");
+  }
   ProposeEntry(std::move(logged),
                [this, copy, entry, reply = std::move(reply)](const absl::StatusOr<EntryResult>& result) {
                  if (!result.ok()) return reply(result.status());
@@ -30,6 +35,10 @@ void ShardReplica::SetIndexes(const v1::SetIndexes& entry, Reply<migration::Step
 void ShardReplica::BuildIndexes() {
   After(world().Between(2ms, 40ms), [this] { BuildIndexes(); });
   const bool needs_level = system_.index_permille > 0 || system_.options.transactions;
+  std::erase_if(index_steps_, [this](const auto& one) {
+    const auto indexes = applier()->IndexesOf(one.first);
+    return !Serving() || indexes == nullptr || indexes->Settled();
+  });
   if (!needs_level || !Serving() || indexing_) return;
   shard::Proposer& proposer = host_->proposer();
   if (proposer.SetClusterLevel(kFeatureLevel); !proposer.Knows(kFeatureLevel)) {
@@ -41,15 +50,50 @@ void ShardReplica::BuildIndexes() {
   const auto ownership = applier()->View();
   for (const auto& [copy, indexes] : *applier()->AllIndexes()) {
     if (indexes->Settled() || !shard::HasDocuments(*ownership, copy)) continue;
-    if (applier()->locks().Find(host_->core().transactions->PreparedByNow(copy)) != nullptr) continue;
-    auto entry = shard::NextIndexStep(store_, *ownership, copy, *indexes,
-                                      {.range_documents = 1 + world().random().Below(3)}, [] { return false; });
-    if (!entry.ok()) return;
-    world().Probe(entry->has_end_index_check() ? "values of a unique index compared" : "documents added to an index");
-    indexing_ = true;
-    // The leader may compute a step and the log takes it much later.
-    return ProposeEntry(*std::move(entry), [this](const absl::StatusOr<EntryResult>&) { indexing_ = false; });
+    if (shard::WaitsForTransactions(*indexes) &&
+        applier()->locks().Find(host_->core().transactions->PreparedByNow(copy)) != nullptr)
+      continue;
+    Random& random = world().random();
+    const shard::IndexStepOptions options{.range_documents = 1 + random.Below(6),
+                                          .sort = {.slice_bytes = 50 + random.Below(1000),
+                                                   .slices_of_a_view = 1 + random.Below(2),
+                                                   .file_bytes = 100 + random.Below(1500)}};
+    shard::IndexSteps& steps = index_steps_.try_emplace(copy, &store_, copy, options).first->second;
+    // Now and then, a step is that of an older version.
+    const bool may_sort = world().Chance(800);
+    do {
+      auto entry = steps.Next(*ownership, *indexes, may_sort, [](size_t) { return true; });
+      if (entry.ok() && *entry) return ProposeIndexStep(**std::move(entry));
+    } while (world().Chance(700));
   }
+}
+
+void ShardReplica::ProposeIndexStep(v1::ShardEntry entry) {
+  const v1::IndexBuildStep& step = entry.index_build_step();
+  if (entry.has_index_range()) world().Probe("documents added to an index");
+  if (entry.has_begin_index_build()) world().Probe("index build begun");
+  if (step.has_last()) world().Probe(step.files().empty() ? "side records folded" : "index file ingested");
+  if (entry.has_end_index_check()) world().Probe("values of a unique index compared");
+  // Just a majority gets the files. The others fetch them when they apply the entry.
+  size_t needed = step.files().empty() ? 0 : group().replicas.size() / 2;
+  for (RaftReplica* peer : group().replicas) {
+    if (needed == 0 || peer == this || !peer->alive()) continue;
+    for (const v1::SegmentFile& file : step.files())
+      static_cast<ShardReplica*>(peer)->HoldFile(file.name(), FindFile(file.name()));
+    --needed;
+  }
+  if (needed > 0) return;
+  // The leader may compute a step, stop waiting for it, and the log takes it much later.
+  if (!entry.has_end_index_check() && world().Chance(100)) {
+    After(world().Between(10ms, 500ms), [this, entry] {
+      host_->proposer().Propose(entry, [this](const absl::StatusOr<EntryResult>& result) {
+        if (result.ok() && result->outcome == shard::Outcome::kAlready) world().Probe("index step came late");
+      });
+    });
+    return;
+  }
+  indexing_ = true;
+  ProposeEntry(std::move(entry), [this](const absl::StatusOr<EntryResult>&) { indexing_ = false; });
 }
 
 std::string ShardReplica::CompareIndexes(const shard::OwnedChunk& chunk) {

@@ -48,7 +48,8 @@ TEST_P(SystemSimulation, HoldsItsPromisesAndEveryMoveEnds) {
        {"a fence met a leader change", "end of attempt after K", "K met a leader change",
         "move committed after an ended attempt", "a retry found its record", "checkpoint installed",
         "segment file fetched at apply", "range repaired", "chunk split", "proxy held and released by a commit",
-        "proxy held and released by the end of an attempt", "served by proof"}) {
+        "proxy held and released by the end of an attempt", "served by proof", "index built at once",
+        "index file ingested", "side records folded", "index step came late"}) {
     EXPECT_GT(probes.Count(name), 0u) << name;
   }
   for (const char* name :

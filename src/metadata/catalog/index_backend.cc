@@ -13,6 +13,7 @@
 #include "common/timer.h"
 #include "metadata/catalog/collection_steps.h"
 #include "metadata/node.h"
+#include "migration/limits.h"
 
 namespace terrane::metadata {
 namespace {
@@ -39,6 +40,8 @@ struct Building {
   bool proposing = false;
   bool pausing = false;
   std::chrono::milliseconds pause = kShortestAsk;
+  MonotonicTime began{0};
+  std::optional<int64_t> added_before;  // by the first answers of all copies
 };
 
 }  // namespace
@@ -129,6 +132,7 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
     if (building.schema_revision != entry->record.schema_revision()) {
       building = Building();
       building.schema_revision = entry->record.schema_revision();
+      building.began = node_->clock()->Now();
     }
     if (building.pausing || building.proposing || !building.asked.empty()) return;
     const std::set<Copy> copies = CopiesOf(*entry);
@@ -148,8 +152,12 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
 
   void Ask(const v1::Collection& collection, const Copy& copy, Building* building) {
     building->asked.insert(copy);
+    v1::SetIndexesStep step = IndexesStep(collection, copy.second);
+    const migration::Limits limits =
+        migration::ReadLimits([this](const std::string& name) { return node_->Setting(name); });
+    step.mutable_pace()->set_least_mb_per_s(static_cast<double>(limits.least_mb_per_s));
     node_->shards().Send(
-        copy.first, IndexesStep(collection, copy.second), kSetIndexesTimeout,
+        copy.first, std::move(step), kSetIndexesTimeout,
         [self = weak_from_this(), id = collection.id(), copy,
          revision = collection.schema_revision()](absl::StatusOr<migration::StepAnswer> answer) {
           auto loop = self.lock();
@@ -177,13 +185,20 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
     Pause(id, &building);
   }
 
-  void Publish(uint32_t id, const Building& building) {
+  void Publish(uint32_t id, Building& building) {
     IndexProgress progress;
     for (const auto* part : {&building.settled, &building.under_way}) {
       for (const auto& [copy, status] : *part) {
         progress.documents += status.documents();
         progress.added += status.documents_added();
+        if (!status.waiting().empty()) progress.waiting = StrCat("shard ", copy.first, ": ", status.waiting());
       }
+    }
+    if (!building.added_before && building.asked.empty()) building.added_before = progress.added;
+    if (const int64_t added = progress.added - building.added_before.value_or(progress.added); added > 0) {
+      const std::chrono::duration<double, std::milli> took = node_->clock()->Now() - building.began;
+      progress.left_ms = static_cast<int64_t>(took.count() * static_cast<double>(progress.documents - progress.added) /
+                                              static_cast<double>(added));
     }
     if (!building.errors.empty()) progress.waiting = building.errors.begin()->second;
     std::lock_guard lock(mutex_);
@@ -194,6 +209,10 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
   }
 
   void Pause(uint32_t id, Building* building) {
+    // Asks more often when the end is near.
+    const std::chrono::milliseconds left(Progress(CollectionId(id)).value_or(IndexProgress()).left_ms);
+    if (left.count() > 0 && building->errors.empty())
+      building->pause = std::min(building->pause, kShortestAsk + left / 4);
     building->pausing = true;
     timer_.After(building->pause, [self = weak_from_this(), id, revision = building->schema_revision] {
       auto loop = self.lock();

@@ -17,7 +17,8 @@ class Node;
 struct IndexProgress {
   int64_t documents = 0;
   int64_t added = 0;    // by the slowest index of each shard
-  std::string waiting;  // an error that keeps a shard from building; empty: none
+  int64_t left_ms = 0;  // 0: unknown
+  std::string waiting;  // why a shard takes longer; empty: none does
 };
 
 // Thread-safe. Only AwaitShards and Stop block. `node` must outlive this object.

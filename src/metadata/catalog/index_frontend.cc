@@ -138,6 +138,7 @@ absl::StatusOr<v1::ListIndexesResponse> ListIndexes(Node& node, const IndexBacke
     if (index.state() != v1::Index::BUILDING || !progress) continue;
     info->set_documents(progress->documents);
     info->set_documents_added(progress->added);
+    info->set_left_ms(progress->left_ms);
     info->set_waiting(progress->waiting);
   }
   return response;

@@ -28,6 +28,8 @@ constexpr int64_t kPartsOfARange = 64;
 constexpr size_t kMostPlaces = 10;   // that are named for one replica and chunk
 constexpr int kTriesForAChunk = 50;  // it may move, or its shard may elect a leader
 constexpr std::chrono::milliseconds kBetweenTriesForAChunk(100);
+constexpr int kEntriesOfARepair = 256;
+constexpr int kRoundsOfARepair = 20;  // each reads the whole copy
 constexpr std::chrono::seconds kTimeForAnAnswer(3);
 constexpr std::chrono::seconds kBetweenUsesOfAView(10);
 
@@ -70,6 +72,7 @@ class ReplicaVerification {
         if (over_()) return absl::CancelledError("the client has gone, or this node is shutting down");
         if (!LookUp(request.collection(), *next, &chunk)) return NoSuchCollection(node_, request.collection());
         status = VerifyChunk(chunk);
+        if (status.ok()) VerifyIndexes(chunk, request.repair());
         if (!absl::IsUnavailable(status)) break;
         std::this_thread::sleep_for(kBetweenTriesForAChunk);
       }
@@ -159,6 +162,7 @@ class ReplicaVerification {
     if (!kept.ok())
       return absl::IsFailedPrecondition(kept.status()) ? kept.status() : Unavailable(MessageOf(kept.status()));
     position_ = kept->position();
+    leader_ = leader->replica.endpoint();
     return absl::OkStatus();
   }
 
@@ -220,8 +224,12 @@ class ReplicaVerification {
   void Judge(const v1::Chunk& chunk, const std::vector<ReplicaHash>& hashes) {
     const ReplicaHash* const sound = Soundest(hashes);
     if (sound != nullptr) documents_ += sound->scanned().documents().count();
+    sound_.clear();
     for (const ReplicaHash& one : hashes) {
-      if (sound != nullptr && one.AgreesWithItself() && Equal(one.scanned(), sound->scanned())) continue;
+      if (sound != nullptr && one.AgreesWithItself() && Equal(one.scanned(), sound->scanned())) {
+        sound_.push_back(one.replica);
+        continue;
+      }
       const std::string subject =
           StrCat("replica ", one.replica.replica_id(), " of ", shard_.name(), ", chunk ", Where(chunk));
       if (!one.answer.ok() || sound == nullptr) doubtful_.insert(shard_.name());
@@ -260,6 +268,61 @@ class ReplicaVerification {
     for (int i = 0; i < parts.parts_size(); ++i)
       TERRANE_RETURN_IF_ERROR(Locate(sound, damaged, parts.parts(i), theirs.parts(i).digest(), places));
     return absl::OkStatus();
+  }
+
+  absl::StatusOr<v1::AuditIndexesResponse> AuditIndexes(const v1::ShardReplica& replica, uint32_t copy) const {
+    v1::AuditIndexesRequest request;
+    request.set_copy_id(copy);
+    request.set_min_position(position_);
+    return Ask(replica.endpoint(), &AdminStub::AuditIndexes, request, deadline_ - node_.clock()->Now());
+  }
+
+  // The chunks of a copy share their indexes, so these are read once for all of them.
+  void VerifyIndexes(const v1::Chunk& chunk, bool repair) {
+    if (collection_.indexes().empty() || !audited_.emplace(chunk.shard(), chunk.copy_id()).second) return;
+    std::vector<std::future<absl::StatusOr<v1::AuditIndexesResponse>>> audits;
+    audits.reserve(sound_.size());
+    for (const v1::ShardReplica& replica : sound_)
+      audits.push_back(std::async(std::launch::async, [&] { return AuditIndexes(replica, chunk.copy_id()); }));
+    for (const auto& audit : audits) audit.wait();
+    for (size_t i = 0; i < audits.size(); ++i) {
+      const absl::StatusOr<v1::AuditIndexesResponse> found = audits[i].get();
+      const std::string subject =
+          StrCat("replica ", sound_[i].replica_id(), " of ", shard_.name(), ", ", collection_.name());
+      if (absl::IsUnimplemented(found.status()) || absl::IsNotFound(found.status())) {
+        Tell(v1::CheckEvent::FINDING,
+             StrCat(subject, ": indexes not verified, because ",
+                    absl::IsNotFound(found.status()) ? "the chunk has just moved" : "it runs an older version"));
+      } else if (!found.ok()) {
+        Report(StrCat(subject, ": indexes not verified: ", MessageOf(found.status())));
+      } else if (!found->places().empty()) {
+        const int others = found->wrong_size() - found->places_size();
+        Report(
+            StrCat(subject, ": ", absl::StrJoin(found->places(), "; "),
+                   others > 0 ? StrCat("; and ", found->more() ? "at least " : "", FormatCount(others), " more") : ""));
+        if (!repair) continue;
+        const absl::Status repaired = RepairIndexes(sound_[i], chunk.copy_id(), *found);
+        Tell(v1::CheckEvent::FINDING,
+             StrCat(subject, ": the indexes are ", repaired.ok() ? "repaired" : "not repaired: ", MessageOf(repaired)));
+      }
+    }
+  }
+
+  absl::Status RepairIndexes(const v1::ShardReplica& replica, uint32_t copy, v1::AuditIndexesResponse found) {
+    for (int round = 0; round < kRoundsOfARepair && !found.wrong().empty(); ++round) {
+      for (int first = 0; first < found.wrong_size(); first += kEntriesOfARepair) {
+        v1::RepairIndexes request;
+        request.set_copy_id(copy);
+        request.mutable_entries()->Add(found.wrong().begin() + first,
+                                       found.wrong().begin() + std::min(first + kEntriesOfARepair, found.wrong_size()));
+        TERRANE_ASSIGN_OR_RETURN(const v1::StepResponse logged,
+                                 Ask(leader_, &AdminStub::RepairIndexEntries, request, kTimeForAnAnswer));
+        position_ = logged.position();
+      }
+      TERRANE_ASSIGN_OR_RETURN(found, AuditIndexes(replica, copy));
+    }
+    if (found.places().empty()) return absl::OkStatus();
+    return FailedPrecondition(found.places(0), ". Drop the index, and create it again");
   }
 
   // Whether the other voters are a majority now, and have all that the leader had when this call began.
@@ -310,7 +373,10 @@ class ReplicaVerification {
   v1::Collection collection_;
   v1::Shard shard_;
   uint64_t position_ = 0;
+  std::string leader_;
+  std::vector<v1::ShardReplica> sound_;  // whose documents are right
 
+  std::set<std::pair<std::string, uint32_t>> audited_;  // the copies whose indexes were read
   int64_t chunks_ = 0;
   int64_t documents_ = 0;
   int64_t findings_ = 0;

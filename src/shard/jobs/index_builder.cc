@@ -1,13 +1,16 @@
 #include "shard/jobs/index_builder.h"
 
 #include <algorithm>
+#include <set>
 #include <string>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "common/logging.h"
 #include "common/status.h"
-#include "ownership/state_records.h"
 #include "shard/transaction/transaction_path.h"
+#include "transfer/background.h"
+#include "transfer/pacer.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -17,94 +20,182 @@ namespace {
 constexpr std::chrono::milliseconds kLookInterval(500);
 constexpr std::chrono::seconds kIndexEntryTimeout(10);
 constexpr std::chrono::seconds kSetTimeout(2);
+constexpr size_t kBuildsAtOnce = 4;  // each needs the memory of a sort
+constexpr double kLeastBuildMbPerSecond = 30;
+
+// For the log; empty: the step is not worth a line.
+std::string NameOfIndexStep(const v1::ShardEntry& entry) {
+  if (entry.has_begin_index_build()) return "begin";
+  if (entry.has_end_index_check()) return "check";
+  const v1::IndexBuildStep& step = entry.index_build_step();
+  if (!entry.has_index_build_step() || (step.kind() == v1::IndexBuildStep::FOLD && !step.after().id().empty()))
+    return "";
+  return absl::AsciiStrToLower(v1::IndexBuildStep::Kind_Name(step.kind()));
+}
 
 }  // namespace
 
-IndexBuilder::IndexBuilder(const Core* core, IndexStepOptions options)
-    : core_(*core), options_(options), loop_(std::make_unique<Periodic>(kLookInterval, [this] { Run(); })) {}
+IndexBuilder::IndexBuilder(const Core* core, IndexStepOptions options, Hold hold)
+    : core_(*core),
+      options_(options),
+      hold_(std::move(hold)),
+      loop_(std::make_unique<Periodic>(kLookInterval, [this] { Run(); })) {}
 
 IndexBuilder::~IndexBuilder() {
   Stop();
 }
 
 void IndexBuilder::Stop() {
-  {
-    std::lock_guard lock(mutex_);
-    stopping_ = true;
-    stop_.notify_all();
-  }
+  stopping_ = true;
   loop_->Stop();
+  builds_.clear();
 }
 
-bool IndexBuilder::Stopping() const {
-  std::lock_guard lock(mutex_);
-  return stopping_;
+bool IndexBuilder::MustEnd() const {
+  return stopping_ || !core_.proposer->ServingTerm().ok();
 }
 
-bool IndexBuilder::Pause(std::chrono::nanoseconds time) {
-  std::unique_lock lock(mutex_);
-  return !stop_.wait_for(lock, time, [this] { return stopping_; });
-}
-
-absl::StatusOr<v1::IndexesStatus> IndexBuilder::Set(const v1::SetIndexes& entry) {
+absl::StatusOr<v1::IndexesStatus> IndexBuilder::Set(const v1::SetIndexesStep& step) {
   TERRANE_RETURN_IF_ERROR(core_.proposer->ServingTerm().status());
+  const v1::SetIndexes& entry = step.entry();
   const CopyId copy(entry.copy_id());
   std::shared_ptr<const IndexesOfCopy> known = core_.applier->IndexesOf(copy);
   if (MustSet(known.get(), entry)) {
     v1::ShardEntry logged;
     *logged.mutable_set_indexes() = entry;
+    logged.mutable_set_indexes()->set_at_once(core_.proposer->Knows(kSortedIndexesLevel) &&
+                                              IsTiny(*core_.store, *core_.applier->View(), copy, options_));
     TERRANE_ASSIGN_OR_RETURN(const EntryResult result, core_.proposer->ProposeAndWait(std::move(logged), kSetTimeout));
     TERRANE_RETURN_IF_ERROR(ToStatus(result, MoveRef()));
     known = core_.applier->IndexesOf(copy);
     if (known == nullptr) return Unavailable("the copy is no longer on this shard");
-    loop_->Poke();
   }
   // A transaction that has passed the gate with its Prepare changes its documents later.
   if (known != nullptr && known->write_gate.closed())
     TERRANE_RETURN_IF_ERROR(core_.transactions->BlockUntilUnlocked(core_.transactions->PreparedByNow(copy)));
   v1::IndexesStatus status = StatusOfIndexes(known.get(), entry);
-  if (status.settled()) return status;
-  TERRANE_ASSIGN_OR_RETURN(const Ownership ownership, LoadOwnership(*core_.store->View()));
-  for (const OwnedChunk* chunk : ownership.OfCopy(copy)) {
-    status.set_documents(status.documents() + chunk->digest.documents.count);
-  }
+  status.set_documents(SizeOfCopy(*core_.store, *core_.applier->View(), copy).count);
   status.set_documents_added(status.documents());
+  if (status.settled()) return status;
+  std::lock_guard lock(mutex_);
+  Report& report = reports_[copy];
+  if (step.has_pace()) report.pace = step.pace();
+  // A standby may share its copy with chunks that this shard owns.
+  const auto is_target = [](const OwnedChunk* chunk) { return chunk->state == ChunkState::kImporting; };
+  if (report.pace && !std::ranges::all_of(core_.applier->View()->OfCopy(copy), is_target)) report.pace->clear_paused();
+  loop_->Poke();
+  status.set_left_ms(report.left_ms);
+  status.set_waiting(report.waiting);
+  if (known->Has(v1::CopyIndex::SORTING))
+    status.set_documents_added(static_cast<int64_t>(report.progress * static_cast<double>(status.documents())));
   for (const CopyIndex& index : known->indexes) {
-    if (index.record.state() == v1::CopyIndex::ADDING) {
+    if (index.Is(v1::CopyIndex::ADDING))
       status.set_documents_added(std::min(status.documents_added(), index.record.added()));
-    }
   }
   return status;
 }
 
+v1::MovePace IndexBuilder::PaceFor(CopyId copy) {
+  v1::MovePace usual;
+  usual.set_least_mb_per_s(kLeastBuildMbPerSecond);
+  std::lock_guard lock(mutex_);
+  return reports_[copy].pace.value_or(usual);
+}
+
 void IndexBuilder::Run() {
-  bool worked = true;
-  while (worked && !Stopping() && core_.proposer->ServingTerm().ok()) {
-    worked = false;
-    const auto all = core_.applier->AllIndexes();
-    const auto ownership = core_.applier->View();
-    for (const auto& [copy, indexes] : *all) {
-      if (indexes->Settled() || !HasDocuments(*ownership, copy)) continue;
-      const MonotonicTime began = Clock::System()->Now();
-      if (!Step(copy, *indexes)) continue;
-      worked = true;
-      if (!Pause(Clock::System()->Now() - began)) return;
+  YieldToRequests();
+  for (bool worked = true; worked;) {
+    std::set<CopyId> due;
+    if (!MustEnd()) {
+      const auto all = core_.applier->AllIndexes();
+      const auto ownership = core_.applier->View();
+      for (const auto& [copy, indexes] : *all) {
+        if (!indexes->Settled() && HasDocuments(*ownership, copy)) due.insert(copy);
+      }
     }
+    const auto is_over = [&](const auto& one) { return !due.contains(one.first); };
+    std::erase_if(builds_, is_over);
+    {
+      std::lock_guard lock(mutex_);
+      std::erase_if(reports_, is_over);
+    }
+    worked = false;
+    for (const CopyId copy : due) worked = TakeTurn(copy) || worked;
   }
 }
 
-bool IndexBuilder::Step(CopyId copy, const IndexesOfCopy& indexes) {
-  // These transactions were checked without the index. Their documents must be in the store before it is complete.
-  if (!core_.transactions->BlockUntilUnlocked(core_.transactions->PreparedByNow(copy)).ok()) return false;
-  auto entry =
-      NextIndexStep(*core_.store, *core_.applier->View(), copy, indexes, options_, [this] { return Stopping(); });
-  absl::Status status = entry.status();
-  if (entry.ok()) status = core_.proposer->ProposeAndWait(*std::move(entry), kIndexEntryTimeout).status();
-  if (status.ok()) return true;
-  if (!absl::IsCancelled(status)) {
-    LogWarn("shard", "could not continue to build an index; trying again", {{"copy", copy}, {"status", status}});
+bool IndexBuilder::TakeTurn(CopyId copy) {
+  if (!builds_.contains(copy) && builds_.size() >= kBuildsAtOnce) {
+    // A build that cannot continue gives its place away, and sorts again later.
+    std::erase_if(builds_, [this](const auto& one) {
+      return PaceFor(one.first).paused() ||
+             (!one.second.steps.Progress() && one.second.not_before > one.second.last_turn);
+    });
+    if (builds_.size() >= kBuildsAtOnce) return false;
   }
-  return false;
+  Build& build = builds_.try_emplace(copy, core_.store, copy, options_).first->second;
+  const v1::MovePace pace = PaceFor(copy);
+  if (pace.paused() || Clock::System()->Now() < build.not_before) {
+    build.steps.Rest();
+    build.last_turn = Clock::System()->Now();
+    return false;
+  }
+  std::string waiting;
+  const absl::Status status = Step(copy, pace, &build.steps, &waiting);
+  const MonotonicTime now = Clock::System()->Now();
+  if (!status.ok() && !MustEnd()) {
+    LogWarn("shard", "could not continue to build an index; trying again", {{"copy", copy}, {"status", status}});
+    waiting = MessageOf(status);
+    build.not_before = now + kLookInterval / 2;
+  }
+  const double progress = build.steps.Progress().value_or(0);
+  build.sorted_for += now - std::exchange(build.last_turn, now);
+  std::lock_guard lock(mutex_);
+  Report& report = reports_[copy];
+  if (progress < report.progress) build.sorted_for = {};
+  const double took_ms = std::chrono::duration<double, std::milli>(build.sorted_for).count();
+  report.progress = progress;
+  report.left_ms = progress > 0 ? 1 + static_cast<int64_t>(took_ms * (1 - progress) / progress) : 0;
+  report.waiting = std::move(waiting);
+  return status.ok();
+}
+
+absl::Status IndexBuilder::Step(CopyId copy, const v1::MovePace& pace, IndexSteps* steps, std::string* waiting) {
+  const std::shared_ptr<const IndexesOfCopy> indexes = core_.applier->IndexesOf(copy);
+  if (indexes == nullptr || indexes->Settled()) return absl::OkStatus();
+  if (WaitsForTransactions(*indexes))
+    TERRANE_RETURN_IF_ERROR(core_.transactions->BlockUntilUnlocked(core_.transactions->PreparedByNow(copy)));
+  const auto worked = [&](size_t bytes) {
+    const IdleWork takes_locks(false);
+    if (core_.pacer != nullptr)
+      *waiting = core_.pacer->Pace(static_cast<int64_t>(bytes), Pacer::Side::kTarget, pace,
+                                   [this] { return stopping_.load(); });
+    return !MustEnd();
+  };
+  const auto ownership = core_.applier->View();
+  std::optional<v1::ShardEntry> entry;
+  {
+    const IdleWork work;
+    TERRANE_ASSIGN_OR_RETURN(entry,
+                             steps->Next(*ownership, *indexes, core_.proposer->Knows(kSortedIndexesLevel), worked));
+  }
+  return entry ? Log(*std::move(entry), copy) : absl::OkStatus();
+}
+
+absl::Status IndexBuilder::Log(v1::ShardEntry entry, CopyId copy) {
+  std::vector<storage::SegmentFile> files;
+  for (const v1::SegmentFile& file : entry.index_build_step().files()) files.push_back(storage::FromProto(file));
+  if (hold_ && !files.empty()) TERRANE_RETURN_IF_ERROR(hold_(copy, files, [this] { return MustEnd(); }));
+  // Otherwise the apply thread would wait for the last files. It repeats those that have failed.
+  core_.applier->pending_segments().Await(copy).IgnoreError();
+  if (const std::string name = NameOfIndexStep(entry); !name.empty())
+    LogInfo("shard", "index build", {{"step", name}, {"copy", copy}});
+  // Writes wait while such a step is applied, so they get as much time before the next one.
+  const bool is_one_of_many = entry.index_range().has_to() || (files.empty() && entry.index_build_step().has_last());
+  const MonotonicTime began = Clock::System()->Now();
+  TERRANE_RETURN_IF_ERROR(core_.proposer->ProposeAndWait(std::move(entry), kIndexEntryTimeout).status());
+  if (is_one_of_many) SleepUntil(2 * Clock::System()->Now() - began, [this] { return stopping_.load(); });
+  return absl::OkStatus();
 }
 
 }  // namespace terrane::shard

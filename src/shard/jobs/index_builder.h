@@ -1,14 +1,14 @@
-// Builds the indexes of the copies on this shard, as their leader.
-//
-// Adds the entries of the existing documents range by range, each with a small entry of the log (indexes.h). So a build
-// resumes after a crash or a failover, and writes wait for a few milliseconds at most. Between two ranges it pauses for as
-// long as the last one took.
+// Builds the indexes of the copies on this shard, as their leader: does the steps of index_steps.h under the governor,
+// and logs them. The copies take turns.
 #pragma once
 
-#include <chrono>
-#include <condition_variable>
+#include <atomic>
+#include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
+#include <span>
 
 #include "absl/status/statusor.h"
 #include "shard/core.h"
@@ -21,26 +21,49 @@ namespace terrane::shard {
 // Thread-safe. Works on a thread of its own.
 class IndexBuilder {
  public:
-  explicit IndexBuilder(const Core* core, IndexStepOptions options = {});
+  // Returns when a majority of the voters has the files.
+  using Hold = std::function<absl::Status(CopyId, std::span<const storage::SegmentFile>,
+                                          const std::function<bool()>& cancelled)>;
+
+  // Without `hold`, the shard has one replica.
+  explicit IndexBuilder(const Core* core, IndexStepOptions options = {}, Hold hold = nullptr);
   ~IndexBuilder();
   void Stop();
 
   // Gives the copy these indexes, unless it knows them, and says how far they are. Waits for a log entry.
-  absl::StatusOr<terrane::v1::IndexesStatus> Set(const terrane::v1::SetIndexes& entry);
+  absl::StatusOr<terrane::v1::IndexesStatus> Set(const terrane::v1::SetIndexesStep& step);
 
  private:
+  // What the thread and Set tell each other about a copy that is not settled.
+  struct Report {
+    std::optional<terrane::v1::MovePace> pace;
+    double progress = 0;  // of the sort
+    int64_t left_ms = 0;
+    std::string waiting;
+  };
+  struct Build {
+    Build(storage::Store* store, CopyId copy, const IndexStepOptions& options) : steps(store, copy, options) {}
+    IndexSteps steps;
+    MonotonicTime last_turn = Clock::System()->Now();
+    MonotonicTime sorted_for{0};
+    MonotonicTime not_before{0};
+  };
+
   void Run();
-  // Does the next step for one copy. Returns false if there is nothing to do, or it did not work.
-  bool Step(CopyId copy, const IndexesOfCopy& indexes);
-  bool Stopping() const;
-  // Returns false if the builder is stopping.
-  bool Pause(std::chrono::nanoseconds time);
+  // Returns false if the copy must wait.
+  bool TakeTurn(CopyId copy);
+  absl::Status Step(CopyId copy, const terrane::v1::MovePace& pace, IndexSteps* steps, std::string* waiting);
+  absl::Status Log(terrane::v1::ShardEntry entry, CopyId copy);
+  terrane::v1::MovePace PaceFor(CopyId copy);
+  bool MustEnd() const;
 
   const Core& core_;
   const IndexStepOptions options_;
-  mutable std::mutex mutex_;
-  std::condition_variable stop_;
-  bool stopping_ = false;
+  const Hold hold_;
+  std::atomic<bool> stopping_{false};
+  std::map<CopyId, Build> builds_;  // used only by the thread
+  std::mutex mutex_;
+  std::map<CopyId, Report> reports_;
   std::unique_ptr<Periodic> loop_;
 };
 

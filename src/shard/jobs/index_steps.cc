@@ -48,27 +48,58 @@ absl::StatusOr<v1::ShardEntry> NextRange(const storage::ReadView& view, CopyId c
 // Searches for documents with equal values. The view is newer than the state CHECKING, from which on no write adds an
 // equal value.
 absl::StatusOr<v1::ShardEntry> Check(const storage::ReadView& view, const Ownership& ownership, CopyId copy,
-                                     const CopyIndex& index, const std::function<bool()>& stopping) {
+                                     const CopyIndex& index, const IndexSteps::Worked& worked) {
+  constexpr size_t kEntriesOfASlice = 10'000;
+  constexpr size_t kBytesOfASlice = 100'000;
   v1::ShardEntry entry;
   v1::EndIndexCheck* end = entry.mutable_end_index_check();
   end->set_copy_id(copy.value());
   end->set_index(index.id());
   std::string last;
   bool any = false;
-  auto cursor = view.IndexEntries(copy, index.id(), KeyRange());
+  auto cursor = view.IndexEntries(copy, index.prefix(), KeyRange());
   for (size_t visited = 1; cursor->Valid(); cursor->Next(), ++visited) {
-    if (visited % 10'000 == 0 && stopping()) return absl::CancelledError("stopping");
+    if (visited % kEntriesOfASlice == 0 && !worked(kBytesOfASlice)) return absl::CancelledError("stopping");
     // The owner checks the keys of a released chunk or a standby, whose documents may be outdated.
     const OwnedChunk* const chunk = ownership.At(copy, cursor->shard_key());
     if (chunk == nullptr || chunk->moved_to.token() != 0) continue;
     if (any && cursor->values() == last) {
-      end->set_problem(StrCat("two documents have the same value: ", index.key->Describe(last)));
+      end->set_problem(WhyNotUnique(index, last));
       return entry;
     }
     any = true;
     last = cursor->values();
   }
   TERRANE_RETURN_IF_ERROR(cursor->status());
+  return entry;
+}
+
+// No side record is added any more. So the step will find at most those of the view.
+absl::StatusOr<v1::ShardEntry> NextFold(const storage::ReadView& view, CopyId copy, const CopyIndex& index,
+                                        const IndexStepOptions& options) {
+  v1::ShardEntry entry;
+  v1::IndexBuildStep& step = *entry.mutable_index_build_step();
+  step.set_kind(v1::IndexBuildStep::FOLD);
+  step.set_copy_id(copy.value());
+  step.set_index(index.id());
+  step.set_build(index.record.build());
+  *step.mutable_after() = index.record.done();
+  for (const bool present : {true, false}) {
+    const auto record = SideRecords(view, copy, index, present);
+    for (size_t count = 2; record->Valid() && count < options.range_documents; count += 2) record->Next();
+    TERRANE_RETURN_IF_ERROR(record->status());
+    if (record->Valid() && (!step.has_last() || EntryAt(*record) < EntryAt(step.last())))
+      *step.mutable_last() = SavePlace(EntryAt(*record));
+  }
+  return entry;
+}
+
+v1::ShardEntry BeginSorting(CopyId copy, const IndexesOfCopy& indexes) {
+  v1::ShardEntry entry;
+  entry.mutable_begin_index_build()->set_copy_id(copy.value());
+  for (const CopyIndex& index : indexes.indexes) {
+    if (index.Is(v1::CopyIndex::ADDING)) entry.mutable_begin_index_build()->add_indexes(index.id());
+  }
   return entry;
 }
 
@@ -81,14 +112,77 @@ bool HasDocuments(const Ownership& ownership, CopyId copy) {
   });
 }
 
-absl::StatusOr<v1::ShardEntry> NextIndexStep(storage::Store& store, const Ownership& ownership, CopyId copy,
-                                             const IndexesOfCopy& indexes, const IndexStepOptions& options,
-                                             const std::function<bool()>& stopping) {
-  TERRANE_ASSIGN_OR_RETURN(const auto view, store.View(copy));
-  const auto checking = std::ranges::find_if(
-      indexes.indexes, [](const CopyIndex& index) { return index.record.state() == v1::CopyIndex::CHECKING; });
-  if (checking != indexes.indexes.end()) return Check(*view, ownership, copy, *checking, stopping);
-  return NextRange(*view, copy, indexes, options);
+storage::Digest SizeOfCopy(storage::Store& store, const Ownership& ownership, CopyId copy) {
+  const auto view = store.View();
+  storage::Digest size;
+  for (const OwnedChunk* chunk : ownership.OfCopy(copy)) {
+    // The chunk's own digest is old, but the record may be gone by now.
+    const auto record = view->GetState(ProgressRecord(copy, chunk->range.min)).value_or(std::nullopt);
+    v1::ChunkProgress progress;
+    size += record && progress.ParseFromString(*record) ? storage::FromProto(progress.digest().documents())
+                                                        : chunk->digest.documents;
+  }
+  return size;
+}
+
+bool IsTiny(storage::Store& store, const Ownership& ownership, CopyId copy, const IndexStepOptions& options) {
+  const storage::Digest size = SizeOfCopy(store, ownership, copy);
+  return std::cmp_less(size.count, options.range_documents) && std::cmp_less(size.bytes, options.range_bytes) &&
+         HasDocuments(ownership, copy) && std::ranges::none_of(ownership.dropping(), [&](const v1::DropCopy& part) {
+           return part.copy_id() == copy.value();
+         });
+}
+
+bool WaitsForTransactions(const IndexesOfCopy& indexes) {
+  return indexes.Has(v1::CopyIndex::ADDING) || indexes.Has(v1::CopyIndex::FOLDING) ||
+         indexes.Has(v1::CopyIndex::CHECKING);
+}
+
+absl::StatusOr<std::optional<v1::ShardEntry>> IndexSteps::Next(const Ownership& ownership, const IndexesOfCopy& indexes,
+                                                               bool may_sort, const Worked& worked) {
+  if (sort_ && std::ranges::none_of(indexes.indexes, [this](const CopyIndex& index) { return sort_->Has(index); })) {
+    sort_.reset();
+    scanned_in_vain_ = 0;
+  }
+  if (!WaitsForTransactions(indexes)) return Sort(ownership, indexes, worked);
+  TERRANE_ASSIGN_OR_RETURN(const auto view, store_.View(copy_));
+  for (const CopyIndex& index : indexes.indexes) {
+    if (index.Is(v1::CopyIndex::CHECKING)) return Check(*view, ownership, copy_, index, worked);
+    if (index.Is(v1::CopyIndex::FOLDING)) return NextFold(*view, copy_, index, options_);
+  }
+  if (may_sort && !IsTiny(store_, ownership, copy_, options_)) return BeginSorting(copy_, indexes);
+  return NextRange(*view, copy_, indexes, options_);
+}
+
+absl::StatusOr<std::optional<v1::ShardEntry>> IndexSteps::Sort(const Ownership& ownership, const IndexesOfCopy& indexes,
+                                                               const Worked& worked) {
+  // The indexes of one command arrive one by one. Beginning again lets them share a pass, and costs at most half of one.
+  const auto is_new = [this](const CopyIndex& index) { return index.Is(v1::CopyIndex::SORTING) && !sort_->Has(index); };
+  if (sort_ && std::ranges::any_of(indexes.indexes, is_new) && scanned_in_vain_ + sort_->scanned() < documents_ / 2) {
+    scanned_in_vain_ += sort_->scanned();
+    sort_.reset();
+  }
+  if (!sort_) {
+    sort_.emplace(&store_, copy_, indexes, options_.sort);
+    documents_ = SizeOfCopy(store_, ownership, copy_).count;
+  }
+  absl::StatusOr<IndexSort::Slice> slice = sort_->Advance(ownership, indexes);
+  if (!slice.ok()) {
+    sort_.reset();
+    return slice.status();
+  }
+  if (!worked(slice->bytes)) return absl::CancelledError("stopping");
+  std::optional<v1::ShardEntry> entry;
+  if (slice->step) *entry.emplace().mutable_index_build_step() = *std::move(slice->step);
+  return entry;
+}
+
+void IndexSteps::Rest() {
+  if (sort_) sort_->Rest();
+}
+
+std::optional<double> IndexSteps::Progress() const {
+  return sort_ ? std::optional(sort_->Progress(documents_)) : std::nullopt;
 }
 
 bool MustSet(const IndexesOfCopy* known, const v1::SetIndexes& entry) {

@@ -130,7 +130,7 @@ std::optional<IndexPlan> IndexFor(const document::Targets& targets, const docume
 // Whether a plan for one copy of a collection is also that for another one.
 bool PlanAlike(const IndexesOfCopy* some, const IndexesOfCopy* others) {
   const auto state = [](const CopyIndex& index) {
-    return std::tuple(index.id(), index.HasAll(), index.record.arrays());
+    return std::tuple(index.id(), index.prefix(), index.HasAll(), index.record.arrays());
   };
   return some != nullptr && others != nullptr && some->schema_revision == others->schema_revision &&
          std::ranges::equal(some->indexes, others->indexes, {}, state, state);

@@ -142,7 +142,7 @@ std::unique_ptr<storage::DocumentCursor> LookUp(const storage::ReadView& view, C
   size_t visited = 0;
   absl::Status status;
   for (const KeyRange& values : plan.search.ranges) {
-    auto entry = view.IndexEntries(copy, plan.index->id(), values);
+    auto entry = view.IndexEntries(copy, plan.index->prefix(), values);
     for (; entry->Valid(); entry->Next()) {
       if (++visited > most) {
         if (explained != nullptr) ExplainRefusal(plan, visited, most, explained);

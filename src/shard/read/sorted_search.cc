@@ -50,7 +50,7 @@ class EntriesSource final : public SortedSource {
                 const std::optional<SortedPlaceView>& after)
       : search_(search), arrays_(index.record.arrays()), order_(std::move(order)) {
     for (const document::IndexOrder::Scan& scan : order_.scans) {
-      Part part{scan.prefix, search.view.IndexEntries(search.copy, index.id(), scan.values, order_.backward), {}};
+      Part part{scan.prefix, search.view.IndexEntries(search.copy, index.prefix(), scan.values, order_.backward), {}};
       if (after) {
         part.entry->SeekAfter(part.prefix + Fields(after->fields), after->shard_key, after->id);
       }

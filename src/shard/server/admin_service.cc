@@ -61,20 +61,40 @@ void AddDiskUse(const storage::Store& store, const Ownership& ownership, v1::Des
   }
 }
 
-// Lowers the priority of the calling thread.
-absl::StatusOr<v1::HashViewResponse> HashGently(const Core& core, const v1::HashViewRequest& request,
-                                                const rpc::Call& call) {
+void PaceHashing(const Core& core, int64_t bytes, const rpc::Call& call) {
   constexpr double kLeastMbPerSecond = 30;
-  YieldToRequests();
-  const IdleWork work;
   v1::MovePace pace;
   pace.set_least_mb_per_s(kLeastMbPerSecond);
+  if (core.pacer != nullptr)
+    core.pacer->Pace(bytes / Pacer::kHashedForOneCopied, Pacer::Side::kSource, pace, [&] { return call.cancelled(); });
+}
+
+// Lowers the priority of the calling thread, like the next function.
+absl::StatusOr<v1::HashViewResponse> HashGently(const Core& core, const v1::HashViewRequest& request,
+                                                const rpc::Call& call) {
+  YieldToRequests();
+  const IdleWork work;
   return core.applier->kept_views().Hash(request, [&] {
-    if (core.pacer != nullptr)
-      core.pacer->Pace(kScanStepBytes / Pacer::kHashedForOneCopied, Pacer::Side::kSource, pace,
-                       [&] { return call.cancelled(); });
+    PaceHashing(core, kScanStepBytes, call);
     return !call.cancelled();
   });
+}
+
+absl::StatusOr<v1::AuditIndexesResponse> AuditIndexesGently(const Core& core, CopyId copy, const rpc::Call& call) {
+  YieldToRequests();
+  TERRANE_ASSIGN_OR_RETURN(const auto view, core.store->View(copy));
+  const IdleWork work;
+  return FindWrongEntries(core, *view, copy, KeyRange(), [&](size_t bytes) {
+    PaceHashing(core, static_cast<int64_t>(bytes), call);
+    return call.cancelled() ? absl::CancelledError("the call was cancelled") : absl::OkStatus();
+  });
+}
+
+absl::Status AwaitPositionOfAudit(const Core& core, uint64_t position) {
+  if (position == 0) return absl::OkStatus();
+  const Position applied = core.store->WaitAppliedBeyond(Position(position - 1), kBehindWait);
+  if (applied.value() >= position) return absl::OkStatus();
+  return Unavailable("this replica has applied ", applied.value(), ", but the request needs ", position);
 }
 
 class AdminService final : public v1::ShardAdmin::CallbackService {
@@ -152,6 +172,27 @@ class AdminService final : public v1::ShardAdmin::CallbackService {
       *entry.mutable_keep_view() = request->entry();
       TERRANE_ASSIGN_OR_RETURN(const EntryResult kept, core_.proposer->ProposeAndWait(std::move(entry), kBehindWait));
       response->set_position(kept.position.value());
+      return absl::OkStatus();
+    });
+  }
+
+  grpc::ServerUnaryReactor* AuditIndexes(grpc::CallbackServerContext* context, const v1::AuditIndexesRequest* request,
+                                         v1::AuditIndexesResponse* response) override {
+    return rpc::RunBlocking(context, slow_, [this, request, response](const rpc::Call& call) -> absl::Status {
+      TERRANE_RETURN_IF_ERROR(AwaitPositionOfAudit(core_, request->min_position()));
+      const auto audit = [&] { return AuditIndexesGently(core_, CopyId(request->copy_id()), call); };
+      TERRANE_ASSIGN_OR_RETURN(*response, std::async(std::launch::async, audit).get());
+      return absl::OkStatus();
+    });
+  }
+
+  grpc::ServerUnaryReactor* RepairIndexEntries(grpc::CallbackServerContext* context, const v1::RepairIndexes* request,
+                                               v1::StepResponse* response) override {
+    return rpc::RunBlocking(context, steps_, [this, request, response](const rpc::Call&) -> absl::Status {
+      v1::ShardEntry entry;
+      *entry.mutable_repair_indexes() = *request;
+      TERRANE_ASSIGN_OR_RETURN(const EntryResult done, core_.proposer->ProposeAndWait(std::move(entry), kBehindWait));
+      response->set_position(done.position.value());
       return absl::OkStatus();
     });
   }
@@ -236,13 +277,7 @@ absl::Status AwaitAnswered(const Core& core, std::chrono::milliseconds limit) {
 absl::StatusOr<v1::AuditResponse> Audit(const Core& core, const CallState& call, const v1::AuditRequest& request) {
   const CopyId copy(request.copy_id());
   const KeyRange range = FromProto(request.range());
-  if (request.min_position() > 0) {
-    const Position applied = core.store->WaitAppliedBeyond(Position(request.min_position() - 1), kBehindWait);
-    if (applied.value() < request.min_position()) {
-      return Unavailable("this replica has applied ", applied.value(), ", but the request needs ",
-                         request.min_position());
-    }
-  }
+  TERRANE_RETURN_IF_ERROR(AwaitPositionOfAudit(core, request.min_position()));
   TERRANE_ASSIGN_OR_RETURN(const auto view, core.store->View(copy));
   TERRANE_ASSIGN_OR_RETURN(const Ownership ownership, LoadOwnership(*view));
   v1::AuditResponse response;

@@ -106,7 +106,7 @@ class MoveService final : public v1::ShardMove::CallbackService {
                                  v1::IndexesStatus* response) override {
     return rpc::RunBlocking(context, steps_, [this, request, response](const rpc::Call&) -> absl::Status {
       if (indexes_ == nullptr) return absl::UnimplementedError("this shard builds no indexes");
-      TERRANE_ASSIGN_OR_RETURN(*response, indexes_->Set(request->entry()));
+      TERRANE_ASSIGN_OR_RETURN(*response, indexes_->Set(*request));
       return absl::OkStatus();
     });
   }

@@ -303,6 +303,9 @@ class ShardServerImpl final : public ShardServer {
       log->TransferLeadership().IgnoreError();  // SegmentFiles calls this again
     };
     options.is_pending = [this](std::string_view name) { return host_->applier().pending_segments().Needs(name); };
+    options.build_has_ended = [this](CopyId copy, Position build) {
+      return NeedsNoMoreFiles(*host_->store().View(), copy, build).value_or(false);
+    };
     files_ = std::make_unique<SegmentFiles>(std::move(options));
     return absl::OkStatus();
   }
@@ -404,7 +407,10 @@ class ShardServerImpl final : public ShardServer {
     services_.push_back(MakeDocumentService(&host_->core(), &host_->reads(), &host_->writes()));
     AddDocumentMethods(&host_->core(), &host_->reads(), &host_->writes(), &methods_);
     if (options_.listener == nullptr) loops_ = std::make_unique<frames::Loops>("shard-loop", rpc::LoopsOfServer());
-    indexes_ = std::make_unique<IndexBuilder>(&host_->core());
+    IndexStepOptions builds;
+    builds.sort.memory = std::min<size_t>(builds.sort.memory, options_.store_memory.write_buffer_bytes);
+    indexes_ = std::make_unique<IndexBuilder>(&host_->core(), builds,
+                                              std::bind_front(&SegmentFiles::HoldOnMajority, files_.get(), MoveRef()));
     services_.push_back(
         MakeMoveService(&host_->core(), splitter_.get(), imports_.get(), &steps_, &slow_, indexes_.get()));
     services_.push_back(MakeAdminService(

@@ -91,8 +91,8 @@ absl::Status Applier::Apply(std::span<const CommittedEntry> batch, std::span<App
     // An entry that adds segment files gets a batch of its own. The changes before it are committed first, and the
     // ingest makes them durable, so that they are not applied again on top of the new data after a crash (trap T61).
     const bool ingests = entry.has_ingest_segment();
-    // The other kind reads documents from the store.
-    if (ingests || entry.has_index_range()) {
+    // The other kinds read from the store, or add files too.
+    if (ingests || entry.has_index_range() || entry.has_index_build_step() || entry.set_indexes().at_once()) {
       TERRANE_RETURN_IF_ERROR(Commit(Position(batch[i].position.value() - 1)));
     }
     hybrid_time_ = std::max(hybrid_time_, entry.hybrid_time());
@@ -134,6 +134,7 @@ absl::Status Applier::Commit(Position applied) {
   const bool visible =
       SaveOwnership(&ownership_, batch_.get(), feature_level() >= kPlacementLevel ? &chunk_records_ : nullptr);
   const bool indexes_changed = indexes_.Save(ownership_, batch_.get());
+  for (const CopyId copy : indexes_.TakeEndedFiles()) TERRANE_RETURN_IF_ERROR(SettleSegments(applied, copy));
   if (indexes_changed) index_changes_ |= 1;
   if (hybrid_time_ != saved_hybrid_time_) SaveHybridTime(hybrid_time_, batch_.get());
   TERRANE_RETURN_IF_ERROR(batch_->Commit(applied));
@@ -158,10 +159,12 @@ void Applier::ScheduleDrops() {
     if (std::find(scheduled_drops_.begin(), scheduled_drops_.end(), std::pair(copy, range)) != scheduled_drops_.end()) {
       continue;
     }
+    // A build may still add entries of this part, which the removal would miss.
+    const IndexesOfCopy* const indexes = indexes_.Find(copy);
+    if (indexes != nullptr && std::ranges::any_of(indexes->indexes, &CopyIndex::HasSideRecords)) continue;
     scheduled_drops_.emplace_back(copy, range);
-    // The other move of a merge may still need its files. SegmentFiles::Tidy removes these later.
-    if (std::ranges::none_of(ownership_.OfCopy(copy), [](const OwnedChunk* rest) { return rest->import.has_value(); }))
-      store_->RemoveSegmentFiles(copy);
+    // The other move of a merge, or a later build, may still need its files. SegmentFiles::Tidy removes the rest later.
+    if (whole) store_->RemoveSegmentFiles(copy);
     store_->ScheduleDrop(copy, whole ? std::nullopt : std::optional(range),
                          [finished = finished_drops_, copy, range](absl::Status status) {
                            if (!status.ok()) {

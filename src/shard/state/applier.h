@@ -114,7 +114,9 @@ class Applier : public replication::StateMachine {
   absl::Status ApplyEntry(Position position, terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
   absl::Status IngestFiles(Position position, CopyId copy, std::span<const storage::SegmentFile> files);
   // Waits for the pending segments of a copy; nullopt: of all.
-  absl::Status SettleSegments(Position position, std::optional<CopyId> copy);
+  absl::Status SettleSegments(Position position, std::optional<CopyId> copy, bool only_documents = false);
+  // Adds the files now, or leaves them to pending_segments_.
+  absl::Status AddFiles(Position position, const terrane::v1::IngestSegment& segment);
   absl::Status ApplyKeepView(Position position, const terrane::v1::KeepView& entry, replication::ApplyResult* result);
   absl::Status ApplyIngest(Position position, const terrane::v1::ShardEntry& entry, replication::ApplyResult* result);
   void ApplyFence(Position position, const terrane::v1::ShardEntry& entry, replication::ApplyResult* result);
@@ -125,7 +127,15 @@ class Applier : public replication::StateMachine {
   void ApplyComplete(Position position, const terrane::v1::CompleteEntry& entry, replication::ApplyResult* result);
 
   // apply_indexes.cc
-  void ApplySetIndexes(Position position, const terrane::v1::SetIndexes& entry, replication::ApplyResult* result);
+  absl::Status ApplySetIndexes(Position position, const terrane::v1::SetIndexes& entry,
+                               replication::ApplyResult* result);
+  absl::Status BuildAtOnce(Position position, CopyId copy);
+  // Calls `visit` for the documents of the range that the store has.
+  absl::Status VisitDocuments(const terrane::v1::IndexRange& range,
+                              const std::function<void(const OwnedChunk&, const storage::DocumentCursor&)>& visit);
+  absl::Status ApplyBuildStep(Position position, const terrane::v1::IndexBuildStep& step,
+                              replication::ApplyResult* result);
+  absl::Status ApplyRepairIndexes(const terrane::v1::RepairIndexes& entry);
   absl::Status ApplyIndexRange(Position position, const terrane::v1::IndexRange& entry,
                                replication::ApplyResult* result);
   void ApplyEndIndexCheck(Position position, const terrane::v1::EndIndexCheck& entry, replication::ApplyResult* result);

@@ -31,7 +31,7 @@ std::optional<CopyId> CopyUsedBy(const v1::ShardEntry& entry) {
   for (const uint32_t copy :
        {entry.import_batch().copy_id(), entry.begin_range_repair().copy_id(), entry.complete().copy_id(),
         entry.end_attempt().copy_id(), entry.drop_copy().copy_id(), entry.set_indexes().copy_id(),
-        entry.index_range().copy_id(), entry.keep_view().copy_id()}) {
+        entry.index_range().copy_id(), entry.keep_view().copy_id(), entry.begin_index_build().copy_id()}) {
     if (copy != 0) return CopyId(copy);
   }
   return std::nullopt;
@@ -41,7 +41,7 @@ std::optional<CopyId> CopyUsedBy(const v1::ShardEntry& entry) {
 
 absl::Status Applier::ApplyEntry(Position position, v1::ShardEntry* entry, ApplyResult* result) {
   if (const std::optional<CopyId> copy = entry->has_write() ? std::nullopt : CopyUsedBy(*entry))
-    TERRANE_RETURN_IF_ERROR(SettleSegments(position, copy));
+    TERRANE_RETURN_IF_ERROR(SettleSegments(position, copy, /*only_documents=*/true));
   if (RefuseIfLocked(*entry, result)) return absl::OkStatus();
   switch (entry->entry_case()) {
     case v1::ShardEntry::kWrite:
@@ -118,8 +118,14 @@ absl::Status Applier::ApplyEntry(Position position, v1::ShardEntry* entry, Apply
       Answer(ownership_.ApplyDropEmpty(entry->drop_empty_copy(), position), entry->drop_empty_copy().move(), result);
       break;
     case v1::ShardEntry::kSetIndexes:
-      ApplySetIndexes(position, entry->set_indexes(), result);
+      return ApplySetIndexes(position, entry->set_indexes(), result);
+    case v1::ShardEntry::kBeginIndexBuild:
+      Answer(indexes_.ApplyBegin(entry->begin_index_build(), position, batch_.get()), result);
       break;
+    case v1::ShardEntry::kIndexBuildStep:
+      return ApplyBuildStep(position, entry->index_build_step(), result);
+    case v1::ShardEntry::kRepairIndexes:
+      return ApplyRepairIndexes(entry->repair_indexes());
     case v1::ShardEntry::kIndexRange:
       return ApplyIndexRange(position, entry->index_range(), result);
     case v1::ShardEntry::kEndIndexCheck:
@@ -215,8 +221,23 @@ absl::Status Applier::IngestFiles(Position position, CopyId copy, std::span<cons
   return Annotate(status, StrCat("while ingesting the segment of entry ", position.value()));
 }
 
-absl::Status Applier::SettleSegments(Position position, std::optional<CopyId> copy) {
-  return pending_segments_.Settle(copy, std::bind_front(&Applier::IngestFiles, this, position), batch_.get());
+absl::Status Applier::SettleSegments(Position position, std::optional<CopyId> copy, bool only_documents) {
+  return pending_segments_.Settle(copy, only_documents, std::bind_front(&Applier::IngestFiles, this, position),
+                                  batch_.get());
+}
+
+absl::Status Applier::AddFiles(Position position, const v1::IngestSegment& segment) {
+  std::vector<std::string> names;
+  for (const v1::SegmentFile& file : segment.files()) names.push_back(file.name());
+  // This replica must fetch a missing file now, because its peers keep theirs only until it has applied the entry.
+  const auto is_here = [this](const std::string& name) { return access(store_->SegmentPath(name).c_str(), R_OK) == 0; };
+  if (AddsInBackground() && std::ranges::all_of(names, is_here)) {
+    pending_segments_.Add(segment, options_.provide_files, batch_.get());
+  } else {
+    TERRANE_RETURN_IF_ERROR(IngestFiles(position, CopyId(segment.copy_id()), FilesOf(segment)));
+  }
+  batch_->MarkIngested(names);
+  return absl::OkStatus();
 }
 
 absl::Status Applier::ApplyKeepView(Position position, const v1::KeepView& entry, ApplyResult* result) {
@@ -233,23 +254,8 @@ absl::Status Applier::ApplyIngest(Position position, const v1::ShardEntry& entry
   const v1::IngestSegment& ingest = entry.ingest_segment();
   EntryResult outcome = ownership_.CheckIngest(ingest);
   if (outcome.outcome == Outcome::kApplied) {
-    std::vector<storage::SegmentFile> files;
-    std::vector<std::string> names;
-    for (const v1::SegmentFile& file : ingest.files()) {
-      files.push_back(storage::FromProto(file));
-      names.push_back(file.name());
-    }
-    if (!files.empty()) {
-      // This replica must fetch a missing file now, because its peers keep theirs only until it has applied the entry.
-      const auto is_here = [this](const std::string& name) {
-        return access(store_->SegmentPath(name).c_str(), R_OK) == 0;
-      };
-      if (AddsInBackground() && std::ranges::all_of(names, is_here)) {
-        pending_segments_.Add(ingest, options_.provide_files, batch_.get());
-      } else {
-        TERRANE_RETURN_IF_ERROR(IngestFiles(position, CopyId(ingest.copy_id()), files));
-      }
-      batch_->MarkIngested(names);
+    if (!ingest.files().empty()) {
+      TERRANE_RETURN_IF_ERROR(AddFiles(position, ingest));
       // Usually indexes are built after the last segment.
       indexes_.StartAgain(CopyId(ingest.copy_id()), batch_.get());
     }

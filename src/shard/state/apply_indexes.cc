@@ -1,6 +1,7 @@
 // Applies the entries that concern indexes, and keeps values unique.
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "common/status.h"
@@ -12,39 +13,99 @@ namespace terrane::shard {
 namespace v1 = terrane::v1;
 using replication::ApplyResult;
 
-void Applier::ApplySetIndexes(Position position, const v1::SetIndexes& entry, ApplyResult* result) {
+absl::Status Applier::ApplySetIndexes(Position position, const v1::SetIndexes& entry, ApplyResult* result) {
   const CopyId copy(entry.copy_id());
   EntryResult outcome = ownership_.OfCopy(copy).empty()
                             ? Refuse(Outcome::kNoSuchChunk, StrCat("copy ", copy.value(), " is not here"))
                             : indexes_.ApplySet(entry, position, batch_.get());
+  if (outcome.outcome == Outcome::kApplied && entry.at_once()) TERRANE_RETURN_IF_ERROR(BuildAtOnce(position, copy));
   result->status = ToStatus(outcome, MoveRef());
   result->value = std::move(outcome);
+  return absl::OkStatus();
+}
+
+absl::Status Applier::BuildAtOnce(Position position, CopyId copy) {
+  if (FindPrepared(prepared_.list(), [&](const Prepared& one) { return one.LocksIn(copy, KeyRange()); }) != nullptr)
+    return absl::OkStatus();
+  v1::IndexRange all;
+  all.set_copy_id(copy.value());
+  for (const CopyIndex& index : indexes_.Find(copy)->indexes) all.add_indexes(index.id());
+  ApplyResult unused;
+  TERRANE_RETURN_IF_ERROR(ApplyIndexRange(position, all, &unused));
+  for (const uint32_t id : all.indexes()) {
+    const CopyIndex& index = *indexes_.Find(copy, id);
+    if (!index.Is(v1::CopyIndex::CHECKING)) continue;
+    v1::EndIndexCheck end;
+    end.set_copy_id(copy.value());
+    end.set_index(id);
+    std::set<std::string> seen;
+    TERRANE_RETURN_IF_ERROR(VisitDocuments(all, [&](const OwnedChunk& chunk, const storage::DocumentCursor& cursor) {
+      const auto entries = index.key->EntriesOf(cursor.document());
+      // The owner checks the keys of a released chunk or a standby.
+      if (!entries.ok() || chunk.moved_to.token() != 0) return;
+      for (const std::string& values : entries->values) {
+        if (!seen.insert(values).second && end.problem().empty()) end.set_problem(WhyNotUnique(index, values));
+      }
+    }));
+    indexes_.ApplyEndCheck(end, position, batch_.get());
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Applier::VisitDocuments(
+    const v1::IndexRange& range, const std::function<void(const OwnedChunk&, const storage::DocumentCursor&)>& visit) {
+  const CopyId copy(range.copy_id());
+  // Apply() has committed all entries before this one, so the view shows them. The copy has chunks, so it is not being
+  // dropped.
+  TERRANE_ASSIGN_OR_RETURN(const auto view, store_->View(copy));
+  const DocumentPlace to(range.to().shard_key(), range.to().id());
+  const auto cursor = view->Documents(copy, {.min = range.from().shard_key(), .max = std::nullopt});
+  if (range.has_from()) cursor->SeekAfter(range.from().shard_key(), range.from().id());
+  for (; cursor->Valid(); cursor->Next()) {
+    if (range.has_to() && DocumentPlace(cursor->shard_key(), cursor->id()) > to) break;
+    // Documents of a chunk that has moved away are removed by each replica in its own time.
+    if (const OwnedChunk* chunk = std::as_const(ownership_).At(copy, cursor->shard_key())) visit(*chunk, *cursor);
+  }
+  return cursor->status();
 }
 
 absl::Status Applier::ApplyIndexRange(Position position, const v1::IndexRange& entry, ApplyResult* result) {
-  const CopyId copy(entry.copy_id());
   const std::vector<uint32_t> indexes = indexes_.Begin(entry);
-  EntryResult outcome = Done(indexes.empty() ? Outcome::kAlready : Outcome::kApplied, position);
-  if (!indexes.empty()) {
-    // Apply() has committed all entries before this one, so the view shows them.
-    const auto view = store_->View(copy);
-    if (!view.ok()) return view.status();  // the copy has chunks, so it is not being dropped
-    int64_t documents = 0;
-    const DocumentPlace to(entry.to().shard_key(), entry.to().id());
-    auto cursor = (*view)->Documents(copy, {.min = entry.from().shard_key(), .max = std::nullopt});
-    if (entry.has_from()) cursor->SeekAfter(entry.from().shard_key(), entry.from().id());
-    for (; cursor->Valid(); cursor->Next()) {
-      const DocumentPlace place(cursor->shard_key(), cursor->id());
-      if (entry.has_to() && place > to) break;
-      // Documents of a chunk that has moved away are removed by each replica in its own time.
-      if (ownership_.At(copy, place.first) == nullptr) continue;
-      ++documents;
-      for (const uint32_t index : indexes) indexes_.Add(copy, index, place, cursor->document(), batch_.get());
-    }
-    TERRANE_RETURN_IF_ERROR(cursor->status());
-    indexes_.Finish(entry, indexes, documents);
+  result->value = Done(indexes.empty() ? Outcome::kAlready : Outcome::kApplied, position);
+  if (indexes.empty()) return absl::OkStatus();
+  int64_t documents = 0;
+  TERRANE_RETURN_IF_ERROR(VisitDocuments(entry, [&](const OwnedChunk& chunk, const storage::DocumentCursor& cursor) {
+    ++documents;
+    for (const uint32_t index : indexes)
+      indexes_.Add(chunk.copy, index, {cursor.shard_key(), cursor.id()}, cursor.document(), batch_.get());
+  }));
+  indexes_.Finish(entry, indexes, documents);
+  return absl::OkStatus();
+}
+
+absl::Status Applier::ApplyBuildStep(Position position, const v1::IndexBuildStep& step, ApplyResult* result) {
+  const bool is_due = indexes_.IsDue(step);
+  result->value = Done(is_due ? Outcome::kApplied : Outcome::kAlready, position);
+  if (!is_due) return absl::OkStatus();
+  if (!step.files().empty()) {
+    v1::IngestSegment segment;
+    segment.set_copy_id(step.copy_id());
+    *segment.mutable_files() = step.files();
+    TERRANE_RETURN_IF_ERROR(AddFiles(position, segment));
   }
-  result->value = std::move(outcome);
+  TERRANE_ASSIGN_OR_RETURN(const auto view, store_->View(CopyId(step.copy_id())));
+  TERRANE_RETURN_IF_ERROR(indexes_.ApplyStep(step, *view, batch_.get()));
+  return Commit(position);
+}
+
+absl::Status Applier::ApplyRepairIndexes(const v1::RepairIndexes& entry) {
+  const CopyId copy(entry.copy_id());
+  for (const v1::WrongIndexEntry& wrong : entry.entries()) {
+    const EntryPlace place = EntryAt(wrong.place());
+    if (std::as_const(ownership_).At(copy, place.shard_key) == nullptr) continue;
+    TERRANE_ASSIGN_OR_RETURN(const auto document, batch_->GetDocument(copy, place.shard_key, place.id));
+    indexes_.Repair(copy, wrong.index(), place, document, batch_.get());
+  }
   return absl::OkStatus();
 }
 
@@ -76,7 +137,7 @@ absl::Status Applier::FindDuplicates(CopyId copy, const v1::WriteEntry& write, a
           *duplicate = DuplicateValues(index, values);
           return absl::OkStatus();
         }
-        TERRANE_ASSIGN_OR_RETURN(const auto others, batch_->FindIndexed(copy, index.id(), values));
+        TERRANE_ASSIGN_OR_RETURN(const auto others, batch_->FindIndexed(copy, index.prefix(), values));
         for (const auto& [shard_key, id] : others) {
           if (documents.contains({shard_key, id}) || ownership_.At(copy, shard_key) == nullptr) continue;
           *duplicate = DuplicateValues(index, values);

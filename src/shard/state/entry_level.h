@@ -51,7 +51,12 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
       return entry.prepare_copy().standby() ? kWayBackLevel : kFirstFeatureLevel;
     case Entry::kWrite:
       return entry.write().writer() != 0 ? kWriteGateLevel : kFirstFeatureLevel;
+    case Entry::kBeginIndexBuild:
+    case Entry::kIndexBuildStep:
+    case Entry::kRepairIndexes:
+      return kSortedIndexesLevel;
     case Entry::kSetIndexes:
+      if (entry.set_indexes().at_once()) return kSortedIndexesLevel;
       return entry.set_indexes().has_write_gate() ? kWriteGateLevel : 3;
     case Entry::kKeepView:
       return kWayBackLevel;

@@ -34,13 +34,34 @@ absl::StatusOr<CopyIndex> ParseIndex(const v1::CopyIndex& record) {
   return CopyIndex{record, std::make_shared<const document::IndexKey>(std::move(key))};
 }
 
-std::string DescribeId(const DocumentPlace& place) {
-  std::string_view rest = place.second;
-  const auto id = document::DecodeKey(&rest);
-  return id.ok() ? document::ToRelaxedJson(*id) : "?";
+void SetIndexEntry(CopyId copy, const CopyIndex& index, const EntryPlace& place, bool present,
+                   storage::ApplyBatch* batch) {
+  const auto set = [&](uint32_t prefix, bool exists) {
+    exists ? batch->PutIndexEntry(copy, prefix, place.values, place.shard_key, place.id)
+           : batch->DeleteIndexEntry(copy, prefix, place.values, place.shard_key, place.id);
+  };
+  const bool is_sorting = index.Is(v1::CopyIndex::SORTING);
+  if (!is_sorting) set(index.prefix(), present);
+  if (!index.HasSideRecords()) return;
+  set(index.side_prefix(present), is_sorting);
+  set(index.side_prefix(!present), false);
 }
 
 }  // namespace
+
+std::string NameOfDocument(const DocumentPlace& place) {
+  std::string_view rest = place.second;
+  const auto id = document::DecodeKey(&rest);
+  return StrCat("document ", id.ok() ? document::ToRelaxedJson(*id) : "?");
+}
+
+std::string WhyNotIndexable(const DocumentPlace& place, const absl::Status& status) {
+  return StrCat(NameOfDocument(place), ": ", MessageOf(status));
+}
+
+std::string WhyNotUnique(const CopyIndex& index, std::string_view values) {
+  return StrCat("two documents have the same value: ", index.key->Describe(values));
+}
 
 bool CopyIndex::Covers(const DocumentPlace& place) const {
   if (HasAll()) return true;
@@ -49,6 +70,15 @@ bool CopyIndex::Covers(const DocumentPlace& place) const {
 
 std::string CopyIndex::Name() const {
   return StrCat(record.definition().unique() ? "unique index " : "index ", record.definition().name());
+}
+
+const CopyIndex* IndexesOfCopy::Find(uint32_t id) const {
+  const auto found = std::ranges::find(indexes, id, &CopyIndex::id);
+  return found == indexes.end() ? nullptr : &*found;
+}
+
+bool IndexesOfCopy::Has(v1::CopyIndex::State state) const {
+  return std::ranges::any_of(indexes, [state](const CopyIndex& index) { return index.Is(state); });
 }
 
 bool IndexesOfCopy::ChecksUnique() const {
@@ -65,6 +95,7 @@ v1::CopyIndexes IndexesOfCopy::Save() const {
   v1::CopyIndexes record;
   record.set_collection_id(collection.value());
   record.set_schema_revision(schema_revision);
+  record.set_prefixes(prefixes);
   if (write_gate.number() != 0) *record.mutable_write_gate() = write_gate;
   for (const CopyIndex& index : indexes) *record.add_indexes() = index.record;
   return record;
@@ -85,6 +116,7 @@ absl::StatusOr<std::shared_ptr<const IndexesOfCopy>> ParseIndexes(std::string_vi
   indexes->collection = CollectionId(stored.collection_id());
   indexes->schema_revision = stored.schema_revision();
   indexes->write_gate = stored.write_gate();
+  indexes->prefixes = stored.prefixes();
   for (const v1::CopyIndex& one : stored.indexes()) {
     TERRANE_ASSIGN_OR_RETURN(CopyIndex index, ParseIndex(one));
     indexes->indexes.push_back(std::move(index));
@@ -110,6 +142,24 @@ const IndexesOfCopy* Indexes::Find(CopyId copy) const {
   return found == copies_.end() ? nullptr : found->second.get();
 }
 
+const CopyIndex* Indexes::Find(CopyId copy, uint32_t id) const {
+  const IndexesOfCopy* const known = Find(copy);
+  return known == nullptr ? nullptr : known->Find(id);
+}
+
+void Indexes::Clear(CopyId copy, CopyIndex* index, storage::ApplyBatch* batch) {
+  batch->DeleteIndex(copy, index->prefix());
+  if (index->HasSideRecords()) {
+    for (const bool present : {true, false}) batch->DeleteIndex(copy, index->side_prefix(present));
+    files_ended_.insert(copy);
+  }
+  index->record.clear_reached();
+  index->record.clear_added();
+  index->record.clear_prefix();
+  index->record.clear_build();
+  index->record.clear_done();
+}
+
 IndexesOfCopy& Indexes::Mutable(CopyId copy) {
   std::shared_ptr<const IndexesOfCopy>& present = copies_[copy];
   auto next = present == nullptr ? std::make_shared<IndexesOfCopy>() : std::make_shared<IndexesOfCopy>(*present);
@@ -127,11 +177,7 @@ EntryResult Indexes::ApplySet(const v1::SetIndexes& entry, Position position, st
   }
   std::vector<CopyIndex> next;
   for (const v1::Index& definition : entry.indexes()) {
-    const CopyIndex* old = nullptr;
-    if (known != nullptr) {
-      const auto found = std::ranges::find(known->indexes, definition.id(), &CopyIndex::id);
-      if (found != known->indexes.end()) old = &*found;
-    }
+    const CopyIndex* const old = Find(copy, definition.id());
     v1::CopyIndex record;
     if (old != nullptr) record = old->record;
     *record.mutable_definition() = definition;
@@ -139,19 +185,16 @@ EntryResult Indexes::ApplySet(const v1::SetIndexes& entry, Position position, st
     // The metadata service has checked the definition. A newer one would have raised the feature level.
     if (!index.ok()) return Refuse(Outcome::kWrongState, std::string(MessageOf(index.status())));
     if (definition.state() == v1::Index::FAILED && index->record.state() != v1::CopyIndex::FAILED) {
+      Clear(copy, &*index, batch);
       index->record.set_state(v1::CopyIndex::FAILED);
       index->record.set_problem(definition.problem());
-      index->record.clear_reached();
-      batch->DeleteIndex(copy, definition.id());
     }
     next.push_back(*std::move(index));
   }
-  if (known != nullptr) {
-    for (const CopyIndex& index : known->indexes) {
-      if (std::ranges::find(next, index.id(), &CopyIndex::id) == next.end()) batch->DeleteIndex(copy, index.id());
-    }
-  }
   IndexesOfCopy& indexes = Mutable(copy);
+  for (CopyIndex& index : indexes.indexes) {
+    if (std::ranges::find(next, index.id(), &CopyIndex::id) == next.end()) Clear(copy, &index, batch);
+  }
   indexes.collection = CollectionId(entry.collection_id());
   indexes.schema_revision = entry.schema_revision();
   indexes.write_gate = entry.write_gate();
@@ -161,10 +204,9 @@ EntryResult Indexes::ApplySet(const v1::SetIndexes& entry, Position position, st
 
 void Indexes::Fail(CopyId copy, uint32_t index, std::string why, storage::ApplyBatch* batch) {
   CopyIndex& failed = *FindIn(&Mutable(copy), index);
+  Clear(copy, &failed, batch);
   failed.record.set_state(v1::CopyIndex::FAILED);
-  failed.record.clear_reached();
   failed.record.set_problem(std::move(why));
-  batch->DeleteIndex(copy, index);
 }
 
 EntryResult Indexes::ApplyEndCheck(const v1::EndIndexCheck& entry, Position position, storage::ApplyBatch* batch) {
@@ -216,7 +258,17 @@ void Indexes::Add(CopyId copy, uint32_t index, const DocumentPlace& place, std::
                   storage::ApplyBatch* batch) {
   const std::shared_ptr<const IndexesOfCopy> present = copies_[copy];
   const auto found = std::ranges::find(present->indexes, index, &CopyIndex::id);
-  Exchange(copy, *found, place, std::nullopt, document, batch);
+  if (!found->Is(v1::CopyIndex::FAILED)) Exchange(copy, *found, place, std::nullopt, document, batch);
+}
+
+void Indexes::Repair(CopyId copy, uint32_t index, const EntryPlace& place, std::optional<std::string_view> document,
+                     storage::ApplyBatch* batch) {
+  const CopyIndex* const known = Find(copy, index);
+  if (known == nullptr || !known->HasAll()) return;
+  document::IndexKey::Entries entries;
+  if (document) entries = known->key->EntriesOf(*document).value_or(entries);
+  SetIndexEntry(copy, *known, place, std::ranges::binary_search(entries.values, place.values), batch);
+  if (entries.arrays && !known->record.arrays()) FindIn(&Mutable(copy), index)->record.set_arrays(true);
 }
 
 void Indexes::Exchange(CopyId copy, const CopyIndex& index, const DocumentPlace& place,
@@ -225,13 +277,13 @@ void Indexes::Exchange(CopyId copy, const CopyIndex& index, const DocumentPlace&
   document::IndexKey::Entries before;
   document::IndexKey::Entries after;
   if (old) {
-    // They were computed in the same way when they were added, so this cannot fail.
+    // If this fails, the document has no entries.
     if (auto entries = index.key->EntriesOf(*old); entries.ok()) before = *std::move(entries);
   }
   if (now) {
     auto entries = index.key->EntriesOf(*now);
     if (!entries.ok()) {
-      return Fail(copy, index.id(), StrCat("document ", DescribeId(place), ": ", MessageOf(entries.status())), batch);
+      return Fail(copy, index.id(), WhyNotIndexable(place, entries.status()), batch);
     }
     after = *std::move(entries);
   }
@@ -239,10 +291,10 @@ void Indexes::Exchange(CopyId copy, const CopyIndex& index, const DocumentPlace&
     return std::ranges::binary_search(entries.values, values);
   };
   for (const std::string& values : before.values) {
-    if (!has(after, values)) batch->DeleteIndexEntry(copy, index.id(), values, place.first, place.second);
+    if (!has(after, values)) SetIndexEntry(copy, index, {values, place.first, place.second}, false, batch);
   }
   for (const std::string& values : after.values) {
-    if (!has(before, values)) batch->PutIndexEntry(copy, index.id(), values, place.first, place.second);
+    if (!has(before, values)) SetIndexEntry(copy, index, {values, place.first, place.second}, true, batch);
   }
   if (after.arrays && !FindIn(copies_[copy].get(), index.id())->record.arrays()) {
     FindIn(&Mutable(copy), index.id())->record.set_arrays(true);
@@ -256,7 +308,7 @@ void Indexes::Replace(CopyId copy, const DocumentPlace& place, std::optional<std
   if (found == copies_.end()) return;
   const std::shared_ptr<const IndexesOfCopy> present = found->second;  // a change makes a new version
   for (const CopyIndex& index : present->indexes) {
-    if (index.Covers(place)) Exchange(copy, index, place, old, now, batch);
+    if (index.Covers(place) || index.HasSideRecords()) Exchange(copy, index, place, old, now, batch);
   }
 }
 
@@ -269,23 +321,20 @@ void Indexes::StartAgain(CopyId copy, storage::ApplyBatch* batch) {
   if (std::ranges::all_of(known->indexes, untouched)) return;
   for (CopyIndex& index : Mutable(copy).indexes) {
     if (untouched(index)) continue;
-    batch->DeleteIndex(copy, index.id());
+    Clear(copy, &index, batch);
     index.record.set_state(v1::CopyIndex::ADDING);
-    index.record.clear_reached();
     index.record.clear_problem();
-    index.record.clear_added();
   }
 }
 
 bool Indexes::Save(const Ownership& ownership, storage::ApplyBatch* batch) {
-  for (auto copy = copies_.begin(); copy != copies_.end();) {
-    if (!ownership.OfCopy(copy->first).empty()) {
-      ++copy;
-      continue;
-    }
+  for (const v1::DropCopy& dropped : ownership.dropping()) {
+    const CopyId copy(dropped.copy_id());
+    if (!copies_.contains(copy) || !ownership.OfCopy(copy).empty()) continue;
     // The data of the copy is removed together with the entries.
-    changed_.insert(copy->first);
-    copy = copies_.erase(copy);
+    changed_.insert(copy);
+    files_ended_.insert(copy);
+    copies_.erase(copy);
   }
   if (changed_.empty()) return false;
   for (const CopyId copy : changed_) {

@@ -3,16 +3,21 @@
 // Only entries of the log change them, so every replica has the same at the same position. An index passes through these
 // states (CopyIndex::State):
 //
-//   SetIndexes --> ADDING --IndexRange..--> COMPLETE
-//                    |         +-- unique --> CHECKING -- EndIndexCheck --> COMPLETE
-//                    +-- a document cannot be indexed, or two have the same values --> FAILED
+//   SetIndexes --> ADDING --BeginIndexBuild--> SORTING --> FOLDING --> CHECKING (if unique) --> COMPLETE
+//                    '-------------------- IndexRange.. -----------------^
+//   a document cannot be indexed, two have the same values, or the disk is full --> FAILED
 //
-// - While entries are added, a write maintains only the entries of documents up to `reached`. IndexRange adds those of
-//   the next documents, as each replica has them at its position. So each entry is added once, and no write can be missed.
+// - While it is SORTING, the index gets its entries from files (jobs/index_sort.h), under a key prefix that the copy has
+//   never used. So a file does no harm if it is durable before its log entry, or is added twice. A write leaves these keys
+//   alone. For each entry that it adds or removes, it leaves a side record with the last state: present or absent.
+// - While it is FOLDING, a write changes the index itself and deletes the entry's side record. Steps apply the others.
+// - A tiny copy needs no files, and replicas below feature level 12 cannot take any. There IndexRange adds the entries of
+//   the next documents, as each replica has them. A write maintains only the entries of documents up to `reached`.
 // - From CHECKING on, a write that would give two documents equal values in a unique index is refused when it is applied,
 //   on all replicas alike. So only documents from before can have equal values; the leader searches for them.
 #pragma once
 
+#include <compare>
 #include <map>
 #include <memory>
 #include <optional>
@@ -35,11 +40,31 @@ namespace terrane::shard {
 // A place among the documents of a copy: encoded shard key, encoded id.
 using DocumentPlace = std::pair<std::string_view, std::string_view>;
 
+// A place among the entries of an index. The empty one is before all.
+struct EntryPlace {
+  std::string_view values;
+  std::string_view shard_key;
+  std::string_view id;
+  std::strong_ordering operator<=>(const EntryPlace&) const = default;  // NOLINT(modernize-use-nullptr)
+};
+inline EntryPlace EntryAt(const terrane::v1::IndexPlace& place) {
+  return {place.values(), place.shard_key(), place.id()};
+}
+inline EntryPlace EntryAt(const storage::IndexCursor& cursor) {
+  return {cursor.values(), cursor.shard_key(), cursor.id()};
+}
+terrane::v1::IndexPlace SavePlace(const EntryPlace& place);
+
 struct CopyIndex {
   terrane::v1::CopyIndex record;
   std::shared_ptr<const document::IndexKey> key;
 
   uint32_t id() const { return record.definition().id(); }
+  // What the store knows the index by, and its side records.
+  uint32_t prefix() const { return record.prefix() != 0 ? record.prefix() : id(); }
+  uint32_t side_prefix(bool present) const { return record.prefix() + (present ? 1 : 2); }
+  bool Is(terrane::v1::CopyIndex::State state) const { return record.state() == state; }
+  bool HasSideRecords() const { return Is(terrane::v1::CopyIndex::SORTING) || Is(terrane::v1::CopyIndex::FOLDING); }
   // Whether the index has entries of all documents.
   bool HasAll() const {
     return record.state() == terrane::v1::CopyIndex::CHECKING || record.state() == terrane::v1::CopyIndex::COMPLETE;
@@ -57,7 +82,11 @@ struct IndexesOfCopy {
   std::vector<CopyIndex> indexes;
   terrane::v1::WriteGate write_gate;  // see write_gate.h
   std::string saved;                  // its record in the store, as long as it has not changed
+  uint32_t prefixes = 0;              // that its builds have taken
 
+  // Null: there is none with this id.
+  const CopyIndex* Find(uint32_t id) const;
+  bool Has(terrane::v1::CopyIndex::State state) const;
   bool ChecksUnique() const;
   // Whether nothing is left to be built or checked.
   bool Settled() const;
@@ -68,6 +97,11 @@ struct IndexesOfCopy {
 std::string IndexesRecord(CopyId copy);
 // kDataLoss: the record is damaged.
 absl::StatusOr<std::shared_ptr<const IndexesOfCopy>> ParseIndexes(std::string_view record);
+// The side records of one kind that are not folded yet.
+std::unique_ptr<storage::IndexCursor> SideRecords(const storage::ReadView& view, CopyId copy, const CopyIndex& index,
+                                                  bool present);
+// Whether no entry after the view can add a file of this build.
+absl::StatusOr<bool> NeedsNoMoreFiles(const storage::ReadView& view, CopyId copy, Position build);
 
 // For the apply thread. The parts that View() returns are immutable.
 class Indexes {
@@ -79,6 +113,7 @@ class Indexes {
   const Map& View() const { return copies_; }
   // Null: the copy has no indexes.
   const IndexesOfCopy* Find(CopyId copy) const;
+  const CopyIndex* Find(CopyId copy, uint32_t id) const;
 
   EntryResult ApplySet(const terrane::v1::SetIndexes& entry, Position position, storage::ApplyBatch* batch);
   EntryResult ApplyEndCheck(const terrane::v1::EndIndexCheck& entry, Position position, storage::ApplyBatch* batch);
@@ -87,6 +122,20 @@ class Indexes {
   // The entries of all documents of the range were added.
   void Finish(const terrane::v1::IndexRange& entry, const std::vector<uint32_t>& indexes, int64_t documents);
 
+  // indexes_sorted.cc
+  EntryResult ApplyBegin(const terrane::v1::BeginIndexBuild& entry, Position position, storage::ApplyBatch* batch);
+  // False: the step is late.
+  bool IsDue(const terrane::v1::IndexBuildStep& step) const;
+  // The caller adds the files. REQUIRES: the step is due, and the view has all entries before it.
+  absl::Status ApplyStep(const terrane::v1::IndexBuildStep& step, const storage::ReadView& view,
+                         storage::ApplyBatch* batch);
+  // The copies of which an index has stopped SORTING since the last call. Their files must be in the store before the batch
+  // is, or a late file would bring deleted entries back.
+  std::set<CopyId> TakeEndedFiles() { return std::exchange(files_ended_, {}); }
+
+  // Makes one entry agree with its document. nullopt: there is none.
+  void Repair(CopyId copy, uint32_t index, const EntryPlace& place, std::optional<std::string_view> document,
+              storage::ApplyBatch* batch);
   // Adds the entries of a document to an index. If that is not possible, the index fails.
   void Add(CopyId copy, uint32_t index, const DocumentPlace& place, std::string_view document,
            storage::ApplyBatch* batch);
@@ -103,13 +152,22 @@ class Indexes {
   // A new version of the copy's indexes, for changes.
   IndexesOfCopy& Mutable(CopyId copy);
   void Fail(CopyId copy, uint32_t index, std::string why, storage::ApplyBatch* batch);
+  // Removes entries, side records and progress.
+  void Clear(CopyId copy, CopyIndex* index, storage::ApplyBatch* batch);
   // Replaces the entries of one document in one index.
   void Exchange(CopyId copy, const CopyIndex& index, const DocumentPlace& place, std::optional<std::string_view> old,
                 std::optional<std::string_view> now, storage::ApplyBatch* batch);
 
   Map copies_;
   std::set<CopyId> changed_;
+  std::set<CopyId> files_ended_;
 };
+
+// "document 17", for messages.
+std::string NameOfDocument(const DocumentPlace& place);
+// The two reasons for which documents fail a build.
+std::string WhyNotIndexable(const DocumentPlace& place, const absl::Status& status);
+std::string WhyNotUnique(const CopyIndex& index, std::string_view values);
 
 // OK if the document can get entries in all indexes of the copy. INVALID_ARGUMENT with NOT_INDEXABLE. `indexes` may be null.
 absl::Status CheckIndexable(const IndexesOfCopy* indexes, std::string_view document);

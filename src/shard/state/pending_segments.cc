@@ -65,11 +65,16 @@ bool PendingSegments::Finished(std::optional<CopyId> copy) const {
                               [&](const Segment& segment) { return IsOf(segment.entry, copy) && !segment.result; });
 }
 
-absl::Status PendingSegments::Settle(std::optional<CopyId> copy, const TakeFiles& again, storage::ApplyBatch* batch) {
-  const auto concerned = [&](const Segment& segment) { return IsOf(segment.entry, copy); };
+absl::Status PendingSegments::Settle(std::optional<CopyId> copy, bool only_documents, const TakeFiles& again,
+                                     storage::ApplyBatch* batch) {
+  const auto concerned = [&](const Segment& segment) {
+    return IsOf(segment.entry, copy) && (!only_documents || segment.entry.has_move());
+  };
   if (std::ranges::none_of(segments_, concerned)) return absl::OkStatus();
   std::unique_lock lock(mutex_);
-  finished_.wait(lock, [&] { return Finished(copy); });
+  finished_.wait(lock, [&] {
+    return std::ranges::none_of(segments_, [&](const Segment& one) { return concerned(one) && !one.result; });
+  });
   lock.unlock();
   for (const Segment& segment : segments_) {
     if (concerned(segment) && !segment.result->ok())

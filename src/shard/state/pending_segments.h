@@ -3,7 +3,7 @@
 // The state has a record of the pending segments, and after a restart they are added again. That must not undo later
 // changes. So before the apply thread changes or reads the documents of a copy, it waits for its segments and removes
 // them from the record, in the same batch or an earlier one. Until then no entry has changed the copy, so the files may
-// also be durable before their entries are.
+// also be durable before their entries are. The same holds for the files of an index and its key range (indexes.h).
 #pragma once
 
 #include <condition_variable>
@@ -33,8 +33,9 @@ class PendingSegments {
   // `provide` fetches files that are missing or damaged; it may be null.
   void Add(const terrane::v1::IngestSegment& segment, const TakeFiles& provide, storage::ApplyBatch* batch);
   // Waits for the segments of the copy (nullopt: of all), and removes them from the record. Calls `again` for one that has
-  // failed.
-  absl::Status Settle(std::optional<CopyId> copy, const TakeFiles& again, storage::ApplyBatch* batch);
+  // failed. With `only_documents`, files of indexes stay pending.
+  absl::Status Settle(std::optional<CopyId> copy, bool only_documents, const TakeFiles& again,
+                      storage::ApplyBatch* batch);
   // Call it when the batch is in the store.
   void Committed();
   // For a state that is going to be replaced: waits for the thread, and forgets everything.

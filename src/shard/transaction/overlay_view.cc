@@ -56,7 +56,7 @@ class WholeOverlay {
   }
 
   absl::Status AddEntries(CopyIndex* index) {
-    std::vector<OverlayItem>& items = entries[index->id()];
+    std::vector<OverlayItem>& items = entries[index->prefix()];
     for (const OverlayItem& one : documents) {
       const auto made = index->key->EntriesOf(one.document);
       if (!made.ok()) return rpc::SnapshotUnavailable(StrCat("the ", index->Name(), " is newer than the transaction"));

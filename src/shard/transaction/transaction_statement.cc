@@ -139,7 +139,7 @@ absl::Status TransactionStatement::CheckUnique(int first) {
 
 // Looks at the latest state, as the commit will.
 absl::Status TransactionStatement::CheckNotStored(const CopyIndex& index, const std::string& values) const {
-  const auto entry = stored_->IndexEntries(copy_, index.id(), RangeOfKey(values));
+  const auto entry = stored_->IndexEntries(copy_, index.prefix(), RangeOfKey(values));
   for (; entry->Valid(); entry->Next()) {
     const DocumentPlace holder(entry->shard_key(), entry->id());
     if (latest_.contains(holder)) continue;

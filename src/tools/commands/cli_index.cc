@@ -6,6 +6,7 @@
 #include "absl/strings/str_join.h"
 #include "common/process.h"
 #include "common/progress.h"
+#include "common/units.h"
 #include "document/extended_json.h"
 #include "tools/cli_command.h"
 #include "tools/interrupt.h"
@@ -38,11 +39,17 @@ absl::StatusOr<v1::IndexInfo> FindIndex(Cli& cli, client::Client& client, const 
   return *found;
 }
 
+std::string ProgressOfBuild(const v1::IndexInfo& info) {
+  return StrCat(
+      info.documents_added(), " of ", Plural(info.documents(), "document"),
+      info.left_ms() > 0 ? StrCat(", about ", FormatMillis(static_cast<double>(info.left_ms())), " left") : "",
+      info.waiting().empty() ? "" : "; " + info.waiting());
+}
+
 std::string BuildText(const v1::IndexInfo& info) {
   const double share =
       info.documents() > 0 ? static_cast<double>(info.documents_added()) / static_cast<double>(info.documents()) : 0;
-  return StrCat(info.index().name(), "  ", ProgressBar(share), "  ", info.documents_added(), " of ",
-                Plural(info.documents(), "document"), info.waiting().empty() ? "" : "; waits: " + info.waiting());
+  return StrCat(info.index().name(), "  ", ProgressBar(share), "  ", ProgressOfBuild(info));
 }
 
 // Shows the build until it has ended.
@@ -54,7 +61,7 @@ absl::StatusOr<int> WatchBuild(Cli& cli, client::Client& client, const std::stri
     TERRANE_ASSIGN_OR_RETURN(const v1::IndexInfo info, FindIndex(cli, client, collection, name));
     if (info.index().state() == v1::Index::FAILED) {
       return FailedPrecondition("index ", name, " could not be built: ", info.index().problem(),
-                                ". Drop it, correct the documents, and create it again");
+                                ". Drop it, remove the cause, and create it again");
     }
     if (info.index().state() == v1::Index::READY) {
       cli.Line(cli.json ? ToJson(info) : StrCat("index ", name, " of ", collection, " is ready"));
@@ -128,8 +135,7 @@ std::string StateText(const v1::IndexInfo& info) {
     case v1::Index::FAILED:
       return "failed: " + info.index().problem();
     default:
-      return StrCat("is being built: ", info.documents_added(), " of ", Plural(info.documents(), "document"),
-                    info.waiting().empty() ? "" : "; waits: " + info.waiting());
+      return "is being built: " + ProgressOfBuild(info);
   }
 }
 

@@ -55,7 +55,8 @@ void AddVerifyCommand(Command& root, Cli& cli) {
                                 options, VerifyCollection);
   command.ListedAs("Compare documents with checksums; compare replicas").Example("terrane verify shop.orders");
   command.Add("collection", &options->collection, kCollectionHelp).Required();
-  command.Add("--repair", &options->repair, "Let a damaged replica copy all data from the others");
+  command.Add("--repair", &options->repair,
+              "Correct index entries; let a damaged replica copy all data from the others");
 }
 
 }  // namespace terrane::tools

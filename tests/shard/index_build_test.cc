@@ -1,0 +1,210 @@
+// Builds from sorted files, step by step, with a real store and log.
+#include <gmock/gmock.h>
+
+#include <atomic>
+#include <random>
+
+#include "indexes_fixture.h"
+#include "shard/jobs/index_audit.h"
+#include "support/await.h"
+
+namespace terrane::shard {
+namespace {
+
+namespace v1 = terrane::v1;
+using ::testing::HasSubstr;
+
+class IndexBuildTest : public IndexesTest {
+ protected:
+  void SetUp() override {
+    faults_ = storage::FaultInjection::Create();
+    faults_->SetRealSyncs(false);
+    disk_usage_ = [this] { return storage::DiskUsage{"here", 1 << 30, free_bytes_, 8 << 20}; };
+    Open();
+    RaiseLevel();
+    for (const KeyRange& half : {KeyRange{"", KeyOf("b")}, SecondHalf()}) {
+      v1::ShardEntry entry;
+      *entry.mutable_create_chunk() = Create(half, kCopy);
+      entry.mutable_create_chunk()->set_shard_key(Json(R"({"k": 1})"));
+      ASSERT_TRUE(Propose(entry).ok());
+    }
+    for (int id = 0; id < 30; ++id) Change(id, StrCat(id % 7));
+  }
+  void TearDown() override {
+    steps_.reset();
+    IndexesTest::TearDown();
+  }
+  static KeyRange SecondHalf() { return {KeyOf("b"), std::nullopt}; }
+
+  // Without a value, deletes the document.
+  void Change(int64_t id, const std::string& value) {
+    const std::string k = id % 2 == 0 ? "a" : "b";
+    v1::ShardEntry entry;
+    entry.mutable_write()->set_collection_id(kCollection.value());
+    entry.mutable_write()->set_copy_id(kCopy.value());
+    entry.mutable_write()->set_token(kToken.value());
+    v1::Change& change = *entry.mutable_write()->add_changes();
+    change.set_shard_key(KeyOf(k));
+    change.set_id(IdOf(id));
+    change.set_deleted(value.empty());
+    if (!value.empty())
+      change.set_document(Json(StrCat(R"({"_id": )", id, R"(, "k": ")", k, R"(", "n": )", value, "}")));
+    EXPECT_TRUE(Propose(entry).ok());
+  }
+  void Define(const std::vector<v1::Index>& indexes) {
+    v1::ShardEntry entry;
+    entry.mutable_set_indexes()->set_copy_id(kCopy.value());
+    entry.mutable_set_indexes()->set_schema_revision(++revision_);
+    entry.mutable_set_indexes()->mutable_indexes()->Add(indexes.begin(), indexes.end());
+    EXPECT_TRUE(Propose(entry).ok());
+  }
+  IndexesOfCopy State() { return *host_->applier().IndexesOf(kCopy); }
+  std::optional<v1::ShardEntry> Work(bool may_sort = true) {
+    if (!steps_) steps_.emplace(&host_->store(), kCopy, small_ranges_);
+    const auto entry = steps_->Next(*host_->applier().View(), State(), may_sort, [](size_t) { return true; });
+    EXPECT_TRUE(entry.ok()) << entry.status();
+    return entry.value_or(std::nullopt);
+  }
+  // Logs the next entry.
+  v1::ShardEntry Advance(bool may_sort = true) {
+    std::optional<v1::ShardEntry> entry;
+    while (!entry && !HasFailure()) entry = Work(may_sort);
+    if (entry) Propose(*entry);
+    return entry.value_or(v1::ShardEntry());
+  }
+  void Finish() {
+    while (!State().Settled() && !HasFailure()) Advance();
+  }
+  bool HasKeys(uint32_t prefix) {
+    return (*host_->store().View(kCopy))->IndexEntries(kCopy, prefix, KeyRange())->Valid();
+  }
+  void ExpectComplete() {
+    for (const CopyIndex& index : State().indexes) {
+      EXPECT_EQ(index.record.state(), v1::CopyIndex::COMPLETE) << index.record.problem();
+      EXPECT_FALSE(HasKeys(index.side_prefix(true)) || HasKeys(index.side_prefix(false)) || HasKeys(index.id()));
+    }
+    CheckEntries();
+    EXPECT_EQ(CompareIndexes(host_->core(), {}, **host_->store().View(kCopy), kCopy, KeyRange()).value(), "");
+  }
+
+  const v1::Index by_n_ = Definition(1, R"({"n": 1})");
+  std::atomic<uint64_t> free_bytes_ = 1 << 29;
+  std::optional<IndexSteps> steps_;
+};
+
+TEST_F(IndexBuildTest, EndsRightAfterWritesPowerCutsAndLostOrLateSteps) {
+  std::mt19937 random(5);
+  std::vector<v1::ShardEntry> logged;
+  for (uint32_t id = 1; id < 9; id += 2) {
+    Define({Definition(id, R"({"n": -1})"), Definition(id + 1, R"({"_id": 1, "n": 1})", /*unique=*/true)});
+    while (!State().Settled() && !HasFailure()) {
+      const std::optional<v1::ShardEntry> entry = Work();
+      const std::string values[] = {"", StrCat(random() % 3), StrCat("[", random() % 3, ", ", random() % 3, "]")};
+      if (random() % 2 == 0) Change(static_cast<int64_t>(random() % 36), values[random() % 3]);
+      if (!entry || random() % 5 == 0) continue;
+      EXPECT_EQ(Propose(logged.emplace_back(*entry)).outcome, Outcome::kApplied);
+      EXPECT_EQ(Propose(logged[random() % logged.size()]).outcome, Outcome::kAlready);
+      if (random() % 20 != 0) continue;
+      steps_.reset();
+      faults_->PowerCut(random());
+      host_.reset();
+      ASSERT_TRUE(faults_->Restore().ok());
+      ASSERT_NO_FATAL_FAILURE(Open());
+    }
+    ExpectComplete();
+  }
+}
+
+TEST_F(IndexBuildTest, TakesOverABuildOfAnOlderVersion) {
+  Define({by_n_});
+  EXPECT_TRUE(Advance(/*may_sort=*/false).has_index_range());
+  EXPECT_TRUE(HasKeys(1));
+  EXPECT_TRUE(Advance().has_begin_index_build());
+  Finish();
+  ExpectComplete();
+}
+
+// A later version must find them there.
+TEST_F(IndexBuildTest, KeepsSideRecordsUnderFixedPrefixesAndRemovesThemWithTheIndex) {
+  Define({by_n_});
+  Advance();
+  const Position build(State().indexes[0].record.build());
+  Change(100, "1");
+  EXPECT_TRUE(HasKeys(0x80000001) && !HasKeys(0x80000002));
+  Change(1, "");
+  EXPECT_TRUE(HasKeys(0x80000002) && !HasKeys(0x80000000));
+  EXPECT_EQ(Advance().index_build_step().files_size(), 1);
+  EXPECT_FALSE(NeedsNoMoreFiles(*host_->store().View(), kCopy, build).value());
+  Define({});
+  ASSERT_TRUE(host_->applier().pending_segments().Await(kCopy).ok());
+  EXPECT_FALSE(HasKeys(0x80000000) || HasKeys(0x80000001) || HasKeys(0x80000002));
+  EXPECT_TRUE(NeedsNoMoreFiles(*host_->store().View(), kCopy, build).value());
+  EXPECT_FALSE(NeedsNoMoreFiles(*host_->store().View(), kCopy, Position(9999)).value()) << "this replica may lag";
+}
+
+TEST_F(IndexBuildTest, SharesOnePassWithAnIndexThatComesSoonAfter) {
+  Define({by_n_});
+  Advance();
+  ASSERT_FALSE(Work());
+  Define({by_n_, Definition(2, R"({"k": 1})")});
+  Advance();
+  ASSERT_FALSE(Work());
+  for (double progress = 0; State().Has(v1::CopyIndex::SORTING);) {
+    ASSERT_GE(steps_->Progress().value_or(-1), progress);
+    progress = *steps_->Progress();
+    if (const auto entry = Work()) Propose(*entry);
+  }
+  Finish();
+  ExpectComplete();
+}
+
+TEST_F(IndexBuildTest, T62_KeepsNoEntryOfAChunkThatLeftDuringTheBuild) {
+  Define({by_n_});
+  Advance();
+  Advance();
+  v1::ShardEntry drop;
+  *drop.mutable_drop_copy() = Drop(kCopy, MoveRef());
+  *drop.mutable_drop_copy()->mutable_range() = ToProto(SecondHalf());
+  ASSERT_EQ(Propose(drop).outcome, Outcome::kApplied);
+  const auto is_idle = [&] { return host_->store().Statistics().pending_drops == 0; };
+  ASSERT_TRUE(testing::Await(is_idle));
+  Finish();
+  ASSERT_TRUE(testing::Await(is_idle));
+  EXPECT_FALSE((*host_->store().View(kCopy))->Documents(kCopy, SecondHalf())->Valid());
+  ExpectComplete();
+}
+
+TEST_F(IndexBuildTest, FailsOnlyTheIndexesThatDocumentsDoNotFit) {
+  Change(7, R"({"p": [1], "q": [2]})");
+  Define({Definition(1, R"({"n.p": 1, "n.q": 1})"), Definition(2, R"({"k": 1})", /*unique=*/true),
+          Definition(3, R"({"n": 1})")});
+  Finish();
+  EXPECT_THAT(State().indexes[0].record.problem(), HasSubstr("document 7: the fields"));
+  EXPECT_THAT(State().indexes[1].record.problem(), HasSubstr("two documents have the same value"));
+  EXPECT_TRUE(State().indexes[2].Is(v1::CopyIndex::COMPLETE));
+  CheckEntries();
+}
+
+TEST_F(IndexBuildTest, GivesUpBeforeTheDiskIsTooFullForWrites) {
+  Define({by_n_});
+  Advance();
+  Advance();
+  free_bytes_ = 10 << 20;
+  Finish();
+  EXPECT_THAT(State().indexes[0].record.problem(), HasSubstr("the disk of here is too full"));
+  EXPECT_FALSE(host_->store().Disk()->IsFull() || HasKeys(0x80000000));
+}
+
+TEST_F(IndexBuildTest, IndexesATinyCopyWithOneEntry) {
+  IndexBuilder builder(&host_->core());
+  v1::SetIndexesStep step;
+  step.mutable_entry()->set_copy_id(kCopy.value());
+  *step.mutable_entry()->add_indexes() = Definition(1, R"({"_id": -1})", /*unique=*/true);
+  const Position before = host_->store().AppliedPosition();
+  EXPECT_EQ(builder.Set(step).value().indexes(0).state(), v1::CopyIndex::COMPLETE);
+  EXPECT_EQ(host_->store().AppliedPosition().value(), before.value() + 1);
+  CheckEntries();
+}
+
+}  // namespace
+}  // namespace terrane::shard
