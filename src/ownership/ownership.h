@@ -109,6 +109,7 @@ struct Filling {
   std::pair<uint64_t, uint64_t> last;  // term and number of the last entry; must grow, or old versions could return
   storage::Digest digest;              // that the stored documents would have under the old key
   std::string collision;               // names two documents with the same new key and _id
+  std::map<std::string, terrane::v1::FillSender> senders = {};  // by shard: its last entry with that term and number
 };
 
 struct Pin {

@@ -26,6 +26,21 @@ EntryResult RefuseMissingCollection(const v1::ReshardEntry& entry) {
   return Refuse(Outcome::kNoSuchChunk, StrCat("collection ", entry.collection_id(), " has no chunk here"));
 }
 
+// kApplied: it is this entry's turn. Rounds follow each other. In a round, the entries of different senders may mix.
+Outcome TurnOfFill(const Filling& filling, const v1::ReshardEntry& entry) {
+  const std::pair<uint64_t, uint64_t> round(entry.term(), entry.number());
+  if (round < filling.last) return Outcome::kStaleAttempt;
+  if (!entry.has_sender()) return round == filling.last ? Outcome::kAlready : Outcome::kApplied;
+  const v1::FillSender& sender = entry.sender();
+  uint64_t applied = 0;
+  if (const auto last = filling.senders.find(sender.shard()); round == filling.last && last != filling.senders.end()) {
+    if (last->second.run() != sender.run()) return Outcome::kStaleAttempt;
+    applied = last->second.sequence();
+  }
+  if (sender.sequence() <= applied) return Outcome::kAlready;
+  return sender.sequence() == applied + 1 ? Outcome::kApplied : Outcome::kWrongState;
+}
+
 }  // namespace
 
 std::vector<OwnedChunk*> Ownership::Serving(CollectionId collection) {
@@ -142,10 +157,11 @@ EntryResult Ownership::Fill(const v1::ReshardEntry& entry, Position position) {
   const auto found = fillings_.find(collection);
   if (found == fillings_.end()) return RefuseMissingCollection(entry);
   Filling& filling = found->second;
-  const std::pair<uint64_t, uint64_t> place(entry.term(), entry.number());
-  if (place < filling.last) return Refuse(Outcome::kStaleAttempt, "a later step of the resharding has been applied");
   const ChunkDigest digest{.documents = filling.digest, .retries = {}};
-  if (place == filling.last) return Done(Outcome::kAlready, position, digest);
+  const Outcome turn = TurnOfFill(filling, entry);
+  if (turn == Outcome::kAlready) return Done(turn, position, digest);
+  if (turn == Outcome::kStaleAttempt) return Refuse(turn, "another step of the resharding has overtaken this one");
+  if (turn != Outcome::kApplied) return Refuse(turn, "an earlier entry of the sender is missing");
   for (const v1::WriteEntry& part : entry.parts()) {
     for (const v1::Change& change : part.changes()) {
       const OwnedChunk* const chunk = At(CopyId(part.copy_id()), change.shard_key());
@@ -153,7 +169,9 @@ EntryResult Ownership::Fill(const v1::ReshardEntry& entry, Position position) {
       return Refuse(Outcome::kNoSuchChunk, StrCat("copy ", part.copy_id(), " has no chunk for a key"));
     }
   }
-  filling.last = place;
+  const std::pair<uint64_t, uint64_t> round(entry.term(), entry.number());
+  if (std::exchange(filling.last, round) != round) filling.senders.clear();
+  if (entry.has_sender()) filling.senders[entry.sender().shard()] = entry.sender();
   structure_changed_ = true;
   return Done(Outcome::kApplied, position, digest);
 }

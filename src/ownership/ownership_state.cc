@@ -37,6 +37,7 @@ v1::OwnershipState Ownership::Save() const {
     added->set_number(filling.last.second);
     storage::ToProto(filling.digest, added->mutable_digest());
     added->set_collision(filling.collision);
+    for (const auto& [shard, sender] : filling.senders) *added->add_senders() = sender;
   }
   return state;
 }
@@ -70,6 +71,8 @@ absl::StatusOr<Ownership> Ownership::Load(const v1::OwnershipState& state) {
                                                                .last = {filling.term(), filling.number()},
                                                                .digest = storage::FromProto(filling.digest()),
                                                                .collision = filling.collision()};
+    for (const v1::FillSender& sender : filling.senders())
+      result.fillings_[CollectionId(filling.collection_id())].senders[sender.shard()] = sender;
   }
   result.TakeChanges();
   return result;

@@ -5,7 +5,9 @@
 #include <gtest/gtest.h>
 
 #include "document/builder.h"
+#include "metadata/reshard/reshard_places.h"
 #include "metadata/reshard/reshard_plan.h"
+#include "rpc/reshard_entries.h"
 #include "state_fixture.h"
 
 namespace terrane::metadata {
@@ -103,12 +105,19 @@ TEST_F(ReshardingRecordTest, CancelsItselfWhenAShardIsRemovedWithItsChunks) {
 }
 
 TEST_F(ReshardingRecordTest, KeepsTheOrderOfEachKeyInItsEntries) {
-  std::vector<v1::Change> changes(60);
-  for (size_t i = 0; i < changes.size(); ++i) {
-    changes[i].set_shard_key(std::string(1, "zha"[i % 3]));
+  google::protobuf::RepeatedPtrField<v1::Change> changes;
+  for (int i = 0; i < 60; ++i) {
+    changes.Add()->set_shard_key(std::string(1, "zha"[i % 3]));
     changes[i].set_id(StrCat(100 + i));
   }
-  auto entries = FillEntries(state_.FindCollection("shop.orders")->chunks, changes, /*entry_bytes=*/50);
+  google::protobuf::RepeatedPtrField<v1::Route> routes;
+  for (const auto& [min, chunk] : state_.FindCollection("shop.orders")->chunks) {
+    v1::Route& route = *routes.Add();
+    route.set_shard(chunk.shard());
+    route.set_copy_id(chunk.copy_id());
+    *route.mutable_range() = chunk.range();
+  }
+  auto entries = rpc::FillEntries(routes, {}, changes, /*entry_bytes=*/50);
   std::map<std::string, std::vector<std::string>> ids;
   for (const auto& [shard, list] : entries) {
     EXPECT_GT(list.size(), 2);
@@ -123,6 +132,56 @@ TEST_F(ReshardingRecordTest, KeepsTheOrderOfEachKeyInItsEntries) {
     }
   }
   for (const char* key : {"a", "h", "z"}) EXPECT_TRUE(ids[key].size() == 20 && std::ranges::is_sorted(ids[key]));
+}
+
+TEST(ReshardPlanTest, GivesEachShardItsPlaceWhenAnOlderVersionHasBegunTheCopy) {
+  ChunkTable chunks;
+  for (const auto& [min, shard] : {std::pair("", "s1"), {"b", "s2"}, {"c", "s3"}, {"d", "s3"}, {"e", "s2"}}) {
+    v1::Chunk chunk;
+    chunk.mutable_range()->set_min(min);
+    chunk.set_shard(shard);
+    chunks.Add(chunk);
+  }
+  v1::ReshardingProgress progress;
+  progress.set_chunk("c");
+  progress.set_resume("half");
+  SetPlacesOfCopy(PlacesOfCopy(progress, chunks).value(), &progress);
+  EXPECT_EQ(PlacesOfCopy(progress, chunks).value().ShortDebugString(),
+            R"(places { shard: "s3" chunk: "c" resume: "half" } places { shard: "s2" chunk: "e" })");
+  EXPECT_FALSE(progress.has_retries());
+  SetPlacesOfCopy({}, &progress);
+  EXPECT_TRUE(progress.has_retries());
+  EXPECT_EQ(PlacesOfCopy(progress, chunks).value().ShortDebugString(),
+            R"(places { shard: "s1" } places { shard: "s2" chunk: "b" } places { shard: "s3" chunk: "c" })");
+}
+
+TEST(ReshardPlanTest, SharesTheLimitsAmongTheSenders) {
+  EXPECT_EQ(PaceOfSenders({}, 4, 4).most_mb_per_s(), 0);
+  EXPECT_EQ(PaceOfSenders({.shard_mb_per_s = 8}, 1, 4).most_mb_per_s(), 8);
+  EXPECT_EQ(PaceOfSenders({.shard_mb_per_s = 8}, 4, 1).most_mb_per_s(), 2);
+  EXPECT_EQ(PaceOfSenders({.shard_mb_per_s = 8, .cluster_mb_per_s = 12}, 4, 4).most_mb_per_s(), 3);
+  EXPECT_EQ(PaceOfSenders({.least_mb_per_s = 7}, 4, 4).least_mb_per_s(), 7);
+}
+
+TEST(ReshardPlanTest, BuildsWithoutUniquenessUnderAnEarlierRevision) {
+  v1::SetIndexesStep last;
+  last.mutable_entry()->set_schema_revision(9);
+  last.mutable_entry()->add_indexes()->set_unique(true);
+  const v1::SetIndexes build = BuildStepBefore(last).entry();
+  EXPECT_LT(build.schema_revision(), 9);
+  EXPECT_FALSE(build.indexes(0).unique());
+}
+
+TEST(ReshardPlanTest, GivesUpWhenABuildFailsUnlessTheIndexHadFailedBefore) {
+  v1::IndexesStatus status;
+  v1::CopyIndex& index = *status.add_indexes();
+  index.mutable_definition()->set_name("n_1");
+  EXPECT_EQ(CheckNoBuildFailed("s2", status), absl::OkStatus());
+  index.set_state(v1::CopyIndex::FAILED);
+  index.set_problem("no space");
+  EXPECT_EQ(CheckNoBuildFailed("s2", status), absl::InvalidArgumentError("shard s2 cannot build index n_1: no space"));
+  index.mutable_definition()->set_state(v1::Index::FAILED);
+  EXPECT_EQ(CheckNoBuildFailed("s2", status), absl::OkStatus());
 }
 
 TEST(ReshardPlanTest, MakesNoEmptyChunkWhenKeysRepeat) {

@@ -39,6 +39,15 @@ class ReshardStepsTest : public ::testing::Test {
     entry.mutable_parts(0)->add_changes()->set_shard_key(key);
     return Apply(entry, Entry::FILL, kMove).outcome;
   }
+  Outcome FillFrom(const std::string& shard, uint64_t round, const std::string& run, uint64_t sequence) {
+    Entry entry;
+    entry.set_term(1);
+    entry.set_number(round);
+    entry.mutable_sender()->set_shard(shard);
+    entry.mutable_sender()->set_run(run);
+    entry.mutable_sender()->set_sequence(sequence);
+    return Apply(entry, Entry::FILL, kMove).outcome;
+  }
   bool Serves(bool write, Token token = kToken, bool frozen = false) const {
     return shard_.CheckKey({kCollection, kSourceCopy, token, frozen}, "c", write).serves();
   }
@@ -98,6 +107,31 @@ TEST_F(ReshardStepsTest, RefusesTheDocumentsOfAnEarlierStepOrLeader) {
   EXPECT_FALSE(Do(Entry::BEGIN_FILLING).ok());
   EXPECT_EQ(Fill(3, 1), Outcome::kStaleAttempt);
   EXPECT_EQ(shard_.FillingOf(kCollection), nullptr);
+}
+
+TEST_F(ReshardStepsTest, AcceptsOneRunOfEachSenderInARoundAndInItsOrder) {
+  Do(Entry::BEGIN_FILLING);
+  EXPECT_EQ(FillFrom("s1", 5, "a", 1), Outcome::kApplied);
+  EXPECT_EQ(FillFrom("s2", 5, "b", 1), Outcome::kApplied);
+  EXPECT_EQ(FillFrom("s1", 5, "a", 3), Outcome::kWrongState);
+  EXPECT_EQ(FillFrom("s1", 5, "a", 2), Outcome::kApplied);
+  EXPECT_EQ(FillFrom("s1", 5, "a", 1), Outcome::kAlready);
+  EXPECT_EQ(FillFrom("s1", 5, "again", 1), Outcome::kStaleAttempt);
+  EXPECT_EQ(FillFrom("s1", 5, "again", 3), Outcome::kStaleAttempt);
+}
+
+TEST_F(ReshardStepsTest, RefusesAllSendersOfARoundWhenTheNextHasBegun) {
+  Do(Entry::BEGIN_FILLING);
+  EXPECT_EQ(FillFrom("s1", 5, "a", 1), Outcome::kApplied);
+  EXPECT_EQ(FillFrom("s2", 6, "b", 1), Outcome::kApplied);
+  EXPECT_EQ(FillFrom("s1", 5, "a", 2), Outcome::kStaleAttempt);
+  EXPECT_EQ(FillFrom("s1", 6, "c", 1), Outcome::kApplied);
+  Entry seal;
+  seal.set_term(1);
+  seal.set_number(7);
+  EXPECT_EQ(Apply(seal, Entry::SEAL, kMove).outcome, Outcome::kApplied);
+  EXPECT_EQ(FillFrom("s1", 6, "c", 2), Outcome::kStaleAttempt);
+  EXPECT_EQ(FillFrom("s3", 6, "d", 1), Outcome::kStaleAttempt);
 }
 
 }  // namespace

@@ -64,6 +64,9 @@ class ReshardTest : public ChangeStreamTest {
   bool Reaches(v1::Resharding::Stage stage) {
     return Await([&] { return Record().stage() == stage; }, std::chrono::seconds(60));
   }
+  bool HasCopiedMoreThan(int64_t documents) {
+    return Await([&] { return Record().progress().documents() > documents; }, std::chrono::seconds(60));
+  }
   // Returns when all documents are copied. The switch waits for Release.
   void BeginAndHold(const std::string& key = kByGroup) {
     Set("test.pause_at", "catching_up");

@@ -167,7 +167,8 @@ TEST_F(ReshardTrafficTest, KeepsEveryWriteThroughManyKeys) {
 
 TEST_F(ReshardTrafficTest, KeepsEveryWriteWhenLeadersDieInEachStage) {
   Begin(2, /*replicas=*/3);
-  Fill(3000, {"--chunks", "2"}, /*padding=*/1000);
+  Fill(6000, {"--chunks", "2"}, /*padding=*/1000);
+  Run({"index", "create", kItems, R"({"n": 1})"});
   StartClients();
   Set("migration.mb_per_s_in_cluster", "1");
   Set("test.pause_at", "catching_up");

@@ -30,6 +30,7 @@ std::string CallersAdmitted(Holder own, const std::string& method, bool serves_a
 TEST(PeerGateTest, AdmitsOnlyTheKindsThatNeedAMethod) {
   EXPECT_EQ(CallersAdmitted(Holder::kShard, "ShardDocuments/Get"), "other proxy node");
   EXPECT_EQ(CallersAdmitted(Holder::kShard, "ShardMove/Fence"), "other metadata node");
+  EXPECT_EQ(CallersAdmitted(Holder::kShard, "ShardMove/StoreRekeyed"), "other shard node");
   EXPECT_EQ(CallersAdmitted(Holder::kShard, "ShardExport/ReadOplog"), "other shard node");
   EXPECT_EQ(CallersAdmitted(Holder::kShard, "RaftTransport/Send"), "other shard node");
   EXPECT_EQ(CallersAdmitted(Holder::kMetadata, "RaftTransport/Send"), "other metadata node");

@@ -27,7 +27,7 @@ class ReshardCalls {
   Node& node() const { return node_; }
   MonotonicTime Now() const { return node_.clock()->Now(); }
 
-  // Gives a FILL or SEAL its place after all earlier ones, also after those of earlier leaders.
+  // Gives a SEAL, or the FILLs of a round, their place after all earlier ones, also after those of earlier leaders.
   void Number(v1::ReshardEntry* entry);
 
   // Asks side by side, and repeats a question while its shard has no leader. The answers are in the same order. After an

@@ -1,35 +1,35 @@
 #include "metadata/reshard/reshard_plan.h"
 
 #include <algorithm>
-#include <utility>
+
+#include "common/status.h"
 
 namespace terrane::metadata {
 
-std::map<std::string, std::vector<v1::ReshardEntry>> FillEntries(const ChunkTable& chunks,
-                                                                 std::vector<v1::Change> changes, size_t entry_bytes) {
-  // A shard stores sorted documents faster.
-  std::vector<v1::Change*> sorted;
-  sorted.reserve(changes.size());
-  for (v1::Change& change : changes) sorted.push_back(&change);
-  std::stable_sort(sorted.begin(), sorted.end(),
-                   [](const v1::Change* a, const v1::Change* b) { return a->shard_key() < b->shard_key(); });
-  std::map<std::string, std::vector<v1::ReshardEntry>> entries;
-  std::map<std::string, size_t> bytes;  // of each shard's last entry
-  for (v1::Change* const change : sorted) {
-    const v1::Chunk& chunk = *chunks.Containing(change->shard_key());
-    std::vector<v1::ReshardEntry>& list = entries[chunk.shard()];
-    size_t& used = bytes[chunk.shard()];
-    if (list.empty() || used >= entry_bytes) {
-      list.emplace_back().set_kind(v1::ReshardEntry::FILL);
-      list.back().set_collection_id(chunk.collection_id());
-      used = 0;
-    }
-    auto& parts = *list.back().mutable_parts();
-    if (parts.empty() || parts.rbegin()->copy_id() != chunk.copy_id()) parts.Add()->set_copy_id(chunk.copy_id());
-    used += change->ByteSizeLong();
-    *parts.rbegin()->add_changes() = std::move(*change);
+v1::MovePace PaceOfSenders(const migration::Limits& limits, size_t senders, size_t receivers) {
+  int64_t together = limits.shard_mb_per_s * static_cast<int64_t>(std::min(senders, receivers));
+  if (together == 0 || (limits.cluster_mb_per_s > 0 && limits.cluster_mb_per_s < together))
+    together = limits.cluster_mb_per_s;
+  v1::MovePace pace;
+  pace.set_most_mb_per_s(static_cast<double>(together) / static_cast<double>(std::max<size_t>(senders, 1)));
+  pace.set_least_mb_per_s(static_cast<double>(limits.least_mb_per_s));
+  return pace;
+}
+
+v1::SetIndexesStep BuildStepBefore(v1::SetIndexesStep last) {
+  v1::SetIndexes& entry = *last.mutable_entry();
+  // The new collection never had this revision. A shard ignores it once it has the true one.
+  entry.set_schema_revision(entry.schema_revision() - 1);
+  for (v1::Index& index : *entry.mutable_indexes()) index.clear_unique();
+  return last;
+}
+
+absl::Status CheckNoBuildFailed(const std::string& shard, const v1::IndexesStatus& status) {
+  for (const v1::CopyIndex& index : status.indexes()) {
+    if (index.state() != v1::CopyIndex::FAILED || index.definition().state() == v1::Index::FAILED) continue;
+    return InvalidArgument("shard ", shard, " cannot build index ", index.definition().name(), ": ", index.problem());
   }
-  return entries;
+  return absl::OkStatus();
 }
 
 std::vector<std::string> SplitPointsOfSample(std::vector<std::string> keys, int chunks) {

@@ -2,19 +2,27 @@
 #pragma once
 
 #include <chrono>
-#include <map>
 #include <string>
 #include <vector>
 
-#include "metadata/state/chunk_table.h"
+#include "absl/status/status.h"
+#include "migration/limits.h"
 #include "terrane/v1/shard.pb.h"
 
 namespace terrane::metadata {
 
-// The entries that bring the changes into these chunks, by shard. Changes of one key keep their order. Each entry has about
-// `entry_bytes`, because all requests of a shard wait while it applies one.
-std::map<std::string, std::vector<v1::ReshardEntry>> FillEntries(const ChunkTable& chunks,
-                                                                 std::vector<v1::Change> changes, size_t entry_bytes);
+// The pace of each shard that sends. Together they keep to the limits of moves, if the documents spread evenly.
+v1::MovePace PaceOfSenders(const migration::Limits& limits, size_t senders, size_t receivers);
+
+// The step that builds the indexes of a new chunk. `last` gives them their true definitions afterwards.
+//
+// None is unique meanwhile. The new chunks hold documents of different moments, so two may have a value that the old
+// collection has passed from one to the other. The digests at the switch prove that both collections have the same
+// documents, and so that the values are unique.
+v1::SetIndexesStep BuildStepBefore(v1::SetIndexesStep last);
+
+// kInvalidArgument, with the cause, if an index has failed that the old collection has.
+absl::Status CheckNoBuildFailed(const std::string& shard, const v1::IndexesStatus& status);
 
 // The keys that divide a sample into at most so many equal parts.
 std::vector<std::string> SplitPointsOfSample(std::vector<std::string> keys, int chunks);

@@ -45,6 +45,8 @@ absl::Status ReshardStep::CatchUp() {
   const WallTime rests_until = WallTime(record_.stage_since_ms()) + RestBeforeAttempt(record_.attempt());
   std::chrono::nanoseconds before = std::chrono::hours(1);
   bool has_all = false;
+  bool has_indexes = false;
+  std::string building;
   for (int rounds = 0; rounds < kLeastRoundsOfAStep || calls_.Now() < end; ++rounds) {
     const MonotonicTime began = calls_.Now();
     TERRANE_ASSIGN_OR_RETURN(has_all, CopyChanges({}, MonotonicTime::max()));
@@ -52,6 +54,11 @@ absl::Status ReshardStep::CatchUp() {
     // No fence is set while a shard of the new chunks is away.
     TERRANE_RETURN_IF_ERROR(Seal(/*after_time=*/0, Soon()).status());
     const std::chrono::nanoseconds round = calls_.Now() - began;
+    if (!has_indexes) {
+      TERRANE_ASSIGN_OR_RETURN(building, BuildIndexes());
+      has_indexes = building.empty();
+      if (!has_indexes) continue;
+    }
     // A shard with a lock refuses its fence, while the others would hold their writers.
     if (node_.clock()->Wall() < rests_until || has_old_lock_ || IsHeldAt("catching_up")) {
       TERRANE_RETURN_IF_ERROR(calls_.Sleep(kBetweenRoundsAtRest));
@@ -60,6 +67,7 @@ absl::Status ReshardStep::CatchUp() {
     }
   }
   TERRANE_RETURN_IF_ERROR(Advance(v1::Resharding::CATCHING_UP));
+  if (!building.empty()) return Unavailable(building);
   if (has_old_lock_) return Unavailable("a transaction has locked a document, and its outcome is not known yet");
   if (!has_all || before == std::chrono::hours(1) || before <= max_pause / 4) return absl::OkStatus();
   return Unavailable("the last changes take too long for a pause of ", max_pause.count(), " ms");

@@ -20,7 +20,6 @@ namespace {
 
 constexpr int64_t kSampledKeys = 10'000;
 constexpr std::chrono::seconds kTimeForReshardBarrier(2);
-constexpr std::chrono::milliseconds kBetweenLooksAtIndexes(50);
 
 bool MayRemoveOldDocuments(const State& state, const v1::Resharding& record, WallTime now) {
   if (now.count() - record.stage_since_ms() >= record.keep_old_ms()) return true;
@@ -81,7 +80,7 @@ absl::Status ReshardStep::Run() {
     case v1::Resharding::CREATING:
       return Create();
     case v1::Resharding::COPYING:
-      return CopyPage();
+      return relays_ ? RelayCopy() : CopyRound();
     case v1::Resharding::CATCHING_UP:
       return progress_.fences_remain() ? OpenFences() : CatchUp();
     case v1::Resharding::SWITCHING: {
@@ -156,6 +155,10 @@ absl::Status ReshardStep::CheckStillWanted() const {
   return wanted ? absl::OkStatus() : Aborted("the resharding was stopped");
 }
 
+migration::Limits ReshardStep::LimitsOfMoves() const {
+  return migration::ReadLimits([this](const std::string& name) { return node_.Setting(name); });
+}
+
 absl::Status ReshardStep::Prepare() {
   std::vector<v1::Chunk> chunks;
   TERRANE_RETURN_IF_ERROR(node_.Read([&](const State& state) {
@@ -205,25 +208,20 @@ absl::StatusOr<std::vector<std::string>> ReshardStep::SampleKeys() {
 }
 
 absl::Status ReshardStep::Create() {
-  Questions chunks, indexes;
+  Questions chunks;
   node_.Read([&](const State& state) {
     const State::CollectionEntry* const target = state.FindCollection(CollectionId(record_.target()));
     if (target == nullptr) return;
-    for (const auto& [min, chunk] : target->chunks) {
+    for (const auto& [min, chunk] : target->chunks)
       chunks.push_back({chunk.shard(), CreateStep(target->record, chunk)});
-      if (!target->record.indexes().empty())
-        indexes.push_back({chunk.shard(), IndexesStep(target->record, chunk.copy_id())});
-    }
   });
-  const MonotonicTime deadline = Soon() + static_cast<int64_t>(chunks.size()) * kBetweenLooksAtIndexes;
+  const MonotonicTime deadline = Soon() + static_cast<int64_t>(chunks.size()) * kTimeForEachChunk;
   TERRANE_RETURN_IF_ERROR(calls_.Ask(chunks, deadline).status());
   TERRANE_RETURN_IF_ERROR(calls_.Ask(ForShardsOf(record_.target(), v1::ReshardEntry::BEGIN_FILLING), Soon()).status());
-  // The indexes of the empty chunks are complete at once, and each document then brings its entries.
-  const auto is_settled = [](const migration::StepAnswer& one) { return std::get<v1::IndexesStatus>(one).settled(); };
-  while (true) {
-    TERRANE_ASSIGN_OR_RETURN(const auto answers, calls_.Ask(indexes, deadline));
-    if (std::ranges::all_of(answers, is_settled)) break;
-    TERRANE_RETURN_IF_ERROR(calls_.Sleep(kBetweenLooksAtIndexes));
+  if (relays_) {
+    // A leader of an older version may take over, and would switch without building them.
+    TERRANE_ASSIGN_OR_RETURN(const std::string building, BuildIndexes());
+    if (!building.empty()) return Unavailable(building);
   }
   const Questions pins = ForShardsOf(record_.source(), v1::ReshardEntry::PIN);
   TERRANE_ASSIGN_OR_RETURN(const auto pinned, calls_.Ask(pins, Soon()));

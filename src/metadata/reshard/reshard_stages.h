@@ -1,5 +1,5 @@
-// What the metadata leader does in each stage of a resharding. All documents pass through it: it reads them from the old
-// chunks under their new keys, and has the shards of the new chunks log them.
+// What the metadata leader does in each stage of a resharding. It works in rounds. In each, all shards of the old
+// chunks send documents to the shards of the new ones, and answer how far they have come.
 //
 // A step may stop anywhere and run again, also on another leader. Shards refuse the late entries of an earlier step, and
 // progress is stored only after all its entries are applied.

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "metadata/reshard/reshard_calls.h"
+#include "migration/limits.h"
 
 namespace terrane::metadata {
 
@@ -24,6 +25,7 @@ class ReshardStep {
  private:
   using Questions = std::vector<ReshardCalls::Question>;
   static constexpr std::chrono::seconds kTimeForShards{5};
+  static constexpr std::chrono::milliseconds kTimeForEachChunk{50};
   static constexpr int64_t kPageBytes = 1 << 20;
 
   // reshard_stages.cc
@@ -34,6 +36,7 @@ class ReshardStep {
   v1::ReshardEntry Entry(uint32_t collection, v1::ReshardEntry::Kind kind) const;
   // kAborted if an operator has stopped or cancelled the resharding since the step began.
   absl::Status CheckStillWanted() const;
+  migration::Limits LimitsOfMoves() const;
   absl::Status Prepare();
   absl::StatusOr<std::vector<std::string>> SampleKeys();
   absl::Status Create();
@@ -42,11 +45,27 @@ class ReshardStep {
   // reshard_stage_copy.cc
   // The first old chunk that begins at or after `min`; nullopt: there is none.
   std::optional<v1::Chunk> SourceChunkFrom(const std::string& min) const;
+  // Completes a request, so that it reads this chunk.
+  v1::ReadRekeyedRequest ForChunk(const v1::Chunk& chunk, v1::ReadRekeyedRequest request) const;
   absl::StatusOr<v1::RekeyedPage> ReadChunk(const v1::Chunk& chunk, v1::ReadRekeyedRequest request);
-  absl::Status Fill(std::vector<v1::Change> changes, MonotonicTime deadline);
-  absl::Status CopyPage();
+  // What all senders of a new round get, without their reads.
+  absl::StatusOr<v1::ReshardStep> NewRound();
+  // Waits until these bytes of one sender keep to its limit.
+  absl::Status KeepToLimit(const v1::MovePace& pace, MonotonicTime began, int64_t bytes) const;
+  absl::Status CopyRound();
+  // Brings the page of each ReadRekeyedRequest into the new chunks.
+  absl::StatusOr<std::vector<v1::RekeyedSent>> SendPages(Questions reads, MonotonicTime deadline);
   // Brings one page of changes from each shard. Returns whether these were all. `fences`: their positions, by cursor.
   absl::StatusOr<bool> CopyChanges(const std::vector<uint64_t>& fences, MonotonicTime deadline);
+
+  // reshard_stage_relay.cc: in place of CopyRound and SendPages
+  absl::Status RelayCopy();
+  absl::StatusOr<std::vector<v1::RekeyedSent>> RelayPages(const Questions& reads, MonotonicTime deadline);
+
+  // reshard_stage_indexes.cc
+  // Has the new chunks build their indexes. If they need longer, it waits a moment and returns how far they are, for
+  // people. Empty: they have all.
+  absl::StatusOr<std::string> BuildIndexes();
 
   // reshard_stage_switch.cc
   // Whether the setting for tests holds moves, and so this resharding, at that point.
@@ -60,6 +79,7 @@ class ReshardStep {
   ReshardCalls& calls_;
   Node& node_;
   const uint32_t carrier_;  // id of the collection with the record
+  const bool relays_ = !node_.CheckLevel(kDirectReshardingLevel).ok();
   v1::Resharding record_;
   v1::ReshardingProgress& progress_ = *record_.mutable_progress();
   bool has_old_lock_ = false;  // in the last answers to CopyChanges

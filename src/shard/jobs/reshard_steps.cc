@@ -10,6 +10,7 @@
 #include "ownership/convert.h"
 #include "shard/state/rekeyed_page.h"
 #include "shard/transaction/transaction_path.h"
+#include "transfer/pacer.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -17,6 +18,8 @@ namespace v1 = terrane::v1;
 namespace {
 
 constexpr std::chrono::seconds kReshardEntryTimeout(5);
+// The governor leaves this much of a call's time for its entries. It keeps the rest of the debt for the next call.
+constexpr std::chrono::seconds kTimeLeftForFilling(2);
 
 absl::StatusOr<EntryResult> LogReshardEntry(const Core& core, v1::ShardEntry entry) {
   if (entry.reshard().kind() != v1::ReshardEntry::FENCE)
@@ -27,6 +30,18 @@ absl::StatusOr<EntryResult> LogReshardEntry(const Core& core, v1::ShardEntry ent
                            [applied](absl::StatusOr<EntryResult> got) { applied->set_value(std::move(got)); });
   if (result.wait_for(kReshardEntryTimeout) == std::future_status::ready) return result.get();
   return absl::DeadlineExceededError("the entry was not applied in time; it may be later");
+}
+
+absl::StatusOr<EntryResult> RunReshardEntry(const Core& core, const v1::ReshardEntry& reshard) {
+  if (!reshard.parts().empty()) TERRANE_RETURN_IF_ERROR(core.store->CheckSpace(reshard.ByteSizeLong()));
+  v1::ShardEntry entry;
+  *entry.mutable_reshard() = reshard;
+  TERRANE_ASSIGN_OR_RETURN(EntryResult result, LogReshardEntry(core, std::move(entry)));
+  TERRANE_RETURN_IF_ERROR(ToStatus(result, FromProto(reshard.move())));
+  const auto ownership = core.applier->View();
+  const Filling* const filling = ownership->FillingOf(CollectionId(reshard.collection_id()));
+  if (filling != nullptr && !filling->collision.empty()) return InvalidArgument(filling->collision);
+  return result;
 }
 
 }  // namespace
@@ -51,19 +66,31 @@ absl::Status ReadRekeyed(const Core& core, const v1::ReadRekeyedRequest& request
 absl::Status RunReshardStep(const Core& core, const v1::ReshardStep& step, v1::ReshardAnswer* answer) {
   TERRANE_RETURN_IF_ERROR(core.proposer->ServingTerm().status());
   TERRANE_RETURN_IF_ERROR(core.proposer->CheckKnows(kReshardingLevel, "the steps of a resharding"));
-  if (!step.entry().parts().empty()) TERRANE_RETURN_IF_ERROR(core.store->CheckSpace(step.ByteSizeLong()));
   if (step.after_time() != 0) TERRANE_RETURN_IF_ERROR(core.proposer->TakeOverTime(step.after_time()));
-  v1::ShardEntry entry;
-  *entry.mutable_reshard() = step.entry();
-  TERRANE_ASSIGN_OR_RETURN(const EntryResult result, LogReshardEntry(core, std::move(entry)));
-  TERRANE_RETURN_IF_ERROR(ToStatus(result, FromProto(step.entry().move())));
-  const auto ownership = core.applier->View();
-  const Filling* const filling = ownership->FillingOf(CollectionId(step.entry().collection_id()));
-  if (filling != nullptr && !filling->collision.empty()) return InvalidArgument(filling->collision);
+  TERRANE_ASSIGN_OR_RETURN(const EntryResult result, RunReshardEntry(core, step.entry()));
   TERRANE_ASSIGN_OR_RETURN(const uint64_t time, core.proposer->ReadTime(0));
   answer->set_time(time);
   answer->set_position(result.position.value());
   storage::ToProto(result.digest.documents, answer->mutable_digest());
+  return absl::OkStatus();
+}
+
+absl::Status StoreRekeyed(const Core& core, const CallState& call, const v1::StoreRekeyedRequest& request) {
+  TERRANE_RETURN_IF_ERROR(core.proposer->ServingTerm().status());
+  TERRANE_RETURN_IF_ERROR(core.proposer->CheckKnows(kDirectReshardingLevel, "documents from other shards"));
+  const Clock& clock = *Clock::System();
+  const auto must_hurry = [&] {
+    return !call.Check(clock).ok() || (call.deadline && clock.Now() + kTimeLeftForFilling >= *call.deadline);
+  };
+  for (const v1::ReshardEntry& entry : request.entries()) {
+    // All other steps belong to the metadata service.
+    if (entry.kind() != v1::ReshardEntry::FILL || !entry.has_sender())
+      return FailedPrecondition("a shard may only send documents, and must name itself");
+    TERRANE_RETURN_IF_ERROR(call.Check(clock));
+    TERRANE_RETURN_IF_ERROR(RunReshardEntry(core, entry).status());
+    if (request.has_pace() && core.pacer != nullptr)
+      core.pacer->Pace(static_cast<int64_t>(entry.ByteSizeLong()), Pacer::Side::kTarget, request.pace(), must_hurry);
+  }
   return absl::OkStatus();
 }
 

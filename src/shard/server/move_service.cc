@@ -7,6 +7,7 @@
 #include "rpc/unary.h"
 #include "shard/jobs/collection_drop.h"
 #include "shard/jobs/index_builder.h"
+#include "shard/jobs/reshard_sender.h"
 #include "shard/jobs/reshard_steps.h"
 #include "shard/transaction/transaction_path.h"
 #include "terrane/v1/shard.grpc.pb.h"
@@ -22,8 +23,14 @@ using grpc::ServerUnaryReactor;
 class MoveService final : public v1::ShardMove::CallbackService {
  public:
   MoveService(const Core* core, Splitter* splitter, ImportController* imports, Executor* steps, Executor* slow,
-              IndexBuilder* indexes)
-      : core_(*core), splitter_(*splitter), imports_(*imports), steps_(steps), slow_(slow), indexes_(indexes) {}
+              IndexBuilder* indexes, rpc::ChannelPool* pool)
+      : core_(*core),
+        splitter_(*splitter),
+        imports_(*imports),
+        steps_(steps),
+        slow_(slow),
+        indexes_(indexes),
+        pool_(pool) {}
 
   ServerUnaryReactor* CreateChunk(CallbackServerContext* context, const v1::CreateChunkStep* request,
                                   v1::StepResponse* response) override {
@@ -122,14 +129,25 @@ class MoveService final : public v1::ShardMove::CallbackService {
   }
   ServerUnaryReactor* Reshard(CallbackServerContext* context, const v1::ReshardStep* request,
                               v1::ReshardAnswer* answer) override {
-    return rpc::RunBlocking(context, steps_,
-                            [=, this](const rpc::Call&) { return RunReshardStep(core_, *request, answer); });
+    Executor* const workers = request->send().has_pace() ? slow_ : steps_;
+    return rpc::RunBlocking(context, workers, [=, this](const rpc::Call& call) -> absl::Status {
+      if (!request->has_send()) return RunReshardStep(core_, *request, answer);
+      if (pool_ == nullptr) return absl::UnimplementedError("this shard calls no others");
+      TERRANE_ASSIGN_OR_RETURN(*answer->mutable_sent(), SendRekeyed(core_, pool_, StateOf(call), *request));
+      return absl::OkStatus();
+    });
+  }
+  ServerUnaryReactor* StoreRekeyed(CallbackServerContext* context, const v1::StoreRekeyedRequest* request,
+                                   v1::StoreRekeyedResponse*) override {
+    return rpc::RunBlocking(context, request->has_pace() ? slow_ : steps_, [=, this](const rpc::Call& call) {
+      return shard::StoreRekeyed(core_, StateOf(call), *request);
+    });
   }
 
   ServerUnaryReactor* SplitChunk(CallbackServerContext* context, const v1::SplitChunkStep* request,
                                  v1::StepResponse* response) override {
     return rpc::RunBlocking(context, slow_, [this, request, response](const rpc::Call& call) -> absl::Status {
-      auto result = splitter_.Split({call.deadline(), [&call] { return call.cancelled(); }}, *request);
+      auto result = splitter_.Split(StateOf(call), *request);
       if (!result.ok()) return result.status();
       response->set_at(result->at);
       return Fill(result->entry, {}, response);
@@ -157,6 +175,10 @@ class MoveService final : public v1::ShardMove::CallbackService {
   }
 
  private:
+  static CallState StateOf(const rpc::Call& call) {
+    return {call.deadline(), [&call] { return call.cancelled(); }};
+  }
+
   ServerUnaryReactor* Step(CallbackServerContext* context, v1::ShardEntry entry, const v1::MoveRef& move,
                            v1::StepResponse* response) {
     return rpc::RunUnary(context, nullptr, [&](const rpc::Call&, rpc::Done done) {
@@ -208,13 +230,15 @@ class MoveService final : public v1::ShardMove::CallbackService {
   Executor* const steps_;
   Executor* const slow_;
   IndexBuilder* const indexes_;
+  rpc::ChannelPool* const pool_;
 };
 
 }  // namespace
 
 std::unique_ptr<grpc::Service> MakeMoveService(const Core* core, Splitter* splitter, ImportController* imports,
-                                               Executor* steps, Executor* slow, IndexBuilder* indexes) {
-  return std::make_unique<MoveService>(core, splitter, imports, steps, slow, indexes);
+                                               Executor* steps, Executor* slow, IndexBuilder* indexes,
+                                               rpc::ChannelPool* pool) {
+  return std::make_unique<MoveService>(core, splitter, imports, steps, slow, indexes, pool);
 }
 
 }  // namespace terrane::shard

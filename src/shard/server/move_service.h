@@ -12,6 +12,10 @@ namespace grpc {
 class Service;
 }
 
+namespace terrane::rpc {
+class ChannelPool;
+}
+
 namespace terrane::shard {
 
 class IndexBuilder;
@@ -20,6 +24,7 @@ class IndexBuilder;
 // `steps` and splits on `slow`, so that a fenced chunk does not wait for work that reads whole chunks. The arguments
 // must outlive the service.
 std::unique_ptr<grpc::Service> MakeMoveService(const Core* core, Splitter* splitter, ImportController* imports,
-                                               Executor* steps, Executor* slow, IndexBuilder* indexes = nullptr);
+                                               Executor* steps, Executor* slow, IndexBuilder* indexes = nullptr,
+                                               rpc::ChannelPool* pool = nullptr);
 
 }  // namespace terrane::shard

@@ -412,7 +412,7 @@ class ShardServerImpl final : public ShardServer {
     indexes_ = std::make_unique<IndexBuilder>(&host_->core(), builds,
                                               std::bind_front(&SegmentFiles::HoldOnMajority, files_.get(), MoveRef()));
     services_.push_back(
-        MakeMoveService(&host_->core(), splitter_.get(), imports_.get(), &steps_, &slow_, indexes_.get()));
+        MakeMoveService(&host_->core(), splitter_.get(), imports_.get(), &steps_, &slow_, indexes_.get(), &pool_));
     services_.push_back(MakeAdminService(
         &host_->core(), statistics_.get(), &steps_, &slow_, [this] { return exports_->Counters(); },
         [this] {

@@ -61,7 +61,7 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
     case Entry::kKeepView:
       return kWayBackLevel;
     case Entry::kReshard:
-      return kReshardingLevel;
+      return entry.reshard().has_sender() ? kDirectReshardingLevel : kReshardingLevel;
   }
   return kFirstFeatureLevel;
 }

@@ -1,0 +1,51 @@
+// Builds the indexes of the new chunks. Only the shards store how far they are, so each step asks again.
+#include <algorithm>
+#include <utility>
+
+#include "common/status.h"
+#include "metadata/catalog/collection_steps.h"
+#include "metadata/reshard/reshard_plan.h"
+#include "metadata/reshard/reshard_step.h"
+
+namespace terrane::metadata {
+namespace {
+
+constexpr std::chrono::milliseconds kBetweenLooksAtIndexes(100);
+
+}  // namespace
+
+absl::StatusOr<std::string> ReshardStep::BuildIndexes() {
+  const MonotonicTime began = calls_.Now();
+  const auto least_mb_per_s = static_cast<double>(LimitsOfMoves().least_mb_per_s);
+  Questions builds, definitions;
+  node_.Read([&](const State& state) {
+    const State::CollectionEntry* const target = state.FindCollection(CollectionId(record_.target()));
+    if (target == nullptr || target->record.indexes().empty()) return;
+    for (const auto& [min, chunk] : target->chunks) {
+      v1::SetIndexesStep step = IndexesStep(target->record, chunk.copy_id());
+      step.mutable_pace()->set_least_mb_per_s(least_mb_per_s);
+      builds.push_back({chunk.shard(), BuildStepBefore(step)});
+      definitions.push_back({chunk.shard(), std::move(step)});
+    }
+  });
+  for (const Questions* questions : {&builds, &definitions}) {
+    TERRANE_ASSIGN_OR_RETURN(const auto answers,
+                             calls_.Ask(*questions, Soon() + std::ssize(builds) * kTimeForEachChunk));
+    size_t settled = 0;
+    std::string waiting;
+    for (size_t i = 0; i < answers.size(); ++i) {
+      const auto& status = std::get<v1::IndexesStatus>(answers[i]);
+      TERRANE_RETURN_IF_ERROR(CheckNoBuildFailed(builds[i].shard, status));
+      if (status.settled()) ++settled;
+      if (!status.waiting().empty()) waiting = StrCat("; shard ", builds[i].shard, ": ", status.waiting());
+    }
+    if (settled == answers.size()) continue;
+    // With very many chunks, the questions would keep the shards from building.
+    TERRANE_RETURN_IF_ERROR(
+        calls_.Sleep(std::max<std::chrono::nanoseconds>(kBetweenLooksAtIndexes, calls_.Now() - began)));
+    return StrCat("indexes are being built, and ", settled, " of ", answers.size(), " chunks have them", waiting);
+  }
+  return "";
+}
+
+}  // namespace terrane::metadata
