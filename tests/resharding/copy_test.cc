@@ -79,6 +79,22 @@ TEST_F(ReshardTest, KeepsAUniqueIndexWhileDocumentsSwapTheirValues) {
   Run({"check"});
 }
 
+TEST_F(ReshardTest, CancelsItselfAndNamesTheCauseWhenAnIndexCannotBeBuilt) {
+  // Writes need the reserve, and a build needs a quarter more.
+  const uint64_t reserve = std::filesystem::space(::testing::TempDir()).available / 100 * 87;
+  StartWith({.shards = 1, .flags = {{local_cluster::Role::kShard, {StrCat("--disk-reserve=", reserve)}}}});
+  Fill(0);
+  Run({"index", "create", kItems, R"({"n": 1})"});
+  std::vector<std::string> items;
+  while (items.size() < 1000) items.push_back(Item(static_cast<int32_t>(items.size()), 1));
+  ASSERT_EQ(client().Insert(kItems, items).value().inserted, 1000);
+  Reshard({"--shard-key", kByGroup, "--background"});
+  ASSERT_TRUE(Reaches(v1::Resharding::CANCELLED));
+  EXPECT_THAT(Record().reason(), ::testing::ContainsRegex("shard s1 cannot build index n_1: .* is too full"));
+  EXPECT_EQ(client().Count(kItems, Bson(R"({"n": 0})")).value(), 1000);
+  ExpectNothingLeft();
+}
+
 TEST_F(ReshardTest, WorksBeforeAnUpgradeIsFinishedAndContinuesACopyAfterwards) {
   const TempDirectory programs("programs");
   const auto use = [&](uint32_t level) {
