@@ -1,6 +1,7 @@
 // Computes the entries of a document.
 #include <algorithm>
 
+#include "absl/container/inlined_vector.h"
 #include "common/status.h"
 #include "document/index/index_key.h"
 #include "document/key_encoding.h"
@@ -45,6 +46,7 @@ struct FieldPlace {
     }
   }
 };
+using FieldPlaces = absl::InlinedVector<FieldPlace, 3>;
 
 }  // namespace
 
@@ -53,7 +55,7 @@ class IndexKey::Entry {
  public:
   Entry(const IndexKey* index, Entries* out) : index_(*index), out_(*out) {}
 
-  absl::Status Add(std::vector<FieldPlace> places) {
+  absl::Status Add(FieldPlaces& places) {
     const FieldPlace* in_array = nullptr;
     for (FieldPlace& place : places) {
       place.Walk();
@@ -68,11 +70,11 @@ class IndexKey::Entry {
     out_.arrays = true;
     const std::string_view array = *in_array->array;
     const auto enter = [&](ValueView element) {
-      std::vector<FieldPlace> inside = places;
+      FieldPlaces inside = places;
       for (FieldPlace& place : inside) {
         if (place.array) place.Enter(element);
       }
-      return Add(std::move(inside));
+      return Add(inside);
     };
     const Fields elements(array);
     if (elements.begin() == elements.end()) return enter(ValueView(Type::kUndefined, ""));
@@ -81,11 +83,11 @@ class IndexKey::Entry {
   }
 
  private:
-  const std::string& PathOf(const std::vector<FieldPlace>& places, const FieldPlace& place) const {
+  const std::string& PathOf(const FieldPlaces& places, const FieldPlace& place) const {
     return index_.parts_[static_cast<size_t>(&place - places.data())].path;
   }
 
-  absl::Status AddValues(const std::vector<FieldPlace>& places) {
+  absl::Status AddValues(const FieldPlaces& places) {
     const bool nothing = std::ranges::all_of(places, [](const FieldPlace& place) { return place.missing; });
     if (index_.sparse_ && nothing) return absl::OkStatus();
     std::string values;
@@ -114,10 +116,10 @@ class IndexKey::Entry {
 absl::StatusOr<IndexKey::Entries> IndexKey::EntriesOf(std::string_view document) const {
   Entries entries;
   if (filter_ && !filter_->Matches(document)) return entries;
-  std::vector<FieldPlace> places;
+  FieldPlaces places;
   places.reserve(parts_.size());
   for (const Part& part : parts_) places.push_back({.document = document, .rest = part.path, .value = {}, .array = {}});
-  TERRANE_RETURN_IF_ERROR(Entry(this, &entries).Add(std::move(places)));
+  TERRANE_RETURN_IF_ERROR(Entry(this, &entries).Add(places));
   if (entries.values.size() > 1) {
     std::ranges::sort(entries.values);
     entries.values.erase(std::unique(entries.values.begin(), entries.values.end()), entries.values.end());
