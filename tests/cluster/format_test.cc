@@ -78,6 +78,7 @@ constexpr char kReshardedCollection[] = "format.resharded";
 // On s1 and on s2. A transaction inserts a document into each.
 constexpr char kCommittedCollection[] = "format.committed";
 constexpr char kPreparedCollection[] = "format.prepared";
+constexpr char kIndexedCollection[] = "format.indexed";
 
 class FormatTest : public ::testing::Test {
  protected:
@@ -197,7 +198,9 @@ void FormatTest::OpenAndContinue(const std::string& fixture) {
   const auto migrations = client_->ListMigrations(/*active_only=*/false);
   ASSERT_TRUE(migrations.ok()) << migrations.status();
   std::map<Migration::Stage, uint64_t> stages;
-  for (const Migration& migration : migrations->migrations()) stages[migration.stage()] = migration.id();
+  for (const Migration& migration : migrations->migrations()) {
+    if (!migration.paused()) stages[migration.stage()] = migration.id();
+  }
   EXPECT_TRUE(stages.contains(Migration::DONE));
   EXPECT_TRUE(stages.contains(Migration::ABORTED));
   ASSERT_TRUE(stages.contains(Migration::CATCHING_UP)) << migrations->ShortDebugString();
@@ -251,6 +254,23 @@ TEST_F(FormatTest, OpensAClusterOfLevel11AndAppliesItsPreparedTransaction) {
   ASSERT_NO_FATAL_FAILURE(OpenAndContinue(kPreparedFixture));
   EXPECT_EQ(client_->Count(kCommittedCollection).value(), 1);
   EXPECT_TRUE(testing::Await([&] { return client_->Count(kPreparedCollection).value_or(0) == 1; }));
+}
+
+TEST_F(FormatTest, OpensAClusterOfLevel12WithItsIndexAndItsPausedMove) {
+  ASSERT_NO_FATAL_FAILURE(OpenAndContinue(kSortedIndexFixture));
+  ASSERT_TRUE(ReshardingReaches(v1::Resharding::KEEPING_OLD));
+  EXPECT_EQ(client_->Count(kReshardedCollection).value(), 199);
+  const std::string filter = document::Builder().Append("n", 7).Finish();
+  EXPECT_EQ(client_->Count(kIndexedCollection, filter).value(), 1);
+  const Migration paused = client_->ListMigrations(/*active_only=*/true).value().migrations(0);
+  ASSERT_TRUE(paused.paused());
+  v1::PauseMigrationRequest resume;
+  resume.set_id(paused.id());
+  resume.set_resume(true);
+  v1::PauseMigrationResponse resumed;
+  ASSERT_TRUE(client_->Administer(resume, &resumed).ok());
+  ASSERT_TRUE(Await(paused.id(), [](const Migration& record) { return record.stage() == Migration::DONE; }).ok());
+  EXPECT_EQ(client_->Count(kIndexedCollection, filter).value(), 1);
 }
 
 TEST_F(FormatTest, AClusterFileOfANewerFormatIsRefusedByName) {
@@ -376,6 +396,28 @@ class MakeFormatTest : public FormatTest {
     const uint64_t id = client_->MoveChunk(move).value().migration().id();
     ASSERT_TRUE(Await(id, [](const Migration& record) { return record.stage() == Migration::DONE; }).ok());
   }
+  void IndexAndPauseAMove() {
+    std::vector<std::string> documents(600);
+    for (int n = 0; n < 600; ++n) documents[n] = Order(StrCat(n), n);
+    ASSERT_TRUE(client_->Insert(kIndexedCollection, documents).ok());
+    ASSERT_EQ(client_->Count(kIndexedCollection).value(), 600);
+    v1::CreateIndexRequest index;
+    index.set_collection(kIndexedCollection);
+    index.mutable_index()->set_key(R"({"n": 1})");
+    ASSERT_TRUE(client_->CreateIndex(index).ok());
+    ASSERT_TRUE(testing::Await([&] {
+      return client_->ListIndexes(kIndexedCollection).value().indexes(0).index().state() == v1::Index::READY;
+    }));
+    v1::MoveChunkRequest move;
+    move.set_collection(kIndexedCollection);
+    move.set_target("s2");
+    v1::PauseMigrationRequest pause;
+    pause.set_id(client_->MoveChunk(move).value().migration().id());
+    ASSERT_TRUE(
+        Await(pause.id(), [](const Migration& record) { return record.stage() == Migration::CATCHING_UP; }).ok());
+    v1::PauseMigrationResponse paused;
+    ASSERT_TRUE(client_->Administer(pause, &paused).ok());
+  }
   // Stops the metadata service, so that s2 cannot ask for the outcome, and then s2.
   void LeaveATransactionPrepared() {
     const std::string document = document::Builder().Append("_id", 1).Finish();
@@ -438,6 +480,7 @@ TEST_F(MakeFormatTest, DISABLED_Make) {
 
   ASSERT_NO_FATAL_FAILURE(CreateOn(kCommittedCollection, "s1"));
   ASSERT_NO_FATAL_FAILURE(CreateOn(kPreparedCollection, "s2"));
+  ASSERT_NO_FATAL_FAILURE(CreateOn(kIndexedCollection, "s1"));
   Move(5, Migration::DONE);
   ASSERT_NO_FATAL_FAILURE(PauseAt("copying"));
   const uint64_t aborted = Move(195, Migration::COPYING);
@@ -449,6 +492,7 @@ TEST_F(MakeFormatTest, DISABLED_Make) {
   ASSERT_NO_FATAL_FAILURE(Start(directory_));
   ASSERT_NO_FATAL_FAILURE(PauseAt("catching_up"));
   Move(195, Migration::CATCHING_UP);
+  ASSERT_NO_FATAL_FAILURE(IndexAndPauseAMove());
   ASSERT_NO_FATAL_FAILURE(BeginResharding(documents));
   for (int n = 150; n < 160; ++n) {
     const std::string filter = document::Builder().Append("_id", StrCat("order-", n)).Append("k", KeyText(n)).Finish();

@@ -23,6 +23,8 @@ inline constexpr char kReshardingFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures
 inline constexpr char kWriteGateFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-10";
 // The same at feature level 11, with a transaction that has committed on s1 and is still prepared on s2.
 inline constexpr char kPreparedFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-11";
+// The same at feature level 12, with an index from sorted files whose chunk is in a paused move.
+inline constexpr char kSortedIndexFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-12";
 
 // What the fixture holds. It was stopped in an orderly way while one move was held in `catching_up`.
 inline constexpr char kTypesCollection[] = "format.types";     // a document for each type of BSON
