@@ -145,11 +145,13 @@ absl::Status SegmentFiles::HoldOnMajority(const MoveRef& move, CopyId copy, std:
   while (true) {
     const MonotonicTime now = Clock::System()->Now();
     size_t hold = 0;
+    size_t full = 0;
     std::string why;
     for (size_t i = 0; i < voters.size(); ++i) {
       std::unique_lock lock(holding->mutex);
       Holding::Peer& peer = holding->peers[i];
       hold += peer.holds ? 1 : 0;
+      full += absl::IsResourceExhausted(peer.last) ? 1 : 0;
       if (!peer.holds && !peer.last.ok()) why = StrCat(why, "; ", voters[i].endpoint, ": ", MessageOf(peer.last));
       if (peer.holds || peer.asked || now < peer.again) continue;
       peer.asked = true;
@@ -158,6 +160,8 @@ absl::Status SegmentFiles::HoldOnMajority(const MoveRef& move, CopyId copy, std:
     }
     if (hold >= needed) return absl::OkStatus();
     if (Stopped() || cancelled()) return MakeStatus(absl::StatusCode::kCancelled, "the import is stopping");
+    if (move == MoveRef() && full + needed > voters.size())
+      return MakeStatus(absl::StatusCode::kResourceExhausted, "too many replicas have a full disk", why);
     if (now >= deadline) {
       return Unavailable("no majority of this shard's replicas holds a segment of copy ", copy.value(), ": ", hold + 1,
                          " of ", voters.size() + 1, why);

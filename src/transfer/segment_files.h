@@ -56,7 +56,7 @@ class SegmentFiles {
   // On the leader, before it proposes an entry that names the files. Returns when a majority of the voters, counting
   // this one, has them synced to disk. The other voters continue to fetch them. Blocks. kUnavailable: no majority in
   // time. kCancelled: `cancelled`, which is called now and then, returned true, or Stop was called. The files of an index
-  // have an empty `move`.
+  // have an empty `move`, and get kResourceExhausted if no majority has room.
   absl::Status HoldOnMajority(const MoveRef& move, CopyId copy, std::span<const storage::SegmentFile> files,
                               const std::function<bool()>& cancelled);
 

@@ -37,7 +37,8 @@ class IndexBuildTest : public IndexesTest {
   static KeyRange SecondHalf() { return {KeyOf("b"), std::nullopt}; }
 
   // Without a value, deletes the document.
-  void Change(int64_t id, const std::string& value) {
+  void Change(int64_t id, const std::string& value) { EXPECT_TRUE(Propose(ChangeOf(id, value)).ok()); }
+  static v1::ShardEntry ChangeOf(int64_t id, const std::string& value) {
     const std::string k = id % 2 == 0 ? "a" : "b";
     v1::ShardEntry entry;
     entry.mutable_write()->set_collection_id(kCollection.value());
@@ -49,7 +50,7 @@ class IndexBuildTest : public IndexesTest {
     change.set_deleted(value.empty());
     if (!value.empty())
       change.set_document(Json(StrCat(R"({"_id": )", id, R"(, "k": ")", k, R"(", "n": )", value, "}")));
-    EXPECT_TRUE(Propose(entry).ok());
+    return entry;
   }
   void Define(const std::vector<v1::Index>& indexes) {
     v1::ShardEntry entry;
@@ -81,7 +82,7 @@ class IndexBuildTest : public IndexesTest {
   void ExpectComplete() {
     for (const CopyIndex& index : State().indexes) {
       EXPECT_EQ(index.record.state(), v1::CopyIndex::COMPLETE) << index.record.problem();
-      EXPECT_FALSE(HasKeys(index.side_prefix(true)) || HasKeys(index.side_prefix(false)) || HasKeys(index.id()));
+      EXPECT_FALSE(HasKeys(index.changed_prefix()) || HasKeys(index.present_prefix()) || HasKeys(index.id()));
     }
     CheckEntries();
     EXPECT_EQ(CompareIndexes(host_->core(), {}, **host_->store().View(kCopy), kCopy, KeyRange()).value(), "");
@@ -129,9 +130,9 @@ TEST_F(IndexBuildTest, KeepsSideRecordsUnderFixedPrefixesAndRemovesThemWithTheIn
   Define({by_n_});
   Advance();
   const Position build(State().indexes[0].record.build());
-  Change(100, "1");
+  Change(2, "");
   EXPECT_TRUE(HasKeys(0x80000001) && !HasKeys(0x80000002));
-  Change(1, "");
+  Change(100, "1");
   EXPECT_TRUE(HasKeys(0x80000002) && !HasKeys(0x80000000));
   EXPECT_EQ(Advance().index_build_step().files_size(), 1);
   EXPECT_FALSE(NeedsNoMoreFiles(*host_->store().View(), kCopy, build).value());
@@ -193,6 +194,22 @@ TEST_F(IndexBuildTest, GivesUpBeforeTheDiskIsTooFullForWrites) {
   Finish();
   EXPECT_THAT(State().indexes[0].record.problem(), HasSubstr("the disk of here is too full"));
   EXPECT_FALSE(host_->store().Disk()->IsFull() || HasKeys(0x80000000));
+}
+
+TEST_F(IndexBuildTest, FailsWhenTheOtherReplicasHaveNoRoom) {
+  builder_ = std::make_unique<IndexBuilder>(&host_->core(), small_ranges_, [](CopyId, auto files, const auto&) {
+    return files.empty() ? absl::OkStatus() : absl::ResourceExhaustedError("full disks");
+  });
+  EXPECT_EQ(Set({by_n_}).indexes(0).problem(), "full disks");
+}
+
+TEST_F(IndexBuildTest, KeepsAUniqueIndexThatHasOvertakenAnUnfitWrite) {
+  Define({Definition(1, R"({"_id": 1, "n.p": 1, "n.q": 1})", /*unique=*/true)});
+  Finish();
+  const auto written =
+      host_->proposer().ProposeAndWait(ChangeOf(7, R"({"p": [1], "q": [2]})"), std::chrono::seconds(10));
+  EXPECT_THAT(written.status().ToString(), HasSubstr("two arrays"));
+  ExpectComplete();
 }
 
 TEST_F(IndexBuildTest, IndexesATinyCopyWithOneEntry) {

@@ -8,6 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "common/logging.h"
 #include "common/status.h"
+#include "rpc/transaction_errors.h"
 #include "shard/transaction/transaction_path.h"
 #include "transfer/background.h"
 #include "transfer/pacer.h"
@@ -20,7 +21,8 @@ namespace {
 constexpr std::chrono::milliseconds kLookInterval(500);
 constexpr std::chrono::seconds kIndexEntryTimeout(10);
 constexpr std::chrono::seconds kSetTimeout(2);
-constexpr size_t kBuildsAtOnce = 4;  // each needs the memory of a sort
+constexpr size_t kSortsAtOnce = 4;
+constexpr std::chrono::milliseconds kLongLockOfABuild(1000);
 constexpr double kLeastBuildMbPerSecond = 30;
 
 // For the log; empty: the step is not worth a line.
@@ -115,6 +117,7 @@ void IndexBuilder::Run() {
     }
     const auto is_over = [&](const auto& one) { return !due.contains(one.first); };
     std::erase_if(builds_, is_over);
+    std::erase_if(sorting_, [&](CopyId copy) { return !due.contains(copy); });
     {
       std::lock_guard lock(mutex_);
       std::erase_if(reports_, is_over);
@@ -124,29 +127,41 @@ void IndexBuilder::Run() {
   }
 }
 
+bool IndexBuilder::MakeRoomForASort() {
+  if (sorting_.size() < kSortsAtOnce) return true;
+  // A paused build gives its memory away, and sorts again later.
+  const auto paused = std::ranges::find_if(sorting_, [this](CopyId copy) { return PaceFor(copy).paused(); });
+  if (paused == sorting_.end()) return false;
+  builds_.erase(*paused);
+  sorting_.erase(paused);
+  return true;
+}
+
 bool IndexBuilder::TakeTurn(CopyId copy) {
-  if (!builds_.contains(copy) && builds_.size() >= kBuildsAtOnce) {
-    // A build that cannot continue gives its place away, and sorts again later.
-    std::erase_if(builds_, [this](const auto& one) {
-      return PaceFor(one.first).paused() ||
-             (!one.second.steps.Progress() && one.second.not_before > one.second.last_turn);
-    });
-    if (builds_.size() >= kBuildsAtOnce) return false;
-  }
+  const std::shared_ptr<const IndexesOfCopy> indexes = core_.applier->IndexesOf(copy);
+  if (indexes == nullptr || indexes->Settled()) return true;
+  const bool needs_room =
+      !sorting_.contains(copy) && (indexes->Has(v1::CopyIndex::ADDING) || !WaitsForTransactions(*indexes));
   Build& build = builds_.try_emplace(copy, core_.store, copy, options_).first->second;
   const v1::MovePace pace = PaceFor(copy);
-  if (pace.paused() || Clock::System()->Now() < build.not_before) {
+  if (pace.paused() || Clock::System()->Now() < build.not_before || (needs_room && !MakeRoomForASort())) {
     build.steps.Rest();
     build.last_turn = Clock::System()->Now();
     return false;
   }
   std::string waiting;
-  const absl::Status status = Step(copy, pace, &build.steps, &waiting);
+  const absl::Status status = Step(copy, *indexes, pace, &build.steps, &waiting);
   const MonotonicTime now = Clock::System()->Now();
   if (!status.ok() && !MustEnd()) {
     LogWarn("shard", "could not continue to build an index; trying again", {{"copy", copy}, {"status", status}});
     waiting = MessageOf(status);
     build.not_before = now + kLookInterval / 2;
+  }
+  if (absl::IsDataLoss(status)) build.steps.SortAgain();
+  if (build.steps.Progress() || (needs_room && status.ok())) {
+    sorting_.insert(copy);
+  } else {
+    sorting_.erase(copy);
   }
   const double progress = build.steps.Progress().value_or(0);
   build.sorted_for += now - std::exchange(build.last_turn, now);
@@ -160,11 +175,13 @@ bool IndexBuilder::TakeTurn(CopyId copy) {
   return status.ok();
 }
 
-absl::Status IndexBuilder::Step(CopyId copy, const v1::MovePace& pace, IndexSteps* steps, std::string* waiting) {
-  const std::shared_ptr<const IndexesOfCopy> indexes = core_.applier->IndexesOf(copy);
-  if (indexes == nullptr || indexes->Settled()) return absl::OkStatus();
-  if (WaitsForTransactions(*indexes))
+absl::Status IndexBuilder::Step(CopyId copy, const IndexesOfCopy& indexes, const v1::MovePace& pace, IndexSteps* steps,
+                                std::string* waiting) {
+  if (WaitsForTransactions(indexes)) {
+    // The other copies must not wait for a transaction that is in doubt.
+    if (core_.transactions->LockedFor(copy, KeyRange()) > kLongLockOfABuild) return rpc::DocumentLocked();
     TERRANE_RETURN_IF_ERROR(core_.transactions->BlockUntilUnlocked(core_.transactions->PreparedByNow(copy)));
+  }
   const auto worked = [&](size_t bytes) {
     const IdleWork takes_locks(false);
     if (core_.pacer != nullptr)
@@ -177,7 +194,7 @@ absl::Status IndexBuilder::Step(CopyId copy, const v1::MovePace& pace, IndexStep
   {
     const IdleWork work;
     TERRANE_ASSIGN_OR_RETURN(entry,
-                             steps->Next(*ownership, *indexes, core_.proposer->Knows(kSortedIndexesLevel), worked));
+                             steps->Next(*ownership, indexes, core_.proposer->Knows(kSortedIndexesLevel), worked));
   }
   return entry ? Log(*std::move(entry), copy) : absl::OkStatus();
 }
@@ -185,7 +202,16 @@ absl::Status IndexBuilder::Step(CopyId copy, const v1::MovePace& pace, IndexStep
 absl::Status IndexBuilder::Log(v1::ShardEntry entry, CopyId copy) {
   std::vector<storage::SegmentFile> files;
   for (const v1::SegmentFile& file : entry.index_build_step().files()) files.push_back(storage::FromProto(file));
-  if (hold_ && !files.empty()) TERRANE_RETURN_IF_ERROR(hold_(copy, files, [this] { return MustEnd(); }));
+  const absl::Status held = hold_ ? hold_(copy, files, [this] { return MustEnd(); }) : absl::OkStatus();
+  if (absl::IsResourceExhausted(held)) {
+    v1::IndexBuildStep& step = *entry.mutable_index_build_step();
+    step.set_kind(v1::IndexBuildStep::FAIL);
+    step.set_problem(std::string(MessageOf(held)));
+    step.clear_files();
+  } else if (!held.ok()) {
+    const bool is_intact = std::ranges::all_of(files, std::bind_front(&storage::Store::HasSegmentFile, core_.store));
+    return is_intact ? held : DataLoss("a file of the build is damaged");
+  }
   // Otherwise the apply thread would wait for the last files. It repeats those that have failed.
   core_.applier->pending_segments().Await(copy).IgnoreError();
   if (const std::string name = NameOfIndexStep(entry); !name.empty())

@@ -8,6 +8,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <span>
 
 #include "absl/status/statusor.h"
@@ -52,7 +53,9 @@ class IndexBuilder {
   void Run();
   // Returns false if the copy must wait.
   bool TakeTurn(CopyId copy);
-  absl::Status Step(CopyId copy, const terrane::v1::MovePace& pace, IndexSteps* steps, std::string* waiting);
+  bool MakeRoomForASort();
+  absl::Status Step(CopyId copy, const IndexesOfCopy& indexes, const terrane::v1::MovePace& pace, IndexSteps* steps,
+                    std::string* waiting);
   absl::Status Log(terrane::v1::ShardEntry entry, CopyId copy);
   terrane::v1::MovePace PaceFor(CopyId copy);
   bool MustEnd() const;
@@ -61,7 +64,8 @@ class IndexBuilder {
   const IndexStepOptions options_;
   const Hold hold_;
   std::atomic<bool> stopping_{false};
-  std::map<CopyId, Build> builds_;  // used only by the thread
+  std::map<CopyId, Build> builds_;  // used only by the thread, like the next one
+  std::set<CopyId> sorting_;        // may have the memory of a sort
   std::mutex mutex_;
   std::map<CopyId, Report> reports_;
   std::unique_ptr<Periodic> loop_;

@@ -84,13 +84,11 @@ absl::StatusOr<v1::ShardEntry> NextFold(const storage::ReadView& view, CopyId co
   step.set_index(index.id());
   step.set_build(index.record.build());
   *step.mutable_after() = index.record.done();
-  for (const bool present : {true, false}) {
-    const auto record = SideRecords(view, copy, index, present);
-    for (size_t count = 2; record->Valid() && count < options.range_documents; count += 2) record->Next();
-    TERRANE_RETURN_IF_ERROR(record->status());
-    if (record->Valid() && (!step.has_last() || EntryAt(*record) < EntryAt(step.last())))
-      *step.mutable_last() = SavePlace(EntryAt(*record));
-  }
+  const auto record = view.IndexEntries(copy, index.changed_prefix(), RangeOfFold(step));
+  // A side record is about twice the work of a document.
+  for (size_t count = 2; record->Valid() && count < options.range_documents; count += 2) record->Next();
+  TERRANE_RETURN_IF_ERROR(record->status());
+  if (record->Valid()) *step.mutable_last() = SavePlace(EntryAt(*record));
   return entry;
 }
 

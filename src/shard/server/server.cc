@@ -145,6 +145,7 @@ class ShardServerImpl final : public ShardServer {
          [this] {
            if (server_) refuse_ = std::thread([this] { server_->Shutdown(kGrace); });
            if (exports_) exports_->Stop();
+           files_->Stop();  // the builder may wait for a file that no peer sends
            if (indexes_) indexes_->Stop();
          }},
         {[this] { return grouped_ ? OpenLog(cluster_) : absl::OkStatus(); }, nullptr},

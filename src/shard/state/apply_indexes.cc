@@ -131,6 +131,11 @@ absl::Status Applier::FindDuplicates(CopyId copy, const v1::WriteEntry& write, a
     for (const auto& [place, document] : documents) {
       if (document.empty()) continue;
       const auto entries = index.key->EntriesOf(document);
+      // The leader has checked the document before it knew the index.
+      if (!entries.ok() && feature_level() >= kSortedIndexesLevel) {
+        *duplicate = CheckIndexable(indexes, document);
+        return absl::OkStatus();
+      }
       if (!entries.ok()) continue;  // then the index fails
       for (const std::string& values : entries->values) {
         if (!taken.emplace(values, place).second) {

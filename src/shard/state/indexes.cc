@@ -43,8 +43,8 @@ void SetIndexEntry(CopyId copy, const CopyIndex& index, const EntryPlace& place,
   const bool is_sorting = index.Is(v1::CopyIndex::SORTING);
   if (!is_sorting) set(index.prefix(), present);
   if (!index.HasSideRecords()) return;
-  set(index.side_prefix(present), is_sorting);
-  set(index.side_prefix(!present), false);
+  set(index.changed_prefix(), is_sorting);
+  set(index.present_prefix(), is_sorting && present);
 }
 
 }  // namespace
@@ -150,7 +150,8 @@ const CopyIndex* Indexes::Find(CopyId copy, uint32_t id) const {
 void Indexes::Clear(CopyId copy, CopyIndex* index, storage::ApplyBatch* batch) {
   batch->DeleteIndex(copy, index->prefix());
   if (index->HasSideRecords()) {
-    for (const bool present : {true, false}) batch->DeleteIndex(copy, index->side_prefix(present));
+    batch->DeleteIndex(copy, index->changed_prefix());
+    batch->DeleteIndex(copy, index->present_prefix());
     files_ended_.insert(copy);
   }
   index->record.clear_reached();

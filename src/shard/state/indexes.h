@@ -60,9 +60,11 @@ struct CopyIndex {
   std::shared_ptr<const document::IndexKey> key;
 
   uint32_t id() const { return record.definition().id(); }
-  // What the store knows the index by, and its side records.
+  // What the store knows the index by.
   uint32_t prefix() const { return record.prefix() != 0 ? record.prefix() : id(); }
-  uint32_t side_prefix(bool present) const { return record.prefix() + (present ? 1 : 2); }
+  // A side record is a key under the first prefix, and one under the second if its entry is present.
+  uint32_t changed_prefix() const { return record.prefix() + 1; }
+  uint32_t present_prefix() const { return record.prefix() + 2; }
   bool Is(terrane::v1::CopyIndex::State state) const { return record.state() == state; }
   bool HasSideRecords() const { return Is(terrane::v1::CopyIndex::SORTING) || Is(terrane::v1::CopyIndex::FOLDING); }
   // Whether the index has entries of all documents.
@@ -97,9 +99,8 @@ struct IndexesOfCopy {
 std::string IndexesRecord(CopyId copy);
 // kDataLoss: the record is damaged.
 absl::StatusOr<std::shared_ptr<const IndexesOfCopy>> ParseIndexes(std::string_view record);
-// The side records of one kind that are not folded yet.
-std::unique_ptr<storage::IndexCursor> SideRecords(const storage::ReadView& view, CopyId copy, const CopyIndex& index,
-                                                  bool present);
+// For ReadView::IndexEntries: the side records of a FOLD step. Wider bounds would wade through deleted keys.
+KeyRange RangeOfFold(const terrane::v1::IndexBuildStep& step);
 // Whether no entry after the view can add a file of this build.
 absl::StatusOr<bool> NeedsNoMoreFiles(const storage::ReadView& view, CopyId copy, Position build);
 

@@ -11,20 +11,20 @@ namespace {
 
 // Ids of indexes stay below it.
 constexpr uint32_t kFirstBuildPrefix = uint32_t{1} << 31;
-// For the entries, and both kinds of side records.
+// For the entries, and both keys of side records.
 constexpr uint32_t kPrefixesOfABuild = 3;
 
 absl::Status FoldSideRecords(const storage::ReadView& view, const CopyIndex& index, const v1::IndexBuildStep& step,
                              storage::ApplyBatch* batch) {
   const CopyId copy(step.copy_id());
-  for (const bool present : {true, false}) {
-    const auto record = SideRecords(view, copy, index, present);
+  for (const bool present : {false, true}) {
+    const uint32_t side = present ? index.present_prefix() : index.changed_prefix();
+    const auto record = view.IndexEntries(copy, side, RangeOfFold(step));
     for (; record->Valid(); record->Next()) {
-      if (step.has_last() && EntryAt(*record) > EntryAt(step.last())) break;
       const auto [values, shard_key, id] = EntryAt(*record);
       present ? batch->PutIndexEntry(copy, index.prefix(), values, shard_key, id)
               : batch->DeleteIndexEntry(copy, index.prefix(), values, shard_key, id);
-      batch->DeleteIndexEntry(copy, index.side_prefix(present), values, shard_key, id);
+      batch->DeleteIndexEntry(copy, side, values, shard_key, id);
     }
     TERRANE_RETURN_IF_ERROR(record->status());
   }
@@ -41,12 +41,10 @@ v1::IndexPlace SavePlace(const EntryPlace& place) {
   return saved;
 }
 
-std::unique_ptr<storage::IndexCursor> SideRecords(const storage::ReadView& view, CopyId copy, const CopyIndex& index,
-                                                  bool present) {
-  // The cursor must not wade through the records that were deleted before this place.
-  const v1::IndexPlace& done = index.record.done();
-  return view.IndexEntries(copy, index.side_prefix(present),
-                           {.min = StrCat(done.values(), done.shard_key(), done.id()), .max = std::nullopt});
+KeyRange RangeOfFold(const v1::IndexBuildStep& step) {
+  const auto key = [](const v1::IndexPlace& place) { return StrCat(place.values(), place.shard_key(), place.id()); };
+  // In the store, small numbers follow the place.
+  return {.min = key(step.after()), .max = step.has_last() ? std::optional(key(step.last()) + '\xff') : std::nullopt};
 }
 
 absl::StatusOr<bool> NeedsNoMoreFiles(const storage::ReadView& view, CopyId copy, Position build) {
