@@ -6,7 +6,6 @@
 #include <rocksdb/listener.h>
 #include <rocksdb/perf_level.h>
 #include <rocksdb/slice_transform.h>
-#include <rocksdb/sst_partitioner.h>
 #include <rocksdb/table.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -16,6 +15,7 @@
 
 #include "common/logging.h"
 #include "common/status.h"
+#include "storage/copy_partitioner.h"
 #include "storage/disk_env.h"
 #include "storage/read_errors.h"
 
@@ -215,10 +215,10 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
     case Family::kIndexes:
     case Family::kRetries:
       table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
-      // Compactions begin a new file at each copy, so that dropping a copy deletes whole files. The filters contain the
+      // A large copy has files of its own, so that dropping it deletes whole files. The filters contain the
       // copies too, so a seek into a copy skips files without it.
       cf.prefix_extractor.reset(rocksdb::NewFixedPrefixTransform(4));
-      cf.sst_partitioner_factory = rocksdb::NewSstPartitionerFixedPrefixFactory(4);
+      cf.sst_partitioner_factory = std::make_shared<CopyPartitionerFactory>();
       // Each insert asks several times for a key that is not there. The filter saves a search in memory each time.
       cf.memtable_prefix_bloom_size_ratio = 0.05;
       cf.memtable_whole_key_filtering = true;

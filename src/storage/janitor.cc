@@ -1,6 +1,7 @@
 #include "storage/janitor.h"
 
 #include "common/status.h"
+#include "storage/copy_partitioner.h"
 
 namespace terrane::storage {
 namespace {
@@ -30,6 +31,31 @@ class Deleter {
   std::function<bool()> pause_;
   rocksdb::WriteBatch batch_;
 };
+
+// Deletes the keys of a tiny copy one by one, which needs no flush and leaves no range tombstone. Returns false, and
+// changes nothing, if there is more.
+absl::StatusOr<bool> DeleteIfTiny(Database& database, const RawRange& range, const std::string& end) {
+  constexpr uint32_t kMostKeys = 256;
+  rocksdb::WriteBatch batch;
+  for (const Family family : kCopyFamilies) {
+    const rocksdb::Range whole(range.min, end);
+    uint64_t bytes = 0;  // also of deleted data
+    if (!database.db()->GetApproximateSizes(database.handle(family), &whole, 1, &bytes).ok() ||
+        bytes > kSharedFileBytes)
+      return false;
+    rocksdb::ReadOptions options;
+    options.iterate_upper_bound = &whole.limit;
+    options.total_order_seek = true;
+    const std::unique_ptr<rocksdb::Iterator> keys(database.db()->NewIterator(options, database.handle(family)));
+    for (keys->Seek(whole.start); keys->Valid(); keys->Next()) {
+      if (batch.Count() == kMostKeys) return false;
+      batch.Delete(database.handle(family), keys->key());
+    }
+    if (!keys->status().ok()) return false;  // a damaged file can still be dropped as a whole
+  }
+  TERRANE_RETURN_IF_ERROR(database.Write(&batch, "dropping a tiny copy"));
+  return true;
+}
 
 }  // namespace
 
@@ -144,12 +170,14 @@ absl::Status Janitor::FlushFor(const Database& database, const Drop& drop) {
 }
 
 absl::Status Janitor::DropWhole(Database& database, const Drop& drop) {
-  // Files are deleted durably at once. So everything written before must be durable first, above all the entry that
-  // allows this.
-  TERRANE_RETURN_IF_ERROR(FlushFor(database, drop));
   const CopyId copy = drop.copy;
   RawRange range = CopyRange(copy);
   std::string end = range.max.value_or(std::string(64, '\xff'));
+  TERRANE_ASSIGN_OR_RETURN(const bool deleted, DeleteIfTiny(database, range, end));
+  if (deleted) return absl::OkStatus();
+  // Files are deleted durably at once. So everything written before must be durable first, above all the entry that
+  // allows this.
+  TERRANE_RETURN_IF_ERROR(FlushFor(database, drop));
   rocksdb::WriteBatch rest;
   for (Family family : kCopyFamilies) {
     TERRANE_RETURN_IF_ERROR(database.DropFiles(family, range.min, end));

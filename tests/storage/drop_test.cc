@@ -42,6 +42,15 @@ TEST_F(DropTest, AWholeCopyGoesAndItsNeighboursStay) {
   EXPECT_THAT(Copies(), ::testing::ElementsAre(CopyId(6), kNeighbour));
 }
 
+TEST_F(DropTest, ATinyCopyGoesWithoutAFlush) {
+  ASSERT_NO_FATAL_FAILURE(Open());
+  for (CopyId copy : {CopyId(6), kCopy, kNeighbour}) Fill(copy, 0, 10);
+  const uint64_t files = store_->Statistics().level0_files;
+  ASSERT_OK(Drop(kCopy));
+  EXPECT_EQ(store_->Statistics().level0_files, files);
+  EXPECT_THAT(Copies(), ::testing::ElementsAre(CopyId(6), kNeighbour));
+}
+
 TEST_F(DropTest, T34_ACopyIsDroppedWhenItsLastReaderIsGone) {
   ASSERT_NO_FATAL_FAILURE(Open());
   BuiltSegment built = Build(kCopy, 0, 2000, "v");
