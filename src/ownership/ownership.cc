@@ -72,41 +72,43 @@ bool Import::Covers(const KeyRange& range) const {
   return range.max && reached >= *range.max;
 }
 
-OwnedChunk* Ownership::At(CopyId copy, std::string_view key) {
-  auto found = copies_.find(copy);
-  if (found == copies_.end()) return nullptr;
-  auto next = found->second.upper_bound(key);
-  if (next == found->second.begin()) return nullptr;
-  OwnedChunk* chunk = &std::prev(next)->second;
-  return chunk->range.Contains(key) ? chunk : nullptr;
+OwnedChunk* Ownership::Mutable(const OwnedChunk* chunk) {
+  return chunk == nullptr ? nullptr : &copies_[chunk->copy].at(chunk->range.min);
 }
 
 const OwnedChunk* Ownership::At(CopyId copy, std::string_view key) const {
-  return const_cast<Ownership*>(this)->At(copy, key);
+  const Chunks* const chunks = copies_.Find(copy);
+  if (chunks == nullptr) return nullptr;
+  auto next = chunks->upper_bound(key);
+  if (next == chunks->begin()) return nullptr;
+  const OwnedChunk* chunk = &std::prev(next)->second;
+  return chunk->range.Contains(key) ? chunk : nullptr;
 }
 
-OwnedChunk* Ownership::FindExact(CopyId copy, const KeyRange& range) {
-  auto found = copies_.find(copy);
-  if (found == copies_.end()) return nullptr;
-  auto chunk = found->second.find(range.min);
-  return chunk != found->second.end() && chunk->second.range == range ? &chunk->second : nullptr;
+OwnedChunk* Ownership::At(CopyId copy, std::string_view key) {
+  return Mutable(std::as_const(*this).At(copy, key));
 }
 
 const OwnedChunk* Ownership::Find(CopyId copy, const KeyRange& range) const {
-  return const_cast<Ownership*>(this)->FindExact(copy, range);
+  const OwnedChunk* const chunk = At(copy, range.min);
+  return chunk != nullptr && chunk->range == range ? chunk : nullptr;
 }
 
-OwnedChunk* Ownership::MutableImport(CopyId copy, MigrationId move) {
-  auto found = copies_.find(copy);
-  if (found == copies_.end()) return nullptr;
-  for (auto& [min, chunk] : found->second) {
+OwnedChunk* Ownership::FindExact(CopyId copy, const KeyRange& range) {
+  return Mutable(Find(copy, range));
+}
+
+const OwnedChunk* Ownership::FindImport(CopyId copy, MigrationId move) const {
+  const Chunks* const chunks = copies_.Find(copy);
+  if (chunks == nullptr) return nullptr;
+  for (const auto& [min, chunk] : *chunks) {
     if (chunk.import && chunk.move.id == move) return &chunk;
   }
   return nullptr;
 }
 
-const OwnedChunk* Ownership::FindImport(CopyId copy, MigrationId move) const {
-  return const_cast<Ownership*>(this)->MutableImport(copy, move);
+OwnedChunk* Ownership::MutableImport(CopyId copy, MigrationId move) {
+  return Mutable(FindImport(copy, move));
 }
 
 const OwnedChunk* Ownership::ImportOrOther(CopyId copy, MigrationId move) const {
@@ -119,8 +121,8 @@ const OwnedChunk* Ownership::ImportOrOther(CopyId copy, MigrationId move) const 
 
 std::vector<const OwnedChunk*> Ownership::OfCopy(CopyId copy) const {
   std::vector<const OwnedChunk*> result;
-  if (auto found = copies_.find(copy); found != copies_.end()) {
-    for (const auto& [min, chunk] : found->second) result.push_back(&chunk);
+  if (const Chunks* const chunks = copies_.Find(copy)) {
+    for (const auto& [min, chunk] : *chunks) result.push_back(&chunk);
   }
   return result;
 }
@@ -238,16 +240,16 @@ void Ownership::Erase(CopyId copy, const std::string& min) {
   progress_changed_[{copy, min}] = false;
   Chunks& chunks = copies_[copy];
   chunks.erase(min);
-  if (chunks.empty()) copies_.erase(copy);
+  if (chunks.empty()) copies_.Erase(copy);
 }
 
 OwnedChunk* Ownership::Coalesce(CopyId copy, const KeyRange& range) {
   if (OwnedChunk* exact = FindExact(copy, range)) return exact;
-  auto found = copies_.find(copy);
-  if (found == copies_.end()) return nullptr;
+  const Chunks* const chunks = copies_.Find(copy);
+  if (chunks == nullptr) return nullptr;
   OwnedChunk whole;
   std::vector<std::string> parts;
-  for (auto part = found->second.find(range.min); part != found->second.end(); ++part) {
+  for (auto part = chunks->find(range.min); part != chunks->end(); ++part) {
     const OwnedChunk& chunk = part->second;
     if (!range.Contains(chunk.range) || chunk.state != ChunkState::kOwned) break;
     if (parts.empty()) {

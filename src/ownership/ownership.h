@@ -37,10 +37,13 @@
 #include <utility>
 #include <vector>
 
+#include "absl/container/btree_map.h"
+#include "absl/container/btree_set.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "common/ids.h"
 #include "common/key_range.h"
+#include "ownership/shared_table.h"
 #include "storage/digest.h"
 #include "terrane/v1/shard_log.pb.h"
 
@@ -171,6 +174,9 @@ struct EntryResult {
 
 class Ownership {
  public:
+  using Chunks = std::map<std::string, OwnedChunk, std::less<>>;  // by range.min; disjoint
+  using Copies = SharedTable<CopyId, Chunks>;
+
   // ---- gate (ownership_gate.cc) --------------------------------------------------------------------------------
 
   // Whether a request may read, or write, all keys of `range`, or the single `key`.
@@ -183,7 +189,8 @@ class Ownership {
   // but asked in log order, so that no write passes a fence that was logged before it (trap T01). If the answer is
   // kServeByProof, records the newer token.
   Verdict AdmitWrite(const RequestRoute& route, std::span<const std::string_view> keys);
-  // The record that holds `key` in a copy; null if there is none. Valid until the next Apply*.
+  // The record that holds `key` in a copy; null if there is none. Valid until the next Apply*, or until this object
+  // is copied.
   OwnedChunk* At(CopyId copy, std::string_view key);
   const OwnedChunk* At(CopyId copy, std::string_view key) const;
   // Updates the running digest, and the side sum of a split, after a document or retry record at `key` was replaced.
@@ -269,6 +276,8 @@ class Ownership {
   ChangedRecords TakeChanges();
 
   terrane::v1::OwnershipState Save() const;
+  terrane::v1::OwnershipState SaveWithoutChunks() const;
+  const Copies& copies() const { return copies_; }
   // kDataLoss: the records contradict each other.
   static absl::StatusOr<Ownership> Load(const terrane::v1::OwnershipState& state);
   // The part of a record that changes with every write; nullopt if there is no such record.
@@ -276,8 +285,8 @@ class Ownership {
   void SetProgress(CopyId copy, const std::string& min, const terrane::v1::ChunkProgress& progress);
 
  private:
-  using Chunks = std::map<std::string, OwnedChunk, std::less<>>;  // by range.min; disjoint
-
+  // Makes a record of this object changeable. Null stays null.
+  OwnedChunk* Mutable(const OwnedChunk* chunk);
   OwnedChunk* FindExact(CopyId copy, const KeyRange& range);
   // Returns one record for exactly `range`. Merges several records into one if they fill the range; they come from a
   // split that the metadata service never recorded. Returns null if they do not fill it, or differ in more than digest
@@ -305,13 +314,13 @@ class Ownership {
   void Unpin(MigrationId id);
   void Touch(const OwnedChunk& chunk);  // its progress record must be written
 
-  std::map<CopyId, Chunks> copies_;
+  Copies copies_;
   std::vector<Pin> pins_;
   // The greatest attempt of each move that has ended. Contains no id below dead_below_.
-  std::map<MigrationId, Attempt> dead_;
+  absl::btree_map<MigrationId, Attempt> dead_;
   MigrationId dead_below_;  // all moves with smaller ids have ended; none of them uses a chunk or a pin here
   std::vector<terrane::v1::DropCopy> dropping_;
-  std::set<CollectionId> created_;  // CreateChunk entries for these collections are late and are ignored
+  absl::btree_set<CollectionId> created_;  // CreateChunk entries for these collections are late and are ignored
   std::map<CollectionId, Filling> fillings_;
 
   bool structure_changed_ = false;

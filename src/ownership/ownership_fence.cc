@@ -85,11 +85,11 @@ EntryResult Ownership::ApplyFence(const v1::FenceEntry& entry, Position position
 EntryResult Ownership::ApplyFenceReads(const v1::FenceReadsEntry& entry, Position position) {
   const MoveRef move = FromProto(entry.move());
   if (IsDead(move)) return RefuseDead(move);
-  for (auto& [copy, chunks] : copies_) {
-    for (auto& [min, chunk] : chunks) {
+  for (const auto& [copy, chunks] : copies_) {
+    for (const auto& [min, chunk] : chunks) {
       if (!IsFenced(chunk) || chunk.move != move || chunk.fence != Position(entry.fence())) continue;
       if (chunk.state == ChunkState::kReadFenced) return Done(Outcome::kAlready, position);
-      chunk.state = ChunkState::kReadFenced;
+      Mutable(&chunk)->state = ChunkState::kReadFenced;
       structure_changed_ = true;
       return Done(Outcome::kApplied, position);
     }

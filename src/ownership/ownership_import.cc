@@ -21,6 +21,11 @@ std::optional<EntryResult> RefuseImport(const OwnedChunk* chunk, CopyId copy, co
   return std::nullopt;
 }
 
+// From feature level 12 on, a tiny chunk arrives without files: as the only batch of a repair of its whole range.
+bool BringsWholeChunk(const v1::ImportBatch& entry, const OwnedChunk& chunk) {
+  return chunk.import->segments.empty() && entry.repair_last() && FromProto(entry.repair_range()) == chunk.range;
+}
+
 // Replaces the segments, or parts of segments, that lie in the range of `replacement`.
 void PutSegment(std::vector<ImportedSegment>* segments, const ImportedSegment& replacement) {
   std::vector<ImportedSegment> result;
@@ -57,10 +62,9 @@ EntryResult Ownership::ApplyPrepare(const v1::PrepareCopy& entry, Position posit
     return other->state == ChunkState::kImporting && other->move.id != move.id &&
            !other->range.Overlaps(FromProto(entry.range()));
   };
-  if (auto found = copies_.find(copy);
-      found != copies_.end() && !(entry.shared() && std::ranges::all_of(OfCopy(copy), is_partner))) {
+  if (copies_.contains(copy) && !(entry.shared() && std::ranges::all_of(OfCopy(copy), is_partner))) {
     OwnedChunk* chunk = MutableImport(copy, move.id);
-    if (chunk == nullptr) chunk = &found->second.begin()->second;
+    if (chunk == nullptr) chunk = &copies_[copy].begin()->second;
     if (chunk->move.id != move.id) {
       return Refuse(Outcome::kConflict,
                     StrCat("copy ", copy.value(), " is in use by migration ", chunk->move.id.value()));
@@ -185,6 +189,11 @@ EntryResult Ownership::CheckImportBatch(const v1::ImportBatch& entry) const {
       return Refuse(Outcome::kConflict, StrCat("a change lies outside ", bounds.ToString()));
     }
   }
+  if (repair && BringsWholeChunk(entry, *chunk)) {
+    if (Position(entry.repair_position()) >= import.pin) return Done(Outcome::kApplied, {});
+    return Refuse(Outcome::kTooOld, StrCat("the chunk reflects position ", entry.repair_position(), ", the pin is at ",
+                                           import.pin.value()));
+  }
   if (repair) {
     if (import.open_position != Position(entry.repair_position()) || import.open_range != bounds) {
       return Refuse(Outcome::kConflict, StrCat("range ", bounds.ToString(),
@@ -216,8 +225,9 @@ void Ownership::FinishImportBatch(const v1::ImportBatch& entry) {
     return;
   }
   if (!entry.repair_last()) return;
-  PutSegment(&import.segments, {.range = import.open_range, .position = import.open_position});
-  import.highest_segment_position = std::max(import.highest_segment_position, import.open_position);
+  const Position reflects(entry.repair_position());
+  PutSegment(&import.segments, {.range = FromProto(entry.repair_range()), .position = reflects});
+  import.highest_segment_position = std::max(import.highest_segment_position, reflects);
   import.open_range = {};
   import.open_position = {};
   structure_changed_ = true;

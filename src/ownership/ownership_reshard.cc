@@ -45,12 +45,10 @@ Outcome TurnOfFill(const Filling& filling, const v1::ReshardEntry& entry) {
 
 std::vector<OwnedChunk*> Ownership::Serving(CollectionId collection) {
   std::vector<OwnedChunk*> serving;
-  for (auto& [copy, chunks] : copies_) {
-    for (auto& [min, chunk] : chunks) {
-      const bool serves = chunk.state == ChunkState::kOwned || chunk.state == ChunkState::kWriteFenced ||
-                          chunk.state == ChunkState::kReadFenced;
-      if (serves && chunk.collection == collection) serving.push_back(&chunk);
-    }
+  for (const OwnedChunk* const chunk : All()) {
+    const bool serves = chunk->state == ChunkState::kOwned || chunk->state == ChunkState::kWriteFenced ||
+                        chunk->state == ChunkState::kReadFenced;
+    if (serves && chunk->collection == collection) serving.push_back(Mutable(chunk));
   }
   return serving;
 }

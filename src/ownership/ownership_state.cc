@@ -17,8 +17,13 @@ Ownership::ChangedRecords Ownership::TakeChanges() {
 }
 
 v1::OwnershipState Ownership::Save() const {
-  v1::OwnershipState state;
+  v1::OwnershipState state = SaveWithoutChunks();
   for (const OwnedChunk* chunk : All()) *state.add_chunks() = shard::ToProto(*chunk);
+  return state;
+}
+
+v1::OwnershipState Ownership::SaveWithoutChunks() const {
+  v1::OwnershipState state;
   for (const Pin& pin : pins_) {
     v1::Pin* added = state.add_pins();
     *added->mutable_move() = shard::ToProto(pin.move);

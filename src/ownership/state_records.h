@@ -3,12 +3,16 @@
 //   "ownership"                                  OwnershipState
 //   "chunk/" slot (4, big endian)                OwnedChunk without its progress, from feature level 7 on. Before that,
 //                                                "ownership" has all chunks
+//   "slots/" copy (4, big endian)                the slots of that copy's chunks (4 each). Older programs do not keep it
+//                                                up to date, so it is trusted only from feature level 12 on
 //   "progress/" copy (4, big endian) range.min   ChunkProgress of the chunk of that copy that begins at range.min
 //   "hybrid_time"                                greatest hybrid time of the applied entries (8, big endian)
 //   "feature_level"                              to which the log was raised (8, big endian); missing: 1
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,17 +33,28 @@ std::string ProgressRecord(CopyId copy, std::string_view min);
 // Reads the ownership, with digests, as of the view's applied position. Reads two small records from disk for each
 // chunk. kDataLoss: a record is damaged.
 absl::StatusOr<Ownership> LoadOwnership(const storage::ReadView& view);
+// The same, but the chunks of other copies may be missing, so that their number does not matter.
+absl::StatusOr<Ownership> LoadOwnership(const storage::ReadView& view, CopyId copy);
 
 // Knows the records of chunks in the store, so that a change writes only those that differ.
 class ChunkRecords {
  public:
   // kDataLoss: a record is damaged.
   static absl::StatusOr<ChunkRecords> Load(const storage::ReadView& view);
-  // Takes the chunks out of `state`, and adds those that have changed to the batch.
-  void Save(terrane::v1::OwnershipState* state, storage::ApplyBatch* batch);
+  // Adds the chunks that have changed to the batch. Returns the number of slots.
+  uint32_t Save(const Ownership& ownership, storage::ApplyBatch* batch);
+  // Adds the lists of slots that are missing or outdated.
+  void SaveLists(storage::ApplyBatch* batch);
 
  private:
+  void SaveCopy(const Ownership& ownership, CopyId copy, storage::ApplyBatch* batch);
+
   std::vector<std::string> slots_;  // the records; empty: the slot is free
+  std::vector<uint32_t> free_;
+  std::map<CopyId, std::set<uint32_t>> slots_of_;
+  std::set<CopyId> unlisted_;  // their "slots/" records differ from slots_of_
+  std::set<CopyId> loaded_;    // not yet compared with the ownership
+  Ownership::Copies saved_;
 };
 
 // Adds the changes since the last call to the batch. Returns true if requests or imports must see them: something other

@@ -36,7 +36,7 @@ class BackgroundAudits::Run {
       stopping_ = true;
       changed_.notify_all();
     }
-    thread_.join();
+    if (thread_.joinable()) thread_.join();
   }
 
   bool Is(const v1::AuditRequest& request) const {
@@ -49,6 +49,8 @@ class BackgroundAudits::Run {
   absl::StatusOr<v1::AuditResponse> Answer() {
     std::lock_guard lock(mutex_);
     asked_ = Clock::System()->Now();
+    // The result is kept for a while. With many tiny moves, the stacks of their threads must not be.
+    if (result_ && thread_.joinable()) thread_.join();
     if (result_) return *result_;
     v1::AuditResponse answer;
     answer.set_under_way(true);
@@ -122,7 +124,7 @@ class BackgroundAudits::Run {
   }
 
   absl::StatusOr<v1::AuditResponse> Compare(const LongScan& scan) const {
-    TERRANE_ASSIGN_OR_RETURN(const Ownership ownership, LoadOwnership(*scan.view()));
+    TERRANE_ASSIGN_OR_RETURN(const Ownership ownership, LoadOwnership(*scan.view(), copy_));
     const OwnedChunk* chunk = ownership.Find(copy_, range_);
     if (chunk == nullptr) {
       return rpc::WithReason(NotFound("copy ", copy_.value(), " has no chunk ", range_.ToString()),

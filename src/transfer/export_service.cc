@@ -95,7 +95,7 @@ class ExportServiceImpl final : public ExportService, public v1::ShardExport::Ca
       TERRANE_ASSIGN_OR_RETURN(const Picture picture, Look(request->move(), copy, range, request->min_position()));
       response->set_position(picture.view->AppliedPosition().value());
       // The target must not follow the oplog beyond a fence.
-      TERRANE_ASSIGN_OR_RETURN(const Ownership then, LoadOwnership(*picture.view));
+      TERRANE_ASSIGN_OR_RETURN(const Ownership then, LoadOwnership(*picture.view, copy));
       if (const OwnedChunk* chunk = then.Find(copy, range); chunk == nullptr || chunk->state != ChunkState::kOwned)
         return absl::OkStatus();
       const auto add = [&](const v1::MirroredRead& read, uint32_t answer, int64_t us) {
@@ -167,7 +167,7 @@ class ExportServiceImpl final : public ExportService, public v1::ShardExport::Ca
         request.max_bytes() == 0 ? kDefaultSegmentBytes : std::max<int64_t>(0, request.max_bytes());
     // Check the ownership in the view as well. The published one may be newer, and the view may still lack data of the
     // copy (trap T58).
-    TERRANE_ASSIGN_OR_RETURN(const Ownership then, LoadOwnership(*picture.view));
+    TERRANE_ASSIGN_OR_RETURN(const Ownership then, LoadOwnership(*picture.view, copy));
     TERRANE_RETURN_IF_ERROR(CheckExport(then, request.move(), copy, range));
     ++segments_;
     const IdleWork work;
@@ -196,7 +196,7 @@ class ExportServiceImpl final : public ExportService, public v1::ShardExport::Ca
   }
 
   static absl::StatusOr<int64_t> ChunkBytes(const storage::ReadView& view, CopyId copy, const KeyRange& range) {
-    TERRANE_ASSIGN_OR_RETURN(const Ownership ownership, LoadOwnership(view));
+    TERRANE_ASSIGN_OR_RETURN(const Ownership ownership, LoadOwnership(view, copy));
     int64_t bytes = 0;
     for (const OwnedChunk* chunk : ownership.OfCopy(copy)) {
       // Count only the chunk that the target copies.
@@ -210,7 +210,7 @@ class ExportServiceImpl final : public ExportService, public v1::ShardExport::Ca
     const CopyId copy(request.copy_id());
     const KeyRange range = FromProto(request.range());
     TERRANE_ASSIGN_OR_RETURN(Picture picture, Look(request.move(), copy, range, request.min_position()));
-    TERRANE_ASSIGN_OR_RETURN(const Ownership ownership, LoadOwnership(*picture.view));
+    TERRANE_ASSIGN_OR_RETURN(const Ownership ownership, LoadOwnership(*picture.view, copy));
     v1::RangeDigest first;
     first.set_position(picture.view->AppliedPosition().value());
     first.set_repeats_position(true);
@@ -274,7 +274,7 @@ class ExportServiceImpl final : public ExportService, public v1::ShardExport::Ca
         const auto enough = [&] { return stopped_ || call.cancelled() || options_.clock->Now() >= late; };
         TERRANE_RETURN_IF_ERROR(ExportOplog(*picture.view, limited, options_.oplog_scan_bytes, enough, response));
         if (request.with_digest() && response->up_to() == response->applied()) {
-          TERRANE_ASSIGN_OR_RETURN(const Ownership then, LoadOwnership(*picture.view));
+          TERRANE_ASSIGN_OR_RETURN(const Ownership then, LoadOwnership(*picture.view, copy));
           if (const OwnedChunk* chunk = then.Find(copy, range)) ToProto(chunk->digest, response->mutable_running());
           return absl::OkStatus();
         }

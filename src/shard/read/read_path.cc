@@ -291,7 +291,7 @@ absl::Status ReadPath::CountPage(const CallState& call, const View& view, const 
   const bool everything = request.filter().empty();
   if (everything && request.resume().empty() && call.statement == nullptr) {
     // For whole chunks, the running digests contain the number of documents. They come from the same view.
-    TERRANE_ASSIGN_OR_RETURN(const Ownership ownership, LoadOwnership(*view));
+    TERRANE_ASSIGN_OR_RETURN(const Ownership ownership, LoadOwnership(*view, copy));
     int64_t count = 0;
     bool whole = true;
     for (const OwnedChunk* chunk : ownership.OfCopy(copy)) {

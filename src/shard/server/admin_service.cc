@@ -279,7 +279,7 @@ absl::StatusOr<v1::AuditResponse> Audit(const Core& core, const CallState& call,
   const KeyRange range = FromProto(request.range());
   TERRANE_RETURN_IF_ERROR(AwaitPositionOfAudit(core, request.min_position()));
   TERRANE_ASSIGN_OR_RETURN(const auto view, core.store->View(copy));
-  TERRANE_ASSIGN_OR_RETURN(const Ownership ownership, LoadOwnership(*view));
+  TERRANE_ASSIGN_OR_RETURN(const Ownership ownership, LoadOwnership(*view, copy));
   v1::AuditResponse response;
   response.set_position(view->AppliedPosition().value());
   ChunkDigest running;

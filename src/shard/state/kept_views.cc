@@ -48,7 +48,7 @@ absl::StatusOr<v1::HashViewResponse> KeptViews::Hash(const v1::HashViewRequest& 
   if (kept.view == nullptr)
     return NotFound("it has no view of position ", position.value(), "; it may lag behind, or have restarted");
   if (FromProto(request.ranges(0)).Empty()) return response;  // the caller only keeps the view in use
-  TERRANE_ASSIGN_OR_RETURN(const Ownership ownership, LoadOwnership(*kept.view));
+  TERRANE_ASSIGN_OR_RETURN(const Ownership ownership, LoadOwnership(*kept.view, kept.copy));
   // A merged chunk has several records.
   const KeyRange whole = FromProto(request.ranges(0));
   std::optional<std::string> reached = whole.min;
