@@ -4,12 +4,12 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "balancer/explanation.h"
+#include "balancer/turns.h"
 #include "common/logging.h"
 #include "common/random.h"
 #include "common/status.h"
 #include "metadata/node.h"
 #include "metadata/placement/lost_chunks.h"
-#include "migration/limits.h"
 #include "migration/ranges.h"
 #include "rpc/status.h"
 
@@ -24,6 +24,8 @@ constexpr std::chrono::milliseconds kBetweenIdleRounds(1000);
 constexpr int kPauseForEachRound = 10;
 // Operators add shards one after the other. And a new leader knows no loads of chunks that have just moved.
 constexpr std::chrono::seconds kTimeToSettle(5);
+constexpr std::chrono::seconds kLifeOfAPlan(2);
+constexpr size_t kMostWaitingSteps = 4096;
 constexpr std::chrono::seconds kTimeForAStep(5);
 constexpr std::chrono::hours kTimeForASplit(1);
 
@@ -38,6 +40,17 @@ std::string NoteOf(const Survey& survey, const Step& step) {
 }
 
 }  // namespace
+
+// The moves that count against the limits.
+struct BalancerLoop::Running {
+  void Add(uint64_t id, balancer::ChunkIndex chunk, balancer::ShardIndex target) {
+    moves[id] = {chunk, target};
+    turns.Begin(chunk, target);
+  }
+
+  balancer::Turns turns;
+  std::map<uint64_t, std::pair<balancer::ChunkIndex, balancer::ShardIndex>> moves;
+};
 
 void BalancerLoop::Start() {
   thread_ = std::thread([this] { Run(); });
@@ -72,11 +85,14 @@ void BalancerLoop::Run() {
     poked_ = false;
     lock.unlock();
     const std::chrono::nanoseconds began = TimeOfThisThread();
+    auto next = std::chrono::steady_clock::now();
     const bool busy = Round();
     const std::chrono::nanoseconds took = TimeOfThisThread() - began;
     lock.lock();
-    wake_.wait_for(lock, kPauseForEachRound * took, [this] { return stopping_; });
-    wake_.wait_for(lock, busy ? kBetweenBusyRounds : kBetweenIdleRounds, [this] { return stopping_ || poked_; });
+    next += kPauseForEachRound * took;
+    wake_.wait_until(lock, next, [this] { return stopping_; });
+    next += busy ? kBetweenBusyRounds : kBetweenIdleRounds;
+    wake_.wait_until(lock, next, [this] { return stopping_ || poked_; });
   }
 }
 
@@ -88,6 +104,7 @@ bool BalancerLoop::Round() {
   };
   if (!node_.CheckLeader().ok()) return false;
   const bool replaces = ReplaceLostChunks(node_);
+  const SettingValues settings = node_.Read([](const State& state) { return state.settings(); });
   const bool works = PolicyOf(node_).Works(node_.clock()->Wall());
   const bool drains = node_.Read([](const State& state) {
     return std::ranges::any_of(state.shards(), [&](const auto& shard) {
@@ -98,10 +115,10 @@ bool BalancerLoop::Round() {
   absl::StatusOr<Survey> survey = surveyor_.Take(node_.clock()->Now() + kTimeForAStep);
   if (!survey.ok()) return false;
   WaitForNewShards(&*survey);
-  const balancer::Plan plan = balancer::MakePlan(survey->snapshot, survey->policy,
-                                                 works ? balancer::Scope::kEverything : balancer::Scope::kDrains);
+  balancer::Plan plan = balancer::MakePlan(survey->snapshot, survey->policy,
+                                           works ? balancer::Scope::kEverything : balancer::Scope::kDrains);
   warnings = survey->Warnings(plan);
-  return BeginSteps(*survey, plan) || replaces;
+  return FollowPlan(*survey, std::move(plan.steps), settings) || replaces;
 }
 
 void BalancerLoop::WaitForNewShards(Survey* survey) {
@@ -112,37 +129,69 @@ void BalancerLoop::WaitForNewShards(Survey* survey) {
   if (node_.clock()->Now() < settled_at_) survey->snapshot.unsettled = "a shard or the metadata leader is new";
 }
 
-bool BalancerLoop::BeginSteps(const Survey& survey, const balancer::Plan& plan) {
-  migration::MoveCounts running;
-  for (const v1::Migration& move : survey.open_moves) {
-    if (move.reverses() == 0 && migration::BeforeCommit(migration::StageOf(move))) running.Add(move);
+bool BalancerLoop::FollowPlan(const Survey& survey, std::vector<Step> steps, const SettingValues& settings) {
+  if (steps.empty()) return false;
+  Running running{.turns = {survey.snapshot, survey.policy}, .moves = {}};
+  for (const auto& [id, chunk] : survey.moving) running.Add(id, chunk, survey.snapshot.chunks[chunk].moving_to);
+  const MonotonicTime outdated = node_.clock()->Now() + kLifeOfAPlan;
+  while (BeginSteps(survey, &steps, &running)) {
+    if (steps.empty() || node_.clock()->Now() >= outdated || !AwaitTurn(&running)) return true;
+    if (node_.Read([&](const State& state) { return state.settings() != settings; })) return true;
+    std::lock_guard lock(mutex_);
+    if (stopping_ || poked_) return true;
   }
+  return false;
+}
+
+bool BalancerLoop::BeginSteps(const Survey& survey, std::vector<Step>* steps, Running* running) {
+  std::vector<Step> waiting;
   bool has_begun = false;
-  for (const Step& step : plan.steps) {
+  bool waits = false;
+  for (const Step& step : *steps) {
     if (step.kind == Step::Kind::kSplit) {
       BeginSplit(survey, step);
       continue;
     }
-    std::vector<v1::Migration> moves(step.kind == Step::Kind::kMerge ? 2 : 1);
-    bool has_turn = running.total() < survey.policy.moves_in_cluster && !survey.just_moved.contains(step.chunk);
-    for (size_t i = 0; i < moves.size(); ++i) {
-      moves[i].set_source(survey.snapshot.shards[survey.snapshot.chunks[step.chunk + i].shard].name);
-      moves[i].set_target(survey.snapshot.shards[step.target].name);
-      has_turn = has_turn && std::max(running.OfShard(moves[i].source()), running.OfShard(moves[i].target())) <
-                                 survey.policy.moves_per_shard;
-    }
     // The collections of a database leave one directly after the other.
-    if (step.follows ? !has_begun : !has_turn) {
-      has_begun = false;
-      continue;
+    if (!step.follows) {
+      const bool rests = survey.just_moved.contains(step.chunk);
+      has_begun = !rests && running->turns.Allow(step);
+      waits = !rests && !has_begun && waiting.size() < kMostWaitingSteps;
     }
-    const absl::Status begun = BeginMove(survey, step);
+    if (waits) waiting.push_back(step);
+    if (!has_begun) continue;
+    const absl::Status begun = BeginMove(survey, step, running);
     if (!begun.ok()) LogInfo("balancer", "could not begin a step", {{"step", NoteOf(survey, step)}, {"status", begun}});
     if (absl::IsUnavailable(begun)) return false;
     has_begun = begun.ok();
-    for (size_t i = 0; has_begun && i < moves.size(); ++i) running.Add(moves[i]);
   }
-  return !plan.steps.empty();
+  // Other chunks are worth a new survey. Among tiny ones they keep their place, or they might never get a turn.
+  if (std::ranges::none_of(waiting, [&](const Step& step) { return IsTiny(survey.snapshot.chunks[step.chunk]); }))
+    waiting.clear();
+  *steps = std::move(waiting);
+  return true;
+}
+
+bool BalancerLoop::AwaitTurn(Running* running) {
+  // Moves run in their order, and a database may have registered thousands.
+  constexpr int kMostWatched = 256;
+  bool all_committed = true;
+  const bool any = node_.machine().WaitUntil(node_.clock()->Now() + kBetweenBusyRounds, [&](const State& state) {
+    const size_t before = running->moves.size();
+    auto move = running->moves.begin();
+    for (int n = 0; n < kMostWatched && move != running->moves.end(); ++n) {
+      const v1::Migration* const record = state.FindMigration(move->first);
+      if (record != nullptr && migration::BeforeCommit(migration::StageOf(*record))) {
+        ++move;
+        continue;
+      }
+      all_committed = all_committed && record != nullptr && record->complete() != 0;
+      running->turns.End(move->second.first, move->second.second);
+      move = running->moves.erase(move);
+    }
+    return running->moves.size() < before;
+  });
+  return any && all_committed;
 }
 
 absl::StatusOr<v1::Chunk> BalancerLoop::Unchanged(const Survey& survey, balancer::ChunkIndex index) {
@@ -152,7 +201,7 @@ absl::StatusOr<v1::Chunk> BalancerLoop::Unchanged(const Survey& survey, balancer
   return Aborted("the chunk has changed meanwhile");
 }
 
-absl::Status BalancerLoop::BeginMove(const Survey& survey, const Step& step) {
+absl::Status BalancerLoop::BeginMove(const Survey& survey, const Step& step, Running* running) {
   std::vector<v1::Chunk> chunks(1);
   TERRANE_ASSIGN_OR_RETURN(chunks[0], Unchanged(survey, step.chunk));
   const std::string& target = survey.snapshot.shards[step.target].name;
@@ -177,7 +226,12 @@ absl::Status BalancerLoop::BeginMove(const Survey& survey, const Step& step) {
     start.set_target(target);
     start.set_cause(cause);
   }
-  TERRANE_RETURN_IF_ERROR(chunks_.CommitFor(chunks, std::move(command), node_.clock()->Now() + kTimeForAStep).status());
+  TERRANE_ASSIGN_OR_RETURN(const v1::CommandResult result,
+                           chunks_.CommitFor(chunks, std::move(command), node_.clock()->Now() + kTimeForAStep));
+  // Chunks of one copy merge without a move.
+  const v1::Migration& move = result.migration();
+  if (move.id() != 0) running->Add(move.id(), step.chunk, step.target);
+  if (move.partner() != 0) running->Add(move.partner(), step.chunk + 1, step.target);
   LogInfo("balancer", "has begun a step", {{"step", note}});
   return absl::OkStatus();
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <condition_variable>
+#include <map>
 #include <mutex>
 #include <set>
 #include <string>
@@ -36,14 +37,22 @@ class BalancerLoop {
 
  private:
   static constexpr int kSplitsAtOnce = 4;
+  struct Running;
+  using SettingValues = std::map<std::string, std::string, std::less<>>;
 
   void Run();
   // Returns whether moves or splits are under way.
   bool Round();
   // Makes a note in the snapshot while the set of shards is new.
   void WaitForNewShards(Survey* survey);
-  bool BeginSteps(const Survey& survey, const balancer::Plan& plan);
-  absl::Status BeginMove(const Survey& survey, const balancer::Step& step);
+  // Begins the steps that have their turn. Those of tiny chunks follow as moves end, without a new survey. That stops when
+  // the plan is some seconds old, or `settings` no longer hold.
+  bool FollowPlan(const Survey& survey, std::vector<balancer::Step> steps, const SettingValues& settings);
+  // Leaves those in `steps` that may follow. Returns false if this node cannot commit.
+  bool BeginSteps(const Survey& survey, std::vector<balancer::Step>* steps, Running* running);
+  // Waits a moment for moves to be committed, and removes them. Returns false if none was, or one was aborted.
+  bool AwaitTurn(Running* running);
+  absl::Status BeginMove(const Survey& survey, const balancer::Step& step, Running* running);
   void BeginSplit(const Survey& survey, const balancer::Step& step);
   // The chunk as the state has it now. kAborted: it has changed since the survey.
   absl::StatusOr<v1::Chunk> Unchanged(const Survey& survey, balancer::ChunkIndex index);

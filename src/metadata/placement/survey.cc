@@ -171,8 +171,10 @@ class Surveyor::Reader {
         .indivisible = surveyor_.indivisible_until_.contains(name)};
     if (since_move < kBetweenRequiredMoves) survey_.just_moved.insert(index);
     const v1::Migration* const move = state.FindMigration(record.migration_id());
-    if (move != nullptr && migration::BeforeCommit(migration::StageOf(*move)) && move->reverses() == 0)
+    if (move != nullptr && migration::BeforeCommit(migration::StageOf(*move)) && move->reverses() == 0) {
       chunk.moving_to = NumberOf(move->target());
+      survey_.moving[move->id()] = index;
+    }
     if (const auto report = measures_.find(record.shard()); report != measures_.end())
       AddFigures(MeasuresOf(report->second, record), name, index, &chunk);
     snapshot_.chunks.push_back(std::move(chunk));

@@ -71,10 +71,12 @@ class PlacementService final : public v1::Placement::CallbackService {
     return Serve(context, response, [=, this](MonotonicTime deadline) { return chunks_.Pin(*request, deadline); });
   }
   Reactor* SetZone(Context* context, const v1::SetZoneRequest* request, v1::SetZoneResponse* response) override {
-    return Serve(context, response, [=, this](MonotonicTime deadline) { return ChangeZone(*request, deadline); });
+    return Serve(context, response,
+                 [=, this](MonotonicTime deadline) { return Poked(ChangeZone(*request, deadline)); });
   }
   Reactor* TagShard(Context* context, const v1::TagShardRequest* request, v1::TagShardResponse* response) override {
-    return Serve(context, response, [=, this](MonotonicTime deadline) { return ChangeTags(*request, deadline); });
+    return Serve(context, response,
+                 [=, this](MonotonicTime deadline) { return Poked(ChangeTags(*request, deadline)); });
   }
   Reactor* DrainShards(Context* context, const v1::DrainShardsRequest* request, v1::PlacementPlan* response) override {
     return Serve(context, response, [=, this](MonotonicTime deadline) {
@@ -101,9 +103,10 @@ class PlacementService final : public v1::Placement::CallbackService {
       return absl::OkStatus();
     });
   }
-  absl::StatusOr<v1::PlacementPlan> Poked(absl::StatusOr<v1::PlacementPlan> plan) {
+  template <typename Answer>
+  Answer Poked(Answer answer) {
     balancer_.Poke();
-    return plan;
+    return answer;
   }
 
   absl::StatusOr<v1::PlacementPlan> PlanNow(const v1::GetPlanRequest& request, MonotonicTime deadline) {
