@@ -85,7 +85,7 @@ class Rules {
     Add<v1::MoveChunkRequest, v1::DecideMigrationRequest, v1::VerifyCollectionRequest, v1::AbortMigrationRequest,
         v1::ChangeReplicaRequest, v1::StepDownRequest, v1::ChangeMetadataNodeRequest, v1::FinishUpgradeRequest,
         v1::SetSettingRequest, v1::GetCatalogRequest, v1::ReadChunksRequest, v1::RestoreCollectionRequest,
-        v1::RestoreUsersRequest, v1::RecoverGroupRequest>(Level::kAdmin, Kind::kCommand);
+        v1::RestoreUsersRequest, v1::RecoverGroupRequest, v1::PauseMigrationRequest>(Level::kAdmin, Kind::kCommand);
   }
 
   void AddPlacement() {

@@ -12,13 +12,6 @@ namespace {
 
 constexpr std::chrono::milliseconds kProposePause(50);
 
-// Whether a move counts against the limit of its shards: it copies data or is being switched. After the commit or an
-// abort it no longer counts. The target then needs nothing more from the source, and the remaining steps may have to
-// wait for a dead shard.
-bool IsUnderWay(Stage stage) {
-  return stage != Stage::kPlanned && BeforeCommit(stage);
-}
-
 }  // namespace
 
 void CoordinatorLoop::Post(std::function<void(CoordinatorLoop&)> fn) {
@@ -32,7 +25,10 @@ void CoordinatorLoop::StartLeading(Term term) {
   leading_ = true;
   Reload();
   // Load all records before looking at the first: whether a move may begin depends on the others.
-  for (v1::Migration& record : metadata_->ActiveMigrations()) tasks_[record.id()].record = std::move(record);
+  for (v1::Migration& record : metadata_->ActiveMigrations()) {
+    queue_.Note(record, /*proposing=*/false);
+    tasks_[record.id()].record = std::move(record);
+  }
   LookAtAll();
 }
 
@@ -42,6 +38,7 @@ void CoordinatorLoop::StopLeading() {
     if (task.timer) host_->Cancel(*task.timer);
   }
   tasks_.clear();
+  queue_ = {};
   std::lock_guard lock(progress_mutex_);
   progress_.clear();
 }
@@ -80,15 +77,18 @@ void CoordinatorLoop::Look(uint64_t id) {
   MoveTask& task = tasks_[id];
   // A move that is still `planned` counts too: it may have taken another move's turn and then been aborted.
   const bool was_undecided = task.generation != 0 && BeforeCommit(StageOf(task.record));
+  const bool is_newly_paused = record->paused() && !task.record.paused();
   if (task.Update(*record, ++generations_, clock_->Now())) {
     LogInfo("coordinator", "the move entered a stage",
             {{"migration", id},
              {"stage", NameOf(StageOf(*record))},
              {"attempt", record->attempt()},
+             {"paused", record->paused()},
              {"source", record->source()},
              {"target", record->target()},
              {"reason", record->reason()}});
   }
+  queue_.Note(task.record, task.seen.proposing);
   Observe(&task);
   Plan plan = NextStep(task.record, task.seen);
   task.waiting = plan.waiting;
@@ -97,7 +97,7 @@ void CoordinatorLoop::Look(uint64_t id) {
     std::lock_guard lock(progress_mutex_);
     progress_[id] = task.Progress();
   }
-  if (was_undecided && !BeforeCommit(StageOf(task.record))) AdmitMore();
+  if (is_newly_paused || (was_undecided && !BeforeCommit(StageOf(task.record)))) AdmitMore();
 }
 
 void CoordinatorLoop::Forget(uint64_t id, const std::optional<v1::Migration>& record) {
@@ -110,6 +110,7 @@ void CoordinatorLoop::Forget(uint64_t id, const std::optional<v1::Migration>& re
            {"write_pause_ms", record ? record->figures().write_pause_ms() : 0.0},
            {"pauses_are_bounds", record && record->figures().pauses_are_bounds()}});
   if (found->second.timer) host_->Cancel(*found->second.timer);
+  queue_.Remove(found->second.record);
   tasks_.erase(found);
   {
     std::lock_guard lock(progress_mutex_);
@@ -119,11 +120,14 @@ void CoordinatorLoop::Forget(uint64_t id, const std::optional<v1::Migration>& re
 }
 
 void CoordinatorLoop::AdmitMore() {
-  std::vector<uint64_t> planned;
-  for (const auto& [id, task] : tasks_) {
-    if (StageOf(task.record) == Stage::kPlanned) planned.push_back(id);
+  std::set<uint64_t> due = queue_.FirstOfEachLine();
+  while (!due.empty()) {
+    const uint64_t id = due.extract(due.begin()).value();
+    Look(id);
+    const auto task = tasks_.find(id);
+    if (task == tasks_.end() || !task->second.seen.admitted) continue;
+    if (const uint64_t next = queue_.NextInLine(task->second.record); next != 0) due.insert(next);
   }
-  for (uint64_t id : planned) Look(id);
 }
 
 void CoordinatorLoop::Observe(MoveTask* task) {
@@ -134,34 +138,14 @@ void CoordinatorLoop::Observe(MoveTask* task) {
   seen.metadata_commit = last_commit_;
   seen.metadata_commit_at = last_commit_at_;
   if (auto context = metadata_->ContextOf(task->record); context.ok()) seen.context = *std::move(context);
-  seen.admitted = true;
+  const Stage stage = StageOf(task->record);
   // A way back copies nothing.
-  if (StageOf(task->record) == Stage::kPlanned && task->record.reverses() == 0) Admit(task);
+  seen.admission =
+      stage == Stage::kPlanned && task->record.reverses() == 0 ? queue_.WhyWaits(limits_, task->record) : "";
+  seen.admitted = seen.admission.empty();
   seen.give_up = limits_.give_up;
-  MoveCounts copying;
-  if (StageOf(task->record) == Stage::kCopying && limits_.shard_mb_per_s + limits_.cluster_mb_per_s > 0) {
-    for (const auto& [id, other] : tasks_) {
-      if (StageOf(other.record) == Stage::kCopying) copying.Add(other.record);
-    }
-  }
-  seen.pace = PaceOf(limits_, task->record, copying);
-}
-
-void CoordinatorLoop::Admit(MoveTask* task) {
-  MoveCounts under_way;
-  MoveCounts earlier;
-  for (const auto& [id, other] : tasks_) {
-    if (&other == task || other.record.reverses() != 0) continue;
-    const Stage stage = StageOf(other.record);
-    // A move counts as well if the command that takes it out of `planned` was sent.
-    if (IsUnderWay(stage) || (stage == Stage::kPlanned && other.seen.proposing)) {
-      under_way.Add(other.record);
-    } else if (stage == Stage::kPlanned && id < task->record.id()) {
-      earlier.Add(other.record);
-    }
-  }
-  task->seen.admission = WhyNotAdmitted(limits_, task->record, under_way, earlier);
-  task->seen.admitted = task->seen.admission.empty();
+  const bool shares = stage == Stage::kCopying && limits_.shard_mb_per_s + limits_.cluster_mb_per_s > 0;
+  seen.pace = PaceOf(limits_, task->record, shares ? queue_.Copying() : MoveCounts());
 }
 
 void CoordinatorLoop::Perform(uint64_t id, MoveTask* task, Plan plan) {
@@ -180,6 +164,7 @@ void CoordinatorLoop::Perform(uint64_t id, MoveTask* task, Plan plan) {
   }
   if (plan.command) {
     task->seen.proposing = true;
+    queue_.Note(task->record, /*proposing=*/true);
     metadata_->Propose(term_, *std::move(plan.command),
                        [self = weak_from_this(), id, now, generation = task->generation,
                         term = term_](absl::StatusOr<v1::CommandResult> result) {

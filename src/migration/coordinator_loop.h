@@ -18,6 +18,7 @@
 #include "common/timer.h"
 #include "migration/coordinator.h"
 #include "migration/metadata_gateway.h"
+#include "migration/move_queue.h"
 #include "migration/move_task.h"
 #include "migration/shard_gateway.h"
 #include "terrane/v1/cluster.pb.h"
@@ -62,7 +63,6 @@ class CoordinatorLoop : public std::enable_shared_from_this<CoordinatorLoop> {
   void Forget(uint64_t id, const std::optional<v1::Migration>& record);
   void AdmitMore();
   void Observe(MoveTask* task);
-  void Admit(MoveTask* task);
   void Perform(uint64_t id, MoveTask* task, Plan plan);
   void OnAnswer(uint64_t id, uint64_t generation, StepKind kind, MonotonicTime sent, absl::StatusOr<StepAnswer> answer);
   void OnProposed(uint64_t id, uint64_t generation, Term term, MonotonicTime proposed,
@@ -78,6 +78,7 @@ class CoordinatorLoop : public std::enable_shared_from_this<CoordinatorLoop> {
   Term term_;
   uint64_t generations_ = 0;
   std::map<uint64_t, MoveTask> tasks_;
+  MoveQueue queue_;
   std::optional<Milliseconds> last_commit_;
   MonotonicTime last_commit_at_{0};
   std::string pause_at_;

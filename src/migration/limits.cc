@@ -21,9 +21,9 @@ Limits ReadLimits(const std::function<std::string(const std::string&)>& setting)
           .give_up = std::chrono::seconds(number(kGiveUpSetting, kUsual.give_up.count()))};
 }
 
-void MoveCounts::Add(const v1::Migration& record) {
-  ++shards_[record.source()];
-  if (record.target() != record.source()) ++shards_[record.target()];
+void MoveCounts::Add(const std::string& source, const std::string& target) {
+  ++shards_[source];
+  if (target != source) ++shards_[target];
   ++total_;
 }
 
@@ -38,7 +38,7 @@ std::string WhyNotAdmitted(const Limits& limits, const v1::Migration& record, co
                       std::string_view setting) {
     if (running + std::min<int64_t>(waiting, 1) < limit) return std::string();
     return StrCat("waits for its turn: ", running, " moves are under way ", where,
-                  waiting > 0 ? StrCat(" and ", waiting, " wait before this one") : "", ", the limit is ", limit,
+                  waiting > 0 ? " and others wait before this one" : "", ", the limit is ", limit,
                   " (terrane settings set ", setting, ")");
   };
   for (const std::string& shard : {record.source(), record.target()}) {

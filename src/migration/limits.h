@@ -35,7 +35,7 @@ Limits ReadLimits(const std::function<std::string(const std::string&)>& setting)
 // Counts moves, for each shard and for the cluster.
 class MoveCounts {
  public:
-  void Add(const v1::Migration& record);
+  void Add(const std::string& source, const std::string& target);
   int64_t OfShard(const std::string& shard) const;
   int64_t total() const { return total_; }
 
@@ -44,7 +44,7 @@ class MoveCounts {
   int64_t total_ = 0;
 };
 
-// Why a planned move must wait, for people; empty: it may begin. `earlier` counts the planned moves with smaller ids.
+// Why a planned move must wait, for people; empty: it may begin. `earlier` has the shards of planned moves with smaller ids.
 // Together those keep one place free on each of their shards, so that later moves cannot pass them forever.
 std::string WhyNotAdmitted(const Limits& limits, const v1::Migration& record, const MoveCounts& under_way,
                            const MoveCounts& earlier);

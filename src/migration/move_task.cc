@@ -60,7 +60,8 @@ double SecondsLeft(const v1::Migration& record, const Observations& seen) {
 bool MoveTask::Update(const v1::Migration& now_committed, uint64_t next_generation, MonotonicTime now) {
   const bool first = generation == 0;
   const bool new_attempt = first || record.attempt() != now_committed.attempt();
-  const bool changed = new_attempt || record.stage() != now_committed.stage();
+  const bool pause_changed = record.paused() != now_committed.paused();
+  const bool changed = new_attempt || pause_changed || record.stage() != now_committed.stage();
   if (changed && StageOf(now_committed) == Stage::kFencing) seen.began_switch = !first;
   record = now_committed;
   if (!changed) return false;
@@ -73,6 +74,13 @@ bool MoveTask::Update(const v1::Migration& now_committed, uint64_t next_generati
   seen.proposing = false;
   seen.propose_not_before = MonotonicTime(0);
   seen.propose_error = absl::OkStatus();
+  if (pause_changed) {
+    // The time of a pause counts for none of these.
+    seen.source_silent.reset();
+    seen.target_silent.reset();
+    seen.import_refused.reset();
+    seen.mirror_began.reset();
+  }
   if (new_attempt) {
     seen.fence_sent.reset();
     seen.read_fence_sent.reset();
@@ -144,8 +152,15 @@ v1::MigrationProgress MoveTask::Progress() const {
                                                              : seen.import->mb_per_s());
     if (seen.import->has_mirror()) *progress.mutable_mirror() = seen.import->mirror();
   }
-  progress.set_seconds_left(SecondsLeft(record, seen));
   if (seen.verify) progress.set_verified_bytes(seen.verify->bytes());
+  if (record.paused()) {
+    progress.clear_mb_per_s();
+    progress.set_pace(waiting);
+    return progress;
+  }
+  // The indexes are built while both sides hash.
+  const double for_indexes = seen.indexes ? static_cast<double>(seen.indexes->left_ms()) / 1000 : 0;
+  progress.set_seconds_left(std::max(SecondsLeft(record, seen), for_indexes));
   const bool copying = StageOf(record) == Stage::kCopying && seen.import && !seen.import->pace().empty() &&
                        seen.import->error().empty();  // after an error the copy has no speed
   progress.set_pace(copying ? seen.import->pace() : waiting);

@@ -14,11 +14,11 @@ namespace terrane::migration {
 struct MoveTask {
   v1::Migration record;
   Observations seen;
-  uint64_t generation = 0;  // changes with stage and attempt; answers to older steps are ignored
+  uint64_t generation = 0;  // changes with stage, attempt and pause; answers to older steps are ignored
   std::optional<Timer::Id> timer;
   std::string waiting;
 
-  // Takes over the committed record. Returns true if stage or attempt have changed.
+  // Takes over the committed record. Returns true if stage, attempt or pause have changed.
   bool Update(const v1::Migration& now_committed, uint64_t next_generation, MonotonicTime now);
   // Notes that a step was sent.
   void Sent(StepKind kind, MonotonicTime now);

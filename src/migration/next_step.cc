@@ -152,8 +152,12 @@ Plan NextStep(const v1::Migration& record, const Observations& seen) {
       if (!seen.step(kind).error.ok()) StrAppend(&why, ", last error ", FromAbsl(seen.step(kind).error.message()));
       break;
     }
-    context.EndAttempt(/*abort=*/record.reverses() == 0 && record.attempt() >= kMaxAttempts, why);
+    context.EndAttempt(/*abort=*/record.reverses() == 0 && TriesOf(record) >= kMaxAttempts, why);
     context.Wait("the attempt is over");
+    return plan;
+  }
+  if (record.paused()) {
+    PlanPaused(context);
     return plan;
   }
   if (const std::string why = BeforeCommit(stage) ? WhyGiveUp(context) : ""; !why.empty()) {
@@ -262,7 +266,9 @@ void StageContext::WakeAt(MonotonicTime when) {
 }
 
 MonotonicTime StageContext::PollInterval(milliseconds least, milliseconds most) const {
-  return std::clamp<MonotonicTime>((seen.now - seen.stage_seen) / 10, least, most);
+  // The end of the work is noticed at most 10 ms late, or a fortieth of its time.
+  const MonotonicTime lasted = seen.now - seen.stage_seen;
+  return std::clamp<MonotonicTime>(std::clamp<MonotonicTime>(milliseconds(10), lasted / 40, lasted / 10), least, most);
 }
 
 v1::MoveRef StageContext::Ref() const {
@@ -272,12 +278,31 @@ v1::MoveRef StageContext::Ref() const {
   return ref;
 }
 
+v1::MovePace StageContext::Pace() const {
+  v1::MovePace pace = seen.pace;
+  pace.set_paused(record.paused());
+  return pace;
+}
+
+v1::SetIndexesStep StageContext::IndexesRequest() const {
+  const MoveContext& collection = seen.context;
+  v1::SetIndexesStep step;
+  auto* entry = step.mutable_entry();
+  entry->set_collection_id(record.collection_id());
+  entry->set_copy_id(record.target_copy());
+  entry->set_schema_revision(collection.schema_revision);
+  entry->mutable_indexes()->Add(collection.indexes.begin(), collection.indexes.end());
+  if (collection.write_gate) *entry->mutable_write_gate() = *collection.write_gate;
+  *step.mutable_pace() = Pace();
+  return step;
+}
+
 v1::ImportStep StageContext::ImportRequest() const {
   v1::ImportStep step;
   *step.mutable_move() = Ref();
   step.set_copy_id(record.target_copy());
   for (const std::string& endpoint : seen.context.source_endpoints) step.add_source_endpoints(endpoint);
-  *step.mutable_pace() = seen.pace;
+  *step.mutable_pace() = Pace();
   // Until then the verification may still find a difference, and repair it.
   step.set_standby(WaitsForWish(record) && seen.verify && seen.verify->equal());
   return step;

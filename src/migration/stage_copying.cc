@@ -66,22 +66,24 @@ void PlanCopying(StageContext& context) {
                context.PollInterval(milliseconds(2), milliseconds(200)));
 }
 
+bool HasEndedLastAttempt(StageContext& context) {
+  const v1::Migration& record = context.record;
+  if (record.attempt() <= 1) return true;
+  const uint32_t ended = record.attempt() - 1;
+  const auto* source = context.Once(StepKind::kEndAttemptSource, record.source(),
+                                    context.EndAttemptRequest(ended, false, /*source=*/true), kStepTimeout);
+  const auto* target = context.Once(StepKind::kEndAttemptTarget, record.target(),
+                                    context.EndAttemptRequest(ended, false, /*source=*/false), kStepTimeout);
+  return source != nullptr && target != nullptr;
+}
+
 void PlanCatchingUp(StageContext& context) {
   const v1::Migration& record = context.record;
   const Observations& seen = context.seen;
   std::string why;
   if (context.RefusedForGood(StepKind::kImport, &why)) return context.EndAttempt(/*abort=*/true, why);
   context.Wait("the target applies what was written since it copied");
-  // Before a new attempt begins, both shards log the end of the last one, which also opens the source's fence.
-  bool told = true;
-  if (record.attempt() > 1) {
-    const uint32_t ended = record.attempt() - 1;
-    const auto* source = context.Once(StepKind::kEndAttemptSource, record.source(),
-                                      context.EndAttemptRequest(ended, false, /*source=*/true), kStepTimeout);
-    const auto* target = context.Once(StepKind::kEndAttemptTarget, record.target(),
-                                      context.EndAttemptRequest(ended, false, /*source=*/false), kStepTimeout);
-    told = source != nullptr && target != nullptr;
-  }
+  const bool told = HasEndedLastAttempt(context);
   context.Poll(StepKind::kImport, record.target(), context.ImportRequest(),
                context.PollInterval(milliseconds(2), milliseconds(100)));
   if (!told) return;

@@ -44,6 +44,8 @@ class StageContext {
   MonotonicTime PollInterval(std::chrono::milliseconds least, std::chrono::milliseconds most) const;
 
   v1::MoveRef Ref() const;
+  v1::MovePace Pace() const;
+  v1::SetIndexesStep IndexesRequest() const;
   v1::ImportStep ImportRequest() const;
   v1::PinStep PinRequest() const;
   v1::PrepareStep PrepareRequest(uint64_t pin) const;
@@ -68,5 +70,10 @@ void PlanCommitted(StageContext& context);
 void PlanReversible(StageContext& context);
 void PlanCleaning(StageContext& context);
 void PlanAborting(StageContext& context);
+// In place of the function of its stage.
+void PlanPaused(StageContext& context);
+
+// Whether both shards have logged the end of the last attempt, which also opens the source's fence. Tells them if not.
+bool HasEndedLastAttempt(StageContext& context);
 
 }  // namespace terrane::migration

@@ -61,12 +61,11 @@ void MeasureSteps(StageContext& context) {
   context.Poll(StepKind::kPrepare, record.target(), context.PrepareRequest(record.pin()), kMeasureInterval);
 }
 
-// Says which index works on the source and has failed on the target. Empty: none.
-std::string LostIndex(const MoveContext& collection, const v1::IndexesStatus& target) {
+// Says which index has this state in the collection, and has failed on the target. Empty: none.
+std::string LostIndex(const MoveContext& collection, const v1::IndexesStatus& target, v1::Index::State state) {
   for (const v1::CopyIndex& built : target.indexes()) {
     const auto wanted = std::ranges::find(collection.indexes, built.definition().id(), &v1::Index::id);
-    if (built.state() == v1::CopyIndex::FAILED && wanted != collection.indexes.end() &&
-        wanted->state() == v1::Index::READY)
+    if (built.state() == v1::CopyIndex::FAILED && wanted != collection.indexes.end() && wanted->state() == state)
       return StrCat("the target cannot build the index ", wanted->name(), ": ", built.problem());
   }
   return "";
@@ -82,8 +81,13 @@ bool HasIndexes(StageContext& context) {
   if (!changed && collection.indexes.empty() && !collection.write_gate && record.reverses() == 0) return true;
   const auto& told = context.seen.indexes;
   if (told && told->settled() && told->schema_revision() >= collection.schema_revision) {
-    if (const std::string problem = LostIndex(collection, *told); !problem.empty()) {
+    if (const std::string problem = LostIndex(collection, *told, v1::Index::READY); !problem.empty()) {
       context.EndAttempt(/*abort=*/true, problem);
+      return false;
+    }
+    // The cause may be the target's alone, such as a full disk. The build on the owners will tell.
+    if (const std::string problem = LostIndex(collection, *told, v1::Index::BUILDING); !problem.empty()) {
+      context.Wait(StrCat("waits until the build has ended on the other shards; ", problem));
       return false;
     }
     if (!changed) return true;
@@ -92,18 +96,13 @@ bool HasIndexes(StageContext& context) {
     context.Advance(Stage::kVerifying, std::move(update));
     return false;
   }
-  v1::SetIndexesStep step;
-  auto* entry = step.mutable_entry();
-  entry->set_collection_id(record.collection_id());
-  entry->set_copy_id(record.target_copy());
-  entry->set_schema_revision(collection.schema_revision);
-  entry->mutable_indexes()->Add(collection.indexes.begin(), collection.indexes.end());
-  if (collection.write_gate) *entry->mutable_write_gate() = *collection.write_gate;
-  context.Poll(StepKind::kSetIndexes, record.target(), std::move(step),
+  std::string doing = "the target builds the indexes";
+  if (told && told->documents() > 0)
+    StrAppend(&doing, ": ", told->documents_added(), " of ", told->documents(), " documents");
+  if (told && !told->waiting().empty()) StrAppend(&doing, "; ", told->waiting());
+  context.Wait(std::move(doing));
+  context.Poll(StepKind::kSetIndexes, record.target(), context.IndexesRequest(),
                context.PollInterval(milliseconds(2), milliseconds(200)));
-  context.Wait(told && told->documents() > 0 ? StrCat("the target builds the indexes: ", told->documents_added(),
-                                                      " of ", told->documents(), " documents")
-                                             : "the target builds the indexes");
   return false;
 }
 

@@ -49,7 +49,8 @@ bool WaitsForWish(const v1::Migration& record) {
 }
 
 uint32_t TriesOf(const v1::Migration& record) {
-  return record.reverses() == 0 ? record.attempt() : record.attempt() + 1 - record.first_attempt();
+  return record.reverses() == 0 ? record.attempt() - record.paused_attempts()
+                                : record.attempt() + 1 - record.first_attempt();
 }
 
 std::string_view NameOf(Stage stage) {

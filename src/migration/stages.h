@@ -58,7 +58,7 @@ bool BeforeCommit(Stage stage);
 
 // A way back that keeps the old copy up to date, and is not asked to switch.
 bool WaitsForWish(const v1::Migration& record);
-// The number of the present attempt. A way back counts from its latest wish.
+// The number of the present attempt, without those that a pause has ended. A way back counts from its latest wish.
 uint32_t TriesOf(const v1::Migration& record);
 
 // The name for logs, settings and people, such as "catching_up".

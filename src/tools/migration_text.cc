@@ -112,10 +112,15 @@ std::string StageName(Migration::Stage stage) {
   return absl::StrReplaceAll(absl::AsciiStrToLower(Migration::Stage_Name(stage)), {{"_", " "}});
 }
 
+std::string StateText(const Migration& migration) {
+  const std::string stage = StageName(migration.stage());
+  return migration.paused() ? StrCat("paused (", stage, ")") : stage;
+}
+
 std::string ProgressText(const v1::ShowMigrationResponse& response) {
   const Migration& m = response.migration();
   const v1::MigrationProgress& p = response.progress();
-  std::string text = Label(StageName(m.stage()));
+  std::string text = Label(m.paused() ? "paused" : StageName(m.stage()));
   switch (m.stage()) {
     case Migration::COPYING: {
       const double fraction = p.bytes_total() > 0 ? static_cast<double>(p.bytes_copied()) / p.bytes_total() : 0;
@@ -189,7 +194,7 @@ std::vector<std::string> ShowLines(const v1::ShowMigrationResponse& response, co
   const double since = static_cast<double>(std::max<int64_t>(0, now_ms - m.stage_since_ms()));
   lines.push_back(StrCat("move ", m.id(), "  ",
                          response.collection().empty() ? "(dropped collection)" : response.collection(), " ", range,
-                         "  ", m.source(), " -> ", m.target(), "   ", StageName(m.stage()),
+                         "  ", m.source(), " -> ", m.target(), "   ", StateText(m),
                          ended || m.stage_since_ms() == 0 ? "" : " for " + FormatMillis(since)));
   if (m.reverses() != 0) lines.push_back(StrCat(Label("way back"), "of move ", m.reverses()));
   if (m.partner() != 0) lines.push_back(StrCat(Label("merge"), "with the chunk of move ", m.partner()));
@@ -208,7 +213,9 @@ std::vector<std::string> ShowLines(const v1::ShowMigrationResponse& response, co
     return lines;
   }
   lines.push_back(StrCat(
-      Label("what to do"), "wait (terrane move watch ", m.id(), ")",
+      Label("what to do"),
+      m.paused() && MayAbort(m) ? StrCat("terrane move resume ", m.id())
+                                : StrCat("wait (terrane move watch ", m.id(), ")"),
       MayAbort(m) ? StrCat(", or terrane move abort ", m.id(), m.reverses() == 0 ? "" : ", which drops the old copy")
                   : ""));
   return lines;

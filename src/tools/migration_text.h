@@ -13,6 +13,8 @@ namespace terrane::tools {
 bool HasEnded(const terrane::v1::Migration& migration);
 // "catching up"
 std::string StageName(terrane::v1::Migration::Stage stage);
+// The same, or "paused (copying)".
+std::string StateText(const terrane::v1::Migration& migration);
 
 // "copying      [####----]  66 MB   118 MB/s   full speed": the current state, on one line.
 std::string ProgressText(const terrane::v1::ShowMigrationResponse& response);

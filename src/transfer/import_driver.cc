@@ -87,6 +87,7 @@ void ImportDriver::Renew(const MoveRef& move, std::vector<std::string> endpoints
 
 void ImportDriver::Adjust(const v1::ImportStep& step) {
   std::lock_guard lock(mutex_);
+  if (step_.pace().paused() != step.pace().paused()) changed_.notify_all();
   step_ = step;
 }
 
@@ -318,7 +319,8 @@ absl::Status ImportDriver::Step(const MoveRef& move) {
     tail_valid_ = false;
     return absl::OkStatus();
   }
-  TERRANE_RETURN_IF_ERROR(GiveWay());
+  // The coordinator waits to hear the lag, so the first read waits for nothing.
+  if (tail_.source_applied().value() == 0) return tail_.Poll(std::chrono::milliseconds(0));
   return Follow(chunk, move);
 }
 
@@ -333,12 +335,13 @@ absl::Status ImportDriver::Follow(const OwnedChunk& chunk, const MoveRef& move) 
   lock.unlock();
   if (mirrors) TERRANE_RETURN_IF_ERROR(Mirror(chunk, move));
   const std::chrono::milliseconds usual = switch_is_near ? kBetweenLateBatches : kBetweenBatches;
-  if (!lags && tail_.source_applied().value() != 0) Rest(standby ? kBetweenStandbyBatches : usual);
+  if (!lags) Rest(standby ? kBetweenStandbyBatches : usual);
   if (lags && governed && tail_.pace().may_rest()) Rest(kBetweenLateBatches);
   {
     std::lock_guard again(mutex_);
     if (stopping_ || !tasks_.empty()) return MakeStatus(absl::StatusCode::kCancelled, "the import has another task");
   }
+  TERRANE_RETURN_IF_ERROR(GiveWay());
   // A standby does not wait at the source, where each waiting call takes a thread.
   if (standby) return tail_.Compare();
   return tail_.Poll(mirrors ? kBetweenMirrors : options_.poll_wait);

@@ -3,6 +3,7 @@
 // of a new leader continues from there.
 //
 //   copying     SegmentPipeline fetches and builds segments; this thread proposes an IngestSegment for each
+//               or, for a tiny chunk, one ImportBatch. A pause stops this and the verification, but not the following
 //   following   ImportTail, one batch at a time
 //   tasks       work that others run between two batches: verification, repairs, K
 #pragma once
@@ -89,10 +90,15 @@ class ImportDriver {
   terrane::v1::MovePace Pace() const;
   bool Stopping() const;
   absl::Status IngestSegment(const ReadySegment& segment, const MoveRef& move);
+  absl::Status StoreSegment(const ReadySegment& segment, const MoveRef& move);
+  // Below this size, the chunk goes through the log instead of files. 0: it must not.
+  int64_t TinyBytes(const OwnedChunk& chunk) const;
   absl::Status WaitForCompaction();
   // Pauses this import between F and the commit of another chunk's switch. Otherwise K, and the answers to refused
   // writes, would wait in the log until this import's entries are applied.
   absl::Status GiveWay();
+  // Also returns for a task, and when stopping.
+  void AwaitResume();
   // Runs the next waiting task, if any. Returns whether there was one.
   bool RunTasks();
   void FailTasks(const absl::Status& status);

@@ -3,8 +3,10 @@
 #include <utility>
 
 #include "common/clock.h"
+#include "common/feature_level.h"
 #include "common/status.h"
 #include "ownership/convert.h"
+#include "ownership/state_records.h"
 #include "transfer/import_driver.h"
 
 namespace terrane::shard {
@@ -40,7 +42,26 @@ void ImportDriver::Received(const v1::SegmentBatch& batch, int64_t bytes) {
   SleepUntil(until, stopping);
 }
 
+int64_t ImportDriver::TinyBytes(const OwnedChunk& chunk) const {
+  constexpr uint32_t kTinyChunksLevel = 12;
+  constexpr int64_t kTinyChunksInASegment = 2048;
+  const bool may = chunk.import->segments.empty() &&
+                   LoadFeatureLevel(*host_.store->View()).value_or(kFirstFeatureLevel) >= kTinyChunksLevel;
+  return may ? options_.segment_bytes / kTinyChunksInASegment : 0;
+}
+
+void ImportDriver::AwaitResume() {
+  std::unique_lock lock(mutex_);
+  unstored_bytes_ = failed_at_bytes_ = 0;
+  SetError(absl::OkStatus());
+  changed_.wait(lock, [this] { return stopping_ || !tasks_.empty() || !step_.pace().paused(); });
+}
+
 absl::Status ImportDriver::Copy(const OwnedChunk& chunk) {
+  if (Pace().paused()) {
+    AwaitResume();
+    return absl::OkStatus();
+  }
   const MoveRef move = Move();
   {
     std::lock_guard lock(mutex_);
@@ -54,6 +75,7 @@ absl::Status ImportDriver::Copy(const OwnedChunk& chunk) {
                             .range = MissingRange(chunk),
                             .pin = chunk.import->pin,
                             .segment_bytes = options_.segment_bytes,
+                            .tiny_bytes = TinyBytes(chunk),
                             .pace = [this] { return Pace(); },
                             .received = std::bind_front(&ImportDriver::Received, this)});
   {
@@ -68,9 +90,7 @@ absl::Status ImportDriver::Copy(const OwnedChunk& chunk) {
     absl::StatusOr<std::optional<ReadySegment>> segment = pipeline.Next();
     status = segment.status();
     if (!status.ok() || !segment->has_value()) break;
-    status = WaitForCompaction();
-    if (status.ok()) status = GiveWay();
-    if (status.ok()) status = IngestSegment(**segment, move);
+    status = StoreSegment(**segment, move);
     if (!status.ok()) break;
     const storage::ChunkDigest& digest = (*segment)->built.digest;
     bytes += digest.documents.bytes + digest.retries.bytes;
@@ -87,6 +107,22 @@ absl::Status ImportDriver::Copy(const OwnedChunk& chunk) {
   pipeline_ = nullptr;
   pipeline.Cancel();
   return status;
+}
+
+absl::Status ImportDriver::StoreSegment(const ReadySegment& segment, const MoveRef& move) {
+  if (!segment.records) {
+    TERRANE_RETURN_IF_ERROR(WaitForCompaction());
+    TERRANE_RETURN_IF_ERROR(GiveWay());
+    return IngestSegment(segment, move);
+  }
+  v1::ShardEntry entry;
+  v1::ImportBatch& batch = *entry.mutable_import_batch() = *segment.records;
+  *batch.mutable_move() = ToProto(move);
+  batch.set_copy_id(copy_.value());
+  *batch.mutable_repair_range() = ToProto(segment.range);
+  batch.set_repair_position(segment.position.value());
+  batch.set_repair_last(true);
+  return ProposeImportEntry(host_, std::move(entry), move).status();
 }
 
 absl::Status ImportDriver::IngestSegment(const ReadySegment& segment, const MoveRef& move) {

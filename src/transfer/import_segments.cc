@@ -1,5 +1,7 @@
 #include "transfer/import_segments.h"
 
+#include <utility>
+
 #include "common/status.h"
 #include "ownership/convert.h"
 #include "transfer/background.h"
@@ -11,18 +13,8 @@ namespace {
 
 constexpr size_t kReady = 2;
 
-absl::Status AddBatch(v1::SegmentBatch* batch, storage::SegmentWriter* writer, ReadySegment* segment) {
-  if (segment->position.value() != 0 && segment->position.value() != batch->position()) {
-    return Internal("a segment reflects two positions");
-  }
-  segment->position = Position(batch->position());
-  v1::RetryRecord retry;
-  const auto add = [&](const PackedRecord& record) {
-    if (record.is_document) return writer->AddDocument(record.shard_key, record.id, record.value);
-    if (!retry.ParseFromArray(record.value.data(), static_cast<int>(record.value.size())))
-      return DataLoss("a retry record of the source cannot be read");
-    return writer->AddRetry(record.shard_key, record.id, retry.id().session(), retry.id().statement(), record.value);
-  };
+template <typename Add>
+absl::Status ForEachRecord(const v1::SegmentBatch* batch, const Add& add) {
   for (std::string_view packed = batch->packed(); !packed.empty();) {
     PackedRecord record;
     if (!record.TakeFrom(&packed)) return DataLoss("a message of the source ends within a record");
@@ -33,6 +25,36 @@ absl::Status AddBatch(v1::SegmentBatch* batch, storage::SegmentWriter* writer, R
     TERRANE_RETURN_IF_ERROR(add({true, change.shard_key(), change.id(), change.document()}));
   for (const v1::Change& change : batch->retries())
     TERRANE_RETURN_IF_ERROR(add({false, change.shard_key(), change.id(), change.retry()}));
+  return absl::OkStatus();
+}
+
+void KeepRecord(const PackedRecord& record, ReadySegment* segment) {
+  v1::Change& change = *segment->records->add_changes();
+  change.mutable_shard_key()->assign(record.shard_key);
+  change.mutable_id()->assign(record.id);
+  (record.is_document ? change.mutable_document() : change.mutable_retry())->assign(record.value);
+  storage::ChunkDigest& digest = segment->built.digest;
+  (record.is_document ? digest.documents : digest.retries).bytes += std::ssize(record.value);
+}
+
+// Without a writer, the segment keeps the records.
+absl::Status AddBatch(v1::SegmentBatch* batch, storage::SegmentWriter* writer, ReadySegment* segment) {
+  if (segment->position.value() != 0 && segment->position.value() != batch->position()) {
+    return Internal("a segment reflects two positions");
+  }
+  segment->position = Position(batch->position());
+  v1::RetryRecord retry;
+  const auto add = [&](const PackedRecord& record) {
+    if (!record.is_document && !retry.ParseFromArray(record.value.data(), static_cast<int>(record.value.size())))
+      return DataLoss("a retry record of the source cannot be read");
+    if (writer == nullptr) {
+      KeepRecord(record, segment);
+      return absl::OkStatus();
+    }
+    if (record.is_document) return writer->AddDocument(record.shard_key, record.id, record.value);
+    return writer->AddRetry(record.shard_key, record.id, retry.id().session(), retry.id().statement(), record.value);
+  };
+  TERRANE_RETURN_IF_ERROR(ForEachRecord(batch, add));
   if (batch->last()) {
     segment->range = FromProto(batch->covered());
     segment->chunk_bytes = batch->chunk_bytes();
@@ -47,8 +69,14 @@ struct OpenSegment {
 };
 
 absl::StatusOr<ReadySegment> FinishSegment(OpenSegment open) {
+  if (open.segment.records) return std::move(open.segment);
   TERRANE_ASSIGN_OR_RETURN(open.segment.built, open.writer->Finish());
   return std::move(open.segment);
+}
+
+bool IsAllAndTiny(const v1::SegmentBatch& first, const SegmentRequest& wanted) {
+  return first.last() && FromProto(first.covered()) == wanted.range &&
+         std::cmp_less(first.ByteSizeLong(), wanted.tiny_bytes);
 }
 
 absl::StatusOr<OpenSegment> ReceiveSegment(storage::Store* store, ImportSource* source, const SegmentRequest& wanted) {
@@ -70,6 +98,11 @@ absl::StatusOr<OpenSegment> ReceiveSegment(storage::Store* store, ImportSource* 
   TERRANE_RETURN_IF_ERROR(source->ReadSegment(request, [&](v1::SegmentBatch* batch) -> absl::Status {
     const IdleWork work;
     last = batch->last();
+    if (wanted.pace && wanted.pace().paused()) return absl::CancelledError("the move is paused");
+    if (segment.position.value() == 0 && IsAllAndTiny(*batch, wanted)) {
+      segment.records.emplace();
+      return AddBatch(batch, nullptr, &segment);
+    }
     const int64_t before = writer->AddedBytes();
     TERRANE_RETURN_IF_ERROR(AddBatch(batch, writer.get(), &segment));
     if (wanted.received) wanted.received(*batch, writer->AddedBytes() - before);
@@ -150,7 +183,8 @@ void SegmentPipeline::Run() {
     }
     rest.min = open->segment.range.max.value_or("");
     const bool last = open->segment.range.max == request_.range.max;
-    auto finished = std::async(std::launch::async, FinishSegment, *std::move(open));
+    const std::launch launch = open->segment.records ? std::launch::deferred : std::launch::async;
+    auto finished = std::async(launch, FinishSegment, *std::move(open));
     std::unique_lock lock(mutex_);
     ready_.push_back(std::move(finished));
     changed_.notify_all();

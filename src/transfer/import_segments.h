@@ -23,6 +23,8 @@ struct ReadySegment {
   Position position;  // the source's log position that the data reflects
   storage::BuiltSegment built;
   int64_t chunk_bytes = 0;  // size of the whole chunk, as reported by the source
+  // Of a tiny chunk: all its records. `built` then has no files, and only the sizes in its digest.
+  std::optional<terrane::v1::ImportBatch> records;
 };
 
 struct SegmentRequest {
@@ -32,7 +34,8 @@ struct SegmentRequest {
   KeyRange range;  // the range that is missing
   Position pin;    // no segment may reflect an earlier position: it could lack data (trap T58)
   int64_t segment_bytes = 0;
-  // Returns the present pace. Null: there is none.
+  int64_t tiny_bytes = 0;  // if all of `range` has less, no files are built
+  // Returns the present pace. Null: there is none. A pause ends the fetch with kCancelled, which frees the source.
   std::function<terrane::v1::MovePace()> pace;
   // Called after each message of the source, with its size. May wait. May be null.
   std::function<void(const terrane::v1::SegmentBatch&, int64_t bytes)> received;

@@ -25,7 +25,8 @@ constexpr std::chrono::milliseconds kProgressTimeout{10000};
 absl::StatusOr<v1::AuditResponse> AwaitAudit(PeerReplicas* peers, const PeerReplica& voter, const PeerAudit& audit,
                                              const v1::AuditRequest& request, absl::Notification* stopped) {
   const Clock* clock = Clock::System();
-  MonotonicTime progress = clock->Now();
+  const MonotonicTime began = clock->Now();
+  MonotonicTime progress = began;
   int64_t bytes = -1;
   bool begun = false;
   while (true) {
@@ -43,7 +44,9 @@ absl::StatusOr<v1::AuditResponse> AwaitAudit(PeerReplicas* peers, const PeerRepl
       if (!answer.ok()) return answer;
       return Unavailable("it has hashed ", bytes, " bytes and makes no progress");
     }
-    if (stopped->WaitForNotificationWithTimeout(absl::FromChrono(audit.ask_again))) {
+    // Often at first, so that asking adds little to a short audit.
+    const MonotonicTime soon = std::chrono::milliseconds(2) + (clock->Now() - began) / 40;
+    if (stopped->WaitForNotificationWithTimeout(absl::FromChrono(std::min<MonotonicTime>(soon, audit.ask_again)))) {
       return MakeStatus(absl::StatusCode::kCancelled, "the audit was stopped");
     }
   }

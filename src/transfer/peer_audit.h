@@ -20,7 +20,7 @@ struct PeerAudit {
   uint64_t run = 0;   // not 0; the same number continues the audits that have begun (background_audit.h)
   // A voter of an older version answers only when it has hashed everything, which must not take longer than this.
   std::chrono::milliseconds first_answer{120000};
-  std::chrono::milliseconds ask_again{200};
+  std::chrono::milliseconds ask_again{200};  // at the latest
   // A voter whose audit makes no progress for this time counts as one that does not answer.
   std::chrono::milliseconds patience{60000};
 };

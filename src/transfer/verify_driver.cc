@@ -118,11 +118,22 @@ v1::VerifyStatus VerifyRun::Status() const {
   return status_;
 }
 
+bool VerifyRun::AwaitResume() {
+  constexpr std::chrono::milliseconds kBetweenLooksAtThePace{50};
+  while (Paused()) {
+    round_.reset();
+    std::unique_lock lock(mutex_);
+    status_.clear_error();
+    if (changed_.wait_for(lock, kBetweenLooksAtThePace, [this] { return cancelled_; })) return false;
+  }
+  return true;
+}
+
 void VerifyRun::Run() {
   YieldToRequests();
   std::chrono::milliseconds pause = kFirstVerifyPause;
   int64_t reached = 0;
-  while (true) {
+  while (AwaitResume()) {
     const absl::Status status = Verify();
     std::unique_lock lock(mutex_);
     if (std::exchange(reached, status_.bytes()) != status_.bytes()) pause = kFirstVerifyPause;
@@ -258,6 +269,7 @@ absl::Status VerifyRun::ComparePart(const OwnedChunk& chunk, Round* round) {
   std::optional<storage::ChunkDigest> source_running;
   absl::Status status = source_->HashRange(request, [&](const v1::RangeDigest& theirs) -> absl::Status {
     TERRANE_RETURN_IF_ERROR(CheckWanted());
+    if (Paused()) return absl::CancelledError("the move is paused");
     if (!std::exchange(begun, true)) {
       if (theirs.has_running()) source_running = storage::FromProto(theirs.running());
       TERRANE_RETURN_IF_ERROR(BeginPart(meeting.get(), Position(theirs.position()), round));
@@ -323,7 +335,7 @@ absl::Status VerifyRun::TakeDigest(const OwnedChunk& chunk, const v1::RangeDiges
 }
 
 absl::StatusOr<storage::ChunkDigest> VerifyRun::Running(const OwnedChunk& chunk, const Round& round) const {
-  TERRANE_ASSIGN_OR_RETURN(const Ownership ownership, LoadOwnership(*round.scan.view()));
+  TERRANE_ASSIGN_OR_RETURN(const Ownership ownership, LoadOwnership(*round.scan.view(), options_.copy));
   const OwnedChunk* then = ownership.Find(options_.copy, chunk.range);
   if (then == nullptr) return FailedPrecondition("copy ", options_.copy.value(), " is gone");
   return then->digest;

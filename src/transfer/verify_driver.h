@@ -34,7 +34,8 @@
 //
 // A standby that equals both running digests is right. If the source's disk differs from it, nothing is copied again.
 //
-// A new leader of the target begins again, because its own disk was not compared.
+// A new leader of the target begins again, because its own disk was not compared. So does a round after a pause of the
+// move, which must not keep a snapshot.
 //
 // Memory: one digest for each differing range, and what LongScan needs.
 #pragma once
@@ -120,6 +121,9 @@ class VerifyRun {
   absl::Status Recertify(const OwnedChunk& chunk, const storage::ChunkDigest& difference);
   absl::StatusOr<OwnedChunk> Chunk() const;
   bool Cancelled() const;
+  bool Paused() const { return options_.pace && options_.pace().paused(); }
+  // Returns false if the verification was cancelled meanwhile.
+  bool AwaitResume();
 
   const ImportHost* const host_;
   ImportSource* const source_;

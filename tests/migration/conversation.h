@@ -37,6 +37,10 @@ class Conversation {
   v1::Migration& record() { return record_; }
   Observations& seen() { return task_.seen; }
   const std::string& waiting() const { return plan_.waiting; }
+  v1::MigrationProgress Progress() {
+    task_.waiting = plan_.waiting;
+    return task_.Progress();
+  }
   MonotonicTime now() const { return now_; }
 
   // The record as changed by the test is committed; what is next is asked.
@@ -232,7 +236,7 @@ class Conversation {
     // Whoever has nothing under way and waits for no record must ask to be woken.
     if (in_flight_.empty() && command_.command_case() == v1::MetadataCommand::COMMAND_NOT_SET &&
         !IsEnded(StageOf(record_)) && StageOf(record_) != Stage::kRollingBack && task_.seen.admitted &&
-        task_.seen.pause_at.empty()) {
+        task_.seen.pause_at.empty() && !(record_.paused() && StageOf(record_) < Stage::kCopying)) {
       EXPECT_TRUE(plan_.wake_at.has_value())
           << "asleep for ever in " << NameOf(StageOf(record_)) << ": " << plan_.waiting;
     }

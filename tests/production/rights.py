@@ -47,7 +47,7 @@ GRPC: dict[str, list[tuple[str, dict[str, Any]]]] = {
               "Cluster/ListChunks Placement/GetPlan Placement/ExplainChunk Placement/ListHistory Changes/Read", {})],
     "admin": [("Cluster/MoveChunk", IN_SHOP),
               ("Cluster/AbortMigration Cluster/DecideMigration Cluster/Verify Cluster/ChangeReplica Cluster/StepDown "
-               "Cluster/ChangeMetadataNode Cluster/FinishUpgrade "
+               "Cluster/ChangeMetadataNode Cluster/FinishUpgrade Cluster/PauseMigration "
                "Placement/MergeChunks Placement/PinChunk Placement/SetZone Placement/TagShard Placement/DrainShards "
                "Placement/ConsolidateShards Placement/RemoveShard "
                "Cluster/SetSetting Cluster/Check Users/Create Users/Update Users/Drop Users/List Backups/GetCatalog "

@@ -26,7 +26,7 @@ function moveRow({migration: move, progress}, names, mayAbort) {
   const rate = progress?.mbPerS || figures.copyMbPerS;
   const pauses = figures.writePauseMs ? `writes ${duration(figures.writePauseMs)}, reads ${duration(figures.readPauseMs)}` : '';
   return [move.id, stored(names.get(move.collectionId) ?? 'dropped'), stored(`${move.source} → ${move.target}`),
-    move.stage.toLowerCase().replace('_', ' '), progressOf(move, progress),
+    move.paused ? 'paused' : move.stage.toLowerCase().replace('_', ' '), progressOf(move, progress),
     [rate ? `${rate.toFixed(1)} MB/s` : '', progress?.pace].filter(Boolean).join(', '), pauses,
     mayAbort && ABORTABLE.includes(move.stage) ? action('Abort', 'AbortMigration', move.id) : ''];
 }

@@ -1,6 +1,7 @@
 #include "metadata/catalog/collection_backend.h"
 
 #include <algorithm>
+#include <atomic>
 #include <deque>
 #include <map>
 #include <set>
@@ -21,6 +22,7 @@ constexpr int kInFlight = 32;  // steps of one collection that may run at once
 constexpr std::chrono::seconds kStepTimeout(5);
 constexpr std::chrono::milliseconds kFirstPause(20);
 constexpr std::chrono::milliseconds kGreatestStepPause(1000);
+constexpr std::chrono::milliseconds kLookAfterMoves(100);
 // How long a shard may take to elect a leader or to restart.
 constexpr std::chrono::seconds kCreationPatience(3);
 // How many records of ended moves are kept, so that users can look at them.
@@ -99,6 +101,14 @@ class CollectionBackend::Loop : public std::enable_shared_from_this<CollectionBa
   void Post(std::function<void(Loop&)> fn) {
     (void)executor_.Post([self = weak_from_this(), fn = std::move(fn)] {
       if (auto loop = self.lock()) fn(*loop);
+    });
+  }
+  // Calls `look` a little later, unless such a call is due already. From any thread.
+  void LookSoon(std::function<void()> look) {
+    if (looks_soon_.exchange(true)) return;
+    timer_.After(kLookAfterMoves, [this, look = std::move(look)] {
+      looks_soon_ = false;
+      look();
     });
   }
 
@@ -326,6 +336,7 @@ class CollectionBackend::Loop : public std::enable_shared_from_this<CollectionBa
   Term term_;
   uint64_t generations_ = 0;
   std::map<uint32_t, Task> tasks_;
+  std::atomic<bool> looks_soon_ = false;
   Timer timer_;
   Executor executor_;
 };
@@ -349,6 +360,9 @@ void CollectionBackend::Changed() {
   loop_->Post([](Loop& loop) { loop.Look(); });
   indexes_->Changed();
   resharder_.Changed();
+}
+void CollectionBackend::MovesChanged() {
+  loop_->LookSoon([this] { Changed(); });
 }
 void CollectionBackend::GiveUp(CollectionId id, std::function<void(std::string)> done) {
   loop_->Post([id, done = std::move(done)](Loop& loop) { loop.GiveUp(id.value(), done); });

@@ -174,6 +174,13 @@ void CheckMoves(Node& node, v1::StatusResponse* response) {
   for (const auto& record : response->active_migrations()) {
     const Stage stage = migration::StageOf(record);
     const int64_t since = now_ms - record.stage_since_ms();
+    if (record.paused()) {
+      response->add_warnings(StrCat(
+          "move ", record.id(), " has been paused for ", since / 1000, " s",
+          stage == Stage::kPlanned ? "" : StrCat("; ", record.source(), " keeps all its changes on disk meanwhile"),
+          " (terrane move resume|abort ", record.id(), ")"));
+      continue;
+    }
     const bool in_window = stage == Stage::kReversible || migration::WaitsForWish(record);
     if (stage == Stage::kPlanned || stage == Stage::kCopying || in_window || since < kSlowStageMs + record.mirror_ms())
       continue;

@@ -382,4 +382,16 @@ absl::StatusOr<v1::AbortMigrationResponse> ChunkFrontend::AbortMigration(const v
   return response;
 }
 
+absl::StatusOr<v1::PauseMigrationResponse> ChunkFrontend::PauseMigration(const v1::PauseMigrationRequest& request,
+                                                                         MonotonicTime deadline) {
+  v1::MetadataCommand command;
+  command.set_request_id(request.request_id().empty() ? NewUniqueBytes() : request.request_id());
+  command.mutable_pause_migration()->set_id(request.id());
+  command.mutable_pause_migration()->set_resume(request.resume());
+  TERRANE_ASSIGN_OR_RETURN(const v1::CommandResult result, node_->Commit(std::move(command), deadline));
+  v1::PauseMigrationResponse response;
+  *response.mutable_migration() = result.migration();
+  return response;
+}
+
 }  // namespace terrane::metadata

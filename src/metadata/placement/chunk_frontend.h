@@ -62,6 +62,8 @@ class ChunkFrontend {
                                                           MonotonicTime deadline);
   absl::StatusOr<v1::AbortMigrationResponse> AbortMigration(const v1::AbortMigrationRequest& request,
                                                             MonotonicTime deadline);
+  absl::StatusOr<v1::PauseMigrationResponse> PauseMigration(const v1::PauseMigrationRequest& request,
+                                                            MonotonicTime deadline);
   absl::StatusOr<v1::DecideMigrationResponse> DecideMigration(const v1::DecideMigrationRequest& request,
                                                               MonotonicTime deadline);
 

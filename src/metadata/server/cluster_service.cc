@@ -195,6 +195,11 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
                                            v1::AbortMigrationResponse* response) override {
     return Chunks(context, request, response, &ChunkFrontend::AbortMigration);
   }
+  grpc::ServerUnaryReactor* PauseMigration(grpc::CallbackServerContext* context,
+                                           const v1::PauseMigrationRequest* request,
+                                           v1::PauseMigrationResponse* response) override {
+    return Chunks(context, request, response, &ChunkFrontend::PauseMigration);
+  }
   grpc::ServerUnaryReactor* DecideMigration(grpc::CallbackServerContext* context,
                                             const v1::DecideMigrationRequest* request,
                                             v1::DecideMigrationResponse* response) override {

@@ -15,7 +15,8 @@ void LeaderTasks::OnApplied(const std::vector<Applied>& applied) {
     collections |= !one.collections.empty();
     settings |= one.settings;
   }
-  if (collections || !migrations.empty()) backend_.Changed();
+  if (collections) backend_.Changed();
+  if (!migrations.empty()) backend_.MovesChanged();
   if (!migrations.empty()) coordinator_.RecordsChanged(std::move(migrations));
   if (settings) coordinator_.SettingsChanged();
 }

@@ -32,6 +32,7 @@ absl::StatusOr<v1::Migration*> Transition::Compare(uint64_t id, uint32_t attempt
 void Transition::EnterStage(v1::Migration* record, Stage stage) {
   record->set_stage(migration::ToProto(stage));
   record->set_stage_since_ms(now_ms_);
+  if (!migration::BeforeCommit(stage)) record->clear_paused();
   if (migration::IsEnded(stage)) record->set_finished_ms(now_ms_);
   const bool is_new = stage == Stage::kPlanned && state_.feature_level() >= kWayBackLevel;
   if (is_new || !record->events().empty()) migration::NoteEvent(record, now_ms_);
@@ -178,6 +179,10 @@ absl::Status Transition::Apply(const v1::MetadataCommand::AdvanceMigration& comm
   if (!stays && record->abort_requested() && migration::BeforeCommit(stage)) {
     return RefuseMigration(absl::StatusCode::kAborted, v1::ErrorDetail::STALE_ATTEMPT, *record,
                            StrCat("migration ", record->id(), " is to be aborted"));
+  }
+  if (record->paused()) {
+    return RefuseMigration(absl::StatusCode::kAborted, v1::ErrorDetail::STALE_ATTEMPT, *record,
+                           StrCat("migration ", record->id(), " is paused"));
   }
   // Only its way back ends a window, and that switches only on a wish.
   const bool in_window = record->way_back() != 0 && (stage == Stage::kReversible || stage == Stage::kRollingBack);

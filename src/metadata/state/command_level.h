@@ -64,6 +64,8 @@ inline uint32_t LevelOf(const v1::MetadataCommand& command) {
       return kReshardingLevel;
     case Command::kSetWriteGate:
       return kWriteGateLevel;
+    case Command::kPauseMigration:
+      return kPausedMovesLevel;
   }
   return kFirstFeatureLevel;
 }

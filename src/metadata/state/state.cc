@@ -72,6 +72,8 @@ absl::Status Transition::Run(const v1::MetadataCommand& command) {
       return Apply(command.commit_migration());
     case v1::MetadataCommand::kRequestAbort:
       return Apply(command.request_abort());
+    case v1::MetadataCommand::kPauseMigration:
+      return Apply(command.pause_migration());
     case v1::MetadataCommand::kWishWayBack:
       return Apply(command.wish_way_back());
     case v1::MetadataCommand::kFreeChunk:
@@ -264,16 +266,17 @@ bool State::IsListed(const v1::Collection& collection) {
 }
 
 std::string State::HomeOfDatabase(std::string_view database) const {
-  for (const auto& [id, entry] : collections_) {
-    if (entry.record.unsharded() && entry.record.state() != v1::Collection::DROPPING &&
-        DatabaseOf(entry.record.name()) == database) {
-      for (const auto& [lost_id, lost] : lost_chunks_) {
-        if (lost.collection_id() == id) return lost.heir();
-      }
-      return entry.chunks.begin()->second.shard();
-    }
+  const std::string prefix = StrCat(database, ".");
+  const CollectionEntry* oldest = nullptr;
+  for (auto name = names_.lower_bound(prefix); name != names_.end() && name->first.starts_with(prefix); ++name) {
+    if (oldest != nullptr && oldest->record.id() < name->second) continue;
+    if (const CollectionEntry& entry = collections_.at(name->second); entry.record.unsharded()) oldest = &entry;
   }
-  return "";
+  if (oldest == nullptr) return "";
+  for (const auto& [lost_id, lost] : lost_chunks_) {
+    if (lost.collection_id() == oldest->record.id()) return lost.heir();
+  }
+  return oldest->chunks.begin()->second.shard();
 }
 
 size_t State::chunk_count() const {

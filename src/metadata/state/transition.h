@@ -79,6 +79,9 @@ class Transition {
   absl::Status CheckTarget(const v1::Chunk& chunk, const std::string& target);
   // Ends a move that is not committed, without waiting for the coordinator.
   void Abort(v1::Migration* record, const std::string& why);
+  // apply_pause.cc
+  absl::Status Apply(const v1::MetadataCommand::PauseMigration& command);
+  absl::Status SetPaused(v1::Migration* record, bool paused);
   // apply_placement.cc
   absl::Status Apply(const v1::MetadataCommand::MergeChunks& command);
   absl::Status Apply(const v1::MetadataCommand::PinChunk& command);

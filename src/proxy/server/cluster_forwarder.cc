@@ -87,6 +87,10 @@ class ClusterForwarder final : public Forwarder<v1::Cluster> {
                           v1::AbortMigrationResponse* out) override {
     return Pass(&Base::AbortMigration, context, in, out);
   }
+  Reactor* PauseMigration(Context* context, const v1::PauseMigrationRequest* in,
+                          v1::PauseMigrationResponse* out) override {
+    return Pass(&Base::PauseMigration, context, in, out);
+  }
   Reactor* DecideMigration(Context* context, const v1::DecideMigrationRequest* in,
                            v1::DecideMigrationResponse* out) override {
     return Pass(&Base::DecideMigration, context, in, out);

@@ -1,4 +1,5 @@
-// terrane move list|show|watch|abort|receipt
+// terrane move list|show|watch|pause|resume|abort|receipt
+#include <algorithm>
 #include <map>
 #include <thread>
 
@@ -42,7 +43,7 @@ std::string RangeOf(Cli& cli, client::Client& client, const v1::ShowMigrationRes
 std::string StageInList(const v1::Migration& m) {
   const bool rests = m.reverses() != 0 && m.wish() == v1::Migration::NO_WISH;
   if (rests && m.stage() == v1::Migration::VERIFYING) return "stands by";
-  return rests && m.stage() == v1::Migration::ABORTED ? "closed" : StageName(m.stage());
+  return rests && m.stage() == v1::Migration::ABORTED ? "closed" : StateText(m);
 }
 
 absl::StatusOr<int> ListMoves(Cli& cli, const MoveListOptions& options) {
@@ -107,6 +108,7 @@ absl::StatusOr<v1::Migration::Stage> AwaitEnd(Cli& cli, client::Client& client, 
   const std::string continues = StrCat("; it continues. To watch it: terrane move watch ", id);
   std::string last_json;
   v1::Migration::Stage stage = v1::Migration::PLANNED;
+  bool paused = false;
   ProgressLine progress(cli.err, cli.err_is_terminal, !cli.json);
   const InterruptWatch watch;
   while (true) {
@@ -119,13 +121,14 @@ absl::StatusOr<v1::Migration::Stage> AwaitEnd(Cli& cli, client::Client& client, 
       last_json = json;
     } else if (!rests) {
       // Print a line for each stage, also if the output is not a terminal.
-      if (m.stage() != stage) {
+      if (m.stage() != stage || m.paused() != paused) {
         progress.Keep(ProgressText(response));
       } else {
         progress.Update(ProgressText(response));
       }
     }
     stage = m.stage();
+    paused = m.paused();
     if (rests) {
       if (!cli.json) {
         for (const std::string& line : ResultLines(response)) cli.Line(line);
@@ -141,7 +144,9 @@ absl::StatusOr<v1::Migration::Stage> AwaitEnd(Cli& cli, client::Client& client, 
       return absl::DeadlineExceededError(
           StrCat("move ", id, " has not ended after ", FormatMillis(static_cast<double>(limit->count())), continues));
     }
-    std::this_thread::sleep_for(kBetweenMoveLooks);
+    // Often at first, so that watching adds little to a short move.
+    std::this_thread::sleep_for(std::clamp<std::chrono::nanoseconds>((std::chrono::steady_clock::now() - began) / 50,
+                                                                     kBetweenMoveLooks / 10, kBetweenMoveLooks));
   }
 }
 
@@ -175,6 +180,27 @@ absl::StatusOr<int> AbortMove(Cli& cli, const OneMoveOptions& options) {
   return stage == v1::Migration::ABORTED ? kExitOk : kExitFailure;
 }
 
+template <bool resume>
+absl::StatusOr<int> PauseMove(Cli& cli, const OneMoveOptions& options) {
+  TERRANE_ASSIGN_OR_RETURN(std::unique_ptr<client::Client> client, cli.Connect());
+  v1::PauseMigrationRequest request;
+  request.set_id(options.id);
+  request.set_resume(resume);
+  v1::PauseMigrationResponse response;
+  TERRANE_RETURN_IF_ERROR(client->Administer(request, &response, cli.Call()));
+  const v1::Migration& m = response.migration();
+  if (options.wait.wanted) return WatchMove(cli, *client, m.id(), options.wait.limit);
+  if (cli.json) {
+    cli.Line(ToJson(response));
+  } else if (resume) {
+    cli.Line(StrCat("move ", m.id(), " continues. To watch it: terrane move watch ", m.id()));
+  } else {
+    cli.Line(StrCat("move ", m.id(), " is ", StateText(m), ". To continue: terrane move resume ", m.id()));
+    if (m.stage() != v1::Migration::PLANNED) cli.Line(m.source() + " keeps all its changes on disk meanwhile");
+  }
+  return kExitOk;
+}
+
 OneMoveOptions& AddWithId(Command& group, Cli& cli, const std::string& name, const std::string& help,
                           absl::StatusOr<int> (*run)(Cli&, const OneMoveOptions&)) {
   auto options = std::make_shared<OneMoveOptions>();
@@ -194,7 +220,7 @@ absl::StatusOr<int> WatchMove(Cli& cli, client::Client& client, uint64_t id,
 }
 
 void AddMoveCommands(Command& root, Cli& cli) {
-  Command& group = root.AddCommand("move", "Moves of chunks: list, show, watch, abort, rollback, ...");
+  Command& group = root.AddCommand("move", "Moves of chunks: list, show, watch, pause, abort, ...");
   group.Alias("moves").Alias("migration").Alias("migrations");
   group.Hint("To start a move: terrane chunk move COLLECTION --key KEY --to SHARD");
   auto list = std::make_shared<MoveListOptions>();
@@ -205,6 +231,9 @@ void AddMoveCommands(Command& root, Cli& cli) {
   OneMoveOptions& watch =
       AddWithId(group, cli, "watch", "Show a move until it has ended; exit code 1 if it was aborted", WatchOneMove);
   group.Find("watch")->Add("--wait", &watch.wait, "Stop watching after this time");
+  AddWithId(group, cli, "pause", "Stop the work of a move until it is resumed or aborted", PauseMove</*resume=*/false>);
+  OneMoveOptions& resume = AddWithId(group, cli, "resume", "Continue a paused move", PauseMove</*resume=*/true>);
+  group.Find("resume")->Add("--wait", &resume.wait, "Wait until the move has ended, or for this time");
   OneMoveOptions& abort = AddWithId(
       group, cli, "abort", "Abort a move before its chunk changes owner; the chunk stays where it is", AbortMove);
   group.Find("abort")->Add("--wait", &abort.wait, "Wait until the move has ended, or for this time");

@@ -157,11 +157,13 @@ void ShowNodes(Cli& cli, const v1::StatusResponse& status) {
 
 std::string Moves(const google::protobuf::RepeatedPtrField<v1::Migration>& active) {
   const auto windows = std::ranges::count_if(active, HasOpenWindow);
+  const auto paused = std::ranges::count_if(active, &v1::Migration::paused);
   // Its way back is a part of a reversible move.
-  const auto n = std::ranges::count(active, uint64_t{0}, &v1::Migration::reverses) - windows;
+  const auto n = std::ranges::count(active, uint64_t{0}, &v1::Migration::reverses) - windows - paused;
   return StrCat(n == 0   ? "no move is running"
                 : n == 1 ? "1 move is running"
                          : StrCat(n, " moves are running"),
+                paused == 0 ? "" : StrCat(", ", paused, " paused"),
                 windows == 0 ? "" : StrCat(", ", windows, " can be taken back"));
 }
 
@@ -187,7 +189,7 @@ absl::StatusOr<int> ShowStatus(Cli& cli, const StatusOptions&) {
   if (!status.balancer().empty()) cli.Line("  balancer   " + status.balancer());
   ShowTransports(cli, status);
   for (const v1::Migration& m : status.active_migrations()) {
-    cli.Line(StrCat("  move ", m.id(), "     ", m.source(), " -> ", m.target(), ", ", StageName(m.stage()),
+    cli.Line(StrCat("  move ", m.id(), "     ", m.source(), " -> ", m.target(), ", ", StateText(m),
                     ". See terrane move show ", m.id()));
   }
   ShowNodes(cli, status);
