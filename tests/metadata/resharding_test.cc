@@ -145,13 +145,13 @@ TEST(ReshardPlanTest, GivesEachShardItsPlaceWhenAnOlderVersionHasBegunTheCopy) {
   v1::ReshardingProgress progress;
   progress.set_chunk("c");
   progress.set_resume("half");
-  SetPlacesOfCopy(PlacesOfCopy(progress, chunks).value(), &progress);
-  EXPECT_EQ(PlacesOfCopy(progress, chunks).value().ShortDebugString(),
+  SetPlacesOfCopy(PlacesOfCopy(progress, chunks), &progress);
+  EXPECT_EQ(PlacesOfCopy(progress, chunks).ShortDebugString(),
             R"(places { shard: "s3" chunk: "c" resume: "half" } places { shard: "s2" chunk: "e" })");
   EXPECT_FALSE(progress.has_retries());
   SetPlacesOfCopy({}, &progress);
   EXPECT_TRUE(progress.has_retries());
-  EXPECT_EQ(PlacesOfCopy(progress, chunks).value().ShortDebugString(),
+  EXPECT_EQ(PlacesOfCopy(progress, chunks).ShortDebugString(),
             R"(places { shard: "s1" } places { shard: "s2" chunk: "b" } places { shard: "s3" chunk: "c" })");
 }
 

@@ -3,22 +3,11 @@
 #include <set>
 #include <string>
 
-#include "common/status.h"
-
 namespace terrane::metadata {
-namespace {
 
-// No encoded key looks like this.
-constexpr char kMarkOfPlaces[] = "\xff\xff a place for each shard";
-
-}  // namespace
-
-absl::StatusOr<v1::ReshardPlaces> PlacesOfCopy(const v1::ReshardingProgress& progress, const ChunkTable& chunks) {
-  v1::ReshardPlaces places;
-  if (progress.chunk() == kMarkOfPlaces) {
-    if (!places.ParseFromString(progress.resume())) return DataLoss("the progress of the resharding cannot be read");
-    return places;
-  }
+v1::ReshardPlaces PlacesOfCopy(const v1::ReshardingProgress& progress, const ChunkTable& chunks) {
+  v1::ReshardPlaces places = progress.places();
+  if (!places.places().empty()) return places;
   std::set<std::string> shards;
   for (const auto& [min, chunk] : chunks) {
     if (min < progress.chunk() || !shards.insert(chunk.shard()).second) continue;
@@ -31,8 +20,9 @@ absl::StatusOr<v1::ReshardPlaces> PlacesOfCopy(const v1::ReshardingProgress& pro
 }
 
 void SetPlacesOfCopy(const v1::ReshardPlaces& places, v1::ReshardingProgress* progress) {
-  progress->set_chunk(places.places().empty() ? "" : kMarkOfPlaces);
-  progress->set_resume(places.SerializeAsString());
+  progress->clear_chunk();
+  progress->clear_resume();
+  *progress->mutable_places() = places;
   if (places.places().empty()) progress->set_has_retries(true);
 }
 

@@ -81,7 +81,7 @@ absl::Status ReshardStep::CopyRound() {
     return source == nullptr ? ChunkTable() : source->chunks;
   });
   if (chunks.empty()) return Aborted("the collection was dropped");
-  TERRANE_ASSIGN_OR_RETURN(const v1::ReshardPlaces places, PlacesOfCopy(progress_, chunks));
+  const v1::ReshardPlaces places = PlacesOfCopy(progress_, chunks);
   TERRANE_ASSIGN_OR_RETURN(v1::ReshardStep round, NewRound());
   const v1::MovePace pace = PaceOfSenders(LimitsOfMoves(), static_cast<size_t>(places.places_size()),
                                           static_cast<size_t>(round.send().receivers_size()));
