@@ -128,7 +128,7 @@ std::string OptionsText(const v1::Index& index) {
   return absl::StrJoin(words, ", ");
 }
 
-std::string StateText(const v1::IndexInfo& info) {
+std::string StateOfIndex(const v1::IndexInfo& info) {
   switch (info.index().state()) {
     case v1::Index::READY:
       return "ready";
@@ -153,7 +153,7 @@ absl::StatusOr<int> ListIndexes(Cli& cli, const IndexOptions& options) {
   std::vector<std::vector<std::string>> rows;
   for (const v1::IndexInfo& info : list->indexes()) {
     rows.push_back(
-        {info.index().name(), document::ToRelaxedJson(info.index().key()), OptionsText(info.index()), StateText(info)});
+        {info.index().name(), document::ToRelaxedJson(info.index().key()), OptionsText(info.index()), StateOfIndex(info)});
   }
   for (const std::string& line : Table({{}, {}, {}, {}}, rows)) cli.Line(line);
   return kExitOk;
