@@ -24,6 +24,11 @@ class CopyPartitioner : public rocksdb::SstPartitionerFixedPrefix {
     return rocksdb::kRequired;
   }
 
+  // The inherited one would ask ShouldPartition about an empty file, and so allow each move.
+  bool CanDoTrivialMove(const rocksdb::Slice& smallest, const rocksdb::Slice& largest) override {
+    return SstPartitionerFixedPrefix::ShouldPartition({smallest, largest, 0}) == rocksdb::kNotRequired;
+  }
+
  private:
   bool copy_began_ = false;  // since the last cut
 };
