@@ -173,7 +173,7 @@ class Surveyor::Reader {
     const v1::Migration* const move = state.FindMigration(record.migration_id());
     if (move != nullptr && migration::BeforeCommit(migration::StageOf(*move)) && move->reverses() == 0) {
       chunk.moving_to = NumberOf(move->target());
-      survey_.moving[move->id()] = index;
+      if (!move->paused() || move->stage() != v1::Migration::PLANNED) survey_.moving[move->id()] = index;
     }
     if (const auto report = measures_.find(record.shard()); report != measures_.end())
       AddFigures(MeasuresOf(report->second, record), name, index, &chunk);

@@ -24,7 +24,7 @@ struct Survey {
   std::vector<v1::Collection> collections;                // like those of the snapshot
   std::vector<v1::Shard> shards;                          // the same
   std::vector<v1::Migration> open_moves;                  // that have not ended
-  std::map<uint64_t, balancer::ChunkIndex> moving;        // the chunks with `moving_to`, by the ids of their moves
+  std::map<uint64_t, balancer::ChunkIndex> moving;        // by id: the moves that count against the limits
   std::map<balancer::ChunkIndex, std::string> load_keys;  // ChunkMeasure.key
   std::set<balancer::ChunkIndex> just_moved;              // within kBetweenRequiredMoves
 
