@@ -267,8 +267,11 @@ void StageContext::WakeAt(MonotonicTime when) {
 
 MonotonicTime StageContext::PollInterval(milliseconds least, milliseconds most) const {
   // The end of the work is noticed at most 10 ms late, or a fortieth of its time.
+  constexpr MonotonicTime kLittle = milliseconds(10);
   const MonotonicTime lasted = seen.now - seen.stage_seen;
-  return std::clamp<MonotonicTime>(std::clamp<MonotonicTime>(milliseconds(10), lasted / 40, lasted / 10), least, most);
+  // There is rarely news before the target has logged an entry, and a busy target should not be asked in vain.
+  const MonotonicTime useful = std::max(lasted / 10, std::chrono::duration_cast<MonotonicTime>(seen.target_step));
+  return std::clamp<MonotonicTime>(std::max(std::min(useful, kLittle), lasted / 40), least, most);
 }
 
 v1::MoveRef StageContext::Ref() const {
