@@ -21,7 +21,7 @@ absl::Status Interrupted() {
 
 void ReshardCalls::Number(v1::ReshardEntry* entry) {
   entry->set_term(term_.value());
-  entry->set_number(++entries_);
+  entry->set_number(++memory_.numbers);
 }
 
 template <typename T>

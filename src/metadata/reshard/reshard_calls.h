@@ -8,6 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "metadata/node.h"
+#include "metadata/reshard/resharder.h"
 #include "metadata/waiting.h"
 
 namespace terrane::metadata {
@@ -20,11 +21,11 @@ class ReshardCalls {
     migration::StepRequest request;
   };
 
-  // `entries` counts the entries that this process has numbered.
-  ReshardCalls(Node* node, Term term, uint64_t* entries, std::function<bool()> interrupted)
-      : node_(*node), term_(term), entries_(*entries), interrupted_(std::move(interrupted)) {}
+  ReshardCalls(Node* node, Term term, ReshardMemory* memory, std::function<bool()> interrupted)
+      : node_(*node), term_(term), memory_(*memory), interrupted_(std::move(interrupted)) {}
 
   Node& node() const { return node_; }
+  ReshardMemory& memory() const { return memory_; }
   MonotonicTime Now() const { return node_.clock()->Now(); }
 
   // Gives a SEAL, or the FILLs of a round, their place after all earlier ones, also after those of earlier leaders.
@@ -44,7 +45,7 @@ class ReshardCalls {
 
   Node& node_;
   const Term term_;
-  uint64_t& entries_;
+  ReshardMemory& memory_;
   const std::function<bool()> interrupted_;
 };
 

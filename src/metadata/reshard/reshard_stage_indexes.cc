@@ -1,4 +1,4 @@
-// Builds the indexes of the new chunks. Only the shards store how far they are, so each step asks again.
+// Builds the indexes of the new chunks. Only the shards store how far they are, so a new leader asks again.
 #include <algorithm>
 #include <utility>
 
@@ -15,6 +15,7 @@ constexpr std::chrono::milliseconds kBetweenLooksAtIndexes(100);
 }  // namespace
 
 absl::StatusOr<std::string> ReshardStep::BuildIndexes() {
+  if (calls_.memory().indexed == record_.id()) return "";
   const MonotonicTime began = calls_.Now();
   const auto least_mb_per_s = static_cast<double>(LimitsOfMoves().least_mb_per_s);
   Questions builds, definitions;
@@ -45,6 +46,7 @@ absl::StatusOr<std::string> ReshardStep::BuildIndexes() {
         calls_.Sleep(std::max<std::chrono::nanoseconds>(kBetweenLooksAtIndexes, calls_.Now() - began)));
     return StrCat("indexes are being built, and ", settled, " of ", answers.size(), " chunks have them", waiting);
   }
+  calls_.memory().indexed = record_.id();
   return "";
 }
 

@@ -45,7 +45,6 @@ absl::Status ReshardStep::CatchUp() {
   const WallTime rests_until = WallTime(record_.stage_since_ms()) + RestBeforeAttempt(record_.attempt());
   std::chrono::nanoseconds before = std::chrono::hours(1);
   bool has_all = false;
-  bool has_indexes = false;
   std::string building;
   for (int rounds = 0; rounds < kLeastRoundsOfAStep || calls_.Now() < end; ++rounds) {
     const MonotonicTime began = calls_.Now();
@@ -54,11 +53,8 @@ absl::Status ReshardStep::CatchUp() {
     // No fence is set while a shard of the new chunks is away.
     TERRANE_RETURN_IF_ERROR(Seal(/*after_time=*/0, Soon()).status());
     const std::chrono::nanoseconds round = calls_.Now() - began;
-    if (!has_indexes) {
-      TERRANE_ASSIGN_OR_RETURN(building, BuildIndexes());
-      has_indexes = building.empty();
-      if (!has_indexes) continue;
-    }
+    TERRANE_ASSIGN_OR_RETURN(building, BuildIndexes());
+    if (!building.empty()) continue;
     // A shard with a lock refuses its fence, while the others would hold their writers.
     if (node_.clock()->Wall() < rests_until || has_old_lock_ || IsHeldAt("catching_up")) {
       TERRANE_RETURN_IF_ERROR(calls_.Sleep(kBetweenRoundsAtRest));

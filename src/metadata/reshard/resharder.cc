@@ -80,7 +80,7 @@ Resharder::Pause Resharder::RunSteps(Term term) {
   });
   Pause pause{collections.empty() ? kWithoutResharding : kBetweenLooksAtOldDocuments};
   for (const uint32_t collection : collections) {
-    ReshardCalls calls(&node_, term, &entries_, [this, term] {
+    ReshardCalls calls(&node_, term, &memory_, [this, term] {
       std::lock_guard lock(mutex_);
       return stopping_ || term_ != term;
     });

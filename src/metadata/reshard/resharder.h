@@ -14,6 +14,12 @@ namespace terrane::metadata {
 
 class Node;
 
+// What one step leaves to the next in this process.
+struct ReshardMemory {
+  uint64_t numbers = 0;  // that it has given to entries
+  uint64_t indexed = 0;  // id of the resharding whose new chunks were seen to have all indexes
+};
+
 // Thread-safe. Only Stop blocks. `node` must outlive this object.
 class Resharder {
  public:
@@ -41,7 +47,7 @@ class Resharder {
   bool stopping_ = false;
   uint64_t waiting_id_ = 0;
   std::string waiting_;
-  uint64_t entries_ = 0;  // that the thread has sent to fill a collection; only that thread uses it
+  ReshardMemory memory_;  // only the thread uses it
   std::thread thread_;
 };
 

@@ -20,6 +20,8 @@ namespace {
 using grpc::CallbackServerContext;
 using grpc::ServerUnaryReactor;
 
+constexpr int kReshardWorkers = 8;  // one sends, and the others store
+
 class MoveService final : public v1::ShardMove::CallbackService {
  public:
   MoveService(const Core* core, Splitter* splitter, ImportController* imports, Executor* steps, Executor* slow,
@@ -129,7 +131,7 @@ class MoveService final : public v1::ShardMove::CallbackService {
   }
   ServerUnaryReactor* Reshard(CallbackServerContext* context, const v1::ReshardStep* request,
                               v1::ReshardAnswer* answer) override {
-    Executor* const workers = request->send().has_pace() ? slow_ : steps_;
+    Executor* const workers = request->has_send() ? &resharding_ : steps_;
     return rpc::RunBlocking(context, workers, [=, this](const rpc::Call& call) -> absl::Status {
       if (!request->has_send()) return RunReshardStep(core_, *request, answer);
       if (pool_ == nullptr) return absl::UnimplementedError("this shard calls no others");
@@ -139,7 +141,7 @@ class MoveService final : public v1::ShardMove::CallbackService {
   }
   ServerUnaryReactor* StoreRekeyed(CallbackServerContext* context, const v1::StoreRekeyedRequest* request,
                                    v1::StoreRekeyedResponse*) override {
-    return rpc::RunBlocking(context, request->has_pace() ? slow_ : steps_, [=, this](const rpc::Call& call) {
+    return rpc::RunBlocking(context, &resharding_, [=, this](const rpc::Call& call) {
       return shard::StoreRekeyed(core_, StateOf(call), *request);
     });
   }
@@ -231,6 +233,8 @@ class MoveService final : public v1::ShardMove::CallbackService {
   Executor* const slow_;
   IndexBuilder* const indexes_;
   rpc::ChannelPool* const pool_;
+  // All other shards may send at once, and a fenced move must not wait behind them.
+  Executor resharding_{"reshard", kReshardWorkers};
 };
 
 }  // namespace
