@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "common/logging.h"
+#include "common/status.h"
 #include "metadata/node.h"
 #include "metadata/reshard/reshard_stages.h"
 #include "metadata/state/resharding.h"
