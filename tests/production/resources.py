@@ -2,13 +2,14 @@
 import contextlib
 import os
 import re
+import shutil
 import time
 from pathlib import Path
 from typing import Any
 
 from pymongo.errors import OperationFailure
 
-from nodes_of_test import Node, driver
+from nodes_of_test import Node, Writer, driver
 from site_of_test import Site, need_namespaces, wait_until
 
 OUT_OF_DISK = 14031
@@ -48,6 +49,37 @@ def takes_writes_again_after_deletes_on_a_full_disk(site: Site) -> None:
         wait_until(lambda: takes(5) and orders.estimated_document_count() >= goal, "writes are accepted again")
         print(f"after deleting {deleted}, the node has taken {room} MB within {time.monotonic() - began:.0f} s")
     node.run("check")
+
+
+def fails_an_index_build_on_a_full_disk(site: Site) -> None:
+    node = Node(site, "n")
+    node.directory.mkdir()
+    orders = driver(site, node.start(after_mount("mount -t tmpfs -o size=800m small n"))).shop.orders
+    disk = Path(f"/proc/{node.process.pid}/root{node.directory}")
+    [segments] = disk.glob("**/store/segments")
+    # Each entry has the _id of its document, so these 2 MB need an index of at least 75 MB.
+    orders.insert_many(({"_id": os.urandom(500), "tags": list(range(150))} for _ in range(1000)), ordered=False)
+    usage = shutil.disk_usage(disk)
+    reserve = usage.total // 4
+    with (disk / "ballast").open("wb") as ballast:
+        os.posix_fallocate(ballast.fileno(), 0, usage.free - reserve - 40_000_000)
+    writer = Writer(site, [node])
+    writer.await_progress()
+
+    create = ("index", "create", "shop.orders", '{"tags": 1}')
+    site.refused("disk", *create, "--proxy", node.address)
+    [index] = (info["index"] for info in node.ask("index", "list", "shop.orders")["indexes"])
+    assert index["state"] == "FAILED" and "disk" in index["problem"], index
+    wait_until(lambda: not any(segments.iterdir()), "the files of the build are gone")
+    wait_until(lambda: shutil.disk_usage(disk).free > reserve + 30_000_000, "their space is free")
+    writer.await_progress()
+
+    (disk / "ballast").unlink()
+    node.run("index", "drop", "shop.orders", "tags_1")
+    node.run(*create)
+    assert len(list(orders.find({"tags": 149}, hint="tags_1"))) == 1000
+    writer.finish(site, [node])
+    node.run("verify", "shop.orders")
 
 
 def gives_space_back_while_idle(site: Site) -> None:

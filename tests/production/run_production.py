@@ -62,6 +62,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "RestoreFollowsTheTagsOfTheTarget": placement.restore_follows_the_tags_of_the_target,
     "AsksBeforeAChunkLeavesItsZone": placement.asks_before_a_chunk_leaves_its_zone,
     "TakesWritesAgainAfterDeletesOnAFullDisk": resources.takes_writes_again_after_deletes_on_a_full_disk,
+    "FailsAnIndexBuildOnAFullDisk": resources.fails_an_index_build_on_a_full_disk,
     "GivesSpaceBackWhileIdle": resources.gives_space_back_while_idle,
     "BudgetsFollowTheMemoryLimit": resources.budgets_follow_the_memory_limit,
     "ObeysWriteConcerns": writes.obeys_write_concerns,

@@ -14,18 +14,19 @@ CLOCK_FILE = "jump"
 
 
 class Cluster:
-    def __init__(self, terrane: Path, directory: Path, replicas: int, faults: list[str]) -> None:
+    def __init__(self, terrane: Path, directory: Path, replicas: int, faults: list[str], small: bool = False) -> None:
+        """A small one has only what a move needs."""
         self.terrane, self.directory, self.replicas, self.faults = terrane, directory, replicas, faults
+        self.shards, self.metadata, self.proxies = (2, 1, 1) if small else (len(SHARDS), replicas, 2)
         self.uri = ""
 
     def __enter__(self) -> Cluster:
         try:
-            self.uri = self.ask("cluster", "start", "--shards", len(SHARDS), "--replicas", self.replicas, "--metadata", self.replicas,
-                                "--proxies", 2, "--mongo", "--wait", "80s", *["--netns"] * ("partition" in self.faults))["mongo_uri"]
+            self.uri = self.ask("cluster", "start", "--shards", self.shards, "--replicas", self.replicas, "--metadata", self.metadata,
+                                "--proxies", self.proxies, "--mongo", "--wait", "80s",
+                                *["--netns"] * ("partition" in self.faults))["mongo_uri"]
             if "clock" in self.faults:
-                with (self.directory / "cluster").open("a") as file:
-                    print(f"flag role=shard --test-clock-jump={CLOCK_FILE}", file=file)
-                self.ask("cluster", "restart")
+                self.restart_shards_with([f"--test-clock-jump={CLOCK_FILE}"])
         except BaseException:
             self.__exit__()
             raise
@@ -44,6 +45,11 @@ class Cluster:
         if done.returncode:
             raise RuntimeError(f"terrane {words}: {done.stderr} {done.stdout}")
         return json.loads(done.stdout.splitlines()[-1])
+
+    def restart_shards_with(self, flags: list[str]) -> None:
+        with (self.directory / "cluster").open("a") as file:
+            file.writelines(f"flag role=shard {flag}\n" for flag in flags)
+        self.ask("cluster", "restart")
 
     def processes(self) -> list[Doc]:
         return list(self.ask("cluster", "status")["processes"])

@@ -10,11 +10,12 @@ SHARDS = ["s1", "s2", "s3"]
 ACCOUNTS, BALANCE, GROUP, ITEMS, STILL, SPREAD = 30, 100, 40, 150, 3000, 50
 STUCK_SECONDS = 90
 KEYS: list[Doc] = [{"a": 1}, {"a": "hashed"}, {"_id": 1}, {"_id": "hashed"}, {"b": 1, "a": 1}]
-SHARDED = ["accounts", "ledger", "counters", "items", "still", "seats", "expiring"]
+SHARDED = ["accounts", "ledger", "counters", "items", "still", "seats", "expiring", "products"]
 UNSHARDED = ["names", "sums", "report"]
 INDEXES: list[tuple[str, Doc]] = [
     ("items", {"x": 1}), ("items", {"tags": 1}), ("items", {"x": -1, "tags": 1}), ("still", {"rank": 1}),
     ("still", {"tags": 1}), ("accounts", {"balance": 1}), ("counters", {"group": 1, "n": 1}),
+    ("products", {"tags": 1}), ("products", {"price": -1, "tags": 1}),
 ]
 
 

@@ -1,4 +1,6 @@
 """What an operator does during a soak run, and checks at its end."""
+import json
+import re
 import time
 from collections import Counter
 from contextlib import suppress
@@ -17,6 +19,7 @@ class Operator:
         self.archive = run.cluster.directory.parent / "archive"
         self.accepted: Counter[str] = Counter()
         self.name = "accounts"
+        self.paused: set[str] = set()
 
     def do(self, label: str, *words: object) -> bool:
         done = self.cluster.run(*words)
@@ -32,10 +35,11 @@ class Operator:
         return [move for move in self.moves() if move.get("stage") not in ("DONE", "ABORTED", "ROLLED_BACK")]
 
     def step(self, random: Random) -> None:
-        weights = {"move": 3, "reversible": 4, "rollback": 4, "split": 3, "merge": 3, "index": 3, "reshard": 2, "compact": 1}
+        weights = {"move": 3, "reversible": 4, "rollback": 4, "split": 3, "merge": 3, "index": 3, "reshard": 2, "compact": 1,
+                   "pause": 2, "verify": 2}
         kind = random.choices(list(weights), list(weights.values()))[0]
         if random.random() < 0.4:  # otherwise the next step meets the last one
-            self.name = random.choice(SHARDED + UNSHARDED + ["accounts", "counters", "items", "still"])
+            self.name = random.choice(SHARDED + UNSHARDED + ["accounts", "counters", "items", "still", "products", "products"])
         name, full = self.name, f"t.{self.name}"
         point = key_of(random.randrange(STILL if name == "still" else 2 * GROUP))
         key = {"_id": 0}
@@ -52,6 +56,11 @@ class Operator:
             if ways_back:
                 verb = random.choice(["rollback", "rollback", "rollback", "rehearse", "finish"])
                 self.do(verb, "move", verb, random.choice(ways_back)["reverses"])
+        elif kind == "pause":
+            self.do("move", "chunk", "move", full, "--key", key, "--to", random.choice(SHARDS))
+            self.pause_a_move(random)
+        elif kind == "verify":
+            self.verify(full)
         elif kind == "compact":
             self.do(kind, "collection", "compact", full)
         elif kind == "split":
@@ -69,6 +78,27 @@ class Operator:
             self.run.reshardings[name] += 1
             if not self.do(kind, "collection", "reshard", full, "--shard-key", new, "--chunks", 3, "--background"):
                 self.run.reshardings[name] -= 1
+
+    def pause_a_move(self, random: Random) -> None:
+        moves = []
+        with suppress(RuntimeError):  # the metadata service may be down
+            moves = self.open_moves()
+        if not moves:
+            return
+        move = random.choice(moves)["id"]
+        self.paused.add(move)  # either command may lose its answer
+        if self.do("pause", "move", "pause", move):
+            self.run.stop.wait(random.uniform(0, 2))
+        self.do("resume", "move", "resume", move)
+
+    def verify(self, collection: str) -> None:
+        """Faults and moves may keep a replica from being verified. But none may differ."""
+        done = self.cluster.run("verify", collection)
+        self.run.note(f"verify {collection} -> {done.returncode} {done.stderr.strip():.300}")
+        self.accepted["verify"] += done.returncode == 0
+        for event in map(json.loads, done.stdout.splitlines()):
+            if event.get("kind") == "FINDING":
+                self.run.expect(re.search("not (be )?verified", event["text"]), "check", f"terrane verify: {event['text']}")
 
     def drain(self, random: Random) -> None:
         """Lets a shard give chunks away for a while."""
@@ -110,6 +140,8 @@ class Operator:
             self.cluster.run("cluster", "kill", "p2")
         self.check_alive()
         self.cluster.run("settings", "set", "balancer.enabled", "off")
+        for paused in self.paused & {move["id"] for move in self.open_moves()}:
+            self.do("resume", "move", "resume", paused)
         deadline = time.monotonic() + STUCK_SECONDS
         while (work := self.unfinished()) and time.monotonic() < deadline:
             time.sleep(0.5)
@@ -121,7 +153,7 @@ class Operator:
         self.run.expect(not work, "stuck", str(work))
         for move in self.moves():
             self.run.note(f"move {move['id']}: {move.get('stage')} {move.get('reason', '')}")
-        verifications = [["verify", f"t.{name}"] for name in SHARDED if self.cluster.replicas > 1]
+        verifications = [["verify", f"t.{name}"] for name in SHARDED + UNSHARDED]
         for words in [["check"], *verifications]:
             done = self.cluster.run(*words)
             self.run.expect(done.returncode == 0, "check", f"terrane {words}: {done.stderr} {done.stdout}")

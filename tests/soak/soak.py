@@ -20,16 +20,18 @@ from pathlib import Path
 from random import Random
 from typing import Any
 
+from builds import examine_builds
 from cluster import Cluster
 from dataset import ACCOUNTS, BALANCE, Doc, Dump, GROUP, INDEXES, KEYS, SHARDED, STILL, STUCK_SECONDS, UNSHARDED, key_of, still_document
 from faults import FAULTS, Faults
 from operations import Operator
+from products import Products
 from run import CHECKS, Run
 from stream import Stream
 from workloads import Bank, Counters, Items, Unique, read_slowly, write_expiring, write_output
 
 
-def fill(run: Run) -> None:
+def fill(run: Run, products: Products) -> None:
     db, random = run.db, Random(run.options.seed)
     for name in SHARDED:
         key = KEYS[1] if name == "seats" else random.choice([KEYS[1], KEYS[3]])
@@ -39,6 +41,7 @@ def fill(run: Run) -> None:
     db.accounts.insert_many([key_of(n) | {"balance": BALANCE} for n in range(ACCOUNTS)], ordered=False)
     db.counters.insert_many([key_of(n) | {"group": n // GROUP, "n": 0} for n in range(2 * GROUP)], ordered=False)
     db.still.insert_many(map(still_document, range(STILL)), ordered=False)
+    products.fill(random)
     for name in UNSHARDED:
         db.create_collection(name)
     db.names.create_index("values", unique=True)
@@ -77,14 +80,15 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
         stream, operator, bank, unique, items = Stream(run), Operator(run), Bank(run), Unique(run), Items(run)
         counters = [Counters(run, 0, run.db), Counters(run, 1, run.db_without_retries)]
         renewed: set[int] = set()
-        fill(run)
+        products = Products(run)
+        fill(run, products)
         cluster.ask("backup", "create", operator.archive)
         if run.plant("error"):
             with run.request("planted"):
                 run.db.command("noSuchCommand")
         steps: list[tuple[Callable[[Random], None], float]] = [
             (bank.transfer, 0.3), (bank.transfer, 0.3), (bank.audit, 1), (counters[0].step, 0.2), (counters[1].step, 0.2),
-            (items.step, 1), (partial(read_slowly, run), 1), (partial(read_slowly, run), 1),
+            (items.step, 1), (products.step, 2), (partial(read_slowly, run), 1), (partial(read_slowly, run), 1),
             (partial(write_output, run), 15), (partial(write_expiring, run, renewed), 1),
             (lambda _: stream.read(), 1), (operator.step, 1), (operator.step, 1), (operator.drain, 1), (Faults(run, operator).step, 1)]
         threads = [run.repeat(f"thread {n}", bound(step), slowness)
@@ -109,6 +113,7 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
         for group in counters:
             group.check([d for d in data["counters"].values() if d["group"] == group.group], "at the end")
         items.check(data["items"].values(), items.model.values(), "at the end")
+        products.check(data["products"].values(), products.model.values(), "at the end")
         run.expect_same(data["still"].values(), map(still_document, range(STILL)), "cursor", "at the end")
         run.expect_same(renewed & data["expiring"].keys(), renewed, "ttl", "renewed documents")
         compare(run, stream.rebuild(), data, "stream", f"rebuilt from {len(stream.events)} events")
@@ -151,7 +156,12 @@ def main() -> int:
     parser.add_argument("--keep", action="store_true", help="keep the directory of a clean run too")
     parser.add_argument("--faults", nargs="*", choices=FAULTS, help="default: all that the number of replicas allows")
     parser.add_argument("--plant", action="store_true", help="plant a mistake for each check, and fail if one is not found")
+    parser.add_argument("--builds", type=int, metavar="N", help="instead: N index builds and moves under writes, with a kill in each")
     options = parser.parse_args()
+    if options.builds is not None:
+        if options.builds < 1 or options.replicas == 1 or options.plant or options.faults:
+            parser.error("--builds must be greater than 0, needs --replicas 3 or 5, and takes neither --plant nor --faults")
+        options.faults = []
     if options.faults is None:
         options.faults = [] if options.plant else [fault for fault in FAULTS if fault != "wipe" or options.replicas > 1]
     if "wipe" in options.faults and options.replicas == 1:
@@ -164,7 +174,7 @@ def main() -> int:
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     directory = Path(tempfile.mkdtemp(prefix=f"terrane-soak-{options.seed}-", dir=options.dir))
     try:
-        run = examine(directory, options)
+        run = (examine_builds if options.builds else examine)(directory, options)
     except (Exception, KeyboardInterrupt):
         traceback.print_exc(file=sys.stdout)
         print(f"FAILED: seed {options.seed} did not reach its end; see {directory}")
