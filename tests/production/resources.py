@@ -60,9 +60,10 @@ def fails_an_index_build_on_a_full_disk(site: Site) -> None:
     # Each entry has the _id of its document, so these 2 MB need an index of at least 75 MB.
     orders.insert_many(({"_id": os.urandom(500), "tags": list(range(150))} for _ in range(1000)), ordered=False)
     usage = shutil.disk_usage(disk)
-    reserve = usage.total // 4
+    # A build leaves the reserve, here a quarter of the disk, and a quarter more. It gets room for its first files.
+    free = usage.total * 5 // 16 + 60_000_000
     with (disk / "ballast").open("wb") as ballast:
-        os.posix_fallocate(ballast.fileno(), 0, usage.free - reserve - 40_000_000)
+        os.posix_fallocate(ballast.fileno(), 0, usage.free - free)
     writer = Writer(site, [node])
     writer.await_progress()
 
@@ -71,7 +72,7 @@ def fails_an_index_build_on_a_full_disk(site: Site) -> None:
     [index] = (info["index"] for info in node.ask("index", "list", "shop.orders")["indexes"])
     assert index["state"] == "FAILED" and "disk" in index["problem"], index
     wait_until(lambda: not any(segments.iterdir()), "the files of the build are gone")
-    wait_until(lambda: shutil.disk_usage(disk).free > reserve + 30_000_000, "their space is free")
+    wait_until(lambda: shutil.disk_usage(disk).free > free - 10_000_000, "their space is free")
     writer.await_progress()
 
     (disk / "ballast").unlink()

@@ -18,7 +18,7 @@ from random import Random
 from pymongo import IndexModel
 from pymongo.errors import DuplicateKeyError
 
-from cluster import Cluster
+from cluster import Cluster, findings_in
 from dataset import Doc, STUCK_SECONDS
 from products import FIELDS, Products, VALUES
 from run import Run
@@ -105,9 +105,17 @@ class Builds:
                 number = -1 - random.getrandbits(50)
                 self.collection.insert_one({"_id": number, "code": number, "until": datetime.now(timezone.utc)})
 
-    def check(self) -> None:
+    def verify(self) -> list[str]:
+        """Returns the replicas that do not answer. The others need a moment to connect to a restarted one."""
         done = self.cluster.run("verify", self.collection.full_name)
-        self.run.expect(done.returncode == 0, "check", f"terrane verify: {done.stderr} {done.stdout}")
+        findings = findings_in(done.stdout)
+        if findings and all(text.endswith("it does not answer") for text in findings):
+            return findings
+        self.run.expect(done.returncode == 0, "check", f"terrane verify: {done.stderr} {findings}")
+        return []
+
+    def check(self) -> None:
+        self.await_none("silent replicas", self.verify)
         self.products.check(self.collection.find(hint=[("$natural", 1)]), self.products.model.values(), "in a scan")
         for field in FIELDS:
             border = self.random.randrange(1, VALUES)

@@ -13,6 +13,11 @@ from dataset import Doc, SHARDS, STUCK_SECONDS
 CLOCK_FILE = "jump"
 
 
+def findings_in(output: str) -> list[str]:
+    """Of `terrane verify --json`."""
+    return [event["text"] for event in map(json.loads, output.splitlines()) if event.get("kind") == "FINDING"]
+
+
 class Cluster:
     def __init__(self, terrane: Path, directory: Path, replicas: int, faults: list[str], small: bool = False) -> None:
         """A small one has only what a move needs."""

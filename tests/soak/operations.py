@@ -1,5 +1,4 @@
 """What an operator does during a soak run, and checks at its end."""
-import json
 import re
 import time
 from collections import Counter
@@ -7,6 +6,7 @@ from contextlib import suppress
 from datetime import datetime, timezone
 from random import Random
 
+from cluster import findings_in
 from dataset import Doc, GROUP, INDEXES, KEYS, SHARDED, SHARDS, STILL, STUCK_SECONDS, UNSHARDED, key_of
 from run import Run
 
@@ -96,9 +96,8 @@ class Operator:
         done = self.cluster.run("verify", collection)
         self.run.note(f"verify {collection} -> {done.returncode} {done.stderr.strip():.300}")
         self.accepted["verify"] += done.returncode == 0
-        for event in map(json.loads, done.stdout.splitlines()):
-            if event.get("kind") == "FINDING":
-                self.run.expect(re.search("not (be )?verified", event["text"]), "check", f"terrane verify: {event['text']}")
+        for text in findings_in(done.stdout):
+            self.run.expect(re.search("not (be )?verified", text), "check", f"terrane verify: {text}")
 
     def drain(self, random: Random) -> None:
         """Lets a shard give chunks away for a while."""
