@@ -4,7 +4,9 @@
 #include <condition_variable>
 #include <deque>
 #include <mutex>
+#include <set>
 #include <thread>
+#include <utility>
 
 #include "common/status.h"
 #include "common/units.h"
@@ -154,6 +156,7 @@ absl::Status RunCheck(Node& node, const v1::CheckRequest& request, MonotonicTime
   if (!known) return NoSuchCollection(node, request.collection());
 
   std::vector<std::string> findings;
+  std::set<std::string> earlier;  // of the last try in which all shards answered
   v1::MetadataState state;
   for (int i = 0; i < kMapTries; ++i) {
     const MonotonicTime patience = node.clock()->Now() + std::chrono::seconds(5);
@@ -163,6 +166,12 @@ absl::Status RunCheck(Node& node, const v1::CheckRequest& request, MonotonicTime
     const uint64_t after = node.Read([](const State& state) { return state.revision().value(); });
     const bool absent = std::any_of(reports.begin(), reports.end(),
                                     [](const auto& report) { return absl::IsUnavailable(report.second.status()); });
+    // During a series of moves the map never rests. A fault shows twice; what a move in between has caused does not.
+    if (after != state.revision() && std::ranges::all_of(reports, [](const auto& one) { return one.second.ok(); })) {
+      const auto before = std::exchange(earlier, std::set<std::string>(findings.begin(), findings.end()));
+      if (!before.empty() && i + 1 == kMapTries)
+        std::erase_if(findings, [&](const std::string& text) { return !before.contains(text); });
+    }
     if (findings.empty() || (after == state.revision() && !absent)) break;
     // A shard that has just started is reached only at the next attempt to connect.
     if (absent && i + 1 < kMapTries) std::this_thread::sleep_for(2 * kBetweenTries);
