@@ -19,7 +19,7 @@ class IndexBuildTest : public IndexesTest {
   void SetUp() override {
     faults_ = storage::FaultInjection::Create();
     faults_->SetRealSyncs(false);
-    disk_usage_ = [this] { return storage::DiskUsage{"here", 1 << 30, free_bytes_, 8 << 20}; };
+    disk_usage_ = [this] { return storage::DiskUsage{.total_bytes = 1 << 30, .free_bytes = free_bytes_}; };
     Open();
     RaiseLevel();
     for (const KeyRange& half : {KeyRange{"", KeyOf("b")}, SecondHalf()}) {
@@ -190,9 +190,9 @@ TEST_F(IndexBuildTest, GivesUpBeforeTheDiskIsTooFullForWrites) {
   Define({by_n_});
   Advance();
   Advance();
-  free_bytes_ = 10 << 20;
+  free_bytes_ = host_->store().Disk()->reserve_bytes * 6 / 5;
   Finish();
-  EXPECT_THAT(State().indexes[0].record.problem(), HasSubstr("the disk of here is too full"));
+  EXPECT_THAT(State().indexes[0].record.problem(), HasSubstr("is too full"));
   EXPECT_FALSE(host_->store().Disk()->IsFull() || HasKeys(0x80000000));
 }
 
