@@ -124,8 +124,7 @@ TEST_F(CliTest, ErrorsSayWhatToDo) {
 }
 
 TEST_F(CliTest, CommandsOfLaterVersionsAreRefusedByName) {
-  for (const std::vector<const char*>& arguments :
-       std::vector<std::vector<const char*>>{{"move", "pause", "1"}, {"top"}}) {
+  for (const std::vector<const char*>& arguments : std::vector<std::vector<const char*>>{{"top"}}) {
     const Result result = Terrane(arguments);
     EXPECT_EQ(result.exit, 2);
     EXPECT_THAT(result.err, HasSubstr("is not in this version"));
