@@ -1,5 +1,6 @@
 terrane_cluster_test(cluster_test DEPS metadata storage support_certificates
-                     SERIAL Failover DeposedLeader Clock FaultPairs PulledCable HotSpot ManyMoves DetachedCluster UpgradeTest)
+                     SERIAL Failover DeposedLeader Clock FaultPairs PulledCable HotSpot ManyMoves DetachedCluster UpgradeTest
+                            WhereItIsNotPermitted)
 
 # The programs from which users upgrade.
 foreach(release 5bbd9fd faaaf44)
