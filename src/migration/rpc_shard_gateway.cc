@@ -235,6 +235,11 @@ class RpcShardGateway : public ShardGateway {
         done(absl::StatusOr<Response>(std::move(call->response)));
       } else {
         tracker->Failed(endpoint, status);
+        // A proxy that gets this error would take the shard's leader for that of the metadata service.
+        if (auto detail = rpc::DetailOf(status); detail && !detail->leader_endpoint().empty()) {
+          detail->clear_leader_endpoint();
+          status = rpc::WithDetail(status, *detail);
+        }
         done(absl::StatusOr<Response>(Annotate(status, StrCat("shard ", shard, " at ", endpoint))));
       }
       std::lock_guard lock(mutex_);

@@ -36,6 +36,7 @@ absl::Status LeaderClient::Call(MonotonicTime deadline, const Attempt& attempt,
   const MonotonicTime began = Clock::System()->Now();
   if (began >= deadline) return Unavailable("the deadline passed before ", service_, " was asked");
   int hints = 0;
+  int wrong_hints = 0;
   bool unsure = false;  // a request that may have an effect was sent
   for (;;) {
     const MonotonicTime now = Clock::System()->Now();
@@ -49,6 +50,8 @@ absl::Status LeaderClient::Call(MonotonicTime deadline, const Attempt& attempt,
         tracker_.Learn(endpoint);
         return last;
       }
+      // The true leader gives this answer too if it has an older version.
+      if (absl::IsUnimplemented(last) && tracker_.Failed(endpoint, last) && ++wrong_hints < 3) continue;
       const absl::Status answer = last;
       unsure = unsure || !NothingWasDone(answer);
       if (cancelled && (absl::IsCancelled(answer) || WorthAnotherAttempt(answer, repeatable))) return Stopped(unsure);

@@ -26,6 +26,13 @@ void LeaderTracker::Learn(std::string_view leader) {
 }
 
 bool LeaderTracker::Failed(std::string_view endpoint, const absl::Status& status) {
+  if (absl::IsUnimplemented(status)) {
+    // A server may have passed on the hint of another service.
+    std::lock_guard lock(mutex_);
+    if (leader_ != endpoint || endpoints_.empty() || std::ranges::count(endpoints_, leader_) > 0) return false;
+    leader_.clear();
+    return true;
+  }
   if (status.code() != absl::StatusCode::kUnavailable && status.code() != absl::StatusCode::kDeadlineExceeded)
     return false;
   const auto detail = DetailOf(status);

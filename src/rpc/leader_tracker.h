@@ -24,7 +24,8 @@ class LeaderTracker {
   // `endpoint` has answered with an error, or not at all. NOT_LEADER with a hint selects the named endpoint. Any other
   // UNAVAILABLE or DEADLINE_EXCEEDED selects the next one in the list. Other errors change nothing, and neither do
   // errors of an endpoint that is no longer the current one. Returns true if the next attempt goes to an endpoint that
-  // was named as the leader, so that it need not wait.
+  // was named as the leader, so that it need not wait. An endpoint outside the list that answers UNIMPLEMENTED
+  // is forgotten, which also returns true.
   bool Failed(std::string_view endpoint, const absl::Status& status);
 
  private:

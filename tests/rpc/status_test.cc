@@ -85,6 +85,16 @@ TEST(FromGrpcTest, WhatGrpcSaysOfConnectionsIsPutInPlainWords) {
   EXPECT_FALSE(NobodyAnswered(answer));
 }
 
+TEST(LeaderTrackerTest, ReturnsFromAHintToAnotherService) {
+  LeaderTracker tracker({"a", "b"});
+  tracker.Failed("a", NotLeader("a shard"));
+  EXPECT_TRUE(tracker.Failed("a shard", absl::UnimplementedError("no such method")));
+  EXPECT_EQ(tracker.Current(), "a");
+  tracker.Learn("b");
+  EXPECT_FALSE(tracker.Failed("b", absl::UnimplementedError("an older version")));
+  EXPECT_EQ(tracker.Current(), "b");
+}
+
 TEST(LeaderTrackerTest, FollowsHintsAndGoesRound) {
   LeaderTracker tracker({"a", "b", "c"});
   EXPECT_EQ(tracker.Current(), "a");
