@@ -12,7 +12,7 @@ constexpr uint64_t kShopWords = 5000;
 constexpr int64_t kFirstOrderMs = 1'735'689'600'000;  // 2025-01-01
 
 const std::string& ShopWord(uint64_t number) {
-  static const std::vector<std::string> kWords = [] {
+  static const std::vector<std::string> all_words = [] {
     Random random(1);
     std::vector<std::string> words(kShopWords);
     for (std::string& word : words) {
@@ -21,7 +21,7 @@ const std::string& ShopWord(uint64_t number) {
     }
     return words;
   }();
-  return kWords[number];
+  return all_words[number];
 }
 
 const char* OrderStatus(int32_t percent) {

@@ -21,7 +21,7 @@ Ownership WithManyChunks() {
 TEST(ManyChunksTest, AViewSharesOtherCopiesAndNeverChanges) {
   Ownership ownership = WithManyChunks();
   const auto expect_isolated = [&](const auto& change) {
-    const Ownership view = ownership;
+    const Ownership view = ownership;  // NOLINT(performance-unnecessary-copy-initialization)
     const std::string before = view.Save().SerializeAsString();
     change();
     EXPECT_EQ(view.Save().SerializeAsString(), before);
