@@ -152,8 +152,8 @@ absl::StatusOr<int> ListIndexes(Cli& cli, const IndexOptions& options) {
   }
   std::vector<std::vector<std::string>> rows;
   for (const v1::IndexInfo& info : list->indexes()) {
-    rows.push_back(
-        {info.index().name(), document::ToRelaxedJson(info.index().key()), OptionsText(info.index()), StateOfIndex(info)});
+    rows.push_back({info.index().name(), document::ToRelaxedJson(info.index().key()), OptionsText(info.index()),
+                    StateOfIndex(info)});
   }
   for (const std::string& line : Table({{}, {}, {}, {}}, rows)) cli.Line(line);
   return kExitOk;
