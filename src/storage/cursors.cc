@@ -135,7 +135,7 @@ void RangeIterator::Seek(std::string_view key) {
 }
 
 absl::Status RangeIterator::status() const {
-  if (iterator_->status().IsIncomplete()) return Aborted("not in memory");  // for Reach::kMemory
+  if (iterator_->status().IsIncomplete() || HasMissed()) return Aborted("not in memory");  // for Reach::kMemory
   return fatal_->ReadFailed(iterator_->status(), "reading the store");
 }
 

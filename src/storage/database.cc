@@ -88,6 +88,7 @@ rocksdb::DBOptions DatabaseOptions(const StoreOptions& options, const std::share
   db.allow_fallocate = false;  // a small file would take the space of a large one while it is written
   db.keep_log_file_num = 3;
   db.info_log_level = rocksdb::WARN_LEVEL;
+  db.statistics = std::make_shared<CacheMisses>();
   db.stats_dump_period_sec = 0;
   db.stats_persist_period_sec = 0;
   return db;

@@ -21,6 +21,7 @@
 #include "absl/status/statusor.h"
 #include "common/clock.h"
 #include "common/ids.h"
+#include "storage/cache_misses.h"
 #include "storage/compaction_room.h"
 #include "storage/keys.h"
 #include "storage/store.h"
@@ -171,7 +172,7 @@ class RangeIterator {
   RangeIterator(std::shared_ptr<FatalHandler> fatal, RawRange range, rocksdb::ReadOptions options,
                 const std::function<rocksdb::Iterator*(const rocksdb::ReadOptions&)>& make, bool backward = false);
 
-  bool Valid() const { return iterator_->Valid(); }
+  bool Valid() const { return iterator_->Valid() && !HasMissed(); }
   void Next() { backward_ ? iterator_->Prev() : iterator_->Next(); }
   // Moves to the first key >= `key` in the range. Backward: to the last one <= `key`.
   void Seek(std::string_view key);
@@ -180,6 +181,11 @@ class RangeIterator {
   absl::Status status() const;
 
  private:
+  bool HasMissed() const {
+    return options_.read_tier == rocksdb::kBlockCacheTier && CacheMisses::OfThisThread() != misses_before_;
+  }
+
+  const uint64_t misses_before_ = CacheMisses::OfThisThread();
   std::shared_ptr<FatalHandler> fatal_;
   RawRange range_;
   rocksdb::Slice lower_;

@@ -88,6 +88,18 @@ TEST_F(SegmentTest, RetryRecordsAreSortedInMemoryUpToABound) {
   }
 }
 
+TEST_F(SegmentTest, ACursorInMemoryDoesNotSkipAFileThatIsNotThere) {
+  ASSERT_NO_FATAL_FAILURE(Open());
+  ASSERT_OK(store_->Ingest(Build(kCopy, 0, 10, "v").files));
+  ASSERT_OK(store_->Ingest(Build(kCopy, 10, 20, "v").files));
+  ASSERT_TRUE(View(kCopy)->Documents(kCopy, KeyRange())->Valid());  // caches the first file
+  const auto cursor = store_->View(kCopy, Reach::kMemory).value()->Documents(kCopy, KeyRange());
+  int read = 0;
+  for (; cursor->Valid(); cursor->Next()) ++read;
+  EXPECT_EQ(read, 10);
+  EXPECT_EQ(cursor->status().code(), absl::StatusCode::kAborted);
+}
+
 // The entry was applied, the process died before digest and progress were written: the same files once more.
 TEST_F(SegmentTest, T61_AReplayedIngestHasTheSameEffect) {
   ASSERT_NO_FATAL_FAILURE(Open());
