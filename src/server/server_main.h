@@ -80,7 +80,7 @@ struct RunningServer {
   std::function<void()> interrupt;
 };
 
-// Prints the text, and lets whoever has started this process continue. Serve calls it at the latest.
+// Prints the text, and tells the parent process that this one is ready. Serve calls it if needed.
 void AnnounceStart(const std::string& text);
 
 // Runs a process and returns its exit code. Creates and locks its directory, starts the log, calls `start`, writes
