@@ -127,10 +127,13 @@ class Run:
     def pace(self) -> float:
         """Adjusts the pauses until the time is over. Returns how many cores all processes have used."""
         began, first = time.monotonic(), self.cpu_seconds()
-        last = first
+        last, minutes = first, 0
         while time.monotonic() - began < self.options.seconds:
             time.sleep(1)
             now = self.cpu_seconds()
             self.pause = min(max(self.pause * (max(now - last, 0.01) / self.options.cores) ** 0.5, 0.005), 5)
             last = now
+            if time.monotonic() - began > 60 * (minutes + 1):
+                minutes += 1
+                print(f"minute {minutes}: {self.done.copy().total()} requests", flush=True)
         return (last - first) / (time.monotonic() - began)

@@ -113,8 +113,21 @@ class Counters:
         with self.run.request("read counters"):
             self.check(list(self.counters.find({"group": self.group})), f"after {kind}")
 
-    def check(self, documents: list[Doc], when: str) -> None:
-        self.run.expect_same([d["_id"] for d in documents], self.numbers, "counter", f"documents {when}")
+    def step_by_key(self, random: Random) -> None:
+        """What most applications do most: one write and some reads by the whole key. Another client reads too."""
+        number = random.choice(self.numbers)
+        with self.run.request("update by key") as outcome:
+            changed = self.counters.update_one(key_of(number), {"$inc": {"n": 1}}).modified_count
+            self.run.expect(changed == 1, "counter", f"an update of {number} has changed nothing")
+        self.most[number] += 1
+        self.least[number] += outcome.ok
+        for wanted in [number, *random.sample(self.numbers, 3)]:
+            db = random.choice([self.run.db, self.run.db_without_retries])
+            with self.run.request("read by key"):
+                self.check(list(db.counters.find(key_of(wanted))), "by key", [wanted])
+
+    def check(self, documents: list[Doc], when: str, numbers: list[int] | None = None) -> None:
+        self.run.expect_same([d["_id"] for d in documents], numbers or self.numbers, "counter", f"documents {when}")
         for document in documents:
             number, value = document["_id"], document["n"]
             least, most = self.least[number], self.most[number]
