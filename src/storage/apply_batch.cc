@@ -67,10 +67,7 @@ class ApplyBatchImpl : public ApplyBatch {
     };
     const RawRange range = IndexPoint(copy, index, values);
     for (auto key = entries_.lower_bound(range.min); key != entries_.end() && *key < *range.max; ++key) add(*key);
-    RangeIterator stored(Present()->shared_fatal(), range, rocksdb::ReadOptions(),
-                         [&](const rocksdb::ReadOptions& options) {
-                           return Present()->db()->NewIterator(options, Present()->handle(Family::kIndexes));
-                         });
+    RangeIterator stored(*Present(), Family::kIndexes, range);
     for (; stored.Valid(); stored.Next()) {
       // What this batch has written counts more, and was added above.
       if (!written_.Find(Family::kIndexes, stored.key()).written) add(stored.key());

@@ -1,6 +1,7 @@
 // Cursors: RocksDB iterators with bounds that split each key into its parts.
 #include "common/status.h"
 #include "storage/database.h"
+#include "storage/failed_reads.h"
 
 namespace terrane::storage {
 namespace {
@@ -107,9 +108,16 @@ class OplogCursorImpl final : public ParsingCursor<OplogCursor, ParseOplogKey> {
 
 }  // namespace
 
-RangeIterator::RangeIterator(std::shared_ptr<FatalHandler> fatal, RawRange range, rocksdb::ReadOptions options,
-                             const std::function<rocksdb::Iterator*(const rocksdb::ReadOptions&)>& make, bool backward)
-    : fatal_(std::move(fatal)),
+template <typename Step>
+void RangeIterator::Take(const Step& step) {
+  if (FailedReads::During(step) && hidden_.ok()) hidden_ = CauseOfFailedRead();
+}
+
+RangeIterator::RangeIterator(const Database& database, Family family, RawRange range, rocksdb::ReadOptions options,
+                             bool backward)
+    : database_(database),
+      family_(family),
+      only_memory_(options.read_tier == rocksdb::kBlockCacheTier),
       range_(std::move(range)),
       lower_(ToSlice(range_.min)),
       options_(std::move(options)),
@@ -120,23 +128,48 @@ RangeIterator::RangeIterator(std::shared_ptr<FatalHandler> fatal, RawRange range
     options_.iterate_upper_bound = &upper_;
   }
   options_.auto_prefix_mode = true;
-  StopCounting();
-  iterator_.reset(make(options_));
-  if (backward_) {
-    iterator_->SeekToLast();
-  } else {
-    iterator_->Seek(lower_);
+  if (kIteratorsHideErrors && only_memory_) {
+    // With that tier, a file that is not open leaves no trace. A deadline in the past also prevents all reads.
+    options_.read_tier = rocksdb::kReadAllTier;
+    options_.deadline = std::chrono::microseconds(1);
   }
+  StopCounting();
+  Take([this] { iterator_ = Begin(options_); });
+}
+
+std::unique_ptr<rocksdb::Iterator> RangeIterator::Begin(const rocksdb::ReadOptions& options) const {
+  std::unique_ptr<rocksdb::Iterator> iterator(database_.db()->NewIterator(options, database_.handle(family_)));
+  backward_ ? iterator->SeekToLast() : iterator->Seek(lower_);
+  return iterator;
+}
+
+rocksdb::Status RangeIterator::CauseOfFailedRead() const {
+  if (only_memory_) return rocksdb::Status::Incomplete();
+  if (!iterator_->status().ok()) return iterator_->status();
+  rocksdb::ReadOptions options = options_;
+  options.ignore_range_deletions = true;  // such an iterator hides nothing
+  options.fill_cache = false;
+  const std::unique_ptr<rocksdb::Iterator> again = Begin(options);
+  while (again->Valid()) backward_ ? again->Prev() : again->Next();
+  return again->status().ok() ? rocksdb::Status::IOError("a read has failed, but a second one has not")
+                              : again->status();
+}
+
+void RangeIterator::Next() {
+  Take([this] { backward_ ? iterator_->Prev() : iterator_->Next(); });
 }
 
 void RangeIterator::Seek(std::string_view key) {
-  if (backward_) return iterator_->SeekForPrev(ToSlice(key));
-  iterator_->Seek(key < range_.min ? lower_ : ToSlice(key));
+  Take([&] {
+    backward_ ? iterator_->SeekForPrev(ToSlice(key)) : iterator_->Seek(key < range_.min ? lower_ : ToSlice(key));
+  });
 }
 
 absl::Status RangeIterator::status() const {
-  if (iterator_->status().IsIncomplete() || HasMissed()) return Aborted("not in memory");  // for Reach::kMemory
-  return fatal_->ReadFailed(iterator_->status(), "reading the store");
+  const rocksdb::Status status = hidden_.ok() ? iterator_->status() : hidden_;
+  if (status.ok()) return absl::OkStatus();
+  if (only_memory_) return Aborted("not in memory");
+  return database_.fatal().ReadFailed(status, "reading the store");
 }
 
 std::unique_ptr<DocumentCursor> MakeDocumentCursor(CopyId copy, std::unique_ptr<RangeIterator> iterator,

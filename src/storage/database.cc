@@ -17,6 +17,7 @@
 #include "common/status.h"
 #include "storage/copy_partitioner.h"
 #include "storage/disk_env.h"
+#include "storage/failed_reads.h"
 #include "storage/read_errors.h"
 
 namespace terrane::storage {
@@ -43,6 +44,7 @@ class ErrorListener : public rocksdb::EventListener {
   explicit ErrorListener(std::shared_ptr<FatalHandler> fatal) : fatal_(std::move(fatal)) {}
 
   void OnBackgroundError(rocksdb::BackgroundErrorReason, rocksdb::Status* error) override {
+    if (error->IsShutdownInProgress()) return;  // closing the store has ended a flush
     fatal_->Report(FromRocks(*error, "background work of the store"));
   }
   void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason, rocksdb::Status, bool* auto_recovery) override {
@@ -88,7 +90,8 @@ rocksdb::DBOptions DatabaseOptions(const StoreOptions& options, const std::share
   db.allow_fallocate = false;  // a small file would take the space of a large one while it is written
   db.keep_log_file_num = 3;
   db.info_log_level = rocksdb::WARN_LEVEL;
-  db.statistics = std::make_shared<CacheMisses>();
+  static const auto failed_reads = std::make_shared<FailedReads>();  // cached blocks point to it
+  if (kIteratorsHideErrors) db.statistics = failed_reads;
   db.stats_dump_period_sec = 0;
   db.stats_persist_period_sec = 0;
   return db;
@@ -204,6 +207,7 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
   table.block_cache = cache;
   table.block_size = 16 << 10;
   table.format_version = 5;
+  if (kIteratorsHideErrors) table.read_amp_bytes_per_bit = 1 << 20;
   table.cache_index_and_filter_blocks = false;
   cf.compression = options.format >= 2 ? rocksdb::kZSTD : Compression();
   if (options.format >= 2) cf.compression_opts.level = 1;

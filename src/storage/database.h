@@ -21,7 +21,6 @@
 #include "absl/status/statusor.h"
 #include "common/clock.h"
 #include "common/ids.h"
-#include "storage/cache_misses.h"
 #include "storage/compaction_room.h"
 #include "storage/keys.h"
 #include "storage/store.h"
@@ -99,7 +98,6 @@ class Database {
   rocksdb::ColumnFamilyHandle* handle(Family family) const { return handles_[static_cast<size_t>(family)]; }
   const std::filesystem::path& path() const { return path_; }
   FatalHandler& fatal() const { return *fatal_; }
-  const std::shared_ptr<FatalHandler>& shared_fatal() const { return fatal_; }
 
   // nullopt: there is no such key. With Reach::kMemory, kAborted: only the disk can tell.
   absl::StatusOr<std::optional<std::string>> Get(Family family, std::string_view key,
@@ -168,12 +166,12 @@ class Database {
 // An iterator over a range of a family, with its bounds. It begins with the first key or, backward, with the last one.
 class RangeIterator {
  public:
-  // `make` gets read options with the bounds set. Damage is reported to `fatal`.
-  RangeIterator(std::shared_ptr<FatalHandler> fatal, RawRange range, rocksdb::ReadOptions options,
-                const std::function<rocksdb::Iterator*(const rocksdb::ReadOptions&)>& make, bool backward = false);
+  // `database` must outlive this object. It is told of damage.
+  RangeIterator(const Database& database, Family family, RawRange range, rocksdb::ReadOptions options = {},
+                bool backward = false);
 
-  bool Valid() const { return iterator_->Valid() && !HasMissed(); }
-  void Next() { backward_ ? iterator_->Prev() : iterator_->Next(); }
+  bool Valid() const { return hidden_.ok() && iterator_->Valid(); }
+  void Next();
   // Moves to the first key >= `key` in the range. Backward: to the last one <= `key`.
   void Seek(std::string_view key);
   std::string_view key() const { return iterator_->key().ToStringView(); }
@@ -181,18 +179,21 @@ class RangeIterator {
   absl::Status status() const;
 
  private:
-  bool HasMissed() const {
-    return options_.read_tier == rocksdb::kBlockCacheTier && CacheMisses::OfThisThread() != misses_before_;
-  }
+  template <typename Step>
+  void Take(const Step& step);
+  std::unique_ptr<rocksdb::Iterator> Begin(const rocksdb::ReadOptions& options) const;
+  rocksdb::Status CauseOfFailedRead() const;
 
-  const uint64_t misses_before_ = CacheMisses::OfThisThread();
-  std::shared_ptr<FatalHandler> fatal_;
+  const Database& database_;
+  const Family family_;
+  const bool only_memory_;
   RawRange range_;
   rocksdb::Slice lower_;
   rocksdb::Slice upper_;
   rocksdb::ReadOptions options_;
   const bool backward_;
   std::unique_ptr<rocksdb::Iterator> iterator_;
+  rocksdb::Status hidden_;  // see failed_reads.h
 };
 
 // Make cursors from a RangeIterator. `keep` keeps the data alive from which it reads.

@@ -66,19 +66,16 @@ uint64_t EstimateRange(const Database& database, Family family, const RawRange& 
 absl::StatusOr<std::vector<CopyOnDisk>> CopiesOnDisk(const Database& database) {
   std::map<CopyId, uint64_t> found;
   for (Family family : kCopyFamilies) {
-    rocksdb::ReadOptions options;
-    options.total_order_seek = true;
-    std::unique_ptr<rocksdb::Iterator> iterator(database.db()->NewIterator(options, database.handle(family)));
-    iterator->SeekToFirst();
-    while (iterator->Valid()) {
-      std::optional<CopyId> copy = CopyOfKey(iterator->key().ToStringView());
+    RangeIterator iterator(database, family, {});
+    while (iterator.Valid()) {
+      std::optional<CopyId> copy = CopyOfKey(iterator.key());
       if (!copy) return DataLoss(FamilyName(family), ": a key is too short to name a copy");
       found[*copy] += EstimateRange(database, family, CopyRange(*copy));
       std::optional<std::string> end = CopyEnd(*copy);
       if (!end) break;
-      iterator->Seek(*end);
+      iterator.Seek(*end);
     }
-    TERRANE_RETURN_IF_ERROR(database.fatal().ReadFailed(iterator->status(), StrCat("listing ", FamilyName(family))));
+    TERRANE_RETURN_IF_ERROR(Annotate(iterator.status(), StrCat("listing ", FamilyName(family))));
   }
   std::vector<CopyOnDisk> copies;
   for (const auto& [copy, bytes] : found) copies.push_back({copy, bytes});

@@ -43,15 +43,12 @@ absl::StatusOr<bool> DeleteIfTiny(Database& database, const RawRange& range, con
     if (!database.db()->GetApproximateSizes(database.handle(family), &whole, 1, &bytes).ok() ||
         bytes > kSharedFileBytes)
       return false;
-    rocksdb::ReadOptions options;
-    options.iterate_upper_bound = &whole.limit;
-    options.total_order_seek = true;
-    const std::unique_ptr<rocksdb::Iterator> keys(database.db()->NewIterator(options, database.handle(family)));
-    for (keys->Seek(whole.start); keys->Valid(); keys->Next()) {
+    RangeIterator keys(database, family, {whole.start.ToString(), whole.limit.ToString()});
+    for (; keys.Valid(); keys.Next()) {
       if (batch.Count() == kMostKeys) return false;
-      batch.Delete(database.handle(family), keys->key());
+      batch.Delete(database.handle(family), ToSlice(keys.key()));
     }
-    if (!keys->status().ok()) return false;  // a damaged file can still be dropped as a whole
+    if (!keys.status().ok()) return false;  // a damaged file can still be dropped as a whole
   }
   TERRANE_RETURN_IF_ERROR(database.Write(&batch, "dropping a tiny copy"));
   return true;
@@ -182,10 +179,7 @@ absl::Status Janitor::DropWhole(Database& database, const Drop& drop) {
   for (Family family : kCopyFamilies) {
     TERRANE_RETURN_IF_ERROR(database.DropFiles(family, range.min, end));
     // Delete the remaining keys: those in memtables, at level 0, or in files that contain other copies too.
-    RangeIterator left(database.shared_fatal(), range, rocksdb::ReadOptions(),
-                       [&](const rocksdb::ReadOptions& options) {
-                         return database.db()->NewIterator(options, database.handle(family));
-                       });
+    RangeIterator left(database, family, range);
     if (left.Valid()) rest.DeleteRange(database.handle(family), range.min, end);
     TERRANE_RETURN_IF_ERROR(left.status());
   }
@@ -198,9 +192,7 @@ absl::Status Janitor::DropPart(Database& database, CopyId copy, const KeyRange& 
   auto iterate = [&](Family family, RawRange raw) {
     rocksdb::ReadOptions options;
     options.fill_cache = false;
-    return RangeIterator(database.shared_fatal(), std::move(raw), options, [&](const rocksdb::ReadOptions& bounded) {
-      return database.db()->NewIterator(bounded, database.handle(family));
-    });
+    return RangeIterator(database, family, std::move(raw), options);
   };
 
   // The index entries of this range are spread over the whole index, so look at all entries of the copy (trap T62:

@@ -124,12 +124,7 @@ class ReadViewImpl : public ReadView, public std::enable_shared_from_this<ReadVi
       options.readahead_size = 2 << 20;
       options.fill_cache = false;
     }
-    return std::make_unique<RangeIterator>(
-        database_->shared_fatal(), std::move(range), options,
-        [&](const rocksdb::ReadOptions& bounded) {
-          return database_->db()->NewIterator(bounded, database_->handle(family));
-        },
-        backward);
+    return std::make_unique<RangeIterator>(*database_, family, std::move(range), options, backward);
   }
 
   CopyReferences references_;

@@ -51,10 +51,7 @@ class StoreImpl : public Store {
     std::shared_ptr<Database> database = Present();
     TERRANE_ASSIGN_OR_RETURN(uint64_t applied, database->GetNumber(kAppliedName));
     RawRange range{std::string(kIngestedPrefix), std::string(kIngestedPrefix) + '\xff'};
-    RangeIterator names(database->shared_fatal(), range, rocksdb::ReadOptions(),
-                        [&](const rocksdb::ReadOptions& options) {
-                          return database->db()->NewIterator(options, database->handle(Family::kState));
-                        });
+    RangeIterator names(*database, Family::kState, range);
     std::map<std::string, uint64_t> kept;
     for (; names.Valid(); names.Next()) {
       // Versions without replica sets stored no position.

@@ -100,6 +100,39 @@ TEST_F(SegmentTest, ACursorInMemoryDoesNotSkipAFileThatIsNotThere) {
   EXPECT_EQ(cursor->status().code(), absl::StatusCode::kAborted);
 }
 
+// After a start with a limit of open files, RocksDB opens most files only when they are needed.
+TEST_F(SegmentTest, ACursorInMemoryDoesNotSkipAFileThatIsNotOpen) {
+  constexpr int kFiles = 24;
+  ASSERT_NO_FATAL_FAILURE(Open());
+  for (uint64_t n = 0; n < kFiles; ++n) ASSERT_OK(store_->Ingest(Build(kCopy, n, n + 1, "v").files));
+  ASSERT_OK(store_->MakeDurable());
+  store_.reset();
+  ASSERT_NO_FATAL_FAILURE(Open());
+  int cached = 1;
+  for (const auto warm = View(kCopy)->Documents(kCopy, KeyRange()); cached <= kFiles; warm->Next(), ++cached) {
+    const auto cursor = store_->View(kCopy, Reach::kMemory).value()->Documents(kCopy, KeyRange());
+    int read = 0;
+    for (; cursor->Valid(); cursor->Next()) ++read;
+    ASSERT_EQ(read, cached);
+    ASSERT_EQ(cursor->status().code(), cached < kFiles ? absl::StatusCode::kAborted : absl::StatusCode::kOk) << cached;
+  }
+}
+
+TEST_F(SegmentTest, ACursorDoesNotSkipAFileWhoseFirstBlockIsDamaged) {
+  ASSERT_NO_FATAL_FAILURE(Open());
+  const BuiltSegment second = Build(kCopy, 10, 20, "v");
+  std::fstream file(store_->SegmentPath(second.files[0].name));  // the store links it
+  ASSERT_OK(store_->Ingest(Build(kCopy, 0, 10, "v").files));
+  ASSERT_OK(store_->Ingest(second.files));
+  ASSERT_TRUE(file << "damage" << std::flush);
+  for (const bool for_scan : {true, false}) {
+    const auto cursor = View(kCopy)->Documents(kCopy, KeyRange(), for_scan);
+    while (cursor->Valid()) cursor->Next();
+    EXPECT_EQ(cursor->status().code(), absl::StatusCode::kDataLoss);
+    EXPECT_THAT(cursor->status().ToString(), HasSubstr(".sst"));
+  }
+}
+
 // The entry was applied, the process died before digest and progress were written: the same files once more.
 TEST_F(SegmentTest, T61_AReplayedIngestHasTheSameEffect) {
   ASSERT_NO_FATAL_FAILURE(Open());
