@@ -7,7 +7,7 @@ Dump = dict[str, dict[Any, Doc]]  # collection -> _id -> document
 Step = Callable[[], None]
 
 SHARDS = ["s1", "s2", "s3"]
-ACCOUNTS, BALANCE, GROUP, ITEMS, STILL, SPREAD = 30, 100, 40, 150, 3000, 50
+ACCOUNTS, BALANCE, GROUP, GROUPS, ITEMS, STILL, SPREAD = 30, 100, 40, 4, 150, 3000, 50
 STUCK_SECONDS = 90
 KEYS: list[Doc] = [{"a": 1}, {"a": "hashed"}, {"_id": 1}, {"_id": "hashed"}, {"b": 1, "a": 1}]
 SHARDED = ["accounts", "ledger", "counters", "items", "still", "seats", "expiring", "products"]

@@ -7,7 +7,7 @@ from datetime import datetime, timezone
 from random import Random
 
 from cluster import findings_in
-from dataset import Doc, GROUP, INDEXES, KEYS, SHARDED, SHARDS, STILL, STUCK_SECONDS, UNSHARDED, key_of
+from dataset import Doc, GROUP, GROUPS, INDEXES, KEYS, SHARDED, SHARDS, STILL, STUCK_SECONDS, UNSHARDED, key_of
 from run import Run
 
 
@@ -41,7 +41,7 @@ class Operator:
         if random.random() < 0.4:  # otherwise the next step meets the last one
             self.name = random.choice(SHARDED + UNSHARDED + ["accounts", "counters", "items", "still", "products", "products"])
         name, full = self.name, f"t.{self.name}"
-        point = key_of(random.randrange(STILL if name == "still" else 3 * GROUP))
+        point = key_of(random.randrange(STILL if name == "still" else GROUPS * GROUP))
         key = {"_id": 0}
         with self.run.request("read config"):
             entry = self.run.db.client.config.collections.find_one({"_id": full})

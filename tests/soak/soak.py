@@ -22,7 +22,7 @@ from typing import Any
 
 from builds import examine_builds
 from cluster import Cluster
-from dataset import ACCOUNTS, BALANCE, Doc, Dump, GROUP, INDEXES, KEYS, SHARDED, STILL, STUCK_SECONDS, UNSHARDED, key_of, still_document
+from dataset import ACCOUNTS, BALANCE, Doc, Dump, GROUP, GROUPS, INDEXES, KEYS, SHARDED, STILL, STUCK_SECONDS, UNSHARDED, key_of, still_document
 from faults import FAULTS, Faults
 from operations import Operator
 from products import Products
@@ -39,7 +39,7 @@ def fill(run: Run, products: Products) -> None:
     for setting, value in ("rest_seconds", 10), ("merge_after_seconds", 30), ("least_mb", 1):
         run.cluster.ask("settings", "set", f"balancer.{setting}", value)
     db.accounts.insert_many([key_of(n) | {"balance": BALANCE} for n in range(ACCOUNTS)], ordered=False)
-    db.counters.insert_many([key_of(n) | {"group": n // GROUP, "n": 0} for n in range(3 * GROUP)], ordered=False)
+    db.counters.insert_many([key_of(n) | {"group": n // GROUP, "n": 0} for n in range(GROUPS * GROUP)], ordered=False)
     db.still.insert_many(map(still_document, range(STILL)), ordered=False)
     products.fill(random)
     for name in UNSHARDED:
@@ -78,7 +78,7 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
     with Cluster(options.terrane, directory / "live", options.replicas, options.faults) as cluster:
         run = Run(cluster, options)
         stream, operator, bank, unique, items = Stream(run), Operator(run), Bank(run), Unique(run), Items(run)
-        counters = [Counters(run, 0, run.db), Counters(run, 1, run.db_without_retries), Counters(run, 2, run.db)]
+        counters = [Counters(run, group, run.db_without_retries if group == 1 else run.db) for group in range(GROUPS)]
         renewed: set[int] = set()
         products = Products(run)
         fill(run, products)
@@ -88,7 +88,8 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
                 run.db.command("noSuchCommand")
         steps: list[tuple[Callable[[Random], None], float]] = [
             (bank.transfer, 0.3), (bank.transfer, 0.3), (bank.audit, 1), (counters[0].step, 0.2), (counters[1].step, 0.2),
-            (counters[2].step_by_key, 0.1), (items.step, 1), (products.step, 2), (partial(read_slowly, run), 1), (partial(read_slowly, run), 1),
+            (counters[2].step_by_key, 0.1), (counters[3].step_by_key, 0.1),
+            (items.step, 1), (products.step, 2), (partial(read_slowly, run), 1), (partial(read_slowly, run), 1),
             (partial(write_output, run), 15), (partial(write_expiring, run, renewed), 1),
             (lambda _: stream.read(), 1), (operator.step, 1), (operator.step, 1), (operator.drain, 1), (Faults(run, operator).step, 1)]
         threads = [run.repeat(f"thread {n}", bound(step), slowness)

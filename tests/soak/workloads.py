@@ -10,7 +10,7 @@ from pymongo import ReturnDocument, UpdateOne
 from pymongo.client_session import ClientSession
 from pymongo.errors import DuplicateKeyError
 
-from dataset import ACCOUNTS, BALANCE, Doc, Dump, GROUP, ITEMS, SPREAD, STILL, Step, key_of
+from dataset import ACCOUNTS, BALANCE, Doc, Dump, GROUP, GROUPS, ITEMS, SPREAD, STILL, Step, key_of
 from run import Run
 
 
@@ -281,7 +281,7 @@ def write_output(run: Run, random: Random) -> None:
             run.db.draft.rename(target := "report", dropTarget=True)
         if run.plant("output"):
             run.db[target].delete_one({"_id": 0})
-        run.expect_same(run.db[target].find(), [{"_id": g, "n": GROUP, "stamp": stamp} for g in (0, 1)], "output", kind)
+        run.expect_same(run.db[target].find(), [{"_id": g, "n": GROUP, "stamp": stamp} for g in range(GROUPS)], "output", kind)
 
 
 def write_expiring(run: Run, renewed: set[int], random: Random) -> None:
