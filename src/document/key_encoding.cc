@@ -113,7 +113,7 @@ Tag TagOf(ValueView value) {
 void AppendNumberBody(const CanonicalNumber& number, std::string* out) {
   if (number.klass == CanonicalNumber::Class::kNaN || number.klass == CanonicalNumber::Class::kZero) return;
   size_t start = out->size();
-  AppendBig(std::bit_cast<uint64_t>(number.floor), out);
+  AppendLittle(__builtin_bswap64(std::bit_cast<uint64_t>(number.floor)), out);
   out->push_back(number.exact ? 0 : 1);
   if (!number.exact) {
     AppendBig(static_cast<uint16_t>(number.exponent + kExponentOffset), out);

@@ -233,7 +233,10 @@ Value Value::MaxKey() {
   return {Type::kMaxKey, ""};
 }
 
-std::optional<size_t> ValueSize(Type type, std::string_view rest) {
+namespace {
+
+// Loops over fields need it inline: a returned optional goes through memory.
+[[gnu::always_inline]] inline std::optional<size_t> SizeOfValue(Type type, std::string_view rest) {
   auto fixed = [&](size_t size) { return size <= rest.size() ? std::optional(size) : std::nullopt; };
   auto prefixed = [&](size_t least, size_t extra) -> std::optional<size_t> {
     if (rest.size() < 4) return std::nullopt;
@@ -283,30 +286,45 @@ std::optional<size_t> ValueSize(Type type, std::string_view rest) {
   return std::nullopt;
 }
 
+std::string_view BytesOfElements(std::string_view bson) {
+  const size_t size = LoadLittle<uint32_t>(bson);
+  return size < 5 || size > bson.size() ? "" : bson.substr(4, size - 5);
+}
+
+// Takes the first element from `rest`. False: there is none, or it is cut off.
+[[gnu::always_inline]] inline bool TakeElement(std::string_view* rest, Field* field) {
+  size_t name_end = 1;  // names are too short for memchr
+  while (name_end < rest->size() && (*rest)[name_end] != '\0') ++name_end;
+  if (name_end >= rest->size()) return false;
+  const char* const begin = rest->data();
+  const auto type = static_cast<Type>(static_cast<uint8_t>(*begin));
+  const std::string_view after(begin + name_end + 1, rest->size() - name_end - 1);
+  const std::optional<size_t> size = SizeOfValue(type, after);
+  if (!size) return false;
+  *field = {.name = {begin + 1, name_end - 1},
+            .value = ValueView(type, {after.data(), *size}),
+            .element = {begin, name_end + 1 + *size}};
+  rest->remove_prefix(field->element.size());
+  return true;
+}
+
+}  // namespace
+
+std::optional<size_t> ValueSize(Type type, std::string_view rest) {
+  return SizeOfValue(type, rest);
+}
+
 Fields::Iterator Fields::begin() const {
-  size_t size = LoadLittle<uint32_t>(bson_);
-  if (size < 5 || size > bson_.size()) return Iterator("");
-  return Iterator(bson_.substr(4, size - 5));
+  return Iterator(BytesOfElements(bson_));
 }
 
 void Fields::Iterator::Read() {
-  done_ = true;
-  if (rest_.empty()) return;
-  size_t name_end = rest_.find('\0', 1);
-  if (name_end == rest_.npos) return;
-  Type type = static_cast<Type>(static_cast<uint8_t>(rest_[0]));
-  std::string_view after = rest_.substr(name_end + 1);
-  std::optional<size_t> size = ValueSize(type, after);
-  if (!size) return;
-  field_ = {.name = rest_.substr(1, name_end - 1),
-            .value = ValueView(type, after.substr(0, *size)),
-            .element = rest_.substr(0, name_end + 1 + *size)};
-  rest_ = after.substr(*size);
-  done_ = false;
+  done_ = !TakeElement(&rest_, &field_);
 }
 
 std::optional<ValueView> FindDirect(std::string_view bson, std::string_view name) {
-  for (const Field& field : Fields(bson)) {
+  Field field;
+  for (std::string_view rest = BytesOfElements(bson); TakeElement(&rest, &field);) {
     if (field.name == name) return field.value;
   }
   return std::nullopt;

@@ -1,5 +1,6 @@
 // Computes the entries of a document.
 #include <algorithm>
+#include <span>
 
 #include "absl/container/inlined_vector.h"
 #include "common/status.h"
@@ -11,6 +12,8 @@ namespace {
 
 // Where an indexed field stands while the document is searched for it.
 struct FieldPlace {
+  FieldPlace(std::string_view whole, std::string_view path) : document(whole), rest(path) {}
+
   std::string_view document;       // in which to look for `rest`
   std::string_view rest;           // of the path
   std::optional<ValueView> value;  // set: found
@@ -68,6 +71,7 @@ class IndexKey::Entry {
     }
     if (in_array == nullptr) return AddValues(places);
     out_.arrays = true;
+    out_.values.reserve(8);
     const std::string_view array = *in_array->array;
     const auto enter = [&](ValueView element) {
       FieldPlaces inside = places;
@@ -100,7 +104,7 @@ class IndexKey::Entry {
                                " bytes, and the limit is ", kMaxIndexedBytes);
       }
       if (!index_.parts_[i].descending) continue;
-      for (size_t byte = begin; byte < values.size(); ++byte) values[byte] = static_cast<char>(~values[byte]);
+      for (char& byte : std::span(values).subspan(begin)) byte = static_cast<char>(~byte);
     }
     if (out_.values.size() == kMaxIndexEntries) {
       return InvalidArgument("the array of an indexed field has more than ", kMaxIndexEntries, " elements");
@@ -117,8 +121,7 @@ absl::StatusOr<IndexKey::Entries> IndexKey::EntriesOf(std::string_view document)
   Entries entries;
   if (filter_ && !filter_->Matches(document)) return entries;
   FieldPlaces places;
-  places.reserve(parts_.size());
-  for (const Part& part : parts_) places.push_back({.document = document, .rest = part.path, .value = {}, .array = {}});
+  for (const Part& part : parts_) places.emplace_back(document, part.path);
   TERRANE_RETURN_IF_ERROR(Entry(this, &entries).Add(places));
   if (entries.values.size() > 1) {
     std::ranges::sort(entries.values);
