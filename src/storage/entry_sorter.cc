@@ -8,11 +8,13 @@
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
+#include <numeric>
 #include <span>
 #include <system_error>
 
 #include "common/crc32c.h"
 #include "common/status.h"
+#include "storage/joined.h"
 #include "storage/views.h"
 
 namespace terrane::storage {
@@ -23,12 +25,6 @@ constexpr size_t kSizesOfRecord = sizeof(uint16_t) + sizeof(uint32_t);
 constexpr size_t kRunBlock = size_t{4} << 10;  // begins with the CRC of the rest; the last one of a run is shorter
 constexpr size_t kRunBlockData = kRunBlock - sizeof(uint32_t);
 constexpr size_t kMostRunBuffer = size_t{128} << 10;
-
-template <typename Number>
-void AppendRaw(size_t value, std::string* out) {
-  const auto number = static_cast<Number>(value);
-  out->append(reinterpret_cast<const char*>(&number), sizeof(number));
-}
 
 template <typename Number>
 size_t LoadRaw(const char* bytes) {
@@ -49,6 +45,29 @@ uint64_t WordAt(std::string_view record, size_t offset) {
 
 constexpr auto kRunIsLater = [](const auto* a, const auto* b) { return a->record > b->record; };
 
+// A radix sort that passes over the bytes in which no words differ. It is stable, so entries with equal values stay in the
+// order of their documents, and need no further sort.
+template <typename Reference>
+void SortByWord(std::span<Reference> group, std::vector<Reference>* spare) {
+  constexpr size_t kLeastForRadix = 200;
+  if (group.size() < kLeastForRadix)
+    return std::sort(group.begin(), group.end(), [](const auto& a, const auto& b) { return a.word < b.word; });
+  uint64_t differing = 0;
+  for (const Reference& one : group) differing |= one.word ^ group[0].word;
+  if (spare->size() < group.size()) spare->resize(group.size());
+  std::span<Reference> from = group;
+  std::span<Reference> to = std::span(*spare).first(group.size());
+  for (int shift = 0; shift < 64; shift += 8) {
+    if ((differing >> shift & 0xff) == 0) continue;
+    std::array<uint32_t, 257> starts{};
+    for (const Reference& one : from) ++starts[(one.word >> shift & 0xff) + 1];
+    std::partial_sum(starts.begin(), starts.end(), starts.begin());
+    for (const Reference& one : from) to[starts[one.word >> shift & 0xff]++] = one;
+    std::swap(from, to);
+  }
+  if (from.data() != group.data()) std::ranges::copy(from, group.begin());
+}
+
 }  // namespace
 
 EntrySorter::~EntrySorter() {
@@ -57,26 +76,34 @@ EntrySorter::~EntrySorter() {
 
 absl::Status EntrySorter::Add(const Entry& entry) {
   const size_t size = 1 + entry.values.size() + entry.shard_key.size() + entry.id.size() + kSizesOfRecord;
-  if (arena_.size() + size + references_.size() * sizeof(Reference) > memory_) TERRANE_RETURN_IF_ERROR(Spill());
-  references_.push_back({.offset = static_cast<uint32_t>(arena_.size()), .size = static_cast<uint32_t>(size)});
-  arena_.push_back(static_cast<char>(entry.index));
-  arena_.append(entry.values).append(entry.shard_key).append(entry.id);
-  AppendRaw<uint16_t>(entry.values.size(), &arena_);
-  AppendRaw<uint32_t>(entry.shard_key.size(), &arena_);
+  if (used_ + size + 2 * references_.size() * sizeof(Reference) > memory_) TERRANE_RETURN_IF_ERROR(Spill());
+  if (arena_.empty()) arena_.reserve(memory_);  // the pages cost nothing until they are written
+  references_.push_back({.offset = static_cast<uint32_t>(used_), .size = static_cast<uint32_t>(size)});
+  used_ = JoinAt(used_, &arena_, NativeBytes<uint8_t>(entry.index), entry.values, entry.shard_key, entry.id,
+                 NativeBytes<uint16_t>(entry.values.size()), NativeBytes<uint32_t>(entry.shard_key.size()));
   return absl::OkStatus();
+}
+
+void EntrySorter::PrefetchAfter(const Reference& reference) const {
+  constexpr int kAhead = 16;
+  if (&references_.back() - &reference < kAhead) return;
+  const std::string_view record = RecordOf((&reference)[kAhead]);
+  __builtin_prefetch(&record.front());
+  __builtin_prefetch(&record.back());
 }
 
 // Sorts by eight bytes, and each group of equal ones by the next eight. So comparisons do not miss the cache.
 void EntrySorter::Sort() {
   std::vector<std::pair<std::span<Reference>, size_t>> open;  // sorted by the word at this offset
+  std::vector<Reference> spare;
   const auto sort = [&](std::span<Reference> group, size_t offset) {
     bool any = false;
     for (Reference& one : group) {
+      PrefetchAfter(one);
       one.word = WordAt(RecordOf(one), offset);
       any = any || one.size > offset;
     }
-    if (!std::ranges::is_sorted(group, {}, &Reference::word))
-      std::ranges::sort(group, [](const Reference& a, const Reference& b) { return a.word < b.word; });
+    if (!std::ranges::is_sorted(group, {}, &Reference::word)) SortByWord(group, &spare);
     if (any) open.emplace_back(group, offset);
   };
   sort(references_, 0);
@@ -116,28 +143,29 @@ absl::Status EntrySorter::Write(std::string_view bytes) {
 
 absl::Status EntrySorter::Spill() {
   if (references_.empty()) return absl::OkStatus();
-  TERRANE_RETURN_IF_ERROR(check_room_(arena_.size() + references_.size() * sizeof(uint32_t)));
+  TERRANE_RETURN_IF_ERROR(check_room_(used_ + references_.size() * sizeof(uint32_t)));
   Sort();
   runs_.emplace_back().offset = file_bytes_;
   std::string records;
+  size_t filled = 0;
   std::string blocks;
   for (const Reference& one : references_) {
-    AppendRaw<uint32_t>(one.size, &records);
-    records.append(RecordOf(one));
+    PrefetchAfter(one);
+    filled = JoinAt(filled, &records, NativeBytes<uint32_t>(one.size), RecordOf(one));
     const bool is_last = &one == &references_.back();
-    if (records.size() < kMostRunBuffer && !is_last) continue;
-    const size_t end = records.size() - (is_last ? 0 : records.size() % kRunBlockData);
-    for (size_t at = 0; at < end; at += kRunBlockData) {
-      const std::string_view data = std::string_view(records).substr(at, kRunBlockData);
-      AppendRaw<uint32_t>(Crc32c(data), &blocks);
-      blocks.append(data);
+    if (filled < kMostRunBuffer && !is_last) continue;
+    const std::string_view whole(records.data(), filled - (is_last ? 0 : filled % kRunBlockData));
+    size_t bytes = 0;
+    for (size_t at = 0; at < whole.size(); at += kRunBlockData) {
+      const std::string_view data = whole.substr(at, kRunBlockData);
+      bytes = JoinAt(bytes, &blocks, NativeBytes<uint32_t>(Crc32c(data)), data);
     }
-    TERRANE_RETURN_IF_ERROR(Write(blocks));
-    records.erase(0, end);
-    blocks.clear();
+    TERRANE_RETURN_IF_ERROR(Write({blocks.data(), bytes}));
+    filled -= whole.size();
+    std::memmove(records.data(), &records[whole.size()], filled);
   }
   runs_.back().end = file_bytes_;
-  arena_.clear();
+  used_ = 0;
   references_.clear();
   return absl::OkStatus();
 }
@@ -183,6 +211,7 @@ absl::Status EntrySorter::Finish() {
     return Next();
   }
   TERRANE_RETURN_IF_ERROR(Spill());
+  arena_.clear();
   arena_.shrink_to_fit();
   references_.shrink_to_fit();
   for (Run& run : runs_) {
@@ -197,15 +226,21 @@ absl::Status EntrySorter::Finish() {
 absl::Status EntrySorter::Next() {
   current_ = {};
   if (runs_.empty()) {
-    if (next_ < references_.size()) current_ = RecordOf(references_[next_++]);
+    if (next_ == references_.size()) return absl::OkStatus();
+    PrefetchAfter(references_[next_]);
+    current_ = RecordOf(references_[next_++]);
     return absl::OkStatus();
   }
-  std::ranges::pop_heap(heap_, kRunIsLater);
-  TERRANE_RETURN_IF_ERROR(Advance(heap_.back()));
-  if (heap_.back()->record.empty()) {
+  TERRANE_RETURN_IF_ERROR(Advance(heap_.front()));
+  if (heap_.front()->record.empty()) {
+    heap_.front() = heap_.back();
     heap_.pop_back();
-  } else {
-    std::ranges::push_heap(heap_, kRunIsLater);
+  }
+  // The same run often stays in front. pop_heap and push_heap would move it down and up again.
+  for (size_t at = 0, child = 1; child < heap_.size(); at = child, child = 2 * at + 1) {
+    if (child + 1 < heap_.size() && kRunIsLater(heap_[child], heap_[child + 1])) ++child;
+    if (!kRunIsLater(heap_[at], heap_[child])) break;
+    std::swap(heap_[at], heap_[child]);
   }
   if (!heap_.empty()) current_ = heap_.front()->record;
   return absl::OkStatus();

@@ -25,7 +25,7 @@ class EntrySorter {
   };
   using CheckRoom = std::function<absl::Status(uint64_t bytes)>;
 
-  // The merge needs 8 KiB for each run, so 16 MiB are enough for about 25 GB. `check_room` is asked before each run.
+  // The merge needs 8 KiB for each run, so 16 MiB are enough for about 20 GB. `check_room` is asked before each run.
   EntrySorter(std::filesystem::path directory, size_t memory, CheckRoom check_room)
       : directory_(std::move(directory)), memory_(memory), check_room_(std::move(check_room)) {}
   ~EntrySorter();
@@ -58,6 +58,8 @@ class EntrySorter {
   };
 
   std::string_view RecordOf(const Reference& reference) const { return {&arena_[reference.offset], reference.size}; }
+  // Sorted references point all over the arena, so a loop asks for a later record in advance.
+  void PrefetchAfter(const Reference& reference) const;
   void Sort();
   absl::Status Spill();
   absl::Status Write(std::string_view bytes);
@@ -70,6 +72,7 @@ class EntrySorter {
   const size_t memory_;
   const CheckRoom check_room_;
   std::string arena_;
+  size_t used_ = 0;  // of the arena
   std::vector<Reference> references_;
   size_t next_ = 0;  // of references_, if there is no file
   int file_ = -1;

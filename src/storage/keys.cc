@@ -1,6 +1,10 @@
 #include "storage/keys.h"
 
+#include <endian.h>
+
 #include <cstring>
+
+#include "storage/joined.h"
 
 namespace terrane::storage {
 namespace {
@@ -8,12 +12,12 @@ namespace {
 constexpr char kFirstOrder = 0;
 constexpr char kSecondOrder = 1;
 
-void Append32(uint32_t value, std::string* out) {
-  for (int shift = 24; shift >= 0; shift -= 8) out->push_back(static_cast<char>(value >> shift));
+std::array<char, 4> Big32(uint64_t value) {
+  return NativeBytes<uint32_t>(htobe32(static_cast<uint32_t>(value)));
 }
 
-void Append64(uint64_t value, std::string* out) {
-  for (int shift = 56; shift >= 0; shift -= 8) out->push_back(static_cast<char>(value >> shift));
+std::array<char, 8> Big64(uint64_t value) {
+  return NativeBytes<uint64_t>(htobe64(value));
 }
 
 uint32_t Load32(const char* bytes) {
@@ -24,6 +28,7 @@ uint32_t Load32(const char* bytes) {
 
 uint64_t Load(std::string_view bytes) {
   uint64_t value = 0;
+  if (bytes.size() == 4) return Load32(bytes.data());
   for (char c : bytes) value = value << 8 | static_cast<uint8_t>(c);
   return value;
 }
@@ -84,9 +89,7 @@ RawRange Within(CopyId copy, std::string_view tag, const KeyRange& range) {
 }  // namespace
 
 std::string CopyPrefix(CopyId copy) {
-  std::string out;
-  Append32(copy.value(), &out);
-  return out;
+  return Joined(Big32(copy.value()));
 }
 
 std::optional<std::string> CopyEnd(CopyId copy) {
@@ -108,21 +111,14 @@ RawRange DocumentRange(CopyId copy, const KeyRange& range) {
 }
 
 RawRange IndexRange(CopyId copy, uint32_t index, const KeyRange& values) {
-  RawRange raw{CopyPrefix(copy), CopyPrefix(copy)};
-  Append32(index, &raw.min);
-  raw.min.append(values.min);
   // Ids of indexes are small numbers, so there is always a next one.
-  Append32(values.max ? index : index + 1, &*raw.max);
-  raw.max->append(values.max.value_or(""));
-  return raw;
+  return {Joined(Big32(copy.value()), Big32(index), values.min),
+          Joined(Big32(copy.value()), Big32(values.max ? index : index + 1), values.max.value_or(""))};
 }
 
 RawRange IndexPoint(CopyId copy, uint32_t index, std::string_view values) {
-  RawRange raw{CopyPrefix(copy), std::nullopt};
-  Append32(index, &raw.min);
-  raw.min.append(values);
-  raw.max = AfterPrefix(raw.min);
-  return raw;
+  const std::string prefix = Joined(Big32(copy.value()), Big32(index), values);
+  return {prefix, AfterPrefix(prefix)};
 }
 
 RawRange RetryRange(CopyId copy, const KeyRange& range) {
@@ -135,66 +131,35 @@ RawRange RetrySecondRange(CopyId copy) {
 
 RawRange RetrySecondRange(CopyId copy, std::string_view session, int64_t statement) {
   RawRange raw;
-  raw.min = CopyPrefix(copy);
-  raw.min.push_back(kSecondOrder);
-  raw.min.append(session);
-  Append64(static_cast<uint64_t>(statement), &raw.min);
+  raw.min = Joined(Big32(copy.value()), std::array{kSecondOrder}, session, Big64(static_cast<uint64_t>(statement)));
   raw.max = AfterPrefix(raw.min);
   return raw;
 }
 
 std::string DocumentKey(CopyId copy, std::string_view shard_key, std::string_view id) {
-  std::string out;
-  out.reserve(8 + shard_key.size() + id.size());
-  Append32(copy.value(), &out);
-  out.append(shard_key).append(id);
-  Append32(static_cast<uint32_t>(shard_key.size()), &out);
-  return out;
+  return Joined(Big32(copy.value()), shard_key, id, Big32(shard_key.size()));
 }
 
 std::string RetryKey(CopyId copy, std::string_view shard_key, std::string_view id, std::string_view session,
                      int64_t statement) {
-  std::string out;
-  out.reserve(21 + shard_key.size() + id.size() + session.size());
-  Append32(copy.value(), &out);
-  out.push_back(kFirstOrder);
-  out.append(shard_key).append(id).append(session);
-  Append64(static_cast<uint64_t>(statement), &out);
-  Append32(static_cast<uint32_t>(shard_key.size()), &out);
-  Append32(static_cast<uint32_t>(session.size()), &out);
-  return out;
+  return Joined(Big32(copy.value()), std::array{kFirstOrder}, shard_key, id, session,
+                Big64(static_cast<uint64_t>(statement)), Big32(shard_key.size()), Big32(session.size()));
 }
 
 std::string RetrySecondKey(CopyId copy, std::string_view shard_key, std::string_view id, std::string_view session,
                            int64_t statement) {
-  std::string out;
-  out.reserve(21 + shard_key.size() + id.size() + session.size());
-  Append32(copy.value(), &out);
-  out.push_back(kSecondOrder);
-  out.append(session);
-  Append64(static_cast<uint64_t>(statement), &out);
-  out.append(shard_key).append(id);
-  Append32(static_cast<uint32_t>(session.size()), &out);
-  Append32(static_cast<uint32_t>(shard_key.size()), &out);
-  return out;
+  return Joined(Big32(copy.value()), std::array{kSecondOrder}, session, Big64(static_cast<uint64_t>(statement)),
+                shard_key, id, Big32(session.size()), Big32(shard_key.size()));
 }
 
 std::string IndexKey(CopyId copy, uint32_t index, std::string_view values, std::string_view shard_key,
                      std::string_view id) {
-  std::string out;
-  out.reserve(16 + values.size() + shard_key.size() + id.size());
-  Append32(copy.value(), &out);
-  Append32(index, &out);
-  out.append(values).append(shard_key).append(id);
-  Append32(static_cast<uint32_t>(values.size()), &out);
-  Append32(static_cast<uint32_t>(shard_key.size()), &out);
-  return out;
+  return Joined(Big32(copy.value()), Big32(index), values, shard_key, id, Big32(values.size()),
+                Big32(shard_key.size()));
 }
 
 std::string OplogKey(Position position) {
-  std::string out;
-  Append64(position.value(), &out);
-  return out;
+  return Joined(Big64(position.value()));
 }
 
 // Scans call this for each document.

@@ -121,7 +121,7 @@ class ReadViewImpl : public ReadView, public std::enable_shared_from_this<ReadVi
     options.snapshot = snapshot_;
     if (reach_ == Reach::kMemory) options.read_tier = rocksdb::kBlockCacheTier;
     if (for_scan) {
-      options.readahead_size = 2 << 20;
+      options.readahead_size = 256 << 10;  // fits into the cache of a core
       options.fill_cache = false;
     }
     return std::make_unique<RangeIterator>(*database_, family, std::move(range), options, backward);

@@ -131,7 +131,7 @@ class SegmentWriterImpl : public SegmentWriter {
 
   absl::Status WriteSorted(SortedKeys* sorted) {
     if (sorted->keys.empty()) return absl::OkStatus();
-    std::sort(sorted->keys.begin(), sorted->keys.end());
+    if (!std::ranges::is_sorted(sorted->keys)) std::ranges::sort(sorted->keys);
     sorted->keys.erase(std::unique(sorted->keys.begin(), sorted->keys.end()), sorted->keys.end());
     std::unique_ptr<OpenFile> file;
     for (const std::string& key : sorted->keys) TERRANE_RETURN_IF_ERROR(Put(&file, sorted->family, key, {}));

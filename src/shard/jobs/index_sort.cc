@@ -4,6 +4,7 @@
 
 #include "common/status.h"
 #include "common/units.h"
+#include "storage/joined.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -140,10 +141,9 @@ absl::Status IndexSort::WriteEntry(const Target& target, const EntryPlace& place
     file_bytes_ = 0;
   }
   file_bytes_ += BytesOfEntry(place);
-  v1::IndexPlace& last = *file_step_.mutable_last();
-  last.mutable_values()->assign(place.values);
-  last.mutable_shard_key()->assign(place.shard_key);
-  last.mutable_id()->assign(place.id);
+  storage::JoinAt(0, &last_bytes_, place.values, place.shard_key, place.id);
+  const char* const key = last_bytes_.data() + place.values.size();
+  last_ = {{last_bytes_.data(), key}, {key, place.shard_key.size()}, {key + place.shard_key.size(), place.id.size()}};
   return file_->AddIndexEntry(target.index.prefix(), place.values, place.shard_key, place.id);
 }
 
@@ -167,6 +167,7 @@ absl::Status IndexSort::WriteFiles(Slice* slice) {
   if (file_ != nullptr) {
     TERRANE_ASSIGN_OR_RETURN(const storage::BuiltSegment built, std::exchange(file_, nullptr)->Finish());
     for (const storage::SegmentFile& file : built.files) storage::ToProto(file, file_step_.add_files());
+    *file_step_.mutable_last() = SavePlace(last_);
     slice->step = target.last_file = file_step_;
   } else if (target.now != nullptr) {
     slice->step = StepFor(target, v1::IndexBuildStep::END_INGEST);

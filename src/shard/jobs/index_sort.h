@@ -82,6 +82,8 @@ class IndexSort {
   std::unique_ptr<storage::SegmentWriter> file_;
   terrane::v1::IndexBuildStep file_step_;
   size_t file_bytes_ = 0;
+  EntryPlace last_;  // of the file; points into the next one
+  std::string last_bytes_;
 };
 
 }  // namespace terrane::shard
