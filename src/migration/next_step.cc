@@ -266,8 +266,8 @@ void StageContext::WakeAt(MonotonicTime when) {
 }
 
 MonotonicTime StageContext::PollInterval(milliseconds least, milliseconds most) const {
-  // The end of the work is noticed at most 10 ms late, or a fortieth of its time.
-  constexpr MonotonicTime kLittle = milliseconds(10);
+  // The end of the work is noticed at most 25 ms late, or a fortieth of its time.
+  constexpr MonotonicTime kLittle = milliseconds(25);
   const MonotonicTime lasted = seen.now - seen.stage_seen;
   // There is rarely news before the target has logged an entry, and a busy target should not be asked in vain.
   const MonotonicTime useful = std::max(lasted / 10, std::chrono::duration_cast<MonotonicTime>(seen.target_step));

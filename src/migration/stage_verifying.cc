@@ -22,6 +22,7 @@ constexpr MonotonicTime kMeasureInterval = milliseconds(500);
 // For a way back that waits for a wish: between two questions to the standby, and between two moves of the pin.
 constexpr milliseconds kStandbyInterval(1000);
 constexpr MonotonicTime kPinInterval = std::chrono::seconds(10);
+constexpr milliseconds kUsualInterval(100);
 constexpr MonotonicTime kFreshLocks = milliseconds(500);
 
 std::string ToMs(Milliseconds time) {
@@ -101,8 +102,10 @@ bool HasIndexes(StageContext& context) {
     StrAppend(&doing, ": ", told->documents_added(), " of ", told->documents(), " documents");
   if (told && !told->waiting().empty()) StrAppend(&doing, "; ", told->waiting());
   context.Wait(std::move(doing));
+  const milliseconds left(told ? told->left_ms() : 0);
   context.Poll(StepKind::kSetIndexes, record.target(), context.IndexesRequest(),
-               context.PollInterval(milliseconds(2), milliseconds(200)));
+               left.count() > 0 ? std::clamp(left / 3, milliseconds(10), milliseconds(200))
+                                : context.PollInterval(milliseconds(2), milliseconds(200)));
   return false;
 }
 
@@ -201,8 +204,11 @@ void PlanVerifying(StageContext& context) {
   v1::ImportStep import = context.ImportRequest();
   import.set_mirror(record.mirror_ms() > 0 && has_indexes && seen.verify && seen.verify->equal() &&
                     !MirrorTimeIsOver(context));
-  context.Poll(StepKind::kImport, record.target(), std::move(import),
-               context.PollInterval(milliseconds(5), waits ? kStandbyInterval : milliseconds(100)));
+  // Questions take CPU time from the work. So only the answer that is needed next is asked for often.
+  const bool is_compared = has_indexes && seen.verify && seen.verify->done();
+  context.Poll(
+      StepKind::kImport, record.target(), std::move(import),
+      context.PollInterval(is_compared ? milliseconds(5) : kUsualInterval, waits ? kStandbyInterval : kUsualInterval));
   if (waits) context.Poll(StepKind::kPin, record.source(), context.PinRequest(), kPinInterval);
   if (seen.verify && seen.verify->done()) {
     if (seen.verify->equal() && waits) return has_indexes ? WaitForWish(context) : void();
@@ -221,7 +227,7 @@ void PlanVerifying(StageContext& context) {
   for (const std::string& endpoint : seen.context.source_endpoints) step.add_source_endpoints(endpoint);
   step.set_restart(seen.verify && seen.verify->done() && !seen.verify->equal());
   context.Poll(StepKind::kVerify, record.target(), std::move(step),
-               context.PollInterval(milliseconds(2), milliseconds(100)));
+               context.PollInterval(has_indexes ? milliseconds(2) : kUsualInterval, kUsualInterval));
 }
 
 }  // namespace terrane::migration

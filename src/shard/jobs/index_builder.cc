@@ -86,7 +86,7 @@ absl::StatusOr<v1::IndexesStatus> IndexBuilder::Set(const v1::SetIndexesStep& st
   const auto is_target = [](const OwnedChunk* chunk) { return chunk->state == ChunkState::kImporting; };
   if (report.pace && !std::ranges::all_of(core_.applier->View()->OfCopy(copy), is_target)) report.pace->clear_paused();
   loop_->Poke();
-  status.set_left_ms(report.left_ms);
+  if (!report.pace || !report.pace->paused()) status.set_left_ms(report.left_ms);
   status.set_waiting(report.waiting);
   if (known->Has(v1::CopyIndex::SORTING))
     status.set_documents_added(static_cast<int64_t>(report.progress * static_cast<double>(status.documents())));

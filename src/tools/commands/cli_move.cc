@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_format.h"
 #include "common/clock.h"
+#include "common/polling.h"
 #include "common/process.h"
 #include "common/progress.h"
 #include "common/units.h"
@@ -16,8 +17,6 @@
 
 namespace terrane::tools {
 namespace {
-
-constexpr std::chrono::milliseconds kBetweenMoveLooks{100};
 
 const std::string kDropped = "(dropped collection)";
 
@@ -144,9 +143,7 @@ absl::StatusOr<v1::Migration::Stage> AwaitEnd(Cli& cli, client::Client& client, 
       return absl::DeadlineExceededError(
           StrCat("move ", id, " has not ended after ", FormatMillis(static_cast<double>(limit->count())), continues));
     }
-    // Often at first, so that watching adds little to a short move.
-    std::this_thread::sleep_for(std::clamp<std::chrono::nanoseconds>((std::chrono::steady_clock::now() - began) / 50,
-                                                                     kBetweenMoveLooks / 10, kBetweenMoveLooks));
+    std::this_thread::sleep_for(PauseBetweenLooks(std::chrono::steady_clock::now() - began));
   }
 }
 
