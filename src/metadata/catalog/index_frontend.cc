@@ -17,6 +17,7 @@ namespace terrane::metadata {
 namespace {
 
 constexpr std::chrono::seconds kDropPatience(3);
+constexpr std::chrono::milliseconds kShortBuild(10);
 constexpr size_t kMaxIndexName = 120;
 constexpr int kMaxIndexes = 64;  // of a collection; each costs every write a little
 
@@ -59,6 +60,21 @@ std::optional<v1::Collection> Find(Node& node, const std::string& name) {
     const auto* entry = state.FindCollection(name);
     return entry == nullptr ? std::nullopt : std::optional(entry->record);
   });
+}
+
+// The index of a small collection is ready within moments. Waiting for it here saves the caller a pause and another call.
+void AwaitShortBuilds(Node& node, const IndexBackend& backend, const std::string& name, MonotonicTime deadline) {
+  const std::optional<v1::Collection> collection = Find(node, name);
+  if (!collection) return;
+  const CollectionId id(collection->id());
+  const IndexProgress progress = backend.Progress(id).value_or(IndexProgress());
+  if (progress.added < progress.documents || !progress.waiting.empty()) return;
+  node.machine().WaitUntil(
+      std::min<MonotonicTime>(deadline, node.clock()->Now() + kShortBuild), [id](const State& state) {
+        const auto* entry = state.FindCollection(id);
+        return entry == nullptr ||
+               std::ranges::count(entry->record.indexes(), v1::Index::BUILDING, &v1::Index::state) == 0;
+      });
 }
 
 }  // namespace
@@ -128,6 +144,7 @@ absl::Status DropIndex(Node& node, const IndexBackend& backend, const v1::DropIn
 absl::StatusOr<v1::ListIndexesResponse> ListIndexes(Node& node, const IndexBackend& backend,
                                                     const v1::ListIndexesRequest& request, MonotonicTime deadline) {
   TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
+  AwaitShortBuilds(node, backend, request.collection(), deadline);
   const std::optional<v1::Collection> collection = Find(node, request.collection());
   if (!collection) return NoSuchCollection(node, request.collection());
   const std::optional<IndexProgress> progress = backend.Progress(CollectionId(collection->id()));
