@@ -43,6 +43,9 @@ TEST_F(MovePauseTest, StopsTheCopyAndStaysPausedThroughFailures) {
   EXPECT_THAT(Run({"status"}), ::testing::HasSubstr("keeps all its changes"));
   EXPECT_THAT(Run({"move", "list"}), ::testing::HasSubstr("paused (copying)"));
   EXPECT_THAT(Run({"move", "show", id}), ::testing::HasSubstr("terrane move resume " + id));
+  Run({"shard", "drain", Moves().back().source()});
+  EXPECT_THAT(Run({"balancer", "status"}), ::testing::HasSubstr("terrane move resume " + id));
+  Run({"shard", "drain", Moves().back().source(), "--cancel"});
   EXPECT_EQ(BytesCopied(), 0);
   Run({"settings", "reset", "migration.give_up_seconds"});
   Run({"move", "resume", id, "--wait", "60s"});

@@ -200,7 +200,10 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
       progress.left_ms = static_cast<int64_t>(took.count() * static_cast<double>(progress.documents - progress.added) /
                                               static_cast<double>(added));
     }
-    if (!building.errors.empty()) progress.waiting = building.errors.begin()->second;
+    if (!building.errors.empty()) {
+      progress.waiting = building.errors.begin()->second;
+      progress.left_ms = 0;
+    }
     std::lock_guard lock(mutex_);
     progress_[id] = std::move(progress);
     if (!building.asked.empty() || !building.errors.empty()) return;

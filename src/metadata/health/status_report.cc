@@ -238,6 +238,11 @@ absl::StatusOr<v1::StatusResponse> MakeStatusReport(Node& node, rpc::ChannelPool
         response.add_warnings(StrCat("the resharding of ", entry.record.name(), " is stopped. Its shards keep all ",
                                      "their changes, and its chunks do not move, until it is resumed or cancelled"));
       }
+      if (KeepsOldDocuments(entry.record)) {
+        response.add_warnings(StrCat("the totals include the old copy of ", entry.record.name(),
+                                     ", which its resharding keeps for a while (terrane collection reshard ",
+                                     entry.record.name(), " --finish)"));
+      }
       if (entry.record.state() == v1::Collection::CREATING && !IsBeingFilled(entry.record)) {
         response.add_problems(StrCat("collection ", entry.record.name(),
                                      " is not usable yet: its shards have not all confirmed their chunks"));

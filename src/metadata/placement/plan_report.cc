@@ -14,17 +14,24 @@ void AddDrain(const Survey& survey, const v1::Drain& drain, v1::ShardBalance* ba
   balance->set_drain_bytes(std::max(drain.bytes(), balance->bytes()));
   const auto moved = static_cast<double>(balance->drain_bytes() - balance->bytes());
   const auto seconds = static_cast<double>(survey.wall.count() - drain.began_ms()) / 1000;
-  if (moved > 0 && seconds > 0)
+  // The first tiny chunks say nothing about the rate.
+  if (moved > static_cast<double>(balance->bytes()) / 20 && seconds > 0)
     balance->set_drain_seconds_left(seconds * static_cast<double>(balance->bytes()) / moved);
 }
 
 void AddShards(const Survey& survey, const balancer::Plan& plan, v1::PlacementPlan* report) {
   std::map<std::string, int64_t> open_moves;
-  std::map<std::string, uint64_t> windows;
+  std::map<std::string, std::string> waits;  // for the operator
   for (const v1::Migration& move : survey.open_moves) {
     ++open_moves[move.source()];
     ++open_moves[move.target()];
-    if (move.reverses() != 0) windows[move.source()] = windows[move.target()] = move.reverses();
+    if (move.reverses() != 0) {
+      waits[move.source()] = waits[move.target()] =
+          StrCat("move ", move.reverses(), " can still be taken back (terrane move finish ", move.reverses(), ")");
+    } else if (move.paused()) {
+      waits[move.source()] = waits[move.target()] =
+          StrCat("move ", move.id(), " is paused (terrane move resume ", move.id(), ")");
+    }
   }
   for (size_t i = 0; i < survey.snapshot.shards.size(); ++i) {
     const balancer::Shard& shard = survey.snapshot.shards[i];
@@ -42,10 +49,7 @@ void AddShards(const Survey& survey, const balancer::Plan& plan, v1::PlacementPl
     balance.set_disk_used_bytes(shard.used_bytes);
     balance.set_open_moves(open_moves[shard.name]);
     if (i < survey.shards.size() && survey.shards[i].has_drain()) AddDrain(survey, survey.shards[i].drain(), &balance);
-    if (const auto window = windows.find(shard.name); shard.draining && window != windows.end()) {
-      balance.set_drain_waits(
-          StrCat("move ", window->second, " can still be taken back (terrane move finish ", window->second, ")"));
-    }
+    if (shard.draining) balance.set_drain_waits(waits[shard.name]);
     if (shard.draining && !shard.answers) balance.set_drain_waits(shard.name + " does not answer");
     if (!balance.drain_waits().empty()) balance.clear_drain_seconds_left();
   }

@@ -35,7 +35,7 @@ bool MayRemoveOldDocuments(const State& state, const v1::Resharding& record, Wal
 absl::Status CheckIsAtRest(const State& state, const v1::Collection& collection) {
   for (const auto& [id, move] : state.migrations()) {
     if (move.collection_id() == collection.id() && !migration::IsEnded(migration::StageOf(move)))
-      return Unavailable("move ", id, " has not ended");
+      return Unavailable("move ", id, move.paused() ? " is paused" : " has not ended");
   }
   for (const v1::Index& index : collection.indexes()) {
     if (index.state() == v1::Index::BUILDING) return Unavailable("index ", index.name(), " is being built");

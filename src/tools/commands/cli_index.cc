@@ -99,6 +99,11 @@ absl::StatusOr<int> CreateIndex(Cli& cli, const IndexOptions& options) {
   TERRANE_ASSIGN_OR_RETURN(std::unique_ptr<client::Client> client, cli.Connect());
   const auto response = client->CreateIndex(std::move(request), cli.Call());
   if (!response.ok()) return Explain(*client, response.status(), options.collection);
+  if (!options.background && response->index().state() == v1::Index::FAILED) {
+    return FailedPrecondition("index ", response->index().name(),
+                              " could not be built earlier, and was not tried again: ", response->index().problem(),
+                              ". Drop it, and create it again");
+  }
   if (!options.background) return WatchBuild(cli, *client, options.collection, response->index().name());
   cli.Line(cli.json ? ToJson(*response)
                     : StrCat("index ", response->index().name(), " is being built. To look: terrane index list ",

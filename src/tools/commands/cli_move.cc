@@ -104,7 +104,6 @@ absl::StatusOr<int> ShowReceipt(Cli& cli, const OneMoveOptions& options) {
 absl::StatusOr<v1::Migration::Stage> AwaitEnd(Cli& cli, client::Client& client, uint64_t id,
                                               std::optional<std::chrono::milliseconds> limit) {
   const auto began = std::chrono::steady_clock::now();
-  const std::string continues = StrCat("; it continues. To watch it: terrane move watch ", id);
   std::string last_json;
   v1::Migration::Stage stage = v1::Migration::PLANNED;
   bool paused = false;
@@ -134,6 +133,9 @@ absl::StatusOr<v1::Migration::Stage> AwaitEnd(Cli& cli, client::Client& client, 
       }
       return stage;
     }
+    const std::string continues = StrCat(paused ? "; it is paused. To continue: terrane move resume "
+                                                : "; it continues. To watch it: terrane move watch ",
+                                         id);
     if (Interrupted() != 0) {
       progress.Keep(ProgressText(response));
       return absl::CancelledError(StrCat("interrupted while move ", id, " was ", StageName(stage), continues));

@@ -19,8 +19,7 @@ void Refuse(Command& parent, const std::string& name, const std::string& advice)
 void AddRefusedCommands(Command& root, Cli&) {
   Refuse(root, "top", "terrane status shows the state");
   Command& move = *root.Find("move");
-  Refuse(move, "pause", "A move can be aborted and started again");
-  Refuse(move, "resume", "");
+  Refuse(move, "unpause", "Use terrane move resume");
   Refuse(move, "set", "");
 }
 

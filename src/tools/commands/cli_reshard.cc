@@ -42,8 +42,8 @@ std::string ReshardStageText(const v1::Resharding& record) {
       return "creating the new chunks";
     case v1::Resharding::COPYING:
       if (!progress.has_retries()) return "copying the records of recent writes";
-      return StrCat("copying: ", FormatCount(progress.documents()), " of about ",
-                    Plural(progress.documents_total(), "document"), ", ", FormatBytes(progress.bytes()));
+      return StrCat("copying: ", progress.documents(), " of about ", Plural(progress.documents_total(), "document"),
+                    ", ", FormatBytes(progress.bytes()));
     case v1::Resharding::CATCHING_UP:
       return StrCat("catching up: ", Plural(progress.changes(), "change"),
                     record.reason().empty() ? "" : "; the last switch was given up: " + record.reason());

@@ -37,7 +37,8 @@ absl::StatusOr<int> VerifyCollection(Cli& cli, const VerifyOptions& options) {
                    : StrCat(event.findings() == 0 ? "all replicas are equal"
                                                   : Plural(event.findings(), "problem") + " found",
                             ": ", Plural(event.chunks_checked(), "chunk"), ", ",
-                            Plural(event.documents_checked(), "document")));
+                            Plural(event.documents_checked(), "document"),
+                            event.findings() == 0 ? "; no index entry is wrong" : ""));
     }
     cli.out << std::flush;
     return absl::OkStatus();
