@@ -102,10 +102,8 @@ bool HasIndexes(StageContext& context) {
     StrAppend(&doing, ": ", told->documents_added(), " of ", told->documents(), " documents");
   if (told && !told->waiting().empty()) StrAppend(&doing, "; ", told->waiting());
   context.Wait(std::move(doing));
-  const milliseconds left(told ? told->left_ms() : 0);
   context.Poll(StepKind::kSetIndexes, record.target(), context.IndexesRequest(),
-               left.count() > 0 ? std::clamp(left / 3, milliseconds(10), milliseconds(200))
-                                : context.PollInterval(milliseconds(2), milliseconds(200)));
+               context.PollInterval(milliseconds(2), milliseconds(200)));
   return false;
 }
 
