@@ -102,10 +102,21 @@ Task AwaitBuilds(Command& command, const Indexes& wanted) {
   }
 }
 
+// Creates the collection if it is missing, and lists its indexes.
+Task OpenForIndexes(Command& command, Indexes* present) {
+  // Most applications declare their indexes first. Then the creation answers all other questions.
+  if (command.shared.proxy.routes->Get()->FindCollection(command.collection) == nullptr) {
+    const absl::Status created = co_await CreateUnsharded(command);
+    if (created.ok()) present->assign(1, IdIndex());
+    if (created.ok() || absl::IsDeadlineExceeded(created) || absl::IsUnavailable(created)) co_return created;
+  }
+  std::shared_ptr<const proxy::OpenCollection> collection;
+  TERRANE_CO_RETURN_IF_ERROR(co_await Open(command, IfMissing::kCreate, &collection));
+  co_return co_await FetchIndexes(command, present);
+}
+
 // Builds all indexes or none.
-Task BuildIndexes(Command& command, Indexes& wanted) {
-  Indexes present;
-  TERRANE_CO_RETURN_IF_ERROR(co_await FetchIndexes(command, &present));
+Task BuildIndexes(Command& command, Indexes& present, Indexes& wanted) {
   const std::vector<std::string> failed = FailedAttempts(present, wanted);
   TERRANE_CO_RETURN_IF_ERROR(co_await DropNamed(command, failed));
   std::erase_if(present, HasFailed);
@@ -167,10 +178,10 @@ Task CreateIndexes(Command& command) {
   // The first attempt may also meet routes that still have a dropped collection.
   constexpr int kAttempts = 4;
   for (int attempt = 1;; ++attempt) {
-    std::shared_ptr<const proxy::OpenCollection> collection;
     if (attempt > 1) TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
-    TERRANE_CO_RETURN_IF_ERROR(co_await Open(command, IfMissing::kCreate, &collection));
-    const absl::Status status = co_await BuildIndexes(command, wanted);
+    Indexes present;
+    absl::Status status = co_await OpenForIndexes(command, &present);
+    if (status.ok()) status = co_await BuildIndexes(command, present, wanted);
     if (attempt == kAttempts || (!IsMissingCollection(status) && !absl::IsFailedPrecondition(status))) co_return status;
   }
 }
