@@ -20,18 +20,18 @@ class FailedReads : public rocksdb::Statistics {
   // Calls `step`, and returns whether it could not read a block or open a file.
   template <typename Step>
   static bool During(const Step& step) {
-    state_ = State::kFine;
+    state = State::kFine;
     step();
-    return state_ != State::kFine;
+    return state != State::kFine;
   }
 
   void recordTick(uint32_t type, uint64_t) override {
     if (type == rocksdb::NO_FILE_ERRORS) {
-      state_ = State::kFailed;
+      state = State::kFailed;
     } else if (type == rocksdb::BLOCK_CACHE_DATA_MISS) {
-      state_ = state_ == State::kFine ? State::kReading : State::kFailed;
+      state = state == State::kFine ? State::kReading : State::kFailed;
     } else if (type == rocksdb::BLOCK_CACHE_DATA_ADD || type == rocksdb::READ_AMP_TOTAL_READ_BYTES) {
-      if (state_ == State::kReading) state_ = State::kFine;
+      if (state == State::kReading) state = State::kFine;
     }
   }
   uint64_t getTickerCount(uint32_t) const override { return 0; }
@@ -43,7 +43,7 @@ class FailedReads : public rocksdb::Statistics {
 
  private:
   enum class State { kFine, kReading, kFailed };
-  static inline thread_local State state_ = State::kFine;
+  static inline thread_local State state = State::kFine;
 };
 
 }  // namespace terrane::storage

@@ -22,7 +22,8 @@ from typing import Any
 
 from builds import examine_builds
 from cluster import Cluster
-from dataset import ACCOUNTS, BALANCE, Doc, Dump, GROUP, GROUPS, INDEXES, KEYS, SHARDED, STILL, STUCK_SECONDS, UNSHARDED, key_of, still_document
+from dataset import (ACCOUNTS, BALANCE, Doc, Dump, GROUP, GROUPS, INDEXES, KEYS, SHARDED, STILL, STUCK_SECONDS,
+                     UNSHARDED, key_of, still_document)
 from faults import FAULTS, Faults
 from operations import Operator
 from products import Products
