@@ -166,7 +166,7 @@ class Database {
 // An iterator over a range of a family, with its bounds. It begins with the first key or, backward, with the last one.
 class RangeIterator {
  public:
-  // `database` must outlive this object. It is told of damage.
+  // `database` must outlive this object. Failed reads go to its FatalHandler.
   RangeIterator(const Database& database, Family family, RawRange range, rocksdb::ReadOptions options = {},
                 bool backward = false);
 
