@@ -12,6 +12,7 @@
 
 #include "common/directories.h"
 #include "common/disk.h"
+#include "common/gradual_delete.h"
 #include "common/status.h"
 
 namespace terrane::replication {
@@ -111,6 +112,7 @@ class PosixFileSystem : public FileSystem {
   }
 
   absl::Status Remove(const Path& path) override {
+    const GradualDelete gradual(path.c_str());
     if (::unlink(path.c_str()) != 0 && errno != ENOENT) return FileError(errno, "cannot remove", path);
     return absl::OkStatus();
   }

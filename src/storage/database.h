@@ -177,6 +177,8 @@ class RangeIterator {
   std::string_view key() const { return iterator_->key().ToStringView(); }
   std::string_view value() const { return iterator_->value().ToStringView(); }
   absl::Status status() const;
+  // Unlike status(), it reports no damage to the FatalHandler.
+  bool failed() const { return !hidden_.ok() || !iterator_->status().ok(); }
 
  private:
   template <typename Step>

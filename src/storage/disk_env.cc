@@ -1,6 +1,7 @@
 #include "storage/disk_env.h"
 
 #include "common/directories.h"
+#include "common/gradual_delete.h"
 #include "common/status.h"
 #include "storage/database.h"
 #include "storage/read_errors.h"
@@ -9,10 +10,27 @@ namespace terrane::storage {
 
 namespace fs = std::filesystem;
 
+namespace {
+
+class GradualDeleter : public rocksdb::FileSystemWrapper {
+ public:
+  using FileSystemWrapper::FileSystemWrapper;
+  const char* Name() const override { return "TerraneGradualDelete"; }
+
+  rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
+                               rocksdb::IODebugContext* debug) override {
+    const GradualDelete gradual(path.c_str());
+    return FileSystemWrapper::DeleteFile(path, options, debug);
+  }
+};
+
+}  // namespace
+
 rocksdb::Env* EnvOf(const std::shared_ptr<StoreDisk>& faults) {
   // Never destroyed, because RocksDB's threads may use it until the process ends.
   static rocksdb::Env* const machine =
-      rocksdb::NewCompositeEnv(MarkReadErrors(rocksdb::FileSystem::Default())).release();
+      rocksdb::NewCompositeEnv(MarkReadErrors(std::make_shared<GradualDeleter>(rocksdb::FileSystem::Default())))
+          .release();
   return faults == nullptr ? machine : faults->env();
 }
 

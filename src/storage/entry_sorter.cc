@@ -13,6 +13,7 @@
 #include <system_error>
 
 #include "common/crc32c.h"
+#include "common/gradual_delete.h"
 #include "common/status.h"
 #include "storage/joined.h"
 #include "storage/views.h"
@@ -71,7 +72,7 @@ void SortByWord(std::span<Reference> group, std::vector<Reference>* spare) {
 }  // namespace
 
 EntrySorter::~EntrySorter() {
-  if (file_ >= 0) close(file_);
+  if (file_ >= 0) CloseGradually(file_);
 }
 
 absl::Status EntrySorter::Add(const Entry& entry) {

@@ -48,7 +48,7 @@ absl::StatusOr<bool> DeleteIfTiny(Database& database, const RawRange& range, con
       if (batch.Count() == kMostKeys) return false;
       batch.Delete(database.handle(family), ToSlice(keys.key()));
     }
-    if (!keys.status().ok()) return false;  // a damaged file can still be dropped as a whole
+    if (keys.failed()) return false;  // a damaged file can still be dropped as a whole
   }
   TERRANE_RETURN_IF_ERROR(database.Write(&batch, "dropping a tiny copy"));
   return true;
