@@ -28,8 +28,8 @@ constexpr std::chrono::milliseconds kReconnectPatience{500};
 
 // `attempt` limits one call. A call without an answer is repeated while the shard may be electing a leader.
 // A shard with one replica holds no election, and is asked again only until `lone_patience`.
-ShardReports Describe(Node& node, const std::set<std::string>& shards, MonotonicTime deadline, MonotonicTime attempt,
-                      MonotonicTime lone_patience = {}) {
+ShardReports Describe(Node& node, const std::set<std::string>& shards, const v1::DescribeRequest& request,
+                      MonotonicTime deadline, MonotonicTime attempt, MonotonicTime lone_patience = {}) {
   std::map<std::string, Waiting<absl::StatusOr<v1::DescribeResponse>>> waiting;
   for (const std::string& name : shards) waiting[name];
   const std::set<std::string> replicated = node.Read([](const State& state) {
@@ -49,7 +49,7 @@ ShardReports Describe(Node& node, const std::set<std::string>& shards, Monotonic
     for (auto& [name, answer] : waiting) {
       const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(until(name) - began);
       answer = {};
-      node.shards().Describe(name, std::max(left, std::chrono::milliseconds(1)),
+      node.shards().Describe(name, request, std::max(left, std::chrono::milliseconds(1)),
                              [answer](absl::StatusOr<v1::DescribeResponse> report) { answer.Set(std::move(report)); });
     }
     std::erase_if(waiting, [&](const auto& asked) {
@@ -76,14 +76,16 @@ ShardReports DescribeShards(Node& node, MonotonicTime deadline) {
     for (const auto& [name, shard] : state.shards()) names.insert(name);
     return names;
   });
-  return Describe(node, all, deadline, deadline - node.clock()->Now());
+  return Describe(node, all, {}, deadline, deadline - node.clock()->Now());
 }
 
 std::map<std::string, absl::Status> AskLeaders(Node& node, const std::set<std::string>& shards,
                                                MonotonicTime deadline) {
   const MonotonicTime began = node.clock()->Now();
-  const ShardReports reports =
-      Describe(node, shards, std::min(deadline, began + kAnswerPatience), kAnswerAttempt, began + kReconnectPatience);
+  v1::DescribeRequest brief;
+  brief.set_brief(true);
+  const ShardReports reports = Describe(node, shards, brief, std::min(deadline, began + kAnswerPatience),
+                                        kAnswerAttempt, began + kReconnectPatience);
   std::map<std::string, absl::Status> answers;
   for (const auto& [name, report] : reports) {
     absl::Status& answer = answers[name] = report.status();

@@ -141,10 +141,10 @@ class RpcShardGateway : public ShardGateway {
         request);
   }
 
-  void Describe(const std::string& shard, milliseconds timeout,
+  void Describe(const std::string& shard, const v1::DescribeRequest& request, milliseconds timeout,
                 std::function<void(absl::StatusOr<v1::DescribeResponse>)> done) override {
     Call(
-        shard, v1::DescribeRequest(), timeout,
+        shard, request, timeout,
         [](const std::shared_ptr<grpc::Channel>& channel, auto* call, std::function<void(grpc::Status)> over) {
           auto stub = v1::ShardAdmin::NewStub(channel);
           stub->async()->Describe(&call->context, &call->request, &call->response, KeepStub(std::move(stub), over));

@@ -25,7 +25,7 @@ class ShardGateway {
                     std::function<void(absl::StatusOr<StepAnswer>)> done) = 0;
 
   // ShardAdmin.Describe on the leader of `shard`.
-  virtual void Describe(const std::string& shard, std::chrono::milliseconds timeout,
+  virtual void Describe(const std::string& shard, const v1::DescribeRequest& request, std::chrono::milliseconds timeout,
                         std::function<void(absl::StatusOr<v1::DescribeResponse>)> done) = 0;
   // ShardAdmin.Audit on the leader of `shard`. Reads the whole range.
   virtual void Audit(const std::string& shard, const v1::AuditRequest& request, std::chrono::milliseconds timeout,

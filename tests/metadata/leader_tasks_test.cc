@@ -15,7 +15,7 @@ class NoShards : public migration::ShardGateway {
  public:
   void Send(const std::string&, const migration::StepRequest&, std::chrono::milliseconds,
             std::function<void(absl::StatusOr<migration::StepAnswer>)>) override {}
-  void Describe(const std::string&, std::chrono::milliseconds,
+  void Describe(const std::string&, const v1::DescribeRequest&, std::chrono::milliseconds,
                 std::function<void(absl::StatusOr<v1::DescribeResponse>)>) override {}
   void Audit(const std::string&, const v1::AuditRequest&, std::chrono::milliseconds,
              std::function<void(absl::StatusOr<v1::AuditResponse>)>) override {}

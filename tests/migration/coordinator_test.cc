@@ -161,7 +161,8 @@ class World : public MetadataGateway, public ShardGateway {
     }
     done(answer);
   }
-  void Describe(const std::string&, milliseconds, std::function<void(absl::StatusOr<v1::DescribeResponse>)>) override {}
+  void Describe(const std::string&, const v1::DescribeRequest&, milliseconds,
+                std::function<void(absl::StatusOr<v1::DescribeResponse>)>) override {}
   void Audit(const std::string&, const v1::AuditRequest&, milliseconds,
              std::function<void(absl::StatusOr<v1::AuditResponse>)>) override {}
   void Measure(const std::string&, std::chrono::milliseconds,

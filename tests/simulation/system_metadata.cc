@@ -357,7 +357,7 @@ void MetaNode::Send(const std::string& shard, const migration::StepRequest& requ
       });
 }
 
-void MetaNode::Describe(const std::string&, std::chrono::milliseconds,
+void MetaNode::Describe(const std::string&, const v1::DescribeRequest&, std::chrono::milliseconds,
                         std::function<void(absl::StatusOr<v1::DescribeResponse>)> done) {
   done(Internal("nobody asks for it here"));
 }

@@ -85,7 +85,7 @@ class MetaNode final : public RaftReplica, public migration::MetadataGateway, pu
   // migration::ShardGateway
   void Send(const std::string& shard, const migration::StepRequest& request, std::chrono::milliseconds timeout,
             std::function<void(absl::StatusOr<migration::StepAnswer>)> done) override;
-  void Describe(const std::string& shard, std::chrono::milliseconds timeout,
+  void Describe(const std::string& shard, const v1::DescribeRequest&, std::chrono::milliseconds timeout,
                 std::function<void(absl::StatusOr<v1::DescribeResponse>)> done) override;
   void Audit(const std::string& shard, const v1::AuditRequest& request, std::chrono::milliseconds timeout,
              std::function<void(absl::StatusOr<v1::AuditResponse>)> done) override;

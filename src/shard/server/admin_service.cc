@@ -112,10 +112,12 @@ class AdminService final : public v1::ShardAdmin::CallbackService {
         waiting_(std::move(waiting)),
         rejoin_(std::move(rejoin)) {}
 
-  grpc::ServerUnaryReactor* Describe(grpc::CallbackServerContext* context, const v1::DescribeRequest*,
+  grpc::ServerUnaryReactor* Describe(grpc::CallbackServerContext* context, const v1::DescribeRequest* request,
                                      v1::DescribeResponse* response) override {
-    return rpc::RunBlocking(context, steps_, [this, response](const rpc::Call&) -> absl::Status {
+    return rpc::RunBlocking(context, steps_, [this, request, response](const rpc::Call&) -> absl::Status {
       response->set_shard(core_.shard);
+      response->set_leader(core_.proposer->ServingTerm().ok());
+      if (request->brief() && response->leader()) return absl::OkStatus();
       AwaitAnswered(core_, kDescribeWait).IgnoreError();
       response->set_applied(core_.store->AppliedPosition().value());
       if (exported_) *response->mutable_exported() = exported_();
