@@ -1,6 +1,8 @@
 // Little-endian numbers in BSON, big-endian numbers in keys, and writing of elements.
 #pragma once
 
+#include <endian.h>
+
 #include <bit>
 #include <cstdint>
 #include <cstdio>
@@ -35,9 +37,8 @@ void AppendLittle(T value, std::string* out) {
 
 template <typename T>
 void AppendBig(T value, std::string* out) {
-  for (int shift = static_cast<int>(sizeof(T)) * 8 - 8; shift >= 0; shift -= 8) {
-    out->push_back(static_cast<char>(static_cast<uint64_t>(value) >> shift));
-  }
+  const uint64_t big = htobe64(static_cast<uint64_t>(value));
+  out->append(reinterpret_cast<const char*>(&big) + sizeof(big) - sizeof(T), sizeof(T));
 }
 
 template <typename T>

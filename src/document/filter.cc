@@ -298,7 +298,7 @@ absl::StatusOr<NodePtr> ParseExpression(ValueView operand, const ExpressionsAllo
   if (allowed == nullptr) {
     return InvalidArgument("filter operator $expr is for whole documents, not for elements of arrays");
   }
-  NodePtr node = MakeNode(Kind::kExpression);
+  NodePtr node = MakeNode(Kind::kExpression, "", operand);
   absl::StatusOr<Expression> expression = Expression::Parse(operand);
   if (!expression.ok()) return Annotate(expression.status(), "filter operator $expr");
   if (expression->depends_on_statement() && !allowed->now_ms) {

@@ -72,13 +72,16 @@ class Filter {
   bool MatchesElement(ValueView element) const;
 
   // The conditions that every match meets: those at the top level and in $and. Of $or only the values that all
-  // alternatives name for the same field. Nothing of $nor and $not. Used to choose shards and indexes: the conditions
+  // alternatives name for the same field. Nothing of $nor and $not. Used to choose shards: the conditions
   // are necessary for a match, but not sufficient.
   const std::vector<FieldCondition>& conditions() const { return *conditions_; }
 
   // The value that `path` must equal, if the filter names exactly one. {$in: [x]} counts too. null does not count,
   // because it also matches a missing field, and neither do arrays.
   std::optional<ValueView> PinnedValue(std::string_view path) const;
+
+  // For the planner.
+  const FilterNode& root() const { return *root_; }
 
  private:
   std::shared_ptr<const FilterNode> root_;

@@ -113,7 +113,7 @@ Tag TagOf(ValueView value) {
 void AppendNumberBody(const CanonicalNumber& number, std::string* out) {
   if (number.klass == CanonicalNumber::Class::kNaN || number.klass == CanonicalNumber::Class::kZero) return;
   size_t start = out->size();
-  AppendLittle(__builtin_bswap64(std::bit_cast<uint64_t>(number.floor)), out);
+  AppendBig(std::bit_cast<uint64_t>(number.floor), out);
   out->push_back(number.exact ? 0 : 1);
   if (!number.exact) {
     AppendBig(static_cast<uint16_t>(number.exponent + kExponentOffset), out);
@@ -437,6 +437,33 @@ absl::StatusOr<size_t> KeySize(std::string_view bytes) {
   absl::StatusOr<Value> value = DecodeKey(&rest);
   if (!value.ok()) return value.status();
   return bytes.size() - rest.size();
+}
+
+size_t TrustedKeySize(std::string_view bytes, bool inverted) {
+  const auto at = [&](size_t i) {
+    return static_cast<uint8_t>(i >= bytes.size() ? 0 : inverted ? ~bytes[i] : bytes[i]);
+  };
+  const auto at_most = [&](size_t size) { return std::min(size, bytes.size()); };
+  switch (at(0)) {
+    case kNullTag:
+    case kZeroTag:
+      return 1;
+    case kNegativeTag:
+    case kPositiveTag:
+      return at_most(at(9) == 0 || at(9) == 0xFF ? 10 : 10 + kInexactBytes);
+    case kStringTag:
+      return at_most(at_most(bytes.find(std::string_view(inverted ? "\xFF\xFE" : "\x00\x01", 2))) + 2);
+    case kObjectIdTag:
+      return at_most(13);
+    case kBoolTag:
+      return at_most(2);
+    case kDateTag:
+      return at_most(9);
+    default:
+      std::string plain(bytes.size(), '\0');
+      for (size_t i = 0; i < plain.size(); ++i) plain[i] = static_cast<char>(at(i));
+      return KeySize(plain).value_or(plain.size());
+  }
 }
 
 std::optional<std::string> PrefixEnd(std::string_view prefix) {

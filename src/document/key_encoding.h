@@ -56,6 +56,9 @@ absl::StatusOr<Value> DecodeKey(std::string_view* rest);
 // Returns the size of the first encoding. kDataLoss as above.
 absl::StatusOr<size_t> KeySize(std::string_view bytes);
 
+// The same for bytes that are known to be right; they are not checked. `inverted`: all their bits are inverted.
+size_t TrustedKeySize(std::string_view bytes, bool inverted);
+
 // The smallest string that is greater than all strings with this prefix. nullopt: there is none, because all bytes are
 // 0xFF. All keys with the prefix lie in [prefix, PrefixEnd(prefix)).
 std::optional<std::string> PrefixEnd(std::string_view prefix);

@@ -6,6 +6,7 @@
 #include "mongo/change_stream.h"
 #include "mongo/collations.h"
 #include "mongo/commands.h"
+#include "mongo/find_options.h"
 #include "mongo/reading.h"
 #include "mongo/report_stages.h"
 #include "mongo/variables.h"
@@ -37,40 +38,6 @@ absl::StatusOr<std::string> TranslateStages(std::string_view given, Field* repor
     }
   }
   return stages.Finish();
-}
-
-// Whether these are the stages of countDocuments({}).
-bool CountsEverything(std::string_view stages) {
-  const Builder group = Object("_id", 1).Append("n", Object("$sum", 1));
-  return stages == ArrayBuilder().Add(Object("$match", Builder())).Add(Object("$group", group)).Finish();
-}
-
-// The find that does the same as stages of the form [$match] $sort [$skip] [$limit]. It can read the order of an index.
-std::optional<v1::FindRequest> AsSortedFind(const Command& command, std::string_view stages) {
-  const Fields elements(stages);
-  auto next = elements.begin();
-  const auto take = [&](std::string_view name) -> std::optional<ValueView> {
-    if (next == elements.end()) return std::nullopt;
-    const std::optional<ValueView> operand = FindDirect(next->value.AsDocument(), name);
-    if (operand) ++next;
-    return operand;
-  };
-  const auto filter = take("$match");
-  const auto sort = take("$sort");
-  const auto skip = take("$skip");
-  const auto limit = take("$limit");
-  // The errors of a wrong pipeline name the stage.
-  if (!sort || next != elements.end() || !query::Pipeline::Parse(stages, /*now_ms=*/1).ok()) return std::nullopt;
-  // A find would also sort by the collation of its filter.
-  if (filter && FindDirect(filter->AsDocument(), document::kCollationOperator)) return std::nullopt;
-  v1::FindRequest find;
-  find.set_collection(command.collection);
-  if (filter) find.set_filter(std::string(filter->AsDocument()));
-  find.set_sort(std::string(sort->AsDocument()));
-  if (skip) find.set_skip(skip->ToInt64().value_or(0));
-  if (limit) find.set_limit(limit->ToInt64().value_or(0));
-  *find.mutable_read() = command.read;
-  return find;
 }
 
 // Checks that the command may write to the target of $out or $merge, and sets `target`. The other collections that a
@@ -118,14 +85,6 @@ Task RunStages(Command& command, const Field& report, const std::string& stages,
                     command.value.IsNumber() ? "{aggregate: 1} is not valid for this pipeline; a collection is required"
                                              : "$documents can only be run with {aggregate: 1}");
   }
-  if (CountsEverything(stages)) {
-    int64_t count = 0;
-    TERRANE_CO_RETURN_IF_ERROR(co_await CountMatches(command, v1::FindRequest::default_instance(), &count));
-    if (count > 0) documents.push_back(Object("_id", 1).Append("n", Narrow(count)).Finish());
-    co_return co_await AnswerWithDocuments(command, documents, options);
-  }
-  const std::optional<v1::FindRequest> find = collation.is_simple() ? AsSortedFind(command, stages) : std::nullopt;
-  if (find) co_return co_await AnswerWithFind(command, *find, options);
   co_return co_await AnswerWithPipeline(command, collated, options);
 }
 
@@ -144,8 +103,9 @@ Task Aggregate(Command& command) {
   arguments.Require("pipeline");
   const std::string given = Variables(command.variables, &arguments).InPipeline(arguments.Array("pipeline"));
   CursorOptions options = ReadCursorOptions(command);
-  options.may_use_disk = arguments.Flag("allowDiskUse");
-  arguments.Ignore({"hint", "bypassDocumentValidation"});
+  options.may_use_disk = MayUseDisk(arguments);
+  options.search = ReadSearchOptions(arguments);
+  arguments.Ignore({"bypassDocumentValidation"});
   const document::Collation collation = ReadCollation(arguments);
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
   if (IsChangeStream(given)) co_return co_await OpenChangeStream(command, given, collation, options);

@@ -1,109 +1,71 @@
 // explain: how the shards search for the documents of a command. It changes nothing.
-#include <map>
-
 #include "mongo/collations.h"
 #include "mongo/commands.h"
+#include "mongo/explain_answer.h"
 #include "mongo/find_options.h"
+#include "mongo/local_pipeline.h"
 #include "mongo/variables.h"
-#include "query/pipeline.h"
-#include "routing/range_proto.h"
+#include "proxy/pipeline/distinct_pipeline.h"
+#include "query/needs.h"
 
 namespace terrane::mongo {
 namespace {
 
-absl::Status ReadSearch(const Command& command, std::string_view name, Arguments& explained,
-                        v1::ExplainRequest* search) {
-  Variables variables(command.variables, &explained);
-  search->set_sort(ReadSort(explained));
+// A write is explained as the find for its documents.
+absl::Status ReadExplainedFind(std::string_view name, Arguments& explained, Variables& variables,
+                               v1::FindRequest* find) {
+  const auto read = [&](Arguments& from, std::string_view filter) {
+    find->set_filter(ReadCollation(from).InFilter(variables.InFilter(from.Document(filter))));
+    find->set_sort(ReadSort(from));
+    *find->mutable_search() = ReadSearchOptions(from);
+  };
   if (name == "find") {
-    search->set_filter(variables.InFilter(explained.Document("filter")));
-    search->set_hint(ReadHint(explained));
-  } else if (name == "count" || name == "distinct" || name == "findAndModify" || name == "findandmodify") {
-    search->set_filter(variables.InFilter(explained.Document("query")));
+    read(explained, "filter");
+    ReadFindOptions(explained, find);
+  } else if (name == "findAndModify" || name == "findandmodify") {
+    read(explained, "query");
+    find->set_limit(1);
   } else if (name == "update" || name == "delete") {
     const std::vector<std::string_view> statements = explained.DocumentList(name == "update" ? "updates" : "deletes");
     if (statements.size() != 1) return Error(Code::kInvalidLength, "explained write batches must be of size 1");
     Arguments statement(name, statements.front());
-    search->set_filter(ReadCollation(statement).InFilter(variables.InFilter(statement.Document("q"))));
+    read(statement, "q");
+    find->set_limit(name == "delete" ? statement.Count("limit").value_or(0) : statement.Flag("multi") ? 0 : 1);
     explained.Fail(statement.status());
-  } else if (name == "aggregate") {
-    TERRANE_ASSIGN_OR_RETURN(
-        const query::Pipeline pipeline,
-        query::Pipeline::Parse(variables.InPipeline(explained.Array("pipeline")), Clock::System()->Wall().count()));
-    search->set_filter(pipeline.filter());
   } else {
     return Error(Code::kCommandNotSupported, "cannot explain the command '", name, "'");
   }
-  const document::Collation collation = ReadCollation(explained);
-  search->set_filter(collation.InFilter(search->filter()));
-  if (!collation.is_simple()) search->clear_sort();  // no index has the order
   return explained.status();
 }
 
-Builder StageOf(const v1::SearchPlan& plan, bool by_key) {
-  Builder stage = Object("stage", !plan.index().empty() ? "FETCH" : by_key ? "CLUSTERED_IXSCAN" : "COLLSCAN");
-  if (!plan.index().empty()) {
-    ArrayBuilder bounds;
-    for (const std::string& bound : plan.bounds()) bounds.Add(bound);
-    stage.Append("inputStage",
-                 Object("stage", "IXSCAN").Append("indexName", plan.index()).Append("indexBounds", bounds));
+// Returns the filter.
+absl::StatusOr<std::string> ReadExplained(const Command& command, std::string_view name, Arguments& explained,
+                                          v1::ExplainRequest* request) {
+  Variables variables(command.variables, &explained);
+  if (name != "aggregate" && name != "count" && name != "distinct") {
+    TERRANE_RETURN_IF_ERROR(ReadExplainedFind(name, explained, variables, request->mutable_find()));
+    return request->find().filter();
   }
-  stage.Append("reason", plan.why());
-  if (!plan.order().empty()) stage.Append("order", plan.order());
-  return stage;
-}
-
-// Whether the shard key has limited the search to a part of the chunk.
-bool SearchedByKey(const Command& command, const v1::ExplainedChunk& searched) {
-  const auto map = command.shared.proxy.routes->Get();
-  const routing::CollectionRoutes* collection = map->FindCollection(command.collection);
-  const routing::ChunkRoute* route =
-      collection != nullptr ? map->Find(collection->id, searched.range().min()) : nullptr;
-  return route != nullptr && route->range != routing::FromProto(searched.range());
-}
-
-struct SearchWork {
-  void Add(const v1::SearchPlan& plan) {
-    matches += plan.matches();
-    entries += plan.entries();
-    documents += plan.documents();
+  v1::AggregateRequest& aggregate = *request->mutable_aggregate();
+  *aggregate.mutable_search() = ReadSearchOptions(explained);
+  aggregate.set_allow_disk_use(true);
+  std::string stages;
+  if (name == "aggregate") {
+    stages = variables.InPipeline(explained.Array("pipeline"));
+  } else if (name == "count") {
+    v1::FindRequest find;
+    find.set_filter(variables.InFilter(explained.Document("query")));
+    ReadCountOptions(explained, &find);
+    stages = StagesOfCount(find);
+  } else {
+    aggregate.mutable_search()->set_distinct(std::string(explained.Text("key")));
+    TERRANE_ASSIGN_OR_RETURN(stages, proxy::DistinctPipeline(explained.Text("key"), explained.Document("query")));
   }
-  Builder Describe() const {
-    return Object("nReturned", Narrow(matches))
-        .Append("totalKeysExamined", Narrow(entries))
-        .Append("totalDocsExamined", Narrow(documents));
-  }
-  int64_t matches = 0;
-  int64_t entries = 0;
-  int64_t documents = 0;
-};
-
-void AnswerWithPlan(Command& command, const v1::ExplainResponse& response, bool with_work) {
-  SearchWork total;
-  std::map<std::string, std::pair<Builder, SearchWork>> shards;  // with the plan of the first chunk
-  for (const v1::ExplainedChunk& chunk : response.searched()) {
-    if (!shards.contains(chunk.shard()))
-      shards[chunk.shard()].first = StageOf(chunk.plan(), SearchedByKey(command, chunk));
-    shards[chunk.shard()].second.Add(chunk.plan());
-    total.Add(chunk.plan());
-  }
-  ArrayBuilder plans;
-  ArrayBuilder works;
-  for (const auto& [name, shard] : shards) {
-    plans.Add(Object("shardName", name)
-                  .Append("namespace", command.collection)
-                  .Append("winningPlan", shard.first)
-                  .Append("rejectedPlans", ArrayBuilder()));
-    works.Add(shard.second.Describe().Append("shardName", name).Append("executionStages", shard.first));
-  }
-  const std::string_view top = shards.empty() ? "EOF" : shards.size() == 1 ? "SINGLE_SHARD" : "SHARD_MERGE";
-  Builder planner =
-      Object("namespace", command.collection).Append("winningPlan", Object("stage", top).Append("shards", plans));
-  command.reply.Append("queryPlanner", planner.Append("rejectedPlans", ArrayBuilder()));
-  if (!with_work) return;
-  Builder work = total.Describe().Append("executionSuccess", true);
-  work.Append("executionTimeMillis", Narrow((Clock::System()->Now() - command.began) / std::chrono::milliseconds(1)));
-  command.reply.Append("executionStats", work.Append("executionStages", Object("stage", top).Append("shards", works)));
+  aggregate.set_pipeline(WithCollation(ReadCollation(explained), stages));
+  TERRANE_RETURN_IF_ERROR(explained.status());
+  TERRANE_ASSIGN_OR_RETURN(const query::Pipeline pipeline,
+                           query::Pipeline::Parse(stages, Clock::System()->Wall().count()));
+  return query::FirstMatchesOf(pipeline).filter;
 }
 
 }  // namespace
@@ -124,14 +86,18 @@ Task Explain(Command& command) {
   }
   Arguments explained(first.name, inner);
   v1::ExplainRequest request;
-  v1::ExplainResponse response;
   request.set_collection(command.collection);
   *request.mutable_read() = command.read;
   TERRANE_CO_RETURN_IF_ERROR(co_await ComputeVariables(command, explained.Document("let")));
-  TERRANE_CO_RETURN_IF_ERROR(ReadSearch(command, first.name, explained, &request));
-  const absl::Status status = co_await command.Call(&proxy::DocumentHandlers::Explain, request, &response);
+  const absl::StatusOr<std::string> filter = ReadExplained(command, first.name, explained, &request);
+  if (!filter.ok()) co_return filter.status();
+  ExplainedRun run{command.collection, *filter};
+  const absl::Status status = co_await command.Call(&proxy::DocumentHandlers::Explain, request, &run.plans);
   if (!status.ok() && !IsMissingCollection(status)) co_return status;
-  AnswerWithPlan(command, response, verbosity != "queryPlanner");
+  run.milliseconds = (Clock::System()->Now() - command.began) / std::chrono::milliseconds(1);
+  command.reply.Append("explainVersion", "1").Append("queryPlanner", QueryPlannerOf(run));
+  if (verbosity != "queryPlanner")
+    command.reply.Append("executionStats", ExecutionStatsOf(run, verbosity != "executionStats"));
   command.reply.AppendDocument("command", inner);
   co_return absl::OkStatus();
 }

@@ -19,11 +19,40 @@ std::string ReadSort(Arguments& arguments) {
   return natural > 0 ? std::string() : std::string(sort);
 }
 
-std::string ReadHint(Arguments& arguments) {
-  const std::optional<ValueView> hint = arguments.Any("hint");
-  if (hint && hint->type() == Type::kDocument) return NaturalDirection(hint) != 0 ? "$natural" : "";
-  const std::string_view name = arguments.Text("hint");
-  return std::string(name == "_id_" ? "$natural" : name);
+v1::SearchOptions ReadSearchOptions(Arguments& arguments) {
+  v1::SearchOptions options;
+  options.set_of_driver(true);
+  const ValueView hint = arguments.Any("hint").value_or(ValueView());
+  if (hint.type() == Type::kString) options.set_hint_name(std::string(hint.AsString()));
+  if (hint.type() != Type::kDocument || hint.AsDocument() == kEmptyDocument) return options;
+  if (NaturalDirection(hint) != 0) {
+    options.set_hint_name("$natural");
+  } else if (document::Equal(hint, Value::Document(Object("_id", 1).Finish()))) {
+    options.set_hint_name("_id_");
+  } else {
+    options.set_hint_key(std::string(hint.AsDocument()));
+  }
+  return options;
+}
+
+void ReadFindOptions(Arguments& arguments, v1::FindRequest* find) {
+  find->set_sort(ReadSort(arguments));
+  *find->mutable_search() = ReadSearchOptions(arguments);
+  find->mutable_search()->set_without_disk(!MayUseDisk(arguments));
+  if (arguments.Any("hint").value_or(ValueView()).type() != Type::kDocument && arguments.Text("hint") != "_id_")
+    find->set_hint(find->search().hint_name());
+  find->set_skip(arguments.Count("skip").value_or(0));
+  find->set_limit(arguments.Count("limit").value_or(0));
+}
+
+void ReadCountOptions(Arguments& arguments, v1::FindRequest* find) {
+  find->set_skip(arguments.Count("skip").value_or(0));
+  const int64_t limit = arguments.Any("limit").value_or(ValueView()).ToInt64().value_or(0);  // its sign does not matter
+  find->set_limit(limit < 0 ? -std::max(limit, -INT64_MAX) : arguments.Count("limit").value_or(0));
+}
+
+bool MayUseDisk(Arguments& arguments) {
+  return arguments.Flag("allowDiskUse") || arguments.Any("allowDiskUse").value_or(ValueView()).type() == Type::kNull;
 }
 
 }  // namespace terrane::mongo

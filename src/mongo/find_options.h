@@ -4,13 +4,20 @@
 #include <string>
 
 #include "mongo/arguments.h"
+#include "terrane/v1/documents.pb.h"
 
 namespace terrane::mongo {
 
 // The field `sort` as BSON; empty: none. Documents are stored by key and not by age, so {$natural: -1} becomes {_id: -1}.
 std::string ReadSort(Arguments& arguments);
 
-// The field `hint` as FindRequest takes it. A hint that names an index by its key is ignored, which changes no result.
-std::string ReadHint(Arguments& arguments);
+// From the field `hint`. It never fails, and the shards ignore an index that they do not know.
+v1::SearchOptions ReadSearchOptions(Arguments& arguments);
+// The same for the command find, which refuses an unknown name. Also reads sort, skip and limit.
+void ReadFindOptions(Arguments& arguments, v1::FindRequest* find);
+// Skip and limit of the command count.
+void ReadCountOptions(Arguments& arguments, v1::FindRequest* find);
+
+bool MayUseDisk(Arguments& arguments);
 
 }  // namespace terrane::mongo

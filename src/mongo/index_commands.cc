@@ -4,6 +4,7 @@
 #include "document/extended_json.h"
 #include "mongo/admin.h"
 #include "mongo/commands.h"
+#include "mongo/id_index.h"
 #include "mongo/index_specs.h"
 #include "mongo/reading.h"
 #include "proxy/write/failed_index.h"
@@ -181,6 +182,7 @@ Task CreateIndexes(Command& command) {
     if (attempt > 1) TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
     Indexes present;
     absl::Status status = co_await OpenForIndexes(command, &present);
+    if (status.ok() && std::ranges::any_of(wanted, IsIdIndex)) status = co_await FitIdIndex(command);
     if (status.ok()) status = co_await BuildIndexes(command, present, wanted);
     if (attempt == kAttempts || (!IsMissingCollection(status) && !absl::IsFailedPrecondition(status))) co_return status;
   }

@@ -12,6 +12,10 @@ v1::Index IdIndex() {
   return index;
 }
 
+bool IsIdIndex(const v1::Index& index) {
+  return SameKey(SpecOf(index), SpecOf(IdIndex()));
+}
+
 bool SameKey(std::string_view a, std::string_view b) {
   return document::Equal(ValueView(Type::kDocument, a), ValueView(Type::kDocument, b));
 }
@@ -68,7 +72,9 @@ Task FetchIndexes(Command& command, std::vector<v1::Index>* indexes) {
   request.set_collection(command.collection);
   TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, request, &response));
   indexes->assign(1, IdIndex());
-  for (const v1::IndexInfo& info : response.indexes()) indexes->push_back(info.index());
+  for (const v1::IndexInfo& info : response.indexes()) {
+    if (!IsIdIndex(info.index())) indexes->push_back(info.index());
+  }
   co_return absl::OkStatus();
 }
 

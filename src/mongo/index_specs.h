@@ -10,8 +10,9 @@
 
 namespace terrane::mongo {
 
-// Drivers expect this index in every collection. Terrane needs none, because `_id` is a part of each document's key.
+// Drivers expect this index in every collection. They see it once, whether it is stored (id_index.h) or not.
 v1::Index IdIndex();
+bool IsIdIndex(const v1::Index& index);
 
 // Whether two keys have the same fields and directions, whatever the types of their numbers.
 bool SameKey(std::string_view a, std::string_view b);

@@ -74,4 +74,8 @@ ArrayBuilder StagesOfFind(const v1::FindRequest& find) {
   return stages;
 }
 
+std::string StagesOfCount(const v1::FindRequest& find) {
+  return StagesOfFind(find).Add(Object("$count", "n")).Finish();
+}
+
 }  // namespace terrane::mongo

@@ -16,5 +16,6 @@ absl::Status KeepMatches(std::string_view filter, Documents* documents);
 
 // Filter, sort, skip and limit of a find.
 ArrayBuilder StagesOfFind(const v1::FindRequest& find);
+std::string StagesOfCount(const v1::FindRequest& find);
 
 }  // namespace terrane::mongo

@@ -20,17 +20,13 @@ Task Find(Command& command) {
   const document::Collation collation = ReadCollation(arguments);
   find.set_filter(collation.InFilter(variables.InFilter(arguments.Document("filter"))));
   find.set_projection(variables.InProjection(arguments.Document("projection")));
-  find.set_sort(ReadSort(arguments));
-  find.set_hint(ReadHint(arguments));
-  find.set_skip(arguments.Count("skip").value_or(0));
-  find.set_limit(arguments.Count("limit").value_or(0));
+  ReadFindOptions(arguments, &find);
   if (command.read.mode() != v1::LINEARIZABLE) *find.mutable_read() = command.read;
   CursorOptions options;
   options.single_batch = arguments.Flag("singleBatch");
   options.batch_size =
       arguments.Count("batchSize").value_or(options.single_batch && find.limit() > 0 ? find.limit() : kUsualFirstBatch);
   options.never_expires = arguments.Flag("noCursorTimeout");
-  options.may_use_disk = arguments.Flag("allowDiskUse");
   arguments.Ignore({"allowPartialResults", "oplogReplay"});
   arguments.Refuse({"tailable", "awaitData", "min", "max", "returnKey", "showRecordId"});
   RefuseComparisons(collation, arguments, {"projection"});
@@ -72,13 +68,14 @@ Task Count(Command& command) {
   command.ReadCollection();
   v1::FindRequest find;
   find.set_filter(ReadCollation(arguments).InFilter(arguments.Document("query")));
-  find.set_skip(arguments.Count("skip").value_or(0));
-  const int64_t limit = arguments.Any("limit").value_or(ValueView()).ToInt64().value_or(0);  // its sign does not matter
-  find.set_limit(limit < 0 ? -std::max(limit, -INT64_MAX) : arguments.Count("limit").value_or(0));
-  arguments.Ignore({"hint", "fields"});
+  ReadCountOptions(arguments, &find);
+  const CursorOptions options{.search = ReadSearchOptions(arguments)};
+  arguments.Ignore({"fields"});
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
-  int64_t count = 0;
-  TERRANE_CO_RETURN_IF_ERROR(co_await CountMatches(command, find, &count));
+  const std::string pipeline = StagesOfCount(find);
+  Documents results;
+  TERRANE_CO_RETURN_IF_ERROR(co_await ReadAll(command, pipeline, options, &results));
+  const int64_t count = results.empty() ? 0 : FirstField(results.front()).value.ToInt64().value_or(0);
   command.reply.Append("n", Narrow(count));
   co_return absl::OkStatus();
 }
@@ -90,12 +87,13 @@ Task Distinct(Command& command) {
   const absl::StatusOr<std::string> pipeline =
       proxy::DistinctPipeline(arguments.Text("key"), arguments.Document("query"));
   arguments.Fail(pipeline.status());
-  arguments.Ignore({"hint"});
+  CursorOptions options{.search = ReadSearchOptions(arguments)};
+  options.search.set_distinct(std::string(arguments.Text("key")));
   const document::Collation collation = ReadCollation(arguments);
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
   const std::string stages = WithCollation(collation, *pipeline);
   Documents results;
-  TERRANE_CO_RETURN_IF_ERROR(co_await ReadAll(command, stages, &results));
+  TERRANE_CO_RETURN_IF_ERROR(co_await ReadAll(command, stages, options, &results));
   ArrayBuilder values;
   for (const std::string& result : results) values.Add(FirstField(result).value);
   command.reply.Append("values", values);

@@ -38,6 +38,7 @@ v1::AggregateRequest PipelineRequest(const Command& command, std::string_view pi
   request.set_pipeline(std::string(pipeline));
   *request.mutable_read() = command.read;
   request.set_allow_disk_use(options.may_use_disk);
+  *request.mutable_search() = options.search;
   return request;
 }
 
@@ -198,7 +199,7 @@ Task AnswerWithMatches(Command& command, const v1::FindRequest& find, const Curs
     v1::FindRequest first = find;
     const int64_t wanted = options.batch_size + 1;  // one more tells whether the cursor stays open
     // A sort without an index cannot resume.
-    if (find.sort().empty() && (find.limit() == 0 || find.limit() > wanted)) {
+    if (find.sort().empty() && !proxy::HintsOrder(find.search()) && (find.limit() == 0 || find.limit() > wanted)) {
       first.set_limit(wanted);
       cursor->rest = find;
       cursor->rest->clear_skip();
@@ -212,16 +213,6 @@ Task AnswerWithMatches(Command& command, const v1::FindRequest& find, const Curs
 // `stages` stand for the find. They get the collation of its filter.
 std::string PipelineOfFind(const v1::FindRequest& find, const ArrayBuilder& stages) {
   return WithCollation(document::Collation::OfFilter(find.filter()), stages.Finish());
-}
-
-Task AnswerWithOrder(Command& command, const v1::FindRequest& find, const CursorOptions& options) {
-  const absl::Status status = co_await AnswerWithMatches(command, find, options);
-  if (!absl::IsResourceExhausted(status) || !options.may_use_disk) co_return status;
-  // No index has the order. Only a pipeline can sort in temporary files.
-  v1::AggregateRequest request = PipelineRequest(command, PipelineOfFind(find, StagesOfFind(find)), options);
-  request.set_projection(find.projection());
-  const StartCursor start = StartPipeline(command, std::move(request));
-  co_return co_await AnswerWithCursor(command, start, options);
 }
 
 // False also for a wrong pipeline.
@@ -253,11 +244,9 @@ CursorOptions ReadCursorOptions(Command& command, int64_t usual_batch_size) {
 }
 
 Task AnswerWithFind(Command& command, const v1::FindRequest& find, const CursorOptions& options) {
-  const bool one =
-      find.limit() == 1 && options.batch_size > 0 && find.skip() == 0 && find.sort().empty() && find.hint().empty();
-  Task stored = one                   ? AnswerWithFirstMatch(command, find)
-                : find.sort().empty() ? AnswerWithMatches(command, find, options)
-                                      : AnswerWithOrder(command, find, options);
+  const bool one = find.limit() == 1 && options.batch_size > 0 && find.skip() == 0 && find.sort().empty() &&
+                   find.search().hint_name().empty() && find.search().hint_key().empty();
+  Task stored = one ? AnswerWithFirstMatch(command, find) : AnswerWithMatches(command, find, options);
   const absl::Status status = co_await std::move(stored);
   if (!IsMissingCollection(status)) co_return status;
   ArrayBuilder stages = StagesOfFind(find);
@@ -335,8 +324,8 @@ Task AnswerWithMore(Command& command, int64_t id, int64_t batch_size) {
       : status;
 }
 
-Task ReadAll(Command& command, std::string_view pipeline, Documents* results) {
-  const StartCursor start = StartPipeline(command, PipelineRequest(command, pipeline, {}));
+Task ReadAll(Command& command, std::string_view pipeline, const CursorOptions& options, Documents* results) {
+  const StartCursor start = StartPipeline(command, PipelineRequest(command, pipeline, options));
   Cursor cursor;
   Batch batch{.may_be_short = false};
   const absl::Status status = co_await FillFirstBatch(command, start, &cursor, &batch);
@@ -346,24 +335,6 @@ Task ReadAll(Command& command, std::string_view pipeline, Documents* results) {
                     " has more than 16 MiB; use an aggregation with $group");
   }
   *results = std::move(batch.documents);
-  co_return status;
-}
-
-Task CountMatches(Command& command, const v1::FindRequest& find, int64_t* count) {
-  ArrayBuilder stages = StagesOfFind(find);
-  if (stages.size() == 0) {  // the shards know this number without reading documents
-    v1::CountRequest request;
-    v1::CountResponse response;
-    request.set_collection(command.collection);
-    *request.mutable_read() = command.read;
-    const absl::Status status = co_await command.Call(&proxy::DocumentHandlers::Count, request, &response);
-    *count = response.count();
-    if (!IsMissingCollection(status)) co_return status;
-  }
-  const std::string pipeline = stages.Add(Object("$count", "n")).Finish();
-  Documents results;
-  const absl::Status status = co_await ReadAll(command, pipeline, &results);
-  *count = results.empty() ? 0 : FirstField(results.front()).value.ToInt64().value_or(0);
   co_return status;
 }
 

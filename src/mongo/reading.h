@@ -16,7 +16,8 @@ struct CursorOptions {
   int64_t batch_size = kUsualFirstBatch;
   bool single_batch = false;
   bool never_expires = false;
-  bool may_use_disk = false;  // for sorting and grouping
+  bool may_use_disk = true;  // this one and the next: for pipelines
+  v1::SearchOptions search{};
 };
 // Reads the field `cursor` of the command: {batchSize}.
 CursorOptions ReadCursorOptions(Command& command, int64_t usual_batch_size = kUsualFirstBatch);
@@ -33,10 +34,7 @@ Task AnswerWithPipelineOver(Command& command, Documents& documents, std::string_
 Task AnswerWithMore(Command& command, int64_t id, int64_t batch_size);
 
 // Runs a pipeline over command.collection to its end. BSONObjectTooLarge: the results do not fit into one answer.
-Task ReadAll(Command& command, std::string_view pipeline, Documents* results);
-
-// How many documents this find would return.
-Task CountMatches(Command& command, const v1::FindRequest& find, int64_t* count);
+Task ReadAll(Command& command, std::string_view pipeline, const CursorOptions& options, Documents* results);
 
 // For `atClusterTime` in the answer to a read at a snapshot.
 Value SnapshotTimeOf(const Command& command);

@@ -3,6 +3,7 @@
 #include "mongo/chunk_bounds.h"
 #include "mongo/commands.h"
 #include "mongo/config_collections.h"
+#include "mongo/id_index.h"
 #include "mongo/index_specs.h"
 #include "terrane/v1/placement.pb.h"
 
@@ -105,6 +106,30 @@ Task Reshard(Command& command, const v1::CreateCollectionRequest& wanted) {
   co_return co_await AwaitResharding(command, begun, /*cancels=*/false);
 }
 
+Task CreateOrShard(Command& command, v1::CreateCollectionRequest& create) {
+  v1::CreateCollectionResponse response;
+  const absl::Status created = co_await ChangeCollections(command, create, &response);
+  if (!absl::IsAlreadyExists(created)) co_return created;
+  v1::ShardCollectionRequest shard;
+  shard.set_name(create.name());
+  shard.set_shard_key(create.shard_key());
+  shard.set_chunks(create.chunks());
+  const absl::Status sharded = co_await ChangeCollections(command, shard, &response);
+  if (!absl::IsFailedPrecondition(sharded) && !absl::IsAborted(sharded)) co_return sharded;
+  // It has documents or indexes.
+  std::shared_ptr<const proxy::OpenCollection> collection;
+  TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
+  TERRANE_CO_RETURN_IF_ERROR(co_await Open(command, IfMissing::kFail, &collection));
+  if (!collection->unsharded) co_return sharded;
+  co_return co_await Reshard(command, create);
+}
+
+bool IsKnownAsSharded(const Command& command) {
+  const auto map = command.shared.proxy.routes->Get();
+  const auto* const routes = map->FindCollection(command.collection);
+  return routes != nullptr && !routes->unsharded;
+}
+
 // The arguments that shardCollection and reshardCollection share.
 v1::CreateCollectionRequest ReadNewKey(Command& command) {
   Arguments& arguments = command.arguments;
@@ -132,7 +157,8 @@ Task ReshardCollection(Command& command) {
   const v1::CreateCollectionRequest wanted = ReadNewKey(command);
   command.arguments.Refuse({"zones", "shardDistribution", "forceRedistribution"});
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
-  co_return co_await Reshard(command, wanted);
+  TERRANE_CO_RETURN_IF_ERROR(co_await Reshard(command, wanted));
+  co_return co_await FitIdIndex(command);
 }
 
 Task AbortReshardCollection(Command& command) {
@@ -151,21 +177,10 @@ Task ShardCollection(Command& command) {
   command.arguments.Refuse({"timeseries", "presplitHashedZones"});
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   command.reply.Append("collectionsharded", command.collection);
-  v1::CreateCollectionResponse response;
-  const absl::Status created = co_await ChangeCollections(command, create, &response);
-  if (!absl::IsAlreadyExists(created)) co_return created;
-  v1::ShardCollectionRequest shard;
-  shard.set_name(create.name());
-  shard.set_shard_key(create.shard_key());
-  shard.set_chunks(create.chunks());
-  const absl::Status sharded = co_await ChangeCollections(command, shard, &response);
-  if (!absl::IsFailedPrecondition(sharded) && !absl::IsAborted(sharded)) co_return sharded;
-  // It has documents or indexes.
-  std::shared_ptr<const proxy::OpenCollection> collection;
-  TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
-  TERRANE_CO_RETURN_IF_ERROR(co_await Open(command, IfMissing::kFail, &collection));
-  if (!collection->unsharded) co_return sharded;
-  co_return co_await Reshard(command, create);
+  // Applications repeat this command when they start. That must not wait for the index of a large collection.
+  const bool is_repeated = IsKnownAsSharded(command);
+  TERRANE_CO_RETURN_IF_ERROR(co_await CreateOrShard(command, create));
+  co_return co_await FitIdIndex(command, /*waits=*/!is_repeated);
 }
 
 Task Split(Command& command) {

@@ -1,7 +1,10 @@
 // listDatabases, dbStats, collStats and compact. A database exists while it has a collection.
+#include <algorithm>
+
 #include "mongo/admin.h"
 #include "mongo/commands.h"
 #include "mongo/config_collections.h"
+#include "mongo/index_specs.h"
 #include "mongo/local_pipeline.h"
 #include "mongo/sizes.h"
 
@@ -21,7 +24,8 @@ Task MeasureDatabases(Command& command, std::map<std::string, DatabaseSize>* dat
   for (const v1::CollectionInfo& info : response.collections()) {
     DatabaseSize& size = (*databases)[std::string(DatabaseOf(info.collection().name()))];
     ++size.collections;
-    size.indexes += 1 + info.collection().indexes_size();
+    size.indexes +=
+        1 + info.collection().indexes_size() - std::ranges::count_if(info.collection().indexes(), IsIdIndex);
     size.documents += info.documents();
     size.bytes += info.bytes();
     size.Add(info.disk_use());

@@ -37,9 +37,9 @@ Change ReadChange(Arguments& arguments, std::string_view name, Variables& variab
 }
 
 // Reads what the statements of updates and deletes have in common. Returns the filter.
-std::string ReadSelection(Arguments& statement, Variables& variables) {
+std::string ReadSelection(Arguments& statement, Variables& variables, v1::BulkOperation* out) {
   statement.Require("q");
-  statement.Ignore({"hint"});
+  *out->mutable_search() = ReadSearchOptions(statement);
   return ReadCollation(statement).InFilter(variables.InFilter(statement.Document("q")));
 }
 
@@ -50,7 +50,7 @@ absl::Status ReadInsert(std::string_view bson, Variables&, v1::BulkOperation* ou
 
 absl::Status ReadUpdate(std::string_view bson, Variables& variables, v1::BulkOperation* out) {
   Arguments statement("update.updates", bson);
-  std::string filter = ReadSelection(statement, variables);
+  std::string filter = ReadSelection(statement, variables, out);
   Change change = ReadChange(statement, "u", variables);
   const bool multi = statement.Flag("multi");
   const bool upsert = statement.Flag("upsert");
@@ -73,7 +73,7 @@ absl::Status ReadUpdate(std::string_view bson, Variables& variables, v1::BulkOpe
 
 absl::Status ReadDelete(std::string_view bson, Variables& variables, v1::BulkOperation* out) {
   Arguments statement("delete.deletes", bson);
-  out->mutable_remove()->set_filter(ReadSelection(statement, variables));
+  out->mutable_remove()->set_filter(ReadSelection(statement, variables, out));
   statement.Require("limit");
   const int64_t limit = statement.Count("limit").value_or(1);
   if (limit > 1)
@@ -121,7 +121,8 @@ absl::Status ReadFindAndModify(Command& command, v1::FindAndModifyRequest* reque
     Change change = ReadChange(arguments, "update", variables);
     *(change.replaces ? request->mutable_replacement() : request->mutable_update()) = std::move(change.bson);
   }
-  arguments.Ignore({"hint", "bypassDocumentValidation"});
+  *request->mutable_search() = ReadSearchOptions(arguments);
+  arguments.Ignore({"bypassDocumentValidation"});
   RefuseComparisons(collation, arguments, {"update", "arrayFilters", "fields"});
   return arguments.Finish();
 }

@@ -91,6 +91,7 @@ class Writer {
     request.set_collection(command_.collection);
     request.set_durable(command_.durable);
     command_.SetRetry(next_, &request);
+    if constexpr (requires { request.search(); }) *request.mutable_search() = statements_[next_].search();
     return request;
   }
 
@@ -110,7 +111,7 @@ class Writer {
   }
   // The same for a statement that has failed in a call with others.
   absl::Status FailInPart(int place, const absl::Status& error) {
-    if (command_.transaction_number && IsRetryable(CodeOf(error))) return error;
+    if ((command_.transaction_number || command_.cancelled()) && IsRetryable(CodeOf(error))) return error;
     const size_t index = next_ + static_cast<size_t>(place);
     tally_.Fail(index, error, statements_[index].insert());
     return absl::OkStatus();
@@ -181,6 +182,7 @@ class Writer {
   template <typename Handler, typename Write, typename Response>
   Task InSteps(Handler handler, Write& request, Response* response) {
     request.set_collection(command_.collection);
+    *request.mutable_search() = statements_[next_].search();
     do {
       request.set_resume_token(response->resume_token());
       const absl::Status status = co_await command_.Call(handler, request, response);

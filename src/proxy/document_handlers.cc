@@ -22,7 +22,9 @@ using frames::Call;
 using frames::Done;
 
 template <typename Request>
-absl::Status AddRetry(const StatementContext& statement, const Request& request, Modification* modification) {
+absl::Status AddRetryAndSearch(StatementContext& statement, const Request& request, Modification* modification) {
+  statement.SetPatience(request.search());
+  modification->search = request.search();
   if (request.has_retry()) {
     TERRANE_RETURN_IF_ERROR(CheckRetryId(request.retry()));
     modification->retry = request.retry();
@@ -33,11 +35,11 @@ absl::Status AddRetry(const StatementContext& statement, const Request& request,
 }
 
 template <typename Request>
-absl::Status AddOptions(const StatementContext& statement, const Request& request, absl::StatusOr<Modification>* plan) {
+absl::Status AddOptions(StatementContext& statement, const Request& request, absl::StatusOr<Modification>* plan) {
   TERRANE_RETURN_IF_ERROR(plan->status());
   TERRANE_RETURN_IF_ERROR(CheckDurable(request.durable()));
   (*plan)->durable = request.durable();
-  return AddRetry(statement, request, &**plan);
+  return AddRetryAndSearch(statement, request, &**plan);
 }
 
 // A call of UpdateMany or DeleteMany.
@@ -45,7 +47,7 @@ template <typename Request>
 void Step(StatementContext statement, absl::StatusOr<Modification> plan, const Request& request,
           std::function<void(absl::Status, StepAnswer)> done) {
   if (!plan.ok()) return done(plan.status(), {});
-  if (absl::Status bad = AddRetry(statement, request, &*plan); !bad.ok()) return done(std::move(bad), {});
+  if (absl::Status bad = AddRetryAndSearch(statement, request, &*plan); !bad.ok()) return done(std::move(bad), {});
   RunStep(std::move(statement), *std::move(plan), {request.resume_token(), request.first_use()}, std::move(done));
 }
 
@@ -195,6 +197,7 @@ void DocumentHandlers::Distinct(const Call& call, const v1::DistinctRequest* req
     aggregate.set_collection(request->collection());
     aggregate.set_pipeline(*pipeline);
     *aggregate.mutable_read() = request->read();
+    aggregate.mutable_search()->set_distinct(request->field());
     auto values = std::make_shared<Gathering>(&call, request->format(), response, std::move(done));
     RunAggregate(statement, aggregate, std::move(values));
   });

@@ -12,7 +12,7 @@ void Reopen(StatementContext context, std::string_view name,
   if (context.clock().Now() - context.began > rpc::kRetryIdProtects) return then(TooOldToBeginAgain());
   if (context.caller != nullptr) context.caller->NoteResent();
   Catalog& catalog = *context.environment->catalog;
-  const MonotonicTime deadline = context.deadline;
+  const MonotonicTime deadline = context.NextDeadline();
   catalog.Open(name, deadline, [context = std::move(context), then = std::move(then)](auto opened) mutable {
     if (!opened.ok()) return then(opened.status());
     context.collection = *std::move(opened);

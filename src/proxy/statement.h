@@ -24,6 +24,7 @@ class SpillSpace;
 
 namespace terrane::proxy {
 
+class PlanCollector;
 class Transactions;
 
 // The proxy's own session. It gives RetryIds to requests that have none, so that the proxy can repeat them without a
@@ -73,10 +74,18 @@ struct StatementContext {
   MonotonicTime deadline;
   const rpc::Call* caller;  // valid until the request is answered
   MonotonicTime began = clock().Now();
-  int64_t own_number = 0;  // in the proxy's session, for a change that has no RetryId
-  uint64_t writer = 0;     // see v1::WriteGate
+  int64_t own_number = 0;                          // in the proxy's session, for a change that has no RetryId
+  uint64_t writer = 0;                             // see v1::WriteGate
+  bool patient = false;                            // there is a deadline only for each request to a shard
+  std::shared_ptr<PlanCollector> plans = nullptr;  // set: the statement is explained
 
-  CallScope Scope() const { return {collection->id, deadline, caller, /*may_read_frozen=*/false, writer}; }
+  // A driver's write searches as long as the shards answer, unless it has maxTimeMS.
+  void SetPatience(const v1::SearchOptions& search) {
+    patient = search.of_driver() && caller != nullptr && !caller->deadline();
+  }
+  // For a request that is sent now.
+  MonotonicTime NextDeadline() const { return patient ? clock().Now() + environment->default_deadline : deadline; }
+  CallScope Scope() const { return {collection->id, NextDeadline(), caller, /*may_read_frozen=*/false, writer}; }
   const Clock& clock() const { return *environment->calls->clock; }
   // $$NOW for a statement that begins now.
   int64_t NowMs() const { return clock().Wall().count(); }

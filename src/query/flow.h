@@ -39,6 +39,19 @@ class Source {
 // Gives the documents, which must outlive it.
 std::unique_ptr<Source> SourceOf(std::vector<std::string_view> documents);
 
+// The matches of a filter in an order. Documents, filter and order are BSON.
+struct SortedRead {
+  std::string filter;
+  bool keeps_failures = false;  // also the documents for which $expr fails
+  int64_t now_ms = 0;
+  std::string sort;
+  int64_t skip = 0;
+  int64_t limit = 0;       // 0: none
+  std::string projection;  // empty: whole documents
+};
+// The source of such a read may end with this error before its first document.
+absl::Status NoOrder();
+
 class FlowHost {
  public:
   virtual ~FlowHost() = default;
@@ -46,6 +59,12 @@ class FlowHost {
   // The results of `part` for each range of a collection, as Pipeline::SplitForShards describes it. `collection` is a
   // name without its database; empty: the pipeline's own. Another collection that does not exist is empty.
   virtual std::unique_ptr<Source> Read(const std::string& collection, const Pipeline& part) = 0;
+  // Null: the flow must sort.
+  virtual std::unique_ptr<Source> ReadSorted(const std::string& /*collection*/, const SortedRead& /*read*/) {
+    return nullptr;
+  }
+  // For explain: what runs here after the last Read or ReadSorted.
+  virtual void NoteMerge(const std::string& /*collection*/, const Pipeline& /*merge*/) {}
   // Asked now and then. True: Pull returns kWaiting soon, so that the thread can do other work.
   virtual bool WantsPause() = 0;
 };

@@ -176,6 +176,16 @@ const Output* Pipeline::output() const {
   return output != nullptr ? output->get() : nullptr;
 }
 
+std::vector<std::string> Pipeline::StepNames() const {
+  std::vector<std::string> names;
+  std::ranges::transform(*steps_, std::back_inserter(names), &Step::name);
+  return names;
+}
+
+Pipeline Pipeline::WithSteps(std::vector<Step> steps) const {
+  return {std::move(steps), now_ms_, collation_};
+}
+
 Pipeline Pipeline::WithoutOutput() const {
   return {std::vector<Step>(steps_->begin(), steps_->end() - 1), now_ms_, collation_};
 }
@@ -184,7 +194,7 @@ absl::StatusOr<Pipeline> Pipeline::WithFirstMatch(std::string_view filter) const
   TERRANE_ASSIGN_OR_RETURN(Step match, Step::Parse("filter", "$match", ValueView(Type::kDocument, filter), now_ms_));
   std::vector<Step> steps = *steps_;
   steps.insert(steps.begin() + (makes_documents() ? 1 : 0), std::move(match));
-  // Shards choose their index by the first $match alone.
+  // Older shards choose their index by the first $match alone.
   if (!steps_->empty() && steps_->front().IsPlainMatch()) TERRANE_RETURN_IF_ERROR(Rewrite(now_ms_, &steps));
   return Pipeline(std::move(steps), now_ms_);
 }

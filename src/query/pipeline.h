@@ -45,8 +45,8 @@ class Pipeline {
   // and has no number.
   static absl::StatusOr<Pipeline> Parse(std::string_view bson, int64_t now_ms);
 
-  // A filter that all documents meet which the pipeline needs: the conditions of $match that can be checked first. It
-  // serves to choose shards and indexes. It has no $expr. {} if there is no such condition.
+  // A filter that all documents meet which the pipeline needs: the conditions of $match that can be checked first.
+  // It has no $expr. {} if there is no such condition.
   std::string filter() const;
   // Whether the results are documents of the collection as they are stored: there are only $match, $sort, $skip and
   // $limit.
@@ -75,8 +75,12 @@ class Pipeline {
   // kFailedPrecondition: the message is for newer servers. kInvalidArgument: it is none.
   static absl::StatusOr<Pipeline> FromBson(std::string_view bson);
 
+  // "$match", "$group".
+  std::vector<std::string> StepNames() const;
+
   // For Run and Flow.
   const std::vector<Step>& steps() const { return *steps_; }
+  Pipeline WithSteps(std::vector<Step> steps) const;
   int64_t now_ms() const { return now_ms_; }
 
  private:

@@ -145,8 +145,7 @@ std::unique_ptr<Source> OpenPipeline(const Pipeline& pipeline, const std::string
   if (state->host != nullptr) {
     const absl::StatusOr<Pipeline> collated = pipeline.WithCollation(state->run.collation());
     if (!collated.ok()) return std::make_unique<FailedSource>(collated.status());
-    const Pipeline::Split split = collated->SplitForShards();
-    return PipeThrough(split.merge, state->host->Read(collection, split.shard), state);
+    return OpenOnShards(*collated, collection, state);
   }
   std::vector<std::string_view> documents;
   const auto found = state->collections->find(collection);

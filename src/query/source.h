@@ -50,6 +50,9 @@ std::unique_ptr<Source> OpenPipeline(const Pipeline& pipeline, const std::string
 // The results of a pipeline over `input`.
 std::unique_ptr<Source> PipeThrough(const Pipeline& pipeline, std::unique_ptr<Source> input, FlowState* state);
 
+// The part of OpenPipeline for a flow with a host.
+std::unique_ptr<Source> OpenOnShards(const Pipeline& pipeline, const std::string& collection, FlowState* state);
+
 // Checks what $lookup and $unionWith read: a collection, or a pipeline that makes its own documents. `option` is the one
 // that names the collection.
 absl::Status CheckOtherCollection(std::string_view option, std::string_view name, const Pipeline& pipeline);

@@ -16,11 +16,14 @@ struct ResumeKey {
   std::string_view id;
 };
 
+inline void AppendResume(std::string_view shard_key, std::string_view id, std::string* out) {
+  for (int shift = 24; shift >= 0; shift -= 8) out->push_back(static_cast<char>(shard_key.size() >> shift));
+  out->append(shard_key).append(id);
+}
+
 inline std::string EncodeResume(std::string_view shard_key, std::string_view id) {
   std::string result;
-  result.reserve(4 + shard_key.size() + id.size());
-  for (int shift = 24; shift >= 0; shift -= 8) result.push_back(static_cast<char>(shard_key.size() >> shift));
-  result.append(shard_key).append(id);
+  AppendResume(shard_key, id, &result);
   return result;
 }
 

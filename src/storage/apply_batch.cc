@@ -5,6 +5,7 @@
 #include <set>
 
 #include "common/status.h"
+#include "storage/range_iterator.h"
 #include "storage/views.h"
 #include "storage/written_values.h"
 

@@ -1,7 +1,7 @@
 // Cursors: RocksDB iterators with bounds that split each key into its parts.
 #include "common/status.h"
 #include "storage/database.h"
-#include "storage/failed_reads.h"
+#include "storage/range_iterator.h"
 
 namespace terrane::storage {
 namespace {
@@ -34,6 +34,7 @@ class ParsingCursor : public Interface {
     if (after && iterator_->Valid() && iterator_->key() == key) iterator_->Next();
     Load();
   }
+  bool backward() const { return iterator_->backward(); }
   const auto& parts() const { return *parts_; }
   std::string_view value() const { return iterator_->value(); }
 
@@ -60,7 +61,7 @@ class DocumentCursorImpl final : public ParsingCursor<DocumentCursor, ParseDocum
   std::string_view id() const override { return parts().id; }
   std::string_view document() const override { return value(); }
   void Seek(std::string_view shard_key, std::string_view id) override {
-    SeekKey(DocumentKey(copy_, shard_key, id), /*after=*/false);
+    SeekKey(backward() ? DocumentKey(copy_, shard_key, id) : DocumentBound(copy_, shard_key, id), /*after=*/false);
   }
   void SeekAfter(std::string_view shard_key, std::string_view id) override {
     SeekKey(DocumentKey(copy_, shard_key, id), /*after=*/true);
@@ -81,6 +82,48 @@ class RetryCursorImpl final : public ParsingCursor<RetryCursor, ParseRetryKey> {
   std::string_view record() const override { return value(); }
 };
 
+// Walks the second order of `retries`, and takes the records from the first.
+class StatementCursor final : public RetryCursor {
+ public:
+  StatementCursor(size_t session_bytes, std::unique_ptr<RangeIterator> iterator, std::shared_ptr<const ReadView> view)
+      : view_(std::move(view)), iterator_(std::move(iterator)), session_bytes_(session_bytes) {
+    status_ = Fetch();
+  }
+  bool Valid() const override { return record_.has_value(); }
+  void Next() override {
+    iterator_->Next();
+    status_ = Fetch();
+  }
+  absl::Status status() const override { return status_; }
+  std::string_view shard_key() const override { return parts_.shard_key; }
+  std::string_view id() const override { return parts_.id; }
+  std::string_view session() const override { return parts_.session; }
+  int64_t statement() const override { return parts_.statement; }
+  std::string_view record() const override { return *record_; }
+
+ private:
+  absl::Status Fetch() {
+    record_.reset();
+    for (; iterator_->Valid(); iterator_->Next()) {
+      const std::optional<RetryKeyParts> parts = ParseRetrySecondKey(iterator_->key());
+      if (!parts) return BadKey("retries", iterator_->key());
+      if (parts->session.size() != session_bytes_) continue;  // another session whose key begins alike
+      parts_ = *parts;
+      TERRANE_ASSIGN_OR_RETURN(
+          record_, view_->GetRetry(parts_.copy, parts_.shard_key, parts_.id, parts_.session, parts_.statement));
+      return record_ ? absl::OkStatus() : DataLoss("retries: the second index names a record that does not exist");
+    }
+    return iterator_->status();
+  }
+
+  const std::shared_ptr<const ReadView> view_;  // outlives the iterator
+  const std::unique_ptr<RangeIterator> iterator_;
+  const size_t session_bytes_;
+  RetryKeyParts parts_;
+  std::optional<std::string> record_;
+  absl::Status status_;
+};
+
 class IndexCursorImpl final : public ParsingCursor<IndexCursor, ParseIndexKey> {
  public:
   IndexCursorImpl(CopyId copy, uint32_t index, std::unique_ptr<RangeIterator> iterator,
@@ -89,6 +132,9 @@ class IndexCursorImpl final : public ParsingCursor<IndexCursor, ParseIndexKey> {
   std::string_view values() const override { return parts().values; }
   std::string_view shard_key() const override { return parts().shard_key; }
   std::string_view id() const override { return parts().id; }
+  void Seek(std::string_view values, std::string_view shard_key) override {
+    SeekKey(IndexBound(copy_, index_, values, shard_key), /*after=*/false);
+  }
   void SeekAfter(std::string_view values, std::string_view shard_key, std::string_view id) override {
     SeekKey(IndexKey(copy_, index_, values, shard_key, id), /*after=*/true);
   }
@@ -107,70 +153,6 @@ class OplogCursorImpl final : public ParsingCursor<OplogCursor, ParseOplogKey> {
 };
 
 }  // namespace
-
-template <typename Step>
-void RangeIterator::Take(const Step& step) {
-  if (FailedReads::During(step) && hidden_.ok()) hidden_ = CauseOfFailedRead();
-}
-
-RangeIterator::RangeIterator(const Database& database, Family family, RawRange range, rocksdb::ReadOptions options,
-                             bool backward)
-    : database_(database),
-      family_(family),
-      only_memory_(options.read_tier == rocksdb::kBlockCacheTier),
-      range_(std::move(range)),
-      lower_(ToSlice(range_.min)),
-      options_(std::move(options)),
-      backward_(backward) {
-  options_.iterate_lower_bound = &lower_;
-  if (range_.max) {
-    upper_ = ToSlice(*range_.max);
-    options_.iterate_upper_bound = &upper_;
-  }
-  options_.auto_prefix_mode = true;
-  if (kIteratorsHideErrors && only_memory_) {
-    // With that tier, a file that is not open leaves no trace. A deadline in the past also prevents all reads.
-    options_.read_tier = rocksdb::kReadAllTier;
-    options_.deadline = std::chrono::microseconds(1);
-  }
-  StopCounting();
-  Take([this] { iterator_ = Begin(options_); });
-}
-
-std::unique_ptr<rocksdb::Iterator> RangeIterator::Begin(const rocksdb::ReadOptions& options) const {
-  std::unique_ptr<rocksdb::Iterator> iterator(database_.db()->NewIterator(options, database_.handle(family_)));
-  backward_ ? iterator->SeekToLast() : iterator->Seek(lower_);
-  return iterator;
-}
-
-rocksdb::Status RangeIterator::CauseOfFailedRead() const {
-  if (only_memory_) return rocksdb::Status::Incomplete();
-  if (!iterator_->status().ok()) return iterator_->status();
-  rocksdb::ReadOptions options = options_;
-  options.ignore_range_deletions = true;  // such an iterator hides nothing
-  options.fill_cache = false;
-  const std::unique_ptr<rocksdb::Iterator> again = Begin(options);
-  while (again->Valid()) backward_ ? again->Prev() : again->Next();
-  return again->status().ok() ? rocksdb::Status::IOError("a read has failed, but a second one has not")
-                              : again->status();
-}
-
-void RangeIterator::Next() {
-  Take([this] { backward_ ? iterator_->Prev() : iterator_->Next(); });
-}
-
-void RangeIterator::Seek(std::string_view key) {
-  Take([&] {
-    backward_ ? iterator_->SeekForPrev(ToSlice(key)) : iterator_->Seek(key < range_.min ? lower_ : ToSlice(key));
-  });
-}
-
-absl::Status RangeIterator::status() const {
-  const rocksdb::Status status = hidden_.ok() ? iterator_->status() : hidden_;
-  if (status.ok()) return absl::OkStatus();
-  if (only_memory_) return Aborted("not in memory");
-  return database_.fatal().ReadFailed(status, "reading the store");
-}
 
 std::unique_ptr<DocumentCursor> MakeDocumentCursor(CopyId copy, std::unique_ptr<RangeIterator> iterator,
                                                    std::shared_ptr<const void> keep) {
@@ -192,25 +174,9 @@ std::unique_ptr<OplogCursor> MakeOplogCursor(std::unique_ptr<RangeIterator> iter
   return std::make_unique<OplogCursorImpl>(std::move(iterator), std::move(keep));
 }
 
-absl::StatusOr<std::vector<FoundRetry>> FindRetryIn(
-    std::span<const CopyId> copies, std::string_view session, int64_t statement,
-    const std::function<std::unique_ptr<RangeIterator>(RawRange)>& second,
-    const std::function<absl::StatusOr<std::optional<std::string>>(const std::string&)>& record) {
-  std::vector<FoundRetry> found;
-  for (CopyId copy : copies) {
-    std::unique_ptr<RangeIterator> iterator = second(RetrySecondRange(copy, session, statement));
-    for (; iterator->Valid(); iterator->Next()) {
-      std::optional<RetryKeyParts> parts = ParseRetrySecondKey(iterator->key());
-      if (!parts) return BadKey("retries", iterator->key());
-      if (parts->session != session || parts->statement != statement) continue;
-      TERRANE_ASSIGN_OR_RETURN(std::optional<std::string> bytes,
-                               record(RetryKey(copy, parts->shard_key, parts->id, session, statement)));
-      if (!bytes) return DataLoss("retries: the second index names a record that does not exist");
-      found.push_back({copy, std::string(parts->shard_key), std::string(parts->id), *std::move(bytes)});
-    }
-    TERRANE_RETURN_IF_ERROR(iterator->status());
-  }
-  return found;
+std::unique_ptr<RetryCursor> MakeStatementCursor(std::string_view session, std::unique_ptr<RangeIterator> iterator,
+                                                 std::shared_ptr<const ReadView> view) {
+  return std::make_unique<StatementCursor>(session.size(), std::move(iterator), std::move(view));
 }
 
 }  // namespace terrane::storage

@@ -55,6 +55,27 @@ class ErrorListener : public rocksdb::EventListener {
   std::shared_ptr<FatalHandler> fatal_;
 };
 
+// Tells the gaps which keys a batch puts.
+class GapCutter : public rocksdb::WriteBatch::Handler {
+ public:
+  explicit GapCutter(const Database* database) : database_(*database) {}
+
+  rocksdb::Status PutCF(uint32_t family, const rocksdb::Slice& key, const rocksdb::Slice&) override {
+    if (family == documents_) database_.gaps(Family::kDocuments)->BeginPut(key.ToStringView());
+    if (family == indexes_) database_.gaps(Family::kIndexes)->BeginPut(key.ToStringView());
+    return rocksdb::Status::OK();
+  }
+  rocksdb::Status DeleteCF(uint32_t, const rocksdb::Slice&) override { return rocksdb::Status::OK(); }
+  rocksdb::Status DeleteRangeCF(uint32_t, const rocksdb::Slice&, const rocksdb::Slice&) override {
+    return rocksdb::Status::OK();
+  }
+
+ private:
+  const Database& database_;
+  const uint32_t documents_ = database_.handle(Family::kDocuments)->GetID();
+  const uint32_t indexes_ = database_.handle(Family::kIndexes)->GetID();
+};
+
 rocksdb::CompressionType Compression() {
   static const rocksdb::CompressionType type = [] {
     for (rocksdb::CompressionType supported : rocksdb::GetSupportedCompressions()) {
@@ -206,6 +227,8 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = cache;
   table.block_size = 16 << 10;
+  // A lookup goes from a restart point to its key, and each document on the way misses the processor's cache.
+  if (family == Family::kDocuments) table.block_restart_interval = 4;
   table.format_version = 5;
   if (kIteratorsHideErrors) table.read_amp_bytes_per_bit = 1 << 20;
   table.cache_index_and_filter_blocks = false;
@@ -253,6 +276,7 @@ absl::StatusOr<std::shared_ptr<Database>> Database::Open(const std::filesystem::
 
   std::shared_ptr<Database> database(new Database);
   database->path_ = path;
+  database->cache_bytes_ = options.block_cache_bytes;
   database->fatal_ = std::move(fatal);
   database->faults_ = options.faults;
   if (!create) {
@@ -403,7 +427,14 @@ absl::Status Database::Write(rocksdb::WriteBatch* batch, std::string_view contex
   options.disableWAL = true;
   std::lock_guard lock(write_mutex_);
   const UnderWay write(&write_began_);
-  return Attempt([&] { return db_->Write(options, batch); }, context);
+  const auto cut_and_write = [&] {
+    GapCutter cutter(this);
+    rocksdb::Status status = batch->Iterate(&cutter);
+    if (status.ok()) status = db_->Write(options, batch);
+    for (Gaps* gaps : {&document_gaps_, &index_gaps_}) gaps->EndPuts();
+    return status;
+  };
+  return Attempt(std::cref(cut_and_write), context);
 }
 
 absl::Status Database::Flush(bool wait, std::string_view context) const {
@@ -458,7 +489,10 @@ absl::Status Database::TrimOplog(uint64_t position) {
 }
 
 absl::Status Database::Ingest(const std::vector<rocksdb::IngestExternalFileArg>& arguments) const {
-  return Attempt([&] { return db_->IngestExternalFiles(arguments); }, "ingesting a segment");
+  for (Gaps* gaps : {&document_gaps_, &index_gaps_}) gaps->BeginIngest();
+  absl::Status status = Attempt([&] { return db_->IngestExternalFiles(arguments); }, "ingesting a segment");
+  for (Gaps* gaps : {&document_gaps_, &index_gaps_}) gaps->EndIngest();
+  return status;
 }
 
 absl::Status Database::DropFiles(Family family, std::string_view begin, std::string_view end) const {

@@ -22,6 +22,7 @@
 #include "common/clock.h"
 #include "common/ids.h"
 #include "storage/compaction_room.h"
+#include "storage/gaps.h"
 #include "storage/keys.h"
 #include "storage/store.h"
 #include "storage/wal_chain.h"
@@ -98,6 +99,12 @@ class Database {
   rocksdb::ColumnFamilyHandle* handle(Family family) const { return handles_[static_cast<size_t>(family)]; }
   const std::filesystem::path& path() const { return path_; }
   FatalHandler& fatal() const { return *fatal_; }
+  uint64_t cache_bytes() const { return cache_bytes_; }
+  // Null unless the family is `documents` or `indexes`.
+  Gaps* gaps(Family family) const {
+    if (family == Family::kDocuments) return &document_gaps_;
+    return family == Family::kIndexes ? &index_gaps_ : nullptr;
+  }
 
   // nullopt: there is no such key. With Reach::kMemory, kAborted: only the disk can tell.
   absl::StatusOr<std::optional<std::string>> Get(Family family, std::string_view key,
@@ -156,6 +163,9 @@ class Database {
   std::array<rocksdb::ColumnFamilyHandle*, kFamilies.size()> handles_{};
   rocksdb::ColumnFamilyHandle* default_handle_ = nullptr;
   uint32_t format_ = 1;
+  uint64_t cache_bytes_ = 0;
+  mutable Gaps document_gaps_;
+  mutable Gaps index_gaps_;
   std::atomic<bool> remove_{false};
   std::unique_ptr<WalChain> wal_chain_;  // must outlive db_, which uses it
   mutable std::mutex write_mutex_;
@@ -163,40 +173,7 @@ class Database {
   uint64_t oplog_deleted_ = 0;  // files with only smaller positions are deleted; for TrimOplog
 };
 
-// An iterator over a range of a family, with its bounds. It begins with the first key or, backward, with the last one.
-class RangeIterator {
- public:
-  // `database` must outlive this object. Failed reads go to its FatalHandler.
-  RangeIterator(const Database& database, Family family, RawRange range, rocksdb::ReadOptions options = {},
-                bool backward = false);
-
-  bool Valid() const { return hidden_.ok() && iterator_->Valid(); }
-  void Next();
-  // Moves to the first key >= `key` in the range. Backward: to the last one <= `key`.
-  void Seek(std::string_view key);
-  std::string_view key() const { return iterator_->key().ToStringView(); }
-  std::string_view value() const { return iterator_->value().ToStringView(); }
-  absl::Status status() const;
-  // Unlike status(), it reports no damage to the FatalHandler.
-  bool failed() const { return !hidden_.ok() || !iterator_->status().ok(); }
-
- private:
-  template <typename Step>
-  void Take(const Step& step);
-  std::unique_ptr<rocksdb::Iterator> Begin(const rocksdb::ReadOptions& options) const;
-  rocksdb::Status CauseOfFailedRead() const;
-
-  const Database& database_;
-  const Family family_;
-  const bool only_memory_;
-  RawRange range_;
-  rocksdb::Slice lower_;
-  rocksdb::Slice upper_;
-  rocksdb::ReadOptions options_;
-  const bool backward_;
-  std::unique_ptr<rocksdb::Iterator> iterator_;
-  rocksdb::Status hidden_;  // see failed_reads.h
-};
+class RangeIterator;
 
 // Make cursors from a RangeIterator. `keep` keeps the data alive from which it reads.
 std::unique_ptr<DocumentCursor> MakeDocumentCursor(CopyId copy, std::unique_ptr<RangeIterator> iterator,
@@ -205,13 +182,9 @@ std::unique_ptr<IndexCursor> MakeIndexCursor(CopyId copy, uint32_t index, std::u
                                              std::shared_ptr<const void> keep);
 std::unique_ptr<RetryCursor> MakeRetryCursor(std::unique_ptr<RangeIterator> iterator, std::shared_ptr<const void> keep);
 std::unique_ptr<OplogCursor> MakeOplogCursor(std::unique_ptr<RangeIterator> iterator, std::shared_ptr<const void> keep);
-
-// Finds the retry records of a write in the given copies. `second` returns an iterator over a range of the family
-// `retries`, in the order by session. `record` returns the value of a key in the order by shard key.
-absl::StatusOr<std::vector<FoundRetry>> FindRetryIn(
-    std::span<const CopyId> copies, std::string_view session, int64_t statement,
-    const std::function<std::unique_ptr<RangeIterator>(RawRange)>& second,
-    const std::function<absl::StatusOr<std::optional<std::string>>(const std::string&)>& record);
+// `iterator` has the keys of one statement of this session, in the second order of `retries`.
+std::unique_ptr<RetryCursor> MakeStatementCursor(std::string_view session, std::unique_ptr<RangeIterator> iterator,
+                                                 std::shared_ptr<const ReadView> view);
 
 // By default, RocksDB counts what each thread does with keys and blocks. No program reads these counts, and they cost a
 // scan some percent of its time. Call this before reading.

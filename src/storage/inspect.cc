@@ -5,6 +5,7 @@
 
 #include "common/disk.h"
 #include "common/status.h"
+#include "storage/range_iterator.h"
 #include "storage/store_disk.h"
 
 namespace terrane::storage {

@@ -2,6 +2,7 @@
 
 #include "common/status.h"
 #include "storage/copy_partitioner.h"
+#include "storage/range_iterator.h"
 
 namespace terrane::storage {
 namespace {

@@ -129,15 +129,24 @@ RawRange RetrySecondRange(CopyId copy) {
   return Within(copy, {&kSecondOrder, 1}, KeyRange{});
 }
 
-RawRange RetrySecondRange(CopyId copy, std::string_view session, int64_t statement) {
+RawRange RetrySecondRange(CopyId copy, std::string_view session, int64_t statement, const KeyRange& range) {
   RawRange raw;
   raw.min = Joined(Big32(copy.value()), std::array{kSecondOrder}, session, Big64(static_cast<uint64_t>(statement)));
-  raw.max = AfterPrefix(raw.min);
+  raw.max = range.max ? raw.min + *range.max : AfterPrefix(raw.min);
+  raw.min.append(range.min);
   return raw;
 }
 
 std::string DocumentKey(CopyId copy, std::string_view shard_key, std::string_view id) {
   return Joined(Big32(copy.value()), shard_key, id, Big32(shard_key.size()));
+}
+
+std::string DocumentBound(CopyId copy, std::string_view shard_key, std::string_view id) {
+  return Joined(Big32(copy.value()), shard_key, id);
+}
+
+std::string IndexBound(CopyId copy, uint32_t index, std::string_view values, std::string_view shard_key) {
+  return Joined(Big32(copy.value()), Big32(index), values, shard_key);
 }
 
 std::string RetryKey(CopyId copy, std::string_view shard_key, std::string_view id, std::string_view session,

@@ -43,7 +43,7 @@ RawRange IndexRange(CopyId copy, uint32_t index, const KeyRange& values);
 RawRange IndexPoint(CopyId copy, uint32_t index, std::string_view values);
 RawRange RetryRange(CopyId copy, const KeyRange& range);
 RawRange RetrySecondRange(CopyId copy);
-RawRange RetrySecondRange(CopyId copy, std::string_view session, int64_t statement);
+RawRange RetrySecondRange(CopyId copy, std::string_view session, int64_t statement, const KeyRange& range = {});
 
 std::string DocumentKey(CopyId copy, std::string_view shard_key, std::string_view id);
 std::string RetryKey(CopyId copy, std::string_view shard_key, std::string_view id, std::string_view session,
@@ -52,6 +52,9 @@ std::string RetrySecondKey(CopyId copy, std::string_view shard_key, std::string_
                            int64_t statement);
 std::string IndexKey(CopyId copy, uint32_t index, std::string_view values, std::string_view shard_key,
                      std::string_view id);
+// Just before the keys that begin so. The lengths at the end of a whole key could be greater than the rest of theirs.
+std::string DocumentBound(CopyId copy, std::string_view shard_key, std::string_view id);
+std::string IndexBound(CopyId copy, uint32_t index, std::string_view values, std::string_view shard_key);
 std::string OplogKey(Position position);
 
 // The parts refer to `key`. nullopt: it is not a key of this family.

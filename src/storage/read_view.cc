@@ -2,6 +2,8 @@
 
 #include "common/status.h"
 #include "storage/database.h"
+#include "storage/range_iterator.h"
+#include "storage/sampler.h"
 #include "storage/views.h"
 
 namespace terrane::storage {
@@ -12,6 +14,8 @@ class ReadViewImpl : public ReadView, public std::enable_shared_from_this<ReadVi
   ReadViewImpl(std::shared_ptr<Database> database, CopyReferences references, Reach reach)
       : references_(std::move(references)),
         database_(std::move(database)),
+        documents_moment_(database_->gaps(Family::kDocuments)->Now()),
+        indexes_moment_(database_->gaps(Family::kIndexes)->Now()),
         snapshot_(database_->db()->GetSnapshot()),
         reach_(reach) {}
   ~ReadViewImpl() override { database_->db()->ReleaseSnapshot(snapshot_); }
@@ -52,11 +56,16 @@ class ReadViewImpl : public ReadView, public std::enable_shared_from_this<ReadVi
 
   absl::StatusOr<std::vector<FoundRetry>> FindRetry(std::span<const CopyId> copies, std::string_view session,
                                                     int64_t statement) const override {
-    for (CopyId copy : copies) Check(copy);
-    return FindRetryIn(
-        copies, session, statement,
-        [this](RawRange range) { return Iterate(Family::kRetries, std::move(range), false); },
-        [this](const std::string& key) { return database_->Get(Family::kRetries, key, snapshot_); });
+    std::vector<FoundRetry> found;
+    for (const CopyId copy : copies) {
+      const std::unique_ptr<RetryCursor> retry = RetriesOf(copy, session, statement, KeyRange());
+      for (; retry->Valid(); retry->Next()) {
+        found.push_back(
+            {copy, std::string(retry->shard_key()), std::string(retry->id()), std::string(retry->record())});
+      }
+      TERRANE_RETURN_IF_ERROR(retry->status());
+    }
+    return found;
   }
 
   absl::StatusOr<std::optional<std::string>> GetState(std::string_view name) const override {
@@ -67,6 +76,13 @@ class ReadViewImpl : public ReadView, public std::enable_shared_from_this<ReadVi
     Check(copy);
     return MakeDocumentCursor(copy, Iterate(Family::kDocuments, DocumentRange(copy, range), for_scan),
                               shared_from_this());
+  }
+
+  std::unique_ptr<DocumentCursor> DocumentsForQuery(CopyId copy, const KeyRange& range) const override {
+    Check(copy);
+    std::unique_ptr<RangeIterator> iterator = Iterate(Family::kDocuments, DocumentRange(copy, range), false);
+    iterator->SpareCacheIfLarge();
+    return MakeDocumentCursor(copy, std::move(iterator), shared_from_this());
   }
 
   std::unique_ptr<DocumentCursor> DocumentsBackward(CopyId copy, const KeyRange& range) const override {
@@ -80,11 +96,29 @@ class ReadViewImpl : public ReadView, public std::enable_shared_from_this<ReadVi
     return MakeRetryCursor(Iterate(Family::kRetries, RetryRange(copy, range), false), shared_from_this());
   }
 
+  std::unique_ptr<RetryCursor> RetriesOf(CopyId copy, std::string_view session, int64_t statement,
+                                         const KeyRange& range) const override {
+    Check(copy);
+    return MakeStatementCursor(session,
+                               Iterate(Family::kRetries, RetrySecondRange(copy, session, statement, range), false),
+                               shared_from_this());
+  }
+
   std::unique_ptr<IndexCursor> IndexEntries(CopyId copy, uint32_t index, const KeyRange& values,
                                             bool backward) const override {
     Check(copy);
     return MakeIndexCursor(copy, index, Iterate(Family::kIndexes, IndexRange(copy, index, values), false, backward),
                            shared_from_this());
+  }
+
+  absl::StatusOr<std::vector<std::string>> Sample(CopyId copy, const KeyRange& range,
+                                                  const SampleWish& wish) const override {
+    Check(copy);
+    if (!IsWorthSampling(wish)) return std::vector<std::string>();
+    if (reach_ == Reach::kMemory) return Aborted("a sample takes longer");
+    return SampleRange(*database_, DocumentRange(copy, range), wish, [this](RawRange part, bool backward) {
+      return Iterate(Family::kDocuments, std::move(part), false, backward);
+    });
   }
 
   Position FirstOplogPosition() const override {
@@ -120,15 +154,18 @@ class ReadViewImpl : public ReadView, public std::enable_shared_from_this<ReadVi
     rocksdb::ReadOptions options;
     options.snapshot = snapshot_;
     if (reach_ == Reach::kMemory) options.read_tier = rocksdb::kBlockCacheTier;
-    if (for_scan) {
-      options.readahead_size = 256 << 10;  // fits into the cache of a core
-      options.fill_cache = false;
-    }
-    return std::make_unique<RangeIterator>(*database_, family, std::move(range), options, backward);
+    if (for_scan) BypassCache(&options);
+    // Moves and digests read what is stored, whatever is remembered about it.
+    std::optional<Gaps::Moment> moment;
+    if (family == Family::kDocuments && !for_scan) moment = documents_moment_;
+    if (family == Family::kIndexes) moment = indexes_moment_;
+    return std::make_unique<RangeIterator>(*database_, family, std::move(range), options, backward, moment);
   }
 
   CopyReferences references_;
   std::shared_ptr<Database> database_;
+  const Gaps::Moment documents_moment_;  // this field and the next: taken before the snapshot
+  const Gaps::Moment indexes_moment_;
   const rocksdb::Snapshot* snapshot_;
   const Reach reach_;
 };

@@ -19,7 +19,7 @@ namespace terrane::storage {
 class CopyReferenceTable;
 
 // What a view may read. With kMemory, single reads return kAborted if they would need the disk, and cursors end with it.
-// So a thread that must not block can use them.
+// So a thread that must not block can use them. Cursors also end with it among thousands of deleted keys.
 enum class Reach { kDisk, kMemory };
 
 // Prevents copies from being dropped while this object exists. A read takes it before it checks the ownership.
@@ -56,7 +56,8 @@ class DocumentCursor {
   virtual std::string_view shard_key() const = 0;
   virtual std::string_view id() const = 0;
   virtual std::string_view document() const = 0;
-  // Move to the first document at or after (shard_key, id), or after it, within the cursor's range.
+  // Move to the first document at or after (shard_key, id), or after it, within the cursor's range. For a forward Seek,
+  // `id` may be the beginning of an encoding.
   virtual void Seek(std::string_view shard_key, std::string_view id) = 0;
   virtual void SeekAfter(std::string_view shard_key, std::string_view id) = 0;
 };
@@ -71,6 +72,9 @@ class IndexCursor {
   virtual std::string_view values() const = 0;
   virtual std::string_view shard_key() const = 0;
   virtual std::string_view id() const = 0;
+  // Moves to the first entry at or after this bound; backward, to the last one before it. `values` may be the beginning of
+  // an encoding if `shard_key` is empty.
+  virtual void Seek(std::string_view values, std::string_view shard_key) = 0;
   // Moves to the first entry after this place, within the cursor's range. There need not be an entry at the place.
   virtual void SeekAfter(std::string_view values, std::string_view shard_key, std::string_view id) = 0;
 };
@@ -108,6 +112,13 @@ struct FoundRetry {
   std::string record;
 };
 
+struct SampleWish {
+  int64_t size = 0;
+  uint64_t seed = 0;
+  int64_t documents = 0;  // this field and the next: of the whole range
+  int64_t bytes = 0;
+};
+
 // Thread-safe, but its cursors are not. Cheap to create. While it exists, the space of overwritten data is not freed,
 // so long work should take a new view now and then. Reading a copy that it has no reference for ends the process
 // (CHECK).
@@ -141,12 +152,24 @@ class ReadView {
   // The cursor is at the first record of the range; never null. `for_scan`: reads ahead and does not fill the cache.
   virtual std::unique_ptr<DocumentCursor> Documents(CopyId copy, const KeyRange& range,
                                                     bool for_scan = false) const = 0;
+  // The same for a range of any length. It fills the cache, unless the range turns out to be too large for it.
+  virtual std::unique_ptr<DocumentCursor> DocumentsForQuery(CopyId copy, const KeyRange& range) const {
+    return Documents(copy, range);
+  }
   // The same from the last one to the first.
   virtual std::unique_ptr<DocumentCursor> DocumentsBackward(CopyId copy, const KeyRange& range) const = 0;
   virtual std::unique_ptr<RetryCursor> Retries(CopyId copy, const KeyRange& range) const = 0;
+  // Those of one statement, without reading the others. Like FindRetry, it may miss records without `by_statement`.
+  virtual std::unique_ptr<RetryCursor> RetriesOf(CopyId copy, std::string_view session, int64_t statement,
+                                                 const KeyRange& range) const = 0;
   // The entries whose values lie in the range.
   virtual std::unique_ptr<IndexCursor> IndexEntries(CopyId copy, uint32_t index, const KeyRange& values,
                                                     bool backward = false) const = 0;
+
+  // Different documents of the range in random order, each with about the same chance. None: scan the range instead.
+  virtual absl::StatusOr<std::vector<std::string>> Sample(CopyId, const KeyRange&, const SampleWish&) const {
+    return std::vector<std::string>();
+  }
 
   // The first position that this replica still keeps. Reading an earlier one returns kOutOfRange, which names it.
   virtual Position FirstOplogPosition() const = 0;

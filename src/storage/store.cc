@@ -22,6 +22,7 @@
 #include "storage/inspect.h"
 #include "storage/janitor.h"
 #include "storage/layout.h"
+#include "storage/range_iterator.h"
 #include "storage/views.h"
 #include "storage/write_watch.h"
 

@@ -22,7 +22,7 @@ v1::MirroredRead* ReadSamples::Add(const v1::Route& route) {
   wanted_ = !interests_.empty();
   for (auto& [move, interest] : interests_) {
     if (interest.copy == CopyId(route.copy_id()) && interest.reads.size() < kMostSamples &&
-        interest.range == FromProto(route.range()))
+        interest.range.Contains(FromProto(route.range())))
       return &interest.reads.emplace_back();
   }
   return nullptr;
@@ -39,13 +39,13 @@ void ReadSamples::Offer(const v1::ShardScanRequest& request) {
   if (!wanted_.load(std::memory_order_relaxed) || !request.resume().empty() || request.ByteSizeLong() > kLargestSample)
     return;
   std::lock_guard lock(mutex_);
-  for (int i = -1; i < request.next_size(); ++i) {
-    const v1::Route& route = i < 0 ? request.route() : request.next(i);
+  for (int i = -1; i < request.others_size(); ++i) {
+    const v1::Route& route = i < 0 ? request.route() : request.others(i);
     v1::MirroredRead* const read = Add(route);
     if (read == nullptr) continue;
     v1::ShardScanRequest& scan = *read->mutable_scan() = request;
     *scan.mutable_route() = route;
-    scan.clear_next();
+    scan.clear_others();
     if (i >= 0) scan.clear_range();
     if (scan.limit() == 0 || scan.limit() > kMostSampledDocuments) scan.set_limit(kMostSampledDocuments);
   }

@@ -15,6 +15,7 @@ from pathlib import Path
 
 import known
 import recordings
+import work
 from cases import LAYOUTS, Case
 from comparison import compare
 from connection import ServerFailure
@@ -30,7 +31,7 @@ RECORDED_COMMANDS = 2500
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--terrane", required=True, type=Path, metavar="PROGRAM", help="the terrane program; ./dev compare gives it")
-    parser.add_argument("--commands", type=int, default=5000, metavar="N", help="how many to generate (default 5000)")
+    parser.add_argument("--commands", type=int, metavar="N", help="how many to generate (default 5000, with --work 20000)")
     parser.add_argument("--seed", type=int, default=1, help="the same seed gives the same commands (default 1)")
     parser.add_argument("--layouts", nargs="+", choices=LAYOUTS, default=USUAL_LAYOUTS, help="shard keys to use in turn (default all)")
     parser.add_argument("--replay", type=Path, metavar="FILE", help="run the cases of this file instead, one on each line")
@@ -39,7 +40,13 @@ def parse_arguments() -> argparse.Namespace:
     ending.add_argument("--first", action="store_true", help="stop at the first unknown difference")
     ending.add_argument("--record", action="store_true", help="write MongoDB's answers to the fixtures: a case for each known "
                         f"difference and, without --replay, up to {RECORDED_COMMANDS} generated cases")
+    ending.add_argument("--work", action="store_true", help="send ordinary queries to larger collections instead, and also compare "
+                        "how many keys and documents they read; --save gets those that read too much")
     arguments = parser.parse_args()
+    if arguments.work and (arguments.replay or arguments.layouts is not USUAL_LAYOUTS):
+        parser.error("--work takes neither --replay nor --layouts")
+    if arguments.commands is None:
+        arguments.commands = 20000 if arguments.work else 5000
     if arguments.commands < 1:
         parser.error(f"--commands is {arguments.commands}, but must be at least 1")
     if not arguments.terrane.is_file() or not os.access(arguments.terrane, os.X_OK):
@@ -115,6 +122,8 @@ def run(arguments: argparse.Namespace, cases: Iterable[tuple[int, Case]], entrie
 def main() -> int:
     arguments = parse_arguments()
     try:
+        if arguments.work:
+            return work.run(arguments.terrane, arguments.seed, arguments.commands, arguments.save)
         cases = enumerate(cases_in(arguments.replay)) if arguments.replay else generated_cases(arguments)
         return run(arguments, cases, known.Known(known.FILE.read_text()))
     except (OSError, ValueError, lzma.LZMAError, ServerFailure) as error:

@@ -1,54 +1,18 @@
 #!/usr/bin/python3 -B
-"""Shows that compare.py finds each mistake of planted/. Needs mongod and mongos on the PATH, and a build of the current sources.
-
-It compiles a patched copy of one file and links it in front of the libraries. Sources and build stay as they are.
-"""
+"""Shows that compare.py finds each mistake of planted/. Needs mongod and mongos on the PATH, and a build of the current sources."""
 import argparse
-import json
-import re
-import shlex
 import shutil
 import subprocess
 import sys
 import tempfile
 from pathlib import Path
 
+sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
+from planting import line_after, plant  # noqa: E402
+
 HERE = Path(__file__).resolve().parent
 PATCHES = {patch.stem: patch for patch in sorted(HERE.glob("planted/*.patch"))}
-RELINKED = ("terrane-shard", "terrane-proxy")
-
-
-def line_after(prefix: str, text: str) -> str:
-    return next((line.removeprefix(prefix) for line in text.splitlines() if line.startswith(prefix)), "")
-
-
-def compiler_of(source: Path, build: Path) -> list[str]:
-    """The compiler with the flags of the file's library."""
-    folder = f" -o src/{source.parts[1]}/CMakeFiles/{source.parts[1]}.dir/"
-    command = next(entry["command"] for entry in json.loads((build / "compile_commands.json").read_text())
-                   if folder in entry["command"] and entry["file"].endswith((".cc", "_cxx.cxx")))
-    return shlex.split(command.partition(" -o ")[0])
-
-
-def link_arguments(program: str, build: Path) -> list[str]:
-    inputs, variables = re.findall(rf"^build bin/{program}: \S+ ([^|\n]*).*\n((?:  .*\n)+)", (build / "build.ninja").read_text(), re.M)[0]
-    flags = " ".join(line_after(f"  {name} = ", variables) for name in ("FLAGS", "LINK_FLAGS", "LINK_LIBRARIES"))
-    return [argument for argument in shlex.split(f"{inputs} {flags}") if "--dependency-file" not in argument]
-
-
-def plant(patch: Path, build: Path, directory: Path) -> None:
-    """Puts the programs with the mistake into the directory."""
-    source = Path(line_after("+++ b/", patch.read_text()))
-    (directory / source).parent.mkdir(parents=True)
-    shutil.copy(HERE.parents[1] / source, directory / source)
-    subprocess.run(["git", "apply", patch], cwd=directory, check=True)
-    compiler, planted = compiler_of(source, build), directory / "planted.o"
-    subprocess.run([*compiler, "-w", "-c", directory / source, "-o", planted], cwd=build, check=True)
-    for program in RELINKED:
-        subprocess.run([compiler[0], planted, *link_arguments(program, build), "-Wl,--allow-multiple-definition", "-s",
-                        "-o", directory / program], cwd=build, check=True)
-    for program in "terrane", "terrane-meta":
-        shutil.copy(build / "bin" / program, directory)
+RELINKED = ("bin/terrane-shard", "bin/terrane-proxy")
 
 
 def is_found(patch: Path, build: Path) -> bool:
@@ -56,7 +20,9 @@ def is_found(patch: Path, build: Path) -> bool:
     print(f"== {patch.stem}: {line_after('mistake: ', patch.read_text())}", flush=True)
     with tempfile.TemporaryDirectory(prefix="terrane-planted-") as name:
         directory, found = Path(name), Path(name) / "found.jsonl"
-        plant(patch, build, directory)
+        plant(patch, build, RELINKED, directory)
+        for program in "terrane", "terrane-meta":
+            shutil.copy(build / "bin" / program, directory)
         search = subprocess.run([HERE / "compare.py", "--terrane", directory / "terrane", "--commands", "20000", "--first",
                                  "--save", found, "--layouts", line_after("layout: ", patch.read_text())])
         if search.returncode != 1 or not found.exists():

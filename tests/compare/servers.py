@@ -27,7 +27,7 @@ def _scratch() -> Path:
 
 
 @contextlib.contextmanager
-def terrane_cluster(program: Path) -> Iterator[Database]:
+def terrane_uri(program: Path) -> Iterator[str]:
     directory = tempfile.mkdtemp(prefix="terrane-compare-", dir=_scratch())
     # The script stops the cluster when its input closes.
     script = '"$0" cluster start --dir "$1" --mongo --json; exec >/dev/null; read -r _; "$0" cluster stop --dir "$1"; rm -rf "$1"'
@@ -37,8 +37,22 @@ def terrane_cluster(program: Path) -> Iterator[Database]:
         output = keeper.stdout.read().decode()
         if "mongo_uri" not in output:
             raise ServerFailure(f"{program} did not start a cluster. {output}")
-        with contextlib.closing(Connection("Terrane", json.loads(output)["mongo_uri"])) as connection:
-            yield Database(connection)
+        yield json.loads(output)["mongo_uri"]
+
+
+@contextlib.contextmanager
+def terrane_cluster(program: Path) -> Iterator[Database]:
+    with terrane_uri(program) as uri, contextlib.closing(Connection("Terrane", uri)) as connection:
+        yield Database(connection)
+
+
+@contextlib.contextmanager
+def mongodb_uri(shards: int = 0) -> Iterator[str]:
+    try:
+        with mongodb_servers(shards=shards, directory=_scratch(), cache_gb=0.25) as servers:
+            yield servers.uri
+    except ServerError as error:
+        raise ServerFailure(str(error)) from error
 
 
 class MongoDB(contextlib.ExitStack):
@@ -54,10 +68,7 @@ class MongoDB(contextlib.ExitStack):
         return self._databases[case.sharded].answer(case)
 
     def _start(self, shards: int) -> Database:
-        try:
-            uri = self.enter_context(mongodb_servers(shards=shards, directory=_scratch(), cache_gb=0.25)).uri
-        except ServerError as error:
-            raise ServerFailure(str(error)) from error
+        uri = self.enter_context(mongodb_uri(shards))
         connection = self.enter_context(contextlib.closing(Connection("MongoDB", uri)))
         version = connection.require("admin", {"buildInfo": 1})["version"]
         print(f"started MongoDB {version}" + (f" with {shards} shards" if shards else ""), flush=True)

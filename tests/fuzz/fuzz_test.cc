@@ -21,6 +21,7 @@
 #include "query/flow.h"
 #include "query/pipeline.h"
 #include "query/run.h"
+#include "search/scans.h"
 
 namespace terrane::fuzz {
 namespace {
@@ -36,16 +37,21 @@ void ExpectValid(std::string_view result, std::string_view request, std::string_
   EXPECT_TRUE(valid.ok()) << valid << "\n" << ToCanonicalJson(request) << "\nof " << ToCanonicalJson(document);
 }
 
-// Whether the values of an entry of the document lie in the ranges.
-bool Finds(const document::IndexSearch& search, const document::IndexKey::Entries& entries) {
-  return std::ranges::any_of(entries.values, [&](const std::string& values) {
-    return std::ranges::any_of(search.ranges, [&](const KeyRange& range) { return range.Contains(values); });
+// Whether the values of an entry of the document lie in the bounds.
+bool Finds(const search::Scan& scan, const document::IndexKey::Entries& entries) {
+  return std::ranges::any_of(entries.values, [&](std::string_view values) {
+    for (size_t i = 0; i < scan.parts.size(); ++i) {
+      if (!search::Contains(scan.stored[i], values)) return false;
+      values.remove_prefix(document::TrustedKeySize(values, scan.parts[i].descending));
+    }
+    return true;
   });
 }
 
 TEST(FuzzTest, Filters) {
   const auto pattern = *document::ShardKeyPattern::Parse(document::Builder().Append("a", 1).Append("_id", 1).Finish());
-  const auto index = *document::IndexKey::Parse(document::Builder().Append("a", 1).Append("b", -1).Finish());
+  const auto index = std::make_shared<document::IndexKey>(
+      *document::IndexKey::Parse(document::Builder().Append("a", 1).Append("b", -1).Finish()));
   Fuzz(60'000, 10, [&](uint64_t seed) {
     RandomRequests draw(seed);
     const std::string bson = draw.Damage(draw.Filter());
@@ -53,6 +59,8 @@ TEST(FuzzTest, Filters) {
     if (!filter.ok()) return false;
     const document::Targets targets = pattern.FilterTargets(*filter);
     document::CutFilter(pattern, *filter, bson, 2);
+    EXPECT_FALSE(search::MakePlans({.filter = *filter}, {pattern, {{.key = index}}})->candidates.empty());
+    const search::Conjunction conditions = search::ConditionsOf(*filter);
     for (int i = 0; i < 3; ++i) {
       const std::string document = draw.Document();
       const bool matches = filter->Matches(document);
@@ -64,11 +72,11 @@ TEST(FuzzTest, Filters) {
         EXPECT_TRUE(std::ranges::any_of(targets.ranges, [&](const KeyRange& range) { return range.Contains(*key); }))
             << ToCanonicalJson(bson) << "\nmatches " << ToCanonicalJson(document);
       }
-      const auto entries = index.EntriesOf(document);
+      const auto entries = index->EntriesOf(document);
       if (!entries.ok()) continue;
-      const auto search = index.SearchFor(*filter, entries->arrays);
-      if (search) {
-        EXPECT_TRUE(Finds(*search, *entries)) << ToCanonicalJson(bson) << "\nmatches " << ToCanonicalJson(document);
+      const search::Index known{.key = index, .array_fields = entries->arrays ? ~0U : 0};
+      for (const search::SharedScan& scan : search::ScansOfIndex(known, search::PointersTo(conditions), false)) {
+        EXPECT_TRUE(Finds(*scan, *entries)) << ToCanonicalJson(bson) << "\nmatches " << ToCanonicalJson(document);
       }
     }
     return true;

@@ -22,9 +22,11 @@ import installations
 import monitoring
 import outside_servers
 import placement
+import reads
 import recovery
 import resources
 import rights
+import searching_writes
 import serve
 import streams
 import writes
@@ -65,6 +67,17 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "FailsAnIndexBuildOnAFullDisk": resources.fails_an_index_build_on_a_full_disk,
     "GivesSpaceBackWhileIdle": resources.gives_space_back_while_idle,
     "BudgetsFollowTheMemoryLimit": resources.budgets_follow_the_memory_limit,
+    "SortsOnceWithoutAnIndex": reads.sorts_once_without_an_index,
+    "SortsMoreThanFitsIntoMemory": reads.sorts_more_than_fits_into_memory,
+    "ReadsOnlyWhatIndexesName": reads.reads_only_what_indexes_name,
+    "FollowsHintsLikeMongodb": reads.follows_hints_like_mongodb,
+    "CursorsContinueWhileChunksSplitAndMove": reads.cursors_continue_while_chunks_split_and_move,
+    "FindsOneWhileALaterShardIsDown": reads.finds_one_while_a_later_shard_is_down,
+    "WritesFollowHints": searching_writes.writes_follow_hints,
+    "ChangesEachMatchOnceWithoutTheShardKey": searching_writes.changes_each_match_once_without_the_shard_key,
+    "UpdatesADocumentWhoseKeyChanges": searching_writes.updates_a_document_whose_key_changes,
+    "LongSearchesEndOnlyWhenTold": searching_writes.long_searches_end_only_when_told,
+    "ShardedCollectionsGetAnIndexOnId": searching_writes.sharded_collections_get_an_index_on_id,
     "ObeysWriteConcerns": writes.obeys_write_concerns,
     "UpsertsWithDifferentFiltersMeet": writes.upserts_with_different_filters_meet,
     "SortedCursorsSurviveAMerge": placement.sorted_cursors_survive_a_merge,

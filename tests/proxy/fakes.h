@@ -303,6 +303,9 @@ class FakeShard final : public v1::ShardDocuments::CallbackService {
   // A page has one document.
   grpc::ServerUnaryReactor* FindFirst(grpc::CallbackServerContext* context, const v1::ShardFindFirstRequest* request,
                                       v1::ShardFindFirstResponse* response) override {
+    // Like an older shard, it does not know the key order.
+    if (const absl::Status bad = document::SortOrder::Parse(request->sort()).status(); !bad.ok())
+      return rpc::RunUnary(context, executor_, [bad](const rpc::Call&, const rpc::Done& done) { done(bad); });
     return Handle(context, request->route(), {request->range().min(), LastOf(request->range())}, false, [=, this] {
       const auto from = world_->returned_from.find({request->retry().session(), request->retry().statement()});
       if (from != world_->returned_from.end() && routing::FromProto(request->range()).Contains(from->second.first)) {

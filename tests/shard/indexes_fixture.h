@@ -11,7 +11,7 @@
 
 #include "fake_log.h"
 #include "shard/jobs/index_builder.h"
-#include "shard/read/index_lookup.h"
+#include "shard/read/copy_schema.h"
 #include "shard_fixture.h"
 
 namespace terrane::shard {

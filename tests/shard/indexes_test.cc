@@ -222,7 +222,14 @@ TEST_F(IndexesTest, EntriesEqualTheDocumentsAfterRandomWritesAndRestarts) {
        {R"({"n": 3})", R"({"tags": 2})", R"({"tags": {"$gt": 1, "$lt": 3}})", R"({"missing": null})",
         R"({"n": {"$in": [1, 2, 8]}})", R"({"tags": 1, "n": {"$gte": 4}})", R"({"n": {"$lt": 2}})"}) {
     const auto parsed = *document::Filter::Parse(Json(filter));
-    EXPECT_TRUE(ChooseIndex(*host_->applier().IndexesOf(kCopy), parsed).has_value()) << filter;
+    v1::ShardScanRequest request;
+    *request.mutable_route() = RouteTo();
+    request.set_filter(Json(filter));
+    request.mutable_search()->set_explain(true);
+    v1::ShardScanResponse response;
+    ASSERT_TRUE(Read(&ReadPath::Scan, request, &response).ok());
+    ASSERT_EQ(response.plans().chosen_size(), 1);
+    EXPECT_THAT(response.plans().chosen(0).ShortDebugString(), HasSubstr(R"("IXSCAN")")) << filter;
     std::vector<std::string> expected;
     const auto view = host_->store().View(kCopy);
     for (auto cursor = (*view)->Documents(kCopy, KeyRange()); cursor->Valid(); cursor->Next()) {

@@ -82,5 +82,50 @@ TEST_F(PageTimeTest, EndsPagesOfChanges) {
   EXPECT_EQ(pages.back().deleted(), 1);
 }
 
+class SelectionPagesTest : public PageTimeTest {
+ protected:
+  SelectionPagesTest() {
+    request_.mutable_key()->clear_id();
+    request_.mutable_progress();
+  }
+  // Returns whether another page follows.
+  bool NextPage() {
+    answer_.Clear();
+    EXPECT_EQ(Write(&WritePath::Modify, request_, &answer_, Slow()), absl::OkStatus());
+    *request_.mutable_progress() = answer_.progress();
+    return answer_.has_progress();
+  }
+  void OtherPages() {
+    for (int pages = 0; NextPage(); ++pages) ASSERT_LT(pages, kDocuments);
+  }
+
+  v1::ShardModifyRequest request_ = ModifyOf("a", 0, R"({"$inc": {"hits": 1}})");
+  v1::ShardModifyResponse answer_;
+};
+
+TEST_F(SelectionPagesTest, KeepsTheFirstMatchOfEarlierPages) {
+  request_.set_sort(Json(R"({"n": 1})"));
+  ASSERT_TRUE(NextPage());
+  OtherPages();
+  EXPECT_TRUE(Get("a", 0).ends_with(R"("hits":1})")) << Get("a", 0);
+}
+
+TEST_F(SelectionPagesTest, AnUpsertFindsWhatWasInsertedBehindIt) {
+  request_.set_filter(Json(R"({"k": "a", "n": -1})"));
+  request_.set_upsert(true);
+  ASSERT_TRUE(NextPage());
+  ASSERT_TRUE(Insert(R"({"_id": -1, "k": "a", "n": -1})").ok());
+  OtherPages();
+  EXPECT_EQ(answer_.matched(), 1);
+  EXPECT_EQ(answer_.upserted_id(), "");
+}
+
+TEST_F(SelectionPagesTest, AnOlderProxyGetsNoPages) {
+  request_.set_filter(last_);
+  request_.clear_progress();
+  EXPECT_FALSE(NextPage());
+  EXPECT_EQ(answer_.modified(), 1);
+}
+
 }  // namespace
 }  // namespace terrane::shard

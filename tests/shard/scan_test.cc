@@ -40,8 +40,8 @@ class ScanTest : public ShardFixture {
   static v1::ShardScanRequest ScanOfAll() {
     v1::ShardScanRequest request;
     *request.mutable_route() = RouteOfChunk(0);
-    *request.add_next() = RouteOfChunk(1);
-    *request.add_next() = RouteOfChunk(2);
+    *request.add_others() = RouteOfChunk(1);
+    *request.add_others() = RouteOfChunk(2);
     return request;
   }
   static std::vector<std::string> Keys(const v1::ShardScanResponse& page) {
@@ -58,7 +58,8 @@ TEST_F(ScanTest, APageCoversTheNextChunks) {
   v1::ShardScanResponse page;
   ASSERT_TRUE(Read(&ReadPath::Scan, ScanOfAll(), &page).ok());
   EXPECT_THAT(Keys(page), ElementsAre("a", "b", "n", "z"));
-  EXPECT_EQ(page.next_begun(), 2);
+  EXPECT_EQ(page.ranges(0).documents(), 2);
+  EXPECT_TRUE(page.ranges(1).done() && page.ranges(2).done());
   EXPECT_TRUE(page.done());
 }
 
@@ -71,26 +72,30 @@ TEST_F(ScanTest, APageCanEndWithinANextChunk) {
   ASSERT_TRUE(Read(&ReadPath::Scan, request, &page).ok());
   EXPECT_THAT(Keys(page), ElementsAre("b", "n"));
   EXPECT_EQ(page.skipped(), 1);
-  EXPECT_EQ(page.next_begun(), 1);
-  EXPECT_FALSE(page.done());
+  EXPECT_TRUE(page.done());
+  EXPECT_FALSE(page.ranges(1).done() || page.ranges(2).done());
   *request.mutable_route() = RouteOfChunk(1);
-  request.mutable_next()->DeleteSubrange(0, 1);
+  request.mutable_others()->DeleteSubrange(0, 1);
   request.set_skip(0);
-  request.set_resume(page.resume());
+  request.set_resume(page.ranges(1).resume());
   page.Clear();
   ASSERT_TRUE(Read(&ReadPath::Scan, request, &page).ok());
   EXPECT_THAT(Keys(page), ElementsAre("o", "z"));
 }
 
-TEST_F(ScanTest, APageStopsBeforeAChunkThatThisShardDoesNotServe) {
+TEST_F(ScanTest, APageLeavesOutAChunkThatThisShardDoesNotServe) {
   for (const char* const k : {"a", "n", "z"}) InsertKey(k);
   v1::ShardScanRequest request = ScanOfAll();
-  request.mutable_next(1)->set_copy_id(99);
+  request.mutable_others(0)->set_copy_id(99);
   v1::ShardScanResponse page;
   ASSERT_TRUE(Read(&ReadPath::Scan, request, &page).ok());
-  EXPECT_THAT(Keys(page), ElementsAre("a", "n"));
-  EXPECT_EQ(page.next_begun(), 1);
-  EXPECT_TRUE(page.done());
+  EXPECT_THAT(Keys(page), ElementsAre("a", "z"));
+  EXPECT_TRUE(page.done() && page.ranges(2).done());
+  EXPECT_EQ(page.ranges(1).ByteSizeLong(), 0);
+  request.set_skip(2);
+  page.Clear();
+  ASSERT_TRUE(Read(&ReadPath::Scan, request, &page).ok());
+  EXPECT_EQ(page.skipped(), 1) << "the second document is that of the missing chunk";
 }
 
 TEST_F(ScanTest, OnlyAShortSearchEndsOnAThreadThatMustNotBlock) {

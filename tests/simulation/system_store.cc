@@ -34,6 +34,10 @@ class ColdView final : public storage::ReadView {
   std::unique_ptr<storage::DocumentCursor> DocumentsBackward(CopyId copy, const KeyRange& range) const override {
     return view_->DocumentsBackward(copy, range);
   }
+  std::unique_ptr<storage::RetryCursor> RetriesOf(CopyId copy, std::string_view session, int64_t statement,
+                                                  const KeyRange& range) const override {
+    return view_->RetriesOf(copy, session, statement, range);
+  }
   std::unique_ptr<storage::RetryCursor> Retries(CopyId copy, const KeyRange& range) const override {
     return view_->Retries(copy, range);
   }

@@ -33,6 +33,7 @@ class Walk {
     if (end_ != records_->end() && (found == records_->end() || found->first > end_->first)) found = end_;
     at_ = backward_ ? Before(found) : found;
   }
+  bool backward() const { return backward_; }
   const std::string& key() const { return at_->first; }
   const std::string& value() const { return at_->second; }
 
@@ -61,7 +62,8 @@ class Documents final : public DocumentCursor {
 
  private:
   void SeekTo(std::string_view shard_key, std::string_view id, bool after) {
-    walk_.Seek(DocumentKey(copy_, shard_key, id), after);
+    walk_.Seek(after || walk_.backward() ? DocumentKey(copy_, shard_key, id) : DocumentBound(copy_, shard_key, id),
+               after);
     Parse();
   }
   void Parse() {
@@ -107,6 +109,10 @@ class Entries final : public IndexCursor {
   std::string_view values() const override { return parts_.values; }
   std::string_view shard_key() const override { return parts_.shard_key; }
   std::string_view id() const override { return parts_.id; }
+  void Seek(std::string_view values, std::string_view shard_key) override {
+    walk_.Seek(IndexBound(copy_, index_, values, shard_key), /*after=*/false);
+    Parse();
+  }
   void SeekAfter(std::string_view values, std::string_view shard_key, std::string_view id) override {
     walk_.Seek(IndexKey(copy_, index_, values, shard_key, id), /*after=*/true);
     Parse();
@@ -181,6 +187,15 @@ class View final : public ReadView {
   }
   std::unique_ptr<RetryCursor> Retries(CopyId copy, const KeyRange& range) const override {
     return std::make_unique<storage::Retries>(Over(MemoryFamily::kRetries, RetryRange(copy, range)));
+  }
+  std::unique_ptr<RetryCursor> RetriesOf(CopyId copy, std::string_view session, int64_t statement,
+                                         const KeyRange& range) const override {
+    auto records = std::make_shared<MemoryRecords>();
+    for (Walk walk = Over(MemoryFamily::kRetries, RetryRange(copy, range)); walk.Valid(); walk.Next()) {
+      const RetryKeyParts parts = *ParseRetryKey(walk.key());
+      if (parts.session == session && parts.statement == statement) records->emplace(walk.key(), walk.value());
+    }
+    return std::make_unique<storage::Retries>(Walk(std::move(records), RawRange()));
   }
   std::unique_ptr<IndexCursor> IndexEntries(CopyId copy, uint32_t index, const KeyRange& values,
                                             bool backward) const override {

@@ -3,7 +3,6 @@
 
 #include "absl/strings/ascii.h"
 #include "common/status.h"
-#include "document/filter/field_search.h"
 #include "document/filter/filter_node.h"
 
 namespace terrane::document {
@@ -71,6 +70,15 @@ bool LeavesLastCharacter(std::string_view rest) {
 }
 
 }  // namespace
+
+bool HasNumber(std::string_view path) {
+  while (!path.empty()) {
+    const std::string_view component = path.substr(0, path.find('.'));
+    if (!component.empty() && std::ranges::all_of(component, [](char c) { return c >= '0' && c <= '9'; })) return true;
+    path.remove_prefix(std::min(path.size(), component.size() + 1));
+  }
+  return false;
+}
 
 std::string LiteralPrefix(ValueView regex) {
   std::string_view rest = regex.RegexPattern();

@@ -1,4 +1,4 @@
-// Internal: a parsed filter as a tree.
+// A parsed filter as a tree. Only this library and the planner read it.
 #pragma once
 
 #include <memory>
@@ -39,7 +39,7 @@ struct FilterNode {
     kElementMatches,   // {$elemMatch: {$gt: 5}}: children apply to an element itself
     kDocumentMatches,  // {$elemMatch: {a: 5}}: children apply to the fields of an element
     kNothing,          // never holds: {$all: []}
-    kExpression,       // $expr: expression; number: $$NOW; proven. Only in CheckDocument
+    kExpression,       // $expr: expression; values[0]: its source; number: $$NOW; proven. Only in CheckDocument
   };
 
   Kind kind;
@@ -88,6 +88,8 @@ bool HoldsOperators(ValueView value);
 void CollectConditions(const FilterNode& node, std::vector<FieldCondition>* out);
 // Whether strings that are not among the condition's values can meet it, because one of these is a regular expression.
 bool ListsRegex(const FieldCondition& condition);
+// Whether a component of the path may be a position in an array.
+bool HasNumber(std::string_view path);
 // With what all strings begin that the regular expression matches: "ab" for /^ab.*c/. May be shorter than possible.
 std::string LiteralPrefix(ValueView regex);
 

@@ -68,9 +68,9 @@ class IndexKey::Entry {
                                "' are in two arrays, which cannot be indexed together");
       }
       in_array = &place;
+      out_.array_fields |= uint32_t{1} << (&place - places.data());
     }
     if (in_array == nullptr) return AddValues(places);
-    out_.arrays = true;
     out_.values.reserve(8);
     const std::string_view array = *in_array->array;
     const auto enter = [&](ValueView element) {

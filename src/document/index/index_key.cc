@@ -1,12 +1,14 @@
 #include "document/index/index_key.h"
 
 #include <algorithm>
+#include <cmath>
 
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
+#include "document/filter/filter_node.h"
 #include "document/key_encoding.h"
 #include "document/update/update_tree.h"
 #include "document/validate.h"
@@ -39,6 +41,52 @@ absl::StatusOr<bool> IsDescending(const Field& field) {
   return InvalidArgument("index field '", field.name, "' must be 1 or -1");
 }
 
+// Whether only documents that have the field, with a value like this one, can meet a comparison with it. This does not
+// hold for null, for example, which also equals a missing field.
+bool NeedsSuchValue(ValueView value) {
+  switch (value.type()) {
+    case Type::kNull:
+    case Type::kUndefined:
+    case Type::kArray:
+    case Type::kRegex:
+    case Type::kMinKey:
+    case Type::kMaxKey:
+      return false;
+    default:
+      static const Value not_a_number = Value::Double(std::nan(""));
+      return !Equal(value, not_a_number);
+  }
+}
+
+absl::Status CheckPartialFilter(std::string_view filter) {
+  const auto refuse = [](std::string_view what) {
+    return InvalidArgument("the filter of an index cannot contain ", what,
+                           "; it can have values, $eq, $gt, $gte, $lt, $lte, {$exists: true} and $and");
+  };
+  for (const Field& field : Fields(filter)) {
+    if (field.name == "$and") {
+      for (const Field& part : Fields(field.value.AsDocument()))
+        TERRANE_RETURN_IF_ERROR(CheckPartialFilter(part.value.AsDocument()));
+      continue;
+    }
+    if (field.name.starts_with("$")) return refuse(field.name);
+    if (!HoldsOperators(field.value)) {
+      if (!NeedsSuchValue(field.value)) return refuse(StrCat("a value of type ", TypeName(field.value.type())));
+      continue;
+    }
+    for (const Field& op : Fields(field.value.AsDocument())) {
+      if (op.name == "$eq" || op.name == "$gt" || op.name == "$gte" || op.name == "$lt" || op.name == "$lte") {
+        if (!NeedsSuchValue(op.value)) return refuse(StrCat(op.name, " with type ", TypeName(op.value.type())));
+      } else if (op.name != "$exists") {
+        return refuse(op.name);
+      } else if (op.value.type() == Type::kBool ? !op.value.AsBool() : op.value.ToInt64() == 0) {
+        return refuse("{$exists: false}");
+      }
+    }
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::StatusOr<IndexKey> IndexKey::Parse(std::string_view key, bool sparse, std::string_view filter) {
@@ -59,7 +107,7 @@ absl::StatusOr<IndexKey> IndexKey::Parse(std::string_view key, bool sparse, std:
   }
   if (!filter.empty()) {
     TERRANE_ASSIGN_OR_RETURN(index.filter_, Filter::Parse(filter));
-    TERRANE_RETURN_IF_ERROR(ParseNeeded(filter, &index.needed_));
+    TERRANE_RETURN_IF_ERROR(CheckPartialFilter(filter));
   }
   return index;
 }

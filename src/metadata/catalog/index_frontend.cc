@@ -113,7 +113,9 @@ absl::StatusOr<v1::CreateIndexResponse> CreateIndex(Node& node, const v1::Create
   TERRANE_RETURN_IF_ERROR(CheckUnique(*collection, index));
   const bool known =
       std::ranges::any_of(collection->indexes(), [&](const v1::Index& one) { return one.name() == index.name(); });
-  if (!known && collection->indexes_size() >= kMaxIndexes) {
+  // The MongoDB port adds `_id_` by itself.
+  const auto counts = [](const v1::Index& one) { return one.name() != "_id_"; };
+  if (!known && counts(index) && std::ranges::count_if(collection->indexes(), counts) >= kMaxIndexes) {
     return FailedPrecondition(request.collection(), " has ", kMaxIndexes, " indexes, which is the limit");
   }
   v1::MetadataCommand command;

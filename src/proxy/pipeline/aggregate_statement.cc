@@ -30,13 +30,15 @@ constexpr int64_t kAnswerBytes = 1 << 20;
 class AggregateStatement : public std::enable_shared_from_this<AggregateStatement> {
  public:
   AggregateStatement(const StatementContext& context, const v1::AggregateRequest& request,
-                     std::shared_ptr<FindStream> stream)
+                     std::optional<v1::DocumentFormat> of_find, std::shared_ptr<FindStream> stream)
       : context_{.statement = context,
                  .collection = request.collection(),
                  .read = request.read(),
                  .deadline = PageDeadline(context, stream->call()),
-                 .strand = std::make_shared<Strand>(context.environment->executor)},
-        format_(request.format()),
+                 .strand = std::make_shared<Strand>(context.environment->executor),
+                 .search = request.search(),
+                 .has_no_order = of_find.has_value()},
+        format_(of_find.value_or(request.format())),
         stream_(std::move(stream)) {}
 
   void Run(const v1::AggregateRequest& request) {
@@ -51,7 +53,8 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
     const int64_t now_ms = context_.statement.NowMs();
     auto pipeline = query::Pipeline::Parse(stages, now_ms);
     if (!pipeline.ok()) return rpc::WithReason(pipeline.status(), v1::ErrorDetail::BAD_FILTER);
-    pipeline_ = *std::move(pipeline);
+    const bool only_reads = context_.statement.plans != nullptr && pipeline->output() != nullptr;
+    pipeline_ = only_reads ? pipeline->WithoutOutput() : *std::move(pipeline);
     if (context_.statement.collection == nullptr && !pipeline_.makes_documents())
       return InvalidArgument("a pipeline without a collection must begin with $documents");
     // The results are complete only here, so the projection is applied here. If they are stored documents, they match
@@ -226,7 +229,12 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
 
 void RunAggregate(const StatementContext& context, const v1::AggregateRequest& request,
                   std::shared_ptr<FindStream> stream) {
-  std::make_shared<AggregateStatement>(context, request, std::move(stream))->Run(request);
+  std::make_shared<AggregateStatement>(context, request, std::nullopt, std::move(stream))->Run(request);
+}
+
+void RunSort(const StatementContext& context, const v1::AggregateRequest& request, v1::DocumentFormat format,
+             std::shared_ptr<FindStream> stream) {
+  std::make_shared<AggregateStatement>(context, request, format, std::move(stream))->Run(request);
 }
 
 }  // namespace terrane::proxy

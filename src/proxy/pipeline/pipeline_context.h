@@ -19,6 +19,8 @@ struct PipelineContext {
   v1::ReadOptions read;
   std::function<MonotonicTime()> deadline;  // for the next request
   std::shared_ptr<Strand> strand;           // on which all parts run
+  v1::SearchOptions search;
+  bool has_no_order = false;  // the shards have said that they cannot sort
 };
 
 inline bool IsNoSuchCollection(const absl::Status& status) {

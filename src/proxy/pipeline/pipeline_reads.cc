@@ -5,15 +5,16 @@
 #include <utility>
 
 #include "access/roles.h"
-#include "proxy/route/page_walk.h"
+#include "proxy/read/plan_collector.h"
+#include "proxy/read/sorted_walk.h"
+#include "proxy/route/range_walk.h"
 #include "proxy/route/replaced.h"
 #include "proxy/route/router.h"
 #include "proxy/transaction/transaction.h"
+#include "query/needs.h"
 
 namespace terrane::proxy {
 namespace {
-
-using AggregateWalk = PageWalk<v1::ShardAggregateRequest, v1::ShardAggregateResponse>;
 
 // The executor has few threads, which also resume held requests.
 constexpr std::chrono::milliseconds kPipelineTurn{20};
@@ -23,9 +24,13 @@ constexpr std::chrono::milliseconds kPipelineTurn{20};
 struct PipelineReads::Reading {
   std::string collection;
   query::Pipeline part;
-  v1::ShardAggregateResponse page;
+  std::optional<query::SortedRead> sorted;  // set: instead of `part`
+  // At most one of these two is set, once the walk has begun.
+  std::shared_ptr<RangeWalk> range_walk;
+  std::shared_ptr<SortedWalk> sorted_walk;
+  bool awaits_page = false;
+  PageDocuments page;
   int next = 0;                     // in the page
-  AggregateWalk::GoOn go_on;        // null: the walk has not begun, has ended, or a page is on its way
   std::optional<absl::Status> end;  // set: no page follows
   bool is_requested = false;
   bool is_abandoned = false;
@@ -34,19 +39,17 @@ struct PipelineReads::Reading {
 
 class PipelineReads::Reader final : public query::Source {
  public:
-  Reader(PipelineReads* reads, const std::string& collection, const query::Pipeline& part) : reads_(*reads) {
-    reading_->collection = collection;
-    reading_->part = part;
-  }
+  Reader(PipelineReads* reads, Reading reading)
+      : reads_(*reads), reading_(std::make_shared<Reading>(std::move(reading))) {}
   ~Reader() override {
     reading_->is_abandoned = true;
-    reading_->go_on = nullptr;  // frees the walk
+    if (reading_->range_walk != nullptr && !reading_->awaits_page) reading_->range_walk->Stop();
   }
 
   absl::StatusOr<query::Pulled> Pull(std::string* document) override {
     Reading& reading = *reading_;
-    if (reading.next < reading.page.documents_size()) {
-      *document = std::move(*reading.page.mutable_documents(reading.next++));
+    if (reading.next < reading.page.size()) {
+      *document = std::move(reading.page[reading.next++]);
       return query::Pulled::kDocument;
     }
     if (reading.end) {
@@ -59,7 +62,7 @@ class PipelineReads::Reader final : public query::Source {
 
  private:
   PipelineReads& reads_;
-  const std::shared_ptr<Reading> reading_ = std::make_shared<Reading>();
+  const std::shared_ptr<Reading> reading_;
 };
 
 PipelineReads::PipelineReads(const PipelineContext* context, bool writes) : context_(*context), writes_(writes) {
@@ -67,7 +70,16 @@ PipelineReads::PipelineReads(const PipelineContext* context, bool writes) : cont
 }
 
 std::unique_ptr<query::Source> PipelineReads::Read(const std::string& collection, const query::Pipeline& part) {
-  return std::make_unique<Reader>(this, collection, part);
+  return std::make_unique<Reader>(this, Reading{collection, part});
+}
+
+std::unique_ptr<query::Source> PipelineReads::ReadSorted(const std::string& collection, const query::SortedRead& read) {
+  return context_.has_no_order ? nullptr : std::make_unique<Reader>(this, Reading{collection, {}, read});
+}
+
+void PipelineReads::NoteMerge(const std::string& collection, const query::Pipeline& merge) {
+  if (collection.empty() && context_.statement.plans != nullptr)
+    context_.statement.plans->SetMergeStages(merge.StepNames());
 }
 
 void PipelineReads::BeginTurn() {
@@ -91,17 +103,18 @@ std::string PipelineReads::FullName(const std::string& collection) const {
 
 void PipelineReads::Request(const std::shared_ptr<Reading>& reading) {
   if (reading->is_abandoned) return;
-  if (reading->go_on != nullptr) {
-    context_.strand->Expect();
-    return std::exchange(reading->go_on, nullptr)(true);
-  }
+  if (reading->range_walk != nullptr || reading->sorted_walk != nullptr) return NextPage(reading);
   const auto known = known_.find(reading->collection);
   if (known == known_.end()) return Open(reading);
-  if (known->second.collection == nullptr) {
-    reading->end = absl::OkStatus();
-  } else if (absl::Status bad = Walk(reading, *known->second.collection); !bad.ok()) {
-    reading->end = std::move(bad);
+  StatementContext statement = context_.statement;
+  statement.collection = known->second.collection;
+  absl::Status status;
+  if (statement.collection != nullptr) {
+    const std::optional<query::SortedRead>& sorted = reading->sorted;
+    status = sorted ? WalkSorted(statement, *sorted, reading.get()) : WalkRanges(statement, reading.get());
+    if (status.ok()) return NextPage(reading);
   }
+  reading->end = status;
 }
 
 void PipelineReads::Open(const std::shared_ptr<Reading>& reading) {
@@ -120,39 +133,75 @@ void PipelineReads::Open(const std::shared_ptr<Reading>& reading) {
   context_.statement.environment->catalog->Open(name, context_.deadline(), context_.strand->Await(opened));
 }
 
-absl::Status PipelineReads::Walk(const std::shared_ptr<Reading>& reading, const OpenCollection& collection) {
-  TERRANE_ASSIGN_OR_RETURN(const FilterPlan keys, PlanFilter(collection.pattern, reading->part.filter()));
-  const StatementContext& statement = context_.statement;
-  const auto walk = std::make_shared<AggregateWalk>(statement.environment->calls, collection.id, context_.deadline,
-                                                    statement.caller, /*write=*/false, kAggregate);
+// Hints and explain are about the pipeline's own collection.
+v1::SearchOptions PipelineReads::OptionsFor(const std::string& collection) const {
+  v1::SearchOptions options = collection.empty() ? context_.search : v1::SearchOptions();
+  options.set_of_driver(context_.search.of_driver());
+  return options;
+}
+
+absl::Status PipelineReads::WalkRanges(const StatementContext& statement, Reading* reading) const {
+  TERRANE_ASSIGN_OR_RETURN(
+      const FilterPlan keys,
+      PlanFilter(statement.collection->pattern, query::FirstMatchesOf(reading->part).filter, reading->part.now_ms()));
+  RangeWalk::Settings settings{statement.environment->calls, statement.Scope(), context_.deadline};
   // The pipeline has its own filter, so this one is never sent. It lets the ranges of a chunk be requested together.
   const auto shared = std::make_shared<const std::string>();
-  for (const KeyRange& range : keys.ranges) walk->pieces.push_back({range, "", shared});
-  walk->prepare = [pipeline = reading->part.ToBson(), read = context_.read](v1::ShardAggregateRequest& page) {
-    page.set_pipeline(pipeline);
-    *page.mutable_read() = read;
+  for (const KeyRange& range : keys.ranges) settings.pieces.push_back({range, "", shared});
+  v1::ShardAggregateRequest request;
+  request.set_pipeline(reading->part.ToBson());
+  *request.mutable_read() = context_.read;
+  *request.mutable_search() = OptionsFor(reading->collection);
+  const auto explain = [plans = statement.plans](v1::ShardAggregateResponse& page) {
+    if (plans != nullptr) plans->Add(page.plans());
   };
-  // Each request is answered by one of these two.
-  walk->page = [this, reading, &pieces = walk->pieces](v1::ShardAggregateResponse& answer, AggregateWalk::GoOn go_on) {
-    auto page = std::make_shared<v1::ShardAggregateResponse>(std::move(answer));
-    context_.strand->Arrive([this, reading, page, is_last = pieces.empty(), go_on = std::move(go_on)] {
-      if (const auto known = known_.find(reading->collection); known != known_.end()) known->second.has_answered = true;
-      reading->page = std::move(*page);
-      reading->next = 0;
-      reading->is_requested = false;
-      if (is_last) reading->end = absl::OkStatus();
-      if (!is_last && !reading->is_abandoned) reading->go_on = go_on;
-    });
-  };
-  walk->end = [this, reading](const absl::Status& status) {
-    context_.strand->Arrive([this, reading, status] { Ended(reading, status); });
-  };
-  context_.strand->Expect();
-  walk->Start();
+  reading->range_walk = RangeWalk::Make(std::move(settings), kAggregate, std::move(request), explain);
   return absl::OkStatus();
 }
 
+absl::Status PipelineReads::WalkSorted(const StatementContext& statement, const query::SortedRead& read,
+                                       Reading* reading) const {
+  TERRANE_ASSIGN_OR_RETURN(const FilterPlan keys, PlanFilter(statement.collection->pattern, read.filter, read.now_ms));
+  v1::ShardSortedRequest request;
+  request.set_filter(read.filter);
+  request.set_now_ms(read.now_ms);
+  request.set_sort(read.sort);
+  request.set_skip(read.skip);
+  request.set_limit(read.limit);
+  request.set_projection(read.projection);
+  // $sort keeps ties in key order. Drivers do not expect that.
+  if (!context_.search.of_driver()) request.mutable_order()->set_fields(read.sort);
+  *request.mutable_read() = context_.read;
+  *request.mutable_search() = OptionsFor(reading->collection);
+  request.mutable_search()->set_keeps_failures(read.keeps_failures);
+  reading->sorted_walk = std::make_shared<SortedWalk>(statement, context_.deadline, keys.ranges, std::move(request));
+  return absl::OkStatus();
+}
+
+void PipelineReads::NextPage(const std::shared_ptr<Reading>& reading) {
+  const auto take = [this, reading]<typename Page>(absl::StatusOr<Page> answer) {
+    if constexpr (std::is_same_v<Page, SortedPage>) {
+      if (answer.ok() && answer->no_order) answer = query::NoOrder();
+    }
+    context_.strand->Arrive([this, reading, page = std::make_shared<absl::StatusOr<Page>>(std::move(answer))] {
+      reading->awaits_page = false;
+      if (!page->ok()) return Ended(reading, page->status());
+      if (const auto known = known_.find(reading->collection); known != known_.end()) known->second.has_answered = true;
+      reading->page = std::move((*page)->documents);
+      reading->next = 0;
+      reading->is_requested = false;
+      if ((*page)->is_last) reading->end = absl::OkStatus();
+      if (reading->is_abandoned && reading->range_walk != nullptr) reading->range_walk->Stop();
+    });
+  };
+  reading->awaits_page = true;
+  context_.strand->Expect();
+  reading->range_walk != nullptr ? reading->range_walk->Next(take) : reading->sorted_walk->Next(take);
+}
+
 void PipelineReads::Ended(const std::shared_ptr<Reading>& reading, const absl::Status& status) {
+  reading->range_walk.reset();
+  reading->sorted_walk.reset();
   if (IsCollectionReplaced(status)) {  // before the first page
     known_.erase(reading->collection);
     return Request(reading);

@@ -18,6 +18,8 @@ class PipelineReads final : public query::FlowHost {
   PipelineReads(const PipelineContext* context, bool writes);
 
   std::unique_ptr<query::Source> Read(const std::string& collection, const query::Pipeline& part) override;
+  std::unique_ptr<query::Source> ReadSorted(const std::string& collection, const query::SortedRead& read) override;
+  void NoteMerge(const std::string& collection, const query::Pipeline& merge) override;
   bool WantsPause() override;
 
   // Call it before each series of pulls.
@@ -37,7 +39,10 @@ class PipelineReads final : public query::FlowHost {
   std::string FullName(const std::string& collection) const;
   void Request(const std::shared_ptr<Reading>& reading);
   void Open(const std::shared_ptr<Reading>& reading);
-  absl::Status Walk(const std::shared_ptr<Reading>& reading, const OpenCollection& collection);
+  v1::SearchOptions OptionsFor(const std::string& collection) const;
+  absl::Status WalkRanges(const StatementContext& statement, Reading* reading) const;
+  absl::Status WalkSorted(const StatementContext& statement, const query::SortedRead& read, Reading* reading) const;
+  void NextPage(const std::shared_ptr<Reading>& reading);
   void Ended(const std::shared_ptr<Reading>& reading, const absl::Status& status);
 
   const PipelineContext& context_;

@@ -1,20 +1,12 @@
-#include <atomic>
 #include <string>
 #include <utility>
 
 #include "common/status.h"
 #include "proxy/read/read_statements.h"
-#include "proxy/route/page_walk.h"
+#include "proxy/route/range_walk.h"
 #include "proxy/route/router.h"
 
 namespace terrane::proxy {
-namespace {
-
-using CountWalk = PageWalk<v1::ShardCountRequest, v1::ShardCountResponse>;
-
-constexpr int kParallel = 8;
-
-}  // namespace
 
 void RunCount(StatementContext context, const v1::CountRequest& request, v1::CountResponse* response,
               std::function<void(absl::Status)> done) {
@@ -25,33 +17,16 @@ void RunCount(StatementContext context, const v1::CountRequest& request, v1::Cou
   if (!plan.ok()) return done(plan.status());
   // Send the complete filter even if it names a single document: the shard counts in a range of keys, which may contain
   // others.
-  auto shared_filter = std::make_shared<const std::string>(*std::move(filter));
-  auto total = std::make_shared<std::atomic<int64_t>>(0);
-  const auto map = context.environment->calls->table->Get();
-  auto each = [context, shared_filter, total, read = request.read(), now_ms = plan->now_ms](
-                  std::deque<WalkPiece> pieces, std::function<void(absl::Status)> end) {
-    auto walk = std::make_shared<CountWalk>(
-        context.environment->calls, context.collection->id, [deadline = context.deadline] { return deadline; },
-        context.caller, /*write=*/false, kCount);
-    walk->pieces = std::move(pieces);
-    walk->prepare = [shared_filter, read, now_ms](v1::ShardCountRequest& page) {
-      page.set_filter(*shared_filter);
-      *page.mutable_read() = read;
-      page.set_now_ms(now_ms);
-    };
-    walk->page = [total](v1::ShardCountResponse& page, const CountWalk::GoOn& go_on) {
-      *total += page.count();
-      go_on(true);
-    };
-    walk->end = std::move(end);
-    walk->Start();
-  };
-  std::make_shared<Scatter>(CutByChunks(*map, context.collection->id, PiecesOf(*plan)), std::move(each),
-                            [total, response, done = std::move(done)](absl::Status status) {
-                              response->set_count(*total);
-                              done(std::move(status));
-                            })
-      ->Start(kParallel);
+  v1::ShardCountRequest count;
+  count.set_filter(*std::move(filter));
+  count.set_now_ms(plan->now_ms);
+  *count.mutable_read() = request.read();
+  response->Clear();  // if it runs again
+  const auto deadline = [at = context.deadline] { return at; };
+  const auto add = [response](v1::ShardCountResponse& page) { response->set_count(response->count() + page.count()); };
+  RangeWalk::Make({context.environment->calls, context.Scope(), deadline, PiecesOf(*plan)}, kCount, std::move(count),
+                  add)
+      ->ToEnd(std::move(done));
 }
 
 }  // namespace terrane::proxy

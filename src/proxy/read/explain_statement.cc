@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/status.h"
+#include "proxy/read/plan_collector.h"
 #include "proxy/read/read_statements.h"
 #include "proxy/route/page_walk.h"
 #include "proxy/route/router.h"
@@ -16,7 +17,7 @@ using ExplainWalk = PageWalk<v1::ShardExplainRequest, v1::ShardExplainResponse>;
 // Adds a page to the plan of the pages before it.
 void AddPage(const v1::SearchPlan& page, v1::SearchPlan* plan) {
   const int64_t documents = plan->documents() + page.documents();
-  const int64_t entries = std::max(plan->entries(), page.entries());  // each page reads the same ones
+  const int64_t entries = plan->entries() + page.entries();
   const int64_t matches = plan->matches() + page.matches();
   *plan = page;
   plan->set_documents(documents);
@@ -24,10 +25,51 @@ void AddPage(const v1::SearchPlan& page, v1::SearchPlan* plan) {
   plan->set_matches(matches);
 }
 
+// Counts the results of a statement, and answers with its plans.
+class ExplainingStream final : public FindStream {
+ public:
+  ExplainingStream(const StatementContext& context, v1::ExplainResponse* response, frames::Done done)
+      : call_(*context.caller), plans_(context.plans), response_(*response), done_(std::move(done)) {}
+  const frames::Call& call() const override { return call_; }
+  void WriteThen(v1::FindResponse page, std::function<void(bool)> then) override {
+    results_ += page.documents_size();
+    then(true);
+  }
+  void WriteAndFinish(v1::FindResponse page, absl::Status status) override {
+    response_ = plans_->Take();
+    response_.set_matches(results_ + page.documents_size());
+    done_(std::move(status));
+  }
+  void Finish(absl::Status status) override { WriteAndFinish({}, std::move(status)); }
+
+ private:
+  const frames::Call& call_;
+  const std::shared_ptr<PlanCollector> plans_;
+  v1::ExplainResponse& response_;
+  const frames::Done done_;
+  int64_t results_ = 0;
+};
+
+void ExplainStatement(StatementContext context, const v1::ExplainRequest& request, v1::ExplainResponse* response,
+                      frames::Done done) {
+  context.plans = std::make_shared<PlanCollector>();
+  const auto stream = std::make_shared<ExplainingStream>(context, response, std::move(done));
+  const auto explained = [&request](auto statement) {
+    statement.set_collection(request.collection());  // the rights were checked for this one
+    *statement.mutable_read() = request.read();
+    statement.mutable_search()->set_explain(true);
+    return statement;
+  };
+  request.has_find() ? RunFind(context, explained(request.find()), stream)
+                     : RunAggregate(context, explained(request.aggregate()), stream);
+}
+
 }  // namespace
 
 void RunExplain(StatementContext context, const v1::ExplainRequest& request, v1::ExplainResponse* response,
                 std::function<void(absl::Status)> done) {
+  if (request.has_find() || request.has_aggregate())
+    return ExplainStatement(std::move(context), request, response, std::move(done));
   if (absl::Status bad = CheckRead(request.read()); !bad.ok()) return done(bad);
   auto filter = ToBson(request.format(), request.filter(), "filter", v1::ErrorDetail::BAD_FILTER);
   if (!filter.ok()) return done(filter.status());

@@ -5,13 +5,10 @@
 #include "common/status.h"
 #include "proxy/read/find_plan.h"
 #include "proxy/read/read_statements.h"
-#include "proxy/route/page_walk.h"
 
 namespace terrane::proxy {
 namespace {
 
-using GetCall = ShardCall<v1::ShardGetRequest, v1::ShardGetResponse>;
-using ScanWalk = PageWalk<v1::ShardScanRequest, v1::ShardScanResponse>;
 using Done = std::function<void(absl::Status)>;
 
 // Request and response are valid until `done` is called. Each function below calls it last.
@@ -28,56 +25,37 @@ struct FindOne {
 };
 
 void Get(FindOne find, FindPlan plan) {
-  auto call = std::make_shared<GetCall>(find.context.environment->calls, find.context.Scope(), *plan.keys.shard_key,
-                                        /*write=*/false, kGet);
-  *call->request.mutable_key()->mutable_shard_key() = *std::move(plan.keys.shard_key);
-  *call->request.mutable_key()->mutable_id() = *std::move(plan.keys.id);
-  *call->request.mutable_filter() = std::move(plan.keys.filter);
-  *call->request.mutable_projection() = std::move(plan.projection);
-  *call->request.mutable_read() = find.request->read();
-  call->request.set_now_ms(plan.keys.now_ms);
-  call->then = [find = std::move(find)](CallEnd, const absl::Status& status, GetCall& call) {
-    if (status.ok() && call.response.found()) find.Found(std::move(*call.response.mutable_document()));
-    find.done(status);
-  };
-  call->Start();
+  const StatementContext context = std::move(find.context);
+  const v1::ReadOptions& read = find.request->read();
+  GetDocument(context, std::move(plan), read,
+              [find = std::move(find)](const absl::Status& status, v1::ShardGetResponse& answer) {
+                if (status.ok() && answer.found()) find.Found(std::move(*answer.mutable_document()));
+                find.done(status);
+              });
+}
+
+void SearchOn(FindOne find, const std::shared_ptr<RangeWalk>& walk, int64_t now_ms) {
+  walk->Next([find = std::move(find), walk, now_ms](absl::StatusOr<RangePage> page) {
+    if (page.ok() && !page->documents.empty()) find.Found(std::move(page->documents[0]));
+    if (!page.ok() || page->is_last) return find.done(page.status());
+    if (!find.request->in_steps() || find.context.clock().Now() < find.context.began + kSignOfLife)
+      return SearchOn(find, walk, now_ms);
+    walk->Stop();
+    find.response->set_resume_token(ResumeTokenOf(find.context.collection->id, page->rest, now_ms));
+    find.done(absl::OkStatus());
+  });
 }
 
 void Search(FindOne find, FindPlan plan) {
-  const CollectionId collection = find.context.collection->id;
-  auto walk = std::make_shared<ScanWalk>(
-      find.context.environment->calls, collection, [deadline = find.context.deadline] { return deadline; },
-      find.context.caller, /*write=*/false, kScan);
-  walk->pieces = PiecesOf(plan.keys);
-  if (!find.request->resume_token().empty()) {
-    walk->continues = true;
-    absl::Status bad = ResumeWalk(find.request->resume_token(), collection, &walk->pieces, &plan.keys.now_ms);
-    if (!bad.ok()) return find.done(std::move(bad));
-  }
-  auto shared = std::make_shared<const FindOne>(std::move(find));
-  const int64_t now_ms = plan.keys.now_ms;
-  walk->prepare = [shared, plan = std::move(plan)](v1::ShardScanRequest& page) {
-    page.set_filter(plan.filter);
-    page.set_projection(plan.projection);
-    page.set_limit(1);
-    *page.mutable_read() = shared->request->read();
-    page.set_now_ms(plan.keys.now_ms);
-  };
-  const MonotonicTime answer_by =
-      shared->request->in_steps() ? shared->context.clock().Now() + kSignOfLife : MonotonicTime::max();
-  // The walk owns this function, so the function must not own the walk.
-  walk->page = [shared, collection, answer_by, now_ms, walk = walk.get()](v1::ShardScanResponse& page,
-                                                                          const ScanWalk::GoOn& go_on) {
-    if (page.documents_size() > 0) {
-      shared->Found(std::move(*page.mutable_documents(0)));
-      return go_on(false);
-    }
-    const bool answer_now = !walk->pieces.empty() && shared->context.clock().Now() >= answer_by;
-    if (answer_now) shared->response->set_resume_token(ResumeTokenOf(collection, walk->pieces, now_ms));
-    go_on(!answer_now);
-  };
-  walk->end = [shared](absl::Status status) { shared->done(std::move(status)); };
-  walk->Start();
+  v1::ShardScanRequest request;
+  request.set_filter(std::move(plan.filter));
+  request.set_projection(std::move(plan.projection));
+  request.set_limit(1);
+  *request.mutable_read() = find.request->read();
+  const auto deadline = [at = find.context.deadline] { return at; };
+  const auto walk = OpenScan(find.context, deadline, find.request->resume_token(), std::move(request), &plan.keys);
+  if (!walk.ok()) return find.done(walk.status());
+  SearchOn(std::move(find), *walk, plan.keys.now_ms);
 }
 
 }  // namespace

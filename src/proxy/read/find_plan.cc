@@ -5,6 +5,9 @@
 #include "common/status.h"
 #include "document/extended_json.h"
 #include "document/filter.h"
+#include "document/sort_order.h"
+#include "proxy/read/plan_collector.h"
+#include "routing/resume_key.h"
 #include "rpc/status.h"
 #include "terrane/v1/shard.pb.h"
 
@@ -43,17 +46,20 @@ absl::StatusOr<PlannedProjection> PlanProjection(v1::DocumentFormat format, cons
 
 // A serialized ShardScanRequest: route.collection_id, range.min as the place where the search continues, and the resume
 // key if that place is after a document. Without a range, the search has reached its end.
-std::string ResumeTokenOf(CollectionId collection, const std::deque<WalkPiece>& pieces, int64_t now_ms) {
+std::string ResumeTokenOf(CollectionId collection, const std::optional<WalkPiece>& rest, int64_t now_ms) {
   v1::ShardScanRequest token;
   token.set_now_ms(now_ms);
   token.mutable_route()->set_collection_id(collection.value());
-  if (!pieces.empty()) {
-    token.mutable_range()->set_min(pieces.front().range.min);
-    token.set_resume(pieces.front().resume);
+  if (rest) {
+    token.mutable_range()->set_min(rest->range.min);
+    token.set_resume(rest->resume);
   }
   return token.SerializeAsString();
 }
 
+namespace {
+
+// Removes everything before the position of the token.
 absl::Status ResumeWalk(const std::string& token_bytes, CollectionId collection, std::deque<WalkPiece>* pieces,
                         int64_t* now_ms) {
   v1::ShardScanRequest token;
@@ -78,6 +84,62 @@ absl::Status ResumeWalk(const std::string& token_bytes, CollectionId collection,
   }
   if (!left.empty() && left.front().range.min == token.range().min()) left.front().resume = token.resume();
   *pieces = std::move(left);
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+void GetDocument(const StatementContext& context, FindPlan plan, const v1::ReadOptions& read,
+                 std::function<void(const absl::Status&, v1::ShardGetResponse&)> then) {
+  using GetCall = ShardCall<v1::ShardGetRequest, v1::ShardGetResponse>;
+  auto call = std::make_shared<GetCall>(context.environment->calls, context.Scope(), *plan.keys.shard_key,
+                                        /*write=*/false, kGet);
+  *call->request.mutable_key()->mutable_shard_key() = *std::move(plan.keys.shard_key);
+  *call->request.mutable_key()->mutable_id() = *std::move(plan.keys.id);
+  *call->request.mutable_filter() = std::move(plan.keys.filter);
+  *call->request.mutable_projection() = std::move(plan.projection);
+  *call->request.mutable_read() = read;
+  call->request.set_now_ms(plan.keys.now_ms);
+  call->then = [then = std::move(then)](CallEnd, const absl::Status& status, GetCall& call) {
+    then(status, call.response);
+  };
+  call->Start();
+}
+
+absl::StatusOr<std::shared_ptr<RangeWalk>> OpenScan(const StatementContext& context,
+                                                    std::function<MonotonicTime()> deadline, const std::string& token,
+                                                    v1::ShardScanRequest request, FilterPlan* keys) {
+  RangeWalk::Settings settings{context.environment->calls,
+                               context.Scope(),
+                               std::move(deadline),
+                               PiecesOf(*keys),
+                               request.skip(),
+                               request.limit()};
+  settings.scope.may_read_frozen = !token.empty();
+  if (!token.empty())
+    TERRANE_RETURN_IF_ERROR(ResumeWalk(token, context.collection->id, &settings.pieces, &keys->now_ms));
+  request.set_now_ms(keys->now_ms);
+  return RangeWalk::Make(std::move(settings), kScan, std::move(request),
+                         [plans = context.plans](v1::ShardScanResponse& page) {
+                           if (plans != nullptr) plans->Add(page.plans());
+                         });
+}
+
+absl::Status ResumeSorted(const std::string& token, CollectionId collection, v1::ShardSortedRequest* request) {
+  const auto sort = document::SortOrder::Parse(request->sort());
+  if (!sort.ok()) return rpc::WithReason(sort.status(), v1::ErrorDetail::BAD_FILTER);
+  if (token.empty()) return absl::OkStatus();
+  v1::ShardSortedRequest place;
+  const bool parsed = place.ParseFromString(token) && place.has_order() && place.has_after();
+  const auto order = document::SortOrder::Parse(parsed ? place.order().fields() : "");
+  if (!order.ok() || place.route().collection_id() != collection.value() ||
+      sort->parts().size() > order->parts().size() ||
+      !std::equal(sort->parts().begin(), sort->parts().end(), order->parts().begin())) {
+    return InvalidArgument("the resume token is not one of this collection and order");
+  }
+  if (place.now_ms() != 0) request->set_now_ms(place.now_ms());
+  *request->mutable_order() = place.order();
+  *request->mutable_after() = place.after();
   return absl::OkStatus();
 }
 

@@ -8,7 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "document/projection.h"
-#include "proxy/route/page_walk.h"
+#include "proxy/route/range_walk.h"
 #include "proxy/route/replaced.h"
 #include "proxy/route/router.h"
 #include "proxy/statement.h"
@@ -48,11 +48,18 @@ absl::StatusOr<PlannedProjection> PlanProjection(v1::DocumentFormat format, cons
 
 // A token with which a client continues this search. Clients cannot read it. It stays valid when chunks move or are
 // split.
-std::string ResumeTokenOf(CollectionId collection, const std::deque<WalkPiece>& pieces, int64_t now_ms);
-// Removes everything before the token's position. `*now_ms` becomes that of the first request, if it is set.
+std::string ResumeTokenOf(CollectionId collection, const std::optional<WalkPiece>& rest, int64_t now_ms);
+
+// Reads the one document that the filter names.
+void GetDocument(const StatementContext& context, FindPlan plan, const v1::ReadOptions& read,
+                 std::function<void(const absl::Status&, v1::ShardGetResponse&)> then);
+// A search in key order, after `token` unless that is empty. Then keys->now_ms becomes that of the first request.
 // kInvalidArgument: it is not a token, or belongs to another collection.
-absl::Status ResumeWalk(const std::string& token, CollectionId collection, std::deque<WalkPiece>* pieces,
-                        int64_t* now_ms);
+absl::StatusOr<std::shared_ptr<RangeWalk>> OpenScan(const StatementContext& context,
+                                                    std::function<MonotonicTime()> deadline, const std::string& token,
+                                                    v1::ShardScanRequest request, FilterPlan* keys);
+// Checks the sort of the request, and lets it continue after a SortedWalk::Token unless that is empty.
+absl::Status ResumeSorted(const std::string& token, CollectionId collection, v1::ShardSortedRequest* request);
 
 // Converts a document from a shard to the client's format.
 std::string InFormat(v1::DocumentFormat format, std::string document);

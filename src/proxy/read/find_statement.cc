@@ -1,139 +1,169 @@
+// Find. The shards give the matches in key order or in that of the sort. If they cannot sort, a pipeline does.
 #include <memory>
 #include <string>
 #include <utility>
 
 #include "common/status.h"
+#include "document/builder.h"
+#include "document/collation.h"
 #include "proxy/read/find_plan.h"
 #include "proxy/read/page_deadline.h"
 #include "proxy/read/page_window.h"
 #include "proxy/read/read_statements.h"
-#include "proxy/route/page_walk.h"
+#include "proxy/read/sorted_walk.h"
+#include "query/needs.h"
 
 namespace terrane::proxy {
 namespace {
-
-using GetCall = ShardCall<v1::ShardGetRequest, v1::ShardGetResponse>;
-using ScanWalk = PageWalk<v1::ShardScanRequest, v1::ShardScanResponse>;
 
 constexpr int kPagesInFlight = 2;
 
 class FindStatement : public std::enable_shared_from_this<FindStatement> {
  public:
-  FindStatement(StatementContext context, const v1::FindRequest& request, std::shared_ptr<FindStream> stream)
-      : context_(std::move(context)),
-        format_(request.format()),
-        limit_(request.limit()),
-        skip_(request.skip()),
-        hint_(request.hint()),
-        read_(request.read()),
-        stream_(std::move(stream)) {}
+  FindStatement(StatementContext context, v1::FindRequest request, std::shared_ptr<FindStream> stream)
+      : context_(std::move(context)), request_(std::move(request)), stream_(std::move(stream)) {}
 
-  void Run(const v1::FindRequest& request) {
-    if (absl::Status bad = Plan(request); !bad.ok()) return stream_->Finish(bad);
-    // A filter that names a single document needs one read and no walk. With a resume token it needs a walk, because
-    // the search may already be past the document.
-    if (plan_.keys.full_key() && skip_ == 0 && request.resume_token().empty()) return Get();
-    Scan(request);
+  void Run() {
+    if (absl::Status bad = Begin(); !bad.ok()) stream_->Finish(bad);
   }
 
  private:
-  absl::Status Plan(const v1::FindRequest& request) {
-    if (limit_ < 0) return InvalidArgument("limit is ", limit_, "; it cannot be negative");
-    if (skip_ < 0) return InvalidArgument("skip is ", skip_, "; it cannot be negative");
-    TERRANE_ASSIGN_OR_RETURN(plan_, PlanFind(context_, request));
-    return absl::OkStatus();
+  absl::Status Begin() {
+    if (request_.limit() < 0) return InvalidArgument("limit is ", request_.limit(), "; it cannot be negative");
+    if (request_.skip() < 0) return InvalidArgument("skip is ", request_.skip(), "; it cannot be negative");
+    if (request_.ordered() && !request_.sort().empty())
+      return InvalidArgument("a find cannot have both `sort` and `ordered`");
+    TERRANE_ASSIGN_OR_RETURN(plan_, PlanFind(context_, request_));
+    if (!request_.sort().empty()) return ReadSorted();
+    // With a resume token, the search may already be past the only document.
+    if (!request_.resume_token().empty()) return Scan();
+    if (plan_.keys.full_key() && request_.skip() == 0 && context_.plans == nullptr) {
+      Get();
+      return absl::OkStatus();
+    }
+    return HintsOrder(request_.search()) ? ReadSorted() : Scan();
   }
 
   void Get() {
-    auto call = std::make_shared<GetCall>(context_.environment->calls, context_.Scope(), *plan_.keys.shard_key,
-                                          /*write=*/false, kGet);
-    *call->request.mutable_key()->mutable_shard_key() = *std::move(plan_.keys.shard_key);
-    *call->request.mutable_key()->mutable_id() = *std::move(plan_.keys.id);
-    *call->request.mutable_filter() = std::move(plan_.keys.filter);
-    *call->request.mutable_projection() = std::move(plan_.projection);
-    *call->request.mutable_read() = read_;
-    call->request.set_now_ms(plan_.keys.now_ms);
-    call->then = [self = shared_from_this()](CallEnd, const absl::Status& status, GetCall& call) {
-      if (!status.ok() || !call.response.found()) return self->stream_->Finish(status);
-      v1::FindResponse response;
-      self->Add(std::move(*call.response.mutable_document()), &response);
-      self->stream_->WriteAndFinish(std::move(response), absl::OkStatus());
-    };
-    call->Start();
+    GetDocument(context_, std::move(plan_), request_.read(),
+                [self = shared_from_this()](const absl::Status& status, v1::ShardGetResponse& answer) {
+                  if (!status.ok() || !answer.found()) return self->stream_->Finish(status);
+                  v1::FindResponse response;
+                  *response.add_documents() = InFormat(self->request_.format(), std::move(*answer.mutable_document()));
+                  self->stream_->WriteAndFinish(std::move(response), absl::OkStatus());
+                });
   }
 
-  void Scan(const v1::FindRequest& request) {
-    walk_ = std::make_shared<ScanWalk>(context_.environment->calls, context_.collection->id,
-                                       PageDeadline(context_, stream_->call()), context_.caller,
-                                       /*write=*/false, kScan);
-    walk_->pieces = PiecesOf(plan_.keys);
-    if (!request.resume_token().empty()) {
-      walk_->continues = true;
-      absl::Status bad =
-          ResumeWalk(request.resume_token(), context_.collection->id, &walk_->pieces, &plan_.keys.now_ms);
-      if (!bad.ok()) {
-        walk_.reset();
-        return stream_->Finish(std::move(bad));
-      }
-    }
-    walk_->prepare = [self = shared_from_this()](v1::ShardScanRequest& page) {
-      page.set_filter(self->plan_.filter);
-      page.set_projection(self->plan_.projection);
-      page.set_limit(self->limit_);
-      page.set_skip(self->skip_);
-      page.set_hint(self->hint_);
-      *page.mutable_read() = self->read_;
-      page.set_now_ms(self->plan_.keys.now_ms);
-    };
-    walk_->page = [self = shared_from_this()](v1::ShardScanResponse& page, ScanWalk::GoOn go_on) {
-      self->Page(page, std::move(go_on));
-    };
-    walk_->end = [self = shared_from_this()](absl::Status status) {
-      self->walk_.reset();
-      self->stream_->Finish(std::move(status));
-    };
-    walk_->Start();
+  template <typename Request>
+  Request ShardRequest() const {
+    Request request;
+    request.set_filter(plan_.filter);
+    request.set_projection(plan_.projection);
+    request.set_skip(request_.skip());
+    request.set_limit(request_.limit());
+    request.set_hint(request_.hint());
+    request.set_now_ms(plan_.keys.now_ms);
+    *request.mutable_read() = request_.read();
+    if (request_.has_search()) *request.mutable_search() = request_.search();
+    return request;
   }
 
-  void Page(v1::ShardScanResponse& page, ScanWalk::GoOn go_on) {
-    skip_ -= std::min(skip_, page.skipped());
-    bool enough = false;
-    if (limit_ > 0) {
-      limit_ -= page.documents_size();
-      enough = limit_ <= 0;
+  absl::Status Scan() {
+    TERRANE_ASSIGN_OR_RETURN(scan_, OpenScan(context_, PageDeadline(context_, stream_->call()), request_.resume_token(),
+                                             ShardRequest<v1::ShardScanRequest>(), &plan_.keys));
+    Next();
+    return absl::OkStatus();
+  }
+
+  absl::Status ReadSorted() {
+    auto request = ShardRequest<v1::ShardSortedRequest>();
+    if (!request_.sort().empty()) {
+      TERRANE_ASSIGN_OR_RETURN(sort_, ToBson(request_.format(), request_.sort(), "sort", v1::ErrorDetail::BAD_FILTER));
+      request.set_sort(sort_);
+      TERRANE_RETURN_IF_ERROR(ResumeSorted(request_.resume_token(), context_.collection->id, &request));
+      if (!document::Collation::OfFilter(plan_.filter).is_simple()) return WithoutOrder();
     }
+    sorted_ = std::make_shared<SortedWalk>(context_, PageDeadline(context_, stream_->call()), plan_.keys.ranges,
+                                           std::move(request));
+    Next();
+    return absl::OkStatus();
+  }
+
+  absl::Status WithoutOrder() {
+    if (sort_.empty()) return Scan();
+    using document::Builder;
+    document::ArrayBuilder stages;
+    const document::Collation collation = document::Collation::OfFilter(plan_.filter);
+    if (!collation.is_simple()) stages.Add(Builder().Append(document::kCollationOperator, collation.Spec()));
+    if (!plan_.filter.empty()) stages.Add(Builder().AppendDocument("$match", plan_.filter));
+    stages.Add(Builder().AppendDocument("$sort", sort_));
+    if (request_.skip() > 0) stages.Add(Builder().Append("$skip", request_.skip()));
+    if (request_.limit() > 0) stages.Add(Builder().Append("$limit", request_.limit()));
+    if (const std::string needed = query::ProjectionFor(plan_.projection); !needed.empty())
+      stages.Add(Builder().AppendDocument("$project", needed));
+    v1::AggregateRequest request;
+    request.set_collection(request_.collection());
+    request.set_pipeline(stages.Finish());
+    request.set_projection(plan_.projection);
+    request.set_allow_disk_use(!request_.search().without_disk());
+    *request.mutable_read() = request_.read();
+    *request.mutable_search() = request_.search();
+    if (!request_.hint().empty()) request.mutable_search()->set_hint_name(request_.hint());
+    RunSort(context_, request, request_.format(), stream_);
+    return absl::OkStatus();
+  }
+
+  void Next() {
+    const auto take = [self = shared_from_this()](auto page) {
+      const absl::Status status = page.ok() ? self->Take(*page) : page.status();
+      if (!status.ok()) self->stream_->Finish(status);
+    };
+    scan_ != nullptr ? scan_->Next(take) : sorted_->Next(take);
+  }
+
+  absl::Status Take(RangePage& page) {
+    Write(page, ResumeTokenOf(context_.collection->id, page.rest, plan_.keys.now_ms));
+    return absl::OkStatus();
+  }
+
+  absl::Status Take(SortedPage& page) {
+    if (page.no_order) return WithoutOrder();
+    Write(page, sorted_->Token());
+    return absl::OkStatus();
+  }
+
+  template <typename Page>
+  void Write(Page& page, std::string token) {
     const MonotonicTime now = context_.clock().Now();
+    if (page.documents.empty() && page.is_last && scan_ != nullptr) return stream_->Finish(absl::OkStatus());
     // If nothing was found for a while, an empty answer shows that the search is still running. Not while documents are
     // skipped, because a resume token does not contain how many are left to skip.
-    const bool alive = skip_ == 0 && !walk_->pieces.empty() && now - last_written_ > kSignOfLife;
-    if (page.documents().empty() && (enough || !alive)) return go_on(!enough);
+    if (page.documents.empty() && !page.is_last && (page.skips || now - last_written_ <= kSignOfLife)) return Next();
     last_written_ = now;
     v1::FindResponse response;
-    for (std::string& document : *page.mutable_documents()) Add(std::move(document), &response);
-    response.set_resume_token(ResumeTokenOf(context_.collection->id, walk_->pieces, plan_.keys.now_ms));
-    if (enough || walk_->pieces.empty()) {
-      stream_->WriteAndFinish(std::move(response), absl::OkStatus());
-      return go_on(false);
-    }
+    response.mutable_documents()->Swap(&page.documents);
+    for (std::string& document : *response.mutable_documents())
+      document = InFormat(request_.format(), std::move(document));
+    response.set_resume_token(std::move(token));
+    if (page.is_last) return stream_->WriteAndFinish(std::move(response), absl::OkStatus());
+    if (window_ == nullptr) window_ = std::make_shared<PageWindow>(kPagesInFlight);
     window_->Write(
         [&](std::function<void(bool)> written) { stream_->WriteThen(std::move(response), std::move(written)); },
-        std::move(go_on));
-  }
-
-  void Add(std::string document, v1::FindResponse* response) const {
-    *response->add_documents() = InFormat(format_, std::move(document));
+        [self = shared_from_this()](bool ok) {
+          if (ok) return self->Next();
+          if (self->scan_ != nullptr) self->scan_->Stop();
+          self->stream_->Finish(absl::CancelledError("the client has gone"));
+        });
   }
 
   const StatementContext context_;
-  const v1::DocumentFormat format_;
-  FindPlan plan_;
-  int64_t limit_;  // still to send; 0: no limit
-  int64_t skip_;   // still to skip
-  const std::string hint_;
-  const v1::ReadOptions read_;
+  const v1::FindRequest request_;
   const std::shared_ptr<FindStream> stream_;
-  std::shared_ptr<ScanWalk> walk_;
-  const std::shared_ptr<PageWindow> window_ = std::make_shared<PageWindow>(kPagesInFlight);
+  FindPlan plan_;
+  std::string sort_;  // BSON
+  std::shared_ptr<RangeWalk> scan_;
+  std::shared_ptr<SortedWalk> sorted_;
+  std::shared_ptr<PageWindow> window_;
   MonotonicTime last_written_ = context_.clock().Now();
 };
 
@@ -144,8 +174,7 @@ void RunFind(StatementContext context, const v1::FindRequest& request, std::shar
                                 ? FollowToken<v1::ShardScanRequest>(request.resume_token(), &context)
                                 : FollowToken<v1::ShardSortedRequest>(request.resume_token(), &context);
   if (!gone.ok()) return stream->Finish(gone);
-  if (!request.sort().empty()) return RunSortedFind(std::move(context), request, std::move(stream));
-  std::make_shared<FindStatement>(std::move(context), request, std::move(stream))->Run(request);
+  std::make_shared<FindStatement>(std::move(context), request, std::move(stream))->Run();
 }
 
 }  // namespace terrane::proxy

@@ -8,6 +8,12 @@
 
 namespace terrane::proxy {
 
+// Whether a find without a sort may come in the order of its hinted index. Its resume tokens are then of no use.
+inline bool HintsOrder(const v1::SearchOptions& search) {
+  return search.of_driver() &&
+         (search.hint_name().empty() ? !search.hint_key().empty() : search.hint_name() != "$natural");
+}
+
 // Where the pages of a Find go. Thread-safe; never blocks. Must be finished, even after a cancellation. Only the first
 // end counts.
 class FindStream {

@@ -16,8 +16,6 @@ namespace terrane::proxy {
 // sent. If the client gave no deadline, `context.deadline` is for the first page, and each further page has the same
 // time.
 void RunFind(StatementContext context, const v1::FindRequest& request, std::shared_ptr<FindStream> stream);
-// The same for a request with `sort`.
-void RunSortedFind(StatementContext context, const v1::FindRequest& request, std::shared_ptr<FindStream> stream);
 
 // Request and response must live until `done` is called. A search `in_steps` is answered after a second at the latest;
 // otherwise `context.deadline` limits the whole search.
@@ -36,5 +34,8 @@ void RunExplain(StatementContext context, const v1::ExplainRequest& request, v1:
 // of RunFind. `context.collection` is null if the pipeline has no collection.
 void RunAggregate(const StatementContext& context, const v1::AggregateRequest& request,
                   std::shared_ptr<FindStream> stream);
+// The same for a find that the shards cannot sort. The request holds BSON, and the results get `format`.
+void RunSort(const StatementContext& context, const v1::AggregateRequest& request, v1::DocumentFormat format,
+             std::shared_ptr<FindStream> stream);
 
 }  // namespace terrane::proxy

@@ -16,7 +16,7 @@ bool SortedPart::Has(std::string_view shard_key) const {
 std::vector<SortedPart> SortedPartsOf(const routing::ChunkMap& map, CollectionId collection,
                                       const std::vector<KeyRange>& ranges) {
   std::vector<SortedPart> parts;
-  std::map<std::pair<ShardName, CopyId>, size_t> known;
+  std::map<ShardName, size_t> known;
   const routing::ChunkRoute* last = nullptr;
   for (const KeyRange& range : ranges) {
     for (std::string from = range.min;;) {
@@ -26,7 +26,7 @@ std::vector<SortedPart> SortedPartsOf(const routing::ChunkMap& map, CollectionId
         parts.back().keys.push_back({from, range.max});
         break;
       }
-      const auto [place, added] = known.try_emplace({route->shard, route->copy}, parts.size());
+      const auto [place, added] = known.try_emplace(route->shard, parts.size());
       if (added) parts.emplace_back();
       if (std::exchange(last, route) != route) parts[place->second].chunks.push_back(*route);
       parts[place->second].keys.push_back(route->range.Intersect(range));
@@ -41,9 +41,11 @@ std::vector<SortedPart> Divided(const routing::ChunkMap& map, CollectionId colle
   std::vector<SortedPart> parts;
   if (part.again == SortedPart::Again::kAlone) {
     auto keys = part.keys.begin();
-    for (const routing::ChunkRoute& chunk : part.chunks) {
-      parts.emplace_back().chunks.push_back(chunk);
-      for (; keys != part.keys.end() && chunk.range.Contains(keys->min); ++keys) parts.back().keys.push_back(*keys);
+    for (int i = 0; i < std::ssize(part.chunks); ++i) {
+      const bool is_alone = i == 0 || part.refused.empty() || std::ranges::binary_search(part.refused, i - 1);
+      SortedPart& into = is_alone ? parts.emplace_back() : parts.front();
+      const routing::ChunkRoute& chunk = into.chunks.emplace_back(part.chunks[i]);
+      for (; keys != part.keys.end() && chunk.range.Contains(keys->min); ++keys) into.keys.push_back(*keys);
     }
   } else {
     parts = SortedPartsOf(map, collection, part.keys);

@@ -1,4 +1,4 @@
-// The parts of a search in order: each covers the chunks of one copy, and one request can read from all of them. Pure.
+// The parts of a search in order: each covers the chunks of one shard, and one request can read from all of them. Pure.
 #pragma once
 
 #include <deque>
@@ -22,8 +22,9 @@ struct SortedPart {
   bool done = false;                         // nothing is left to read
   std::deque<v1::SortedDocument> documents;  // read but not sent, in order
   size_t last_page = 0;                      // how many documents the last page had
-  // The last request must be sent again: to the new owners of the chunks, or to each chunk alone.
+  // The last request must be sent again: to the new owners of the chunks, or without the refused ones.
   enum class Again { kNo, kNewOwners, kAlone } again = Again::kNo;
+  std::vector<int> refused;  // as in ShardSortedResponse
 
   bool Has(std::string_view shard_key) const;
 };
@@ -35,7 +36,7 @@ std::vector<SortedPart> SortedPartsOf(const routing::ChunkMap& map, CollectionId
 // What takes the place of a part whose request must be sent again. It has no documents that are not sent.
 std::vector<SortedPart> Divided(const routing::ChunkMap& map, CollectionId collection, const SortedPart& part);
 
-// Whether all chunks of the part are still one copy on the shard of `first`, which is the route of the first one. If so,
+// Whether all chunks of the part are still on the shard of `first`, which is the route of the first one. If so,
 // gives the request the routes of the others.
 bool SetOthers(const routing::ChunkMap& map, CollectionId collection, const SortedPart& part,
                const routing::ChunkRoute& first, v1::ShardSortedRequest* request);

@@ -60,9 +60,19 @@ void CallsInFlight::CancelAll() {
 void RoutedCall::Start() {
   if (write_ && scope_.caller != nullptr) watch_ = scope_.caller->write_watch().get();
   if (watch_ != nullptr) began_ = environment_->clock->Now();
-  if (scope_.caller == nullptr || scope_.caller->attachment() == nullptr) return Attempt();
+  if (!has_transaction_) return Attempt();
   evaluated_ = std::make_unique<EvaluatedCall>(InTransaction::Of(*scope_.caller), scope_.collection, write_);
   evaluated_->Begin([self = shared_from_this()] { self->Attempt(); });
+}
+
+void RoutedCall::Abandon() {
+  std::lock_guard lock(caller_mutex_);
+  if (!has_ended_ && !std::exchange(abandoned_, true)) environment_->in_flight->abandoned().Begin();
+}
+
+bool RoutedCall::IsUnwanted() {
+  std::lock_guard lock(caller_mutex_);
+  return abandoned_ || (scope_.caller != nullptr && scope_.caller->cancelled());
 }
 
 void RoutedCall::Evaluate(uint16_t method, const google::protobuf::MessageLite& request,
@@ -78,8 +88,7 @@ void RoutedCall::Attempt() {
     return environment_->frames->Post([self = shared_from_this()] { self->Attempt(); });
   }
   const MonotonicTime now = environment_->clock->Now();
-  if (scope_.caller != nullptr && scope_.caller->cancelled())
-    return End(CallEnd::kAnswered, absl::CancelledError("the caller went away"));
+  if (IsUnwanted()) return End(CallEnd::kAnswered, absl::CancelledError("the caller went away"));
   if (environment_->in_flight->ended()) return End(CallEnd::kAnswered, ShuttingDown());
   if (now >= scope_.deadline) {
     if (last_error_.ok()) last_error_ = absl::DeadlineExceededError("the deadline is over");
@@ -130,11 +139,13 @@ void RoutedCall::Send(MonotonicTime now) {
 }
 
 void RoutedCall::AttemptAgain() {
-  if (scope_.caller != nullptr) scope_.caller->NoteResent();
+  if (std::lock_guard lock(caller_mutex_); !abandoned_ && scope_.caller != nullptr) scope_.caller->NoteResent();
   Attempt();
 }
 
 void RoutedCall::End(CallEnd end, absl::Status status) {
+  if (std::lock_guard lock(caller_mutex_); !std::exchange(has_ended_, true) && abandoned_)
+    environment_->in_flight->abandoned().End();
   status = ForApplication(status);
   if (!in_transaction()) return Ended(end, std::move(status));
   status = evaluated_->End(std::move(status));

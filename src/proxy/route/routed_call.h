@@ -12,6 +12,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "common/call_counter.h"
 #include "common/clock.h"
 #include "common/ids.h"
 #include "common/timer.h"
@@ -40,6 +41,8 @@ class CallsInFlight {
   // Cancels all running and all later calls, because the proxy is shutting down.
   void CancelAll();
   bool ended() const { return cancelled_.load(std::memory_order_relaxed); }
+  // The calls that no statement waits for. The proxy does, before it stops.
+  CallCounter& abandoned() { return abandoned_; }
 
  private:
   static constexpr size_t kParts = 8;
@@ -54,6 +57,7 @@ class CallsInFlight {
   Part& PartOf(Transmission* one) { return parts_[reinterpret_cast<uintptr_t>(one) / 64 % kParts]; }
   std::array<Part, kParts> parts_;
   std::atomic<bool> cancelled_{false};
+  CallCounter abandoned_{};
 };
 
 // What calls need. Owned by the proxy, which outlives them.
@@ -101,6 +105,9 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
 
   // Does not block. The call keeps itself alive until it ends.
   void Start();
+  // For a read outside of a transaction, on any thread. The call no longer refers to its caller, and is not repeated.
+  void Abandon();
+  const CallScope& scope() const { return scope_; }
 
   // Whether a shard may have applied the request in an attempt that got an error. Read it when the call has ended.
   bool maybe_applied() const { return maybe_applied_; }
@@ -121,7 +128,7 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   // applications.
   virtual void Ended(CallEnd end, absl::Status status) = 0;
 
-  const CallScope& scope() const { return scope_; }
+  uint64_t request_id() const { return request_id_; }
   bool frozen() const { return frozen_; }
   bool in_transaction() const { return evaluated_ != nullptr; }
   // As Transmit, for a statement of a transaction.
@@ -129,6 +136,7 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
                 google::protobuf::MessageLite* response, std::function<void(absl::Status)> then);
 
  private:
+  bool IsUnwanted();
   void Attempt();
   void Send(MonotonicTime now);
   void AttemptAgain();
@@ -144,6 +152,11 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
 
   const CallEnvironment* const environment_;
   const CallScope scope_;
+  const uint64_t request_id_ = scope_.caller != nullptr ? scope_.caller->id() : 0;
+  const bool has_transaction_ = scope_.caller != nullptr && scope_.caller->attachment() != nullptr;
+  std::mutex caller_mutex_;  // for the next two, and while the caller of a read is used
+  bool abandoned_ = false;
+  bool has_ended_ = false;
   const std::string key_;
   const bool write_;
   rpc::Backoff backoff_;
@@ -235,7 +248,7 @@ class ShardCall final : public RoutedCall {
     ToProto(scope().collection, route, request.mutable_route());
     if (frozen()) request.mutable_route()->set_frozen(true);
     request.mutable_route()->set_writer(scope().writer);
-    if (scope().caller != nullptr) request.mutable_route()->set_request(scope().caller->id());
+    request.mutable_route()->set_request(request_id());
     response.Clear();
     if (in_transaction()) {
       return Evaluate(frames::kMethodOf<Request>, request, routing::NamedDocuments(request), &response,

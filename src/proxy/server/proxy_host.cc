@@ -41,4 +41,10 @@ void ProxyHost::Interrupt() {
   in_flight_.CancelAll();
 }
 
+void ProxyHost::Drain() {
+  if (in_flight_.abandoned().AwaitNone(std::chrono::seconds(0))) return;
+  Interrupt();
+  in_flight_.abandoned().AwaitNone(std::chrono::seconds(1));
+}
+
 }  // namespace terrane::proxy

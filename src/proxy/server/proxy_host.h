@@ -42,6 +42,8 @@ class ProxyHost {
 
   // Answers all running and later requests with UNAVAILABLE, soon.
   void Interrupt();
+  // After the last request: ends the reads ahead that are still running.
+  void Drain();
 
   routing::RouteTable* table() { return &table_; }
   Catalog* catalog() { return catalog_.get(); }

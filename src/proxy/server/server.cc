@@ -166,6 +166,7 @@ class ProxyServerImpl final : public ProxyServer {
     changes_.Interrupt();
     timer_.After(kLastAnswers, [this] { Interrupt(); });
     if (server_ != nullptr) server_->Shutdown(kGrace);
+    host_.Drain();
     if (frames_ != nullptr) frames_->Stop();
     if (watcher_ != nullptr) watcher_->Stop();
     timer_.Stop();

@@ -55,6 +55,7 @@ absl::Status Prepare(const OpenCollection& collection, const v1::BulkWriteReques
   TERRANE_ASSIGN_OR_RETURN(Modification m, PlanOperation(collection, request.format(), operation, now_ms));
   if (!m.plan.full_key()) {
     m.retry = retry;
+    m.search = operation.search();
     m.durable = request.durable();
     part->statement = std::move(m);
     return absl::OkStatus();

@@ -111,6 +111,10 @@ class BulkStatement : public std::enable_shared_from_this<BulkStatement> {
     std::lock_guard lock(mutex_);
     if (call_error_.ok() || (Again(status) && !Again(call_error_))) call_error_ = status;
   }
+  bool HasCallError() {
+    std::lock_guard lock(mutex_);
+    return !call_error_.ok();
+  }
 
   // The operations must run in the collection that has replaced this one.
   void RunAgain(const std::deque<BulkPart>& parts) {
@@ -279,8 +283,11 @@ void Lane::Next() {
 }
 
 void Lane::RunAlone() {
+  StatementContext context = bulk_->context();
+  // Otherwise one lane after the other would wait for a dead shard.
+  if (!bulk_->HasCallError()) context.SetPatience(bulk_->request().operations(parts_.front().index).search());
   RunModification(
-      bulk_->context(), *std::move(parts_.front().statement),
+      std::move(context), *std::move(parts_.front().statement),
       [self = shared_from_this()](const absl::Status& status, ModifyResult modified) {
         if (IsCollectionReplaced(status)) return self->GiveBack();
         v1::BulkResult result;

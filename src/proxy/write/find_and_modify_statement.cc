@@ -8,17 +8,17 @@
 #include "document/extended_json.h"
 #include "document/sort_order.h"
 #include "proxy/read/find_plan.h"
-#include "proxy/route/page_walk.h"
 #include "proxy/route/too_old.h"
+#include "proxy/write/change_first.h"
 #include "proxy/write/find_first.h"
 #include "proxy/write/key_change.h"
+#include "proxy/write/selection_call.h"
 #include "rpc/status.h"
 
 namespace terrane::proxy {
 namespace {
 
 using FindAndModifyCall = ShardCall<v1::ShardFindAndModifyRequest, v1::ShardFindAndModifyResponse>;
-using FindAndModifyWalk = PageWalk<v1::ShardFindAndModifyRequest, v1::ShardFindAndModifyResponse>;
 using Done = std::function<void(absl::Status)>;
 
 constexpr std::string_view kWhat = "find-and-modify";
@@ -56,6 +56,7 @@ void FillIn(const Modification& m, const v1::ReturnedDocument& returned, v1::Sha
   request->set_durable(m.durable);
   *request->mutable_returned() = returned;
   request->set_now_ms(m.plan.now_ms);
+  if (!m.plan.full_key()) *request->mutable_search() = m.search;
 }
 
 template <typename ShardResponse>
@@ -182,7 +183,7 @@ void RunFindAndModify(StatementContext context, Modification m, const v1::FindAn
       if (status.ok()) Answer(call.response, format, response);
       done(NameTooOldShard(status, kWhat));
     };
-    return call->Start();
+    return StartSelection(context, call, kFindAndModify);
   }
 
   std::shared_ptr<SortedChange> sorted;
@@ -203,21 +204,15 @@ void RunFindAndModify(StatementContext context, Modification m, const v1::FindAn
   }
   if (sorted != nullptr) return sorted->Search();
 
-  auto walk = std::make_shared<FindAndModifyWalk>(
-      context.environment->calls, context.collection->id, [deadline = context.deadline] { return deadline; },
-      context.caller, /*write=*/true, kFindAndModify);
-  walk->pieces = PiecesOf(m.plan);
-  walk->prepare = [m = std::move(m), returned = std::move(returned)](v1::ShardFindAndModifyRequest& page) {
-    FillIn(m, returned, &page);
+  v1::ShardFindAndModifyRequest change;
+  FillIn(m, returned, &change);
+  auto answer = [response, format = request.format(), done = std::move(done)](const absl::Status& status, auto& page) {
+    Answer(page, format, response);
+    done(NameTooOldShard(status, kWhat));
   };
-  walk->page = [response, format = request.format()](v1::ShardFindAndModifyResponse& page,
-                                                     const FindAndModifyWalk::GoOn& go_on) {
-    const bool found = page.has_answer();
-    if (found) Answer(page, format, response);
-    go_on(!found);
-  };
-  walk->end = [done = std::move(done)](const absl::Status& status) { done(NameTooOldShard(status, kWhat)); };
-  walk->Start();
+  using Change = ChangeFirst<v1::ShardFindAndModifyRequest, v1::ShardFindAndModifyResponse>;
+  std::make_shared<Change>(std::move(context), std::move(m), kFindAndModify, std::move(change), std::move(answer))
+      ->Start();
 }
 
 }  // namespace terrane::proxy

@@ -19,8 +19,8 @@ absl::StatusOr<Modification> PlanFindAndModify(const OpenCollection& collection,
 // Changes one document and puts it into the response. Request and response must live until `done` is called: once, on
 // another thread or during this call.
 //
-// If the filter does not contain the shard key, the chunks are asked one after another, with the limits that
-// RunModification describes. With a sort order all of them are asked first, and then the first match is changed. A repeated
+// If the filter does not contain the shard key, it has the limits that change_first.h
+// describes. With a sort order all chunks are asked first, and then the first match is changed. A repeated
 // write finds its retry record in any chunk; but if it runs while an earlier attempt still runs, both can change a document.
 // That cannot happen in an unsharded collection.
 void RunFindAndModify(StatementContext context, Modification modification, const v1::FindAndModifyRequest& request,

@@ -1,6 +1,8 @@
 #include "proxy/write/find_first.h"
 
+#include <algorithm>
 #include <deque>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <tuple>
@@ -9,13 +11,10 @@
 #include "document/builder.h"
 #include "document/key_encoding.h"
 #include "proxy/route/page_walk.h"
+#include "proxy/route/range_walk.h"
 
 namespace terrane::proxy {
 namespace {
-
-using FindFirstWalk = PageWalk<v1::ShardFindFirstRequest, v1::ShardFindFirstResponse>;
-
-constexpr int kChunksAtOnce = 8;
 
 // Keeps the first one of all pages. Thread-safe.
 class FirstOfPages {
@@ -23,6 +22,11 @@ class FirstOfPages {
   void Take(v1::ShardFindFirstResponse& page) {
     std::lock_guard lock(mutex_);
     if (Precedes(page, first_)) first_.Swap(&page);
+  }
+  // In key order: whether the keys from this one on cannot have an earlier match.
+  bool IsBefore(const std::string& key) {
+    std::lock_guard lock(mutex_);
+    return first_.has_first() && (first_.changed() || first_.first().shard_key() < key);
   }
   v1::ShardFindFirstResponse Get() {
     std::lock_guard lock(mutex_);
@@ -41,42 +45,84 @@ class FirstOfPages {
   v1::ShardFindFirstResponse first_;
 };
 
+v1::ShardFindFirstRequest FindFirstRequestOf(const Modification& modification, const std::string& sort) {
+  v1::ShardFindFirstRequest request;
+  request.set_filter(modification.filter);
+  request.set_sort(sort.empty() ? document::Builder().Finish() : sort);
+  *request.mutable_retry() = modification.retry;
+  request.set_now_ms(modification.plan.now_ms);
+  *request.mutable_search() = modification.search;
+  return request;
+}
+
+void WalkToFirstKey(const std::shared_ptr<RangeWalk>& walk, const std::shared_ptr<FirstOfPages>& first,
+                    const frames::Done& done) {
+  walk->Next([walk, first, done](const absl::StatusOr<RangePage>& page) {
+    if (!page.ok()) return done(page.status());
+    const std::optional<WalkPiece>& rest = page->rest;
+    if (rest && !first->IsBefore(rest->range.min)) return WalkToFirstKey(walk, first, done);
+    walk->Stop();
+    done(absl::OkStatus());
+  });
+}
+
 }  // namespace
 
 void FindFirst(const StatementContext& context, const Modification& modification, const std::string& sort,
                std::function<void(absl::StatusOr<v1::ShardFindFirstResponse>)> done) {
-  v1::ShardFindFirstRequest request;
-  request.set_filter(modification.filter);
-  request.set_sort(sort);
-  *request.mutable_retry() = modification.retry;
-  request.set_now_ms(modification.plan.now_ms);
-  auto first = std::make_shared<FirstOfPages>();
-  auto each = [context, request = std::move(request), first](std::deque<WalkPiece> pieces,
-                                                             std::function<void(absl::Status)> end) {
-    auto walk = std::make_shared<FindFirstWalk>(
-        context.environment->calls, context.collection->id, [deadline = context.deadline] { return deadline; },
-        context.caller, /*write=*/false, kFindFirst);
-    walk->pieces = std::move(pieces);
-    walk->prepare = [request](v1::ShardFindFirstRequest& page) {
-      page.set_filter(request.filter());
-      page.set_sort(request.sort());
-      *page.mutable_retry() = request.retry();
-      page.set_now_ms(request.now_ms());
-    };
-    walk->page = [first](v1::ShardFindFirstResponse& page, const FindFirstWalk::GoOn& go_on) {
-      first->Take(page);
-      go_on(true);
-    };
-    walk->end = std::move(end);
-    walk->Start();
+  const auto first = std::make_shared<FirstOfPages>();
+  const auto walk = RangeWalk::Make({context.environment->calls, context.Scope(),
+                                     [context] { return context.NextDeadline(); }, PiecesOf(modification.plan)},
+                                    kFindFirst, FindFirstRequestOf(modification, sort),
+                                    [first](v1::ShardFindFirstResponse& page) { first->Take(page); });
+  const frames::Done ended = [first, done = std::move(done)](const absl::Status& status) {
+    status.ok() ? done(first->Get()) : done(status);
   };
+  sort.empty() ? WalkToFirstKey(walk, first, ended) : walk->ToEnd(ended);
+}
+
+std::deque<WalkPiece> PiecesFrom(const StatementContext& context, const FilterPlan& plan,
+                                 const v1::ShardFindFirstResponse& found) {
+  const std::string& key = found.first().shard_key();
   const auto map = context.environment->calls->table->Get();
-  std::make_shared<Scatter>(CutByChunks(*map, context.collection->id, PiecesOf(modification.plan)), std::move(each),
-                            [first, done = std::move(done)](const absl::Status& status) {
-                              if (!status.ok()) return done(status);
-                              done(first->Get());
-                            })
-      ->Start(kChunksAtOnce);
+  const routing::ChunkRoute* const chunk = map->Find(context.collection->id, key);
+  if (found.changed() || chunk == nullptr) return {WalkPiece{{key, document::PrefixEnd(key)}, "", nullptr}};
+  const KeyRange rest{key, chunk->range.max};
+  std::deque<WalkPiece> pieces = PiecesOf(plan);
+  std::erase_if(pieces, [&rest](const WalkPiece& piece) { return !piece.range.Overlaps(rest); });
+  for (WalkPiece& piece : pieces) piece.range = piece.range.Intersect(rest);
+  return pieces;
+}
+
+void FindBusyPieces(const StatementContext& context, const Modification& modification,
+                    std::function<void(std::deque<WalkPiece>)> done) {
+  constexpr size_t kFewChunks = 8;
+  std::deque<WalkPiece> pieces = PiecesOf(modification.plan);
+  // Keys that a filter names one by one are likely to exist.
+  if (pieces.size() > kFewChunks) return done(std::move(pieces));
+  auto chunks = CutByChunks(*context.environment->calls->table->Get(), context.collection->id, pieces);
+  if (chunks.size() <= kFewChunks) return done(std::move(pieces));
+  v1::ShardFindFirstRequest request = FindFirstRequestOf(modification, /*sort=*/"");
+  request.set_wants_idle(true);
+  // The question only saves requests. So it gets little time, and an old or dead shard is no error here.
+  const MonotonicTime now = context.clock().Now();
+  const MonotonicTime deadline =
+      now + std::min<MonotonicTime>(std::chrono::milliseconds(500), (context.NextDeadline() - now) / 4);
+  const auto idle = std::make_shared<std::map<std::string, KeyRange>>();  // by their first keys
+  const auto take = [idle](const v1::ShardFindFirstResponse& page) {
+    for (const v1::KeyRange& range : page.idle()) idle->emplace(range.min(), routing::FromProto(range));
+  };
+  RangeWalk::Make({context.environment->calls, context.Scope(), [deadline] { return deadline; }, std::move(pieces)},
+                  kFindFirst, std::move(request), take)
+      ->ToEnd([idle, chunks = std::move(chunks), done = std::move(done)](const absl::Status&) {
+        const auto is_busy = [&idle](const WalkPiece& piece) {
+          const auto found = idle->find(piece.range.min);
+          return found == idle->end() || !found->second.Contains(piece.range);
+        };
+        std::deque<WalkPiece> busy;
+        for (const auto& chunk : chunks) std::ranges::copy_if(chunk, std::back_inserter(busy), is_busy);
+        done(std::move(busy));
+      });
 }
 
 bool MustFindEarlierChange(const StatementContext& context, const Modification& m) {

@@ -13,7 +13,8 @@ class KeyChange : public std::enable_shared_from_this<KeyChange> {
             UpdateDone done)
       : context_(std::move(context)),
         environment_(*context_.environment),
-        own_call_(context_.deadline, std::nullopt, environment_.calls->clock),
+        own_call_(context_.patient ? std::nullopt : std::optional(context_.deadline), std::nullopt,
+                  environment_.calls->clock),
         send_(std::move(send)),
         done_(std::move(done)),
         backoff_(environment_.calls->retries) {
@@ -92,6 +93,7 @@ bool NeedsKeyChange(const StatementContext& context, const absl::Status& answer)
 
 void RunKeyChange(StatementContext context, const v1::RetryId& retry, const v1::DocumentId& key,
                   const absl::Status& answer, SendUpdate send, UpdateDone done) {
+  context.deadline = context.NextDeadline();  // for beginning another attempt
   std::make_shared<KeyChange>(std::move(context), retry, key, std::move(send), std::move(done))->Continue(answer);
 }
 

@@ -7,6 +7,7 @@
 #include <functional>
 
 #include "proxy/statement.h"
+#include "proxy/write/selection_call.h"
 
 namespace terrane::proxy {
 
@@ -39,7 +40,7 @@ void RunKeyChange(const StatementContext& context, const Request& request, Shard
       if (ended.response.has_answer()) *counts.mutable_answer() = ended.response.answer();
       then(std::move(counts));
     };
-    call->Start();
+    StartSelection(where, call, method);
   };
   RunKeyChange(context, request.retry(), request.key(), answer, std::move(send), std::move(done));
 }

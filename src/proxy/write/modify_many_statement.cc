@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "common/status.h"
+#include "proxy/write/find_first.h"
 
 namespace terrane::proxy {
 namespace {
@@ -21,21 +22,22 @@ constexpr std::chrono::seconds kStep{1};
 
 class ModifyMany : public std::enable_shared_from_this<ModifyMany> {
  public:
-  ModifyMany(StatementContext context, Modification modification, StatementProgress from, MonotonicTime answer_by,
-             ProgressDone done)
-      : context_(std::move(context)),
-        m_(std::move(modification)),
-        answer_by_(answer_by),
-        done_(std::move(done)),
-        result_(std::move(from.result)),
-        alone_(from.failed) {
+  ModifyMany(StatementContext context, Modification modification, MonotonicTime answer_by, ProgressDone done)
+      : context_(std::move(context)), m_(std::move(modification)), answer_by_(answer_by), done_(std::move(done)) {}
+
+  void Start() {
+    FindBusyPieces(context_, m_, [self = shared_from_this()](std::deque<WalkPiece> busy) {
+      self->Continue({.left = std::move(busy)});
+    });
+  }
+
+  void Continue(StatementProgress from) {
+    result_ = std::move(from.result);
+    alone_ = from.failed;
     const auto map = context_.environment->calls->table->Get();
     for (std::deque<WalkPiece>& pieces : CutByChunks(*map, context_.collection->id, std::move(from.left))) {
       waiting_.push_back(std::move(pieces));
     }
-  }
-
-  void Start() {
     running_ = 1;  // counts this function
     Walk();
     if (!alone_) WalkSideBySide();
@@ -61,7 +63,7 @@ class ModifyMany : public std::enable_shared_from_this<ModifyMany> {
       ++running_;
     }
     auto walk = std::make_shared<ModifyWalk>(
-        context_.environment->calls, context_.collection->id, [deadline = context_.deadline] { return deadline; },
+        context_.environment->calls, context_.collection->id, [context = context_] { return context.NextDeadline(); },
         context_.caller, /*write=*/true, kModifyMany);
     walk->pieces = std::move(pieces);
     walk->prepare = [self = shared_from_this()](v1::ShardModifyManyRequest& page) {
@@ -71,6 +73,7 @@ class ModifyMany : public std::enable_shared_from_this<ModifyMany> {
       *page.mutable_retry() = self->m_.retry;
       page.set_durable(self->m_.durable);
       page.set_now_ms(self->m_.plan.now_ms);
+      *page.mutable_search() = self->m_.search;
     };
     walk->page = [self = shared_from_this()](v1::ShardModifyManyResponse& page, const ModifyWalk::GoOn& go_on) {
       go_on(self->Page(page));
@@ -150,7 +153,7 @@ class ModifyMany : public std::enable_shared_from_this<ModifyMany> {
   std::deque<std::deque<WalkPiece>> waiting_;  // each is one walk
   std::deque<WalkPiece> left_;                 // left over from walks that were ended early
   ModifyResult result_;
-  bool alone_;  // the first walk must finish a page before others start
+  bool alone_ = false;  // the first walk must finish a page before others start
   bool any_page_ = false;
   absl::Status status_;              // the first error
   std::optional<WalkPiece> failed_;  // the piece where it occurred
@@ -158,21 +161,19 @@ class ModifyMany : public std::enable_shared_from_this<ModifyMany> {
 
 }  // namespace
 
-void RunModifyMany(StatementContext context, Modification modification, StatementProgress from, MonotonicTime answer_by,
-                   ProgressDone done) {
-  std::make_shared<ModifyMany>(std::move(context), std::move(modification), std::move(from), answer_by, std::move(done))
-      ->Start();
+void RunModifyMany(StatementContext context, Modification modification, std::optional<StatementProgress> from,
+                   MonotonicTime answer_by, ProgressDone done) {
+  const auto statement =
+      std::make_shared<ModifyMany>(std::move(context), std::move(modification), answer_by, std::move(done));
+  from ? statement->Continue(*std::move(from)) : statement->Start();
 }
 
 void RunStep(StatementContext context, Modification modification, const StepOptions& options,
              std::function<void(absl::Status, StepAnswer)> done) {
   const CollectionId collection = context.collection->id;
   const Clock& clock = context.clock();
-  StatementProgress from;
-  if (options.resume_token.empty()) {
-    from.left = PiecesOf(modification.plan);
-    from.began = clock.Wall();
-  } else {
+  std::optional<StatementProgress> from;
+  if (!options.resume_token.empty()) {
     absl::StatusOr<StatementProgress> resumed =
         IsTokenOf(options.resume_token, context.collection->replaces)
             ? RestartStatement(options.resume_token, clock.Wall(), &modification)
@@ -182,7 +183,7 @@ void RunStep(StatementContext context, Modification modification, const StepOpti
   }
   const MonotonicTime now = clock.Now();
   const MonotonicTime answer_by = now + std::min<MonotonicTime>(kStep, (context.deadline - now) / 2);
-  auto answer = [collection, modification, &clock, began = from.began, done = std::move(done)](
+  auto answer = [collection, modification, &clock, began = from ? from->began : clock.Wall(), done = std::move(done)](
                     absl::Status status, StatementProgress progress) {
     progress.began = began;
     std::string token;

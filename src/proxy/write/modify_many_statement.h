@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "absl/status/status.h"
@@ -11,14 +12,14 @@
 
 namespace terrane::proxy {
 
-// Changes the documents that `from` has left, until all are done or `answer_by` has passed, but at least one page.
+// Changes the documents that `from` has left, or all, until all are done or `answer_by` has passed, but at least one page.
 // Calls done(status, progress) once, in a callback or during this call.
 //
 // An error ends the statement. But if it works in steps (`answer_by` is a time) and has changed something before the
 // error, the status is OK and the progress has `failed` set. So the caller learns the progress first. If the error
 // persists, the next step returns it.
-void RunModifyMany(StatementContext context, Modification modification, StatementProgress from, MonotonicTime answer_by,
-                   std::function<void(absl::Status, StatementProgress)> done);
+void RunModifyMany(StatementContext context, Modification modification, std::optional<StatementProgress> from,
+                   MonotonicTime answer_by, std::function<void(absl::Status, StatementProgress)> done);
 
 struct StepOptions {
   std::string resume_token;  // empty: start with the first document

@@ -6,46 +6,36 @@
 #include "common/status.h"
 #include "document/update/update_request.h"
 #include "document/validate.h"
-#include "proxy/route/page_walk.h"
 #include "proxy/route/too_old.h"
+#include "proxy/write/change_first.h"
 #include "proxy/write/find_first.h"
 #include "proxy/write/key_change.h"
 #include "proxy/write/modify_many_statement.h"
+#include "proxy/write/selection_call.h"
 #include "rpc/status.h"
 
 namespace terrane::proxy {
 namespace {
 
 using ModifyCall = ShardCall<v1::ShardModifyRequest, v1::ShardModifyResponse>;
-using ModifyWalk = PageWalk<v1::ShardModifyManyRequest, v1::ShardModifyManyResponse>;
 using ModifyDone = std::function<void(absl::Status, ModifyResult)>;
 
-// Changes one document by a filter that does not contain the full shard key: the first match in key order. Asks the
-// chunks one after another until one has a match. A chunk that has a retry record of the statement repeats its earlier
-// answer (trap T67).
-void ModifyFirst(const StatementContext& context, Modification modification, ModifyDone done) {
-  auto walk = std::make_shared<ModifyWalk>(
-      context.environment->calls, context.collection->id, [deadline = context.deadline] { return deadline; },
-      context.caller, /*write=*/true, kModifyMany);
-  walk->pieces = PiecesOf(modification.plan);
-  walk->prepare = [m = std::move(modification)](v1::ShardModifyManyRequest& page) {
-    page.set_kind(m.kind);
-    page.set_filter(m.filter);
-    page.set_update(m.update);
-    page.set_limit(1);
-    *page.mutable_retry() = m.retry;
-    page.set_durable(m.durable);
-    page.set_now_ms(m.plan.now_ms);
+void ModifyFirst(const StatementContext& context, Modification m, ModifyDone done) {
+  v1::ShardModifyManyRequest request;
+  request.set_kind(m.kind);
+  request.set_filter(m.filter);
+  request.set_update(m.update);
+  request.set_limit(1);
+  request.set_only_one(true);
+  *request.mutable_retry() = m.retry;
+  request.set_durable(m.durable);
+  request.set_now_ms(m.plan.now_ms);
+  *request.mutable_search() = m.search;
+  auto answer = [done = std::move(done)](const absl::Status& status, const v1::ShardModifyManyResponse& page) {
+    done(status, {.matched = page.matched(), .modified = page.modified(), .deleted = page.deleted()});
   };
-  auto result = std::make_shared<ModifyResult>();
-  walk->page = [result](v1::ShardModifyManyResponse& page, const ModifyWalk::GoOn& go_on) {
-    result->matched += page.matched();
-    result->modified += page.modified();
-    result->deleted += page.deleted();
-    go_on(page.matched() + page.deleted() == 0);
-  };
-  walk->end = [result, done = std::move(done)](absl::Status status) { done(std::move(status), std::move(*result)); };
-  walk->Start();
+  using Change = ChangeFirst<v1::ShardModifyManyRequest, v1::ShardModifyManyResponse>;
+  std::make_shared<Change>(context, std::move(m), kModifyMany, std::move(request), std::move(answer))->Start();
 }
 
 ModifyResult ResultOf(const absl::Status& status, v1::ShardModifyResponse& response) {
@@ -119,13 +109,14 @@ void ModifyUnsharded(const StatementContext& context, const Modification& m, v1:
   *change.mutable_retry() = m.retry;
   change.set_durable(m.durable);
   change.set_now_ms(m.plan.now_ms);
+  *change.mutable_search() = m.search;
   call->fits = [](const routing::ChunkRoute& route) { return route.range.min.empty() && !route.range.max; };
   call->then = [done = std::move(done)](CallEnd end, const absl::Status& status, UnshardedCall& call) {
     done(end == CallEnd::kReplan ? Unavailable("the collection was sharded meanwhile; send the request again")
                                  : NameTooOldShard(status, "this change of an unsharded collection"),
          call.response);
   };
-  call->Start();
+  StartSelection(context, call, kModifyUnsharded);
 }
 
 void ModifyOne(const StatementContext& context, const Modification& m, ModifyDone done) {
@@ -146,6 +137,7 @@ void ModifyOne(const StatementContext& context, const Modification& m, ModifyDon
   *call->request.mutable_retry() = m.retry;
   call->request.set_durable(m.durable);
   call->request.set_now_ms(m.plan.now_ms);
+  if (!m.plan.id) *call->request.mutable_search() = m.search;
   call->then = [context, done = std::move(done)](CallEnd, const absl::Status& status, ModifyCall& call) {
     if (!NeedsKeyChange(context, status)) return done(status, ResultOf(status, call.response));
     RunKeyChange(context, call.request, kModify, status, [done](const absl::StatusOr<v1::RetryRecord>& counts) {
@@ -154,7 +146,7 @@ void ModifyOne(const StatementContext& context, const Modification& m, ModifyDon
            {.matched = counts->matched(), .modified = counts->modified(), .upserted_id = counts->upserted_id()});
     });
   };
-  call->Start();
+  StartSelection(context, call, kModify);
 }
 
 void RunModification(StatementContext context, Modification modification, ModifyDone done) {
@@ -167,9 +159,7 @@ void RunModification(StatementContext context, Modification modification, Modify
                                m.ok() ? ModifyFirst(context, *std::move(m), done) : done(m.status(), {});
                              });
   }
-  StatementProgress everything;
-  everything.left = PiecesOf(modification.plan);
-  RunModifyMany(std::move(context), std::move(modification), std::move(everything), MonotonicTime::max(),
+  RunModifyMany(std::move(context), std::move(modification), std::nullopt, MonotonicTime::max(),
                 [done = std::move(done)](absl::Status status, StatementProgress progress) {
                   done(std::move(status), std::move(progress.result));
                 });

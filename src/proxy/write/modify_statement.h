@@ -21,6 +21,7 @@ struct Modification {
   bool knows_earlier_change = false;  // FindEarlierChange has run
   v1::RetryId retry;
   v1::Durability durable = v1::MAJORITY;
+  v1::SearchOptions search;
 };
 
 struct ModifyResult {
@@ -30,7 +31,7 @@ struct ModifyResult {
   std::string upserted_id;  // BSON {_id: ..}
 };
 
-// Parses the request. Does not set `retry` and `durable`. `now_ms` is $$NOW in the filter. kInvalidArgument: the filter,
+// Parses the request. Does not set `retry`, `durable` and `search`. `now_ms` is $$NOW in the filter. kInvalidArgument: the filter,
 // update or new document is wrong, or that of an upsert contains $expr or lacks the key of a sharded collection.
 absl::StatusOr<Modification> PlanModification(const OpenCollection& collection, v1::ShardModifyRequest::Kind kind,
                                               v1::DocumentFormat format, std::string_view filter,
@@ -49,9 +50,7 @@ void ModifyOne(const StatementContext& context, const Modification& modification
 // Calls done(status, result) once, on another thread or during this call. If an error ends a `multi` change, the
 // documents changed so far stay changed. Repeating the same write changes the others.
 //
-// If the filter does not contain the shard key and `multi` is false, the chunks are asked one after another until one
-// has a match. A repeated write finds its retry record in the chunk that it has changed. But if an earlier chunk has
-// got a matching document since, that document is changed too.
+// If the filter does not contain the shard key and `multi` is false, it has the limits that change_first.h describes.
 void RunModification(StatementContext context, Modification modification,
                      std::function<void(absl::Status, ModifyResult)> done);
 

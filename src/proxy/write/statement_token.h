@@ -12,8 +12,8 @@
 //   rpc::kRetryIdProtects. If a repeated run is slower than the first one, the shard stops it before it reaches
 //   documents whose records have expired (shard/write/modify_many.cc).
 //
-// Versions can be mixed. An older proxy answers UNIMPLEMENTED instead of ignoring a token. Shards get only requests and
-// fields that all versions know.
+// Versions can be mixed. An older proxy answers UNIMPLEMENTED instead of ignoring a token. The changes need only
+// requests and fields that all shards know.
 #pragma once
 
 #include <deque>

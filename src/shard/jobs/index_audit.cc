@@ -5,7 +5,7 @@
 
 #include "common/status.h"
 #include "document/utf8.h"
-#include "shard/read/index_lookup.h"
+#include "shard/read/copy_schema.h"
 #include "storage/digest.h"
 
 namespace terrane::shard {
@@ -79,9 +79,9 @@ class IndexAudit {
     }
     for (const std::string& values : entries->values) {
       const EntryPlace place{values, document.shard_key(), document.id()};
-      if (entries->arrays && !index->record.arrays()) {
+      if (!index->KnowsArrays(entries->array_fields)) {
         Note(*index, place, v1::WrongIndexEntry::ARRAY_NOT_NOTED);
-        index->record.set_arrays(true);
+        index->AddArrays(entries->array_fields);
       }
       TERRANE_RETURN_IF_ERROR(Visit(*index, place, /*is_stored=*/false));
     }

@@ -61,7 +61,8 @@ v1::IndexBuildStep IndexSort::StepFor(const Target& target, v1::IndexBuildStep::
   step.set_index(target.index.id());
   step.set_build(target.index.record.build());
   *step.mutable_after() = target.now->record.done();
-  step.set_arrays(target.arrays);
+  step.set_arrays(target.array_fields != 0);
+  step.set_array_fields(target.array_fields);
   step.set_problem(target.problem);
   return step;
 }
@@ -121,7 +122,7 @@ absl::Status IndexSort::AddDocument(const DocumentPlace& place, std::string_view
       target.problem = WhyNotIndexable(place, entries.status());
       continue;
     }
-    target.arrays = target.arrays || entries->arrays;
+    target.array_fields |= entries->array_fields;
     for (const std::string& values : entries->values) {
       TERRANE_RETURN_IF_ERROR(sorter_->Add({static_cast<uint8_t>(i), values, place.first, place.second}));
       slice->bytes += BytesOfEntry({values, place.first, place.second});

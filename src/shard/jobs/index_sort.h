@@ -51,7 +51,7 @@ class IndexSort {
   struct Target {
     CopyIndex index;
     const CopyIndex* now = nullptr;  // during Advance; null: its build has ended
-    bool arrays = false;
+    uint32_t array_fields = 0;
     std::string problem;
     std::optional<terrane::v1::IndexBuildStep> last_file;
   };

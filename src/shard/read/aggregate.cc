@@ -1,71 +1,158 @@
 // Runs the part of a pipeline that belongs to the shards.
 #include "common/status.h"
-#include "query/pipeline.h"
+#include "document/builder.h"
+#include "query/needs.h"
 #include "query/run.h"
-#include "rpc/status.h"
-#include "shard/read/candidates.h"
-#include "shard/read/page_time.h"
+#include "shard/read/count.h"
 #include "shard/read/read_path.h"
-#include "shard/request_gate.h"
+#include "shard/read/request_query.h"
+#include "shard/read/sample.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
 
 namespace {
 
-// A page ends after reading this much, so that each call ends in time.
-constexpr int64_t kMostScannedBytes = 64 << 20;
-// A page ends when its results reach this size. What the stages hold when it ends comes in addition, so their memory is
-// limited too: the answer must fit into a message.
-constexpr int64_t kResultBytes = 1 << 20;
+// What the stages hold when a page ends comes in addition to its results, and the answer must fit into a message.
 constexpr int64_t kMostHeldBytes = 16 << 20;
+
+class PipelinePage {
+ public:
+  PipelinePage(const Core* core, const CallState* call, query::Pipeline pipeline,
+               const v1::ShardAggregateRequest& request, v1::ShardAggregateResponse* response)
+      : core_(*core),
+        call_(*call),
+        pipeline_(std::move(pipeline)),
+        needs_(query::NeedsOf(pipeline_)),
+        response_(*response),
+        plans_(request.search().explain() ? response->mutable_plans() : nullptr),
+        // Each statement, range and page gets other random numbers.
+        random_(
+            std::hash<std::string>()(StrCat(pipeline_.now_ms(), core->clock->Now().count(), request.range().min()))) {}
+
+  absl::Status Fill(SearchRequest wanted) {
+    if (plans_ != nullptr) plans_->set_shard(core_.shard);
+    TERRANE_ASSIGN_OR_RETURN(wanted.query.filter, ParseFilter(needs_.matches.filter, pipeline_.now_ms()));
+    if (needs_.counts) return Count(std::move(wanted));
+    for (size_t i = 0; i < wanted.ranges.size(); ++i) response_.add_ranges();
+    if (needs_.sample > 0 && wanted.ReadsWholeRanges(call_)) return Sample(wanted);
+    return Search(std::move(wanted));
+  }
+
+ private:
+  absl::Status Check() const {
+    return result_bytes_ > query::kMostResultsAtOnce ? query::TooManyResults() : call_.Check(*core_.clock);
+  }
+
+  void AddResult(std::string_view document) {
+    result_bytes_ += std::ssize(document);
+    if (result_bytes_ > query::kMostResultsAtOnce) return;
+    response_.add_documents(document.data(), document.size());
+    v1::RangeProgress& range = *response_.mutable_ranges(static_cast<int>(range_));
+    range.set_documents(range.documents() + 1);
+  }
+
+  std::unique_ptr<query::Run> NewRun(const query::Pipeline& pipeline) {
+    return std::make_unique<query::Run>(
+        pipeline, query::RunSettings{.seed = random_.Next(), .is_filtered = true, .check = [this] { return Check(); }},
+        [this](std::string_view document) { AddResult(document); });
+  }
+
+  absl::Status Count(SearchRequest wanted) {
+    TERRANE_ASSIGN_OR_RETURN(const int64_t count,
+                             CountPage(core_, call_, std::move(wanted), response_.mutable_ranges(), plans_));
+    if (count == 0) return absl::OkStatus();
+    TERRANE_ASSIGN_OR_RETURN(const query::Pipeline sum, query::WithCount(pipeline_, count));
+    const auto run = NewRun(sum);
+    TERRANE_RETURN_IF_ERROR(run->Add(document::Builder().Finish()));
+    return run->Finish();
+  }
+
+  // The ranges that are too small for it are scanned.
+  absl::Status Sample(SearchRequest& wanted) {
+    for (; range_ < wanted.ranges.size() && result_bytes_ < kUsualPageBytes; ++range_) {
+      SearchedRange& range = wanted.ranges[range_];
+      if (range.view == nullptr) continue;
+      TERRANE_RETURN_IF_ERROR(Check());
+      TERRANE_ASSIGN_OR_RETURN(const auto sample,
+                               SampleOf(*range.view, range.copy, range.keys, needs_.sample, random_.Next()));
+      if (!sample && range_ > 0) break;
+      if (!sample) {
+        wanted.ranges.resize(1);
+        return Search(std::move(wanted));
+      }
+      for (const std::string& result : *sample) AddResult(result);
+      response_.mutable_ranges(static_cast<int>(range_))->set_done(true);
+      if (plans_ == nullptr) continue;
+      v1::PlanStage& stage = *plans_->add_chosen();
+      stage.set_name("SAMPLE");
+      stage.set_documents(std::ssize(*sample));
+      stage.set_returned(stage.documents());
+    }
+    return Check();
+  }
+
+  void TellNeeds(SearchRequest* wanted) const {
+    search::Query& query = wanted->query;
+    query.keeps_failures = needs_.matches.has_expressions;
+    query.limit = needs_.limit;
+    if (needs_.streams) query.page_bytes = kUsualPageBytes;
+    const bool of_elements = needs_.ignores_order && !wanted->options->distinct().empty();
+    query.distinct = of_elements ? wanted->options->distinct() : needs_.distinct;
+    // Groups come in the order of their first documents. Only drivers do not know that.
+    wanted->by_copy = of_elements || (needs_.ignores_order && wanted->options->of_driver());
+    if (!wanted->by_copy) query.distinct.clear();
+    if (query.distinct.empty()) return;
+    query.needs = of_elements ? search::Query::Needs::kDistinctElements : search::Query::Needs::kDistinctValues;
+  }
+
+  absl::Status Search(SearchRequest wanted) {
+    TellNeeds(&wanted);
+    const bool by_copy = wanted.by_copy;
+    TERRANE_ASSIGN_OR_RETURN(const auto search, ShardSearch::Open(core_, call_, std::move(wanted)));
+    std::unique_ptr<query::Run> run = NewRun(pipeline_);
+    while (true) {
+      TERRANE_ASSIGN_OR_RETURN(const bool found, search->Next());
+      if (!found) break;
+      if (!by_copy && search->range() != range_) {  // the results of other shards may belong in between
+        if (!needs_.streams) TERRANE_RETURN_IF_ERROR(std::exchange(run, NewRun(pipeline_))->Finish());
+        range_ = search->range();
+      }
+      TERRANE_ASSIGN_OR_RETURN(const std::string_view document, search->Document());
+      if (!document.empty()) TERRANE_RETURN_IF_ERROR(run->Add(document));
+      if (result_bytes_ >= kUsualPageBytes || run->memory_bytes() >= kMostHeldBytes || !run->wants_more())
+        search->EndPage();
+    }
+    search->ReportRanges(response_.mutable_ranges());
+    if (plans_ != nullptr) search->Explain(plans_);
+    for (auto i = static_cast<int>(range_); !run->wants_more() && i < response_.ranges_size(); ++i)
+      response_.mutable_ranges(i)->set_done(true);
+    TERRANE_RETURN_IF_ERROR(run->Finish());
+    return Check();
+  }
+
+  const Core& core_;
+  const CallState& call_;
+  const query::Pipeline pipeline_;
+  const query::Needs needs_;
+  v1::ShardAggregateResponse& response_;
+  v1::ShardPlans* const plans_;  // null: not wanted
+  Random random_;
+  size_t range_ = 0;  // to which the results belong
+  int64_t result_bytes_ = 0;
+};
 
 }  // namespace
 
 void ReadPath::Aggregate(const CallState& call, const v1::ShardAggregateRequest* request,
                          v1::ShardAggregateResponse* response, DoneCallback done) {
-  auto range = RequestedRange(request->route(), request->has_range() ? &request->range() : nullptr, request->resume());
-  if (!range.ok()) return done(range.status());
-  Begin(call, &request->route(), *range, request->read(),
-        [this, call, request, response, range = *range, done = std::move(done)](absl::StatusOr<View> view) {
-          done(view.ok() ? AggregatePage(call, *view, range, *request, response) : view.status());
-        });
-}
-
-absl::Status ReadPath::AggregatePage(const CallState& call, const View& view, const KeyRange& range,
-                                     const v1::ShardAggregateRequest& request, v1::ShardAggregateResponse* response) {
-  TERRANE_ASSIGN_OR_RETURN(const query::Pipeline pipeline, query::Pipeline::FromBson(request.pipeline()));
-  TERRANE_ASSIGN_OR_RETURN(const document::Filter filter, document::Filter::Parse(pipeline.filter()));
-  TERRANE_ASSIGN_OR_RETURN(
-      auto cursor, CandidatesAfter(*core_, *view, CopyId(request.route().copy_id()), range, filter, request.resume()));
-  int64_t result_bytes = 0;
-  // Each statement, range and page gets other random numbers.
-  const uint64_t seed = std::hash<std::string>()(StrCat(pipeline.now_ms(), core_->clock->Now().count(), range.min));
-  const auto check = [&] {
-    return result_bytes > query::kMostResultsAtOnce ? query::TooManyResults() : call.Check(*core_->clock);
-  };
-  query::Run run(pipeline, {.seed = seed, .check = check}, [&](std::string_view document) {
-    result_bytes += static_cast<int64_t>(document.size());
-    if (result_bytes <= query::kMostResultsAtOnce) response->add_documents(std::string(document));
+  BeginSearch(call, request, request->read(), std::move(done), [=, this](SearchRequest wanted) -> absl::Status {
+    TERRANE_ASSIGN_OR_RETURN(query::Pipeline pipeline, query::Pipeline::FromBson(request->pipeline()));
+    TERRANE_RETURN_IF_ERROR(
+        PipelinePage(core_, &call, std::move(pipeline), *request, response).Fill(std::move(wanted)));
+    ReportFirstRange(response);
+    return absl::OkStatus();
   });
-  int64_t scanned = 0;
-  PageTime time(call, core_->clock);
-  response->set_done(true);
-  for (; cursor->Valid() && run.wants_more(); cursor->Next()) {
-    TERRANE_RETURN_IF_ERROR(time.Visit(call));
-    TERRANE_RETURN_IF_ERROR(run.Add(cursor->document()));
-    scanned += static_cast<int64_t>(cursor->document().size());
-    if (scanned < kMostScannedBytes && result_bytes < kResultBytes && run.memory_bytes() < kMostHeldBytes &&
-        !time.over())
-      continue;
-    response->set_resume(EncodeResume(cursor->shard_key(), cursor->id()));
-    cursor->Next();
-    response->set_done(!cursor->Valid() && cursor->status().ok());
-    break;
-  }
-  TERRANE_RETURN_IF_ERROR(cursor->status());
-  TERRANE_RETURN_IF_ERROR(run.Finish());
-  return check();
 }
 
 }  // namespace terrane::shard

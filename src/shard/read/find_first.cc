@@ -1,77 +1,83 @@
-// Finds the document that a find-and-modify with a sort order changes.
-#include <string>
+// Tells a write without the shard key where it has something to change.
+#include <set>
 #include <utility>
 
 #include "common/status.h"
-#include "document/collation.h"
-#include "document/filter.h"
-#include "document/sort_order.h"
-#include "shard/read/candidates.h"
-#include "shard/read/first_in_order.h"
+#include "document/builder.h"
+#include "routing/range_proto.h"
+#include "shard/read/first_match.h"
 #include "shard/read/read_path.h"
 #include "shard/read/request_query.h"
-#include "shard/request_gate.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
 
 namespace {
 
-// A page ends after reading this much, so that each call ends in time.
-constexpr size_t kSearchedBytes = 64 << 20;
+// Sets `first` and `changed` if an earlier attempt has changed a document in the copies of these ranges.
+absl::Status FindChangedBefore(const SearchedRanges& ranges, const v1::RetryId& retry,
+                               v1::ShardFindFirstResponse* response) {
+  std::set<CopyId> seen;
+  for (const SearchedRange& range : ranges) {
+    if (range.view == nullptr || !seen.insert(range.copy).second) continue;
+    TERRANE_ASSIGN_OR_RETURN(const auto records,
+                             range.view->FindRetry({&range.copy, 1}, retry.session(), retry.statement()));
+    if (records.empty()) continue;
+    response->mutable_first()->set_shard_key(records.front().shard_key);
+    response->mutable_first()->set_id(records.front().id);
+    response->set_changed(true);
+    ReportAllDone(ranges, response);
+    break;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status FindIdleRanges(const Core& core, const CallState& call, SearchRequest wanted, const v1::RetryId& retry,
+                            v1::ShardFindFirstResponse* response) {
+  // To change more documents costs more than the requests that could be saved.
+  constexpr int64_t kMostMatches = 1000;
+  const SearchedRanges ranges = wanted.ranges;
+  wanted.query.limit = kMostMatches;
+  TERRANE_ASSIGN_OR_RETURN(const auto matches, ShardSearch::Open(core, call, std::move(wanted)));
+  std::set<size_t> busy;
+  for (int64_t count = 1;; ++count) {
+    TERRANE_ASSIGN_OR_RETURN(const bool found, matches->Next());
+    if (!found) break;
+    busy.insert(matches->range());
+    if (count == kMostMatches) matches->EndPage();
+  }
+  RangesProgress progress;
+  matches->ReportRanges(&progress);
+  for (size_t i = 0; i < ranges.size(); ++i) {
+    if (!progress[static_cast<int>(i)].done() || busy.contains(i)) continue;
+    const auto records = ranges[i].view->RetriesOf(ranges[i].copy, retry.session(), retry.statement(), ranges[i].keys);
+    TERRANE_RETURN_IF_ERROR(records->status());
+    if (!records->Valid()) routing::ToProto(ranges[i].keys, response->add_idle());
+  }
+  ReportAllDone(ranges, response);
+  return absl::OkStatus();
+}
+
+absl::Status FindFirstInPage(const Core& core, const CallState& call, SearchRequest wanted,
+                             const v1::ShardFindFirstRequest& request, v1::ShardFindFirstResponse* response) {
+  TERRANE_ASSIGN_OR_RETURN(wanted.query.filter, ParseFilter(request.filter(), request.now_ms()));
+  if (request.wants_idle()) return FindIdleRanges(core, call, std::move(wanted), request.retry(), response);
+  if (request.has_retry()) TERRANE_RETURN_IF_ERROR(FindChangedBefore(wanted.ranges, request.retry(), response));
+  if (response->changed()) return absl::OkStatus();
+  if (request.sort() != document::Builder().Finish()) {
+    TERRANE_ASSIGN_OR_RETURN(wanted.query.sort, ParseSort(request.sort()));
+  }
+  return FindFirstMatch(core, call, std::move(wanted), document::Collation::OfFilter(request.filter()), response);
+}
 
 }  // namespace
 
 void ReadPath::FindFirst(const CallState& call, const v1::ShardFindFirstRequest* request,
                          v1::ShardFindFirstResponse* response, DoneCallback done) {
-  auto range = RequestedRange(request->route(), request->has_range() ? &request->range() : nullptr, request->resume());
-  if (!range.ok()) return done(range.status());
-  Begin(call, &request->route(), *range, v1::ReadOptions::default_instance(),
-        [this, call, request, response, range = *range, done = std::move(done)](absl::StatusOr<View> view) {
-          done(view.ok() ? FindFirstInPage(call, *view, range, *request, response) : view.status());
-        });
-}
-
-absl::Status ReadPath::FindFirstInPage(const CallState& call, const View& view, const KeyRange& range,
-                                       const v1::ShardFindFirstRequest& request, v1::ShardFindFirstResponse* response) {
-  const CopyId copy(request.route().copy_id());
-  if (request.has_retry()) {
-    TERRANE_ASSIGN_OR_RETURN(const auto records,
-                             view->FindRetry({&copy, 1}, request.retry().session(), request.retry().statement()));
-    if (!records.empty()) {
-      response->mutable_first()->set_shard_key(records.front().shard_key);
-      response->mutable_first()->set_id(records.front().id);
-      response->set_changed(true);
-      response->set_done(true);
-      return absl::OkStatus();
-    }
-  }
-  TERRANE_ASSIGN_OR_RETURN(const document::Filter filter, ParseFilter(request.filter(), request.now_ms()));
-  TERRANE_ASSIGN_OR_RETURN(const document::SortOrder order, document::SortOrder::Parse(request.sort()));
-  const document::Collation collation = document::Collation::OfFilter(request.filter());
-  TERRANE_ASSIGN_OR_RETURN(auto cursor, request.resume().empty() && collation.is_simple()
-                                            ? CandidatesForFirst(*core_, call, *view, copy, range, filter, order)
-                                            : CandidatesAfter(*core_, *view, copy, range, filter, request.resume()));
-  size_t searched = 0;
-  int visited = 0;
-  for (; cursor->Valid(); cursor->Next()) {
-    if (++visited % kCheckEvery == 0) TERRANE_RETURN_IF_ERROR(call.Check(*core_->clock));
-    if (request.filter().empty() || filter.Matches(cursor->document())) {
-      std::string place = collation.KeyOf(order, cursor->document());
-      if (!response->has_first() || place < response->sort_key()) {
-        response->mutable_first()->set_shard_key(std::string(cursor->shard_key()));
-        response->mutable_first()->set_id(std::string(cursor->id()));
-        response->set_sort_key(std::move(place));
-      }
-    }
-    searched += cursor->document().size();
-    if (searched >= kSearchedBytes) {
-      response->set_resume(EncodeResume(cursor->shard_key(), cursor->id()));
-      return cursor->status();
-    }
-  }
-  response->set_done(true);
-  return cursor->status();
+  BeginSearch(call, request, v1::ReadOptions::default_instance(), std::move(done),
+              [this, call, request, response](SearchRequest wanted) {
+                return FindFirstInPage(*core_, call, std::move(wanted), *request, response);
+              });
 }
 
 }  // namespace terrane::shard

@@ -13,7 +13,7 @@ namespace terrane::shard {
 class PageTime {
  public:
   // The page gets a second, or half of the time that the caller waits.
-  PageTime(const CallState& call, const Clock* clock) : clock_(*clock) {
+  PageTime(const CallState& call, const Clock* clock) : clock_(clock) {
     const MonotonicTime now = clock->Now();
     end_ = now + std::chrono::seconds(1);
     if (call.deadline) end_ = std::min(end_, now + (*call.deadline - now) / 2);
@@ -22,8 +22,8 @@ class PageTime {
   // Call it for each document. Returns the error of CallState::Check.
   absl::Status Visit(const CallState& call) {
     if (++visited_ % kCheckEvery != 0) return absl::OkStatus();
-    absl::Status status = call.Check(clock_);
-    over_ = clock_.Now() >= end_;
+    absl::Status status = call.Check(*clock_);
+    over_ = clock_->Now() >= end_;
     return status;
   }
   int64_t visited() const { return visited_; }
@@ -31,7 +31,7 @@ class PageTime {
   bool over() const { return over_; }
 
  private:
-  const Clock& clock_;
+  const Clock* clock_;
   MonotonicTime end_;
   int64_t visited_ = 0;
   bool over_ = false;

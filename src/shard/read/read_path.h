@@ -1,4 +1,4 @@
-// Reads: a single document, a page of a scan, or a count.
+// Reads: a single document, or a page of a search.
 //
 // A read takes these steps, in this order: take a reference on the copy and check the ownership; check the lease; take
 // a snapshot; answer. The reference comes first, so that the copy cannot be dropped while the read is paused (trap
@@ -14,6 +14,8 @@
 #include "absl/status/statusor.h"
 #include "document/filter.h"
 #include "shard/core.h"
+#include "shard/read/shard_search.h"
+#include "shard/request_gate.h"
 #include "storage/read_view.h"
 #include "terrane/v1/shard.pb.h"
 
@@ -47,47 +49,46 @@ class ReadPath {
  private:
   using View = std::shared_ptr<const storage::ReadView>;
 
-  // Passes on a view of the copy in which this shard owns `range` and the read is as fresh as requested. `then` is
-  // called here or on a worker.
+  using Routes = google::protobuf::RepeatedPtrField<terrane::v1::Route>;
+  using Page = std::function<absl::Status(SearchRequest)>;
+  using OnView = std::function<void(absl::StatusOr<View>)>;
+
   absl::Status MayRead(const terrane::v1::ReadOptions& read) const;
+  // Passes on a view of the copy in which this shard owns `range` and the read is as fresh as requested. The view also has
+  // `copies`, which must live until then. `then` is called here or on a worker.
   void Begin(const CallState& call, const terrane::v1::Route* route, KeyRange range,
-             const terrane::v1::ReadOptions& read, std::function<void(absl::StatusOr<View>)> then);
+             const terrane::v1::ReadOptions& read, std::span<const CopyId> copies, OnView then);
   void LookInTransaction(const CallState& call, const terrane::v1::Route* route, const KeyRange& range,
-                         std::function<void(absl::StatusOr<View>)> then);
+                         std::span<const CopyId> copies, OnView then);
   absl::StatusOr<View> ViewOf(const CallState& call, const terrane::v1::Route& route, const KeyRange& range,
                               storage::CopyReferences held) const;
   void Look(const CallState& call, const terrane::v1::Route* route, KeyRange range,
-            const terrane::v1::ReadOptions& read, std::function<void(absl::StatusOr<View>)> then);
+            const terrane::v1::ReadOptions& read, std::span<const CopyId> copies, OnView then);
+
+  // Calls `page` with the ranges of the request, their views, where to resume, and the options.
+  template <typename Request>
+  void BeginSearch(const CallState& call, const Request* request, const terrane::v1::ReadOptions& read,
+                   DoneCallback done, Page page) {
+    SearchRequest wanted;
+    const terrane::v1::KeyRange* part = nullptr;
+    std::string_view resume;
+    const Routes* others = nullptr;
+    if constexpr (requires { request->resume(); }) {
+      if (request->has_range()) part = &request->range();
+      resume = request->resume();
+    }
+    if constexpr (requires { request->others(); }) others = &request->others();
+    if constexpr (requires { request->search(); }) wanted.options = &request->search();
+    absl::StatusOr<KeyRange> range = RequestedRange(request->route(), part, resume);
+    if (absl::Status bad = range.ok() ? wanted.Resume(resume) : range.status(); !bad.ok()) return done(bad);
+    wanted.ranges.push_back({CopyId(request->route().copy_id()), *std::move(range)});
+    BeginRanges(call, &request->route(), others, read, std::move(wanted), std::move(done), std::move(page));
+  }
+  void BeginRanges(const CallState& call, const terrane::v1::Route* route, const Routes* others,
+                   const terrane::v1::ReadOptions& read, SearchRequest wanted, DoneCallback done, Page page);
 
   absl::Status ReadOne(const View& view, const terrane::v1::ShardGetRequest& request,
                        terrane::v1::ShardGetResponse* response);
-  // Adds a chunk to a page of a scan, and then those that follow it while there is room.
-  struct ScanPage;
-  void ScanChunk(const CallState& call, const terrane::v1::Route* route, KeyRange range, std::shared_ptr<ScanPage> page,
-                 DoneCallback done);
-  // False: the page is full.
-  absl::StatusOr<bool> AddToPage(const CallState& call, const View& view, const terrane::v1::Route& route,
-                                 const KeyRange& range, ScanPage* page);
-  absl::Status CountPage(const CallState& call, const View& view, const KeyRange& range,
-                         const terrane::v1::ShardCountRequest& request, terrane::v1::ShardCountResponse* response);
-  // sorted_page.cc
-  absl::Status SortedPage(const CallState& call, const View& view, const terrane::v1::ShardSortedRequest& request,
-                          terrane::v1::ShardSortedResponse* response);
-  // explain.cc
-  absl::Status ExplainPage(const CallState& call, const View& view, const KeyRange& range,
-                           const terrane::v1::ShardExplainRequest& request,
-                           terrane::v1::ShardExplainResponse* response);
-  absl::StatusOr<std::string> ExplainOrder(const storage::ReadView& view, const KeyRange& range,
-                                           const document::Filter& filter,
-                                           const terrane::v1::ShardExplainRequest& request) const;
-  // find_first.cc
-  absl::Status FindFirstInPage(const CallState& call, const View& view, const KeyRange& range,
-                               const terrane::v1::ShardFindFirstRequest& request,
-                               terrane::v1::ShardFindFirstResponse* response);
-  // aggregate.cc
-  absl::Status AggregatePage(const CallState& call, const View& view, const KeyRange& range,
-                             const terrane::v1::ShardAggregateRequest& request,
-                             terrane::v1::ShardAggregateResponse* response);
 
   const Core* const core_;
 };

@@ -25,6 +25,16 @@ absl::StatusOr<document::Projection> ParseProjection(std::string_view bson, int6
   return projection;
 }
 
+absl::StatusOr<document::SortOrder> ParseSort(std::string_view bson) {
+  auto order = document::SortOrder::Parse(bson);
+  if (!order.ok()) return rpc::WithReason(order.status(), terrane::v1::ErrorDetail::BAD_FILTER);
+  return order;
+}
+
+int64_t PageBytes(int64_t requested) {
+  return requested == 0 ? kUsualPageBytes : std::min(requested, 32 * kUsualPageBytes);
+}
+
 absl::StatusOr<std::string> Project(const document::Projection& projection, std::string_view document,
                                     const document::Filter& filter, document::Evaluation* evaluation) {
   if (projection.keeps_everything()) return std::string(document);

@@ -10,6 +10,7 @@
 #include "document/expression/expression.h"
 #include "document/filter.h"
 #include "document/projection.h"
+#include "document/sort_order.h"
 
 namespace terrane::shard {
 
@@ -17,6 +18,11 @@ namespace terrane::shard {
 // the reason BAD_FILTER.
 absl::StatusOr<document::Filter> ParseFilter(std::string_view bson, int64_t now_ms);
 absl::StatusOr<document::Projection> ParseProjection(std::string_view bson, int64_t now_ms);
+absl::StatusOr<document::SortOrder> ParseSort(std::string_view bson);
+
+inline constexpr int64_t kUsualPageBytes = int64_t{1} << 20;
+// What a request's page_bytes means. One more document may exceed it; the answer then still fits into a message.
+int64_t PageBytes(int64_t requested);
 
 // What a request returns of a document that matches its filter. kInvalidArgument with BAD_FILTER: a field cannot be
 // computed.

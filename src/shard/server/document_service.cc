@@ -144,6 +144,17 @@ void RunLater(const Core& core, Path* path, void (Path::*method)(State, const Re
 // A larger request takes so much time that others should not wait for it.
 constexpr size_t kSmallBytes = 16 << 10;
 
+// An index or a limit may lead to few documents.
+template <typename Request>
+bool MayBeShort(const Request& request) {
+  constexpr int kFewRanges = 8;
+  constexpr int kFewDocuments = 60;
+  constexpr size_t kShortFilter = 1024;
+  return (!request.filter().empty() || (request.limit() > 0 && request.limit() <= kFewDocuments)) &&
+         request.filter().size() <= kShortFilter && request.skip() <= kFewDocuments &&
+         request.others_size() < kFewRanges;
+}
+
 // Runs the method on this thread if it needs no disk.
 template <typename Path, typename State, typename Request, typename Response>
 void RunHere(const Core& core, Path* path, void (Path::*method)(State, const Request*, Response*, DoneCallback),
@@ -179,12 +190,11 @@ void AddDocumentMethods(const Core* core, ReadPath* reads, WritePath* writes, fr
   add(
       reads, &ReadPath::Get, +[](const v1::ShardGetRequest&) { return true; });
   add(
-      reads, &ReadPath::Scan, +[](const v1::ShardScanRequest& request) {
-        // An index may lead to few documents. Later pages belong to a long search.
-        return !request.filter().empty() && request.filter().size() <= kSmallBytes && request.resume().empty();
-      });
+      reads, &ReadPath::Scan,
+      +[](const v1::ShardScanRequest& request) { return MayBeShort(request) && request.resume().empty(); });
   add(
-      reads, &ReadPath::Sorted, +[](const v1::ShardSortedRequest&) { return false; });
+      reads, &ReadPath::Sorted,
+      +[](const v1::ShardSortedRequest& request) { return MayBeShort(request) && !request.has_after(); });
   add(
       reads, &ReadPath::Count, +[](const v1::ShardCountRequest&) { return false; });
   add(

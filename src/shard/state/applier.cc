@@ -39,6 +39,7 @@ absl::Status Applier::Load() {
   history_.Reset(hybrid_time_);
   ownership_.TakeChanges();
   TERRANE_ASSIGN_OR_RETURN(indexes_, Indexes::Load(*view, ownership_));
+  indexes_.SetFeatureLevel(level);
   PublishIndexes();
   TERRANE_ASSIGN_OR_RETURN(prepared_, PreparedStore::Load(*view));
   locks_.Publish(prepared_.list());

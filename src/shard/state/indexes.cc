@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/feature_level.h"
 #include "common/status.h"
 #include "document/extended_json.h"
 #include "document/key_encoding.h"
@@ -66,6 +67,13 @@ std::string WhyNotUnique(const CopyIndex& index, std::string_view values) {
 bool CopyIndex::Covers(const DocumentPlace& place) const {
   if (HasAll()) return true;
   return record.state() == v1::CopyIndex::ADDING && record.has_reached() && place <= PlaceOf(record.reached());
+}
+
+void CopyIndex::AddArrays(uint32_t fields) {
+  if (KnowsArrays(fields)) return;
+  fields |= array_fields();
+  record.set_arrays(true);
+  record.set_array_fields(fields == kAllIndexFields ? 0 : fields);
 }
 
 std::string CopyIndex::Name() const {
@@ -210,6 +218,12 @@ void Indexes::Fail(CopyId copy, uint32_t index, std::string why, storage::ApplyB
   failed.record.set_problem(std::move(why));
 }
 
+void Indexes::NoteArrays(CopyId copy, uint32_t index, uint32_t fields) {
+  if (fields == 0 || Find(copy, index)->KnowsArrays(fields)) return;
+  // Below that level an older program may take over the store. It would keep the bits, and not add to them.
+  FindIn(&Mutable(copy), index)->AddArrays(feature_level_ >= kSortedIndexesLevel ? fields : kAllIndexFields);
+}
+
 EntryResult Indexes::ApplyEndCheck(const v1::EndIndexCheck& entry, Position position, storage::ApplyBatch* batch) {
   const CopyId copy(entry.copy_id());
   const IndexesOfCopy* known = Find(copy);
@@ -269,7 +283,7 @@ void Indexes::Repair(CopyId copy, uint32_t index, const EntryPlace& place, std::
   document::IndexKey::Entries entries;
   if (document) entries = known->key->EntriesOf(*document).value_or(entries);
   SetIndexEntry(copy, *known, place, std::ranges::binary_search(entries.values, place.values), batch);
-  if (entries.arrays && !known->record.arrays()) FindIn(&Mutable(copy), index)->record.set_arrays(true);
+  NoteArrays(copy, index, entries.array_fields);
 }
 
 void Indexes::Exchange(CopyId copy, const CopyIndex& index, const DocumentPlace& place,
@@ -297,9 +311,7 @@ void Indexes::Exchange(CopyId copy, const CopyIndex& index, const DocumentPlace&
   for (const std::string& values : after.values) {
     if (!has(before, values)) SetIndexEntry(copy, index, {values, place.first, place.second}, true, batch);
   }
-  if (after.arrays && !FindIn(copies_[copy].get(), index.id())->record.arrays()) {
-    FindIn(&Mutable(copy), index.id())->record.set_arrays(true);
-  }
+  NoteArrays(copy, index.id(), after.array_fields);
 }
 
 void Indexes::Replace(CopyId copy, const DocumentPlace& place, std::optional<std::string_view> old,

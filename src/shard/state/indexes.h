@@ -55,6 +55,14 @@ inline EntryPlace EntryAt(const storage::IndexCursor& cursor) {
 }
 terrane::v1::IndexPlace SavePlace(const EntryPlace& place);
 
+inline constexpr uint32_t kAllIndexFields = UINT32_MAX;
+// Of a v1::CopyIndex or v1::IndexBuildStep. Older programs do not say which fields have arrays.
+template <typename Message>
+uint32_t ArrayFieldsOf(const Message& message) {
+  if (!message.arrays()) return 0;
+  return message.array_fields() != 0 ? message.array_fields() : kAllIndexFields;
+}
+
 struct CopyIndex {
   terrane::v1::CopyIndex record;
   std::shared_ptr<const document::IndexKey> key;
@@ -72,6 +80,10 @@ struct CopyIndex {
     return record.state() == terrane::v1::CopyIndex::CHECKING || record.state() == terrane::v1::CopyIndex::COMPLETE;
   }
   bool ChecksUnique() const { return record.definition().unique() && HasAll(); }
+  // Bit i is set if field i may be or lie in an array in some document. Bits beyond the last field mean nothing.
+  uint32_t array_fields() const { return ArrayFieldsOf(record); }
+  bool KnowsArrays(uint32_t fields) const { return (fields & ~array_fields()) == 0; }
+  void AddArrays(uint32_t fields);
   // Whether the index has the entries of the document at this place.
   bool Covers(const DocumentPlace& place) const;
   // "unique index email_1", for messages.
@@ -110,6 +122,9 @@ class Indexes {
   using Map = std::map<CopyId, std::shared_ptr<const IndexesOfCopy>>;
 
   static absl::StatusOr<Indexes> Load(const storage::ReadView& view, const Ownership& ownership);
+
+  // That of the log, as of the entry that is applied next.
+  void SetFeatureLevel(uint32_t level) { feature_level_ = level; }
 
   const Map& View() const { return copies_; }
   // Null: the copy has no indexes.
@@ -153,12 +168,14 @@ class Indexes {
   // A new version of the copy's indexes, for changes.
   IndexesOfCopy& Mutable(CopyId copy);
   void Fail(CopyId copy, uint32_t index, std::string why, storage::ApplyBatch* batch);
+  void NoteArrays(CopyId copy, uint32_t index, uint32_t fields);
   // Removes entries, side records and progress.
   void Clear(CopyId copy, CopyIndex* index, storage::ApplyBatch* batch);
   // Replaces the entries of one document in one index.
   void Exchange(CopyId copy, const CopyIndex& index, const DocumentPlace& place, std::optional<std::string_view> old,
                 std::optional<std::string_view> now, storage::ApplyBatch* batch);
 
+  uint32_t feature_level_ = 0;
   Map copies_;
   std::set<CopyId> changed_;
   std::set<CopyId> files_ended_;

@@ -90,7 +90,7 @@ absl::Status Indexes::ApplyStep(const v1::IndexBuildStep& step, const storage::R
     return absl::OkStatus();
   }
   CopyIndex& index = *std::ranges::find(Mutable(copy).indexes, step.index(), &CopyIndex::id);
-  if (step.arrays()) index.record.set_arrays(true);
+  index.AddArrays(ArrayFieldsOf(step));
   if (step.kind() == v1::IndexBuildStep::FOLD) TERRANE_RETURN_IF_ERROR(FoldSideRecords(view, index, step, batch));
   index.record.clear_done();
   if (step.has_last()) {

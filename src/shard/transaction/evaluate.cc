@@ -29,9 +29,6 @@ bool MayMeet(const Request& request, const Prepared& prepared) {
   const auto in_chunk = [&](const v1::Route& route) {
     return prepared.LocksIn(CopyId(route.copy_id()), FromProto(route.range()));
   };
-  if constexpr (requires { request.next(); }) {
-    if (std::any_of(request.next().begin(), request.next().end(), in_chunk)) return true;
-  }
   if constexpr (requires { request.others(); }) {
     if (std::any_of(request.others().begin(), request.others().end(), in_chunk)) return true;
   }

@@ -103,6 +103,11 @@ class MergedEntries final : public MergingCursor<storage::IndexCursor> {
  public:
   using MergingCursor::MergingCursor;
   std::string_view values() const override { return item_ != nullptr ? item_->key[0] : stored_->values(); }
+  void Seek(std::string_view values, std::string_view shard_key) override {
+    SeekItem({values, shard_key, ""}, /*after=*/false);
+    stored_->Seek(values, shard_key);
+    Settle();
+  }
   void SeekAfter(std::string_view values, std::string_view shard_key, std::string_view id) override {
     SeekItem({values, shard_key, id}, /*after=*/true);
     stored_->SeekAfter(values, shard_key, id);

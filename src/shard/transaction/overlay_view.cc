@@ -61,7 +61,7 @@ class WholeOverlay {
       const auto made = index->key->EntriesOf(one.document);
       if (!made.ok()) return rpc::SnapshotUnavailable(StrCat("the ", index->Name(), " is newer than the transaction"));
       // The overlay may have the first array in this index. Bounds that are right for single values would miss it.
-      if (made->arrays) index->record.set_arrays(true);
+      index->AddArrays(made->array_fields);
       for (const std::string& values : made->values) items.push_back({{Keep(values), one.key[1], one.key[2]}, {}});
     }
     std::ranges::sort(items, {}, &OverlayItem::key);
@@ -95,6 +95,9 @@ class ViewAtTime final : public storage::ReadView {
   std::unique_ptr<storage::DocumentCursor> Documents(CopyId copy, const KeyRange& range, bool for_scan) const override {
     return Merge(stored_->Documents(copy, range, for_scan), range, /*backward=*/false);
   }
+  std::unique_ptr<storage::DocumentCursor> DocumentsForQuery(CopyId copy, const KeyRange& range) const override {
+    return Merge(stored_->DocumentsForQuery(copy, range), range, /*backward=*/false);
+  }
   std::unique_ptr<storage::DocumentCursor> DocumentsBackward(CopyId copy, const KeyRange& range) const override {
     return Merge(stored_->DocumentsBackward(copy, range), range, /*backward=*/true);
   }
@@ -119,6 +122,10 @@ class ViewAtTime final : public storage::ReadView {
   absl::StatusOr<std::vector<storage::FoundRetry>> FindRetry(std::span<const CopyId>, std::string_view,
                                                              int64_t) const override {
     return std::vector<storage::FoundRetry>();
+  }
+  std::unique_ptr<storage::RetryCursor> RetriesOf(CopyId copy, std::string_view session, int64_t statement,
+                                                  const KeyRange& range) const override {
+    return stored_->RetriesOf(copy, session, statement, {range.min, range.min});
   }
   std::unique_ptr<storage::RetryCursor> Retries(CopyId copy, const KeyRange& range) const override {
     return stored_->Retries(copy, {range.min, range.min});

@@ -2,8 +2,7 @@
 
 #include "document/key_encoding.h"
 #include "rpc/transaction_errors.h"
-#include "shard/read/candidates.h"
-#include "shard/read/index_lookup.h"
+#include "shard/read/copy_schema.h"
 #include "shard/request_gate.h"
 #include "shard/state/carried_retries.h"
 #include "shard/transaction/transaction_path.h"

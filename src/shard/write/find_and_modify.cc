@@ -23,6 +23,7 @@ struct Work {
     request.set_durable(from.durable());
     *request.mutable_returned() = from.returned();
     request.set_now_ms(from.now_ms());
+    if (from.has_search()) *request.mutable_search() = from.search();
   }
   void Answer(v1::ShardFindAndModifyResponse* to) {
     to->set_matched(response.matched());
@@ -48,11 +49,13 @@ void WritePath::FindAndModify(CallState call, const v1::ShardFindAndModifyReques
     work->request.set_upsert(request->upsert());
     work->request.set_sort(request->sort());
     work->request.set_sort_key(request->sort_key());
+    if (request->has_progress()) *work->request.mutable_progress() = request->progress();
     Modify(std::move(call), &work->request, &work->response,
            [work, response, done = std::move(done)](absl::Status status) {
              if (status.ok()) {
                work->Answer(response);
                response->set_upserted_id(work->response.upserted_id());
+               if (work->response.has_progress()) *response->mutable_progress() = work->response.progress();
              }
              done(std::move(status));
            });
@@ -63,12 +66,14 @@ void WritePath::FindAndModify(CallState call, const v1::ShardFindAndModifyReques
   if (request->has_range()) *work->request.mutable_range() = request->range();
   work->request.set_resume(request->resume());
   work->request.set_limit(1);
+  work->request.set_only_one(true);
   ModifyMany(std::move(call), &work->request, &work->response,
              [work, response, done = std::move(done)](absl::Status status) {
                if (status.ok()) {
                  work->Answer(response);
                  response->set_resume(work->response.resume());
                  response->set_done(work->response.done());
+                 response->set_vanished(work->response.vanished());
                }
                done(std::move(status));
              });

@@ -4,8 +4,8 @@
 
 #include "common/status.h"
 #include "document/sort_order.h"
-#include "shard/read/candidates.h"
-#include "shard/read/first_in_order.h"
+#include "shard/read/first_match.h"
+#include "shard/write/recent_match.h"
 #include "shard/write/write_operation.h"
 #include "shard/write/write_path.h"
 
@@ -92,7 +92,7 @@ class ModifyOperation : public WriteOperation {
     return ++duplicates_ <= kSearchesAfterDuplicates && core_.executor->Post([self = Self()] { self->SelectAgain(); });
   }
 
-  // Chooses a document and sets id_. If there is nothing to write, ends the operation and leaves id_ empty.
+  // Chooses a document and sets id_. If there is nothing to write yet, ends the operation and leaves id_ empty.
   absl::Status TrySelect() {
     if (++selections_ > kMaxSelections) return Unavailable("the matching documents change too fast");
     TERRANE_ASSIGN_OR_RETURN(const Ground ground, Stand());
@@ -109,22 +109,18 @@ class ModifyOperation : public WriteOperation {
         return absl::OkStatus();
       }
     }
-    TERRANE_ASSIGN_OR_RETURN(const auto cursor, Choices(*ground.view));
-    for (int visited = 1; cursor->Valid(); cursor->Next(), ++visited) {
-      if (visited % kCheckEvery == 0) TERRANE_RETURN_IF_ERROR(call_.Check(*core_.clock));
-      if (!modification_.Matches(cursor->document())) continue;
-      const bool in_key_order = order_.parts().empty();
-      if (!in_key_order) {
-        std::string place = modification_.collation().KeyOf(order_, cursor->document());
-        if (!id_.empty() && place >= place_) continue;
-        place_ = std::move(place);
-      }
-      shard_key_ = cursor->shard_key();
-      id_ = cursor->id();
-      if (in_key_order) return absl::OkStatus();
+    TERRANE_ASSIGN_OR_RETURN(const v1::ShardFindFirstResponse page, SearchPage(ground));
+    if (!page.done()) {
+      ReportProgress(page, ground.view->AppliedPosition());
+      End(absl::OkStatus());
+      return absl::OkStatus();
     }
-    TERRANE_RETURN_IF_ERROR(cursor->status());
-    if (!id_.empty()) return absl::OkStatus();
+    if (page.has_first()) {
+      shard_key_ = page.first().shard_key();
+      id_ = page.first().id();
+      place_ = page.sort_key();
+      return absl::OkStatus();
+    }
     if (!Upserts()) {
       End(CheckOpen());
       return absl::OkStatus();
@@ -139,12 +135,48 @@ class ModifyOperation : public WriteOperation {
     return absl::OkStatus();
   }
 
-  absl::StatusOr<std::unique_ptr<storage::DocumentCursor>> Choices(const storage::ReadView& view) const {
-    if (!anywhere_) return view.Documents(copy(), RangeOfKey(shard_key_));
-    // No index has the order of a collation.
-    if (!modification_.collation().is_simple())
-      return CandidatesAfter(core_, view, copy(), KeyRange(), modification_.filter(), /*resume=*/"");
-    return CandidatesForFirst(core_, call_, view, copy(), KeyRange(), modification_.filter(), order_);
+  absl::StatusOr<v1::ShardFindFirstResponse> SearchPage(const Ground& ground) const {
+    SearchRequest wanted;
+    wanted.query.filter = modification_.filter();
+    wanted.query.sort = order_;
+    wanted.ranges.push_back({copy(), anywhere_ ? KeyRange() : RangeOfKey(shard_key_), ground.view});
+    wanted.options = &request_.search();
+    wanted.in_pages = request_.has_progress();
+    v1::ShardFindFirstResponse page;
+    if (selections_ == 1 && !request_.progress().resume().empty()) TERRANE_RETURN_IF_ERROR(Resume(&wanted, &page));
+    if (!page.done())
+      TERRANE_RETURN_IF_ERROR(FindFirstMatch(core_, call_, std::move(wanted), modification_.collation(), &page));
+    return page;
+  }
+
+  // Takes over what the earlier pages have found, unless the search must begin again.
+  absl::Status Resume(SearchRequest* wanted, v1::ShardFindFirstResponse* page) const {
+    const v1::SelectionProgress& progress = request_.progress();
+    if (progress.has_first()) {
+      *page->mutable_first() = progress.first();
+      page->set_sort_key(progress.sort_key());
+    } else if (Upserts() && call_.statement == nullptr) {
+      if (progress.copy_id() != route_.copy_id() || progress.token() != route_.token()) return absl::OkStatus();
+      const auto written =
+          MatchWrittenAfter(core_, call_, wanted->ranges[0], modification_.filter(), Position(progress.position()));
+      if (!written.ok()) return absl::IsOutOfRange(written.status()) ? absl::OkStatus() : written.status();
+      if (const std::optional<v1::DocumentId>& match = *written) {
+        if (!order_.parts().empty()) return absl::OkStatus();
+        *page->mutable_first() = *match;
+        page->set_done(true);
+      }
+    }
+    return wanted->Resume(progress.resume());
+  }
+
+  void ReportProgress(const v1::ShardFindFirstResponse& page, Position position) {
+    v1::SelectionProgress& progress = *response_.mutable_progress();
+    progress.set_resume(page.resume());
+    if (page.has_first()) *progress.mutable_first() = page.first();
+    progress.set_sort_key(page.sort_key());
+    progress.set_position(position.value());
+    progress.set_copy_id(route_.copy_id());
+    progress.set_token(route_.token());
   }
 
   void LatchDocument() {

@@ -8,11 +8,9 @@
 #include <algorithm>
 #include <map>
 #include <optional>
-#include <set>
 
 #include "common/status.h"
-#include "shard/read/candidates.h"
-#include "shard/read/page_time.h"
+#include "shard/read/shard_search.h"
 #include "shard/write/write_operation.h"
 #include "shard/write/write_path.h"
 
@@ -22,10 +20,9 @@ using replication::ProposeResult;
 
 namespace {
 
-constexpr size_t kPageDocuments = 512;
-constexpr size_t kPageBytes = 4 << 20;
+constexpr int64_t kPageDocuments = 512;
+constexpr int64_t kPageBytes = 4 << 20;
 constexpr size_t kChangedBytes = 16 << 20;  // a page ends when its changes reach this size
-constexpr size_t kMaxScannedBytes = 64 << 20;
 
 using Key = std::pair<std::string, std::string>;  // encoded shard key, encoded id
 
@@ -102,41 +99,49 @@ class ModifyManyOperation : public WriteOperation {
         return absl::OkStatus();
       }
     }
-    TERRANE_ASSIGN_OR_RETURN(const auto indexes, IndexesIn(core_, *ground.view, copy()));
-    auto cursor =
-        Candidates(*ground.view, copy(), range_, modification_.pattern(), modification_.filter(), indexes.get());
-    if (from_) cursor->SeekAfter(from_->first, from_->second);
-    size_t bytes = 0;
-    size_t scanned = 0;
-    PageTime time(call_, core_.clock);
-    for (; cursor->Valid(); cursor->Next()) {
-      TERRANE_RETURN_IF_ERROR(time.Visit(call_));
-      scanned += cursor->document().size();
-      last_ = Key(cursor->shard_key(), cursor->id());
-      if (modification_.Matches(cursor->document())) {
-        candidates_.push_back(*last_);
-        bytes += cursor->document().size();
+    return SearchPage(ground);
+  }
+
+  absl::Status SearchPage(const Ground& ground) {
+    const int64_t most = left_ > 0 ? std::min(left_, kPageDocuments) : kPageDocuments;
+    SearchRequest wanted;
+    wanted.query.filter = modification_.filter();
+    wanted.query.limit = most;
+    wanted.query.page_bytes = kPageBytes;
+    wanted.ranges.push_back({copy(), range_, ground.view});
+    wanted.options = &request_.search();
+    TERRANE_RETURN_IF_ERROR(wanted.Resume(request_.resume()));
+    TERRANE_ASSIGN_OR_RETURN(const auto matches, ShardSearch::Open(core_, call_, std::move(wanted)));
+    for (int64_t bytes = 0; std::ssize(candidates_) < most && bytes < kPageBytes;) {
+      TERRANE_ASSIGN_OR_RETURN(const bool found, matches->Next());
+      if (!found) {
+        page_done_ = matches->done();
+        if (const auto& reached = matches->reached()) last_ = Key(reached->shard_key, reached->id);
+        return page_done_ || last_ ? absl::OkStatus() : Internal("a page of a search has ended without a place");
       }
-      const bool limit_reached = left_ > 0 && candidates_.size() >= static_cast<size_t>(left_);
-      if (limit_reached || candidates_.size() >= kPageDocuments || bytes >= kPageBytes || scanned >= kMaxScannedBytes ||
-          time.over()) {
-        return cursor->status();
-      }
+      TERRANE_ASSIGN_OR_RETURN(const std::string_view document, matches->Document());
+      if (document.empty()) continue;  // the index is damaged
+      bytes += std::ssize(document);
+      candidates_.emplace_back(matches->match().place.shard_key, matches->match().place.id);
     }
-    page_done_ = true;
-    return cursor->status();
+    last_ = candidates_.back();
+    return absl::OkStatus();
   }
 
   // For statements with a limit. Subtracts the documents that an earlier attempt has changed after the beginning of
   // this page. Their counts are reported by the pages in which they lie (CountRecords). If the chunk was split since,
-  // those pages may belong to another request, so the end of this range does not matter.
+  // those pages may belong to another request, so the end of this range does not matter. Attempts with `only_one` may
+  // begin at different keys, so a record before the page counts here.
   absl::Status CountChosenBefore(const storage::ReadView& view) {
     const CopyId copies[] = {copy()};
     TERRANE_ASSIGN_OR_RETURN(const auto records,
                              view.FindRetry(copies, request_.retry().session(), request_.retry().statement()));
     for (const storage::FoundRetry& found : records) {
-      if (found.shard_key < range_.min || (from_ && Key(found.shard_key, found.id) <= *from_)) continue;
+      Key key(found.shard_key, found.id);
+      const bool is_before = found.shard_key < range_.min || (from_ && key <= *from_);
+      if (is_before && !request_.only_one()) continue;
       --left_;
+      if (is_before) return TakeRecord(std::move(key), found.record);
     }
     return absl::OkStatus();
   }
@@ -153,8 +158,7 @@ class ModifyManyOperation : public WriteOperation {
   }
 
   absl::Status Decide(const storage::ReadView& view) {
-    std::set<Key> passed_over;
-    if (request_.has_retry()) TERRANE_RETURN_IF_ERROR(CountRecords(view, &passed_over));
+    if (request_.has_retry() && counted_.empty()) TERRANE_RETURN_IF_ERROR(CountRecords(view));
     const bool each_alone = EachAlone();
     size_t bytes = 0;
     size_t changed_bytes = 0;
@@ -166,9 +170,12 @@ class ModifyManyOperation : public WriteOperation {
       }
       previous = &key;
       TERRANE_RETURN_IF_ERROR(call_.Check(*core_.clock));
-      if (passed_over.contains(key)) continue;
+      if (counted_.contains(key)) continue;
       TERRANE_ASSIGN_OR_RETURN(const auto old, view.GetDocument(copy(), key.first, key.second));
-      if (!old || !modification_.Matches(*old)) continue;
+      if (!old || !modification_.Matches(*old)) {
+        response_.set_vanished(true);
+        continue;
+      }
       v1::Change change;
       v1::RetryRecord counts;
       TERRANE_RETURN_IF_ERROR(modification_.Change(*old, key.first, core_.clock->Wall().count(), &change, &counts));
@@ -191,43 +198,36 @@ class ModifyManyOperation : public WriteOperation {
   }
 
   // Counts this statement's retry records in the page, including those of deleted documents.
-  absl::Status CountRecords(const storage::ReadView& view, std::set<Key>* passed_over) {
+  absl::Status CountRecords(const storage::ReadView& view) {
     KeyRange page = range_;
+    if (from_) page.min = std::max(page.min, from_->first);
     if (!page_done_ && last_) page.max = RangeOfKey(last_->first).max;
-    if (request_.limit() > 0) {
-      // There are at most as many of them as the limit. A scan of the page could meet millions of records of other
-      // statements.
-      const CopyId copies[] = {copy()};
-      TERRANE_ASSIGN_OR_RETURN(const auto records,
-                               view.FindRetry(copies, request_.retry().session(), request_.retry().statement()));
-      for (const storage::FoundRetry& found : records) {
-        if (!page.Contains(found.shard_key)) continue;
-        TERRANE_RETURN_IF_ERROR(CountRecord(Key(found.shard_key, found.id), found.record, passed_over));
-        // A document that has changed its shard key has the record under both keys.
-        if (request_.limit() == 1 && !counted_.empty()) break;
-      }
-      return absl::OkStatus();
-    }
-    auto cursor = view.Retries(copy(), page);
+    const v1::RetryId& retry = request_.retry();
+    const auto cursor = view.RetriesOf(copy(), retry.session(), retry.statement(), page);
     for (int visited = 1; cursor->Valid(); cursor->Next(), ++visited) {
       if (visited % kCheckEvery == 0) TERRANE_RETURN_IF_ERROR(call_.Check(*core_.clock));
-      if (cursor->session() != request_.retry().session() || cursor->statement() != request_.retry().statement()) {
-        continue;
-      }
-      TERRANE_RETURN_IF_ERROR(CountRecord(Key(cursor->shard_key(), cursor->id()), cursor->record(), passed_over));
+      Key key(cursor->shard_key(), cursor->id());
+      if ((from_ && key <= *from_) || (!page_done_ && last_ && key > *last_)) continue;
+      TERRANE_RETURN_IF_ERROR(TakeRecord(std::move(key), cursor->record()));
+      // A document that has changed its shard key has the record under both keys.
+      if (request_.limit() == 1) break;
     }
-    return cursor->status();
+    TERRANE_RETURN_IF_ERROR(cursor->status());
+    // If the filter names one document, the statement may have upserted it. That record is found only by the key.
+    if (request_.limit() > 0 || candidates_.size() != 1) return absl::OkStatus();
+    const Key& only = candidates_[0];
+    TERRANE_ASSIGN_OR_RETURN(const auto record,
+                             view.GetRetry(copy(), only.first, only.second, retry.session(), retry.statement()));
+    return record ? TakeRecord(only, *record) : absl::OkStatus();
   }
 
-  absl::Status CountRecord(Key key, std::string_view bytes, std::set<Key>* passed_over) {
-    if ((from_ && key <= *from_) || (!page_done_ && last_ && key > *last_)) return absl::OkStatus();
+  absl::Status TakeRecord(Key key, std::string_view bytes) {
     v1::RetryRecord record;
     if (!record.ParseFromString(std::string(bytes))) return DataLoss("a stored retry record is damaged");
     if (record.left_behind() && request_.limit() == 0) return absl::OkStatus();
     TERRANE_RETURN_IF_ERROR(CheckKind(record, modification_.write_kind(), modification_.returns()));
     TERRANE_RETURN_IF_ERROR(CheckAge(record));
-    counted_[key] = std::move(record);
-    passed_over->insert(std::move(key));
+    counted_[std::move(key)] = std::move(record);
     return absl::OkStatus();
   }
 

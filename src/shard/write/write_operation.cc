@@ -9,7 +9,7 @@
 #include "document/update/update_request.h"
 #include "rpc/status.h"
 #include "rpc/transaction_errors.h"
-#include "shard/read/candidates.h"
+#include "shard/read/copy_schema.h"
 #include "shard/read/request_query.h"
 #include "shard/state/write_gate.h"
 #include "shard/transaction/transaction_path.h"

@@ -1,0 +1,59 @@
+#include "mongo/id_index.h"
+
+#include "mongo/admin.h"
+#include "mongo/index_specs.h"
+
+namespace terrane::mongo {
+namespace {
+
+using IdIndexState = std::optional<v1::Index::State>;  // nullopt: it is not stored
+
+Task FetchIdIndex(Command& command, IdIndexState* state) {
+  v1::ListIndexesRequest request;
+  v1::ListIndexesResponse response;
+  request.set_collection(command.collection);
+  TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, request, &response));
+  state->reset();
+  for (const v1::IndexInfo& info : response.indexes()) {
+    if (IsIdIndex(info.index())) *state = info.index().state();
+  }
+  co_return absl::OkStatus();
+}
+
+Task CreateOrDropIdIndex(Command& command, bool waits) {
+  std::shared_ptr<const proxy::OpenCollection> collection;
+  TERRANE_CO_RETURN_IF_ERROR(co_await Open(command, IfMissing::kFail, &collection));
+  if (collection->unsharded) co_return absl::OkStatus();
+  const bool is_needed = collection->pattern.hashed() || collection->pattern.paths().front() != "_id";
+  IdIndexState state;
+  TERRANE_CO_RETURN_IF_ERROR(co_await FetchIdIndex(command, &state));
+  if (is_needed && !state) {
+    v1::CreateIndexRequest request;
+    v1::CreateIndexResponse response;
+    request.set_collection(command.collection);
+    *request.mutable_index() = IdIndex();
+    TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, request, &response));
+    TERRANE_CO_RETURN_IF_ERROR(co_await FetchIdIndex(command, &state));
+  }
+  while (is_needed && waits && state == v1::Index::BUILDING) {
+    TERRANE_CO_RETURN_IF_ERROR(co_await command.PauseBeforeAskingAgain());
+    TERRANE_CO_RETURN_IF_ERROR(co_await FetchIdIndex(command, &state));
+  }
+  if (!state || (is_needed && state != v1::Index::FAILED)) co_return absl::OkStatus();
+  v1::DropIndexRequest request;
+  v1::DropIndexResponse response;
+  request.set_collection(command.collection);
+  request.set_name(IdIndex().name());
+  co_return co_await CallAdmin(command, request, &response);
+}
+
+}  // namespace
+
+Task FitIdIndex(Command& command, bool waits) {
+  const absl::Status status = co_await CreateOrDropIdIndex(command, waits);
+  // Another index has this key or name, a resharding runs, or the collection is gone.
+  const bool cannot = absl::IsAlreadyExists(status) || absl::IsFailedPrecondition(status) || absl::IsNotFound(status);
+  co_return cannot ? absl::OkStatus() : status;
+}
+
+}  // namespace terrane::mongo

@@ -1,0 +1,79 @@
+// The beginning of a pipeline whose collection is on the shards.
+#include "common/status.h"
+#include "query/needs.h"
+#include "query/rewrite.h"
+#include "query/source.h"
+
+namespace terrane::query {
+namespace {
+
+std::unique_ptr<Source> OpenInKeyOrder(const Pipeline& pipeline, const std::string& collection, FlowState* state) {
+  Pipeline::Split split = pipeline.SplitForShards();
+  if (const std::string needed = ProjectionFor(split.merge.steps()); !needed.empty()) {
+    absl::StatusOr<Step> project =
+        Step::Parse(split.merge.steps()[0].label, "$project", document::Value::Document(needed), pipeline.now_ms());
+    std::vector<Step> steps = split.shard.steps();
+    if (project.ok()) steps.push_back(*std::move(project));
+    split.shard = pipeline.WithSteps(std::move(steps));
+  }
+  state->host->NoteMerge(collection, split.merge);
+  return PipeThrough(split.merge, state->host->Read(collection, split.shard), state);
+}
+
+// Lets the shards give the order. If they cannot, the pipeline sorts.
+class ShardsOrder final : public Source {
+ public:
+  ShardsOrder(Pipeline whole, std::string collection, std::unique_ptr<Source> rest, FlowState* state)
+      : whole_(std::move(whole)), collection_(std::move(collection)), state_(state), source_(std::move(rest)) {}
+
+  absl::StatusOr<Pulled> Pull(std::string* document) override {
+    absl::StatusOr<Pulled> pulled = source_->Pull(document);
+    if (!absl::IsUnimplemented(pulled.status()) || !pulled.status().GetPayload(kNoOrder)) return pulled;
+    source_ = OpenInKeyOrder(whole_, collection_, state_);
+    return source_->Pull(document);
+  }
+
+  static constexpr char kNoOrder[] = "terrane/no-order";
+
+ private:
+  const Pipeline whole_;
+  const std::string collection_;
+  FlowState* const state_;
+  std::unique_ptr<Source> source_;
+};
+
+}  // namespace
+
+absl::Status NoOrder() {
+  absl::Status status = absl::UnimplementedError("no index has the order");
+  status.SetPayload(ShardsOrder::kNoOrder, absl::Cord("1"));
+  return status;
+}
+
+std::unique_ptr<Source> OpenOnShards(const Pipeline& pipeline, const std::string& collection, FlowState* state) {
+  const std::span<const Step> steps = pipeline.steps();
+  FirstMatches matches = FirstMatchesOf(pipeline);
+  const Sort* const sort = matches.steps < steps.size() ? steps[matches.steps].As<Sort>() : nullptr;
+  if (sort == nullptr || !pipeline.collation().is_simple()) return OpenInKeyOrder(pipeline, collection, state);
+  SortedRead read{.filter = std::move(matches.filter),
+                  .keeps_failures = matches.has_expressions,
+                  .now_ms = pipeline.now_ms(),
+                  .sort = sort->order.ToBson()};
+  std::span<const Step> later = steps.subspan(matches.steps + 1);
+  if (!matches.has_expressions && !later.empty() && later[0].As<Skip>() != nullptr) {
+    read.skip = later[0].As<Skip>()->count;
+    later = later.subspan(1);
+  }
+  read.limit = NeededDocuments(later).value_or(0);
+  std::vector<Step> rest(steps.begin(),
+                         steps.begin() + (matches.has_expressions ? static_cast<ptrdiff_t>(matches.steps) : 0));
+  rest.insert(rest.end(), later.begin(), later.end());
+  read.projection = ProjectionFor(rest);
+  std::unique_ptr<Source> sorted = state->host->ReadSorted(collection, read);
+  if (sorted == nullptr) return OpenInKeyOrder(pipeline, collection, state);
+  const Pipeline merge = pipeline.WithSteps(std::move(rest));
+  state->host->NoteMerge(collection, merge);
+  return std::make_unique<ShardsOrder>(pipeline, collection, PipeThrough(merge, std::move(sorted), state), state);
+}
+
+}  // namespace terrane::query

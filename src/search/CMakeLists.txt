@@ -1,0 +1,1 @@
+terrane_library(search DEPS document storage)

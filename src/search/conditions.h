@@ -1,0 +1,47 @@
+// What a filter says about the values of single fields. Pure. The results refer to the filter.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "document/filter.h"
+#include "search/intervals.h"
+
+namespace terrane::search {
+
+// Each match has an index entry whose value lies in these bounds.
+struct Bounds {
+  Intervals values = AllValues();
+  std::vector<const document::FilterNode*> tests;  // which that value passes too
+  bool exact = false;                              // and each document with such an entry meets the condition
+  bool present = false;                            // the entry is not that of a missing field
+
+  bool narrows() const { return !tests.empty() || values != AllValues(); }
+};
+
+struct Condition;
+using Conjunction = std::vector<Condition>;
+
+// Without bounds and alternatives, only a document can decide it.
+struct Condition {
+  std::string path;
+  std::optional<Bounds> single;           // if no document has an array on the path
+  std::optional<Bounds> elements;         // in any case
+  std::vector<Conjunction> alternatives;  // of an $or over several fields
+  // The $elemMatch that this is a part of. One element meets all its parts.
+  const document::FilterNode* element = nullptr;
+  bool implied = false;  // by the other conditions
+};
+using Conditions = std::vector<const Condition*>;
+
+Conjunction ConditionsOf(const document::Filter& filter);
+Conditions PointersTo(const Conjunction& conjunction);
+
+// All conditions on a field without arrays. `exact` holds if they are exact, and there is no other one.
+Bounds SingleBounds(const Conditions& conditions, std::string_view path);
+// Different elements may meet the conditions on a field with arrays, so only one can be used. The narrowest come first.
+Conditions ElementConditions(const Conditions& conditions, std::string_view path);
+
+}  // namespace terrane::search

@@ -1,0 +1,189 @@
+// The operators that read all entries in their bounds before they give a row.
+#include <algorithm>
+
+#include "document/key_encoding.h"
+#include "search/key_set.h"
+#include "search/operators.h"
+
+namespace terrane::search {
+namespace {
+
+bool IsAfter(const PlaceView& place, const Place* after) {
+  return after == nullptr || Compare(place, after->view(), false) > 0;
+}
+
+// The scans of a branch take turns. The first one that ends has served it.
+class GatherKeys final : public Operator {
+ public:
+  GatherKeys(Context* context, const Plan* plan) : context_(*context), plan_(*plan), after_(context->after_key()) {
+    row_.fetcher = &context->fetcher;
+  }
+
+  Step Next() override {
+    if (branch_ < plan_.branches.size()) return Collect();
+    if (keys_.Take(&row_.place)) {
+      --context_.gathered;
+      ++returned_;
+      return Step::kRow;
+    }
+    if (!keys_.ceiling()) return Step::kEnd;
+    given_ = keys_.ceiling().value_or(Place());
+    after_ = &given_;
+    keys_ = KeySet();
+    branch_ = 0;
+    return Step::kBusy;
+  }
+
+  void Explain(v1::PlanStage* stage) const override {
+    stage->set_name("OR");
+    stage->set_returned(returned_);
+    for (const auto& input : ended_) input->Explain(stage->add_inputs());
+    for (const Rival& rival : rivals_) rival.input->Explain(stage->add_inputs());
+    for (size_t i = branch_ + (rivals_.empty() ? 0 : 1); i < plan_.branches.size(); ++i)
+      ExplainScan({*plan_.branches[i][0]}, stage->add_inputs());
+    if (stage->inputs_size() == 1) *stage = v1::PlanStage(stage->inputs(0));
+  }
+
+ private:
+  struct Rival {
+    std::unique_ptr<Operator> input;
+    KeySet keys;
+    int64_t rows = 0;
+    int64_t cost = 0;
+  };
+
+  Step Collect() {
+    if (rivals_.empty()) {
+      for (const SharedScan& scan : plan_.branches[branch_]) rivals_.push_back({Read(&context_, {*scan})});
+      gathered_before_ = context_.gathered;
+    }
+    Rival& rival = *std::ranges::min_element(rivals_, {}, &Rival::cost);
+    const Step step = rival.input->Next();
+    rival.cost += kEntryCost;
+    if (step == Step::kRow && IsAfter(rival.input->row().place, after_)) {
+      rival.keys.Add(rival.input->row().place);
+      rival.cost += kFetchCost;
+      ++rival.rows;
+    }
+    context_.gathered = gathered_before_ + rival.rows;
+    if (step != Step::kEnd) return step == Step::kFailed ? step : Step::kBusy;
+    keys_.Add(std::move(rival.keys));
+    ended_.push_back(std::move(rival.input));
+    rivals_.clear();
+    if (++branch_ == plan_.branches.size()) context_.has_gathered = true;
+    return Step::kBusy;
+  }
+
+  Context& context_;
+  const Plan& plan_;
+  const Place* after_;
+  Place given_;  // if the keys did not fit into memory, another pass collects those after this one
+  size_t branch_ = 0;
+  std::vector<Rival> rivals_;
+  std::vector<std::unique_ptr<Operator>> ended_;
+  KeySet keys_;
+  int64_t gathered_before_ = 0;
+  int64_t returned_ = 0;
+};
+
+// Its rows cannot be resumed: a document that stands for earlier ones could be gone by the next page.
+class DistinctScan final : public Operator {
+ public:
+  DistinctScan(Context* context, const Plan* plan)
+      : context_(*context), plan_(*plan), scan_(*plan->branches[0][0]), input_(ReadRange(context, {scan_})) {
+    row_ = {.fetcher = &context->fetcher, .resumable = false};
+    while (scan_.parts[part_].path != context->plans.query.distinct) ++part_;
+    missing_ = document::EncodeKey(document::ValueView());
+    if (scan_.parts[part_].descending) missing_ = Inverted(missing_);
+  }
+
+  Step Next() override {
+    if (context_.has_gathered) return keys_.Take(&row_.place) ? Step::kRow : Step::kEnd;
+    const Step step = input_->Next();
+    if (step == Step::kRow && IsAfter(input_->row().place, context_.after_key())) return Consider();
+    context_.has_gathered = step == Step::kEnd;
+    return step == Step::kFailed ? step : Step::kBusy;
+  }
+
+  void Explain(v1::PlanStage* stage) const override {
+    input_->Explain(stage);
+    stage->set_name("DISTINCT_SCAN");
+  }
+
+ private:
+  // All values must fit into one page.
+  static constexpr size_t kMostValueBytes = size_t{8} << 20;
+  static constexpr size_t kBytesBesideValue = 64;
+
+  Step Consider() {
+    const std::string_view values = FirstParts(input_->values(), scan_.parts, part_ + 1);
+    const std::string_view value = values.substr(FirstParts(values, scan_.parts, part_).size());
+    // An entry up to null may be that of a missing field or of an empty array.
+    const bool is_doubtful = context_.plans.query.needs == Query::Needs::kDistinctElements &&
+                             (scan_.parts[part_].descending ? value >= missing_ : value <= missing_);
+    bool has_value = true;
+    if (!plan_.exact || is_doubtful) {
+      const absl::StatusOr<std::string_view> document = DocumentOf(input_->row());
+      if (!document.ok()) return context_.Fail(document.status());
+      if (!context_.Matches(*document)) return Step::kBusy;
+      const auto field = document::FindField(*document, scan_.parts[part_].path);
+      has_value = !is_doubtful || (field && !field->IsContainer());
+      if (!has_value && !scan_.HasArrays(part_)) return Step::kBusy;
+    }
+    keys_.Add(input_->row().place);
+    ++context_.gathered;
+    bytes_ += values.size() + kBytesBesideValue;
+    if (has_value) input_->SkipEqual(values.size());
+    return bytes_ > kMostValueBytes || keys_.ceiling() ? Step::kStuck : Step::kBusy;
+  }
+
+  Context& context_;
+  const Plan& plan_;
+  const Scan& scan_;
+  const std::unique_ptr<EntryReader> input_;
+  size_t part_ = 0;
+  std::string missing_;
+  KeySet keys_;
+  size_t bytes_ = 0;
+};
+
+class CountScan final : public Operator {
+ public:
+  CountScan(Context* context, const Scan& scan) : context_(*context), input_(ReadEntries(context, {scan})) {
+    row_ = {.count = 0, .resumable = false};
+  }
+
+  Step Next() override {
+    if (context_.has_gathered) return row_.count == 0 || std::exchange(has_answered_, true) ? Step::kEnd : Step::kRow;
+    const Step step = input_->Next();
+    if (step == Step::kRow && IsAfter(input_->row().place, context_.after_key())) ++row_.count;
+    context_.has_gathered = step == Step::kEnd;
+    return step == Step::kFailed ? step : Step::kBusy;
+  }
+
+  void Explain(v1::PlanStage* stage) const override {
+    input_->Explain(stage);
+    stage->set_name("COUNT_SCAN");
+  }
+
+ private:
+  Context& context_;
+  const std::unique_ptr<EntryReader> input_;
+  bool has_answered_ = false;
+};
+
+}  // namespace
+
+std::unique_ptr<Operator> Gather(Context* context, const Plan& plan) {
+  return std::make_unique<GatherKeys>(context, &plan);
+}
+
+std::unique_ptr<Operator> GatherDistinct(Context* context, const Plan& plan) {
+  return std::make_unique<DistinctScan>(context, &plan);
+}
+
+std::unique_ptr<Operator> CountEntries(Context* context, const Plan& plan) {
+  return std::make_unique<CountScan>(context, *plan.branches[0][0]);
+}
+
+}  // namespace terrane::search

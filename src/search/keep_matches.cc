@@ -1,0 +1,68 @@
+// Fetches documents and applies the filter, unless the entries have decided.
+#include <algorithm>
+
+#include "search/operators.h"
+
+namespace terrane::search {
+namespace {
+
+class MatchFilter final : public Operator {
+ public:
+  MatchFilter(Context* context, const Plan& plan, std::unique_ptr<Operator> input)
+      : context_(*context), input_(std::move(input)), exact_(plan.exact) {
+    for (const Streams& streams : plan.streams) {
+      for (size_t i = 0; i < plan.sorted_parts; ++i) {
+        if (streams.scan->HasArrays(streams.fixed_parts + i))
+          order_ = FirstParts(context->plans.order.fields, plan.sorted_parts);
+      }
+    }
+    fetches_ = plan.streams.empty() || std::ranges::any_of(plan.streams, [&](const Streams& streams) {
+                 return streams.scan->index != nullptr || (streams.scan->named && plan.sorted_parts == 0);
+               });
+    if (exact_ && context->plans.query.needs == Query::Needs::kCount) fetches_ = false;
+  }
+
+  Step Next() override {
+    const Step step = input_->Next();
+    if (step == Step::kBusy) return step;
+    row_ = input_->row();
+    if (step != Step::kRow) return step;
+    if (!exact_ || order_) {
+      if (row_.document.empty()) {
+        const absl::StatusOr<std::string_view> document = DocumentOf(row_);
+        if (!document.ok()) return context_.Fail(document.status());
+        row_.document = *document;
+      }
+      if (!context_.Matches(row_.document)) return Step::kPassed;
+      if (order_ && order_->KeyOf(row_.document) != row_.place.fields) return Step::kPassed;
+    }
+    returned_ += row_.count;
+    return step;
+  }
+
+  void Explain(v1::PlanStage* stage) const override {
+    if (fetches_) {
+      stage->set_name("FETCH");
+      stage->set_documents(context_.fetcher.fetched());
+    }
+    input_->Explain(fetches_ ? stage->add_inputs() : stage);
+    stage->set_returned(returned_);
+  }
+
+ private:
+  Context& context_;
+  const std::unique_ptr<Operator> input_;
+  const bool exact_;
+  bool fetches_ = false;
+  // Set: a document has an entry for each element, but only one place in this order.
+  std::optional<document::SortOrder> order_;
+  int64_t returned_ = 0;
+};
+
+}  // namespace
+
+std::unique_ptr<Operator> KeepMatches(Context* context, const Plan& plan, std::unique_ptr<Operator> input) {
+  return std::make_unique<MatchFilter>(context, plan, std::move(input));
+}
+
+}  // namespace terrane::search

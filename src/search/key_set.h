@@ -1,0 +1,91 @@
+// Internal: collects the keys of documents, and gives them in key order, each once.
+#pragma once
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "search/executor.h"
+
+namespace terrane::search {
+
+class KeySet {
+ public:
+  // If memory is short, only the least keys are kept.
+  void Add(const PlaceView& place) {
+    if (ceiling_ && Compare(place, ceiling_->view(), false) > 0) return;
+    keys_.push_back({static_cast<uint32_t>(bytes_.size()), static_cast<uint32_t>(place.shard_key.size()),
+                     static_cast<uint32_t>(place.shard_key.size() + place.id.size())});
+    bytes_.append(place.shard_key).append(place.id);
+    if (bytes_.size() + keys_.size() * sizeof(Key) > kMostBytes) KeepHalf();
+  }
+  void Add(KeySet other) {
+    if (keys_.empty() && !ceiling_) {
+      *this = std::move(other);
+      return;
+    }
+    if (other.ceiling_) Lower(*other.ceiling_);
+    for (const Key& key : other.keys_) Add(other.PlaceOf(key));
+  }
+  // Set: keys after this one are missing.
+  const std::optional<Place>& ceiling() const { return ceiling_; }
+
+  // After the last Add. False: none is left. A page often takes few of many, so they are sorted bit by bit.
+  bool Take(PlaceView* place) {
+    for (; taken_ < keys_.size(); ++taken_) {
+      if (taken_ == sorted_) SortMore();
+      if (taken_ > 0 && BytesOf(keys_[taken_]) == BytesOf(keys_[taken_ - 1])) continue;
+      *place = PlaceOf(keys_[taken_++]);
+      return true;
+    }
+    return false;
+  }
+
+ private:
+  static constexpr size_t kMostBytes = size_t{16} << 20;
+  struct Key {
+    uint32_t offset;
+    uint32_t shard_key_size;
+    uint32_t size;
+  };
+
+  // No shard key is the beginning of another one, so these bytes have the key order.
+  std::string_view BytesOf(const Key& key) const { return {&bytes_[key.offset], key.size}; }
+  PlaceView PlaceOf(const Key& key) const {
+    return {"", BytesOf(key).substr(0, key.shard_key_size), BytesOf(key).substr(key.shard_key_size)};
+  }
+  void SortMore() {
+    const auto less = [this](const Key& a, const Key& b) { return BytesOf(a) < BytesOf(b); };
+    const auto begin = keys_.begin() + static_cast<ptrdiff_t>(sorted_);
+    sorted_ = std::min(keys_.size(), 1024 + 16 * sorted_);
+    const auto end = keys_.begin() + static_cast<ptrdiff_t>(sorted_);
+    std::nth_element(begin, end, keys_.end(), less);
+    std::sort(begin, end, less);
+  }
+  void KeepHalf() {
+    const auto middle = keys_.begin() + (std::ssize(keys_) - 1) / 2;
+    std::ranges::nth_element(keys_, middle, {}, [this](const Key& key) { return BytesOf(key); });
+    keys_.erase(middle + 1, keys_.end());
+    ceiling_.emplace().Assign(PlaceOf(keys_.back()));
+    std::string kept;
+    for (Key& key : keys_) {
+      kept.append(BytesOf(key));
+      key.offset = static_cast<uint32_t>(kept.size() - key.size);
+    }
+    bytes_ = std::move(kept);
+  }
+  void Lower(const Place& ceiling) {
+    if (ceiling_ && Compare(ceiling_->view(), ceiling.view(), false) <= 0) return;
+    ceiling_ = ceiling;
+    std::erase_if(keys_, [&](const Key& key) { return Compare(PlaceOf(key), ceiling.view(), false) > 0; });
+  }
+
+  std::string bytes_;
+  std::vector<Key> keys_;
+  std::optional<Place> ceiling_;
+  size_t sorted_ = 0;
+  size_t taken_ = 0;
+};
+
+}  // namespace terrane::search

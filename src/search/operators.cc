@@ -1,0 +1,95 @@
+#include "search/operators.h"
+
+#include <algorithm>
+
+#include "common/status.h"
+#include "document/key_encoding.h"
+
+namespace terrane::search {
+
+int Compare(const PlaceView& a, const PlaceView& b, bool descending_keys) {
+  if (const int fields = a.fields.compare(b.fields); fields != 0) return fields;
+  int keys = a.shard_key.compare(b.shard_key);
+  if (keys == 0) keys = a.id.compare(b.id);
+  return descending_keys ? -keys : keys;
+}
+
+absl::StatusOr<std::string_view> DocumentOf(const Row& row) {
+  return row.document.empty() ? row.fetcher->Fetch(row.place) : row.document;
+}
+
+absl::StatusOr<std::string_view> Fetcher::Fetch(const PlaceView& place) {
+  ++fetched_;
+  TERRANE_ASSIGN_OR_RETURN(auto found, source_.view->GetDocument(source_.copy, place.shard_key, place.id));
+  document_ = std::move(found).value_or("");
+  return document_;
+}
+
+bool Context::Matches(std::string_view document) const {
+  const Query& query = plans.query;
+  if (document.empty()) return false;
+  return query.keeps_failures ? query.filter.Check(document).value_or(true) : query.filter.Matches(document);
+}
+
+std::string_view FirstParts(std::string_view key, std::span<const document::SortOrder::Part> parts, size_t count) {
+  if (count >= parts.size()) return key;
+  size_t size = 0;
+  for (size_t i = 0; i < count; ++i) size += document::TrustedKeySize(key.substr(size), parts[i].descending);
+  return key.substr(0, size);
+}
+
+document::SortOrder FirstParts(const document::SortOrder& order, size_t count) {
+  return document::SortOrder({order.parts().begin(), order.parts().begin() + static_cast<ptrdiff_t>(count)});
+}
+
+const KeyRange* RangeAtOrAfter(const std::vector<KeyRange>& ranges, std::string_view shard_key) {
+  const auto found =
+      std::ranges::partition_point(ranges, [&](const KeyRange& range) { return range.max && *range.max <= shard_key; });
+  return found == ranges.end() ? nullptr : &*found;
+}
+
+std::vector<KeyRange> CommonKeys(const std::vector<KeyRange>& few, const std::vector<KeyRange>& many) {
+  std::vector<KeyRange> common;
+  for (const KeyRange& one : few) {
+    const KeyRange* other = RangeAtOrAfter(many, one.min);
+    for (; other != nullptr && other <= &many.back() && (!one.max || other->min < *one.max); ++other) {
+      KeyRange both = one.Intersect(*other);
+      if (both.Empty()) continue;
+      if (!common.empty() && common.back().max == both.min) {
+        common.back().max = std::move(both.max);
+      } else {
+        common.push_back(std::move(both));
+      }
+    }
+  }
+  return common;
+}
+
+void ExplainScan(const Stream& stream, v1::PlanStage* stage) {
+  constexpr size_t kMostIntervals = 20;
+  const Scan& scan = stream.scan;
+  stage->set_backward(stream.backward);
+  if (scan.index == nullptr && !scan.helps && stream.sorted_parts == 0) return stage->set_name("COLLSCAN");
+  stage->set_name(scan.index != nullptr ? "IXSCAN" : "CLUSTERED_IXSCAN");
+  stage->set_key(document::SortOrder(scan.parts).ToBson());
+  if (scan.index != nullptr) {
+    stage->set_index(scan.index->name);
+    stage->set_arrays(scan.index->array_fields != 0);
+  }
+  for (size_t i = 0; i < scan.parts.size(); ++i) {
+    v1::PlanStage::Bounds& bounds = *stage->add_bounds();
+    bounds.set_field(scan.parts[i].path);
+    const Intervals& values = scan.bounds[i].values;
+    if (i < stream.fixed_parts && !scan.hashed) {
+      const std::string_view own =
+          FirstParts(stream.prefix, scan.parts, i + 1).substr(FirstParts(stream.prefix, scan.parts, i).size());
+      bounds.add_intervals(
+          ToString({.min = scan.parts[i].descending ? Inverted(own) : std::string(own), .point = true}));
+      continue;
+    }
+    for (size_t j = 0; j < std::min(values.size(), kMostIntervals); ++j) bounds.add_intervals(ToString(values[j]));
+    if (values.size() > kMostIntervals) bounds.add_intervals(StrCat("and ", values.size() - kMostIntervals, " more"));
+  }
+}
+
+}  // namespace terrane::search

@@ -1,0 +1,232 @@
+// Lists the candidate plans of a query.
+#include <algorithm>
+#include <tuple>
+
+#include "search/plan.h"
+#include "search/scans.h"
+
+namespace terrane::search {
+namespace {
+
+constexpr size_t kMostUnions = 3;
+constexpr size_t kMostBranches = 10'000;
+constexpr size_t kMostMergedStreams = 200;
+// The conditions beside an $or narrow its branches, unless that copies more intervals than this.
+constexpr size_t kMostCopiedIntervals = 100'000;
+
+using Branches = std::vector<std::vector<SharedScan>>;
+
+bool Names(const Conditions& conditions, std::string_view path) {
+  return std::ranges::any_of(conditions, [&](const Condition* one) { return one->path == path && one->single; });
+}
+
+// Decides only among equal costs, and among the streams for a branch.
+auto Promise(const Scan& scan) {
+  size_t points = 0;
+  while (points < scan.parts.size() && ArePoints(scan.stored[points])) ++points;
+  return std::tuple(scan.named.has_value(), scan.helps, scan.exact, points,
+                    std::ranges::count_if(scan.bounds, &Bounds::narrows), -std::ssize(scan.parts));
+}
+
+// The filter still decides on documents, because they are read anyway.
+bool NeedsNoFilter(const Scan& scan) {
+  return scan.exact && scan.index != nullptr;
+}
+
+class Planner {
+ public:
+  explicit Planner(Plans* plans)
+      : plans_(*plans), query_(plans->query), schema_(plans->schema), filter_(ConditionsOf(query_.filter)) {}
+
+  void Run() {
+    const Conditions conditions = PointersTo(filter_);
+    plans_.documents = ScanOfDocuments(schema_.shard_key, conditions);
+    std::vector<SharedScan> scans = ScansOf(conditions, plans_.documents);
+    plans_.order = query_.order ? *query_.order : OrderOfTies(scans);
+    std::ranges::stable_sort(scans, std::greater(), [](const SharedScan& scan) { return Promise(*scan); });
+    for (const SharedScan& scan : scans) AddDistinct(scan);
+    for (const SharedScan& scan : scans) {
+      if (std::optional<Plan> best = Unbeatable(scan)) return plans_.candidates.push_back(*std::move(best));
+    }
+    for (const SharedScan& scan : scans) AddPlansOf(scan);
+    AddUnions(conditions);
+    DropHopeless();
+  }
+
+ private:
+  bool sorted() const { return !query_.sort.parts().empty(); }
+
+  bool MayServe(const Index& index, const Conditions& conditions) const {
+    const std::string& first = index.key->parts()[0].path;
+    return schema_.forced || index.key->sparse() || index.key->filter() || Names(conditions, first) ||
+           first == query_.distinct || (sorted() && first == query_.sort.parts()[0].path);
+  }
+
+  std::vector<SharedScan> ScansOf(const Conditions& conditions, SharedScan documents) const {
+    std::vector<SharedScan> scans;
+    if (!schema_.forced) scans.push_back(std::move(documents));
+    for (const Index& index : schema_.indexes) {
+      if (MayServe(index, conditions))
+        std::ranges::move(ScansOfIndex(index, conditions, schema_.forced), std::back_inserter(scans));
+    }
+    return scans;
+  }
+
+  // All shards must choose the same order, so costs have no say. It is that of the narrowest index that has the sort.
+  TotalOrder OrderOfTies(const std::vector<SharedScan>& scans) const {
+    TotalOrder best{query_.sort};
+    if (!sorted()) return best;
+    std::optional<std::tuple<size_t, bool, bool, ptrdiff_t>> best_rank;
+    for (const SharedScan& scan : scans) {
+      const std::optional<Streams> streams = StreamsOf(scan, {query_.sort});
+      if (!streams || streams->sorted_parts < query_.sort.parts().size()) continue;
+      const size_t fixed = streams->fixed_parts;
+      if (scan->index == nullptr && fixed > 0) continue;
+      std::vector parts(scan->parts.begin() + static_cast<ptrdiff_t>(fixed), scan->parts.end());
+      for (document::SortOrder::Part& part : parts) part.descending = part.descending != streams->backward;
+      const auto rank =
+          std::tuple(fixed, streams->scan->bounds[fixed].narrows(), scan->index == nullptr, -std::ssize(parts));
+      if (best_rank && rank <= *best_rank) continue;
+      best_rank = rank;
+      best = {document::SortOrder(std::move(parts)), streams->backward};
+    }
+    return best;
+  }
+
+  Plan StreamPlan(std::vector<Streams> streams) const {
+    Plan plan{.streams = std::move(streams), .exact = !query_.filter.has_expressions(), .helps = true};
+    plan.sorted_parts = plans_.order.fields.parts().size();
+    for (const Streams& one : plan.streams) {
+      plan.exact = plan.exact && NeedsNoFilter(*one.scan);
+      plan.helps = plan.helps && one.scan->helps;
+      plan.sorts = plan.sorts || !one.has_order;
+      plan.sorted_parts = std::min(plan.sorted_parts, one.sorted_parts);
+    }
+    return plan;
+  }
+
+  Plan GatherPlan(Branches branches, Plan::Kind kind = Plan::Kind::kGather) const {
+    Plan plan{.kind = kind, .branches = std::move(branches), .helps = true, .sorts = sorted()};
+    plan.exact = !query_.filter.has_expressions() && std::ranges::all_of(plan.branches, [](const auto& branch) {
+      return std::ranges::all_of(branch, [](const SharedScan& scan) { return NeedsNoFilter(*scan); });
+    });
+    return plan;
+  }
+
+  // A plan that reads nothing but the matches, in their order.
+  std::optional<Plan> Unbeatable(const SharedScan& scan) const {
+    if (!scan->exact || !scan->tight) return std::nullopt;
+    const std::optional<Streams> streams = StreamsOf(scan, plans_.order);
+    if (!streams || !streams->has_order || !streams->scan->exact) return std::nullopt;
+    return StreamPlan({*streams});
+  }
+
+  void AddPlansOf(const SharedScan& scan) {
+    std::vector<Plan>& candidates = plans_.candidates;
+    if (const std::optional<Streams> streams = StreamsOf(scan, plans_.order)) {
+      candidates.push_back(StreamPlan({*streams}));
+      if (streams->scan == scan) return;
+    }
+    if (scan->index == nullptr) return candidates.push_back(StreamPlan({{.scan = scan, .has_order = false}}));
+    if (!scan->helps && !schema_.forced) return;
+    bool counts = query_.needs == Query::Needs::kCount && query_.limit == 0 && scan->exact;
+    for (size_t i = 0; i < scan->parts.size(); ++i) {  // a document must have only one entry in the bounds
+      counts = counts && (!scan->HasArrays(i) || (scan->stored[i].size() == 1 && scan->stored[i][0].point));
+    }
+    candidates.push_back(GatherPlan({{scan}}, counts ? Plan::Kind::kCount : Plan::Kind::kGather));
+  }
+
+  void AddDistinct(const SharedScan& scan) {
+    if (query_.distinct.empty() || sorted()) return;
+    const auto part = static_cast<size_t>(
+        std::ranges::find(scan->parts, query_.distinct, &document::SortOrder::Part::path) - scan->parts.begin());
+    if (part == scan->parts.size() || (scan->index == nullptr && (scan->hashed || query_.distinct == "_id"))) return;
+    if (scan->HasArrays(part) && (query_.needs != Query::Needs::kDistinctElements || !MeetsAllElements(*scan, part)))
+      return;
+    plans_.candidates.push_back(GatherPlan({{scan}}, Plan::Kind::kDistinct));
+  }
+
+  void AddUnions(const Conditions& conditions) {
+    size_t unions = 0;
+    for (const Condition* any : conditions) {
+      Branches branches;
+      if (any->alternatives.empty() || ++unions > kMostUnions || !AddBranches(*any, conditions, &branches)) continue;
+      const bool has_choices = std::ranges::any_of(branches, [](const auto& scans) { return scans.size() > 1; });
+      if (!AddMerge(branches) || has_choices || sorted()) plans_.candidates.push_back(GatherPlan(std::move(branches)));
+    }
+  }
+
+  // False: some alternative has no scan that helps.
+  bool AddBranches(const Condition& any, Conditions beside, Branches* branches) {
+    static const auto* const unknown = new Condition;
+    std::erase_if(beside, [&](const Condition* one) { return one == &any || one->implied; });
+    for (const Condition* one : beside)
+      copied_intervals_ += any.alternatives.size() * (1 + (one->single ? one->single->values.size() : 0));
+    if (copied_intervals_ > kMostCopiedIntervals) beside = {unknown};
+    for (const Conjunction& alternative : any.alternatives) {
+      const Conditions own = PointersTo(alternative);
+      Conditions all = own;
+      all.insert(all.end(), beside.begin(), beside.end());
+      std::vector<SharedScan> scans = ScansOf(all, ScanOfDocuments(schema_.shard_key, all));
+      std::erase_if(scans, [&](const SharedScan& scan) {
+        return !scan->helps ||
+               std::ranges::none_of(scan->parts, [&](const auto& part) { return Names(own, part.path); });
+      });
+      std::ranges::stable_sort(scans, std::greater(), [](const SharedScan& scan) { return Promise(*scan); });
+      if (scans.empty()) {
+        const auto inner = std::ranges::find_if(own, [](const Condition* one) { return !one->alternatives.empty(); });
+        if (inner == own.end() || !AddBranches(**inner, all, branches)) return false;
+      } else {
+        branches->push_back(std::move(scans));
+      }
+      if (branches->size() > kMostBranches) return false;
+    }
+    return true;
+  }
+
+  bool AddMerge(const Branches& branches) {
+    std::vector<Streams> merged;
+    size_t count = 0;
+    for (const std::vector<SharedScan>& scans : branches) {
+      std::optional<Streams> streams;
+      for (size_t i = 0; !streams && i < scans.size(); ++i) streams = StreamsOf(scans[i], plans_.order);
+      if (!streams) return false;
+      count += streams->prefixes.size();
+      if (count > kMostMergedStreams) return false;
+      merged.push_back(*std::move(streams));
+    }
+    plans_.candidates.push_back(StreamPlan(std::move(merged)));
+    return true;
+  }
+
+  // An index with the order reads at most the documents that a whole scan reads.
+  void DropHopeless() {
+    const auto reads_all = [this](const Plan& plan) {
+      return !plan.helps && plan.streams.size() == 1 && plan.streams[0].scan == plans_.documents;
+    };
+    const auto streams = [&](const Plan& plan) {
+      return plan.kind == Plan::Kind::kStream && !plan.sorts && !reads_all(plan);
+    };
+    if (std::ranges::any_of(plans_.candidates, streams)) std::erase_if(plans_.candidates, reads_all);
+  }
+
+  Plans& plans_;
+  const Query& query_;
+  const Schema& schema_;
+  const Conjunction filter_;
+  size_t copied_intervals_ = 0;
+};
+
+}  // namespace
+
+bool Plans::HasOrder() const {
+  return !std::ranges::all_of(candidates, &Plan::sorts);
+}
+
+std::shared_ptr<const Plans> MakePlans(Query query, Schema schema) {
+  auto plans = std::make_shared<Plans>(Plans{.query = std::move(query), .schema = std::move(schema)});
+  Planner(plans.get()).Run();
+  return plans;
+}
+
+}  // namespace terrane::search

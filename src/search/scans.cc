@@ -1,0 +1,253 @@
+#include "search/scans.h"
+
+#include <algorithm>
+
+#include "document/filter/filter_node.h"
+#include "document/key_encoding.h"
+
+namespace terrane::search {
+namespace {
+
+constexpr size_t kMostKeyCombinations = 10'000;
+constexpr size_t kMostArrayChoices = 3;
+// More streams cost more to merge than they save.
+constexpr size_t kMostSortedStreams = 200;
+constexpr size_t kMostKeyStreams = 16;
+
+std::string_view FirstComponent(std::string_view path) {
+  return path.substr(0, path.find('.'));
+}
+
+bool MayShareArray(const Scan& scan, size_t a, size_t b) {
+  return scan.HasArrays(a) && scan.HasArrays(b) &&
+         FirstComponent(scan.parts[a].path) == FirstComponent(scan.parts[b].path);
+}
+
+// An entry has the values of one element. So it meets two conditions only if they are about the same one.
+bool AreOfOneElement(const Condition& a, const Condition& b) {
+  if (a.element == nullptr || a.element != b.element) return false;
+  const size_t inner = a.element->path.size() + 1;
+  return a.path.size() > inner && b.path.size() > inner &&
+         FirstComponent(std::string_view(a.path).substr(inner)) !=
+             FirstComponent(std::string_view(b.path).substr(inner));
+}
+
+// Whether each match has the field. A document that an index leaves out may have arrays that the index does not know of.
+bool NeedsField(const Conditions& conditions, const std::string& path) {
+  return std::ranges::any_of(conditions, [&](const Condition* one) {
+    const std::optional<Bounds>& bounds = one->elements || path.find('.') != path.npos ? one->elements : one->single;
+    return one->path == path && bounds && bounds->present;
+  });
+}
+
+bool Implies(const Condition& known, const Condition& other) {
+  return known.path == other.path && known.elements && other.elements && other.elements->exact &&
+         other.elements->tests.empty() && Includes(other.elements->values, known.elements->values);
+}
+
+bool HasAllMatches(const Conjunction& partial, const Conditions& conditions) {
+  return std::ranges::all_of(partial, [&](const Condition& needed) {
+    if (needed.elements && !needed.elements->narrows()) return NeedsField(conditions, needed.path);  // $exists
+    return std::ranges::any_of(conditions, [&](const Condition* known) { return Implies(*known, needed); });
+  });
+}
+
+// Returns the conditions that were used for the parts with arrays. The first such part takes number `choice`.
+Conditions SetBounds(const Conditions& conditions, size_t choice, Scan* scan, size_t* choices) {
+  Conditions used(scan->parts.size());
+  *choices = 0;
+  for (size_t i = 0; i < scan->parts.size(); ++i) {
+    if (!scan->HasArrays(i)) {
+      scan->bounds.push_back(SingleBounds(conditions, scan->parts[i].path));
+      continue;
+    }
+    Conditions usable = ElementConditions(conditions, scan->parts[i].path);
+    for (size_t j = 0; j < i; ++j) {
+      if (used[j] == nullptr || !MayShareArray(*scan, i, j)) continue;
+      std::erase_if(usable, [&](const Condition* one) { return !AreOfOneElement(*one, *used[j]); });
+    }
+    if (!usable.empty()) used[i] = usable[*choices == 0 ? choice : 0];
+    if (*choices == 0) *choices = usable.size();
+    scan->bounds.push_back(used[i] != nullptr ? used[i]->elements.value_or(Bounds()) : Bounds());
+  }
+  return used;
+}
+
+bool IsExact(const Scan& scan, const Conditions& conditions, const Conditions& used, const Conjunction& partial) {
+  return std::ranges::all_of(conditions, [&](const Condition* one) {
+    for (size_t i = 0; i < scan.parts.size(); ++i) {
+      if (scan.parts[i].path != one->path) continue;
+      if (scan.HasArrays(i) ? used[i] == one && scan.bounds[i].exact : one->single && one->single->exact) return true;
+    }
+    return one->implied || std::ranges::any_of(partial, [&](const Condition& known) { return Implies(known, *one); });
+  });
+}
+
+bool IsTight(const Scan& scan) {
+  bool only_points = true;
+  for (const Bounds& bounds : scan.bounds) {
+    if (!bounds.tests.empty() || (!only_points && bounds.narrows())) return false;
+    only_points = only_points && ArePoints(bounds.values);
+  }
+  return true;
+}
+
+Intervals StoredValues(const Scan& scan, size_t part) {
+  return scan.parts[part].descending ? Inverted(scan.bounds[part].values) : scan.bounds[part].values;
+}
+
+std::vector<std::string> Combined(const std::vector<std::string>& prefixes, const Intervals& points) {
+  std::vector<std::string> longer;
+  longer.reserve(prefixes.size() * points.size());
+  for (const std::string& prefix : prefixes) {
+    for (const Interval& point : points) longer.push_back(prefix + point.min);
+  }
+  return longer;
+}
+
+std::string HashOf(const document::ShardKeyPattern& shard_key, std::string_view encoded) {
+  return shard_key.EncodeField(0, document::DecodeKey(&encoded).value_or(document::Value()));
+}
+
+// For a scan whose `keys` are whole shard keys, and whose ids are points.
+void NameDocuments(const document::ShardKeyPattern& shard_key, size_t id_part, Scan* scan) {
+  auto& named = scan->named.emplace();
+  if (id_part == 0 && scan->key_parts == 1) {
+    for (const Interval& id : scan->ids) named.emplace_back(scan->hashed ? HashOf(shard_key, id.min) : id.min, id.min);
+    if (scan->hashed) std::ranges::sort(named);
+  } else if (id_part == scan->key_parts && (scan->keys.size() == 1 || scan->ids.size() == 1)) {
+    for (const KeyRange& key : scan->keys) {
+      for (const Interval& id : scan->ids) named.emplace_back(key.min, id.min);
+    }
+  } else {
+    scan->named.reset();
+  }
+}
+
+// Returns how many parts of the shard key have certain values.
+size_t SetKeys(Scan* scan) {
+  std::vector<std::string> prefixes = {""};
+  Intervals last;
+  size_t fixed = 0;
+  for (; fixed < scan->key_parts; ++fixed) {
+    const Intervals& values = scan->stored[fixed];
+    if (prefixes.size() > 1 && values.size() > 1 && prefixes.size() * values.size() > kMostKeyCombinations) {
+      last = {{values.front().min, values.back().max}};
+      scan->tight = false;
+      break;
+    }
+    if (!ArePoints(values)) {
+      if (values != AllValues()) last = values;
+      break;
+    }
+    prefixes = Combined(prefixes, values);
+  }
+  for (const std::string& prefix : prefixes) {
+    if (last.empty()) scan->keys.push_back({prefix, document::PrefixEnd(prefix)});
+    for (const Interval& values : last) scan->keys.push_back({prefix + values.min, prefix + values.max});
+  }
+  return fixed;
+}
+
+// The element that gives a document its place need not be one that meets a condition.
+SharedScan WithAllElements(const Scan& scan, size_t part) {
+  auto wider = std::make_shared<Scan>(scan);
+  for (size_t i = part; i < scan.parts.size(); ++i) {
+    if (!MayShareArray(scan, part, i)) continue;
+    wider->bounds[i] = Bounds();
+    wider->stored[i] = StoredValues(*wider, i);
+  }
+  wider->exact = false;
+  wider->helps = scan.helps && part > 0;
+  return wider;
+}
+
+}  // namespace
+
+SharedScan ScanOfDocuments(const document::ShardKeyPattern& shard_key, const Conditions& conditions) {
+  auto scan = std::make_shared<Scan>();
+  scan->hashed = shard_key.hashed();
+  scan->key_parts = shard_key.paths().size();
+  for (const std::string& path : shard_key.paths()) scan->parts.push_back({path});
+  const auto id_part = static_cast<size_t>(std::ranges::find(shard_key.paths(), "_id") - shard_key.paths().begin());
+  if (id_part == scan->key_parts) scan->parts.push_back({"_id"});
+  size_t choices = 0;
+  scan->exact = IsExact(*scan, conditions, SetBounds(conditions, 0, scan.get(), &choices), {});
+  scan->tight = IsTight(*scan);
+  for (const Bounds& bounds : scan->bounds) scan->stored.push_back(bounds.values);
+  scan->ids = scan->stored[id_part];
+  if (Intervals& first = scan->stored[0]; scan->hashed && ArePoints(first)) {
+    for (Interval& point : first) point = {.min = HashOf(shard_key, point.min), .point = true};
+    std::ranges::sort(first, {}, &Interval::min);
+    first.erase(std::unique(first.begin(), first.end()), first.end());
+  } else if (scan->hashed && first != AllValues()) {
+    first = AllValues();
+    scan->tight = false;
+  }
+  if (SetKeys(scan.get()) == scan->key_parts && ArePoints(scan->ids)) NameDocuments(shard_key, id_part, scan.get());
+  if (scan->ids.empty()) scan->keys.clear();
+  scan->helps = scan->keys.size() != 1 || scan->keys[0] != KeyRange();
+  return scan;
+}
+
+std::vector<SharedScan> ScansOfIndex(const Index& index, const Conditions& conditions, bool forced) {
+  const std::optional<document::Filter>& filter = index.key->filter();
+  const Conjunction partial = filter ? ConditionsOf(*filter) : Conjunction();
+  if (!forced && !HasAllMatches(partial, conditions)) return {};
+  std::vector<SharedScan> scans;
+  for (size_t choice = 0, choices = 1; choice < std::min(choices, kMostArrayChoices); ++choice) {
+    auto scan = std::make_shared<Scan>(Scan{.index = &index, .parts = index.key->parts()});
+    scan->exact = IsExact(*scan, conditions, SetBounds(conditions, choice, scan.get(), &choices), partial);
+    scan->tight = IsTight(*scan);
+    scan->helps = scan->bounds[0].narrows() || filter || index.key->sparse();
+    bool has_entries = forced || !index.key->sparse();
+    for (size_t i = 0; i < scan->parts.size(); ++i) {
+      scan->stored.push_back(StoredValues(*scan, i));
+      has_entries =
+          has_entries || (scan->HasArrays(i) ? scan->bounds[i].present : NeedsField(conditions, scan->parts[i].path));
+    }
+    if (has_entries) scans.push_back(std::move(scan));
+  }
+  return scans;
+}
+
+bool MeetsAllElements(const Scan& scan, size_t part) {
+  for (size_t i = 0; i < scan.parts.size(); ++i) {
+    if (MayShareArray(scan, part, i) && scan.bounds[i].narrows()) return false;
+  }
+  return true;
+}
+
+std::optional<Streams> StreamsOf(SharedScan scan, const TotalOrder& order) {
+  const auto& wanted = order.fields.parts();
+  if (wanted.empty() && scan->index == nullptr) return Streams{.scan = std::move(scan)};
+  Streams streams;
+  size_t& first = streams.fixed_parts;
+  for (; first < scan->parts.size() && (wanted.empty() || scan->parts[first].path != wanted[0].path); ++first) {
+    const Intervals& values = scan->stored[first];
+    const size_t most = wanted.empty() ? kMostKeyStreams : kMostSortedStreams;
+    if (!ArePoints(values) || streams.prefixes.size() * values.size() > most) return std::nullopt;
+    streams.prefixes = Combined(streams.prefixes, values);
+  }
+  if (!wanted.empty()) {
+    if (first == scan->parts.size() || (first == 0 && scan->hashed)) return std::nullopt;
+    if (!MeetsAllElements(*scan, first)) scan = WithAllElements(*scan, first);
+    streams.backward = scan->parts[first].descending != wanted[0].descending;
+  }
+  size_t& sorted = streams.sorted_parts;
+  for (size_t i = first; i < scan->parts.size() && sorted < wanted.size(); ++i, ++sorted) {
+    const document::SortOrder::Part& part = scan->parts[i];
+    if (part.path != wanted[sorted].path || (part.descending != streams.backward) != wanted[sorted].descending) break;
+    // A sparse index has no entry for an element without the fields. An order takes a number for a position.
+    if (scan->HasArrays(i) &&
+        (!MeetsAllElements(*scan, i) || scan->index->key->sparse() || document::HasNumber(part.path)))
+      break;
+  }
+  if (sorted == 0 && !wanted.empty()) return std::nullopt;
+  streams.has_order = sorted == wanted.size() && first + sorted == scan->parts.size() &&
+                      (scan->index == nullptr || streams.backward == order.descending_keys);
+  streams.scan = std::move(scan);
+  return streams;
+}
+
+}  // namespace terrane::search

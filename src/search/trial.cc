@@ -1,0 +1,126 @@
+#include "search/trial.h"
+
+#include <algorithm>
+
+namespace terrane::search {
+namespace {
+
+constexpr int64_t kMostTrialMatches = 10'000;
+constexpr int64_t kMostTrialBytes = int64_t{4} << 20;
+// So a small collection has the plan that it will have when it has grown.
+constexpr int64_t kWholeScanCost = 500;
+// A sort must end within its page.
+constexpr int64_t kMostSortedDocuments = 100'000;
+constexpr int64_t kMostSortedBytes = int64_t{64} << 20;
+
+std::unique_ptr<Operator> AccessOf(Context* context, const Plan& plan) {
+  if (plan.kind == Plan::Kind::kGather) return Gather(context, plan);
+  if (plan.kind == Plan::Kind::kDistinct) return GatherDistinct(context, plan);
+  if (plan.kind == Plan::Kind::kCount) return CountEntries(context, plan);
+  const std::optional<Place>& after = context->source.after;
+  std::vector<std::unique_ptr<Operator>> inputs;
+  for (const Streams& streams : plan.streams) {
+    for (const std::string& prefix : streams.prefixes) {
+      inputs.push_back(Read(context, {.scan = *streams.scan,
+                                      .prefix = prefix,
+                                      .fixed_parts = streams.fixed_parts,
+                                      .sorted_parts = plan.sorted_parts,
+                                      .backward = streams.backward,
+                                      .after = after && (!plan.sorts || plan.sorted_parts > 0) ? &*after : nullptr,
+                                      .has_order = !plan.sorts}));
+    }
+  }
+  return MergeOf(std::move(inputs), context->plans.order.descending_keys);
+}
+
+int64_t CostOf(const Context& work) {
+  return kEntryCost * work.entries + kScanCost * work.scanned + kFetchCost * work.fetcher.fetched();
+}
+
+}  // namespace
+
+Trial::Trial(const Plans* plans, const Plan* plan, const Source* source)
+    : plan_(*plan), context_(plans, source), probed_(plans, source) {
+  root_ = KeepMatches(&context_, plan_, AccessOf(&context_, plan_));
+  if (plan_.sorts) root_ = SortRuns(&context_, std::move(root_));
+  const Query& query = plans->query;
+  const bool can_stop = !sorts_all() && (plan_.kind == Plan::Kind::kStream || plan_.kind == Plan::Kind::kGather);
+  if (can_stop && (query.limit > 0 || query.page_bytes > 0))
+    wanted_ = query.limit > 0 ? std::min(query.limit, kMostTrialMatches) : kMostTrialMatches;
+  has_ended_ = wanted_ == 0 && reads_all_documents();
+}
+
+bool Trial::reads_all_documents() const {
+  return !plan_.helps && plan_.streams.size() == 1 && plan_.streams[0].scan->index == nullptr;
+}
+
+void Trial::Advance() {
+  if (wanted_ == 0 && plan_.kind == Plan::Kind::kStream && probe_ == nullptr) probe_ = AccessOf(&probed_, plan_);
+  Operator& from = probe_ != nullptr ? *probe_ : *root_;
+  const Step step = from.Next();
+  if (step == Step::kBusy) {
+    has_ended_ = wanted_ == 0 && context_.has_gathered;
+  } else if (step == Step::kRow || step == Step::kPassed) {
+    (reached_ ? *reached_ : reached_.emplace()).Assign(from.row().place);
+    if (step == Step::kRow && from.row().document.empty()) ++unfetched_;
+    if (step == Step::kRow && probe_ == nullptr) Keep(from.row());
+  } else {
+    has_ended_ = true;
+    if (probe_ == nullptr) last_step_ = step;
+  }
+}
+
+void Trial::Keep(const Row& row) {
+  Kept& kept = kept_.emplace_back();
+  kept.place.Assign(row.place);
+  kept.document = row.document;
+  kept_bytes_ += std::ssize(row.document) + std::ssize(row.place.id) + std::ssize(row.place.fields);
+  const int64_t page_bytes = context_.plans.query.page_bytes;
+  has_ended_ =
+      std::ssize(kept_) == wanted_ || kept_bytes_ >= kMostTrialBytes || (page_bytes > 0 && kept_bytes_ >= page_bytes);
+}
+
+int64_t Trial::Cost(const CopySize* size) const {
+  const int64_t found = std::ssize(kept_);
+  if (last_step_ == Step::kStuck && found == 0) return kHopeless;
+  const CopySize all = size != nullptr ? *size : CopySize();
+  const int64_t to_fetch =
+      unfetched_ + (wanted_ > 0 ? std::min(context_.gathered, wanted_ - found) : context_.gathered);
+  if (sorts_all()) {
+    const int64_t sorted = reads_all_documents() ? all.documents : to_fetch + probed_.scanned;
+    if (sorted > kMostSortedDocuments || sorted * (all.bytes / (all.documents + 1)) > kMostSortedBytes)
+      return kHopeless;
+  }
+  int64_t cost = CostOf(context_) + CostOf(probed_);
+  if (!plan_.exact || context_.plans.query.needs != Query::Needs::kCount) cost += kFetchCost * to_fetch;
+  if (plan_.helps) return cost;
+  const int64_t whole = all.documents * (reads_all_documents() ? kScanCost : kEntryCost + kFetchCost);
+  if (wanted_ == 0) {
+    cost = std::max(cost, whole);
+  } else if (!has_ended_) {
+    cost = std::max(cost, std::min(whole, std::max(cost, kScanCost) * wanted_ / (found + 1)));
+  }
+  return cost + (plan_.sorted_parts == 0 ? kWholeScanCost : 0);
+}
+
+Step Trial::Next(Row* row) {
+  if (given_ < kept_.size()) {
+    const Kept& kept = kept_[given_++];
+    *row = {.place = kept.place.view(), .document = kept.document, .fetcher = &context_.fetcher};
+    return Step::kRow;
+  }
+  if (last_step_) return *last_step_;
+  const Step step = root_->Next();
+  *row = root_->row();
+  return step;
+}
+
+void Trial::ExplainTrial(v1::PlanStage* stage) const {
+  Explain(stage);
+  if (probe_ == nullptr) return;
+  while (stage->name() == "SORT" || stage->name() == "FETCH") stage = stage->mutable_inputs(0);
+  stage->Clear();
+  probe_->Explain(stage);
+}
+
+}  // namespace terrane::search

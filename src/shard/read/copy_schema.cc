@@ -1,0 +1,81 @@
+#include "shard/read/copy_schema.h"
+
+#include <algorithm>
+
+#include "common/status.h"
+#include "ownership/state_records.h"
+#include "rpc/status.h"
+
+namespace terrane::shard {
+namespace v1 = terrane::v1;
+
+absl::StatusOr<document::ShardKeyPattern> PatternOf(const Ownership& ownership, CopyId copy) {
+  const auto chunks = ownership.OfCopy(copy);
+  if (chunks.empty()) return Unavailable("the copy is no longer on this shard");
+  if (chunks.front()->shard_key.empty()) return document::ShardKeyPattern();
+  return document::ShardKeyPattern::Parse(chunks.front()->shard_key);
+}
+
+absl::StatusOr<document::ShardKeyPattern> PatternOf(const Core& core, CopyId copy) {
+  return PatternOf(*core.applier->View(), copy);
+}
+
+absl::StatusOr<std::shared_ptr<const IndexesOfCopy>> IndexesIn(const Core& core, const storage::ReadView& view,
+                                                               CopyId copy, std::optional<uint64_t> changes_before) {
+  std::shared_ptr<const IndexesOfCopy> latest = core.applier->IndexesOf(copy);
+  if (latest == nullptr || latest->indexes.empty()) return nullptr;
+  if (changes_before && *changes_before == core.applier->IndexChanges() && *changes_before % 2 == 0) return latest;
+  TERRANE_ASSIGN_OR_RETURN(const auto record, view.GetState(IndexesRecord(copy)));
+  if (!record) return nullptr;
+  if (*record == latest->saved) return latest;
+  return ParseIndexes(*record);
+}
+
+absl::Status SetUsableIndexes(const IndexesOfCopy* indexes, std::string_view hint, const v1::SearchOptions& options,
+                              search::Schema* schema) {
+  schema->indexes.clear();
+  schema->forced = false;
+  const std::string_view name = options.hint_name().empty() ? hint : options.hint_name();
+  if (name == "$natural") return absl::OkStatus();
+  document::SortOrder key;
+  if (!options.hint_key().empty()) key = document::SortOrder::Parse(options.hint_key()).value_or(key);
+  const std::span<const CopyIndex> all = indexes != nullptr ? indexes->indexes : std::span<const CopyIndex>();
+  const auto hinted = std::ranges::find_if(all, [&](const CopyIndex& index) {
+    return name.empty() ? index.key != nullptr && index.key->parts() == key.parts()
+                        : index.record.definition().name() == name;
+  });
+  const auto add = [&](const CopyIndex& index) {
+    if (index.HasAll() && !index.record.definition().hidden())
+      schema->indexes.push_back(
+          {index.record.definition().name(), index.prefix(), index.key, index.array_fields(), index.id()});
+  };
+  if (hinted != all.end() && hinted->HasAll()) {
+    add(*hinted);
+    schema->forced = options.of_driver() && !schema->indexes.empty();
+    return absl::OkStatus();
+  }
+  if (!hint.empty()) {
+    const char* const why = hinted == all.end() ? "there is no index" : "this index is not complete yet:";
+    return rpc::WithReason(InvalidArgument("hint: ", why, " \"", hint, "\""), v1::ErrorDetail::BAD_FILTER);
+  }
+  // The documents themselves stand for the index on `_id`.
+  if (name != "_id_") std::ranges::for_each(all, add);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<ChunksSize> SizeOfChunks(const storage::ReadView& view, CopyId copy,
+                                        const std::vector<KeyRange>& ranges) {
+  TERRANE_ASSIGN_OR_RETURN(const Ownership ownership, LoadOwnership(view, copy));
+  ChunksSize sum;
+  for (const OwnedChunk* chunk : ownership.OfCopy(copy)) {
+    const auto range = std::ranges::partition_point(
+        ranges, [&](const KeyRange& one) { return one.max && *one.max <= chunk->range.min; });
+    if (range == ranges.end() || !range->Overlaps(chunk->range)) continue;
+    sum.exact = sum.exact && range->Contains(chunk->range);
+    sum.size.documents += chunk->digest.documents.count;
+    sum.size.bytes += chunk->digest.documents.bytes;
+  }
+  return sum;
+}
+
+}  // namespace terrane::shard

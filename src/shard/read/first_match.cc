@@ -1,0 +1,74 @@
+#include "shard/read/first_match.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "common/status.h"
+
+namespace terrane::shard {
+namespace v1 = terrane::v1;
+
+namespace {
+
+// Moves to the next match, and puts it into `page` unless that has an earlier one. False: the page has ended.
+absl::StatusOr<bool> OfferNextMatch(ShardSearch& search, const document::SortOrder& sort, document::Collation collation,
+                                    v1::ShardFindFirstResponse* page) {
+  std::string_view document;
+  while (document.empty()) {  // a damaged index has entries without documents
+    TERRANE_ASSIGN_OR_RETURN(const bool found, search.Next());
+    if (!found) return false;
+    TERRANE_ASSIGN_OR_RETURN(document, search.Document());
+  }
+  std::string place = sort.parts().empty() ? std::string() : collation.KeyOf(sort, document);
+  if (page->has_first() && place >= page->sort_key()) return true;
+  page->mutable_first()->set_shard_key(std::string(search.match().place.shard_key));
+  page->mutable_first()->set_id(std::string(search.match().place.id));
+  page->set_sort_key(std::move(place));
+  return true;
+}
+
+// False: no index helps with the order, or one page was not enough.
+absl::StatusOr<bool> FindFirstByIndex(const Core& core, const CallState& call, SearchRequest request,
+                                      v1::ShardFindFirstResponse* page) {
+  request.query.limit = 1;
+  if (!request.options->of_driver()) request.query.order = search::TotalOrder{request.query.sort};
+  TERRANE_ASSIGN_OR_RETURN(const auto sorted, ShardSearch::Open(core, call, std::move(request)));
+  const auto sorts_all = [](const search::Plan& plan) { return plan.sorts && plan.sorted_parts == 0; };
+  if (std::ranges::all_of(sorted->plans().candidates, sorts_all)) return false;
+  TERRANE_ASSIGN_OR_RETURN(const bool found,
+                           OfferNextMatch(*sorted, sorted->plans().query.sort, document::Collation(), page));
+  return found || sorted->done();
+}
+
+}  // namespace
+
+absl::Status FindFirstMatch(const Core& core, const CallState& call, SearchRequest request,
+                            document::Collation collation, v1::ShardFindFirstResponse* page) {
+  const SearchedRanges ranges = request.ranges;
+  const bool by_key = request.query.sort.parts().empty();
+  // No index has the order of a collation.
+  if (!by_key && !request.after && collation.is_simple()) {
+    TERRANE_ASSIGN_OR_RETURN(const bool is_known, FindFirstByIndex(core, call, request, page));
+    if (is_known) {
+      ReportAllDone(ranges, page);
+      return absl::OkStatus();
+    }
+  }
+  const document::SortOrder sort = std::exchange(request.query.sort, {});
+  request.query.limit = by_key ? 1 : 0;
+  TERRANE_ASSIGN_OR_RETURN(const auto matches, ShardSearch::Open(core, call, std::move(request)));
+  bool found = false;
+  do {
+    TERRANE_ASSIGN_OR_RETURN(found, OfferNextMatch(*matches, sort, collation, page));
+  } while (found && !by_key);
+  found ? ReportAllDone(ranges, page) : matches->ReportProgress(page);
+  return absl::OkStatus();
+}
+
+void ReportAllDone(const SearchedRanges& ranges, v1::ShardFindFirstResponse* page) {
+  for (const SearchedRange& range : ranges) page->add_ranges()->set_done(range.view != nullptr);
+  page->set_done(true);
+}
+
+}  // namespace terrane::shard

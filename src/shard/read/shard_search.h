@@ -1,0 +1,127 @@
+// One page of a search over ranges of this shard. Every read and write that does not name its document uses it.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "search/executor.h"
+#include "shard/core.h"
+#include "shard/read/page_time.h"
+#include "terrane/v1/shard.pb.h"
+
+namespace terrane::shard {
+
+struct SearchedRange {
+  CopyId copy;
+  KeyRange keys;
+  std::shared_ptr<const storage::ReadView> view;  // null: this shard cannot serve the range
+};
+// At least one, which has a view. In key order, unless the search sorts.
+using SearchedRanges = std::vector<SearchedRange>;
+// Those that are served, in order.
+std::vector<KeyRange> KeysOfCopy(const SearchedRanges& ranges, CopyId copy);
+
+using RangesProgress = google::protobuf::RepeatedPtrField<terrane::v1::RangeProgress>;
+// The progress in the first range stands where older proxies read it.
+template <typename Response>
+void ReportFirstRange(Response* response) {
+  response->set_done(response->ranges(0).done());
+  response->mutable_resume()->swap(*response->mutable_ranges(0)->mutable_resume());
+}
+
+struct SearchRequest {
+  search::Query query;
+  SearchedRanges ranges;
+  std::optional<search::Place> after;
+  const terrane::v1::SearchOptions* options = &terrane::v1::SearchOptions::default_instance();
+  std::string_view hint;                  // as in ShardScanRequest
+  std::optional<uint64_t> index_changes;  // for IndexesIn
+  bool by_copy = false;                   // the ranges need not come in key order
+  bool in_pages = true;                   // false: it continues until the deadline of the call
+
+  // Sets `after` from a resume key, unless that is empty.
+  absl::Status Resume(std::string_view resume);
+  // Whether an empty filter matches just what the store has in the ranges.
+  bool ReadsWholeRanges(const CallState& call) const {
+    const std::string& name = options->hint_name();
+    return !after && call.statement == nullptr && options->hint_key().empty() && (name.empty() || name == "_id_");
+  }
+};
+
+// Use it on one thread. Core and call must outlive it.
+class ShardSearch {
+ public:
+  static absl::StatusOr<std::unique_ptr<ShardSearch>> Open(const Core& core, const CallState& call,
+                                                           SearchRequest request);
+
+  // Moves to the next match. False: the page has ended. That also happens after a second or 64 MiB.
+  absl::StatusOr<bool> Next();
+  // The match is the last one that the caller wants in this page. Call Next again all the same.
+  void EndPage() { is_full_ = true; }
+  const search::Row& match() const { return *match_; }
+  // As search::DocumentOf.
+  absl::StatusOr<std::string_view> Document();
+  // Without a sort: in which of the ranges the match lies.
+  size_t range() const { return visits_[visit_]; }
+
+  // After the page:
+  bool done() const { return done_; }
+  // Unless it is done: nothing else matches up to here. nullopt: a sort has got nowhere, or the page ends between ranges.
+  const std::optional<search::Place>& reached() const { return reached_; }
+  // Without a sort: sets `done`, `resume` and `ranges`. Keeps the numbers of documents in ranges that exist.
+  template <typename Response>
+  void ReportProgress(Response* response) const {
+    ReportRanges(response->mutable_ranges());
+    ReportFirstRange(response);
+  }
+  void ReportRanges(RangesProgress* ranges) const;
+  void Explain(terrane::v1::ShardPlans* plans) const;
+
+  // Of the first copy; the order is that of all.
+  const search::Plans& plans() const { return *plans_; }
+  const search::Plan* chosen() const { return copies_.front().search->chosen(); }
+  // Whether all copies can give the order without a sort.
+  bool has_order() const { return has_order_; }
+
+ private:
+  struct Copy {
+    search::Search* search = nullptr;
+    std::unique_ptr<search::Operator> owned;  // null: merged_ has it
+    std::optional<search::Step> held;         // its last step, which belongs to a later range
+  };
+
+  ShardSearch(const Core& core, const CallState& call, SearchRequest request);
+  absl::Status OpenCopies();
+  absl::StatusOr<search::Step> Take(search::Operator& from);
+  bool IsOver() const;
+  absl::StatusOr<bool> NextSorted();
+  absl::StatusOr<bool> NextByKey();
+
+  const Core& core_;
+  const CallState& call_;
+  SearchRequest request_;
+  std::shared_ptr<const search::Plans> plans_;
+  std::vector<Copy> copies_;
+  std::vector<size_t> copy_of_;  // for each range
+  std::vector<size_t> visits_;   // the ranges, in the order in which they are read
+  size_t visit_ = 0;
+  std::unique_ptr<search::Operator> merged_;  // for a sort
+  const search::Row* match_ = nullptr;        // or the row that was passed last
+  std::optional<search::Place> reached_;
+  size_t reached_range_ = 0;
+  PageTime time_;
+  int64_t read_bytes_ = 0;
+  bool is_resumable_ = true;  // false: the rest of this copy must be read
+  bool has_entered_range_ = false;
+  int64_t rows_ = 0;
+  bool has_hurried_ = false;
+  bool has_order_ = true;
+  bool is_full_ = false;
+  bool done_ = false;
+};
+
+}  // namespace terrane::shard

@@ -1,0 +1,1 @@
+terrane_test(search_test DEPS search support_storage)

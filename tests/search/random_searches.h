@@ -1,0 +1,56 @@
+// A random schema, and documents, filters and orders that often meet it and each other, as extended JSON.
+#pragma once
+
+#include <functional>
+#include <initializer_list>
+#include <string>
+#include <vector>
+
+#include "common/random.h"
+#include "search/query.h"
+
+namespace terrane::search {
+
+class RandomSearches {
+ public:
+  explicit RandomSearches(uint64_t seed);
+
+  const Schema& schema() const { return schema_; }
+  std::string Document();
+
+  struct Request {
+    std::string filter;
+    std::string sort;
+    std::string distinct;
+  };
+  Request NextRequest();
+
+ private:
+  using Parts = std::vector<document::SortOrder::Part>;
+
+  std::string OneOf(std::initializer_list<const char*> choices);
+  std::string List(int64_t least, int64_t most, const std::function<std::string()>& item);
+  std::string Path();
+  void AddPart(Parts* parts);
+  std::string Scalar();
+  std::string Any(int depth);
+  std::string Object(int depth);
+  std::string Operand(const std::string& path);
+  std::string Operator(const std::string& path, int depth);
+  std::string Operators(const std::string& path, int depth);
+  std::string Expression(const std::string& path, int depth);
+  std::string ElementMatch();
+  std::string Condition(const std::string& path);
+  // Mostly for the first fields of some key. `rest` gets the others.
+  std::string Filter(int depth, Parts* rest);
+
+  Random random_;
+  const bool has_items_;  // "a" has documents
+  const bool has_arrays_;
+  std::vector<std::string> odd_values_;
+  std::vector<Parts> keys_;
+  std::vector<std::string> partial_filters_;  // for each key
+  Schema schema_;
+};
+
+}  // namespace terrane::search

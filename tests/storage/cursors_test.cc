@@ -1,0 +1,61 @@
+// The cursors that queries and repeated writes use.
+#include "common/random.h"
+#include "support.h"
+
+namespace terrane::storage {
+namespace {
+
+using CursorsTest = StoreTest;
+
+TEST_F(CursorsTest, SeekTakesTheBeginningOfAnId) {
+  Open();
+  const auto batch = store_->NewBatch();
+  batch->PutDocument(kCopy, "k", "i" + Key(1), "v");
+  ASSERT_OK(batch->Commit(Next()));
+  const auto cursor = View(kCopy)->Documents(kCopy, {});
+  cursor->Seek("k", "i");
+  EXPECT_TRUE(cursor->Valid());
+}
+
+TEST_F(CursorsTest, RetriesOfAStatementComeInKeyOrderWithinTheRange) {
+  Open();
+  const auto batch = store_->NewBatch();
+  for (uint64_t n = 0; n < 10; ++n) {
+    batch->PutRetry(kCopy, Key(n), "id", kSession, static_cast<int64_t>(n % 2), StrCat(n), true);
+    batch->PutRetry(kCopy, Key(n), "id", kSession + Key(1), 1, "other", true);
+  }
+  ASSERT_OK(batch->Commit(Next()));
+  const auto read = [&](const KeyRange& range) {
+    std::string records;
+    for (auto one = View(kCopy)->RetriesOf(kCopy, kSession, 1, range); one->Valid(); one->Next())
+      records += one->record();
+    return records;
+  };
+  EXPECT_EQ(read({}), "13579");
+  EXPECT_EQ(read({Key(3), Key(7)}), "35");
+  EXPECT_EQ(read({Key(3), Key(3)}), "");
+}
+
+TEST_F(CursorsTest, AQueryFillsTheCacheAndLargeScansLeaveHotBlocksInIt) {
+  Open();
+  Random random(1);
+  const auto batch = store_->NewBatch();
+  for (uint64_t n = 0; n < 20'000; ++n) batch->PutDocument(kCopy, Key(n), "id", random.Bytes(1000));
+  ASSERT_OK(batch->Commit(Next()));
+  ASSERT_OK(store_->MakeDurable());
+  const auto count = [&](uint64_t from, uint64_t to, Reach reach) {
+    int documents = 0;
+    const auto cursor = (*store_->View(kCopy, reach))->DocumentsForQuery(kCopy, {Key(from), Key(to)});
+    for (; cursor->Valid(); cursor->Next()) ++documents;
+    return documents;
+  };
+  EXPECT_EQ(count(0, 400, Reach::kMemory), 0);
+  EXPECT_EQ(count(0, 400, Reach::kDisk), 400);
+  EXPECT_EQ(count(1000, 20'000, Reach::kDisk), 19'000);
+  EXPECT_EQ(count(0, 400, Reach::kMemory), 400);
+  for (uint64_t n = 1000; n < 20'000; n += 1000) EXPECT_EQ(count(n, n + 1000, Reach::kDisk), 1000);
+  EXPECT_EQ(count(0, 400, Reach::kMemory), 400);
+}
+
+}  // namespace
+}  // namespace terrane::storage
