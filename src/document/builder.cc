@@ -5,6 +5,7 @@
 namespace terrane::document {
 
 Builder::Builder() {
+  bytes_.reserve(63);  // saves most documents two allocations
   OpenDocument(&bytes_);
 }
 
@@ -29,7 +30,9 @@ Builder& Builder::AppendElement(std::string_view element) {
 }
 
 std::string Builder::Finish() const {
-  std::string out = bytes_;
+  std::string out;
+  out.reserve(bytes_.size() + 1);
+  out = bytes_;
   CloseDocument(0, &out);
   return out;
 }

@@ -110,6 +110,7 @@ int TypeRank(Type type) {
 }
 
 int Compare(ValueView a, ValueView b) {
+  if (a.type() == Type::kInt32 && b.type() == Type::kInt32) return CompareThree(a.AsInt32(), b.AsInt32());
   if (int by_rank = CompareThree(TypeRank(a.type()), TypeRank(b.type()))) return by_rank;
   switch (a.type()) {
     case Type::kMinKey:

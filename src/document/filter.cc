@@ -44,7 +44,8 @@ std::string TypeOf(ValueView value) {
 }
 
 void SortValues(FilterNode* in) {
-  std::ranges::sort(in->values, [](const Value& a, const Value& b) { return Compare(a, b) < 0; });
+  const auto less = [](const Value& a, const Value& b) { return Compare(a, b) < 0; };
+  if (!std::ranges::is_sorted(in->values, less)) std::ranges::sort(in->values, less);
 }
 
 absl::StatusOr<NodePtr> ParseIn(std::string_view path, std::string_view op, ValueView operand) {

@@ -1,5 +1,6 @@
 #include "document/value.h"
 
+#include <array>
 #include <cmath>
 
 #include "document/bytes.h"
@@ -235,55 +236,57 @@ Value Value::MaxKey() {
 
 namespace {
 
-// Loops over fields need it inline: a returned optional goes through memory.
-[[gnu::always_inline]] inline std::optional<size_t> SizeOfValue(Type type, std::string_view rest) {
-  auto fixed = [&](size_t size) { return size <= rest.size() ? std::optional(size) : std::nullopt; };
-  auto prefixed = [&](size_t least, size_t extra) -> std::optional<size_t> {
-    if (rest.size() < 4) return std::nullopt;
-    size_t size = LoadLittle<uint32_t>(rest);
-    if (size < least || size > rest.size() || size + extra > rest.size()) return std::nullopt;
-    return size + extra;
+// A value has `fixed` bytes and, if it begins with a length, so many more.
+struct ValueShape {
+  bool is_known = false;
+  uint8_t fixed = 0;
+  bool has_length = false;
+  uint8_t least_length = 0;
+};
+constexpr std::array<ValueShape, 256> kValueShapes = [] {
+  using enum Type;
+  std::array<ValueShape, 256> shapes{};
+  const auto set = [&](std::initializer_list<Type> types, ValueShape shape) {
+    for (const Type type : types) shapes[static_cast<uint8_t>(type)] = shape;
   };
-  switch (type) {
-    case Type::kUndefined:
-    case Type::kNull:
-    case Type::kMinKey:
-    case Type::kMaxKey:
-      return 0;
-    case Type::kBool:
-      return fixed(1);
-    case Type::kInt32:
-      return fixed(4);
-    case Type::kDouble:
-    case Type::kDate:
-    case Type::kTimestamp:
-    case Type::kInt64:
-      return fixed(8);
-    case Type::kObjectId:
-      return fixed(12);
-    case Type::kDecimal128:
-      return fixed(16);
-    case Type::kString:
-    case Type::kSymbol:
-    case Type::kCode:
-      return prefixed(1, 4);
-    case Type::kDbPointer:
-      return prefixed(1, 4 + 12);
-    case Type::kBinary:
-      return prefixed(0, 5);
-    case Type::kDocument:
-    case Type::kArray:
-      return prefixed(5, 0);
-    case Type::kCodeWithScope:
-      return prefixed(14, 0);
-    case Type::kRegex: {
-      size_t pattern = rest.find('\0');
-      if (pattern == rest.npos) return std::nullopt;
-      size_t options = rest.find('\0', pattern + 1);
-      return options == rest.npos ? std::nullopt : std::optional(options + 1);
-    }
+  set({kUndefined, kNull, kMinKey, kMaxKey}, {true, 0});
+  set({kBool}, {true, 1});
+  set({kInt32}, {true, 4});
+  set({kDouble, kDate, kTimestamp, kInt64}, {true, 8});
+  set({kObjectId}, {true, 12});
+  set({kDecimal128}, {true, 16});
+  set({kString, kSymbol, kCode}, {true, 4, true, 1});
+  set({kDbPointer}, {true, 4 + 12, true, 1});
+  set({kBinary}, {true, 5, true, 0});
+  set({kDocument, kArray}, {true, 0, true, 5});
+  set({kCodeWithScope}, {true, 0, true, 14});
+  return shapes;
+}();
+
+// Greater than `rest` if the value does not fit, or its type is unknown. Scans spend much of their time here.
+[[gnu::always_inline]] inline size_t SizeOfValue(Type type, std::string_view rest) {
+  const ValueShape shape = kValueShapes[static_cast<uint8_t>(type)];
+  if (shape.has_length) {
+    const size_t length = LoadLittle<uint32_t>(rest);
+    return length < shape.least_length ? rest.npos : length + shape.fixed;
   }
-  return std::nullopt;
+  if (shape.is_known) return shape.fixed;
+  const size_t pattern = type == Type::kRegex ? rest.find('\0') : rest.npos;
+  const size_t options = pattern == rest.npos ? pattern : rest.find('\0', pattern + 1);
+  return options == rest.npos ? options : options + 1;
+}
+
+// Where the name of the first element ends. Names are too short for memchr, so this looks at eight bytes at once.
+[[gnu::always_inline]] inline size_t EndOfName(std::string_view elements) {
+  constexpr uint64_t kOnes = 0x0101010101010101;
+  size_t at = 1;
+  for (; at + sizeof(kOnes) <= elements.size(); at += sizeof(kOnes)) {
+    const auto word = LoadLittle<uint64_t>(elements, at);
+    if (const uint64_t zeros = (word - kOnes) & ~word & (kOnes << 7U); zeros != 0)
+      return at + std::countr_zero(zeros) / 8;
+  }
+  while (at < elements.size() && elements[at] != '\0') ++at;
+  return at;
 }
 
 std::string_view BytesOfElements(std::string_view bson) {
@@ -293,17 +296,16 @@ std::string_view BytesOfElements(std::string_view bson) {
 
 // Takes the first element from `rest`. False: there is none, or it is cut off.
 [[gnu::always_inline]] inline bool TakeElement(std::string_view* rest, Field* field) {
-  size_t name_end = 1;  // names are too short for memchr
-  while (name_end < rest->size() && (*rest)[name_end] != '\0') ++name_end;
+  const size_t name_end = EndOfName(*rest);
   if (name_end >= rest->size()) return false;
   const char* const begin = rest->data();
   const auto type = static_cast<Type>(static_cast<uint8_t>(*begin));
   const std::string_view after(begin + name_end + 1, rest->size() - name_end - 1);
-  const std::optional<size_t> size = SizeOfValue(type, after);
-  if (!size) return false;
+  const size_t size = SizeOfValue(type, after);
+  if (size > after.size()) return false;
   *field = {.name = {begin + 1, name_end - 1},
-            .value = ValueView(type, {after.data(), *size}),
-            .element = {begin, name_end + 1 + *size}};
+            .value = ValueView(type, {after.data(), size}),
+            .element = {begin, name_end + 1 + size}};
   rest->remove_prefix(field->element.size());
   return true;
 }
@@ -311,7 +313,8 @@ std::string_view BytesOfElements(std::string_view bson) {
 }  // namespace
 
 std::optional<size_t> ValueSize(Type type, std::string_view rest) {
-  return SizeOfValue(type, rest);
+  const size_t size = SizeOfValue(type, rest);
+  return size <= rest.size() ? std::optional(size) : std::nullopt;
 }
 
 Fields::Iterator Fields::begin() const {

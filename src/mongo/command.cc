@@ -214,6 +214,7 @@ std::string Command::Answer(absl::Status status) {
   if (status.ok()) {
     reply.Append("ok", 1.0);
   } else {
+    first_field.clear();
     reply = Object("ok", 0.0);
     AppendError(status, collection, "", &reply);
     const std::string_view label = LabelOf(status, work());

@@ -103,6 +103,7 @@ class Command {
   bool only_reads = false;            // so it is cancelled when its client goes away
   std::shared_ptr<Results> awaited;   // Cancel abandons these
   Builder reply;                      // without `ok`
+  std::string first_field;            // of the answer, before `reply`. A batch is kept apart, to be copied only once
   std::optional<std::string> labels;  // array for errorLabels; nullopt: those that fit the error
   bool close_connection = false;      // instead of an answer
 

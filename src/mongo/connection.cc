@@ -189,7 +189,8 @@ class Connection final : public frames::Loop::Watcher,
     }
     if (command.close_connection) Leave();
     if (command.request.wants_answer) {
-      output_ = MakeAnswer(command.request, static_cast<int32_t>(++answers_), command.Answer(std::move(status)));
+      const std::string answer = command.Answer(std::move(status));
+      output_ = MakeAnswer(command.request, static_cast<int32_t>(++answers_), answer, command.first_field);
     }
     // The commands of all ready connections run first, and then their answers leave. That costs less than taking turns.
     resumes_at_round_end_ = true;

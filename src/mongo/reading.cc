@@ -122,11 +122,12 @@ void AppendBatch(Command& command, std::string_view name, const Documents& docum
   const auto head = [](Type type, std::string_view field, std::string* out) {
     document::AppendElementHead(static_cast<uint8_t>(type), field, out);
   };
-  size_t bytes = command.collection.size() + 64;
+  size_t bytes = command.collection.size() + 96;
   for (const std::string& one : documents) bytes += one.size() + 10;
-  std::string cursor;
+  std::string& cursor = command.first_field;
   cursor.reserve(bytes);
-  document::OpenDocument(&cursor);
+  head(Type::kDocument, "cursor", &cursor);
+  const size_t start = document::OpenDocument(&cursor);
   head(Type::kArray, name, &cursor);
   const size_t array = document::OpenDocument(&cursor);
   for (size_t i = 0; i < documents.size(); ++i) {
@@ -142,8 +143,7 @@ void AppendBatch(Command& command, std::string_view name, const Documents& docum
     head(Type::kTimestamp, "atClusterTime", &cursor);
     cursor += SnapshotTimeOf(command).view().bytes();
   }
-  document::CloseDocument(0, &cursor);
-  command.reply.Append("cursor", ValueView(Type::kDocument, cursor));
+  document::CloseDocument(start, &cursor);
 }
 
 absl::Status CheckCursorMemory(const Budget& memory) {

@@ -9,7 +9,7 @@ constexpr size_t kElementBytes = 10;  // type and name of an element of the batc
 
 }  // namespace
 
-Results::Results(Budget* memory, CallCounter* running) : running_(running), memory_(memory) {
+Results::Results(Budget* memory, CallCounter* running) : running_(running), budget_(*memory), memory_(memory) {
   running_->Begin();
 }
 
@@ -21,7 +21,10 @@ absl::StatusOr<Results::Filled> Results::Fill(Batch* batch) {
   while (!pages_.empty() && !full()) {
     Page& page = pages_.front();
     std::string& document = *page.response.mutable_documents(page.next);
-    if (!batch->documents.empty() && batch->bytes + document.size() > batch->most_bytes) break;
+    if (!batch->documents.empty() && batch->bytes + document.size() > batch->most_bytes) {
+      bytes_ahead_ = static_cast<int64_t>(batch->most_bytes);
+      break;
+    }
     batch->bytes += document.size() + kElementBytes;
     bytes_ -= static_cast<int64_t>(document.size());
     batch->documents.push_back(std::move(document));
@@ -30,6 +33,9 @@ absl::StatusOr<Results::Filled> Results::Fill(Batch* batch) {
     pages_.pop_front();
   }
   memory_.Force(bytes_);
+  for (Page& page : pages_) {
+    if (page.taken && WantsMore()) taken.push_back(std::exchange(page.taken, nullptr));
+  }
   // A full batch waits too, so that the client learns of the end without another request.
   const Filled filled = !pages_.empty() ? Filled::kFull : running_ == nullptr ? Filled::kEnded : Filled::kWaiting;
   lock.unlock();
@@ -79,7 +85,8 @@ bool Results::Keep(v1::FindResponse* response, const std::function<void(bool)>& 
 
 void Results::WriteThen(v1::FindResponse page, std::function<void(bool)> then) {
   std::unique_lock lock(mutex_);
-  if (!Keep(&page, then)) {
+  const bool goes_on = WantsMore();
+  if (!Keep(&page, goes_on ? nullptr : then)) {
     const bool wanted = error_.ok();
     lock.unlock();
     return then(wanted);
@@ -87,6 +94,7 @@ void Results::WriteThen(v1::FindResponse page, std::function<void(bool)> then) {
   const frames::Done waiter = std::exchange(waiter_, nullptr);
   lock.unlock();
   if (waiter) waiter(absl::OkStatus());
+  if (goes_on) then(true);
 }
 
 void Results::WriteAndFinish(v1::FindResponse page, absl::Status status) {

@@ -1,5 +1,5 @@
 // The documents of a running find or aggregation that the client has not fetched yet. The statement pauses while two
-// pages wait here.
+// pages wait here. For a client that takes whole batches of 16 MiB, it prepares the next one.
 #pragma once
 
 #include <deque>
@@ -57,15 +57,19 @@ class Results final : public proxy::FindStream {
  private:
   struct Page {
     v1::FindResponse response;
-    std::function<void(bool)> taken;  // null for the last page
+    std::function<void(bool)> taken;  // null: the statement does not wait for it
     int next = 0;                     // the first document that is still here; there is at least one
   };
   // REQUIRES: mutex_. Returns false if the page is not needed.
   bool Keep(v1::FindResponse* response, const std::function<void(bool)>& taken);
+  // REQUIRES: mutex_.
+  bool WantsMore() const { return bytes_ < bytes_ahead_ && budget_.used() < budget_.limit() / 4; }
 
   frames::Call call_{std::nullopt};
   std::mutex mutex_;
   CallCounter* running_;  // null: the statement has finished
+  const Budget& budget_;
+  int64_t bytes_ahead_ = 0;
   Budget::Share memory_;
   std::deque<Page> pages_;
   int64_t bytes_ = 0;     // of pages_

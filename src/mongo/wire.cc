@@ -141,8 +141,8 @@ absl::StatusOr<Request> ParseRequest(std::string_view message) {
   return request;
 }
 
-std::string MakeAnswer(const Request& request, int32_t id, std::string_view document) {
-  const size_t size = kHeaderBytes + (request.is_query ? 20 : 5) + document.size();
+std::string MakeAnswer(const Request& request, int32_t id, std::string_view document, std::string_view first_field) {
+  const size_t size = kHeaderBytes + (request.is_query ? 20 : 5) + first_field.size() + document.size();
   std::string message;
   message.reserve(size);
   for (const int32_t word : {static_cast<int32_t>(size), id, request.id, request.is_query ? kOpReply : kOpMsg}) {
@@ -154,7 +154,8 @@ std::string MakeAnswer(const Request& request, int32_t id, std::string_view docu
   } else {
     message.append(5, '\0');  // no flags, and a section of kind 0
   }
-  message.append(document);
+  AppendLittle(static_cast<int32_t>(first_field.size() + document.size()), &message);
+  message.append(first_field).append(document.substr(sizeof(int32_t)));
   return message;
 }
 

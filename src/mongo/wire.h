@@ -38,7 +38,8 @@ absl::StatusOr<size_t> MessageSize(std::string_view header);
 // Reads a whole message. An error means that the connection must be closed.
 absl::StatusOr<Request> ParseRequest(std::string_view message);
 
-// The message that answers the request with this document.
-std::string MakeAnswer(const Request& request, int32_t id, std::string_view document);
+// The message that answers the request with this document. `first_field` is an element that goes before its own.
+std::string MakeAnswer(const Request& request, int32_t id, std::string_view document,
+                       std::string_view first_field = {});
 
 }  // namespace terrane::mongo

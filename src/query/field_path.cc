@@ -5,6 +5,7 @@
 
 #include "common/status.h"
 #include "document/builder.h"
+#include "document/bytes.h"
 #include "document/expression/expression_node.h"
 #include "document/limits.h"
 
@@ -80,15 +81,20 @@ std::string WithField(std::string_view bson, std::string_view path, const std::o
     before = before.substr(0, static_cast<size_t>(field.element.data() - before.data()));
     break;
   }
-  document::Builder out;
-  out.AppendElement(before);
-  if (!path.empty()) {
-    static const std::string empty = document::Builder().Finish();
-    out.AppendDocument(name, WithField(old.type() == Type::kDocument ? old.AsDocument() : empty, path, value));
-  } else if (value) {
-    out.Append(name, *value);
+  static const std::string empty = document::Builder().Finish();
+  const std::string inner =
+      path.empty() ? "" : WithField(old.type() == Type::kDocument ? old.AsDocument() : empty, path, value);
+  const std::optional<ValueView> next = path.empty() ? value : ValueView(Type::kDocument, inner);
+  std::string out;
+  out.reserve(empty.size() + before.size() + after.size() + (next ? name.size() + 2 + next->bytes().size() : 0));
+  document::OpenDocument(&out);
+  out.append(before);
+  if (next) {
+    document::AppendElementHead(static_cast<uint8_t>(next->type()), name, &out);
+    out.append(next->bytes());
   }
-  return out.AppendElement(after).Finish();
+  document::CloseDocument(0, &out.append(after));
+  return out;
 }
 
 std::vector<ValueView> ValuesAt(std::string_view bson, std::string_view path) {

@@ -110,7 +110,7 @@ class GroupStage : public Stage {
     AccumulatorState* states = recent_.Find(group);
     if (states == nullptr) {
       TERRANE_ASSIGN_OR_RETURN(states, FindOrAdd(group));
-      recent_.Remember(group, states);
+      recent_.Remember(group, states, groups_.size());
     }
     // With many groups the states are rarely in the processor's cache. They come while the inputs are evaluated.
     constexpr size_t kCacheLine = 64;

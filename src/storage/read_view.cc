@@ -3,6 +3,7 @@
 #include "common/status.h"
 #include "storage/database.h"
 #include "storage/range_iterator.h"
+#include "storage/read_ahead.h"
 #include "storage/sampler.h"
 #include "storage/views.h"
 
@@ -82,7 +83,8 @@ class ReadViewImpl : public ReadView, public std::enable_shared_from_this<ReadVi
     Check(copy);
     std::unique_ptr<RangeIterator> iterator = Iterate(Family::kDocuments, DocumentRange(copy, range), false);
     iterator->SpareCacheIfLarge();
-    return MakeDocumentCursor(copy, std::move(iterator), shared_from_this());
+    std::unique_ptr<DocumentCursor> cursor = MakeDocumentCursor(copy, std::move(iterator), shared_from_this());
+    return reach_ == Reach::kDisk ? ReadAhead(std::move(cursor)) : std::move(cursor);
   }
 
   std::unique_ptr<DocumentCursor> DocumentsBackward(CopyId copy, const KeyRange& range) const override {

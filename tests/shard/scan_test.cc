@@ -106,7 +106,7 @@ TEST_F(ScanTest, OnlyAShortSearchEndsOnAThreadThatMustNotBlock) {
   v1::ShardScanResponse page;
   InsertKey("a");
   EXPECT_TRUE(Read(&ReadPath::Scan, request, &page, call).ok());
-  for (int i = 0; i < 70; ++i) InsertKey(StrCat("b", i));
+  for (int i = 0; i < 110; ++i) InsertKey(StrCat("b", i));
   page.Clear();
   EXPECT_TRUE(absl::IsAborted(Read(&ReadPath::Scan, request, &page, call)));
 }

@@ -36,7 +36,23 @@ TEST_F(CursorsTest, RetriesOfAStatementComeInKeyOrderWithinTheRange) {
   EXPECT_EQ(read({Key(3), Key(3)}), "");
 }
 
+TEST_F(CursorsTest, ALongQueryGivesEachDocumentAlsoAfterSeeks) {
+  Open();
+  const auto document = [](uint64_t n) { return std::string(n % 2000, 'x') + Key(n); };
+  const auto batch = store_->NewBatch();
+  for (uint64_t n = 0; n < 20'000; ++n) batch->PutDocument(kCopy, Key(n), "id", document(n));
+  ASSERT_OK(batch->Commit(Next()));
+  const auto cursor = View(kCopy)->DocumentsForQuery(kCopy, {});
+  for (uint64_t n = 0; n < 20'000; ++n) {
+    ASSERT_TRUE(cursor->Valid() && cursor->shard_key() == Key(n) && cursor->document() == document(n)) << n;
+    n % 7000 == 0 ? cursor->SeekAfter(cursor->shard_key(), cursor->id()) : cursor->Next();
+  }
+  EXPECT_FALSE(cursor->Valid());
+  ASSERT_OK(cursor->status());
+}
+
 TEST_F(CursorsTest, AQueryFillsTheCacheAndLargeScansLeaveHotBlocksInIt) {
+  options_.block_cache_bytes = 8 << 20;  // of 16 parts, none of which must get too many hot blocks by chance
   Open();
   Random random(1);
   const auto batch = store_->NewBatch();
@@ -49,12 +65,12 @@ TEST_F(CursorsTest, AQueryFillsTheCacheAndLargeScansLeaveHotBlocksInIt) {
     for (; cursor->Valid(); cursor->Next()) ++documents;
     return documents;
   };
-  EXPECT_EQ(count(0, 400, Reach::kMemory), 0);
-  EXPECT_EQ(count(0, 400, Reach::kDisk), 400);
+  EXPECT_EQ(count(0, 200, Reach::kMemory), 0);
+  EXPECT_EQ(count(0, 200, Reach::kDisk), 200);
   EXPECT_EQ(count(1000, 20'000, Reach::kDisk), 19'000);
-  EXPECT_EQ(count(0, 400, Reach::kMemory), 400);
-  for (uint64_t n = 1000; n < 20'000; n += 1000) EXPECT_EQ(count(n, n + 1000, Reach::kDisk), 1000);
-  EXPECT_EQ(count(0, 400, Reach::kMemory), 400);
+  EXPECT_EQ(count(0, 200, Reach::kMemory), 200);
+  for (uint64_t n = 2000; n < 20'000; n += 3000) EXPECT_EQ(count(n, n + 3000, Reach::kDisk), 3000);
+  EXPECT_EQ(count(0, 200, Reach::kMemory), 200);
 }
 
 }  // namespace

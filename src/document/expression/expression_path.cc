@@ -7,39 +7,13 @@
 namespace terrane::document::expression {
 namespace {
 
-// Like FindDirect, but faster for the frequent types: simple expressions spend most of their time here.
-Operand FindName(std::string_view bson, std::string_view name) {
-  const char* at = bson.data() + std::min<size_t>(4, bson.size());
-  const char* const end = bson.data() + bson.size();
-  while (at < end && *at != '\0') {
-    const Type type = static_cast<Type>(static_cast<uint8_t>(*at));
-    const char* const begin = ++at;
-    while (at < end && *at != '\0') ++at;
-    if (at == end) break;
-    const std::string_view found(begin, static_cast<size_t>(at - begin));
-    const std::string_view rest(at + 1, static_cast<size_t>(end - at) - 1);
-    std::optional<size_t> size;
-    if (type == Type::kInt32) {
-      size = 4;
-    } else if (type == Type::kDouble || type == Type::kInt64 || type == Type::kDate) {
-      size = 8;
-    } else {
-      size = ValueSize(type, rest);
-    }
-    if (!size || *size > rest.size()) break;
-    if (found == name) return ValueView(type, rest.substr(0, *size));
-    at = rest.data() + *size;
-  }
-  return std::nullopt;
-}
-
 // The value at the rest of the path, from its component i on. In an array, the rest applies to each element that is a
 // document, and the result is an array of what was found.
 Result Walk(const ExpressionNode& node, Evaluation* evaluation, ValueView value, size_t i) {
   for (; i < node.names.size(); ++i) {
     if (value.type() == Type::kArray) break;
     if (value.type() != Type::kDocument) return Operand();
-    const Operand next = FindName(value.AsDocument(), node.names[i]);
+    const Operand next = FindDirect(value.AsDocument(), node.names[i]);
     if (!next) return Operand();
     value = *next;
   }
@@ -58,7 +32,7 @@ Result EvaluatePath(const ExpressionNode& node, Evaluation* evaluation) {
 }
 
 Result EvaluateField(const ExpressionNode& node, Evaluation* evaluation) {
-  return FindName(evaluation->document(), node.names[0]);
+  return FindDirect(evaluation->document(), node.names[0]);
 }
 
 Result EvaluateVariable(const ExpressionNode& node, Evaluation* evaluation) {

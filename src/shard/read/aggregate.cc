@@ -97,6 +97,7 @@ class PipelinePage {
     query.keeps_failures = needs_.matches.has_expressions;
     query.limit = needs_.limit;
     if (needs_.streams) query.page_bytes = kUsualPageBytes;
+    if (!needs_.streams) wanted->most_read_bytes = INT64_MAX;  // each page sends all its groups
     const bool of_elements = needs_.ignores_order && !wanted->options->distinct().empty();
     query.distinct = of_elements ? wanted->options->distinct() : needs_.distinct;
     // Groups come in the order of their first documents. Only drivers do not know that.

@@ -14,11 +14,9 @@ namespace v1 = terrane::v1;
 
 namespace {
 
-// A page ends after reading this much, even if it has found little. So other requests get their turn.
-constexpr int64_t kMostPageReadBytes = int64_t{64} << 20;
 // A longer search goes to a worker, so that it does not delay the other requests of its thread.
-constexpr int64_t kFewSearchRows = 64;
-constexpr int64_t kFewSearchSteps = 160;
+constexpr int64_t kFewSearchRows = 104;  // a driver's first batch
+constexpr int64_t kFewSearchSteps = 512;
 constexpr int64_t kFewSearchBytes = int64_t{256} << 10;
 
 bool PlanAlike(const search::Schema& a, const search::Schema& b) {
@@ -120,7 +118,7 @@ absl::StatusOr<std::string_view> ShardSearch::Document() {
 }
 
 bool ShardSearch::IsOver() const {
-  return is_full_ || (request_.in_pages && (time_.over() || read_bytes_ >= kMostPageReadBytes));
+  return is_full_ || (request_.in_pages && (time_.over() || read_bytes_ >= request_.most_read_bytes));
 }
 
 absl::StatusOr<search::Step> ShardSearch::Take(search::Operator& from) {

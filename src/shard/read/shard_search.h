@@ -42,6 +42,8 @@ struct SearchRequest {
   std::optional<uint64_t> index_changes;  // for IndexesIn
   bool by_copy = false;                   // the ranges need not come in key order
   bool in_pages = true;                   // false: it continues until the deadline of the call
+  // A page ends after reading this much, even if it has found little. So other requests get their turn.
+  int64_t most_read_bytes = int64_t{64} << 20;
 
   // Sets `after` from a resume key, unless that is empty.
   absl::Status Resume(std::string_view resume);
@@ -58,7 +60,7 @@ class ShardSearch {
   static absl::StatusOr<std::unique_ptr<ShardSearch>> Open(const Core& core, const CallState& call,
                                                            SearchRequest request);
 
-  // Moves to the next match. False: the page has ended. That also happens after a second or 64 MiB.
+  // Moves to the next match. False: the page has ended. That also happens after a second or `most_read_bytes`.
   absl::StatusOr<bool> Next();
   // The match is the last one that the caller wants in this page. Call Next again all the same.
   void EndPage() { is_full_ = true; }

@@ -148,7 +148,7 @@ constexpr size_t kSmallBytes = 16 << 10;
 template <typename Request>
 bool MayBeShort(const Request& request) {
   constexpr int kFewRanges = 8;
-  constexpr int kFewDocuments = 60;
+  constexpr int kFewDocuments = 102;
   constexpr size_t kShortFilter = 1024;
   return (!request.filter().empty() || (request.limit() > 0 && request.limit() <= kFewDocuments)) &&
          request.filter().size() <= kShortFilter && request.skip() <= kFewDocuments &&
