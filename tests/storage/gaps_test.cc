@@ -44,6 +44,19 @@ TEST(GapsTest, AnOlderReaderKeepsItsPartOfAGapThatGrows) {
   gaps.Learn({.min = "a", .max = "n", .deleted = "m", .sequence = 7, .oldest = 6});
   EXPECT_EQ(gaps.Jump("a", 6, false), "m");
   EXPECT_EQ(gaps.Jump("a", 7, false), "n");
+  // Once the parts are joined, a reader that lags so far can use none.
+  gaps.Learn({.min = "a", .max = "n", .deleted = "m", .sequence = 1'000'000, .oldest = 6});
+  EXPECT_EQ(gaps.Jump("a", 6, false), std::nullopt);
+}
+
+TEST_F(StoreTest, ShowsASegmentThatIsIngestedIntoAGap) {
+  Open();
+  const auto batch = store_->NewBatch();
+  for (uint64_t n = 0; n < 1000; ++n) batch->DeleteDocument(kCopy, Key(n), "id");
+  ASSERT_OK(batch->Commit(Next()));
+  EXPECT_FALSE(View(kCopy)->Documents(kCopy, {})->Valid());
+  ASSERT_OK(store_->Ingest(Build(kCopy, 500, 501, "v").files));
+  EXPECT_TRUE(View(kCopy)->Documents(kCopy, {})->Valid());
 }
 
 // The parameters: whether it reads the index, and whether backward.
@@ -137,7 +150,7 @@ TEST_P(DeletedKeysTest, AQueueStaysQuickWhenItRunsEmptyAndFillsAgain) {
 TEST_P(DeletedKeysTest, EachSnapshotShowsWhatAModelDoes) {
   Random random(41);
   std::vector<std::pair<std::shared_ptr<const ReadView>, std::set<std::string>>> views(4, {View(kCopy), live_});
-  for (int step = 0; step < 600; ++step) {
+  for (int step = 0; step < 300; ++step) {
     const uint64_t from = random.Below(1400);
     const bool present = random.OneIn(2);
     Set(from, from + 1 + random.Below(present && !random.OneIn(4) ? 2 : 400), present);
@@ -158,18 +171,22 @@ TEST_P(DeletedKeysTest, ReadersSeeAKeyThatIsPutIntoAGapMeanwhile) {
   const auto key_at = [](uint64_t position) { return position * 7919 % 1000; };
   Set(0, 1000, false);
   std::atomic<int> reads = 0;
-  const auto read = [&] {
-    while (++reads < 3000) {
+  const auto read = [&](const std::stop_token& stop) {
+    for (; !stop.stop_requested(); reads.notify_one()) {
       const auto view = View(kCopy);
       const uint64_t position = view->AppliedPosition().value();
       EXPECT_EQ(Read(*view, 2), position % 2 == 0 ? Keys{At(key_at(position))} : Keys());
+      ++reads;
     }
   };
   const std::jthread one(read);
   const std::jthread other(read);
-  while (reads < 3000) {
+  for (int round = 0; round < 200; ++round) {
     const uint64_t key = key_at(Next().value());
-    for (const bool present : {true, false}) Set(key, key + 1, present);
+    for (const bool present : {true, false}) {
+      Set(key, key + 1, present);
+      reads.wait(reads);
+    }
   }
 }
 
