@@ -57,6 +57,7 @@ TEST_F(StoreTest, ShowsASegmentThatIsIngestedIntoAGap) {
   EXPECT_FALSE(View(kCopy)->Documents(kCopy, {})->Valid());
   ASSERT_OK(store_->Ingest(Build(kCopy, 500, 501, "v").files));
   EXPECT_TRUE(View(kCopy)->Documents(kCopy, {})->Valid());
+  EXPECT_TRUE(View(kCopy)->Documents(kCopy, {})->Valid());  // with the gap that the read before has found
 }
 
 // The parameters: whether it reads the index, and whether backward.
