@@ -199,7 +199,9 @@ std::vector<SharedScan> ScansOfIndex(const Index& index, const Conditions& condi
     auto scan = std::make_shared<Scan>(Scan{.index = &index, .parts = index.key->parts()});
     scan->exact = IsExact(*scan, conditions, SetBounds(conditions, choice, scan.get(), &choices), partial);
     scan->tight = IsTight(*scan);
-    scan->helps = scan->bounds[0].narrows() || filter || index.key->sparse();
+    // $exists allows all values of the first field, but the scan can still jump to the bounds of the others.
+    const bool jumps = scan->bounds[0].present && std::ranges::any_of(scan->bounds, &Bounds::narrows);
+    scan->helps = scan->bounds[0].narrows() || jumps || filter || index.key->sparse();
     bool has_entries = forced || !index.key->sparse();
     for (size_t i = 0; i < scan->parts.size(); ++i) {
       scan->stored.push_back(StoredValues(*scan, i));
