@@ -20,6 +20,7 @@ CONDITIONS = {
     "tags": {"equal": 8, "$in": 4, "$all": 3, "$size": 1, "$ne": 1}, "items.sku": {"equal": 4, "$in": 2, "$elemMatch": 3}}
 LABELS = ["customer", "status", "address.city", "archived", "coupon"]
 SORTED = ["created", "total", "email", "_id"]
+OPTIONAL = "coupon"
 ARRAYS = ["tags", "items.sku"]
 PARTIAL: list[Document] = [{"archived": False}, {"status": "new"}, {"total": {"$gte": 1000}}]
 
@@ -74,7 +75,7 @@ class Shop:
         paths += [draw.choice(more) for more, share in ((LABELS, 0.3), (SORTED, 0.5), (["_id"], 0.25)) if self._chance(share)]
         key = {path: -1 if path in SORTED and self._chance(0.4) else 1 for path in paths}
         index: Document = {"key": key, "name": "_".join(f"{path}_{direction}" for path, direction in key.items())}
-        if paths[0] == "coupon" and self._chance(0.5):
+        if paths[0] == OPTIONAL and self._chance(0.5):
             index["sparse"] = True
         elif self._chance(0.1):
             index["partialFilterExpression"] = draw.choice(PARTIAL)
@@ -128,7 +129,7 @@ class Shop:
 
     def _after(self, sort: Document) -> Document:
         """The next page, by the last document of the previous one."""
-        last, paths = self._random.choice(self.documents), [path for path in sort if path != "coupon"]
+        last, paths = self._random.choice(self.documents), [path for path in sort if path != OPTIONAL]
         return {"$or": [{**{equal: values_at(last, equal)[0] for equal in paths[:number]},
                          path: {"$gt" if sort[path] > 0 else "$lt": values_at(last, path)[0]}} for number, path in enumerate(paths)]}
 

@@ -1,17 +1,19 @@
 """Compares the answers of ordinary queries, and how many keys and documents `explain` says that they read."""
 import json
 from collections import defaultdict
+from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 import bson
 import pymongo
+from bson.raw_bson import DEFAULT_RAW_BSON_OPTIONS
 
 from connection import ServerFailure
-from generate_work import ORDERS, Query, Shop, values_at
+from generate_work import OPTIONAL, ORDERS, Query, Shop
 from servers import mongodb_uri, terrane_uri
-from values import Document, fields_within
+from values import Document
 
 QUERIES_OF_A_SHOP = 200
 NEEDED_SHARE = 0.99
@@ -29,16 +31,24 @@ def is_within(ours: int, theirs: int) -> bool:
     return ours <= 2 * theirs + 100
 
 
-def work_in(explained: Document) -> Work:
+def stages_in(plan: Document) -> Iterator[Document]:
+    yield plan
+    only = [plan[name] for name in ("winningPlan", "queryPlan", "inputStage") if name in plan]
+    for inner in [*only, *plan.get("shards", []), *plan.get("inputStages", [])]:
+        yield from stages_in(inner)
+
+
+def work_of(database: Any, query: Query) -> Work:
     def read(stats: Document) -> int:
         return int(stats["totalKeysExamined"] + stats["totalDocsExamined"])
 
     def named(wanted: str) -> list[str]:
-        return list(dict.fromkeys(value for name, value in fields_within(chosen) if name == wanted))
+        return list(dict.fromkeys(stage[wanted] for stage in stages if wanted in stage))
 
+    # Decoded only where needed: MongoDB's bounds have dates that Python lacks.
+    explained = database.command("explain", query.command, verbosity="allPlansExecution", codec_options=DEFAULT_RAW_BSON_OPTIONS)
     search = explained if "executionStats" in explained else explained["stages"][0]["$cursor"]
-    stats, winner = search["executionStats"], search["queryPlanner"]["winningPlan"]
-    chosen = [shard["winningPlan"] for shard in winner["shards"]] if "shards" in winner else winner
+    stats, stages = search["executionStats"], list(stages_in(search["queryPlanner"]))
     tried = stats.get("allPlansExecution", [])
     if tried and "allPlans" in tried[0]:
         rejected = [plan for shard in tried for plan in shard["allPlans"]]
@@ -47,20 +57,20 @@ def work_in(explained: Document) -> Work:
     return Work(read(stats), sum(map(read, rejected)), named("stage"), named("indexName"))
 
 
-def answer_of(database: Any, query: Query) -> Any:
-    """Without the orders that the query leaves open."""
+def answer_of(database: Any, query: Query, invents_null: bool) -> Any:
+    """Without the orders that the query leaves open. If MongoDB answers from an index alone, it gives null for a missing field."""
     reply = database.command(query.command)
     if "cursor" not in reply:
-        return reply["n"] if "n" in reply else sorted(map(repr, reply["values"]))
+        return reply["n"] if "n" in reply else sorted(repr(value) for value in reply["values"] if value is not None or not invents_null)
     cursor = reply["cursor"]
     documents = cursor["firstBatch"]
     while cursor["id"]:
         cursor = database.command("getMore", bson.Int64(cursor["id"]), collection=ORDERS)["cursor"]
         documents += cursor["nextBatch"]
-    # If an index covers the projection, MongoDB gives the fields in its order, and null for a missing one.
-    if "projection" in query.command:
-        documents = [{name: value for name, value in sorted(one.items()) if value is not None} for one in documents]
-    return sorted(map(bson.encode, documents)), [values_at(one, path) for path in query.sort for one in documents]
+    if invents_null and OPTIONAL in query.command.get("projection", {}):
+        documents = [{name: value for name, value in one.items() if value is not None} for one in documents]
+    order = [[one.get(name) for one in documents] for name in (path.partition(".")[0] for path in query.sort)]
+    return sorted(documents, key=lambda one: repr(one["_id"] if "_id" in one else sorted(one.items()))), order
 
 
 class Tally:
@@ -101,8 +111,8 @@ def compare_shop(shop: Shop, queries: int, databases: list[Any], tally: Tally) -
         database[ORDERS].insert_many(shop.documents, ordered=False)
     for query in (shop.query() for _ in range(queries)):
         try:
-            ours, theirs = (answer_of(database, query) for database in databases)
-            works = [work_in(database.command("explain", query.command, verbosity="allPlansExecution")) for database in databases]
+            ours, theirs = answer_of(databases[0], query, invents_null=False), answer_of(databases[1], query, invents_null=True)
+            works = [work_of(database, query) for database in databases]
         except pymongo.errors.PyMongoError as error:
             raise ServerFailure(f"{query.command} failed: {error}") from error
         tally.add(query, shop.indexes, *works)

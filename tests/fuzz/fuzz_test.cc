@@ -74,7 +74,7 @@ TEST(FuzzTest, Filters) {
       }
       const auto entries = index->EntriesOf(document);
       if (!entries.ok()) continue;
-      const search::Index known{.key = index, .array_fields = entries->arrays ? ~0U : 0};
+      const search::Index known{.key = index, .array_fields = entries->array_fields};
       for (const search::SharedScan& scan : search::ScansOfIndex(known, search::PointersTo(conditions), false)) {
         EXPECT_TRUE(Finds(*scan, *entries)) << ToCanonicalJson(bson) << "\nmatches " << ToCanonicalJson(document);
       }

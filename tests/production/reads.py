@@ -6,7 +6,6 @@ import sys
 from typing import Any
 
 import pymongo
-from pymongo.errors import OperationFailure
 
 from nodes_of_test import Node, driver
 from rights import expect_code
@@ -55,11 +54,7 @@ def sorts_more_than_fits_into_memory(site: Site) -> None:
                    goods.aggregate([{"$sort": {"x": 1}}])):
         assert [document["x"] for document in cursor] == list(range(12_000))
     assert list(goods.aggregate([{"$group": {"_id": "$text"}}, {"$count": "n"}])) == [{"n": 12_000}]
-    try:
-        ids(goods.find(allow_disk_use=False).sort("x"))
-        raise AssertionError("120 MB were sorted without the disk")
-    except OperationFailure as error:
-        assert "allowDiskUse" in str(error), error
+    expect_code(146, lambda: ids(goods.find(allow_disk_use=False).sort("x")))
 
 
 def reads_only_what_indexes_name(site: Site) -> None:
@@ -79,7 +74,8 @@ def reads_only_what_indexes_name(site: Site) -> None:
         orders.create_index([("tenant", 1), ("user", 1)], unique=True)
         orders.create_index("total")
         orders.create_index("code")
-        orders.insert_many({"_id": n, "tenant": n % 3, "user": n // 3, "total": 10 * n, "code": f"c{n}"} for n in range(6000))
+        orders.insert_many(({"_id": n, "tenant": n % 3, "user": n // 3, "total": 10 * n, "code": f"c{n}"} for n in range(6000)),
+                           ordered=False)
         check(orders, {"tenant": 1, "user": 1500}, [4501])
         check(orders, {"tenant": 1, "total": {"$gt": 59_930}}, [5995, 5998])
         check(orders, {"$or": [{"total": 70}, {"code": "c5000"}]}, [7, 5000])
@@ -106,7 +102,7 @@ def follows_hints_like_mongodb(site: Site) -> None:
     def commands(match: Any) -> list[Any]:
         find, aggregate = {"find": "orders", "filter": match}, {"aggregate": "orders", "cursor": {}}
         return [find, {**find, "skip": 2, "limit": 3}, {**find, "sort": {"_id": -1}}, {"count": "orders", "query": match},
-                {"distinct": "orders", "key": "a", "query": match}, {**aggregate, "pipeline": [{"$match": match}]},
+                {"distinct": "orders", "key": "a", "query": match}, {**aggregate, "pipeline": [{"$match": match}, {"$sort": {"a": 1}}]},
                 {**aggregate, "pipeline": [{"$match": match}, {"$group": {"_id": 1, "n": {"$sum": 1}}}]}]
 
     def answer(shop: Any, command: Any, **hint: Any) -> Any:
@@ -136,13 +132,13 @@ def cursors_continue_while_chunks_split_and_move(site: Site) -> None:
     orders.create_index("rank")
     orders.create_index([("kind", 1), ("rank", -1)])
     orders.create_index("tags")
-    documents = [{"_id": n, "rank": n * 37 % 1200, "kind": n % 3, "plain": n * 77 % 1200} for n in range(1200)]
+    documents: list[Any] = [{"_id": n, "rank": n * 37 % 1200, "kind": n % 3, "plain": n * 77 % 1200} for n in range(1200)]
     # So large that no cursor can read all of them ahead.
     orders.insert_many({**one, "tags": [one["_id"] % 5, one["_id"] % 7], "text": "." * 20_000} for one in documents)
     filters: list[tuple[Any, list[dict[str, int]]]] = [
         ({}, documents), ({"kind": {"$in": [0, 2]}}, [one for one in documents if one["kind"] != 1]),
         ({"$or": [{"rank": {"$lt": 300}}, {"tags": {"$gte": 5}}]}, [one for one in documents if one["rank"] < 300 or one["_id"] % 7 >= 5])]
-    sorts = ([], [("_id", -1)], [("rank", 1)], [("plain", -1)])
+    sorts: list[list[tuple[str, int]]] = [[], [("_id", -1)], [("rank", 1)], [("plain", -1)]]
     cursors = []
     for (match, matches), sort, (skip, limit) in itertools.product(filters, sorts, ((0, 0), (130, 333))):
         expected = ids(sorted(matches, key=lambda one: [way * one[field] for field, way in sort]))[skip:][:limit or None]

@@ -4,17 +4,6 @@
 #include "document/documents.h"
 
 namespace terrane::search {
-namespace {
-
-bool MeetsArray(std::string_view document, std::string_view path) {
-  const size_t dot = path.find('.');
-  const auto value = document::FindDirect(document, path.substr(0, dot));
-  if (!value || !value->IsContainer()) return false;
-  return value->type() == document::Type::kArray ||
-         (dot != path.npos && MeetsArray(value->AsDocument(), path.substr(dot + 1)));
-}
-
-}  // namespace
 
 Index IndexOf(std::string_view key, bool sparse, std::string_view filter) {
   auto parsed = document::IndexKey::Parse(document::Doc(key), sparse, filter.empty() ? "" : document::Doc(filter));
@@ -24,7 +13,7 @@ Index IndexOf(std::string_view key, bool sparse, std::string_view filter) {
 
 Schema SchemaOf(std::string_view shard_key, std::vector<Index> indexes) {
   uint32_t prefix = 0;
-  for (Index& index : indexes) index.prefix = ++prefix;
+  for (Index& index : indexes) index.id = index.prefix = ++prefix;
   return {document::ShardKeyPattern::Parse(document::Doc(shard_key)).value(), std::move(indexes)};
 }
 
@@ -43,11 +32,9 @@ Copy NewCopy(storage::Store* store, Schema schema, const std::vector<std::string
     batch->PutDocument(copy, shard_key, id, document);
     size.bytes += std::ssize(document);
     for (Index& index : schema.indexes) {
-      const std::vector<std::string> entries = index.key->EntriesOf(document).value().values;
-      for (const std::string& values : entries) batch->PutIndexEntry(copy, index.prefix, values, shard_key, id);
-      for (size_t i = 0; !entries.empty() && i < index.key->parts().size(); ++i) {
-        if (MeetsArray(document, index.key->parts()[i].path)) index.array_fields |= 1U << i;
-      }
+      const document::IndexKey::Entries entries = index.key->EntriesOf(document).value();
+      for (const std::string& values : entries.values) batch->PutIndexEntry(copy, index.prefix, values, shard_key, id);
+      if (!entries.values.empty()) index.array_fields |= entries.array_fields;
     }
   }
   EXPECT_TRUE(batch->Commit(Position(copy.value())).ok());

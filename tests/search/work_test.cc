@@ -74,9 +74,10 @@ TEST_F(WorkTest, Filters) {
       {R"({"total": {"$not": {"$gte": 10}}})", 10, 12, 10},
       {R"({"total": {"$type": "string"}})", 0, 0, 0},
       {R"({"total": {"$exists": false}})", 0, 0, 0},
-      {R"({"status": "done", "total": {"$gte": 500, "$lt": 510}})", 9, 10, 10},
+      {R"({"status": "done", "total": {"$gte": 500, "$lt": 510}})", 8, 10, 10},
       {R"({"status": {"$nin": ["done", "paid"]}})", 50, 55, 50},
       {R"({"status": {"$ne": "done"}, "created": {"$lt": 100}})", 11, 20, 11},
+      {R"({"status": {"$exists": true}, "created": {"$lt": 10}})", 10, 20, 10},
       {R"({"name": {"$regex": "^n123"}})", 11, 15, 11},
       {R"({"name": {"$regex": "999$"}})", 5, 5000, 5},
       {R"({"coupon": {"$exists": true}})", 20, 20, 20},
@@ -100,6 +101,7 @@ TEST_F(WorkTest, Sorts) {
       {R"({"status": {"$in": ["new", "paid"]}})", 20, 22, 20, R"({"created": -1})", 20},
       {R"({"plain": 3})", 20, 200, 200, R"({"total": 1})", 20},
       {R"({"tags": 7})", 5, 10, 10, R"({"total": 1})", 5},
+      {R"({"tags": 7})", 1, 10, 10, R"({"plain": 1})", 1},
       {R"({"tags": "all"})", 5, 5, 5, R"({"total": 1})", 5},
       {R"({"$or": [{"total": {"$gt": 3000}}, {"total": 3000, "_id": {"$gt": 9}}]})", 20, 22, 22,
        R"({"total": 1, "_id": 1})", 20},
@@ -113,7 +115,7 @@ TEST_F(WorkTest, CountsAndDistinctValues) {
          {R"({"tags": {"$in": [1, 2]}})", 20, 20, 0}},
         Query::Needs::kCount);
   Check({{"{}", 3, 6, 3}}, Query::Needs::kDistinctElements, "status");
-  Check({{"{}", 51, 102, 51}}, Query::Needs::kDistinctElements, "items.sku");
+  Check({{"{}", 50, 102, 51}}, Query::Needs::kDistinctElements, "items.sku");
   Check({{R"({"tenant": {"$gt": 1}})", 3, 6, 3}}, Query::Needs::kDistinctValues, "tenant");
 }
 
