@@ -120,6 +120,7 @@ class CollectionCopy {
       if (info.collection().name() != name_) continue;
       stored_ = info.documents();
       for (const v1::Index& own : info.collection().indexes()) {
+        if (own.name() == "_id_") continue;  // every collection of MongoDB has it
         if (std::ranges::any_of(indexes_, [&](const v1::Index& index) { return IndexesAgree(own, index); })) continue;
         result_.notes.push_back(StrCat("index ", own.name(), " is only here",
                                        own.has_expire_after_seconds() ? ", and deletes expired documents" : ""));

@@ -70,9 +70,17 @@ bool BeginsWithDocuments(std::string_view stages) {
   return first.type() == Type::kDocument && FirstField(first.AsDocument()).name == "$documents";
 }
 
+std::string AfterSort(const std::string& sort, const std::string& stages) {
+  if (sort.empty() || BeginsWithDocuments(stages)) return stages;
+  ArrayBuilder all;
+  all.Add(Builder().AppendDocument("$sort", sort));
+  for (const Field& stage : Fields(stages)) all.Add(stage.value);
+  return all.Finish();
+}
+
 Task RunStages(Command& command, const Field& report, const std::string& stages, document::Collation collation,
                const CursorOptions& options) {
-  const std::string collated = WithCollation(collation, stages);
+  const std::string collated = WithCollation(collation, AfterSort(SortOfHint(command.arguments), stages));
   Documents documents;
   if (!report.name.empty()) {
     if (command.transaction != nullptr)

@@ -14,9 +14,14 @@ int64_t NaturalDirection(std::optional<ValueView> order) {
 
 std::string ReadSort(Arguments& arguments) {
   const std::string_view sort = arguments.Document("sort");
-  const int64_t natural = NaturalDirection(arguments.Any(sort.empty() ? "hint" : "sort"));
+  if (sort.empty()) return SortOfHint(arguments);
+  const int64_t natural = NaturalDirection(arguments.Any("sort"));
   if (natural < 0) return Object("_id", -1).Finish();
   return natural > 0 ? std::string() : std::string(sort);
+}
+
+std::string SortOfHint(Arguments& arguments) {
+  return NaturalDirection(arguments.Any("hint")) < 0 ? Object("_id", -1).Finish() : std::string();
 }
 
 v1::SearchOptions ReadSearchOptions(Arguments& arguments) {

@@ -10,6 +10,8 @@ namespace terrane::mongo {
 
 // The field `sort` as BSON; empty: none. Documents are stored by key and not by age, so {$natural: -1} becomes {_id: -1}.
 std::string ReadSort(Arguments& arguments);
+// The sort that the field `hint` stands for; empty: none.
+std::string SortOfHint(Arguments& arguments);
 
 // From the field `hint`. It never fails, and the shards ignore an index that they do not know.
 v1::SearchOptions ReadSearchOptions(Arguments& arguments);

@@ -1,5 +1,7 @@
 #include "mongo/id_index.h"
 
+#include "document/index/index_key.h"
+#include "document/key_encoding.h"
 #include "mongo/admin.h"
 #include "mongo/index_specs.h"
 
@@ -40,14 +42,30 @@ Task CreateOrDropIdIndex(Command& command, bool waits) {
     TERRANE_CO_RETURN_IF_ERROR(co_await FetchIdIndex(command, &state));
   }
   if (!state || (is_needed && state != v1::Index::FAILED)) co_return absl::OkStatus();
+  co_return co_await DropIdIndex(command);
+}
+
+}  // namespace
+
+bool HasLongId(std::string_view bson) {
+  if (bson.size() < document::kMaxIndexedBytes / 4) return false;  // a key can be longer than its BSON
+  std::string key;
+  for (const Field& field : Fields(bson)) {
+    if (field.name == "_id") document::AppendKey(field.value, &key);
+    if (!field.name.starts_with("$set") || field.value.type() != Type::kDocument) continue;
+    if (const auto id = FindDirect(field.value.AsDocument(), "_id")) document::AppendKey(*id, &key);
+  }
+  return key.size() > document::kMaxIndexedBytes;
+}
+
+Task DropIdIndex(Command& command) {
   v1::DropIndexRequest request;
   v1::DropIndexResponse response;
   request.set_collection(command.collection);
   request.set_name(IdIndex().name());
-  co_return co_await CallAdmin(command, request, &response);
+  const absl::Status status = co_await CallAdmin(command, request, &response);
+  co_return absl::IsNotFound(status) || absl::IsFailedPrecondition(status) ? absl::OkStatus() : status;
 }
-
-}  // namespace
 
 Task FitIdIndex(Command& command, bool waits) {
   const absl::Status status = co_await CreateOrDropIdIndex(command, waits);

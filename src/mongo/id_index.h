@@ -10,4 +10,9 @@ namespace terrane::mongo {
 // have it. `waits`: until it is built.
 Task FitIdIndex(Command& command, bool waits = true);
 
+// An `_id` may be longer than a value of an index. Nobody has asked for this index, so it must not refuse a write: drop
+// it first. `bson` is a document to insert, or the filter or change of an upsert.
+bool HasLongId(std::string_view bson);
+Task DropIdIndex(Command& command);
+
 }  // namespace terrane::mongo

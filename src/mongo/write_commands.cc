@@ -1,10 +1,12 @@
 // insert, update, delete and findAndModify.
+#include <algorithm>
 #include <utility>
 
 #include "mongo/admin.h"
 #include "mongo/collations.h"
 #include "mongo/commands.h"
 #include "mongo/find_options.h"
+#include "mongo/id_index.h"
 #include "mongo/variables.h"
 #include "mongo/writing.h"
 
@@ -82,6 +84,12 @@ absl::Status ReadDelete(std::string_view bson, Variables& variables, v1::BulkOpe
   return statement.Finish();
 }
 
+bool MayInsertLongId(const v1::BulkOperation& one) {
+  if (one.update().upsert()) return HasLongId(one.update().filter()) || HasLongId(one.update().update());
+  if (one.replace().upsert()) return HasLongId(one.replace().filter()) || HasLongId(one.replace().replacement());
+  return HasLongId(one.insert());
+}
+
 Task WriteStatements(Command& command, std::string_view field,
                      absl::Status (*read)(std::string_view, Variables&, v1::BulkOperation*)) {
   command.ReadCollection();
@@ -92,6 +100,7 @@ Task WriteStatements(Command& command, std::string_view field,
   WriteTally tally(command.collection, command.arguments.Flag("ordered", true) || command.transaction != nullptr);
   command.arguments.Ignore({"bypassDocumentValidation", "bypassEmptyTsReplacement"});
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
+  if (std::ranges::any_of(statements, MayInsertLongId)) TERRANE_CO_RETURN_IF_ERROR(co_await DropIdIndex(command));
   TERRANE_CO_RETURN_IF_ERROR(co_await RunWrites(command, statements, &tally));
   if (command.transaction != nullptr && tally.stopped()) command.transaction->Fail(tally.first_error());
   tally.AppendTo(command.name == "update", &command.reply);
@@ -145,6 +154,9 @@ Task FindAndModify(Command& command) {
   v1::FindAndModifyRequest request;
   v1::FindAndModifyResponse response;
   TERRANE_CO_RETURN_IF_ERROR(ReadFindAndModify(command, &request));
+  if (request.upsert() &&
+      (HasLongId(request.filter()) || HasLongId(request.update()) || HasLongId(request.replacement())))
+    TERRANE_CO_RETURN_IF_ERROR(co_await DropIdIndex(command));
   const IfMissing if_missing = request.upsert() ? IfMissing::kCreate : IfMissing::kFail;
   absl::Status status;
   std::shared_ptr<const proxy::OpenCollection> collection;

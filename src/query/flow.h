@@ -44,7 +44,7 @@ struct SortedRead {
   std::string filter;
   bool keeps_failures = false;  // also the documents for which $expr fails
   int64_t now_ms = 0;
-  std::string sort;
+  std::string sort;  // empty: by the hinted index
   int64_t skip = 0;
   int64_t limit = 0;       // 0: none
   std::string projection;  // empty: whole documents
@@ -63,6 +63,8 @@ class FlowHost {
   virtual std::unique_ptr<Source> ReadSorted(const std::string& /*collection*/, const SortedRead& /*read*/) {
     return nullptr;
   }
+  // Whether the documents should come in the order of a hinted index.
+  virtual bool HasHintedOrder(const std::string& /*collection*/) const { return false; }
   // For explain: what runs here after the last Read or ReadSorted.
   virtual void NoteMerge(const std::string& /*collection*/, const Pipeline& /*merge*/) {}
   // Asked now and then. True: Pull returns kWaiting soon, so that the thread can do other work.

@@ -54,12 +54,14 @@ std::unique_ptr<Source> OpenOnShards(const Pipeline& pipeline, const std::string
   const std::span<const Step> steps = pipeline.steps();
   FirstMatches matches = FirstMatchesOf(pipeline);
   const Sort* const sort = matches.steps < steps.size() ? steps[matches.steps].As<Sort>() : nullptr;
-  if (sort == nullptr || !pipeline.collation().is_simple()) return OpenInKeyOrder(pipeline, collection, state);
+  const bool wants_order = sort != nullptr || (state->host->HasHintedOrder(collection) &&
+                                               !NeedsOf(pipeline.SplitForShards().shard).ignores_order);
+  if (!wants_order || !pipeline.collation().is_simple()) return OpenInKeyOrder(pipeline, collection, state);
   SortedRead read{.filter = std::move(matches.filter),
                   .keeps_failures = matches.has_expressions,
                   .now_ms = pipeline.now_ms(),
-                  .sort = sort->order.ToBson()};
-  std::span<const Step> later = steps.subspan(matches.steps + 1);
+                  .sort = sort != nullptr ? sort->order.ToBson() : ""};
+  std::span<const Step> later = steps.subspan(matches.steps + (sort != nullptr ? 1 : 0));
   if (!matches.has_expressions && !later.empty() && later[0].As<Skip>() != nullptr) {
     read.skip = later[0].As<Skip>()->count;
     later = later.subspan(1);

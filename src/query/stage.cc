@@ -89,7 +89,8 @@ class RefusingStage : public Stage {
 absl::Status RunState::CheckMemory(std::string_view label) const {
   if (memory_bytes <= max_memory_bytes) return absl::OkStatus();
   return MakeStatus(absl::StatusCode::kResourceExhausted, label, ": the pipeline needs more memory than its limit of ",
-                    max_memory_bytes, " bytes; filter or limit the documents before this stage");
+                    max_memory_bytes, " bytes; filter or limit the documents before this stage",
+                    spill == nullptr ? ", or allow temporary files (allowDiskUse, --allow-disk-use)" : "");
 }
 
 bool RunState::ShouldSpill(int64_t held) const {

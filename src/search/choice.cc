@@ -63,7 +63,8 @@ class Choice final : public Search {
   Step Choose() {
     int64_t least = Trial::kHopeless;
     for (const auto& trial : trials_) {
-      const int64_t cost = std::max(trial->Cost(size_ ? &**size_ : nullptr), kNegligibleCost);
+      const int64_t cost =
+          std::max(trial->Cost(size_ ? &**size_ : nullptr), ScaledToLimit(kNegligibleCost, plans_->query));
       if (cost >= least) continue;
       least = cost;
       current_ = trial.get();
@@ -71,7 +72,9 @@ class Choice final : public Search {
     if (least == Trial::kHopeless) return Step::kStuck;
     const Plan& plan = current_->plan();
     steps_left_ = 0;
-    if (!size_ && least > kNegligibleCost && (!plan.helps || plan.sorts))
+    // However small the limit is, only the size says what a sort of all documents costs.
+    const bool sorts_all_documents = !plan.helps && plan.sorts && plan.sorted_parts == 0;
+    if (!size_ && (sorts_all_documents || (least > kNegligibleCost && (!plan.helps || plan.sorts))))
       return size_.emplace(source_.size()).ok() ? Step::kBusy : Step::kFailed;
     if (current_->has_ended()) winner_ = current_;
     steps_left_ = kStepsOfTurn;

@@ -100,7 +100,7 @@ int64_t Trial::Cost(const CopySize* size) const {
   } else if (!has_ended_) {
     cost = std::max(cost, std::min(whole, std::max(cost, kScanCost) * wanted_ / (found + 1)));
   }
-  return cost + (plan_.sorted_parts == 0 ? kWholeScanCost : 0);
+  return cost + (plan_.sorted_parts == 0 ? ScaledToLimit(kWholeScanCost, context_.plans.query) : 0);
 }
 
 Step Trial::Next(Row* row) {

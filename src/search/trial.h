@@ -10,6 +10,12 @@
 
 namespace terrane::search {
 
+// A cost that would not matter beside a page does matter beside a single match.
+inline int64_t ScaledToLimit(int64_t cost, const Query& query) {
+  constexpr int64_t kUsualMatches = 10;
+  return query.limit > 0 && query.limit < kUsualMatches ? cost * query.limit / kUsualMatches : cost;
+}
+
 class Trial {
  public:
   static constexpr int64_t kHopeless = std::numeric_limits<int64_t>::max();

@@ -273,6 +273,13 @@ TEST_F(FormatTest, OpensAClusterOfLevel12WithItsIndexAndItsPausedMove) {
   EXPECT_EQ(client_->Count(kIndexedCollection, filter).value(), 1);
 }
 
+TEST_F(FormatTest, OpensAClusterOfLevel13AndKnowsTheArraysOfItsIndex) {
+  ASSERT_NO_FATAL_FAILURE(OpenAndContinue(kArrayFieldsFixture));
+  // Only an array can match both conditions.
+  const auto filter = document::DocumentFromJson(R"({"n": {"$gt": -2, "$lt": -2}})", document::JsonMode::kQuery);
+  EXPECT_EQ(client_->Count(kIndexedCollection, filter.value()).value(), 1);
+}
+
 TEST_F(FormatTest, AClusterFileOfANewerFormatIsRefusedByName) {
   const auto unpacked = UnpackFormatFixture();
   ASSERT_TRUE(unpacked.ok()) << unpacked.status();
@@ -399,11 +406,12 @@ class MakeFormatTest : public FormatTest {
   void IndexAndPauseAMove() {
     std::vector<std::string> documents(600);
     for (int n = 0; n < 600; ++n) documents[n] = Order(StrCat(n), n);
+    documents[0] = document::DocumentFromJson(R"({"_id": "0", "n": [-1, -3]})", document::JsonMode::kQuery).value();
     ASSERT_TRUE(client_->Insert(kIndexedCollection, documents).ok());
     ASSERT_EQ(client_->Count(kIndexedCollection).value(), 600);
     v1::CreateIndexRequest index;
     index.set_collection(kIndexedCollection);
-    index.mutable_index()->set_key(R"({"n": 1})");
+    index.mutable_index()->set_key(R"({"n": 1, "k": 1})");
     ASSERT_TRUE(client_->CreateIndex(index).ok());
     ASSERT_TRUE(testing::Await([&] {
       return client_->ListIndexes(kIndexedCollection).value().indexes(0).index().state() == v1::Index::READY;

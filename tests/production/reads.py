@@ -1,4 +1,5 @@
 """A driver's queries read little, follow hints, and return each document once."""
+import collections
 import itertools
 import os
 import random
@@ -55,6 +56,8 @@ def sorts_more_than_fits_into_memory(site: Site) -> None:
         assert [document["x"] for document in cursor] == list(range(12_000))
     assert list(goods.aggregate([{"$group": {"_id": "$text"}}, {"$count": "n"}])) == [{"n": 12_000}]
     expect_code(146, lambda: ids(goods.find(allow_disk_use=False).sort("x")))
+    refusal = goods.database.command("find", "goods", sort={"x": 1}, allowDiskUse=False, check=False)
+    assert "allowDiskUse" in refusal["errmsg"], refusal
 
 
 def reads_only_what_indexes_name(site: Site) -> None:
@@ -103,6 +106,7 @@ def follows_hints_like_mongodb(site: Site) -> None:
         find, aggregate = {"find": "orders", "filter": match}, {"aggregate": "orders", "cursor": {}}
         return [find, {**find, "skip": 2, "limit": 3}, {**find, "sort": {"_id": -1}}, {"count": "orders", "query": match},
                 {"distinct": "orders", "key": "a", "query": match}, {**aggregate, "pipeline": [{"$match": match}, {"$sort": {"a": 1}}]},
+                {**aggregate, "pipeline": [{"$match": match}, {"$skip": 1}, {"$limit": 5}, {"$project": {"b": 0}}]},
                 {**aggregate, "pipeline": [{"$match": match}, {"$group": {"_id": 1, "n": {"$sum": 1}}}]}]
 
     def answer(shop: Any, command: Any, **hint: Any) -> Any:
@@ -165,3 +169,15 @@ def finds_one_while_a_later_shard_is_down(site: Site) -> None:
         assert ids(orders.find({"kind": 7}, skip=2, limit=3)) == [27, 37, 47]
         # The first match is on the shard that is down, so that of a later chunk is no answer.
         expect_code(50, lambda: orders.find_one({"plain": {"$gte": 150}}, max_time_ms=500))
+
+
+def samples_chunks_by_their_sizes(site: Site) -> None:
+    _, orders = interleaved(site, "_id", range(1000, 8000, 1000))
+    orders.insert_many({"_id": number, "text": "." * 600} for number in range(20_000))
+    pipeline = [{"$sample": {"size": 10}}]
+    samples = [ids(orders.aggregate(pipeline)) for _ in range(400)]
+    assert all(len(set(sample)) == 10 for sample in samples)
+    thousands = collections.Counter(number // 1000 for sample in samples for number in sample)
+    assert all(100 < thousands[part] < 300 for part in range(20)), thousands  # seven standard deviations
+    plan = str(orders.database.command("explain", {"aggregate": "orders", "pipeline": pipeline, "cursor": {}}))
+    assert "SAMPLE" in plan and "COLLSCAN" not in plan, plan

@@ -72,6 +72,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "ReadsOnlyWhatIndexesName": reads.reads_only_what_indexes_name,
     "FollowsHintsLikeMongodb": reads.follows_hints_like_mongodb,
     "CursorsContinueWhileChunksSplitAndMove": reads.cursors_continue_while_chunks_split_and_move,
+    "SamplesChunksByTheirSizes": reads.samples_chunks_by_their_sizes,
     "FindsOneWhileALaterShardIsDown": reads.finds_one_while_a_later_shard_is_down,
     "WritesFollowHints": searching_writes.writes_follow_hints,
     "ChangesEachMatchOnceWithoutTheShardKey": searching_writes.changes_each_match_once_without_the_shard_key,

@@ -146,6 +146,14 @@ def sharded_collections_get_an_index_on_id(site: Site) -> None:
 
     admin("shardCollection", "shop.wide", key={"tenant": 1})
     shop.wide.create_indexes([IndexModel(f"f{number}") for number in range(64)])
-    shop.long.insert_one({"_id": "x" * 20_000, "tenant": 1})
+    long = {"_id": "x" * 20_000, "tenant": 1}
+    for write in (lambda: shop.late.insert_one(long), lambda: shop.late.update_one(long, ADD, upsert=True),
+                  lambda: shop.late.find_one_and_replace({"tenant": 1}, long, upsert=True)):
+        admin("shardCollection", "shop.late", key={"tenant": 1})
+        assert stored("late")
+        write()
+        assert shop.late.count_documents({"_id": {"$gt": "x"}}) == 1 and not stored("late")
+        shop.late.drop()
+    shop.long.insert_one(long)
     admin("shardCollection", "shop.long", key={"tenant": 1})
     assert not stored("long") and shop.long.update_one({"tenant": 1}, ADD).modified_count == 1

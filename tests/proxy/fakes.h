@@ -172,8 +172,9 @@ class FakeShard final : public v1::ShardDocuments::CallbackService {
   std::deque<absl::Status> refuse;  // answers of the next requests
   int lose_answers = 0;             // of the next writes, after their effect
   int requests = 0;
-  bool silent = false;     // never answers before its end
-  int page_documents = 2;  // of a scan or a change of many
+  bool silent = false;               // never answers before its end
+  int page_documents = 2;            // of a scan or a change of many
+  bool pages_end_at_misses = false;  // of a scan
   int bulk_requests = 0;
   int bulk_operations = 1000;  // done by one request
   std::function<void()> after_page;
@@ -367,28 +368,32 @@ class FakeShard final : public v1::ShardDocuments::CallbackService {
     return Handle(context, request->route(), {request->range().min(), LastOf(request->range())}, false, [=, this] {
       const document::Filter filter = FilterOf(*request);
       const int64_t most = request->limit() > 0 ? std::min<int64_t>(request->limit(), page_documents) : page_documents;
-      response->set_done(true);
       const auto scan = [&](const v1::KeyRange& range, const std::string& resume) {
+        v1::RangeProgress& progress = *response->add_ranges();
         auto it = Behind(world_->documents, range, resume);
         for (; it != world_->documents.end() && Within(range, it->first); ++it) {
-          if (!filter.Matches(it->second)) continue;
+          if (!filter.Matches(it->second)) {
+            if (!pages_end_at_misses) continue;
+            progress.set_resume(routing::EncodeResume(it->first.first, it->first.second));
+            return false;
+          }
           if (response->skipped() < request->skip()) {
             response->set_skipped(response->skipped() + 1);
             continue;
           }
           *response->add_documents() = it->second;
-          if (response->documents_size() >= most) {
-            response->set_resume(routing::EncodeResume(it->first.first, it->first.second));
-            response->set_done(false);
-            return;
-          }
+          progress.set_documents(progress.documents() + 1);
+          progress.set_resume(routing::EncodeResume(it->first.first, it->first.second));
+          response->add_place_ends(response->mutable_places()->append(progress.resume()).size());
+          if (response->documents_size() >= most) return false;
         }
+        progress.set_done(true);
+        return true;
       };
-      scan(request->range(), request->resume());
-      for (const v1::Route& next : request->next()) {
-        if (!response->done() || !Gate(next, {next.range().min()}, false).ok()) break;
-        response->set_next_begun(response->next_begun() + 1);
-        scan(next.range(), "");
+      response->set_done(scan(request->range(), request->resume()));
+      response->set_resume(response->ranges(0).resume());
+      for (const v1::Route& other : request->others()) {
+        if (!response->done() || !Gate(other, {other.range().min()}, false).ok() || !scan(other.range(), "")) break;
       }
       if (after_page) after_page();
       return absl::OkStatus();

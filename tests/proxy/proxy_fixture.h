@@ -90,7 +90,8 @@ class ProxyServerTest : public ::testing::Test {
     return request;
   }
   // The _ids in the order in which they came.
-  absl::StatusOr<std::string> Find(const v1::FindRequest& request, std::vector<std::string>* tokens = nullptr) {
+  absl::StatusOr<std::string> Find(const v1::FindRequest& request, std::vector<std::string>* tokens = nullptr,
+                                   std::vector<std::string>* seen_until_token = nullptr) {
     auto context = Context(30s);
     auto reader = stub_->Find(context.get(), request);
     v1::FindResponse response;
@@ -98,6 +99,7 @@ class ProxyServerTest : public ::testing::Test {
     while (reader->Read(&response)) {
       for (const std::string& document : response.documents()) ids += document::FindDirect(document, "_id")->AsString();
       if (tokens != nullptr) tokens->push_back(response.resume_token());
+      if (seen_until_token != nullptr) seen_until_token->push_back(ids);
     }
     TERRANE_RETURN_IF_ERROR(rpc::FromGrpc(reader->Finish()));
     return ids;

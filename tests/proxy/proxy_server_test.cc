@@ -80,14 +80,13 @@ TEST_F(ProxyServerTest, LimitSkipAndResumeTokens) {
   EXPECT_EQ(*Find(request), "bcno");
   request.set_skip(4);
   EXPECT_EQ(*Find(request), "op");
-  std::vector<std::string> tokens;
-  EXPECT_EQ(*Find(FindRequest(), &tokens), "abcnop");
-  const std::vector<std::string> rest = {"cnop", "nop", "p", ""};
-  ASSERT_EQ(tokens.size(), rest.size());
+  std::vector<std::string> tokens, seen;
+  EXPECT_EQ(*Find(FindRequest(), &tokens, &seen), "abcnop");
+  ASSERT_GE(tokens.size(), 3u);  // pages of both shards are joined if they are ready together
   for (size_t i = 0; i < tokens.size(); ++i) {
     request = FindRequest();
     request.set_resume_token(tokens[i]);
-    EXPECT_EQ(*Find(request), rest[i]);
+    EXPECT_EQ(seen[i] + *Find(request), "abcnop");
   }
   request.set_resume_token("nonsense");
   EXPECT_EQ(Find(request).status().code(), absl::StatusCode::kInvalidArgument);
@@ -168,13 +167,16 @@ TEST_F(ProxyServerTest, APointReadThatSkipsItsDocumentFindsNoOther) {
 TEST_F(ProxyServerTest, ALongSearchGivesSignsOfLife) {
   ASSERT_TRUE(Insert({"a", "b", "n", "o"}).ok());
   a_.after_page = [] { std::promise<void>().get_future().wait_for(1100ms); };  // where nothing matches
-  std::vector<std::string> tokens;
+  a_.pages_end_at_misses = true;
+  std::vector<std::string> tokens, seen;
   v1::FindRequest request = FindRequest(Builder().Append("_id", Builder().Append("$regex", "[no]")).Finish());
-  EXPECT_EQ(*Find(request, &tokens), "no");
-  ASSERT_EQ(tokens.size(), 2u) << "one message without documents, and the one with both";
-  a_.after_page = [] { ADD_FAILURE() << "a resumed search begins behind what was searched"; };
-  request.set_resume_token(tokens[0]);
+  EXPECT_EQ(*Find(request, &tokens, &seen), "no");
+  ASSERT_EQ(seen, (std::vector<std::string>{"", "", "no"})) << "a message for each slow page";
+  a_.after_page = nullptr;
+  a_.requests = 0;
+  request.set_resume_token(tokens[1]);
   EXPECT_EQ(*Find(request), "no");
+  EXPECT_EQ(a_.requests, 1) << "a resumed search begins behind what was searched";
   // A token does not tell how much was skipped, so there is none.
   a_.after_page = [] { std::promise<void>().get_future().wait_for(1100ms); };
   request = FindRequest();

@@ -35,7 +35,7 @@ TEST_F(ArrayFieldsTest, BuildsAndWritesAddOnlyTheirFields) {
 TEST_F(ArrayFieldsTest, AnArrayFromAnOlderLevelCountsForAllFields) {
   Upsert(1, R"({"q": [1]})");
   std::vector<terrane::v1::ShardEntry> entries(3);
-  entries[0].mutable_raise_level()->set_level(kSortedIndexesLevel - 1);
+  entries[0].mutable_raise_level()->set_level(kArrayFieldsLevel - 1);
   entries[1].mutable_set_indexes()->set_copy_id(kCopy.value());
   *entries[1].mutable_set_indexes()->add_indexes() = index_;
   entries[2].mutable_index_range()->set_copy_id(kCopy.value());

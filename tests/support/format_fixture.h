@@ -25,6 +25,8 @@ inline constexpr char kWriteGateFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/
 inline constexpr char kPreparedFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-11";
 // The same at feature level 12, with an index from sorted files whose chunk is in a paused move.
 inline constexpr char kSortedIndexFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-12";
+// The same at feature level 13, with an index that has an array in one of its two fields.
+inline constexpr char kArrayFieldsFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-13";
 
 // What the fixture holds. It was stopped in an orderly way while one move was held in `catching_up`.
 inline constexpr char kTypesCollection[] = "format.types";     // a document for each type of BSON

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "access/roles.h"
+#include "proxy/read/find_stream.h"
 #include "proxy/read/plan_collector.h"
 #include "proxy/read/sorted_walk.h"
 #include "proxy/route/range_walk.h"
@@ -75,6 +76,10 @@ std::unique_ptr<query::Source> PipelineReads::Read(const std::string& collection
 
 std::unique_ptr<query::Source> PipelineReads::ReadSorted(const std::string& collection, const query::SortedRead& read) {
   return context_.has_no_order ? nullptr : std::make_unique<Reader>(this, Reading{collection, {}, read});
+}
+
+bool PipelineReads::HasHintedOrder(const std::string& collection) const {
+  return collection.empty() && HintsOrder(context_.search);
 }
 
 void PipelineReads::NoteMerge(const std::string& collection, const query::Pipeline& merge) {

@@ -19,6 +19,7 @@ class PipelineReads final : public query::FlowHost {
 
   std::unique_ptr<query::Source> Read(const std::string& collection, const query::Pipeline& part) override;
   std::unique_ptr<query::Source> ReadSorted(const std::string& collection, const query::SortedRead& read) override;
+  bool HasHintedOrder(const std::string& collection) const override;
   void NoteMerge(const std::string& collection, const query::Pipeline& merge) override;
   bool WantsPause() override;
 

@@ -37,11 +37,10 @@ class FindStatement : public std::enable_shared_from_this<FindStatement> {
     if (!request_.sort().empty()) return ReadSorted();
     // With a resume token, the search may already be past the only document.
     if (!request_.resume_token().empty()) return Scan();
-    if (plan_.keys.full_key() && request_.skip() == 0 && context_.plans == nullptr) {
-      Get();
-      return absl::OkStatus();
-    }
-    return HintsOrder(request_.search()) ? ReadSorted() : Scan();
+    if (HintsOrder(request_.search())) return plan_.keys.full_key() ? Scan() : ReadSorted();
+    if (!plan_.keys.full_key() || request_.skip() > 0 || context_.plans != nullptr) return Scan();
+    Get();
+    return absl::OkStatus();
   }
 
   void Get() {

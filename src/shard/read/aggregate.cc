@@ -68,22 +68,13 @@ class PipelinePage {
     return run->Finish();
   }
 
-  // The ranges that are too small for it are scanned.
   absl::Status Sample(SearchRequest& wanted) {
-    for (; range_ < wanted.ranges.size() && result_bytes_ < kUsualPageBytes; ++range_) {
-      SearchedRange& range = wanted.ranges[range_];
-      if (range.view == nullptr) continue;
-      TERRANE_RETURN_IF_ERROR(Check());
-      TERRANE_ASSIGN_OR_RETURN(const auto sample,
-                               SampleOf(*range.view, range.copy, range.keys, needs_.sample, random_.Next()));
-      if (!sample && range_ > 0) break;
-      if (!sample) {
-        wanted.ranges.resize(1);
-        return Search(std::move(wanted));
-      }
-      for (const std::string& result : *sample) AddResult(result);
-      response_.mutable_ranges(static_cast<int>(range_))->set_done(true);
-      if (plans_ == nullptr) continue;
+    TERRANE_ASSIGN_OR_RETURN(const auto sample, SampleOf(wanted.ranges, needs_.sample, random_.Next()));
+    if (!sample) return Search(std::move(wanted));
+    for (const std::string& result : *sample) AddResult(result);
+    for (int i = 0; i < response_.ranges_size(); ++i)
+      response_.mutable_ranges(i)->set_done(wanted.ranges[i].view != nullptr);
+    if (plans_ != nullptr) {
       v1::PlanStage& stage = *plans_->add_chosen();
       stage.set_name("SAMPLE");
       stage.set_documents(std::ssize(*sample));

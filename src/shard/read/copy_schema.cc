@@ -66,6 +66,10 @@ absl::Status SetUsableIndexes(const IndexesOfCopy* indexes, std::string_view hin
 absl::StatusOr<ChunksSize> SizeOfChunks(const storage::ReadView& view, CopyId copy,
                                         const std::vector<KeyRange>& ranges) {
   TERRANE_ASSIGN_OR_RETURN(const Ownership ownership, LoadOwnership(view, copy));
+  return SizeOfChunks(ownership, copy, ranges);
+}
+
+ChunksSize SizeOfChunks(const Ownership& ownership, CopyId copy, const std::vector<KeyRange>& ranges) {
   ChunksSize sum;
   for (const OwnedChunk* chunk : ownership.OfCopy(copy)) {
     const auto range = std::ranges::partition_point(

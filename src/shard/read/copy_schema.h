@@ -34,5 +34,6 @@ struct ChunksSize {
 // Of the chunks that the ranges touch, from their running digests. The ranges are in order.
 absl::StatusOr<ChunksSize> SizeOfChunks(const storage::ReadView& view, CopyId copy,
                                         const std::vector<KeyRange>& ranges);
+ChunksSize SizeOfChunks(const Ownership& ownership, CopyId copy, const std::vector<KeyRange>& ranges);
 
 }  // namespace terrane::shard

@@ -7,14 +7,14 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "storage/read_view.h"
+#include "shard/read/shard_search.h"
 
 namespace terrane::shard {
 
-// What the long form of $sample (query/short_forms.cc) would give for the range: `size` documents {r, d} in the order of r.
-// The r are the least of one uniform number for each document, so the samples of ranges merge with the right weights.
-// nullopt: scan the range instead. kAborted: it needs a view that may block.
-absl::StatusOr<std::optional<std::vector<std::string>>> SampleOf(const storage::ReadView& view, CopyId copy,
-                                                                 const KeyRange& range, int64_t size, uint64_t seed);
+// What the long form of $sample (query/short_forms.cc) would give for the served ranges: `size` documents {r, d}. The r
+// are the least of one uniform number for each document, so the samples of shards merge with the right weights.
+// nullopt: scan the ranges instead.
+absl::StatusOr<std::optional<std::vector<std::string>>> SampleOf(const SearchedRanges& ranges, int64_t size,
+                                                                 uint64_t seed);
 
 }  // namespace terrane::shard

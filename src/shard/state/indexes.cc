@@ -221,7 +221,7 @@ void Indexes::Fail(CopyId copy, uint32_t index, std::string why, storage::ApplyB
 void Indexes::NoteArrays(CopyId copy, uint32_t index, uint32_t fields) {
   if (fields == 0 || Find(copy, index)->KnowsArrays(fields)) return;
   // Below that level an older program may take over the store. It would keep the bits, and not add to them.
-  FindIn(&Mutable(copy), index)->AddArrays(feature_level_ >= kSortedIndexesLevel ? fields : kAllIndexFields);
+  FindIn(&Mutable(copy), index)->AddArrays(feature_level_ >= kArrayFieldsLevel ? fields : kAllIndexFields);
 }
 
 EntryResult Indexes::ApplyEndCheck(const v1::EndIndexCheck& entry, Position position, storage::ApplyBatch* batch) {

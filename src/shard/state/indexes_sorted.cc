@@ -90,7 +90,7 @@ absl::Status Indexes::ApplyStep(const v1::IndexBuildStep& step, const storage::R
     return absl::OkStatus();
   }
   CopyIndex& index = *std::ranges::find(Mutable(copy).indexes, step.index(), &CopyIndex::id);
-  index.AddArrays(ArrayFieldsOf(step));
+  NoteArrays(copy, step.index(), ArrayFieldsOf(step));
   if (step.kind() == v1::IndexBuildStep::FOLD) TERRANE_RETURN_IF_ERROR(FoldSideRecords(view, index, step, batch));
   index.record.clear_done();
   if (step.has_last()) {
