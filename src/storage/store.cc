@@ -350,6 +350,8 @@ class StoreImpl : public Store {
       argument.options.move_files = true;
       // Otherwise RocksDB would write into the file, and thus into the original.
       argument.options.write_global_seqno = false;
+      // No older view reads the prefix of a build. A file that is hidden from them would be rewritten once they end.
+      argument.options.snapshot_consistency = *family != Family::kIndexes;
     }
     return absl::OkStatus();
   }

@@ -22,6 +22,7 @@ constexpr std::chrono::milliseconds kLookInterval(500);
 constexpr std::chrono::seconds kIndexEntryTimeout(10);
 constexpr std::chrono::seconds kSetTimeout(2);
 constexpr size_t kSortsAtOnce = 4;
+constexpr size_t kIndexEntriesInFlight = 8;
 constexpr std::chrono::milliseconds kLongLockOfABuild(1000);
 constexpr double kLeastBuildMbPerSecond = 30;
 
@@ -138,11 +139,12 @@ bool IndexBuilder::MakeRoomForASort() {
 }
 
 bool IndexBuilder::TakeTurn(CopyId copy) {
+  Build& build = builds_.try_emplace(copy, core_.store, copy, options_).first->second;
+  if (build.is_logging || entries_in_flight_ >= kIndexEntriesInFlight) return false;
   const std::shared_ptr<const IndexesOfCopy> indexes = core_.applier->IndexesOf(copy);
   if (indexes == nullptr || indexes->Settled()) return true;
   const bool needs_room =
       !sorting_.contains(copy) && (indexes->Has(v1::CopyIndex::ADDING) || !WaitsForTransactions(*indexes));
-  Build& build = builds_.try_emplace(copy, core_.store, copy, options_).first->second;
   const v1::MovePace pace = PaceFor(copy);
   if (pace.paused() || Clock::System()->Now() < build.not_before || (needs_room && !MakeRoomForASort())) {
     build.steps.Rest();
@@ -150,7 +152,8 @@ bool IndexBuilder::TakeTurn(CopyId copy) {
     return false;
   }
   std::string waiting;
-  const absl::Status status = Step(copy, *indexes, pace, &build.steps, &waiting);
+  absl::Status status = build.logged.valid() ? build.logged.get() : absl::OkStatus();
+  if (status.ok()) status = Step(copy, *indexes, pace, &build, &waiting);
   const MonotonicTime now = Clock::System()->Now();
   if (!status.ok() && !MustEnd()) {
     LogWarn("shard", "could not continue to build an index; trying again", {{"copy", copy}, {"status", status}});
@@ -175,7 +178,7 @@ bool IndexBuilder::TakeTurn(CopyId copy) {
   return status.ok();
 }
 
-absl::Status IndexBuilder::Step(CopyId copy, const IndexesOfCopy& indexes, const v1::MovePace& pace, IndexSteps* steps,
+absl::Status IndexBuilder::Step(CopyId copy, const IndexesOfCopy& indexes, const v1::MovePace& pace, Build* build,
                                 std::string* waiting) {
   if (WaitsForTransactions(indexes)) {
     // The other copies must not wait for a transaction that is in doubt.
@@ -193,10 +196,20 @@ absl::Status IndexBuilder::Step(CopyId copy, const IndexesOfCopy& indexes, const
   std::optional<v1::ShardEntry> entry;
   {
     const IdleWork work;
-    TERRANE_ASSIGN_OR_RETURN(entry,
-                             steps->Next(*ownership, indexes, core_.proposer->Knows(kSortedIndexesLevel), worked));
+    TERRANE_ASSIGN_OR_RETURN(
+        entry, build->steps.Next(*ownership, indexes, core_.proposer->Knows(kSortedIndexesLevel), worked));
   }
-  return entry ? Log(*std::move(entry), copy) : absl::OkStatus();
+  if (!entry) return absl::OkStatus();
+  build->is_logging = true;
+  ++entries_in_flight_;
+  build->logged = std::async(std::launch::async, [this, build, copy, logged = *std::move(entry)] {
+    absl::Status status = Log(logged, copy);
+    build->is_logging = false;
+    --entries_in_flight_;
+    loop_->Poke();
+    return status;
+  });
+  return absl::OkStatus();
 }
 
 absl::Status IndexBuilder::Log(v1::ShardEntry entry, CopyId copy) {
@@ -218,6 +231,8 @@ absl::Status IndexBuilder::Log(v1::ShardEntry entry, CopyId copy) {
     LogInfo("shard", "index build", {{"step", name}, {"copy", copy}});
   // Writes wait while such a step is applied, so they get as much time before the next one.
   const bool is_one_of_many = entry.index_range().has_to() || (files.empty() && entry.index_build_step().has_last());
+  std::unique_lock alone(long_entry_, std::defer_lock);
+  if (is_one_of_many) alone.lock();
   const MonotonicTime began = Clock::System()->Now();
   TERRANE_RETURN_IF_ERROR(core_.proposer->ProposeAndWait(std::move(entry), kIndexEntryTimeout).status());
   if (is_one_of_many) SleepUntil(2 * Clock::System()->Now() - began, [this] { return stopping_.load(); });

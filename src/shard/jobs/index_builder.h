@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <functional>
+#include <future>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -48,13 +49,16 @@ class IndexBuilder {
     MonotonicTime last_turn = Clock::System()->Now();
     MonotonicTime sorted_for{0};
     MonotonicTime not_before{0};
+    // Its last entry. The other copies work while it waits for the disk and the replicas.
+    std::atomic<bool> is_logging{false};
+    std::future<absl::Status> logged;
   };
 
   void Run();
   // Returns false if the copy must wait.
   bool TakeTurn(CopyId copy);
   bool MakeRoomForASort();
-  absl::Status Step(CopyId copy, const IndexesOfCopy& indexes, const terrane::v1::MovePace& pace, IndexSteps* steps,
+  absl::Status Step(CopyId copy, const IndexesOfCopy& indexes, const terrane::v1::MovePace& pace, Build* build,
                     std::string* waiting);
   absl::Status Log(terrane::v1::ShardEntry entry, CopyId copy);
   terrane::v1::MovePace PaceFor(CopyId copy);
@@ -64,6 +68,8 @@ class IndexBuilder {
   const IndexStepOptions options_;
   const Hold hold_;
   std::atomic<bool> stopping_{false};
+  std::atomic<size_t> entries_in_flight_{0};
+  std::mutex long_entry_;           // held for an entry that makes writes wait, and the pause after it
   std::map<CopyId, Build> builds_;  // used only by the thread, like the next one
   std::set<CopyId> sorting_;        // may have the memory of a sort
   std::mutex mutex_;

@@ -89,8 +89,8 @@ absl::Status Indexes::ApplyStep(const v1::IndexBuildStep& step, const storage::R
     Fail(copy, step.index(), step.problem(), batch);
     return absl::OkStatus();
   }
-  CopyIndex& index = *std::ranges::find(Mutable(copy).indexes, step.index(), &CopyIndex::id);
   NoteArrays(copy, step.index(), ArrayFieldsOf(step));
+  CopyIndex& index = *std::ranges::find(Mutable(copy).indexes, step.index(), &CopyIndex::id);
   if (step.kind() == v1::IndexBuildStep::FOLD) TERRANE_RETURN_IF_ERROR(FoldSideRecords(view, index, step, batch));
   index.record.clear_done();
   if (step.has_last()) {
