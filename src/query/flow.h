@@ -9,6 +9,7 @@
 // After an error the flow is over. Not thread-safe. Waits for nothing but temporary files.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -48,6 +49,7 @@ struct SortedRead {
   int64_t skip = 0;
   int64_t limit = 0;       // 0: none
   std::string projection;  // empty: whole documents
+  std::string distinct;    // not empty: only the first document for each value of this field is needed
 };
 // The source of such a read may end with this error before its first document.
 absl::Status NoOrder();
@@ -67,6 +69,8 @@ class FlowHost {
   virtual bool HasHintedOrder(const std::string& /*collection*/) const { return false; }
   // For explain: what runs here after the last Read or ReadSorted.
   virtual void NoteMerge(const std::string& /*collection*/, const Pipeline& /*merge*/) {}
+  // Only for choosing the cheaper of two ways to the same results.
+  virtual std::chrono::nanoseconds Now() const { return {}; }
   // Asked now and then. True: Pull returns kWaiting soon, so that the thread can do other work.
   virtual bool WantsPause() = 0;
 };

@@ -153,8 +153,18 @@ absl::StatusOr<Pipeline> LookupPlan::PipelineFor(const LookupSearch& search) con
   return bound.WithFirstMatch(FilterOfKeys(key_path, *search.keys));
 }
 
-absl::StatusOr<Pipeline> LookupPlan::CandidatesFor(const std::optional<std::vector<Value>>& keys) const {
-  TERRANE_ASSIGN_OR_RETURN(const Pipeline all, Pipeline().WithFirstMatch(pipeline.filter()));
+bool LookupPlan::IsSelective() const {
+  return let || std::ranges::any_of(pipeline.steps(), [](const Step& step) {
+           return step.As<Limit>() != nullptr || step.As<Group>() != nullptr;
+         });
+}
+
+absl::StatusOr<Pipeline> LookupPlan::CandidatesFor(const std::optional<std::vector<Value>>& keys,
+                                                   std::optional<int64_t> limit) const {
+  ArrayBuilder stages;
+  if (limit) stages.Add(Builder().Append("$limit", *limit));
+  TERRANE_ASSIGN_OR_RETURN(const Pipeline first, Pipeline::Parse(stages.Finish(), now_ms));
+  TERRANE_ASSIGN_OR_RETURN(const Pipeline all, first.WithFirstMatch(pipeline.filter()));
   if (!keys) return all;
   return all.WithFirstMatch(FilterOfKeys(key_path, *keys));
 }

@@ -31,7 +31,10 @@ struct LookupPlan final : SourcePlan {
   // The pipeline whose results are joined.
   absl::StatusOr<Pipeline> PipelineFor(const LookupSearch& search) const;
   // A pipeline that gives all documents which searches for these keys need. nullopt: those that any search needs.
-  absl::StatusOr<Pipeline> CandidatesFor(const std::optional<std::vector<document::Value>>& keys) const;
+  absl::StatusOr<Pipeline> CandidatesFor(const std::optional<std::vector<document::Value>>& keys,
+                                         std::optional<int64_t> limit) const;
+  // Whether the shards may send far fewer documents for a search than it has candidates.
+  bool IsSelective() const;
 
   std::string from;
   std::string local_path;  // empty: there is no localField

@@ -3,6 +3,9 @@
 // Asking the shards for each document would be slow. So the stage gathers a batch of documents, reads the candidates for
 // all of them at once, and runs each search over those. If searches have no keys, the candidates serve all batches. If
 // the candidates take too much memory, each search of the batch goes to the shards, and later batches are smaller.
+//
+// A selective search can be much cheaper than its candidates, if an index serves it. So the stage reads only as many of
+// them as the searches would cost. If a search then proves slow, it tries the candidates again.
 #include <algorithm>
 #include <deque>
 #include <memory>
@@ -31,6 +34,10 @@ constexpr int64_t kLookupBatchBytes = 1 << 20;
 // Parts of the pipeline's memory limit.
 constexpr int64_t kPartForCandidates = 6;
 constexpr int64_t kPartForKnownResults = 25;
+// Costs, in candidates that come from the shards.
+constexpr int64_t kCostOfIndexedSearch = 30;
+constexpr std::chrono::microseconds kTimeOfCandidate{5};
+constexpr int64_t kTestsForOneCandidate = 20;  // in memory
 
 class LookupSource final : public Source {
  public:
@@ -39,7 +46,7 @@ class LookupSource final : public Source {
         plan_(plan),
         state_(*state),
         input_(std::move(input)),
-        batch_limit_(std::min(kLookupBatchDocuments, step.needed.value_or(kLookupBatchDocuments))),
+        next_batch_(std::min(kLookupBatchDocuments, step.needed.value_or(kLookupBatchDocuments))),
         batch_memory_(&state->run),
         results_memory_(&state->run),
         known_memory_(&state->run) {}
@@ -65,7 +72,7 @@ class LookupSource final : public Source {
 
   // The functions that return a bool return false if they must wait.
   absl::StatusOr<bool> Gather() {
-    while (input_ != nullptr && static_cast<int64_t>(batch_.size()) < batch_limit_ &&
+    while (input_ != nullptr && static_cast<int64_t>(batch_.size()) < std::min(next_batch_, batch_limit_) &&
            batch_memory_.bytes() < kLookupBatchBytes) {
       std::string document;
       TERRANE_ASSIGN_OR_RETURN(const Pulled pulled, input_->Pull(&document));
@@ -74,6 +81,7 @@ class LookupSource final : public Source {
       if (pulled == Pulled::kDocument) TERRANE_RETURN_IF_ERROR(Annotate(AddToBatch(std::move(document)), step_.label));
     }
     is_gathering_ = false;
+    next_batch_ = std::min(4 * next_batch_, kLookupBatchDocuments);
     TERRANE_RETURN_IF_ERROR(Annotate(AskForCandidates(), step_.label));
     return true;
   }
@@ -91,14 +99,33 @@ class LookupSource final : public Source {
 
   absl::Status AskForCandidates() {
     const bool searches_differ = plan_.let || !plan_.key_path.empty();
-    if (!searches_differ || plan_.pipeline.makes_documents() || candidates_ || batch_.size() < 2)
+    if (!searches_differ || plan_.pipeline.makes_documents() || candidates_ || prefers_searches_ || batch_.size() < 2)
       return absl::OkStatus();
     std::optional<std::vector<Value>> keys;
     if (!plan_.key_path.empty()) keys = KeysOfBatch();
-    TERRANE_ASSIGN_OR_RETURN(const Pipeline pipeline, plan_.CandidatesFor(keys));
+    if (plan_.IsSelective() && state_.host != nullptr) candidates_left_ = CostOfSearches();
+    TERRANE_ASSIGN_OR_RETURN(const Pipeline pipeline, plan_.CandidatesFor(keys, candidates_left_));
     candidates_.emplace(plan_.key_path, &state_.run);
     coming_candidates_ = OpenPipeline(pipeline, plan_.from, &state_);
     return absl::OkStatus();
+  }
+
+  int64_t CostOfSearches() const {
+    absl::flat_hash_set<std::string_view> different;
+    for (const Waiting& one : batch_) different.insert(one.signature);
+    const int64_t searches = std::ssize(different);
+    // Without keys, each search tests all candidates.
+    return cost_of_search_ * (plan_.key_path.empty() ? std::min(searches, kTestsForOneCandidate) : searches);
+  }
+
+  absl::Status LearnCostOfSearch() {
+    const int64_t cost = (state_.host->Now() - search_began_) / kTimeOfCandidate;
+    // One slow search may have been bad luck.
+    const int64_t usual = std::min(cost, std::exchange(last_cost_, cost));
+    if (usual < 8 * cost_of_search_) return absl::OkStatus();
+    cost_of_search_ = usual;
+    prefers_searches_ = false;
+    return AskForCandidates();
   }
 
   std::vector<Value> KeysOfBatch() const {
@@ -120,6 +147,11 @@ class LookupSource final : public Source {
       TERRANE_ASSIGN_OR_RETURN(const Pulled pulled, coming_candidates_->Pull(&document));
       if (pulled == Pulled::kWaiting) return false;
       if (pulled == Pulled::kEnd) break;
+      prefers_searches_ = candidates_left_ && --*candidates_left_ == 0;
+      if (prefers_searches_) {
+        candidates_.reset();
+        break;
+      }
       candidates_->Add(std::move(document));
       const bool others_need_room = run.memory_bytes > run.max_memory_bytes - run.max_memory_bytes / 4;
       if (candidates_->bytes() <= run.max_memory_bytes / kPartForCandidates && !others_need_room) continue;
@@ -139,10 +171,17 @@ class LookupSource final : public Source {
     if (!known_.contains(first.signature)) {
       TERRANE_ASSIGN_OR_RETURN(const bool found, Search(first));
       if (!found) return false;
+      if (!part_.empty()) {
+        *document =
+            WithField(first.document, plan_.joined_path, Value(document::Type::kArray, std::exchange(part_, "")));
+        TERRANE_RETURN_IF_ERROR(CheckLevels(*document));
+        return true;
+      }
     }
     const document::ValueView results(document::Type::kArray, known_.at(first.signature));
     *document = WithField(first.document, plan_.joined_path, results);
-    if (plan_.is_random || known_memory_.bytes() > state_.run.max_memory_bytes / kPartForKnownResults) {
+    if (std::exchange(has_parts_, false) || plan_.is_random ||
+        known_memory_.bytes() > state_.run.max_memory_bytes / kPartForKnownResults) {
       known_.clear();
       known_memory_.Set(0);
     }
@@ -156,18 +195,25 @@ class LookupSource final : public Source {
     return true;
   }
 
-  // Adds the results of the search to known_.
+  // Adds the results of the search to known_, or sets part_ to some of them.
   absl::StatusOr<bool> Search(const Waiting& one) {
     if (coming_results_ == nullptr) {
       TERRANE_ASSIGN_OR_RETURN(const Pipeline pipeline, plan_.PipelineFor(one.search));
+      if (prefers_searches_) search_began_ = state_.host->Now();
       const bool is_covered = candidates_ && (one.search.keys || plan_.key_path.empty());
       coming_results_ = is_covered ? PipeThrough(pipeline, SourceOf(candidates_->For(one.search)), &state_)
                                    : OpenPipeline(pipeline, plan_.from, &state_);
     }
     for (std::string result;;) {
+      if (!part_.empty()) return true;
       TERRANE_ASSIGN_OR_RETURN(const Pulled pulled, coming_results_->Pull(&result));
       if (pulled == Pulled::kWaiting) return false;
       if (pulled == Pulled::kEnd) break;
+      if (step_.is_unwound && results_memory_.bytes() > kLookupBatchBytes) {
+        part_ = std::exchange(results_, {}).Finish();
+        has_parts_ = true;
+        results_memory_.Set(0);
+      }
       results_.AddDocument(result);
       results_memory_.Add(static_cast<int64_t>(result.size()));
       if (results_memory_.bytes() > kMostResultsAtOnce)
@@ -179,6 +225,7 @@ class LookupSource final : public Source {
     const auto entry = known_.emplace(one.signature, std::exchange(results_, {}).Finish()).first;
     results_memory_.Set(0);
     known_memory_.Add(static_cast<int64_t>(sizeof(*entry) + entry->first.size() + entry->second.size()));
+    if (prefers_searches_) TERRANE_RETURN_IF_ERROR(LearnCostOfSearch());
     return true;
   }
 
@@ -187,15 +234,23 @@ class LookupSource final : public Source {
   FlowState& state_;
   std::unique_ptr<Source> input_;  // null: it has ended
   bool is_gathering_ = true;
-  int64_t batch_limit_;
+  int64_t next_batch_;
+  int64_t batch_limit_ = kLookupBatchDocuments;
   std::deque<Waiting> batch_;
   HeldMemory batch_memory_;
   std::optional<LookupCandidates> candidates_;
   std::unique_ptr<Source> coming_candidates_;
+  std::optional<int64_t> candidates_left_;  // until the searches would have been cheaper
+  bool prefers_searches_ = false;
+  int64_t cost_of_search_ = kCostOfIndexedSearch;
+  int64_t last_cost_ = 0;
+  std::chrono::nanoseconds search_began_{0};
   // Of the first document of the batch.
   std::unique_ptr<Source> coming_results_;
   document::ArrayBuilder results_;
   HeldMemory results_memory_;
+  std::string part_;
+  bool has_parts_ = false;  // known_ gets only the last one
   // The arrays that the last searches have found, by their signatures.
   absl::flat_hash_map<std::string, std::string> known_;
   HeldMemory known_memory_;

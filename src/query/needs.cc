@@ -117,6 +117,14 @@ FirstMatches FirstMatchesOf(const Pipeline& pipeline) {
   return matches;
 }
 
+std::string FieldOfFirsts(const Step& step) {
+  const auto takes_first = [](const Accumulator& one) { return one.op == Accumulator::Operator::kFirst; };
+  const auto* const group = step.As<Group>();
+  if (group == nullptr || !std::ranges::all_of(group->accumulators, takes_first)) return "";
+  const ValueView id = IdOfGroup(step);
+  return std::string(id.type() == Type::kString && id.AsString().starts_with('$') ? id.AsString().substr(1) : "");
+}
+
 Needs NeedsOf(const Pipeline& part) {
   Needs needs{FirstMatchesOf(part)};
   const std::span<const Step> rest = std::span(part.steps()).subspan(needs.matches.steps);
@@ -132,9 +140,7 @@ Needs NeedsOf(const Pipeline& part) {
   if (rest.size() > 1) return needs;
   needs.counts =
       !needs.matches.has_expressions && group->id.is_constant() && std::ranges::all_of(group->accumulators, AddsOne);
-  const ValueView id = IdOfGroup(last);
-  if (group->accumulators.empty() && id.type() == Type::kString && id.AsString().starts_with('$'))
-    needs.distinct = id.AsString().substr(1);
+  if (group->accumulators.empty()) needs.distinct = FieldOfFirsts(last);
   return needs;
 }
 

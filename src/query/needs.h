@@ -30,6 +30,9 @@ struct Needs {
 };
 Needs NeedsOf(const Pipeline& part);
 
+// For a $group by one field that needs only the first document of each group: that field. Otherwise empty.
+std::string FieldOfFirsts(const Step& step);
+
 // For a part that counts: gives for one empty document what the part gives for `count` matches.
 absl::StatusOr<Pipeline> WithCount(const Pipeline& part, int64_t count);
 

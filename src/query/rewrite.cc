@@ -9,6 +9,7 @@
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/validate.h"
+#include "query/passed_filter.h"
 #include "query/source.h"
 
 namespace terrane::query {
@@ -25,6 +26,8 @@ using document::ValueView;
 // where it is.
 constexpr size_t kMaxConditions = 500;
 constexpr size_t kMaxConditionFields = 20;
+// So often a pipeline tries to translate a condition, which costs as much as parsing it.
+constexpr int kMaxTranslations = 32;
 
 // A part of a $match that every result must meet.
 struct Condition {
@@ -194,6 +197,53 @@ absl::Status AppendMatches(const std::vector<Condition>& conditions, int64_t now
   return absl::OkStatus();
 }
 
+// The $unwind that takes apart just the array of a $lookup, or null.
+const Unwind* UnwindOf(const Step& join, const Step& next) {
+  const auto* const unwind = next.As<Unwind>();
+  const bool fits =
+      IsJoin(join) && unwind != nullptr && unwind->path == join.source()->joined_path && unwind->index_field.empty();
+  return fits ? unwind : nullptr;
+}
+
+// For a step that changes the fields of the condition. Returns whether the condition now belongs before it.
+bool Translate(int64_t now_ms, Step* step, Condition* condition) {
+  if (!condition->fields || condition->fields->empty()) return false;
+  if (step->name == "$unionWith") return FilterOtherCollection(condition->filter, now_ms, step);
+  std::optional<std::string> renamed = FilterBeforeRenaming(*step, condition->filter);
+  std::vector<std::string> fields;
+  if (!renamed || !AddFilterFields(*renamed, &fields)) return false;
+  condition->filter = *std::move(renamed);
+  condition->fields = std::move(fields);
+  return true;
+}
+
+void NarrowJoin(int64_t now_ms, Step* join, const Step& next, const Condition& condition) {
+  const Unwind* const unwind = UnwindOf(*join, next);
+  if (unwind == nullptr || unwind->keeps_empty) return;
+  if (const auto inside = FilterInside(unwind->path, condition.filter)) FilterOtherCollection(*inside, now_ms, join);
+}
+
+void MoveSorts(std::vector<Step>& steps) {
+  for (size_t i = 1; i < steps.size(); ++i) {
+    const auto* const sort = steps[i].As<Sort>();
+    if (sort == nullptr) continue;
+    std::vector<std::string> fields;
+    for (const document::SortOrder::Part& part : sort->order.parts()) fields.emplace_back(FirstComponent(part.path));
+    const Condition read{.fields = std::move(fields)};
+    for (size_t at = i; at > 0 && IsJoin(steps[at - 1]) && Untouched(steps[at - 1]).Allows(read); --at)
+      std::swap(steps[at - 1], steps[at]);
+  }
+}
+
+// Like NeededDocuments, if every $match and $unwind gave one result for each document.
+std::optional<int64_t> ProbablyNeeded(std::span<const Step> steps) {
+  const auto counts = std::ranges::find_if(steps, [](const Step& step) {
+    return step.As<document::Filter>() == nullptr && step.As<document::Transform>() == nullptr &&
+           step.As<Unwind>() == nullptr && !IsJoin(step);
+  });
+  return NeededDocuments({counts, steps.end()});
+}
+
 absl::Status MoveMatches(int64_t now_ms, std::vector<Step>* steps) {
   std::vector<Step> others;
   std::vector<Untouched> untouched;  // by the others
@@ -204,6 +254,15 @@ absl::Status MoveMatches(int64_t now_ms, std::vector<Step>* steps) {
     untouched.emplace_back(step);
     others.push_back(std::move(step));
     conditions.emplace_back();
+  };
+  auto move = [&, translations = kMaxTranslations](Condition condition) mutable {
+    size_t place = others.size();
+    while (place > 0 && (untouched[place - 1].Allows(condition) ||
+                         (--translations > 0 && Translate(now_ms, &others[place - 1], &condition))))
+      --place;
+    if (place > 1 && translations > 0 && conditions[place - 1].empty())
+      NarrowJoin(now_ms, &others[place - 2], others[place - 1], condition);
+    conditions[place].push_back(std::move(condition));
   };
   for (Step& step : *steps) {
     std::vector<Condition> parts;
@@ -221,9 +280,7 @@ absl::Status MoveMatches(int64_t now_ms, std::vector<Step>* steps) {
         staying.push_back(std::move(condition));
         continue;
       }
-      size_t place = others.size();
-      while (place > 0 && untouched[place - 1].Allows(condition)) --place;
-      conditions[place].push_back(std::move(condition));
+      move(std::move(condition));
     }
     std::vector<Step> rest;
     TERRANE_RETURN_IF_ERROR(AppendMatches(staying, now_ms, &rest));
@@ -241,9 +298,13 @@ absl::Status MoveMatches(int64_t now_ms, std::vector<Step>* steps) {
 
 absl::Status Rewrite(int64_t now_ms, std::vector<Step>* steps) {
   TERRANE_RETURN_IF_ERROR(MoveMatches(now_ms, steps));
+  MoveSorts(*steps);
   for (size_t i = 0; i < steps->size(); ++i) {
     Step& step = (*steps)[i];
-    if (step.As<Sort>() != nullptr || IsJoin(step)) step.needed = NeededDocuments(std::span(*steps).subspan(i + 1));
+    const std::span<const Step> later = std::span(*steps).subspan(i + 1);
+    if (step.As<Sort>() != nullptr) step.needed = NeededDocuments(later);
+    if (IsJoin(step)) step.needed = ProbablyNeeded(later);
+    step.is_unwound = !later.empty() && UnwindOf(step, later[0]) != nullptr;
   }
   return absl::OkStatus();
 }

@@ -3,6 +3,8 @@
 // - The conditions of a $match move before stages that leave their fields as they are: $sort, $unwind, $project,
 //   $addFields, $set, $unset and $lookup. Conditions that meet at a place become one $match.
 //   One with $expr stays, because it can fail for documents that another $match drops before.
+// - They also pass renamed fields and the key of a $group, and enter a $unionWith or an unwound $lookup (passed_filter.h).
+// - A $sort moves before a $lookup whose array it does not read.
 // - A $sort or $lookup learns how many documents the stages after it need.
 #pragma once
 

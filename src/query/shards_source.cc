@@ -62,6 +62,7 @@ std::unique_ptr<Source> OpenOnShards(const Pipeline& pipeline, const std::string
                   .now_ms = pipeline.now_ms(),
                   .sort = sort != nullptr ? sort->order.ToBson() : ""};
   std::span<const Step> later = steps.subspan(matches.steps + (sort != nullptr ? 1 : 0));
+  if (!later.empty()) read.distinct = FieldOfFirsts(later[0]);
   if (!matches.has_expressions && !later.empty() && later[0].As<Skip>() != nullptr) {
     read.skip = later[0].As<Skip>()->count;
     later = later.subspan(1);

@@ -69,8 +69,10 @@ struct Step {
       plan;
 
   Mode mode = Mode::kWhole;
-  // For $sort and $lookup: only so many documents are needed.
+  // For $sort: only so many documents are needed. For $lookup: so many may be enough.
   std::optional<int64_t> needed;
+  // For $lookup: the next step takes its array apart, so a document may come several times, each with a part of it.
+  bool is_unwound = false;
 
   template <typename T>
   const T* As() const {

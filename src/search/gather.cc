@@ -155,8 +155,12 @@ class CountScan final : public Operator {
 
   Step Next() override {
     if (context_.has_gathered) return row_.count == 0 || std::exchange(has_answered_, true) ? Step::kEnd : Step::kRow;
-    const Step step = input_->Next();
-    if (step == Step::kRow && IsAfter(input_->row().place, context_.after_key())) ++row_.count;
+    Step step = Step::kRow;
+    // Once it has counted many, other plans have had their turns, and its steps can be longer.
+    for (int64_t left = std::min<int64_t>(row_.count / 256, 16); left >= 0 && step == Step::kRow; --left) {
+      step = input_->Next();
+      if (step == Step::kRow && IsAfter(input_->row().place, context_.after_key())) ++row_.count;
+    }
     context_.has_gathered = step == Step::kEnd;
     return step == Step::kFailed ? step : Step::kBusy;
   }

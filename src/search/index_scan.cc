@@ -90,6 +90,8 @@ class IndexScan final : public EntryReader {
 
   void Move() {
     if (next_range_ != nullptr) return cursor_->Seek(stream_.prefix, std::exchange(next_range_, nullptr)->min);
+    if (const std::string& served = context_.served_value; !served.empty() && row_.place.fields.starts_with(served))
+      SkipEqual(stream_.prefix.size() + served.size());
     cursor_->Next();  // costs a tenth of a seek, and is often enough
     if (!std::exchange(has_target_, false) || !cursor_->Valid() || (values() < target_) == stream_.backward) return;
     CountEntry();

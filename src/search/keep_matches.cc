@@ -16,6 +16,7 @@ class MatchFilter final : public Operator {
           order_ = FirstParts(context->plans.order.fields, plan.sorted_parts);
       }
     }
+    serves_values_ = context->plans.query.needs == Query::Needs::kFirstOfValues && !plan.sorts && !order_;
     fetches_ = plan.streams.empty() || std::ranges::any_of(plan.streams, [&](const Streams& streams) {
                  return streams.scan->index != nullptr || (streams.scan->named && plan.sorted_parts == 0);
                });
@@ -36,6 +37,7 @@ class MatchFilter final : public Operator {
       if (!context_.Matches(row_.document)) return Step::kPassed;
       if (order_ && order_->KeyOf(row_.document) != row_.place.fields) return Step::kPassed;
     }
+    if (serves_values_) context_.served_value = FirstParts(row_.place.fields, context_.plans.order.fields.parts(), 1);
     returned_ += row_.count;
     return step;
   }
@@ -54,6 +56,7 @@ class MatchFilter final : public Operator {
   const std::unique_ptr<Operator> input_;
   const bool exact_;
   bool fetches_ = false;
+  bool serves_values_ = false;
   // Set: a document has an entry for each element, but only one place in this order.
   std::optional<document::SortOrder> order_;
   int64_t returned_ = 0;

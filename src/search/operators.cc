@@ -28,6 +28,7 @@ absl::StatusOr<std::string_view> Fetcher::Fetch(const PlaceView& place) {
 bool Context::Matches(std::string_view document) const {
   const Query& query = plans.query;
   if (document.empty()) return false;
+  if (plans.listed) return plans.listed->Matches(document);
   return query.keeps_failures ? query.filter.Check(document).value_or(true) : query.filter.Matches(document);
 }
 
@@ -50,6 +51,7 @@ const KeyRange* RangeAtOrAfter(const std::vector<KeyRange>& ranges, std::string_
 
 std::vector<KeyRange> CommonKeys(const std::vector<KeyRange>& few, const std::vector<KeyRange>& many) {
   std::vector<KeyRange> common;
+  common.reserve(few.size());
   for (const KeyRange& one : few) {
     const KeyRange* other = RangeAtOrAfter(many, one.min);
     for (; other != nullptr && other <= &many.back() && (!one.max || other->min < *one.max); ++other) {

@@ -42,6 +42,7 @@ struct Context {
   const Source& source;
   Fetcher fetcher;
   absl::Status status;
+  std::string served_value;  // for kFirstOfValues: rows whose fields begin with it are not needed any more
   // For the costs.
   int64_t entries = 0;
   int64_t scanned = 0;   // documents

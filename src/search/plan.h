@@ -9,6 +9,7 @@
 
 #include "common/key_range.h"
 #include "search/conditions.h"
+#include "search/listed_or.h"
 #include "search/query.h"
 
 namespace terrane::search {
@@ -66,8 +67,9 @@ struct Plans {
   Query query;
   Schema schema;
   TotalOrder order;
-  SharedScan documents;          // every plan keeps to its keys and ids
-  std::vector<Plan> candidates;  // at least one
+  SharedScan documents;            // every plan keeps to its keys and ids
+  std::vector<Plan> candidates;    // at least one
+  std::optional<ListedOr> listed;  // decides the filter faster
 
   // Whether some plan has the order without a sort. Otherwise each page would sort again.
   bool HasOrder() const;

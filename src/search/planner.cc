@@ -226,6 +226,7 @@ bool Plans::HasOrder() const {
 std::shared_ptr<const Plans> MakePlans(Query query, Schema schema) {
   auto plans = std::make_shared<Plans>(Plans{.query = std::move(query), .schema = std::move(schema)});
   Planner(plans.get()).Run();
+  plans->listed = ListedOr::Of(plans->query.filter);
   return plans;
 }
 

@@ -26,6 +26,7 @@ struct Query {
     kCount,             // only their number
     kDistinctValues,    // at least one match for each value of the field `distinct`
     kDistinctElements,  // the same, but the elements of arrays count, and a missing field has no value
+    kFirstOfValues,     // at least the first match for each value of the first field of `sort`
   };
 
   document::Filter filter;
@@ -44,7 +45,7 @@ struct Index {
   std::string name;
   uint32_t prefix = 0;  // in the store
   std::shared_ptr<const document::IndexKey> key;
-  uint32_t array_fields = 0;  // bit i: in some document, field i may be or lie in an array
+  uint32_t array_fields = 0;  // as in IndexKey::Entries, for all documents together
   uint32_t id = 0;            // of its definition
 };
 

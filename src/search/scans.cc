@@ -52,6 +52,18 @@ bool HasAllMatches(const Conjunction& partial, const Conditions& conditions) {
   });
 }
 
+// If a path has only one array, each element has one entry. That entry meets all conditions of an $elemMatch.
+void NarrowToElement(const Conditions& usable, const Condition& used, Scan* scan) {
+  const size_t part = scan->bounds.size() - 1;
+  if (used.element == nullptr || scan->parts.size() > document::kSecondArrayBit ||
+      scan->HasArrays(document::kSecondArrayBit + part))
+    return;
+  Intervals& values = scan->bounds[part].values;
+  for (const Condition* one : std::span(usable).first(std::min(usable.size(), kMostArrayChoices))) {
+    if (one->element == used.element && one->elements) values = Intersection(values, one->elements->values);
+  }
+}
+
 // Returns the conditions that were used for the parts with arrays. The first such part takes number `choice`.
 Conditions SetBounds(const Conditions& conditions, size_t choice, Scan* scan, size_t* choices) {
   Conditions used(scan->parts.size());
@@ -69,6 +81,7 @@ Conditions SetBounds(const Conditions& conditions, size_t choice, Scan* scan, si
     if (!usable.empty()) used[i] = usable[*choices == 0 ? choice : 0];
     if (*choices == 0) *choices = usable.size();
     scan->bounds.push_back(used[i] != nullptr ? used[i]->elements.value_or(Bounds()) : Bounds());
+    if (used[i] != nullptr) NarrowToElement(usable, *used[i], scan);
   }
   return used;
 }

@@ -41,13 +41,18 @@ int64_t CostOf(const Context& work) {
 
 Trial::Trial(const Plans* plans, const Plan* plan, const Source* source)
     : plan_(*plan), context_(plans, source), probed_(plans, source) {
-  root_ = KeepMatches(&context_, plan_, AccessOf(&context_, plan_));
-  if (plan_.sorts) root_ = SortRuns(&context_, std::move(root_));
   const Query& query = plans->query;
   const bool can_stop = !sorts_all() && (plan_.kind == Plan::Kind::kStream || plan_.kind == Plan::Kind::kGather);
   if (can_stop && (query.limit > 0 || query.page_bytes > 0))
     wanted_ = query.limit > 0 ? std::min(query.limit, kMostTrialMatches) : kMostTrialMatches;
   has_ended_ = wanted_ == 0 && reads_all_documents();
+}
+
+Operator& Trial::Root() {
+  if (root_ != nullptr) return *root_;
+  root_ = KeepMatches(&context_, plan_, AccessOf(&context_, plan_));
+  if (plan_.sorts) root_ = SortRuns(&context_, std::move(root_));
+  return *root_;
 }
 
 bool Trial::reads_all_documents() const {
@@ -56,7 +61,7 @@ bool Trial::reads_all_documents() const {
 
 void Trial::Advance() {
   if (wanted_ == 0 && plan_.kind == Plan::Kind::kStream && probe_ == nullptr) probe_ = AccessOf(&probed_, plan_);
-  Operator& from = probe_ != nullptr ? *probe_ : *root_;
+  Operator& from = probe_ != nullptr ? *probe_ : Root();
   const Step step = from.Next();
   if (step == Step::kBusy) {
     has_ended_ = wanted_ == 0 && context_.has_gathered;
@@ -110,12 +115,12 @@ Step Trial::Next(Row* row) {
     return Step::kRow;
   }
   if (last_step_) return *last_step_;
-  const Step step = root_->Next();
+  const Step step = Root().Next();
   *row = root_->row();
   return step;
 }
 
-void Trial::ExplainTrial(v1::PlanStage* stage) const {
+void Trial::ExplainTrial(v1::PlanStage* stage) {
   Explain(stage);
   if (probe_ == nullptr) return;
   while (stage->name() == "SORT" || stage->name() == "FETCH") stage = stage->mutable_inputs(0);

@@ -36,8 +36,8 @@ class Trial {
 
   const Plan& plan() const { return plan_; }
   const absl::Status& status() const { return probed_.status.ok() ? context_.status : probed_.status; }
-  void Explain(v1::PlanStage* stage) const { root_->Explain(stage); }
-  void ExplainTrial(v1::PlanStage* stage) const;
+  void Explain(v1::PlanStage* stage) { Root().Explain(stage); }
+  void ExplainTrial(v1::PlanStage* stage);
 
  private:
   struct Kept {
@@ -45,6 +45,8 @@ class Trial {
     std::string document;
   };
 
+  // Most candidates never take a step, so their operators are made late.
+  Operator& Root();
   bool reads_all_documents() const;
   bool sorts_all() const { return plan_.sorts && plan_.sorted_parts == 0; }
   void Keep(const Row& row);

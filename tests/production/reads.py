@@ -84,6 +84,14 @@ def reads_only_what_indexes_name(site: Site) -> None:
         check(orders, {"$or": [{"total": 70}, {"code": "c5000"}]}, [7, 5000])
         check(orders, {"$expr": {"$and": [{"$gte": ["$total", 500]}, {"$gt": [530, "$total"]}]}}, [50, 51, 52])
         check(orders, {"$expr": {"$or": [{"$lt": ["$total", 20]}, {"$eq": ["$code", "c5000"]}]}}, [0, 1, 5000])
+        latest = [{"$sort": {"tenant": -1, "user": -1}}, {"$group": {"_id": "$tenant", "id": {"$first": "$_id"}}}]
+        assert sorted(one["id"] for one in orders.aggregate(latest)) == [5997, 5998, 5999]
+        explained = shop.command("explain", {"aggregate": orders.name, "pipeline": latest, "cursor": {}}, verbosity="executionStats")
+        assert explained["executionStats"]["totalDocsExamined"] == 3, explained
+        with shop.client.start_session() as session:  # its own changes lie in several chunks of a shard
+            session.start_transaction()
+            orders.update_many({"user": {"$lt": 20}}, {"$set": {"code": "own"}}, session=session)
+            assert sorted(ids(orders.find({"code": "own"}, session=session))) == list(range(60))
         # As Prisma writes it.
         check(orders, {"$expr": {"$and": [{"$eq": ["$code", {"$literal": "c9"}]}, {"$ne": ["$code", "$$REMOVE"]}]}}, [9])
     check(shop.plain, {"$expr": {"$eq": ["$_id", 4900]}}, [4900])

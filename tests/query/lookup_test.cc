@@ -111,6 +111,26 @@ TEST(LookupTest, EndsWhenTheMatchesOfOneDocumentDoNotFit) {
   EXPECT_THAT(ToText(results), HasSubstr("stage 1, $lookup: the matches of one document"));
 }
 
+TEST(LookupTest, HasNoLimitForMatchesThatAreUnwound) {
+  RangesHost host(Numbered(2, 200, 30'000));
+  const auto results = PullAll(R"([{"$lookup": {"from": "b", "pipeline": [], "as": "r"}},
+      {"$unwind": {"path": "$r", "preserveNullAndEmptyArrays": true}}, {"$count": "n"}])",
+                               &host, {.max_memory_bytes = 3'000'000, .check = {}});
+  EXPECT_EQ(ToText(results), ToText(DocumentsOf(R"([{"n": 400}])")));
+}
+
+TEST(LookupTest, PrefersSearchesToManyCandidatesUnlessTheyAreSlow) {
+  const char* const pipeline = R"([{"$lookup": {"from": "b", "let": {"v": "$a"}, "as": "r", "pipeline": [
+      {"$match": {"$expr": {"$gt": ["$k", "$$v"]}}}, {"$limit": 1}]}}])";
+  const MemoryCollections collections = Numbered(10, 3000);
+  RangesHost quick(collections), slow(collections);
+  slow.time_of_read = std::chrono::milliseconds(50);
+  for (RangesHost* host : {&quick, &slow})
+    EXPECT_EQ(ToText(PullAll(pipeline, host).value()), ToText(PullAll(pipeline, &collections)));
+  EXPECT_LT(quick.ranges_read, 200U);
+  EXPECT_EQ(slow.filters.size(), 5U) << "the input, some candidates, two searches, and all candidates";
+}
+
 TEST(LookupTest, DrawsANewSampleForEachDocument) {
   RangesHost host(Numbered(20, 100));
   const auto results = PullAll(R"([{"$lookup": {"from": "b", "pipeline": [{"$sample": {"size": 1}}], "as": "r"}},

@@ -37,7 +37,7 @@ TEST(RewriteTest, ConditionsMoveForwardWhereNothingChangesTheirFields) {
             R"($unset ["a"] $match {"$or": [{"a": 1}, {"b": 2}]})"},
            {R"([{"$project": {"a": 1, "b.c": 1, "d": "$e"}},
                 {"$match": {"a": 1, "b.c": 1, "d": 1, "x": null, "_id": 1}}])",
-            R"($match {"a": 1, "_id": 1} $project {"a": 1, "b.c": 1, "d": "$e"} $match {"b.c": 1, "d": 1, "x": null})"},
+            R"($match {"a": 1, "e": 1, "_id": 1} $project {"a": 1, "b.c": 1, "d": "$e"} $match {"b.c": 1, "x": null})"},
            {R"([{"$project": {"a": 0, "_id": 0}}, {"$match": {"a": null, "b": 1, "_id": null}}])",
             R"($match {"b": 1} $project {"a": 0, "_id": 0} $match {"a": null, "_id": null})"},
            {R"([{"$unwind": "$a.b"}, {"$match": {"a.c": 1, "d": 1}}])",
@@ -48,7 +48,15 @@ TEST(RewriteTest, ConditionsMoveForwardWhereNothingChangesTheirFields) {
            {R"([{"$sort": {"a": 1}}, {"$match": {"$nor": [{"$expr": "$a"}]}}])",
             R"($sort {"a": 1} $match {"$nor": [{"$expr": "$a"}]})"},
            {R"([{"$replaceWith": "$a"}, {"$match": {"b": 1}}])", R"($replaceWith "$a" $match {"b": 1})"},
-           {R"([{"$group": {"_id": "$a"}}, {"$match": {"_id": 1}}])", R"($group {"_id": "$a"} $match {"_id": 1})"},
+           {R"([{"$group": {"_id": "$a"}}, {"$match": {"_id": 1}}])", R"($match {"a": 1} $group {"_id": "$a"})"},
+           {R"([{"$group": {"_id": "$a"}}, {"$match": {"_id": {"$type": "int"}}}])",
+            R"($group {"_id": "$a"} $match {"_id": {"$type": "int"}})"},
+           {R"([{"$unionWith": "b"}, {"$match": {"a": 1}}])",
+            R"($match {"a": 1} $unionWith {"coll": "b", "pipeline": [{"$match": {"a": 1}}]})"},
+           {R"([{"$lookup": {"from": "b", "as": "r", "pipeline": []}}, {"$sort": {"a": 1}}, {"$unwind": "$r"}])",
+            R"($sort {"a": 1} $lookup {"from": "b", "as": "r", "pipeline": []} $unwind "$r")"},
+           {R"([{"$lookup": {"from": "b", "as": "r", "pipeline": []}}, {"$unwind": "$r"}, {"$match": {"r.a": 1}}])",
+            R"($lookup {"from": "b", "as": "r", "pipeline": [{"$match": {"a": 1}}]} $unwind "$r" $match {"r.a": 1})"},
        }) {
     EXPECT_EQ(Steps(c.pipeline), c.expected) << c.pipeline;
   }

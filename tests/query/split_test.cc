@@ -8,6 +8,7 @@
 
 #include "common/random.h"
 #include "document/builder.h"
+#include "flows.h"
 #include "pipelines.h"
 
 namespace terrane::query {
@@ -113,6 +114,9 @@ std::string RandomStage(Random& random) {
       R"({"$match": {"$and": [{"b.b": null}, {"_id": {"$lt": 20}}]}})",
       R"({"$match": {"c.b": {"$type": "number"}}})",
       R"({"$match": {"$expr": {"$gt": ["$a", "$b"]}, "a": {"$ne": null}}})",
+      R"({"$match": {"_id": {"$in": [1, "x", [2]]}}})",
+      R"({"$match": {"$nor": [{"_id.k": {"$gte": 1}}, {"_id.l": 0}]}})",
+      R"({"$match": {"_id": {"$type": ["int", "null"]}}})",
       R"({"$project": {"a": 1, "b": 1}})",
       R"({"$project": {"a": 0, "c.b": 0}})",
       R"({"$project": {"_id": 0, "a": 1, "c": "$b"}})",
@@ -181,6 +185,31 @@ TEST(SplitTest, AllWaysToExecuteGiveTheSameResults) {
     with_results += expected.empty() ? 0 : 1;
   }
   EXPECT_GT(with_results, 1000u);
+}
+
+TEST(SplitTest, RewritesAroundOtherCollectionsChangeNoResult) {
+  static constexpr const char* kJoins[] = {
+      R"({"$lookup": {"from": "b", "localField": "a", "foreignField": "a", "as": "b"}})",
+      R"({"$lookup": {"from": "b", "let": {"v": "$a"}, "pipeline": [{"$set": {"b": "$$v"}}], "as": "b"}})",
+      R"({"$lookup": {"from": "b", "pipeline": [{"$limit": 3}], "as": "b"}})", R"({"$unionWith": "b"})",
+      R"({"$unionWith": {"coll": "b", "pipeline": [{"$skip": 2}]}})"};
+  static constexpr const char* kAfterJoin[] = {R"({"$unwind": "$b"})", R"({"$match": {"b.b": {"$gt": 0}}})",
+                                               R"({"$unwind": {"path": "$b", "preserveNullAndEmptyArrays": true}})",
+                                               R"({"$match": {"b.c": null}})"};
+  Random random(Seed());
+  for (int round = 0; round < 1000; ++round) {
+    MemoryCollections collections = {{"", RandomDocuments(random)}, {"b", RandomDocuments(random)}};
+    RangesHost host(collections);
+    std::string text;
+    for (int i = 0; i < 4; ++i) {
+      const std::string stage = i == 0            ? OneOf(kJoins, random)
+                                : random.OneIn(3) ? RandomStage(random)
+                                                  : OneOf(kAfterJoin, random);
+      collections[""] = PullAll(StrCat("[", stage, "]"), &collections).value();
+      StrAppend(&text, i == 0 ? "[" : ", ", stage);
+    }
+    ASSERT_EQ(ToText(PullAll(text + "]", &host)), ToText(collections[""])) << text;
+  }
 }
 
 TEST(SplitTest, DeviationsAreMerged) {

@@ -96,8 +96,11 @@ class RandomCollection {
     const Matches matches = ScanAll();
     const std::vector<Plan>& candidates = layouts_[0][0].plans->candidates;
     for (const Plan& plan : candidates) tally_[KindOf(plan)] += matches.empty() ? 0 : 1;
+    tally_["listed"] += layouts_[0][0].plans->listed && !matches.empty() ? 1 : 0;
     for (size_t plan = 0; plan <= candidates.size() && !testing::Test::HasFailure(); ++plan) {
-      if (query_.needs != Query::Needs::kDocuments) {
+      if (query_.needs == Query::Needs::kFirstOfValues) {
+        CheckFirsts(plan, matches);
+      } else if (query_.needs != Query::Needs::kDocuments) {
         CheckSummary(plan, matches);
       } else {
         CheckPages(plan, /*resumes=*/false, matches);
@@ -161,6 +164,8 @@ class RandomCollection {
     if (kind >= 8) {
       query_.needs = kind == 8 ? Query::Needs::kDistinctValues : Query::Needs::kDistinctElements;
       query_.distinct = request.distinct;
+    } else if (kind < 4 && random_.OneIn(5)) {
+      query_.needs = Query::Needs::kFirstOfValues;
     } else if (random_.OneIn(4)) {
       query_.limit = random_.Between(1, 12);
     }
@@ -268,6 +273,23 @@ class RandomCollection {
     ADD_FAILURE() << Difference(found, expected) << (resumes ? "resumed by " : "by ") << stage.ShortDebugString();
   }
 
+  void CheckFirsts(size_t plan, const Matches& matches) {
+    const auto firsts = [&](Texts documents) {
+      std::set<std::string> seen;
+      std::erase_if(documents, [&](const std::string& one) {
+        return !seen.insert(GroupOf({Type::kDocument, one}, query_.sort.parts()[0].path)).second;
+      });
+      return documents;
+    };
+    Texts all, found;
+    for (const auto& match : matches) all.push_back(*match.second);
+    std::optional<Place> after;
+    for (bool more = true; more;)
+      more = ReadPage(layouts_[random_.Below(layouts_.size())], plan, 1 + random_.Below(40), &after, &found);
+    tally_["firsts"] += found.size() < all.size() ? 1 : 0;
+    EXPECT_TRUE(firsts(found) == firsts(all)) << Difference(firsts(found), firsts(all));
+  }
+
   // A count or distinct: of the whole collection, and of each copy after some place.
   void CheckSummary(size_t plan, const Matches& matches) {
     CheckSummary(layouts_[0][0], plan, matches, std::nullopt);
@@ -320,8 +342,9 @@ void CheckCollections(uint64_t first, uint64_t usual, storage::Store* store) {
     for (int i = 0; i < 40 && !testing::Test::HasFailure(); ++i) collection.CheckQuery();
   }
   if (seeds < usual || testing::Test::HasFailure()) return;
-  for (const char* kind : {"count", "distinct", "union", "gather", "merge of scans", "merge of values", "sort of ties",
-                           "sort", "index", "index backward", "documents", "documents backward", "stuck"})
+  for (const char* kind :
+       {"count", "distinct", "union", "gather", "merge of scans", "merge of values", "sort of ties", "sort", "index",
+        "index backward", "documents", "documents backward", "stuck", "firsts", "listed"})
     EXPECT_GT(tally[kind], static_cast<int64_t>(seeds / 50)) << "too few plans with matches: " << kind;
 }
 

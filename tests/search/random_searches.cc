@@ -162,6 +162,12 @@ std::string RandomSearches::ElementMatch() {
 
 std::string RandomSearches::Condition(const std::string& path) {
   if (path.starts_with("a.") && random_.OneIn(4)) return ElementMatch();
+  if (random_.OneIn(40)) {
+    const auto pair = [&] {
+      return StrCat("{", Pair(path, Only("$eq", Operand(path))), ", ", Pair("c", Operators("c", 0)), "}");
+    };
+    return Only("$or", List(8, 10, pair));
+  }
   if (random_.OneIn(8)) return Only("$expr", Expression(path, 2));
   if (random_.OneIn(10))
     return Only(OneOf({"$or", "$or", "$nor", "$and"}), List(1, 3, [&] { return Condition(path); }));

@@ -19,7 +19,7 @@ bool Serves(const Index& index, std::string_view filter) {
 // For an index of one field, which has arrays.
 bool IsInBounds(std::string_view key, std::string_view filter, std::string_view json) {
   Index index = IndexOf(key);
-  index.array_fields = 1;
+  index.array_fields = 1 | index.key->EntriesOf(document::Doc(json)).value().array_fields;
   const Query query = QueryOf(filter);
   const SharedScan scan = ScansOfIndex(index, PointersTo(ConditionsOf(query.filter)), /*forced=*/false).at(0);
   return std::ranges::any_of(index.key->EntriesOf(document::Doc(json)).value().values,
@@ -65,6 +65,8 @@ TEST(ScansTest, ServesConditionsThatOtherOperatorsImply) {
   for (const Case& c : std::initializer_list<Case>{
            {R"({"a": {"$elemMatch": {"b": 5, "c": 1}}})", R"({"a": [{"b": 4}, {"b": 5}]})", true},
            {R"({"a": {"$elemMatch": {"b": 5, "c": 1}}})", R"({"a": [{"b": 4}]})", false},
+           {R"({"a": {"$elemMatch": {"b": {"$gt": 2, "$lt": 4}}}})", R"({"a": [{"b": 1}, {"b": 5}]})", false},
+           {R"({"a": {"$elemMatch": {"b": {"$gt": 2, "$lt": 4}}}})", R"({"a": [{"b": [1, 5]}]})", true},
            {R"({"a.b": {"$elemMatch": {"$gt": 5}}})", R"({"a": {"b": [1, 6]}})", true},
            {R"({"a.b": {"$elemMatch": {"$gt": 5}}})", R"({"a": {"b": [1, 5]}})", false},
            {R"({"a.b": {"$in": []}})", R"({"a": {"b": 1}})", false},

@@ -64,6 +64,13 @@ class WorkTest : public testing::Test {
   Copy copy_;
 };
 
+TEST_F(WorkTest, FirstOfEachValue) {
+  Fill(R"({"_id": 1})");
+  Check({{"{}", 3, 7, 3, R"({"status": 1, "created": -1})"},
+         {R"({"plain": {"$gt": 4}})", 5, 25, 10, R"({"tenant": 1, "user": 1})"}},
+        Query::Needs::kFirstOfValues);
+}
+
 TEST_F(WorkTest, Filters) {
   Fill(R"({"_id": "hashed"})");
   Check({
@@ -83,6 +90,7 @@ TEST_F(WorkTest, Filters) {
       {R"({"coupon": {"$exists": true}})", 20, 20, 20},
       {R"({"tags": {"$all": ["all", 7]}})", 10, 10, 10},
       {R"({"items": {"$elemMatch": {"sku": 7, "qty": {"$lt": 3}}}})", 3, 3, 3},
+      {R"({"items": {"$elemMatch": {"sku": 7, "qty": {"$gte": 50, "$lt": 53}}}})", 3, 3, 3},
       {R"({"$or": [{"total": {"$lt": 5}}, {"tags": 7}, {"_id": 9}]})", 16, 15, 16},
       {R"({"status": "done", "$or": [{"created": 5}, {"name": "n6"}]})", 2, 2, 2},
       {R"({"$expr": {"$or": [{"$gt": [5, "$total"]}, {"$eq": ["$name", "n6"]}]}})", 6, 6, 6},

@@ -18,6 +18,7 @@ struct FieldPlace {
   std::string_view rest;           // of the path
   std::optional<ValueView> value;  // set: found
   bool missing = false;
+  bool is_in_element = false;
   std::optional<std::string_view> array;  // the search has met this array; `rest` applies to its elements
 
   // Continues until the field is found or missing, or there is an array.
@@ -40,6 +41,7 @@ struct FieldPlace {
 
   void Enter(ValueView element) {
     array.reset();
+    is_in_element = true;
     if (rest.empty()) {
       value = element;
     } else if (element.type() == Type::kDocument) {
@@ -68,7 +70,8 @@ class IndexKey::Entry {
                                "' are in two arrays, which cannot be indexed together");
       }
       in_array = &place;
-      out_.array_fields |= uint32_t{1} << (&place - places.data());
+      const uint32_t bit = uint32_t{1} << (&place - places.data());
+      out_.array_fields |= place.is_in_element && places.size() <= kSecondArrayBit ? bit << kSecondArrayBit : bit;
     }
     if (in_array == nullptr) return AddValues(places);
     out_.values.reserve(8);

@@ -31,6 +31,7 @@ inline constexpr uint32_t kIndexFormat = 1;
 // Limits for one document and one index.
 inline constexpr size_t kMaxIndexedBytes = size_t{16} * 1024;  // of one entry's values
 inline constexpr size_t kMaxIndexEntries = 100'000;
+inline constexpr size_t kSecondArrayBit = 16;  // see Entries
 
 class IndexKey {
  public:
@@ -52,7 +53,9 @@ class IndexKey {
 
   struct Entries {
     std::vector<std::string> values;  // in order, each once
-    uint32_t array_fields = 0;        // bit i: field i is or lies in an array
+    // Bit i: field i is or lies in an array. Bit kSecondArrayBit + i: its path has a second array. An index with more
+    // fields than that has only the first kind.
+    uint32_t array_fields = 0;
   };
   // kInvalidArgument: the document cannot be indexed; the message names the field.
   absl::StatusOr<Entries> EntriesOf(std::string_view document) const;

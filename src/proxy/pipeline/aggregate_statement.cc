@@ -16,6 +16,7 @@
 #include "proxy/read/page_window.h"
 #include "proxy/read/read_statements.h"
 #include "query/flow.h"
+#include "query/light.h"
 #include "query/pipeline.h"
 #include "rpc/status.h"
 
@@ -26,7 +27,7 @@ constexpr int kAnswersInFlight = 2;
 constexpr int64_t kAnswerBytes = 1 << 20;
 
 // Pulls the results from the pipeline's flow, and hands them to the client or to the writer of $out or $merge. Computing
-// them takes long, so it does not happen on the threads that read answers.
+// them can take long, so only small, light ones run on the threads that read answers.
 class AggregateStatement : public std::enable_shared_from_this<AggregateStatement> {
  public:
   AggregateStatement(const StatementContext& context, const v1::AggregateRequest& request,
@@ -68,7 +69,7 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
     }
     evaluation_.emplace(now_ms, static_cast<uint64_t>(now_ms));
     if (pipeline_.output() != nullptr) TERRANE_RETURN_IF_ERROR(MakeWriter(*pipeline_.output()));
-    reads_.emplace(&context_, writer_ != nullptr);
+    reads_.emplace(&context_, writer_ != nullptr, projection_.keeps_everything() && query::IsLight(pipeline_));
     const query::RunSettings settings{.seed = static_cast<uint64_t>(Now().count()),
                                       .check = [this] { return MayContinue(); },
                                       .spill = request.allow_disk_use() ? environment().spill : nullptr};

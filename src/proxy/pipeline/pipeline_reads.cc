@@ -19,6 +19,14 @@ namespace {
 
 // The executor has few threads, which also resume held requests.
 constexpr std::chrono::milliseconds kPipelineTurn{20};
+constexpr int64_t kQuickInputBytes = 32 << 10;
+
+int64_t InputBytesOf(const PageDocuments& page) {
+  constexpr int64_t kBytesBeside = 128;  // the fixed cost of a page or document
+  int64_t bytes = kBytesBeside;
+  for (const std::string& document : page) bytes += kBytesBeside + std::ssize(document);
+  return bytes;
+}
 
 }  // namespace
 
@@ -66,7 +74,8 @@ class PipelineReads::Reader final : public query::Source {
   const std::shared_ptr<Reading> reading_;
 };
 
-PipelineReads::PipelineReads(const PipelineContext* context, bool writes) : context_(*context), writes_(writes) {
+PipelineReads::PipelineReads(const PipelineContext* context, bool writes, bool is_light)
+    : context_(*context), writes_(writes), quick_bytes_(is_light ? kQuickInputBytes : 0) {
   known_[""].collection = context_.statement.collection;
 }
 
@@ -178,18 +187,21 @@ absl::Status PipelineReads::WalkSorted(const StatementContext& statement, const 
   if (!context_.search.of_driver()) request.mutable_order()->set_fields(read.sort);
   *request.mutable_read() = context_.read;
   *request.mutable_search() = OptionsFor(reading->collection);
+  request.mutable_search()->set_distinct(read.distinct);
   request.mutable_search()->set_keeps_failures(read.keeps_failures);
   reading->sorted_walk = std::make_shared<SortedWalk>(statement, context_.deadline, keys.ranges, std::move(request));
   return absl::OkStatus();
 }
 
 void PipelineReads::NextPage(const std::shared_ptr<Reading>& reading) {
-  const auto take = [this, reading]<typename Page>(absl::StatusOr<Page> answer) {
+  const auto take = [this, reading, quick_bytes = quick_bytes_]<typename Page>(absl::StatusOr<Page> answer) {
     if constexpr (std::is_same_v<Page, SortedPage>) {
       if (answer.ok() && answer->no_order) answer = query::NoOrder();
     }
-    context_.strand->Arrive([this, reading, page = std::make_shared<absl::StatusOr<Page>>(std::move(answer))] {
+    const int64_t bytes = answer.ok() && quick_bytes > 0 ? InputBytesOf(answer->documents) : quick_bytes;
+    Strand::Task task = [this, reading, bytes, page = std::make_shared<absl::StatusOr<Page>>(std::move(answer))] {
       reading->awaits_page = false;
+      quick_bytes_ = std::max<int64_t>(0, quick_bytes_ - bytes);
       if (!page->ok()) return Ended(reading, page->status());
       if (const auto known = known_.find(reading->collection); known != known_.end()) known->second.has_answered = true;
       reading->page = std::move((*page)->documents);
@@ -197,7 +209,8 @@ void PipelineReads::NextPage(const std::shared_ptr<Reading>& reading) {
       reading->is_requested = false;
       if ((*page)->is_last) reading->end = absl::OkStatus();
       if (reading->is_abandoned && reading->range_walk != nullptr) reading->range_walk->Stop();
-    });
+    };
+    context_.strand->Arrive(std::move(task), bytes < quick_bytes);
   };
   reading->awaits_page = true;
   context_.strand->Expect();

@@ -8,12 +8,13 @@ void Strand::Start(const Task& first, Task step) {
   if (EndStep()) Schedule();
 }
 
-void Strand::Arrive(Task task) {
+void Strand::Arrive(Task task, bool is_quick) {
   // The step can end the statement, and free the caller's reference, before this function has returned.
   const std::shared_ptr<Strand> self = shared_from_this();
   {
     std::lock_guard lock(mutex_);
     arrived_.push_back(std::move(task));
+    are_quick_ = are_quick_ && is_quick;
     if (std::exchange(is_running_, true)) return;
   }
   Schedule();
@@ -24,6 +25,9 @@ void Strand::Schedule() {
     self->RunStep();
     if (self->EndStep()) self->Schedule();
   };
+  while (RunStep(/*only_quick=*/true)) {
+    if (!EndStep()) return;
+  }
   while (!executor_.Post(run)) {
     is_overloaded_ = true;
     RunStep();
@@ -31,10 +35,12 @@ void Strand::Schedule() {
   }
 }
 
-void Strand::RunStep() {
+bool Strand::RunStep(bool only_quick) {
   std::vector<Task> tasks;
   {
     std::lock_guard lock(mutex_);
+    if (only_quick && !are_quick_) return false;
+    are_quick_ = true;
     tasks.swap(arrived_);
   }
   for (const Task& task : tasks) {
@@ -42,6 +48,7 @@ void Strand::RunStep() {
     task();
   }
   step_();
+  return true;
 }
 
 bool Strand::EndStep() {

@@ -20,8 +20,9 @@ class Strand : public std::enable_shared_from_this<Strand> {
 
   // Runs `first` during this call. From then on, `step` runs after each group of tasks that have arrived.
   void Start(const Task& first, Task step);
-  // Hands over the result of something that Expect has announced. Thread-safe; never blocks.
-  void Arrive(Task task);
+  // Hands over the result of something that Expect has announced. Thread-safe; never blocks. `is_quick`: the task
+  // and its step take so little time that they need not go to the executor.
+  void Arrive(Task task, bool is_quick = false);
 
   // ---- only for tasks and steps ---------------------------------------------------------------------------------------
 
@@ -47,7 +48,8 @@ class Strand : public std::enable_shared_from_this<Strand> {
 
  private:
   void Schedule();
-  void RunStep();
+  // With `only_quick`, it may do nothing and return false.
+  bool RunStep(bool only_quick = false);
   // Returns true if tasks have arrived, and the caller must see to the next step.
   bool EndStep();
 
@@ -59,6 +61,7 @@ class Strand : public std::enable_shared_from_this<Strand> {
 
   std::mutex mutex_;
   std::vector<Task> arrived_;
+  bool are_quick_ = true;
   bool is_running_ = true;  // a step runs or is scheduled
 };
 

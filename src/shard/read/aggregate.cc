@@ -1,6 +1,7 @@
 // Runs the part of a pipeline that belongs to the shards.
 #include "common/status.h"
 #include "document/builder.h"
+#include "query/light.h"
 #include "query/needs.h"
 #include "query/run.h"
 #include "shard/read/count.h"
@@ -15,6 +16,8 @@ namespace {
 
 // What the stages hold when a page ends comes in addition to its results, and the answer must fit into a message.
 constexpr int64_t kMostHeldBytes = 16 << 20;
+// On a thread that must not block. $unwind can make many documents of few.
+constexpr std::chrono::milliseconds kLongestLightPage{2};
 
 class PipelinePage {
  public:
@@ -31,6 +34,7 @@ class PipelinePage {
             std::hash<std::string>()(StrCat(pipeline_.now_ms(), core->clock->Now().count(), request.range().min()))) {}
 
   absl::Status Fill(SearchRequest wanted) {
+    if (!call_.may_block && !query::IsLight(pipeline_)) return Aborted("this takes longer");
     if (plans_ != nullptr) plans_->set_shard(core_.shard);
     TERRANE_ASSIGN_OR_RETURN(wanted.query.filter, ParseFilter(needs_.matches.filter, pipeline_.now_ms()));
     if (needs_.counts) return Count(std::move(wanted));
@@ -41,6 +45,7 @@ class PipelinePage {
 
  private:
   absl::Status Check() const {
+    if (!call_.may_block && core_.clock->Now() - began_ > kLongestLightPage) return Aborted("this takes longer");
     return result_bytes_ > query::kMostResultsAtOnce ? query::TooManyResults() : call_.Check(*core_.clock);
   }
 
@@ -130,6 +135,7 @@ class PipelinePage {
   v1::ShardAggregateResponse& response_;
   v1::ShardPlans* const plans_;  // null: not wanted
   Random random_;
+  const MonotonicTime began_ = core_.clock->Now();
   size_t range_ = 0;  // to which the results belong
   int64_t result_bytes_ = 0;
 };

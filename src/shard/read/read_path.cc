@@ -153,6 +153,10 @@ void ReadPath::BeginRanges(const CallState& call, const v1::Route* route, const 
     std::vector<std::pair<size_t, RequestRoute>> owned;  // of the other ranges
   };
   const auto begun = std::make_shared<Begun>(Begun{std::move(wanted), {CopyId(route->copy_id())}});
+  if (others != nullptr) {
+    begun->wanted.ranges.reserve(1 + static_cast<size_t>(others->size()));
+    begun->owned.reserve(static_cast<size_t>(others->size()));
+  }
   const bool like_write = call.statement != nullptr;  // see LookInTransaction
   const auto before = core_->applier->View();
   for (int i = 0; others != nullptr && i < others->size(); ++i) {

@@ -19,9 +19,13 @@ constexpr int64_t kFewSearchRows = 104;  // a driver's first batch
 constexpr int64_t kFewSearchSteps = 512;
 constexpr int64_t kFewSearchBytes = int64_t{256} << 10;
 
-bool PlanAlike(const search::Schema& a, const search::Schema& b) {
-  return a.forced == b.forced && std::ranges::equal(a.indexes, b.indexes, [](const auto& x, const auto& y) {
-           return x.prefix == y.prefix && x.array_fields == y.array_fields && x.id == y.id;
+// Of two copies of a collection.
+bool PlanAlike(const IndexesOfCopy* a, const IndexesOfCopy* b) {
+  if (a == nullptr || b == nullptr) return a == b;
+  return a->schema_revision == b->schema_revision &&
+         std::ranges::equal(a->indexes, b->indexes, [](const CopyIndex& x, const CopyIndex& y) {
+           return x.id() == y.id() && x.HasAll() == y.HasAll() && x.prefix() == y.prefix() &&
+                  x.array_fields() == y.array_fields();
          });
 }
 
@@ -56,54 +60,87 @@ ShardSearch::ShardSearch(const Core& core, const CallState& call, SearchRequest 
 absl::StatusOr<std::unique_ptr<ShardSearch>> ShardSearch::Open(const Core& core, const CallState& call,
                                                                SearchRequest request) {
   std::unique_ptr<ShardSearch> search(new ShardSearch(core, call, std::move(request)));
-  TERRANE_RETURN_IF_ERROR(search->OpenCopies());
+  search->ListCopies();
+  TERRANE_RETURN_IF_ERROR(search->PlanCopies());
+  search->OpenCopies();
   return search;
 }
 
-absl::Status ShardSearch::OpenCopies() {
+void ShardSearch::ListCopies() {
   const SearchedRanges& ranges = request_.ranges;
   std::map<CopyId, size_t> numbers;
-  std::vector<const SearchedRange*> firsts;
   copy_of_.resize(ranges.size());
+  copies_.reserve(ranges.size());
+  visits_.reserve(ranges.size());
   for (size_t i = 0; i < ranges.size(); ++i) {
     if (ranges[i].view == nullptr) continue;
-    copy_of_[i] = numbers.try_emplace(ranges[i].copy, firsts.size()).first->second;
-    if (copy_of_[i] == firsts.size()) firsts.push_back(&ranges[i]);
+    copy_of_[i] = numbers.try_emplace(ranges[i].copy, copies_.size()).first->second;
+    if (copy_of_[i] == copies_.size()) copies_.push_back({.first = &ranges[i]});
+    copies_[copy_of_[i]].keys.push_back(ranges[i].keys);
     visits_.push_back(i);
   }
   if (request_.by_copy) std::ranges::stable_sort(visits_, {}, [this](size_t range) { return copy_of_[range]; });
+}
+
+absl::Status ShardSearch::PlanCopies() {
   search::Query& query = request_.query;
+  const int64_t copies = std::ssize(copies_);
   query.keeps_failures = query.keeps_failures || request_.options->keeps_failures();
-  query.sort_bytes /= (std::ssize(firsts) + 3) / 4;
-  if (!query.sort.parts().empty()) query.page_bytes = (query.page_bytes + std::ssize(firsts) - 1) / std::ssize(firsts);
-  TERRANE_ASSIGN_OR_RETURN(document::ShardKeyPattern pattern, PatternIn(core_, ranges[0]));
-  search::Schema schema{std::move(pattern)};
-  std::vector<std::shared_ptr<const search::Plans>> known;
-  for (const SearchedRange* first : firsts) {
-    TERRANE_ASSIGN_OR_RETURN(const auto indexes, IndexesIn(core_, *first->view, first->copy, request_.index_changes));
-    TERRANE_RETURN_IF_ERROR(SetUsableIndexes(indexes.get(), request_.hint, *request_.options, &schema));
-    auto plans = std::ranges::find_if(known, [&](const auto& one) { return PlanAlike(one->schema, schema); });
-    if (plans == known.end()) {
-      if (!known.empty()) query.order = known[0]->order;
-      plans = known.insert(plans, search::MakePlans(query, schema));
-      has_order_ = has_order_ && (*plans)->HasOrder();
+  query.sort_bytes /= (copies + 3) / 4;
+  if (!query.sort.parts().empty()) query.page_bytes = (query.page_bytes + copies - 1) / copies;
+  TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern pattern, PatternIn(core_, request_.ranges[0]));
+  std::vector<std::pair<std::shared_ptr<const IndexesOfCopy>, std::shared_ptr<const search::Plans>>> known;
+  for (Copy& copy : copies_) {
+    TERRANE_ASSIGN_OR_RETURN(const auto indexes,
+                             IndexesIn(core_, *copy.first->view, copy.first->copy, request_.index_changes));
+    auto alike =
+        std::ranges::find_if(known, [&](const auto& one) { return PlanAlike(one.first.get(), indexes.get()); });
+    if (alike == known.end()) {
+      search::Schema schema{pattern};
+      TERRANE_RETURN_IF_ERROR(SetUsableIndexes(indexes.get(), request_.hint, *request_.options, &schema));
+      if (!known.empty()) query.order = known[0].second->order;
+      alike = known.emplace(alike, indexes, search::MakePlans(query, std::move(schema)));
+      has_order_ = has_order_ && alike->second->HasOrder();
     }
-    const auto size = [first, &ranges]() -> absl::StatusOr<search::CopySize> {
-      TERRANE_ASSIGN_OR_RETURN(const ChunksSize sum,
-                               SizeOfChunks(*first->view, first->copy, KeysOfCopy(ranges, first->copy)));
-      return sum.size;
-    };
-    auto opened =
-        search::Search::Open(*plans, {first->view, first->copy, KeysOfCopy(ranges, first->copy), request_.after, size});
-    copies_.push_back({.search = opened.get()});
-    copies_.back().owned = std::move(opened);
+    copy.plans = alike->second;
   }
-  plans_ = known[0];
-  if (query.sort.parts().empty()) return absl::OkStatus();
+  plans_ = known[0].second;
+  return absl::OkStatus();
+}
+
+// In key order, the later copies are opened when their turn comes.
+void ShardSearch::OpenCopies() {
+  if (request_.query.sort.parts().empty()) return OpenCopy(&copies_.front());
   std::vector<std::unique_ptr<search::Operator>> all;
   all.reserve(copies_.size());
-  for (Copy& copy : copies_) all.push_back(std::move(copy.owned));
+  for (Copy& copy : copies_) {
+    OpenCopy(&copy);
+    all.push_back(std::move(copy.owned));
+  }
   merged_ = search::MergeOf(std::move(all), plans_->order.descending_keys);
+}
+
+void ShardSearch::OpenCopy(Copy* copy) {
+  const SearchedRange* const first = copy->first;
+  const auto size = [this, first]() -> absl::StatusOr<search::CopySize> {
+    TERRANE_ASSIGN_OR_RETURN(const ChunksSize sum,
+                             SizeOfChunks(*first->view, first->copy, KeysOfCopy(request_.ranges, first->copy)));
+    return sum.size;
+  };
+  if (!std::ranges::is_sorted(copy->keys, {}, &KeyRange::min)) std::ranges::sort(copy->keys, {}, &KeyRange::min);
+  auto opened =
+      search::Search::Open(copy->plans, {first->view, first->copy, std::move(copy->keys), request_.after, size});
+  if (has_hurried_) opened->Hurry();
+  copy->search = opened.get();
+  copy->owned = std::move(opened);
+}
+
+absl::Status ShardSearch::Hold(Copy* copy) {
+  if (copy->search == nullptr) OpenCopy(copy);
+  TERRANE_ASSIGN_OR_RETURN(copy->held, Take(*copy->owned));
+  // The next copy then works in memory that is still in the processor's cache.
+  if (copy->held == search::Step::kEnd && copy != &copies_.front() && !request_.options->explain())
+    *copy = {.held = search::Step::kEnd};
   return absl::OkStatus();
 }
 
@@ -129,10 +166,14 @@ absl::StatusOr<search::Step> ShardSearch::Take(search::Operator& from) {
     // The next page would take as long to begin, so this one should not end with its first row.
     if (++rows_ == 1 && has_hurried_) time_ = PageTime(call_, core_.clock);
   } else if (step == search::Step::kFailed) {
-    for (const Copy& copy : copies_) TERRANE_RETURN_IF_ERROR(copy.search->status());
+    for (const Copy& copy : copies_) {
+      if (copy.search != nullptr) TERRANE_RETURN_IF_ERROR(copy.search->status());
+    }
     return Internal("a search has failed without a reason");
   } else if (time_.over() && request_.in_pages && !std::exchange(has_hurried_, true)) {
-    for (const Copy& copy : copies_) copy.search->Hurry();
+    for (const Copy& copy : copies_) {
+      if (copy.search != nullptr) copy.search->Hurry();
+    }
   }
   if (!call_.may_block &&
       (rows_ > kFewSearchRows || time_.visited() > kFewSearchSteps || read_bytes_ > kFewSearchBytes))
@@ -165,12 +206,11 @@ absl::StatusOr<bool> ShardSearch::NextByKey() {
       reached_range_ = range();
     }
     // One more step often shows that the range has ended.
-    if (!copy.held) {
-      TERRANE_ASSIGN_OR_RETURN(copy.held, Take(*copy.owned));
-    }
+    if (!copy.held) TERRANE_RETURN_IF_ERROR(Hold(&copy));
     const search::Step step = copy.held.value_or(search::Step::kBusy);
     if (step == search::Step::kStuck) return Internal("no plan can continue the search");
-    const search::Row& row = copy.owned->row();
+    static constexpr search::Row kNoRow;
+    const search::Row& row = step == search::Step::kEnd ? kNoRow : copy.owned->row();
     const std::optional<std::string>& end = request_.ranges[range()].keys.max;
     match_ = nullptr;
     if (step != search::Step::kBusy) is_resumable_ = step == search::Step::kEnd || row.resumable;
@@ -205,6 +245,7 @@ void ShardSearch::ReportRanges(RangesProgress* ranges) const {
 void ShardSearch::Explain(v1::ShardPlans* plans) const {
   plans->set_shard(core_.shard);
   for (const Copy& copy : copies_) {
+    if (copy.search == nullptr) continue;
     if (copy.search->chosen() != nullptr) copy.search->Explain(plans->add_chosen());
     if (copy.search->chosen() != nullptr || merged_ != nullptr) copy.search->ExplainRejected(plans);
   }

@@ -91,13 +91,20 @@ class ShardSearch {
 
  private:
   struct Copy {
-    search::Search* search = nullptr;
+    const SearchedRange* first = nullptr;
+    std::vector<KeyRange> keys;  // until it is opened
+    std::shared_ptr<const search::Plans> plans;
+    search::Search* search = nullptr;         // null: not opened yet, or closed
     std::unique_ptr<search::Operator> owned;  // null: merged_ has it
     std::optional<search::Step> held;         // its last step, which belongs to a later range
   };
 
   ShardSearch(const Core& core, const CallState& call, SearchRequest request);
-  absl::Status OpenCopies();
+  void ListCopies();
+  absl::Status PlanCopies();
+  void OpenCopies();
+  void OpenCopy(Copy* copy);
+  absl::Status Hold(Copy* copy);
   absl::StatusOr<search::Step> Take(search::Operator& from);
   bool IsOver() const;
   absl::StatusOr<bool> NextSorted();

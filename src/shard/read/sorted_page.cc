@@ -44,6 +44,8 @@ absl::Status ReadSortedQuery(const Core& core, const v1::ShardSortedRequest& req
   }
   const v1::SortedPlace& after = request.after();
   if (request.has_after()) wanted->after = {after.fields(), after.key().shard_key(), after.key().id()};
+  if (!query.sort.parts().empty() && query.sort.parts()[0].path == request.search().distinct())
+    query.needs = search::Query::Needs::kFirstOfValues;
   query.limit = request.limit();
   query.page_bytes = PageBytes(request.page_bytes());
   return absl::OkStatus();

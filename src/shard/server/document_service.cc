@@ -12,6 +12,8 @@ namespace v1 = terrane::v1;
 
 namespace {
 
+constexpr int kFewRanges = 100;  // for a search on the thread that has read its request
+
 using grpc::CallbackServerContext;
 using grpc::ServerUnaryReactor;
 
@@ -147,7 +149,6 @@ constexpr size_t kSmallBytes = 16 << 10;
 // An index or a limit may lead to few documents.
 template <typename Request>
 bool MayBeShort(const Request& request) {
-  constexpr int kFewRanges = 8;
   constexpr int kFewDocuments = 102;
   constexpr size_t kShortFilter = 1024;
   return (!request.filter().empty() || (request.limit() > 0 && request.limit() <= kFewDocuments)) &&
@@ -202,7 +203,10 @@ void AddDocumentMethods(const Core* core, ReadPath* reads, WritePath* writes, fr
   add(
       reads, &ReadPath::FindFirst, +[](const v1::ShardFindFirstRequest&) { return false; });
   add(
-      reads, &ReadPath::Aggregate, +[](const v1::ShardAggregateRequest&) { return false; });
+      reads, &ReadPath::Aggregate, +[](const v1::ShardAggregateRequest& request) {
+        return request.pipeline().size() <= kSmallBytes && request.others_size() < kFewRanges &&
+               request.resume().empty();
+      });
   add(
       writes, &WritePath::Insert, +[](const v1::ShardInsertRequest& request) {
         return request.documents_size() == 1 && request.documents(0).document().size() <= kSmallBytes;

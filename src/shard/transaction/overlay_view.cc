@@ -1,7 +1,9 @@
 #include "shard/transaction/overlay_view.h"
 
 #include <deque>
+#include <set>
 
+#include "ownership/state_records.h"
 #include "rpc/transaction_errors.h"
 #include "shard/transaction/overlay_cursors.h"
 
@@ -34,11 +36,16 @@ class WholeOverlay {
     if (!std::exchange(has_indexes_, true)) status.Update(AddIndexes(stored, copy));
   }
 
+  // After LoadIndexes.
+  std::span<const OverlayItem> EntriesOf(uint32_t index) {
+    if (sorted_.insert(index).second) std::ranges::sort(entries_[index], {}, &OverlayItem::key);
+    return entries_[index];
+  }
+
   absl::Status status;
   OverlayDocuments replaced;
   std::vector<OverlayItem> documents;
-  std::optional<std::string> indexes_record;             // this field and the next: after LoadIndexes
-  std::map<uint32_t, std::vector<OverlayItem>> entries;  // by index
+  std::optional<std::string> indexes_record;  // after LoadIndexes
 
  private:
   std::string_view Keep(std::string_view text) { return texts_.emplace_back(text); }
@@ -56,7 +63,7 @@ class WholeOverlay {
   }
 
   absl::Status AddEntries(CopyIndex* index) {
-    std::vector<OverlayItem>& items = entries[index->prefix()];
+    std::vector<OverlayItem>& items = entries_[index->prefix()];
     for (const OverlayItem& one : documents) {
       const auto made = index->key->EntriesOf(one.document);
       if (!made.ok()) return rpc::SnapshotUnavailable(StrCat("the ", index->Name(), " is newer than the transaction"));
@@ -64,11 +71,12 @@ class WholeOverlay {
       index->AddArrays(made->array_fields);
       for (const std::string& values : made->values) items.push_back({{Keep(values), one.key[1], one.key[2]}, {}});
     }
-    std::ranges::sort(items, {}, &OverlayItem::key);
     return absl::OkStatus();
   }
 
   bool has_indexes_ = false;
+  std::map<uint32_t, std::vector<OverlayItem>> entries_;  // by index
+  std::set<uint32_t> sorted_;
   std::deque<std::string> texts_;  // the public fields refer to these two
   std::vector<History::Version> versions_;
 };
@@ -106,7 +114,7 @@ class ViewAtTime final : public storage::ReadView {
                                                      bool backward) const override {
     Whole().LoadIndexes(*stored_, copy_);
     return std::make_unique<MergedEntries>(whole_, whole_->status, stored_->IndexEntries(copy, index, values, backward),
-                                           &whole_->replaced, ItemsIn(whole_->entries[index], 0, values), backward);
+                                           &whole_->replaced, ItemsIn(whole_->EntriesOf(index), 0, values), backward);
   }
 
   Found GetState(std::string_view name) const override {
@@ -140,8 +148,22 @@ class ViewAtTime final : public storage::ReadView {
   }
 
  private:
+  // A search over many copies would index all changes for each of them. Those of other copies do no other harm.
+  OwnChanges OwnOfCopy() const {
+    constexpr size_t kFewOwnChanges = 16;
+    if (own_.size() <= kFewOwnChanges) return own_;
+    const absl::StatusOr<Ownership> ownership = LoadOwnership(*stored_, copy_);
+    if (!ownership.ok()) return own_;
+    OwnChanges own;
+    for (const OwnedChunk* chunk : ownership->OfCopy(copy_)) {
+      const KeyRange& keys = chunk->range;
+      own.insert(own_.lower_bound({keys.min, ""}), keys.max ? own_.lower_bound({*keys.max, ""}) : own_.end());
+    }
+    return own;
+  }
+
   WholeOverlay& Whole() const {
-    if (whole_ == nullptr) whole_ = std::make_shared<WholeOverlay>(copy_, history_, time_, own_);
+    if (whole_ == nullptr) whole_ = std::make_shared<WholeOverlay>(copy_, history_, time_, OwnOfCopy());
     return *whole_;
   }
 
