@@ -519,8 +519,8 @@ TEST_F(MakeFormatTest, DISABLED_Make) {
       if (fs::is_regular_file(process.path() / name)) fs::remove(process.path() / name);
     }
   }
-  const std::string pack = StrCat("cd ", directory_.native(), " && tar -cSzf ", target,
-                                  "/cluster.tar.gz --sort=name --owner=0 --group=0 --numeric-owner .");
+  const std::string pack = StrCat("cd ", directory_.native(), " && sed -i '/^programs /d' cluster && tar -cSzf ",
+                                  target, "/cluster.tar.gz --sort=name --owner=0 --group=0 --numeric-owner .");
   ASSERT_EQ(system(pack.c_str()), 0) << pack;
 }
 
