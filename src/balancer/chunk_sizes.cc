@@ -44,7 +44,11 @@ void MergeSmallChunks(Ledger& ledger) {
   const Snapshot& snapshot = ledger.snapshot();
   const int64_t enough = kChunksToKeepOnAShard * static_cast<int64_t>(ledger.by_bytes().size());
   std::vector<int64_t> counts(snapshot.collections.size());
-  for (const Chunk& chunk : snapshot.chunks) ++counts[chunk.collection];
+  for (ChunkIndex i = 0; i < snapshot.chunks.size(); ++i) {
+    ++counts[snapshot.chunks[i].collection];
+    // Two busy neighbours may be merging already.
+    if (snapshot.chunks[i].busy && snapshot.HasNext(i) && snapshot.chunks[i + 1].busy) ++i;
+  }
   for (ChunkIndex i = 0; i < snapshot.chunks.size(); ++i) {
     if (!snapshot.HasNext(i)) continue;
     const Chunk& left = snapshot.chunks[i];

@@ -210,6 +210,8 @@ TEST(PlannerTest, MergesByMovesDownToFourChunksOnAShard) {
   SmallCluster cluster(1);
   cluster.AddMany(6, 1, 1);
   EXPECT_THAT(StepsOf(cluster), ElementsAre("0 merge", "2 merge"));
+  cluster.snapshot.chunks[0].busy = cluster.snapshot.chunks[1].busy = true;
+  EXPECT_THAT(StepsOf(cluster), ElementsAre("2 merge"));
 }
 
 TEST(PlannerTest, ComparesNothingWhileFiguresAreMissing) {
