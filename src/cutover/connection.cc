@@ -33,7 +33,7 @@ absl::StatusCode CodeOfMysqlError(unsigned number) {
   const bool is_of_connection = number >= 2000 && number < 3000 && !IsAmong(number, {2026, 2059, 2061});
   // Too many connections, shutdown, network, killed, altered table, idle for too long, the same server id.
   if (is_of_connection || IsAmong(number, {kLockTimeout, kDeadlock, 1040, 1053, 1152, 1158, 1159, 1160, 1161, 1317,
-                                           1412, 1927, 4031, 4052}))
+                                           1412, 1684, 1927, 4031, 4052}))
     return absl::StatusCode::kUnavailable;
   if (IsAmong(number, {1045, 1698})) return absl::StatusCode::kUnauthenticated;
   if (IsAmong(number, {1044, 1142, 1143, 1227, 1419})) return absl::StatusCode::kPermissionDenied;
