@@ -298,9 +298,11 @@ TEST_F(PipelinesTest, SortsAndGroupsInTemporaryFilesWhenAllowed) {
   // Makes 110 MB.
   const std::string copies = "{'$set': {'i': {'$range': [0, 10]}}}, {'$unwind': '$i'}, ";
   const std::string sorted =
-      copies + "{'$sort': {'i': -1, 'n': 1}}, {'$group': {'_id': 1, 'first': {'$first': '$n'}, 'n': {'$count': {}}}}";
-  EXPECT_THAT(Results("c", sorted), HasSubstr("'code': 146"));
-  EXPECT_EQ(Results("c", sorted, ", 'allowDiskUse': true"), "{'_id': 1, 'first': -1099, 'n': 11000}");
+      copies +
+      "{'$sort': {'i': -1, 'n': 1}}, {'$group': {'_id': 1, 'first': {'$first': '$n'}, 'n': {'$count': {}}, "
+      "'whole': {'$first': '$$ROOT'}}}, {'$unset': 'whole'}";
+  EXPECT_THAT(Results("c", sorted, ", 'allowDiskUse': false"), HasSubstr("'code': 146"));
+  EXPECT_EQ(Results("c", sorted), "{'_id': 1, 'first': -1099, 'n': 11000}");
   const std::string grouped = copies + "{'$group': {'_id': ['$i', '$n'], 'pad': {'$last': '$pad'}}}, {'$count': 'n'}";
   EXPECT_THAT(ByCli("t.c", grouped).err, HasSubstr("more memory than its limit"));
   EXPECT_EQ(ByCli("t.c", grouped, {"--allow-disk-use"}).out, "{\"n\": 11000}\n");
@@ -311,7 +313,7 @@ TEST_F(PipelinesTest, SortsAndGroupsInTemporaryFilesWhenAllowed) {
 
   Do(Aggregating("c", copies + "{'$unset': '_id'}, {'$out': 'large'}"));
   const std::string find = "{'find': 'large', 'sort': {'n': 1}, 'projection': {'_id': 0, 'n': 1}, 'batchSize': 1";
-  EXPECT_THAT(Run(find + "}"), HasSubstr("'code': 146"));
+  EXPECT_THAT(Run("{'find': 'large', 'sort': {'n': 1}, 'allowDiskUse': false}"), HasSubstr("'code': 146"));
   EXPECT_EQ(BatchIn(client_->Call(find + ", 'allowDiskUse': true}")), "{'n': -1099}");
 }
 

@@ -125,7 +125,7 @@ def budgets_follow_the_memory_limit(site: Site) -> None:
     cursors, refused = [], 0
     for _ in range(14):
         try:
-            cursors.append(orders.aggregate([{"$set": {"m": "$n"}}, {"$sort": {"m": 1}}]))
+            cursors.append(orders.aggregate([{"$set": {"m": "$n"}}, {"$sort": {"m": 1}}], allowDiskUse=False))
         except OperationFailure as error:
             assert "max-pipeline-bytes" in str(error), error
             refused += 1

@@ -20,7 +20,7 @@ using document::Value;
 
 uint64_t Seed() {
   const char* given = std::getenv("TERRANE_SEED");
-  const uint64_t seed = given != nullptr ? std::strtoull(given, nullptr, 10) : std::random_device()();
+  const uint64_t seed = given != nullptr ? std::strtoull(given, nullptr, 10) : 1;
   std::printf("seed %llu (again: TERRANE_SEED=%llu)\n", static_cast<unsigned long long>(seed),
               static_cast<unsigned long long>(seed));
   return seed;

@@ -54,6 +54,7 @@ TEST_F(CursorsTest, ALongQueryGivesEachDocumentAlsoAfterSeeks) {
 TEST_F(CursorsTest, AQueryFillsTheCacheAndLargeScansLeaveHotBlocksInIt) {
   options_.block_cache_bytes = 8 << 20;  // of 16 parts, none of which must get too many hot blocks by chance
   Open();
+  const auto older = store_->View();  // otherwise RocksDB rewrites the file at some moment, and its blocks are new
   Random random(1);
   const auto batch = store_->NewBatch();
   for (uint64_t n = 0; n < 20'000; ++n) batch->PutDocument(kCopy, Key(n), "id", random.Bytes(1000));

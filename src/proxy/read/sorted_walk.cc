@@ -17,6 +17,17 @@ bool IsMissing(const SortedPart& part) {
   return part.documents.empty() && !part.done;
 }
 
+// A shard that has sorted sends all its matches at once, however small a page is.
+int64_t BytesOfWholeSorts(const std::vector<SortedPart>& parts) {
+  int64_t all = 0;
+  for (const SortedPart& part : parts) {
+    int64_t bytes = 0;  // without the last document, which may exceed any page
+    for (size_t i = 1; i < part.documents.size(); ++i) bytes += std::ssize(part.documents[i - 1].document());
+    if (bytes > 2 * kSortedAnswerBytes) all += bytes;
+  }
+  return all;
+}
+
 }  // namespace
 
 SortedWalk::SortedWalk(StatementContext context, std::function<MonotonicTime()> deadline,
@@ -116,6 +127,8 @@ void SortedWalk::Ended() {
   if (--running_ > 0) return;
   if (no_order_ && last_) error_.Update(Unavailable("the index that this search read was dropped; search again"));
   if (error_.ok() && !no_order_ && Divide()) return Ask();
+  // Without room, the caller sorts, perhaps with temporary files.
+  if (!last_ && !no_order_ && !memory_.Resize(BytesOfWholeSorts(parts_))) no_order_ = true;
   const OnPage then = std::exchange(then_, nullptr);
   if (!error_.ok()) return then(error_);
   if (order_chosen_ && !request_.has_order()) request_.mutable_order()->Swap(&*order_chosen_);

@@ -50,6 +50,7 @@ class SortedWalk : public std::enable_shared_from_this<SortedWalk> {
   int64_t skip_;                    // this one and the next: what is left
   int64_t limit_;
   std::vector<SortedPart> parts_;
+  Budget::Share memory_{context_.environment->pipeline_memory};
   std::optional<v1::SortedPlace> last_;  // of the last document that was given
   OnPage then_;
 
