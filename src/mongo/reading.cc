@@ -238,7 +238,7 @@ Value SnapshotTimeOf(const Command& command) {
 
 CursorOptions ReadCursorOptions(Command& command, int64_t usual_batch_size) {
   Arguments fields("cursor", command.arguments.Document("cursor"));
-  const CursorOptions options{.batch_size = fields.Count("batchSize").value_or(usual_batch_size)};
+  CursorOptions options{.batch_size = fields.Count("batchSize").value_or(usual_batch_size)};
   command.arguments.Fail(fields.Finish());
   return options;
 }

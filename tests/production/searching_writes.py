@@ -49,10 +49,10 @@ def changes_each_match_once_without_the_shard_key(site: Site) -> None:
     orders = shop.orders
     orders.create_index("state")
     orders.insert_many({"_id": number, "tenant": number // 20, "state": "new", "n": 0} for number in range(200))
-    take = {"$set": {"state": "taken"}, **ADD}
+    take = {"$set": {"state": "taken"}, "$inc": {"n": 1}}
     assert [orders.find_one_and_update({"state": "new"}, take)["_id"] for _ in range(50)] == list(range(50))
     with ThreadPoolExecutor(8) as pool:
-        assert sum(pool.map(lambda _: orders.update_one({"state": "new"}, take).matched_count, range(150))) == 150
+        assert sum(pool.map(lambda _: int(orders.update_one({"state": "new"}, take).matched_count), range(150))) == 150
     assert orders.count_documents({"n": 1}) == 200 and orders.update_one({"state": "new"}, take).matched_count == 0
     assert orders.update_many({"_id": {"$in": [30, 199]}}, ADD).modified_count == 2
     with shop.client.start_session() as session:
@@ -111,7 +111,7 @@ def long_searches_end_only_when_told(site: Site) -> None:
                  lambda match: client.shop.command("count", "orders", query=match)):
         with ThreadPoolExecutor() as pool:
             running = pool.submit(work, endless)
-            operations = wait_until(lambda: client.admin.command("currentOp", ns="shop.orders")["inprog"], "the search runs")
+            operations = wait_until(lambda: list(client.admin.command("currentOp", ns="shop.orders")["inprog"]), "the search runs")
             client.admin.command("killOp", op=operations[0]["opid"])
             expect_code(11601, running.result)
     assert orders.find_one({"_id": count - 1})["n"] == len(writes)
@@ -147,8 +147,9 @@ def sharded_collections_get_an_index_on_id(site: Site) -> None:
     admin("shardCollection", "shop.wide", key={"tenant": 1})
     shop.wide.create_indexes([IndexModel(f"f{number}") for number in range(64)])
     long = {"_id": "x" * 20_000, "tenant": 1}
-    for write in (lambda: shop.late.insert_one(long), lambda: shop.late.update_one(long, ADD, upsert=True),
-                  lambda: shop.late.find_one_and_replace({"tenant": 1}, long, upsert=True)):
+    writes: list[Callable[[], Any]] = [lambda: shop.late.insert_one(long), lambda: shop.late.update_one(long, ADD, upsert=True),
+                                       lambda: shop.late.find_one_and_replace({"tenant": 1}, long, upsert=True)]
+    for write in writes:
         admin("shardCollection", "shop.late", key={"tenant": 1})
         assert stored("late")
         write()

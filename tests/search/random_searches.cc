@@ -142,7 +142,7 @@ std::string RandomSearches::Expression(const std::string& path, int depth) {
     const auto inner = [&] { return Expression(random_.OneIn(2) ? path : Path(), depth - 1); };
     return random_.OneIn(6) ? Only("$not", List(1, 1, inner)) : Only(OneOf({"$and", "$or"}), List(0, 3, inner));
   }
-  const std::string field = StrCat("\"$", path, "\"");
+  std::string field = StrCat("\"$", path, "\"");
   if (random_.OneIn(12)) return field;
   const std::string op = OneOf({"$eq", "$eq", "$ne", "$gt", "$gte", "$lt", "$lte", "$in"});
   std::string other = Only("$literal", op == "$in" ? List(0, 3, [&] { return Operand(path); }) : Operand(path));
