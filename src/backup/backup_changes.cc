@@ -82,10 +82,14 @@ class ChangeArchiver {
         TERRANE_ASSIGN_OR_RETURN(page, ReadPageOfChanges(client_, request, call_));
         for (const v1::ChangeEvent& event : page.events()) {
           if (page.resharded_time() != 0 && event.time() >= page.resharded_time()) break;
+          // A restore would leave it out, so it counts for the next call.
+          complete = event.time() > EndOfMoment(now_ms);
+          if (complete) break;
           TERRANE_RETURN_IF_ERROR(AddArchivedChange(event, &file));
           request.set_resume_token(event.resume_token());
           bytes += event.document().size();
         }
+        if (complete) break;
         const bool passes_switch =
             page.resharded_time() != 0 &&
             (page.complete_time() >= page.resharded_time() ||
@@ -97,7 +101,7 @@ class ChangeArchiver {
       // A collection may have been created since the catalog was read, and its changes need its shard key.
       if (complete && !file.changes().empty()) TERRANE_RETURN_IF_ERROR(SaveCatalog().status());
       const int64_t until_ms = complete ? now_ms : WallOfHybrid(page.complete_time()).count() - 1;
-      TERRANE_RETURN_IF_ERROR(SaveChanges(&file, page.resume_token(), until_ms));
+      TERRANE_RETURN_IF_ERROR(SaveChanges(&file, request.resume_token(), until_ms));
       TERRANE_RETURN_IF_ERROR(stored(file.changes_size()));
     }
     return absl::OkStatus();
