@@ -81,8 +81,9 @@ TEST_F(ProxyServerTest, LimitSkipAndResumeTokens) {
   request.set_skip(4);
   EXPECT_EQ(*Find(request), "op");
   std::vector<std::string> tokens, seen;
+  a_.page_documents = b_.page_documents = 1;
   EXPECT_EQ(*Find(FindRequest(), &tokens, &seen), "abcnop");
-  ASSERT_GE(tokens.size(), 3u);  // pages of both shards are joined if they are ready together
+  ASSERT_GE(tokens.size(), 4u);  // the second shard's pages are joined if they are ready early
   for (size_t i = 0; i < tokens.size(); ++i) {
     request = FindRequest();
     request.set_resume_token(tokens[i]);
@@ -229,8 +230,13 @@ TEST_F(ProxyServerTest, FindOneInStepsSaysThatItStillSearches) {
   EXPECT_EQ(*FindOne(request), "n") << "who does not ask for steps gets the whole search";
   request.set_in_steps(true);
   std::string token;
+  b_.silent = true;  // both shards search at once
   EXPECT_EQ(*FindOne(request, &token), "");
   ASSERT_FALSE(token.empty());
+  {
+    std::lock_guard lock(world_.mutex);
+    b_.silent = false;
+  }
   a_.after_page = [] { ADD_FAILURE() << "a resumed search begins behind what was searched"; };
   request.set_resume_token(token);
   EXPECT_EQ(*FindOne(request, &token), "n");
