@@ -17,6 +17,8 @@ class ClientConnection final : public Connection, public Peer {
   ClientConnection(Loop* loop, Stream stream, HybridClock* hybrid_clock)
       : Connection(loop, std::move(stream)), hybrid_clock_(hybrid_clock) {}
 
+  void NameCluster(std::string_view cluster) { Send({.kind = Kind::kToken, .method = kNamesCluster}, cluster); }
+
   bool gone() const override { return closed(); }
   void Run(std::function<void()> task) override { loop()->Post(std::move(task)); }
   void OnTime() override { Expire(); }

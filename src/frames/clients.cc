@@ -122,6 +122,7 @@ void Clients::Connect(OfLoop* of, const std::string& endpoint) {
       }
       auto connection = std::make_shared<ClientConnection>(of->loop, std::move(stream->value()), options_.hybrid_clock);
       connection->Open();
+      if (!options_.cluster.empty()) connection->NameCluster(options_.cluster);
       server.leave = [connection] { connection->Close(); };
       server.peer = std::move(connection);
     });

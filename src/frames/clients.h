@@ -43,6 +43,7 @@ class Clients final : public PeerFinder {
     std::function<std::string(std::string_view)> address_of;  // where an endpoint is; null: at itself
     // The methods of this process if the endpoint is its own and it serves already; else null. Null: it has none.
     std::function<const Methods*(std::string_view)> inside;
+    std::string cluster;  // nodes of another one refuse the calls; empty: not known
   };
   explicit Clients(Options options);
   ~Clients() override { Stop(); }

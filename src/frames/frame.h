@@ -32,6 +32,9 @@ enum class Kind : uint8_t {
   kCancel = 5,   // the client no longer waits for the call; no payload
   kToken = 6,    // the payload is the token of a login, for all later requests of the connection; there is no answer
 };
+// As the method of a kToken: the payload is the cluster of the calling node. An older server takes it for a token, which it
+// does not check in the requests of proxies.
+inline constexpr uint16_t kNamesCluster = 1;
 
 struct Header {
   Kind kind = Kind::kRequest;

@@ -116,7 +116,7 @@ void ServerConnection::OnMessage(const Header& header, std::string_view payload)
     return queued_.push_back({header, std::string(payload), DeadlineIn(header)});
   }
   if (header.kind == Kind::kToken && payload.size() <= kLongestToken) {
-    origin().token = payload;
+    (header.method == kNamesCluster ? origin().cluster : origin().token) = payload;
     return origin().proof.reset();
   }
   if (header.kind != Kind::kCancel) return Close();

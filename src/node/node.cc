@@ -59,7 +59,8 @@ class NodeImpl final : public Node {
                            .insecure = options_.insecure,
                            .introduction = "this node may be of an older version than its client",
                            .hybrid_clock = &hybrid_,
-                           .counter = &requests_},
+                           .counter = &requests_,
+                           .cluster = file_.cluster},
         address, (has_metadata ? 1 : 0) + 2 + 1);
     peers_.Expect(file_.cluster, [this](const replication::ForeignCall& call) {
       if (started_ && !claimed_.exchange(true)) claimed_ = claims_.Post([this, call] { YieldTo(call); });

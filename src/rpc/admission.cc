@@ -83,6 +83,8 @@ void ReadOrigin(GuardedContext* context) {
     const std::string_view value(found->second.data(), found->second.size());
     origin.token = value.substr(value.starts_with(kBearer) ? kBearer.size() : 0);
   }
+  if (const auto found = metadata.find(kClusterKey); found != metadata.end())
+    origin.cluster.assign(found->second.data(), found->second.size());
   if (metadata.contains(kNodeKey)) origin.claim = frames::Origin::Claim::kNode;
   if (metadata.contains(kPassedOnKey)) origin.claim = frames::Origin::Claim::kPassedOn;
 }

@@ -87,6 +87,11 @@ std::shared_ptr<grpc::Channel> MakeChannel(const std::string& endpoint, const Ch
   }
   auto interceptors = TimesOfClient(options.hybrid_clock);
   if (options.add_headers) interceptors.push_back(std::make_unique<HeadersOfChannel>(options.add_headers));
+  if (options.listener != nullptr) {
+    interceptors.push_back(std::make_unique<HeadersOfChannel>([cluster = options.listener->cluster()](auto* headers) {
+      if (!headers->contains(kClusterKey)) headers->emplace(kClusterKey, cluster);
+    }));
+  }
   return grpc::experimental::CreateCustomChannelWithInterceptors(address, *credentials, arguments,
                                                                  std::move(interceptors));
 }

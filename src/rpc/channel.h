@@ -35,7 +35,7 @@ struct ChannelOptions {
   // Requests carry its greatest time, and it takes over those of the answers (rpc/hybrid_time.h). Must outlive the
   // channels. Null: none.
   HybridClock* hybrid_clock = nullptr;
-  // Calls to its address stay within this process. Null: none.
+  // Calls to its address stay within this process, and the others name its cluster. Null: none.
   SharedListener* listener = nullptr;
   // Adds to the metadata of each call, such as a token. Null: nothing.
   using AddHeaders = std::function<void(std::multimap<std::string, std::string>*)>;

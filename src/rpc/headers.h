@@ -13,6 +13,8 @@ inline constexpr std::string_view kBearer = "Bearer ";
 inline constexpr const char* kPassedOnKey = "terrane-passed-on";
 // Admin calls that a node makes for itself.
 inline constexpr const char* kNodeKey = "terrane-node";
+// The cluster of the calling node. A node of another cluster may have taken the address of a member.
+inline constexpr const char* kClusterKey = "terrane-cluster";
 // In the trailers of an answer: the id of the request.
 inline constexpr const char* kRequestIdKey = "terrane-request-id";
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/status.h"
+#include "rpc/status.h"
 
 namespace terrane::rpc {
 namespace {
@@ -83,6 +84,8 @@ absl::Status PeerGate::Enter(const frames::Arrival& arrival, frames::Call* call)
         origin.certificate ? StrCat("the certificate of a ", NameOf(origin.certificate->holder)) : "no certificate",
         "; applications and the terrane command talk to a proxy");
   }
+  if (!cluster_.empty() && !origin.cluster.empty() && origin.cluster != cluster_)
+    return NoConnection("a node of another cluster has this address");
   return next_ == nullptr ? absl::OkStatus() : next_->Enter(Judged(arrival), call);
 }
 

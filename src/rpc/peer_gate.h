@@ -4,15 +4,18 @@
 // certificate if that of this process names no kind. Clusters with their own certificates depend on that.
 #pragma once
 
+#include <string>
+#include <utility>
+
 #include "frames/gate.h"
 
 namespace terrane::rpc {
 
 class PeerGate final : public frames::Gate {
  public:
-  // `own`: what the certificate of this process is for. The other two are those of ServerOptions.
-  PeerGate(frames::Holder own, frames::Gate* next, bool serves_applications)
-      : own_(own), next_(next), serves_applications_(serves_applications) {}
+  // `own`: what the certificate of this process is for. The others are those of ServerOptions.
+  PeerGate(frames::Holder own, frames::Gate* next, bool serves_applications, std::string cluster = "")
+      : own_(own), next_(next), serves_applications_(serves_applications), cluster_(std::move(cluster)) {}
 
   bool Ready(const frames::Arrival& arrival) const override;
   void AwaitReady(const frames::Call& call, const frames::Done& done) override { next_->AwaitReady(call, done); }
@@ -30,6 +33,7 @@ class PeerGate final : public frames::Gate {
   const frames::Holder own_;
   frames::Gate* const next_;
   const bool serves_applications_;
+  const std::string cluster_;
 };
 
 }  // namespace terrane::rpc

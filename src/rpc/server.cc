@@ -145,7 +145,8 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& optio
   auto impl = std::make_unique<Impl>(options);
   impl->credentials = credentials;
   if (listens) {
-    impl->gate = std::make_unique<PeerGate>(HolderOf(options.tls), options.gate, options.serves_applications);
+    impl->gate =
+        std::make_unique<PeerGate>(HolderOf(options.tls), options.gate, options.serves_applications, options.cluster);
     interceptors.push_back(GuardCalls(impl->gate.get(), &builder));
   }
   if (!interceptors.empty()) builder.experimental().SetInterceptorCreators(std::move(interceptors));

@@ -65,6 +65,8 @@ struct ServerOptions {
   // Another server will take the address. Until then it is not healthy, and callers of unknown methods get the introduction
   // as the reason why they cannot connect.
   bool starting = false;
+  // Nodes of another cluster cannot connect. Empty: not known.
+  std::string cluster;
 };
 
 // Thread-safe.

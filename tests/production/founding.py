@@ -104,6 +104,13 @@ def hidden_cluster_stops_a_founder(site: Site) -> None:
     rescue.address = first.address
     rescue.start()
     wait_until(lambda: "a node of another cluster" in str(nodes[1].status().get("problems")), "the status names the node")
+    # A proxy that starts asks this address first.
+    for node in nodes[1:]:
+        node.kill()
+        node.start()
+        assert wait_until(node.status, "the node answers")["cluster"] == cluster
+        node.run("insert", "shop.orders", "{}")
+    assert [node.run("count", "shop.orders").strip() for node in nodes[1:]] == ["3", "3"]
 
 
 def two_nodes_found_no_second_cluster(site: Site) -> None:

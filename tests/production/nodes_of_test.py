@@ -69,7 +69,8 @@ class Node:
 
 def driver(site: Site, *nodes: Node, **options: Any) -> Any:
     client = pymongo.MongoClient([node.mongo_address for node in nodes], **options)
-    site.ends.callback(client.close)
+    # Closing waits 30 s for a node that is gone.
+    site.ends.callback(threading.Thread(target=client.close, daemon=True).start)
     return client
 
 

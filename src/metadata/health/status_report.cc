@@ -14,6 +14,7 @@
 #include "metadata/shard_reports.h"
 #include "metadata/state/resharding.h"
 #include "metadata/waiting.h"
+#include "rpc/headers.h"
 #include "rpc/status.h"
 #include "rpc/unary.h"
 #include "terrane/v1/metadata.grpc.pb.h"
@@ -46,6 +47,7 @@ enum class Probed { kSilent, kAnswers, kForeign };
 Waiting<Probed> StartProbe(rpc::ChannelPool* pool, const std::string& endpoint, const std::string& cluster) {
   auto probe = std::make_shared<Probe>();
   probe->request.set_cluster(cluster);
+  probe->context.AddMetadata(rpc::kClusterKey, "");  // the handler tells a foreign node from a silent one
   probe->stub = v1::Metadata::NewStub(pool->Get(endpoint));
   probe->context.set_deadline(std::chrono::system_clock::now() + kProbe);
   Waiting<Probed> waiting;

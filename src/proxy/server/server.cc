@@ -104,6 +104,7 @@ class ProxyServerImpl final : public ProxyServer {
     frames::Clients::Options clients{
         .loops = loops, .hybrid_clock = &hybrid_, .tls = std::move(tls), .address_of = rpc::MappedAddress};
     if (options_.listener != nullptr) {
+      clients.cluster = options_.listener->cluster();
       clients.inside = [listener = options_.listener](std::string_view endpoint) {
         return listener->MethodsAt(endpoint);
       };
