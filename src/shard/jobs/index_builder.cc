@@ -22,7 +22,7 @@ constexpr std::chrono::milliseconds kLookInterval(500);
 constexpr std::chrono::seconds kIndexEntryTimeout(10);
 constexpr std::chrono::seconds kSetTimeout(2);
 constexpr size_t kSortsAtOnce = 4;
-constexpr size_t kIndexEntriesInFlight = 8;
+constexpr size_t kMostBusyBuilds = 16;
 constexpr std::chrono::milliseconds kLongLockOfABuild(1000);
 constexpr double kLeastBuildMbPerSecond = 30;
 
@@ -140,7 +140,7 @@ bool IndexBuilder::MakeRoomForASort() {
 
 bool IndexBuilder::TakeTurn(CopyId copy) {
   Build& build = builds_.try_emplace(copy, core_.store, copy, options_).first->second;
-  if (build.is_logging || entries_in_flight_ >= kIndexEntriesInFlight) return false;
+  if (build.is_busy || busy_builds_ >= kMostBusyBuilds) return false;
   const std::shared_ptr<const IndexesOfCopy> indexes = core_.applier->IndexesOf(copy);
   if (indexes == nullptr || indexes->Settled()) return true;
   const bool needs_room =
@@ -152,7 +152,7 @@ bool IndexBuilder::TakeTurn(CopyId copy) {
     return false;
   }
   std::string waiting;
-  absl::Status status = build.logged.valid() ? build.logged.get() : absl::OkStatus();
+  absl::Status status = build.result.valid() ? build.result.get() : absl::OkStatus();
   if (status.ok()) status = Step(copy, *indexes, pace, &build, &waiting);
   const MonotonicTime now = Clock::System()->Now();
   if (!status.ok() && !MustEnd()) {
@@ -168,6 +168,10 @@ bool IndexBuilder::TakeTurn(CopyId copy) {
   }
   const double progress = build.steps.Progress().value_or(0);
   build.sorted_for += now - std::exchange(build.last_turn, now);
+  if (status.ok() && !build.result.valid() && build.steps.HasSmallSort()) {
+    sorting_.erase(copy);
+    RunAside(&build, [this, copy, &build] { return FinishSmallSort(copy, &build.steps); });
+  }
   std::lock_guard lock(mutex_);
   Report& report = reports_[copy];
   if (progress < report.progress) build.sorted_for = {};
@@ -178,8 +182,9 @@ bool IndexBuilder::TakeTurn(CopyId copy) {
   return status.ok();
 }
 
-absl::Status IndexBuilder::Step(CopyId copy, const IndexesOfCopy& indexes, const v1::MovePace& pace, Build* build,
-                                std::string* waiting) {
+absl::StatusOr<std::optional<v1::ShardEntry>> IndexBuilder::NextEntry(CopyId copy, const IndexesOfCopy& indexes,
+                                                                      const v1::MovePace& pace, IndexSteps* steps,
+                                                                      std::string* waiting) {
   if (WaitsForTransactions(indexes)) {
     // The other copies must not wait for a transaction that is in doubt.
     if (core_.transactions->LockedFor(copy, KeyRange()) > kLongLockOfABuild) return rpc::DocumentLocked();
@@ -193,23 +198,38 @@ absl::Status IndexBuilder::Step(CopyId copy, const IndexesOfCopy& indexes, const
     return !MustEnd();
   };
   const auto ownership = core_.applier->View();
-  std::optional<v1::ShardEntry> entry;
-  {
-    const IdleWork work;
-    TERRANE_ASSIGN_OR_RETURN(
-        entry, build->steps.Next(*ownership, indexes, core_.proposer->Knows(kSortedIndexesLevel), worked));
+  const IdleWork work;
+  return steps->Next(*ownership, indexes, core_.proposer->Knows(kSortedIndexesLevel), worked);
+}
+
+absl::Status IndexBuilder::Step(CopyId copy, const IndexesOfCopy& indexes, const v1::MovePace& pace, Build* build,
+                                std::string* waiting) {
+  TERRANE_ASSIGN_OR_RETURN(auto entry, NextEntry(copy, indexes, pace, &build->steps, waiting));
+  if (entry) RunAside(build, [this, copy, logged = *std::move(entry)] { return Log(logged, copy); });
+  return absl::OkStatus();
+}
+
+absl::Status IndexBuilder::FinishSmallSort(CopyId copy, IndexSteps* steps) {
+  for (std::string waiting; steps->HasSmallSort() && !MustEnd();) {
+    const std::shared_ptr<const IndexesOfCopy> indexes = core_.applier->IndexesOf(copy);
+    const v1::MovePace pace = PaceFor(copy);
+    if (indexes == nullptr || indexes->Settled() || pace.paused() || !HasDocuments(*core_.applier->View(), copy)) break;
+    TERRANE_ASSIGN_OR_RETURN(auto entry, NextEntry(copy, *indexes, pace, steps, &waiting));
+    if (entry) TERRANE_RETURN_IF_ERROR(Log(*std::move(entry), copy));
   }
-  if (!entry) return absl::OkStatus();
-  build->is_logging = true;
-  ++entries_in_flight_;
-  build->logged = std::async(std::launch::async, [this, build, copy, logged = *std::move(entry)] {
-    absl::Status status = Log(logged, copy);
-    build->is_logging = false;
-    --entries_in_flight_;
+  return absl::OkStatus();
+}
+
+void IndexBuilder::RunAside(Build* build, std::function<absl::Status()> work) {
+  build->is_busy = true;
+  ++busy_builds_;
+  build->result = std::async(std::launch::async, [this, build, work = std::move(work)] {
+    absl::Status status = work();
+    build->is_busy = false;
+    --busy_builds_;
     loop_->Poke();
     return status;
   });
-  return absl::OkStatus();
 }
 
 absl::Status IndexBuilder::Log(v1::ShardEntry entry, CopyId copy) {

@@ -49,9 +49,9 @@ class IndexBuilder {
     MonotonicTime last_turn = Clock::System()->Now();
     MonotonicTime sorted_for{0};
     MonotonicTime not_before{0};
-    // Its last entry. The other copies work while it waits for the disk and the replicas.
-    std::atomic<bool> is_logging{false};
-    std::future<absl::Status> logged;
+    // Of RunAside. The other copies work while it waits for the disk and the replicas.
+    std::atomic<bool> is_busy{false};
+    std::future<absl::Status> result;
   };
 
   void Run();
@@ -60,6 +60,13 @@ class IndexBuilder {
   bool MakeRoomForASort();
   absl::Status Step(CopyId copy, const IndexesOfCopy& indexes, const terrane::v1::MovePace& pace, Build* build,
                     std::string* waiting);
+  absl::StatusOr<std::optional<terrane::v1::ShardEntry>> NextEntry(CopyId copy, const IndexesOfCopy& indexes,
+                                                                   const terrane::v1::MovePace& pace, IndexSteps* steps,
+                                                                   std::string* waiting);
+  // On a thread of its own, so that many small copies share their syncs.
+  absl::Status FinishSmallSort(CopyId copy, IndexSteps* steps);
+  // The build has no turn until the work is done.
+  void RunAside(Build* build, std::function<absl::Status()> work);
   absl::Status Log(terrane::v1::ShardEntry entry, CopyId copy);
   terrane::v1::MovePace PaceFor(CopyId copy);
   bool MustEnd() const;
@@ -68,7 +75,7 @@ class IndexBuilder {
   const IndexStepOptions options_;
   const Hold hold_;
   std::atomic<bool> stopping_{false};
-  std::atomic<size_t> entries_in_flight_{0};
+  std::atomic<size_t> busy_builds_{0};
   std::mutex long_entry_;           // held for an entry that makes writes wait, and the pause after it
   std::map<CopyId, Build> builds_;  // used only by the thread, like the next one
   std::set<CopyId> sorting_;        // may have the memory of a sort

@@ -126,6 +126,7 @@ absl::Status IndexSort::AddDocument(const DocumentPlace& place, std::string_view
     for (const std::string& values : entries->values) {
       TERRANE_RETURN_IF_ERROR(sorter_->Add({static_cast<uint8_t>(i), values, place.first, place.second}));
       slice->bytes += BytesOfEntry({values, place.first, place.second});
+      scanned_bytes_ += BytesOfEntry({values, place.first, place.second});
       ++entries_;
     }
   }

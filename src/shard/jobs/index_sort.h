@@ -44,6 +44,8 @@ class IndexSort {
   void Rest() { documents_.reset(); }
 
   int64_t scanned() const { return scanned_; }
+  // Whether the scan is over and has found so little that the rest is mostly waiting for syncs.
+  bool IsSmall() const { return is_scanned_ && scanned_bytes_ <= options_.memory / 16; }
   // From 0 to 1, if the copy has so many documents.
   double Progress(int64_t documents) const;
 
@@ -74,7 +76,8 @@ class IndexSort {
   std::optional<std::pair<std::string, std::string>> next_document_;
   size_t slices_ = 0;
   bool is_scanned_ = false;
-  int64_t scanned_ = 0;  // documents
+  int64_t scanned_ = 0;       // documents
+  size_t scanned_bytes_ = 0;  // of entries
   int64_t entries_ = 0;
   int64_t passed_ = 0;  // entries
 

@@ -47,6 +47,7 @@ class IndexSteps {
                                                               bool may_sort, const Worked& worked);
   // Call it before a long pause.
   void Rest();
+  bool HasSmallSort() const { return sort_ && sort_->IsSmall(); }
   // Gives up the files that are not in the log yet.
   void SortAgain() { sort_.reset(); }
   // Of the sort, from 0 to 1; nullopt: there is none.

@@ -34,20 +34,46 @@ absl::Status PendingSegments::Load(const storage::ReadView& view) {
 void PendingSegments::Begin(const v1::IngestSegment& entry, const TakeFiles& provide) {
   std::unique_lock lock(mutex_);
   for (const v1::SegmentFile& file : entry.files()) needed_.insert(file.name());
-  Segment* const segment = &segments_.emplace_back(Segment{entry, std::nullopt});
+  segments_.push_back({entry, std::nullopt, provide});
   lock.unlock();
   if (thread_ == nullptr) thread_ = std::make_unique<Executor>("ingest", 1);
-  const auto add = [this, segment, provide] {
-    const std::vector<storage::SegmentFile> files = FilesOf(segment->entry);
-    absl::Status status = store_.IngestAside(files);
-    if (provide && (absl::IsNotFound(status) || absl::IsDataLoss(status)) &&
-        provide(CopyId(segment->entry.copy_id()), files).ok())
-      status = store_.IngestAside(files);
-    std::lock_guard done(mutex_);
+  if (!thread_->Post([this] { IngestNext(); })) IngestNext();
+}
+
+std::vector<PendingSegments::Segment*> PendingSegments::TakeNext() {
+  std::vector<Segment*> taken;
+  std::set<CopyId> copies;
+  std::lock_guard lock(mutex_);
+  for (Segment& segment : segments_) {
+    if (segment.is_taken) continue;
+    if (!copies.emplace(segment.entry.copy_id()).second || (segment.entry.has_move() && !taken.empty())) break;
+    segment.is_taken = true;
+    taken.push_back(&segment);
+    if (segment.entry.has_move()) break;
+  }
+  return taken;
+}
+
+void PendingSegments::IngestNext() {
+  const std::vector<Segment*> taken = TakeNext();
+  std::vector<storage::SegmentFile> files;
+  for (const Segment* segment : taken) std::ranges::move(FilesOf(segment->entry), std::back_inserter(files));
+  const bool has_all = taken.size() > 1 && store_.IngestAside(files).ok();
+  for (Segment* segment : taken) {
+    absl::Status status = has_all ? absl::OkStatus() : IngestAlone(*segment);
+    std::lock_guard lock(mutex_);
     segment->result = std::move(status);
     finished_.notify_all();
-  };
-  if (!thread_->Post(add)) add();
+  }
+}
+
+absl::Status PendingSegments::IngestAlone(const Segment& segment) {
+  const std::vector<storage::SegmentFile> files = FilesOf(segment.entry);
+  absl::Status status = store_.IngestAside(files);
+  if (segment.provide && (absl::IsNotFound(status) || absl::IsDataLoss(status)) &&
+      segment.provide(CopyId(segment.entry.copy_id()), files).ok())
+    status = store_.IngestAside(files);
+  return status;
 }
 
 void PendingSegments::Add(const v1::IngestSegment& segment, const TakeFiles& provide, storage::ApplyBatch* batch) {

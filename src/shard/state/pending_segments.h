@@ -51,7 +51,13 @@ class PendingSegments {
   struct Segment {
     terrane::v1::IngestSegment entry;
     std::optional<absl::Status> result;  // nullopt: the thread has not finished it
+    TakeFiles provide;
+    bool is_taken = false;
   };
+  // The next segment. If it is of an index, also such segments of other copies, which then share the syncs.
+  std::vector<Segment*> TakeNext();
+  void IngestNext();
+  absl::Status IngestAlone(const Segment& segment);
   void Begin(const terrane::v1::IngestSegment& entry, const TakeFiles& provide);
   bool Finished(std::optional<CopyId> copy) const;
   void Save(storage::ApplyBatch* batch);
