@@ -1,5 +1,6 @@
 #include "document/update.h"
 
+#include "common/error_kind.h"
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/update/update_plan.h"
@@ -12,7 +13,7 @@ absl::Status CheckId(std::optional<ValueView> old_id, std::string_view doc) {
   if (!old_id) return absl::OkStatus();
   std::optional<ValueView> id = FindDirect(doc, "_id");
   if (id && Equal(*old_id, *id)) return absl::OkStatus();
-  return InvalidArgument("the update would change the field '_id', which is immutable");
+  return Invalid(ErrorKind::kChangedId, "the update would change the field '_id', which is immutable");
 }
 
 // Returns the replacement with the old `_id` in front. Fields at the paths `kept` come from the old document if the
@@ -80,7 +81,8 @@ absl::StatusOr<Update> Update::Parse(std::string_view bson, std::span<const std:
     if (!plan->is_replacement) {
       TERRANE_RETURN_IF_ERROR(ParseOperator(field, plan.get()));
     } else if (field.name.starts_with("$")) {
-      return InvalidArgument("update operator ", field.name, " is mixed with the fields of a replacement document");
+      return Invalid(ErrorKind::kBadSyntax, "update operator ", field.name,
+                     " is mixed with the fields of a replacement document");
     }
   }
   if (plan->is_replacement) {
@@ -91,7 +93,8 @@ absl::StatusOr<Update> Update::Parse(std::string_view bson, std::span<const std:
     TERRANE_ASSIGN_OR_RETURN(ArrayFilter parsed, ArrayFilter::Parse(filter));
     const std::string name = parsed.name();
     if (!plan->array_filters.emplace(name, std::move(parsed)).second) {
-      return InvalidArgument("two array filters have the name '", name, "'; combine their conditions in one");
+      return Invalid(ErrorKind::kBadSyntax, "two array filters have the name '", name,
+                     "'; combine their conditions in one");
     }
   }
   TERRANE_RETURN_IF_ERROR(BuildPaths(plan->actions, plan->array_filters, &plan->root));
@@ -135,7 +138,8 @@ absl::StatusOr<std::string> Update::ApplyAsUpsert(const Filter& filter, int64_t 
   if (plan_->uses_match) {
     return InvalidArgument("upsert: '$' stands for an element that the filter has found, but no document matches");
   }
-  if (filter.has_expressions()) return InvalidArgument("upsert: the filter must not contain $expr");
+  if (filter.has_expressions())
+    return Invalid(ErrorKind::kMisplacedExpression, "upsert: the filter must not contain $expr");
   TERRANE_ASSIGN_OR_RETURN(std::string seed, SeedFromFilter(filter, plan_->is_replacement, kept));
   TERRANE_ASSIGN_OR_RETURN(std::string result, Run(*plan_, seed, {.insert = true, .wall_ms = wall_ms}, kept));
   return MoveIdToFront(result);

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "absl/container/inlined_vector.h"
+#include "common/error_kind.h"
 #include "common/status.h"
 #include "document/bytes.h"
 #include "document/limits.h"
@@ -178,12 +179,12 @@ absl::Status ValidateEnvelope(std::string_view bson) {
 }
 
 absl::Status ValidateDocument(std::string_view bson) {
-  TERRANE_RETURN_IF_ERROR(CheckSize(bson));
+  TERRANE_RETURN_IF_ERROR(WithKind(CheckSize(bson), ErrorKind::kDocumentTooLarge));
   TopLevel top;
   TERRANE_RETURN_IF_ERROR(Walk(&top).Run(bson));
   TERRANE_RETURN_IF_ERROR(CheckNames(std::move(top.names)));
   if (top.id == Type::kArray || top.id == Type::kRegex || top.id == Type::kUndefined) {
-    return InvalidArgument("field '_id': must not be of type ", TypeName(*top.id));
+    return Invalid(ErrorKind::kInvalidId, "field '_id': must not be of type ", TypeName(*top.id));
   }
   return absl::OkStatus();
 }

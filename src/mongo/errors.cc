@@ -1,10 +1,12 @@
 #include "mongo/errors.h"
 
+#include <algorithm>
 #include <string>
 
 #include "absl/strings/cord.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
+#include "common/error_kind.h"
 #include "document/extended_json.h"
 #include "document/utf8.h"
 #include "rpc/status.h"
@@ -28,6 +30,7 @@ constexpr std::pair<int32_t, std::string_view> kCodeNames[] = {{1, "InternalErro
                                                                {22, "InvalidBSON"},
                                                                {26, "NamespaceNotFound"},
                                                                {27, "IndexNotFound"},
+                                                               {28, "PathNotViable"},
                                                                {31, "RoleNotFound"},
                                                                {40, "ConflictingUpdateOperators"},
                                                                {43, "CursorNotFound"},
@@ -35,6 +38,8 @@ constexpr std::pair<int32_t, std::string_view> kCodeNames[] = {{1, "InternalErro
                                                                {50, "MaxTimeMSExpired"},
                                                                {52, "DollarPrefixedFieldName"},
                                                                {53, "InvalidIdField"},
+                                                               {54, "NotSingleValueField"},
+                                                               {56, "EmptyFieldName"},
                                                                {59, "CommandNotFound"},
                                                                {61, "ShardKeyNotFound"},
                                                                {64, "WriteConcernFailed"},
@@ -54,13 +59,16 @@ constexpr std::pair<int32_t, std::string_view> kCodeNames[] = {{1, "InternalErro
                                                                {117, "ConflictingOperationInProgress"},
                                                                {118, "NamespaceNotSharded"},
                                                                {146, "ExceededMemoryLimit"},
+                                                               {168, "InvalidPipelineOperator"},
                                                                {171, "CannotIndexParallelArrays"},
                                                                {175, "QueryPlanKilled"},
                                                                {186, "ClientMetadataCannotBeMutated"},
+                                                               {224, "QueryFeatureNotAllowed"},
                                                                {225, "TransactionTooOld"},
                                                                {237, "CursorKilled"},
                                                                {238, "NotImplemented"},
                                                                {239, "SnapshotTooOld"},
+                                                               {241, "ConversionFailure"},
                                                                {246, "SnapshotUnavailable"},
                                                                {251, "NoSuchTransaction"},
                                                                {256, "TransactionCommitted"},
@@ -89,17 +97,26 @@ std::string NameOf(Code code) {
   return StrCat("Location", static_cast<int32_t>(code));
 }
 
-// All mistakes in updates have one reason, so only their messages tell them apart.
-Code CodeOfBadUpdate(std::string_view message) {
-  const auto has = [message](std::string_view part) { return message.find(part) != message.npos; };
-  if (message.ends_with("which is immutable")) return Code::kImmutableField;
-  if (message.starts_with("after the update: document has")) return Code::kBsonObjectTooLarge;
-  if (has("would create a conflict at")) return Code::kConflictingUpdateOperators;
-  const bool computes =
-      message.starts_with("cannot $inc") || message.starts_with("cannot $mul") || message.starts_with("cannot $pop");
-  if (computes && has("it is of type")) return Code::kTypeMismatch;
-  return message.starts_with("cannot ") ? Code::kBadValue : Code::kFailedToParse;
-}
+constexpr std::pair<ErrorKind, Code> kCodesOfKinds[] = {
+    {ErrorKind::kBadSyntax, Code::kFailedToParse},
+    {ErrorKind::kWrongType, Code::kTypeMismatch},
+    {ErrorKind::kFailedConversion, Code::kConversionFailure},
+    {ErrorKind::kUnknownExpression, Code::kInvalidPipelineOperator},
+    {ErrorKind::kMisplacedExpression, Code::kQueryFeatureNotAllowed},
+    {ErrorKind::kMisplacedStage, Code::kInvalidOptions},
+    {ErrorKind::kEmptyName, Code::kEmptyFieldName},
+    {ErrorKind::kBlockedPath, Code::kPathNotViable},
+    {ErrorKind::kOverlappingPaths, Code::kConflictingUpdateOperators},
+    {ErrorKind::kFieldPinnedTwice, Code::kNotSingleValueField},
+    {ErrorKind::kChangedId, Code::kImmutableField},
+    {ErrorKind::kInvalidId, Code::kInvalidIdField},
+    {ErrorKind::kDocumentTooLarge, Code::kBsonObjectTooLarge},
+    {ErrorKind::kForeignResumeToken, Code::kQueryPlanKilled},
+};
+
+// Meteor searches error 66 for the words up to the second _id.
+constexpr std::string_view kWordsOfChangedId =
+    ": the (immutable) field '_id' was found to have been altered to _id of another value";
 
 Code CodeOfCanonical(absl::StatusCode code) {
   switch (code) {
@@ -160,8 +177,8 @@ Code CodeOf(const absl::Status& error) {
   int32_t given = 0;
   const auto payload = error.GetPayload(kCodePayload);
   if (payload && absl::SimpleAtoi(std::string(*payload), &given)) return static_cast<Code>(given);
-  if (!absl::IsAborted(error) && MessageOf(error).find("field '_id': must not be of type") != std::string_view::npos)
-    return Code::kInvalidIdField;
+  const auto* const known = std::ranges::find(kCodesOfKinds, ErrorKindOf(error), &std::pair<ErrorKind, Code>::first);
+  if (known != std::end(kCodesOfKinds) && absl::IsInvalidArgument(error)) return known->second;
   using Detail = v1::ErrorDetail;
   switch (rpc::ReasonOf(error)) {
     case Detail::NO_SUCH_COLLECTION:
@@ -170,8 +187,6 @@ Code CodeOf(const absl::Status& error) {
       return Code::kNamespaceExists;
     case Detail::DUPLICATE_KEY:
       return Code::kDuplicateKey;
-    case Detail::BAD_UPDATE:
-      return CodeOfBadUpdate(MessageOf(error));
     case Detail::SHARD_KEY_MISSING:
       return Code::kShardKeyNotFound;
     case Detail::SHARD_KEY_CHANGED:
@@ -245,7 +260,8 @@ void AppendError(const absl::Status& error, std::string_view collection, std::st
   if (code == Code::kWriteConcernFailed) out->Append("errInfo", Object("wtimeout", true));
   std::optional<v1::ErrorDetail> detail = rpc::DetailOf(error);
   if (!detail || detail->reason() != v1::ErrorDetail::DUPLICATE_KEY) {
-    out->Append("errmsg", Presentable(MessageOf(error)));
+    out->Append("errmsg", Presentable(StrCat(MessageOf(error),
+                                             ErrorKindOf(error) == ErrorKind::kChangedId ? kWordsOfChangedId : "")));
     return;
   }
   if (!detail->has_duplicate()) {

@@ -24,6 +24,7 @@ enum class Code : int32_t {
   kInvalidBson = 22,
   kNamespaceNotFound = 26,
   kIndexNotFound = 27,
+  kPathNotViable = 28,
   kRoleNotFound = 31,
   kConflictingUpdateOperators = 40,
   kCursorNotFound = 43,
@@ -31,6 +32,8 @@ enum class Code : int32_t {
   kMaxTimeMsExpired = 50,
   kDollarPrefixedFieldName = 52,
   kInvalidIdField = 53,
+  kNotSingleValueField = 54,
+  kEmptyFieldName = 56,
   kCommandNotFound = 59,
   kShardKeyNotFound = 61,
   kWriteConcernFailed = 64,
@@ -50,13 +53,16 @@ enum class Code : int32_t {
   kConflictingOperationInProgress = 117,
   kNamespaceNotSharded = 118,
   kExceededMemoryLimit = 146,
+  kInvalidPipelineOperator = 168,
   kCannotIndexParallelArrays = 171,
   kQueryPlanKilled = 175,
   kClientMetadataCannotBeMutated = 186,
+  kQueryFeatureNotAllowed = 224,
   kTransactionTooOld = 225,
   kCursorKilled = 237,
   kNotImplemented = 238,
   kSnapshotTooOld = 239,
+  kConversionFailure = 241,
   kSnapshotUnavailable = 246,
   kNoSuchTransaction = 251,
   kTransactionCommitted = 256,
@@ -90,7 +96,7 @@ absl::Status Error(Code code, Args&&... args) {
   return WithCode(InvalidArgument(std::forward<Args>(args)...), code);
 }
 
-// The code that WithCode gave to the error, or else the one that fits its reason.
+// The code that WithCode gave to the error, or else the one that fits its kind or reason.
 Code CodeOf(const absl::Status& error);
 // Whether drivers may send a command again after this error.
 bool IsRetryable(Code code);

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/error_kind.h"
 #include "document/bytes.h"
 #include "document/filter.h"
 #include "mongo/admin.h"
@@ -318,7 +319,7 @@ Task AnswerWithMore(Command& command, int64_t id, int64_t batch_size) {
     cursors.Kill(id);
   }
   if (status.ok()) AppendBatch(command, "nextBatch", batch.documents, stays_open ? id : 0);
-  const bool gone = IsMissingCollection(status) || MessageOf(status).starts_with("the resume token is not one of this");
+  const bool gone = IsMissingCollection(status) || ErrorKindOf(status) == ErrorKind::kForeignResumeToken;
   co_return gone
       ? Error(Code::kQueryPlanKilled, "collection ", command.collection, " was dropped, renamed or resharded")
       : status;

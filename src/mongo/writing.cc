@@ -261,7 +261,7 @@ absl::Status CheckRepeatable(const Command& command, const proxy::OpenCollection
 absl::Status CheckChange(std::string_view filter, std::string_view update) {
   if (!filter.empty()) TERRANE_RETURN_IF_ERROR(document::Filter::Parse(filter, /*now_ms=*/1).status());
   if (update.empty()) return absl::OkStatus();
-  return rpc::WithReason(document::ParseUpdateRequest(update).status(), v1::ErrorDetail::BAD_UPDATE);
+  return document::ParseUpdateRequest(update).status();
 }
 
 }  // namespace terrane::mongo

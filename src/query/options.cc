@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "common/error_kind.h"
 #include "common/status.h"
 #include "query/field_path.h"
 
@@ -37,7 +38,8 @@ Options::Options(ValueView operand, std::initializer_list<std::string_view> know
 std::optional<ValueView> Options::OfType(std::string_view name, Type type) {
   const std::optional<ValueView> value = Any(name);
   if (!value || value->type() == type) return value;
-  status_.Update(InvalidArgument(name, " must be of type ", TypeName(type), ", not ", TypeName(value->type())));
+  status_.Update(
+      Invalid(ErrorKind::kWrongType, name, " must be of type ", TypeName(type), ", not ", TypeName(value->type())));
   return std::nullopt;
 }
 

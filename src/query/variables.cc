@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/error_kind.h"
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/bytes.h"
@@ -136,7 +137,7 @@ absl::StatusOr<Let> Let::Parse(std::string_view bson) {
   for (const Field& field : Fields(bson)) {
     const auto first = static_cast<uint8_t>(field.name.empty() ? ' ' : field.name[0]);
     if ((first < 'a' || first > 'z') && first < 0x80)
-      return InvalidArgument("let: the name '", field.name, "' must begin with a lower-case letter");
+      return Invalid(ErrorKind::kBadSyntax, "let: the name '", field.name, "' must begin with a lower-case letter");
     let.names_.emplace_back(field.name);
   }
   absl::StatusOr<document::Expression> object = document::Expression::Parse(ValueView(Type::kDocument, bson));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/error_kind.h"
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/expression/expression_decimal.h"
@@ -184,7 +185,7 @@ absl::StatusOr<WindowFunction> WindowFunction::Parse(std::string_view path, Valu
   for (const Field& field : Fields(spec.AsDocument())) {
     if (field.name == "window" && !std::exchange(has_window, true)) {
       absl::StatusOr<Window> window = ParseWindow(field.value);
-      if (!window.ok()) return Annotate(window.status(), "window");
+      if (!window.ok()) return WithKind(Annotate(window.status(), "window"), ErrorKind::kBadSyntax);
       function.window = *std::move(window);
     } else if (function.name.empty() && field.name.starts_with('$')) {
       TERRANE_RETURN_IF_ERROR(ParseWindowOperator(field, &function));

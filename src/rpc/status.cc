@@ -2,6 +2,7 @@
 
 #include <grpcpp/support/status.h>
 
+#include "common/error_kind.h"
 #include "common/status.h"
 #include "frames/errors.h"
 #include "terrane/v1/rpc_status.pb.h"
@@ -91,7 +92,7 @@ absl::string_view DetailUrl() {
 
 absl::Status WithDetail(absl::Status status, const v1::ErrorDetail& detail) {
   if (!status.ok()) status.SetPayload(DetailUrl(), absl::Cord(detail.SerializeAsString()));
-  return status;
+  return WithKind(std::move(status), static_cast<ErrorKind>(detail.kind()));
 }
 
 absl::Status WithReason(absl::Status status, v1::ErrorDetail::Reason reason) {
@@ -102,9 +103,10 @@ absl::Status WithReason(absl::Status status, v1::ErrorDetail::Reason reason) {
 
 std::optional<v1::ErrorDetail> DetailOf(const absl::Status& status) {
   auto payload = status.GetPayload(DetailUrl());
-  if (!payload) return std::nullopt;
+  const ErrorKind kind = ErrorKindOf(status);
   v1::ErrorDetail detail;
-  if (!detail.ParseFromString(std::string(*payload))) return std::nullopt;
+  if (payload ? !detail.ParseFromString(std::string(*payload)) : kind == ErrorKind::kNone) return std::nullopt;
+  detail.set_kind(static_cast<uint32_t>(kind));
   return detail;
 }
 
@@ -150,7 +152,8 @@ absl::Status FromGrpc(const grpc::Status& status) {
   v1::RpcStatus rich;
   if (status.error_details().empty() || !rich.ParseFromString(status.error_details())) return result;
   for (const auto& any : rich.details()) {
-    if (any.type_url() == kErrorDetailUrl) result.SetPayload(DetailUrl(), absl::Cord(any.value()));
+    v1::ErrorDetail detail;
+    if (any.type_url() == kErrorDetailUrl && detail.ParseFromString(any.value())) result = WithDetail(result, detail);
   }
   return result;
 }

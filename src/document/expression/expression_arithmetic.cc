@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "common/error_kind.h"
 #include "document/expression/expression_decimal.h"
 #include "document/expression/expression_functions.h"
 #include "document/expression/expression_sum.h"
@@ -23,7 +24,7 @@ bool AnyOfType(const Call& call, Type type) {
 std::optional<Result> UnlessNumbers(const Call& call) {
   if (IsNumber(call[0]) && IsNumber(call[1])) return std::nullopt;
   if (IsNullish(call[0]) || IsNullish(call[1])) return Call::Null();
-  return call.Wrong(kNeedsNumbers, TypeText(IsNumber(call[0]) ? call[1] : call[0]));
+  return WithKind(call.Wrong(kNeedsNumbers, TypeText(IsNumber(call[0]) ? call[1] : call[0])), ErrorKind::kWrongType);
 }
 
 Result SubtractFromDate(const Call& call) {
@@ -36,7 +37,8 @@ Result SubtractFromDate(const Call& call) {
     rounded.Add(*call[1]);
     other = rounded.Milliseconds();
   } else {
-    return call.Wrong("can subtract a number or a date from a date, not a value of type ", TypeText(call[1]));
+    return WithKind(call.Wrong("can subtract a number or a date from a date, not a value of type ", TypeText(call[1])),
+                    ErrorKind::kWrongType);
   }
   int64_t difference = 0;
   if (!other || __builtin_sub_overflow(date, *other, &difference)) return call.Wrong("leaves the range of dates");
@@ -68,7 +70,8 @@ Result AddAll(const Call& call) {
     } else if (value->IsNumber()) {
       sum.Add(*value);
     } else if (!IsDate(value)) {
-      return call.Wrong("needs numbers and dates, not a value of type ", TypeText(value));
+      return WithKind(call.Wrong("needs numbers and dates, not a value of type ", TypeText(value)),
+                      ErrorKind::kWrongType);
     } else if (has_date) {
       return call.Wrong("can add only one date");
     } else {
@@ -103,7 +106,7 @@ Result MultiplyAll(const Call& call) {
   bool is_long = false;
   for (const Operand& value : call.operands()) {
     if (IsNullish(value)) return Call::Null();
-    if (!value->IsNumber()) return call.Wrong(kNeedsNumbers, TypeText(value));
+    if (!value->IsNumber()) return WithKind(call.Wrong(kNeedsNumbers, TypeText(value)), ErrorKind::kWrongType);
     if (decimal || value->type() == Type::kDecimal128) {
       if (!decimal) decimal = ToDecimal(is_double ? Value::Double(number) : Value::Int64(whole));
       decimal = Multiply(*decimal, ToDecimal(*value));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "common/error_kind.h"
 #include "document/expression/expression_dates.h"
 #include "document/expression/expression_functions.h"
 
@@ -20,7 +21,7 @@ constexpr int64_t kMostUnits = 200'000'000'000;
 absl::StatusOr<Unit> ReadUnit(const Call& call, const Operand& value) {
   const auto unit = IsString(value) ? std::ranges::find(kUnits, value->AsString()) : kUnits.end();
   if (unit != kUnits.end()) return static_cast<Unit>(unit - kUnits.begin());
-  return call.Wrong("needs a unit from millisecond to year, such as \"day\"");
+  return WithKind(call.Wrong("needs a unit from millisecond to year, such as \"day\""), ErrorKind::kBadSyntax);
 }
 
 absl::StatusOr<int64_t> ReadDate(const Call& call, const Operand& value) {

@@ -1,5 +1,6 @@
 // Dates taken apart, put together, written and read: $year .. $isoDayOfWeek, $dateToParts, $dateFromParts,
 // $dateToString, $dateFromString.
+#include "common/error_kind.h"
 #include "document/expression/expression_dates.h"
 #include "document/expression/expression_functions.h"
 
@@ -89,7 +90,8 @@ Result DateFromStringNow(const Call& call) {
     if (ms.ok()) return call.Date(*ms);
     wrong = ms.status();
   }
-  return call.Has(3) ? call.Late(3) : call.Wrong("cannot read the date: ", MessageOf(wrong));
+  return call.Has(3) ? call.Late(3)
+                     : WithKind(call.Wrong("cannot read the date: ", MessageOf(wrong)), ErrorKind::kFailedConversion);
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 // Operators that evaluate a part for each element of an array, and $let. What a round has computed is freed after it,
 // except for its result.
 #include "absl/container/inlined_vector.h"
+#include "common/error_kind.h"
 #include "document/expression/expression_functions.h"
 
 namespace terrane::document::expression {
@@ -96,8 +97,8 @@ Result EvaluateReduce(const ExpressionNode& node, Evaluation* evaluation) {
 absl::StatusOr<std::string_view> NameOf(const Operator& op, const std::optional<ValueView>& spec) {
   if (!spec) return std::string_view("this");
   if (spec->type() == Type::kString) return spec->AsString();
-  return InvalidArgument("expression operator ", op.name, " needs a name as 'as', not a value of type ",
-                         TypeName(spec->type()));
+  return Invalid(ErrorKind::kBadSyntax, "expression operator ", op.name, " needs a name as 'as', not a value of type ",
+                 TypeName(spec->type()));
 }
 
 // Parses a part in which the variables have a meaning, and adds it to the node.

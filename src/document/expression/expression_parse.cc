@@ -3,6 +3,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/container/inlined_vector.h"
+#include "common/error_kind.h"
 #include "document/expression/expression_node.h"
 
 namespace terrane::document::expression {
@@ -148,7 +149,8 @@ absl::StatusOr<NodePtr> NodeParser::ParseOperator(std::string_view bson) {
   const Fields fields(bson);
   auto field = fields.begin();
   const Operator* op = FindOperator(field->name);
-  if (op == nullptr) return InvalidArgument("expression operator ", field->name, " is not supported");
+  if (op == nullptr)
+    return Invalid(ErrorKind::kUnknownExpression, "expression operator ", field->name, " is not supported");
   const ValueView operand = field->value;
   if (++field != fields.end()) {
     return InvalidArgument("expression operator ", op->name, " must be the only field of its object, but '",

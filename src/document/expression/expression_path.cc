@@ -1,6 +1,7 @@
 // Field paths and variables: "$a.b", "$$ROOT", "$$this.price".
 #include <algorithm>
 
+#include "common/error_kind.h"
 #include "document/expression/expression_node.h"
 #include "document/reference.h"
 
@@ -115,8 +116,8 @@ absl::StatusOr<NodePtr> NodeParser::ParseVariable(std::string_view text) {
 
 absl::StatusOr<size_t> NodeParser::Declare(const Operator& op, std::string_view name) {
   if (!IsVariableName(name) && name != "CURRENT") {
-    return InvalidArgument("expression operator ", op.name, ": '", name,
-                           "' is no name for a variable; it needs letters, digits and _, and a small letter first");
+    return Invalid(ErrorKind::kBadSyntax, "expression operator ", op.name, ": '", name,
+                   "' is no name for a variable; it needs letters, digits and _, and a small letter first");
   }
   scope_.emplace_back(name);
   return scope_.size() - 1;

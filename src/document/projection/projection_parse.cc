@@ -3,6 +3,7 @@
 #include <limits>
 #include <set>
 
+#include "common/error_kind.h"
 #include "common/status.h"
 #include "document/filter/filter_node.h"
 #include "document/limits.h"
@@ -123,7 +124,8 @@ class ProjectionParser {
     }
     if (style_ == ProjectionStyle::kFind && op == "$elemMatch") return ParseElemMatch(path, value);
     absl::StatusOr<Expression> expression = Expression::Parse(value);
-    if (!expression.ok()) return Wrong(path, ": ", MessageOf(expression.status()));
+    if (!expression.ok())
+      return WithKind(Wrong(path, ": ", MessageOf(expression.status())), ErrorKindOf(expression.status()));
     // A computed `_id` goes with both.
     if (path != "_id" && style_ != ProjectionStyle::kAddFields) TERRANE_RETURN_IF_ERROR(Decide(path, true));
     ProjectionNode leaf(NodeKind::kExpression);

@@ -1,6 +1,7 @@
 // What the update operators do to one value. See update_arrays.cc for those of arrays.
 #include <limits>
 
+#include "common/error_kind.h"
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/decimal_arithmetic.h"
@@ -63,7 +64,7 @@ absl::Status ChangeValue(const UpdateAction& action, int64_t wall_ms, UpdateTree
   switch (action.kind) {
     case ActionKind::kInc:
     case ActionKind::kMul: {
-      if (!node->value.IsNumber()) return WrongType(node->value);
+      if (!node->value.IsNumber()) return WithKind(WrongType(node->value), ErrorKind::kWrongType);
       TERRANE_ASSIGN_OR_RETURN(Value result, Calculate(action, node->value));
       // An equal result keeps the sign of a zero, and the digits of a decimal.
       if (result.type() != node->value.type() || !Equal(result, node->value))
@@ -91,7 +92,9 @@ absl::Status ChangeValue(const UpdateAction& action, int64_t wall_ms, UpdateTree
     case ActionKind::kPop:
     case ActionKind::kPull:
     case ActionKind::kPullAll:
-      if (!UpdateTree::IsArray(*node)) return WrongType(node->value);
+      if (!UpdateTree::IsArray(*node))
+        return WithKind(WrongType(node->value),
+                        action.kind == ActionKind::kPop ? ErrorKind::kWrongType : ErrorKind::kNone);
       ChangeArray(action, tree, node);
       break;
     case ActionKind::kSet:

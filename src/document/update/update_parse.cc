@@ -1,6 +1,7 @@
 // Reads the operators of an update.
 #include <algorithm>
 
+#include "common/error_kind.h"
 #include "common/status.h"
 #include "document/update/update_plan.h"
 
@@ -54,7 +55,8 @@ absl::Status ParseSort(ValueView operand, UpdateAction* action) {
 absl::Status ParseOption(const Field& option, UpdateAction* action) {
   const bool push = action->kind == ActionKind::kPush;
   if (option.name == "$each") {
-    if (option.value.type() != Type::kArray) return WrongOperand(*action, ": $each needs an array");
+    if (option.value.type() != Type::kArray)
+      return WithKind(WrongOperand(*action, ": $each needs an array"), push ? ErrorKind::kNone : ErrorKind::kWrongType);
     for (const Field& element : Fields(option.value.AsDocument())) action->elements.emplace_back(element.value);
     return absl::OkStatus();
   }
@@ -122,8 +124,8 @@ absl::Status ParseOperand(ValueView operand, UpdateAction* action) {
     case ActionKind::kInc:
     case ActionKind::kMul:
       if (operand.IsNumber()) break;
-      return InvalidArgument("cannot ", action->op, " field '", action->path, "' with a value of type ",
-                             TypeName(operand.type()));
+      return Invalid(ErrorKind::kWrongType, "cannot ", action->op, " field '", action->path, "' with a value of type ",
+                     TypeName(operand.type()));
     case ActionKind::kRename:
       if (operand.type() != Type::kString) {
         return WrongOperand(*action, " needs the new name as a string");
@@ -131,13 +133,16 @@ absl::Status ParseOperand(ValueView operand, UpdateAction* action) {
       action->source = action->path;
       action->path = std::string(operand.AsString());
       if (action->path.find('\0') != action->path.npos) return InvalidArgument("$rename: the new name holds NUL");
+      // Unlike a conflict between two actions, this one has no kind.
+      if (const auto [outer, inner] = std::minmax(action->source, action->path); (inner + ".").starts_with(outer + "."))
+        return InvalidArgument(MessageOf(PathConflict(inner, outer)));
       return CheckUpdatePath(action->op, action->path, /*positional=*/false);
     case ActionKind::kPush:
     case ActionKind::kAddToSet:
       return ParseElements(operand, action);
     case ActionKind::kPop: {
       const int64_t end = operand.ToInt64().value_or(0);
-      if (end != 1 && end != -1) return WrongOperand(*action, " needs 1 or -1");
+      if (end != 1 && end != -1) return WithKind(WrongOperand(*action, " needs 1 or -1"), ErrorKind::kBadSyntax);
       action->from_front = end == -1;
       break;
     }
@@ -178,11 +183,12 @@ std::string PathBeforeElements(const std::string& path) {
 absl::Status ParseOperator(const Field& op, UpdatePlan* plan) {
   const auto known = std::ranges::find(kOperators, op.name, &std::pair<std::string_view, ActionKind>::first);
   if (known == std::end(kOperators)) {
-    if (op.name.starts_with("$")) return InvalidArgument("update operator ", op.name, " is not supported");
-    return InvalidArgument("field '", op.name, "' is mixed with update operators; use $set for it");
+    if (op.name.starts_with("$"))
+      return Invalid(ErrorKind::kBadSyntax, "update operator ", op.name, " is not supported");
+    return Invalid(ErrorKind::kBadSyntax, "field '", op.name, "' is mixed with update operators; use $set for it");
   }
   if (op.value.type() != Type::kDocument) {
-    return InvalidArgument(op.name, " needs an object, not a value of type ", TypeName(op.value.type()));
+    return Invalid(ErrorKind::kBadSyntax, op.name, " needs an object, not a value of type ", TypeName(op.value.type()));
   }
   const bool positional = known->second != ActionKind::kRename;
   for (const Field& field : Fields(op.value.AsDocument())) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "common/error_kind.h"
 #include "common/status.h"
 #include "document/bytes.h"
 #include "document/limits.h"
@@ -30,14 +31,17 @@ absl::Status FindFilterName(std::string_view bson, std::string* name) {
       }
       continue;
     }
-    if (field.name.starts_with('$')) return InvalidArgument("array filter: ", field.name, " is not supported");
+    if (field.name.starts_with('$'))
+      return WithKind(InvalidArgument("array filter: ", field.name, " is not supported"),
+                      field.name == "$expr" ? ErrorKind::kMisplacedExpression : ErrorKind::kNone);
     const std::string_view head = field.name.substr(0, field.name.find('.'));
     if (!IsFilterName(head)) {
       return InvalidArgument("array filter: the name '", head,
                              "' must be a lower-case letter that only letters and digits follow");
     }
     if (!name->empty() && head != *name) {
-      return InvalidArgument("an array filter has one name: '", *name, "' and '", head, "' need two filters");
+      return Invalid(ErrorKind::kBadSyntax, "an array filter has one name: '", *name, "' and '", head,
+                     "' need two filters");
     }
     *name = std::string(head);
   }
@@ -88,7 +92,8 @@ absl::StatusOr<ArrayFilter> ArrayFilter::Parse(std::string_view bson) {
   absl::StatusOr<Filter> filter = Filter::Parse(bson);
   if (!filter.ok()) return Annotate(filter.status(), "array filter");
   TERRANE_RETURN_IF_ERROR(FindFilterName(bson, &result.name_));
-  if (result.name_.empty()) return InvalidArgument("an array filter needs a condition, such as {x: 5} for $[x]");
+  if (result.name_.empty())
+    return Invalid(ErrorKind::kBadSyntax, "an array filter needs a condition, such as {x: 5} for $[x]");
   result.filter_ = *std::move(filter);
   return result;
 }
@@ -116,7 +121,7 @@ absl::Status CheckUpdatePath(std::string_view op, std::string_view path, bool po
   for (size_t start = 0; start <= path.size();) {
     const size_t dot = std::min(path.find('.', start), path.size());
     const std::string_view part = path.substr(start, dot - start);
-    if (part.empty()) return InvalidArgument(op, ": path '", path, "' has an empty component");
+    if (part.empty()) return Invalid(ErrorKind::kEmptyName, op, ": path '", path, "' has an empty component");
     if (++depth > kMaxNesting) return InvalidArgument(op, ": path is deeper than ", kMaxNesting, " levels");
     start = dot + 1;
     // At the top level of a document, such a name would look like an operator.
@@ -143,7 +148,7 @@ absl::Status BuildPaths(const std::vector<UpdateAction>& actions, const ArrayFil
   }
   for (const auto& [name, filter] : filters) {
     if (!used.contains(&filter))
-      return InvalidArgument("array filter '", name, "': no path of the update has $[", name, "]");
+      return Invalid(ErrorKind::kBadSyntax, "array filter '", name, "': no path of the update has $[", name, "]");
   }
   return absl::OkStatus();
 }
@@ -155,7 +160,8 @@ std::string_view PathBelow(const PathNode& node) {
 }
 
 absl::Status PathConflict(std::string_view inner, std::string_view outer) {
-  return InvalidArgument("updating the path '", inner, "' would create a conflict at '", outer, "'");
+  return Invalid(ErrorKind::kOverlappingPaths, "updating the path '", inner, "' would create a conflict at '", outer,
+                 "'");
 }
 
 }  // namespace terrane::document

@@ -1,4 +1,5 @@
 // Updates that are a pipeline: each stage makes a new document from the one before it.
+#include "common/error_kind.h"
 #include "common/status.h"
 #include "document/shard_key.h"
 #include "document/update/update_plan.h"
@@ -13,7 +14,9 @@ constexpr size_t kMaxStages = 1000;
 absl::StatusOr<Transform> ParseStage(const Field& element) {
   const auto refuse = [&](auto&&... why) { return InvalidArgument("update stage ", element.name, why...); };
   if (element.value.type() != Type::kDocument) {
-    return refuse(" needs an object such as {$set: {a: 1}}, not a value of type ", TypeName(element.value.type()));
+    return WithKind(
+        refuse(" needs an object such as {$set: {a: 1}}, not a value of type ", TypeName(element.value.type())),
+        ErrorKind::kWrongType);
   }
   const Fields fields(element.value.AsDocument());
   auto stage = fields.begin();
@@ -21,11 +24,12 @@ absl::StatusOr<Transform> ParseStage(const Field& element) {
   const Field first = *stage;
   if (++stage != fields.end()) return refuse(" has two fields, '", first.name, "' and '", stage->name, "'");
   if (!Transform::Knows(first.name)) {
-    return refuse(": ", first.name,
-                  " is not supported; use $set, $addFields, $unset, $project, $replaceRoot or $replaceWith");
+    return WithKind(refuse(": ", first.name,
+                           " is not supported; use $set, $addFields, $unset, $project, $replaceRoot or $replaceWith"),
+                    ErrorKind::kMisplacedStage);
   }
   absl::StatusOr<Transform> transform = Transform::Parse(first.name, first.value);
-  if (!transform.ok()) return refuse(": ", MessageOf(transform.status()));
+  if (!transform.ok()) return Annotate(transform.status(), StrCat("update stage ", element.name));
   return transform;
 }
 

@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "common/error_kind.h"
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
@@ -23,11 +24,13 @@ absl::StatusOr<Update> ParseUpdateRequest(std::string_view bson) {
   }
   const auto given = FindDirect(bson, kArrayFilters);
   if (!given) return Update::Parse(bson);
-  if (given->type() != Type::kArray) return InvalidArgument(kArrayFilters, " must be an array of filters");
+  if (given->type() != Type::kArray)
+    return Invalid(ErrorKind::kWrongType, kArrayFilters, " must be an array of filters");
   std::vector<std::string> filters;
   for (const Field& filter : Fields(given->AsDocument())) {
     if (filter.value.type() != Type::kDocument) {
-      return InvalidArgument(kArrayFilters, ": element ", filter.name, " is not a filter such as {\"x\": 1}");
+      return Invalid(ErrorKind::kWrongType, kArrayFilters, ": element ", filter.name,
+                     " is not a filter such as {\"x\": 1}");
     }
     filters.emplace_back(filter.value.AsDocument());
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "common/error_kind.h"
 #include "common/status.h"
 #include "document/bytes.h"
 #include "document/limits.h"
@@ -103,8 +104,8 @@ absl::StatusOr<UpdateTree::Node*> UpdateTree::FindOrCreate(std::string_view path
     Node* child = Child(node, name);
     if (child == nullptr) {
       if (const std::optional<std::string> refusal = Add(node, {.name = name})) {
-        return InvalidArgument("cannot ", op, " field '", path, "': '", so_far.substr(0, so_far.size() - 1), "' ",
-                               *refusal);
+        return Invalid(ErrorKind::kBlockedPath, "cannot ", op, " field '", path, "': '",
+                       so_far.substr(0, so_far.size() - 1), "' ", *refusal);
       }
       child = &node->children.back();
       *created = true;

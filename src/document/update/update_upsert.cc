@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <unordered_map>
 
+#include "common/error_kind.h"
 #include "common/status.h"
 #include "document/bytes.h"
 #include "document/filter/filter_node.h"
@@ -35,7 +36,8 @@ absl::Status AppendPinned(const std::vector<PinnedField>& fields, std::string* o
       TERRANE_RETURN_IF_ERROR(AppendPinned(inner, out));
     } else if (inner.size() > 1) {
       const PinnedField& other = whole == inner.begin() ? inner[1] : inner[0];
-      return Annotate(PathConflict(other.path, whole->path), "upsert: the filter pins one field twice");
+      return WithKind(Annotate(PathConflict(other.path, whole->path), "upsert: the filter pins one field twice"),
+                      ErrorKind::kFieldPinnedTwice);
     } else {
       AppendElementHead(static_cast<uint8_t>(whole->value.type()), name, out);
       out->append(whole->value.bytes());

@@ -5,6 +5,7 @@
 #include <span>
 #include <unordered_map>
 
+#include "common/error_kind.h"
 #include "common/status.h"
 #include "document/update/update_plan.h"
 
@@ -113,7 +114,7 @@ class UpdateWalk {
     if (action.kind == UpdateAction::Kind::kRename) return Rename(path, place, node);
     if (action.kind != UpdateAction::Kind::kUnset) {
       const absl::Status status = ChangeValue(action, setting_.wall_ms, tree_, node);
-      return status.ok() ? status : Refuse(place, path, MessageOf(status));
+      return status.ok() ? status : WithKind(Refuse(place, path, MessageOf(status)), ErrorKindOf(status));
     }
     if (place.is_element) {
       UpdateTree::Assign(node, ValueView());
@@ -162,7 +163,8 @@ class UpdateWalk {
       TERRANE_ASSIGN_OR_RETURN(const bool made, Make(same, at, &added));
       if (!made) continue;
       if (const std::optional<std::string> refusal = tree_->Add(node, std::move(added))) {
-        return Refuse(at, *same[0].path, StrCat("'", PlaceText(place), "' ", *refusal));
+        return WithKind(Refuse(at, *same[0].path, StrCat("'", PlaceText(place), "' ", *refusal)),
+                        ErrorKind::kBlockedPath);
       }
     }
     return absl::OkStatus();

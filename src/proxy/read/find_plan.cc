@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/error_kind.h"
 #include "common/status.h"
 #include "document/extended_json.h"
 #include "document/filter.h"
@@ -69,7 +70,7 @@ absl::Status ResumeWalk(const std::string& token_bytes, CollectionId collection,
   };
   if (!token.ParseFromString(token_bytes) || token.route().collection_id() != collection.value() ||
       (!token.resume().empty() && !is_resume_key())) {
-    return InvalidArgument("the resume token is not one of this collection");
+    return Invalid(ErrorKind::kForeignResumeToken, "the resume token is not one of this collection");
   }
   if (token.now_ms() != 0) *now_ms = token.now_ms();
   if (!token.has_range()) {
@@ -135,7 +136,7 @@ absl::Status ResumeSorted(const std::string& token, CollectionId collection, v1:
   if (!order.ok() || place.route().collection_id() != collection.value() ||
       sort->parts().size() > order->parts().size() ||
       !std::equal(sort->parts().begin(), sort->parts().end(), order->parts().begin())) {
-    return InvalidArgument("the resume token is not one of this collection and order");
+    return Invalid(ErrorKind::kForeignResumeToken, "the resume token is not one of this collection and order");
   }
   if (place.now_ms() != 0) request->set_now_ms(place.now_ms());
   *request->mutable_order() = place.order();

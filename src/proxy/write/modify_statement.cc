@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "common/error_kind.h"
 #include "common/status.h"
 #include "document/update/update_request.h"
 #include "document/validate.h"
@@ -83,8 +84,9 @@ absl::StatusOr<Modification> PlanModification(const OpenCollection& collection, 
         bad, kind == v1::ShardModifyRequest::REPLACE ? v1::ErrorDetail::BAD_DOCUMENT : v1::ErrorDetail::BAD_UPDATE);
   }
   if (upsert && m.plan.has_expressions) {
-    return rpc::WithReason(InvalidArgument("the filter of an upsert must not contain $expr, because an expression does "
-                                           "not say which document to insert"),
+    return rpc::WithReason(Invalid(ErrorKind::kMisplacedExpression,
+                                   "the filter of an upsert must not contain $expr, because an expression does "
+                                   "not say which document to insert"),
                            v1::ErrorDetail::BAD_FILTER);
   }
   if (upsert && !m.plan.shard_key && !collection.unsharded) {

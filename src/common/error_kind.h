@@ -1,0 +1,40 @@
+// What is wrong with a request, more exactly than kInvalidArgument says. An error gets its kind where it arises, and keeps
+// it through Annotate and between processes. So no code has to search its message.
+#pragma once
+
+#include <cstdint>
+#include <utility>
+
+#include "common/status.h"
+
+namespace terrane {
+
+// The numbers travel in ErrorDetail, so they never change. A newer process may send others.
+enum class ErrorKind : uint8_t {
+  kNone = 0,
+  kBadSyntax = 1,
+  kWrongType = 2,
+  kFailedConversion = 3,
+  kUnknownExpression = 4,
+  kMisplacedExpression = 5,
+  kMisplacedStage = 6,
+  kEmptyName = 7,
+  kBlockedPath = 8,  // it leads through a value that cannot have such a field
+  kOverlappingPaths = 9,
+  kFieldPinnedTwice = 10,
+  kChangedId = 11,
+  kInvalidId = 12,
+  kDocumentTooLarge = 13,
+  kForeignResumeToken = 14,  // of another collection
+};
+
+// OK stays OK, and kNone changes nothing.
+absl::Status WithKind(absl::Status status, ErrorKind kind);
+ErrorKind ErrorKindOf(const absl::Status& status);
+
+template <typename... Args>
+absl::Status Invalid(ErrorKind kind, Args&&... args) {
+  return WithKind(InvalidArgument(std::forward<Args>(args)...), kind);
+}
+
+}  // namespace terrane
