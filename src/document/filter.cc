@@ -4,6 +4,7 @@
 #include <cmath>
 #include <map>
 
+#include "common/error_kind.h"
 #include "common/status.h"
 #include "document/filter/filter_node.h"
 #include "document/reference.h"
@@ -156,11 +157,30 @@ absl::StatusOr<NodePtr> ParseMod(std::string_view path, ValueView operand) {
   return node;
 }
 
+absl::StatusOr<NodePtr> ParseBitOperator(std::string_view path, std::string_view op, ValueView operand) {
+  absl::StatusOr<ValueTest> test = ParseBitTest(op, operand);
+  if (!test.ok()) return WithKind(Wrong(path, op, MessageOf(test.status())), ErrorKindOf(test.status()));
+  NodePtr node = MakeNode(Kind::kBits, path);
+  node->test = *std::move(test);
+  return node;
+}
+
+absl::StatusOr<NodePtr> ParseSchemaOperator(ValueView operand) {
+  absl::StatusOr<ValueTest> test = ParseJsonSchema(operand);
+  if (!test.ok()) return Annotate(test.status(), "filter operator $jsonSchema");
+  NodePtr node = MakeNode(Kind::kSchema);
+  node->test = *std::move(test);
+  return node;
+}
+
+bool AppliesToDocuments(std::string_view op) {
+  return op == "$and" || op == "$or" || op == "$nor" || op == "$jsonSchema";
+}
+
 absl::StatusOr<NodePtr> ParseElemMatch(std::string_view path, ValueView operand) {
   if (operand.type() != Type::kDocument) return Wrong(path, "$elemMatch", "needs an object: ", TypeOf(operand));
   auto first = Fields(operand.AsDocument()).begin();
-  bool logical =
-      first != std::default_sentinel && (first->name == "$and" || first->name == "$or" || first->name == "$nor");
+  bool logical = first != std::default_sentinel && AppliesToDocuments(first->name);
   bool by_value = HoldsOperators(operand) && !logical;
   NodePtr node = MakeNode(by_value ? Kind::kElementMatches : Kind::kDocumentMatches, path);
   absl::StatusOr<NodePtr> child =
@@ -235,6 +255,7 @@ absl::StatusOr<NodePtr> ParseOperator(std::string_view path, const Field& field,
   if (op == "$all") return ParseAll(path, operand);
   if (op == "$elemMatch") return ParseElemMatch(path, operand);
   if (op == "$mod") return ParseMod(path, operand);
+  if (IsBitOperator(op)) return ParseBitOperator(path, op, operand);
   if (!op.empty() && op[0] == '$')
     return InvalidArgument("filter operator ", op, " is not supported (field '", path, "')");
   return InvalidArgument("field '", path, "': '", op, "' is mixed with filter operators, but is not one");
@@ -333,12 +354,14 @@ absl::StatusOr<NodePtr> ParseField(const Field& field, const ExpressionsAllowed*
     if (field.name == "$comment") return MakeNode(Kind::kAnd);
     if (field.name == "$and" || field.name == "$or" || field.name == "$nor") return ParseLogical(field, expressions);
     if (field.name == "$expr") return ParseExpression(field.value, expressions);
+    if (field.name == "$jsonSchema") return ParseSchemaOperator(field.value);
     if (field.name == kCollationOperator)
       return InvalidArgument("filter operator $collation must be at the top level, once");
     constexpr std::string_view kOfFields[] = {"$not",   "$eq",   "$ne",  "$gt",       "$gte",    "$lt",
                                               "$lte",   "$in",   "$nin", "$mod",      "$exists", "$type",
                                               "$regex", "$size", "$all", "$elemMatch"};
-    if (std::find(std::begin(kOfFields), std::end(kOfFields), field.name) != std::end(kOfFields)) {
+    if (IsBitOperator(field.name) ||
+        std::find(std::begin(kOfFields), std::end(kOfFields), field.name) != std::end(kOfFields)) {
       return InvalidArgument("filter operator ", field.name, " needs a field: {\"FIELD\": {\"", field.name, "\": ..}}");
     }
     return InvalidArgument("filter operator ", field.name, " is not supported");
@@ -439,7 +462,7 @@ absl::StatusOr<Filter> Filter::ParseForElements(ValueView conditions) {
   } else if (HoldsOperators(conditions)) {
     Fields operators(conditions.AsDocument());
     std::string_view first = operators.begin()->name;
-    bool logical = first == "$and" || first == "$or" || first == "$nor";
+    bool logical = AppliesToDocuments(first);
     node = logical ? ParseFilterDocument(conditions.AsDocument()) : ParseFieldOperators("", conditions.AsDocument());
     if (logical && node.ok()) {
       NodePtr wrapped = MakeNode(Kind::kDocumentMatches);

@@ -2,7 +2,7 @@
 // supported.
 //
 // Supported: {field: value} (equality), {field: {operators}} with $eq $ne $gt $gte $lt $lte $in $nin $exists $type $not
-// $regex/$options $size $all $elemMatch $mod, and $and $or $nor $expr.
+// $regex/$options $size $all $elemMatch $mod $bits*, and $and $or $nor $expr $jsonSchema.
 // - Dotted paths go through documents and arrays.
 // - A condition holds for an array if it holds for one of its elements or for the array as a whole. If the path ends
 //   with an index ({"a.0": 5}), it must hold for that element.

@@ -127,6 +127,8 @@ Condition ConditionOfOperator(const FilterNode& node) {
       return Tested(node, RegexValues(node.values[0]));
     case kMod:
       return Tested(node, {ValuesOfType(Type::kDouble)});
+    case kBits:
+      return Always(BoundsOf({ValuesOfType(Type::kDouble), ValuesOfType(Type::kBinary)}));
     case kSize:
       return {.single = BoundsOf({ValuesOfType(Type::kArray)}),
               .elements = node.number == 0 ? BoundsOf({PointOf({Type::kUndefined, ""})}) : Bounds{.present = true}};

@@ -137,6 +137,10 @@ bool ConditionHolds(const FilterNode& node, std::optional<ValueView> value) {
     case Kind::kElementMatches:
     case Kind::kDocumentMatches:
       return value && value->type() == Type::kArray && ElementsMatch(node, value->AsDocument());
+    case Kind::kBits:
+    case Kind::kProperty:
+      return value && node.test(*value);
+    case Kind::kSchema:
     case Kind::kNothing:
     case Kind::kExpression:
     case Kind::kAnd:
@@ -150,7 +154,7 @@ bool ConditionHolds(const FilterNode& node, std::optional<ValueView> value) {
 // $exists, $size and $elemMatch apply to the array only, all others also to its elements.
 bool LooksIntoArrays(Kind kind) {
   return kind != Kind::kExists && kind != Kind::kSize && kind != Kind::kElementMatches &&
-         kind != Kind::kDocumentMatches;
+         kind != Kind::kDocumentMatches && kind != Kind::kProperty;
 }
 
 bool AtLeaf(const FilterNode& node, ValueView value) {
@@ -294,6 +298,7 @@ bool MatchesDocument(const FilterNode& node, std::string_view doc) {
   if (node.is_logical()) {
     return Combine(node, [&](const FilterNode& child) { return MatchesDocument(child, doc); });
   }
+  if (node.kind == Kind::kSchema) return node.test({Type::kDocument, doc});
   // $exists: false holds if there is no value at all. It does not hold because one of several values is missing.
   if (node.kind == Kind::kExists && node.number == 0) {
     FilterNode exists{.kind = Kind::kExists, .number = 1};

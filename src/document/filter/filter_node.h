@@ -1,6 +1,7 @@
 // A parsed filter as a tree. Only this library and the planner read it.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -17,6 +18,8 @@ class RE2;
 }
 
 namespace terrane::document {
+
+using ValueTest = std::function<bool(ValueView)>;
 
 struct FilterNode {
   enum class Kind {
@@ -38,6 +41,9 @@ struct FilterNode {
     kMod,              // divisor; number: the remainder
     kElementMatches,   // {$elemMatch: {$gt: 5}}: children apply to an element itself
     kDocumentMatches,  // {$elemMatch: {a: 5}}: children apply to the fields of an element
+    kBits,             // test
+    kProperty,         // test, of a value in a $jsonSchema: it does not look into an array
+    kSchema,           // $jsonSchema: test, of the whole document
     kNothing,          // never holds: {$all: []}
     kExpression,       // $expr: expression; values[0]: its source; number: $$NOW; proven. Only in CheckDocument
   };
@@ -55,6 +61,7 @@ struct FilterNode {
   std::shared_ptr<const re2::RE2> regex;
   std::shared_ptr<const re2::RE2> regex_without_newline;
   bool ignore_match_at_end = false;
+  ValueTest test;
   std::optional<Expression> expression;
   std::vector<FieldCondition> proven;  // what a true expression says of single fields
   Collation collation;                 // not simple: it matters for the node, and `values` are folded
@@ -83,6 +90,12 @@ absl::StatusOr<std::unique_ptr<FilterNode>> ParseFilterDocument(std::string_view
 absl::StatusOr<std::unique_ptr<FilterNode>> ParseFieldOperators(std::string_view path, std::string_view bson);
 // Whether the value is a document with operators: its first name begins with $ and is not one of a DBRef.
 bool HoldsOperators(ValueView value);
+
+// $bitsAllSet and its like. An error continues a sentence about the operator.
+bool IsBitOperator(std::string_view op);
+absl::StatusOr<ValueTest> ParseBitTest(std::string_view op, ValueView mask);
+// The operand of $jsonSchema. An error names the keywords that lead to the mistake.
+absl::StatusOr<ValueTest> ParseJsonSchema(ValueView schema);
 
 // Adds the conditions that every match meets.
 void CollectConditions(const FilterNode& node, std::vector<FieldCondition>* out);
