@@ -42,6 +42,8 @@ constexpr AccumulatorName kAccumulators[] = {
     {"$bottomN", Operator::kBottomN, Form::kOutputAndN},
     {"$median", Operator::kMedian, Form::kInputAndMethod},
     {"$percentile", Operator::kPercentile, Form::kInputAndMethod},
+    {"$concatArrays", Operator::kConcatArrays, Form::kExpression},
+    {"$setUnion", Operator::kSetUnion, Form::kExpression},
 };
 
 // Reads {n: .., input: ..} and {n: .., sortBy: .., output: ..}.

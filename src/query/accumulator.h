@@ -38,6 +38,11 @@ struct Accumulator {
     kBottomN,
     kMedian,
     kPercentile,
+    kConcatArrays,
+    kSetUnion,
+    // Only in windows. The input is an array of two numbers.
+    kCovariancePop,
+    kCovarianceSamp,
   };
 
   std::string field;      // of the result
@@ -48,6 +53,8 @@ struct Accumulator {
   std::optional<document::SortOrder> order;   // for $top and its like
   std::vector<double> fractions;              // for $median and $percentile
   bool repeats_input = false;                 // `input` gives the same value as that of the accumulator before
+
+  bool JoinsArrays() const { return op == Operator::kConcatArrays || op == Operator::kSetUnion; }
 
   // `spec` is the operator with its operand: {$sum: "$total"}. kInvalidArgument names the accumulator and what it
   // needs, but not the field.

@@ -62,6 +62,20 @@ Value WritePartial(const std::unique_ptr<GatheredRanking>& state) {
   return {Type::kArray, out.Finish()};
 }
 
+Value WritePartial(const std::unique_ptr<GatheredCovariance>& state) {
+  Builder out = Builder().Append("c", state->count).Append("x", state->mean_x).Append("y", state->mean_y);
+  return FinishPartial(out.Append("p", state->products).Append("n", state->not_finite));
+}
+
+bool ReadCovariance(std::string_view bson, GatheredCovariance* state) {
+  const auto number = [bson](std::string_view name) { return FindTyped(bson, name, Type::kDouble); };
+  const std::optional<ValueView> count = FindTyped(bson, "c", Type::kInt64);
+  const std::optional<ValueView> x = number("x"), y = number("y"), products = number("p"), not_finite = number("n");
+  if (!count || !x || !y || !products || !not_finite) return false;
+  state->Merge({count->AsInt64(), x->AsDouble(), y->AsDouble(), products->AsDouble(), not_finite->AsDouble()});
+  return true;
+}
+
 bool ReadSum(ValueView partial, document::NumberSum* state) {
   const std::optional<document::NumberSum> sum = document::NumberSum::FromState(partial);
   if (sum) state->Merge(*sum);
@@ -106,10 +120,12 @@ absl::Status AccumulatorState::Merge(const Accumulator& accumulator, ValueView p
     valid = ReadDeviation(partial.AsDocument(), &As<GatheredDeviation>());
   } else if (valid && std::holds_alternative<std::unique_ptr<GatheredRanking>>(state_)) {
     valid = ReadRanking(partial.AsDocument(), &Apart<GatheredRanking>(), bytes);
+  } else if (valid && std::holds_alternative<std::unique_ptr<GatheredCovariance>>(state_)) {
+    valid = ReadCovariance(partial.AsDocument(), &Apart<GatheredCovariance>());
   } else if (valid && std::holds_alternative<GatheredValue>(state_)) {
     const std::optional<ValueView> value = FindDirect(partial.AsDocument(), "v");
     return value ? Add(accumulator, value, "", collation, bytes) : absl::OkStatus();
-  } else if (valid && is_array) {
+  } else if (valid && is_array && !accumulator.JoinsArrays()) {
     for (const Field& element : Fields(partial.AsDocument())) {
       TERRANE_RETURN_IF_ERROR(Add(accumulator, element.value, "", collation, bytes));
     }

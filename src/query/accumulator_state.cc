@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/error_kind.h"
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/expression/percentile.h"
@@ -96,9 +97,15 @@ AccumulatorState::AccumulatorState(const Accumulator& accumulator, int64_t n) {
     case Operator::kLastN:
     case Operator::kMedian:
     case Operator::kPercentile:
+    case Operator::kConcatArrays:
       state_ = std::make_unique<GatheredList>(n);
       return;
+    case Operator::kCovariancePop:
+    case Operator::kCovarianceSamp:
+      state_ = std::make_unique<GatheredCovariance>();
+      return;
     case Operator::kAddToSet:
+    case Operator::kSetUnion:
       state_ = std::make_unique<GatheredSet>();
       return;
     case Operator::kMergeObjects:
@@ -150,6 +157,13 @@ absl::Status AccumulatorState::Add(const Accumulator& accumulator, std::optional
     case Operator::kLastN:
       Apart<GatheredList>().AppendOfLast(value.value_or(ValueView()), bytes);
       break;
+    case Operator::kConcatArrays:
+    case Operator::kSetUnion:
+      return value ? AddElements(accumulator, *value, collation, bytes) : absl::OkStatus();
+    case Operator::kCovariancePop:
+    case Operator::kCovarianceSamp:
+      Apart<GatheredCovariance>().Add(value.value_or(ValueView()));
+      break;
     case Operator::kAddToSet:
       if (value) Apart<GatheredSet>().Add(collation.EncodeKey(*value), *value, bytes);
       break;
@@ -181,6 +195,22 @@ absl::Status AccumulatorState::Add(const Accumulator& accumulator, std::optional
   return absl::OkStatus();
 }
 
+absl::Status AccumulatorState::AddElements(const Accumulator& accumulator, ValueView array,
+                                           document::Collation collation, int64_t* bytes) {
+  if (array.type() != Type::kArray) {
+    return Invalid(ErrorKind::kWrongType, "field '", accumulator.field, "': ", accumulator.name,
+                   " needs arrays, but got a value of type ", TypeName(array.type()));
+  }
+  for (const document::Field& element : document::Fields(array.AsDocument())) {
+    if (accumulator.op == Operator::kSetUnion) {
+      Apart<GatheredSet>().Add(collation.EncodeKey(element.value), element.value, bytes);
+    } else {
+      Apart<GatheredList>().Append(element.value, bytes);
+    }
+  }
+  return absl::OkStatus();
+}
+
 Value AccumulatorState::Result(const Accumulator& accumulator) const {
   switch (accumulator.op) {
     case Operator::kSum:
@@ -199,11 +229,16 @@ Value AccumulatorState::Result(const Accumulator& accumulator) const {
     case Operator::kPush:
     case Operator::kFirstN:
     case Operator::kLastN:
+    case Operator::kConcatArrays:
       return Apart<GatheredList>().Result();
+    case Operator::kCovariancePop:
+    case Operator::kCovarianceSamp:
+      return Apart<GatheredCovariance>().Result(accumulator.op == Operator::kCovarianceSamp);
     case Operator::kMedian:
     case Operator::kPercentile:
       return PercentileResult(accumulator, Apart<GatheredList>());
     case Operator::kAddToSet:
+    case Operator::kSetUnion:
       return Apart<GatheredSet>().Result();
     case Operator::kMergeObjects:
       return Apart<GatheredObject>().Result();

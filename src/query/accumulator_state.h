@@ -36,7 +36,8 @@ class AccumulatorState {
   //   $sum, $avg, $count           NumberSum::State
   //   $stdDevPop, $stdDevSamp      {c: count, m: mean, s: sum of the squared distances to it}
   //   $min, $max, $first, $last    {v: value}, or {} if there is none
-  //   $push, $firstN, $lastN, $addToSet    [values]
+  //   $push, $firstN, $lastN, $addToSet, $concatArrays, $setUnion    [values]
+  //   the covariances              {c: count, x, y: the means, p: products, n: not_finite}
   //   $median, $percentile         [numbers]
   //   $mergeObjects                the object
   //   all others                   [{k: key, v: value}, ..], the least key first
@@ -46,6 +47,8 @@ class AccumulatorState {
                      int64_t* bytes);
 
  private:
+  absl::Status AddElements(const Accumulator& accumulator, document::ValueView array, document::Collation collation,
+                           int64_t* bytes);
   template <typename T>
   T& As() {
     return std::get<T>(state_);
@@ -56,7 +59,8 @@ class AccumulatorState {
   }
 
   std::variant<document::NumberSum, GatheredDeviation, GatheredValue, std::unique_ptr<GatheredList>,
-               std::unique_ptr<GatheredSet>, std::unique_ptr<GatheredObject>, std::unique_ptr<GatheredRanking>>
+               std::unique_ptr<GatheredSet>, std::unique_ptr<GatheredObject>, std::unique_ptr<GatheredRanking>,
+               std::unique_ptr<GatheredCovariance>>
       state_;
 };
 

@@ -28,21 +28,6 @@ bool NeedsEq(ValueView key) {
   return first != std::default_sentinel && first->name.starts_with('$');
 }
 
-// The filter for documents that have one of the keys at the path.
-std::string FilterOfKeys(std::string_view path, const std::vector<Value>& keys) {
-  ArrayBuilder listed;
-  ArrayBuilder alternatives;
-  for (const Value& key : keys) {
-    if (NeedsEq(key)) {
-      alternatives.Add(Builder().Append(path, Builder().Append("$eq", key)));
-    } else {
-      listed.Add(key);
-    }
-  }
-  const Builder in = Builder().Append(path, Builder().Append("$in", listed));
-  return alternatives.size() == 0 ? in.Finish() : Builder().Append("$or", alternatives.Add(in)).Finish();
-}
-
 // Arrays count by their elements. A document without any value has the key null.
 std::vector<Value> LocalKeys(std::string_view document, std::string_view path) {
   std::vector<Value> keys;
@@ -128,6 +113,20 @@ absl::Status ParseJoinedPipeline(std::string_view let, LookupPlan* plan) {
 }
 
 }  // namespace
+
+std::string FilterOfKeys(std::string_view path, const std::vector<Value>& keys) {
+  ArrayBuilder listed;
+  ArrayBuilder alternatives;
+  for (const Value& key : keys) {
+    if (NeedsEq(key)) {
+      alternatives.Add(Builder().Append(path, Builder().Append("$eq", key)));
+    } else {
+      listed.Add(key);
+    }
+  }
+  const Builder in = Builder().Append(path, Builder().Append("$in", listed));
+  return alternatives.size() == 0 ? in.Finish() : Builder().Append("$or", alternatives.Add(in)).Finish();
+}
 
 absl::StatusOr<LookupSearch> LookupPlan::SearchFor(std::string_view document, document::Evaluation* evaluation) const {
   LookupSearch search;

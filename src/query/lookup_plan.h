@@ -17,6 +17,9 @@
 
 namespace terrane::query {
 
+// The filter for documents that have one of the keys at the path.
+std::string FilterOfKeys(std::string_view path, const std::vector<document::Value>& keys);
+
 struct LookupSearch {
   // A matching document has one of these at LookupPlan::key_path. nullopt: any document may match.
   std::optional<std::vector<document::Value>> keys;

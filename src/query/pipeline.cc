@@ -28,7 +28,7 @@ constexpr int32_t kVersion = 1;
 
 bool NeedsOneDocument(const Step& step) {
   return step.As<document::Filter>() != nullptr || step.As<document::Transform>() != nullptr ||
-         step.As<Unwind>() != nullptr;
+         step.As<Unwind>() != nullptr || step.As<Redact>() != nullptr;
 }
 
 // Measures a pipeline with those in its stages, before it is parsed. Each level keeps a copy of the levels below it.

@@ -34,7 +34,7 @@ absl::Status SlidingAccumulator::Divide(size_t begin, size_t end) {
   later_.emplace(accumulator_, n_);
   held_.Set(0);
   // The partial results of these are as wide as the window, so they would save no time.
-  const bool keeps_all = accumulator_.op == Accumulator::Operator::kPush ||
+  const bool keeps_all = accumulator_.JoinsArrays() || accumulator_.op == Accumulator::Operator::kPush ||
                          accumulator_.op == Accumulator::Operator::kAddToSet || !accumulator_.fractions.empty();
   middle_ = end_ = keeps_all ? begin : end;
   for (size_t place = middle_; place > begin; --place) {

@@ -60,6 +60,7 @@ absl::Status CheckOtherCollection(std::string_view option, std::string_view name
 using ParsedSource = absl::StatusOr<std::shared_ptr<const SourcePlan>>;
 ParsedSource ParseDocuments(document::ValueView operand);
 ParsedSource ParseFacet(document::ValueView operand, int64_t now_ms);
+ParsedSource ParseGraphLookup(document::ValueView operand, int64_t now_ms);
 ParsedSource ParseLookup(document::ValueView operand, int64_t now_ms);
 ParsedSource ParseUnionWith(document::ValueView operand, int64_t now_ms);
 

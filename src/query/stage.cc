@@ -111,6 +111,7 @@ std::unique_ptr<Stage> MakeStage(const Step& step, RunState* state, Stage* next)
   if (step.As<Skip>() != nullptr) return std::make_unique<SkipStage>(step, next);
   if (step.As<Limit>() != nullptr) return std::make_unique<LimitStage>(step, next);
   if (step.As<Unwind>() != nullptr) return MakeUnwindStage(step, state, next);
+  if (step.As<Redact>() != nullptr) return MakeRedactStage(step, state, next);
   if (step.As<Sort>() != nullptr) return MakeSortStage(step, state, next);
   if (step.As<Group>() != nullptr) return MakeGroupStage(step, state, next);
   if (const auto* plan = step.As<std::shared_ptr<const StagePlan>>()) return (*plan)->MakeStage(step, state, next);

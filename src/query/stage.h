@@ -97,6 +97,7 @@ ParsedStage ParseSetWindowFields(document::ValueView operand);
 // `step` and `state` must outlive the stage.
 std::unique_ptr<Stage> MakeStage(const Step& step, RunState* state, Stage* next);
 std::unique_ptr<Stage> MakeGroupStage(const Step& step, RunState* state, Stage* next);
+std::unique_ptr<Stage> MakeRedactStage(const Step& step, RunState* state, Stage* next);
 std::unique_ptr<Stage> MakeSortStage(const Step& step, RunState* state, Stage* next);
 std::unique_ptr<Stage> MakeUnwindStage(const Step& step, RunState* state, Stage* next);
 

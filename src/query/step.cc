@@ -23,10 +23,10 @@ using document::Value;
 using document::ValueView;
 
 constexpr std::string_view kStages[] = {
-    "$addFields", "$bucket",      "$bucketAuto",  "$count",  "$densify", "$documents",       "$facet",
-    "$fill",      "$group",       "$limit",       "$lookup", "$match",   "$merge",           "$out",
-    "$project",   "$replaceRoot", "$replaceWith", "$sample", "$set",     "$setWindowFields", "$skip",
-    "$sort",      "$sortByCount", "$unionWith",   "$unset",  "$unwind"};
+    "$addFields",   "$bucket",      "$bucketAuto",  "$count",  "$densify", "$documents",       "$facet", "$fill",
+    "$graphLookup", "$group",       "$limit",       "$lookup", "$match",   "$merge",           "$out",   "$project",
+    "$redact",      "$replaceRoot", "$replaceWith", "$sample", "$set",     "$setWindowFields", "$skip",  "$sort",
+    "$sortByCount", "$unionWith",   "$unset",       "$unwind"};
 
 absl::StatusOr<int64_t> ParseCount(ValueView operand, int64_t least) {
   const std::optional<int64_t> count = operand.ToInt64();
@@ -98,12 +98,14 @@ absl::Status Take(absl::StatusOr<T> parsed, Step* step) {
 absl::Status ParsePlan(std::string_view name, ValueView operand, int64_t now_ms, Step* step) {
   if (document::Transform::Knows(name)) return Take(document::Transform::Parse(name, operand), step);
   if (name == "$unwind") return Take(ParseUnwind(operand), step);
+  if (name == "$redact") return Take(ParseRedact(operand), step);
   if (name == "$group") return Take(ParseGroup(operand), step);
   if (name == "$bucketAuto") return Take(ParseBucketAuto(operand), step);
   if (name == "$densify") return Take(ParseDensify(operand), step);
   if (name == "$setWindowFields") return Take(ParseSetWindowFields(operand), step);
   if (name == "$documents") return Take(ParseDocuments(operand), step);
   if (name == "$facet") return Take(ParseFacet(operand, now_ms), step);
+  if (name == "$graphLookup") return Take(ParseGraphLookup(operand, now_ms), step);
   if (name == "$lookup") return Take(ParseLookup(operand, now_ms), step);
   if (name == "$unionWith") return Take(ParseUnionWith(operand, now_ms), step);
   if (name == "$out" || name == "$merge") {

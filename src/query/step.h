@@ -30,6 +30,10 @@ struct Unwind {
   bool keeps_empty = false;
 };
 
+struct Redact {
+  document::Expression decision;
+};
+
 struct Limit {
   int64_t count;
 };
@@ -49,6 +53,7 @@ struct Group {
 
 // kInvalidArgument names the field.
 absl::StatusOr<Group> ParseGroup(document::ValueView operand);
+absl::StatusOr<Redact> ParseRedact(document::ValueView operand);
 
 struct Step {
   // What becomes of a $group when a pipeline is split.
@@ -64,7 +69,7 @@ struct Step {
   std::string name;
   document::Value operand;
   // Parsed from name and operand. Cheap to copy, except for long lists of accumulators.
-  std::variant<document::Filter, document::Transform, Unwind, Limit, Skip, Sort, Group,
+  std::variant<document::Filter, document::Transform, Unwind, Redact, Limit, Skip, Sort, Group,
                std::shared_ptr<const StagePlan>, std::shared_ptr<const SourcePlan>, std::shared_ptr<const Output>>
       plan;
 

@@ -64,9 +64,12 @@ Variables::Place Variables::PlaceOf(Place container, const Field& field, bool* h
     case Place::kStages:
       return Place::kStage;
     case Place::kStage:
-      if (name == "$lookup" || name == "$unionWith" || name == "$merge") return Place::kOptions;
+      if (name == "$lookup" || name == "$graphLookup" || name == "$unionWith" || name == "$merge")
+        return Place::kOptions;
       return name == "$match" ? Place::kFilter : name == "$facet" ? Place::kFacets : Place::kExpression;
     case Place::kOptions:
+      if (name == "startWith") return Place::kExpression;
+      if (name == "restrictSearchWithMatch") return Place::kFilter;
       *hides = name == "pipeline" || name == "whenMatched";
       return *hides ? Place::kStages : name == "let" ? Place::kFields : Place::kLiteral;
     case Place::kScope:

@@ -153,6 +153,12 @@ absl::Status ParseWindowOperator(const Field& op, WindowFunction* function) {
     function->kind = kind;
     return Annotate(ParseWindowOperand(op.value, function), name);
   }
+  if (op.name == "$covariancePop" || op.name == "$covarianceSamp") {
+    using enum Accumulator::Operator;
+    function->accumulator.op = op.name == "$covariancePop" ? kCovariancePop : kCovarianceSamp;
+    TERRANE_ASSIGN_OR_RETURN(function->input, Expression::Parse(op.value));
+    return absl::OkStatus();
+  }
   const std::string spec = document::Builder().AppendElement(op.element).Finish();
   TERRANE_ASSIGN_OR_RETURN(function->accumulator, Accumulator::Parse(function->path, ValueView(Type::kDocument, spec)));
   TERRANE_ASSIGN_OR_RETURN(function->n, ConstantCount(function->accumulator));

@@ -240,7 +240,7 @@ TEST(ExpressionNumbersTest, ConversionsNameWhatCannotBeConverted) {
       {"{}", R"({"$convert": {"input": "5", "to": "int", "onError": {"$divide": [1, 0]}}})", "5"},
       {"{}", R"({"$convert": {"input": "5", "to": "regex"}})",
        "expression operator $convert needs one of these types as to: double, string, objectId, bool, date, int, long, "
-       "decimal"},
+       "decimal, binData"},
   });
 }
 

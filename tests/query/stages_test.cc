@@ -105,7 +105,7 @@ TEST(StagesTest, StagesThatChangeADocument) {
 
 TEST(StagesTest, ErrorsNameStageAndField) {
   CheckPipelines({
-      {"[]", R"([{"$match": {}}, {"$redact": "$a"}])", "stage 2, $redact: is not supported"},
+      {"[]", R"([{"$match": {}}, {"$search": "$a"}])", "stage 2, $search: is not supported"},
       {"[]", "[5]", R"(stage 1 must be an object with the name of a stage, such as {"$match": {}})"},
       {"[]", "[{}]", R"(stage 1 must be an object with the name of a stage, such as {"$match": {}})"},
       {"[]", R"([{"$limit": 1, "$skip": 1}])", "stage 1 must have one field, but has '$limit' and '$skip'"},

@@ -4,8 +4,8 @@
 
 namespace terrane::document {
 
-absl::StatusOr<Expression> Expression::Parse(ValueView spec) {
-  expression::NodeParser parser(/*fold=*/true);
+absl::StatusOr<Expression> Expression::Parse(ValueView spec, std::vector<std::string> variables) {
+  expression::NodeParser parser(/*fold=*/true, std::move(variables));
   TERRANE_ASSIGN_OR_RETURN(expression::NodePtr root, parser.Parse(spec));
   Expression expression;
   expression.root_ = std::move(root);

@@ -88,7 +88,8 @@ class Expression {
  public:
   // `spec` must be part of a validated document. kInvalidArgument names operator and operand ("expression operator $foo
   // is not supported").
-  static absl::StatusOr<Expression> Parse(ValueView spec);
+  // The caller sets the `variables` in the Evaluation, numbered from 0.
+  static absl::StatusOr<Expression> Parse(ValueView spec, std::vector<std::string> variables = {});
 
   // The names of all operators, in alphabetical order.
   static std::vector<std::string_view> Operators();

@@ -153,6 +153,7 @@ Result ToInt(const Call& call);
 Result ToLong(const Call& call);
 Result ToObjectId(const Call& call);
 Result ToString(const Call& call);
+Result ToUuid(const Call& call);
 Result TypeOfValue(const Call& call);
 Result IsNumberValue(const Call& call);
 Result BinarySize(const Call& call);

@@ -220,7 +220,7 @@ class ContainerWriter {
 class NodeParser {
  public:
   // `fold` computes constant parts once. Only tests leave it out.
-  explicit NodeParser(bool fold) : fold_(fold) {}
+  explicit NodeParser(bool fold, std::vector<std::string> variables = {}) : fold_(fold), scope_(std::move(variables)) {}
 
   absl::StatusOr<NodePtr> Parse(ValueView spec);
   // Parses the operands of an operator without a parser of its own.

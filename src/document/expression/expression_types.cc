@@ -4,7 +4,9 @@
 #include <cmath>
 
 #include "absl/strings/charconv.h"
+#include "common/error_kind.h"
 #include "common/hex.h"
+#include "document/expression/binary_text.h"
 #include "document/expression/expression_dates.h"
 #include "document/expression/expression_decimal.h"
 #include "document/expression/expression_functions.h"
@@ -146,32 +148,65 @@ absl::StatusOr<Value> ConvertTo(ValueView value, Type to) {
     case Type::kObjectId:
       return ConvertToObjectId(value);
     default:
-      return InvalidArgument("there is no conversion to ", TypeName(to));
+      return NoConversion(value, to);
   }
+}
+
+struct Conversion {
+  Type to;
+  std::string_view format = "auto";  // this and the next: for binary data
+  uint8_t subtype = 0;
+};
+
+// `on_error`: the operand that stands in for an error.
+Result ConvertInput(const Call& call, const Conversion& conversion, std::optional<size_t> on_error = std::nullopt) {
+  if (IsNullish(call[0])) return Call::Null();
+  const auto& [to, format, subtype] = conversion;
+  const bool is_binary = call[0]->type() == Type::kBinary;
+  const absl::StatusOr<Value> converted = is_binary && to == Type::kString ? TextOfBinary(*call[0], format)
+                                          : (is_binary || IsString(call[0])) && to == Type::kBinary
+                                              ? BinaryOf(*call[0], format, subtype)
+                                              : ConvertTo(*call[0], to);
+  // Each conversion to hexadecimal digits doubles the size.
+  if (converted.ok()) return converted->view().bytes().size() > call.room() ? call.TooLarge() : call.Keep(*converted);
+  if (on_error && call.Has(*on_error)) return call.Late(*on_error);
+  return WithKind(call.Wrong("cannot convert: ", MessageOf(converted.status())), ErrorKind::kFailedConversion);
 }
 
 Result ConvertOnly(const Call& call, Type to) {
-  if (IsNullish(call[0])) return Call::Null();
-  const absl::StatusOr<Value> converted = ConvertTo(*call[0], to);
-  return converted.ok() ? call.Keep(*converted) : call.Wrong("cannot convert: ", MessageOf(converted.status()));
+  return ConvertInput(call, {to});
 }
 
-constexpr Type kTargets[] = {Type::kDouble, Type::kString, Type::kObjectId, Type::kBool,
-                             Type::kDate,   Type::kInt32,  Type::kInt64,    Type::kDecimal128};
+constexpr Type kTargets[] = {Type::kDouble, Type::kString, Type::kObjectId,   Type::kBool,  Type::kDate,
+                             Type::kInt32,  Type::kInt64,  Type::kDecimal128, Type::kBinary};
 
-// Operands: input, to, onError, onNull.
-Result ConvertNow(const Call& call) {
-  if (IsNullish(call[1])) return IsNullish(call[0]) && call.Has(3) ? call.Late(3) : Call::Null();
-  const auto* const to = std::ranges::find_if(kTargets, [&call](Type type) {
-    return IsString(call[1]) ? call[1]->AsString() == TypeName(type) : call[1]->ToInt64() == static_cast<int64_t>(type);
+// From the operands `to`, which may be {type, subtype}, and `format`.
+absl::StatusOr<Conversion> ReadConversion(const Call& call) {
+  const std::string_view parts = IsDocument(call[1]) ? call[1]->AsDocument() : "";
+  const ValueView name = FindDirect(parts, "type").value_or(*call[1]);
+  const auto* const to = std::ranges::find_if(kTargets, [name](Type type) {
+    return IsString(name) ? name.AsString() == TypeName(type) : name.ToInt64() == static_cast<int64_t>(type);
   });
   if (to == std::end(kTargets)) {
-    return call.Wrong("needs one of these types as to: double, string, objectId, bool, date, int, long, decimal");
+    return WithKind(
+        call.Wrong("needs one of these types as to: double, string, objectId, bool, date, int, long, decimal, binData"),
+        IsString(name) ? ErrorKind::kNone : ErrorKind::kBadSyntax);
   }
-  if (IsNullish(call[0])) return call.Has(3) ? call.Late(3) : Call::Null();
-  const absl::StatusOr<Value> converted = ConvertTo(*call[0], *to);
-  if (converted.ok()) return call.Keep(*converted);
-  return call.Has(2) ? call.Late(2) : call.Wrong("cannot convert: ", MessageOf(converted.status()));
+  if (!IsNullish(call[2]) && !(IsString(call[2]) && IsBinaryFormat(call[2]->AsString())))
+    return call.Wrong("needs one of these as format: auto, base64, base64url, hex, utf8, uuid");
+  const Operand given = *to == Type::kBinary ? FindDirect(parts, "subtype") : std::nullopt;
+  const int64_t subtype = given ? given->ToInt64().value_or(-1) : 0;
+  if (subtype < 0 || subtype == kOldBinarySubtype || (subtype > 9 && subtype < 128) || subtype > UINT8_MAX)
+    return call.Wrong("needs one of these as subtype: 0, 1, 3 to 9, 128 to 255");
+  return Conversion{*to, IsString(call[2]) ? call[2]->AsString() : "", static_cast<uint8_t>(subtype)};
+}
+
+// Operands: input, to, format, onError, onNull.
+Result ConvertNow(const Call& call) {
+  const bool takes_on_null = IsNullish(call[0]) && call.Has(4);
+  if (IsNullish(call[1])) return takes_on_null ? call.Late(4) : Call::Null();
+  TERRANE_ASSIGN_OR_RETURN(const Conversion conversion, ReadConversion(call));
+  return takes_on_null ? call.Late(4) : ConvertInput(call, conversion, 3);
 }
 
 Result EvaluateRand(const ExpressionNode& node, Evaluation* evaluation) {
@@ -181,7 +216,7 @@ Result EvaluateRand(const ExpressionNode& node, Evaluation* evaluation) {
 }  // namespace
 
 Result Convert(const ExpressionNode& node, Evaluation* evaluation) {
-  return EvaluateFirst(node, evaluation, 2, ConvertNow);
+  return EvaluateFirst(node, evaluation, 3, ConvertNow);
 }
 Result ToBool(const Call& call) {
   return ConvertOnly(call, Type::kBool);
@@ -206,6 +241,9 @@ Result ToObjectId(const Call& call) {
 }
 Result ToString(const Call& call) {
   return ConvertOnly(call, Type::kString);
+}
+Result ToUuid(const Call& call) {
+  return ConvertInput(call, {Type::kBinary, "uuid", kUuidSubtype});
 }
 
 Result TypeOfValue(const Call& call) {
