@@ -104,12 +104,15 @@ void Arguments::Ignore(std::initializer_list<std::string_view> names) {
   for (const std::string_view name : names) Any(name);
 }
 
+bool Arguments::IsSet(std::string_view name) {
+  const std::optional<ValueView> value = Any(name);
+  if (!value || value->type() == Type::kBool) return value && value->AsBool();
+  return !value->IsContainer() || value->AsDocument() != kEmptyDocument;
+}
+
 void Arguments::Refuse(std::initializer_list<std::string_view> names) {
   for (const std::string_view name : names) {
-    const std::optional<ValueView> value = Any(name);
-    if (!value || (value->type() == Type::kBool && !value->AsBool())) continue;
-    if (value->IsContainer() && value->AsDocument() == kEmptyDocument) continue;
-    Fail(Error(Code::kNotImplemented, "option '", name, "' of ", owner_, " is not supported"));
+    if (IsSet(name)) Fail(Error(Code::kNotImplemented, "option '", name, "' of ", owner_, " is not supported"));
   }
 }
 

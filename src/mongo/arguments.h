@@ -30,6 +30,9 @@ class Arguments {
   // The elements of an array of documents, up to kMaxStatements.
   std::vector<std::string_view> DocumentList(std::string_view name);
 
+  // Whether the field is there, and neither false nor empty.
+  bool IsSet(std::string_view name);
+
   void Require(std::string_view name);
   // For options that change no result.
   void Ignore(std::initializer_list<std::string_view> names);

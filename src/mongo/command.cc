@@ -163,9 +163,10 @@ void Command::ReadCollection() {
   arguments.Fail(CheckNamespace(collection));
 }
 
-std::vector<std::string_view> Command::Statements(std::string_view field) {
+std::vector<std::string_view> Command::Statements(std::string_view field, std::optional<std::string_view> other) {
   std::vector<std::string_view> statements = arguments.DocumentList(field);
   for (const Sequence& sequence : request.sequences) {
+    if (sequence.name == other) continue;
     if (sequence.name != field || !statements.empty()) {
       arguments.Fail(Error(Code::kUnknownField, "field '", name, ".", sequence.name, "' is unknown, or appears twice"));
     }

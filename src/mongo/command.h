@@ -35,8 +35,10 @@ class Command {
   absl::Status ReadCommonOptions();
   // Sets `collection` from the command's value. Mistakes go to `arguments`.
   void ReadCollection();
-  // The documents of an array, which may have come as a sequence. There must be at least one.
-  std::vector<std::string_view> Statements(std::string_view field);
+  // The documents of an array, which may have come as a sequence. There must be at least one. `other`: the name of
+  // a second sequence that the command may have.
+  std::vector<std::string_view> Statements(std::string_view field,
+                                           std::optional<std::string_view> other = std::nullopt);
 
   // Gives a write the RetryId of the statement with this index, if the client may send the command again.
   template <typename Write>

@@ -23,6 +23,9 @@ Task Update(Command& command);
 Task Delete(Command& command);
 Task FindAndModify(Command& command);
 
+// bulk_write_command.cc
+Task BulkWrite(Command& command);
+
 // collection_commands.cc
 Task Create(Command& command);
 Task Drop(Command& command);

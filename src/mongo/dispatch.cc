@@ -34,6 +34,7 @@ constexpr Right kLogsIn{.level = Level::kFree, .needs_users = true};
 constexpr Right kUser{Level::kLogin};
 constexpr Right kReadsData{Level::kRead, Right::Scope::kDatabase, true};
 constexpr Right kWritesData{Level::kWrite, Right::Scope::kDatabase, true};
+constexpr Right kNamesItsDatabases{.level = Level::kLogin, .limited = true};  // and checks the right for each
 constexpr Right kReadsDatabase{Level::kRead, Right::Scope::kDatabase};
 constexpr Right kWritesDatabase{Level::kWrite, Right::Scope::kDatabase};
 constexpr Right kWritesNamed{Level::kWrite, Right::Scope::kNamed};
@@ -67,6 +68,7 @@ constexpr KnownCommand kKnownCommands[] = {
     {"delete", Delete, kWritesData, kStable | kRetryable | kSequences | kStatement, Kind::kDelete},
     {"getMore", GetMore, kReadsData, kStable | kReads | kStatement, Kind::kGetMore},
     {"findAndModify", FindAndModify, kWritesData, kStable | kRetryable | kStatement},
+    {"bulkWrite", BulkWrite, kNamesItsDatabases, kStable | kRetryable | kSequences | kStatement},
     {"commitTransaction", CommitTransaction, kUser, kStable},
     {"abortTransaction", AbortTransaction, kUser, kStable},
     {"aggregate", Aggregate, kReadsData, kStable | kReads | kStatement | kSnapshot},
@@ -133,10 +135,9 @@ constexpr std::pair<std::string_view, std::string_view> kOldSpellings[] = {
     {"collstats", "collStats"}, {"findandmodify", "findAndModify"}, {"deleteIndexes", "dropIndexes"}};
 
 // MongoDB has these.
-constexpr std::string_view kMissingCommands[] = {"addShard",    "bulkWrite",           "collMod",   "convertToCapped",
-                                                 "createRole",  "createSearchIndexes", "fsync",     "mapReduce",
-                                                 "mergeChunks", "movePrimary",         "moveRange", "profile",
-                                                 "removeShard", "setParameter",        "validate"};
+constexpr std::string_view kMissingCommands[] = {
+    "addShard",    "collMod",     "convertToCapped", "createRole", "createSearchIndexes", "fsync",        "mapReduce",
+    "mergeChunks", "movePrimary", "moveRange",       "profile",    "removeShard",         "setParameter", "validate"};
 
 const KnownCommand* LookUp(std::string_view name) {
   for (const KnownCommand& known : kKnownCommands) {
@@ -164,7 +165,8 @@ access::Need NeedOf(Command& command, const KnownCommand* known) {
   }
   // Such a pipeline begins with a stage that reports, and that stage decides what the user sees.
   if (known->run == Aggregate && command.value.IsNumber()) return {Level::kLogin, ""};
-  if (known->run == GetMore && command.request.problem.ok() && command.arguments.Text("collection") == "$cmd.aggregate")
+  if (known->run == GetMore && command.request.problem.ok() &&
+      command.arguments.Text("collection").starts_with("$cmd."))
     return {Level::kLogin, ""};
   if (right.scope == Right::Scope::kNamed && command.value.type() == Type::kString)
     return {right.level, access::DatabaseIn(command.value.AsString())};

@@ -1,5 +1,4 @@
 // insert, update, delete and findAndModify.
-#include <algorithm>
 #include <utility>
 
 #include "mongo/admin.h"
@@ -13,95 +12,37 @@
 namespace terrane::mongo {
 namespace {
 
-struct Change {
-  bool replaces = false;
-  std::string bson;  // as the gRPC API takes it
-};
-
-// Reads operators, stages or a replacement from the field `name`, together with `arrayFilters`.
-Change ReadChange(Arguments& arguments, std::string_view name, Variables& variables) {
-  arguments.Require(name);
-  const std::string_view filters = arguments.Array("arrayFilters");
-  const bool has_filters = filters.size() > kEmptyDocument.size();
-  const bool has_stages = arguments.Any(name).value_or(ValueView()).type() == Type::kArray;
-  const std::string_view given = has_stages ? arguments.Array(name) : arguments.Document(name);
-  const bool has_operators = FirstField(given).name.starts_with('$');
-  if (has_filters && !has_operators) {
-    arguments.Fail(
-        Error(Code::kFailedToParse, "arrayFilters are for update operators, not for stages or a replacement"));
-  }
-  if (has_stages)
-    return {.bson = given == kEmptyDocument ? Object("$set", Builder()).Finish() : variables.InPipeline(given)};
-  if (!has_filters) return {.replaces = !has_operators, .bson = std::string(given.empty() ? kEmptyDocument : given)};
-  Builder operators;
-  for (const Field& field : Fields(given)) operators.AppendElement(field.element);
-  return {.bson = operators.AppendArray("arrayFilters", filters).Finish()};
-}
-
-// Reads what the statements of updates and deletes have in common. Returns the filter.
-std::string ReadSelection(Arguments& statement, Variables& variables, v1::BulkOperation* out) {
-  statement.Require("q");
-  *out->mutable_search() = ReadSearchOptions(statement);
-  return ReadCollation(statement).InFilter(variables.InFilter(statement.Document("q")));
-}
-
-absl::Status ReadInsert(std::string_view bson, Variables&, v1::BulkOperation* out) {
-  out->set_insert(bson.data(), bson.size());
+absl::Status ReadInsert(std::string_view bson, Variables&, Writes* writes) {
+  writes->statements.emplace_back().set_insert(bson.data(), bson.size());
   return absl::OkStatus();
 }
 
-absl::Status ReadUpdate(std::string_view bson, Variables& variables, v1::BulkOperation* out) {
+absl::Status ReadUpdate(std::string_view bson, Variables& variables, Writes* writes) {
   Arguments statement("update.updates", bson);
-  std::string filter = ReadSelection(statement, variables, out);
-  Change change = ReadChange(statement, "u", variables);
-  const bool multi = statement.Flag("multi");
-  const bool upsert = statement.Flag("upsert");
-  statement.Refuse({"sort", "c"});
-  RefuseComparisons(ReadCollation(statement), statement, {"u", "arrayFilters"});
-  TERRANE_RETURN_IF_ERROR(statement.Finish());
-  if (change.replaces) {
-    if (multi) return Error(Code::kFailedToParse, "multi update is not supported for replacement-style update");
-    out->mutable_replace()->set_filter(std::move(filter));
-    out->mutable_replace()->set_replacement(std::move(change.bson));
-    out->mutable_replace()->set_upsert(upsert);
-  } else {
-    out->mutable_update()->set_filter(std::move(filter));
-    out->mutable_update()->set_update(std::move(change.bson));
-    out->mutable_update()->set_upsert(upsert);
-    out->mutable_update()->set_multi(multi);
-  }
-  return absl::OkStatus();
+  return AddUpdate(statement, {"q", "u", "c"}, variables, writes);
 }
 
-absl::Status ReadDelete(std::string_view bson, Variables& variables, v1::BulkOperation* out) {
+absl::Status ReadDelete(std::string_view bson, Variables& variables, Writes* writes) {
   Arguments statement("delete.deletes", bson);
-  out->mutable_remove()->set_filter(ReadSelection(statement, variables, out));
   statement.Require("limit");
   const int64_t limit = statement.Count("limit").value_or(1);
   if (limit > 1)
     return Error(Code::kFailedToParse, "field 'delete.deletes.limit' is ", limit, "; expected 0 for all, or 1");
-  out->mutable_remove()->set_multi(limit == 0);
-  return statement.Finish();
-}
-
-bool MayInsertLongId(const v1::BulkOperation& one) {
-  if (one.update().upsert()) return HasLongId(one.update().filter()) || HasLongId(one.update().update());
-  if (one.replace().upsert()) return HasLongId(one.replace().filter()) || HasLongId(one.replace().replacement());
-  return HasLongId(one.insert());
+  return AddDelete(statement, "q", limit == 0, variables, writes);
 }
 
 Task WriteStatements(Command& command, std::string_view field,
-                     absl::Status (*read)(std::string_view, Variables&, v1::BulkOperation*)) {
+                     absl::Status (*read)(std::string_view, Variables&, Writes*)) {
   command.ReadCollection();
   Variables variables(command.variables, &command.arguments);
   const std::vector<std::string_view> given = command.Statements(field);
-  std::vector<v1::BulkOperation> statements(given.size());
-  for (size_t i = 0; i < given.size(); ++i) TERRANE_CO_RETURN_IF_ERROR(read(given[i], variables, &statements[i]));
+  Writes writes;
+  writes.statements.reserve(given.size());
+  for (const std::string_view one : given) TERRANE_CO_RETURN_IF_ERROR(read(one, variables, &writes));
   WriteTally tally(command.collection, command.arguments.Flag("ordered", true) || command.transaction != nullptr);
   command.arguments.Ignore({"bypassDocumentValidation", "bypassEmptyTsReplacement"});
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
-  if (std::ranges::any_of(statements, MayInsertLongId)) TERRANE_CO_RETURN_IF_ERROR(co_await DropIdIndex(command));
-  TERRANE_CO_RETURN_IF_ERROR(co_await RunWrites(command, statements, &tally));
+  TERRANE_CO_RETURN_IF_ERROR(co_await RunWrites(command, writes, &tally));
   if (command.transaction != nullptr && tally.stopped()) command.transaction->Fail(tally.first_error());
   tally.AppendTo(command.name == "update", &command.reply);
   co_return absl::OkStatus();

@@ -3,6 +3,7 @@
 namespace terrane::mongo {
 
 void WriteTally::CountUpdate(size_t index, int64_t matched, int64_t modified, std::string_view upserted_id) {
+  if (!outcomes_.empty()) outcomes_[index] = {matched, modified, std::string(upserted_id), absl::OkStatus()};
   documents_ += matched;
   modified_ += modified;
   if (upserted_id.empty()) return;
@@ -14,6 +15,7 @@ void WriteTally::Fail(size_t index, const absl::Status& error, std::string_view 
   // Further errors have only their codes, so that those of 100,000 statements fit into an answer.
   constexpr size_t kDetailedBytes = size_t{4} << 20;
   first_error_.Update(error);
+  if (!outcomes_.empty()) outcomes_[index].error = error;
   Builder described = Object("index", static_cast<int32_t>(index));
   if (error_bytes_ < kDetailedBytes) {
     AppendError(error, collection_, inserted, &described);

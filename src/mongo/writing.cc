@@ -1,10 +1,12 @@
 #include "mongo/writing.h"
 
 #include <algorithm>
+#include <span>
 
 #include "document/reference.h"
 #include "document/update/update_request.h"
 #include "mongo/admin.h"
+#include "mongo/id_index.h"
 #include "rpc/part_status.h"
 
 namespace terrane::mongo {
@@ -29,6 +31,12 @@ const std::string& FilterOf(const Statement& statement) {
                                    : statement.remove().filter();
 }
 
+bool MayInsertLongId(const v1::BulkOperation& one) {
+  if (one.update().upsert()) return HasLongId(one.update().filter()) || HasLongId(one.update().update());
+  if (one.replace().upsert()) return HasLongId(one.replace().filter()) || HasLongId(one.replace().replacement());
+  return HasLongId(one.insert());
+}
+
 // A filter would take such a field for an operator, so it could not name the document.
 absl::Status CheckId(const Statement& statement) {
   const std::optional<ValueView> id = FindDirect(statement.insert(), "_id");
@@ -49,8 +57,8 @@ absl::Status AfterChanges(const absl::Status& status) {
 
 class Writer {
  public:
-  Writer(Command* command, std::span<const Statement> statements, WriteTally* tally)
-      : command_(*command), statements_(statements), tally_(*tally) {}
+  Writer(Command* command, const Writes& writes, WriteTally* tally)
+      : command_(*command), writes_(writes), statements_(writes.statements), tally_(*tally) {}
 
   bool finished() const { return next_ == statements_.size() || tally_.stopped(); }
 
@@ -59,6 +67,7 @@ class Writer {
     const Statement& first = statements_[next_];
     if (absl::Status wrong = CheckId(first); !wrong.ok()) return Ended(EndOne(wrong));
     if (ChangesMany(first)) return first.has_update() ? UpdateMany(first.update()) : DeleteMany(first.remove());
+    if (writes_.sorts.contains(next_)) return UpdateFirst(first);
     const std::span<const Statement> part = NextPart();
     if (first.has_insert() && (part.size() == 1 || !tally_.ordered())) return InsertInAnyOrder(part);
     if (part.size() > 1) return Bulk(part);
@@ -80,7 +89,9 @@ class Writer {
     size_t end = next_ + 1;
     for (size_t bytes = 0; end < statements_.size() && end - next_ < kMostInOneCall; ++end) {
       bytes += statements_[end - 1].ByteSizeLong();
-      if (bytes >= kBytesInOneCall || ChangesMany(statements_[end]) || !CheckId(statements_[end]).ok()) break;
+      if (bytes >= kBytesInOneCall || writes_.sorts.contains(end) || ChangesMany(statements_[end]) ||
+          !CheckId(statements_[end]).ok())
+        break;
     }
     return statements_.subspan(next_, end - next_);
   }
@@ -90,7 +101,7 @@ class Writer {
     Write request;
     request.set_collection(command_.collection);
     request.set_durable(command_.durable);
-    command_.SetRetry(next_, &request);
+    command_.SetRetry(writes_.first_index + next_, &request);
     if constexpr (requires { request.search(); }) *request.mutable_search() = statements_[next_].search();
     return request;
   }
@@ -123,7 +134,7 @@ class Writer {
     for (const Statement& statement : part) request.add_documents(statement.insert());
     v1::InsertResponse response;
     TERRANE_CO_RETURN_IF_ERROR(co_await command_.Call(&Handlers::Insert, request, &response));
-    tally_.Count(response.inserted());
+    tally_.CountInserts(response.inserted());
     for (const v1::WriteError& error : response.errors())
       TERRANE_CO_RETURN_IF_ERROR(FailInPart(error.index(), rpc::StatusOfPart(error)));
     next_ += part.size();
@@ -140,8 +151,10 @@ class Writer {
       const size_t index = next_ + static_cast<size_t>(result.index());
       if (result.code() != 0) {
         TERRANE_CO_RETURN_IF_ERROR(FailInPart(result.index(), rpc::StatusOfPart(result)));
-      } else if (statements_[index].has_insert() || statements_[index].has_remove()) {
-        tally_.Count(statements_[index].has_insert() ? 1 : result.deleted());
+      } else if (statements_[index].has_insert()) {
+        tally_.CountInserts(1);
+      } else if (statements_[index].has_remove()) {
+        tally_.CountDelete(index, result.deleted());
       } else {
         tally_.CountUpdate(index, result.matched(), result.modified(), result.upserted_id());
       }
@@ -170,12 +183,25 @@ class Writer {
     co_return EndUpdate(status, response);
   }
 
+  Task UpdateFirst(const Statement& statement) {
+    auto request = NewRequest<v1::FindAndModifyRequest>();
+    request.set_filter(FilterOf(statement));
+    request.set_sort(writes_.sorts.at(next_));
+    request.set_projection(Object("_id", 1).Finish());
+    request.set_upsert(MayInsert(statement));
+    statement.has_update() ? request.set_update(statement.update().update())
+                           : request.set_replacement(statement.replace().replacement());
+    v1::FindAndModifyResponse response;
+    const absl::Status status = co_await command_.Call(&Handlers::FindAndModify, request, &response);
+    co_return EndUpdate(status, response);
+  }
+
   Task DeleteOne(const Statement::Delete& statement) {
     auto request = NewRequest<v1::DeleteRequest>();
     request.set_filter(statement.filter());
     v1::DeleteResponse response;
     const absl::Status status = co_await command_.Call(&Handlers::Delete, request, &response);
-    if (status.ok()) tally_.Count(response.deleted());
+    if (status.ok()) tally_.CountDelete(next_, response.deleted());
     co_return EndOne(status);
   }
 
@@ -206,22 +232,20 @@ class Writer {
     request.set_filter(statement.filter());
     v1::DeleteManyResponse response;
     const absl::Status status = co_await InSteps(&Handlers::DeleteMany, request, &response);
-    if (status.ok()) tally_.Count(response.deleted());
+    if (status.ok()) tally_.CountDelete(next_, response.deleted());
     co_return EndOne(status);
   }
 
   Command& command_;
+  const Writes& writes_;
   const std::span<const Statement> statements_;
   WriteTally& tally_;
   size_t next_ = 0;  // all statements before it are in the tally
 };
 
-absl::Status CheckAllRepeatable(const Command& command, const proxy::OpenCollection& collection,
-                                std::span<const Statement> statements) {
-  if (!command.transaction_number) return absl::OkStatus();
-  for (const Statement& statement : statements) {
-    if (ChangesMany(statement))
-      return Error(Code::kInvalidOptions, "a change of many documents cannot be a retryable write");
+absl::Status CheckAllRepeatable(const Command& command, const proxy::OpenCollection& collection, const Writes& writes) {
+  TERRANE_RETURN_IF_ERROR(CheckRetryable(command, writes));
+  for (const Statement& statement : writes.statements) {
     if (!MayInsert(statement)) TERRANE_RETURN_IF_ERROR(CheckRepeatable(command, collection, FilterOf(statement)));
   }
   return absl::OkStatus();
@@ -229,16 +253,23 @@ absl::Status CheckAllRepeatable(const Command& command, const proxy::OpenCollect
 
 }  // namespace
 
-Task RunWrites(Command& command, std::span<const Statement> statements, WriteTally* tally) {
+absl::Status CheckRetryable(const Command& command, const Writes& writes) {
+  if (!command.transaction_number || std::ranges::none_of(writes.statements, ChangesMany)) return absl::OkStatus();
+  return Error(Code::kInvalidOptions, "a change of many documents cannot be a retryable write");
+}
+
+Task RunWrites(Command& command, const Writes& writes, WriteTally* tally) {
+  const std::vector<Statement>& statements = writes.statements;
+  if (std::ranges::any_of(statements, MayInsertLongId)) TERRANE_CO_RETURN_IF_ERROR(co_await DropIdIndex(command));
   const IfMissing if_missing =
       std::any_of(statements.begin(), statements.end(), MayInsert) ? IfMissing::kCreate : IfMissing::kFail;
-  Writer writer(&command, statements, tally);
+  Writer writer(&command, writes, tally);
   absl::Status status;
   std::shared_ptr<const proxy::OpenCollection> collection;
   do {
     status = co_await Open(command, if_missing, &collection);
     if (!status.ok()) break;
-    status = CheckAllRepeatable(command, *collection, statements);
+    status = CheckAllRepeatable(command, *collection, writes);
     while (status.ok() && !writer.finished()) status = co_await writer.Step();
   } while (HasGone(command, *collection, status));
   if (!IsMissingCollection(status) || if_missing == IfMissing::kCreate) co_return status;

@@ -1,17 +1,20 @@
 // Runs the statements of a write command on command.collection, each kind with the proxy's cheapest method for it.
 #pragma once
 
-#include <span>
 #include <string_view>
 
 #include "mongo/command.h"
+#include "mongo/write_statements.h"
 #include "mongo/write_tally.h"
 
 namespace terrane::mongo {
 
 // The errors of statements go to the tally. An error of the whole command means that it may be done in part, so a driver
 // sends it again with the same txnNumber. Inserts and upserts create a missing collection.
-Task RunWrites(Command& command, std::span<const v1::BulkOperation> statements, WriteTally* tally);
+Task RunWrites(Command& command, const Writes& writes, WriteTally* tally);
+
+// InvalidOptions: the driver may repeat the command, and a statement changes many documents.
+absl::Status CheckRetryable(const Command& command, const Writes& writes);
 
 // ShardKeyNotFound: the driver may repeat this change of one document, and the proxy could then choose a second document
 // in another chunk.

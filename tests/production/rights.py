@@ -61,7 +61,7 @@ MONGO: dict[str, list[tuple[str, Any]]] = {
     "read:shop": [("find aggregate count distinct explain listCollections listIndexes dbStats collStats", "none"),
                   ("getMore", Int64(1))],
     "readWrite:shop": [("insert update delete findAndModify create drop createIndexes dropIndexes dropDatabase", ""),
-                       ("renameCollection", "shop.none")],
+                       ("renameCollection", "shop.none"), ("bulkWrite", 1)],
     "admin:shop": [("enableSharding", "shop"), ("compact", "none"),
                    ("shardCollection reshardCollection abortReshardCollection split", "shop.none")],
     "read": [("listShards balancerStatus serverStatus hostInfo getCmdLineOpts", 1)],
@@ -104,8 +104,9 @@ def check_mongo(cluster: Cluster) -> None:
     clients = {user: cluster.mongo(user) for user in USERS}
 
     def is_allowed(user: str, name: str, value: Any) -> bool:
+        bulk = {"nsInfo": [{"ns": "shop.none"}], "ops": [{"delete": 0, "filter": {}}]} if name == "bulkWrite" else {}
         try:
-            clients[user]["admin" if name.endswith("Transaction") else "shop"].command(name, value)
+            clients[user]["admin" if bulk or name.endswith("Transaction") else "shop"].command(name, value, **bulk)
         except OperationFailure as error:
             return bool(error.code != 13)
         return True
