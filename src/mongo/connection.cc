@@ -9,6 +9,7 @@
 
 #include "common/logging.h"
 #include "mongo/command.h"
+#include "mongo/compression.h"
 
 namespace terrane::mongo {
 namespace {
@@ -17,6 +18,8 @@ namespace {
 constexpr std::chrono::seconds kTimeForAMessage(120);
 // Each connection may have this much of requests, whatever the others have.
 constexpr size_t kOwnBytes = size_t{256} << 10;
+// Compressing more would delay the other connections of the loop.
+constexpr size_t kBytesCompressedOnLoop = size_t{64} << 10;
 
 class Connection final : public frames::Loop::Watcher,
                          public frames::Guest,
@@ -42,6 +45,7 @@ class Connection final : public frames::Loop::Watcher,
 
   void OnReady(uint32_t events) override {
     if (resumes_at_round_end_) return;
+    if (awaits_worker_) return WatchFor(EPOLLONESHOT);
     if (command_ == nullptr) {
       if (output_.empty()) Read();
       return Advance();
@@ -93,9 +97,12 @@ class Connection final : public frames::Loop::Watcher,
     handshake_writes_ = got == 0 && stream_->wants_write();
     input_.append(loop_.scratch(), static_cast<size_t>(got));
     shared_.bytes_in.fetch_add(got, std::memory_order_relaxed);
-    if (input_.size() > kOwnBytes && !input_memory_.Resize(static_cast<int64_t>(input_.size()))) {
-      Refuse(absl::ResourceExhaustedError("the large messages of all clients need too much memory"));
-    }
+    if (const absl::Status reserved = ReserveInput(input_.size()); !reserved.ok()) Refuse(reserved);
+  }
+
+  absl::Status ReserveInput(size_t bytes) {
+    if (bytes <= kOwnBytes || input_memory_.Resize(static_cast<int64_t>(bytes))) return absl::OkStatus();
+    return absl::ResourceExhaustedError("the large messages of all clients need too much memory");
   }
 
   // Reads are refused at the limit of the budget. Other answers, such as that of a findAndModify, come too late for that.
@@ -139,15 +146,60 @@ class Connection final : public frames::Loop::Watcher,
       if (!input_.empty()) AwaitRest();
       return false;
     }
-    absl::StatusOr<Request> request = size.ok() ? ParseRequest(rest.substr(0, *size)) : size.status();
-    if (!request.ok()) {
-      Refuse(request.status());
+    if (!size.ok()) {
+      Refuse(size.status());
       return false;
     }
+    const std::string_view message = rest.substr(0, *size);
     used_ += *size;
     incomplete_since_.reset();
-    Run(*std::move(request));
+    if (IsCompressed(message)) {
+      BeginCompressed(message);
+    } else {
+      BeginMessage(message, Compressor::kNone);
+    }
     return true;
+  }
+
+  void BeginMessage(std::string_view message, Compressor compressor) {
+    absl::StatusOr<Request> request = ParseRequest(message);
+    if (!request.ok()) return Refuse(request.status());
+    Run(*std::move(request), compressor);
+  }
+
+  Detached BeginCompressed(std::string_view message) {
+    const std::shared_ptr<Connection> alive = shared_from_this();
+    const std::function<absl::Status()> decompress = [&]() -> absl::Status {
+      TERRANE_ASSIGN_OR_RETURN(decompressed_, Decompress(message));
+      return absl::OkStatus();
+    };
+    const absl::StatusOr<size_t> size = DecompressedSize(message);
+    absl::Status status = size.ok() ? ReserveInput(input_.size() + *size) : size.status();
+    if (status.ok()) status = co_await Compute(message.size() + *size, decompress);
+    if (!stream_) co_return;
+    status.ok() ? BeginMessage(decompressed_, CompressorOf(message)) : Refuse(status);
+  }
+
+  Task CompressOutput(Compressor compressor) {
+    const std::function<absl::Status()> compress = [&] {
+      output_ = Compress(std::move(output_), compressor);
+      return absl::OkStatus();
+    };
+    output_memory_.Force(static_cast<int64_t>(output_.size()));
+    co_return co_await Compute(output_.size(), compress);
+  }
+
+  // Work on many bytes goes to a worker. The connection neither reads nor writes meanwhile.
+  Task Compute(size_t bytes, const std::function<absl::Status()>& work) {
+    if (bytes <= kBytesCompressedOnLoop || !server_.BeginRequest()) co_return work();
+    awaits_worker_ = true;
+    const absl::Status status = co_await UntilDone([&](const frames::Done& done) {
+      if (!shared_.workers.Post([&work, done] { done(work()); })) done(work());
+    });
+    awaits_worker_ = false;
+    if (stream_) WatchFor(EPOLLIN);
+    server_.EndRequest();
+    co_return status;
   }
 
   void DropUsedInput() {
@@ -155,6 +207,7 @@ class Connection final : public frames::Loop::Watcher,
     if (used_ == 0) return;
     input_.erase(0, std::exchange(used_, 0));
     if (input_.capacity() > kKeptBytes) input_.shrink_to_fit();
+    std::string().swap(decompressed_);
     input_memory_.Force(0);
   }
 
@@ -163,7 +216,7 @@ class Connection final : public frames::Loop::Watcher,
     if (!std::exchange(alarm_set_, true)) loop_.WakeAt(*incomplete_since_ + kTimeForAMessage, weak_from_this());
   }
 
-  Detached Run(Request request) {
+  Detached Run(Request request, Compressor compressor) {
     const std::shared_ptr<Connection> alive = shared_from_this();
     Command command(&shared_, &peer_, std::move(request));
     if (commands_++ == 0) peer_.origin = stream_->origin();
@@ -191,6 +244,7 @@ class Connection final : public frames::Loop::Watcher,
     if (command.request.wants_answer) {
       const std::string answer = command.Answer(std::move(status));
       output_ = MakeAnswer(command.request, static_cast<int32_t>(++answers_), answer, command.first_field);
+      if (compressor != Compressor::kNone) status = co_await CompressOutput(compressor);
     }
     // The commands of all ready connections run first, and then their answers leave. That costs less than taking turns.
     resumes_at_round_end_ = true;
@@ -206,12 +260,14 @@ class Connection final : public frames::Loop::Watcher,
   uint32_t events_ = EPOLLIN;
   bool handshake_writes_ = false;  // TLS must write before it can read
   bool resumes_at_round_end_ = false;
+  bool awaits_worker_ = false;
   Command* command_ = nullptr;  // the running one
   uint64_t commands_ = 0;       // that have begun
   bool one_too_many_ = false;   // its first command gets an error, and then it is closed
 
-  std::string input_;  // does not change while a command runs, which refers to it
-  size_t used_ = 0;    // bytes of input_ whose commands have begun
+  std::string input_;         // does not change while a command runs, which refers to it
+  size_t used_ = 0;           // bytes of input_ whose commands have begun
+  std::string decompressed_;  // the last message, if it came compressed
   Budget::Share input_memory_{&shared_.request_memory};
   std::optional<MonotonicTime> incomplete_since_;
   bool alarm_set_ = false;

@@ -6,6 +6,7 @@
 #include "document/extended_json.h"
 #include "document/limits.h"
 #include "mongo/commands.h"
+#include "mongo/compression.h"
 #include "mongo/versions.h"
 
 namespace terrane::mongo {
@@ -27,6 +28,15 @@ absl::Status Introduce(Command& command, std::string_view client) {
   std::lock_guard lock(command.shared.peers_mutex);
   if (name && name->type() == Type::kString) command.peer.application = name->AsString();
   return absl::OkStatus();
+}
+
+void AgreeOnCompressors(Command& command) {
+  const ValueView offered = command.arguments.Any("compression").value_or(ValueView());
+  ArrayBuilder common;
+  for (const Field& name : Fields(offered.IsContainer() ? offered.AsDocument() : "")) {
+    if (name.value.type() == Type::kString && KnowsCompressor(name.value.AsString())) common.Add(name.value);
+  }
+  if (common.size() > 0) command.reply.Append("compression", common);
 }
 
 // A driver may end its sessions on a connection without a login. Such a client has none.
@@ -59,6 +69,7 @@ absl::Status Hello(Command& command) {
   reply.Append("minWireVersion", kLeastWireVersion)
       .Append("maxWireVersion", kGreatestWireVersion)
       .Append("readOnly", false);
+  AgreeOnCompressors(command);
   if (command.arguments.Any("saslSupportedMechs"))
     reply.Append("saslSupportedMechs", ArrayBuilder().Add("SCRAM-SHA-256"));
   if (command.arguments.Flag("loadBalanced")) reply.Append("serviceId", Value::ObjectId(command.shared.service_id));

@@ -4,6 +4,7 @@
 #include "document/bytes.h"
 #include "document/utf8.h"
 #include "document/validate.h"
+#include "mongo/compression.h"
 #include "mongo/errors.h"
 
 namespace terrane::mongo {
@@ -117,7 +118,7 @@ absl::StatusOr<size_t> MessageSize(std::string_view header) {
   constexpr size_t kShortest = kHeaderBytes + 4 + 1 + kEmptyDocument.size();
   const size_t size = LoadLittle<uint32_t>(header);
   const auto operation = LoadLittle<int32_t>(header, 12);
-  if (operation != kOpMsg && operation != kOpQuery) {
+  if (operation != kOpMsg && operation != kOpQuery && operation != kOpCompressed) {
     return InvalidArgument(
         "the message is neither OP_MSG nor OP_QUERY; the client may expect TLS, or speak another protocol");
   }
@@ -130,6 +131,7 @@ absl::StatusOr<size_t> MessageSize(std::string_view header) {
 absl::StatusOr<Request> ParseRequest(std::string_view message) {
   TERRANE_ASSIGN_OR_RETURN(const size_t size, MessageSize(message));
   if (size != message.size()) return InvalidArgument("the message claims ", size, " bytes, but has ", message.size());
+  if (IsCompressed(message)) return InvalidArgument("the message is compressed twice");
   Request request;
   request.id = LoadLittle<int32_t>(message, 4);
   TERRANE_RETURN_IF_ERROR(LoadLittle<int32_t>(message, 12) == kOpMsg ? ReadMsg(message, &request)

@@ -35,7 +35,7 @@ struct Request {
 // The size of the message that begins with these kHeaderBytes. An error means that the connection must be closed.
 absl::StatusOr<size_t> MessageSize(std::string_view header);
 
-// Reads a whole message. An error means that the connection must be closed.
+// Reads a whole message, after Decompress. An error means that the connection must be closed.
 absl::StatusOr<Request> ParseRequest(std::string_view message);
 
 // The message that answers the request with this document. `first_field` is an element that goes before its own.
