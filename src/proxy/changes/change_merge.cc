@@ -23,8 +23,8 @@ using CollectionName = v1::ChangeSourcesResponse::Name;
 
 constexpr int64_t kChangePageBytes = int64_t{4} << 20;
 constexpr int64_t kLeastShardPageBytes = int64_t{16} << 10;
-constexpr std::array<std::string_view, 7> kStagesOfChanges = {"$match", "$project",     "$addFields",  "$set",
-                                                              "$unset", "$replaceRoot", "$replaceWith"};
+constexpr std::array<std::string_view, 8> kStagesOfChanges = {"$match", "$redact", "$project",     "$addFields",
+                                                              "$set",   "$unset",  "$replaceRoot", "$replaceWith"};
 constexpr std::array<std::string_view, 4> kOperationTypes = {"insert", "update", "replace", "delete"};
 
 Builder NamespaceOf(std::string_view collection) {
@@ -208,7 +208,7 @@ absl::StatusOr<query::Pipeline> ParseChangePipeline(std::string_view stages, int
       continue;
     return InvalidArgument("stage ", name,
                            " is not allowed in a change stream; expected $match, $project, $addFields, ",
-                           "$set, $unset, $replaceRoot or $replaceWith");
+                           "$set, $unset, $redact, $replaceRoot or $replaceWith");
   }
   return pipeline;
 }
