@@ -16,6 +16,7 @@ from pathlib import Path
 import archives
 import backups
 import certificates
+import compatibility
 import console
 import founding
 import installations
@@ -29,6 +30,7 @@ import rights
 import searching_writes
 import serve
 import streams
+import wire_compression
 import writes
 from site_of_test import Site
 
@@ -74,6 +76,10 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "CursorsContinueWhileChunksSplitAndMove": reads.cursors_continue_while_chunks_split_and_move,
     "SamplesChunksByTheirSizes": reads.samples_chunks_by_their_sizes,
     "FindsOneWhileALaterShardIsDown": reads.finds_one_while_a_later_shard_is_down,
+    "ReadsLikeMongodb": compatibility.reads_like_mongodb,
+    "WritesLikeMongodb": compatibility.writes_like_mongodb,
+    "BulkWritesRepeatAndRollBack": compatibility.bulk_writes_repeat_and_roll_back,
+    "CompressesMessages": wire_compression.compresses_messages,
     "WritesFollowHints": searching_writes.writes_follow_hints,
     "ChangesEachMatchOnceWithoutTheShardKey": searching_writes.changes_each_match_once_without_the_shard_key,
     "UpdatesADocumentWhoseKeyChanges": searching_writes.updates_a_document_whose_key_changes,
