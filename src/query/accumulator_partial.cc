@@ -63,17 +63,7 @@ Value WritePartial(const std::unique_ptr<GatheredRanking>& state) {
 }
 
 Value WritePartial(const std::unique_ptr<GatheredCovariance>& state) {
-  Builder out = Builder().Append("c", state->count).Append("x", state->mean_x).Append("y", state->mean_y);
-  return FinishPartial(out.Append("p", state->products).Append("n", state->not_finite));
-}
-
-bool ReadCovariance(std::string_view bson, GatheredCovariance* state) {
-  const auto number = [bson](std::string_view name) { return FindTyped(bson, name, Type::kDouble); };
-  const std::optional<ValueView> count = FindTyped(bson, "c", Type::kInt64);
-  const std::optional<ValueView> x = number("x"), y = number("y"), products = number("p"), not_finite = number("n");
-  if (!count || !x || !y || !products || !not_finite) return false;
-  state->Merge({count->AsInt64(), x->AsDouble(), y->AsDouble(), products->AsDouble(), not_finite->AsDouble()});
-  return true;
+  return state->State();
 }
 
 bool ReadSum(ValueView partial, document::NumberSum* state) {
@@ -121,7 +111,7 @@ absl::Status AccumulatorState::Merge(const Accumulator& accumulator, ValueView p
   } else if (valid && std::holds_alternative<std::unique_ptr<GatheredRanking>>(state_)) {
     valid = ReadRanking(partial.AsDocument(), &Apart<GatheredRanking>(), bytes);
   } else if (valid && std::holds_alternative<std::unique_ptr<GatheredCovariance>>(state_)) {
-    valid = ReadCovariance(partial.AsDocument(), &Apart<GatheredCovariance>());
+    valid = Apart<GatheredCovariance>().MergeState(partial.AsDocument());
   } else if (valid && std::holds_alternative<GatheredValue>(state_)) {
     const std::optional<ValueView> value = FindDirect(partial.AsDocument(), "v");
     return value ? Add(accumulator, value, "", collation, bytes) : absl::OkStatus();

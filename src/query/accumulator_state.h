@@ -15,6 +15,7 @@
 #include "document/expression/expression_sum.h"
 #include "document/value.h"
 #include "query/accumulator.h"
+#include "query/covariance.h"
 #include "query/gathered.h"
 
 namespace terrane::query {
@@ -37,7 +38,7 @@ class AccumulatorState {
   //   $stdDevPop, $stdDevSamp      {c: count, m: mean, s: sum of the squared distances to it}
   //   $min, $max, $first, $last    {v: value}, or {} if there is none
   //   $push, $firstN, $lastN, $addToSet, $concatArrays, $setUnion    [values]
-  //   the covariances              {c: count, x, y: the means, p: products, n: not_finite}
+  //   the covariances              GatheredCovariance::State
   //   $median, $percentile         [numbers]
   //   $mergeObjects                the object
   //   all others                   [{k: key, v: value}, ..], the least key first

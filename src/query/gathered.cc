@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "document/builder.h"
-#include "document/expression/expression_decimal.h"
 
 namespace terrane::query {
 namespace {
@@ -51,34 +50,6 @@ void GatheredDeviation::Merge(const GatheredDeviation& other) {
 Value GatheredDeviation::Result(bool of_sample) const {
   const int64_t divisor = of_sample ? count - 1 : count;
   return divisor <= 0 ? Value() : Value::Double(std::sqrt(squares / static_cast<double>(divisor)));
-}
-
-void GatheredCovariance::Add(ValueView pair) {
-  if (pair.type() != document::Type::kArray || document::FindDirect(pair.AsDocument(), "2")) return;
-  const ValueView first = document::FindDirect(pair.AsDocument(), "0").value_or(ValueView());
-  const ValueView second = document::FindDirect(pair.AsDocument(), "1").value_or(ValueView());
-  if (!first.IsNumber() || !second.IsNumber()) return;
-  const double x = document::expression::ToDouble(first);
-  const double y = document::expression::ToDouble(second);
-  if (std::isfinite(x) && std::isfinite(y)) return Merge({.count = 1, .mean_x = x, .mean_y = y});
-  not_finite += x * y;
-}
-
-void GatheredCovariance::Merge(const GatheredCovariance& other) {
-  not_finite += other.not_finite;
-  if (other.count == 0) return;
-  const auto theirs = static_cast<double>(other.count);
-  const auto all = static_cast<double>(count += other.count);
-  const double distance_x = other.mean_x - mean_x;
-  mean_x += distance_x * theirs / all;
-  mean_y = theirs == all ? other.mean_y : mean_y + (other.mean_y - mean_y) * theirs / all;
-  products += other.products + distance_x * (other.mean_y - mean_y) * theirs;
-}
-
-Value GatheredCovariance::Result(bool of_sample) const {
-  const int64_t divisor = of_sample ? count - 1 : count;
-  if (divisor <= 0) return {};
-  return Value::Double(count == 1 ? 0 : products / static_cast<double>(divisor) + not_finite);
 }
 
 void GatheredValue::Set(ValueView next, int64_t* bytes) {

@@ -27,20 +27,6 @@ struct GatheredDeviation {
   double squares = 0;  // the sum of the squared distances to the mean
 };
 
-// $covariancePop, $covarianceSamp.
-struct GatheredCovariance {
-  // Ignores all but arrays of two numbers.
-  void Add(document::ValueView pair);
-  void Merge(const GatheredCovariance& other);
-  document::Value Result(bool of_sample) const;
-
-  int64_t count = 0;  // of the finite pairs, like the next three
-  double mean_x = 0;
-  double mean_y = 0;
-  double products = 0;    // the sum of the products of the distances to the means
-  double not_finite = 0;  // the sum of the products of the other pairs
-};
-
 // $min, $max, $first, $last.
 struct GatheredValue {
   void Set(document::ValueView next, int64_t* bytes);

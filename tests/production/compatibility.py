@@ -142,6 +142,8 @@ def reads_like_mongodb(site: Site) -> None:
     for operator, window in itertools.product(("$covariancePop", "$covarianceSamp"), (["unbounded", 0], [-3, 1], [0, 0])):
         output = {"c": {operator: ["$_id", "$y"], "window": {"documents": window}}}
         both.aggregate({"$setWindowFields": {"sortBy": {"_id": 1}, "output": output}})
+        both.aggregate({"$set": {"y": {"$toDecimal": "$level"}}}, {"$setWindowFields": {"sortBy": {"_id": 1}, "output": output}},
+                       {"$project": {"type": {"$type": "$c"}, "c": {"$toDouble": "$c"}}})
     both.finish()
 
 
