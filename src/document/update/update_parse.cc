@@ -133,9 +133,6 @@ absl::Status ParseOperand(ValueView operand, UpdateAction* action) {
       action->source = action->path;
       action->path = std::string(operand.AsString());
       if (action->path.find('\0') != action->path.npos) return InvalidArgument("$rename: the new name holds NUL");
-      // Unlike a conflict between two actions, this one has no kind.
-      if (const auto [outer, inner] = std::minmax(action->source, action->path); (inner + ".").starts_with(outer + "."))
-        return InvalidArgument(MessageOf(PathConflict(inner, outer)));
       return CheckUpdatePath(action->op, action->path, /*positional=*/false);
     case ActionKind::kPush:
     case ActionKind::kAddToSet:
