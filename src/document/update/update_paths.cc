@@ -143,12 +143,12 @@ absl::Status CheckUpdatePath(std::string_view op, std::string_view path, bool po
 absl::Status BuildPaths(const std::vector<UpdateAction>& actions, const ArrayFilters& filters, PathNode* root) {
   std::set<const ArrayFilter*> used;
   for (const UpdateAction& action : actions) {
+    TERRANE_RETURN_IF_ERROR(AddPath(action, /*is_source=*/false, filters, &used, root));
+    if (action.source.empty()) continue;
     // Unlike a conflict between two actions, a $rename into itself has no kind.
     const auto [outer, inner] = std::minmax(action.source, action.path);
-    if (!outer.empty() && (inner + ".").starts_with(outer + "."))
-      return InvalidArgument(MessageOf(PathConflict(inner, outer)));
-    TERRANE_RETURN_IF_ERROR(AddPath(action, /*is_source=*/false, filters, &used, root));
-    if (!action.source.empty()) TERRANE_RETURN_IF_ERROR(AddPath(action, /*is_source=*/true, filters, &used, root));
+    if ((inner + ".").starts_with(outer + ".")) return InvalidArgument(MessageOf(PathConflict(inner, outer)));
+    TERRANE_RETURN_IF_ERROR(AddPath(action, /*is_source=*/true, filters, &used, root));
   }
   for (const auto& [name, filter] : filters) {
     if (!used.contains(&filter))
