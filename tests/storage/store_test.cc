@@ -64,6 +64,7 @@ TEST_F(StoreTest, AViewThatMayNotUseTheDiskNeverInventsAnEmptyDocument) {
 TEST_F(StoreTest, ACursorThatMayNotUseTheDiskEndsWhereItWouldNeedIt) {
   ASSERT_NO_FATAL_FAILURE(Open());
   Put(kCopy, 0, 3, "v");
+  ASSERT_OK(store_->Compact({}).status());  // so that no compaction replaces the file between the reads
   ASSERT_NO_FATAL_FAILURE(Open());
   const auto view = store_->View(kCopy, Reach::kMemory);
   ASSERT_TRUE(view.ok());
