@@ -189,7 +189,7 @@ def bulk_writes_repeat_and_roll_back(site: Site) -> None:
     collections = [client.shop.c, client.other.plain]
     for collection in collections:
         collection.insert_one({"_id": 1, "n": 0})
-    change = {"filter": {"_id": 1}, "updateMods": {"$inc": {"n": 1}}}
+    change: Any = {"filter": {"_id": 1}, "updateMods": {"$inc": {"n": 1}}}
     operations = [{"update": 0, **change}, {"update": 1, **change}, {"update": 0, **change}, {"update": 1, **change, "sort": {"n": 1}}]
     bulk = {"bulkWrite": 1, "ops": operations, "nsInfo": [{"ns": collection.full_name} for collection in collections]}
     with client.start_session() as session:

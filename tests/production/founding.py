@@ -108,7 +108,8 @@ def hidden_cluster_stops_a_founder(site: Site) -> None:
     for node in nodes[1:]:
         node.kill()
         node.start()
-        assert wait_until(node.status, "the node answers")["cluster"] == cluster
+        status: dict[str, object] = wait_until(node.status, "the node answers")
+        assert status["cluster"] == cluster
         node.run("insert", "shop.orders", "{}")
     assert [node.run("count", "shop.orders").strip() for node in nodes[1:]] == ["3", "3"]
 

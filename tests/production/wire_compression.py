@@ -38,7 +38,7 @@ def compresses_messages(site: Site) -> None:
     for _ in range(20):
         hasty.shop.hasty.insert_one({"data": "word " * 100_000})
     hasty.close()
-    wait_until(lambda: admin.client.shop.hasty.count_documents({}) == 20, "all writes without an answer are stored")
+    wait_until(lambda: bool(admin.client.shop.hasty.count_documents({}) == 20), "all writes without an answer are stored")
 
     ping = bytes(5) + bson.encode({"ping": 1, "$db": "admin"})
     packed = zlib.compress(ping)
