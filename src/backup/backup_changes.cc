@@ -80,20 +80,20 @@ class ChangeArchiver {
       v1::ReadChangesResponse page;
       for (size_t bytes = 0; !complete && bytes < kChangeFileBytes;) {
         TERRANE_ASSIGN_OR_RETURN(page, ReadPageOfChanges(client_, request, call_));
+        const bool passes_switch =
+            page.resharded_time() != 0 &&
+            (page.complete_time() >= page.resharded_time() ||
+             (!page.events().empty() && page.events().rbegin()->time() >= page.resharded_time()));
         for (const v1::ChangeEvent& event : page.events()) {
           if (page.resharded_time() != 0 && event.time() >= page.resharded_time()) break;
           // A restore would leave it out, so it counts for the next call.
-          complete = event.time() > EndOfMoment(now_ms);
+          complete = !passes_switch && event.time() > EndOfMoment(now_ms);
           if (complete) break;
           TERRANE_RETURN_IF_ERROR(AddArchivedChange(event, &file));
           request.set_resume_token(event.resume_token());
           bytes += event.document().size();
         }
         if (complete) break;
-        const bool passes_switch =
-            page.resharded_time() != 0 &&
-            (page.complete_time() >= page.resharded_time() ||
-             (!page.events().empty() && page.events().rbegin()->time() >= page.resharded_time()));
         if (passes_switch) return EndAtSwitch(&file, request.resume_token(), page);
         request.set_resume_token(page.resume_token());
         complete = page.complete_time() >= EndOfMoment(now_ms);
