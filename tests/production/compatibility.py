@@ -189,6 +189,7 @@ def bulk_writes_repeat_and_roll_back(site: Site) -> None:
     collections = [client.shop.c, client.other.plain]
     for collection in collections:
         collection.insert_one({"_id": 1, "n": 0})
+        collection.create_index("n")
     change: Any = {"filter": {"_id": 1}, "updateMods": {"$inc": {"n": 1}}}
     operations = [{"update": 0, **change}, {"update": 1, **change}, {"update": 0, **change}, {"update": 1, **change, "sort": {"n": 1}}]
     bulk = {"bulkWrite": 1, "ops": operations, "nsInfo": [{"ns": collection.full_name} for collection in collections]}
@@ -198,7 +199,8 @@ def bulk_writes_repeat_and_roll_back(site: Site) -> None:
             assert client.admin.command(bulk, session=session)["nModified"] == 4
             end()
             assert [collection.find_one()["n"] for collection in collections] == [count, count]
-        for _ in range(2):
+        for shard in "s1", "s2":
+            client.admin.command("moveChunk", "shop.c", find={"_id": 1}, to=shard)
             reply = client.admin.command({**bulk, "txnNumber": Int64(10), "cursor": {"batchSize": 1}}, session=session)
             rest = client.admin.command("getMore", reply["cursor"]["id"], collection="$cmd.bulkWrite", session=session)["cursor"]
             assert reply["nModified"] == 4 and [result["idx"] for result in rest["nextBatch"]] == [1, 2, 3], (reply, rest)
