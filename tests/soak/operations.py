@@ -10,6 +10,8 @@ from cluster import findings_in
 from dataset import Doc, GROUP, GROUPS, INDEXES, KEYS, SHARDED, SHARDS, STILL, STUCK_SECONDS, UNSHARDED, key_of
 from run import Run
 
+FAVORITES = ["accounts", "counters", "items", "still", "products", "products", "members", "members"]
+
 
 class Operator:
     """Begins things without waiting for their end, so that they overlap. The cluster may refuse them."""
@@ -39,7 +41,7 @@ class Operator:
                    "pause": 2, "verify": 2}
         kind = random.choices(list(weights), list(weights.values()))[0]
         if random.random() < 0.4:  # otherwise the next step meets the last one
-            self.name = random.choice(SHARDED + UNSHARDED + ["accounts", "counters", "items", "still", "products", "products"])
+            self.name = random.choice(SHARDED + UNSHARDED + FAVORITES)
         name, full = self.name, f"t.{self.name}"
         point = key_of(random.randrange(STILL if name == "still" else GROUPS * GROUP))
         key = {"_id": 0}
@@ -76,7 +78,8 @@ class Operator:
         elif kind == "reshard" and name in SHARDED:
             new = random.choice([k for k in (KEYS[:2] if name == "seats" else KEYS) if not entry or k != entry["key"]])
             self.run.reshardings[name] += 1
-            if not self.do(kind, "collection", "reshard", full, "--shard-key", new, "--chunks", 3, "--background"):
+            missing = ["--allow-missing-key"] if name == "members" else []
+            if not self.do(kind, "collection", "reshard", full, "--shard-key", new, "--chunks", 3, "--background", *missing):
                 self.run.reshardings[name] -= 1
 
     def pause_a_move(self, random: Random) -> None:

@@ -21,10 +21,12 @@ from random import Random
 from typing import Any
 
 from builds import examine_builds
+from capped import CappedLog
 from cluster import Cluster
-from dataset import (ACCOUNTS, BALANCE, Doc, Dump, GROUP, GROUPS, INDEXES, KEYS, SHARDED, STILL, STUCK_SECONDS,
+from dataset import (ACCOUNTS, BALANCE, Doc, Dump, GROUP, GROUPS, INDEXES, KEYS, OPTIONS, SHARDED, STILL, STUCK_SECONDS,
                      UNSHARDED, key_of, still_document)
 from faults import FAULTS, Faults
+from members import Members, PreImages
 from operations import Operator
 from products import Products
 from run import CHECKS, Run
@@ -32,19 +34,21 @@ from stream import Stream
 from workloads import Bank, Counters, Items, Unique, read_slowly, write_expiring, write_output
 
 
-def fill(run: Run, products: Products) -> None:
+def fill(run: Run, products: Products, log: CappedLog) -> None:
     db, random = run.db, Random(run.options.seed)
     for name in SHARDED:
         key = KEYS[1] if name == "seats" else random.choice([KEYS[1], KEYS[3]])
-        run.cluster.ask("collection", "create", f"t.{name}", "--shard-key", key, "--chunks", 3)
+        run.cluster.ask("collection", "create", f"t.{name}", "--shard-key", key, "--chunks", 3, *OPTIONS.get(name, []))
     for setting, value in ("rest_seconds", 10), ("merge_after_seconds", 30), ("least_mb", 1):
         run.cluster.ask("settings", "set", f"balancer.{setting}", value)
     db.accounts.insert_many([key_of(n) | {"balance": BALANCE} for n in range(ACCOUNTS)], ordered=False)
     db.counters.insert_many([key_of(n) | {"group": n // GROUP, "n": 0} for n in range(GROUPS * GROUP)], ordered=False)
     db.still.insert_many(map(still_document, range(STILL)), ordered=False)
     products.fill(random)
+    log.fill(random)
     for name in UNSHARDED:
-        db.create_collection(name)
+        if name != "log":
+            db.create_collection(name)
     db.names.create_index("values", unique=True)
     db.seats.create_index([("a", 1), ("values", 1)], unique=True)
     db.expiring.create_index("at", expireAfterSeconds=0)
@@ -54,7 +58,7 @@ def fill(run: Run, products: Products) -> None:
 
 def dump(run: Run, db: Any) -> Dump:
     data: Dump = defaultdict(dict)
-    for name in db.list_collection_names():
+    for name in db.list_collection_names(filter={"type": "collection"}):
         documents = list(db[name].find())
         data[name] = {document["_id"]: document for document in documents}
         counts = len(documents), len(data[name]), db[name].estimated_document_count()
@@ -65,10 +69,15 @@ def dump(run: Run, db: Any) -> Dump:
 def compare(run: Run, seen: Dump, right: Dump, check: str, text: str, without: str = "") -> None:
     for name in sorted((seen.keys() | right.keys()) - {without}):
         run.expect_same(seen[name].values(), right[name].values(), check, f"{name} {text}")
+    run.expect(list(seen["log"]) == list(right["log"]), check, f"the order of log {text}")
 
 
 def indexes_of(db: Any) -> list[tuple[str, Doc]]:
     return [(name, dict(index)) for name in [*SHARDED, "names"] for index in db[name].list_indexes()]
+
+
+def options_of(db: Any) -> list[tuple[str, Doc]]:
+    return [(collection["name"], collection["options"]) for collection in db.list_collections() if collection["options"]]
 
 
 def bound(step: Callable[[Random], None]) -> Callable[[Random], Callable[[], None]]:
@@ -81,8 +90,11 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
         stream, operator, bank, unique, items = Stream(run), Operator(run), Bank(run), Unique(run), Items(run)
         counters = [Counters(run, group, run.db_without_retries if group == 1 else run.db) for group in range(GROUPS)]
         renewed: set[int] = set()
-        products = Products(run)
-        fill(run, products)
+        products, members, log = Products(run), Members(run), CappedLog(run)
+        fill(run, products, log)
+        pre_images = PreImages(run, members)
+        members.fill(Random(options.seed))
+        declared = options_of(run.db)
         cluster.ask("backup", "create", operator.archive)
         if run.plant("error"):
             with run.request("planted"):
@@ -92,7 +104,8 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
             (counters[2].step_by_key, 0.1), (counters[3].step_by_key, 0.1),
             (items.step, 1), (products.step, 2), (partial(read_slowly, run), 1), (partial(read_slowly, run), 1),
             (partial(write_output, run), 15), (partial(write_expiring, run, renewed), 1),
-            (lambda _: stream.read(), 1), (operator.step, 1), (operator.step, 1), (operator.drain, 1), (Faults(run, operator).step, 1)]
+            (lambda _: stream.read(), 1), (operator.step, 1), (operator.step, 1), (operator.drain, 1), (Faults(run, operator).step, 1),
+            (members.step, 2), (lambda _: pre_images.read(), 10), (log.step, 1)]
         threads = [run.repeat(f"thread {n}", bound(step), slowness)
                    for n, (step, slowness) in enumerate(steps)]
         threads += [run.repeat(f"racer {n}", unique.racer, 0.2) for n in range(3)]
@@ -116,6 +129,10 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
             group.check([d for d in data["counters"].values() if d["group"] == group.group], "at the end")
         items.check(data["items"].values(), items.model.values(), "at the end")
         products.check(data["products"].values(), products.model.values(), "at the end")
+        members.check_tickets(data["members"].values())
+        members.check_schema(run.db, list(data["members"].values()), Random(options.seed))
+        log.check(data["log"].values(), "at the end")
+        run.expect_same(options_of(run.db), declared, "check", "options at the end")
         run.expect_same(data["still"].values(), map(still_document, range(STILL)), "cursor", "at the end")
         run.expect_same(renewed & data["expiring"].keys(), renewed, "ttl", "renewed documents")
         compare(run, stream.rebuild(), data, "stream", f"rebuilt from {len(stream.events)} events")
@@ -143,6 +160,8 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
             else:
                 compare(run, restored, data, "backup", "restored")
                 run.expect_same(indexes_of(db), indexes, "backup", "restored indexes")
+            run.expect_same(options_of(db), declared, "backup", f"options of the {name} restore")
+            members.check_schema(db, list(restored["members"].values()), Random(options.seed))
             db.client.close()
     return run
 

@@ -68,7 +68,9 @@ class Stream:
             del new[cut["field"]][cut["newSize"]:]
         for path, value in description["updatedFields"].items():
             field, _, place = path.partition(".")
-            if place:
+            if place and isinstance(new[field], dict):
+                new[field][place] = value
+            elif place:
                 new[field][int(place):int(place) + 1] = [value]
             else:
                 new[field] = value
