@@ -23,6 +23,8 @@ def run(*command: str | Path) -> str:
 def loaded_at_run_time() -> dict[str, Path]:
     """ldd does not know what the programs open with dlopen."""
     names = [name for source in ROOT.glob("src/**/*.cc") for name in re.findall(r'dlopen\("([^"]+)"', source.read_text())]
+    # The name of ICU ends with its version.
+    names = [name + run("pkg-config", "--modversion", "icu-i18n").split(".")[0] if name.endswith(".") else name for name in names]
     found = {name: Path(run("c++", f"-print-file-name={name}").strip()).resolve(strict=True) for name in names}
     plugins = (found["libmariadb.so.3"].parent / MARIADB_PLUGINS).glob("*.so")
     return found | {f"{MARIADB_PLUGINS}/{plugin.name}": plugin for plugin in plugins}

@@ -68,8 +68,8 @@ class Rules {
   void AddCollections() {
     Add<v1::ListCollectionsRequest>(Level::kLogin, Kind::kLook);  // the answer has only what the user may read
     Add<v1::ListIndexesRequest, v1::ListChunksRequest>(Level::kRead, Kind::kLook, "collection");
-    Add<v1::CreateCollectionRequest, v1::CreateUnshardedRequest, v1::DropCollectionRequest,
-        v1::RenameCollectionRequest>(Level::kWrite, Kind::kCommand, "name");
+    Add<v1::CreateCollectionRequest, v1::CreateUnshardedRequest, v1::DropCollectionRequest, v1::RenameCollectionRequest,
+        v1::ConfigureCollectionRequest>(Level::kWrite, Kind::kCommand, "name");
     Add<v1::CreateIndexRequest, v1::DropIndexRequest>(Level::kWrite, Kind::kCommand, "collection");
     Add<v1::ShardCollectionRequest, v1::ReshardRequest, v1::SteerReshardingRequest>(Level::kAdmin, Kind::kCommand,
                                                                                     "name");

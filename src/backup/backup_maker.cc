@@ -65,7 +65,9 @@ absl::StatusOr<MadeBackup> BackupMaker::Make() {
   changes_ = 0;
   absl::StatusOr<MadeBackup> extended = ExtendArchive();
   // A collection was resharded while the base was copied, or the cluster has forgotten the changes of that time.
-  return absl::IsOutOfRange(extended.status()) ? ExtendArchive() : extended;
+  constexpr int kMostTries = 5;
+  for (int tries = 1; tries < kMostTries && absl::IsOutOfRange(extended.status()); ++tries) extended = ExtendArchive();
+  return extended;
 }
 
 absl::StatusOr<MadeBackup> BackupMaker::ExtendArchive() {

@@ -70,7 +70,7 @@ absl::StatusOr<std::vector<size_t>> InsertRestored(client::Client& client, const
                                                    client::CallOptions call) {
   std::vector<size_t> existing;
   if (documents.empty()) return existing;
-  call.without_retry_records = call.without_ids = true;
+  call.without_retry_records = call.without_ids = call.allow_missing_key = true;
   TERRANE_ASSIGN_OR_RETURN(const client::InsertResult result, client.Insert(collection, documents, call));
   for (const v1::WriteError& error : result.errors) {
     const auto code = static_cast<absl::StatusCode>(error.code());
@@ -82,8 +82,9 @@ absl::StatusOr<std::vector<size_t>> InsertRestored(client::Client& client, const
 
 using ChangeList = std::vector<const v1::ArchivedChange*>;
 
+// With `replaces`, the documents get their new content instead, if they exist.
 absl::Status DeleteChanged(client::Client& client, const std::string& collection, const ChangeList& changes,
-                           const client::CallOptions& call) {
+                           const client::CallOptions& call, bool replaces = false) {
   if (changes.empty()) return absl::OkStatus();
   std::vector<v1::BulkOperation> operations;
   for (const v1::ArchivedChange* change : changes) {
@@ -91,14 +92,18 @@ absl::Status DeleteChanged(client::Client& client, const std::string& collection
     // Without $eq, a value that is a document could be taken for operators.
     for (const document::Field& field : document::Fields(change->key()))
       filter.Append(field.name, document::Builder().Append("$eq", field.value));
-    operations.emplace_back().mutable_remove()->set_filter(filter.Finish());
+    v1::BulkOperation& operation = operations.emplace_back();
+    if (replaces) operation.mutable_replace()->set_replacement(change->document());
+    replaces ? operation.mutable_replace()->set_filter(filter.Finish())
+             : operation.mutable_remove()->set_filter(filter.Finish());
   }
   client::BulkWriteOptions options{.unordered = true, .cancelled = call.cancelled};
   if (call.deadline) options.idle_deadline = *call.deadline;
   TERRANE_ASSIGN_OR_RETURN(const client::BulkWriteResult done, client.BulkWrite(collection, operations, options));
   for (const v1::BulkResult& result : done.results) {
     if (result.code() != 0)
-      return Annotate({static_cast<absl::StatusCode>(result.code()), result.message()}, "a delete is refused");
+      return Annotate({static_cast<absl::StatusCode>(result.code()), result.message()},
+                      replaces ? "a replacement is refused" : "a delete is refused");
   }
   return absl::OkStatus();
 }
@@ -131,10 +136,48 @@ absl::Status ApplyLastChanges(client::Client& client, const std::string& collect
   return InsertChanged(client, collection, existing, call).status();
 }
 
+std::string KeyOfChange(const v1::ArchivedChange& change) {
+  std::string key;
+  for (const document::Field& field : document::Fields(change.key())) document::AppendKey(field.value, &key);
+  return key;
+}
+
+// In a capped collection, a document has the place of its last insert.
+absl::Status ApplyInOrder(client::Client& client, const std::string& collection, const ChangeList& changes,
+                          const client::CallOptions& call) {
+  struct Last {
+    const v1::ArchivedChange* change = nullptr;
+    const v1::ArchivedChange* insert = nullptr;
+  };
+  std::map<std::string, Last> documents;
+  for (const v1::ArchivedChange* change : changes) {
+    Last& last = documents[KeyOfChange(*change)];
+    last.change = change;
+    if (change->kind() == v1::ArchivedChange::INSERT) last.insert = change;
+  }
+  ChangeList deletes, replacements, inserts;
+  for (const auto& [key, last] : documents)
+    (last.insert == nullptr && last.change->kind() == v1::ArchivedChange::REPLACE ? replacements : deletes)
+        .push_back(last.change);
+  TERRANE_RETURN_IF_ERROR(DeleteChanged(client, collection, deletes, call));
+  TERRANE_RETURN_IF_ERROR(DeleteChanged(client, collection, replacements, call, /*replaces=*/true));
+  size_t bytes = 0;
+  for (const v1::ArchivedChange* change : changes) {
+    const Last& last = documents[KeyOfChange(*change)];
+    if (change != last.insert || last.change->kind() == v1::ArchivedChange::DELETE) continue;
+    inserts.push_back(last.change);
+    bytes += last.change->document().size();
+    if (inserts.size() < kRestoreBatchDocuments && bytes < kRestoreBatchBytes) continue;
+    TERRANE_RETURN_IF_ERROR(InsertChanged(client, collection, std::exchange(inserts, {}), call).status());
+    bytes = 0;
+  }
+  return InsertChanged(client, collection, inserts, call).status();
+}
+
 }  // namespace
 
 absl::Status InsertSavedDocuments(client::Client& client, const std::string& collection,
-                                  std::vector<BackupFileReader> files, const client::CallOptions& call,
+                                  std::vector<BackupFileReader> files, bool in_order, const client::CallOptions& call,
                                   const std::function<absl::Status(int64_t)>& inserted) {
   BatchReader reader(std::move(files));
   std::mutex mutex;
@@ -147,7 +190,7 @@ absl::Status InsertSavedDocuments(client::Client& client, const std::string& col
       TERRANE_RETURN_IF_ERROR(inserted(static_cast<int64_t>(batch.size())));
     }
   };
-  return RunJobs(kRestoreThreads, kRestoreThreads, [&](size_t) {
+  return RunJobs(in_order ? 1 : kRestoreThreads, kRestoreThreads, [&](size_t) {
     absl::Status status = insert_all();
     if (!status.ok()) reader.Stop();
     return status;
@@ -155,14 +198,20 @@ absl::Status InsertSavedDocuments(client::Client& client, const std::string& col
 }
 
 absl::Status ApplySavedChanges(client::Client& client, const std::map<uint32_t, std::string>& names,
-                               const v1::ArchivedChanges& file, const client::CallOptions& call) {
+                               const std::set<uint32_t>& capped, const v1::ArchivedChanges& file,
+                               const client::CallOptions& call) {
   std::map<std::pair<uint32_t, std::string>, const v1::ArchivedChange*> last;
+  std::map<uint32_t, ChangeList> in_order;
   for (const v1::ArchivedChange& change : file.changes()) {
     if (change.key().empty() || !names.contains(change.collection_id())) continue;
-    std::string key;
-    for (const document::Field& field : document::Fields(change.key())) document::AppendKey(field.value, &key);
-    last[{change.collection_id(), std::move(key)}] = &change;
+    if (capped.contains(change.collection_id())) {
+      in_order[change.collection_id()].push_back(&change);
+    } else {
+      last[{change.collection_id(), KeyOfChange(change)}] = &change;
+    }
   }
+  for (const auto& [id, changes] : in_order)
+    TERRANE_RETURN_IF_ERROR(Annotate(ApplyInOrder(client, names.at(id), changes, call), names.at(id)));
   std::vector<ChangeList> batches;
   size_t bytes = 0;
   for (const auto& [key, change] : last) {
@@ -178,6 +227,24 @@ absl::Status ApplySavedChanges(client::Client& client, const std::map<uint32_t, 
     const std::string& collection = names.at(batches[job].front()->collection_id());
     return Annotate(ApplyLastChanges(client, collection, batches[job], call), collection);
   });
+}
+
+absl::Status CompareInOrder(client::Client& client, const std::string& collection,
+                            std::vector<BackupFileReader> files) {
+  BatchReader reader(std::move(files));
+  const std::unique_ptr<client::Cursor> stored = client.Find(collection, {});
+  for (int64_t number = 1;;) {
+    TERRANE_ASSIGN_OR_RETURN(std::vector<std::string> batch, reader.Next());
+    if (batch.empty()) batch.emplace_back();  // stands for the end
+    for (const std::string& saved : batch) {
+      TERRANE_ASSIGN_OR_RETURN(const std::optional<std::string> document, stored->Next());
+      if (document.value_or("") != saved)
+        return DataLoss("it differs from the backup at its document ", number,
+                        ". Drop the collection, and repeat the command with --resume");
+      if (!document) return absl::OkStatus();
+      ++number;
+    }
+  }
 }
 
 }  // namespace terrane::tools

@@ -64,6 +64,11 @@ class Restorer {
       TERRANE_RETURN_IF_ERROR(Enter(kAtIndexes));
     }
     TERRANE_RETURN_IF_ERROR(SetTags());
+    for (const v1::Collection& collection : catalog().collections()) {
+      if (collection.has_options())
+        TERRANE_RETURN_IF_ERROR(
+            Annotate(Configure(collection.name(), collection.options(), /*create=*/false), collection.name()));
+    }
     TERRANE_RETURN_IF_ERROR(BuildIndexes());
     for (const v1::Collection& collection : catalog().collections())
       TERRANE_RETURN_IF_ERROR(Annotate(SetZonesAndPins(collection), collection.name()));
@@ -120,8 +125,29 @@ class Restorer {
     return stage;
   }
 
+  absl::Status Configure(const std::string& name, const v1::CollectionOptions& options, bool create) {
+    v1::ConfigureCollectionRequest request;
+    v1::ConfigureCollectionResponse response;
+    request.set_name(name);
+    request.set_create(create);
+    *request.mutable_options() = options;
+    return client_.Administer(request, &response, settings_.call);
+  }
+
+  // Validator and cap come last. Until then, they must not refuse or remove any document of the backup.
+  static v1::CollectionOptions FirstOptions(v1::CollectionOptions options) {
+    options.clear_validator();
+    options.clear_capped_documents();
+    if (options.has_capped_bytes()) options.set_capped_bytes(int64_t{1} << 50);
+    return options;
+  }
+
   absl::Status Create(const v1::Collection& collection) {
     const bool exists = existing_.contains(collection.name());
+    if (collection.options().has_view_on() || collection.options().has_capped_bytes() ||
+        (collection.unsharded() && collection.options().has_collation()))
+      return exists ? absl::OkStatus()
+                    : Configure(collection.name(), FirstOptions(collection.options()), /*create=*/true);
     if (collection.unsharded()) {
       v1::CreateUnshardedRequest request;
       request.set_name(collection.name());
@@ -141,15 +167,21 @@ class Restorer {
 
   absl::Status RestoreDocuments(const v1::Collection& collection) {
     TERRANE_RETURN_IF_ERROR(Create(collection));
-    std::vector<BackupFileReader> files;
-    for (const v1::BackupManifest::File* file : saved_[collection.id()].files)
-      files.emplace_back(&store_, plan_.folder, *file);
+    const bool is_capped = collection.options().has_capped_bytes();
+    const auto files = [&] {
+      std::vector<BackupFileReader> readers;
+      for (const v1::BackupManifest::File* file : saved_[collection.id()].files)
+        readers.emplace_back(&store_, plan_.folder, *file);
+      return readers;
+    };
     // A document exists already if a batch was sent twice. The digests show whether it is the right one.
     TERRANE_RETURN_IF_ERROR(
-        InsertSavedDocuments(client_, collection.name(), std::move(files), settings_.call, [this](int64_t count) {
+        InsertSavedDocuments(client_, collection.name(), files(), is_capped, settings_.call, [this](int64_t count) {
           documents_ += count;
           return tell_(StrCat("restoring: ", FormatCount(documents_), " of ", FormatCount(total_), " documents"));
         }));
+    if (collection.options().has_view_on()) return absl::OkStatus();
+    if (is_capped) return CompareInOrder(client_, collection.name(), files());
     // A shard may answer a write before it has applied it, and its digests lag behind until then. A count waits for
     // those writes on every shard of the collection.
     TERRANE_RETURN_IF_ERROR(client_.Count(collection.name(), "", settings_.call).status());
@@ -175,10 +207,14 @@ class Restorer {
 
   absl::Status ApplyChanges() {
     std::map<uint32_t, std::string> names;
-    for (const v1::Collection& collection : catalog().collections()) names[collection.id()] = collection.name();
+    std::set<uint32_t> capped;
+    for (const v1::Collection& collection : catalog().collections()) {
+      names[collection.id()] = collection.name();
+      if (collection.options().has_capped_bytes()) capped.insert(collection.id());
+    }
     int64_t applied = 0;
     return ReadArchivedChanges(store_, *plan_.base, EndOfMoment(plan_.moment_ms), [&](const v1::ArchivedChanges& file) {
-      TERRANE_RETURN_IF_ERROR(ApplySavedChanges(client_, names, file, settings_.call));
+      TERRANE_RETURN_IF_ERROR(ApplySavedChanges(client_, names, capped, file, settings_.call));
       applied += file.changes_size();
       return tell_(StrCat("restoring: ", FormatCount(applied), " of ", FormatCount(plan_.changes), " changes"));
     });
@@ -201,6 +237,8 @@ class Restorer {
       v1::CreateIndexRequest request;
       request.set_collection(collection.name());
       *request.mutable_index() = index;
+      if (collection.options().has_collation() && index.collation().empty())
+        request.mutable_index()->set_collation(R"({"locale": "simple"})");
       TERRANE_RETURN_IF_ERROR(client_.CreateIndex(request, settings_.call).status());
     }
     return absl::OkStatus();

@@ -36,6 +36,7 @@ class GrpcClient : public Client {
     request.set_without_retry_records(options.without_retry_records);
     request.set_without_ids(options.without_ids);
     request.set_writer(options.writer);
+    request.set_allow_missing_key(options.allow_missing_key);
     bool received = false;
     TERRANE_ASSIGN_OR_RETURN(v1::InsertResponse response, Write(&DocumentsStub::StubInterface::Insert, request, options,
                                                                 Repeat::kWhenSilent, &received));

@@ -75,7 +75,8 @@ struct CallOptions {
   // Called about ten times a second, on another thread, while a read or write of documents waits for its answer. If it
   // returns true, the call ends with kCancelled.
   std::function<bool()> cancelled{};
-  uint64_t writer = 0;  // for Insert, by the tool that has closed the collection: see v1::WriteGate
+  uint64_t writer = 0;             // for Insert, by the tool that has closed the collection: see v1::WriteGate
+  bool allow_missing_key = false;  // for Insert: a missing field of the shard key counts as null
 };
 
 struct InsertResult {

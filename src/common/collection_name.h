@@ -7,7 +7,7 @@
 
 namespace terrane {
 
-inline constexpr size_t kMaxCollectionNameBytes = 120;
+inline constexpr size_t kMaxCollectionNameBytes = 255;
 
 // kInvalidArgument says what is wrong.
 inline absl::Status CheckCollectionName(const std::string& name) {
@@ -19,10 +19,11 @@ inline absl::Status CheckCollectionName(const std::string& name) {
     return InvalidArgument("a collection's name has at most ", kMaxCollectionNameBytes, " bytes, this one has ",
                            name.size());
   }
-  for (unsigned char c : name) {
-    if (c <= ' ' || c == '$' || c == '/' || c == '\\' || c == '"' || c == 0x7f) {
-      return InvalidArgument("a collection's name must not contain spaces, control characters or any of $ / \\ \"");
-    }
+  for (size_t i = 0; i < name.size(); ++i) {
+    const auto c = static_cast<unsigned char>(name[i]);
+    if (c == '$' || c == 0) return InvalidArgument("a collection's name must not contain $ or NUL");
+    if (i < dot && (c <= ' ' || c == '/' || c == '\\' || c == '"' || c == 0x7f))
+      return InvalidArgument("a database's name must not contain spaces, control characters or any of $ / \\ \"");
   }
   return absl::OkStatus();
 }

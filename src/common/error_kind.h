@@ -26,6 +26,14 @@ enum class ErrorKind : uint8_t {
   kInvalidId = 12,
   kDocumentTooLarge = 13,
   kForeignResumeToken = 14,  // of another collection
+  kNeedsWorker = 15,         // with kAborted: nothing is wrong, but it takes too long for the thread of a loop
+  kCostlyPattern = 16,
+  kHashedArray = 17,
+  kAmbiguousPosition = 18,
+  kConflictingOptions = 19,
+  kMissingField = 20,
+  kUnknownField = 21,
+  kNotForViews = 22,
 };
 
 // OK stays OK, and kNone changes nothing.
@@ -35,6 +43,10 @@ ErrorKind ErrorKindOf(const absl::Status& status);
 template <typename... Args>
 absl::Status Invalid(ErrorKind kind, Args&&... args) {
   return WithKind(InvalidArgument(std::forward<Args>(args)...), kind);
+}
+
+inline absl::Status NeedsWorker() {
+  return WithKind(Aborted("this takes longer"), ErrorKind::kNeedsWorker);
 }
 
 }  // namespace terrane

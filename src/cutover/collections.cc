@@ -16,9 +16,12 @@ v1::Index IndexOf(const relational::WantedIndex& wanted) {
   v1::Index index;
   index.set_key(key.Finish());
   index.set_unique(wanted.unique);
-  if (!wanted.existing.empty()) {
-    index.set_filter(filter.Finish());
-    index.set_name("unique_" + std::to_string(document::HashValue(document::Value::Document(index.key())) >> 32));
+  if (!wanted.existing.empty()) index.set_filter(filter.Finish());
+  if (wanted.ignores_case)
+    index.set_collation(document::Builder().Append("locale", "en").Append("strength", 2).Finish());
+  if (!wanted.existing.empty() || wanted.ignores_case) {
+    index.set_name(StrCat(wanted.ignores_case ? "caseless_" : "unique_",
+                          document::HashValue(document::Value::Document(index.key())) >> 32));
   }
   return index;
 }
@@ -72,15 +75,19 @@ absl::StatusOr<bool> EnsureIndexes(client::Client& terrane, const std::string& c
     TERRANE_ASSIGN_OR_RETURN(const v1::ListIndexesResponse list, terrane.ListIndexes(collection));
     const auto find = [&](const v1::Index& like) -> const v1::Index* {
       for (const v1::IndexInfo& info : list.indexes()) {
-        if (info.index().key() == like.key() && info.index().filter() == like.filter()) return &info.index();
+        if (info.index().key() == like.key() && info.index().filter() == like.filter() &&
+            info.index().collation().empty() == like.collation().empty())
+          return &info.index();
       }
       return nullptr;
     };
-    const std::string title = StrCat(collection, ": the index on ", document::ToRelaxedJson(index.key()));
+    const std::string title =
+        StrCat(collection, wanted.ignores_case ? ": the unique index without regard to case on " : ": the index on ",
+               document::ToRelaxedJson(index.key()));
     const v1::Index* found = find(index);
     if (found == nullptr) {
       TERRANE_ASSIGN_OR_RETURN(std::string refusal, StartIndex(terrane, collection, index));
-      if (!refusal.empty() && wanted.unique) {
+      if (!refusal.empty() && wanted.unique && !wanted.ignores_case) {
         tell(StrCat(title, " is not unique: ", refusal));
         index = IndexOf({wanted.paths});
         found = find(index);
@@ -90,6 +97,11 @@ absl::StatusOr<bool> EnsureIndexes(client::Client& terrane, const std::string& c
         tell(StrCat(title, " is left out: ", refusal));
         continue;
       }
+    }
+    // ICU finds a few texts equal that MySQL tells apart, such as those that differ in control characters.
+    if (found != nullptr && found->state() == v1::Index::FAILED && wanted.ignores_case) {
+      tell(StrCat(title, " is left out: ", found->problem()));
+      continue;
     }
     if (found != nullptr && found->state() == v1::Index::FAILED) {
       v1::DropIndexRequest request;

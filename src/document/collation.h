@@ -1,8 +1,6 @@
 // Compares texts as a dictionary does, and if wanted without regard to case or accents. docs/reference/filters.md lists the options.
 //
-// The order is that of Unicode's root collation for ASCII and for Latin letters with accents. Greek and Cyrillic letters
-// lose case and accents too. All other characters count by their code points. Shards and proxies exchange sort keys, so a
-// change of the order needs a new version of query::Pipeline::ToBson.
+// The order is ICU's. Indexes store sort keys, so they record a fingerprint of it.
 //
 // A small value. Pure and thread-safe. Values must come from validated documents.
 #pragma once
@@ -20,6 +18,8 @@ namespace terrane::document {
 // The top-level field of a filter, and the stage of a pipeline, that names a collation.
 inline constexpr std::string_view kCollationOperator = "$collation";
 
+class IcuCollator;
+
 class Collation {
  public:
   // Compares bytes.
@@ -30,7 +30,12 @@ class Collation {
   static Collation OfFilter(std::string_view filter);
   Value Spec() const;
 
-  bool is_simple() const { return strength_ == 0; }
+  // Like Parse and Spec, for BSON that is not validated yet. Empty: simple.
+  static absl::StatusOr<Collation> FromBson(std::string_view spec);
+  std::string ToBson() const;
+  bool is_simple() const { return collator_ == nullptr; }
+  friend bool operator==(Collation, Collation) = default;
+  uint64_t Fingerprint() const;
   // Whether a collation can matter for a value of this type.
   static bool MayHaveText(ValueView value) {
     return value.type() == Type::kString || value.type() == Type::kSymbol || value.IsContainer();
@@ -54,11 +59,8 @@ class Collation {
 
  private:
   void AppendFolded(ValueView value, std::string* out) const;
-  std::string SortKey(std::string_view text) const;
 
-  uint8_t strength_ = 0;  // 1: letters; 2: also accents; 3: also case
-  bool case_level_ = false;
-  bool numeric_ = false;
+  const IcuCollator* collator_ = nullptr;
 };
 
 }  // namespace terrane::document

@@ -371,6 +371,24 @@ absl::StatusOr<NodePtr> ParseField(const Field& field, const ExpressionsAllowed*
   return MakeNode(Kind::kEqual, field.name, field.value);
 }
 
+// Like ParseFilterDocument, with $collation.
+absl::StatusOr<NodePtr> ParseWholeFilter(std::string_view bson, const ExpressionsAllowed* expressions) {
+  NodePtr all = MakeNode(Kind::kAnd);
+  std::optional<Collation> collation;
+  for (const Field& field : Fields(bson)) {
+    if (field.name == kCollationOperator && !collation) {
+      TERRANE_ASSIGN_OR_RETURN(collation, Collation::Parse(field.value));
+    } else {
+      TERRANE_ASSIGN_OR_RETURN(all->children.emplace_back(), ParseField(field, expressions));
+    }
+  }
+  if (collation) ApplyCollation(*collation, all.get());
+  all->collation = collation.value_or(Collation());
+  return all;
+}
+
+}  // namespace
+
 void ApplyCollation(Collation collation, FilterNode* node) {
   for (const NodePtr& child : node->children) ApplyCollation(collation, child.get());
   const auto is_affected = [collation](const Value& value) { return collation.Affects(value); };
@@ -384,23 +402,6 @@ void ApplyCollation(Collation collation, FilterNode* node) {
     SortValues(node);
   }
 }
-
-// Like ParseFilterDocument, with $collation.
-absl::StatusOr<NodePtr> ParseWholeFilter(std::string_view bson, const ExpressionsAllowed* expressions) {
-  NodePtr all = MakeNode(Kind::kAnd);
-  std::optional<Collation> collation;
-  for (const Field& field : Fields(bson)) {
-    if (field.name == kCollationOperator && !collation) {
-      TERRANE_ASSIGN_OR_RETURN(collation, Collation::Parse(field.value));
-    } else {
-      TERRANE_ASSIGN_OR_RETURN(all->children.emplace_back(), ParseField(field, expressions));
-    }
-  }
-  if (collation) ApplyCollation(*collation, all.get());
-  return all;
-}
-
-}  // namespace
 
 bool HoldsOperators(ValueView value) {
   if (value.type() != Type::kDocument) return false;
@@ -452,10 +453,21 @@ bool Filter::Matches(std::string_view doc) const {
 }
 
 absl::StatusOr<bool> Filter::Check(std::string_view doc) const {
-  return has_expressions_ ? CheckDocument(*root_, doc) : MatchesDocument(*root_, doc);
+  const PatternWatch watch;
+  absl::StatusOr<bool> matches = has_expressions_ ? CheckDocument(*root_, doc) : MatchesDocument(*root_, doc);
+  if (!watch.status().ok()) matches = watch.status();
+  return matches;
 }
 
-absl::StatusOr<Filter> Filter::ParseForElements(ValueView conditions) {
+absl::StatusOr<bool> Filter::Selects(std::string_view doc, bool failure_matches) const {
+  absl::StatusOr<bool> matches = Check(doc);
+  if (!matches.ok() && ErrorKindOf(matches.status()) != ErrorKind::kCostlyPattern &&
+      ErrorKindOf(matches.status()) != ErrorKind::kNeedsWorker)
+    matches = failure_matches;
+  return matches;
+}
+
+absl::StatusOr<Filter> Filter::ParseForElements(ValueView conditions, const Collation* collation) {
   absl::StatusOr<NodePtr> node = MakeNode(Kind::kEqual, "", conditions);
   if (conditions.type() == Type::kRegex) {
     node = ParseRegex("", conditions, std::nullopt);
@@ -476,6 +488,7 @@ absl::StatusOr<Filter> Filter::ParseForElements(ValueView conditions) {
     (*node)->children.push_back(*std::move(child));
   }
   if (!node.ok()) return node.status();
+  if (collation != nullptr) ApplyCollation(*collation, node->get());
   Filter filter;
   filter.root_ = *std::move(node);
   return filter;

@@ -9,8 +9,8 @@
 // - Values are only compared with values of the same type rank: {$gt: 5} never matches a string.
 // - {a: null} also matches documents without `a`, but not undefined.
 // - {$gt: MinKey} and {$lt: MaxKey} match values of all types, and documents without the field.
-// - Regular expressions mean the same as in PCRE and take linear time. What RE2 cannot do (look-around, back
-//   references) is refused. Options: i, m, s, x.
+// - Regular expressions mean the same as in PCRE. They take linear time, unless they have look-around or back
+//   references; those give up after too many steps. Options: i, m, s, x.
 // - {$expr: ..} holds if the expression (expression.h) is true for the document. It stands at the top level or in $and,
 //   $or and $nor. If an expression cannot be computed for a document, Check returns the error, and Matches false.
 //
@@ -28,6 +28,7 @@
 
 namespace terrane::document {
 
+class Collation;
 struct FilterNode;
 
 // A condition on one field that every matching document meets. If the field contains arrays, different elements may
@@ -54,7 +55,9 @@ class Filter {
   bool Matches(std::string_view doc) const;
   // Like Matches, but returns such an error: kInvalidArgument names the operator.
   absl::StatusOr<bool> Check(std::string_view doc) const;
-  // Whether Check can fail.
+  // Like Check, but fails only if a regular expression gives up. Otherwise a failed expression counts as `failure_matches`.
+  absl::StatusOr<bool> Selects(std::string_view doc, bool failure_matches = false) const;
+  // Whether it contains $expr.
   bool has_expressions() const { return has_expressions_; }
 
   // The index of the array element that met the filter's condition, for the positional operator $ of updates. `doc`
@@ -68,7 +71,7 @@ class Filter {
   // For the elements that $pull removes. `conditions` can be operators such as {$gt: 5} or a regular expression. They
   // hold for an array if they hold for one of its elements. For elements that are documents it can be a filter on their
   // fields. Any other value means equality.
-  static absl::StatusOr<Filter> ParseForElements(ValueView conditions);
+  static absl::StatusOr<Filter> ParseForElements(ValueView conditions, const Collation* collation = nullptr);
   bool MatchesElement(ValueView element) const;
 
   // The conditions that every match meets: those at the top level and in $and. Of $or only the values that all

@@ -6,14 +6,18 @@
 #include "common/strings.h"
 #include "document/expression/expression.h"
 #include "document/filter.h"
+#include "document/filter/filter_node.h"
 #include "document/projection/projection_tree.h"
 #include "document/validate.h"
 
 namespace terrane::document {
 
-absl::StatusOr<Projection> Projection::Parse(std::string_view bson) {
+absl::StatusOr<Projection> Projection::Parse(std::string_view bson, const Collation* collation) {
   TERRANE_RETURN_IF_ERROR(Annotate(ValidateStructure(bson), "projection"));
   TERRANE_ASSIGN_OR_RETURN(ProjectionTree tree, ParseProjectionTree(bson, ProjectionStyle::kFind, "projection"));
+  for (const ProjectionNode& field : tree.root.children) {
+    if (collation != nullptr && field.element != nullptr) ApplyCollation(*collation, field.element.get());
+  }
   Projection projection;
   if (!tree.root.children.empty()) projection.tree_ = std::make_shared<const ProjectionTree>(std::move(tree));
   return projection;

@@ -21,6 +21,7 @@
 
 namespace terrane::document {
 
+class Collation;
 class Evaluation;
 class Filter;
 struct ProjectionTree;
@@ -30,7 +31,7 @@ class Projection {
   // Keeps everything.
   Projection() = default;
   // kInvalidArgument names the field.
-  static absl::StatusOr<Projection> Parse(std::string_view bson);
+  static absl::StatusOr<Projection> Parse(std::string_view bson, const Collation* collation = nullptr);
   // Whether the filter can match an element for "a.$". kInvalidArgument: it has no condition on `a`. Conditions in $nor,
   // $not and an $or of several fields do not count.
   absl::Status CheckFilter(const Filter& filter) const;

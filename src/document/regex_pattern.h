@@ -1,7 +1,7 @@
 // Internal: translates regular expressions from MongoDB's syntax (PCRE2 with UTF-8) to that of RE2.
 //
 // What RE2 can express in another way is rewritten. What it cannot do is refused with a name: look-around, back
-// references, atomic groups, recursion.
+// references, atomic groups, recursion. Those need backtracking_pattern.h.
 #pragma once
 
 #include <optional>

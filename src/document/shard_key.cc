@@ -51,16 +51,16 @@ absl::Status CheckKeyValue(std::string_view path, ValueView value) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<ValueView> FindKeyValue(std::string_view doc, std::string_view path) {
+absl::StatusOr<std::optional<ValueView>> FindKeyValue(std::string_view doc, std::string_view path) {
   for (size_t start = 0;;) {
     size_t dot = path.find('.', start);
     std::optional<ValueView> value = FindDirect(doc, path.substr(start, dot == path.npos ? dot : dot - start));
-    if (!value) return InvalidArgument("document has no shard key field '", path, "'");
+    if (!value) return std::nullopt;
     if (value->type() == Type::kArray || dot == path.npos) {
       TERRANE_RETURN_IF_ERROR(CheckKeyValue(path.substr(0, dot), *value));
       return *value;
     }
-    if (value->type() != Type::kDocument) return InvalidArgument("document has no shard key field '", path, "'");
+    if (value->type() != Type::kDocument) return std::nullopt;
     doc = value->AsDocument();
     start = dot + 1;
   }
@@ -76,7 +76,7 @@ FieldTargets TargetsOf(const Filter& filter, std::string_view path) {
   using Op = FieldCondition::Op;
   FieldTargets targets;
   for (const FieldCondition& condition : filter.conditions()) {
-    if (condition.path != path || ListsRegex(condition)) continue;
+    if (condition.path != path || path == kInsertionField || ListsRegex(condition)) continue;
     if (condition.op != Op::kEqual && condition.op != Op::kIn) {
       targets.range = targets.range.Intersect(EncodedRange(condition));
       continue;
@@ -163,10 +163,20 @@ std::string ShardKeyPattern::EncodeField(size_t index, ValueView value) const {
 }
 
 absl::StatusOr<std::string> ShardKeyPattern::EncodeFromDocument(std::string_view doc) const {
+  return Encode(doc, /*with_nulls=*/false);
+}
+
+absl::StatusOr<std::string> ShardKeyPattern::EncodeWithNulls(std::string_view doc) const {
+  return Encode(doc, /*with_nulls=*/true);
+}
+
+absl::StatusOr<std::string> ShardKeyPattern::Encode(std::string_view doc, bool with_nulls) const {
+  if (by_insertion()) return EncodeKey(ValueView());
   std::string out;
   for (size_t i = 0; i < paths_.size(); ++i) {
-    TERRANE_ASSIGN_OR_RETURN(ValueView value, FindKeyValue(doc, paths_[i]));
-    out += EncodeField(i, value);
+    TERRANE_ASSIGN_OR_RETURN(const std::optional<ValueView> value, FindKeyValue(doc, paths_[i]));
+    if (!value && !with_nulls) return InvalidArgument("document has no shard key field '", paths_[i], "'");
+    out += EncodeField(i, value.value_or(ValueView()));
   }
   return out;
 }

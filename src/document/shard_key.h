@@ -22,6 +22,9 @@ namespace terrane::document {
 
 inline constexpr size_t kHashBytes = 8;  // size of an encoded hashed field
 
+// The only field in the key of a capped collection. No document has it: the shard gives each new one a greater key.
+inline constexpr std::string_view kInsertionField = "\x01insertion";
+
 // The keys that must be visited to find everything that a filter may match.
 struct Targets {
   // Set if the filter allows only one shard key. `ranges` then contains the range of this key.
@@ -60,6 +63,10 @@ class ShardKeyPattern {
   // kInvalidArgument names a field that is missing, is or lies in an array, or is a regular expression or undefined.
   // Does not check `_id`.
   absl::StatusOr<std::string> EncodeFromDocument(std::string_view doc) const;
+  // The same, but a missing field counts as null.
+  absl::StatusOr<std::string> EncodeWithNulls(std::string_view doc) const;
+  // Then both give the key null, which a document has until its shard stores it.
+  bool by_insertion() const { return paths_[0] == kInsertionField; }
 
   // Encodes a bound of a chunk. `bound` contains the key's fields in order. The last ones may be missing, which means
   // the smallest key that begins so. A hashed field is {$hash: "8000000000000000"}, or a value, which is then hashed.
@@ -77,6 +84,8 @@ class ShardKeyPattern {
   std::vector<std::string> InitialSplitPoints(int n) const;
 
  private:
+  absl::StatusOr<std::string> Encode(std::string_view doc, bool with_nulls) const;
+
   std::string spec_;
   std::vector<std::string> paths_;
   bool hashed_ = false;  // for the first path

@@ -2,6 +2,7 @@
 
 #include "common/error_kind.h"
 #include "common/status.h"
+#include "document/backtracking_pattern.h"
 #include "document/builder.h"
 #include "document/update/update_plan.h"
 #include "document/validate.h"
@@ -51,7 +52,10 @@ absl::StatusOr<std::string> Run(const UpdatePlan& plan, std::string_view old_doc
     TERRANE_ASSIGN_OR_RETURN(result, Replace(made, old_doc, {}));
   } else {
     UpdateTree tree(old_doc);
-    TERRANE_RETURN_IF_ERROR(ApplyActions(plan, setting, &tree));
+    const PatternWatch watch;
+    const absl::Status applied = ApplyActions(plan, setting, &tree);
+    TERRANE_RETURN_IF_ERROR(watch.status());
+    TERRANE_RETURN_IF_ERROR(applied);
     result = tree.Write();
     TERRANE_RETURN_IF_ERROR(CheckId(FindDirect(old_doc, "_id"), result));
   }
@@ -72,9 +76,11 @@ std::string MoveIdToFront(const std::string& doc) {
 
 }  // namespace
 
-absl::StatusOr<Update> Update::Parse(std::string_view bson, std::span<const std::string> array_filters) {
+absl::StatusOr<Update> Update::Parse(std::string_view bson, std::span<const std::string> array_filters,
+                                     const Collation* collation) {
   TERRANE_RETURN_IF_ERROR(Annotate(ValidateStructure(bson), "update"));
   auto plan = std::make_shared<UpdatePlan>();
+  if (collation != nullptr) plan->collation = *collation;
   const auto first = Fields(bson).begin();
   plan->is_replacement = first == std::default_sentinel || !first->name.starts_with("$");
   for (const Field& field : Fields(bson)) {
@@ -90,7 +96,7 @@ absl::StatusOr<Update> Update::Parse(std::string_view bson, std::span<const std:
     plan->replacement = std::string(bson);
   }
   for (const std::string& filter : array_filters) {
-    TERRANE_ASSIGN_OR_RETURN(ArrayFilter parsed, ArrayFilter::Parse(filter));
+    TERRANE_ASSIGN_OR_RETURN(ArrayFilter parsed, ArrayFilter::Parse(filter, plan->collation));
     const std::string name = parsed.name();
     if (!plan->array_filters.emplace(name, std::move(parsed)).second) {
       return Invalid(ErrorKind::kBadSyntax, "two array filters have the name '", name,
@@ -103,8 +109,9 @@ absl::StatusOr<Update> Update::Parse(std::string_view bson, std::span<const std:
   return update;
 }
 
-absl::StatusOr<Update> Update::ParsePipeline(std::string_view bson_array) {
+absl::StatusOr<Update> Update::ParsePipeline(std::string_view bson_array, const Collation* collation) {
   auto plan = std::make_shared<UpdatePlan>();
+  if (collation != nullptr) plan->collation = *collation;
   TERRANE_RETURN_IF_ERROR(ParseStages(bson_array, plan.get()));
   Update update;
   update.plan_ = std::move(plan);

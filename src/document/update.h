@@ -22,6 +22,7 @@
 
 namespace terrane::document {
 
+class Collation;
 struct UpdatePlan;
 
 class Update {
@@ -30,12 +31,13 @@ class Update {
   // operator and path: the operator is unknown, the operand has the wrong type, a part of the path is empty, one path
   // lies in another ("updating the path 'a.b' would create a conflict at 'a'"), or an array filter is missing or not
   // used.
-  static absl::StatusOr<Update> Parse(std::string_view bson, std::span<const std::string> array_filters = {});
+  static absl::StatusOr<Update> Parse(std::string_view bson, std::span<const std::string> array_filters = {},
+                                      const Collation* collation = nullptr);
 
   // Reads an update by a pipeline: a BSON array of stages such as [{$set: {total: {$add: ["$a", "$b"]}}}, {$unset:
   // "a"}]. Each makes a new document from the one before it. Allowed are the stages that Transform knows (transform.h).
   // kInvalidArgument names the stage, counted from 0.
-  static absl::StatusOr<Update> ParsePipeline(std::string_view bson_array);
+  static absl::StatusOr<Update> ParsePipeline(std::string_view bson_array, const Collation* collation = nullptr);
 
   bool is_replacement() const;
   // Whether every field can change. paths() is then empty. True for a replacement and for a pipeline.

@@ -78,6 +78,13 @@ class Call {
   void WatchWrites(std::shared_ptr<WriteWatch> watch) const { write_watch_ = std::move(watch); }
   const std::shared_ptr<WriteWatch>& write_watch() const { return write_watch_; }
 
+  // Checks that the writes of this request need not pass. Set them before the work begins.
+  struct Waivers {
+    bool validator = false;
+    bool shard_key = false;  // documents and filters may lack it
+  };
+  Waivers& waivers() const { return waivers_; }
+
   // Names the request in logs, also in those of the shards. 0: it has no id. Set it before the work begins.
   uint64_t id() const { return id_; }
   void SetId(uint64_t id) const { id_ = id; }
@@ -99,6 +106,7 @@ class Call {
   mutable std::atomic<int64_t> resent_{0};
   mutable std::shared_ptr<Attachment> attachment_;
   mutable std::shared_ptr<WriteWatch> write_watch_;
+  mutable Waivers waivers_;
   mutable uint64_t id_ = 0;
   std::unique_ptr<Visit> visit_;
 };

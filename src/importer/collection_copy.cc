@@ -47,8 +47,9 @@ class PassProgress {
 // The names may differ.
 bool IndexesAgree(const v1::Index& a, const v1::Index& b) {
   return document::Equal(document::Value::Document(a.key()), document::Value::Document(b.key())) &&
-         a.filter() == b.filter() && a.unique() == b.unique() && a.sparse() == b.sparse() && a.hidden() == b.hidden() &&
-         a.has_expire_after_seconds() == b.has_expire_after_seconds() &&
+         a.filter() == b.filter() && a.collation() == b.collation() &&
+         a.wildcard_projection() == b.wildcard_projection() && a.unique() == b.unique() && a.sparse() == b.sparse() &&
+         a.hidden() == b.hidden() && a.has_expire_after_seconds() == b.has_expire_after_seconds() &&
          a.expire_after_seconds() == b.expire_after_seconds();
 }
 
@@ -73,7 +74,6 @@ class CollectionCopy {
 
   absl::StatusOr<CopyResult> Run() {
     TERRANE_RETURN_IF_ERROR(CheckInterrupt());
-    if (collection_.type == "view") return CopyResult{.not_copied = {"the view: Terrane has no views"}};
     if (collection_.name.starts_with("system.")) {
       return CopyResult{.not_copied = {"the collection: Terrane has no system collections"}};
     }
@@ -83,6 +83,10 @@ class CollectionCopy {
       return CopyResult{.not_copied = {StrCat("the collection: ", MessageOf(opened))}};
     }
     TERRANE_RETURN_IF_ERROR(opened);
+    if (is_view()) {
+      TERRANE_RETURN_IF_ERROR(SetOptions());
+      return std::move(result_);
+    }
     const int64_t skip = GuessResumePosition();
     if (skip > 0) line_.Keep(StrCat(name_, ": resuming after ", Plural(skip, "document")));
     if (!options_.compare_only) TERRANE_RETURN_IF_ERROR(CopyDocuments(skip));
@@ -94,6 +98,7 @@ class CollectionCopy {
       TERRANE_RETURN_IF_ERROR(CopyDocuments(0));
       TERRANE_RETURN_IF_ERROR(Compare());
     }
+    TERRANE_RETURN_IF_ERROR(SetOptions());
     return std::move(result_);
   }
 
@@ -103,14 +108,36 @@ class CollectionCopy {
     return options_.import.interrupted() ? absl::CancelledError("interrupted") : absl::OkStatus();
   }
 
+  bool is_view() const { return collection_.type == "view"; }
+
+  absl::Status Configure(const v1::CollectionOptions& options, bool create) {
+    v1::ConfigureCollectionRequest request;
+    v1::ConfigureCollectionResponse response;
+    request.set_name(name_);
+    request.set_create(create);
+    *request.mutable_options() = options;
+    TERRANE_RETURN_IF_ERROR(target_.Administer(request, &response, Call()));
+    return UseShardKeyOf(response.collection());
+  }
+
+  // The validator comes after the documents, because older ones need not match it.
+  absl::Status SetOptions() {
+    if (options_.compare_only || wanted_.ByteSizeLong() == 0) return absl::OkStatus();
+    absl::Status status = Configure(wanted_, /*create=*/false);
+    if (!TargetRefuses(status)) return status;
+    result_.not_copied.push_back(StrCat("the options: ", MessageOf(status)));
+    return absl::OkStatus();
+  }
+
   absl::Status DescribeSource() {
-    TERRANE_ASSIGN_OR_RETURN(const std::vector<std::string> indexes, source_.Indexes(collection_));
+    TERRANE_ASSIGN_OR_RETURN(const std::vector<std::string> indexes,
+                             is_view() ? std::vector<std::string>() : source_.Indexes(collection_));
     SourceSchema schema = TranslateSchema(collection_.options, indexes);
     indexes_ = std::move(schema.indexes);
     result_.not_copied = std::move(schema.not_copied);
-    result_.notes = std::move(schema.notes);
+    wanted_ = std::move(schema.options);
     // Only the progress needs the number, and a server may give up counting a large collection.
-    estimate_ = source_.EstimateCount(collection_).value_or(0);
+    if (!is_view()) estimate_ = source_.EstimateCount(collection_).value_or(0);
     return absl::OkStatus();
   }
 
@@ -128,6 +155,14 @@ class CollectionCopy {
       return UseShardKeyOf(info.collection());
     }
     if (options_.compare_only) return NotFound("it does not exist here");
+    if (v1::CollectionOptions first = wanted_;
+        first.has_view_on() || first.has_capped_bytes() || first.has_collation()) {
+      first.clear_validator();
+      absl::Status status = Configure(first, /*create=*/true);
+      result_.created = status.ok();
+      if (!TargetRefuses(status)) return status;
+      if (is_view()) return InvalidArgument(MessageOf(status));
+    }
     v1::CreateUnshardedRequest request;
     request.set_name(name_);
     TERRANE_ASSIGN_OR_RETURN(const auto created, target_.CreateUnsharded(std::move(request), Call()));
@@ -136,7 +171,8 @@ class CollectionCopy {
   }
 
   absl::Status UseShardKeyOf(const v1::Collection& collection) {
-    if (collection.shard_key().empty()) return absl::OkStatus();
+    has_collation_ = collection.options().has_collation();
+    if (collection.shard_key().empty() || collection.options().has_capped_bytes()) return absl::OkStatus();
     TERRANE_ASSIGN_OR_RETURN(shard_key_, document::ShardKeyPattern::Parse(collection.shard_key()));
     return absl::OkStatus();
   }
@@ -151,6 +187,7 @@ class CollectionCopy {
     ImportOptions options = options_.import;
     options.collection = name_;
     options.shard_key = shard_key_;
+    if (wanted_.has_capped_bytes()) options.workers = 1;  // it keeps the order
     if (options.mode == ImportMode::kInsert) options.mode = ImportMode::kKeep;
     result_.refused = {};
     const PassProgress progress(line_, name_ + "  copying", skip, estimate_);
@@ -196,6 +233,7 @@ class CollectionCopy {
     v1::CreateIndexRequest request;
     request.set_collection(name_);
     *request.mutable_index() = index;
+    if (has_collation_ && index.collation().empty()) request.mutable_index()->set_collation(R"({"locale": "simple"})");
     TERRANE_ASSIGN_OR_RETURN(const v1::CreateIndexResponse created, target_.CreateIndex(std::move(request), Call()));
     return created.index();
   }
@@ -280,7 +318,9 @@ class CollectionCopy {
   const CopyOptions& options_;
   ProgressLine& line_;
   const std::string name_ = collection_.FullName();
-  std::vector<v1::Index> indexes_;       // of the source
+  std::vector<v1::Index> indexes_;  // of the source
+  v1::CollectionOptions wanted_;
+  bool has_collation_ = false;           // the collection here
   int64_t estimate_ = 0;                 // documents in the source
   int64_t stored_ = 0;                   // documents in the target at the start
   document::ShardKeyPattern shard_key_;  // of the target

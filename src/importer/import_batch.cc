@@ -80,7 +80,7 @@ class BatchWriter {
     std::set<std::string> keys;
     std::vector<bool> keep(documents_.size(), true);
     for (size_t i = documents_.size(); i-- > 0;) {
-      const absl::StatusOr<std::string> shard_key = options_.shard_key.EncodeFromDocument(documents_[i]);
+      const absl::StatusOr<std::string> shard_key = ShardKeyOf(documents_[i]);
       if (!shard_key.ok()) continue;  // the proxy will refuse it
       keep[i] = keys.insert(*shard_key + document::EncodeIdFromDocument(documents_[i]).value_or("")).second;
       counts_.documents += keep[i] ? 0 : 1;
@@ -99,10 +99,12 @@ class BatchWriter {
   absl::Status Insert() {
     // The _ids are fixed, so a document of an earlier attempt can be recognized without a retry record.
     const bool insert = options_.mode != ImportMode::kUpsert;
-    TERRANE_ASSIGN_OR_RETURN(
-        const client::InsertResult result,
-        client_.Insert(options_.collection, documents_,
-                       {.deadline = options_.deadline, .without_retry_records = insert, .without_ids = true}));
+    TERRANE_ASSIGN_OR_RETURN(const client::InsertResult result,
+                             client_.Insert(options_.collection, documents_,
+                                            {.deadline = options_.deadline,
+                                             .without_retry_records = insert,
+                                             .without_ids = true,
+                                             .allow_missing_key = options_.allow_missing_key}));
     counts_.documents += result.inserted;
     const bool earlier_import = options_.resumed || options_.mode != ImportMode::kInsert;
     std::set<std::string> ours;
@@ -188,8 +190,13 @@ class BatchWriter {
     return absl::OkStatus();
   }
 
+  absl::StatusOr<std::string> ShardKeyOf(std::string_view bson) const {
+    return options_.allow_missing_key ? options_.shard_key.EncodeWithNulls(bson)
+                                      : options_.shard_key.EncodeFromDocument(bson);
+  }
+
   std::string KeyOf(std::string_view bson) const {
-    return options_.shard_key.EncodeFromDocument(bson).value_or("") + document::EncodeIdFromDocument(bson).value_or("");
+    return ShardKeyOf(bson).value_or("") + document::EncodeIdFromDocument(bson).value_or("");
   }
 
   absl::Status Replace(const std::vector<size_t>& documents) {

@@ -28,6 +28,7 @@ struct ImportOptions {
   ImportPoint point;
   // This import resumes another one from `point`. A stored document that equals the one in the file counts as imported.
   bool resumed = false;
+  bool allow_missing_key = false;
   int workers = 4;
   int64_t batch_documents = 1000;
   int64_t batch_bytes = 1 << 20;               // of the file's text

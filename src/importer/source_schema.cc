@@ -28,24 +28,17 @@ bool OptionMatters(const document::Field& option) {
       "v",    "ns",  "background", "dropDups",    "storageEngine",   "indexOptionDefaults", "clusteredIndex",
       "size", "max", "flags",      "autoIndexId", "validationLevel", "validationAction"};
   if (option.name == "expireAfterSeconds") return true;
-  if (option.name == "collation" && option.value.IsContainer()) {
-    const auto locale = document::FindDirect(option.value.AsDocument(), "locale");
-    return locale && !IsText(*locale, "simple");
-  }
   return !harmless.contains(option.name) && OptionIsSet(option.value);
 }
 
 std::string_view EffectOfLacking(std::string_view option) {
-  if (option == "capped" || option == "expireAfterSeconds") return "old documents are not removed";
-  if (option == "validator") return "writes are not validated";
-  if (option == "collation") return "texts are compared byte by byte";
+  if (option == "expireAfterSeconds") return "old documents are not removed";
   if (option == "timeseries") return "the measurements become ordinary documents";
   return "Terrane does not have it";
 }
 
 struct TranslatedIndex {
   v1::Index index;
-  bool hashed = false;
   absl::Status refused;
   std::vector<std::string> lost_options;
 };
@@ -53,11 +46,11 @@ struct TranslatedIndex {
 void TranslateIndexKey(std::string_view key, TranslatedIndex* out) {
   document::Builder translated;
   for (const document::Field& field : document::Fields(key)) {
-    if (field.name.ends_with("$**")) {
-      out->refused = InvalidArgument("Terrane has no wildcard indexes");
-    } else if (IsText(field.value, "hashed")) {
-      out->hashed = true;
-    } else if (field.value.type() == document::Type::kString) {
+    if (IsText(field.value, "hashed")) {
+      translated.AppendElement(field.element);
+      continue;
+    }
+    if (field.value.type() == document::Type::kString) {
       out->refused = InvalidArgument("Terrane has no ", field.value.AsString(), " indexes");
     }
     const bool descending = field.value.IsNumber() && document::Compare(field.value, document::Value::Int32(0)) < 0;
@@ -85,12 +78,46 @@ TranslatedIndex TranslateIndex(std::string_view spec) {
       index.set_filter(std::string(field.value.AsDocument()));
     } else if (field.name == "expireAfterSeconds" && field.value.ToInt64()) {
       index.set_expire_after_seconds(*field.value.ToInt64());
+    } else if (field.name == "collation" && field.value.IsContainer()) {
+      index.set_collation(std::string(field.value.AsDocument()));
+    } else if (field.name == "wildcardProjection" && field.value.IsContainer()) {
+      index.set_wildcard_projection(std::string(field.value.AsDocument()));
     } else if (OptionMatters(field)) {
       out.lost_options.emplace_back(field.name);
     }
   }
-  if (out.refused.ok()) out.refused = document::IndexKey::Parse(index.key(), index.sparse(), index.filter()).status();
+  const absl::StatusOr<document::IndexKey> key = document::IndexKey::Of(index);
+  out.refused.Update(key.status());
+  if (key.ok()) index.set_collation(key->collation().ToBson());
   return out;
+}
+
+// False: Terrane has no such option.
+bool TranslateOption(const document::Field& option, std::string_view all, v1::CollectionOptions* out) {
+  const auto beside = [all](std::string_view path) {
+    return document::FindField(all, path).value_or(document::ValueView());
+  };
+  const std::string bson(option.value.IsContainer() ? option.value.AsDocument() : "");
+  if (option.name == "capped") {
+    out->set_capped_bytes(beside("size").ToInt64().value_or(0));
+    if (const int64_t most = beside("max").ToInt64().value_or(0); most > 0) out->set_capped_documents(most);
+  } else if (option.name == "validator") {
+    out->set_validator(bson);
+    if (IsText(beside("validationLevel"), "moderate")) out->set_validation_level(v1::CollectionOptions::MODERATE);
+    if (IsText(beside("validationLevel"), "off")) out->set_validation_level(v1::CollectionOptions::OFF);
+    if (IsText(beside("validationAction"), "warn")) out->set_validation_action(v1::CollectionOptions::WARN);
+  } else if (option.name == "collation") {
+    if (!IsText(beside("collation.locale"), "simple")) out->set_collation(bson);
+  } else if (option.name == "viewOn" && option.value.type() == document::Type::kString) {
+    out->set_view_on(std::string(option.value.AsString()));
+  } else if (option.name == "pipeline") {
+    out->set_pipeline(bson);
+  } else if (option.name == "changeStreamPreAndPostImages") {
+    out->set_pre_images(OptionIsSet(beside("changeStreamPreAndPostImages.enabled")));
+  } else {
+    return false;
+  }
+  return true;
 }
 
 }  // namespace
@@ -98,27 +125,18 @@ TranslatedIndex TranslateIndex(std::string_view spec) {
 SourceSchema TranslateSchema(std::string_view options, const std::vector<std::string>& indexes) {
   SourceSchema schema;
   for (const document::Field& option : document::Fields(options)) {
-    if (!OptionMatters(option)) continue;
+    if (!OptionMatters(option) || TranslateOption(option, options, &schema.options)) continue;
     schema.not_copied.push_back(StrCat("option ", option.name, ": ", EffectOfLacking(option.name)));
   }
-  std::vector<TranslatedIndex> all(indexes.size());
-  std::ranges::transform(indexes, all.begin(), TranslateIndex);
-  // Hashed indexes come last, because an ordinary one with the same fields replaces them.
-  std::stable_partition(all.begin(), all.end(), [](const TranslatedIndex& one) { return !one.hashed; });
   const std::string id_key = document::Builder().Append("_id", 1).Finish();
-  for (const TranslatedIndex& one : all) {
+  for (const std::string& spec : indexes) {
+    const TranslatedIndex one = TranslateIndex(spec);
     const std::string name = "index " + one.index.name();
     if (!one.refused.ok()) {
       schema.not_copied.push_back(StrCat(name, ": ", MessageOf(one.refused)));
       continue;
     }
-    if (one.hashed)
-      schema.notes.push_back(StrCat("hashed ", name, " becomes ", document::ToRelaxedJson(one.index.key())));
-    const bool replaced = one.hashed && !one.index.has_expire_after_seconds() &&
-                          std::ranges::any_of(schema.indexes, [&](const v1::Index& other) {
-                            return other.key() == one.index.key() && other.filter() == one.index.filter();
-                          });
-    if (replaced || one.index.key() == id_key) continue;
+    if (one.index.key() == id_key) continue;
     for (const std::string& option : one.lost_options) {
       schema.not_copied.push_back(StrCat("option ", option, " of ", name, ": ", EffectOfLacking(option)));
     }

@@ -12,7 +12,7 @@ namespace terrane::tools {
 struct SourceSchema {
   std::vector<v1::Index> indexes;       // without that of `_id`
   std::vector<std::string> not_copied;  // sentences for people
-  std::vector<std::string> notes;       // about changes that do not affect results
+  v1::CollectionOptions options;
 };
 
 // `options` comes from listCollections, `indexes` from listIndexes. All are valid BSON.

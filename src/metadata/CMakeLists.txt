@@ -1,1 +1,1 @@
-terrane_library(metadata DEPS access replication document migration balancer)
+terrane_library(metadata DEPS access replication document query migration balancer)

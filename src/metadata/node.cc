@@ -177,6 +177,7 @@ absl::StatusOr<migration::MoveContext> Node::ContextOf(const v1::Migration& reco
     context.schema_revision = entry->record.schema_revision();
     context.indexes.assign(entry->record.indexes().begin(), entry->record.indexes().end());
     if (entry->record.has_write_gate()) context.write_gate = entry->record.write_gate();
+    if (entry->record.has_options()) context.options = entry->record.options();
     return true;
   });
   if (!found) return NotFound("collection ", record.collection_id(), " is gone");

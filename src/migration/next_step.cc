@@ -296,6 +296,7 @@ v1::SetIndexesStep StageContext::IndexesRequest() const {
   entry->set_schema_revision(collection.schema_revision);
   entry->mutable_indexes()->Add(collection.indexes.begin(), collection.indexes.end());
   if (collection.write_gate) *entry->mutable_write_gate() = *collection.write_gate;
+  if (collection.options) *entry->mutable_options() = *collection.options;
   *step.mutable_pace() = Pace();
   return step;
 }

@@ -57,6 +57,7 @@ struct MoveContext {
   std::optional<Stage> partner;               // of the other move of a merge
   std::optional<v1::WriteGate> write_gate{};
   bool may_have_locks = false;  // the feature level has transactions over several shards
+  std::optional<v1::CollectionOptions> options{};
 };
 
 struct Observations {

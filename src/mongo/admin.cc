@@ -88,4 +88,16 @@ bool HasGone(const Command& command, const proxy::OpenCollection& collection, co
          (absl::IsUnavailable(error) && command.shared.proxy.routes->Get()->IsReplaced(collection.id));
 }
 
+std::shared_ptr<const v1::CollectionOptions> KnownOptions(const Command& command) {
+  const auto map = command.shared.proxy.routes->Get();
+  const routing::CollectionRoutes* const routes = map->FindCollection(command.collection);
+  if (routes != nullptr && routes->options != nullptr) return routes->options;
+  return {std::shared_ptr<void>(), &v1::CollectionOptions::default_instance()};
+}
+
+absl::Status RefuseView(const Command& command) {
+  if (!KnownOptions(command)->has_view_on()) return absl::OkStatus();
+  return Error(Code::kCommandNotSupportedOnView, "Namespace ", command.collection, " is a view, not a collection");
+}
+
 }  // namespace terrane::mongo

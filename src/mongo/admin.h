@@ -32,4 +32,9 @@ bool WasReplaced(Command& command, const absl::Status& error);
 // write remains then, so it can begin again.
 bool HasGone(const Command& command, const proxy::OpenCollection& collection, const absl::Status& error);
 
+// Of command.collection, as far as this proxy knows it. Never null.
+std::shared_ptr<const v1::CollectionOptions> KnownOptions(const Command& command);
+// CommandNotSupportedOnView.
+absl::Status RefuseView(const Command& command);
+
 }  // namespace terrane::mongo

@@ -78,9 +78,11 @@ std::string AfterSort(const std::string& sort, const std::string& stages) {
   return all.Finish();
 }
 
-Task RunStages(Command& command, const Field& report, const std::string& stages, document::Collation collation,
+Task RunStages(Command& command, const Field& report, const std::string& stages, AskedCollation collation,
                const CursorOptions& options) {
-  const std::string collated = WithCollation(collation, AfterSort(SortOfHint(command.arguments), stages));
+  std::string sort = SortOfHint(command.arguments);
+  TERRANE_CO_RETURN_IF_ERROR(co_await OpenForNaturalOrder(command, &sort));
+  const std::string collated = WithCollation(collation, AfterSort(sort, stages));
   Documents documents;
   if (!report.name.empty()) {
     if (command.transaction != nullptr)
@@ -113,8 +115,8 @@ Task Aggregate(Command& command) {
   CursorOptions options = ReadCursorOptions(command);
   options.may_use_disk = MayUseDisk(arguments);
   options.search = ReadSearchOptions(arguments);
-  arguments.Ignore({"bypassDocumentValidation"});
-  const document::Collation collation = ReadCollation(arguments);
+  command.ReadBypass();
+  const AskedCollation collation = ReadCollation(arguments);
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
   if (IsChangeStream(given)) co_return co_await OpenChangeStream(command, given, collation, options);
   Field report;

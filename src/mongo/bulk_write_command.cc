@@ -127,7 +127,8 @@ Task BulkWrite(Command& command) {
   const bool ordered = arguments.Flag("ordered", true) || command.transaction != nullptr;
   BulkAnswer answer(arguments.Flag("errorsOnly"));
   const CursorOptions options = ReadCursorOptions(command, kMaxStatements);
-  arguments.Ignore({"bypassDocumentValidation", "bypassEmptyTsReplacement"});
+  arguments.Ignore({"bypassEmptyTsReplacement"});
+  command.ReadBypass();
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
   for (const BulkRun& run : runs) {
     command.collection = run.collection;

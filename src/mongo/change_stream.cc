@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "document/limits.h"
+#include "mongo/admin.h"
 #include "mongo/cluster_time.h"
 #include "mongo/collations.h"
 #include "proxy/changes/change_position.h"
@@ -68,9 +69,16 @@ absl::StatusOr<v1::ReadChangesRequest> RequestOfStream(const Command& command, s
     options.Fail(Error(Code::kBadValue, "field '$changeStream.fullDocument' is '", full,
                        "'; expected default, updateLookup, whenAvailable or required"));
   }
-  if (const std::string_view before = options.Text("fullDocumentBeforeChange"); !before.empty() && before != "off")
-    options.Fail(Error(Code::kNotImplemented, "fullDocumentBeforeChange is not supported: no old documents are kept"));
-  options.Refuse({"showExpandedEvents"});
+  if (const std::string_view before = options.Text("fullDocumentBeforeChange");
+      before == "whenAvailable" || before == "required") {
+    request.set_pre_images(before == "required" ? v1::ReadChangesRequest::REQUIRED
+                                                : v1::ReadChangesRequest::WHEN_AVAILABLE);
+  } else if (!before.empty() && before != "off") {
+    options.Fail(Error(Code::kBadValue, "field '$changeStream.fullDocumentBeforeChange' is '", before,
+                       "'; expected off, whenAvailable or required"));
+  }
+  request.set_expanded(options.Flag("showExpandedEvents"));
+  options.Fail(RefuseView(command));
   const bool of_cluster = options.Flag("allChangesForCluster");
   TERRANE_RETURN_IF_ERROR(options.Finish());
   TERRANE_ASSIGN_OR_RETURN(*request.mutable_scope(), ScopeOfStream(command, of_cluster));
@@ -151,7 +159,7 @@ bool IsChangeStream(std::string_view pipeline) {
   return first.type() == Type::kDocument && FirstField(first.AsDocument()).name == kChangeStream;
 }
 
-Task OpenChangeStream(Command& command, std::string_view pipeline, document::Collation collation,
+Task OpenChangeStream(Command& command, std::string_view pipeline, AskedCollation collation,
                       const CursorOptions& options) {
   if (command.transaction != nullptr)
     co_return Error(Code::kOperationNotSupportedInTransaction,

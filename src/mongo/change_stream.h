@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "document/collation.h"
+#include "mongo/collations.h"
 #include "mongo/command.h"
 #include "mongo/reading.h"
 
@@ -13,7 +13,7 @@ namespace terrane::mongo {
 bool IsChangeStream(std::string_view pipeline);
 
 // REQUIRES: IsChangeStream(pipeline)
-Task OpenChangeStream(Command& command, std::string_view pipeline, document::Collation collation,
+Task OpenChangeStream(Command& command, std::string_view pipeline, AskedCollation collation,
                       const CursorOptions& options);
 
 // REQUIRES: the command has borrowed the cursor, which has `changes`. Gives it back, or kills it.

@@ -1,7 +1,7 @@
 // The option `collation` of commands. Pure.
 #pragma once
 
-#include <initializer_list>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -10,15 +10,18 @@
 
 namespace terrane::mongo {
 
-// Mistakes go to `arguments`.
-document::Collation ReadCollation(Arguments& arguments);
+struct AskedCollation {
+  // The one that a valid filter names.
+  static AskedCollation OfFilter(std::string_view filter);
+  std::string InFilter(std::string_view filter) const;
 
-// A collation holds for filters, sort orders and pipelines. This refuses it if one of the other options, such as an update or a
-// projection, has an operator that compares values.
-void RefuseComparisons(document::Collation collation, Arguments& arguments,
-                       std::initializer_list<std::string_view> names);
+  std::optional<document::Collation> named;  // nullopt: that of the collection
+};
+
+// Mistakes go to `arguments`.
+AskedCollation ReadCollation(Arguments& arguments);
 
 // The array of stages with the collation.
-std::string WithCollation(document::Collation collation, std::string_view stages);
+std::string WithCollation(AskedCollation collation, std::string_view stages);
 
 }  // namespace terrane::mongo

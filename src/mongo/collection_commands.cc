@@ -1,4 +1,4 @@
-// create, drop, dropDatabase, renameCollection and listCollections.
+// drop, dropDatabase, renameCollection and listCollections.
 #include "mongo/admin.h"
 #include "mongo/commands.h"
 #include "mongo/config_collections.h"
@@ -18,33 +18,20 @@ std::vector<std::string> CollectionsIn(const routing::ChunkMap& map, std::string
 
 }  // namespace
 
-Task Create(Command& command) {
-  Arguments& arguments = command.arguments;
-  command.ReadCollection();
-  arguments.Refuse({"capped", "clusteredIndex", "validator", "timeseries", "viewOn", "pipeline", "expireAfterSeconds",
-                    "encryptedFields", "changeStreamPreAndPostImages"});
-  arguments.Ignore({"size", "max", "validationLevel", "validationAction", "storageEngine", "indexOptionDefaults",
-                    "idIndex", "autoIndexId", "flags"});
-  arguments.RefuseCollation();
-  TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
-  const absl::Status status = co_await CreateUnsharded(command);
-  co_return absl::IsAlreadyExists(status)
-      ? Error(Code::kNamespaceExists, "Collection ", command.collection, " already exists.")
-      : status;
-}
-
 Task Drop(Command& command) {
   command.ReadCollection();
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   std::vector<v1::Index> indexes;
   absl::Status status = co_await FetchIndexes(command, &indexes);
+  if (CodeOf(status) == Code::kCommandNotSupportedOnView) status = absl::OkStatus();
   v1::DropCollectionRequest request;
   v1::DropCollectionResponse response;
   request.set_name(command.collection);
   // AdminCalls refreshes the routes after a drop.
   if (status.ok()) status = co_await CallAdmin(command, request, &response);
-  if (IsMissingCollection(status)) co_return Error(Code::kNamespaceNotFound, "ns not found");
-  command.reply.Append("nIndexesWas", static_cast<int32_t>(indexes.size())).Append("ns", command.collection);
+  if (IsMissingCollection(status)) co_return absl::OkStatus();
+  if (!indexes.empty()) command.reply.Append("nIndexesWas", static_cast<int32_t>(indexes.size()));
+  command.reply.Append("ns", command.collection);
   co_return status;
 }
 
@@ -99,11 +86,16 @@ Task ListCollections(Command& command) {
   const auto map = command.shared.proxy.routes->Get();
   Documents listed;
   for (const std::string& name : CollectionsIn(*map, command.request.database)) {
-    Builder entry = Object("name", name.substr(command.request.database.size() + 1)).Append("type", "collection");
+    const routing::CollectionRoutes& routes = *map->FindCollection(name);
+    const v1::CollectionOptions& own =
+        routes.options != nullptr ? *routes.options : v1::CollectionOptions::default_instance();
+    Builder entry = Object("name", name.substr(command.request.database.size() + 1))
+                        .Append("type", own.has_view_on() ? "view" : "collection");
     if (!name_only) {
-      entry.Append("options", Builder())
-          .Append("info", Object("readOnly", false).Append("uuid", UuidOf(map->FindCollection(name)->id)));
-      entry.AppendDocument("idIndex", SpecOf(IdIndex()));
+      Builder info = Object("readOnly", own.has_view_on());
+      if (!own.has_view_on()) info.Append("uuid", proxy::UuidOf(routes.id));
+      entry.Append("options", proxy::OptionsOf(own)).Append("info", info);
+      if (!own.has_view_on()) entry.AppendDocument("idIndex", SpecOf(IdIndex(own.collation())));
     }
     listed.push_back(entry.Finish());
   }

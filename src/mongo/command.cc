@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/collection_name.h"
 #include "common/polling.h"
 #include "mongo/cluster_time.h"
 #include "mongo/concerns.h"
@@ -127,6 +128,7 @@ absl::Status Command::Enter(std::string_view known_name, const access::Need& nee
 }
 
 absl::Status Command::ReadCommonOptions() {
+  call_->waivers().shard_key = true;
   arguments.Ignore({name, "$db", "comment", "apiDeprecationErrors"});
   ReadSession();
   ReadTimes();
@@ -147,11 +149,11 @@ absl::Status Command::ReadCommonOptions() {
 }
 
 absl::Status CheckNamespace(std::string_view name) {
-  constexpr size_t kLongestName = 120;
   const size_t dot = name.find('.');
-  if (dot != 0 && dot != name.npos && dot + 1 < name.size() && name.size() <= kLongestName) return absl::OkStatus();
-  return Error(Code::kInvalidNamespace, "Invalid namespace specified '", name.substr(0, 2 * kLongestName),
-               "'; expected database.collection, with at most ", kLongestName, " bytes");
+  if (dot != 0 && dot != name.npos && dot + 1 < name.size() && name.size() <= kMaxCollectionNameBytes)
+    return absl::OkStatus();
+  return Error(Code::kInvalidNamespace, "Invalid namespace specified '", name.substr(0, 2 * kMaxCollectionNameBytes),
+               "'; expected database.collection, with at most ", kMaxCollectionNameBytes, " bytes");
 }
 
 void Command::ReadCollection() {
@@ -198,6 +200,7 @@ Task Command::PauseBeforeAskingAgain() {
 
 void Command::Cancel() {
   call_->MarkCancelled();
+  if (awaited == nullptr) return shared.topology.Wake(peer.id);
   if (const std::shared_ptr<Results> results = awaited)
     results->Abandon(absl::CancelledError("the proxy is shutting down"));
 }

@@ -35,6 +35,10 @@ class Command {
   absl::Status ReadCommonOptions();
   // Sets `collection` from the command's value. Mistakes go to `arguments`.
   void ReadCollection();
+  void ReadBypass() {
+    call_->waivers().validator =
+        arguments.IsSet("bypassDocumentValidation") && arguments.Any("bypassDocumentValidation")->ToInt64() != 0;
+  }
   // The documents of an array, which may have come as a sequence. There must be at least one. `other`: the name of
   // a second sequence that the command may have.
   std::vector<std::string_view> Statements(std::string_view field,
@@ -95,7 +99,7 @@ class Command {
   std::optional<uint64_t> snapshot_time;            // set: read concern snapshot; 0: the present
   std::shared_ptr<proxy::Transaction> transaction;  // also of a single read at a snapshot; null: none
   std::optional<std::chrono::milliseconds> max_time;
-  // A getMore of a change stream. Its maxTimeMS says how long it waits for events. Set it before ReadTimeLimit.
+  // A getMore of a change stream or a tailable cursor. Its maxTimeMS says how long it waits for events. Set it before ReadTimeLimit.
   bool awaits_changes = false;
   std::optional<std::chrono::milliseconds> wait_time;
   v1::ReadOptions read;
@@ -108,6 +112,7 @@ class Command {
   std::string first_field;            // of the answer, before `reply`. A batch is kept apart, to be copied only once
   std::optional<std::string> labels;  // array for errorLabels; nullopt: those that fit the error
   bool close_connection = false;      // instead of an answer
+  bool repeats = false;               // after its answer, as if the client had sent it again
 
  private:
   static constexpr int kIndexBits = 17;

@@ -27,7 +27,6 @@ Task FindAndModify(Command& command);
 Task BulkWrite(Command& command);
 
 // collection_commands.cc
-Task Create(Command& command);
 Task Drop(Command& command);
 Task DropDatabase(Command& command);
 Task RenameCollection(Command& command);
@@ -57,7 +56,6 @@ Task BalancerStatus(Command& command);
 Task SwitchBalancer(Command& command);
 
 // session_commands.cc
-absl::Status Hello(Command& command);
 absl::Status WhatsMyUri(Command& command);
 absl::Status StartSession(Command& command);
 absl::Status EndSessions(Command& command);
@@ -101,5 +99,16 @@ absl::Status GetParameter(Command& command);
 absl::Status GetLog(Command& command);
 absl::Status GetCmdLineOpts(Command& command);
 absl::Status ListCommands(Command& command);
+
+// option_commands.cc
+Task Create(Command& command);
+Task CollMod(Command& command);
+
+// scan_commands.cc
+Task Validate(Command& command);
+Task DataSize(Command& command);
+
+// hello_command.cc
+Task Hello(Command& command);
 
 }  // namespace terrane::mongo

@@ -7,6 +7,7 @@
 #include "mongo/admin.h"
 #include "mongo/chunk_bounds.h"
 #include "mongo/versions.h"
+#include "proxy/schema_bson.h"
 
 namespace terrane::mongo {
 namespace {
@@ -73,7 +74,7 @@ absl::Status ReadChunks(const routing::ChunkMap& map, const routing::CollectionR
   for (const routing::ChunkRoute* route = map.Find(collection.id, ""); route != nullptr;
        route = route->range.max ? map.Find(collection.id, *route->range.max) : nullptr) {
     Builder chunk = Object("_id", StrCat(collection.name, "-", pattern.DescribeKey(route->range.min)))
-                        .Append("uuid", UuidOf(collection.id));
+                        .Append("uuid", proxy::UuidOf(collection.id));
     chunk.AppendDocument("min", ShowBound(pattern, route->range.min))
         .AppendDocument("max", ShowBound(pattern, route->range.max));
     chunk.Append("shard", route->shard)
@@ -92,7 +93,7 @@ absl::Status ReadFromRoutes(std::string_view wanted, const routing::ChunkMap& ma
     if (wanted == "config.chunks") TERRANE_RETURN_IF_ERROR(ReadChunks(map, collection, documents));
     if (wanted != "config.collections") continue;
     Builder entry =
-        Object("_id", name).Append("uuid", UuidOf(collection.id)).AppendDocument("key", collection.shard_key);
+        Object("_id", name).Append("uuid", proxy::UuidOf(collection.id)).AppendDocument("key", collection.shard_key);
     // Tools look for the chunks by `uuid` if there is a timestamp.
     entry.Append("timestamp", Value::Timestamp(static_cast<uint32_t>(collection.epoch), 0));
     documents->push_back(entry.Append("unique", false).Append("noBalance", false).Finish());
@@ -101,13 +102,6 @@ absl::Status ReadFromRoutes(std::string_view wanted, const routing::ChunkMap& ma
 }
 
 }  // namespace
-
-Value UuidOf(CollectionId id) {
-  constexpr uint8_t kUuidSubtype = 4;
-  std::string bytes("\0\0\0\0\0\0\x40\0\x80\0\0\0", 12);
-  document::AppendBig<uint32_t>(id.value(), &bytes);
-  return Value::Binary(bytes, kUuidSubtype);
-}
 
 Task ReadBalancerSwitch(Command& command, bool* on) {
   v1::ListSettingsRequest request;

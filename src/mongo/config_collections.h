@@ -16,9 +16,6 @@ inline bool IsConfig(std::string_view collection) {
   return DatabaseOf(collection) == "config";
 }
 
-// Stays the same when the collection is renamed.
-Value UuidOf(CollectionId id);
-
 // All documents of command.collection. Refresh the routes before; a search for a missing collection does that.
 Task ReadConfig(Command& command, Documents* documents);
 

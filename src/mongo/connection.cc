@@ -47,7 +47,7 @@ class Connection final : public frames::Loop::Watcher,
     if (resumes_at_round_end_) return;
     if (awaits_worker_) return WatchFor(EPOLLONESHOT);
     if (command_ == nullptr) {
-      if (output_.empty()) Read();
+      if (output_.empty() && !repeated_) Read();
       return Advance();
     }
     // Writes without an answer may wait in the socket of a client that has closed it.
@@ -139,6 +139,10 @@ class Connection final : public frames::Loop::Watcher,
 
   // Returns false if there is no whole message.
   bool BeginNext() {
+    if (std::optional<Request> again = std::exchange(repeated_, std::nullopt)) {
+      Run(*std::move(again), Compressor::kNone);
+      return true;
+    }
     const std::string_view rest = std::string_view(input_).substr(used_);
     const absl::StatusOr<size_t> size = rest.size() < kHeaderBytes ? kHeaderBytes : MessageSize(rest);
     if (size.ok() && rest.size() < *size) {
@@ -243,7 +247,9 @@ class Connection final : public frames::Loop::Watcher,
     if (command.close_connection) Leave();
     if (command.request.wants_answer) {
       const std::string answer = command.Answer(std::move(status));
-      output_ = MakeAnswer(command.request, static_cast<int32_t>(++answers_), answer, command.first_field);
+      output_ =
+          MakeAnswer(command.request, static_cast<int32_t>(++answers_), answer, command.first_field, command.repeats);
+      if (command.repeats) repeated_.emplace(command.request).id = static_cast<int32_t>(answers_);
       if (compressor != Compressor::kNone) status = co_await CompressOutput(compressor);
     }
     // The commands of all ready connections run first, and then their answers leave. That costs less than taking turns.
@@ -265,9 +271,10 @@ class Connection final : public frames::Loop::Watcher,
   uint64_t commands_ = 0;       // that have begun
   bool one_too_many_ = false;   // its first command gets an error, and then it is closed
 
-  std::string input_;         // does not change while a command runs, which refers to it
-  size_t used_ = 0;           // bytes of input_ whose commands have begun
-  std::string decompressed_;  // the last message, if it came compressed
+  std::string input_;                // does not change while a command runs, which refers to it
+  size_t used_ = 0;                  // bytes of input_ whose commands have begun
+  std::string decompressed_;         // the last message, if it came compressed
+  std::optional<Request> repeated_;  // runs again when its answer has left; refers to the input
   Budget::Share input_memory_{&shared_.request_memory};
   std::optional<MonotonicTime> incomplete_since_;
   bool alarm_set_ = false;

@@ -46,10 +46,10 @@ void Cursors::GiveBack(int64_t id, MonotonicTime now) {
   if (const auto found = entries_.find(id); found != entries_.end()) found->second.idle_since = now;
 }
 
-bool Cursors::IsChangeStream(int64_t id) {
+bool Cursors::AwaitsChanges(int64_t id) {
   std::lock_guard lock(mutex_);
   const auto found = entries_.find(id);
-  return found != entries_.end() && found->second.cursor->changes != nullptr;
+  return found != entries_.end() && (found->second.cursor->changes != nullptr || found->second.cursor->tail != nullptr);
 }
 
 bool Cursors::Kill(int64_t id, std::optional<std::string_view> user) {

@@ -21,6 +21,8 @@ class ReadChangesRequest;
 
 namespace terrane::mongo {
 
+class Tail;
+
 // Only the command that has borrowed a cursor changes it. The destructor ends its statement.
 struct Cursor {
   Cursor() = default;
@@ -42,6 +44,7 @@ struct Cursor {
   // not change after Cursors::Add.
   std::shared_ptr<v1::ReadChangesRequest> changes;
   std::unique_ptr<Budget::Share> changes_memory;
+  std::shared_ptr<Tail> tail;  // likewise for a tailable cursor
 };
 
 // Thread-safe.
@@ -56,7 +59,8 @@ class Cursors {
   // No other command gets the cursor until GiveBack.
   absl::StatusOr<std::shared_ptr<Cursor>> Borrow(int64_t id, std::string_view collection, std::string_view user = "");
   void GiveBack(int64_t id, MonotonicTime now);
-  bool IsChangeStream(int64_t id);
+  // Whether it is a change stream or a tailable cursor.
+  bool AwaitsChanges(int64_t id);
   // A borrowed cursor ends after its batch. False: there is no such cursor of this user. nullopt: of any user.
   bool Kill(int64_t id, std::optional<std::string_view> user = std::nullopt);
   void KillIf(const std::function<bool(const Cursor&)>& condition);

@@ -37,6 +37,7 @@ constexpr Right kWritesData{Level::kWrite, Right::Scope::kDatabase, true};
 constexpr Right kNamesItsDatabases{.level = Level::kLogin, .limited = true};  // and checks the right for each
 constexpr Right kReadsDatabase{Level::kRead, Right::Scope::kDatabase};
 constexpr Right kWritesDatabase{Level::kWrite, Right::Scope::kDatabase};
+constexpr Right kReadsNamed{Level::kRead, Right::Scope::kNamed};
 constexpr Right kWritesNamed{Level::kWrite, Right::Scope::kNamed};
 constexpr Right kOwnsDatabase{Level::kAdmin, Right::Scope::kDatabase};
 constexpr Right kOwnsNamed{Level::kAdmin, Right::Scope::kNamed};
@@ -76,8 +77,8 @@ constexpr KnownCommand kKnownCommands[] = {
     {"distinct", Distinct, kReadsData, kReads | kStatement | kSnapshot},
     {"explain", Explain, kReadsData, kStable | kReads},
     {"killCursors", AtOnce<KillCursors>, kUser, kStable | kStatement},
-    {"hello", AtOnce<Hello>, kEveryone, kStable | kStatement},
-    {"isMaster", AtOnce<Hello>, kEveryone, kStable | kStatement},
+    {"hello", Hello, kEveryone, kStable | kStatement},
+    {"isMaster", Hello, kEveryone, kStable | kStatement},
     {"ping", Acknowledge, kEveryone, kStable},
     {"create", Create, kWritesDatabase, kStable | kStatement},
     {"drop", Drop, kWritesDatabase, kStable},
@@ -85,12 +86,15 @@ constexpr KnownCommand kKnownCommands[] = {
     {"renameCollection", RenameCollection, kWritesNamed},
     {"listCollections", ListCollections, kReadsDatabase, kStable},
     {"listDatabases", ListDatabases, kUser, kStable},
-    {"createIndexes", CreateIndexes, kWritesDatabase, kStable},
+    {"createIndexes", CreateIndexes, kWritesDatabase, kStable | kStatement},
     {"listIndexes", ListIndexes, kReadsDatabase, kStable},
     {"dropIndexes", DropIndexes, kWritesDatabase, kStable},
     {"dbStats", DbStats, kReadsDatabase},
     {"collStats", CollStats, kReadsDatabase},
     {"compact", Compact, kOwnsDatabase},
+    {"collMod", CollMod, kWritesDatabase, kStable},
+    {"validate", Validate, kOwnsDatabase, kReads},
+    {"dataSize", DataSize, kReadsNamed, kReads},
     {"enableSharding", AtOnce<EnableSharding>, kOwnsNamed},
     {"shardCollection", ShardCollection, kOwnsNamed},
     {"reshardCollection", ReshardCollection, kOwnsNamed},
@@ -136,8 +140,8 @@ constexpr std::pair<std::string_view, std::string_view> kOldSpellings[] = {
 
 // MongoDB has these.
 constexpr std::string_view kMissingCommands[] = {
-    "addShard",    "collMod",     "convertToCapped", "createRole", "createSearchIndexes", "fsync",        "mapReduce",
-    "mergeChunks", "movePrimary", "moveRange",       "profile",    "removeShard",         "setParameter", "validate"};
+    "addShard",    "convertToCapped", "createRole", "createSearchIndexes", "fsync",        "mapReduce", "mergeChunks",
+    "movePrimary", "moveRange",       "profile",    "removeShard",         "setParameter", "top",       "dbHash"};
 
 const KnownCommand* LookUp(std::string_view name) {
   for (const KnownCommand& known : kKnownCommands) {
@@ -259,7 +263,7 @@ Task Dispatch(Command& command) {
   const KnownCommand* const known = LookUp(command.name);
   command.awaits_changes = known != nullptr && known->run == GetMore && command.request.problem.ok() &&
                            command.value.type() == Type::kInt64 &&
-                           command.shared.cursors.IsChangeStream(command.value.AsInt64());
+                           command.shared.cursors.AwaitsChanges(command.value.AsInt64());
   command.ReadTimeLimit();
   const access::Need need = NeedOf(command, known);
   const bool needs_users = need.level != Level::kFree || (known != nullptr && known->right.needs_users);

@@ -19,6 +19,7 @@ constexpr size_t kLongestMessage = 2000;
 
 constexpr std::pair<int32_t, std::string_view> kCodeNames[] = {{1, "InternalError"},
                                                                {2, "BadValue"},
+                                                               {5, "GraphContainsCycle"},
                                                                {6, "HostUnreachable"},
                                                                {9, "FailedToParse"},
                                                                {11, "UserNotFound"},
@@ -34,6 +35,7 @@ constexpr std::pair<int32_t, std::string_view> kCodeNames[] = {{1, "InternalErro
                                                                {31, "RoleNotFound"},
                                                                {40, "ConflictingUpdateOperators"},
                                                                {43, "CursorNotFound"},
+                                                               {47, "NoMatchingDocument"},
                                                                {48, "NamespaceExists"},
                                                                {50, "MaxTimeMSExpired"},
                                                                {52, "DollarPrefixedFieldName"},
@@ -58,11 +60,16 @@ constexpr std::pair<int32_t, std::string_view> kCodeNames[] = {{1, "InternalErro
                                                                {115, "CommandNotSupported"},
                                                                {117, "ConflictingOperationInProgress"},
                                                                {118, "NamespaceNotSharded"},
+                                                               {121, "DocumentValidationFailure"},
+                                                               {136, "CappedPositionLost"},
                                                                {146, "ExceededMemoryLimit"},
+                                                               {166, "CommandNotSupportedOnView"},
+                                                               {167, "OptionNotSupportedOnView"},
                                                                {168, "InvalidPipelineOperator"},
                                                                {171, "CannotIndexParallelArrays"},
                                                                {175, "QueryPlanKilled"},
                                                                {186, "ClientMetadataCannotBeMutated"},
+                                                               {197, "InvalidIndexSpecificationOption"},
                                                                {224, "QueryFeatureNotAllowed"},
                                                                {225, "TransactionTooOld"},
                                                                {237, "CursorKilled"},
@@ -112,6 +119,13 @@ constexpr std::pair<ErrorKind, Code> kCodesOfKinds[] = {
     {ErrorKind::kInvalidId, Code::kInvalidIdField},
     {ErrorKind::kDocumentTooLarge, Code::kBsonObjectTooLarge},
     {ErrorKind::kForeignResumeToken, Code::kQueryPlanKilled},
+    {ErrorKind::kCostlyPattern, Code::kCostlyPattern},
+    {ErrorKind::kHashedArray, Code::kHashedArray},
+    {ErrorKind::kAmbiguousPosition, Code::kAmbiguousPosition},
+    {ErrorKind::kConflictingOptions, Code::kInvalidOptions},
+    {ErrorKind::kMissingField, Code::kMissingField},
+    {ErrorKind::kUnknownField, Code::kUnknownField},
+    {ErrorKind::kNotForViews, Code::kOptionNotSupportedOnView},
 };
 
 // Meteor searches error 66 for the words up to the second _id.
@@ -224,6 +238,14 @@ Code CodeOf(const absl::Status& error) {
       return Code::kInterrupted;
     case Detail::WRITES_CLOSED:
       return Code::kUserWritesBlocked;
+    case Detail::INVALID_DOCUMENT:
+      return Code::kDocumentValidationFailure;
+    case Detail::IS_A_VIEW:
+      return Code::kCommandNotSupportedOnView;
+    case Detail::BAD_VIEW:
+      return Code::kGraphContainsCycle;
+    case Detail::NO_PRE_IMAGE:
+      return Code::kNoMatchingDocument;
     case Detail::NO_SUCH_USER:
       return Code::kUserNotFound;
     case Detail::USER_EXISTS:
@@ -259,6 +281,10 @@ void AppendError(const absl::Status& error, std::string_view collection, std::st
   out->Append("code", static_cast<int32_t>(code)).Append("codeName", NameOf(code));
   if (code == Code::kWriteConcernFailed) out->Append("errInfo", Object("wtimeout", true));
   std::optional<v1::ErrorDetail> detail = rpc::DetailOf(error);
+  if (detail && code == Code::kDocumentValidationFailure) {
+    out->Append("errInfo", Object("failingDocumentId", FirstField(detail->invalid_id()).value)
+                               .Append("details", Object("reason", Presentable(MessageOf(error)))));
+  }
   if (!detail || detail->reason() != v1::ErrorDetail::DUPLICATE_KEY) {
     out->Append("errmsg", Presentable(StrCat(MessageOf(error),
                                              ErrorKindOf(error) == ErrorKind::kChangedId ? kWordsOfChangedId : "")));

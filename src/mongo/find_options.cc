@@ -1,5 +1,7 @@
 #include "mongo/find_options.h"
 
+#include "mongo/admin.h"
+
 namespace terrane::mongo {
 namespace {
 
@@ -16,12 +18,12 @@ std::string ReadSort(Arguments& arguments) {
   const std::string_view sort = arguments.Document("sort");
   if (sort.empty()) return SortOfHint(arguments);
   const int64_t natural = NaturalDirection(arguments.Any("sort"));
-  if (natural < 0) return Object("_id", -1).Finish();
+  if (natural < 0) return Object(document::kInsertionField, -1).Finish();
   return natural > 0 ? std::string() : std::string(sort);
 }
 
 std::string SortOfHint(Arguments& arguments) {
-  return NaturalDirection(arguments.Any("hint")) < 0 ? Object("_id", -1).Finish() : std::string();
+  return NaturalDirection(arguments.Any("hint")) < 0 ? Object(document::kInsertionField, -1).Finish() : std::string();
 }
 
 v1::SearchOptions ReadSearchOptions(Arguments& arguments) {
@@ -58,6 +60,19 @@ void ReadCountOptions(Arguments& arguments, v1::FindRequest* find) {
 
 bool MayUseDisk(Arguments& arguments) {
   return arguments.Flag("allowDiskUse") || arguments.Any("allowDiskUse").value_or(ValueView()).type() == Type::kNull;
+}
+
+void FitNaturalOrder(const Command& command, std::string* sort) {
+  if (FirstField(*sort).name == document::kInsertionField && !KnownOptions(command)->has_capped_bytes())
+    *sort = Object("_id", -1).Finish();
+}
+
+Task OpenForNaturalOrder(Command& command, std::string* sort) {
+  if (FirstField(*sort).name != document::kInsertionField) co_return absl::OkStatus();
+  std::shared_ptr<const proxy::OpenCollection> collection;
+  const absl::Status status = co_await Open(command, IfMissing::kFail, &collection);
+  FitNaturalOrder(command, sort);
+  co_return IsMissingCollection(status) ? absl::OkStatus() : status;
 }
 
 }  // namespace terrane::mongo

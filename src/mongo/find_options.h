@@ -1,9 +1,10 @@
-// Sort orders and hints as drivers write them. Pure.
+// Sort orders and hints as drivers write them.
 #pragma once
 
 #include <string>
 
 #include "mongo/arguments.h"
+#include "mongo/command.h"
 #include "terrane/v1/documents.pb.h"
 
 namespace terrane::mongo {
@@ -21,5 +22,10 @@ void ReadFindOptions(Arguments& arguments, v1::FindRequest* find);
 void ReadCountOptions(Arguments& arguments, v1::FindRequest* find);
 
 bool MayUseDisk(Arguments& arguments);
+
+// The functions above give the reverse order of insertion for {$natural: -1}. Only a capped collection has that. For others,
+// these two change it to {_id: -1}. The first needs an open collection.
+void FitNaturalOrder(const Command& command, std::string* sort);
+Task OpenForNaturalOrder(Command& command, std::string* sort);
 
 }  // namespace terrane::mongo

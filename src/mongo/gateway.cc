@@ -60,6 +60,9 @@ class GatewayImpl final : public Gateway {
     shared_.commit = options_.commit;
     shared_.max_connections = options_.max_connections;
     shared_.run = options_.run ? options_.run : Dispatch;
+    if (!options_.replica_set.empty())
+      shared_.topology.Join(shared_.proxy.admin, options_.replica_set,
+                            options_.advertise.empty() ? address() : options_.advertise);
     shared_.proxy.loops->Next().Post([sweeper = sweeper_] { sweeper->OnTime(); });
     frames::ServerOptions server{
         .loops = shared_.proxy.loops, .tls = tls_, .serve = std::bind_front(ServeConnection, &shared_)};
@@ -69,6 +72,7 @@ class GatewayImpl final : public Gateway {
   void Stop() override {
     for (const int fd : std::exchange(port_.sockets, {})) close(fd);
     if (server_ == nullptr) return;
+    shared_.topology.Stop();
     const Timer::Id interrupt = shared_.timer.After(kGraceForCommands, shared_.proxy.interrupt);
     server_->Shutdown(Clock::System()->Now() + kGraceForCommands);
     shared_.cursors.KillIf([](const Cursor&) { return true; });
@@ -96,6 +100,8 @@ class GatewayImpl final : public Gateway {
 
 absl::StatusOr<std::unique_ptr<Gateway>> Gateway::Listen(GatewayOptions options) {
   if (!options.listen.ends_with(":0")) TERRANE_RETURN_IF_ERROR(CheckEndpoint(options.listen));
+  if (!options.advertise.empty())
+    TERRANE_RETURN_IF_ERROR(Annotate(CheckEndpoint(options.advertise), "--mongo-advertise"));
   if (options.listen.starts_with("unix:")) return InvalidArgument("expected host:port, not a socket file");
   TERRANE_RETURN_IF_ERROR(rpc::CheckListenAddress(options.listen, options.tls, options.insecure));
   TERRANE_ASSIGN_OR_RETURN(auto tls, rpc::TlsOfServer(options.tls));

@@ -22,6 +22,8 @@ struct GatewayOptions {
   std::string version;    // this one and the next: of Terrane
   std::string commit;
   int64_t max_connections = 20'000;
+  std::string replica_set;  // as whose member the proxy poses; empty: as a mongos
+  std::string advertise;    // its address in that set; empty: where it listens
   // Runs each command in the place of Dispatch (dispatch.h). For tests that let commands fail.
   std::function<Task(Command&)> run;
 };

@@ -26,7 +26,8 @@ Task CreateOrDropIdIndex(Command& command, bool waits) {
   std::shared_ptr<const proxy::OpenCollection> collection;
   TERRANE_CO_RETURN_IF_ERROR(co_await Open(command, IfMissing::kFail, &collection));
   if (collection->unsharded) co_return absl::OkStatus();
-  const bool is_needed = collection->pattern.hashed() || collection->pattern.paths().front() != "_id";
+  const bool is_needed = !collection->collation.is_simple() || collection->pattern.hashed() ||
+                         collection->pattern.paths().front() != "_id";
   IdIndexState state;
   TERRANE_CO_RETURN_IF_ERROR(co_await FetchIdIndex(command, &state));
   if (is_needed && !state) {

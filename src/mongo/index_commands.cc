@@ -7,6 +7,7 @@
 #include "mongo/id_index.h"
 #include "mongo/index_specs.h"
 #include "mongo/reading.h"
+#include "mongo/sizes.h"
 #include "proxy/write/failed_index.h"
 
 namespace terrane::mongo {
@@ -52,20 +53,33 @@ std::vector<std::string> FailedAttempts(const Indexes& present, const Indexes& w
 Task Register(Command& command, const Indexes& present, Indexes& wanted, std::vector<std::string>* added) {
   for (v1::Index& index : wanted) {
     const v1::Index* const namesake = IndexNamed(present, index.name());
+    v1::CreateIndexRequest request;
+    *request.mutable_index() = index;
+    // The index on `_id` has the collation of the collection.
+    const std::string& usual = present.front().collation();
+    index.set_collation(
+        index.collation().empty()
+            ? usual
+            : document::Collation::FromBson(index.collation()).value_or(document::Collation()).ToBson());
+    if (IsIdIndex(index) && index.collation() != usual)
+      co_return Error(Code::kBadValue, "the index on _id must have the collation of its collection");
+    // An older metadata service would ignore it.
+    if (!index.collation().empty() && command.shared.proxy.routes->Get()->feature_level() < kOptionsLevel)
+      co_return Error(Code::kNotImplemented, "an index with a collation needs `terrane upgrade finish`");
+    if (index.collation() == usual) request.mutable_index()->clear_collation();
     // Drivers differ in the types of numbers in a filter.
     if (namesake != nullptr && SameKey(SpecOf(*namesake), SpecOf(index))) continue;
     if (namesake != nullptr) {
       const bool same_entries = SameKey(namesake->key(), index.key()) && namesake->unique() == index.unique() &&
-                                namesake->sparse() == index.sparse() && namesake->filter() == index.filter();
+                                namesake->sparse() == index.sparse() && namesake->filter() == index.filter() &&
+                                namesake->collation() == index.collation();
       co_return Error(
           same_entries ? Code::kIndexOptionsConflict : Code::kIndexKeySpecsConflict,
           "An existing index has the same name as the requested index, but a different key or different options: ",
           document::ToRelaxedJson(SpecOf(*namesake)));
     }
-    v1::CreateIndexRequest request;
     v1::CreateIndexResponse response;
     request.set_collection(command.collection);
-    *request.mutable_index() = index;
     const absl::Status status = co_await CallAdmin(command, request, &response);
     if (!status.ok()) co_return absl::IsInvalidArgument(status) ? WithCode(status, Code::kCannotCreateIndex) : status;
     index = response.index();
@@ -104,11 +118,13 @@ Task AwaitBuilds(Command& command, const Indexes& wanted) {
 }
 
 // Creates the collection if it is missing, and lists its indexes.
-Task OpenForIndexes(Command& command, Indexes* present) {
+Task OpenForIndexes(Command& command, Indexes* present, bool* is_new) {
   // Most applications declare their indexes first. Then the creation answers all other questions.
   if (command.shared.proxy.routes->Get()->FindCollection(command.collection) == nullptr) {
     const absl::Status created = co_await CreateUnsharded(command);
     if (created.ok()) present->assign(1, IdIndex());
+
+    *is_new = created.ok();
     if (created.ok() || absl::IsDeadlineExceeded(created) || absl::IsUnavailable(created)) co_return created;
   }
   std::shared_ptr<const proxy::OpenCollection> collection;
@@ -116,8 +132,20 @@ Task OpenForIndexes(Command& command, Indexes* present) {
   co_return co_await FetchIndexes(command, present);
 }
 
+// An index belongs to no transaction. So it may be new only where that is hard to notice, as in MongoDB.
+Task CheckInTransaction(Command& command, const Indexes& present, const Indexes& wanted) {
+  const auto exists = [&](const v1::Index& index) { return IndexNamed(present, index.name()) != nullptr; };
+  if (std::ranges::all_of(wanted, exists)) co_return absl::OkStatus();
+  CollectionSizes sizes;
+  TERRANE_CO_RETURN_IF_ERROR(co_await MeasureCollection(command, &sizes));
+  if (sizes.total.documents == 0) co_return absl::OkStatus();
+  co_return Error(Code::kOperationNotSupportedInTransaction, "a transaction cannot create an index of ",
+                  command.collection, ", because it has documents");
+}
+
 // Builds all indexes or none.
-Task BuildIndexes(Command& command, Indexes& present, Indexes& wanted) {
+Task BuildIndexes(Command& command, Indexes& present, const Indexes& asked) {
+  Indexes wanted = asked;
   const std::vector<std::string> failed = FailedAttempts(present, wanted);
   TERRANE_CO_RETURN_IF_ERROR(co_await DropNamed(command, failed));
   std::erase_if(present, HasFailed);
@@ -181,9 +209,13 @@ Task CreateIndexes(Command& command) {
   for (int attempt = 1;; ++attempt) {
     if (attempt > 1) TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
     Indexes present;
-    absl::Status status = co_await OpenForIndexes(command, &present);
+    bool is_new = false;
+    absl::Status status = co_await OpenForIndexes(command, &present, &is_new);
+    if (status.ok() && command.transaction != nullptr) status = co_await CheckInTransaction(command, present, wanted);
     if (status.ok() && std::ranges::any_of(wanted, IsIdIndex)) status = co_await FitIdIndex(command);
     if (status.ok()) status = co_await BuildIndexes(command, present, wanted);
+
+    if (status.ok()) command.reply.Append("createdCollectionAutomatically", is_new);
     if (attempt == kAttempts || (!IsMissingCollection(status) && !absl::IsFailedPrecondition(status))) co_return status;
   }
 }

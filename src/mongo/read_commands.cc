@@ -6,6 +6,7 @@
 #include "mongo/find_options.h"
 #include "mongo/local_pipeline.h"
 #include "mongo/reading.h"
+#include "mongo/tailing.h"
 #include "mongo/variables.h"
 #include "proxy/pipeline/distinct_pipeline.h"
 
@@ -17,7 +18,7 @@ Task Find(Command& command) {
   Variables variables(command.variables, &arguments);
   v1::FindRequest find;
   find.set_collection(command.collection);
-  const document::Collation collation = ReadCollation(arguments);
+  const AskedCollation collation = ReadCollation(arguments);
   find.set_filter(collation.InFilter(variables.InFilter(arguments.Document("filter"))));
   find.set_projection(variables.InProjection(arguments.Document("projection")));
   ReadFindOptions(arguments, &find);
@@ -28,9 +29,12 @@ Task Find(Command& command) {
       arguments.Count("batchSize").value_or(options.single_batch && find.limit() > 0 ? find.limit() : kUsualFirstBatch);
   options.never_expires = arguments.Flag("noCursorTimeout");
   arguments.Ignore({"allowPartialResults", "oplogReplay"});
-  arguments.Refuse({"tailable", "awaitData", "min", "max", "returnKey", "showRecordId"});
-  RefuseComparisons(collation, arguments, {"projection"});
+  const bool tails = arguments.Flag("tailable"), awaits = arguments.Flag("awaitData");
+  if (awaits && !tails) arguments.Fail(Error(Code::kFailedToParse, "awaitData needs tailable"));
+  arguments.Refuse({"min", "max", "returnKey", "showRecordId"});
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
+  if (tails) co_return co_await AnswerWithTail(command, find, options, awaits);
+  if (!find.sort().empty()) TERRANE_CO_RETURN_IF_ERROR(co_await OpenForNaturalOrder(command, find.mutable_sort()));
   co_return co_await AnswerWithFind(command, find, options);
 }
 
@@ -72,7 +76,7 @@ Task Count(Command& command) {
   const CursorOptions options{.search = ReadSearchOptions(arguments)};
   arguments.Ignore({"fields"});
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
-  const std::string pipeline = StagesOfCount(find);
+  const std::string pipeline = WithCollation(AskedCollation::OfFilter(find.filter()), StagesOfCount(find));
   Documents results;
   TERRANE_CO_RETURN_IF_ERROR(co_await ReadAll(command, pipeline, options, &results));
   const int64_t count = results.empty() ? 0 : FirstField(results.front()).value.ToInt64().value_or(0);
@@ -89,7 +93,7 @@ Task Distinct(Command& command) {
   arguments.Fail(pipeline.status());
   CursorOptions options{.search = ReadSearchOptions(arguments)};
   options.search.set_distinct(std::string(arguments.Text("key")));
-  const document::Collation collation = ReadCollation(arguments);
+  const AskedCollation collation = ReadCollation(arguments);
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
   const std::string stages = WithCollation(collation, *pipeline);
   Documents results;

@@ -11,6 +11,7 @@
 #include "mongo/collations.h"
 #include "mongo/config_collections.h"
 #include "mongo/local_pipeline.h"
+#include "mongo/tailing.h"
 #include "query/pipeline.h"
 
 namespace terrane::mongo {
@@ -24,6 +25,7 @@ Results& NewResults(const Command& command, Cursor* cursor) {
   cursor->results = std::make_shared<Results>(&shared.cursor_memory, &shared.statements);
   cursor->results->call().Attach(cursor->snapshot);
   cursor->results->call().SetId(command.call().id());
+  cursor->results->call().waivers() = command.call().waivers();
   return *cursor->results;
 }
 
@@ -119,34 +121,6 @@ Task FillFirstBatch(Command& command, const StartCursor& start, Cursor* cursor, 
   }
 }
 
-void AppendBatch(Command& command, std::string_view name, const Documents& documents, int64_t id) {
-  const auto head = [](Type type, std::string_view field, std::string* out) {
-    document::AppendElementHead(static_cast<uint8_t>(type), field, out);
-  };
-  size_t bytes = command.collection.size() + 96;
-  for (const std::string& one : documents) bytes += one.size() + 10;
-  std::string& cursor = command.first_field;
-  cursor.reserve(bytes);
-  head(Type::kDocument, "cursor", &cursor);
-  const size_t start = document::OpenDocument(&cursor);
-  head(Type::kArray, name, &cursor);
-  const size_t array = document::OpenDocument(&cursor);
-  for (size_t i = 0; i < documents.size(); ++i) {
-    head(Type::kDocument, std::to_string(i), &cursor);
-    cursor += documents[i];
-  }
-  document::CloseDocument(array, &cursor);
-  head(Type::kInt64, "id", &cursor);
-  document::AppendLittle(id, &cursor);
-  head(Type::kString, "ns", &cursor);
-  cursor += Value::String(command.collection).view().bytes();
-  if (command.snapshot_time) {
-    head(Type::kTimestamp, "atClusterTime", &cursor);
-    cursor += SnapshotTimeOf(command).view().bytes();
-  }
-  document::CloseDocument(start, &cursor);
-}
-
 absl::Status CheckCursorMemory(const Budget& memory) {
   if (memory.used() <= memory.limit()) return absl::OkStatus();
   return Error(Code::kExceededMemoryLimit, "the open cursors of this proxy hold more than ", memory.limit() >> 20,
@@ -195,12 +169,20 @@ Task AnswerWithFirstMatch(Command& command, const v1::FindRequest& find) {
   }
 }
 
+bool MayBeView(const Command& command) {
+  const auto map = command.shared.proxy.routes->Get();
+  const routing::CollectionRoutes* const routes = map->FindCollection(command.collection);
+  return routes == nullptr || (routes->options != nullptr && routes->options->has_view_on());
+}
+
 Task AnswerWithMatches(Command& command, const v1::FindRequest& find, const CursorOptions& options) {
   const StartCursor start = [&](Cursor* cursor) {
     v1::FindRequest first = find;
     const int64_t wanted = options.batch_size + 1;  // one more tells whether the cursor stays open
-    // A sort without an index cannot resume.
-    if (find.sort().empty() && !proxy::HintsOrder(find.search()) && (find.limit() == 0 || find.limit() > wanted)) {
+                                                    // A sort without an index cannot resume, and neither can a view.
+    cursor->rest.reset();
+    if (find.sort().empty() && !proxy::HintsOrder(find.search()) && (find.limit() == 0 || find.limit() > wanted) &&
+        !MayBeView(command)) {
       first.set_limit(wanted);
       cursor->rest = find;
       cursor->rest->clear_skip();
@@ -213,7 +195,7 @@ Task AnswerWithMatches(Command& command, const v1::FindRequest& find, const Curs
 
 // `stages` stand for the find. They get the collation of its filter.
 std::string PipelineOfFind(const v1::FindRequest& find, const ArrayBuilder& stages) {
-  return WithCollation(document::Collation::OfFilter(find.filter()), stages.Finish());
+  return WithCollation(AskedCollation::OfFilter(find.filter()), stages.Finish());
 }
 
 // False also for a wrong pipeline.
@@ -229,6 +211,34 @@ Task ReadUnstored(Command& command, std::string_view pipeline, Documents* result
 }
 
 }  // namespace
+
+void AppendBatch(Command& command, std::string_view name, const Documents& documents, int64_t id) {
+  const auto head = [](Type type, std::string_view field, std::string* out) {
+    document::AppendElementHead(static_cast<uint8_t>(type), field, out);
+  };
+  size_t bytes = command.collection.size() + 96;
+  for (const std::string& one : documents) bytes += one.size() + 10;
+  std::string& cursor = command.first_field;
+  cursor.reserve(bytes);
+  head(Type::kDocument, "cursor", &cursor);
+  const size_t start = document::OpenDocument(&cursor);
+  head(Type::kArray, name, &cursor);
+  const size_t array = document::OpenDocument(&cursor);
+  for (size_t i = 0; i < documents.size(); ++i) {
+    head(Type::kDocument, std::to_string(i), &cursor);
+    cursor += documents[i];
+  }
+  document::CloseDocument(array, &cursor);
+  head(Type::kInt64, "id", &cursor);
+  document::AppendLittle(id, &cursor);
+  head(Type::kString, "ns", &cursor);
+  cursor += Value::String(command.collection).view().bytes();
+  if (command.snapshot_time) {
+    head(Type::kTimestamp, "atClusterTime", &cursor);
+    cursor += SnapshotTimeOf(command).view().bytes();
+  }
+  document::CloseDocument(start, &cursor);
+}
 
 Value SnapshotTimeOf(const Command& command) {
   const uint64_t time = command.transaction->time();
@@ -309,6 +319,7 @@ Task AnswerWithMore(Command& command, int64_t id, int64_t batch_size) {
                     "getMore must run in the transaction that has opened the cursor, or in none if none has");
   }
   if (cursor->changes != nullptr) co_return co_await AnswerWithMoreChanges(command, id, cursor, batch_size);
+  if (cursor->tail != nullptr) co_return co_await AnswerWithMoreOfTail(command, id, cursor->tail.get(), batch_size);
   Batch batch{.most_documents = batch_size};
   absl::Status status = cursor->rest ? CheckCursorMemory(command.shared.cursor_memory) : absl::OkStatus();
   if (status.ok()) status = co_await FillBatch(command, cursor, &batch);

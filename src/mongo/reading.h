@@ -39,4 +39,7 @@ Task ReadAll(Command& command, std::string_view pipeline, const CursorOptions& o
 // For `atClusterTime` in the answer to a read at a snapshot.
 Value SnapshotTimeOf(const Command& command);
 
+// Sets the field `cursor` of the answer. `name`: firstBatch or nextBatch.
+void AppendBatch(Command& command, std::string_view name, const Documents& documents, int64_t id);
+
 }  // namespace terrane::mongo

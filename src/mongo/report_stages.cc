@@ -20,7 +20,7 @@ Task ReportSizes(Command& command, std::string_view options, Documents* document
   for (const auto& [shard, size] : sizes.shards) {
     Builder report = Object("ns", command.collection).Append("shard", shard).Append("host", command.shared.address);
     report.Append("localTime", Value::Date(Clock::System()->Wall().count()));
-    if (fields.Any("storageStats")) report.Append("storageStats", StorageStats(size, sizes.indexes, scale));
+    if (fields.Any("storageStats")) report.Append("storageStats", StorageStats(size, sizes, scale));
     if (fields.Any("count")) report.Append("count", Narrow(size.documents));
     documents->push_back(report.Finish());
   }

@@ -102,6 +102,7 @@ Task Reshard(Command& command, const v1::CreateCollectionRequest& wanted) {
   request.set_name(wanted.name());
   request.set_shard_key(wanted.shard_key());
   request.set_chunks(wanted.chunks());
+  request.set_allow_missing_key(command.shared.proxy.routes->Get()->feature_level() >= kOptionsLevel);
   TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, request, &begun));
   co_return co_await AwaitResharding(command, begun, /*cancels=*/false);
 }

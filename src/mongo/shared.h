@@ -16,6 +16,7 @@
 #include "mongo/cursors.h"
 #include "mongo/sessions.h"
 #include "mongo/task.h"
+#include "mongo/topology.h"
 #include "proxy/server/entrance.h"
 
 namespace terrane::mongo {
@@ -39,8 +40,9 @@ struct Peer {
     std::optional<frames::Origin::Proof> proof;  // set: only the empty exchange is missing
   };
   std::optional<Login> login;
-  bool introduced = false;  // it has described itself in a hello
-  std::string application;  // written under Shared::peers_mutex
+  bool introduced = false;          // it has described itself in a hello
+  std::optional<int64_t> streamed;  // the counter of the topology in the last answer of its stream of hellos
+  std::string application;          // written under Shared::peers_mutex
 };
 
 struct Shared {
@@ -60,6 +62,7 @@ struct Shared {
   CallCounter statements{""};  // that fill cursors
   Cursors cursors;
   Sessions sessions;
+  Topology topology;
   Timer timer;
   Executor workers{"mongo", 8};  // for calls to the metadata service
 

@@ -13,6 +13,7 @@ namespace {
 
 struct DatabaseSize : Size {
   int64_t collections = 0;
+  int64_t views = 0;
   int64_t indexes = 0;
 };
 
@@ -23,6 +24,10 @@ Task MeasureDatabases(Command& command, std::map<std::string, DatabaseSize>* dat
   TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, request, &response));
   for (const v1::CollectionInfo& info : response.collections()) {
     DatabaseSize& size = (*databases)[std::string(DatabaseOf(info.collection().name()))];
+    if (info.collection().options().has_view_on()) {
+      ++size.views;
+      continue;
+    }
     ++size.collections;
     size.indexes +=
         1 + info.collection().indexes_size() - std::ranges::count_if(info.collection().indexes(), IsIdIndex);
@@ -66,7 +71,9 @@ Task DbStats(Command& command) {
   const DatabaseSize& size = databases[std::string(command.request.database)];
   const Value bytes = Narrow(size.bytes / scale);
   Builder& reply = command.reply;
-  reply.Append("db", command.request.database).Append("collections", Narrow(size.collections)).Append("views", 0);
+  reply.Append("db", command.request.database)
+      .Append("collections", Narrow(size.collections))
+      .Append("views", Narrow(size.views));
   reply.Append("objects", Narrow(size.documents)).Append("avgObjSize", Narrow(size.Average()));
   reply.Append("dataSize", bytes).Append("storageSize", Narrow(size.Stored() / scale));
   reply.Append("totalSize", Narrow(size.OnDisk() / scale));
@@ -85,8 +92,8 @@ Task CollStats(Command& command) {
   if (status.ok()) status = co_await MeasureCollection(command, &sizes);
   if (!status.ok() && !IsMissingCollection(status)) co_return status;
   Builder shards;
-  for (const auto& [shard, size] : sizes.shards) shards.Append(shard, StorageStats(size, sizes.indexes, scale));
-  command.reply = StorageStats(sizes.total, sizes.indexes, scale);
+  for (const auto& [shard, size] : sizes.shards) shards.Append(shard, StorageStats(size, sizes, scale));
+  command.reply = StorageStats(sizes.total, sizes, scale);
   command.reply.Append("ns", command.collection).Append("sharded", collection != nullptr && !collection->unsharded);
   command.reply.Append("nchunks", Narrow(sizes.total.chunks)).Append("shards", shards);
   co_return absl::OkStatus();
@@ -97,6 +104,7 @@ Task Compact(Command& command) {
   command.arguments.Ignore({"force", "freeSpaceTargetMB"});
   command.arguments.Refuse({"dryRun"});
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
+  TERRANE_CO_RETURN_IF_ERROR(RefuseView(command));
   v1::CompactRequest request;
   v1::CompactResponse response;
   request.set_collection(command.collection);

@@ -8,6 +8,7 @@ namespace terrane::mongo {
 Task MeasureCollection(Command& command, CollectionSizes* sizes) {
   TERRANE_CO_RETURN_IF_ERROR(co_await FetchIndexes(command, &sizes->indexes));
   std::erase_if(sizes->indexes, [](const v1::Index& index) { return index.state() == v1::Index::FAILED; });
+  sizes->options = *KnownOptions(command);
   v1::ListChunksRequest request;
   v1::ListChunksResponse response;
   request.set_collection(command.collection);
@@ -30,14 +31,18 @@ int64_t ReadScale(Arguments& arguments) {
   return scale;
 }
 
-Builder StorageStats(const Size& size, const std::vector<v1::Index>& indexes, int64_t scale) {
+Builder StorageStats(const Size& size, const CollectionSizes& all, int64_t scale) {
+  const std::vector<v1::Index>& indexes = all.indexes;
   Builder index_sizes;
   for (const v1::Index& index : indexes) index_sizes.Append(index.name(), 0);
   const Value bytes = Narrow(size.bytes / scale);
   Builder stats =
       Object("count", Narrow(size.documents)).Append("size", bytes).Append("avgObjSize", Narrow(size.Average()));
   stats.Append("storageSize", Narrow(size.Stored() / scale)).Append("totalSize", Narrow(size.OnDisk() / scale));
-  stats.Append("capped", false);
+  stats.Append("capped", all.options.has_capped_bytes());
+  if (all.options.has_capped_bytes())
+    stats.Append("max", Narrow(all.options.capped_documents()))
+        .Append("maxSize", Narrow(all.options.capped_bytes() / scale));
   stats.Append("nindexes", static_cast<int32_t>(indexes.size()))
       .Append("indexSizes", index_sizes)
       .Append("totalIndexSize", Narrow(size.index_bytes / scale));

@@ -36,6 +36,7 @@ struct CollectionSizes {
   Size total;
   std::map<std::string, Size> shards;
   std::vector<v1::Index> indexes;
+  v1::CollectionOptions options;
 };
 
 // Of command.collection. kUnavailable: one of its shards does not answer.
@@ -44,6 +45,6 @@ Task MeasureCollection(Command& command, CollectionSizes* sizes);
 // The field `scale`, by which sizes are divided.
 int64_t ReadScale(Arguments& arguments);
 // The fields that collStats and $collStats have in common.
-Builder StorageStats(const Size& size, const std::vector<v1::Index>& indexes, int64_t scale);
+Builder StorageStats(const Size& size, const CollectionSizes& all, int64_t scale);
 
 }  // namespace terrane::mongo

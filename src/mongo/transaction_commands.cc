@@ -48,6 +48,14 @@ Task CommitTransaction(Command& command) {
   const std::optional<ValueView> given = FindDirect(command.arguments.Document("recoveryToken"), "outcomeAt");
   const std::string_view token = given && given->type() == Type::kBinary ? given->AsBinary() : "";
   TERRANE_CO_RETURN_IF_ERROR(ReadEndOfTransaction(command));
+  // A replica set gets no recovery token from drivers. Another proxy may have committed, so they must not run it again.
+  if (token.empty() && !command.shared.topology.set_name().empty() &&
+      !command.shared.proxy.transactions->Find(*command.transaction_id).ok()) {
+    co_return rpc::WithReason(
+        FailedPrecondition(
+            "this proxy does not know the transaction, and cannot tell whether another one has committed it"),
+        v1::ErrorDetail::OUTCOME_FORGOTTEN);
+  }
   const absl::Status status = co_await UntilDone([&](frames::Done done) {
     command.shared.proxy.transactions->Commit(command.call(), *command.transaction_id, token, std::move(done));
   });

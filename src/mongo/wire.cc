@@ -18,6 +18,7 @@ constexpr int32_t kOpQuery = 2004;
 constexpr int32_t kOpMsg = 2013;
 constexpr uint32_t kChecksumPresent = 1;
 constexpr uint32_t kMoreToCome = 2;
+constexpr uint32_t kExhaustAllowed = 1U << 16;
 constexpr uint32_t kUnknownRequiredFlags = 0xfffc;
 constexpr size_t kMostSequences = 8;
 
@@ -64,6 +65,7 @@ absl::Status ReadMsg(std::string_view message, Request* request) {
   const auto flags = LoadLittle<uint32_t>(message, kHeaderBytes);
   if ((flags & kUnknownRequiredFlags) != 0) return InvalidArgument("the message has unknown flags: ", flags);
   request->wants_answer = (flags & kMoreToCome) == 0;
+  request->allows_more_answers = (flags & kExhaustAllowed) != 0;
   if ((flags & kChecksumPresent) != 0) {
     const auto checksum = LoadLittle<uint32_t>(message, message.size() - 4);
     message.remove_suffix(4);
@@ -143,7 +145,8 @@ absl::StatusOr<Request> ParseRequest(std::string_view message) {
   return request;
 }
 
-std::string MakeAnswer(const Request& request, int32_t id, std::string_view document, std::string_view first_field) {
+std::string MakeAnswer(const Request& request, int32_t id, std::string_view document, std::string_view first_field,
+                       bool more_to_come) {
   const size_t size = kHeaderBytes + (request.is_query ? 20 : 5) + first_field.size() + document.size();
   std::string message;
   message.reserve(size);
@@ -154,7 +157,8 @@ std::string MakeAnswer(const Request& request, int32_t id, std::string_view docu
     // Flags, no cursor (two words), the position of the first document, the number of documents.
     for (const int32_t word : {8, 0, 0, 0, 1}) AppendLittle(word, &message);
   } else {
-    message.append(5, '\0');  // no flags, and a section of kind 0
+    AppendLittle(more_to_come ? kMoreToCome : 0U, &message);
+    message.push_back('\0');  // a section of kind 0
   }
   AppendLittle(static_cast<int32_t>(first_field.size() + document.size()), &message);
   message.append(first_field).append(document.substr(sizeof(int32_t)));

@@ -25,6 +25,7 @@ struct Request {
   int32_t id = 0;
   bool is_query = false;  // it came as OP_QUERY
   bool wants_answer = true;
+  bool allows_more_answers = false;
   // Not OK: the message is whole, but its content is wrong. The client gets this error, and the command is empty.
   absl::Status problem;
   std::string_view command;  // valid BSON, like all documents here
@@ -39,7 +40,7 @@ absl::StatusOr<size_t> MessageSize(std::string_view header);
 absl::StatusOr<Request> ParseRequest(std::string_view message);
 
 // The message that answers the request with this document. `first_field` is an element that goes before its own.
-std::string MakeAnswer(const Request& request, int32_t id, std::string_view document,
-                       std::string_view first_field = {});
+std::string MakeAnswer(const Request& request, int32_t id, std::string_view document, std::string_view first_field = {},
+                       bool more_to_come = false);
 
 }  // namespace terrane::mongo

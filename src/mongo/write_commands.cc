@@ -40,7 +40,8 @@ Task WriteStatements(Command& command, std::string_view field,
   writes.statements.reserve(given.size());
   for (const std::string_view one : given) TERRANE_CO_RETURN_IF_ERROR(read(one, variables, &writes));
   WriteTally tally(command.collection, command.arguments.Flag("ordered", true) || command.transaction != nullptr);
-  command.arguments.Ignore({"bypassDocumentValidation", "bypassEmptyTsReplacement"});
+  command.arguments.Ignore({"bypassEmptyTsReplacement"});
+  command.ReadBypass();
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   TERRANE_CO_RETURN_IF_ERROR(co_await RunWrites(command, writes, &tally));
   if (command.transaction != nullptr && tally.stopped()) command.transaction->Fail(tally.first_error());
@@ -53,7 +54,7 @@ absl::Status ReadFindAndModify(Command& command, v1::FindAndModifyRequest* reque
   command.ReadCollection();
   Variables variables(command.variables, &arguments);
   request->set_collection(command.collection);
-  const document::Collation collation = ReadCollation(arguments);
+  const AskedCollation collation = ReadCollation(arguments);
   request->set_filter(collation.InFilter(variables.InFilter(arguments.Document("query"))));
   request->set_projection(variables.InProjection(arguments.Document("fields")));
   request->set_sort(ReadSort(arguments));
@@ -72,8 +73,7 @@ absl::Status ReadFindAndModify(Command& command, v1::FindAndModifyRequest* reque
     *(change.replaces ? request->mutable_replacement() : request->mutable_update()) = std::move(change.bson);
   }
   *request->mutable_search() = ReadSearchOptions(arguments);
-  arguments.Ignore({"bypassDocumentValidation"});
-  RefuseComparisons(collation, arguments, {"update", "arrayFilters", "fields"});
+  command.ReadBypass();
   return arguments.Finish();
 }
 
@@ -105,6 +105,7 @@ Task FindAndModify(Command& command) {
     status = co_await Open(command, if_missing, &collection);
     if (!status.ok()) break;
     if (!request.upsert()) TERRANE_CO_RETURN_IF_ERROR(CheckRepeatable(command, *collection, request.filter()));
+    FitNaturalOrder(command, request.mutable_sort());
     status = co_await command.Call(&proxy::DocumentHandlers::FindAndModify, request, &response);
   } while (HasGone(command, *collection, status));
   if (IsMissingCollection(status) && !request.upsert()) status = CheckChange(request.filter(), request.update());

@@ -56,7 +56,6 @@ absl::Status AddUpdate(Arguments& statement, const UpdateFields& fields, Variabl
     if (multi) return Error(Code::kFailedToParse, "an update with multi: true cannot have a sort");
     writes->sorts[writes->statements.size() - 1] = ReadSort(statement);
   }
-  RefuseComparisons(ReadCollation(statement), statement, {fields.change, "arrayFilters"});
   TERRANE_RETURN_IF_ERROR(statement.Finish());
   if (change.replaces) {
     if (multi) return Error(Code::kFailedToParse, "multi update is not supported for replacement-style update");

@@ -6,6 +6,7 @@
 #include "document/reference.h"
 #include "document/update/update_request.h"
 #include "mongo/admin.h"
+#include "mongo/find_options.h"
 #include "mongo/id_index.h"
 #include "rpc/part_status.h"
 
@@ -65,6 +66,7 @@ class Writer {
   // Runs one or more statements.
   Task Step() {
     const Statement& first = statements_[next_];
+
     if (absl::Status wrong = CheckId(first); !wrong.ok()) return Ended(EndOne(wrong));
     if (ChangesMany(first)) return first.has_update() ? UpdateMany(first.update()) : DeleteMany(first.remove());
     if (writes_.sorts.contains(next_)) return UpdateFirst(first);
@@ -120,7 +122,12 @@ class Writer {
     if (status.ok()) tally_.CountUpdate(next_, response.matched(), response.modified(), response.upserted_id());
     return EndOne(status);
   }
-  // The same for a statement that has failed in a call with others.
+  // A view refuses each statement, not the command.
+  absl::Status EndRefusedPart(const absl::Status& error) {
+    return CodeOf(error) == Code::kCommandNotSupportedOnView ? EndOne(error) : error;
+  }
+
+  // As EndOne(), for a statement that has failed in a call with others.
   absl::Status FailInPart(int place, const absl::Status& error) {
     if ((command_.transaction_number || command_.cancelled()) && IsRetryable(CodeOf(error))) return error;
     const size_t index = next_ + static_cast<size_t>(place);
@@ -133,7 +140,8 @@ class Writer {
     request.set_without_ids(true);
     for (const Statement& statement : part) request.add_documents(statement.insert());
     v1::InsertResponse response;
-    TERRANE_CO_RETURN_IF_ERROR(co_await command_.Call(&Handlers::Insert, request, &response));
+    const absl::Status status = co_await command_.Call(&Handlers::Insert, request, &response);
+    if (!status.ok()) co_return EndRefusedPart(status);
     tally_.CountInserts(response.inserted());
     for (const v1::WriteError& error : response.errors())
       TERRANE_CO_RETURN_IF_ERROR(FailInPart(error.index(), rpc::StatusOfPart(error)));
@@ -146,7 +154,8 @@ class Writer {
     request.set_unordered(!tally_.ordered());
     for (const Statement& statement : part) *request.add_operations() = statement;
     v1::BulkWriteResponse response;
-    TERRANE_CO_RETURN_IF_ERROR(co_await command_.Call(&Handlers::BulkWrite, request, &response));
+    const absl::Status status = co_await command_.Call(&Handlers::BulkWrite, request, &response);
+    if (!status.ok()) co_return EndRefusedPart(status);
     for (const v1::BulkResult& result : response.results()) {
       const size_t index = next_ + static_cast<size_t>(result.index());
       if (result.code() != 0) {
@@ -187,6 +196,7 @@ class Writer {
     auto request = NewRequest<v1::FindAndModifyRequest>();
     request.set_filter(FilterOf(statement));
     request.set_sort(writes_.sorts.at(next_));
+    FitNaturalOrder(command_, request.mutable_sort());
     request.set_projection(Object("_id", 1).Finish());
     request.set_upsert(MayInsert(statement));
     statement.has_update() ? request.set_update(statement.update().update())
@@ -278,7 +288,7 @@ Task RunWrites(Command& command, const Writes& writes, WriteTally* tally) {
 }
 
 absl::Status CheckRepeatable(const Command& command, const proxy::OpenCollection& collection, std::string_view filter) {
-  if (!command.transaction_number || collection.unsharded) return absl::OkStatus();
+  if (!command.transaction_number || collection.unsharded || collection.without_key != nullptr) return absl::OkStatus();
   const auto parsed = document::Filter::Parse(filter.empty() ? kEmptyDocument : filter, /*now_ms=*/1);
   if (!parsed.ok()) return absl::OkStatus();  // the statement reports it
   const document::Targets targets = collection.pattern.FilterTargets(*parsed);

@@ -17,7 +17,7 @@ Task RunWrites(Command& command, const Writes& writes, WriteTally* tally);
 absl::Status CheckRetryable(const Command& command, const Writes& writes);
 
 // ShardKeyNotFound: the driver may repeat this change of one document, and the proxy could then choose a second document
-// in another chunk.
+// in another chunk. That ends with the upgrade to kOptionsLevel.
 absl::Status CheckRepeatable(const Command& command, const proxy::OpenCollection& collection, std::string_view filter);
 
 // Finds the mistakes in a change of a collection that does not exist. Each argument is BSON, or empty.

@@ -8,6 +8,7 @@
 #include "proxy/pipeline/distinct_pipeline.h"
 #include "proxy/read/find_plan.h"
 #include "proxy/read/read_statements.h"
+#include "proxy/read/view_reads.h"
 #include "proxy/route/replaced.h"
 #include "proxy/write/bulk_statement.h"
 #include "proxy/write/find_and_modify_statement.h"
@@ -151,7 +152,7 @@ void DocumentHandlers::Open(const Call& call, std::string_view collection, Done 
           if (absl::Status other = in->transaction->NoteOpened(collection, opened); !other.ok()) return done(other);
         }
         if (!opened.ok()) return done(opened.status());
-        statement.collection = *std::move(opened);
+        statement.SetCollection(*std::move(opened));
         RunWhereverItIs(std::move(statement), collection, std::move(done), std::move(fn));
       });
 }
@@ -205,6 +206,7 @@ void DocumentHandlers::Distinct(const Call& call, const v1::DistinctRequest* req
 
 void DocumentHandlers::Insert(const Call& call, const v1::InsertRequest* request, v1::InsertResponse* response,
                               Done done) const {
+  if (request->allow_missing_key()) call.waivers().shard_key = true;
   Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
     RunInsert(std::move(statement), *request, response, std::move(done));
   });
@@ -213,6 +215,7 @@ void DocumentHandlers::Insert(const Call& call, const v1::InsertRequest* request
 void DocumentHandlers::FindOne(const Call& call, const v1::FindOneRequest* request, v1::FindOneResponse* response,
                                Done done) const {
   Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
+    if (statement.collection->is_view()) return FindOneInView(statement, *request, response, std::move(done));
     RunFindOne(std::move(statement), *request, response, std::move(done));
   });
 }
@@ -300,6 +303,7 @@ void DocumentHandlers::BulkWrite(const Call& call, const v1::BulkWriteRequest* r
 void DocumentHandlers::Count(const Call& call, const v1::CountRequest* request, v1::CountResponse* response,
                              Done done) const {
   Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
+    if (statement.collection->is_view()) return CountInView(statement, *request, response, std::move(done));
     RunCount(std::move(statement), *request, response, std::move(done));
   });
 }

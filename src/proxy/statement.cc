@@ -15,7 +15,7 @@ void Reopen(StatementContext context, std::string_view name,
   const MonotonicTime deadline = context.NextDeadline();
   catalog.Open(name, deadline, [context = std::move(context), then = std::move(then)](auto opened) mutable {
     if (!opened.ok()) return then(opened.status());
-    context.collection = *std::move(opened);
+    context.SetCollection(*std::move(opened));
     then(std::move(context));
   });
 }

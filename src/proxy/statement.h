@@ -10,6 +10,7 @@
 #include "common/budget.h"
 #include "common/clock.h"
 #include "common/executor.h"
+#include "common/feature_level.h"
 #include "proxy/route/catalog.h"
 #include "proxy/route/name_changes.h"
 #include "proxy/route/routed_call.h"
@@ -79,6 +80,16 @@ struct StatementContext {
   bool patient = false;                            // there is a deadline only for each request to a shard
   std::shared_ptr<PlanCollector> plans = nullptr;  // set: the statement is explained
 
+  void SetCollection(std::shared_ptr<const OpenCollection> opened) {
+    if (caller != nullptr && caller->waivers().shard_key && opened->without_key != nullptr)
+      opened = opened->without_key;
+    collection = std::move(opened);
+  }
+  // Older shards sort by bytes, whatever the filter says.
+  bool ShardsCanSort(std::string_view filter) const {
+    return document::Collation::OfFilter(filter).is_simple() ||
+           environment->calls->table->Get()->feature_level() >= kOptionsLevel;
+  }
   // A driver's write searches as long as the shards answer, unless it has maxTimeMS.
   void SetPatience(const v1::SearchOptions& search) {
     patient = search.of_driver() && caller != nullptr && !caller->deadline();

@@ -54,6 +54,12 @@ struct SortedRead {
 // The source of such a read may end with this error before its first document.
 absl::Status NoOrder();
 
+// The results of a pipeline over another collection or view.
+struct View {
+  std::string source;
+  Pipeline pipeline;
+};
+
 class FlowHost {
  public:
   virtual ~FlowHost() = default;
@@ -61,6 +67,10 @@ class FlowHost {
   // The results of `part` for each range of a collection, as Pipeline::SplitForShards describes it. `collection` is a
   // name without its database; empty: the pipeline's own. Another collection that does not exist is empty.
   virtual std::unique_ptr<Source> Read(const std::string& collection, const Pipeline& part) = 0;
+  // nullopt: it is no view. `reader` is the pipeline that wants to read it.
+  virtual absl::StatusOr<std::optional<View>> ViewOf(const std::string& /*collection*/, const Pipeline& /*reader*/) {
+    return std::nullopt;
+  }
   // Null: the flow must sort.
   virtual std::unique_ptr<Source> ReadSorted(const std::string& /*collection*/, const SortedRead& /*read*/) {
     return nullptr;

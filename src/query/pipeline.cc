@@ -199,6 +199,23 @@ absl::StatusOr<Pipeline> Pipeline::WithFirstMatch(std::string_view filter) const
   return Pipeline(std::move(steps), now_ms_);
 }
 
+absl::StatusOr<Pipeline> Pipeline::After(const Pipeline& first) const {
+  TERRANE_ASSIGN_OR_RETURN(const Pipeline collated, first.WithCollation(collation_));
+  std::vector<Step> steps = collated.steps();
+  steps.insert(steps.end(), steps_->begin(), steps_->end());
+  if (steps.size() > kMaxStages)
+    return InvalidArgument("with its views, the pipeline has more than ", kMaxStages, " stages");
+  if (collation_.is_simple()) TERRANE_RETURN_IF_ERROR(Rewrite(now_ms_, &steps));
+  return WithSteps(std::move(steps));
+}
+
+bool Pipeline::NamesCollation(std::string_view bson) {
+  for (const Field& stage : Fields(bson)) {
+    if (CollationIn(stage.value)) return true;
+  }
+  return false;
+}
+
 std::string Pipeline::filter() const {
   const bool has_filter = !steps_->empty() && steps_->front().IsPlainMatch();
   return has_filter ? std::string(steps_->front().operand.view().AsDocument()) : Builder().Finish();

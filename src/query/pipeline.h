@@ -63,6 +63,10 @@ class Pipeline {
   // The same pipeline over the documents that match the filter, which has no $expr. REQUIRES: it has no collation.
   absl::StatusOr<Pipeline> WithFirstMatch(std::string_view filter) const;
 
+  // The same pipeline over the results of another one, which has the same collation or none.
+  absl::StatusOr<Pipeline> After(const Pipeline& first) const;
+  // Whether validated stages have the element $collation, even a simple one.
+  static bool NamesCollation(std::string_view bson);
   // The same pipeline with a collation, unless it has one already.
   absl::StatusOr<Pipeline> WithCollation(document::Collation collation) const;
   document::Collation collation() const { return collation_; }

@@ -56,7 +56,10 @@ std::unique_ptr<Source> OpenOnShards(const Pipeline& pipeline, const std::string
   const Sort* const sort = matches.steps < steps.size() ? steps[matches.steps].As<Sort>() : nullptr;
   const bool wants_order = sort != nullptr || (state->host->HasHintedOrder(collection) &&
                                                !NeedsOf(pipeline.SplitForShards().shard).ignores_order);
-  if (!wants_order || !pipeline.collation().is_simple()) return OpenInKeyOrder(pipeline, collection, state);
+  // Shards sort by the collation of the filter.
+  matches.filter = pipeline.collation().InFilter(matches.filter);
+  if (!wants_order || document::Collation::OfFilter(matches.filter) != pipeline.collation())
+    return OpenInKeyOrder(pipeline, collection, state);
   SortedRead read{.filter = std::move(matches.filter),
                   .keeps_failures = matches.has_expressions,
                   .now_ms = pipeline.now_ms(),

@@ -145,7 +145,12 @@ std::unique_ptr<Source> OpenPipeline(const Pipeline& pipeline, const std::string
   if (state->host != nullptr) {
     const absl::StatusOr<Pipeline> collated = pipeline.WithCollation(state->run.collation());
     if (!collated.ok()) return std::make_unique<FailedSource>(collated.status());
-    return OpenOnShards(*collated, collection, state);
+    const absl::StatusOr<std::optional<View>> asked = state->host->ViewOf(collection, *collated);
+    if (!asked.ok()) return std::make_unique<FailedSource>(asked.status());
+    const std::optional<View>& view = *asked;
+    if (!view) return OpenOnShards(*collated, collection, state);
+    const absl::StatusOr<Pipeline> whole = collated->After(view->pipeline);
+    return whole.ok() ? OpenPipeline(*whole, view->source, state) : std::make_unique<FailedSource>(whole.status());
   }
   std::vector<std::string_view> documents;
   const auto found = state->collections->find(collection);

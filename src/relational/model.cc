@@ -132,6 +132,23 @@ std::optional<WantedIndex> IndexFor(const Shape& shape, std::optional<size_t> em
   return wanted;
 }
 
+// A second index, because queries without a collation cannot use it. It must not refuse what MySQL accepts, so accents count,
+// and no other text of the key may tell cases apart.
+std::optional<WantedIndex> CaselessIndexFor(const Shape& shape, std::optional<size_t> embedding,
+                                            const TableIndex& index) {
+  std::optional<WantedIndex> wanted = IndexFor(shape, embedding, index);
+  if (!wanted || !wanted->unique) return std::nullopt;
+  const Table& table = shape.root.table;
+  for (const size_t column : PositionsOf(table, index.columns)) {
+    if (table.columns[column].IgnoresCase()) {
+      wanted->ignores_case = true;
+    } else if (!table.columns[column].collation.empty() && !table.columns[column].collation.ends_with("_ci")) {
+      return std::nullopt;
+    }
+  }
+  return wanted->ignores_case ? wanted : std::nullopt;
+}
+
 // Empty: Terrane refuses the same duplicates.
 std::string_view WhyNotUnique(const Shape& shape, std::optional<size_t> embedding, const TableIndex& index) {
   const TableShape& rows = RowsOf(shape, embedding);
@@ -144,7 +161,7 @@ std::string_view WhyNotUnique(const Shape& shape, std::optional<size_t> embeddin
   if (!has_id && !(wanted && wanted->unique))
     return "is not enforced by Terrane, because documents lack its exact values";
   const auto ignores_case = [&](size_t column) { return rows.table.columns[column].IgnoresCase(); };
-  return std::ranges::any_of(columns, ignores_case)
+  return std::ranges::any_of(columns, ignores_case) && !CaselessIndexFor(shape, embedding, index)
              ? "is weaker in Terrane, which accepts values that differ only in case"
              : "";
 }
@@ -202,7 +219,8 @@ std::vector<WantedIndex> Model::CascadeIndexes(size_t collection) const {
     indexes.push_back({cascade.paths});
     // An index cannot be made unique later.
     for (const WantedIndex& later : TableIndexes(collection)) {
-      if (later.paths == cascade.paths && later.unique && later.existing.empty()) indexes.back() = later;
+      if (later.paths == cascade.paths && later.unique && later.existing.empty() && !later.ignores_case)
+        indexes.back() = later;
     }
   }
   return indexes;
@@ -215,6 +233,8 @@ std::vector<WantedIndex> Model::TableIndexes(size_t collection) const {
     const std::optional<size_t> embedding = i == 0 ? std::nullopt : std::optional(i - 1);
     for (const TableIndex& index : RowsOf(shape, embedding).table.indexes) {
       if (std::optional<WantedIndex> wanted = IndexFor(shape, embedding, index)) indexes.push_back(*std::move(wanted));
+      if (std::optional<WantedIndex> second = CaselessIndexFor(shape, embedding, index))
+        indexes.push_back(*std::move(second));
     }
   }
   return indexes;

@@ -31,6 +31,7 @@ struct WantedIndex {
   std::vector<std::string> paths;
   bool unique = false;
   std::vector<std::string> existing;  // the index has only documents with these fields, as SQL ignores NULL
+  bool ignores_case = false;
 };
 
 struct Model {

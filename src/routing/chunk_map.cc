@@ -93,6 +93,7 @@ std::shared_ptr<const ChunkMap> ChunkMap::With(const v1::WatchEvent& event) cons
   auto next = std::make_shared<ChunkMap>();
   if (!event.snapshot()) *next = *this;
   next->revision_ = Revision(event.revision());
+  next->feature_level_ = std::max(feature_level_, event.feature_level());
 
   std::map<CollectionId, std::vector<ChunkRoute>> updates;
   for (const v1::Chunk& chunk : event.chunks())
@@ -127,6 +128,7 @@ std::shared_ptr<const ChunkMap> ChunkMap::With(const v1::WatchEvent& event) cons
     collection->shard_key = message.shard_key();
     collection->unsharded = message.unsharded();
     collection->epoch = message.epoch();
+    if (message.has_options()) collection->options = std::make_shared<v1::CollectionOptions>(message.options());
     collection->replaces = CollectionId(message.replaces());
     collection->keeps_replaced = message.resharding().stage() == v1::Resharding::SWITCHED ||
                                  message.resharding().stage() == v1::Resharding::KEEPING_OLD;

@@ -24,6 +24,7 @@ struct CollectionRoutes {
   uint64_t epoch = 0;
   CollectionId replaces;        // the collection that gave way to this one, which has another shard key
   bool keeps_replaced = false;  // the shards still have that one, as it was at the switch
+  std::shared_ptr<const v1::CollectionOptions> options;  // null: none
   ChunkRoutes chunks;
 };
 
@@ -38,6 +39,8 @@ class ChunkMap {
   ChunkMap() = default;
 
   Revision revision() const { return revision_; }
+  // Of the cluster. 0: it is below kOptionsLevel, or not known yet.
+  uint32_t feature_level() const { return feature_level_; }
 
   // Null if there is no such collection. Valid as long as the map.
   const CollectionRoutes* FindCollection(std::string_view name) const;
@@ -70,6 +73,7 @@ class ChunkMap {
   void KeepFrozen(const ChunkMap& before);
 
   Revision revision_;
+  uint32_t feature_level_ = 0;
   std::map<CollectionId, std::shared_ptr<const CollectionRoutes>> collections_;
   std::map<CollectionId, std::shared_ptr<const CollectionRoutes>> frozen_;
   std::map<std::string, CollectionId, std::less<>> names_;

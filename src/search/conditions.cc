@@ -16,11 +16,16 @@ using document::Type;
 // So many fields of an $or get bounds that hold for all of it.
 constexpr size_t kMostCommonFields = 8;
 
-void AddConditions(const FilterNode& node, const std::string& prefix, Conjunction* out);
+struct Within {
+  std::string prefix;  // of the paths
+  document::Collation collation;
+};
 
-Conjunction ConjunctionOf(const FilterNode& node, const std::string& prefix) {
+void AddConditions(const FilterNode& node, const Within& within, Conjunction* out);
+
+Conjunction ConjunctionOf(const FilterNode& node, const Within& within) {
   Conjunction all;
-  AddConditions(node, prefix, &all);
+  AddConditions(node, within, &all);
   return all;
 }
 
@@ -77,9 +82,9 @@ std::optional<Bounds> Outside(const std::optional<Bounds>& bounds, bool exact) {
   return BoundsOf(Complement(bounds->values), exact);
 }
 
-void AddNegations(const FilterNode& node, const std::string& prefix, Conjunction* out) {
+void AddNegations(const FilterNode& node, const Within& within, Conjunction* out) {
   for (const auto& child : node.children) {
-    const Conjunction negated = ConjunctionOf(*child, prefix);
+    const Conjunction negated = ConjunctionOf(*child, within);
     const Condition field = negated.empty() ? Condition() : OfField(negated, negated[0].path);
     Condition& added = out->emplace_back();
     added = {.path = field.path, .single = Outside(field.single, true), .elements = Outside(field.elements, false)};
@@ -98,10 +103,10 @@ void BindToElement(const FilterNode& match, Conjunction* parts) {
   }
 }
 
-void AddElementMatch(const FilterNode& node, const std::string& prefix, Conjunction* out) {
-  Condition array{.path = prefix + node.path, .single = BoundsOf({ValuesOfType(Type::kArray)})};
+void AddElementMatch(const FilterNode& node, const Within& within, Conjunction* out) {
+  Condition array{.path = within.prefix + node.path, .single = BoundsOf({ValuesOfType(Type::kArray)})};
   const bool by_value = node.kind == FilterNode::Kind::kElementMatches;
-  Conjunction parts = ConjunctionOf(*node.children[0], by_value ? prefix : array.path + ".");
+  Conjunction parts = ConjunctionOf(*node.children[0], by_value ? within : Within{array.path + ".", within.collation});
   if (by_value) {
     array.elements = SingleBounds(PointersTo(parts), array.path);
     array.elements->present = true;
@@ -123,35 +128,40 @@ void AddExpression(document::ValueView spec, document::Collation collation, Conj
   AddAlternatives(std::move(alternatives), out);
 }
 
-void AddConditions(const FilterNode& node, const std::string& prefix, Conjunction* out) {
+void AddConditions(const FilterNode& node, const Within& within, Conjunction* out) {
   using enum FilterNode::Kind;
   switch (node.kind) {
     case kAnd:
-      for (const auto& child : node.children) AddConditions(*child, prefix, out);
+      for (const auto& child : node.children) AddConditions(*child, within, out);
       return;
     case kOr: {
       std::vector<Conjunction> alternatives;
       alternatives.reserve(node.children.size());
-      for (const auto& child : node.children) alternatives.push_back(ConjunctionOf(*child, prefix));
+      for (const auto& child : node.children) alternatives.push_back(ConjunctionOf(*child, within));
       return AddAlternatives(std::move(alternatives), out);
     }
     case kNor:
-      return AddNegations(node, prefix, out);
+      return AddNegations(node, within, out);
     case kElementMatches:
     case kDocumentMatches:
-      return AddElementMatch(node, prefix, out);
+      return AddElementMatch(node, within, out);
     case kExpression:
       out->emplace_back();  // the expression itself
       return AddExpression(node.values[0], node.collation, out);
     default:
-      out->emplace_back(ConditionOfOperator(node)).path = prefix + node.path;
+      out->emplace_back(ConditionOfOperator(node, within.collation)).path = within.prefix + node.path;
+      out->back().source = &node;
   }
 }
 
 }  // namespace
 
 Conjunction ConditionsOf(const document::Filter& filter) {
-  return ConjunctionOf(filter.root(), "");
+  return ConditionsOf(filter.root(), document::CollationOf(filter));
+}
+
+Conjunction ConditionsOf(const FilterNode& node, document::Collation collation) {
+  return ConjunctionOf(node, {"", collation});
 }
 
 Conditions PointersTo(const Conjunction& conjunction) {

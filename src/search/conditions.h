@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "document/collation.h"
 #include "document/filter.h"
 #include "search/intervals.h"
 
@@ -32,11 +33,14 @@ struct Condition {
   std::vector<Conjunction> alternatives;  // of an $or over several fields
   // The $elemMatch that this is a part of. One element meets all its parts.
   const document::FilterNode* element = nullptr;
-  bool implied = false;  // by the other conditions
+  bool implied = false;                          // by the other conditions
+  const document::FilterNode* source = nullptr;  // if it is a single operator
 };
 using Conditions = std::vector<const Condition*>;
 
+// With a collation, the bounds have sort keys in the place of texts.
 Conjunction ConditionsOf(const document::Filter& filter);
+Conjunction ConditionsOf(const document::FilterNode& node, document::Collation collation);
 Conditions PointersTo(const Conjunction& conjunction);
 
 // All conditions on a field without arrays. `exact` holds if they are exact, and there is no other one.

@@ -70,7 +70,7 @@ class DocumentScan final : public EntryReader {
     }
     ++context_.scanned;
     row_.document = cursor_->document();
-    if (stream_.sorted_parts > 0) fields_ = order_.KeyOf(row_.document);
+    if (stream_.sorted_parts > 0) fields_ = SortedFields();
     row_.place = {fields_, cursor_->shard_key(), cursor_->id()};
     if (after_ != nullptr && Compare(row_.place, after_->view(), context_.plans.order.descending_keys) <= 0)
       return Step::kBusy;
@@ -90,6 +90,12 @@ class DocumentScan final : public EntryReader {
 
  private:
   static constexpr int kStepsOfSeek = 8;
+
+  std::string SortedFields() const {
+    if (scan_.parts[0].path != document::kInsertionField) return order_.KeyOf(row_.document);
+    std::string key = StrCat(cursor_->shard_key(), stream_.sorted_parts > 1 ? cursor_->id() : "");
+    return stream_.backward ? Inverted(key) : key;
+  }
 
   void Begin() {
     order_ = FirstParts(context_.plans.order.fields, stream_.sorted_parts);

@@ -125,7 +125,7 @@ class DistinctScan final : public Operator {
     if (!plan_.exact || is_doubtful) {
       const absl::StatusOr<std::string_view> document = DocumentOf(input_->row());
       if (!document.ok()) return context_.Fail(document.status());
-      if (!context_.Matches(*document)) return Step::kBusy;
+      if (!context_.Matches(*document)) return context_.status.ok() ? Step::kBusy : Step::kFailed;
       const auto field = document::FindField(*document, scan_.parts[part_].path);
       has_value = !is_doubtful || (field && !field->IsContainer());
       if (!has_value && !scan_.HasArrays(part_)) return Step::kBusy;

@@ -7,6 +7,7 @@
 #include "common/strings.h"
 #include "document/extended_json.h"
 #include "document/key_encoding.h"
+#include "document/utf8.h"
 
 namespace terrane::search {
 namespace {
@@ -48,7 +49,8 @@ std::string EndOfPrefix(std::string_view prefix) {
 std::pair<std::string, bool> BoundText(const std::string& bound) {
   const auto decoded = [](std::string_view bytes, const auto& fits) -> std::string {
     const absl::StatusOr<Value> value = document::DecodeKey(&bytes);
-    return value.ok() && fits(document::EncodeKey(*value)) ? document::ToRelaxedJson(value->view()) : "";
+    std::string text = value.ok() && fits(document::EncodeKey(*value)) ? document::ToRelaxedJson(value->view()) : "";
+    return document::IsUtf8(text) ? text : absl::CHexEscape(text);  // a sort key
   };
   if (bound == AllValues()[0].max) return {"MaxKey", true};
   if (bound == ValuesOfType(Type::kDouble).max) return {"inf.0", true};

@@ -34,8 +34,8 @@ class MatchFilter final : public Operator {
         if (!document.ok()) return context_.Fail(document.status());
         row_.document = *document;
       }
-      if (!context_.Matches(row_.document)) return Step::kPassed;
-      if (order_ && order_->KeyOf(row_.document) != row_.place.fields) return Step::kPassed;
+      if (!context_.Matches(row_.document)) return context_.status.ok() ? Step::kPassed : Step::kFailed;
+      if (order_ && context_.plans.collation.KeyOf(*order_, row_.document) != row_.place.fields) return Step::kPassed;
     }
     if (serves_values_) context_.served_value = FirstParts(row_.place.fields, context_.plans.order.fields.parts(), 1);
     returned_ += row_.count;

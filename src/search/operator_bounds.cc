@@ -30,12 +30,13 @@ Condition Tested(const FilterNode& node, Intervals values) {
 }
 
 // A regular expression also matches a stored one that equals it.
-Intervals RegexValues(ValueView regex) {
-  const std::string prefix = ValuesOfType(Type::kString).min + document::LiteralPrefix(regex);
+Intervals RegexValues(const FilterNode& regex, document::Collation collation) {
+  std::string prefix = ValuesOfType(Type::kString).min;
+  if (collation.is_simple() && regex.backtracking == nullptr) prefix += document::LiteralPrefix(regex.values[0]);
   return {{prefix, document::PrefixEnd(prefix).value_or("")}, ValuesOfType(Type::kRegex)};
 }
 
-Condition OfList(const FilterNode& node) {
+Condition OfList(const FilterNode& node, document::Collation collation) {
   std::vector<Interval> values, first_elements;
   bool exact = node.children.empty(), exact_in_arrays = true;
   for (const Value& value : node.values) {
@@ -47,7 +48,7 @@ Condition OfList(const FilterNode& node) {
     const auto first = document::Fields(value.view().AsDocument()).begin();
     first_elements.push_back(PointOf(first == std::default_sentinel ? ValueView(Type::kUndefined, "") : first->value));
   }
-  for (const auto& regex : node.children) std::ranges::move(RegexValues(regex->values[0]), std::back_inserter(values));
+  for (const auto& regex : node.children) std::ranges::move(RegexValues(*regex, collation), std::back_inserter(values));
   first_elements.insert(first_elements.end(), values.begin(), values.end());
   return {.single = BoundsOf(Union(std::move(values)), exact),
           .elements = BoundsOf(Union(std::move(first_elements)), exact && exact_in_arrays)};
@@ -104,13 +105,12 @@ Bounds BoundsOf(Intervals values, bool exact) {
   return {.values = std::move(values), .exact = exact, .present = present};
 }
 
-Condition ConditionOfOperator(const FilterNode& node) {
+Condition ConditionOfOperator(const FilterNode& node, document::Collation collation) {
   using enum FilterNode::Kind;
-  if (!node.collation.is_simple()) return {};  // keys have texts in the order of their bytes
   switch (node.kind) {
     case kEqual:
     case kIn:
-      return OfList(node);
+      return OfList(node, collation);
     case kGreater:
       return OfRange(Op::kGreater, node.values[0]);
     case kGreaterOrEqual:
@@ -124,7 +124,9 @@ Condition ConditionOfOperator(const FilterNode& node) {
     case kType:
       return OfTypes(node);
     case kRegex:
-      return Tested(node, RegexValues(node.values[0]));
+      // A test of an entry could not report that the pattern has given up.
+      if (node.backtracking != nullptr) return Always(BoundsOf(RegexValues(node, collation)));
+      return Tested(node, RegexValues(node, collation));
     case kMod:
       return Tested(node, {ValuesOfType(Type::kDouble)});
     case kBits:
@@ -150,8 +152,10 @@ Condition ConditionOfComparison(const document::Field& comparison, document::Col
   if (swapped) std::swap(operands[0], operands[1]);
   if (!is_path(operands[0])) return {};
   const absl::StatusOr<document::Expression> other = document::Expression::Parse(operands[1]);
-  const std::optional<ValueView> value = other.ok() && other->is_constant() ? other->constant() : std::nullopt;
-  if (!value || collation.Affects(*value)) return {};
+  std::optional<ValueView> value = other.ok() && other->is_constant() ? other->constant() : std::nullopt;
+  if (!value) return {};
+  const Value folded = collation.Fold(*value);
+  value = folded.view();
   Condition condition;
   if (comparison.name == "$eq") {
     condition = OfEqualValues({*value});

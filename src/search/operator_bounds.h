@@ -9,7 +9,7 @@ namespace terrane::search {
 Bounds BoundsOf(Intervals values, bool exact = false);
 
 // For a node without children, or $in. The path is not set.
-Condition ConditionOfOperator(const document::FilterNode& node);
+Condition ConditionOfOperator(const document::FilterNode& node, document::Collation collation);
 
 // For an expression such as {$gt: ["$a", 5]}. Unlike a filter, it compares values of different types, and whole arrays.
 Condition ConditionOfComparison(const document::Field& comparison, document::Collation collation);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/status.h"
+#include "document/backtracking_pattern.h"
 #include "document/key_encoding.h"
 
 namespace terrane::search {
@@ -14,11 +15,15 @@ absl::StatusOr<std::string_view> Fetcher::Fetch(const PlaceView& place) {
   return document_;
 }
 
-bool Context::Matches(std::string_view document) const {
+bool Context::Matches(std::string_view document) {
   const Query& query = plans.query;
   if (document.empty()) return false;
-  if (plans.listed) return plans.listed->Matches(document);
-  return query.keeps_failures ? query.filter.Check(document).value_or(true) : query.filter.Matches(document);
+  const document::PatternWatch watch;
+  const absl::StatusOr<bool> matches =
+      plans.listed ? plans.listed->Matches(document) : query.filter.Selects(document, query.keeps_failures);
+  if (matches.ok() && watch.status().ok()) return *matches;
+  status = matches.ok() ? watch.status() : matches.status();
+  return false;
 }
 
 std::string_view FirstParts(std::string_view key, std::span<const document::SortOrder::Part> parts, size_t count) {

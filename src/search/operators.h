@@ -33,7 +33,8 @@ struct Context {
     return Step::kFailed;
   }
   Step EndWith(const absl::Status& end) { return end.ok() ? Step::kEnd : Fail(end); }
-  bool Matches(std::string_view document) const;
+  // False also after an error, which `status` then has.
+  bool Matches(std::string_view document);
   bool sorted() const { return !plans.order.fields.parts().empty(); }
   // Where a search in key order continues. Null: at the beginning.
   const Place* after_key() const { return source.after && !sorted() ? &*source.after : nullptr; }

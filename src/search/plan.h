@@ -18,6 +18,8 @@ namespace terrane::search {
 struct Scan {
   const Index* index = nullptr;  // null: the documents
   std::vector<document::SortOrder::Part> parts;
+  uint32_t array_fields = 0;      // as in IndexKey::Entries, for these parts
+  uint32_t unordered = 0;         // bit i: part i is hashed, shortened, or has texts in another order than the query
   std::vector<Bounds> bounds;     // for each part
   std::vector<Intervals> stored;  // the same as the keys have them: inverted or hashed
   bool exact = false;             // all that lies in the bounds matches
@@ -31,7 +33,8 @@ struct Scan {
   Intervals ids;
   std::optional<std::vector<std::pair<std::string, std::string>>> named;  // shard key and id of each, in order
 
-  bool HasArrays(size_t part) const { return index != nullptr && (index->array_fields >> part & 1U) != 0; }
+  bool HasArrays(size_t part) const { return (array_fields >> part & 1U) != 0; }
+  bool HasOrder(size_t part) const { return (unordered >> part & 1U) == 0; }
 };
 using SharedScan = std::shared_ptr<const Scan>;
 
@@ -67,6 +70,7 @@ struct Plans {
   Query query;
   Schema schema;
   TotalOrder order;
+  document::Collation collation;   // of the filter; also for the order
   SharedScan documents;            // every plan keeps to its keys and ids
   std::vector<Plan> candidates;    // at least one
   std::optional<ListedOr> listed;  // decides the filter faster

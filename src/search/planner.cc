@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "document/filter/filter_node.h"
 #include "search/plan.h"
 #include "search/scans.h"
 
@@ -40,8 +41,10 @@ class Planner {
 
   void Run() {
     const Conditions conditions = PointersTo(filter_);
-    plans_.documents = ScanOfDocuments(schema_.shard_key, conditions);
+    plans_.documents = ScanOfDocuments(schema_.shard_key, conditions, plans_.collation);
     std::vector<SharedScan> scans = ScansOf(conditions, plans_.documents);
+    if (scans.empty())
+      scans.push_back(plans_.documents);  // the forced index is a wildcard, and has no path of the filter
     plans_.order = query_.order ? *query_.order : OrderOfTies(scans);
     std::ranges::stable_sort(scans, std::greater(), [](const SharedScan& scan) { return Promise(*scan); });
     for (const SharedScan& scan : scans) AddDistinct(scan);
@@ -58,8 +61,9 @@ class Planner {
 
   bool MayServe(const Index& index, const Conditions& conditions) const {
     const std::string& first = index.key->parts()[0].path;
-    return schema_.forced || index.key->sparse() || index.key->filter() || Names(conditions, first) ||
-           first == query_.distinct || (sorted() && first == query_.sort.parts()[0].path);
+    return schema_.forced || index.key->kind() == document::IndexKey::Kind::kWildcard || index.key->sparse() ||
+           index.key->filter() || Names(conditions, first) || first == query_.distinct ||
+           (sorted() && first == query_.sort.parts()[0].path);
   }
 
   std::vector<SharedScan> ScansOf(const Conditions& conditions, SharedScan documents) const {
@@ -67,7 +71,7 @@ class Planner {
     if (!schema_.forced) scans.push_back(std::move(documents));
     for (const Index& index : schema_.indexes) {
       if (MayServe(index, conditions))
-        std::ranges::move(ScansOfIndex(index, conditions, schema_.forced), std::back_inserter(scans));
+        std::ranges::move(ScansOfIndex(index, conditions, plans_.collation, schema_.forced), std::back_inserter(scans));
     }
     return scans;
   }
@@ -82,7 +86,8 @@ class Planner {
       if (!streams || streams->sorted_parts < query_.sort.parts().size()) continue;
       const size_t fixed = streams->fixed_parts;
       if (scan->index == nullptr && fixed > 0) continue;
-      std::vector parts(scan->parts.begin() + static_cast<ptrdiff_t>(fixed), scan->parts.end());
+      std::vector<document::SortOrder::Part> parts;
+      for (size_t i = fixed; i < scan->parts.size() && scan->HasOrder(i); ++i) parts.push_back(scan->parts[i]);
       for (document::SortOrder::Part& part : parts) part.descending = part.descending != streams->backward;
       const auto rank =
           std::tuple(fixed, streams->scan->bounds[fixed].narrows(), scan->index == nullptr, -std::ssize(parts));
@@ -141,12 +146,14 @@ class Planner {
     const auto part = static_cast<size_t>(
         std::ranges::find(scan->parts, query_.distinct, &document::SortOrder::Part::path) - scan->parts.begin());
     if (part == scan->parts.size() || (scan->index == nullptr && (scan->hashed || query_.distinct == "_id"))) return;
+    if (!scan->HasOrder(part) || !plans_.collation.is_simple() || document::HasNumber(query_.distinct)) return;
     if (scan->HasArrays(part) && (query_.needs != Query::Needs::kDistinctElements || !MeetsAllElements(*scan, part)))
       return;
     plans_.candidates.push_back(GatherPlan({{scan}}, Plan::Kind::kDistinct));
   }
 
   void AddUnions(const Conditions& conditions) {
+    if (schema_.indexes.empty() && schema_.shard_key.by_insertion()) return;
     size_t unions = 0;
     for (const Condition* any : conditions) {
       Branches branches;
@@ -167,7 +174,7 @@ class Planner {
       const Conditions own = PointersTo(alternative);
       Conditions all = own;
       all.insert(all.end(), beside.begin(), beside.end());
-      std::vector<SharedScan> scans = ScansOf(all, ScanOfDocuments(schema_.shard_key, all));
+      std::vector<SharedScan> scans = ScansOf(all, ScanOfDocuments(schema_.shard_key, all, plans_.collation));
       std::erase_if(scans, [&](const SharedScan& scan) {
         return !scan->helps ||
                std::ranges::none_of(scan->parts, [&](const auto& part) { return Names(own, part.path); });
@@ -224,7 +231,11 @@ bool Plans::HasOrder() const {
 }
 
 std::shared_ptr<const Plans> MakePlans(Query query, Schema schema) {
+  // Only the keys have this order. A sort of documents cannot give it.
+  if (!query.sort.parts().empty() && query.sort.parts()[0].path == document::kInsertionField)
+    schema = {schema.shard_key};
   auto plans = std::make_shared<Plans>(Plans{.query = std::move(query), .schema = std::move(schema)});
+  plans->collation = document::CollationOf(plans->query.filter);
   Planner(plans.get()).Run();
   plans->listed = ListedOr::Of(plans->query.filter);
   return plans;

@@ -1,9 +1,12 @@
 #include "search/scans.h"
 
 #include <algorithm>
+#include <set>
 
 #include "document/filter/filter_node.h"
 #include "document/key_encoding.h"
+#include "search/partial_index.h"
+#include "search/stored_bounds.h"
 
 namespace terrane::search {
 namespace {
@@ -30,26 +33,6 @@ bool AreOfOneElement(const Condition& a, const Condition& b) {
   return a.path.size() > inner && b.path.size() > inner &&
          FirstComponent(std::string_view(a.path).substr(inner)) !=
              FirstComponent(std::string_view(b.path).substr(inner));
-}
-
-// Whether each match has the field. A document that an index leaves out may have arrays that the index does not know of.
-bool NeedsField(const Conditions& conditions, const std::string& path) {
-  return std::ranges::any_of(conditions, [&](const Condition* one) {
-    const std::optional<Bounds>& bounds = one->elements || path.find('.') != path.npos ? one->elements : one->single;
-    return one->path == path && bounds && bounds->present;
-  });
-}
-
-bool Implies(const Condition& known, const Condition& other) {
-  return known.path == other.path && known.elements && other.elements && other.elements->exact &&
-         other.elements->tests.empty() && Includes(other.elements->values, known.elements->values);
-}
-
-bool HasAllMatches(const Conjunction& partial, const Conditions& conditions) {
-  return std::ranges::all_of(partial, [&](const Condition& needed) {
-    if (needed.elements && !needed.elements->narrows()) return NeedsField(conditions, needed.path);  // $exists
-    return std::ranges::any_of(conditions, [&](const Condition* known) { return Implies(*known, needed); });
-  });
 }
 
 // If a path has only one array, each element has one entry. That entry meets all conditions of an $elemMatch.
@@ -175,9 +158,75 @@ SharedScan WithAllElements(const Scan& scan, size_t part) {
   return wider;
 }
 
+uint32_t PartsWithText(const Scan& scan) {
+  uint32_t parts = 0;
+  for (size_t i = 0; i < scan.parts.size(); ++i)
+    parts |= scan.HasArrays(i) || HasTexts(scan.bounds[i].values) ? 1U << i : 0;
+  return parts;
+}
+
+bool HasField(const Scan& scan, size_t part, const Conditions& conditions) {
+  return scan.HasArrays(part) ? scan.bounds[part].present : NeedsField(conditions, scan.parts[part].path);
+}
+
+// `empty` lacks only what follows from the conditions.
+void AddScans(const Scan& empty, const Conditions& conditions, document::Collation asked, bool forced,
+              std::vector<SharedScan>* scans) {
+  const document::IndexKey& key = *empty.index->key;
+  const std::optional<document::Filter>& filter = key.filter();
+  const bool is_plain = key.kind() == document::IndexKey::Kind::kPlain && key.collation() == asked;
+  const Conjunction partial = filter && is_plain ? ConditionsOf(*filter) : Conjunction();
+  for (size_t choice = 0, choices = 1; choice < std::min(choices, kMostArrayChoices); ++choice) {
+    auto scan = std::make_shared<Scan>(empty);
+    scan->exact = IsExact(*scan, conditions, SetBounds(conditions, choice, scan.get(), &choices), partial);
+    scan->tight = IsTight(*scan);
+    if (key.collation() != asked) scan->unordered |= PartsWithText(*scan);
+    // $exists allows all values of the first field, but the scan can still jump to the bounds of the others.
+    const bool jumps = scan->bounds[0].present && std::ranges::any_of(scan->bounds, &Bounds::narrows);
+    scan->helps = scan->bounds[0].narrows() || jumps || filter || key.sparse();
+    bool has_entries = forced || !key.sparse();
+    for (size_t i = 0; i < scan->parts.size(); ++i) {
+      scan->stored.push_back(StoredValues(*scan, i));
+      has_entries = has_entries || HasField(*scan, i, conditions);
+    }
+    if (key.kind() == document::IndexKey::Kind::kWildcard) has_entries = scan->bounds[key.special_part() + 1].present;
+    if (has_entries) scans->push_back(std::move(scan));
+  }
+}
+
+// For each path, the index is like a sparse one with two parts in the place of the wildcard.
+void AddWildcardScans(const Index& index, const Conditions& conditions, document::Collation asked,
+                      std::vector<SharedScan>* scans) {
+  constexpr size_t kMostPaths = 8;
+  const document::IndexKey& key = *index.key;
+  const size_t part = key.special_part();
+  std::set<std::string_view> paths;
+  for (const Condition* one : conditions) {
+    if (!one->single || !one->single->present || document::HasNumber(one->path) || !key.wildcard().Covers(one->path))
+      continue;
+    if (paths.size() == kMostPaths || !paths.insert(one->path).second) continue;
+    Scan empty{.index = &index, .parts = key.parts(), .unordered = 3U << part};
+    empty.parts[part].path = one->path;
+    empty.parts.insert(empty.parts.begin() + static_cast<ptrdiff_t>(part), {"$_path"});
+    if ((index.array_fields & document::WildcardPaths::ArrayBits(one->path)) != 0) {
+      empty.array_fields = 2U << part;
+      if (empty.parts.size() <= document::kSecondArrayBit)
+        empty.array_fields |= empty.array_fields << document::kSecondArrayBit;
+    }
+    Conjunction stored = ForIndex(conditions, asked, key, one->path);
+    stored.push_back(
+        {.path = "$_path", .single = Bounds{{PointOf(document::Value::String(one->path))}}, .implied = true});
+    AddScans(empty, PointersTo(stored), asked, /*forced=*/false, scans);
+  }
+}
+
 }  // namespace
 
-SharedScan ScanOfDocuments(const document::ShardKeyPattern& shard_key, const Conditions& conditions) {
+SharedScan ScanOfDocuments(const document::ShardKeyPattern& shard_key, const Conditions& all,
+                           document::Collation asked) {
+  const Conjunction collated = asked.is_simple() ? Conjunction() : ForCollation(all, asked, {});
+  const Conditions pointers = PointersTo(collated);
+  const Conditions& conditions = asked.is_simple() ? all : pointers;
   auto scan = std::make_shared<Scan>();
   scan->hashed = shard_key.hashed();
   scan->key_parts = shard_key.paths().size();
@@ -189,6 +238,7 @@ SharedScan ScanOfDocuments(const document::ShardKeyPattern& shard_key, const Con
   scan->tight = IsTight(*scan);
   for (const Bounds& bounds : scan->bounds) scan->stored.push_back(bounds.values);
   scan->ids = scan->stored[id_part];
+  if (!asked.is_simple() && !shard_key.by_insertion()) scan->unordered = PartsWithText(*scan);
   if (Intervals& first = scan->stored[0]; scan->hashed && ArePoints(first)) {
     for (Interval& point : first) point = {.min = HashOf(shard_key, point.min), .point = true};
     std::ranges::sort(first, {}, &Interval::min);
@@ -203,25 +253,22 @@ SharedScan ScanOfDocuments(const document::ShardKeyPattern& shard_key, const Con
   return scan;
 }
 
-std::vector<SharedScan> ScansOfIndex(const Index& index, const Conditions& conditions, bool forced) {
-  const std::optional<document::Filter>& filter = index.key->filter();
-  const Conjunction partial = filter ? ConditionsOf(*filter) : Conjunction();
-  if (!forced && !HasAllMatches(partial, conditions)) return {};
+std::vector<SharedScan> ScansOfIndex(const Index& index, const Conditions& conditions, document::Collation asked,
+                                     bool forced) {
+  using enum document::IndexKey::Kind;
+  const document::IndexKey& key = *index.key;
   std::vector<SharedScan> scans;
-  for (size_t choice = 0, choices = 1; choice < std::min(choices, kMostArrayChoices); ++choice) {
-    auto scan = std::make_shared<Scan>(Scan{.index = &index, .parts = index.key->parts()});
-    scan->exact = IsExact(*scan, conditions, SetBounds(conditions, choice, scan.get(), &choices), partial);
-    scan->tight = IsTight(*scan);
-    // $exists allows all values of the first field, but the scan can still jump to the bounds of the others.
-    const bool jumps = scan->bounds[0].present && std::ranges::any_of(scan->bounds, &Bounds::narrows);
-    scan->helps = scan->bounds[0].narrows() || jumps || filter || index.key->sparse();
-    bool has_entries = forced || !index.key->sparse();
-    for (size_t i = 0; i < scan->parts.size(); ++i) {
-      scan->stored.push_back(StoredValues(*scan, i));
-      has_entries =
-          has_entries || (scan->HasArrays(i) ? scan->bounds[i].present : NeedsField(conditions, scan->parts[i].path));
-    }
-    if (has_entries) scans.push_back(std::move(scan));
+  if (!forced && !HasAllMatches(key, conditions, asked)) return scans;
+  const Scan empty{.index = &index,
+                   .parts = key.parts(),
+                   .array_fields = key.kind() == kHashed ? 0 : index.array_fields,
+                   .unordered = key.kind() == kHashed ? 1U << key.special_part() : 0};
+  if (key.kind() == kWildcard) {
+    AddWildcardScans(index, conditions, asked, &scans);
+  } else if (key.format() == document::kIndexFormat && asked.is_simple()) {
+    AddScans(empty, conditions, asked, forced, &scans);
+  } else {
+    AddScans(empty, PointersTo(ForIndex(conditions, asked, key, "")), asked, forced, &scans);
   }
   return scans;
 }
@@ -253,6 +300,7 @@ std::optional<Streams> StreamsOf(SharedScan scan, const TotalOrder& order) {
   for (size_t i = first; i < scan->parts.size() && sorted < wanted.size(); ++i, ++sorted) {
     const document::SortOrder::Part& part = scan->parts[i];
     if (part.path != wanted[sorted].path || (part.descending != streams.backward) != wanted[sorted].descending) break;
+    if (!scan->HasOrder(i)) break;
     // A sparse index has no entry for an element without the fields. An order takes a number for a position.
     if (scan->HasArrays(i) &&
         (!MeetsAllElements(*scan, i) || scan->index->key->sparse() || document::HasNumber(part.path)))

@@ -5,10 +5,12 @@
 
 namespace terrane::search {
 
-SharedScan ScanOfDocuments(const document::ShardKeyPattern& shard_key, const Conditions& conditions);
+SharedScan ScanOfDocuments(const document::ShardKeyPattern& shard_key, const Conditions& all,
+                           document::Collation asked);
 
 // None: the index lacks matches, and is not `forced`. Several: an array has several conditions.
-std::vector<SharedScan> ScansOfIndex(const Index& index, const Conditions& conditions, bool forced);
+std::vector<SharedScan> ScansOfIndex(const Index& index, const Conditions& conditions, document::Collation asked,
+                                     bool forced);
 
 // Whether the scan meets every element of this part in each match.
 bool MeetsAllElements(const Scan& scan, size_t part);

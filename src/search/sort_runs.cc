@@ -47,7 +47,7 @@ class RunSorter final : public Operator {
   Step Add(const Row& row) {
     const absl::StatusOr<std::string_view> document = DocumentOf(row);
     if (!document.ok()) return context_.Fail(document.status());
-    const std::string key = context_.plans.order.fields.KeyOf(*document);
+    const std::string key = context_.plans.collation.KeyOf(context_.plans.order.fields, *document);
     const PlaceView view{key, row.place.shard_key, row.place.id};
     const std::optional<Place>& after = context_.source.after;
     const Earlier earlier = run_.key_comp();

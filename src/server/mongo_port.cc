@@ -18,6 +18,9 @@ void MongoPort::Define(CommandLine* line) {
     return std::string();
   };
   line->Add("mongo-listen", usual_, take, "host:port for MongoDB's drivers and mongosh, or off");
+  line->Add("mongo-replica-set", &options_.replica_set,
+            "Pose as a member of this replica set, for drivers with replicaSet=");
+  line->Add("mongo-advertise", &options_.advertise, "host:port at which drivers reach this member of the replica set");
   line->Add("max-mongo-connections", &options_.max_connections, 1, INT64_MAX, "How many connections drivers may have");
 }
 

@@ -5,6 +5,7 @@
 #include "absl/strings/str_join.h"
 #include "common/suggest.h"
 #include "common/units.h"
+#include "document/builder.h"
 #include "document/extended_json.h"
 #include "document/shard_key_text.h"
 #include "rpc/status.h"
@@ -62,6 +63,9 @@ absl::StatusOr<v1::CollectionInfo> FindCollection(Cli& cli, client::Client& clie
 
 absl::StatusOr<document::ShardKeyPattern> PatternOf(const v1::Collection& collection) {
   if (collection.shard_key().empty()) return document::ShardKeyPattern();
+  // Its stored key is no field of its documents.
+  if (collection.options().has_capped_bytes())
+    return document::ShardKeyPattern::Parse(document::Builder().Append("_id", 1).Finish());
   return document::ShardKeyPattern::Parse(collection.shard_key());
 }
 

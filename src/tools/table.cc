@@ -28,6 +28,10 @@ std::vector<std::string> Table(const std::vector<Column>& columns, const std::ve
       line += (i == 0 ? "" : "  ") + (columns[i].right ? blank + row[i] : row[i] + blank);
     }
     line.erase(line.find_last_not_of(' ') + 1);
+
+    // A name may have control characters, which would break the row or steer the terminal.
+    std::ranges::replace_if(
+        line, [](unsigned char c) { return c < ' ' || c == 0x7f; }, '?');
     lines.push_back(std::move(line));
   }
   return lines;

@@ -236,8 +236,8 @@ TEST(RestoreDocumentsTest, InsertsDocumentsThatSpanTwoBlocksOfAFile) {
   file.set_crc32c(Crc32c(content));
   ASSERT_LT(BackupFileReader(&store, "", file).Next().value().size(), content.size());
   FakeClient client;
-  const absl::Status status = InsertSavedDocuments(client, "a.x", {BackupFileReader(&store, "", file)}, {},
-                                                   [](int64_t) { return absl::OkStatus(); });
+  const absl::Status status = InsertSavedDocuments(client, "a.x", {BackupFileReader(&store, "", file)},
+                                                   /*in_order=*/false, {}, [](int64_t) { return absl::OkStatus(); });
   ASSERT_TRUE(status.ok()) << status;
   std::string inserted;
   for (const auto& [id, document] : client.documents()) inserted += document;

@@ -29,7 +29,7 @@ ARROWS = {
     "shard": ["transfer", "replication", "query", "search", "routing"],
     "migration": ["rpc"],
     "balancer": ["common"],
-    "metadata": ["replication", "migration", "balancer", "access"],
+    "metadata": ["replication", "migration", "balancer", "access", "query"],
     "proxy": ["query", "routing", "access"],
     "mongo": ["proxy"],
     "console": ["proxy", "web"],

@@ -280,6 +280,25 @@ TEST_F(FormatTest, OpensAClusterOfLevel13AndKnowsTheArraysOfItsIndex) {
   EXPECT_EQ(client_->Count(kIndexedCollection, filter.value()).value(), 1);
 }
 
+std::string KeyText(int n) {
+  return StrCat("k-", 1000 + n);
+}
+std::string Order(std::string_view id, int n) {
+  return document::Builder().Append("_id", id).Append("k", KeyText(n)).Append("n", n).Finish();
+}
+
+TEST_F(FormatTest, OpensAClusterOfLevel14WithItsOptions) {
+  ASSERT_NO_FATAL_FAILURE(OpenAndContinue(kOptionsFixture));
+  EXPECT_EQ(client_->Insert("options.capped", {Order("B", 1), Order("x", -1), Order("d", 1)}).value().inserted, 1);
+  EXPECT_EQ(client_->Count("options.view").value(), 3);
+  EXPECT_EQ(client_->FindOne("options.view", "").value(), Order("b", 2));
+  for (const char* hint : {"n_hashed", "$**_1"}) {
+    client::FindOptions find{.filter = document::Builder().Append("n", 3).Finish()};
+    find.hint = hint;
+    EXPECT_EQ(client_->Find("options.capped", find)->Next().value(), Order("a", 3));
+  }
+}
+
 TEST_F(FormatTest, AClusterFileOfANewerFormatIsRefusedByName) {
   const auto unpacked = UnpackFormatFixture();
   ASSERT_TRUE(unpacked.ok()) << unpacked.status();
@@ -331,10 +350,7 @@ class MakeFormatTest : public FormatTest {
     ASSERT_TRUE(stub->Delete(&remove_context, remove, &removed).ok());
     ASSERT_EQ(removed.deleted(), 1);
   }
-  static std::string KeyText(int n) { return StrCat("k-", 1000 + n); }
-  static std::string Order(std::string_view id, int n) {
-    return document::Builder().Append("_id", id).Append("k", KeyText(n)).Append("n", n).Finish();
-  }
+
   static std::string Key(int n) {
     std::string key;
     document::AppendKey(document::Value::String(KeyText(n)), &key);
@@ -426,6 +442,30 @@ class MakeFormatTest : public FormatTest {
     v1::PauseMigrationResponse paused;
     ASSERT_TRUE(client_->Administer(pause, &paused).ok());
   }
+  void CreateWithOptions() {
+    v1::ConfigureCollectionRequest capped, view;
+    v1::ConfigureCollectionResponse created;
+    capped.set_name("options.capped");
+    capped.set_create(true);
+    capped.mutable_options()->set_capped_bytes(100'000);
+    capped.mutable_options()->set_capped_documents(3);
+    capped.mutable_options()->set_collation(R"({"locale": "en", "strength": 2})");
+    capped.mutable_options()->set_validator(R"({"n": {"$gt": 0}})");
+    ASSERT_TRUE(client_->Administer(capped, &created).ok());
+    ASSERT_EQ(client_->Insert(capped.name(), {Order("c", 1), Order("b", 2), Order("a", 3)}).value().inserted, 3);
+    for (const char* key : {R"({"n": "hashed"})", R"({"$**": 1})"}) {
+      v1::CreateIndexRequest index;
+      index.set_collection(capped.name());
+      index.mutable_index()->set_key(key);
+      ASSERT_TRUE(client_->CreateIndex(index).ok());
+    }
+    ASSERT_TRUE(testing::Await(
+        [&] { return client_->ListIndexes(capped.name()).value().indexes(2).index().state() == v1::Index::READY; }));
+    view.set_name("options.view");
+    view.set_create(true);
+    view.mutable_options()->set_view_on("capped");
+    ASSERT_TRUE(client_->Administer(view, &created).ok());
+  }
   // Stops the metadata service, so that s2 cannot ask for the outcome, and then s2.
   void LeaveATransactionPrepared() {
     const std::string document = document::Builder().Append("_id", 1).Finish();
@@ -500,6 +540,7 @@ TEST_F(MakeFormatTest, DISABLED_Make) {
   ASSERT_NO_FATAL_FAILURE(Start(directory_));
   ASSERT_NO_FATAL_FAILURE(PauseAt("catching_up"));
   Move(195, Migration::CATCHING_UP);
+  ASSERT_NO_FATAL_FAILURE(CreateWithOptions());
   ASSERT_NO_FATAL_FAILURE(IndexAndPauseAMove());
   ASSERT_NO_FATAL_FAILURE(BeginResharding(documents));
   for (int n = 150; n < 160; ++n) {

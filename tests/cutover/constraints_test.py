@@ -25,9 +25,11 @@ class Constraints(CutoverCase):
                  f"UNIQUE short ({'(LOWER(name))' if MYSQLD else 'name(9)'}), twice INT AS (2 * code) STORED)")
         self.plan({"t": {}})
         for output in (self.cutover("plan"), self.output("import", "--from", self.uri)):
-            for rule in ("key email of t is weaker", "key short of t is not enforced", "t.twice is generated"):
+            for rule in ("key short of t is not enforced", "t.twice is generated"):
                 self.assertIn(rule, output)
-            self.assertNotRegex(output, "unique key (code|PRIMARY)")
+            self.assertNotRegex(output, "unique key (code|email|PRIMARY)")
+        self.db.t.insert_one({"email": "a@b"})
+        self.assertEqual(self.db.command("insert", "t", documents=[{"email": "A@B"}])["writeErrors"][0]["code"], 11000)
 
     def test_compares_generated_columns(self) -> None:
         self.follow("CREATE TABLE t (id INT PRIMARY KEY, n INT, twice INT AS (2 * n) STORED)", "INSERT INTO t (id, n) VALUES (1, 1)")

@@ -32,7 +32,7 @@ class Import(CutoverCase):
         self.run_import("--mapping", self.file)
         shop.assert_equal(self)
         unique = [index for index in self.db.customers.index_information().values() if index.get("unique") and "_id" not in str(index)]
-        self.assertEqual([index["key"] for index in unique], [[("mail", 1)]])
+        self.assertCountEqual([(index["key"], "collation" in index) for index in unique], [([("mail", 1)], False), ([("mail", 1)], True)])
         self.assertCountEqual(self.db.orders.index_information(), ["_id_", "customer_1", "lines.product_1"])
 
     def test_pages_through_keys_that_mysql_orders_in_its_own_way(self) -> None:
@@ -131,8 +131,8 @@ class Import(CutoverCase):
             self.assertIn("does not name exactly one row", self.output("import", f"{self.name}.t{number}", "--from", self.uri, code=1))
 
     def test_leaves_out_a_table_whose_name_no_collection_may_have(self) -> None:
-        self.sql("CREATE TABLE `order details` (id INT PRIMARY KEY)", "CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)")
-        self.assertIn("must not contain spaces", self.output("import", "--from", self.uri, code=1))
+        self.sql("CREATE TABLE `order$details` (id INT PRIMARY KEY)", "CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)")
+        self.assertIn("must not contain $", self.output("import", "--from", self.uri, code=1))
         self.assert_equal_table("t")
 
     def test_prints_no_password_of_an_address_without_scheme(self) -> None:

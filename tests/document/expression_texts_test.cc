@@ -84,8 +84,7 @@ TEST(ExpressionTextsTest, RegularExpressionsFindTextsAndGroups) {
        R"({"match": "bc", "idx": 1, "captures": []})"},
       {"{}", R"({"$regexMatch": {"input": "a", "regex": {"$regularExpression": {"pattern": "A", "options": "i"}}}})",
        "true"},
-      {"{}", R"j({"$regexMatch": {"input": "a", "regex": "(?=a)"}})j",
-       "expression operator $regexMatch cannot use the regular expression /(?=a)/: look-around (?= is not supported"},
+      {"{}", R"j({"$regexMatch": {"input": "a", "regex": "(?=a)"}})j", "true"},
       {"{}", R"({"$regexMatch": {"input": 5, "regex": "a"}})",
        "expression operator $regexMatch needs a string as input, not a value of type int"},
   });

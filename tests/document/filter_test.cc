@@ -315,6 +315,13 @@ TEST(FilterTest, RegularExpressionsWorkAsInPcre) {
            {"É", "i", {"é"}, {"e"}},
            // Groups.
            {"(?<year>\\d{4})-(?P<month>\\d\\d)", "", {"2024-01"}, {"24-01"}},
+           {"a(?=b)", "", {"ab"}, {"ac"}},
+           {"(?<!a)b", "", {"cb"}, {"ab"}},
+           {"(a)\\1", "i", {"aA"}, {"ab"}},
+           {"(?>a+)[ab]", "", {"aab"}, {"aaa"}},
+           {"a*+[ab]", "", {"ab"}, {"aa"}},
+           {"\\Ga\\R", "", {"a\r\n"}, {"ba\n"}},
+           {"a$\\s", "", {"a\n"}, {"a "}},
            {"a(?i)b|c", "", {"aB", "C"}, {"Ab"}},
            {"a{2}{2}\\z", "", {"aaaa"}, {"aaa"}},
            {"a{,2}", "", {"a{,2}"}, {"aa"}},
@@ -336,34 +343,22 @@ TEST(FilterTest, RegularExpressionsWorkAsInPcre) {
   }
 }
 
-TEST(FilterTest, NamesWhatRe2DoesNotSupport) {
+TEST(FilterTest, NamesWhatIsWrongWithAPattern) {
   struct Regex {
     const char* pattern;
     const char* options;
     const char* message;
   };
   for (const Regex& regex : std::initializer_list<Regex>{
-           {"a(?=b)", "", "look-around (?= is not supported"},
-           {"(?<!a)b", "", "look-around (?<! is not supported"},
-           {"(a)\\1", "", "the back reference \\1 is not supported"},
-           {"(?P=n)", "", "the group (?P is not supported"},
-           {"(?>a)", "", "the atomic group (?> is not supported"},
-           {"(?R)", "", "the group (?R is not supported"},
-           {"(*UCP)a", "", "(*UCP) is not supported"},
-           {"a*+b", "", "the possessive quantifier *+ is not supported"},
-           {"\\Ga", "", "the escape \\G is not supported"},
-           {"a\\R", "", "the escape \\R is not supported"},
-           {"\\p{Nothing}", "", "the character property \\p{Nothing} is not supported"},
-           {"[[:nothing:]]", "", "the character class [:nothing:] is not supported"},
-           {"[^\\p{Lu}]", "i", "with option i, a property inside of [^..] is not supported"},
-           {"a$\\s", "", "a newline after $ or \\Z is not supported"},
-           {"a\n^", "m", "with option m, a ^ with nothing after it is not supported"},
-           {"a", "l", "the option 'l' is not supported (i, m, s, u and x are)"},
-           {"a(b", "", "a ( has no )"},
-           {"a)b", "", "a ) has no ("},
-           {"[a", "", "a [ has no ]"},
-           {"*a", "", "* has nothing before it to repeat"},
-           {"a\\", "", "it ends with a single \\"},
+           {"(?P=n)", "", "reference to non-existent subpattern, at byte 4"},
+           {"\\p{Nothing}", "", "unknown property after \\P or \\p, at byte 11"},
+           {"[[:nothing:]]", "", "unknown POSIX class name, at byte 3"},
+           {"a", "l", "option 'l' is not supported"},
+           {"a(b", "", "missing closing parenthesis, at byte 3"},
+           {"a)b", "", "unmatched closing parenthesis, at byte 1"},
+           {"[a", "", "missing terminating ] for character class, at byte 2"},
+           {"*a", "", "quantifier does not follow a repeatable item, at byte 0"},
+           {"a\\", "", "\\ at end of pattern, at byte 2"},
        }) {
     const std::string filter = Builder().Append("a", Value::Regex(regex.pattern, regex.options)).Finish();
     EXPECT_EQ(ErrorOf(Filter::Parse(filter)),

@@ -56,6 +56,14 @@ constexpr StoredEntries kFormat1[] = {
     {{R"({"a": 1})", false, R"({"b": {"$gt": 3}})"}, R"({"a": 1, "b": 3})", ""},
 };
 
+// The sort keys of collations are ICU's, and an index has their fingerprint.
+constexpr StoredEntries kFormat2[] = {
+    {{R"({"a": "hashed"})"}, R"({"a": "x"})", "1343184843a17fe45400"},
+    {{R"({"a.1": 1})"}, R"({"a": [1, 5]})", "13401400000000000000"},
+    {{R"({"$**": 1})"}, R"({"_id": 1, "a": {"b": [5]}})", "206100012800 20612e62000113401400000000000000"},
+    {{R"({"a": 1})", false, R"({"b": {"$in": [null]}})"}, R"({"a": 5})", "13401400000000000000"},
+};
+
 std::string EntriesInHex(const Definition& definition, const char* document) {
   const std::string filter = *definition.filter == '\0' ? "" : Doc(definition.filter);
   const auto index = IndexKey::Parse(Doc(definition.key), definition.sparse, filter);
@@ -73,6 +81,12 @@ TEST(IndexFormatTest, EntriesNeverChange) {
     EXPECT_EQ(EntriesInHex(stored.index, stored.document), stored.entries)
         << stored.index.key << " of " << stored.document;
   }
+}
+
+TEST(IndexFormatTest, EntriesOfFormat2NeverChange) {
+  ASSERT_EQ(kNewestIndexFormat, 2u) << "add a table for the new format";
+  for (const StoredEntries& stored : kFormat2)
+    EXPECT_EQ(EntriesInHex(stored.index, stored.document), stored.entries) << stored.index.key;
 }
 
 }  // namespace

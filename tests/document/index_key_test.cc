@@ -89,15 +89,13 @@ TEST(IndexKeyTest, WhatCannotBeIndexedIsRefusedByName) {
            {R"({"a": "text"})", "of type \"text\" is not supported"},
            {R"({"a..b": 1})", "'a..b' has an empty component"},
            {R"({"a.$b": 1})", "begins with $"},
-           {R"({"a.0": 1})", "position in an array"},
        }) {
     EXPECT_THAT(ErrorOf(IndexKey::Parse(Doc(key))), HasSubstr(why));
   }
   for (const auto& [filter, why] : std::initializer_list<std::pair<const char*, const char*>>{
-           {R"({"$or": [{"a": 1}]})", "cannot contain $or"},
+           {R"({"$nor": [{"a": 1}]})", "cannot contain $nor"},
            {R"({"a": {"$ne": 1}})", "cannot contain $ne"},
            {R"({"a": {"$exists": false}})", "{$exists: false}"},
-           {R"({"a": null})", "type null"},
        }) {
     EXPECT_THAT(ErrorOf(IndexKey::Parse(Doc(R"({"b": 1})"), false, Doc(filter))), HasSubstr(why));
   }

@@ -86,10 +86,10 @@ def reshards_under_traffic(cluster: Cluster) -> None:
     assert {info["chunk"]["shard"] for info in cluster.chunks("shop.orders")} == {"s1", "s2"}
     assert "customer_1" in orders.index_information()
 
-    client.shop.carts.insert_many([{"owner": 1}, {}])
+    client.shop.carts.insert_many([{"owner": 1}, {"owner": [1, 2]}])
     try:
         client.admin.command("reshardCollection", "shop.carts", key={"owner": 1})
-        raise AssertionError("a document has no owner")
+        raise AssertionError("an array cannot be a shard key")
     except OperationFailure as error:
         assert "cannot have the new key" in str(error), error
     client.admin.command("reshardCollection", "shop.carts", key={"_id": "hashed"}, numInitialChunks=3)

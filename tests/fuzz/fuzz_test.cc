@@ -16,6 +16,7 @@
 #include "document/sort_order.h"
 #include "document/update/update_request.h"
 #include "document/validate.h"
+#include "document/validator.h"
 #include "fuzz/fuzzing.h"
 #include "fuzz/random_requests.h"
 #include "query/flow.h"
@@ -75,7 +76,7 @@ TEST(FuzzTest, Filters) {
       const auto entries = index->EntriesOf(document);
       if (!entries.ok()) continue;
       const search::Index known{.key = index, .array_fields = entries->array_fields};
-      for (const search::SharedScan& scan : search::ScansOfIndex(known, search::PointersTo(conditions), false)) {
+      for (const search::SharedScan& scan : search::ScansOfIndex(known, search::PointersTo(conditions), {}, false)) {
         EXPECT_TRUE(Finds(*scan, *entries)) << ToCanonicalJson(bson) << "\nmatches " << ToCanonicalJson(document);
       }
     }
@@ -221,6 +222,9 @@ TEST(FuzzTest, StagesWithOptions) {
           "d": {"$shift": {"output": "$c", "by": 2}}}}})",
       R"({"$densify": {"field": "a", "partitionByFields": ["b.c"], "range": {"step": 1, "bounds": [0, 3]}}})",
       R"({"$fill": {"sortBy": {"a": 1}, "output": {"b": {"method": "linear"}, "c": {"value": 1}}}})",
+      R"({"$graphLookup": {"from": "b", "startWith": "$a", "connectFromField": "b", "connectToField": "a.b", "as": "c", "maxDepth": 2,
+          "depthField": "d", "restrictSearchWithMatch": {"c": {"$bitsAnySet": [0, 3]}}}})",
+      R"({"$redact": {"$cond": ["$a", "$$DESCEND", "$$PRUNE"]}})",
       R"({"$collation": {"locale": "en", "strength": 2, "numericOrdering": true}})",
       R"({"$merge": {"into": {"db": "d", "coll": "b"}, "on": ["a"], "let": {"v": 1}, "whenMatched": [{"$set": {"a": "$$v"}}]}})"};
   Fuzz(20'000, 10, [&](uint64_t seed) {
@@ -238,6 +242,78 @@ TEST(FuzzTest, StagesWithOptions) {
     for (std::string result; flow.Pull(&result).value_or(query::Pulled::kEnd) != query::Pulled::kEnd;) {
       ExpectValid(result, bson, collections[""][0]);
     }
+    return true;
+  });
+}
+
+std::string Damaged(RandomRequests& draw, std::initializer_list<const char*> choices) {
+  const std::string_view json = choices.begin()[draw.random().Below(choices.size())];
+  return json.empty() ? "" : draw.Damage(document::DocumentFromJson(json, document::JsonMode::kQuery).value());
+}
+
+TEST(FuzzTest, IndexesAndCollations) {
+  Fuzz(10'000, 20, [](uint64_t seed) {
+    RandomRequests draw(seed);
+    const std::string key = Damaged(draw, {R"({"a": "hashed", "b": -1})", R"({"$**": 1})", R"({"c": 1, "a.$**": -1})",
+                                           R"({"a.0.b": 1, "a.1": 1})"});
+    const std::string partial =
+        Damaged(draw, {"", R"({"$or": [{"a": {"$in": [null, "a"]}}, {"b": {"$type": "string"}}]})"});
+    const std::string collation = Damaged(
+        draw,
+        {"", R"({"locale": "de@collation=phonebook", "strength": 1, "caseLevel": true, "alternate": "shifted"})"});
+    const auto index = document::IndexKey::Parse(key, false, partial, collation,
+                                                 Damaged(draw, {"", "", R"({"a": {"b": 1}, "_id": 1})"}));
+    if (!index.ok()) return false;
+    const std::string document = draw.Document();
+    const auto entries = index->EntriesOf(document).value_or(document::IndexKey::Entries());
+    for (const std::string& values : entries.values)
+      EXPECT_TRUE(document::ValidateStructure(index->Decode(values)).ok());
+    const auto filter = Filter::Parse(index->collation().InFilter(draw.Filter()), kNow);
+    if (!filter.ok() || !index->EntriesOf(document).ok() || !filter->Matches(document)) return true;
+    const search::Index known{.key = std::make_shared<document::IndexKey>(*index),
+                              .array_fields = entries.array_fields};
+    const search::Conjunction conditions = search::ConditionsOf(*filter);
+    for (const search::SharedScan& scan :
+         search::ScansOfIndex(known, search::PointersTo(conditions), index->collation(), false))
+      EXPECT_TRUE(Finds(*scan, entries)) << ToCanonicalJson(key) << ToCanonicalJson(document);
+    return true;
+  });
+}
+
+TEST(FuzzTest, Validators) {
+  Fuzz(10'000, 10, [](uint64_t seed) {
+    RandomRequests draw(seed);
+    const auto validator = document::Validator::Parse(
+        Damaged(
+            draw,
+            {R"({"$jsonSchema": {"required": ["a"], "properties": {"a": {"bsonType": ["int", "array"], "minimum": 1, "items": [{"enum": [1]}]}}}})",
+             R"({"$jsonSchema": {"patternProperties": {"^a": {"multipleOf": 2}}, "additionalProperties": false, "dependencies": {"a": ["b"]}}})",
+             R"({"b": {"$bitsAllClear": 5}, "$jsonSchema": {"oneOf": [{"not": {"maxProperties": 2}}, {"properties": {"c": {"pattern": "a"}}}]}})"}),
+        {});
+    if (!validator.ok()) return false;
+    const std::string document = draw.Document();
+    EXPECT_TRUE(validator->Accepts(document, kNow).value() || !validator->WhyNot(document, kNow).empty());
+    return true;
+  });
+}
+
+TEST(FuzzTest, PatternsThatBacktrack) {
+  const char* const pieces[] = {"a", "b", "\u00e9", ".", "(", ")", "(?=a)", "(?!",  "(?<=a)", "(a+)", "\\1",
+                                "*", "+", "?",      "|", "$", "^", "\\K",   "(?R)", "[^a]",   "{2,}", "(*ACCEPT)"};
+  Fuzz(10'000, 10, [&](uint64_t seed) {
+    Random random(seed);
+    std::string pattern, text;
+    for (int64_t i = random.Between(1, 8); i > 0; --i) pattern += pieces[random.Below(std::size(pieces))];
+    for (int64_t i = random.Between(0, 30); i > 0; --i) text += pieces[random.Below(3)];
+    const document::Builder operands = document::Builder().Append("input", "$a").Append("regex", pattern);
+    const std::string bson =
+        document::Builder().Append("b", document::Builder().Append("$regexFindAll", operands)).Finish();
+    const auto projection = document::Projection::Parse(bson);
+    if (!projection.ok()) return false;
+    const std::string document = document::Builder().Append("a", text).Finish();
+    document::Evaluation evaluation(kNow);
+    if (const auto result = projection->Apply(document, Filter(), &evaluation); result.ok())
+      ExpectValid(*result, bson, document);
     return true;
   });
 }

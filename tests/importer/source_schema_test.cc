@@ -35,24 +35,20 @@ TEST(SourceSchema, NamesWhatTerraneLacks) {
       R"({"capped": true, "size": 4096, "validator": {"a": 1}, "expireAfterSeconds": 0, "future": 1})",
       {R"({"key": {"_fts": "text", "_ftsx": 1}, "name": "t", "weights": {"a": 1}})",
        R"({"key": {"a.$**": 1}, "name": "w"})", R"({"key": {"a": 1}, "name": "c", "collation": {"locale": "de"}})"});
-  EXPECT_THAT(schema.not_copied,
-              ElementsAre(StartsWith("option capped:"), StartsWith("option validator:"),
-                          StartsWith("option expireAfterSeconds:"), StartsWith("option future:"),
-                          "index t: Terrane has no text indexes", "index w: Terrane has no wildcard indexes",
-                          StartsWith("option collation of index c:")));
-  ASSERT_EQ(schema.indexes.size(), 1u);
-  EXPECT_EQ(schema.indexes[0].name(), "c");
+  EXPECT_THAT(schema.not_copied, ElementsAre(StartsWith("option expireAfterSeconds:"), StartsWith("option future:"),
+                                             "index t: Terrane has no text indexes"));
+  EXPECT_EQ(schema.options.capped_bytes(), 4096);
+  EXPECT_EQ(document::ToRelaxedJson(schema.options.validator()), R"({"a": 1})");
+  ASSERT_EQ(schema.indexes.size(), 2u);
+  EXPECT_EQ(schema.indexes[0].name(), "w");
+  EXPECT_THAT(document::ToRelaxedJson(schema.indexes[1].collation()), StartsWith(R"({"locale": "de")"));
 }
 
-TEST(SourceSchema, MakesAHashedIndexAscendingUnlessThatExists) {
-  const SourceSchema schema = SchemaOfJson(
-      "{}", {R"({"key": {"a": "hashed"}, "name": "a_hashed"})", R"({"key": {"b": "hashed"}, "name": "b_hashed"})",
-             R"({"key": {"a": 1}, "name": "a_1", "unique": true})"});
+TEST(SourceSchema, KeepsAHashedIndex) {
+  const SourceSchema schema = SchemaOfJson("{}", {R"({"key": {"a": "hashed"}, "name": "a_hashed"})"});
   EXPECT_THAT(schema.not_copied, IsEmpty());
-  EXPECT_EQ(schema.notes.size(), 2u);
-  ASSERT_EQ(schema.indexes.size(), 2u);
-  EXPECT_EQ(schema.indexes[0].name(), "a_1");
-  EXPECT_EQ(document::ToRelaxedJson(schema.indexes[1].key()), R"({"b": 1})");
+  ASSERT_EQ(schema.indexes.size(), 1u);
+  EXPECT_EQ(document::ToRelaxedJson(schema.indexes[0].key()), R"({"a": "hashed"})");
 }
 
 }  // namespace

@@ -14,7 +14,8 @@ TEST_F(GatewayTest, GreetsWithTheTypesThatStrictDriversNeed) {
   Start();
   client_->Send(OpQuery("admin.$cmd", Bson("{'ismaster': true, 'helloOk': true, 'client': {'driver': {}}}")));
   const std::string hello = client_->Receive().value_or("");
-  ASSERT_THAT(Json(hello), ::testing::StartsWith("{'ismaster': true, 'helloOk': true, 'msg': 'isdbgrid'"));
+  ASSERT_THAT(Json(hello), ::testing::AllOf(::testing::StartsWith("{'ismaster': true, "),
+                                            HasSubstr("'msg': 'isdbgrid', 'helloOk': true")));
   for (const char* name :
        {"maxWireVersion", "minWireVersion", "maxBsonObjectSize", "maxMessageSizeBytes", "connectionId"}) {
     EXPECT_EQ(FindDirect(hello, name)->type(), Type::kInt32) << name;
@@ -30,7 +31,7 @@ TEST_F(GatewayTest, AnswersEachCommandInItsShape) {
       {"{'find': 'c'}", "{'cursor': {'firstBatch': [], 'id': 0, 'ns': 't.c'}, 'ok': 1.0}"},
       {"{'count': 'c'}", "{'n': 0,"},
       {"{'delete': 'c', 'deletes': [{'q': {}, 'limit': 0}]}", "{'n': 0,"},
-      {"{'drop': 'c'}", "'code': 26, 'codeName': 'NamespaceNotFound', 'errmsg': 'ns not found'"},
+      {"{'drop': 'c'}", "{'ok': 1.0}"},
       {"{'insert': 'c', 'documents': [{'_id': 1, 'm': 1}, {'_id': 1}, {'_id': 2}]}",
        "{'n': 1, 'writeErrors': [{'index': 1, 'code': 11000, 'codeName': 'DuplicateKey', 'errmsg': 'E11000 duplicate "
        "key "
@@ -72,9 +73,9 @@ TEST_F(GatewayTest, AnswersEachCommandInItsShape) {
       {"{'listDatabases': 1, 'nameOnly': true}", "{'databases': [{'name': 't'}]"},
       {"{'dropDatabase': 1}", "{'dropped': 't'"},
       {"{'listDatabases': 1}", "{'databases': [], 'totalSize': 0"},
-      {"{'buildinfo': 1}", "'versionArray': [7, 0, 0, 0]"},
+      {"{'buildinfo': 1}", "'versionArray': [8, 0, 0, 0]"},
       {"{'hostInfo': 1}", "'os': {'type': 'Linux'"},
-      {"{'getParameter': '*'}", "{'featureCompatibilityVersion': {'version': '7.0'}"},
+      {"{'getParameter': '*'}", "{'featureCompatibilityVersion': {'version': '8.0'}"},
       {"{'connectionStatus': 1, 'showPrivileges': true}", "'authenticatedUserPrivileges': []"},
       {"{'whatsmyuri': 1}", "{'you': '127.0.0.1:"},
       {"{'startSession': 1}", "'timeoutMinutes': 30"},
@@ -88,10 +89,10 @@ TEST_F(GatewayTest, RefusesByNameAndCode) {
   Fill(1);
   const std::tuple<std::string_view, int, std::string> refusals[] = {
       {"{'configureFailPoint': 'failCommand', 'mode': 'off'}", 59, "configureFailPoint"},
-      {"{'collMod': 'c'}", 115, "collMod"},
+      {"{'mapReduce': 'c'}", 115, "mapReduce"},
       {"{'saslStart': 1}", 334, "no users"},
       {"{'insert': 'c', 'documents': [{}], 'autocommit': false}", 72, "txnNumber"},
-      {"{'find': 'c', 'collation': {'locale': 'sv'}}", 238, "collation"},
+      {"{'find': 'c', 'collation': {'locale': 'xx'}}", 2, "collation"},
       {"{'find': 'c', 'filtre': {}}", 40415, "find.filtre"},
       {"{'find': 'c', 'limit': 'x'}", 14, "find.limit"},
       {"{'find': 'c', 'skip': -1}", 2, "find.skip"},
@@ -102,11 +103,11 @@ TEST_F(GatewayTest, RefusesByNameAndCode) {
       {"{'dbStats': 1, 'apiVersion': '1', 'apiStrict': true}", 323, "dbStats"},
       {"{'getMore': {'$numberLong': '5'}, 'collection': 'c'}", 43, "5"},
       {"{'aggregate': 'c', 'pipeline': [{'$x': 1}]}", 40324, "Unrecognized pipeline stage name: '$x'"},
-      {"{'create': 'c'}", 48, "t.c"},
-      {"{'create': 'v', 'validator': {'a': 1}}", 238, "validator"},
+      {"{'create': 'c', 'validator': {'a': 1}}", 48, "t.c"},
+      {"{'create': 'v', 'timeseries': {'timeField': 't'}}", 238, "timeseries"},
       {"{'create': 'shards', '$db': 'config'}", 73, "config"},
       {"{'createIndexes': 'c', 'indexes': [{'key': {'a': 'text'}}]}", 238, "text"},
-      {"{'createIndexes': 'c', 'indexes': [{'key': {'$**': 1}}]}", 238, "wildcard"},
+      {"{'createIndexes': 'c', 'indexes': [{'key': {'$**': 1}, 'unique': true}]}", 67, "unique"},
       {"{'dropIndexes': 'c', 'index': 'a_1'}", 27, "a_1"},
       {"{'listIndexes': 'missing'}", 26, "t.missing"},
       {"{'insert': 'c', 'documents': []}", 16, "insert.documents"},
@@ -152,16 +153,16 @@ TEST_F(GatewayTest, RepeatsTheFirstAnswerThroughAnotherProxyAfterAMove) {
   EXPECT_THAT(Run(StrCat("{", writes[0], ", ", kSession, ", 'txnNumber': 1}")), HasSubstr("'code': 225"));
 }
 
-TEST_F(GatewayTest, RefusesARetryableChangeThatCouldChooseTwoDocuments) {
+TEST_F(GatewayTest, ARepeatedChangeWithoutTheKeyChoosesOneDocument) {
   Start();
   Do("{'shardCollection': 't.c', 'key': {'n': 'hashed'}}");
   Fill(3);
   const auto remove = [&](std::string_view filter, std::string_view more) {
     return Run(StrCat("{'delete': 'c', 'deletes': [{'q': ", filter, ", 'limit': 1}], ", kSession, more, "}"));
   };
-  EXPECT_THAT(remove("{'pad': ''}", ", 'txnNumber': 1"), HasSubstr("'code': 61"));
-  EXPECT_THAT(remove("{'n': 0}", ", 'txnNumber': 2"), HasSubstr("{'n': 1"));
-  EXPECT_THAT(remove("{'_id': 1}", ", 'txnNumber': 3"), HasSubstr("{'n': 1"));
+  for (int attempt = 0; attempt < 3; ++attempt)
+    EXPECT_THAT(remove("{'pad': ''}", ", 'txnNumber': 1"), HasSubstr("{'n': 1"));
+  EXPECT_THAT(Run("{'count': 'c'}"), HasSubstr("{'n': 2"));
   EXPECT_THAT(remove("{'pad': ''}", ""), HasSubstr("{'n': 1"));
 }
 

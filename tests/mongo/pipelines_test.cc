@@ -275,8 +275,8 @@ TEST_F(PipelinesTest, FollowsACollationWhateverShardKeyAndIndexesSay) {
       "{\"n\": 1}\n");
   const std::string update = "{'update': 'c', 'updates': [{'q': {'k': 'Ulm'}, 'multi': true" + any_case;
   EXPECT_THAT(Run(update + ", 'u': {'$set': {'n': 1}}}]}"), HasSubstr("'nModified': 2"));
-  EXPECT_THAT(Run(update + ", 'u': {'$addToSet': {'s': 'a'}}}]}"),
-              AllOf(HasSubstr("'code': 238"), HasSubstr("$addToSet")));
+  EXPECT_THAT(Run(update + ", 'u': {'$addToSet': {'s': 'a'}}}]}"), HasSubstr("'nModified': 2"));
+  EXPECT_THAT(Run(update + ", 'u': {'$addToSet': {'s': 'A'}}}]}"), HasSubstr("'nModified': 0"));
   EXPECT_THAT(Run("{'findAndModify': 'c', 'sort': {'v': 1}, 'update': {'$set': {'n': 2}}" + any_case + "}"),
               HasSubstr("'v': 'a'"));
   for (const char* name : {"Ada", "ADA"}) {

@@ -33,7 +33,7 @@ with tempfile.TemporaryDirectory(prefix="terrane unpacked ") as directory:
     finally:
         terrane("cluster", "stop")
     # Only some commands open these.
-    optional = ["libcurl.so.4", "libmariadb.so.3", "libmongoc-1.0.so.0", "librdkafka.so.1"]
+    optional = ["libcurl.so.4", "libmariadb.so.3", "libmongoc-1.0.so.0", "libpcre2-8.so.0", "librdkafka.so.1"]
     subprocess.run([top / "bin/terrane", "--version"], env=dict(traced, LD_PRELOAD=":".join(optional)), check=True)
     subprocess.run([top / "bin/terrane-node", "--version"], env=traced, check=True)
 

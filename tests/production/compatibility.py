@@ -55,12 +55,12 @@ def sharded_client(site: Site) -> Any:
     return cluster.mongo(uuidRepresentation="standard")
 
 
-def comparable(value: Any) -> Any:
+def comparable(value: Any, without: tuple[str, ...] = ()) -> Any:
     if isinstance(value, dict):
-        return {name: comparable(value[name]) for name in sorted(value)
-                if name not in ("errmsg", "codeName", "$clusterTime", "operationTime")}
+        return {name: comparable(value[name], without) for name in sorted(value)
+                if name not in ("errmsg", "codeName", "$clusterTime", "operationTime", *without)}
     if isinstance(value, list):
-        return [comparable(one) for one in value]
+        return [comparable(one, without) for one in value]
     return type(value).__name__, repr(round(value, 9) + 0.0 if isinstance(value, float) else value)
 
 
@@ -76,9 +76,15 @@ class Both:
             client.shop[name].delete_many({})
             client.shop[name].insert_many({"_id": number, **document} for number, document in enumerate(documents))
 
-    def run(self, command: Any, database: str = "shop") -> None:
+    def run(self, command: Any, database: str = "shop", fields: tuple[str, ...] = (), without: tuple[str, ...] = ()) -> None:
+        """Compares only `fields`, if there are any, and at no depth those in `without`."""
         ours, theirs = (client[database].command(command, check=False) for client in self.clients)
-        if comparable(ours) != comparable(theirs):
+        if fields:
+            ours, theirs = ({name: reply.get(name) for name in fields} for reply in (ours, theirs))
+        self.compare(command, ours, theirs, without)
+
+    def compare(self, command: Any, ours: Any, theirs: Any, without: tuple[str, ...] = ()) -> None:
+        if comparable(ours, without) != comparable(theirs, without):
             self.differences.append(f"{command}\n  Terrane: {ours!s:.700}\n  MongoDB: {theirs!s:.700}")
 
     def aggregate(self, *stages: Any, collection: str = "c", **options: Any) -> None:

@@ -38,7 +38,7 @@ GRPC: dict[str, list[tuple[str, dict[str, Any]]]] = {
     "readWrite:shop": [("Documents/Insert Documents/Update Documents/Replace Documents/Delete Documents/UpdateMany "
                         "Documents/DeleteMany Documents/FindAndModify Documents/BulkWrite Collections/CreateIndex "
                         "Collections/DropIndex", IN_SHOP),
-                       ("Collections/Create Collections/CreateUnsharded Collections/Drop", NAMED),
+                       ("Collections/Create Collections/CreateUnsharded Collections/Configure Collections/Drop", NAMED),
                        ("Collections/Rename", {**NAMED, "to": "shop.b"}),
                        ("Transactions/Run", {"insert": IN_SHOP}), ("Transactions/Apply", {"operations": [IN_SHOP]})],
     "admin:shop": [("Collections/Shard Collections/Reshard Collections/SteerResharding Collections/SetWriteGate", NAMED),
@@ -59,10 +59,10 @@ MONGO: dict[str, list[tuple[str, Any]]] = {
     "a login": [("listDatabases listCommands getParameter getLog startSession refreshSessions killSessions killCursors usersInfo "
                  "currentOp killOp commitTransaction abortTransaction updateUser", 1)],
     "read:shop": [("find aggregate count distinct explain listCollections listIndexes dbStats collStats", "none"),
-                  ("getMore", Int64(1))],
-    "readWrite:shop": [("insert update delete findAndModify create drop createIndexes dropIndexes dropDatabase", ""),
+                  ("getMore", Int64(1)), ("dataSize", "shop.none")],
+    "readWrite:shop": [("insert update delete findAndModify create collMod drop createIndexes dropIndexes dropDatabase", ""),
                        ("renameCollection", "shop.none"), ("bulkWrite", 1)],
-    "admin:shop": [("enableSharding", "shop"), ("compact", "none"),
+    "admin:shop": [("enableSharding", "shop"), ("compact validate", "none"),
                    ("shardCollection reshardCollection abortReshardCollection split", "shop.none")],
     "read": [("listShards balancerStatus serverStatus hostInfo getCmdLineOpts", 1)],
     "admin": [("balancerStart balancerStop", 1),

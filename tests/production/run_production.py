@@ -20,13 +20,17 @@ import compatibility
 import console
 import founding
 import installations
+import keyless
 import monitoring
 import outside_servers
 import placement
 import reads
 import recovery
+import replica_set
 import resources
 import rights
+import schema_moves
+import schemas
 import searching_writes
 import serve
 import streams
@@ -92,6 +96,16 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "StreamDeletesBeforeItInsertsUnderANewKey": writes.stream_deletes_before_it_inserts_under_a_new_key,
     "RefusesHarmfulMistakes": writes.refuses_harmful_mistakes,
     "ShortensAnIndexNameBetweenCharacters": writes.shortens_an_index_name_between_characters,
+    "CollatesAndIndexesLikeMongodb": schemas.collates_and_indexes_like_mongodb,
+    "HasOptionsLikeMongodb": schemas.has_options_like_mongodb,
+    "StreamsOldDocumentsAndSchemas": schemas.streams_old_documents_and_schemas,
+    "RefusesCostlyRequestsQuickly": schemas.refuses_costly_requests_quickly,
+    "OptionsHoldWhereverTheDataGoes": schema_moves.options_hold_wherever_the_data_goes,
+    "WritesWithoutTheKeyLikeMongodb": keyless.writes_without_the_key_like_mongodb,
+    "RepeatedWritesChooseOneDocument": keyless.repeated_writes_choose_one_document,
+    "WorkersTakeEachJobOnce": keyless.workers_take_each_job_once,
+    "SlowTransactionsGetThrough": keyless.slow_transactions_get_through,
+    "PosesAsAReplicaSet": replica_set.poses_as_a_replica_set,
     "DriversReachTheInstallations": installations.drivers_reach_the_installations,
     "BacksUpIntoMinio": outside_servers.backs_up_into_minio,
     "BackupOutlastsABusyStoreAndItsKeys": outside_servers.backup_outlasts_a_busy_store_and_its_keys,

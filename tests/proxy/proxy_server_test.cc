@@ -303,9 +303,9 @@ TEST_F(ProxyServerTest, BadRequestsAreNamed) {
   find.set_collection("");
   EXPECT_EQ(Find(find).status().code(), absl::StatusCode::kInvalidArgument);
   const int refreshes = metadata_.refreshes;
-  find.set_collection(StrCat("shop.", std::string(120, 'x')));
+  find.set_collection(StrCat("shop.", std::string(255, 'x')));
   status = Find(find).status();
-  EXPECT_EQ(status, InvalidArgument("a collection's name has at most 120 bytes, this one has 125"));
+  EXPECT_EQ(status, InvalidArgument("a collection's name has at most 255 bytes, this one has 260"));
   EXPECT_EQ(metadata_.refreshes, refreshes) << "there can be none";
   EXPECT_EQ(rpc::ReasonOf(Update(Id("a"), Builder().Append("$bad", Builder()).Finish()).status()),
             ErrorDetail::BAD_UPDATE);

@@ -44,8 +44,8 @@ TEST(CollationTest, OrdersAsUnicodeDoes) {
 
 TEST(CollationTest, RefusesWhatItCannotFollow) {
   for (const char* spec :
-       {R"({"locale": "sv"})", R"({"strength": 2})", R"({"locale": "en", "strength": 5})",
-        R"({"locale": "en", "alternate": "shifted"})", R"({"locale": "en", "caseFirst": "upper"})", "1"}) {
+       {R"({"locale": "xx"})", R"({"strength": 2})", R"({"locale": "en", "strength": 6})",
+        R"({"locale": "en", "alternate": "moved"})", R"({"locale": "en", "caseFirst": "big"})", "1"}) {
     EXPECT_FALSE(Collation::Parse(FromJson(spec)).ok()) << spec;
   }
 }

@@ -5,9 +5,10 @@
 
 namespace terrane::search {
 
-Index IndexOf(std::string_view key, bool sparse, std::string_view filter) {
-  auto parsed = document::IndexKey::Parse(document::Doc(key), sparse, filter.empty() ? "" : document::Doc(filter));
-  return {.name = StrCat(parsed.value().DefaultName(), sparse ? " sparse" : "", filter),
+Index IndexOf(std::string_view key, bool sparse, std::string_view filter, std::string_view collation) {
+  auto parsed = document::IndexKey::Parse(document::Doc(key), sparse, filter.empty() ? "" : document::Doc(filter),
+                                          collation.empty() ? "" : document::Doc(collation));
+  return {.name = StrCat(parsed.value().DefaultName(), sparse ? " sparse" : "", filter, collation),
           .key = std::make_shared<document::IndexKey>(parsed.value())};
 }
 

@@ -10,7 +10,7 @@
 namespace terrane::search {
 
 // From extended JSON.
-Index IndexOf(std::string_view key, bool sparse = false, std::string_view filter = "");
+Index IndexOf(std::string_view key, bool sparse = false, std::string_view filter = "", std::string_view collation = "");
 Schema SchemaOf(std::string_view shard_key, std::vector<Index> indexes);
 Query QueryOf(std::string_view filter, std::string_view sort = "");
 

@@ -10,6 +10,7 @@
 #include "common/strings.h"
 #include "copies.h"
 #include "document/documents.h"
+#include "document/filter/filter_node.h"
 #include "document/key_encoding.h"
 #include "document/validate.h"
 #include "random_searches.h"
@@ -172,6 +173,8 @@ class RandomCollection {
     if (random_.OneIn(3)) query_.page_bytes = random_.Between(1, 2000);
     if (random_.OneIn(4)) query_.sort_bytes = random_.Between(1, 2000);
     hint_ = random_.OneIn(8) ? std::optional(random_.Below(draw_.schema().indexes.size())) : std::nullopt;
+    // A wildcard index is forced only where it has all matches.
+    if (hint_ && draw_.schema().indexes[*hint_].key->kind() == document::IndexKey::Kind::kWildcard) hint_.reset();
     // A sparse index can have some elements of a document and lack others. What a hint finds of it is not defined.
     if (hint_ && draw_.schema().indexes[*hint_].key->sparse() &&
         draw_.schema().indexes[*hint_].name.find('.') != std::string::npos)
@@ -208,7 +211,8 @@ class RandomCollection {
     for (const auto& [key, one] : documents_) {
       if (hint_ && draw_.schema().indexes[*hint_].key->EntriesOf(one).value().values.empty()) continue;
       if (query_.filter.Matches(one))
-        matches.emplace_back(Place{query_.order->fields.KeyOf(one), key.first, key.second}, &one);
+        matches.emplace_back(
+            Place{document::CollationOf(query_.filter).KeyOf(query_.order->fields, one), key.first, key.second}, &one);
     }
     std::ranges::sort(matches, [&](const auto& a, const auto& b) { return IsBefore(a.first, b.first); });
     return matches;
@@ -277,7 +281,9 @@ class RandomCollection {
     const auto firsts = [&](Texts documents) {
       std::set<std::string> seen;
       std::erase_if(documents, [&](const std::string& one) {
-        return !seen.insert(GroupOf({Type::kDocument, one}, query_.sort.parts()[0].path)).second;
+        return !seen.insert(GroupOf(document::CollationOf(query_.filter).Fold({Type::kDocument, one}),
+                                    query_.sort.parts()[0].path))
+                    .second;
       });
       return documents;
     };
@@ -350,6 +356,10 @@ void CheckCollections(uint64_t first, uint64_t usual, storage::Store* store) {
 
 TEST(PropertyTest, EveryPlanGivesTheAnswerOfAScan) {
   CheckCollections(1, 250, nullptr);
+}
+
+TEST(PropertyTest, AlsoWithCollationsAndAllKindsOfIndexes) {
+  CheckCollections(kFirstSpecialSeed, 250, nullptr);
 }
 
 TEST(PropertyTest, AlsoWithTheCursorsOfRocksDb) {

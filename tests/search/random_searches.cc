@@ -19,7 +19,10 @@ std::string Only(std::string_view name, std::string_view value) {
 }  // namespace
 
 RandomSearches::RandomSearches(uint64_t seed)
-    : random_(seed), has_items_(random_.OneIn(3)), has_arrays_(!random_.OneIn(3)) {
+    : random_(seed),
+      has_items_(random_.OneIn(3)),
+      has_arrays_(!random_.OneIn(3)),
+      has_special_indexes_(seed >= kFirstSpecialSeed) {
   odd_values_ = {
       "null",
       OneOf({"1.0", "2.5", "0", "-0.0", "-1", "255", R"({"$numberDecimal": "2"})", R"({"$numberDecimal": "2.1"})"}),
@@ -31,10 +34,19 @@ RandomSearches::RandomSearches(uint64_t seed)
       OneOf({"true", "false", R"({"$date": {"$numberLong": "255"}})", R"({"$oid": "ffffffffffffffffffffffff"})"}),
       OneOf({R"({"$regularExpression": {"pattern": "^x", "options": ""}})", R"({"$timestamp": {"t": 0, "i": 0}})",
              "{}"})};
+  if (has_special_indexes_) {
+    const std::string longer(document::kWildcardValueBytes, 'x');
+    for (const std::string& text : {std::string("X"), std::string("x"), std::string("Y"), longer + "x", longer + "y"})
+      odd_values_.push_back(StrCat("\"", text, "\""));
+  }
   std::vector<Index> indexes;
   for (int64_t i = random_.Between(1, 4); i > 0; --i) {
     Parts& key = keys_.emplace_back();
     for (int64_t j = random_.Between(1, 3); j > 0; --j) AddPart(&key);
+    if (has_special_indexes_) {
+      indexes.push_back(SpecialIndex(key));
+      continue;
+    }
     const std::string partial = OneOf({R"({"$exists": true})", R"({"$gte": 2})", R"({"$gt": 1, "$lt": 3})", "1"});
     partial_filters_.push_back(random_.OneIn(6) ? Only(Path(), partial) : "");
     indexes.push_back(IndexOf(document::SortOrder(key).ToString(), random_.OneIn(5), partial_filters_.back()));
@@ -49,6 +61,29 @@ RandomSearches::RandomSearches(uint64_t seed)
   partial_filters_.emplace_back();
 }
 
+Index RandomSearches::SpecialIndex(const Parts& key) {
+  const auto condition = [&] {
+    return Only(Path(), OneOf({"null", R"("x")", R"({"$gt": "X"})", R"({"$in": [1, null, "x"]})", R"({"$in": [1, 2]})",
+                               R"({"$type": "string"})", R"({"$type": ["array", "number"]})", R"({"$exists": true})"}));
+  };
+  partial_filters_.push_back(!random_.OneIn(3)  ? ""
+                             : random_.OneIn(3) ? Only("$or", List(2, 2, condition))
+                                                : condition());
+  const uint64_t kind = random_.Below(4), hashed = kind == 0 ? random_.Below(key.size()) : key.size();
+  std::string fields;
+  for (size_t i = 0; i < key.size(); ++i)
+    StrAppend(&fields, i > 0 ? ", " : "",
+              Pair(key[i].path, i == hashed         ? R"("hashed")"
+                                : key[i].descending ? "-1"
+                                                    : "1"));
+  if (kind == 1)
+    fields =
+        OneOf({R"("$**": 1)", R"("$**": -1)", R"("a.$**": 1)", R"("c": 1, "a.$**": 1)", R"("a.b.$**": 1, "c": -1)"});
+  return IndexOf(StrCat("{", fields, "}"), kind != 1 && random_.OneIn(5), partial_filters_.back(),
+                 OneOf({"", "", R"({"locale": "en", "strength": 2})", R"({"locale": "en", "strength": 2})",
+                        R"({"locale": "en"})"}));
+}
+
 std::string RandomSearches::OneOf(std::initializer_list<const char*> choices) {
   return *(choices.begin() + random_.Below(choices.size()));
 }
@@ -60,6 +95,7 @@ std::string RandomSearches::List(int64_t least, int64_t most, const std::functio
 }
 
 std::string RandomSearches::Path() {
+  if (has_special_indexes_ && random_.OneIn(6)) return OneOf({"a.0", "a.1", "a.0.b", "a.b.0", "a.0.0"});
   if (has_items_ && !random_.OneIn(3)) return OneOf({"a.b", "a.b", "a.c", "a.c", "a", "a.b.b", "a.b.c"});
   return OneOf({"a", "a", "a", "b", "b", "c", "c", "k", "_id", "a.b"});
 }
@@ -195,7 +231,8 @@ std::string RandomSearches::Filter(int depth, Parts* rest) {
 RandomSearches::Request RandomSearches::NextRequest() {
   Parts sort;
   std::string filter = Filter(2, &sort);
-  if (random_.OneIn(20)) filter = StrCat(R"({"$collation": {"locale": "en", "strength": 2}, "$and": [)", filter, "]}");
+  if (random_.OneIn(has_special_indexes_ ? 2 : 20))
+    filter = StrCat(R"({"$collation": {"locale": "en", "strength": 2}, "$and": [)", filter, "]}");
   sort.resize(random_.OneIn(8) ? 0 : 1 + random_.Below(sort.size()));
   if (sort.empty() || random_.OneIn(4)) AddPart(&sort);
   const bool backward = random_.OneIn(2);

@@ -11,6 +11,9 @@
 
 namespace terrane::search {
 
+// From this seed on, indexes are collated, hashed, wildcards, on positions, or have any partial filter.
+inline constexpr uint64_t kFirstSpecialSeed = 2'000'000;
+
 class RandomSearches {
  public:
   explicit RandomSearches(uint64_t seed);
@@ -31,6 +34,7 @@ class RandomSearches {
   std::string OneOf(std::initializer_list<const char*> choices);
   std::string List(int64_t least, int64_t most, const std::function<std::string()>& item);
   std::string Path();
+  Index SpecialIndex(const Parts& key);
   void AddPart(Parts* parts);
   std::string Scalar();
   std::string Any(int depth);
@@ -47,6 +51,7 @@ class RandomSearches {
   Random random_;
   const bool has_items_;  // "a" has documents
   const bool has_arrays_;
+  const bool has_special_indexes_;
   std::vector<std::string> odd_values_;
   std::vector<Parts> keys_;
   std::vector<std::string> partial_filters_;  // for each key

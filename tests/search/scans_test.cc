@@ -13,7 +13,7 @@ namespace terrane::search {
 namespace {
 
 bool Serves(const Index& index, std::string_view filter) {
-  return !ScansOfIndex(index, PointersTo(ConditionsOf(QueryOf(filter).filter)), /*forced=*/false).empty();
+  return !ScansOfIndex(index, PointersTo(ConditionsOf(QueryOf(filter).filter)), /*asked=*/{}, /*forced=*/false).empty();
 }
 
 // For an index of one field, which has arrays.
@@ -21,7 +21,8 @@ bool IsInBounds(std::string_view key, std::string_view filter, std::string_view 
   Index index = IndexOf(key);
   index.array_fields = 1 | index.key->EntriesOf(document::Doc(json)).value().array_fields;
   const Query query = QueryOf(filter);
-  const SharedScan scan = ScansOfIndex(index, PointersTo(ConditionsOf(query.filter)), /*forced=*/false).at(0);
+  const SharedScan scan =
+      ScansOfIndex(index, PointersTo(ConditionsOf(query.filter)), /*asked=*/{}, /*forced=*/false).at(0);
   return std::ranges::any_of(index.key->EntriesOf(document::Doc(json)).value().values,
                              [&](const std::string& values) { return Contains(scan->stored[0], values); });
 }

@@ -27,6 +27,8 @@ inline constexpr char kPreparedFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/l
 inline constexpr char kSortedIndexFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-12";
 // The same at feature level 13, with an index that has an array in one of its two fields.
 inline constexpr char kArrayFieldsFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-13";
+// The same at feature level 14, with a view of a capped collection that has a collation, a validator and special indexes.
+inline constexpr char kOptionsFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-14";
 
 // What the fixture holds. It was stopped in an orderly way while one move was held in `catching_up`.
 inline constexpr char kTypesCollection[] = "format.types";     // a document for each type of BSON

@@ -1,6 +1,7 @@
 // $regexMatch $regexFind $regexFindAll. They read regular expressions as filters do (regex_pattern.h).
 #include <re2/re2.h>
 
+#include "document/backtracking_pattern.h"
 #include "document/expression/expression_functions.h"
 #include "document/expression/expression_text.h"
 #include "document/regex_pattern.h"
@@ -11,7 +12,8 @@ namespace {
 struct Match {
   size_t begin;
   size_t end;
-  bool before_last_newline;  // found in the text without its last newline
+  bool before_last_newline;                // found in the text without its last newline
+  std::vector<std::string_view> groups{};  // of a pattern that backtracks
 };
 
 class Regex : public Prepared {
@@ -20,10 +22,14 @@ class Regex : public Prepared {
                                                               std::string_view options) {
     const auto where = [&] { return StrCat("regular expression /", pattern, "/"); };
     absl::StatusOr<RegexPattern> translated = TranslateRegex(pattern, options);
-    if (!translated.ok()) return call.Wrong("cannot use the ", where(), ": ", MessageOf(translated.status()));
     auto regex = std::make_shared<Regex>();
-    regex->whole_ = Make(translated->text);
-    if (!regex->whole_->ok()) return call.Wrong("cannot use the ", where(), ": ", regex->whole_->error());
+    if (translated.ok()) regex->whole_ = Make(translated->text);
+    if (!translated.ok() || !regex->whole_->ok()) {
+      auto compiled = BacktrackingPattern::Compile(pattern, options);
+      if (!compiled.ok()) return call.Wrong("cannot use the ", where(), ": ", MessageOf(compiled.status()));
+      regex->backtracking_ = *std::move(compiled);
+      return std::shared_ptr<const Regex>(std::move(regex));
+    }
     if (translated->without_last_newline) regex->cut_ = Make(*translated->without_last_newline);
     regex->ignore_match_at_end_ = translated->ignore_match_at_end;
     if (pattern.find('(') == pattern.npos) return std::shared_ptr<const Regex>(std::move(regex));
@@ -39,7 +45,15 @@ class Regex : public Prepared {
   }
 
   // The first match that begins at or after `from`.
-  std::optional<Match> Find(std::string_view text, size_t from) const {
+  absl::StatusOr<std::optional<Match>> Find(std::string_view text, size_t from) const {
+    if (backtracking_ != nullptr) {
+      const PatternWatch watch;
+      std::vector<std::string_view> groups = backtracking_->Find(text, from);
+      TERRANE_RETURN_IF_ERROR(watch.status());
+      if (groups.empty()) return std::nullopt;
+      const auto begin = static_cast<size_t>(groups[0].data() - text.data());
+      return Match{begin, begin + groups[0].size(), false, std::move(groups)};
+    }
     const bool newline = text.ends_with('\n');
     std::optional<Match> match = FindIn(*whole_, text, from);
     if (match && newline && ignore_match_at_end_ && match->begin == text.size()) match.reset();
@@ -52,6 +66,8 @@ class Regex : public Prepared {
 
   // Adds what the groups of the match have captured; null for those that took no part.
   absl::Status AddCaptures(const Call& call, std::string_view text, const Match& match, ContainerWriter* out) const {
+    for (size_t i = 1; i < match.groups.size(); ++i)
+      match.groups[i].data() == nullptr ? out->Add(ValueView()) : out->AddString(match.groups[i]);
     if (groups_ == nullptr) return absl::OkStatus();
     if (match.before_last_newline) text.remove_suffix(1);
     std::vector<re2::StringPiece> found(groups_known_ ? static_cast<size_t>(groups_->NumberOfCapturingGroups()) + 1
@@ -86,6 +102,7 @@ class Regex : public Prepared {
     return Match{.begin = begin, .end = begin + found.size(), .before_last_newline = false};
   }
 
+  std::shared_ptr<const BacktrackingPattern> backtracking_;  // set: instead of all others
   std::unique_ptr<const RE2> whole_;
   std::unique_ptr<const RE2> cut_;
   std::unique_ptr<const RE2> groups_;  // null: the pattern has no groups
@@ -132,7 +149,8 @@ class Search {
   // The next match as an object; missing after the last one.
   Result Next() {
     // No further search begins at the end of the text.
-    const std::optional<Match> match = from_ > 0 && from_ >= text_.size() ? std::nullopt : regex_.Find(text_, from_);
+    if (from_ > 0 && from_ >= text_.size()) return Operand();
+    TERRANE_ASSIGN_OR_RETURN(const std::optional<Match> match, regex_.Find(text_, from_));
     if (!match) return Operand();
     points_ += CountCodePoints(text_.substr(counted_, match->begin - counted_));
     counted_ = match->begin;
@@ -180,7 +198,9 @@ absl::Status PrepareRegex(ExpressionNode* node) {
 
 Result RegexMatch(const Call& call) {
   TERRANE_ASSIGN_OR_RETURN(const RegexPtr regex, RegexOf(call));
-  return Call::Bool(regex != nullptr && !IsNullish(call[0]) && regex->Find(call[0]->AsString(), 0).has_value());
+  if (regex == nullptr || IsNullish(call[0])) return Call::Bool(false);
+  TERRANE_ASSIGN_OR_RETURN(const std::optional<Match> match, regex->Find(call[0]->AsString(), 0));
+  return Call::Bool(match.has_value());
 }
 
 Result RegexFind(const Call& call) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "document/backtracking_pattern.h"
 #include "document/collation.h"
 #include "document/expression/expression.h"
 #include "document/filter.h"
@@ -61,6 +62,7 @@ struct FilterNode {
   std::shared_ptr<const re2::RE2> regex;
   std::shared_ptr<const re2::RE2> regex_without_newline;
   bool ignore_match_at_end = false;
+  std::shared_ptr<const BacktrackingPattern> backtracking;  // set: instead of these three
   ValueTest test;
   std::optional<Expression> expression;
   std::vector<FieldCondition> proven;  // what a true expression says of single fields
@@ -96,6 +98,12 @@ bool IsBitOperator(std::string_view op);
 absl::StatusOr<ValueTest> ParseBitTest(std::string_view op, ValueView mask);
 // The operand of $jsonSchema. An error names the keywords that lead to the mistake.
 absl::StatusOr<ValueTest> ParseJsonSchema(ValueView schema);
+
+// Lets the node and its children compare texts by the collation.
+void ApplyCollation(Collation collation, FilterNode* node);
+inline Collation CollationOf(const Filter& filter) {
+  return filter.root().collation;
+}
 
 // Adds the conditions that every match meets.
 void CollectConditions(const FilterNode& node, std::vector<FieldCondition>* out);

@@ -35,13 +35,18 @@ absl::StatusOr<std::unique_ptr<FilterNode>> MakeRegexNode(std::string_view path,
                                                           std::string_view options) {
   const auto where = [&] { return StrCat("field '", path, "': regular expression /", pattern, "/"); };
   absl::StatusOr<RegexPattern> translated = TranslateRegex(pattern, options);
-  if (!translated.ok()) return Annotate(translated.status(), where());
+
   auto node = std::make_unique<FilterNode>();
   node->kind = FilterNode::Kind::kRegex;
   node->path = std::string(path);
   node->values.push_back(Value::Regex(pattern, SortedRegexOptions(options)));
-  node->regex = Compile(translated->text);
-  if (!node->regex->ok()) return InvalidArgument(where(), " is not supported: ", node->regex->error());
+  if (translated.ok()) node->regex = Compile(translated->text);
+  if (!translated.ok() || !node->regex->ok()) {
+    auto compiled = BacktrackingPattern::Compile(pattern, options);
+    if (!compiled.ok()) return Annotate(compiled.status(), where());
+    node->backtracking = *std::move(compiled);
+    return node;
+  }
   if (translated->without_last_newline) node->regex_without_newline = Compile(*translated->without_last_newline);
   node->ignore_match_at_end = translated->ignore_match_at_end;
   return node;
@@ -56,6 +61,7 @@ bool RegexMatches(const FilterNode& node, ValueView value) {
   if (value.type() == Type::kRegex) return SameRegex(value, node.values[0]);
   if (value.type() != Type::kString && value.type() != Type::kSymbol) return false;
   const std::string_view text = value.AsString();
+  if (node.backtracking) return !node.backtracking->Find(text, 0).empty();
   if (!text.ends_with('\n')) return Finds(*node.regex, text, false);
   return Finds(*node.regex, text, node.ignore_match_at_end) ||
          (node.regex_without_newline && Finds(*node.regex_without_newline, text.substr(0, text.size() - 1), false));

@@ -3,9 +3,11 @@
 #include <span>
 
 #include "absl/container/inlined_vector.h"
+#include "common/error_kind.h"
 #include "common/status.h"
 #include "document/index/index_key.h"
 #include "document/key_encoding.h"
+#include "document/update/update_tree.h"
 
 namespace terrane::document {
 namespace {
@@ -19,6 +21,8 @@ struct FieldPlace {
   std::optional<ValueView> value;  // set: found
   bool missing = false;
   bool is_in_element = false;
+  bool is_at_position = false;
+  bool is_ambiguous = false;
   std::optional<std::string_view> array;  // the search has met this array; `rest` applies to its elements
 
   // Continues until the field is found or missing, or there is an array.
@@ -27,7 +31,10 @@ struct FieldPlace {
       const size_t dot = rest.find('.');
       const std::optional<ValueView> next = FindDirect(document, rest.substr(0, dot));
       rest = dot == rest.npos ? std::string_view() : rest.substr(dot + 1);
-      if (next && next->type() == Type::kArray) {
+      if (next && next->type() == Type::kArray && NamesPositionIn(next->AsDocument())) {
+        document = next->AsDocument();
+        is_at_position = true;
+      } else if (next && next->type() == Type::kArray) {
         array = next->AsDocument();
       } else if (next && rest.empty()) {
         value = next;
@@ -37,6 +44,15 @@ struct FieldPlace {
         missing = true;
       }
     }
+  }
+
+  bool NamesPositionIn(std::string_view elements) {
+    const std::string_view name = rest.substr(0, rest.find('.'));
+    if (!ParseIndex(name) || !FindDirect(elements, name)) return false;
+    for (const Field& element : Fields(elements))
+      is_ambiguous =
+          is_ambiguous || (element.value.type() == Type::kDocument && FindDirect(element.value.AsDocument(), name));
+    return true;
   }
 
   void Enter(ValueView element) {
@@ -64,7 +80,12 @@ class IndexKey::Entry {
     const FieldPlace* in_array = nullptr;
     for (FieldPlace& place : places) {
       place.Walk();
-      if (!place.array) continue;
+      if (!place.array && !place.is_at_position) continue;
+      TERRANE_RETURN_IF_ERROR(CheckArray(places, place));
+      if (!place.array) {
+        out_.array_fields |= uint32_t{1} << (&place - places.data());
+        continue;
+      }
       if (in_array != nullptr && in_array->array->data() != place.array->data()) {
         return InvalidArgument("the fields '", PathOf(places, *in_array), "' and '", PathOf(places, place),
                                "' are in two arrays, which cannot be indexed together");
@@ -73,7 +94,7 @@ class IndexKey::Entry {
       const uint32_t bit = uint32_t{1} << (&place - places.data());
       out_.array_fields |= place.is_in_element && places.size() <= kSecondArrayBit ? bit << kSecondArrayBit : bit;
     }
-    if (in_array == nullptr) return AddValues(places);
+    if (in_array == nullptr) return AddValues(places, "");
     out_.values.reserve(8);
     const std::string_view array = *in_array->array;
     const auto enter = [&](ValueView element) {
@@ -89,18 +110,50 @@ class IndexKey::Entry {
     return absl::OkStatus();
   }
 
+  absl::Status AddWildcard(FieldPlaces& places, std::string_view document) {
+    FieldPlace& wildcard = places[index_.special_part_];
+    wildcard.value.emplace();
+    for (FieldPlace& place : places) {
+      place.Walk();
+      if (place.array || place.is_at_position) TERRANE_RETURN_IF_ERROR(CheckArray(places, place));
+    }
+    const auto add = [&](std::string_view path, ValueView value) {
+      wildcard.value = value;
+      return AddValues(places, path);
+    };
+    return index_.wildcard_.Visit(document, index_.collation_, add, &out_.array_fields);
+  }
+
  private:
   const std::string& PathOf(const FieldPlaces& places, const FieldPlace& place) const {
     return index_.parts_[static_cast<size_t>(&place - places.data())].path;
   }
 
-  absl::Status AddValues(const FieldPlaces& places) {
+  absl::Status CheckArray(const FieldPlaces& places, const FieldPlace& place) const {
+    const std::string& path = PathOf(places, place);
+    if (index_.kind_ == Kind::kHashed)
+      return Invalid(ErrorKind::kHashedArray, "field '", path, "' has an array, which a hashed index cannot hold");
+    if (index_.kind_ == Kind::kWildcard)
+      return InvalidArgument("field '", path, "' has an array, which an index cannot hold beside a wildcard");
+    if (!place.is_ambiguous) return absl::OkStatus();
+    return Invalid(ErrorKind::kAmbiguousPosition, "a number in the path '", path,
+                   "' means both a position in an array and a field of its elements");
+  }
+
+  absl::Status AddValues(const FieldPlaces& places, std::string_view wildcard_path) {
     const bool nothing = std::ranges::all_of(places, [](const FieldPlace& place) { return place.missing; });
     if (index_.sparse_ && nothing) return absl::OkStatus();
     std::string values;
     for (size_t i = 0; i < places.size(); ++i) {
+      const Kind kind = i == index_.special_part_ ? index_.kind_ : Kind::kPlain;
+      if (kind == Kind::kWildcard) AppendKey(Value::String(wildcard_path), &values);
       const size_t begin = values.size();
-      AppendKey(places[i].value.value_or(ValueView()), &values);
+      const ValueView value = places[i].value.value_or(ValueView());
+      if (kind == Kind::kHashed) {
+        AppendKey(Hashed(index_.collation_.Fold(value)), &values);
+      } else {
+        (kind == Kind::kPlain ? index_.collation_ : Collation()).AppendKey(value, &values);
+      }
       if (values.size() > kMaxIndexedBytes) {
         return InvalidArgument("the value of field '", index_.parts_[i].path,
                                "' is too long for an index: with it, an entry ", "has ", values.size(),
@@ -125,7 +178,8 @@ absl::StatusOr<IndexKey::Entries> IndexKey::EntriesOf(std::string_view document)
   if (filter_ && !filter_->Matches(document)) return entries;
   FieldPlaces places;
   for (const Part& part : parts_) places.emplace_back(document, part.path);
-  TERRANE_RETURN_IF_ERROR(Entry(this, &entries).Add(places));
+  Entry entry(this, &entries);
+  TERRANE_RETURN_IF_ERROR(kind_ == Kind::kWildcard ? entry.AddWildcard(places, document) : entry.Add(places));
   if (entries.values.size() > 1) {
     std::ranges::sort(entries.values);
     entries.values.erase(std::unique(entries.values.begin(), entries.values.end()), entries.values.end());

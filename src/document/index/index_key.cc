@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "common/status.h"
@@ -10,7 +11,9 @@
 #include "document/extended_json.h"
 #include "document/filter/filter_node.h"
 #include "document/key_encoding.h"
+#include "document/shard_key.h"
 #include "document/update/update_tree.h"
+#include "document/utf8.h"
 #include "document/validate.h"
 
 namespace terrane::document {
@@ -23,10 +26,6 @@ absl::Status CheckIndexPath(std::string_view path) {
     const std::string_view component(part.data(), part.size());
     if (component.empty()) return InvalidArgument("index field '", path, "' has an empty component");
     if (component[0] == '$') return InvalidArgument("index field '", path, "' has a component that begins with $");
-    if (ParseIndex(component)) {
-      return InvalidArgument("index field '", path, "': '", component,
-                             "' would be a position in an array, which is not supported");
-    }
   }
   return absl::OkStatus();
 }
@@ -36,7 +35,7 @@ absl::StatusOr<bool> IsDescending(const Field& field) {
   if (direction == 1 || direction == -1) return direction == -1;
   if (field.value.type() == Type::kString) {
     return InvalidArgument("index field '", field.name, "': an index of type \"", field.value.AsString(),
-                           "\" is not supported; write 1 or -1");
+                           "\" is not supported; write 1, -1 or \"hashed\"");
   }
   return InvalidArgument("index field '", field.name, "' must be 1 or -1");
 }
@@ -58,81 +57,139 @@ bool NeedsSuchValue(ValueView value) {
   }
 }
 
-absl::Status CheckPartialFilter(std::string_view filter) {
-  const auto refuse = [](std::string_view what) {
-    return InvalidArgument("the filter of an index cannot contain ", what,
-                           "; it can have values, $eq, $gt, $gte, $lt, $lte, {$exists: true} and $and");
-  };
+absl::Status NotInPartialFilter(std::string_view what) {
+  return InvalidArgument("the filter of an index cannot contain ", what,
+                         "; it can have values, $eq, $gt, $gte, $lt, $lte, $in, $type, {$exists: true}, $and and $or");
+}
+
+absl::Status CheckPartialOperator(const Field& op, uint32_t* format) {
+  if (op.name == "$exists") {
+    const bool no = op.value.type() == Type::kBool ? !op.value.AsBool() : op.value.ToInt64() == 0;
+    return no ? NotInPartialFilter("{$exists: false}") : absl::OkStatus();
+  }
+  const bool compares =
+      op.name == "$eq" || op.name == "$gt" || op.name == "$gte" || op.name == "$lt" || op.name == "$lte";
+  if (!compares && op.name != "$in" && op.name != "$type") return NotInPartialFilter(op.name);
+  if (!compares || !NeedsSuchValue(op.value)) *format = kNewestIndexFormat;
+  for (const Field& listed : Fields(op.name == "$in" ? op.value.AsDocument() : "")) {
+    if (listed.value.type() == Type::kRegex) return NotInPartialFilter("a value of type regex");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckPartialFilter(std::string_view filter, uint32_t* format) {
   for (const Field& field : Fields(filter)) {
-    if (field.name == "$and") {
+    if (field.name == "$and" || field.name == "$or") {
+      if (field.name == "$or") *format = kNewestIndexFormat;
       for (const Field& part : Fields(field.value.AsDocument()))
-        TERRANE_RETURN_IF_ERROR(CheckPartialFilter(part.value.AsDocument()));
-      continue;
-    }
-    if (field.name.starts_with("$")) return refuse(field.name);
-    if (!HoldsOperators(field.value)) {
-      if (!NeedsSuchValue(field.value)) return refuse(StrCat("a value of type ", TypeName(field.value.type())));
-      continue;
-    }
-    for (const Field& op : Fields(field.value.AsDocument())) {
-      if (op.name == "$eq" || op.name == "$gt" || op.name == "$gte" || op.name == "$lt" || op.name == "$lte") {
-        if (!NeedsSuchValue(op.value)) return refuse(StrCat(op.name, " with type ", TypeName(op.value.type())));
-      } else if (op.name != "$exists") {
-        return refuse(op.name);
-      } else if (op.value.type() == Type::kBool ? !op.value.AsBool() : op.value.ToInt64() == 0) {
-        return refuse("{$exists: false}");
-      }
+        TERRANE_RETURN_IF_ERROR(CheckPartialFilter(part.value.AsDocument(), format));
+    } else if (field.name.starts_with("$")) {
+      return NotInPartialFilter(field.name);
+    } else if (field.value.type() == Type::kRegex) {
+      return NotInPartialFilter("a value of type regex");
+    } else if (HoldsOperators(field.value)) {
+      for (const Field& op : Fields(field.value.AsDocument()))
+        TERRANE_RETURN_IF_ERROR(CheckPartialOperator(op, format));
+    } else if (!NeedsSuchValue(field.value)) {
+      *format = kNewestIndexFormat;
     }
   }
   return absl::OkStatus();
 }
 
+// Sort keys and shortened texts are not UTF-8.
+Value WithReadableTexts(ValueView value, bool has_sort_keys) {
+  if (value.type() == Type::kString && (has_sort_keys || !IsUtf8(value.AsString())))
+    return Value::String(
+        StrCat(has_sort_keys ? "CollationKey(0x" : "(0x", absl::BytesToHexString(ToAbsl(value.AsString())), ")"));
+  if (!value.IsContainer()) return Value(value);
+  Builder fields;
+  for (const Field& field : Fields(value.AsDocument()))
+    fields.Append(field.name, WithReadableTexts(field.value, has_sort_keys));
+  return {value.type(), fields.Finish()};
+}
+
 }  // namespace
 
-absl::StatusOr<IndexKey> IndexKey::Parse(std::string_view key, bool sparse, std::string_view filter) {
+absl::Status IndexKey::AddPart(const Field& field, std::string_view wildcard_projection) {
+  const bool is_wildcard = WildcardPaths::IsWildcard(field.name);
+  const bool is_hashed = !is_wildcard && Equal(field.value, Value::String("hashed"));
+  if (field.name != "$**")
+    TERRANE_RETURN_IF_ERROR(CheckIndexPath(is_wildcard ? field.name.substr(0, field.name.rfind('.')) : field.name));
+  TERRANE_ASSIGN_OR_RETURN(const bool descending, is_hashed ? false : IsDescending(field));
+  if (std::ranges::count(parts_, field.name, &Part::path) > 0)
+    return InvalidArgument("index field '", field.name, "' is there twice");
+  if (parts_.size() == kMaxIndexFields) return InvalidArgument("an index has at most ", kMaxIndexFields, " fields");
+  if (is_wildcard || is_hashed) {
+    if (kind_ != Kind::kPlain)
+      return InvalidArgument("index field '", field.name, "': only one field can be hashed or a wildcard");
+    kind_ = is_hashed ? Kind::kHashed : Kind::kWildcard;
+    special_part_ = parts_.size();
+    format_ = kNewestIndexFormat;
+  }
+  if (is_wildcard) {
+    TERRANE_ASSIGN_OR_RETURN(wildcard_, WildcardPaths::Parse(field.name, wildcard_projection));
+  }
+  for (const absl::string_view component : absl::StrSplit(ToAbsl(field.name), '.')) {
+    if (ParseIndex({component.data(), component.size()})) format_ = kNewestIndexFormat;
+  }
+  parts_.push_back({std::string(field.name), descending});
+  return absl::OkStatus();
+}
+
+absl::StatusOr<IndexKey> IndexKey::Parse(std::string_view key, bool sparse, std::string_view filter,
+                                         std::string_view collation, std::string_view wildcard_projection) {
   TERRANE_RETURN_IF_ERROR(Annotate(ValidateStructure(key), "index key"));
   IndexKey index;
   index.sparse_ = sparse;
-  for (const Field& field : Fields(key)) {
-    TERRANE_RETURN_IF_ERROR(CheckIndexPath(field.name));
-    TERRANE_ASSIGN_OR_RETURN(const bool descending, IsDescending(field));
-    for (const Part& part : index.parts_) {
-      if (part.path == field.name) return InvalidArgument("index field '", field.name, "' is there twice");
-    }
-    index.parts_.push_back({std::string(field.name), descending});
-  }
+  TERRANE_ASSIGN_OR_RETURN(index.collation_, Collation::FromBson(collation));
+  if (!index.collation_.is_simple()) index.format_ = kNewestIndexFormat;
+  for (const Field& field : Fields(key)) TERRANE_RETURN_IF_ERROR(index.AddPart(field, wildcard_projection));
   if (index.parts_.empty()) return InvalidArgument("an index needs at least one field");
-  if (index.parts_.size() > kMaxIndexFields) {
-    return InvalidArgument("an index has at most ", kMaxIndexFields, " fields");
+  if (index.kind_ == Kind::kWildcard) {
+    if (sparse) return InvalidArgument("a wildcard index cannot have the option sparse");
+    if (index.parts_.size() == kMaxIndexFields)
+      return InvalidArgument("a wildcard index has at most ", kMaxIndexFields - 1, " fields");
+    for (const Part& part : index.parts_) {
+      if (!WildcardPaths::IsWildcard(part.path) && index.wildcard_.Covers(part.path))
+        return InvalidArgument("the wildcard covers the index field '", part.path,
+                               "'; leave it out with wildcardProjection");
+    }
+  } else if (!wildcard_projection.empty()) {
+    return InvalidArgument("wildcardProjection is for an index with the field \"$**\"");
   }
   if (!filter.empty()) {
-    TERRANE_ASSIGN_OR_RETURN(index.filter_, Filter::Parse(filter));
-    TERRANE_RETURN_IF_ERROR(CheckPartialFilter(filter));
+    TERRANE_RETURN_IF_ERROR(Annotate(ValidateStructure(filter), "filter"));
+    TERRANE_ASSIGN_OR_RETURN(index.filter_, Filter::Parse(index.collation_.InFilter(filter)));
+    TERRANE_RETURN_IF_ERROR(CheckPartialFilter(filter, &index.format_));
   }
   return index;
 }
 
+Value IndexKey::Hashed(ValueView value) {
+  return Value::Int64(static_cast<int64_t>(HashValue(value) >> 11));
+}
+
 std::string IndexKey::DefaultName() const {
-  return absl::StrJoin(parts_, "_", [](std::string* out, const Part& part) {
-    out->append(part.path).append(part.descending ? "_-1" : "_1");
+  return absl::StrJoin(parts_, "_", [this](std::string* out, const Part& part) {
+    const bool is_hashed = kind_ == Kind::kHashed && &part == &parts_[special_part_];
+    out->append(part.path).append(is_hashed ? "_hashed" : part.descending ? "_-1" : "_1");
   });
 }
 
 std::string IndexKey::Decode(std::string_view values) const {
   Builder described;
-  std::string bytes(values);
-  for (const Part& part : parts_) {
-    if (part.descending) {
-      for (char& byte : bytes) byte = static_cast<char>(~byte);
-    }
+  const auto take = [&](std::string_view name, bool descending, bool has_sort_keys) {
+    std::string bytes(values);
+    for (char& byte : bytes) byte = descending ? static_cast<char>(~byte) : byte;
     std::string_view rest = bytes;
     const absl::StatusOr<Value> value = DecodeKey(&rest);
-    if (!value.ok()) break;
-    described.Append(part.path, *value);
-    bytes = std::string(rest);
-    if (part.descending) {
-      for (char& byte : bytes) byte = static_cast<char>(~byte);
-    }
+    if (value.ok()) described.Append(name, WithReadableTexts(*value, has_sort_keys));
+    values.remove_prefix(values.size() - (value.ok() ? rest.size() : 0));
+  };
+  for (const Part& part : parts_) {
+    if (WildcardPaths::IsWildcard(part.path)) take("$_path", /*descending=*/false, /*has_sort_keys=*/false);
+    take(part.path, part.descending, !collation_.is_simple());
   }
   return described.Finish();
 }

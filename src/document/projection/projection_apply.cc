@@ -203,11 +203,13 @@ class Addition {
   absl::StatusOr<std::optional<ValueView>> FirstElement(const ProjectionNode& node) {
     const std::optional<ValueView> array = FindDirect(evaluation_->document(), node.name);
     if (!array || array->type() != Type::kArray) return std::nullopt;
+    const PatternWatch watch;
     const FilterNode& conditions = *node.element->children[0];
     for (const Field& element : Fields(array->AsDocument())) {
       const bool matches = node.element->kind == FilterNode::Kind::kElementMatches
                                ? MatchesValue(conditions, element.value)
                                : element.value.IsContainer() && MatchesDocument(conditions, element.value.AsDocument());
+      TERRANE_RETURN_IF_ERROR(watch.status());
       if (matches) return evaluation_->Keep(Value::Array(ArrayBuilder().Add(element.value).Finish()));
     }
     return std::nullopt;

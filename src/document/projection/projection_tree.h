@@ -38,7 +38,7 @@ class ProjectionNode {
   // For kSlice. A negative start counts from the end.
   int64_t start = 0;
   int64_t count = 0;
-  std::shared_ptr<const FilterNode> element;
+  std::shared_ptr<FilterNode> element;
   std::optional<Expression> expression;
   // Whether this node or one below is computed, or is the matched element.
   bool adds = false;

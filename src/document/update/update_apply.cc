@@ -77,7 +77,7 @@ absl::Status ChangeValue(const UpdateAction& action, int64_t wall_ms, UpdateTree
       break;
     case ActionKind::kMin:
     case ActionKind::kMax: {
-      const int order = Compare(action.operand, tree->Current(*node));
+      const int order = action.collation.Compare(action.operand, tree->Current(*node));
       if (action.kind == ActionKind::kMin ? order < 0 : order > 0) UpdateTree::Assign(node, action.operand);
       break;
     }

@@ -13,7 +13,8 @@ using Node = UpdateTree::Node;
 using Nodes = std::vector<Node>;
 
 struct ValueLess {
-  bool operator()(ValueView a, ValueView b) const { return Compare(a, b) < 0; }
+  bool operator()(ValueView a, ValueView b) const { return collation.Compare(a, b) < 0; }
+  Collation collation;
 };
 
 // The value at a path in an element. Unlike in a sort of documents, an array on the way counts as a whole and only its
@@ -44,10 +45,10 @@ std::string SortKeyOf(const ElementOrder& order, ValueView element) {
 }
 
 // Equal elements keep their order.
-void SortElements(const ElementOrder& order, UpdateTree* tree, Nodes* elements) {
+void SortElements(const ElementOrder& order, Collation collation, UpdateTree* tree, Nodes* elements) {
   std::vector<std::string> keys;
   keys.reserve(elements->size());
-  for (const Node& element : *elements) keys.push_back(SortKeyOf(order, tree->Current(element)));
+  for (const Node& element : *elements) keys.push_back(SortKeyOf(order, collation.Fold(tree->Current(element))));
   std::vector<size_t> places(elements->size());
   std::iota(places.begin(), places.end(), 0);
   std::ranges::stable_sort(places, [&](size_t a, size_t b) { return keys[a] < keys[b]; });
@@ -64,7 +65,7 @@ void Push(const UpdateAction& action, UpdateTree* tree, Nodes* elements) {
   Nodes added;
   for (const Value& value : action.elements) added.push_back({.value = value});
   elements->insert(elements->begin() + place, added.begin(), added.end());
-  if (action.sort) SortElements(*action.sort, tree, elements);
+  if (action.sort) SortElements(*action.sort, action.collation, tree, elements);
   if (!action.slice) return;
   size = static_cast<int64_t>(elements->size());
   const int64_t slice = std::clamp(*action.slice, -size, size);
@@ -78,12 +79,12 @@ void Push(const UpdateAction& action, UpdateTree* tree, Nodes* elements) {
 void AddToSet(const UpdateAction& action, UpdateTree* tree, Nodes* elements) {
   if (action.elements.size() == 1) {
     const ValueView value = action.elements[0];
-    const bool there =
-        std::ranges::any_of(*elements, [&](const Node& element) { return Equal(tree->Current(element), value); });
+    const bool there = std::ranges::any_of(
+        *elements, [&](const Node& element) { return action.collation.Compare(tree->Current(element), value) == 0; });
     if (!there) elements->push_back({.value = value});
     return;
   }
-  std::set<ValueView, ValueLess> values;
+  std::set<ValueView, ValueLess> values(ValueLess{action.collation});
   for (const Node& element : *elements) values.insert(tree->Current(element));
   for (const Value& value : action.elements) {
     if (values.insert(value).second) elements->push_back({.value = value});
@@ -108,7 +109,8 @@ void ChangeArray(const UpdateAction& action, UpdateTree* tree, Node* array) {
       return;
     case UpdateAction::Kind::kPullAll:
       std::erase_if(elements, [&](const Node& element) {
-        return std::binary_search(action.elements.begin(), action.elements.end(), tree->Current(element), ValueLess());
+        return std::binary_search(action.elements.begin(), action.elements.end(), tree->Current(element),
+                                  ValueLess{action.collation});
       });
       return;
     default:

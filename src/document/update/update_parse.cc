@@ -144,7 +144,7 @@ absl::Status ParseOperand(ValueView operand, UpdateAction* action) {
       break;
     }
     case ActionKind::kPull: {
-      absl::StatusOr<Filter> filter = Filter::ParseForElements(operand);
+      absl::StatusOr<Filter> filter = Filter::ParseForElements(operand, &action->collation);
       if (!filter.ok()) return Annotate(filter.status(), StrCat("$pull of field '", action->path, "'"));
       action->filter = *std::move(filter);
       break;
@@ -152,7 +152,8 @@ absl::Status ParseOperand(ValueView operand, UpdateAction* action) {
     case ActionKind::kPullAll:
       if (operand.type() != Type::kArray) return WrongOperand(*action, " needs an array");
       for (const Field& element : Fields(operand.AsDocument())) action->elements.emplace_back(element.value);
-      std::ranges::sort(action->elements, [](ValueView x, ValueView y) { return Compare(x, y) < 0; });
+      std::ranges::sort(action->elements,
+                        [action](ValueView x, ValueView y) { return action->collation.Compare(x, y) < 0; });
       break;
     case ActionKind::kBit:
       return ParseBits(operand, action);
@@ -193,7 +194,8 @@ absl::Status ParseOperator(const Field& op, UpdatePlan* plan) {
     UpdateAction action{.kind = known->second,
                         .op = std::string(op.name),
                         .path = std::string(field.name),
-                        .operand = Value(field.value)};
+                        .operand = Value(field.value),
+                        .collation = plan->collation};
     TERRANE_RETURN_IF_ERROR(ParseOperand(field.value, &action));
     plan->uses_match |= action.path.ends_with(".$") || action.path.find(".$.") != action.path.npos;
     plan->paths.push_back(PathBeforeElements(action.path));

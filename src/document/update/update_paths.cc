@@ -87,9 +87,10 @@ absl::Status AddPath(const UpdateAction& action, bool is_source, const ArrayFilt
 
 }  // namespace
 
-absl::StatusOr<ArrayFilter> ArrayFilter::Parse(std::string_view bson) {
+absl::StatusOr<ArrayFilter> ArrayFilter::Parse(std::string_view bson, Collation collation) {
   ArrayFilter result;
   absl::StatusOr<Filter> filter = Filter::Parse(bson);
+  if (filter.ok() && !collation.is_simple()) filter = Filter::Parse(collation.InFilter(bson));
   if (!filter.ok()) return Annotate(filter.status(), "array filter");
   TERRANE_RETURN_IF_ERROR(FindFilterName(bson, &result.name_));
   if (result.name_.empty())

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "document/collation.h"
 #include "document/filter.h"
 #include "document/value.h"
 
@@ -23,7 +24,7 @@ class ArrayFilter {
  public:
   // `bson` is a filter in which every path begins with the name: {x: {$gt: 5}} or {"x.sku": "a", "x.count": 3}.
   // kInvalidArgument: there is no name or more than one, or it is not a lower-case letter with letters and digits.
-  static absl::StatusOr<ArrayFilter> Parse(std::string_view bson);
+  static absl::StatusOr<ArrayFilter> Parse(std::string_view bson, Collation collation);
 
   const std::string& name() const { return name_; }
   bool Matches(ValueView element) const;

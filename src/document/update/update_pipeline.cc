@@ -49,7 +49,7 @@ absl::Status ParseStages(std::string_view bson_array, UpdatePlan* plan) {
 absl::StatusOr<std::string> ApplyStages(const UpdatePlan& plan, std::string_view old_doc, int64_t wall_ms) {
   // The numbers of $rand differ between the documents of one update, but not if it is repeated.
   const std::optional<ValueView> id = FindDirect(old_doc, "_id");
-  Evaluation evaluation(wall_ms, static_cast<uint64_t>(wall_ms) ^ (id ? HashValue(*id) : 0));
+  Evaluation evaluation(wall_ms, static_cast<uint64_t>(wall_ms) ^ (id ? HashValue(*id) : 0), plan.collation);
   std::string doc(old_doc);
   for (size_t i = 0; i < plan.stages.size(); ++i) {
     absl::StatusOr<std::string> next = plan.stages[i].Apply(doc, &evaluation);

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "document/collation.h"
 #include "document/filter.h"
 #include "document/projection/transform.h"
 #include "document/sort_order.h"
@@ -62,9 +63,11 @@ struct UpdateAction {
   bool from_front = false;           // kPop
   std::optional<Filter> filter;      // kPull
   std::vector<BitStep> bits;         // kBit
+  Collation collation;
 };
 
 struct UpdatePlan {
+  Collation collation;
   bool is_replacement = false;
   std::string replacement;
   std::vector<UpdateAction> actions;

@@ -15,15 +15,15 @@ constexpr std::string_view kArrayFilters = "arrayFilters";
 
 }  // namespace
 
-absl::StatusOr<Update> ParseUpdateRequest(std::string_view bson) {
+absl::StatusOr<Update> ParseUpdateRequest(std::string_view bson, Collation collation) {
   TERRANE_RETURN_IF_ERROR(Annotate(ValidateStructure(bson), "update"));
   const auto first = Fields(bson).begin();
   if (first == std::default_sentinel || !first->name.starts_with("$")) {
     const bool stages = first != std::default_sentinel && first->name == "0";
-    return stages ? Update::ParsePipeline(bson) : Update::Parse(bson);
+    return stages ? Update::ParsePipeline(bson, &collation) : Update::Parse(bson);
   }
   const auto given = FindDirect(bson, kArrayFilters);
-  if (!given) return Update::Parse(bson);
+  if (!given) return Update::Parse(bson, {}, &collation);
   if (given->type() != Type::kArray)
     return Invalid(ErrorKind::kWrongType, kArrayFilters, " must be an array of filters");
   std::vector<std::string> filters;
@@ -38,7 +38,7 @@ absl::StatusOr<Update> ParseUpdateRequest(std::string_view bson) {
   for (const Field& field : Fields(bson)) {
     if (field.name != kArrayFilters) operators.Append(field.name, field.value);
   }
-  return Update::Parse(operators.Finish(), filters);
+  return Update::Parse(operators.Finish(), filters, &collation);
 }
 
 absl::StatusOr<std::string> UpdateFromJson(std::string_view json) {

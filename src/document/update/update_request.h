@@ -12,12 +12,13 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "document/collation.h"
 #include "document/update.h"
 
 namespace terrane::document {
 
 // kInvalidArgument as from Update::Parse and Update::ParsePipeline.
-absl::StatusOr<Update> ParseUpdateRequest(std::string_view bson);
+absl::StatusOr<Update> ParseUpdateRequest(std::string_view bson, Collation collation = {});
 
 // The BSON of an update that is written as extended JSON.
 absl::StatusOr<std::string> UpdateFromJson(std::string_view json);

@@ -43,18 +43,7 @@ absl::Status NotEmpty(const std::string& name, const v1::ChunkDigest& digest) {
 
 // Finds out early what the shard checks again when it removes the chunk.
 absl::Status CheckEmpty(Node& node, const std::string& name, MonotonicTime deadline) {
-  const auto chunk = node.Read([&](const State& state) -> std::optional<v1::Chunk> {
-    const auto* entry = state.FindCollection(name);
-    if (entry == nullptr || !entry->record.unsharded()) return std::nullopt;
-    return entry->chunks.begin()->second;
-  });
-  if (!chunk) return absl::OkStatus();  // the command will say what is wrong
-  const ShardReports reports = DescribeShards(node, deadline);
-  const auto report = reports.find(chunk->shard());
-  if (report == reports.end() || !report->second.ok()) {
-    return Unavailable("shard ", chunk->shard(), ", which has ", name, ", does not answer");
-  }
-  const v1::ChunkDigest digest = SumOf(PartsOf(*report->second, chunk->copy_id(), chunk->range()));
+  TERRANE_ASSIGN_OR_RETURN(const v1::ChunkDigest digest, DigestOfUnsharded(node, name, deadline));
   const bool empty = digest.documents().count() == 0 && digest.retries().count() == 0;
   return empty ? absl::OkStatus() : NotEmpty(name, digest);
 }
@@ -75,18 +64,35 @@ void AwaitRename(Node& node, const std::string& to, uint64_t revision, Monotonic
 
 absl::StatusOr<v1::CreateCollectionResponse> CreateUnsharded(Node& node, CollectionBackend& backend,
                                                              const v1::CreateUnshardedRequest& request,
-                                                             MonotonicTime deadline) {
+                                                             MonotonicTime deadline,
+                                                             v1::MetadataCommand::CreateUnsharded with_options) {
   TERRANE_RETURN_IF_ERROR(CheckCollectionName(request.name()));
   TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
   AwaitEarlierCall(node, backend, request.name(), deadline);
   TERRANE_ASSIGN_OR_RETURN(const std::vector<std::string> shards, ShardsForChunks(node, deadline));
   v1::MetadataCommand command;
   command.set_request_id(IdOr(request.request_id()));
+  *command.mutable_create_unsharded() = std::move(with_options);
   command.mutable_create_unsharded()->set_name(request.name());
   command.mutable_create_unsharded()->set_shard(Roomiest(node, shards));
   TERRANE_ASSIGN_OR_RETURN(const v1::CommandResult result, node.Commit(std::move(command), deadline));
   return AwaitCreation(node, backend, result.collection(),
                        "All unsharded collections of a database are on one shard, so start its replicas", deadline);
+}
+
+absl::StatusOr<v1::ChunkDigest> DigestOfUnsharded(Node& node, const std::string& name, MonotonicTime deadline) {
+  const auto chunk = node.Read([&](const State& state) -> std::optional<v1::Chunk> {
+    const auto* entry = state.FindCollection(name);
+    if (entry == nullptr || !entry->record.unsharded()) return std::nullopt;
+    return entry->chunks.begin()->second;
+  });
+  if (!chunk) return v1::ChunkDigest();
+  const ShardReports reports = DescribeShards(node, deadline);
+  const auto report = reports.find(chunk->shard());
+  if (report == reports.end() || !report->second.ok()) {
+    return Unavailable("shard ", chunk->shard(), ", which has ", name, ", does not answer");
+  }
+  return SumOf(PartsOf(*report->second, chunk->copy_id(), chunk->range()));
 }
 
 absl::StatusOr<v1::RenameCollectionResponse> RenameCollection(Node& node, const v1::RenameCollectionRequest& request,

@@ -15,9 +15,12 @@ class Node;
 // Errors as for CreateCollection (collection_frontend.h).
 absl::StatusOr<v1::CreateCollectionResponse> CreateUnsharded(Node& node, CollectionBackend& backend,
                                                              const v1::CreateUnshardedRequest& request,
-                                                             MonotonicTime deadline);
-// kAlreadyExists: there is a collection with the new name, and the request does not say `replace`. kInvalidArgument: the
-// collection is not sharded, and would get into another database.
+                                                             MonotonicTime deadline,
+                                                             v1::MetadataCommand::CreateUnsharded with_options = {});
+// Asks its shard. Empty if there is no such unsharded collection.
+absl::StatusOr<v1::ChunkDigest> DigestOfUnsharded(Node& node, const std::string& name, MonotonicTime deadline);
+
+// kAlreadyExists: there is a collection with the new name, and the request does not say `replace`.
 absl::StatusOr<v1::RenameCollectionResponse> RenameCollection(Node& node, const v1::RenameCollectionRequest& request,
                                                               MonotonicTime deadline);
 // kFailedPrecondition with NOT_EMPTY: the collection has documents, so it can only be sharded by _id.

@@ -37,6 +37,7 @@ absl::StatusOr<document::ShardKeyPattern> ReadShardKey(const std::string& text) 
   if (!spec.ok()) return Annotate(spec.status(), "shard_key");
   auto parsed = document::ShardKeyPattern::Parse(*spec);
   if (!parsed.ok()) return Annotate(parsed.status(), "shard_key");
+  if (parsed->by_insertion()) return InvalidArgument("shard_key: this field is reserved for capped collections");
   return parsed;
 }
 

@@ -1,4 +1,4 @@
-// The steps that give a shard a chunk of a collection, with its indexes and write gate. Pure.
+// The steps that give a shard a chunk of a collection, with its indexes, options and write gate. Pure.
 #pragma once
 
 #include "terrane/v1/shard.pb.h"
@@ -15,6 +15,14 @@ inline v1::CreateChunkStep CreateStep(const v1::Collection& collection, const v1
   entry->set_token(chunk.token());
   entry->set_collection(collection.name());
   entry->set_shard_key(collection.shard_key());
+  if (!collection.has_options()) return step;
+  v1::SetIndexes& schema = *entry->mutable_schema();
+  schema.set_collection_id(collection.id());
+  schema.set_copy_id(chunk.copy_id());
+  schema.set_schema_revision(1);  // every later step replaces it
+  *schema.mutable_options() = collection.options();
+  // A resharding builds its indexes after the copy.
+  if (collection.replaces() == 0) *schema.mutable_indexes() = collection.indexes();
   return step;
 }
 
@@ -25,6 +33,7 @@ inline v1::SetIndexesStep IndexesStep(const v1::Collection& collection, uint32_t
   set->set_copy_id(copy);
   set->set_schema_revision(collection.schema_revision());
   *set->mutable_indexes() = collection.indexes();
+  if (collection.has_options()) *set->mutable_options() = collection.options();
   if (collection.has_write_gate()) *set->mutable_write_gate() = collection.write_gate();
   return step;
 }

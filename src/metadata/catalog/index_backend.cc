@@ -85,7 +85,8 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
         told_changed_.notify_all();
       }
       for (const auto& [id, entry] : state.collections()) {
-        const bool has_schema = entry.record.next_index_id() != 0 || entry.record.has_write_gate();
+        const bool has_schema =
+            entry.record.next_index_id() != 0 || entry.record.has_write_gate() || entry.record.has_options();
         if (!has_schema || entry.record.state() != v1::Collection::READY) continue;
         const bool building = std::ranges::any_of(
             entry.record.indexes(), [](const v1::Index& index) { return index.state() == v1::Index::BUILDING; });

@@ -21,40 +21,6 @@ constexpr std::chrono::milliseconds kShortBuild(10);
 constexpr size_t kMaxIndexName = 120;
 constexpr int kMaxIndexes = 64;  // of a collection; each costs every write a little
 
-// BSON, or the BSON of a JSON text.
-absl::StatusOr<std::string> ReadObject(const std::string& text, std::string_view what) {
-  if (!text.starts_with('{') || text.ends_with('\0')) return text;
-  auto bson = document::DocumentFromJson(text, document::JsonMode::kQuery);
-  return bson.ok() ? bson : Annotate(bson.status(), what);
-}
-
-// Checks the definition and fills in what the request may leave out.
-absl::StatusOr<v1::Index> Complete(v1::Index index) {
-  TERRANE_ASSIGN_OR_RETURN(*index.mutable_key(), ReadObject(index.key(), "key"));
-  TERRANE_ASSIGN_OR_RETURN(*index.mutable_filter(), ReadObject(index.filter(), "filter"));
-  if (!index.filter().empty() && index.sparse()) return InvalidArgument("an index has a filter or is sparse, not both");
-  TERRANE_ASSIGN_OR_RETURN(const document::IndexKey key,
-                           document::IndexKey::Parse(index.key(), index.sparse(), index.filter()));
-  if (index.has_expire_after_seconds()) {
-    if (key.parts().size() != 1) return InvalidArgument("an index with expire_after_seconds has one field");
-    if (index.expire_after_seconds() < 0) return InvalidArgument("expire_after_seconds must not be negative");
-    if (index.expire_after_seconds() > INT32_MAX) {
-      return InvalidArgument("expire_after_seconds must not be above ", INT32_MAX, " (68 years)");
-    }
-  }
-  if (index.name().empty()) index.set_name(std::string(document::Utf8Prefix(key.DefaultName(), kMaxIndexName)));
-  if (index.name().size() > kMaxIndexName) {
-    return InvalidArgument("the name of an index has at most ", kMaxIndexName, " bytes");
-  }
-  const bool printable = std::ranges::all_of(index.name(), [](unsigned char c) { return c >= ' ' && c != 0x7f; });
-  if (!printable) return InvalidArgument("the name of an index must not contain control characters");
-  index.clear_id();
-  index.clear_state();
-  index.clear_problem();
-  index.set_format(document::kIndexFormat);
-  return index;
-}
-
 std::optional<v1::Collection> Find(Node& node, const std::string& name) {
   return node.Read([&](const State& state) {
     const auto* entry = state.FindCollection(name);
@@ -79,8 +45,52 @@ void AwaitShortBuilds(Node& node, const IndexBackend& backend, const std::string
 
 }  // namespace
 
+absl::StatusOr<std::string> ReadObject(const std::string& text, std::string_view what) {
+  if (!text.starts_with('{') || text.ends_with('\0')) return text;
+  auto bson = document::DocumentFromJson(text, document::JsonMode::kQuery);
+  return bson.ok() ? bson : Annotate(bson.status(), what);
+}
+
+absl::StatusOr<v1::Index> CompleteIndex(v1::Index index) {
+  TERRANE_ASSIGN_OR_RETURN(*index.mutable_key(), ReadObject(index.key(), "key"));
+  TERRANE_ASSIGN_OR_RETURN(*index.mutable_filter(), ReadObject(index.filter(), "filter"));
+  if (!index.filter().empty() && index.sparse()) return InvalidArgument("an index has a filter or is sparse, not both");
+  TERRANE_ASSIGN_OR_RETURN(*index.mutable_collation(), ReadObject(index.collation(), "collation"));
+  TERRANE_ASSIGN_OR_RETURN(*index.mutable_wildcard_projection(),
+                           ReadObject(index.wildcard_projection(), "wildcard_projection"));
+  TERRANE_ASSIGN_OR_RETURN(const document::IndexKey key, document::IndexKey::Of(index));
+  index.set_collation(key.collation().ToBson());
+  index.set_fingerprint(key.collation().Fingerprint());
+  if (index.unique() && key.kind() != document::IndexKey::Kind::kPlain)
+    return InvalidArgument("a hashed or wildcard index cannot be unique");
+  if (index.has_expire_after_seconds()) {
+    if (key.parts().size() != 1 || key.kind() == document::IndexKey::Kind::kWildcard)
+      return InvalidArgument("an index with expire_after_seconds has one field");
+    if (index.expire_after_seconds() < 0) return InvalidArgument("expire_after_seconds must not be negative");
+    if (index.expire_after_seconds() > INT32_MAX) {
+      return InvalidArgument("expire_after_seconds must not be above ", INT32_MAX, " (68 years)");
+    }
+  }
+  if (index.name().empty()) index.set_name(std::string(document::Utf8Prefix(key.DefaultName(), kMaxIndexName)));
+  if (index.name().size() > kMaxIndexName) {
+    return InvalidArgument("the name of an index has at most ", kMaxIndexName, " bytes");
+  }
+  const bool printable = std::ranges::all_of(index.name(), [](unsigned char c) { return c >= ' ' && c != 0x7f; });
+  if (!printable) return InvalidArgument("the name of an index must not contain control characters");
+  index.clear_id();
+  index.clear_state();
+  index.clear_problem();
+  index.set_format(key.format());
+  return index;
+}
+
 absl::Status CheckUnique(const v1::Collection& collection, const v1::Index& index) {
   if (!index.unique() || collection.unsharded()) return absl::OkStatus();
+  if (!index.collation().empty()) {
+    return InvalidArgument(
+        "a unique index of a sharded collection must have the collation simple: texts that are equal in another one "
+        "can be on different shards");
+  }
   TERRANE_ASSIGN_OR_RETURN(const auto pattern, document::ShardKeyPattern::Parse(collection.shard_key()));
   TERRANE_ASSIGN_OR_RETURN(const auto key, document::IndexKey::Parse(index.key()));
   for (const std::string& path : pattern.paths()) {
@@ -93,11 +103,16 @@ absl::Status CheckUnique(const v1::Collection& collection, const v1::Index& inde
 
 absl::Status CheckIndexesAllowKey(Node& node, const std::string& name, const std::string& shard_key) {
   v1::Collection sharded = Find(node, name).value_or(v1::Collection());
+  if (sharded.options().has_capped_bytes())
+    return absl::OkStatus();  // the command says why it cannot be sharded at all
+
   sharded.clear_unsharded();
   sharded.set_shard_key(shard_key);
   for (const v1::Index& index : sharded.indexes()) {
+    if (index.name() == "_id_" && !index.collation().empty()) continue;  // it will no longer be unique
     if (index.state() == v1::Index::FAILED || CheckUnique(sharded, index).ok()) continue;
-    return FailedPrecondition(name, " has the unique index ", index.name(), ", which does not contain the shard key. ",
+    return FailedPrecondition(name, " has the unique index ", index.name(), ", which does not contain the shard key",
+                              index.collation().empty() ? ". " : " with the collation simple. ",
                               "Several shards cannot enforce it; drop it first");
   }
   return absl::OkStatus();
@@ -105,11 +120,15 @@ absl::Status CheckIndexesAllowKey(Node& node, const std::string& name, const std
 
 absl::StatusOr<v1::CreateIndexResponse> CreateIndex(Node& node, const v1::CreateIndexRequest& request,
                                                     MonotonicTime deadline) {
-  TERRANE_ASSIGN_OR_RETURN(const v1::Index index, Complete(request.index()));
+  TERRANE_ASSIGN_OR_RETURN(v1::Index index, CompleteIndex(request.index()));
   std::shared_lock not_sharded_meanwhile(node.sharding_mutex());
   TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
   const std::optional<v1::Collection> collection = Find(node, request.collection());
   if (!collection) return NoSuchCollection(node, request.collection());
+  if (request.index().collation().empty() && !collection->options().collation().empty()) {
+    index.set_collation(collection->options().collation());
+    TERRANE_ASSIGN_OR_RETURN(index, CompleteIndex(index));
+  }
   TERRANE_RETURN_IF_ERROR(CheckUnique(*collection, index));
   const bool known =
       std::ranges::any_of(collection->indexes(), [&](const v1::Index& one) { return one.name() == index.name(); });

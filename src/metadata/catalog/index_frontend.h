@@ -26,4 +26,9 @@ absl::Status DropIndex(Node& node, const IndexBackend& backend, const v1::DropIn
 absl::StatusOr<v1::ListIndexesResponse> ListIndexes(Node& node, const IndexBackend& backend,
                                                     const v1::ListIndexesRequest& request, MonotonicTime deadline);
 
+// BSON, or the BSON of a JSON text.
+absl::StatusOr<std::string> ReadObject(const std::string& text, std::string_view what);
+// Checks the definition and fills in what the request may leave out.
+absl::StatusOr<v1::Index> CompleteIndex(v1::Index index);
+
 }  // namespace terrane::metadata

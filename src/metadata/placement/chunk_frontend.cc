@@ -148,11 +148,17 @@ absl::StatusOr<v1::SplitChunkResponse> ChunkFrontend::Split(const v1::SplitChunk
                                                             MonotonicTime deadline) {
   TERRANE_RETURN_IF_ERROR(node_->Barrier(deadline));
   const std::string& key = request.at().empty() ? request.key() : request.at();
-  const bool is_resharded = node_->Read([&](const State& state) {
+  // The shard splits first, so the state's own refusal would come too late.
+  TERRANE_RETURN_IF_ERROR(node_->Read([&](const State& state) -> absl::Status {
     const State::CollectionEntry* const entry = state.FindCollection(request.collection());
-    return entry != nullptr && IsBeingResharded(entry->record);
-  });
-  if (is_resharded) return FailedPrecondition(request.collection(), " is being resharded; split its chunks afterwards");
+    if (entry == nullptr) return absl::OkStatus();
+    if (IsBeingResharded(entry->record))
+      return FailedPrecondition(request.collection(), " is being resharded; split its chunks afterwards");
+    if (entry->record.unsharded())
+      return FailedPrecondition(request.collection(), " is not sharded, so its chunk is not split");
+    return absl::OkStatus();
+  }));
+
   std::shared_ptr<void> claim;
   TERRANE_ASSIGN_OR_RETURN(const v1::Chunk chunk, TakeFromBalancer(request.collection(), key, &claim, deadline));
   SplitAnswer answer = SplitInTurn(chunk, request, "", deadline);

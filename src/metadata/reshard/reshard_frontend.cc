@@ -31,6 +31,7 @@ absl::StatusOr<v1::Resharding> WantedResharding(const v1::ReshardRequest& reques
     return InvalidArgument("keep_old_ms must lie between 0 and ", kLongestKeepMs, " (a day)");
   v1::Resharding wanted;
   wanted.set_new_key(pattern.spec());
+  wanted.set_allow_missing_key(request.allow_missing_key());
   wanted.set_chunks(request.chunks());
   *wanted.mutable_split_points() = request.split_points();
   wanted.set_max_pause_ms(request.max_pause_ms() != 0 ? request.max_pause_ms() : kDefaultMaxPauseMs);

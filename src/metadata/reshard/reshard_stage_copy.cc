@@ -32,6 +32,7 @@ v1::ReadRekeyedRequest ReshardStep::ForChunk(const v1::Chunk& chunk, v1::ReadRek
   request.mutable_route()->set_copy_id(chunk.copy_id());
   *request.mutable_route()->mutable_range() = chunk.range();
   request.set_new_key(record_.new_key());
+  request.set_allow_missing_key(record_.allow_missing_key());
   request.set_most_bytes(kPageBytes);
   for (const v1::ReshardingProgress::Cursor& pin : progress_.cursors()) {
     if (pin.shard() == chunk.shard()) request.set_min_position(pin.position());
@@ -141,6 +142,7 @@ absl::StatusOr<bool> ReshardStep::CopyChanges(const std::vector<uint64_t>& fence
     request.set_kind(v1::ReadRekeyedRequest::CHANGES);
     request.mutable_route()->set_collection_id(record_.source());
     request.set_new_key(record_.new_key());
+    request.set_allow_missing_key(record_.allow_missing_key());
     request.set_after(cursor.position());
     request.set_min_position(fences.empty() ? cursor.position() : fences[questions.size()]);
     request.set_most_bytes(kPageBytes);

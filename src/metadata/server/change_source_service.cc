@@ -27,6 +27,11 @@ absl::StatusOr<v1::ChangeSourcesResponse> SourcesNow(Node& node, const v1::Chang
   TERRANE_ASSIGN_OR_RETURN(v1::ChangeSourcesResponse sources, node.Read([&](const State& state) {
     return SourcesOfChanges(state, request.scope(), from);
   }));
+  if (request.with_schemas()) {
+    TERRANE_RETURN_IF_ERROR(Annotate(node.CheckLevel(kOptionsLevel), "expanded events"));
+    TERRANE_RETURN_IF_ERROR(
+        node.Read([&](const State& state) { return AddSchemaChanges(state, request.scope(), from, &sources); }));
+  }
   // The times in the state may be later than this node's clock, if another node has led before.
   node.Read([&](const State& state) {
     clock.ObserveOwn(state.name_changes().empty() ? state.names_known_after()

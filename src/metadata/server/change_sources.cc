@@ -79,4 +79,18 @@ absl::StatusOr<v1::ChangeSourcesResponse> SourcesOfChanges(const State& state, s
   return sources;
 }
 
+absl::Status AddSchemaChanges(const State& state, std::string_view scope, uint64_t from,
+                              v1::ChangeSourcesResponse* sources) {
+  if (from <= state.schemas_known_after()) {
+    return MakeStatus(absl::StatusCode::kOutOfRange, "the metadata service knows the changes of schemas only since ",
+                      UtcText(WallOfHybrid(state.schemas_known_after())));
+  }
+  const std::deque<v1::SchemaChange>& changes = state.schema_changes();
+  for (auto change = std::ranges::lower_bound(changes, from, {}, &v1::SchemaChange::hybrid_time);
+       change != changes.end(); ++change) {
+    if (IsInScope(change->name(), scope)) *sources->add_schemas() = *change;
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace terrane::metadata

@@ -14,4 +14,8 @@ namespace terrane::metadata {
 // of that time are forgotten.
 absl::StatusOr<v1::ChangeSourcesResponse> SourcesOfChanges(const State& state, std::string_view scope, uint64_t from);
 
+// Adds what expanded events need. Errors as above.
+absl::Status AddSchemaChanges(const State& state, std::string_view scope, uint64_t from,
+                              v1::ChangeSourcesResponse* sources);
+
 }  // namespace terrane::metadata

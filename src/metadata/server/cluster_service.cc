@@ -11,6 +11,7 @@
 #include "metadata/catalog/collection_changes.h"
 #include "metadata/catalog/collection_frontend.h"
 #include "metadata/catalog/index_frontend.h"
+#include "metadata/catalog/options_frontend.h"
 #include "metadata/catalog/write_gate_frontend.h"
 #include "metadata/compact_frontend.h"
 #include "metadata/health/check.h"
@@ -128,6 +129,13 @@ class CollectionsService final : public v1::Collections::CallbackService {
     return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
       return Fill(metadata::SetWriteGate(node_, backend_.indexes(), *request, call.DeadlineOr(kDefaultDeadline)),
                   response);
+    });
+  }
+  grpc::ServerUnaryReactor* Configure(grpc::CallbackServerContext* context,
+                                      const v1::ConfigureCollectionRequest* request,
+                                      v1::ConfigureCollectionResponse* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      return Fill(ConfigureCollection(node_, backend_, *request, call.DeadlineOr(kDefaultDeadline)), response);
     });
   }
   grpc::ServerUnaryReactor* ListIndexes(grpc::CallbackServerContext* context, const v1::ListIndexesRequest* request,

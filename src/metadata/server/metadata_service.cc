@@ -2,11 +2,13 @@
 
 #include <set>
 
+#include "common/endpoint.h"
 #include "common/executor.h"
 #include "common/logging.h"
 #include "common/random.h"
 #include "common/status.h"
 #include "metadata/node.h"
+#include "metadata/replica_set_election.h"
 #include "metadata/server/event_parts.h"
 #include "metadata/server/find_shard.h"
 #include "metadata/shard_claims.h"
@@ -159,6 +161,20 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
     return rpc::RunUnary(context, nullptr, [=, this](const rpc::Call&, const rpc::Done& done) {
       node_.proxies().Confirm(request->watcher(), request->revision());
       done(absl::OkStatus());
+    });
+  }
+
+  grpc::ServerUnaryReactor* ReplicaSetHeartbeat(grpc::CallbackServerContext* context,
+                                                const v1::ReplicaSetHeartbeatRequest* request,
+                                                v1::ReplicaSetView* response) override {
+    return rpc::RunBlocking(context, &executor_, [=, this, peer = context->peer()](const rpc::Call&) -> absl::Status {
+      TERRANE_RETURN_IF_ERROR(node_.CheckLeader());
+      TERRANE_RETURN_IF_ERROR(Annotate(CheckEndpoint(request->address()), "address"));
+      v1::ReplicaSetHeartbeatRequest heard = *request;
+      heard.set_address(DescribeProxy(request->address(), 0, peer).endpoint());
+      std::lock_guard lock(elections_mutex_);
+      *response = elections_[heard.name()].Heartbeat(heard, node_.clock()->Now(), node_.clock()->Wall());
+      return absl::OkStatus();
     });
   }
 
@@ -351,6 +367,8 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
   }
 
   Node& node_;
+  std::mutex elections_mutex_;
+  std::map<std::string, ReplicaSetElection> elections_;  // by the names of the sets
   const MustWait must_wait_;
   std::mutex mutex_;
   std::set<std::shared_ptr<Watcher>> watchers_;

@@ -188,6 +188,9 @@ absl::Status Transition::Apply(const v1::MetadataCommand::RaiseLevel& command) {
   // Collections may have been dropped or renamed without a trace until now.
   if (!ServesStreams() && command.level() >= kChangeStreamsLevel && state_.next_collection_id_ > 1)
     state_.names_known_after_ = hybrid_time_;
+  if (state_.feature_level_ < kOptionsLevel && command.level() >= kOptionsLevel && state_.next_collection_id_ > 1)
+    state_.schemas_known_after_ = hybrid_time_;
+  if (command.level() >= kOptionsLevel) out_.delta.set_feature_level(command.level());
   state_.feature_level_ = command.level();
   return absl::OkStatus();
 }

@@ -70,6 +70,8 @@ absl::Status Transition::Apply(const v1::MetadataCommand::CreateCollection& comm
   TERRANE_RETURN_IF_ERROR(CheckChunks(command.shards(), command.split_points()));
   *out_.result.mutable_collection() =
       AddCollection(command.name(), command.shard_key(), command.shards(), command.split_points()).record;
+  NoteSchemaChange(out_.result.collection(), v1::SchemaChange::CREATE);
+  NoteSchemaChange(out_.result.collection(), v1::SchemaChange::SHARD);
   return absl::OkStatus();
 }
 
@@ -86,6 +88,8 @@ absl::Status Transition::Apply(const v1::MetadataCommand::CollectionReady& comma
   // A collection gives way to this one, which has another shard key.
   if (record.replaces() != 0) {
     const uint32_t replaced = record.replaces();
+    NoteSchemaChange(
+        record, state_.collections_[replaced].record.unsharded() ? v1::SchemaChange::SHARD : v1::SchemaChange::RESHARD);
     record.set_state(v1::Collection::READY);  // so that it is not dropped together with the other one
     Drop(replaced, Ending::kReplaced);
     state_.names_[record.name()] = record.id();

@@ -8,7 +8,8 @@ namespace {
 
 // Whether two indexes would have the same entries.
 bool SameEntries(const v1::Index& a, const v1::Index& b) {
-  return a.key() == b.key() && a.filter() == b.filter() && a.sparse() == b.sparse();
+  return a.key() == b.key() && a.filter() == b.filter() && a.sparse() == b.sparse() && a.collation() == b.collation() &&
+         a.wildcard_projection() == b.wildcard_projection();
 }
 
 bool SameDefinition(v1::Index a, v1::Index b) {
@@ -20,11 +21,18 @@ bool SameDefinition(v1::Index a, v1::Index b) {
   return a.SerializeAsString() == b.SerializeAsString();
 }
 
+v1::SchemaChange ChangeOfIndex(const v1::Index& index) {
+  v1::SchemaChange change;
+  *change.mutable_index() = index;
+  return change;
+}
+
 }  // namespace
 
 absl::Status Transition::Apply(const v1::MetadataCommand::CreateIndex& command) {
   TERRANE_ASSIGN_OR_RETURN(State::CollectionEntry * entry, ReadyCollection(command.collection()));
   v1::Collection& record = entry->record;
+  TERRANE_RETURN_IF_ERROR(RefuseView(record, "have indexes"));
   if (ReplacementOf(record.id()) != 0 && !IsBeingResharded(record)) {
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
                   StrCat(record.name(), " is being sharded; create the index afterwards"));
@@ -44,12 +52,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::CreateIndex& command) 
   }
   TERRANE_RETURN_IF_ERROR(RefuseWhileResharded(record, "create the index"));
   const uint64_t revision = Change();
-  v1::Index* index = record.add_indexes();
-  *index = command.index();
-  record.set_next_index_id(std::max(1u, record.next_index_id()) + 1);
-  index->set_id(record.next_index_id() - 1);
-  index->set_state(v1::Index::BUILDING);
-  index->clear_problem();
+  const v1::Index* const index = &AddIndex(command.index(), &record);
   record.set_schema_revision(revision);
   out_.collections.push_back(record.id());
   *out_.result.mutable_collection() = record;
@@ -66,8 +69,14 @@ absl::Status Transition::Apply(const v1::MetadataCommand::DropIndex& command) {
     return Refuse(absl::StatusCode::kNotFound, v1::ErrorDetail::NO_SUCH_INDEX,
                   StrCat(record.name(), " has no index ", command.name()));
   }
+  if (index->name() == "_id_" && index->unique() && index->state() != v1::Index::FAILED &&
+      (record.options().has_capped_bytes() || !index->collation().empty())) {
+    return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
+                  StrCat(record.name(), " needs the index _id_ to keep `_id` unique"));
+  }
   TERRANE_RETURN_IF_ERROR(RefuseWhileResharded(record, "drop the index"));
   const uint64_t revision = Change();
+  if (index->state() == v1::Index::READY) NoteSchemaChange(record, v1::SchemaChange::DROP_INDEX, ChangeOfIndex(*index));
   indexes->erase(index);
   record.set_schema_revision(revision);
   out_.collections.push_back(record.id());
@@ -94,6 +103,8 @@ absl::Status Transition::Apply(const v1::MetadataCommand::EndIndexBuild& command
     if (!command.problem().empty()) entry->second.record.set_schema_revision(revision);
     index.set_state(command.problem().empty() ? v1::Index::READY : v1::Index::FAILED);
     index.set_problem(command.problem());
+    if (command.problem().empty())
+      NoteSchemaChange(entry->second.record, v1::SchemaChange::CREATE_INDEX, ChangeOfIndex(index));
     out_.collections.push_back(command.collection_id());
   }
   return absl::OkStatus();

@@ -51,6 +51,7 @@ absl::Status Transition::CheckMayReshard(const v1::Collection& collection) {
                                         : "another collection is being resharded, and only one can be at a time");
   }
   if (ReplacementOf(collection.id()) != 0) return refuse(StrCat(collection.name(), " is being sharded already"));
+  TERRANE_RETURN_IF_ERROR(CheckMayShard(collection));
   TERRANE_RETURN_IF_ERROR(RefuseWhileClosed(collection, "reshard it"));
   if (!collection.zones().empty())
     return refuse(StrCat(collection.name(), " has zones, which are ranges of its present key; remove them first"));
@@ -86,6 +87,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::StartResharding& comma
   record.set_old_key(collection.shard_key());
   record.set_was_unsharded(collection.unsharded());
   record.set_new_key(wanted.new_key());
+  record.set_allow_missing_key(wanted.allow_missing_key());
   record.set_chunks(wanted.chunks());
   *record.mutable_split_points() = wanted.split_points();
   record.set_max_pause_ms(wanted.max_pause_ms());
@@ -155,6 +157,8 @@ absl::Status Transition::CreateReshardTarget(v1::Collection* source,
   v1::Collection& target =
       AddCollection(source->name(), record.new_key(), command.shards(), command.split_points(), source->id()).record;
   *target.mutable_indexes() = source->indexes();
+  RelaxIdIndex(&target);
+  if (source->has_options()) *target.mutable_options() = source->options();
   target.set_next_index_id(source->next_index_id());
   record.set_target(target.id());
   record.clear_chunks();

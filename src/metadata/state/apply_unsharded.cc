@@ -1,4 +1,6 @@
 // Commands for collections that are not sharded, and for names.
+#include "document/builder.h"
+#include "document/shard_key.h"
 #include "metadata/state/transition.h"
 
 namespace terrane::metadata {
@@ -25,8 +27,14 @@ absl::Status Transition::Apply(const v1::MetadataCommand::CreateUnsharded& comma
   Strings shards;
   *shards.Add() = home.empty() ? command.shard() : home;
   TERRANE_RETURN_IF_ERROR(CheckChunks(shards, {}));
+  TERRANE_RETURN_IF_ERROR(CheckView(command.name(), command.options()));
   v1::Collection& record = AddCollection(command.name(), UnshardedKey(), shards, {}).record;
   record.set_unsharded(true);
+  if (command.has_options()) *record.mutable_options() = command.options();
+  if (command.options().has_capped_bytes())
+    record.set_shard_key(document::Builder().Append(document::kInsertionField, 1).Finish());
+  if (command.has_id_index()) AddIndex(command.id_index(), &record).set_state(v1::Index::READY);
+  NoteSchemaChange(record, v1::SchemaChange::CREATE);
   *out_.result.mutable_collection() = record;
   return absl::OkStatus();
 }
@@ -36,10 +44,12 @@ absl::Status Transition::Apply(const v1::MetadataCommand::RenameCollection& comm
   v1::Collection& record = entry->record;
   *out_.result.mutable_collection() = record;
   if (command.name() == command.to()) return absl::OkStatus();
-  if (record.unsharded() && DatabaseOf(command.name()) != DatabaseOf(command.to())) {
+  TERRANE_RETURN_IF_ERROR(RefuseView(record, "be renamed"));
+  if (state_.feature_level() < kOptionsLevel && record.unsharded() &&
+      DatabaseOf(command.name()) != DatabaseOf(command.to())) {
     return Refuse(absl::StatusCode::kInvalidArgument, v1::ErrorDetail::UNKNOWN,
-                  StrCat(command.name(), " is not sharded, so it can only be renamed within its database: all such ",
-                         "collections of a database are on one shard"));
+                  StrCat(command.name(), " is not sharded, so it can only be renamed within its database ",
+                         "until `terrane upgrade finish`"));
   }
   TERRANE_RETURN_IF_ERROR(RefuseWhileResharded(record, "rename it"));
   if (ReplacementOf(record.id()) != 0) {
@@ -47,7 +57,8 @@ absl::Status Transition::Apply(const v1::MetadataCommand::RenameCollection& comm
                   StrCat(command.name(), " is being sharded; rename it afterwards"));
   }
   const auto taken = state_.names_.find(command.to());
-  if (taken != state_.names_.end() && !command.replace()) {
+  if (taken != state_.names_.end() &&
+      (!command.replace() || state_.collections_[taken->second].record.options().has_view_on())) {
     return Refuse(absl::StatusCode::kAlreadyExists, v1::ErrorDetail::COLLECTION_EXISTS,
                   StrCat("collection ", command.to(), " exists"));
   }
@@ -69,6 +80,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::ShardCollection& comma
   TERRANE_ASSIGN_OR_RETURN(State::CollectionEntry * entry, ReadyCollection(command.name()));
   v1::Collection& record = entry->record;
   *out_.result.mutable_collection() = record;
+  TERRANE_RETURN_IF_ERROR(CheckMayShard(record));
   const bool by_id = command.shard_key() == UnshardedKey();
   if (!record.unsharded()) {
     // The same command may have come before.
@@ -83,6 +95,8 @@ absl::Status Transition::Apply(const v1::MetadataCommand::ShardCollection& comma
   if (by_id && command.split_points().empty()) {
     Change();
     record.clear_unsharded();
+    if (RelaxIdIndex(&record)) record.set_schema_revision(Change());
+    NoteSchemaChange(record, v1::SchemaChange::SHARD);
     *out_.delta.add_collections() = record;
     out_.collections.push_back(record.id());
     *out_.result.mutable_collection() = record;
@@ -103,6 +117,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::ShardCollection& comma
   TERRANE_RETURN_IF_ERROR(CheckChunks(command.shards(), command.split_points()));
   v1::Collection& replacement =
       AddCollection(command.name(), command.shard_key(), command.shards(), command.split_points(), record.id()).record;
+  if (record.has_options()) *replacement.mutable_options() = record.options();
   replacement.set_replacement_move(state_.next_migration_id_++);
   *out_.result.mutable_collection() = replacement;
   return absl::OkStatus();

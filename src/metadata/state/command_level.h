@@ -30,10 +30,14 @@ inline uint32_t LevelOf(const v1::MetadataCommand& command) {
     case Command::kRaiseLevel:  // proposed only when all processes know the level to which it raises the cluster
       return kFirstFeatureLevel;
     case Command::kCreateUnsharded:
+      return command.create_unsharded().has_options() ? kOptionsLevel : 3;
+    case Command::kCreateIndex:
+      return command.create_index().index().format() > 1 ? kOptionsLevel : 3;
+    case Command::kConfigureCollection:
+      return kOptionsLevel;
     case Command::kRenameCollection:
     case Command::kShardCollection:
     case Command::kGiveUpSharding:
-    case Command::kCreateIndex:
     case Command::kDropIndex:
     case Command::kEndIndexBuild:
       return 3;
@@ -59,6 +63,7 @@ inline uint32_t LevelOf(const v1::MetadataCommand& command) {
     case Command::kNoteFailureDomain:
       return kPlacementLevel;
     case Command::kStartResharding:
+      return command.start_resharding().wanted().allow_missing_key() ? kOptionsLevel : kReshardingLevel;
     case Command::kSteerResharding:
     case Command::kAdvanceResharding:
       return kReshardingLevel;

@@ -126,6 +126,8 @@ absl::Status Transition::Run(const v1::MetadataCommand& command) {
       return Apply(command.steer_resharding());
     case v1::MetadataCommand::kAdvanceResharding:
       return Apply(command.advance_resharding());
+    case v1::MetadataCommand::kConfigureCollection:
+      return Apply(command.configure_collection());
     case v1::MetadataCommand::kSetWriteGate:
       return Apply(command.set_write_gate());
     case v1::MetadataCommand::COMMAND_NOT_SET:
@@ -232,6 +234,7 @@ v1::WatchEvent State::Routes() const {
   v1::WatchEvent event;
   event.set_revision(revision_);
   event.set_snapshot(true);
+  if (feature_level_ >= kOptionsLevel) event.set_feature_level(feature_level_);
   const auto add = [&event](const CollectionEntry& entry) {
     *event.add_collections() = entry.record;
     for (const auto& [min, chunk] : entry.chunks) *event.add_chunks() = chunk;
@@ -305,6 +308,8 @@ v1::MetadataState State::ToProto() const {
   for (const auto& [id, lost] : lost_chunks_) *proto.add_lost_chunks() = lost;
   proto.mutable_history()->Add(history_.begin(), history_.end());
   proto.mutable_name_changes()->Add(name_changes_.begin(), name_changes_.end());
+  proto.mutable_schema_changes()->Add(schema_changes_.begin(), schema_changes_.end());
+  proto.set_schemas_known_after(schemas_known_after_);
   proto.set_names_known_after(names_known_after_);
   for (const auto& [id, record] : migrations_) *proto.add_migrations() = record;
   for (const auto& [name, value] : settings_) (*proto.mutable_settings())[name] = value;
@@ -345,6 +350,8 @@ absl::StatusOr<State> State::FromProto(const v1::MetadataState& proto) {
   for (const auto& lost : proto.lost_chunks()) state.lost_chunks_[lost.id()] = lost;
   state.history_.assign(proto.history().begin(), proto.history().end());
   state.name_changes_.assign(proto.name_changes().begin(), proto.name_changes().end());
+  state.schema_changes_.assign(proto.schema_changes().begin(), proto.schema_changes().end());
+  state.schemas_known_after_ = proto.schemas_known_after();
   state.names_known_after_ = proto.names_known_after();
   for (const auto& record : proto.migrations()) state.migrations_[record.id()] = record;
   for (const auto& [name, value] : proto.settings()) state.settings_[name] = value;

@@ -48,6 +48,7 @@ std::string WasRemoved(std::string_view shard);
 inline constexpr size_t kRememberedRequests = 4096;
 inline constexpr size_t kKeptHistory = 500;
 inline constexpr size_t kKeptNameChanges = 10'000;
+inline constexpr size_t kKeptSchemaChanges = 2000;
 inline constexpr int64_t kDefaultMaxPauseMs = 2000;
 
 // The effect of a command.
@@ -61,7 +62,7 @@ struct Applied {
   bool HasRoutes() const {
     return delta.collections_size() + delta.dropped_collections_size() + delta.chunks_size() + delta.shards_size() >
                0 ||
-           !delta.removed_shards().empty() || delta.has_users();
+           !delta.removed_shards().empty() || delta.has_users() || delta.feature_level() != 0;
   }
 };
 
@@ -104,6 +105,8 @@ class State {
   const std::deque<v1::PlacementEvent>& history() const { return history_; }
   // All changes of names with a later hybrid time than names_known_after(), oldest first.
   const std::deque<v1::NameChange>& name_changes() const { return name_changes_; }
+  const std::deque<v1::SchemaChange>& schema_changes() const { return schema_changes_; }
+  uint64_t schemas_known_after() const { return schemas_known_after_; }
   uint64_t names_known_after() const { return names_known_after_; }
   const v1::Migration* FindMigration(uint64_t id) const;
   const std::map<uint64_t, v1::Migration>& migrations() const { return migrations_; }
@@ -145,6 +148,8 @@ class State {
   std::map<uint64_t, v1::LostChunk> lost_chunks_;
   std::deque<v1::PlacementEvent> history_;
   std::deque<v1::NameChange> name_changes_;  // their times grow
+  std::deque<v1::SchemaChange> schema_changes_;
+  uint64_t schemas_known_after_ = 0;
   uint64_t names_known_after_ = 0;
   std::map<uint64_t, v1::Migration> migrations_;
   std::map<std::string, std::string, std::less<>> settings_;

@@ -39,6 +39,16 @@ class Transition {
   absl::Status Apply(const v1::MetadataCommand::RenameCollection& command);
   absl::Status Apply(const v1::MetadataCommand::ShardCollection& command);
   absl::Status Apply(const v1::MetadataCommand::GiveUpSharding& command);
+  // apply_options.cc
+  absl::Status Apply(const v1::MetadataCommand::ConfigureCollection& command);
+  absl::Status CheckView(const std::string& name, const v1::CollectionOptions& options);
+  absl::Status RefuseView(const v1::Collection& collection, std::string_view refused);
+  absl::Status CheckMayShard(const v1::Collection& collection);
+  // For a collection that is sharded from now on. Returns whether it has changed.
+  static bool RelaxIdIndex(v1::Collection* collection);
+  static v1::Index& AddIndex(const v1::Index& index, v1::Collection* collection);
+  void NoteSchemaChange(const v1::Collection& collection, v1::SchemaChange::Kind kind, v1::SchemaChange change = {});
+
   // apply_write_gate.cc
   absl::Status Apply(const v1::MetadataCommand::SetWriteGate& command);
   absl::Status RefuseWhileClosed(const v1::Collection& collection, std::string_view afterwards);

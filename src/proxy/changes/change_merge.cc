@@ -11,6 +11,7 @@
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/collation.h"
+#include "proxy/schema_bson.h"
 #include "query/run.h"
 #include "rpc/status.h"
 
@@ -49,6 +50,7 @@ struct PlacedChange {
   ChangePosition position;
   const v1::ShardChange* of_document = nullptr;
   const CollectionName* of_name = nullptr;
+  const v1::SchemaChange* of_schema = nullptr;
 };
 
 class ChangeMerge {
@@ -61,6 +63,8 @@ class ChangeMerge {
 
   absl::StatusOr<v1::ReadChangesResponse> Merge(std::span<const v1::ShardChangesResponse> pages) {
     for (const CollectionName& name : round_.sources.names()) AddName(name);
+    for (const v1::SchemaChange& change : round_.sources.schemas())
+      changes_.push_back({{change.hybrid_time(), "", kFirstSchemaEvent + change.number()}, nullptr, nullptr, &change});
     FindTimesWithTurns(pages);
     for (size_t i = 0; i < pages.size(); ++i) AddPage(round_.sources.shards(static_cast<int>(i)), pages[i]);
     std::sort(changes_.begin(), changes_.end(),
@@ -69,7 +73,9 @@ class ChangeMerge {
       if (!(change.position < end_)) break;
       if (change.position < round_.from) continue;
       if (bytes_ < kChangePageBytes && (round_.limit == 0 || page_.events_size() < round_.limit)) {
-        const absl::Status added = change.of_name != nullptr ? AddNameEvent(change) : AddDocumentEvent(change);
+        const absl::Status added = change.of_name != nullptr     ? AddNameEvent(change)
+                                   : change.of_schema != nullptr ? AddSchemaEvent(change)
+                                                                 : AddDocumentEvent(change);
         if (added.ok()) continue;
         if (page_.events().empty()) return added;
       }
@@ -138,9 +144,39 @@ class ChangeMerge {
     if (!v1::ShardChange::Kind_IsValid(change.kind()))
       return absl::UnimplementedError("a shard is newer than this proxy");
     Builder event = BeginEvent(placed.position, kOperationTypes[static_cast<size_t>(change.kind())]);
+    AddUuid(change.collection_id(), &event);
     if (!change.document().empty()) event.AppendDocument("fullDocument", change.document());
     event.Append("ns", NamespaceOf(name->name())).AppendDocument("documentKey", change.key());
     if (!change.description().empty()) event.AppendDocument("updateDescription", change.description());
+    const bool has_before =
+        round_.pre_images != v1::ReadChangesRequest::OFF && change.kind() != v1::ShardChange::INSERT;
+    if (has_before)
+      event.Append("fullDocumentBeforeChange", change.before().empty() ? Value() : Value::Document(change.before()));
+    const int delivered = page_.events_size();
+    TERRANE_RETURN_IF_ERROR(Deliver(placed.position, change.collection_id(), event.Finish()));
+    // An event that the pipeline drops needs none.
+    if (!has_before || !change.before().empty() || round_.pre_images != v1::ReadChangesRequest::REQUIRED ||
+        page_.events_size() == delivered)
+      return absl::OkStatus();
+    page_.mutable_events()->RemoveLast();
+    return rpc::WithReason(FailedPrecondition("the stream requires pre-images, but ", name->name(),
+                                              " kept none when a document was changed"),
+                           v1::ErrorDetail::NO_PRE_IMAGE);
+  }
+
+  void AddUuid(uint32_t collection, Builder* event) const {
+    if (round_.expanded) event->Append("collectionUUID", UuidOf(CollectionId(collection)));
+  }
+
+  absl::Status AddSchemaEvent(const PlacedChange& placed) {
+    constexpr std::array<std::string_view, 6> kTypes = {"create",      "modify",          "createIndexes",
+                                                        "dropIndexes", "shardCollection", "reshardCollection"};
+    const v1::SchemaChange& change = *placed.of_schema;
+    if (!v1::SchemaChange::Kind_IsValid(change.kind()))
+      return absl::UnimplementedError("the metadata service is newer than this proxy");
+    Builder event = BeginEvent(placed.position, kTypes[static_cast<size_t>(change.kind())]);
+    if (!change.options().has_view_on()) AddUuid(change.collection_id(), &event);
+    event.Append("ns", NamespaceOf(change.name())).Append("operationDescription", DescriptionOf(change));
     return Deliver(placed.position, change.collection_id(), event.Finish());
   }
 
@@ -160,6 +196,9 @@ class ChangeMerge {
     Builder event = BeginEvent(position, name.dropped() ? "drop" : "rename");
     event.Append("ns", NamespaceOf(name.name()));
     if (!name.dropped()) event.Append("to", NamespaceOf(name.renamed_to()));
+    AddUuid(name.collection_id(), &event);
+    if (round_.expanded && !name.dropped())
+      event.Append("operationDescription", Builder().Append("to", NamespaceOf(name.renamed_to())));
     return Deliver(position, name.collection_id(), event.Finish());
   }
 
@@ -222,6 +261,7 @@ v1::ShardChangesRequest RequestForShard(const ChangeRound& round, const std::str
   for (const CollectionName& name : round.sources.names()) request.add_collections(name.collection_id());
   std::sort(request.mutable_collections()->begin(), request.mutable_collections()->end());
   request.set_full_document(round.full_document);
+  request.set_pre_images(round.pre_images != v1::ReadChangesRequest::OFF);
   // A client that takes few events at a time would have the rest read again and again.
   const bool few = round.limit > 0 && round.pipeline.steps().empty();
   const int64_t bytes = few ? std::min(kChangePageBytes, round.limit * int64_t{2048}) : kChangePageBytes;

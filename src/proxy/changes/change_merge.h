@@ -24,6 +24,8 @@ struct ChangeRound {
   ChangePosition from;
   uint64_t until = 0;  // at least from.time - 1
   bool full_document = false;
+  v1::ReadChangesRequest::PreImages pre_images = v1::ReadChangesRequest::OFF;
+  bool expanded = false;
   int32_t limit = 0;  // of events; 0: none
   query::Pipeline pipeline;
   std::function<absl::Status()> check;  // as in query::RunSettings

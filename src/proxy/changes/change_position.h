@@ -34,6 +34,8 @@ inline constexpr char kTurnOfTheRest = '\x02';
 inline constexpr uint32_t kNameEvent = 0;
 inline constexpr uint32_t kDatabaseEvent = 1;
 inline constexpr uint32_t kInvalidateEvent = 2;
+// Changes of schemas count from here on. The number between means "after invalidate".
+inline constexpr uint32_t kFirstSchemaEvent = 4;
 
 // The token with which a stream continues at this position. It has hex digits only. Tokens sort as their positions do.
 // Applications store them, so every later version must read them.

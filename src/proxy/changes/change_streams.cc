@@ -47,6 +47,8 @@ absl::StatusOr<ChangeRound> RoundOf(const v1::ReadChangesRequest& request) {
   ChangeRound round;
   round.scope = scope;
   round.full_document = request.full_document();
+  round.pre_images = request.pre_images();
+  round.expanded = request.expanded();
   round.limit = request.limit();
   round.from.time = request.start_time();
   if (!request.resume_token().empty()) {
@@ -193,6 +195,7 @@ class ChangeStreams::Reading : public std::enable_shared_from_this<Reading> {
   absl::Status AskSources() {
     v1::ChangeSourcesRequest request;
     request.set_scope(round_->scope);
+    request.set_with_schemas(round_->expanded);
     request.set_from(round_->from.time);
     request.set_until(round_->until);
     const absl::Status status =

@@ -38,7 +38,7 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
                  .deadline = PageDeadline(context, stream->call()),
                  .strand = std::make_shared<Strand>(context.environment->executor),
                  .search = request.search(),
-                 .has_no_order = of_find.has_value()},
+                 .has_no_order = of_find && !context.collection->is_view()},
         format_(of_find.value_or(request.format())),
         stream_(std::move(stream)) {}
 
@@ -53,6 +53,9 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
     TERRANE_ASSIGN_OR_RETURN(const std::string stages, Stages(request));
     const int64_t now_ms = context_.statement.NowMs();
     auto pipeline = query::Pipeline::Parse(stages, now_ms);
+    const OpenCollection* const own = context_.statement.collection.get();
+    if (pipeline.ok() && own != nullptr && !own->collation.is_simple() && !query::Pipeline::NamesCollation(stages))
+      pipeline = pipeline->WithCollation(own->collation);
     if (!pipeline.ok()) return rpc::WithReason(pipeline.status(), v1::ErrorDetail::BAD_FILTER);
     const bool only_reads = context_.statement.plans != nullptr && pipeline->output() != nullptr;
     pipeline_ = only_reads ? pipeline->WithoutOutput() : *std::move(pipeline);
@@ -67,9 +70,10 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
     if (projection_.uses_match()) {
       TERRANE_ASSIGN_OR_RETURN(matched_, document::Filter::Parse(filter));
     }
-    evaluation_.emplace(now_ms, static_cast<uint64_t>(now_ms));
+    evaluation_.emplace(now_ms, static_cast<uint64_t>(now_ms), pipeline_.collation());
     if (pipeline_.output() != nullptr) TERRANE_RETURN_IF_ERROR(MakeWriter(*pipeline_.output()));
-    reads_.emplace(&context_, writer_ != nullptr, projection_.keeps_everything() && query::IsLight(pipeline_));
+    reads_.emplace(&context_, writer_ != nullptr,
+                   projection_.keeps_everything() && query::IsLight(pipeline_) && !reads_view());
     const query::RunSettings settings{.seed = static_cast<uint64_t>(Now().count()),
                                       .check = [this] { return MayContinue(); },
                                       .spill = request.allow_disk_use() ? environment().spill : nullptr};
@@ -96,20 +100,25 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
                              v1::ErrorDetail::NOT_IN_TRANSACTION);
     }
     if (environment().administer == nullptr) return FailedPrecondition(stage_, " needs the metadata service");
-    if (!output.replaces_collection && !pipeline_.collation().is_simple())
-      return InvalidArgument("$merge cannot follow a collation, because it finds its matches by their bytes");
+    const OpenCollection* const own = context_.statement.collection.get();
+    if (!output.replaces_collection && !pipeline_.collation().is_simple() &&
+        (own == nullptr || pipeline_.collation() != own->collation))
+      return InvalidArgument("$merge cannot follow a collation, because it finds its matches by that of its target");
     writer_ = output.replaces_collection ? PipelineWriter::ForOut(&context_, &output)
                                          : PipelineWriter::ForMerge(&context_, &output, pipeline_.now_ms());
     return absl::OkStatus();
   }
 
   const StatementEnvironment& environment() const { return *context_.statement.environment; }
+  bool reads_view() const {
+    return context_.statement.collection != nullptr && context_.statement.collection->is_view();
+  }
   MonotonicTime Now() const { return context_.statement.clock().Now(); }
 
   // Runs on the thread of the request, so it only asks for the first page.
   void Begin() {
     if (writer_ != nullptr) writer_->Open(UntilWritten());
-    if (writer_ != nullptr || pipeline_.makes_documents()) return context_.strand->StepAgain();
+    if (writer_ != nullptr || pipeline_.makes_documents() || reads_view()) return context_.strand->StepAgain();
     Step();
   }
 

@@ -42,8 +42,8 @@ class MergeWriter final : public PipelineWriter {
  private:
   // Sets on_.
   void ChoosePaths(const frames::Done& done) {
-    const std::vector<std::string> usual =
-        IdentifyingPaths(collection_ != nullptr ? collection_->pattern : document::ShardKeyPattern());
+    const std::vector<std::string> usual = IdentifyingPaths(
+        collection_ != nullptr && !collection_->unsharded ? collection_->pattern : document::ShardKeyPattern());
     on_ = output_.on.empty() ? usual : output_.on;
     if (std::is_permutation(on_.begin(), on_.end(), usual.begin(), usual.end())) return done(absl::OkStatus());
     const absl::Status not_unique = InvalidArgument("on must have the fields of a unique index of ", target_,
@@ -52,7 +52,9 @@ class MergeWriter final : public PipelineWriter {
     v1::ListIndexesRequest request;
     request.set_collection(target_);
     const auto listed = [this, not_unique, done](const absl::Status& status, const v1::ListIndexesResponse& list) {
-      const auto fits = [this](const v1::IndexInfo& info) { return MakesUnique(info.index(), on_); };
+      const auto fits = [this](const v1::IndexInfo& info) {
+        return MakesUnique(info.index(), on_) && info.index().collation() == collection_->collation.ToBson();
+      };
       done(!status.ok() || std::any_of(list.indexes().begin(), list.indexes().end(), fits) ? status : not_unique);
     };
     Administer<v1::ListIndexesResponse>(request, listed);

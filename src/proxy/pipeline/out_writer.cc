@@ -30,7 +30,14 @@ class OutWriter final : public PipelineWriter {
         if (!listed.ok()) return done(listed);
         copied_ = indexes_;
         may_exist_ = true;
-        Create(temporary_, done);
+        if (options_ == nullptr) return Create(temporary_, done);
+        v1::ConfigureCollectionRequest request;
+        request.set_name(temporary_);
+        request.set_create(true);
+        *request.mutable_options() = *options_;
+        Administer<v1::ConfigureCollectionResponse>(request, [this, done](const absl::Status& status, const auto&) {
+          status.ok() ? Create(temporary_, done) : done(status);
+        });
       });
     });
   }
@@ -97,10 +104,22 @@ class OutWriter final : public PipelineWriter {
     const auto refreshed = [this, done](const absl::Status& status) {
       const auto map = context_.statement.environment->calls->table->Get();
       const routing::CollectionRoutes* const routes = map->FindCollection(target_);
+      if (status.ok() && routes != nullptr && routes->options != nullptr && routes->unsharded)
+        return done(TakeOptions(routes->options));
       if (!status.ok() || routes == nullptr || routes->unsharded) return done(status);
       done(FailedPrecondition(target_, " is sharded, and only an unsharded collection can be replaced; use $merge"));
     };
     context_.statement.environment->calls->refresher->Refresh(context_.deadline(), context_.strand->Await(refreshed));
+  }
+
+  absl::Status TakeOptions(const std::shared_ptr<const v1::CollectionOptions>& options) {
+    if (options->has_view_on())
+      return rpc::WithReason(FailedPrecondition(target_, " is a view, so it cannot be replaced"),
+                             v1::ErrorDetail::IS_A_VIEW);
+    if (options->has_capped_bytes()) return FailedPrecondition(target_, " is capped, so it cannot be replaced");
+    if (!may_exist_) options_ = options;
+    if (options_ != nullptr && options_->SerializeAsString() == options->SerializeAsString()) return absl::OkStatus();
+    return FailedPrecondition("the options of ", target_, " have changed while the pipeline ran");
   }
 
   // Sets indexes_.
@@ -122,6 +141,8 @@ class OutWriter final : public PipelineWriter {
     v1::CreateIndexRequest request;
     request.set_collection(temporary_);
     *request.mutable_index() = copied_[next];
+    if (options_ != nullptr && request.index().collation().empty())
+      request.mutable_index()->set_collation(R"({"locale": "simple"})");
     Administer<v1::CreateIndexResponse>(request, [this, next, done](const absl::Status& status, const auto&) {
       status.ok() ? CopyIndexes(next + 1, done) : done(status);
     });
@@ -163,7 +184,8 @@ class OutWriter final : public PipelineWriter {
   }
 
   const std::string temporary_;
-  bool may_exist_ = false;  // the temporary collection
+  bool may_exist_ = false;                                // the temporary collection
+  std::shared_ptr<const v1::CollectionOptions> options_;  // of the target at the beginning; null: none
   std::vector<v1::Index> indexes_;
   std::vector<v1::Index> copied_;  // those that the target had at the beginning
 };

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "access/roles.h"
+#include "common/error_kind.h"
 #include "proxy/read/find_stream.h"
 #include "proxy/read/plan_collector.h"
 #include "proxy/read/sorted_walk.h"
@@ -84,7 +85,23 @@ std::unique_ptr<query::Source> PipelineReads::Read(const std::string& collection
 }
 
 std::unique_ptr<query::Source> PipelineReads::ReadSorted(const std::string& collection, const query::SortedRead& read) {
-  return context_.has_no_order ? nullptr : std::make_unique<Reader>(this, Reading{collection, {}, read});
+  return context_.has_no_order || !context_.statement.ShardsCanSort(read.filter)
+             ? nullptr
+             : std::make_unique<Reader>(this, Reading{collection, {}, read});
+}
+
+absl::StatusOr<std::optional<query::View>> PipelineReads::ViewOf(const std::string& collection,
+                                                                 const query::Pipeline& reader) {
+  if (collection.empty() && !context_.statement.collection->is_view()) return std::nullopt;
+  if (views_ == nullptr) views_ = context_.statement.environment->calls->table->Get();
+  const routing::CollectionRoutes* const routes = views_->FindCollection(FullName(collection));
+  if (routes == nullptr || routes->options == nullptr || !routes->options->has_view_on()) return std::nullopt;
+  const v1::CollectionOptions& view = *routes->options;
+  if (view.collation() != reader.collation().ToBson())
+    return Invalid(ErrorKind::kNotForViews, "a query must have the collation of the view ", routes->name);
+  if (collection == source_) source_ = view.view_on();
+  TERRANE_ASSIGN_OR_RETURN(query::Pipeline pipeline, query::Pipeline::Parse(view.pipeline(), reader.now_ms()));
+  return query::View{view.view_on(), std::move(pipeline)};
 }
 
 bool PipelineReads::HasHintedOrder(const std::string& collection) const {
@@ -92,7 +109,7 @@ bool PipelineReads::HasHintedOrder(const std::string& collection) const {
 }
 
 void PipelineReads::NoteMerge(const std::string& collection, const query::Pipeline& merge) {
-  if (collection.empty() && context_.statement.plans != nullptr)
+  if (collection == source_ && context_.statement.plans != nullptr)
     context_.statement.plans->SetMergeStages(merge.StepNames());
 }
 
@@ -123,7 +140,9 @@ void PipelineReads::Request(const std::shared_ptr<Reading>& reading) {
   StatementContext statement = context_.statement;
   statement.collection = known->second.collection;
   absl::Status status;
-  if (statement.collection != nullptr) {
+  if (statement.collection != nullptr && statement.collection->is_view()) {
+    status = Unavailable("the view ", FullName(reading->collection), " has changed meanwhile; send the request again");
+  } else if (statement.collection != nullptr) {
     const std::optional<query::SortedRead>& sorted = reading->sorted;
     status = sorted ? WalkSorted(statement, *sorted, reading.get()) : WalkRanges(statement, reading.get());
     if (status.ok()) return NextPage(reading);
@@ -149,7 +168,8 @@ void PipelineReads::Open(const std::shared_ptr<Reading>& reading) {
 
 // Hints and explain are about the pipeline's own collection.
 v1::SearchOptions PipelineReads::OptionsFor(const std::string& collection) const {
-  v1::SearchOptions options = collection.empty() ? context_.search : v1::SearchOptions();
+  v1::SearchOptions options = collection == source_ ? context_.search : v1::SearchOptions();
+  if (!source_.empty()) options.clear_distinct();
   options.set_of_driver(context_.search.of_driver());
   return options;
 }

@@ -19,6 +19,8 @@ class PipelineReads final : public query::FlowHost {
 
   std::unique_ptr<query::Source> Read(const std::string& collection, const query::Pipeline& part) override;
   std::unique_ptr<query::Source> ReadSorted(const std::string& collection, const query::SortedRead& read) override;
+  absl::StatusOr<std::optional<query::View>> ViewOf(const std::string& collection,
+                                                    const query::Pipeline& reader) override;
   bool HasHintedOrder(const std::string& collection) const override;
   void NoteMerge(const std::string& collection, const query::Pipeline& merge) override;
   MonotonicTime Now() const override { return context_.statement.clock().Now(); }
@@ -52,6 +54,9 @@ class PipelineReads final : public query::FlowHost {
   int64_t quick_bytes_;                 // so much more input may be handled on the threads that bring it
   std::map<std::string, Known> known_;  // by the names of Read. A name keeps its meaning once a shard has answered
   std::vector<std::shared_ptr<Reading>> wanted_;
+  // The views are those of one moment, so they have no cycle.
+  std::shared_ptr<const routing::ChunkMap> views_;
+  std::string source_;  // the collection below the pipeline's own view; empty: it has none
   MonotonicTime turn_ends_;
   bool has_paused_ = false;
 };

@@ -44,7 +44,7 @@ void PipelineWriter::RunOperations(std::vector<v1::BulkOperation> operations, Wr
 // Each call takes new RetryIds of the proxy. So a request that it sends to a shard again has no second effect.
 void PipelineWriter::ContinueBulk(const std::shared_ptr<Bulk>& bulk) {
   StatementContext statement = context_.statement;
-  statement.collection = collection_;
+  statement.SetCollection(collection_);
   statement.deadline = context_.deadline();
   statement.began = statement.clock().Now();
   const auto answered = [this, bulk](const absl::Status& status) {

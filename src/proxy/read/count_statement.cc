@@ -11,7 +11,7 @@ namespace terrane::proxy {
 void RunCount(StatementContext context, const v1::CountRequest& request, v1::CountResponse* response,
               std::function<void(absl::Status)> done) {
   if (absl::Status bad = CheckRead(request.read()); !bad.ok()) return done(bad);
-  auto filter = ToBson(request.format(), request.filter(), "filter", v1::ErrorDetail::BAD_FILTER);
+  auto filter = context.collection->FilterOf(request.format(), request.filter());
   if (!filter.ok()) return done(filter.status());
   auto plan = PlanFilter(context.collection->pattern, *filter, context.NowMs());
   if (!plan.ok()) return done(plan.status());

@@ -70,8 +70,13 @@ void RunExplain(StatementContext context, const v1::ExplainRequest& request, v1:
                 std::function<void(absl::Status)> done) {
   if (request.has_find() || request.has_aggregate())
     return ExplainStatement(std::move(context), request, response, std::move(done));
+  if (context.collection->is_view()) {
+    return done(
+        rpc::WithReason(FailedPrecondition(request.collection(), " is a view; explain the search in its source"),
+                        v1::ErrorDetail::IS_A_VIEW));
+  }
   if (absl::Status bad = CheckRead(request.read()); !bad.ok()) return done(bad);
-  auto filter = ToBson(request.format(), request.filter(), "filter", v1::ErrorDetail::BAD_FILTER);
+  auto filter = context.collection->FilterOf(request.format(), request.filter());
   if (!filter.ok()) return done(filter.status());
   auto sort = ToBson(request.format(), request.sort(), "sort", v1::ErrorDetail::BAD_FILTER);
   if (!sort.ok()) return done(sort.status());

@@ -19,7 +19,7 @@ absl::StatusOr<FindPlan> PlanFind(const StatementContext& context, v1::DocumentF
   TERRANE_RETURN_IF_ERROR(CheckRead(read));
   const int64_t now_ms = context.NowMs();
   FindPlan plan;
-  TERRANE_ASSIGN_OR_RETURN(plan.filter, ToBson(format, filter, "filter", v1::ErrorDetail::BAD_FILTER));
+  TERRANE_ASSIGN_OR_RETURN(plan.filter, context.collection->FilterOf(format, filter));
   TERRANE_ASSIGN_OR_RETURN(plan.keys, PlanFilter(context.collection->pattern, plan.filter, now_ms));
   if (projection.empty()) return plan;
   TERRANE_ASSIGN_OR_RETURN(PlannedProjection planned, PlanProjection(format, projection, plan.filter, now_ms));
@@ -33,7 +33,8 @@ absl::StatusOr<PlannedProjection> PlanProjection(v1::DocumentFormat format, cons
   PlannedProjection planned;
   TERRANE_ASSIGN_OR_RETURN(planned.bson, ToBson(format, projection, "projection", v1::ErrorDetail::BAD_FILTER));
   if (planned.bson.empty()) return planned;
-  auto parsed = document::Projection::Parse(planned.bson);
+  const auto collation = document::Collation::OfFilter(filter);
+  auto parsed = document::Projection::Parse(planned.bson, &collation);
   if (!parsed.ok()) return rpc::WithReason(parsed.status(), v1::ErrorDetail::BAD_FILTER);
   planned.parsed = *std::move(parsed);
   if (!planned.parsed.uses_match()) return planned;

@@ -35,6 +35,7 @@ class FindStatement : public std::enable_shared_from_this<FindStatement> {
       return InvalidArgument("a find cannot have both `sort` and `ordered`");
     TERRANE_ASSIGN_OR_RETURN(plan_, PlanFind(context_, request_));
     if (!request_.sort().empty()) return ReadSorted();
+    if (context_.collection->is_view()) return AsPipeline();
     // With a resume token, the search may already be past the only document.
     if (!request_.resume_token().empty()) return Scan();
     if (HintsOrder(request_.search())) return plan_.keys.full_key() ? Scan() : ReadSorted();
@@ -80,7 +81,7 @@ class FindStatement : public std::enable_shared_from_this<FindStatement> {
       TERRANE_ASSIGN_OR_RETURN(sort_, ToBson(request_.format(), request_.sort(), "sort", v1::ErrorDetail::BAD_FILTER));
       request.set_sort(sort_);
       TERRANE_RETURN_IF_ERROR(ResumeSorted(request_.resume_token(), context_.collection->id, &request));
-      if (!document::Collation::OfFilter(plan_.filter).is_simple()) return WithoutOrder();
+      if (context_.collection->is_view() || !context_.ShardsCanSort(plan_.filter)) return AsPipeline();
     }
     sorted_ = std::make_shared<SortedWalk>(context_, PageDeadline(context_, stream_->call()), plan_.keys.ranges,
                                            std::move(request));
@@ -88,14 +89,13 @@ class FindStatement : public std::enable_shared_from_this<FindStatement> {
     return absl::OkStatus();
   }
 
-  absl::Status WithoutOrder() {
-    if (sort_.empty()) return Scan();
+  absl::Status AsPipeline() {
     using document::Builder;
     document::ArrayBuilder stages;
     const document::Collation collation = document::Collation::OfFilter(plan_.filter);
-    if (!collation.is_simple()) stages.Add(Builder().Append(document::kCollationOperator, collation.Spec()));
+    stages.Add(Builder().Append(document::kCollationOperator, collation.Spec()));
     if (!plan_.filter.empty()) stages.Add(Builder().AppendDocument("$match", plan_.filter));
-    stages.Add(Builder().AppendDocument("$sort", sort_));
+    if (!sort_.empty()) stages.Add(Builder().AppendDocument("$sort", sort_));
     if (request_.skip() > 0) stages.Add(Builder().Append("$skip", request_.skip()));
     if (request_.limit() > 0) stages.Add(Builder().Append("$limit", request_.limit()));
     if (const std::string needed = query::ProjectionFor(plan_.projection); !needed.empty())
@@ -126,7 +126,7 @@ class FindStatement : public std::enable_shared_from_this<FindStatement> {
   }
 
   absl::Status Take(SortedPage& page) {
-    if (page.no_order) return WithoutOrder();
+    if (page.no_order) return sort_.empty() ? Scan() : AsPipeline();
     Write(page, sorted_->Token());
     return absl::OkStatus();
   }

@@ -4,16 +4,17 @@
 #include <string>
 #include <utility>
 
+#include "common/collection_name.h"
+#include "common/feature_level.h"
 #include "common/status.h"
+#include "document/validate.h"
 #include "proxy/route/router.h"
 
 namespace terrane::proxy {
 namespace {
 
-// The limit of Collections.Create (metadata/catalog/collection_frontend.cc).
-constexpr size_t kMaxNameBytes = 120;
-
-absl::StatusOr<std::shared_ptr<const OpenCollection>> OpenRoutes(const routing::CollectionRoutes& routes) {
+absl::StatusOr<std::shared_ptr<const OpenCollection>> OpenRoutes(const routing::CollectionRoutes& routes,
+                                                                 bool may_waive_key = false) {
   auto collection = std::make_shared<OpenCollection>();
   collection->id = routes.id;
   collection->unsharded = routes.unsharded;
@@ -25,18 +26,33 @@ absl::StatusOr<std::shared_ptr<const OpenCollection>> OpenRoutes(const routing::
                       "' has a shard key that can not be read: ", MessageOf(pattern.status()));
     collection->pattern = *std::move(pattern);
   }
+  collection->options = routes.options;
+  TERRANE_ASSIGN_OR_RETURN(collection->collation,
+                           document::Collation::FromBson(routes.options ? routes.options->collation() : ""));
+  if (may_waive_key) {
+    auto waived = std::make_shared<OpenCollection>(*collection);
+    waived->needs_key = false;
+    collection->without_key = std::move(waived);
+  }
   return collection;
 }
 
 }  // namespace
 
+absl::StatusOr<std::string> OpenCollection::FilterOf(v1::DocumentFormat format, std::string_view filter) const {
+  absl::StatusOr<std::string> bson = ToBson(format, filter, "filter", v1::ErrorDetail::BAD_FILTER);
+  // The parser reports damaged bytes.
+  if (!bson.ok() || collation.is_simple() || (!bson->empty() && !document::ValidateStructure(*bson).ok())) return bson;
+  return collation.InFilter(*bson);
+}
+
 void Catalog::Open(std::string_view name, MonotonicTime deadline,
                    std::function<void(absl::StatusOr<std::shared_ptr<const OpenCollection>>)> then) {
   if (name.empty()) return then(InvalidArgument("no collection is named; expected database.collection"));
   // Refuse long names at once. The search for similar names would take long, and all other calls would wait for it.
-  if (name.size() > kMaxNameBytes) {
-    return then(
-        InvalidArgument("a collection's name has at most ", kMaxNameBytes, " bytes, this one has ", name.size()));
+  if (name.size() > kMaxCollectionNameBytes) {
+    return then(InvalidArgument("a collection's name has at most ", kMaxCollectionNameBytes, " bytes, this one has ",
+                                name.size()));
   }
   auto known = Known(name);
   if (!known.ok() || *known != nullptr) return then(std::move(known));
@@ -57,12 +73,15 @@ absl::StatusOr<std::shared_ptr<const OpenCollection>> Catalog::Known(std::string
   const auto map = table_->Get();
   const routing::CollectionRoutes* routes = map->FindCollection(name);
   if (routes == nullptr) return nullptr;
+  const bool may_waive_key = map->feature_level() >= kOptionsLevel;
   {
     std::shared_lock lock(mutex_);
     auto it = open_.find(routes->id);
-    if (it != open_.end() && it->second->unsharded == routes->unsharded) return it->second;
+    if (it != open_.end() && it->second->unsharded == routes->unsharded && it->second->options == routes->options &&
+        (it->second->without_key != nullptr) == may_waive_key)
+      return it->second;
   }
-  TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<const OpenCollection> collection, OpenRoutes(*routes));
+  TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<const OpenCollection> collection, OpenRoutes(*routes, may_waive_key));
   std::unique_lock lock(mutex_);
   return open_.insert_or_assign(routes->id, std::move(collection)).first->second;
 }

@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "common/clock.h"
 #include "common/ids.h"
+#include "document/collation.h"
 #include "document/shard_key.h"
 #include "proxy/route/route_refresher.h"
 #include "routing/route_table.h"
@@ -21,6 +22,18 @@ struct OpenCollection {
   document::ShardKeyPattern pattern;
   bool unsharded = false;
   CollectionId replaces;  // the collection that had the name under another shard key; 0: none
+  std::shared_ptr<const v1::CollectionOptions> options{};  // null: none
+  document::Collation collation{};
+  bool needs_key = true;  // in new documents, and in the filters of upserts
+  // The same for calls that waive the shard key. Null: the feature level does not allow that yet.
+  std::shared_ptr<const OpenCollection> without_key{};
+
+  bool is_view() const { return options != nullptr && options->has_view_on(); }
+  // The filter of a request as BSON, with the collation of the collection unless it names one. Errors have BAD_FILTER.
+  absl::StatusOr<std::string> FilterOf(v1::DocumentFormat format, std::string_view filter) const;
+  absl::StatusOr<std::string> KeyOf(std::string_view document) const {
+    return needs_key ? pattern.EncodeFromDocument(document) : pattern.EncodeWithNulls(document);
+  }
 };
 
 // Thread-safe.
@@ -47,7 +60,7 @@ class Catalog {
   RouteRefresher* const refresher_;
   std::shared_mutex mutex_;
   // By id, because ids are never used again and shard keys never change. An entry is replaced when its collection is
-  // sharded. Entries of dropped collections stay; they are few and small.
+  // sharded or gets other options. Entries of dropped collections stay; they are few and small.
   std::map<CollectionId, std::shared_ptr<const OpenCollection>> open_;
 };
 

@@ -248,6 +248,10 @@ class ShardCall final : public RoutedCall {
     ToProto(scope().collection, route, request.mutable_route());
     if (frozen()) request.mutable_route()->set_frozen(true);
     request.mutable_route()->set_writer(scope().writer);
+    if (const rpc::Call* const caller = scope().caller) {
+      request.mutable_route()->set_skips_validator(caller->waivers().validator);
+      request.mutable_route()->set_allows_missing_key(caller->waivers().shard_key);
+    }
     request.mutable_route()->set_request(request_id());
     response.Clear();
     if (in_transaction()) {

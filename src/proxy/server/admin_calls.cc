@@ -75,6 +75,24 @@ absl::Status AdminCalls::Run(const frames::Call& call, std::string_view client, 
   return absl::OkStatus();
 }
 
+absl::Status AdminCalls::Verify(const frames::Call& call, const std::string& collection,
+                                std::vector<std::string>* findings) {
+  constexpr size_t kMostFindings = 100;
+  v1::VerifyCollectionRequest request;
+  request.set_collection(collection);
+  const auto attempt = [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext* context) {
+    findings->clear();
+    context->AddMetadata(rpc::kPassedOnKey, "1");
+    v1::CheckEvent event;
+    return rpc::ReadMethod(channel.get(), context, request, &event, [&] {
+      if (event.kind() == v1::CheckEvent::FINDING && findings->size() < kMostFindings)
+        findings->push_back(event.text());
+      return !call.cancelled();
+    });
+  };
+  return metadata_.Call(call.DeadlineOr(kScanDeadline), attempt, kAllTheTime, /*repeatable=*/false);
+}
+
 absl::Status AdminCalls::PassOn(const frames::Call& call, const Message& request, Message* response) {
   const auto attempt = [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext* context) {
     response->Clear();

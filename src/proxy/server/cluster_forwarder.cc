@@ -39,6 +39,10 @@ class CollectionsForwarder final : public Forwarder<v1::Collections> {
   Reactor* SteerResharding(Context* context, const v1::SteerReshardingRequest* in, v1::ReshardingStatus* out) override {
     return Pass(&Base::SteerResharding, context, in, out);
   }
+  Reactor* Configure(Context* context, const v1::ConfigureCollectionRequest* in,
+                     v1::ConfigureCollectionResponse* out) override {
+    return Pass(&Base::Configure, context, in, out);
+  }
   Reactor* SetWriteGate(Context* context, const v1::SetWriteGateRequest* in, v1::SetWriteGateResponse* out) override {
     return Pass(&Base::SetWriteGate, context, in, out);
   }

@@ -7,24 +7,11 @@
 #include "proxy/route/replaced.h"
 #include "proxy/route/too_old.h"
 #include "proxy/statement.h"
+#include "proxy/write/new_document.h"
 #include "rpc/part_status.h"
 #include "rpc/transaction_errors.h"
 
 namespace terrane::proxy {
-namespace {
-
-// The client knows the _id of its own insert, but not that of a document which an update has chosen.
-absl::Status NameDuplicateId(const absl::Status& error, std::string_view inserted) {
-  std::optional<v1::ErrorDetail> detail = rpc::DetailOf(error);
-  const auto id = document::FindDirect(inserted, "_id");
-  if (!id || !detail || detail->reason() != v1::ErrorDetail::DUPLICATE_KEY || detail->has_duplicate()) return error;
-  detail->mutable_duplicate()->set_index("_id_");
-  detail->mutable_duplicate()->set_key(document::Builder().Append("_id", 1).Finish());
-  detail->mutable_duplicate()->set_values(document::Builder().Append("_id", *id).Finish());
-  return rpc::WithDetail(error, *detail);
-}
-
-}  // namespace
 
 absl::Status EvaluatedCall::Wrap(uint16_t method, const google::protobuf::MessageLite& inner,
                                  const routing::DocumentNames& names, google::protobuf::MessageLite* result) {
@@ -39,6 +26,7 @@ absl::Status EvaluatedCall::Wrap(uint16_t method, const google::protobuf::Messag
   TERRANE_RETURN_IF_ERROR(transaction_.CheckOpen());
   request.set_time(transaction_.time_);
   if (transaction_.time_ == 0) request.mutable_claims()->Add(transaction_.claims_.begin(), transaction_.claims_.end());
+  request.set_claim_ms(static_cast<uint32_t>(transaction_.claim_length_.count()));
   const routing::DocumentNames all;
   transaction_.changes_.AddTo(collection_, with_all_own_ ? all : names, statement_->step, &request);
   return absl::OkStatus();

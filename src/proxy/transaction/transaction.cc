@@ -4,6 +4,7 @@
 
 #include "common/hybrid_clock.h"
 #include "common/transaction_limits.h"
+#include "proxy/route/routed_call.h"
 #include "proxy/statement.h"
 #include "rpc/transaction_errors.h"
 
@@ -32,7 +33,10 @@ Transaction::Transaction(const StatementEnvironment* environment, Options option
       time_(options.time),
       memory_(options.memory),
       intents_(options.intents),
-      claims_(std::move(options.claims)) {}
+      claims_(std::move(options.claims)),
+      claim_length_(options.claim_length),
+      contested_(std::move(options.contested)),
+      is_repeat_(!claims_.empty()) {}
 
 uint64_t Transaction::time() const {
   std::lock_guard lock(mutex_);
@@ -54,6 +58,34 @@ std::string Transaction::RecoveryToken() const {
 std::vector<uint64_t> Transaction::ClaimsForRepeat() const {
   std::lock_guard lock(mutex_);
   return rpc::ReasonOf(failure_) == v1::ErrorDetail::WRITE_CONFLICT ? claims_ : std::vector<uint64_t>();
+}
+
+void Transaction::PassOnClaims(Options* next) const {
+  next->claims = ClaimsForRepeat();
+  std::lock_guard lock(mutex_);
+  const std::optional<v1::ErrorDetail> detail = rpc::DetailOf(failure_);
+  // A short claim at the first shard is enough for most. It was not, if another write has come between all the same.
+  if (next->claims.empty() || !is_repeat_ || !detail || !detail->has_route()) return;
+  next->claim_length = claim_length_;
+  next->contested = detail->route();
+}
+
+// The first request of a transaction takes its claims, before its snapshot. So this one only reads a key without a document.
+void Transaction::ClaimAt(const v1::Route& contested, frames::Done then) {
+  using GetCall = ShardCall<v1::ShardGetRequest, v1::ShardGetResponse>;
+  const auto caller = std::make_shared<frames::Call>(std::nullopt, std::nullopt, environment_.calls->clock);
+  caller->Attach(ForCall());
+  const CallScope scope{CollectionId(contested.collection_id()), began_ + environment_.default_deadline, caller.get()};
+  const auto get = std::make_shared<GetCall>(environment_.calls, scope, contested.range().min(), /*write=*/false, kGet);
+  get->request.mutable_key()->set_shard_key(contested.range().min());
+  get->request.mutable_key()->set_id(document::EncodeId({document::Type::kUndefined, ""}));
+  get->then = [caller, then = std::move(then)](CallEnd, const absl::Status&, GetCall&) { then(absl::OkStatus()); };
+  get->Start();
+}
+
+void Transaction::AddRetry(const v1::RetryRecord& record) {
+  std::lock_guard lock(mutex_);
+  changes_.AddRetry(record.SerializeAsString());
 }
 
 void Transaction::NoteClaim(uint64_t claim) {
@@ -83,6 +115,7 @@ absl::Status Transaction::CheckOpen() {
 void Transaction::Close(State state, const absl::Status& why) {
   state_ = state;
   failure_ = why;
+  claim_length_ = 2 * std::chrono::ceil<std::chrono::milliseconds>(environment_.calls->clock->Now() - began_);
   if (const auto detail = rpc::DetailOf(why)) NoteClaim(detail->claim());
   changes_.Clear();
   intents_.Release();
@@ -108,7 +141,9 @@ void Transaction::BeginStatement(std::optional<int64_t> index, frames::Done then
     }
     ++statements_;
     absl::Status status = CheckOpen();
+    const std::optional<v1::Route> contested = std::exchange(contested_, std::nullopt);
     lock.unlock();
+    if (status.ok() && contested) return ClaimAt(*contested, then);
     if (!status.ok()) commands_.Pass();
     then(std::move(status));
   });

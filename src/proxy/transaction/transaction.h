@@ -51,6 +51,8 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
     std::vector<uint64_t> claims;  // ClaimsForRepeat of the attempt before
     Budget* memory = nullptr;
     Intents* intents = nullptr;
+    std::chrono::milliseconds claim_length{};  // 0: the least
+    std::optional<v1::Route> contested{};      // range.min is a key of the shard that is to hold the claims
   };
   Transaction(const StatementEnvironment* environment, Options options);
 
@@ -61,6 +63,8 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   std::string RecoveryToken() const;
   // Empty unless a conflict has ended this transaction.
   std::vector<uint64_t> ClaimsForRepeat() const;
+  // The same with their length and place, which follow from how this try has lost.
+  void PassOnClaims(Options* next) const;
 
   // ---- statements --------------------------------------------------------------------------------------------------
 
@@ -92,6 +96,8 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
 
   // Call it before the first statement. Otherwise the primary document is the first one that is changed.
   void SetPrimary(CollectionId collection, const v1::DocumentId& key);
+  // As WriteSet::AddRetry.
+  void AddRetry(const v1::RetryRecord& record);
   // Returns the stored outcome. `in_doubt`: a commit may be stored despite an error.
   using Decided = std::function<void(absl::StatusOr<v1::RetryRecord>, bool in_doubt)>;
   // Sends the changes once, with `counts` for the outcome (commit_run.cc).
@@ -110,6 +116,7 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   void NoteClaim(uint64_t claim);
   v1::RecoveryToken Token() const;
 
+  void ClaimAt(const v1::Route& contested, frames::Done then);
   // The steps of a commit, which has the turn of commands_.
   void CheckMissing(const frames::Call& call, frames::Done done);
   void Decide(const frames::Call& call, frames::Done done);
@@ -142,6 +149,9 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   bool missing_has_come_ = false;  // one of them has a collection now
   std::vector<uint64_t> claims_;   // the first call claims those of earlier attempts; then this attempt's are added
   std::optional<std::pair<CollectionId, std::string>> claimed_at_;  // a key of the shard that holds claims
+  std::chrono::milliseconds claim_length_;                          // after the end: for the next try
+  std::optional<v1::Route> contested_;
+  const bool is_repeat_;
 };
 
 // Returns the outcome of a transaction. If the shard has none, it stores "aborted" first, so that a late commit fails.

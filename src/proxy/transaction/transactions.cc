@@ -34,6 +34,18 @@ std::shared_ptr<Transaction> Transactions::Unlisted(Transaction::Options options
   return std::make_shared<Transaction>(&environment_, std::move(options));
 }
 
+std::shared_ptr<Turns> Transactions::TurnsOf(CollectionId collection, std::string_view filter) {
+  std::lock_guard lock(mutex_);
+  if (turns_.size() >= most_turns_) {
+    std::erase_if(turns_, [](const auto& one) { return one.second.expired(); });
+    most_turns_ = 2 * turns_.size() + 16;
+  }
+  std::weak_ptr<Turns>& known = turns_[{collection, std::hash<std::string_view>()(filter)}];
+  std::shared_ptr<Turns> turns = known.lock();
+  if (turns == nullptr) known = turns = std::make_shared<Turns>(environment_.calls->timer);
+  return turns;
+}
+
 absl::StatusOr<std::shared_ptr<Transaction>> Transactions::Begin(const v1::RetryId& id, bool with_intents) {
   std::unique_lock lock(mutex_);
   const auto [found, is_new] = by_session_.try_emplace(id.session());
@@ -47,7 +59,7 @@ absl::StatusOr<std::shared_ptr<Transaction>> Transactions::Begin(const v1::Retry
       return FailedPrecondition("the session has begun a transaction with this number or a greater one before");
     static const absl::Status replaced = Aborted("its session has begun another one");
     before->Fail(replaced);
-    options.claims = before->ClaimsForRepeat();
+    before->PassOnClaims(&options);
   }
   std::shared_ptr<Transaction> transaction = Unlisted(std::move(options));
   entry = {transaction, environment_.calls->clock->Now()};

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <list>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -26,6 +27,8 @@ class Transactions {
   absl::StatusOr<std::shared_ptr<Transaction>> Find(const v1::RetryId& id);
   // A transaction that belongs to no session: a batch, or a single read at a time.
   std::shared_ptr<Transaction> Unlisted(Transaction::Options options);
+  // For unlisted ones that would choose the same document. Side by side, all but one would lose.
+  std::shared_ptr<Turns> TurnsOf(CollectionId collection, std::string_view filter);
 
   // As Transaction::Commit. Asks the shard that the token names if the transaction is not known here.
   void Commit(const frames::Call& call, const v1::RetryId& id, std::string_view token, frames::Done done);
@@ -55,6 +58,8 @@ class Transactions {
   Entries entries_;  // the one that was idle longest comes first
   absl::flat_hash_map<std::string, Entries::iterator> by_session_;
   bool sweeps_ = false;
+  std::map<std::pair<CollectionId, size_t>, std::weak_ptr<Turns>> turns_;
+  size_t most_turns_ = 0;  // before the unused ones are removed
 };
 
 }  // namespace terrane::proxy

@@ -30,6 +30,10 @@ class WriteSet {
   void Put(CollectionId collection, v1::EvaluatedChange* change);
   // For a change of the shard key. The commit will store the document's retry records under the new key too.
   void PassOnRetries(CollectionId collection, const v1::EvaluatedChange& change);
+  // The commit will store this retry record with each changed document.
+  void AddRetry(const std::string& record) {
+    for (const auto& document : documents_) retries_[document.first].insert(record);
+  }
   // Whether another document of this set has had one of the change's unique values.
   bool MayCollide(CollectionId collection, const v1::EvaluatedChange& change) const;
   // Sets `own` and `own_is_partial`. Without `names`, the request gets all changes of the collection.

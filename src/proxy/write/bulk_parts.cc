@@ -18,7 +18,7 @@ Operation::Kind OperationKind(v1::ShardModifyRequest::Kind kind) {
 
 absl::Status PrepareInsert(const OpenCollection& collection, const v1::BulkWriteRequest& request,
                            const std::string& document, const v1::RetryId& retry, BulkPart* part) {
-  TERRANE_ASSIGN_OR_RETURN(NewDocument made, MakeNewDocument(collection.pattern, request.format(), document, retry));
+  TERRANE_ASSIGN_OR_RETURN(NewDocument made, MakeNewDocument(collection, request.format(), document, retry));
   part->inserted_id = IdOf(made.document);
   part->operation.set_kind(Operation::INSERT);
   part->operation.mutable_key()->set_shard_key(std::move(made.shard_key));

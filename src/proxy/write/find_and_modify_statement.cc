@@ -12,6 +12,7 @@
 #include "proxy/write/change_first.h"
 #include "proxy/write/find_first.h"
 #include "proxy/write/key_change.h"
+#include "proxy/write/keyless_change.h"
 #include "proxy/write/selection_call.h"
 #include "rpc/status.h"
 
@@ -119,6 +120,75 @@ class SortedChange : public std::enable_shared_from_this<SortedChange> {
   const Done done_;
 };
 
+void ChangeAndReturn(StatementContext context, Modification m, v1::ReturnedDocument returned, std::string sort,
+                     v1::DocumentFormat format, v1::FindAndModifyResponse* response, Done done) {
+  if (m.plan.shard_key) {
+    auto call = std::make_shared<FindAndModifyCall>(context.environment->calls, context.Scope(), *m.plan.shard_key,
+                                                    /*write=*/true, kFindAndModify);
+    FillIn(m, returned, &call->request);
+    call->request.mutable_key()->set_shard_key(*m.plan.shard_key);
+    call->request.mutable_key()->set_id(m.plan.id.value_or(""));
+    call->request.set_upsert(m.upsert);
+    // An upsert builds its document from the filter.
+    if (m.plan.full_key() && !m.upsert) call->request.set_filter(m.plan.filter);
+    if (!m.plan.id) call->request.set_sort(std::move(sort));
+    call->then = [context, response, format, done = std::move(done)](CallEnd, const absl::Status& status,
+                                                                     FindAndModifyCall& call) {
+      if (NeedsKeyChange(context, status)) {
+        return RunKeyChange(context, call.request, kFindAndModify, status, [=](absl::StatusOr<v1::RetryRecord> counts) {
+          if (counts.ok()) Answer(*counts, format, response);
+          done(counts.status());
+        });
+      }
+      if (status.ok()) Answer(call.response, format, response);
+      done(NameTooOldShard(status, kWhat));
+    };
+    return StartSelection(context, call, kFindAndModify);
+  }
+
+  std::shared_ptr<SortedChange> sorted;
+  if (!sort.empty() && !m.upsert)
+    sorted = std::make_shared<SortedChange>(context, m, returned, sort, format, response, done);
+  if (context.collection->unsharded && (m.upsert || sorted != nullptr)) {
+    v1::ShardModifyRequest options;
+    *options.mutable_returned() = std::move(returned);
+    options.set_sort(std::move(sort));
+    return ModifyUnsharded(
+        context, m, std::move(options),
+        [sorted, response, format, done = std::move(done)](const absl::Status& status, auto& changed) {
+          if (absl::IsUnimplemented(status) && sorted != nullptr) return sorted->Search();  // an older shard
+          if (status.ok()) Answer(changed, format, response);
+          done(status);
+        });
+  }
+  if (sorted != nullptr) return sorted->Search();
+
+  v1::ShardFindAndModifyRequest change;
+  FillIn(m, returned, &change);
+  auto answer = [response, format, done = std::move(done)](const absl::Status& status, auto& page) {
+    Answer(page, format, response);
+    done(NameTooOldShard(status, kWhat));
+  };
+  using Change = ChangeFirst<v1::ShardFindAndModifyRequest, v1::ShardFindAndModifyResponse>;
+  std::make_shared<Change>(std::move(context), std::move(m), kFindAndModify, std::move(change), std::move(answer))
+      ->Start();
+}
+
+void ReturnWithCounts(const v1::ReturnedDocument& returned, const std::string& sort, const StatementContext& context,
+                      const Modification& m, const UpdateDone& then) {
+  const auto response = std::make_shared<v1::FindAndModifyResponse>();
+  ChangeAndReturn(context, m, returned, sort, v1::BSON, response.get(), [response, then](const absl::Status& status) {
+    v1::RetryRecord counts;
+    counts.set_matched(response->matched());
+    counts.set_modified(response->modified());
+    counts.set_deleted(response->deleted());
+    counts.set_upserted_id(response->upserted_id());
+    counts.mutable_answer()->set_found(response->found());
+    counts.mutable_answer()->set_document(std::move(*response->mutable_document()));
+    status.ok() ? then(std::move(counts)) : then(status);
+  });
+}
+
 }  // namespace
 
 absl::StatusOr<Modification> PlanFindAndModify(const OpenCollection& collection,
@@ -146,7 +216,7 @@ absl::StatusOr<Modification> PlanFindAndModify(const OpenCollection& collection,
 
 void RunFindAndModify(StatementContext context, Modification m, const v1::FindAndModifyRequest& request,
                       v1::FindAndModifyResponse* response, Done done) {
-  if (MustFindEarlierChange(context, m)) {
+  if (!IsKeyless(context, m) && MustFindEarlierChange(context, m)) {
     return FindEarlierChange(context, std::move(m),
                              [context, &request, response, done = std::move(done)](absl::StatusOr<Modification> known) {
                                known.ok() ? RunFindAndModify(context, *std::move(known), request, response, done)
@@ -162,57 +232,14 @@ void RunFindAndModify(StatementContext context, Modification m, const v1::FindAn
   if (!order.ok()) return done(order.status());
   std::string sort = *std::move(order);
 
-  if (m.plan.shard_key) {
-    auto call = std::make_shared<FindAndModifyCall>(context.environment->calls, context.Scope(), *m.plan.shard_key,
-                                                    /*write=*/true, kFindAndModify);
-    FillIn(m, returned, &call->request);
-    call->request.mutable_key()->set_shard_key(*m.plan.shard_key);
-    call->request.mutable_key()->set_id(m.plan.id.value_or(""));
-    call->request.set_upsert(m.upsert);
-    // An upsert builds its document from the filter.
-    if (m.plan.full_key() && !m.upsert) call->request.set_filter(m.plan.filter);
-    if (!m.plan.id) call->request.set_sort(std::move(sort));
-    call->then = [context, response, format = request.format(), done = std::move(done)](
-                     CallEnd, const absl::Status& status, FindAndModifyCall& call) {
-      if (NeedsKeyChange(context, status)) {
-        return RunKeyChange(context, call.request, kFindAndModify, status, [=](absl::StatusOr<v1::RetryRecord> counts) {
-          if (counts.ok()) Answer(*counts, format, response);
-          done(counts.status());
-        });
-      }
-      if (status.ok()) Answer(call.response, format, response);
-      done(NameTooOldShard(status, kWhat));
-    };
-    return StartSelection(context, call, kFindAndModify);
-  }
-
-  std::shared_ptr<SortedChange> sorted;
-  if (!sort.empty() && !m.upsert)
-    sorted = std::make_shared<SortedChange>(context, m, returned, sort, request.format(), response, done);
-  if (context.collection->unsharded && (m.upsert || sorted != nullptr)) {
-    v1::ShardModifyRequest options;
-    *options.mutable_returned() = std::move(returned);
-    options.set_sort(std::move(sort));
-    return ModifyUnsharded(context, m, std::move(options),
-                           [sorted, response, format = request.format(), done = std::move(done)](
-                               const absl::Status& status, auto& changed) {
-                             if (absl::IsUnimplemented(status) && sorted != nullptr)
-                               return sorted->Search();  // an older shard
-                             if (status.ok()) Answer(changed, format, response);
-                             done(status);
-                           });
-  }
-  if (sorted != nullptr) return sorted->Search();
-
-  v1::ShardFindAndModifyRequest change;
-  FillIn(m, returned, &change);
-  auto answer = [response, format = request.format(), done = std::move(done)](const absl::Status& status, auto& page) {
-    Answer(page, format, response);
-    done(NameTooOldShard(status, kWhat));
-  };
-  using Change = ChangeFirst<v1::ShardFindAndModifyRequest, v1::ShardFindAndModifyResponse>;
-  std::make_shared<Change>(std::move(context), std::move(m), kFindAndModify, std::move(change), std::move(answer))
-      ->Start();
+  if (!IsKeyless(context, m))
+    return ChangeAndReturn(std::move(context), std::move(m), std::move(returned), std::move(sort), request.format(),
+                           response, std::move(done));
+  RunKeyless(context, std::move(m), returned, std::bind_front(ReturnWithCounts, returned, std::move(sort)),
+             [response, format = request.format(), done = std::move(done)](absl::StatusOr<v1::RetryRecord> counts) {
+               if (counts.ok()) Answer(*counts, format, response);
+               done(counts.status());
+             });
 }
 
 }  // namespace terrane::proxy

@@ -131,27 +131,33 @@ bool MustFindEarlierChange(const StatementContext& context, const Modification& 
          context.environment->catalog->Frozen(*context.collection) != nullptr;
 }
 
-void FindEarlierChange(const StatementContext& context, Modification modification,
-                       std::function<void(absl::StatusOr<Modification>)> done) {
+void FindRetryRecord(const StatementContext& context, const v1::RetryId& retry,
+                     std::function<void(absl::StatusOr<std::string>)> done) {
   using document::Builder;
   Modification nothing;
-  nothing.retry = modification.retry;
+  nothing.retry = retry;
   nothing.plan.ranges = {KeyRange()};
   nothing.filter =
       Builder()
           .Append(context.collection->pattern.paths().front(), Builder().Append("$in", document::ArrayBuilder()))
           .Finish();
-  FindFirst(context, nothing, Builder().Append("_id", 1).Finish(),
-            [m = std::move(modification), done = std::move(done)](const auto& found) mutable {
-              if (!found.ok()) return done(found.status());
-              m.knows_earlier_change = true;
-              if (found->changed()) {
-                const std::string& key = found->first().shard_key();
-                m.plan.ranges = {{key, document::PrefixEnd(key)}};
-                m.plan.range_filters.clear();
-              }
-              done(std::move(m));
-            });
+  FindFirst(context, nothing, Builder().Append("_id", 1).Finish(), [done = std::move(done)](const auto& found) {
+    found.ok() ? done(found->first().shard_key()) : done(found.status());
+  });
+}
+
+void FindEarlierChange(const StatementContext& context, Modification modification,
+                       std::function<void(absl::StatusOr<Modification>)> done) {
+  const v1::RetryId retry = modification.retry;
+  FindRetryRecord(context, retry, [m = std::move(modification), done = std::move(done)](const auto& key) mutable {
+    if (!key.ok()) return done(key.status());
+    m.knows_earlier_change = true;
+    if (!key->empty()) {
+      m.plan.ranges = {{*key, document::PrefixEnd(*key)}};
+      m.plan.range_filters.clear();
+    }
+    done(std::move(m));
+  });
 }
 
 }  // namespace terrane::proxy

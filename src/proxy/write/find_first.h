@@ -33,6 +33,9 @@ void FindBusyPieces(const StatementContext& context, const Modification& modific
 // A change of one document takes the first match in key order. After a resharding, it could meet another
 // match before the record of its earlier attempt. Whether this statement must look for that record first.
 bool MustFindEarlierChange(const StatementContext& context, const Modification& modification);
+// The shard key under which the write has left a retry record; empty: there is none.
+void FindRetryRecord(const StatementContext& context, const v1::RetryId& retry,
+                     std::function<void(absl::StatusOr<std::string>)> done);
 // Looks in all chunks. If there is a record, limits the statement to its shard key.
 void FindEarlierChange(const StatementContext& context, Modification modification,
                        std::function<void(absl::StatusOr<Modification>)> done);

@@ -71,7 +71,7 @@ class InsertStatement : public std::enable_shared_from_this<InsertStatement> {
       if (results_[i].ok()) documents.push_back(std::move(document));
     }
     // The shard inserts sorted documents much faster.
-    std::sort(documents.begin(), documents.end());
+    if (!KeepsOrder()) std::sort(documents.begin(), documents.end());
     outstanding_ = 1;  // this function
     Send(context_, std::move(documents));
     GroupEnded();
@@ -84,7 +84,7 @@ class InsertStatement : public std::enable_shared_from_this<InsertStatement> {
       retry = retry_;
       retry->set_statement(retry_.statement() + document->index);
     }
-    TERRANE_ASSIGN_OR_RETURN(NewDocument made, MakeNewDocument(context_.collection->pattern, request_.format(),
+    TERRANE_ASSIGN_OR_RETURN(NewDocument made, MakeNewDocument(*context_.collection, request_.format(),
                                                                request_.documents(document->index), retry));
     if (!request_.without_ids()) ids_[document->index] = IdOf(made.document);
     document->begin = FirstBytes(made.shard_key);
@@ -104,10 +104,10 @@ class InsertStatement : public std::enable_shared_from_this<InsertStatement> {
       const routing::ChunkRoute* route = map->Find(context.collection->id, first.shard_key());
       size_t bytes = first.document().size();
       size_t end = begin + 1;
-      for (; route != nullptr && end < documents.size() && end - begin < kGroupDocuments; ++end) {
+      for (; route != nullptr && end < documents.size() && (end - begin < kGroupDocuments || KeepsOrder()); ++end) {
         const v1::Change& next = *documents[end].change;
         bytes += next.document().size();
-        if (bytes > kGroupBytes || !route->range.Contains(next.shard_key())) break;
+        if ((bytes > kGroupBytes && !KeepsOrder()) || !route->range.Contains(next.shard_key())) break;
       }
       SendGroup(context, std::span(documents).subspan(begin, end - begin));
       begin = end;
@@ -171,8 +171,11 @@ class InsertStatement : public std::enable_shared_from_this<InsertStatement> {
     });
   }
 
+  // A capped collection gets all documents in one request, as they have come.
+  bool KeepsOrder() const { return context_.collection->pattern.by_insertion(); }
+
   static absl::Status Rekey(const OpenCollection& collection, Document* document) {
-    absl::StatusOr<std::string> key = collection.pattern.EncodeFromDocument(document->change->document());
+    absl::StatusOr<std::string> key = collection.KeyOf(document->change->document());
     if (!key.ok()) return rpc::WithReason(key.status(), v1::ErrorDetail::SHARD_KEY_MISSING);
     document->begin = FirstBytes(*key);
     document->change->set_shard_key(*std::move(key));

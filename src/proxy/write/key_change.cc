@@ -27,6 +27,7 @@ class KeyChange : public std::enable_shared_from_this<KeyChange> {
           document::EncodeId(document::Value::Binary(StrCat(retry.session(), retry.statement()), 0)));
     own_call_.WatchWrites(context_.caller->write_watch());
     own_call_.SetId(context_.caller->id());
+    own_call_.waivers() = context_.caller->waivers();
   }
 
   // Takes the answer to the plain update.

@@ -11,6 +11,7 @@
 #include "proxy/write/change_first.h"
 #include "proxy/write/find_first.h"
 #include "proxy/write/key_change.h"
+#include "proxy/write/keyless_change.h"
 #include "proxy/write/modify_many_statement.h"
 #include "proxy/write/selection_call.h"
 #include "rpc/status.h"
@@ -47,6 +48,24 @@ ModifyResult ResultOf(const absl::Status& status, v1::ShardModifyResponse& respo
           .upserted_id = std::move(*response.mutable_upserted_id())};
 }
 
+void ModifyWithCounts(const StatementContext& context, const Modification& m, const UpdateDone& then) {
+  RunModification(context, m, [then](const absl::Status& status, const ModifyResult& result) {
+    v1::RetryRecord counts;
+    counts.set_matched(result.matched);
+    counts.set_modified(result.modified);
+    counts.set_deleted(result.deleted);
+    counts.set_upserted_id(result.upserted_id);
+    status.ok() ? then(counts) : then(status);
+  });
+}
+
+UpdateDone WithResult(ModifyDone done) {
+  return [done = std::move(done)](const absl::StatusOr<v1::RetryRecord>& counts) {
+    if (!counts.ok()) return done(counts.status(), {});
+    done(absl::OkStatus(), {counts->matched(), counts->modified(), counts->deleted(), counts->upserted_id()});
+  };
+}
+
 absl::Status CheckUpdate(v1::ShardModifyRequest::Kind kind, std::string_view update) {
   if (kind == v1::ShardModifyRequest::DELETE) return absl::OkStatus();
   auto parsed =
@@ -72,7 +91,7 @@ absl::StatusOr<Modification> PlanModification(const OpenCollection& collection, 
   m.kind = kind;
   m.multi = multi;
   m.upsert = upsert;
-  TERRANE_ASSIGN_OR_RETURN(m.filter, ToBson(format, filter, "filter", v1::ErrorDetail::BAD_FILTER));
+  TERRANE_ASSIGN_OR_RETURN(m.filter, collection.FilterOf(format, filter));
   TERRANE_ASSIGN_OR_RETURN(m.plan, PlanFilter(collection.pattern, m.filter, now_ms));
   if (kind == v1::ShardModifyRequest::REPLACE) {
     TERRANE_ASSIGN_OR_RETURN(m.update, ToBson(format, update, "replacement", v1::ErrorDetail::BAD_DOCUMENT));
@@ -89,7 +108,7 @@ absl::StatusOr<Modification> PlanModification(const OpenCollection& collection, 
                                    "not say which document to insert"),
                            v1::ErrorDetail::BAD_FILTER);
   }
-  if (upsert && !m.plan.shard_key && !collection.unsharded) {
+  if (upsert && !m.plan.shard_key && !collection.unsharded && collection.needs_key) {
     return rpc::WithReason(InvalidArgument("an upsert needs the full shard key ", collection.pattern.ToString(),
                                            " in its filter, each field with one value"),
                            v1::ErrorDetail::SHARD_KEY_MISSING);
@@ -122,6 +141,7 @@ void ModifyUnsharded(const StatementContext& context, const Modification& m, v1:
 }
 
 void ModifyOne(const StatementContext& context, const Modification& m, ModifyDone done) {
+  if (IsKeyless(context, m)) return RunKeyless(context, m, std::nullopt, ModifyWithCounts, WithResult(std::move(done)));
   if (!m.plan.shard_key) {
     return ModifyUnsharded(context, m, {}, [done = std::move(done)](const absl::Status& status, auto& response) {
       done(status, ResultOf(status, response));
@@ -142,18 +162,15 @@ void ModifyOne(const StatementContext& context, const Modification& m, ModifyDon
   if (!m.plan.id) *call->request.mutable_search() = m.search;
   call->then = [context, done = std::move(done)](CallEnd, const absl::Status& status, ModifyCall& call) {
     if (!NeedsKeyChange(context, status)) return done(status, ResultOf(status, call.response));
-    RunKeyChange(context, call.request, kModify, status, [done](const absl::StatusOr<v1::RetryRecord>& counts) {
-      if (!counts.ok()) return done(counts.status(), {});
-      done(absl::OkStatus(),
-           {.matched = counts->matched(), .modified = counts->modified(), .upserted_id = counts->upserted_id()});
-    });
+    RunKeyChange(context, call.request, kModify, status, WithResult(done));
   };
   StartSelection(context, call, kModify);
 }
 
 void RunModification(StatementContext context, Modification modification, ModifyDone done) {
   if (!modification.multi) {
-    if (modification.plan.shard_key || modification.upsert) return ModifyOne(context, modification, std::move(done));
+    if (modification.plan.shard_key || modification.upsert || IsKeyless(context, modification))
+      return ModifyOne(context, modification, std::move(done));
     if (!MustFindEarlierChange(context, modification))
       return ModifyFirst(context, std::move(modification), std::move(done));
     return FindEarlierChange(context, std::move(modification),

@@ -43,7 +43,7 @@ void ModifyUnsharded(const StatementContext& context, const Modification& modifi
                      std::function<void(const absl::Status&, v1::ShardModifyResponse&)> done);
 
 // Changes the document that the filter's shard key names, or the shard key and the _id; or inserts one (`upsert`).
-// REQUIRES: modification.plan.shard_key, or the collection is unsharded
+// REQUIRES: modification.plan.shard_key, IsKeyless, or the collection is unsharded
 void ModifyOne(const StatementContext& context, const Modification& modification,
                std::function<void(absl::Status, ModifyResult)> done);
 

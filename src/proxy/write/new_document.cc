@@ -34,7 +34,7 @@ std::string WithIdFirst(std::string_view bson, const std::optional<v1::RetryId>&
 
 }  // namespace
 
-absl::StatusOr<NewDocument> MakeNewDocument(const document::ShardKeyPattern& pattern, v1::DocumentFormat format,
+absl::StatusOr<NewDocument> MakeNewDocument(const OpenCollection& collection, v1::DocumentFormat format,
                                             std::string_view document, const std::optional<v1::RetryId>& retry) {
   TERRANE_ASSIGN_OR_RETURN(std::string bson, ToBson(format, document, "document", v1::ErrorDetail::BAD_DOCUMENT));
   if (absl::Status bad = document::ValidateDocument(bson); !bad.ok()) {
@@ -49,7 +49,7 @@ absl::StatusOr<NewDocument> MakeNewDocument(const document::ShardKeyPattern& pat
                                            document::kMaxDocumentBytes),
                            v1::ErrorDetail::DOCUMENT_TOO_LARGE);
   }
-  auto shard_key = pattern.EncodeFromDocument(bson);
+  auto shard_key = collection.KeyOf(bson);
   if (!shard_key.ok()) return rpc::WithReason(shard_key.status(), v1::ErrorDetail::SHARD_KEY_MISSING);
   std::string id = document::EncodeId(document::Fields(bson).begin()->value);
   return NewDocument{.shard_key = *std::move(shard_key), .id = std::move(id), .document = std::move(bson)};
@@ -57,6 +57,16 @@ absl::StatusOr<NewDocument> MakeNewDocument(const document::ShardKeyPattern& pat
 
 std::string IdOf(std::string_view document) {
   return document::Builder().Append("_id", document::Fields(document).begin()->value).Finish();
+}
+
+absl::Status NameDuplicateId(const absl::Status& error, std::string_view inserted) {
+  std::optional<v1::ErrorDetail> detail = rpc::DetailOf(error);
+  const auto id = document::FindDirect(inserted, "_id");
+  if (!id || !detail || detail->reason() != v1::ErrorDetail::DUPLICATE_KEY || detail->has_duplicate()) return error;
+  detail->mutable_duplicate()->set_index("_id_");
+  detail->mutable_duplicate()->set_key(document::Builder().Append("_id", 1).Finish());
+  detail->mutable_duplicate()->set_values(document::Builder().Append("_id", *id).Finish());
+  return rpc::WithDetail(error, *detail);
 }
 
 }  // namespace terrane::proxy

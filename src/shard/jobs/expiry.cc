@@ -22,7 +22,7 @@ std::string FilterOfExpired(const CopyIndex& index, WallTime now) {
   document::ArrayBuilder conditions;
   conditions.Add(Builder().Append(index.key->parts()[0].path, Builder().Append("$lte", before)));
   if (!definition.filter().empty()) conditions.AddDocument(definition.filter());
-  return Builder().Append("$and", conditions).Finish();
+  return index.key->collation().InFilter(Builder().Append("$and", conditions).Finish());
 }
 
 }  // namespace

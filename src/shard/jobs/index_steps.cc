@@ -184,7 +184,7 @@ std::optional<double> IndexSteps::Progress() const {
 }
 
 bool MustSet(const IndexesOfCopy* known, const v1::SetIndexes& entry) {
-  if (known == nullptr) return !entry.indexes().empty() || entry.has_write_gate();
+  if (known == nullptr) return !entry.indexes().empty() || entry.has_write_gate() || entry.has_options();
   return known->schema_revision < entry.schema_revision();
 }
 

@@ -1,4 +1,5 @@
 // Runs the part of a pipeline that belongs to the shards.
+#include "common/error_kind.h"
 #include "common/status.h"
 #include "document/builder.h"
 #include "query/light.h"
@@ -34,7 +35,7 @@ class PipelinePage {
             std::hash<std::string>()(StrCat(pipeline_.now_ms(), core->clock->Now().count(), request.range().min()))) {}
 
   absl::Status Fill(SearchRequest wanted) {
-    if (!call_.may_block && !query::IsLight(pipeline_)) return Aborted("this takes longer");
+    if (!call_.may_block && !query::IsLight(pipeline_)) return NeedsWorker();
     if (plans_ != nullptr) plans_->set_shard(core_.shard);
     TERRANE_ASSIGN_OR_RETURN(wanted.query.filter, ParseFilter(needs_.matches.filter, pipeline_.now_ms()));
     if (needs_.counts) return Count(std::move(wanted));
@@ -45,7 +46,7 @@ class PipelinePage {
 
  private:
   absl::Status Check() const {
-    if (!call_.may_block && core_.clock->Now() - began_ > kLongestLightPage) return Aborted("this takes longer");
+    if (!call_.may_block && core_.clock->Now() - began_ > kLongestLightPage) return NeedsWorker();
     return result_bytes_ > query::kMostResultsAtOnce ? query::TooManyResults() : call_.Check(*core_.clock);
   }
 
@@ -98,7 +99,7 @@ class PipelinePage {
     query.distinct = of_elements ? wanted->options->distinct() : needs_.distinct;
     // Groups come in the order of their first documents. Only drivers do not know that.
     wanted->by_copy = of_elements || (needs_.ignores_order && wanted->options->of_driver());
-    if (!wanted->by_copy) query.distinct.clear();
+    if (!wanted->by_copy || !pipeline_.collation().is_simple()) query.distinct.clear();
     if (query.distinct.empty()) return;
     query.needs = of_elements ? search::Query::Needs::kDistinctElements : search::Query::Needs::kDistinctValues;
   }

@@ -91,6 +91,7 @@ class ChangePage {
       out->set_goes_first(goes_first);
       out->set_collection_id(collection);
       TakeChange(&change, note, request_.full_document(), out);
+      if (request_.pre_images()) out->set_before(std::move(*note->mutable_before()));
       bytes_ += static_cast<int64_t>(out->ByteSizeLong());
     }
     return absl::OkStatus();

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/status.h"
+#include "document/validate.h"
 #include "ownership/state_records.h"
 #include "rpc/status.h"
 
@@ -37,11 +38,12 @@ absl::Status SetUsableIndexes(const IndexesOfCopy* indexes, std::string_view hin
   schema->forced = false;
   const std::string_view name = options.hint_name().empty() ? hint : options.hint_name();
   if (name == "$natural") return absl::OkStatus();
-  document::SortOrder key;
-  if (!options.hint_key().empty()) key = document::SortOrder::Parse(options.hint_key()).value_or(key);
+  const bool has_key = !options.hint_key().empty() && document::ValidateStructure(options.hint_key()).ok();
+  const document::ValueView key =
+      has_key ? document::ValueView(document::Type::kDocument, options.hint_key()) : document::ValueView();
   const std::span<const CopyIndex> all = indexes != nullptr ? indexes->indexes : std::span<const CopyIndex>();
   const auto hinted = std::ranges::find_if(all, [&](const CopyIndex& index) {
-    return name.empty() ? index.key != nullptr && index.key->parts() == key.parts()
+    return name.empty() ? has_key && document::Equal(key, {document::Type::kDocument, index.record.definition().key()})
                         : index.record.definition().name() == name;
   });
   const auto add = [&](const CopyIndex& index) {

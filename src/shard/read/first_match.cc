@@ -37,7 +37,7 @@ absl::StatusOr<bool> FindFirstByIndex(const Core& core, const CallState& call, S
   const auto sorts_all = [](const search::Plan& plan) { return plan.sorts && plan.sorted_parts == 0; };
   if (std::ranges::all_of(sorted->plans().candidates, sorts_all)) return false;
   TERRANE_ASSIGN_OR_RETURN(const bool found,
-                           OfferNextMatch(*sorted, sorted->plans().query.sort, document::Collation(), page));
+                           OfferNextMatch(*sorted, sorted->plans().query.sort, sorted->plans().collation, page));
   return found || sorted->done();
 }
 
@@ -47,8 +47,7 @@ absl::Status FindFirstMatch(const Core& core, const CallState& call, SearchReque
                             document::Collation collation, v1::ShardFindFirstResponse* page) {
   const SearchedRanges ranges = request.ranges;
   const bool by_key = request.query.sort.parts().empty();
-  // No index has the order of a collation.
-  if (!by_key && !request.after && collation.is_simple()) {
+  if (!by_key && !request.after) {
     TERRANE_ASSIGN_OR_RETURN(const bool is_known, FindFirstByIndex(core, call, request, page));
     if (is_known) {
       ReportAllDone(ranges, page);

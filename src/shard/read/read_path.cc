@@ -126,17 +126,19 @@ void ReadPath::Get(const CallState& call, const v1::ShardGetRequest* request, v1
 }
 
 absl::Status ReadPath::ReadOne(const View& view, const v1::ShardGetRequest& request, v1::ShardGetResponse* response) {
+  const auto collation = document::Collation::OfFilter(request.filter());
   TERRANE_ASSIGN_OR_RETURN(const document::Projection projection,
-                           ParseProjection(request.projection(), request.now_ms()));
+                           ParseProjection(request.projection(), request.now_ms(), collation));
   TERRANE_ASSIGN_OR_RETURN(
       auto found, view->GetDocument(CopyId(request.route().copy_id()), request.key().shard_key(), request.key().id()));
   if (!found) return absl::OkStatus();
   const bool everything = request.filter().empty();
   if (!everything || !projection.keeps_everything()) {
     TERRANE_ASSIGN_OR_RETURN(const document::Filter filter, ParseFilter(request.filter(), request.now_ms()));
-    if (!everything && !filter.Matches(*found)) return absl::OkStatus();
+    TERRANE_ASSIGN_OR_RETURN(const bool matches, filter.Selects(*found));
+    if (!matches) return absl::OkStatus();
     if (!projection.keeps_everything()) {
-      document::Evaluation evaluation(request.now_ms(), static_cast<uint64_t>(request.now_ms()));
+      document::Evaluation evaluation(request.now_ms(), static_cast<uint64_t>(request.now_ms()), collation);
       TERRANE_ASSIGN_OR_RETURN(found, Project(projection, *found, filter, &evaluation));
     }
   }

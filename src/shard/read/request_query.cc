@@ -14,9 +14,10 @@ absl::StatusOr<document::Filter> ParseFilter(std::string_view bson, int64_t now_
   return filter;
 }
 
-absl::StatusOr<document::Projection> ParseProjection(std::string_view bson, int64_t now_ms) {
+absl::StatusOr<document::Projection> ParseProjection(std::string_view bson, int64_t now_ms,
+                                                     document::Collation collation) {
   if (bson.empty()) return document::Projection();
-  auto projection = document::Projection::Parse(bson);
+  auto projection = document::Projection::Parse(bson, &collation);
   absl::Status status = projection.status();
   if (status.ok() && projection->depends_on_statement() && now_ms == 0) {
     status = InvalidArgument("projection: $$NOW and $rand need the time of the request");

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "document/collation.h"
 #include "document/expression/expression.h"
 #include "document/filter.h"
 #include "document/projection.h"
@@ -17,7 +18,8 @@ namespace terrane::shard {
 // `now_ms` is that of the request. An empty filter matches everything, an empty projection keeps everything. Errors have
 // the reason BAD_FILTER.
 absl::StatusOr<document::Filter> ParseFilter(std::string_view bson, int64_t now_ms);
-absl::StatusOr<document::Projection> ParseProjection(std::string_view bson, int64_t now_ms);
+absl::StatusOr<document::Projection> ParseProjection(std::string_view bson, int64_t now_ms,
+                                                     document::Collation collation);
 absl::StatusOr<document::SortOrder> ParseSort(std::string_view bson);
 
 inline constexpr int64_t kUsualPageBytes = int64_t{1} << 20;

@@ -21,9 +21,10 @@ uint64_t SeedOf(const v1::ShardScanRequest& request) {
 absl::Status ScanPage(const Core& core, const CallState& call, const v1::ShardScanRequest& request,
                       SearchRequest wanted, v1::ShardScanResponse* response) {
   TERRANE_ASSIGN_OR_RETURN(wanted.query.filter, ParseFilter(request.filter(), request.now_ms()));
+  const auto collation = document::Collation::OfFilter(request.filter());
   TERRANE_ASSIGN_OR_RETURN(const document::Projection projection,
-                           ParseProjection(request.projection(), request.now_ms()));
-  document::Evaluation evaluation(request.now_ms(), SeedOf(request));
+                           ParseProjection(request.projection(), request.now_ms(), collation));
+  document::Evaluation evaluation(request.now_ms(), SeedOf(request), collation);
   int64_t room = PageBytes(request.page_bytes());
   wanted.query.page_bytes = PageBytes(std::max(room, request.most_page_bytes()));
   if (request.limit() > 0 && request.limit() <= INT64_MAX - request.skip())

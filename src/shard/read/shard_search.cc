@@ -4,6 +4,7 @@
 #include <map>
 #include <tuple>
 
+#include "common/error_kind.h"
 #include "common/status.h"
 #include "ownership/state_records.h"
 #include "shard/read/copy_schema.h"
@@ -177,7 +178,7 @@ absl::StatusOr<search::Step> ShardSearch::Take(search::Operator& from) {
   }
   if (!call_.may_block &&
       (rows_ > kFewSearchRows || time_.visited() > kFewSearchSteps || read_bytes_ > kFewSearchBytes))
-    return Aborted("this takes longer");
+    return NeedsWorker();
   return step;
 }
 

@@ -27,7 +27,9 @@ absl::StatusOr<document::SortOrder> HintedOrder(const Core& core, const SearchRe
   TERRANE_ASSIGN_OR_RETURN(const auto indexes, IndexesIn(core, *wanted.ranges[0].view, wanted.ranges[0].copy));
   search::Schema schema;
   TERRANE_RETURN_IF_ERROR(SetUsableIndexes(indexes.get(), wanted.hint, *wanted.options, &schema));
-  if (!schema.forced || schema.indexes[0].array_fields != 0) return document::SortOrder();
+  if (!schema.forced || schema.indexes[0].array_fields != 0 ||
+      schema.indexes[0].key->kind() != document::IndexKey::Kind::kPlain)
+    return document::SortOrder();
   return document::SortOrder(schema.indexes[0].key->parts());
 }
 
@@ -56,12 +58,15 @@ absl::Status SortedPage(const Core& core, const CallState& call, const v1::Shard
   TERRANE_RETURN_IF_ERROR(ReadSortedQuery(core, request, &wanted));
   response->set_no_order(wanted.query.sort.parts().empty());
   if (response->no_order()) return absl::OkStatus();
+  const auto collation = document::Collation::OfFilter(request.filter());
   TERRANE_ASSIGN_OR_RETURN(const document::Projection projection,
-                           ParseProjection(request.projection(), request.now_ms()));
+                           ParseProjection(request.projection(), request.now_ms(), collation));
   // $rand gives other numbers in each page, but the same ones when a page is repeated.
   const std::hash<std::string_view> hash;
-  document::Evaluation evaluation(request.now_ms(), hash(request.after().key().id()) ^ hash(request.after().fields()) ^
-                                                        static_cast<uint64_t>(request.now_ms()));
+  document::Evaluation evaluation(
+      request.now_ms(),
+      hash(request.after().key().id()) ^ hash(request.after().fields()) ^ static_cast<uint64_t>(request.now_ms()),
+      collation);
   TERRANE_ASSIGN_OR_RETURN(const auto search, ShardSearch::Open(core, call, std::move(wanted)));
   const int64_t page_bytes = PageBytes(request.page_bytes());
   bool has_enough = false;

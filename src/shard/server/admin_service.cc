@@ -40,7 +40,8 @@ absl::StatusOr<int64_t> CountMisplaced(const Core& core, const CallState& call, 
   auto cursor = view.Documents(chunk.copy, chunk.range, /*for_scan=*/true);
   for (; cursor->Valid(); cursor->Next()) {
     if (++visited % kCheckEvery == 0) TERRANE_RETURN_IF_ERROR(call.Check(*core.clock));
-    const auto shard_key = pattern.EncodeFromDocument(cursor->document());
+    const auto shard_key =
+        pattern.by_insertion() ? std::string(cursor->shard_key()) : pattern.EncodeWithNulls(cursor->document());
     const auto id = document::EncodeIdFromDocument(cursor->document());
     if (!shard_key.ok() || !id.ok() || *shard_key != cursor->shard_key() || *id != cursor->id()) ++misplaced;
   }

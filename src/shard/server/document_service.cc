@@ -1,6 +1,7 @@
 #include "shard/server/document_service.h"
 
 #include "common/status.h"
+#include "document/backtracking_pattern.h"
 #include "frames/methods.h"
 #include "rpc/transaction_errors.h"
 #include "rpc/unary.h"
@@ -162,6 +163,7 @@ void RunHere(const Core& core, Path* path, void (Path::*method)(State, const Req
              const rpc::Call& call, const Request* request, Response* response, DoneCallback done) {
   CallState state = StateOf(call);
   state.may_block = false;
+  const document::NoBacktracking on_this_thread;
   (path->*method)(state, request, response, [=, &core, &call, done = std::move(done)](absl::Status status) {
     if (!absl::IsAborted(status) || rpc::MayRunAgain(status)) return done(std::move(status));
     response->Clear();

@@ -93,7 +93,8 @@ absl::Status Applier::Apply(std::span<const CommittedEntry> batch, std::span<App
     // ingest makes them durable, so that they are not applied again on top of the new data after a crash (trap T61).
     const bool ingests = entry.has_ingest_segment();
     // The other kinds read from the store, or add files too.
-    if (ingests || entry.has_index_range() || entry.has_index_build_step() || entry.set_indexes().at_once()) {
+    if (ingests || entry.has_index_range() || entry.has_index_build_step() || entry.set_indexes().at_once() ||
+        (entry.has_write() && IsCapped(entry.write()))) {
       TERRANE_RETURN_IF_ERROR(Commit(Position(batch[i].position.value() - 1)));
     }
     hybrid_time_ = std::max(hybrid_time_, entry.hybrid_time());
@@ -121,6 +122,11 @@ absl::Status Applier::CheckKnown(Position position, const v1::ShardEntry& entry)
   if (entry.entry_case() == v1::ShardEntry::ENTRY_NOT_SET) {
     return replication::NeedsNewerProgram(StrCat("entry ", position.value(), " of the log of shard ", options_.shard,
                                                  " is not one that this program knows; start a newer version of it"));
+  }
+  if (entry.has_set_indexes() || entry.has_create_chunk()) {
+    const absl::Status fits =
+        CheckLibraries(entry.has_set_indexes() ? entry.set_indexes() : entry.create_chunk().schema());
+    if (!fits.ok()) return replication::NeedsNewerProgram(std::string(MessageOf(fits)));
   }
   if (entry.raise_level().level() > options_.feature_level) {
     return replication::NeedsNewerProgram(StrCat("shard ", options_.shard, " was raised to feature level ",

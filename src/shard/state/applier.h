@@ -130,6 +130,12 @@ class Applier : public replication::StateMachine {
   absl::Status ApplySetIndexes(Position position, const terrane::v1::SetIndexes& entry,
                                replication::ApplyResult* result);
   absl::Status BuildAtOnce(Position position, CopyId copy);
+  // For a copy that has just been created.
+  void SetFirstSchema(Position position, const terrane::v1::SetIndexes& schema);
+  // These three are in apply_capped.cc.
+  bool IsCapped(const terrane::v1::WriteEntry& write) const;
+  absl::Status PlaceInCapped(Position position, terrane::v1::WriteEntry* write);
+  absl::Status MakeRoomInCapped(terrane::v1::WriteEntry* write);
   // Calls `visit` for the documents of the range that the store has.
   absl::Status VisitDocuments(const terrane::v1::IndexRange& range,
                               const std::function<void(const OwnedChunk&, const storage::DocumentCursor&)>& visit);

@@ -85,12 +85,15 @@ absl::Status Applier::ApplyTransaction(Position position, v1::ShardEntry* entry,
 
 absl::Status Applier::ApplyWrite(Position position, v1::ShardEntry* entry, ApplyResult* result) {
   v1::WriteEntry* write = entry->mutable_write();
+  const bool is_capped = IsCapped(*write) && !ownership_.OfCopy(CopyId(write->copy_id())).empty();
+  if (is_capped) TERRANE_RETURN_IF_ERROR(PlaceInCapped(position, write));
   TERRANE_RETURN_IF_ERROR(AdmitWrite(write, result));
   if (result->status.ok() || absl::IsAlreadyExists(result->status)) {
     absl::Status passes = CheckWriteGate(indexes_.Find(CopyId(write->copy_id())), write->writer());
     if (!passes.ok()) result->status = std::move(passes);
   }
   if (!result->status.ok()) return absl::OkStatus();
+  if (is_capped) TERRANE_RETURN_IF_ERROR(MakeRoomInCapped(write));
   v1::OplogEntry oplog;
   TERRANE_RETURN_IF_ERROR(WriteChanges(write, &oplog));
   oplog.set_hybrid_time(entry->hybrid_time());
@@ -189,6 +192,9 @@ absl::Status Applier::WriteChange(OwnedChunk* chunk, const v1::Change& change, v
                      batch_.get());
     if (note != nullptr) {
       FillNote(change, old, chunk->shard_key, note);
+      if (const IndexesOfCopy* const schema = indexes_.Find(copy);
+          old && schema != nullptr && schema->options.pre_images())
+        note->set_before(*old);
       if (old && !chunk->next_shard_key.empty()) NoteLeftKey(*chunk, change, *old, note);
       history_.Record(copy, {change.shard_key(), change.id()}, entry_time_, std::move(old), commit_time);
     }

@@ -24,6 +24,21 @@ absl::Status Applier::ApplySetIndexes(Position position, const v1::SetIndexes& e
   return absl::OkStatus();
 }
 
+void Applier::SetFirstSchema(Position position, const v1::SetIndexes& schema) {
+  const CopyId copy(schema.copy_id());
+  if (ownership_.OfCopy(copy).empty() || indexes_.ApplySet(schema, position, batch_.get()).outcome != Outcome::kApplied)
+    return;
+  v1::IndexRange all;
+  v1::EndIndexCheck checked;
+  all.set_copy_id(copy.value());
+  checked.set_copy_id(copy.value());
+  for (const v1::Index& index : schema.indexes()) {
+    indexes_.Finish(all, {index.id()}, /*documents=*/0);
+    checked.set_index(index.id());
+    indexes_.ApplyEndCheck(checked, position, batch_.get());
+  }
+}
+
 absl::Status Applier::BuildAtOnce(Position position, CopyId copy) {
   if (FindPrepared(prepared_.list(), [&](const Prepared& one) { return one.LocksIn(copy, KeyRange()); }) != nullptr)
     return absl::OkStatus();

@@ -16,7 +16,7 @@ std::string Applier::OtherKeyOf(const std::string& pattern, std::string_view doc
     if (!parsed.ok()) return "";
     other_pattern_ = *std::move(parsed);
   }
-  return other_pattern_.EncodeFromDocument(document).value_or("");
+  return other_pattern_.EncodeWithNulls(document).value_or("");
 }
 
 void Applier::NoteLeftKey(const OwnedChunk& chunk, const v1::Change& change, std::string_view old,

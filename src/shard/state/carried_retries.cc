@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "common/error_kind.h"
 #include "common/status.h"
 #include "document/key_encoding.h"
 
@@ -15,7 +16,7 @@ absl::StatusOr<std::vector<terrane::v1::RetryRecord>> CarriedRetries(const stora
   std::multimap<int64_t, size_t> with_answers;  // by their times of expiry
   size_t answer_bytes = 0;
   for (; cursor->Valid(); cursor->Next()) {
-    if (view.reach() != storage::Reach::kDisk) return Aborted("this takes longer");
+    if (view.reach() != storage::Reach::kDisk) return NeedsWorker();
     if (records.size() == kMostCarriedRetries) {
       return InvalidArgument("a document cannot get another shard key while it has the retry records of more than ",
                              kMostCarriedRetries, " writes; each expires after 30 minutes");

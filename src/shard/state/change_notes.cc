@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "document/builder.h"
+#include "document/shard_key.h"
 #include "document/update/update_description.h"
 
 namespace terrane::shard {
@@ -20,7 +21,8 @@ bool HasOtherFieldsThanId(std::string_view pattern) {
 std::string DocumentKeyOf(std::string_view bson, std::string_view pattern) {
   document::Builder key;
   const auto add = [&](std::string_view path) {
-    if (const auto value = document::FindField(bson, path)) key.Append(path, *value);
+    if (path != document::kInsertionField)
+      key.Append(path, document::FindField(bson, path).value_or(document::ValueView()));
   };
   for (const document::Field& field : document::Fields(pattern)) add(field.name);
   if (!document::FindDirect(pattern, "_id")) add("_id");

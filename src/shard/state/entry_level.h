@@ -45,6 +45,7 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
     case Entry::kPin:
       return entry.pin().keep_from() != 0 ? kWayBackLevel : kFirstFeatureLevel;
     case Entry::kCreateChunk:
+      if (entry.create_chunk().has_schema()) return kOptionsLevel;
       return entry.create_chunk().lost() != 0 ? kPlacementLevel : kFirstFeatureLevel;
     case Entry::kPrepareCopy:
       if (entry.prepare_copy().shared()) return kPlacementLevel;
@@ -56,6 +57,10 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
     case Entry::kRepairIndexes:
       return kSortedIndexesLevel;
     case Entry::kSetIndexes:
+      for (const terrane::v1::Index& index : entry.set_indexes().indexes()) {
+        if (index.format() > 1) return kOptionsLevel;
+      }
+      if (entry.set_indexes().has_options()) return kOptionsLevel;
       if (entry.set_indexes().at_once()) return kSortedIndexesLevel;
       return entry.set_indexes().has_write_gate() ? kWriteGateLevel : 3;
     case Entry::kKeepView:

@@ -26,12 +26,17 @@ auto* FindIn(Copy* indexes, uint32_t id) {
 
 absl::StatusOr<CopyIndex> ParseIndex(const v1::CopyIndex& record) {
   const v1::Index& definition = record.definition();
-  if (definition.format() != document::kIndexFormat) {
+  if (definition.format() < document::kIndexFormat || definition.format() > document::kNewestIndexFormat) {
     return FailedPrecondition("index ", definition.name(), " has format ", definition.format(),
                               ", which only a newer version knows");
   }
-  TERRANE_ASSIGN_OR_RETURN(document::IndexKey key,
-                           document::IndexKey::Parse(definition.key(), definition.sparse(), definition.filter()));
+  TERRANE_ASSIGN_OR_RETURN(document::IndexKey key, document::IndexKey::Of(definition));
+  if (key.collation().Fingerprint() != definition.fingerprint()) {
+    return FailedPrecondition("index ", definition.name(),
+                              " was made with a version of ICU that orders texts otherwise than that of this process. "
+                              "Start Terrane with that version; its portable archive has its own. To change the "
+                              "version, drop the index before, and create it again afterwards");
+  }
   return CopyIndex{record, std::make_shared<const document::IndexKey>(std::move(key))};
 }
 
@@ -99,11 +104,31 @@ bool IndexesOfCopy::Settled() const {
   });
 }
 
+absl::Status IndexesOfCopy::SetOptions(const v1::CollectionOptions& given) {
+  options = given;
+  validator.reset();
+  if (given.validator().empty() || given.validation_level() == v1::CollectionOptions::OFF) return absl::OkStatus();
+  TERRANE_ASSIGN_OR_RETURN(const document::Collation collation, document::Collation::FromBson(given.collation()));
+  TERRANE_ASSIGN_OR_RETURN(document::Validator parsed, document::Validator::Parse(given.validator(), collation));
+  validator = std::make_shared<const document::Validator>(std::move(parsed));
+  return absl::OkStatus();
+}
+
+absl::Status CheckLibraries(const v1::SetIndexes& schema) {
+  absl::Status status = IndexesOfCopy().SetOptions(schema.options());
+  for (v1::CopyIndex record; const v1::Index& index : schema.indexes()) {
+    *record.mutable_definition() = index;
+    if (!index.collation().empty()) status.Update(ParseIndex(record).status());
+  }
+  return status.ok() ? status : FailedPrecondition(MessageOf(status));
+}
+
 v1::CopyIndexes IndexesOfCopy::Save() const {
   v1::CopyIndexes record;
   record.set_collection_id(collection.value());
   record.set_schema_revision(schema_revision);
   record.set_prefixes(prefixes);
+  if (options.ByteSizeLong() > 0) *record.mutable_options() = options;
   if (write_gate.number() != 0) *record.mutable_write_gate() = write_gate;
   for (const CopyIndex& index : indexes) *record.add_indexes() = index.record;
   return record;
@@ -125,6 +150,7 @@ absl::StatusOr<std::shared_ptr<const IndexesOfCopy>> ParseIndexes(std::string_vi
   indexes->schema_revision = stored.schema_revision();
   indexes->write_gate = stored.write_gate();
   indexes->prefixes = stored.prefixes();
+  TERRANE_RETURN_IF_ERROR(indexes->SetOptions(stored.options()));
   for (const v1::CopyIndex& one : stored.indexes()) {
     TERRANE_ASSIGN_OR_RETURN(CopyIndex index, ParseIndex(one));
     indexes->indexes.push_back(std::move(index));
@@ -207,6 +233,7 @@ EntryResult Indexes::ApplySet(const v1::SetIndexes& entry, Position position, st
   indexes.collection = CollectionId(entry.collection_id());
   indexes.schema_revision = entry.schema_revision();
   indexes.write_gate = entry.write_gate();
+  indexes.SetOptions(entry.options()).IgnoreError();  // CheckLibraries has parsed them
   indexes.indexes = std::move(next);
   return Done(Outcome::kApplied, position);
 }

@@ -30,6 +30,7 @@
 #include "absl/status/statusor.h"
 #include "common/ids.h"
 #include "document/index/index_key.h"
+#include "document/validator.h"
 #include "ownership/ownership.h"
 #include "storage/apply_batch.h"
 #include "storage/read_view.h"
@@ -97,6 +98,8 @@ struct IndexesOfCopy {
   terrane::v1::WriteGate write_gate;  // see write_gate.h
   std::string saved;                  // its record in the store, as long as it has not changed
   uint32_t prefixes = 0;              // that its builds have taken
+  terrane::v1::CollectionOptions options;
+  std::shared_ptr<const document::Validator> validator;  // null: documents are not validated
 
   // Null: there is none with this id.
   const CopyIndex* Find(uint32_t id) const;
@@ -104,8 +107,13 @@ struct IndexesOfCopy {
   bool ChecksUnique() const;
   // Whether nothing is left to be built or checked.
   bool Settled() const;
+  absl::Status SetOptions(const terrane::v1::CollectionOptions& given);
   terrane::v1::CopyIndexes Save() const;
 };
+
+// kFailedPrecondition: this process lacks a library for the schema, or its ICU would compute other entries than the replicas
+// that have built an index.
+absl::Status CheckLibraries(const terrane::v1::SetIndexes& schema);
 
 // The name of the record of a copy in the column family `state`, a v1::CopyIndexes.
 std::string IndexesRecord(CopyId copy);

@@ -90,7 +90,8 @@ class Rekeyer {
   bool IsFull() const { return bytes_ > request_.most_bytes() || scanned_ >= kMostScannedForRekeying; }
 
   absl::StatusOr<std::string> KeyOf(std::string_view document) const {
-    absl::StatusOr<std::string> key = pattern_.EncodeFromDocument(document);
+    absl::StatusOr<std::string> key =
+        request_.allow_missing_key() ? pattern_.EncodeWithNulls(document) : pattern_.EncodeFromDocument(document);
     if (key.ok()) return key;
     return InvalidArgument("the document ", IdText(document), " cannot have the new key: ", MessageOf(key.status()));
   }

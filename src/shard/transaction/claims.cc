@@ -6,7 +6,9 @@
 
 namespace terrane::shard {
 
-void Claims::Claim(const terrane::v1::RetryId& transaction, std::vector<LatchName> names, std::function<void()> then) {
+void Claims::Claim(const terrane::v1::RetryId& transaction, std::vector<LatchName> names, std::function<void()> then,
+                   std::chrono::milliseconds asked) {
+  const std::chrono::milliseconds length = std::clamp(asked, kLongest, kLongestAsked);
   Take(transaction).Release();
   std::ranges::sort(names);
   names.erase(std::unique(names.begin(), names.end()), names.end());
@@ -14,12 +16,12 @@ void Claims::Claim(const terrane::v1::RetryId& transaction, std::vector<LatchNam
     std::lock_guard lock(mutex_);
     for (const LatchName name : names) ++wanted_[name];
   }
-  const MonotonicTime latest_end = clock_.Now() + kLongestWithWait;
-  latches_.Acquire(
-      std::move(names), [this, owner = OwnerOf(transaction), latest_end, then = std::move(then)](Latches::Hold hold) {
-        Grant(owner, std::move(hold), std::min<std::chrono::nanoseconds>(kLongest, latest_end - clock_.Now()));
-        then();
-      });
+  const MonotonicTime latest_end = clock_.Now() + kLongestWithWait + (length - kLongest);
+  latches_.Acquire(std::move(names), [this, owner = OwnerOf(transaction), length, latest_end,
+                                      then = std::move(then)](Latches::Hold hold) {
+    Grant(owner, std::move(hold), std::min<std::chrono::nanoseconds>(length, latest_end - clock_.Now()));
+    then();
+  });
 }
 
 void Claims::Grant(const Owner& owner, Latches::Hold hold, std::chrono::nanoseconds length) {

@@ -26,6 +26,8 @@ namespace terrane::shard {
 class Claims {
  public:
   static constexpr std::chrono::milliseconds kLongest{100};
+  // A transaction whose last try has taken longer asks for more, up to this.
+  static constexpr std::chrono::milliseconds kLongestAsked{5000};
   // A claim also ends this long after it was asked for. So a queue of forgotten claims delays no writer for longer.
   static constexpr std::chrono::milliseconds kLongestWithWait{500};
 
@@ -33,7 +35,8 @@ class Claims {
   Claims(Latches* latches, const Clock* clock, Timer* timer) : latches_(*latches), clock_(*clock), timer_(*timer) {}
 
   // Calls `then` when the claim is granted, as Latches::Acquire does. Replaces an earlier claim of the transaction.
-  void Claim(const terrane::v1::RetryId& transaction, std::vector<LatchName> names, std::function<void()> then);
+  void Claim(const terrane::v1::RetryId& transaction, std::vector<LatchName> names, std::function<void()> then,
+             std::chrono::milliseconds asked = {});
   // The latches that the transaction holds, in order.
   std::vector<LatchName> HeldBy(const terrane::v1::RetryId& transaction);
   // WRITE_CONFLICT: another transaction has claimed this document, or waits for a claim that this one does not hold.

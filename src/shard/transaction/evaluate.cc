@@ -7,6 +7,7 @@
 //   6. run the request over the overlay
 #include <algorithm>
 
+#include "common/error_kind.h"
 #include "frames/methods.h"
 #include "ownership/convert.h"
 #include "routing/named_documents.h"
@@ -68,7 +69,7 @@ class StatementRun : public std::enable_shared_from_this<StatementRun> {
   void Start() {
     if (!run_) return done_(absl::UnimplementedError("this shard cannot run such a statement in a transaction"));
     if (!call_.may_block && (named_.empty() || named_.size() > kFewNamed || !request_.claims().empty()))
-      return done_(Aborted("this takes longer"));
+      return done_(NeedsWorker());
     const absl::StatusOr<Term> term = core_.proposer->ServingTerm();
     if (!term.ok()) return done_(term.status());
     term_ = *term;
@@ -76,8 +77,9 @@ class StatementRun : public std::enable_shared_from_this<StatementRun> {
       return done_(absl::IsUnavailable(old) ? old : rpc::WithReason(old, v1::ErrorDetail::NOT_IN_TRANSACTION));
     }
     if (request_.claims().empty()) return ChooseTime();
-    core_.transactions->claims().Claim(request_.transaction(), {request_.claims().begin(), request_.claims().end()},
-                                       [self = shared_from_this()] { self->ChooseTime(); });
+    core_.transactions->claims().Claim(
+        request_.transaction(), {request_.claims().begin(), request_.claims().end()},
+        [self = shared_from_this()] { self->ChooseTime(); }, std::chrono::milliseconds(request_.claim_ms()));
   }
 
  private:

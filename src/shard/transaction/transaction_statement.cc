@@ -63,7 +63,7 @@ absl::Status TransactionStatement::CollectOne(v1::WriteEntry* write) {
     if (change.deleted() && !change.document().empty()) {
       v1::Change& moved = *collected->mutable_moved();
       TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern pattern, PatternOf(core_, copy_));
-      TERRANE_ASSIGN_OR_RETURN(*moved.mutable_shard_key(), pattern.EncodeFromDocument(change.document()));
+      TERRANE_ASSIGN_OR_RETURN(*moved.mutable_shard_key(), pattern.EncodeWithNulls(change.document()));
       moved.set_id(change.id());
       moved.mutable_document()->swap(*change.mutable_document());
       TERRANE_RETURN_IF_ERROR(AddRetries(change, collected));

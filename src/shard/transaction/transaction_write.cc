@@ -103,7 +103,18 @@ absl::Status CheckUnchanged(const Core& core, CopyId copy, const DocumentPlace& 
     return rpc::WriteConflict("another transaction is committing a change of the same document", name);
   TERRANE_ASSIGN_OR_RETURN(const bool changed, core.applier->history().ChangedAfter(copy, place, time));
   if (!changed) return absl::OkStatus();
-  return rpc::WriteConflict("another write has changed a document since the transaction began", name);
+  const absl::Status conflict =
+      rpc::WriteConflict("another write has changed a document since the transaction began", name);
+  // So the proxy knows where to claim it.
+  v1::ErrorDetail detail = rpc::DetailOf(conflict).value_or(v1::ErrorDetail());
+  constexpr size_t kLongestKey = 1024;
+  const std::shared_ptr<const Ownership> ownership = core.applier->View();
+  if (const OwnedChunk* const chunk = ownership->At(copy, place.first);
+      chunk != nullptr && place.first.size() <= kLongestKey) {
+    detail.mutable_route()->set_collection_id(chunk->collection.value());
+    detail.mutable_route()->mutable_range()->set_min(std::string(place.first));
+  }
+  return rpc::WithDetail(conflict, detail);
 }
 
 }  // namespace terrane::shard

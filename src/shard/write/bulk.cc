@@ -9,6 +9,7 @@
 #include <map>
 #include <optional>
 
+#include "common/error_kind.h"
 #include "common/status.h"
 #include "document/limits.h"
 #include "rpc/status.h"
@@ -164,6 +165,7 @@ class BulkOperation : public WriteOperation {
         record.emplace();
         status = Run(part, *document, &change, &*record);
         if (absl::IsUnavailable(status)) return status;  // the copy is being removed
+        if (ErrorKindOf(status) == ErrorKind::kNeedsWorker) return status;
         // A document that stays as it is takes memory too.
         if (document->now && !document->touched && change.document().empty() && !change.deleted())
           bytes += document->now->size();
@@ -207,8 +209,7 @@ class BulkOperation : public WriteOperation {
             absl::AlreadyExistsError("a document with this _id under this shard key is there already"),
             v1::ErrorDetail::DUPLICATE_KEY);
       }
-      const std::shared_ptr<const IndexesOfCopy> indexes = core_.applier->IndexesOf(copy());
-      TERRANE_RETURN_IF_ERROR(CheckIndexable(indexes.get(), part.update()));
+      TERRANE_RETURN_IF_ERROR(NewCheck().Check(part.update()));
       change->set_document(part.update());
       change->set_added(!document.touched);
       counts->set_inserted(1);
@@ -216,11 +217,12 @@ class BulkOperation : public WriteOperation {
     }
     TERRANE_ASSIGN_OR_RETURN(
         Modification modification,
-        Modification::Parse(core_, copy(), ModifyKindOf(part), part.filter(), part.update(), part.now_ms()));
+        Modification::Parse(core_, route_, ModifyKindOf(part), part.filter(), part.update(), part.now_ms()));
     modification.AllowKeyChange(core_, call_, copy());
     const std::string& shard_key = part.key().shard_key();
     const int64_t wall_ms = core_.clock->Wall().count();
-    if (document.now && modification.Matches(*document.now)) {
+    TERRANE_ASSIGN_OR_RETURN(const bool matches, modification.Matches(document.now));
+    if (matches) {
       return modification.Change(*document.now, shard_key, wall_ms, change, counts);
     }
     if (!part.upsert() || modification.deletes()) return absl::OkStatus();

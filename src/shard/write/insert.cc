@@ -1,5 +1,6 @@
 // Inserts documents of one chunk.
 #include "absl/container/flat_hash_map.h"
+#include "common/error_kind.h"
 #include "common/status.h"
 #include "document/limits.h"
 #include "rpc/status.h"
@@ -81,7 +82,7 @@ class InsertOperation : public WriteOperation {
     names.reserve(static_cast<size_t>(request_.documents_size()));
     for (const v1::Change& document : request_.documents()) names.push_back({document.shard_key(), document.id()});
     TERRANE_ASSIGN_OR_RETURN(const std::vector<bool> there, view.HaveDocuments(copy(), names));
-    const std::shared_ptr<const IndexesOfCopy> indexes = core_.applier->IndexesOf(copy());
+    const DocumentCheck check = NewCheck();
     const bool each_alone = EachAlone();
     size_t entry_bytes = 0;
     for (int i = 0; i < request_.documents_size(); ++i) {
@@ -105,10 +106,11 @@ class InsertOperation : public WriteOperation {
         SetDuplicateId(outcome);
         continue;
       }
-      if (const absl::Status bad = CheckIndexable(indexes.get(), document.document()); !bad.ok()) {
+      if (const absl::Status bad = check.Check(document.document()); !bad.ok()) {
+        if (ErrorKindOf(bad) == ErrorKind::kNeedsWorker) return bad;
         outcome->set_code(static_cast<int32_t>(bad.code()));
         outcome->set_message(std::string(MessageOf(bad)));
-        outcome->mutable_detail()->set_reason(v1::ErrorDetail::NOT_INDEXABLE);
+        *outcome->mutable_detail() = rpc::DetailOf(bad).value_or(v1::ErrorDetail());
         continue;
       }
       if (const auto [last, is_new] = seen.try_emplace({document.shard_key(), document.id()}, i); !is_new) {

@@ -39,7 +39,7 @@ class ModifyOperation : public WriteOperation {
     const size_t bytes = request_.kind() == v1::ShardModifyRequest::DELETE ? 0 : request_.update().size() + 1;
     if (absl::Status status = Admit(bytes); !status.ok()) return Finish(status);
     auto modification =
-        Modification::Parse(core_, copy(), request_.kind(), request_.filter(), request_.update(), request_.now_ms());
+        Modification::Parse(core_, route_, request_.kind(), request_.filter(), request_.update(), request_.now_ms());
     if (!modification.ok()) return Finish(modification.status());
     modification_ = *std::move(modification);
     modification_.AllowKeyChange(core_, call_, copy());
@@ -223,9 +223,10 @@ class ModifyOperation : public WriteOperation {
     // If a search has found the document, a repeated write begins with a search too.
     change.set_named(!request_.key().id().empty() && request_.sort_key().empty());
     v1::RetryRecord counts;
-    if (old && !upsert_ && Qualifies(*old)) {
+    TERRANE_ASSIGN_OR_RETURN(const bool matches, modification_.Matches(old));
+    if (matches && !upsert_ && HasItsPlace(*old)) {
       TERRANE_RETURN_IF_ERROR(modification_.Change(*old, shard_key_, core_.clock->Wall().count(), &change, &counts));
-    } else if (request_.key().id().empty() && (!upsert_ || (old && modification_.Matches(*old)))) {
+    } else if (request_.key().id().empty() && (!upsert_ || matches)) {
       choose_again_ = true;  // another write was faster
       return std::nullopt;
     } else if (Upserts()) {
@@ -240,10 +241,9 @@ class ModifyOperation : public WriteOperation {
     return change;
   }
 
-  // Whether the document still matches, and has the place in the order with which it was chosen.
-  bool Qualifies(std::string_view document) const {
-    return modification_.Matches(document) &&
-           (place_.empty() || modification_.collation().KeyOf(order_, document) == place_);
+  // Whether the document still has the place in the order with which it was chosen.
+  bool HasItsPlace(std::string_view document) const {
+    return place_.empty() || modification_.collation().KeyOf(order_, document) == place_;
   }
 
   absl::Status Upsert(bool id_is_taken, v1::Change* change, v1::RetryRecord* counts) {

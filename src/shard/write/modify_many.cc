@@ -65,7 +65,7 @@ class ModifyManyOperation : public WriteOperation {
         RequestedRange(request_.route(), request_.has_range() ? &request_.range() : nullptr, request_.resume()));
     const size_t bytes = request_.kind() == v1::ShardModifyRequest::DELETE ? 0 : request_.update().size() + 1;
     TERRANE_RETURN_IF_ERROR(Admit(bytes));
-    TERRANE_ASSIGN_OR_RETURN(modification_, Modification::Parse(core_, copy(), request_.kind(), request_.filter(),
+    TERRANE_ASSIGN_OR_RETURN(modification_, Modification::Parse(core_, route_, request_.kind(), request_.filter(),
                                                                 request_.update(), request_.now_ms()));
     if (request_.limit() == 1) modification_.AllowKeyChange(core_, call_, copy());
     return request_.has_returned() ? modification_.Return(request_.returned()) : absl::OkStatus();
@@ -172,7 +172,8 @@ class ModifyManyOperation : public WriteOperation {
       TERRANE_RETURN_IF_ERROR(call_.Check(*core_.clock));
       if (counted_.contains(key)) continue;
       TERRANE_ASSIGN_OR_RETURN(const auto old, view.GetDocument(copy(), key.first, key.second));
-      if (!old || !modification_.Matches(*old)) {
+      TERRANE_ASSIGN_OR_RETURN(const bool matches, modification_.Matches(old));
+      if (!matches) {
         response_.set_vanished(true);
         continue;
       }

@@ -29,6 +29,14 @@ absl::Status WriteOperation::Admit(size_t bytes) {
   TERRANE_RETURN_IF_ERROR(core_.proposer->ServingTerm().status());
   core_.counts->writes.fetch_add(1, std::memory_order_relaxed);
   TERRANE_RETURN_IF_ERROR(CheckOwned());
+  if (const std::shared_ptr<const IndexesOfCopy> schema = core_.applier->IndexesOf(copy())) {
+    if (schema->options.has_view_on())
+      return rpc::WithReason(FailedPrecondition("this is a view, so it cannot be written to"),
+                             v1::ErrorDetail::IS_A_VIEW);
+    if (schema->options.has_capped_bytes() && call_.statement != nullptr)
+      return rpc::WithReason(FailedPrecondition("a transaction cannot write to a capped collection"),
+                             v1::ErrorDetail::NOT_IN_TRANSACTION);
+  }
   return CheckSpace(bytes);
 }
 
@@ -192,13 +200,16 @@ absl::StatusOr<std::optional<v1::RetryRecord>> WriteOperation::FindRecord(const 
   return record;
 }
 
-absl::StatusOr<Modification> Modification::Parse(const Core& core, CopyId copy, v1::ShardModifyRequest::Kind kind,
-                                                 std::string_view filter, std::string_view update, int64_t now_ms) {
+absl::StatusOr<Modification> Modification::Parse(const Core& core, const v1::Route& route,
+                                                 v1::ShardModifyRequest::Kind kind, std::string_view filter,
+                                                 std::string_view update, int64_t now_ms) {
+  const CopyId copy(route.copy_id());
   Modification result;
   result.kind_ = kind;
   result.now_ms_ = now_ms;
   TERRANE_ASSIGN_OR_RETURN(result.pattern_, PatternOf(core, copy));
-  result.indexes_ = core.applier->IndexesOf(copy);
+  result.check_ = {core.applier->IndexesOf(copy), route.skips_validator(), core.clock};
+  result.allows_missing_key_ = route.allows_missing_key() && core.proposer->Knows(kOptionsLevel);
   if (!filter.empty()) {
     TERRANE_ASSIGN_OR_RETURN(result.filter_, ParseFilter(filter, now_ms));
     result.matches_everything_ = false;
@@ -209,8 +220,8 @@ absl::StatusOr<Modification> Modification::Parse(const Core& core, CopyId copy, 
   }
   if (kind == v1::ShardModifyRequest::DELETE) return result;
 
-  auto parsed =
-      kind == v1::ShardModifyRequest::UPDATE ? document::ParseUpdateRequest(update) : document::Update::Parse(update);
+  auto parsed = kind == v1::ShardModifyRequest::UPDATE ? document::ParseUpdateRequest(update, result.collation_)
+                                                       : document::Update::Parse(update);
   if (!parsed.ok()) return rpc::WithReason(parsed.status(), v1::ErrorDetail::BAD_UPDATE);
   result.update_ = *std::move(parsed);
   const bool replaces = kind == v1::ShardModifyRequest::REPLACE;
@@ -229,9 +240,11 @@ absl::StatusOr<Modification> Modification::Parse(const Core& core, CopyId copy, 
 }
 
 absl::Status Modification::CheckShardKey(std::string_view document, std::string_view shard_key) const {
-  const auto encoded = pattern_.EncodeFromDocument(document);
+  auto encoded = pattern_.EncodeWithNulls(document);
+  if (pattern_.by_insertion() || (encoded.ok() && *encoded == shard_key)) return absl::OkStatus();
+  if (!allows_missing_key_) encoded = pattern_.EncodeFromDocument(document);
   if (!encoded.ok()) return rpc::WithReason(encoded.status(), v1::ErrorDetail::SHARD_KEY_MISSING);
-  if (*encoded == shard_key) return absl::OkStatus();
+
   return rpc::WithReason(InvalidArgument("an update must not change the value of the shard key ", pattern_.ToString(),
                                          ", unless it changes one document, no resharding runs, and it is part of a "
                                          "transaction or a single update with that key in its filter"),
@@ -251,7 +264,7 @@ absl::StatusOr<std::string> Modification::Apply(std::string_view document, std::
     }
     if (!allows_key_change_) TERRANE_RETURN_IF_ERROR(status);
   }
-  TERRANE_RETURN_IF_ERROR(CheckIndexable(indexes_.get(), *changed));
+  TERRANE_RETURN_IF_ERROR(check_.Check(*changed, document));
   return changed;
 }
 
@@ -268,7 +281,7 @@ absl::Status Modification::Return(const v1::ReturnedDocument& returned) {
   returns_ = true;
   returns_after_ = returned.after() && !deletes();
   if (returned.projection().empty()) return absl::OkStatus();
-  TERRANE_ASSIGN_OR_RETURN(projection_, ParseProjection(returned.projection(), now_ms_));
+  TERRANE_ASSIGN_OR_RETURN(projection_, ParseProjection(returned.projection(), now_ms_, collation_));
   return absl::OkStatus();
 }
 
@@ -279,7 +292,7 @@ absl::Status Modification::SetAnswer(std::optional<std::string_view> before, std
   v1::RetryRecord::Answer* answer = counts->mutable_answer();
   answer->set_found(document.has_value());
   if (!document) return absl::OkStatus();
-  document::Evaluation evaluation(now_ms_, static_cast<uint64_t>(now_ms_));
+  document::Evaluation evaluation(now_ms_, static_cast<uint64_t>(now_ms_), collation_);
   TERRANE_ASSIGN_OR_RETURN(*answer->mutable_document(), Project(projection_, *document, filter_, &evaluation));
   return absl::OkStatus();
 }
@@ -310,7 +323,7 @@ absl::StatusOr<std::string> Modification::Upsert(std::optional<std::string_view>
     const absl::Status key = CheckShardKey(document, *shard_key);
     if (!allows_key_change_ || rpc::ReasonOf(key) != v1::ErrorDetail::SHARD_KEY_CHANGED) TERRANE_RETURN_IF_ERROR(key);
   }
-  TERRANE_RETURN_IF_ERROR(CheckIndexable(indexes_.get(), document));
+  TERRANE_RETURN_IF_ERROR(check_.Check(document));
   return document;
 }
 

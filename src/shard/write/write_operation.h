@@ -19,6 +19,7 @@
 #include "document/update.h"
 #include "shard/core.h"
 #include "shard/request_gate.h"
+#include "shard/write/document_check.h"
 #include "storage/read_view.h"
 #include "terrane/v1/shard.pb.h"
 
@@ -72,6 +73,7 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
   virtual bool WaitsForLocks() const { return true; }
 
   terrane::v1::ShardEntry NewEntry() const;
+  DocumentCheck NewCheck() const { return {core_.applier->IndexesOf(copy()), route_.skips_validator(), core_.clock}; }
   // Whether each change needs an entry of its own, because a unique index may refuse it when it is applied.
   bool EachAlone() const {
     const std::shared_ptr<const IndexesOfCopy> indexes = core_.applier->IndexesOf(copy());
@@ -131,15 +133,20 @@ class Modification {
  public:
   // Parses filter and update. The shard key's pattern comes from the ownership record of any chunk of the copy.
   // `now_ms` is that of the request. kInvalidArgument with BAD_FILTER or BAD_UPDATE.
-  static absl::StatusOr<Modification> Parse(const Core& core, CopyId copy, terrane::v1::ShardModifyRequest::Kind kind,
-                                            std::string_view filter, std::string_view update, int64_t now_ms);
+  static absl::StatusOr<Modification> Parse(const Core& core, const terrane::v1::Route& route,
+                                            terrane::v1::ShardModifyRequest::Kind kind, std::string_view filter,
+                                            std::string_view update, int64_t now_ms);
 
   const document::Filter& filter() const { return filter_; }
   document::Collation collation() const { return collation_; }  // of the filter
   const document::ShardKeyPattern& pattern() const { return pattern_; }
   WriteKind write_kind() const { return deletes() ? WriteKind::kDelete : WriteKind::kUpdate; }
   bool deletes() const { return kind_ == terrane::v1::ShardModifyRequest::DELETE; }
-  bool Matches(std::string_view document) const { return matches_everything_ || filter_.Matches(document); }
+  // As Filter::Selects. nullopt matches nothing.
+  absl::StatusOr<bool> Matches(std::optional<std::string_view> document) const {
+    if (!document || matches_everything_) return document.has_value();
+    return filter_.Selects(*document);
+  }
 
   // From now on the counts contain the document to return. kInvalidArgument: the projection is wrong.
   absl::Status Return(const terrane::v1::ReturnedDocument& returned);
@@ -177,7 +184,8 @@ class Modification {
   document::ShardKeyPattern pattern_;
   bool may_change_shard_key_ = true;
   bool allows_key_change_ = false;
-  std::shared_ptr<const IndexesOfCopy> indexes_;  // null: there are none
+  bool allows_missing_key_ = false;
+  DocumentCheck check_;
   bool returns_ = false;
   bool returns_after_ = false;
   document::Projection projection_;  // of the returned document

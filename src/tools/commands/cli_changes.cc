@@ -31,6 +31,8 @@ absl::StatusOr<v1::ReadChangesRequest> FirstChangeRequest(const ChangeOptions& o
   v1::ReadChangesRequest request;
   request.set_scope(options.scope);
   request.set_full_document(options.full_document);
+  if (options.pre_images) request.set_pre_images(v1::ReadChangesRequest::WHEN_AVAILABLE);
+  request.set_expanded(options.expanded);
   request.set_max_wait_ms(options.until_now ? 0 : kWaitForEvents.count());
   if (!options.since.empty()) {
     TERRANE_ASSIGN_OR_RETURN(const uint64_t time, StartTimeOf(options.since));

@@ -8,6 +8,7 @@
 #include "common/units.h"
 #include "document/shard_key_text.h"
 #include "tools/cli_command.h"
+#include "tools/commands/cli_options.h"
 #include "tools/json.h"
 #include "tools/table.h"
 
@@ -20,6 +21,7 @@ struct CreateOptions {
   int chunks = 0;
   std::vector<std::string> split_at;
   bool unsharded = false;
+  v1::CollectionOptions schema;
 };
 struct RenameOptions {
   std::string name;
@@ -61,11 +63,18 @@ absl::StatusOr<int> ShowCreated(Cli& cli, const v1::CreateCollectionResponse& re
 }
 
 absl::StatusOr<int> CreateCollection(Cli& cli, const CreateOptions& options) {
-  if (options.unsharded) {
+  v1::ConfigureCollectionRequest configure;
+  configure.set_name(options.name);
+  configure.set_create(options.unsharded || options.schema.has_view_on() || options.schema.has_capped_bytes() ||
+                       options.schema.has_pipeline() || options.schema.has_capped_documents());
+  *configure.mutable_options() = options.schema;
+  const bool has_options = options.schema.ByteSizeLong() > 0;
+  if (configure.create()) {
     if (!options.shard_key.empty() || options.chunks > 0 || !options.split_at.empty()) {
-      return InvalidArgument(
-          "--unsharded: a collection that is not sharded has no --shard-key, --chunks or --split-at");
+      return InvalidArgument(options.unsharded ? "--unsharded" : "--view-on and --capped-bytes",
+                             ": a collection that is not sharded has no --shard-key, --chunks or --split-at");
     }
+    if (has_options) return Configure(cli, configure);
     v1::CreateUnshardedRequest request;
     request.set_name(options.name);
     TERRANE_ASSIGN_OR_RETURN(std::unique_ptr<client::Client> client, cli.Connect());
@@ -81,7 +90,11 @@ absl::StatusOr<int> CreateCollection(Cli& cli, const CreateOptions& options) {
   TERRANE_ASSIGN_OR_RETURN(std::unique_ptr<client::Client> client, cli.Connect());
   TERRANE_ASSIGN_OR_RETURN(const v1::CreateCollectionResponse response,
                            client->CreateCollection(std::move(request), cli.Call()));
-  return ShowCreated(cli, response);
+  if (!has_options) return ShowCreated(cli, response);
+  const absl::StatusOr<int> configured = Configure(cli, configure);
+  return configured.ok() ? configured
+                         : Annotate(configured.status(),
+                                    "the collection is created, but `terrane collection set` must give it its options");
 }
 
 absl::StatusOr<int> ShardCollection(Cli& cli, const CreateOptions& options) {
@@ -148,7 +161,7 @@ absl::StatusOr<int> ListCollections(Cli& cli, const CollectionOptions&) {
   std::vector<std::vector<std::string>> rows;
   for (const v1::CollectionInfo& info : list.collections()) {
     TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern pattern, PatternOf(info.collection()));
-    std::vector<std::string> notes;
+    std::vector<std::string> notes = OptionWords(info.collection().options());
     if (info.collection().state() == v1::Collection::CREATING) {
       notes.push_back("its shards have not all confirmed their chunks yet");
     }
@@ -255,6 +268,8 @@ void AddCollectionCommands(Command& root, Cli& cli) {
   command.Add("--split-at", &create->split_at, "Begin a chunk at this shard key; may be repeated").Type("KEY");
   command.Add("--unsharded", &create->unsharded,
               "Keep all documents together on one shard; `collection shard` can change that later");
+  AddCollectionOptions(command, &create->schema);
+  AddCollectionSetCommand(group, cli);
   auto shard = std::make_shared<CreateOptions>();
   Command& sharding = AddCommand(group, cli, "shard", "Shard a collection that is not sharded", shard, ShardCollection);
   sharding.Example("terrane collection shard shop.orders");

@@ -29,7 +29,7 @@ struct ImportArguments {
   std::string separator, columns, types;
   std::vector<std::string> missing;
   int64_t skipped_lines = -1;  // not given
-  bool create = false, decimal_comma = false;
+  bool create = false, decimal_comma = false, allow_missing_key = false;
   int workers = 4;
   std::optional<std::string> from;
   std::string mapping;
@@ -129,6 +129,7 @@ absl::StatusOr<ImportOptions> OptionsOf(const Cli& cli, const ImportArguments& a
   options.collection = arguments.collection;
   if (arguments.workers > kMostWorkers) return InvalidArgument("--workers: at most ", kMostWorkers);
   options.workers = arguments.workers;
+  options.allow_missing_key = arguments.allow_missing_key;
   if (cli.deadline) options.deadline = *cli.deadline;
   if (arguments.mode == "upsert") options.mode = ImportMode::kUpsert;
   options.point = ImportPoint::New(Clock::System()->Wall());
@@ -326,6 +327,8 @@ void AddImportCommand(Command& root, Cli& cli) {
            "default insert")
       .Type("insert|upsert")
       .OneOf({"insert", "upsert"});
+  command.Add("--allow-missing-key", &arguments->allow_missing_key, "A missing field of the shard key counts as null");
+
   command.Add("--create", &arguments->create, "Create the collection if it is missing");
   command.Add("--shard-key", &arguments->shard_key, StrCat("With --create. ", kShardKeyHelp)).Type("JSON");
   command

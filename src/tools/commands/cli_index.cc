@@ -9,6 +9,7 @@
 #include "common/units.h"
 #include "document/extended_json.h"
 #include "tools/cli_command.h"
+#include "tools/commands/cli_options.h"
 #include "tools/interrupt.h"
 #include "tools/json.h"
 #include "tools/table.h"
@@ -23,6 +24,8 @@ struct IndexOptions {
   std::string key;
   std::string name;
   std::string filter;
+  std::string collation;
+  std::string wildcard_projection;
   std::optional<std::chrono::milliseconds> expire_after;
   bool unique = false;
   bool sparse = false;
@@ -84,11 +87,10 @@ absl::StatusOr<int> CreateIndex(Cli& cli, const IndexOptions& options) {
   absl::StatusOr<std::string> key = ParseQuery(options.key);
   if (!key.ok()) return Annotate(key.status(), "key");
   index->set_key(*std::move(key));
-  if (!options.filter.empty()) {
-    absl::StatusOr<std::string> filter = ParseQuery(options.filter);
-    if (!filter.ok()) return Annotate(filter.status(), "--filter");
-    index->set_filter(*std::move(filter));
-  }
+  TERRANE_ASSIGN_OR_RETURN(*index->mutable_filter(), ParseOption("--filter", options.filter));
+  TERRANE_ASSIGN_OR_RETURN(*index->mutable_collation(), ParseOption("--collation", options.collation));
+  TERRANE_ASSIGN_OR_RETURN(*index->mutable_wildcard_projection(),
+                           ParseOption("--wildcard-projection", options.wildcard_projection));
   index->set_unique(options.unique);
   index->set_sparse(options.sparse);
   index->set_hidden(options.hidden);
@@ -129,6 +131,9 @@ std::string OptionsText(const v1::Index& index) {
   if (index.sparse()) words.push_back("sparse");
   if (index.hidden()) words.push_back("hidden");
   if (!index.filter().empty()) words.push_back("for " + document::ToRelaxedJson(index.filter()));
+  if (!index.collation().empty()) words.push_back(CollationText(index.collation()));
+  if (!index.wildcard_projection().empty())
+    words.push_back("of " + document::ToRelaxedJson(index.wildcard_projection()));
   if (index.has_expire_after_seconds()) words.push_back(StrCat("expires after ", index.expire_after_seconds(), " s"));
   return absl::StrJoin(words, ", ");
 }
@@ -175,15 +180,21 @@ void AddIndexCommands(Command& root, Cli& cli) {
   command.Example("terrane index create shop.orders '{\"customer\": 1, \"total\": -1}'");
   command.Example("terrane index create shop.sessions '{\"seen\": 1}' --expire-after 1h");
   command.Add("collection", &create->collection, kCollectionHelp).Required();
-  command.Add("key", &create->key, "The fields, each with 1 (ascending) or -1 (descending)").Required();
+  command
+      .Add("key", &create->key, "The fields, each with 1 (ascending), -1 (descending) or \"hashed\"; \"$**\" means all")
+      .Required();
   command.Add("--name", &create->name, "Name of the index (default customer_1_total_-1)");
   command.Add("--unique", &create->unique, "Refuse documents with values that another one has");
   command.Add("--sparse", &create->sparse, "Leave out documents that have none of the fields");
   command.Add("--filter", &create->filter, "Leave out documents that do not match this filter").Type("JSON");
+  command.Add("--collation", &create->collation, "How texts compare (default: as in the collection)").Type("JSON");
+  command.Add("--wildcard-projection", &create->wildcard_projection, "The fields that \"$**\" means, or leaves out")
+      .Type("JSON");
   command.Add("--expire-after", &create->expire_after,
               "Delete documents when the date in the field is this long ago, within some seconds");
   command.Add("--hidden", &create->hidden, "Maintain the index, but do not use it for queries");
   command.Add("--background", &create->background, "Do not wait until the index is built");
+  AddIndexSetCommand(group, cli);
   auto drop = std::make_shared<IndexOptions>();
   Command& dropping = AddCommand(group, cli, "drop", "Drop an index", drop, DropIndex);
   dropping.Example("terrane index drop shop.orders customer_1_total_-1");

@@ -22,6 +22,7 @@ struct ReshardOptions {
   std::optional<std::chrono::milliseconds> max_pause;
   std::optional<std::chrono::milliseconds> keep_old;
   bool background = false;
+  bool allow_missing_key = false;
   bool stop = false;
   bool resume = false;
   bool cancel = false;
@@ -118,6 +119,7 @@ absl::StatusOr<v1::ReshardRequest> ReshardRequestOf(const ReshardOptions& option
   TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern pattern, ParseShardKey(options.shard_key));
   request.set_shard_key(pattern.spec());
   request.set_chunks(options.chunks);
+  request.set_allow_missing_key(options.allow_missing_key);
   for (const std::string& point : options.split_at) {
     absl::StatusOr<std::string> encoded = document::ReadKeyText(pattern, point);
     if (!encoded.ok()) return Annotate(encoded.status(), "--split-at");
@@ -180,6 +182,7 @@ void AddReshardCommand(Command& collection, Cli& cli) {
   command.Add("--split-at", &options->split_at, "Begin a chunk at this shard key; may be repeated").Type("KEY");
   command.Add("--max-pause", &options->max_pause, "How long requests may wait during the switch (default 2s)");
   command.Add("--keep-old", &options->keep_old, "How long open cursors can read the old documents (default 20m)");
+  command.Add("--allow-missing-key", &options->allow_missing_key, "A missing field of the new key counts as null");
   command.Add("--background", &options->background, "Do not wait for the end");
   command.Add("--stop", &options->stop, "Stop the work until --resume");
   command.Add("--resume", &options->resume, "Continue after --stop");

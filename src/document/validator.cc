@@ -1,0 +1,74 @@
+#include "document/validator.h"
+
+#include "common/status.h"
+#include "document/builder.h"
+#include "document/extended_json.h"
+#include "document/utf8.h"
+#include "document/validate.h"
+
+namespace terrane::document {
+
+namespace {
+
+std::string RuleText(const Field& rule) {
+  constexpr size_t kLongest = 200;
+  return std::string(Utf8Prefix(ToRelaxedJson(Builder().AppendElement(rule.element).Finish()), kLongest));
+}
+
+bool MeetsSchema(ValueView value, std::string_view schema) {
+  const Builder properties = Builder().Append("properties", Builder().AppendDocument("v", schema));
+  const absl::StatusOr<Filter> filter = Filter::Parse(Builder().Append("$jsonSchema", properties).Finish());
+  return !filter.ok() || filter->Matches(Builder().Append("v", value).Finish());
+}
+
+// `prefix` is empty, or the path of the value and a dot.
+std::string WhySchemaFails(ValueView value, std::string_view schema, const std::string& prefix) {
+  const std::string subject =
+      prefix.empty() ? "the document" : StrCat("field '", prefix.substr(0, prefix.size() - 1), "'");
+  std::string why = subject + " does not meet its schema";
+  for (const Field& keyword : Fields(schema)) {
+    if (MeetsSchema(value, Builder().AppendElement(keyword.element).Finish())) continue;
+    for (const Field& inner :
+         Fields(keyword.value.IsContainer() && value.IsContainer() ? keyword.value.AsDocument() : "")) {
+      if (keyword.name == "required" && !FindField(value.AsDocument(), inner.value.AsString()))
+        return StrCat("field '", prefix, inner.value.AsString(), "' is required");
+      const std::optional<ValueView> property = FindDirect(value.AsDocument(), inner.name);
+      if (keyword.name == "properties" && property && !MeetsSchema(*property, inner.value.AsDocument()))
+        return WhySchemaFails(*property, inner.value.AsDocument(), StrCat(prefix, inner.name, "."));
+    }
+    why = StrCat(subject, " does not meet ", RuleText(keyword));
+    // This keyword fails without those beside it, so it is the cause only if no other one is.
+    if (keyword.name != "additionalProperties") break;
+  }
+  return why;
+}
+
+}  // namespace
+
+absl::StatusOr<Validator> Validator::Parse(std::string_view bson, Collation collation) {
+  TERRANE_RETURN_IF_ERROR(Annotate(Filter::Parse(bson, /*now_ms=*/1).status(), "validator"));
+  Validator validator;
+  validator.bson_ = collation.InFilter(bson);
+  validator.collation_ = collation;
+  if (absl::StatusOr<Filter> timeless = Filter::Parse(validator.bson_); timeless.ok())
+    validator.filter_ = *std::move(timeless);
+  return validator;
+}
+
+absl::StatusOr<bool> Validator::Accepts(std::string_view document, int64_t now_ms) const {
+  if (filter_) return filter_->Selects(document);
+  TERRANE_ASSIGN_OR_RETURN(const Filter filter, Filter::Parse(bson_, now_ms));
+  return filter.Selects(document);
+}
+
+std::string Validator::WhyNot(std::string_view document, int64_t now_ms) const {
+  for (const Field& rule : Fields(bson_)) {
+    const auto alone = Filter::Parse(collation_.InFilter(Builder().AppendElement(rule.element).Finish()), now_ms);
+    if (!alone.ok() || alone->Matches(document)) continue;
+    if (rule.name == "$jsonSchema") return WhySchemaFails({Type::kDocument, document}, rule.value.AsDocument(), "");
+    return "it does not match " + RuleText(rule);
+  }
+  return "it does not match the validator";
+}
+
+}  // namespace terrane::document

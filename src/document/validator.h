@@ -1,0 +1,28 @@
+// The filter that the documents of a collection must match. Immutable, thread-safe.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "absl/status/statusor.h"
+#include "document/collation.h"
+#include "document/filter.h"
+
+namespace terrane::document {
+
+class Validator {
+ public:
+  static absl::StatusOr<Validator> Parse(std::string_view bson, Collation collation);
+
+  // A document for which an expression fails is not valid. Errors are those of Filter::Selects.
+  absl::StatusOr<bool> Accepts(std::string_view document, int64_t now_ms) const;
+  // For a document that is not accepted: names a field or rule that it breaks, without the document's values.
+  std::string WhyNot(std::string_view document, int64_t now_ms) const;
+
+ private:
+  std::string bson_;
+  Collation collation_;
+  std::optional<Filter> filter_;  // nullopt: it depends on the time
+};
+
+}  // namespace terrane::document

@@ -1,0 +1,44 @@
+// Takes all pages of a find or pipeline as one answer.
+#pragma once
+
+#include <functional>
+
+#include "proxy/read/find_stream.h"
+
+namespace terrane::proxy {
+
+class CollectedStream final : public FindStream {
+ public:
+  // Gets all documents, and the last resume token.
+  using Done = std::function<void(const absl::Status&, v1::FindResponse&)>;
+
+  // Beyond `most_bytes`, it takes no further page, and succeeds with what it has.
+  CollectedStream(const frames::Call* call, Done done, size_t most_bytes = SIZE_MAX)
+      : call_(*call), done_(std::move(done)), most_bytes_(most_bytes) {}
+
+  const frames::Call& call() const override { return call_; }
+  void WriteThen(v1::FindResponse page, std::function<void(bool)> then) override {
+    Take(page);
+    then(bytes_ <= most_bytes_);
+  }
+  void WriteAndFinish(v1::FindResponse page, absl::Status status) override {
+    Take(page);
+    Finish(std::move(status));
+  }
+  void Finish(absl::Status status) override { done_(bytes_ > most_bytes_ ? absl::OkStatus() : status, all_); }
+
+ private:
+  void Take(const v1::FindResponse& page) {
+    if (bytes_ > most_bytes_) return;
+    bytes_ += page.ByteSizeLong();
+    all_.MergeFrom(page);
+  }
+
+  const frames::Call& call_;
+  const Done done_;
+  const size_t most_bytes_;
+  size_t bytes_ = 0;
+  v1::FindResponse all_;
+};
+
+}  // namespace terrane::proxy

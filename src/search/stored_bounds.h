@@ -1,0 +1,19 @@
+// Internal: what conditions say about entries that do not have the plain values of their fields. Pure.
+#pragma once
+
+#include "search/conditions.h"
+#include "search/query.h"
+
+namespace terrane::search {
+
+// Whether some of the values can contain text.
+bool HasTexts(const Intervals& values);
+
+// For keys with the collation `stored`, in a query with the collation `asked`.
+Conjunction ForCollation(const Conditions& conditions, document::Collation asked, document::Collation stored);
+
+// The same for all that is special about an index. A wildcard stands for `wildcard_path`.
+Conjunction ForIndex(const Conditions& conditions, document::Collation asked, const document::IndexKey& key,
+                     std::string_view wildcard_path);
+
+}  // namespace terrane::search

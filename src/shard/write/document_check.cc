@@ -1,0 +1,33 @@
+#include "shard/write/document_check.h"
+
+#include "common/logging.h"
+#include "document/builder.h"
+#include "rpc/status.h"
+
+namespace terrane::shard {
+
+absl::Status DocumentCheck::Check(std::string_view document, std::optional<std::string_view> old) const {
+  TERRANE_RETURN_IF_ERROR(CheckIndexable(schema.get(), document));
+  if (schema == nullptr || schema->validator == nullptr || skips_validator || old == document) return absl::OkStatus();
+  const int64_t now_ms = clock->Wall().count();
+  TERRANE_ASSIGN_OR_RETURN(const bool is_valid, schema->validator->Accepts(document, now_ms));
+  if (is_valid) return absl::OkStatus();
+  if (old && schema->options.validation_level() == v1::CollectionOptions::MODERATE) {
+    TERRANE_ASSIGN_OR_RETURN(const bool was_valid, schema->validator->Accepts(*old, now_ms));
+    if (!was_valid) return absl::OkStatus();
+  }
+  const std::string why = schema->validator->WhyNot(document, now_ms);
+  if (schema->options.validation_action() == v1::CollectionOptions::WARN) {
+    LogWarn("shard", "a document does not match the validator", {{"collection", schema->collection}, {"why", why}});
+    return absl::OkStatus();
+  }
+  constexpr size_t kLongestId = 1024;
+  v1::ErrorDetail detail;
+  detail.set_reason(v1::ErrorDetail::INVALID_DOCUMENT);
+  if (const auto id = document::FindDirect(document, "_id"); id && id->bytes().size() <= kLongestId)
+    detail.set_invalid_id(document::Builder().Append("_id", *id).Finish());
+  // Applications search for MongoDB's words.
+  return rpc::WithDetail(InvalidArgument("Document failed validation: ", why), detail);
+}
+
+}  // namespace terrane::shard
