@@ -36,6 +36,7 @@ class Schemas:
     def __init__(self, site: Site) -> None:
         self.site = site
         self.cluster = Cluster(site, "--replicas", "3", secured=False)
+        self.cluster.run("balancer", "off")  # it would move the same chunks
         self.shop = self.cluster.mongo().shop
         for name, options in COLLECTIONS.items():
             self.cluster.run("collection", "create", f"shop.{name}", *words(options))
