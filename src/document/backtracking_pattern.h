@@ -29,18 +29,18 @@ class BacktrackingPattern {
 // owner must then discard the answer.
 class PatternWatch {
  public:
-  PatternWatch() : outer_(std::exchange(newest_, this)) {}
-  ~PatternWatch() { newest_ = outer_; }
+  PatternWatch() : outer_(std::exchange(newest, this)) {}
+  ~PatternWatch() { newest = outer_; }
   PatternWatch(const PatternWatch&) = delete;
 
   const absl::Status& status() const { return status_; }
-  static bool HasFailed() { return newest_ != nullptr && !newest_->status_.ok(); }
+  static bool HasFailed() { return newest != nullptr && !newest->status_.ok(); }
   static void Fail(const absl::Status& why) {
-    if (newest_ != nullptr) newest_->status_.Update(why);
+    if (newest != nullptr) newest->status_.Update(why);
   }
 
  private:
-  static inline thread_local PatternWatch* newest_ = nullptr;
+  static inline thread_local PatternWatch* newest = nullptr;
   PatternWatch* const outer_;
   absl::Status status_;
 };
@@ -48,13 +48,13 @@ class PatternWatch {
 // While it lives, the patterns of this thread give up at once, with ErrorKind::kNeedsWorker.
 class NoBacktracking {
  public:
-  NoBacktracking() { ++count_; }
-  ~NoBacktracking() { --count_; }
+  NoBacktracking() { ++count; }
+  ~NoBacktracking() { --count; }
   NoBacktracking(const NoBacktracking&) = delete;
-  static bool Holds() { return count_ > 0; }
+  static bool Holds() { return count > 0; }
 
  private:
-  static inline thread_local int count_ = 0;
+  static inline thread_local int count = 0;
 };
 
 }  // namespace terrane::document
