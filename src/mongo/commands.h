@@ -110,5 +110,6 @@ Task DataSize(Command& command);
 
 // hello_command.cc
 Task Hello(Command& command);
+absl::Status ReplSetGetStatus(Command& command);
 
 }  // namespace terrane::mongo

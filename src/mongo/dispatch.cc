@@ -117,6 +117,7 @@ constexpr KnownCommand kKnownCommands[] = {
     {"buildInfo", AtOnce<BuildInfo>, kEveryone},
     {"hostInfo", AtOnce<HostInfo>, kReadsCluster},
     {"serverStatus", AtOnce<ServerStatus>, kReadsCluster},
+    {"replSetGetStatus", AtOnce<ReplSetGetStatus>, kReadsCluster},
     {"getParameter", AtOnce<GetParameter>, kUser},
     {"getLog", AtOnce<GetLog>, kUser},
     {"getCmdLineOpts", AtOnce<GetCmdLineOpts>, kReadsCluster},

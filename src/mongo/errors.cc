@@ -50,6 +50,7 @@ constexpr std::pair<int32_t, std::string_view> kCodeNames[] = {{1, "InternalErro
                                                                {70, "ShardNotFound"},
                                                                {72, "InvalidOptions"},
                                                                {73, "InvalidNamespace"},
+                                                               {76, "NoReplicationEnabled"},
                                                                {79, "UnknownReplWriteConcern"},
                                                                {85, "IndexOptionsConflict"},
                                                                {86, "IndexKeySpecsConflict"},

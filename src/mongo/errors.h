@@ -44,6 +44,7 @@ enum class Code : int32_t {
   kShardNotFound = 70,
   kInvalidOptions = 72,
   kInvalidNamespace = 73,
+  kNoReplicationEnabled = 76,
   kUnknownReplWriteConcern = 79,
   kIndexOptionsConflict = 85,
   kIndexKeySpecsConflict = 86,

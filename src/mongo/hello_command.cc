@@ -1,4 +1,4 @@
-// The handshake, which drivers repeat to watch the server.
+// The handshake, which drivers repeat to watch the server, and replSetGetStatus, with which health checks do.
 
 #include "common/logging.h"
 #include "document/bytes.h"
@@ -113,6 +113,29 @@ Task Hello(Command& command) {
   command.repeats = most_ms && command.request.allows_more_answers && command.request.wants_answer;
   if (command.repeats) command.peer.streamed = topology.counter;
   co_return absl::OkStatus();
+}
+
+absl::Status ReplSetGetStatus(Command& command) {
+  const v1::ReplicaSetView set = command.shared.topology.Get().set;
+  if (set.hosts().empty())
+    return Error(Code::kNoReplicationEnabled, "this proxy poses as a mongos; see the setting mongo-replica-set");
+  const Value now = Value::Date(Clock::System()->Wall().count());
+  const auto state = [&set](const std::string& host) { return host == set.primary() ? 1 : 2; };
+  ArrayBuilder members;
+  for (const std::string& host : set.hosts()) {
+    Builder member;
+    member.Append("_id", static_cast<int32_t>(members.size())).Append("name", host).Append("health", 1.0);
+    member.Append("state", state(host))
+        .Append("stateStr", host == set.primary() ? "PRIMARY" : "SECONDARY")
+        .Append("optimeDate", now);
+    if (host == set.me()) member.Append("self", true);
+    members.Add(member);
+  }
+  command.reply.Append("set", command.shared.topology.set_name())
+      .Append("date", now)
+      .Append("myState", state(set.me()));
+  command.reply.Append("term", static_cast<int64_t>(set.election())).Append("members", members);
+  return absl::OkStatus();
 }
 
 }  // namespace terrane::mongo

@@ -11,6 +11,7 @@ from bson import Int64
 from pymongo.errors import PyMongoError
 
 from compatibility import Both
+from rights import expect_code
 from schemas import insert, update
 from site_of_test import Cluster, Site, wait_until
 
@@ -40,6 +41,12 @@ def writes_without_the_key_like_mongodb(site: Site) -> None:
             both.aggregate(collection="t")
     both.run(update("t", {"a": 8}, {"$set": {"_id": 8}}, upsert=True, multi=True))
     both.aggregate({"$match": {"k": None}}, collection="t")
+    both.run({"collMod": "t", "validator": {"a": 8}, "validationLevel": "moderate"})
+    site.ends.enter_context(ours.start_session())  # the driver does not know the numbers that this one has used
+    for client in both.clients:  # only the second document is valid, and must stay so
+        client.shop.t.update_one({"_id": 6}, {"$set": {"k": 60, "a": 9}})
+        expect_code(121, lambda: client.shop.t.update_one({"_id": 8}, {"$set": {"k": 60, "a": 9}}))
+    both.aggregate(collection="t")
     both.finish()
 
 

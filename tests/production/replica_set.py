@@ -29,9 +29,12 @@ def poses_as_a_replica_set(site: Site) -> None:
     client = cluster.mongo(replicaSet="rs0", heartbeatFrequencyMS=3_600_000)
     assert client.server_info()["version"].startswith("8.0")
     for number in range(2):
-        wait_until(lambda: client.primary and client.secondaries, "the driver knows both proxies")
+        wait_until(lambda: bool(client.primary and client.secondaries), "the driver knows both proxies")
         primary, before = client.primary, client.admin.command("hello")
         check_stream_of_hellos(primary, before["topologyVersion"])
+        status = client.admin.command("replSetGetStatus")
+        assert (status["set"], status["myState"]) == ("rs0", 1)
+        assert [member["name"] for member in status["members"] if member["stateStr"] == "PRIMARY"] == [before["primary"]]
         with client.start_session() as session, session.start_transaction():
             client.shop.c.insert_one({}, session=session)
         assert client.shop.c.with_options(read_preference=pymongo.ReadPreference.SECONDARY).count_documents({}) == 2 * number + 1

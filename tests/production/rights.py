@@ -64,7 +64,7 @@ MONGO: dict[str, list[tuple[str, Any]]] = {
                        ("renameCollection", "shop.none"), ("bulkWrite", 1)],
     "admin:shop": [("enableSharding", "shop"), ("compact validate", "none"),
                    ("shardCollection reshardCollection abortReshardCollection split", "shop.none")],
-    "read": [("listShards balancerStatus serverStatus hostInfo getCmdLineOpts", 1)],
+    "read": [("listShards balancerStatus serverStatus replSetGetStatus hostInfo getCmdLineOpts", 1)],
     "admin": [("balancerStart balancerStop", 1),
               ("moveChunk moveCollection createUser grantRolesToUser revokeRolesFromUser dropUser", "none"),
               ("killAllSessions", []), ("killSessions", [])],

@@ -131,8 +131,11 @@ def has_options_like_mongodb(site: Site) -> None:
     for index in {"name": "n", "hidden": True}, {"keyPattern": {"n": 1}, "expireAfterSeconds": 5}, {"name": "x", "hidden": True}:
         both.run({"collMod": "plain", "index": index})
     both.run({"validate": "log"}, fields=("valid", "nrecords", "nIndexes", "errors"))
-    for bounds in {}, {"keyPattern": {"_id": 1}, "min": {"_id": 1}, "max": {"_id": 3}}:
+    ranges: list[Any] = [{}, {"keyPattern": {"_id": 1}, "min": {"_id": 1}, "max": {"_id": 3}}]
+    for bounds in ranges:
         both.run({"dataSize": "shop.c", **bounds}, fields=("size", "numObjects"))
+    both.run({"bulkWrite": 1, "ordered": False, "nsInfo": [{"ns": "shop.beside"}, {"ns": "shop.w"}],
+              "ops": [{"insert": n % 2, "document": {"_id": 50 + n}} for n in range(3)]}, "admin", fields=("nInserted", "nErrors"))
     both.run({"renameCollection": "shop.k", "to": "other.k"}, "admin")
     both.run({"count": "k", "query": {"w": "B"}}, "other")
     both.finish()

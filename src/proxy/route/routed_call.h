@@ -249,7 +249,7 @@ class ShardCall final : public RoutedCall {
     if (frozen()) request.mutable_route()->set_frozen(true);
     request.mutable_route()->set_writer(scope().writer);
     if (const rpc::Call* const caller = scope().caller) {
-      request.mutable_route()->set_skips_validator(caller->waivers().validator);
+      if (caller->waivers().validator) request.mutable_route()->set_skips_validator(true);
       request.mutable_route()->set_allows_missing_key(caller->waivers().shard_key);
     }
     request.mutable_route()->set_request(request_id());

@@ -87,6 +87,8 @@ void EvaluatedCall::InsertUnderNewKey(const CallScope& scope, frames::Done done)
   const auto insert = std::make_shared<InsertCall>(transaction_.environment_.calls, scope, moved_->shard_key(),
                                                    /*write=*/true, kInsert);
   *insert->request.add_documents() = *std::exchange(moved_, std::nullopt);
+  // The update has asked the validator, and only it has seen the old document.
+  insert->request.mutable_route()->set_skips_validator(true);
   insert->then = [this, done = std::move(done)](CallEnd, absl::Status status, InsertCall& call) {
     if (status.ok() && call.response.outcomes(0).code() != 0)
       status = NameDuplicateId(rpc::StatusOfPart(call.response.outcomes(0)), call.request.documents(0).document());

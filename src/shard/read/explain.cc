@@ -21,11 +21,14 @@ void AddStageToPlan(const v1::PlanStage& stage, v1::SearchPlan* plan) {
   for (const v1::PlanStage& input : stage.inputs()) AddStageToPlan(input, plan);
 }
 
-std::string WhyChosen(const search::Plans& plans, bool by_index) {
+std::string WhyChosen(const search::Plans& plans, bool by_index, const IndexesOfCopy* all) {
   if (plans.candidates.size() > 1) return StrCat("that costs the least of ", plans.candidates.size(), " plans");
   if (by_index) return "the index has the matches in their order";
   if (plans.documents->helps) return "the filter names the shard key";
-  return plans.schema.indexes.empty() ? "there is no index" : "the filter has no condition that an index could use";
+  if (!plans.schema.indexes.empty()) return "the filter has no condition that an index could use";
+  const auto is_hidden = [](const CopyIndex& index) { return index.record.definition().hidden(); };
+  return all != nullptr && std::ranges::any_of(all->indexes, is_hidden) ? "there is no index that is not hidden"
+                                                                        : "there is no index";
 }
 
 absl::StatusOr<std::string> ExplainOrder(const Core& core, const CallState& call, std::string_view sort,
@@ -63,7 +66,8 @@ absl::Status ExplainPage(const Core& core, const CallState& call, const v1::Shar
   v1::ShardPlans plans;
   search->Explain(&plans);
   for (const v1::PlanStage& stage : plans.chosen()) AddStageToPlan(stage, &plan);
-  plan.set_why(WhyChosen(search->plans(), !plan.index().empty()));
+  plan.set_why(WhyChosen(search->plans(), !plan.index().empty(),
+                         core.applier->IndexesOf(CopyId(request.route().copy_id())).get()));
   response->set_done(search->done());
   if (const auto& reached = search->reached()) response->set_resume(EncodeResume(reached->shard_key, reached->id));
   return absl::OkStatus();

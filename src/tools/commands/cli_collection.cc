@@ -162,6 +162,10 @@ absl::StatusOr<int> ListCollections(Cli& cli, const CollectionOptions&) {
   for (const v1::CollectionInfo& info : list.collections()) {
     TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern pattern, PatternOf(info.collection()));
     std::vector<std::string> notes = OptionWords(info.collection().options());
+    if (info.collection().options().has_view_on()) {
+      rows.push_back({info.collection().name(), "", "", "", "", absl::StrJoin(notes, "; ")});
+      continue;
+    }
     if (info.collection().state() == v1::Collection::CREATING) {
       notes.push_back("its shards have not all confirmed their chunks yet");
     }
@@ -208,6 +212,10 @@ absl::StatusOr<int> ShowCollection(Cli& cli, const CollectionOptions& options) {
                          .Finish());
     }
     cli.Line(JsonObject().AddRaw("collection", ToJson(info)).AddRaw("shards", JsonArray(list)).Finish());
+    return kExitOk;
+  }
+  if (info.collection().options().has_view_on()) {
+    cli.Line(StrCat(options.name, ": ", absl::StrJoin(OptionWords(info.collection().options()), "; ")));
     return kExitOk;
   }
   TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern pattern, PatternOf(info.collection()));
