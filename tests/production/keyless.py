@@ -24,6 +24,8 @@ WRITES = [
     {"findAndModify": "t", "sort": {"a": -1}, "update": {"$inc": {"a": -9}}, "new": True},
     {"findAndModify": "t", "query": {"a": 6}, "update": {"$set": {"_id": 6, "k": 6}}, "upsert": True, "new": True, "fields": {"k": 0}},
     {"findAndModify": "t", "query": {"_id": 7}, "update": {"a": 7}, "upsert": True},
+    update("t", {"_id": 6}, {"$inc": {"k": 1}}), update("t", {"_id": 6, "a": 6}, {"$inc": {"k": 1, "a": 10}}),
+    {"findAndModify": "t", "query": {"_id": 6}, "update": {"$inc": {"k": 1}}},
     {"findAndModify": "t", "query": {"a": 99}, "remove": True}, {"findAndModify": "t", "sort": {"a": 1}, "remove": True},
     {"delete": "t", "deletes": [{"q": {"a": 1}, "limit": 1}, {"q": {"a": 7}, "limit": 1}]}]
 

@@ -232,14 +232,19 @@ void RunFindAndModify(StatementContext context, Modification m, const v1::FindAn
   if (!order.ok()) return done(order.status());
   std::string sort = *std::move(order);
 
-  if (!IsKeyless(context, m))
+  if (m.plan.shard_key || context.collection->unsharded)
     return ChangeAndReturn(std::move(context), std::move(m), std::move(returned), std::move(sort), request.format(),
                            response, std::move(done));
-  RunKeyless(context, std::move(m), returned, std::bind_front(ReturnWithCounts, returned, std::move(sort)),
-             [response, format = request.format(), done = std::move(done)](absl::StatusOr<v1::RetryRecord> counts) {
-               if (counts.ok()) Answer(*counts, format, response);
-               done(counts.status());
-             });
+  const auto keyless = [=, format = request.format()] {
+    RunKeyless(context, m, returned, std::bind_front(ReturnWithCounts, returned, sort),
+               [=](absl::StatusOr<v1::RetryRecord> counts) {
+                 if (counts.ok()) Answer(*counts, format, response);
+                 done(counts.status());
+               });
+  };
+  if (IsKeyless(context, m)) return keyless();
+  ChangeAndReturn(context, std::move(m), std::move(returned), std::move(sort), request.format(), response,
+                  [=](const absl::Status& status) { NeedsKeyless(context, status) ? keyless() : done(status); });
 }
 
 }  // namespace terrane::proxy

@@ -214,4 +214,8 @@ void RunKeyless(const StatementContext& context, Modification m, std::optional<v
       ->Start();
 }
 
+bool NeedsKeyless(const StatementContext& context, const absl::Status& answer) {
+  return NeedsKeyChange(context, answer) && !context.collection->unsharded && !context.collection->needs_key;
+}
+
 }  // namespace terrane::proxy

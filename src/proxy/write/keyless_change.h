@@ -19,4 +19,7 @@ using PlainChange = std::function<void(const StatementContext&, const Modificati
 void RunKeyless(const StatementContext& context, Modification m, std::optional<v1::ReturnedDocument> returned,
                 PlainChange plain, UpdateDone done);
 
+// Whether a change without the key in its filter was refused because it changes the key, and RunKeyless can make it.
+bool NeedsKeyless(const StatementContext& context, const absl::Status& answer);
+
 }  // namespace terrane::proxy

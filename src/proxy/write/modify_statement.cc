@@ -22,24 +22,6 @@ namespace {
 using ModifyCall = ShardCall<v1::ShardModifyRequest, v1::ShardModifyResponse>;
 using ModifyDone = std::function<void(absl::Status, ModifyResult)>;
 
-void ModifyFirst(const StatementContext& context, Modification m, ModifyDone done) {
-  v1::ShardModifyManyRequest request;
-  request.set_kind(m.kind);
-  request.set_filter(m.filter);
-  request.set_update(m.update);
-  request.set_limit(1);
-  request.set_only_one(true);
-  *request.mutable_retry() = m.retry;
-  request.set_durable(m.durable);
-  request.set_now_ms(m.plan.now_ms);
-  *request.mutable_search() = m.search;
-  auto answer = [done = std::move(done)](const absl::Status& status, const v1::ShardModifyManyResponse& page) {
-    done(status, {.matched = page.matched(), .modified = page.modified(), .deleted = page.deleted()});
-  };
-  using Change = ChangeFirst<v1::ShardModifyManyRequest, v1::ShardModifyManyResponse>;
-  std::make_shared<Change>(context, std::move(m), kModifyMany, std::move(request), std::move(answer))->Start();
-}
-
 ModifyResult ResultOf(const absl::Status& status, v1::ShardModifyResponse& response) {
   if (!status.ok()) return {};
   return {.matched = response.matched(),
@@ -64,6 +46,26 @@ UpdateDone WithResult(ModifyDone done) {
     if (!counts.ok()) return done(counts.status(), {});
     done(absl::OkStatus(), {counts->matched(), counts->modified(), counts->deleted(), counts->upserted_id()});
   };
+}
+
+void ModifyFirst(const StatementContext& context, Modification m, ModifyDone done) {
+  v1::ShardModifyManyRequest request;
+  request.set_kind(m.kind);
+  request.set_filter(m.filter);
+  request.set_update(m.update);
+  request.set_limit(1);
+  request.set_only_one(true);
+  *request.mutable_retry() = m.retry;
+  request.set_durable(m.durable);
+  request.set_now_ms(m.plan.now_ms);
+  *request.mutable_search() = m.search;
+  auto answer = [context, m, done = std::move(done)](const absl::Status& status,
+                                                     const v1::ShardModifyManyResponse& page) {
+    if (NeedsKeyless(context, status)) return RunKeyless(context, m, std::nullopt, ModifyWithCounts, WithResult(done));
+    done(status, {.matched = page.matched(), .modified = page.modified(), .deleted = page.deleted()});
+  };
+  using Change = ChangeFirst<v1::ShardModifyManyRequest, v1::ShardModifyManyResponse>;
+  std::make_shared<Change>(context, std::move(m), kModifyMany, std::move(request), std::move(answer))->Start();
 }
 
 absl::Status CheckUpdate(v1::ShardModifyRequest::Kind kind, std::string_view update) {
