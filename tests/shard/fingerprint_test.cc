@@ -17,7 +17,7 @@ TEST(FingerprintTest, RefusesAnIndexOfAnotherIcuByName) {
   index.set_fingerprint(document::IndexKey::Of(index)->collation().Fingerprint());
   EXPECT_TRUE(ParseIndexes(record.SerializeAsString()).ok());
   index.set_fingerprint(index.fingerprint() + 1);
-  EXPECT_THAT(ParseIndexes(record.SerializeAsString()).status().ToString(), testing::ContainsRegex("by_name.*ICU"));
+  EXPECT_THAT(ParseIndexes(record.SerializeAsString()).status().ToString(), ::testing::ContainsRegex("by_name.*ICU"));
   v1::SetIndexes schema;
   *schema.add_indexes() = index;
   EXPECT_TRUE(absl::IsFailedPrecondition(CheckLibraries(schema)));
