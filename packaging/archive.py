@@ -43,7 +43,8 @@ def libraries_of(programs: list[Path]) -> dict[str, Path]:
 
 def add_licenses(libraries: list[Path], folder: Path) -> None:
     owners = run("dpkg-query", "--search", *(f"*/{path.parent.name}/{path.name}" for path in libraries))
-    packages = sorted({"librocksdb-dev", *re.findall(r"^([^\s:]+):", owners, re.M)})  # RocksDB is linked statically
+    # The first two are compiled into the programs.
+    packages = sorted({"librocksdb-dev", "liblingua-stopwords-perl", *re.findall(r"^([^\s:]+):", owners, re.M)})
     shutil.copytree("/usr/share/common-licenses", folder / "common-licenses")
     for package in packages:
         shutil.copy(f"/usr/share/doc/{package}/copyright", folder / package)

@@ -34,6 +34,11 @@ enum class ErrorKind : uint8_t {
   kMissingField = 20,
   kUnknownField = 21,
   kNotForViews = 22,
+  kMissingIndex = 23,
+  kNoPlan = 24,
+  kBadGeometry = 25,  // in a document
+  kBadLanguage = 26,  // likewise
+  kMissingMeta = 27,
 };
 
 // OK stays OK, and kNone changes nothing.

@@ -8,6 +8,7 @@
 #include "common/status.h"
 #include "document/filter/filter_node.h"
 #include "document/reference.h"
+#include "document/search/ranked_filter.h"
 #include "document/validate.h"
 
 namespace terrane::document {
@@ -256,6 +257,7 @@ absl::StatusOr<NodePtr> ParseOperator(std::string_view path, const Field& field,
   if (op == "$elemMatch") return ParseElemMatch(path, operand);
   if (op == "$mod") return ParseMod(path, operand);
   if (IsBitOperator(op)) return ParseBitOperator(path, op, operand);
+  if (IsRegionOperator(op)) return ParseRegionOperator(path, op, operand);
   if (!op.empty() && op[0] == '$')
     return InvalidArgument("filter operator ", op, " is not supported (field '", path, "')");
   return InvalidArgument("field '", path, "': '", op, "' is mixed with filter operators, but is not one");
@@ -326,6 +328,8 @@ absl::StatusOr<NodePtr> ParseExpression(ValueView operand, const ExpressionsAllo
   if (expression->depends_on_statement() && !allowed->now_ms) {
     return InvalidArgument("filter operator $expr does not support $$NOW and $rand here");
   }
+  if (operand.IsContainer() && MetaUsedBy(operand.AsDocument()).any())
+    return InvalidArgument("filter operator $expr does not support $meta; put its value into a field first");
   node->number = allowed->now_ms.value_or(0);
   node->expression = *std::move(expression);
   CollectProven(operand, &node->proven);
@@ -349,26 +353,35 @@ absl::StatusOr<NodePtr> ParseLogical(const Field& field, const ExpressionsAllowe
   return node;
 }
 
-absl::StatusOr<NodePtr> ParseField(const Field& field, const ExpressionsAllowed* expressions) {
-  if (field.name.starts_with('$') && !IsFieldOfReference(field.name)) {
-    if (field.name == "$comment") return MakeNode(Kind::kAnd);
-    if (field.name == "$and" || field.name == "$or" || field.name == "$nor") return ParseLogical(field, expressions);
-    if (field.name == "$expr") return ParseExpression(field.value, expressions);
-    if (field.name == "$jsonSchema") return ParseSchemaOperator(field.value);
-    if (field.name == kCollationOperator)
-      return InvalidArgument("filter operator $collation must be at the top level, once");
-    constexpr std::string_view kOfFields[] = {"$not",   "$eq",   "$ne",  "$gt",       "$gte",    "$lt",
-                                              "$lte",   "$in",   "$nin", "$mod",      "$exists", "$type",
-                                              "$regex", "$size", "$all", "$elemMatch"};
-    if (IsBitOperator(field.name) ||
-        std::find(std::begin(kOfFields), std::end(kOfFields), field.name) != std::end(kOfFields)) {
-      return InvalidArgument("filter operator ", field.name, " needs a field: {\"FIELD\": {\"", field.name, "\": ..}}");
-    }
-    return InvalidArgument("filter operator ", field.name, " is not supported");
+// An operator in the place of a field.
+absl::StatusOr<NodePtr> ParseOuterOperator(const Field& field, const ExpressionsAllowed* expressions) {
+  if (expressions != nullptr && field.name == "$text") return ParseTextOperator(field.value);
+  if (expressions != nullptr && field.name == kGeoNearOperator) return ParseGeoNearOperator(field.value);
+  if (field.name == kWithMetaOperator)
+    return std::make_unique<FilterNode>(FilterNode{.kind = Kind::kAnd, .wants_meta = true});
+  if (field.name == "$comment") return MakeNode(Kind::kAnd);
+  if (field.name == "$and" || field.name == "$or" || field.name == "$nor") return ParseLogical(field, expressions);
+  if (field.name == "$expr") return ParseExpression(field.value, expressions);
+  if (field.name == "$jsonSchema") return ParseSchemaOperator(field.value);
+  if (field.name == kCollationOperator)
+    return InvalidArgument("filter operator $collation must be at the top level, once");
+  constexpr std::string_view kOfFields[] = {"$not",   "$eq",   "$ne",  "$gt",       "$gte",    "$lt",
+                                            "$lte",   "$in",   "$nin", "$mod",      "$exists", "$type",
+                                            "$regex", "$size", "$all", "$elemMatch"};
+  if (IsBitOperator(field.name) ||
+      std::find(std::begin(kOfFields), std::end(kOfFields), field.name) != std::end(kOfFields)) {
+    return InvalidArgument("filter operator ", field.name, " needs a field: {\"FIELD\": {\"", field.name, "\": ..}}");
   }
+  return InvalidArgument("filter operator ", field.name, " is not supported");
+}
+
+absl::StatusOr<NodePtr> ParseField(const Field& field, const ExpressionsAllowed* expressions) {
+  if (field.name.starts_with('$') && !IsFieldOfReference(field.name)) return ParseOuterOperator(field, expressions);
   if (field.value.type() == Type::kRegex) return ParseRegex(field.name, field.value, std::nullopt);
-  if (HoldsOperators(field.value)) return ParseFieldOperators(field.name, field.value.AsDocument());
-  return MakeNode(Kind::kEqual, field.name, field.value);
+  if (!HoldsOperators(field.value)) return MakeNode(Kind::kEqual, field.name, field.value);
+  const std::string_view operators = field.value.AsDocument();
+  return expressions != nullptr && HoldsNear(operators) ? ParseNearOperators(field.name, operators)
+                                                        : ParseFieldOperators(field.name, operators);
 }
 
 // Like ParseFilterDocument, with $collation.
@@ -439,6 +452,11 @@ absl::StatusOr<Filter> Filter::Parse(std::string_view bson, std::optional<int64_
   TERRANE_RETURN_IF_ERROR(Annotate(ValidateStructure(bson), "filter"));
   const ExpressionsAllowed expressions{.now_ms = now_ms};
   TERRANE_ASSIGN_OR_RETURN(NodePtr root, ParseWholeFilter(bson, &expressions));
+  TERRANE_RETURN_IF_ERROR(FindRanking(root.get()));
+  if (root->ranking != nullptr) {
+    root->values.push_back(Value::Document(bson));
+    root->number = now_ms.value_or(0);
+  }
   auto conditions = std::make_shared<std::vector<FieldCondition>>();
   CollectConditions(*root, conditions.get());
   Filter filter;
@@ -448,11 +466,19 @@ absl::StatusOr<Filter> Filter::Parse(std::string_view bson, std::optional<int64_
   return filter;
 }
 
+absl::StatusOr<Filter> Filter::BoundTo(std::span<const IndexKey* const> indexes) const {
+  if (root_->ranking == nullptr || root_->ranking->test) return *this;
+  TERRANE_ASSIGN_OR_RETURN(Filter bound, Parse(root_->values[0].view().AsDocument(), root_->number));
+  TERRANE_RETURN_IF_ERROR(BindRanking(indexes, bound.root_->ranking));
+  return bound;
+}
+
 bool Filter::Matches(std::string_view doc) const {
   return has_expressions_ ? CheckDocument(*root_, doc).value_or(false) : MatchesDocument(*root_, doc);
 }
 
 absl::StatusOr<bool> Filter::Check(std::string_view doc) const {
+  if (root_->ranking != nullptr && !root_->ranking->test) return UnboundRanking();
   const PatternWatch watch;
   absl::StatusOr<bool> matches = has_expressions_ ? CheckDocument(*root_, doc) : MatchesDocument(*root_, doc);
   if (!watch.status().ok()) matches = watch.status();
@@ -462,7 +488,7 @@ absl::StatusOr<bool> Filter::Check(std::string_view doc) const {
 absl::StatusOr<bool> Filter::Selects(std::string_view doc, bool failure_matches) const {
   absl::StatusOr<bool> matches = Check(doc);
   if (!matches.ok() && ErrorKindOf(matches.status()) != ErrorKind::kCostlyPattern &&
-      ErrorKindOf(matches.status()) != ErrorKind::kNeedsWorker)
+      ErrorKindOf(matches.status()) != ErrorKind::kNoPlan && ErrorKindOf(matches.status()) != ErrorKind::kNeedsWorker)
     matches = failure_matches;
   return matches;
 }

@@ -2,7 +2,8 @@
 // supported.
 //
 // Supported: {field: value} (equality), {field: {operators}} with $eq $ne $gt $gte $lt $lte $in $nin $exists $type $not
-// $regex/$options $size $all $elemMatch $mod $bits*, and $and $or $nor $expr $jsonSchema.
+// $regex/$options $size $all $elemMatch $mod $bits*, and $and $or $nor $expr $jsonSchema. Servers also
+// have $text and the geo operators.
 // - Dotted paths go through documents and arrays.
 // - A condition holds for an array if it holds for one of its elements or for the array as a whole. If the path ends
 //   with an index ({"a.0": 5}), it must hold for that element.
@@ -19,6 +20,7 @@
 
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,6 +31,7 @@
 namespace terrane::document {
 
 class Collation;
+class IndexKey;
 struct FilterNode;
 
 // A condition on one field that every matching document meets. If the field contains arrays, different elements may
@@ -82,6 +85,9 @@ class Filter {
   // The value that `path` must equal, if the filter names exactly one. {$in: [x]} counts too. null does not count,
   // because it also matches a missing field, and neither do arrays.
   std::optional<ValueView> PinnedValue(std::string_view path) const;
+
+  // For servers: gives $text and $near their meaning. kInvalidArgument: their index is missing.
+  absl::StatusOr<Filter> BoundTo(std::span<const IndexKey* const> indexes) const;
 
   // For the planner.
   const FilterNode& root() const { return *root_; }

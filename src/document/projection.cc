@@ -8,6 +8,7 @@
 #include "document/filter.h"
 #include "document/filter/filter_node.h"
 #include "document/projection/projection_tree.h"
+#include "document/search/meta.h"
 #include "document/validate.h"
 
 namespace terrane::document {
@@ -19,6 +20,7 @@ absl::StatusOr<Projection> Projection::Parse(std::string_view bson, const Collat
     if (collation != nullptr && field.element != nullptr) ApplyCollation(*collation, field.element.get());
   }
   Projection projection;
+  projection.uses_meta_ = MetaUsedBy(bson).any();
   if (!tree.root.children.empty()) projection.tree_ = std::make_shared<const ProjectionTree>(std::move(tree));
   return projection;
 }

@@ -7,7 +7,7 @@
 //   keeps all other fields.
 // - {a: {$elemMatch: {b: 1}}} keeps the first element that matches.
 // - {"a.$": 1} keeps the element that the filter has matched.
-// - {total: {$add: ["$a", "$b"]}} computes a field (expression.h). $meta is refused.
+// - {total: {$add: ["$a", "$b"]}} computes a field (expression.h). Alone, $meta keeps all other fields.
 //
 // Immutable after Parse, cheap to copy, thread-safe, never blocks.
 #pragma once
@@ -39,6 +39,7 @@ class Projection {
   bool keeps_everything() const { return tree_ == nullptr; }
   // Whether an expression reads $$NOW or uses $rand.
   bool depends_on_statement() const;
+  bool uses_meta() const { return uses_meta_; }
   // `doc` must match the filter (Filter, or anything with its MatchedIndex). The fields of the document keep their order
   // and their bytes. Elements of $elemMatch and computed fields come last, in the order of the projection. Calls
   // evaluation->Begin. kInvalidArgument: an expression cannot be computed, or the filter has matched no element for
@@ -55,6 +56,7 @@ class Projection {
 
  private:
   std::shared_ptr<const ProjectionTree> tree_;  // null: keeps everything
+  bool uses_meta_ = false;
 };
 
 }  // namespace terrane::document

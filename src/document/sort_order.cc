@@ -8,6 +8,7 @@
 #include "document/extended_json.h"
 #include "document/key_encoding.h"
 #include "document/reference.h"
+#include "document/search/meta.h"
 #include "document/validate.h"
 
 namespace terrane::document {
@@ -163,6 +164,14 @@ absl::StatusOr<SortOrder> SortOrder::Parse(std::string_view bson) {
   for (const Field& field : Fields(bson)) {
     if (order.parts_.size() == kMaxSortFields) {
       return InvalidArgument("a sort order has at most ", kMaxSortFields, " fields; '", field.name, "' is one more");
+    }
+    if (const auto keyword = field.value.IsContainer() ? FindDirect(field.value.AsDocument(), "$meta") : std::nullopt) {
+      TERRANE_ASSIGN_OR_RETURN(std::string path, PathOfMeta(*keyword));
+      if (++Fields(field.value.AsDocument()).begin() != std::default_sentinel)
+        return InvalidArgument("sort field '", field.name, "': $meta must stand alone");
+      if (std::ranges::count(order.parts_, path, &Part::path) == 0)
+        order.parts_.push_back({.path = std::move(path), .descending = true});
+      continue;
     }
     TERRANE_RETURN_IF_ERROR(CheckSortPath(field.name, order.parts_));
     const int64_t direction = field.value.ToInt64().value_or(0);

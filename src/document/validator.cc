@@ -3,6 +3,7 @@
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
+#include "document/search/ranked_filter.h"
 #include "document/utf8.h"
 #include "document/validate.h"
 
@@ -46,7 +47,9 @@ std::string WhySchemaFails(ValueView value, std::string_view schema, const std::
 }  // namespace
 
 absl::StatusOr<Validator> Validator::Parse(std::string_view bson, Collation collation) {
-  TERRANE_RETURN_IF_ERROR(Annotate(Filter::Parse(bson, /*now_ms=*/1).status(), "validator"));
+  const absl::StatusOr<Filter> parsed = Filter::Parse(bson, /*now_ms=*/1);
+  TERRANE_RETURN_IF_ERROR(Annotate(parsed.status(), "validator"));
+  if (RankingOf(*parsed) != nullptr) return InvalidArgument("a validator cannot have $text or $near");
   Validator validator;
   validator.bson_ = collation.InFilter(bson);
   validator.collation_ = collation;

@@ -46,7 +46,7 @@ struct TranslatedIndex {
 void TranslateIndexKey(std::string_view key, TranslatedIndex* out) {
   document::Builder translated;
   for (const document::Field& field : document::Fields(key)) {
-    if (IsText(field.value, "hashed")) {
+    if (field.value.type() == document::Type::kString && document::IsKindOfIndex(field.value.AsString())) {
       translated.AppendElement(field.element);
       continue;
     }
@@ -63,6 +63,7 @@ TranslatedIndex TranslateIndex(std::string_view spec) {
   TranslatedIndex out;
   v1::Index& index = out.index;
   index.set_key(document::Builder().Finish());
+  document::Builder search_options;
   for (const document::Field& field : document::Fields(spec)) {
     if (field.name == "name" && field.value.type() == document::Type::kString) {
       index.set_name(std::string(field.value.AsString()));
@@ -82,6 +83,8 @@ TranslatedIndex TranslateIndex(std::string_view spec) {
       index.set_collation(std::string(field.value.AsDocument()));
     } else if (field.name == "wildcardProjection" && field.value.IsContainer()) {
       index.set_wildcard_projection(std::string(field.value.AsDocument()));
+    } else if (document::IsSearchOption(field.name)) {
+      index.set_search_options(search_options.AppendElement(field.element).Finish());
     } else if (OptionMatters(field)) {
       out.lost_options.emplace_back(field.name);
     }
@@ -89,6 +92,7 @@ TranslatedIndex TranslateIndex(std::string_view spec) {
   const absl::StatusOr<document::IndexKey> key = document::IndexKey::Of(index);
   out.refused.Update(key.status());
   if (key.ok()) index.set_collation(key->collation().ToBson());
+  if (key.ok()) key->Normalize(&index);
   return out;
 }
 

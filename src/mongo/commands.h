@@ -25,6 +25,7 @@ Task FindAndModify(Command& command);
 
 // bulk_write_command.cc
 Task BulkWrite(Command& command);
+Task ApplyOps(Command& command);
 
 // collection_commands.cc
 Task Drop(Command& command);

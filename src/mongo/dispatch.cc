@@ -89,6 +89,7 @@ constexpr KnownCommand kKnownCommands[] = {
     {"createIndexes", CreateIndexes, kWritesDatabase, kStable | kStatement},
     {"listIndexes", ListIndexes, kReadsDatabase, kStable},
     {"dropIndexes", DropIndexes, kWritesDatabase, kStable},
+    {"applyOps", ApplyOps, kOwnsCluster},
     {"dbStats", DbStats, kReadsDatabase},
     {"collStats", CollStats, kReadsDatabase},
     {"compact", Compact, kOwnsDatabase},

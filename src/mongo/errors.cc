@@ -86,6 +86,7 @@ constexpr std::pair<int32_t, std::string_view> kCodeNames[] = {{1, "InternalErro
                                                                {276, "IndexBuildAborted"},
                                                                {280, "ChangeStreamFatalError"},
                                                                {286, "ChangeStreamHistoryLost"},
+                                                               {291, "NoQueryExecutionPlans"},
                                                                {292, "CursorInUse"},
                                                                {322, "APIVersionError"},
                                                                {323, "APIStrictError"},
@@ -127,6 +128,11 @@ constexpr std::pair<ErrorKind, Code> kCodesOfKinds[] = {
     {ErrorKind::kMissingField, Code::kMissingField},
     {ErrorKind::kUnknownField, Code::kUnknownField},
     {ErrorKind::kNotForViews, Code::kOptionNotSupportedOnView},
+    {ErrorKind::kMissingIndex, Code::kIndexNotFound},
+    {ErrorKind::kNoPlan, Code::kNoQueryExecutionPlans},
+    {ErrorKind::kBadGeometry, Code::kBadGeometry},
+    {ErrorKind::kBadLanguage, Code::kBadLanguage},
+    {ErrorKind::kMissingMeta, Code::kMissingMeta},
 };
 
 // Meteor searches error 66 for the words up to the second _id.

@@ -1,5 +1,6 @@
 #include "mongo/find_options.h"
 
+#include "document/search/ranked_filter.h"
 #include "mongo/admin.h"
 
 namespace terrane::mongo {
@@ -73,6 +74,11 @@ Task OpenForNaturalOrder(Command& command, std::string* sort) {
   const absl::Status status = co_await Open(command, IfMissing::kFail, &collection);
   FitNaturalOrder(command, sort);
   co_return IsMissingCollection(status) ? absl::OkStatus() : status;
+}
+
+bool SortsByDistance(std::string_view filter) {
+  if (filter.find("$near") == filter.npos && filter.find("$geoNear") == filter.npos) return false;
+  return document::HasNear(document::Filter::Parse(filter, /*now_ms=*/1).value_or(document::Filter()));
 }
 
 }  // namespace terrane::mongo

@@ -28,4 +28,7 @@ bool MayUseDisk(Arguments& arguments);
 void FitNaturalOrder(const Command& command, std::string* sort);
 Task OpenForNaturalOrder(Command& command, std::string* sort);
 
+// Whether the filter has $near, and so implies a sort.
+bool SortsByDistance(std::string_view filter);
+
 }  // namespace terrane::mongo

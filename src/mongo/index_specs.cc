@@ -1,9 +1,26 @@
 #include "mongo/index_specs.h"
 
+#include "document/index/index_key.h"
 #include "mongo/admin.h"
 #include "mongo/collations.h"
 
 namespace terrane::mongo {
+
+namespace {
+
+// Afterwards the index compares equal to one that exists. The metadata service reports its mistakes.
+void ReadSearchPart(std::string_view spec, Arguments& fields, v1::Index* index) {
+  Builder options;
+  for (const Field& field : Fields(spec)) {
+    if (!document::IsSearchOption(field.name)) continue;
+    fields.Ignore({field.name});
+    if (field.value.type() != Type::kNull) index->set_search_options(options.AppendElement(field.element).Finish());
+  }
+  const absl::StatusOr<document::IndexKey> key = document::IndexKey::Of(*index);
+  if (key.ok() && !index->name().empty()) key->Normalize(index);
+}
+
+}  // namespace
 
 bool IsIdIndex(const v1::Index& index) {
   v1::Index usual = IdIndex(index.collation());
@@ -21,14 +38,14 @@ absl::StatusOr<v1::Index> ReadSpec(std::string_view spec, bool ignore_unknown_op
   Builder key;
   for (const Field& part : Fields(fields.Document("key"))) {
     const std::string_view type = part.value.type() == Type::kString ? part.value.AsString() : "";
-    if (type == "text" || type == "2d" || type == "2dsphere")
-      return Error(Code::kNotImplemented, "indexes of type '", type, "' are not supported (field '", part.name, "')");
-    if (type == "hashed") {
+    if (document::IsKindOfIndex(type)) {
       key.AppendElement(part.element);
       continue;
     }
     const int sign = part.value.IsNumber() ? document::Compare(part.value, Value::Int32(0)) : 0;
-    if (sign == 0) return Error(Code::kCannotCreateIndex, "index field '", part.name, "' must be 1, -1 or \"hashed\"");
+    if (sign == 0)
+      return Error(Code::kCannotCreateIndex, "index field '", part.name,
+                   "' must be 1, -1, \"hashed\", \"text\", \"2d\" or \"2dsphere\"");
     key.Append(part.name, sign > 0 ? 1 : -1);
   }
   v1::Index index;
@@ -47,6 +64,7 @@ absl::StatusOr<v1::Index> ReadSpec(std::string_view spec, bool ignore_unknown_op
     index.set_wildcard_projection(std::string(fields.Document("wildcardProjection")));
   if (const auto collation = ReadCollation(fields).named)
     index.set_collation(std::string(collation->Spec().view().AsDocument()));
+  ReadSearchPart(spec, fields, &index);
   TERRANE_RETURN_IF_ERROR(ignore_unknown_options ? fields.status() : fields.Finish());
   if (index.key() == IdIndex().key()) {
     if (!index.has_expire_after_seconds() && !index.unique()) return IdIndex(index.collation());

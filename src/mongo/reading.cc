@@ -10,6 +10,7 @@
 #include "mongo/cluster_time.h"
 #include "mongo/collations.h"
 #include "mongo/config_collections.h"
+#include "mongo/find_options.h"
 #include "mongo/local_pipeline.h"
 #include "mongo/tailing.h"
 #include "query/pipeline.h"
@@ -182,7 +183,7 @@ Task AnswerWithMatches(Command& command, const v1::FindRequest& find, const Curs
                                                     // A sort without an index cannot resume, and neither can a view.
     cursor->rest.reset();
     if (find.sort().empty() && !proxy::HintsOrder(find.search()) && (find.limit() == 0 || find.limit() > wanted) &&
-        !MayBeView(command)) {
+        !MayBeView(command) && !SortsByDistance(find.filter())) {
       first.set_limit(wanted);
       cursor->rest = find;
       cursor->rest->clear_skip();

@@ -52,6 +52,7 @@ absl::Status AddUpdate(Arguments& statement, const UpdateFields& fields, Variabl
   Change change = ReadChangeWithConstants(statement, fields, variables);
   const bool multi = statement.Flag("multi");
   const bool upsert = statement.Flag("upsert");
+  if (!multi && SortsByDistance(filter)) writes->sorts[writes->statements.size() - 1] = "";
   if (statement.IsSet("sort")) {
     if (multi) return Error(Code::kFailedToParse, "an update with multi: true cannot have a sort");
     writes->sorts[writes->statements.size() - 1] = ReadSort(statement);
@@ -76,6 +77,7 @@ absl::Status AddDelete(Arguments& statement, std::string_view filter_field, bool
   v1::BulkOperation& out = writes->statements.emplace_back();
   out.mutable_remove()->set_filter(ReadSelection(statement, filter_field, variables, &out));
   out.mutable_remove()->set_multi(multi);
+  if (!multi && SortsByDistance(out.remove().filter())) writes->sorts[writes->statements.size() - 1] = "";
   return statement.Finish();
 }
 

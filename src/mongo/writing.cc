@@ -69,7 +69,7 @@ class Writer {
 
     if (absl::Status wrong = CheckId(first); !wrong.ok()) return Ended(EndOne(wrong));
     if (ChangesMany(first)) return first.has_update() ? UpdateMany(first.update()) : DeleteMany(first.remove());
-    if (writes_.sorts.contains(next_)) return UpdateFirst(first);
+    if (writes_.sorts.contains(next_)) return ChangeFirst(first);
     const std::span<const Statement> part = NextPart();
     if (first.has_insert() && (part.size() == 1 || !tally_.ordered())) return InsertInAnyOrder(part);
     if (part.size() > 1) return Bulk(part);
@@ -192,7 +192,7 @@ class Writer {
     co_return EndUpdate(status, response);
   }
 
-  Task UpdateFirst(const Statement& statement) {
+  Task ChangeFirst(const Statement& statement) {
     auto request = NewRequest<v1::FindAndModifyRequest>();
     request.set_filter(FilterOf(statement));
     request.set_sort(writes_.sorts.at(next_));
@@ -201,9 +201,12 @@ class Writer {
     request.set_upsert(MayInsert(statement));
     statement.has_update() ? request.set_update(statement.update().update())
                            : request.set_replacement(statement.replace().replacement());
+    if (statement.has_remove()) request.set_remove(true);
     v1::FindAndModifyResponse response;
     const absl::Status status = co_await command_.Call(&Handlers::FindAndModify, request, &response);
-    co_return EndUpdate(status, response);
+    if (!statement.has_remove()) co_return EndUpdate(status, response);
+    if (status.ok()) tally_.CountDelete(next_, response.deleted());
+    co_return EndOne(status);
   }
 
   Task DeleteOne(const Statement::Delete& statement) {

@@ -215,7 +215,7 @@ void DocumentHandlers::Insert(const Call& call, const v1::InsertRequest* request
 void DocumentHandlers::FindOne(const Call& call, const v1::FindOneRequest* request, v1::FindOneResponse* response,
                                Done done) const {
   Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
-    if (statement.collection->is_view()) return FindOneInView(statement, *request, response, std::move(done));
+    if (statement.collection->is_view()) return FindOneByFind(statement, *request, response, std::move(done));
     RunFindOne(std::move(statement), *request, response, std::move(done));
   });
 }

@@ -30,6 +30,7 @@ std::string SpecOf(const v1::Index& index) {
   if (!index.filter().empty()) spec.AppendDocument("partialFilterExpression", index.filter());
   if (index.has_expire_after_seconds()) spec.Append("expireAfterSeconds", NarrowNumber(index.expire_after_seconds()));
   if (!index.wildcard_projection().empty()) spec.AppendDocument("wildcardProjection", index.wildcard_projection());
+  for (const document::Field& option : document::Fields(index.search_options())) spec.AppendElement(option.element);
   if (!index.collation().empty()) spec.AppendDocument("collation", index.collation());
   return spec.Finish();
 }

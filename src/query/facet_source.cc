@@ -8,6 +8,7 @@
 
 #include "common/status.h"
 #include "document/builder.h"
+#include "document/search/meta.h"
 #include "query/field_path.h"
 #include "query/options.h"
 #include "query/source.h"
@@ -97,6 +98,7 @@ class FacetSource final : public Source {
       if (!pulled.ok()) return Annotate(pulled.status(), StrCat(step_.label, ": field '", facet->name, "'"));
       if (*pulled == Pulled::kEnd) facet->source.reset();
       if (*pulled != Pulled::kDocument) break;
+      document::DropMeta(result);
       facet->results.AddDocument(*result);
       held_.Add(static_cast<int64_t>(result->size()) + kElementBytes);
       TERRANE_RETURN_IF_ERROR(state_.run.CheckMemory(step_.label));
@@ -133,6 +135,7 @@ ParsedSource ParseFacet(document::ValueView operand, int64_t now_ms) {
       if (step.name == "$facet" || step.name == "$documents")
         return InvalidArgument(what, " must not contain ", step.name);
     }
+    if (pipeline.ranked_filter() != nullptr) return InvalidArgument(what, " must not contain $text or $geoNear");
     plan->facets.emplace_back(field.name, std::move(pipeline));
   }
   if (plan->facets.empty()) return InvalidArgument("needs at least one field with an array of stages");

@@ -19,6 +19,7 @@
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/key_encoding.h"
+#include "document/search/meta.h"
 #include "query/field_path.h"
 #include "query/lookup_candidates.h"
 #include "query/lookup_plan.h"
@@ -98,6 +99,7 @@ class LookupSource final : public Source {
   }
 
   absl::Status AskForCandidates() {
+    if (plan_.pipeline.ranked_filter() != nullptr) return absl::OkStatus();
     const bool searches_differ = plan_.let || !plan_.key_path.empty();
     if (!searches_differ || plan_.pipeline.makes_documents() || candidates_ || prefers_searches_ || batch_.size() < 2)
       return absl::OkStatus();
@@ -209,6 +211,7 @@ class LookupSource final : public Source {
       TERRANE_ASSIGN_OR_RETURN(const Pulled pulled, coming_results_->Pull(&result));
       if (pulled == Pulled::kWaiting) return false;
       if (pulled == Pulled::kEnd) break;
+      document::DropMeta(&result);
       if (step_.is_unwound && results_memory_.bytes() > kLookupBatchBytes) {
         part_ = std::exchange(results_, {}).Finish();
         has_parts_ = true;

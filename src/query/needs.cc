@@ -5,6 +5,7 @@
 
 #include "common/status.h"
 #include "document/builder.h"
+#include "document/search/meta.h"
 #include "query/rewrite.h"
 #include "query/step.h"
 
@@ -35,6 +36,10 @@ ValueView IdOfGroup(const Step& step) {
   return document::FindDirect(step.operand.view().AsDocument(), "_id").value_or(ValueView());
 }
 
+bool UsesMeta(const Step& step) {
+  return step.operand.view().IsContainer() && document::MetaUsedBy(step.operand.view().AsDocument()).any();
+}
+
 // Collects top-level fields. Each function returns false if all may be read.
 class ReadFields {
  public:
@@ -63,6 +68,10 @@ class ReadFields {
         if (field.name == "_id") continue;
         return false;
       }
+      if (field.value.IsContainer() && document::FindDirect(field.value.AsDocument(), "$meta")) {
+        AddPath(document::kMetaField);  // alone, it keeps all fields
+        continue;
+      }
       if (field.name.find('$') != field.name.npos || (!is_flag && !AddComputed(field.value))) return false;
       AddPath(field.name);
       includes = true;
@@ -79,9 +88,9 @@ class ReadFields {
     return projection.Finish();
   }
 
- private:
   void AddPath(std::string_view path) { names_.emplace(path.substr(0, path.find('.'))); }
 
+ private:
   bool AddComputed(ValueView value) {
     if (value.type() == Type::kDocument) {
       const auto first = Fields(value.AsDocument()).begin();
@@ -113,6 +122,7 @@ FirstMatches FirstMatchesOf(const Pipeline& pipeline) {
     matches.has_expressions = matches.has_expressions || !step.IsPlainMatch();
     ++matches.steps;
   }
+  if (pipeline.ranked_filter() != nullptr) matches.has_expressions = false;  // no stage could run it again
   matches.filter = all.Finish();
   return matches;
 }
@@ -161,6 +171,7 @@ std::string ProjectionFor(std::span<const Step> steps) {
   for (const Step& step : steps) {
     if (const auto* group = step.As<Group>())
       return step.mode == Step::Mode::kWhole && fields.Add(*group) ? fields.Projection() : "";
+    if (step.name == "$project" && std::ranges::any_of(steps, UsesMeta)) fields.AddPath(document::kMetaField);
     if (step.name == "$project")
       return fields.AddProjection(step.operand.view().AsDocument()) ? fields.Projection() : "";
     if (const auto* sort = step.As<Sort>()) {

@@ -8,6 +8,7 @@
 
 #include "common/status.h"
 #include "document/builder.h"
+#include "document/search/ranked_filter.h"
 #include "document/validate.h"
 #include "query/rewrite.h"
 #include "query/source.h"
@@ -73,6 +74,25 @@ std::optional<ValueView> CollationIn(ValueView stage) {
   const bool is_it =
       first != fields.end() && first->name == document::kCollationOperator && ++fields.begin() == fields.end();
   return is_it ? std::optional(first->value) : std::nullopt;
+}
+
+bool IsRankedMatch(const Step& step) {
+  const auto* const filter = step.As<document::Filter>();
+  return filter != nullptr && document::RankingOf(*filter) != nullptr;
+}
+
+// Lets the matches bring their scores or distances if the pipeline reads them.
+absl::Status PrepareRanking(std::string_view bson, int64_t now_ms, std::vector<Step>* steps) {
+  for (size_t i = 1; i < steps->size(); ++i) {
+    if (IsRankedMatch((*steps)[i]))
+      return InvalidArgument((*steps)[i].label, ": $text, $near and $geoNear are only for the first stage");
+  }
+  if (steps->empty() || !IsRankedMatch(steps->front()) || !document::MetaUsedBy(bson).any()) return absl::OkStatus();
+  Step& first = steps->front();
+  TERRANE_ASSIGN_OR_RETURN(
+      first, Step::Parse(first.label, "$match",
+                         Value::Document(document::WantingMeta(first.operand.view().AsDocument())), now_ms));
+  return absl::OkStatus();
 }
 
 Step MakeLimit(const std::string& label, int64_t count) {
@@ -144,6 +164,7 @@ absl::StatusOr<Pipeline> Pipeline::Parse(std::string_view bson, int64_t now_ms) 
     }
     TERRANE_RETURN_IF_ERROR(ParseStage(++number, stage.value, now_ms, &steps));
   }
+  TERRANE_RETURN_IF_ERROR(PrepareRanking(bson, now_ms, &steps));
   TERRANE_RETURN_IF_ERROR(Rewrite(now_ms, &steps));
   return Pipeline(std::move(steps), now_ms).WithCollation(collation.value_or(document::Collation()));
 }
@@ -157,6 +178,13 @@ absl::StatusOr<Pipeline> Pipeline::WithCollation(document::Collation collation) 
     TERRANE_ASSIGN_OR_RETURN(step, Step::Parse(step.label, "$match", filter, now_ms_));
   }
   return Pipeline(std::move(steps), now_ms_, collation);
+}
+
+const document::Filter* Pipeline::ranked_filter() const {
+  for (const Step& step : *steps_) {
+    if (step.As<document::Filter>() == nullptr || IsRankedMatch(step)) return step.As<document::Filter>();
+  }
+  return nullptr;
 }
 
 bool Pipeline::makes_documents() const {

@@ -21,6 +21,7 @@
 
 #include "absl/status/statusor.h"
 #include "document/collation.h"
+#include "document/filter.h"
 
 namespace terrane::query {
 
@@ -70,6 +71,8 @@ class Pipeline {
   // The same pipeline with a collation, unless it has one already.
   absl::StatusOr<Pipeline> WithCollation(document::Collation collation) const;
   document::Collation collation() const { return collation_; }
+  // The filter with $text or $near among its first stages; null: there is none. Only a shard can decide it.
+  const document::Filter* ranked_filter() const;
 
   // Cuts the pipeline at the first stage that needs the documents of all ranges, or another collection.
   Split SplitForShards() const;

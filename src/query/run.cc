@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "common/status.h"
+#include "query/needs.h"
 #include "query/stage.h"
 
 namespace terrane::query {
@@ -52,9 +53,10 @@ Run::Run(const Pipeline& pipeline, RunSettings settings, Sink sink)
                        .sink = SinkStage(std::move(sink), pipeline.steps()),
                        .stages = {}}) {
   const std::vector<Step>& steps = parts_->pipeline.steps();
-  const bool skips_first = settings.is_filtered && !steps.empty() && steps.front().IsPlainMatch();
+  size_t decided = settings.is_filtered && !steps.empty() && steps.front().IsPlainMatch() ? 1 : 0;
+  if (settings.is_filtered && pipeline.ranked_filter() != nullptr) decided = FirstMatchesOf(pipeline).steps;
   Stage* next = &parts_->sink;
-  for (size_t i = steps.size(); i > (skips_first ? 1 : 0); --i) {
+  for (size_t i = steps.size(); i > decided; --i) {
     next = parts_->stages.emplace_back(MakeStage(steps[i - 1], &parts_->state, next)).get();
   }
 }

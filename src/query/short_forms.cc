@@ -189,6 +189,7 @@ absl::StatusOr<std::vector<WrittenStage>> LongForm(std::string_view name, ValueV
   if (name == "$sortByCount") return LongSortByCount(operand);
   if (name == "$sample") return LongSample(operand);
   if (name == "$fill") return LongFill(operand);
+  if (name == "$geoNear") return LongGeoNear(operand);
   if (name == "$bucket") return LongBucket(operand);
   return WrittenStages{{name, Value(operand)}};
 }

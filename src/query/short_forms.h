@@ -22,4 +22,7 @@ absl::StatusOr<std::vector<WrittenStage>> LongForm(std::string_view name, docume
 // For $bucket and $bucketAuto: the operand of a $group with this `_id` and the option `output`.
 absl::StatusOr<document::Value> GroupOfBuckets(document::ValueView id, Options* options);
 
+// geo_near.cc
+absl::StatusOr<std::vector<WrittenStage>> LongGeoNear(document::ValueView operand);
+
 }  // namespace terrane::query

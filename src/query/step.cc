@@ -23,10 +23,10 @@ using document::Value;
 using document::ValueView;
 
 constexpr std::string_view kStages[] = {
-    "$addFields",   "$bucket",      "$bucketAuto",  "$count",  "$densify", "$documents",       "$facet", "$fill",
-    "$graphLookup", "$group",       "$limit",       "$lookup", "$match",   "$merge",           "$out",   "$project",
-    "$redact",      "$replaceRoot", "$replaceWith", "$sample", "$set",     "$setWindowFields", "$skip",  "$sort",
-    "$sortByCount", "$unionWith",   "$unset",       "$unwind"};
+    "$addFields", "$bucket",      "$bucketAuto",  "$count",       "$densify", "$documents", "$facet",           "$fill",
+    "$geoNear",   "$graphLookup", "$group",       "$limit",       "$lookup",  "$match",     "$merge",           "$out",
+    "$project",   "$redact",      "$replaceRoot", "$replaceWith", "$sample",  "$set",       "$setWindowFields", "$skip",
+    "$sort",      "$sortByCount", "$unionWith",   "$unset",       "$unwind"};
 
 absl::StatusOr<int64_t> ParseCount(ValueView operand, int64_t least) {
   const std::optional<int64_t> count = operand.ToInt64();

@@ -64,12 +64,13 @@ Variables::Place Variables::PlaceOf(Place container, const Field& field, bool* h
     case Place::kStages:
       return Place::kStage;
     case Place::kStage:
-      if (name == "$lookup" || name == "$graphLookup" || name == "$unionWith" || name == "$merge")
+      if (name == "$lookup" || name == "$graphLookup" || name == "$unionWith" || name == "$merge" || name == "$geoNear")
         return Place::kOptions;
       return name == "$match" ? Place::kFilter : name == "$facet" ? Place::kFacets : Place::kExpression;
     case Place::kOptions:
-      if (name == "startWith") return Place::kExpression;
-      if (name == "restrictSearchWithMatch") return Place::kFilter;
+      if (name == "startWith" || name == "near" || name == "minDistance" || name == "maxDistance")
+        return Place::kExpression;
+      if (name == "restrictSearchWithMatch" || name == "query") return Place::kFilter;
       *hides = name == "pipeline" || name == "whenMatched";
       return *hides ? Place::kStages : name == "let" ? Place::kFields : Place::kLiteral;
     case Place::kScope:

@@ -37,6 +37,12 @@ document::SortOrder FirstParts(const document::SortOrder& order, size_t count) {
   return document::SortOrder({order.parts().begin(), order.parts().begin() + static_cast<ptrdiff_t>(count)});
 }
 
+std::optional<Place> RankedStart(const Context& context, const Plan& plan) {
+  const std::optional<Place>& after = context.source.after;
+  if (!after || !plan.sorts) return after;
+  return Place{std::string(FirstParts(after->fields, context.plans.order.fields.parts(), 1))};
+}
+
 const KeyRange* RangeAtOrAfter(const std::vector<KeyRange>& ranges, std::string_view shard_key) {
   const auto found =
       std::ranges::partition_point(ranges, [&](const KeyRange& range) { return range.max && *range.max <= shard_key; });

@@ -82,6 +82,12 @@ std::unique_ptr<Operator> Gather(Context* context, const Plan& plan);
 std::unique_ptr<Operator> GatherDistinct(Context* context, const Plan& plan);
 std::unique_ptr<Operator> CountEntries(Context* context, const Plan& plan);
 
+// For a plan of kind kRanked. The fields of their rows are the first part of the order.
+std::unique_ptr<Operator> ReadByScore(Context* context, const Plan& plan);
+std::unique_ptr<Operator> ReadByDistance(Context* context, const Plan& plan);
+// Such rows must come after this place. If the plan sorts, that is before all ties.
+std::optional<Place> RankedStart(const Context& context, const Plan& plan);
+
 // Leaves the rows that match, and that stand at the place of their document.
 std::unique_ptr<Operator> KeepMatches(Context* context, const Plan& plan, std::unique_ptr<Operator> input);
 // Sorts each run of rows with equal fields.

@@ -26,8 +26,9 @@ struct Scan {
   bool helps = false;             // it need not read everything
   bool tight = false;             // it hardly reads anything outside of the bounds
 
-  // Only for the documents:
-  bool hashed = false;  // the first part
+  std::optional<size_t> ranked_part;  // that has the terms of $text, or the cells of $near
+                                      // Only for the documents:
+  bool hashed = false;                // the first part
   size_t key_parts = 0;
   std::vector<KeyRange> keys;
   Intervals ids;
@@ -54,6 +55,7 @@ struct Plan {
     kGather,    // collects the keys of the documents from all `branches`, and sorts them
     kCount,     // counts the entries of the only scan
     kDistinct,  // like kGather, but jumps to the next value after a match
+    kRanked,    // reads the only scan by score or distance
   };
   Kind kind = Kind::kStream;
   std::vector<Streams> streams;

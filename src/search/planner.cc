@@ -3,6 +3,7 @@
 #include <tuple>
 
 #include "document/filter/filter_node.h"
+#include "document/search/ranked_filter.h"
 #include "search/plan.h"
 #include "search/scans.h"
 
@@ -18,7 +19,10 @@ constexpr size_t kMostCopiedIntervals = 100'000;
 using Branches = std::vector<std::vector<SharedScan>>;
 
 bool Names(const Conditions& conditions, std::string_view path) {
-  return std::ranges::any_of(conditions, [&](const Condition* one) { return one->path == path && one->single; });
+  return std::ranges::any_of(conditions, [&](const Condition* one) {
+    const bool searches = one->source != nullptr && (one->source->text != nullptr || one->source->region != nullptr);
+    return one->path == path && (one->single || searches);
+  });
 }
 
 // Decides only among equal costs, and among the streams for a branch.
@@ -34,6 +38,10 @@ bool NeedsNoFilter(const Scan& scan) {
   return scan.exact && scan.index != nullptr;
 }
 
+bool IsRanked(const SharedScan& scan) {
+  return scan->ranked_part.has_value();
+}
+
 class Planner {
  public:
   explicit Planner(Plans* plans)
@@ -43,10 +51,13 @@ class Planner {
     const Conditions conditions = PointersTo(filter_);
     plans_.documents = ScanOfDocuments(schema_.shard_key, conditions, plans_.collation);
     std::vector<SharedScan> scans = ScansOf(conditions, plans_.documents);
-    if (scans.empty())
-      scans.push_back(plans_.documents);  // the forced index is a wildcard, and has no path of the filter
+    if (scans.empty()) scans.push_back(plans_.documents);  // the forced index cannot serve the filter
+    // To find the words of a document costs far more than the trials assume.
+    if (std::ranges::any_of(scans, IsRanked) && !document::HasNear(query_.filter))
+      std::erase_if(scans, [](const SharedScan& scan) { return !IsRanked(scan) && !scan->named; });
     plans_.order = query_.order ? *query_.order : OrderOfTies(scans);
     std::ranges::stable_sort(scans, std::greater(), [](const SharedScan& scan) { return Promise(*scan); });
+    if (AddRanked(scans)) return;
     for (const SharedScan& scan : scans) AddDistinct(scan);
     for (const SharedScan& scan : scans) {
       if (std::optional<Plan> best = Unbeatable(scan)) return plans_.candidates.push_back(*std::move(best));
@@ -62,8 +73,8 @@ class Planner {
   bool MayServe(const Index& index, const Conditions& conditions) const {
     const std::string& first = index.key->parts()[0].path;
     return schema_.forced || index.key->kind() == document::IndexKey::Kind::kWildcard || index.key->sparse() ||
-           index.key->filter() || Names(conditions, first) || first == query_.distinct ||
-           (sorted() && first == query_.sort.parts()[0].path);
+           index.key->derived_parts() != 0 || index.key->filter() || Names(conditions, first) ||
+           first == query_.distinct || (sorted() && first == query_.sort.parts()[0].path);
   }
 
   std::vector<SharedScan> ScansOf(const Conditions& conditions, SharedScan documents) const {
@@ -124,6 +135,20 @@ class Planner {
     const std::optional<Streams> streams = StreamsOf(scan, plans_.order);
     if (!streams || !streams->has_order || !streams->scan->exact) return std::nullopt;
     return StreamPlan({*streams});
+  }
+
+  // False: the order does not begin with the best score or the least distance, or no index has that.
+  bool AddRanked(const std::vector<SharedScan>& scans) {
+    const auto scan = std::ranges::find_if(scans, IsRanked);
+    if (scan == scans.end() || !sorted()) return false;
+    const bool is_near = document::HasNear(query_.filter);
+    const auto& parts = plans_.order.fields.parts();
+    if (parts[0].path != (is_near ? document::kDistancePath : document::kScorePath) || parts[0].descending == is_near)
+      return false;
+    Plan& plan = plans_.candidates.emplace_back(GatherPlan({{*scan}}, Plan::Kind::kRanked));
+    plan.sorts = parts.size() > 1 || plans_.order.descending_keys;
+    plan.sorted_parts = 1;
+    return true;
   }
 
   void AddPlansOf(const SharedScan& scan) {

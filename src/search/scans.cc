@@ -22,6 +22,8 @@ std::string_view FirstComponent(std::string_view path) {
 }
 
 bool MayShareArray(const Scan& scan, size_t a, size_t b) {
+  // Each cell goes with all values of the other parts.
+  if (a != b && scan.index != nullptr && (scan.index->key->derived_parts() & (1U << a | 1U << b)) != 0) return false;
   return scan.HasArrays(a) && scan.HasArrays(b) &&
          FirstComponent(scan.parts[a].path) == FirstComponent(scan.parts[b].path);
 }
@@ -183,7 +185,7 @@ void AddScans(const Scan& empty, const Conditions& conditions, document::Collati
     if (key.collation() != asked) scan->unordered |= PartsWithText(*scan);
     // $exists allows all values of the first field, but the scan can still jump to the bounds of the others.
     const bool jumps = scan->bounds[0].present && std::ranges::any_of(scan->bounds, &Bounds::narrows);
-    scan->helps = scan->bounds[0].narrows() || jumps || filter || key.sparse();
+    scan->helps = empty.helps || scan->bounds[0].narrows() || jumps || filter || key.sparse();
     bool has_entries = forced || !key.sparse();
     for (size_t i = 0; i < scan->parts.size(); ++i) {
       scan->stored.push_back(StoredValues(*scan, i));
@@ -218,6 +220,34 @@ void AddWildcardScans(const Index& index, const Conditions& conditions, document
         {.path = "$_path", .single = Bounds{{PointOf(document::Value::String(one->path))}}, .implied = true});
     AddScans(empty, PointersTo(stored), asked, /*forced=*/false, scans);
   }
+}
+
+// A text or geo index serves only its own operators. Its derived parts are like arrays without an order.
+void AddDerivedScans(const Index& index, const Conditions& conditions, document::Collation asked,
+                     std::vector<SharedScan>* scans) {
+  const document::IndexKey& key = *index.key;
+  Scan empty{.index = &index,
+             .parts = key.parts(),
+             .array_fields = index.array_fields | key.derived_parts(),
+             .unordered = UINT32_MAX};
+  Conjunction stored = ForIndex(conditions, asked, key, "");
+  // A document has one entry for each cell, so only one operator can bound a part. $near must be that one.
+  const auto near = std::ranges::find_if(
+      conditions, [](const Condition* one) { return one->source != nullptr && one->source->near != nullptr; });
+  for (size_t i = 0; i < stored.size(); ++i) {
+    const auto part = static_cast<size_t>(
+        std::ranges::find(empty.parts, stored[i].path, &document::SortOrder::Part::path) - empty.parts.begin());
+    if (part == empty.parts.size() || (key.derived_parts() >> part & 1U) == 0) continue;
+    stored[i] = {.path = conditions[i]->path};
+    const document::FilterNode* const node = conditions[i]->source;
+    if (node == nullptr || (near != conditions.end() && *near != conditions[i] && (*near)->path == stored[i].path))
+      continue;
+    stored[i].elements = DerivedBounds(*node, index, part);
+    if (!stored[i].elements) continue;
+    empty.helps = true;
+    if (node->kind != document::FilterNode::Kind::kRegion) empty.ranked_part = part;
+  }
+  if (empty.helps) AddScans(empty, PointersTo(stored), asked, /*forced=*/false, scans);
 }
 
 }  // namespace
@@ -265,6 +295,8 @@ std::vector<SharedScan> ScansOfIndex(const Index& index, const Conditions& condi
                    .unordered = key.kind() == kHashed ? 1U << key.special_part() : 0};
   if (key.kind() == kWildcard) {
     AddWildcardScans(index, conditions, asked, &scans);
+  } else if (key.derived_parts() != 0) {
+    AddDerivedScans(index, conditions, asked, &scans);
   } else if (key.format() == document::kIndexFormat && asked.is_simple()) {
     AddScans(empty, conditions, asked, forced, &scans);
   } else {

@@ -1,6 +1,7 @@
 // Sorts what an index leaves unsorted: all matches, or those that are equal in the first fields of the order.
 #include <map>
 
+#include "document/search/ranked_filter.h"
 #include "search/operators.h"
 
 namespace terrane::search {
@@ -47,7 +48,7 @@ class RunSorter final : public Operator {
   Step Add(const Row& row) {
     const absl::StatusOr<std::string_view> document = DocumentOf(row);
     if (!document.ok()) return context_.Fail(document.status());
-    const std::string key = context_.plans.collation.KeyOf(context_.plans.order.fields, *document);
+    const std::string key = document::SortKeyOf(context_.plans.query.filter, context_.plans.order.fields, *document);
     const PlaceView view{key, row.place.shard_key, row.place.id};
     const std::optional<Place>& after = context_.source.after;
     const Earlier earlier = run_.key_comp();

@@ -104,4 +104,24 @@ Conjunction ForIndex(const Conditions& conditions, document::Collation asked, co
   return all;
 }
 
+std::optional<Bounds> DerivedBounds(const document::FilterNode& node, const Index& index, size_t part) {
+  const document::IndexKey& key = *index.key;
+  std::vector<Interval> values;
+  if (key.kind() == document::IndexKey::Kind::kText) {
+    if (node.text == nullptr) return std::nullopt;
+    for (const std::string& term : node.text->terms()) values.push_back(PointOf(document::Value::String(term)));
+    return Bounds{.values = Union(std::move(values)), .exact = node.text->terms_decide(), .present = true};
+  }
+  if (node.region == nullptr) return std::nullopt;
+  const auto cells = node.region->Cells(key.grid(), /*only_leaves=*/(index.array_fields >> part & 1U) == 0);
+  if (!cells) return std::nullopt;
+  std::ranges::transform(*cells, std::back_inserter(values), IntervalOf);
+  return Bounds{.values = Union(std::move(values)), .present = true};
+}
+
+Interval IntervalOf(document::CellRange cells) {
+  return {document::EncodeKey(document::Cell{cells.first}.ToValue()),
+          document::EncodeKey(document::Cell{cells.last + 1}.ToValue())};
+}
+
 }  // namespace terrane::search

@@ -16,4 +16,8 @@ Conjunction ForCollation(const Conditions& conditions, document::Collation asked
 Conjunction ForIndex(const Conditions& conditions, document::Collation asked, const document::IndexKey& key,
                      std::string_view wildcard_path);
 
+// The terms or cells that a text or geo operator allows in a part of the index. nullopt: the index cannot serve it.
+std::optional<Bounds> DerivedBounds(const document::FilterNode& node, const Index& index, size_t part);
+Interval IntervalOf(document::CellRange cells);
+
 }  // namespace terrane::search

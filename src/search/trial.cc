@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "document/search/ranked_filter.h"
+
 namespace terrane::search {
 namespace {
 
@@ -17,6 +19,8 @@ std::unique_ptr<Operator> AccessOf(Context* context, const Plan& plan) {
   if (plan.kind == Plan::Kind::kGather) return Gather(context, plan);
   if (plan.kind == Plan::Kind::kDistinct) return GatherDistinct(context, plan);
   if (plan.kind == Plan::Kind::kCount) return CountEntries(context, plan);
+  if (plan.kind == Plan::Kind::kRanked)
+    return document::HasNear(context->plans.query.filter) ? ReadByDistance(context, plan) : ReadByScore(context, plan);
   const std::optional<Place>& after = context->source.after;
   std::vector<std::unique_ptr<Operator>> inputs;
   for (const Streams& streams : plan.streams) {
@@ -42,7 +46,7 @@ int64_t CostOf(const Context& work) {
 Trial::Trial(const Plans* plans, const Plan* plan, const Source* source)
     : plan_(*plan), context_(plans, source), probed_(plans, source) {
   const Query& query = plans->query;
-  const bool can_stop = !sorts_all() && (plan_.kind == Plan::Kind::kStream || plan_.kind == Plan::Kind::kGather);
+  const bool can_stop = !sorts_all() && plan_.kind != Plan::Kind::kCount && plan_.kind != Plan::Kind::kDistinct;
   if (can_stop && (query.limit > 0 || query.page_bytes > 0))
     wanted_ = query.limit > 0 ? std::min(query.limit, kMostTrialMatches) : kMostTrialMatches;
   has_ended_ = wanted_ == 0 && reads_all_documents();

@@ -5,7 +5,7 @@ add_library(server_main STATIC advertise.cc background.cc certificate_watch.cc f
             process_metrics.cc protobuf_log.cc server_main.cc service_manager.cc start_again.cc test_disk.cc)
 terrane_whole(server_main)
 target_include_directories(server_main PUBLIC ${TERRANE_INCLUDE_ROOT}/server)
-target_link_libraries(server_main PUBLIC access common replication rpc version web)
+target_link_libraries(server_main PUBLIC access common geo replication rpc text version web)
 terrane_precompiled(server_main)
 if(NOT TERRANE_SANITIZE)
   target_link_libraries(server_main PUBLIC PkgConfig::JEMALLOC)  # sanitizers have allocators of their own

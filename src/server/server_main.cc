@@ -16,6 +16,7 @@
 #include "common/endpoint.h"
 #include "common/logging.h"
 #include "common/version.h"
+#include "geo/library.h"
 #include "rpc/address_map.h"
 #include "rpc/server.h"
 #include "server/advertise.h"
@@ -26,6 +27,7 @@
 #include "server/process_metrics.h"
 #include "server/protobuf_log.h"
 #include "server/service_manager.h"
+#include "text/library.h"
 
 namespace terrane::server {
 namespace {
@@ -218,6 +220,8 @@ void AnnounceStart(const std::string& text) {
 int Serve(const std::string& program, const CommonSettings& settings,
           const std::function<absl::StatusOr<RunningServer>()>& start, const std::function<absl::Status()>& check) {
   StopSignal stop;  // before any thread
+  text::Install();
+  geo::Install();
   // Otherwise gRPC would log each failed connection in its own words. Our log has the status of the call.
   setenv("GRPC_VERBOSITY", "NONE", /*overwrite=*/0);
   // Debian's Abseil looks for deadlocks at each lock that gRPC takes.

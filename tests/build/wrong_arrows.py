@@ -14,6 +14,8 @@ COMPILER, SOURCE, INCLUDES = sys.argv[1:]
 ARROWS = {
     "common": [],
     "document": ["common"],
+    "text": ["document"],
+    "geo": ["document"],
     "query": ["document"],
     "routing": ["common"],
     "frames": ["common"],

@@ -422,7 +422,7 @@ TEST(FilterTest, RefusesByName) {
   EXPECT_EQ(Refusal(R"({"$where": "x"})"), "filter operator $where is not supported");
   EXPECT_EQ(Refusal(R"({"$jsonSchema": {"properties": {"a": {"minimum": "1"}}}})"),
             "filter operator $jsonSchema: properties: a: minimum: must be of type number, not string");
-  EXPECT_EQ(Refusal(R"({"a": {"$near": 1}})"), "filter operator $near is not supported (field 'a')");
+  EXPECT_EQ(Refusal(R"({"a": {"$far": 1}})"), "filter operator $far is not supported (field 'a')");
   EXPECT_EQ(Refusal(R"({"a": {"$gt": 1, "b": 2}})"), "field 'a': 'b' is mixed with filter operators, but is not one");
   EXPECT_EQ(Refusal(R"({"a": {"$in": 5}})"), "filter operator $in of field 'a' needs an array: it is of type int");
   EXPECT_EQ(

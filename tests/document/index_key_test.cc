@@ -86,7 +86,7 @@ TEST(IndexKeyTest, WhatCannotBeIndexedIsRefusedByName) {
   for (const auto& [key, why] : std::initializer_list<std::pair<const char*, const char*>>{
            {R"({})", "at least one field"},
            {R"({"a": 2})", "'a' must be 1 or -1"},
-           {R"({"a": "text"})", "of type \"text\" is not supported"},
+           {R"({"a": "3d"})", "of type \"3d\" is not supported"},
            {R"({"a..b": 1})", "'a..b' has an empty component"},
            {R"({"a.$b": 1})", "begins with $"},
        }) {

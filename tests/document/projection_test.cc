@@ -141,7 +141,8 @@ TEST(ProjectionTest, EmptyProjectionKeepsEverything) {
 TEST(ProjectionTest, RefusesByName) {
   Check({
       {"{}", R"({"a": 1, "b": 0})", "projection of field 'b': fields to keep and to leave out cannot be mixed"},
-      {"{}", R"({"a": {"$meta": "textScore"}})", "projection of field 'a': expression operator $meta is not supported"},
+      {"{}", R"({"a": {"$meta": "sortKey"}})",
+       "projection of field 'a': $meta is supported with textScore, geoNearDistance and geoNearPoint"},
       {"{}", R"({"a": {"$slice": [1, 0]}})",
        "projection of field 'a': $slice needs a whole number, or a start and a count greater than 0: [5, 2]"},
       {"{}", R"({"a": {"$slice": 1.5}})",

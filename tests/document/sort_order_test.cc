@@ -45,7 +45,7 @@ TEST(SortOrderTest, ParsesAndSaysWhatIsWrong) {
            {R"({"a": 2})", "sort field 'a' must be 1 or -1"},
            {R"({"a": 1, "b": "desc"})", "sort field 'b' must be 1 or -1"},
            {R"({"a": true})", "sort field 'a' must be 1 or -1"},
-           {R"({"a": {"$meta": "textScore"}})", "sort field 'a' must be 1 or -1"},
+           {R"({"a": {"b": 1}})", "sort field 'a' must be 1 or -1"},
            {R"({"": 1})", "sort path '' has an empty component"},
            {R"({"a..b": 1})", "sort path 'a..b' has an empty component"},
            {R"({"a.": 1})", "sort path 'a.' has an empty component"},

@@ -12,6 +12,7 @@
 #include "document/key_encoding.h"
 #include "document/limits.h"
 #include "document/projection.h"
+#include "document/search/ranked_filter.h"
 #include "document/shard_key.h"
 #include "document/sort_order.h"
 #include "document/update/update_request.h"
@@ -19,10 +20,12 @@
 #include "document/validator.h"
 #include "fuzz/fuzzing.h"
 #include "fuzz/random_requests.h"
+#include "geo/library.h"
 #include "query/flow.h"
 #include "query/pipeline.h"
 #include "query/run.h"
 #include "search/scans.h"
+#include "text/library.h"
 
 namespace terrane::fuzz {
 namespace {
@@ -246,7 +249,7 @@ TEST(FuzzTest, StagesWithOptions) {
   });
 }
 
-std::string Damaged(RandomRequests& draw, std::initializer_list<const char*> choices) {
+std::string Damaged(RandomRequests& draw, std::initializer_list<std::string_view> choices) {
   const std::string_view json = choices.begin()[draw.random().Below(choices.size())];
   return json.empty() ? "" : draw.Damage(document::DocumentFromJson(json, document::JsonMode::kQuery).value());
 }
@@ -277,6 +280,84 @@ TEST(FuzzTest, IndexesAndCollations) {
          search::ScansOfIndex(known, search::PointersTo(conditions), index->collation(), false))
       EXPECT_TRUE(Finds(*scan, entries)) << ToCanonicalJson(key) << ToCanonicalJson(document);
     return true;
+  });
+}
+
+// Few different coordinates, so that vertices and edges often coincide, also at the poles and the date line.
+std::string DrawPositions(Random& random, int depth, bool closes = false) {
+  constexpr std::string_view kLongitudes[] = {"0",   "1",    "2",    "45",    "90",
+                                              "180", "-180", "-135", "1e-20", "1.000000000000001"};
+  constexpr std::string_view kLatitudes[] = {"0", "1", "2", "45", "90", "-90", "-1", "1e-20", "1e-300"};
+  if (depth == 0)
+    return StrCat("[", kLongitudes[random.Below(std::size(kLongitudes))], ",",
+                  kLatitudes[random.Below(std::size(kLatitudes))], "]");
+  const std::string first = DrawPositions(random, depth - 1, closes);
+  std::string all = "[" + first;
+  for (uint64_t more = depth > 1 ? random.Below(3) * random.Below(2) : 2 + random.Below(2); more > 0; --more)
+    all += "," + DrawPositions(random, depth - 1, closes);
+  return all + (closes && depth == 1 ? "," + first : "") + "]";
+}
+
+std::string DrawGeometry(Random& random) {
+  constexpr std::pair<std::string_view, int> kTypes[] = {{"Point", 0},           {"MultiPoint", 1}, {"LineString", 1},
+                                                         {"MultiLineString", 2}, {"Polygon", 2},    {"Polygon", 2},
+                                                         {"MultiPolygon", 3}};
+  const auto [type, depth] = kTypes[random.Below(std::size(kTypes))];
+  return StrCat(R"({"type": ")", type, R"(", "coordinates": )", DrawPositions(random, depth, type.ends_with("Polygon")),
+                "}");
+}
+
+// The index finds the document if it matches.
+bool CheckSearch(const absl::StatusOr<document::IndexKey>& index, const std::string& bson,
+                 const std::string& document) {
+  if (!index.ok() || !document::ValidateDocument(document).ok()) return false;
+  const auto entries = index->EntriesOf(document);
+  auto filter = Filter::Parse(bson, kNow);
+  if (filter.ok()) filter = filter->BoundTo(std::array{&*index});
+  if (!filter.ok()) return false;
+  const search::Index known{.key = std::make_shared<document::IndexKey>(*index),
+                            .array_fields = entries.ok() ? entries->array_fields : 0};
+  const auto scans = search::ScansOfIndex(known, search::PointersTo(search::ConditionsOf(*filter)), {}, false);
+  if (!filter->Matches(document) || !entries.ok()) return false;
+  ExpectValid(document::WithMeta(*filter, document), bson, document);
+  for (const search::SharedScan& scan : scans)
+    EXPECT_TRUE(Finds(*scan, *entries)) << index->DefaultName() << ToCanonicalJson(bson) << ToCanonicalJson(document);
+  return true;
+}
+
+TEST(FuzzTest, GeoSearches) {
+  geo::Install();
+  Fuzz(4000, 50, [](uint64_t seed) {
+    RandomRequests draw(seed);
+    Random& random = draw.random();
+    const bool is_flat = random.OneIn(3);
+    const std::string shape = DrawGeometry(random), pair = DrawPositions(random, 0);
+    const std::string stored =
+        Damaged(draw, {StrCat(R"({"a": )", is_flat ? DrawPositions(random, 1) : DrawGeometry(random), "}")});
+    const std::string filter =
+        Damaged(draw, {R"({"a": {"$geoIntersects": {"$geometry": )" + shape + "}}}",
+                       R"({"a": {"$geoWithin": {"$geometry": )" + shape + "}}}",
+                       R"({"a": {"$geoWithin": {"$centerSphere": [)" + pair + ", 1.5707963267948966]}}}",
+                       R"({"a": {"$geoWithin": {"$center": [)" + pair + ", 45]}}}",
+                       R"({"a": {"$geoWithin": {"$polygon": )" + DrawPositions(random, 1) + "}}}",
+                       R"({"a": {"$maxDistance": 1, "$nearSphere": )" + pair + "}}"});
+    return CheckSearch(document::IndexKey::Parse(document::Builder().Append("a", is_flat ? "2d" : "2dsphere").Finish()),
+                       filter, stored);
+  });
+}
+
+TEST(FuzzTest, TextSearches) {
+  text::Install();
+  Fuzz(5000, 50, [](uint64_t seed) {
+    RandomRequests draw(seed);
+    const std::string key = Damaged(draw, {R"({"$**": "text"})", R"({"c": 1, "a": "text", "b.a": "text", "d": -1})"});
+    const std::string options =
+        Damaged(draw, {"", R"({"weights": {"b": 5}, "default_language": "tr", "language_override": "e"})"});
+    const std::string filter = Damaged(draw, {R"({"$text": {"$search": "a \"İı é\" -x", "$caseSensitive": true}})",
+                                              R"({"c": 1, "$text": {"$search": "cats -\"b c\"", "$language": "en"}})"});
+    return CheckSearch(
+        document::IndexKey::Parse(key, false, "", "", "", options), filter,
+        Damaged(draw, {R"({"c": 1, "a": ["Cat's İı é", "a"], "b": {"a": "한글 Häuser", "language": "de"}})"}));
   });
 }
 

@@ -31,12 +31,12 @@ TEST(SourceSchema, AcceptsTheSpellingsOfOldServers) {
 }
 
 TEST(SourceSchema, NamesWhatTerraneLacks) {
-  const SourceSchema schema = SchemaOfJson(
-      R"({"capped": true, "size": 4096, "validator": {"a": 1}, "expireAfterSeconds": 0, "future": 1})",
-      {R"({"key": {"_fts": "text", "_ftsx": 1}, "name": "t", "weights": {"a": 1}})",
-       R"({"key": {"a.$**": 1}, "name": "w"})", R"({"key": {"a": 1}, "name": "c", "collation": {"locale": "de"}})"});
+  const SourceSchema schema =
+      SchemaOfJson(R"({"capped": true, "size": 4096, "validator": {"a": 1}, "expireAfterSeconds": 0, "future": 1})",
+                   {R"({"key": {"a": "geoHaystack"}, "name": "t"})", R"({"key": {"a.$**": 1}, "name": "w"})",
+                    R"({"key": {"a": 1}, "name": "c", "collation": {"locale": "de"}})"});
   EXPECT_THAT(schema.not_copied, ElementsAre(StartsWith("option expireAfterSeconds:"), StartsWith("option future:"),
-                                             "index t: Terrane has no text indexes"));
+                                             "index t: Terrane has no geoHaystack indexes"));
   EXPECT_EQ(schema.options.capped_bytes(), 4096);
   EXPECT_EQ(document::ToRelaxedJson(schema.options.validator()), R"({"a": 1})");
   ASSERT_EQ(schema.indexes.size(), 2u);

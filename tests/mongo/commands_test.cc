@@ -106,7 +106,7 @@ TEST_F(GatewayTest, RefusesByNameAndCode) {
       {"{'create': 'c', 'validator': {'a': 1}}", 48, "t.c"},
       {"{'create': 'v', 'timeseries': {'timeField': 't'}}", 238, "timeseries"},
       {"{'create': 'shards', '$db': 'config'}", 73, "config"},
-      {"{'createIndexes': 'c', 'indexes': [{'key': {'a': 'text'}}]}", 238, "text"},
+      {"{'createIndexes': 'c', 'indexes': [{'key': {'a': '3d'}}]}", 67, "text"},
       {"{'createIndexes': 'c', 'indexes': [{'key': {'$**': 1}, 'unique': true}]}", 67, "unique"},
       {"{'dropIndexes': 'c', 'index': 'a_1'}", 27, "a_1"},
       {"{'listIndexes': 'missing'}", 26, "t.missing"},

@@ -67,7 +67,7 @@ MONGO: dict[str, list[tuple[str, Any]]] = {
     "read": [("listShards balancerStatus serverStatus replSetGetStatus hostInfo getCmdLineOpts", 1)],
     "admin": [("balancerStart balancerStop", 1),
               ("moveChunk moveCollection createUser grantRolesToUser revokeRolesFromUser dropUser", "none"),
-              ("killAllSessions", []), ("killSessions", [])],
+              ("killAllSessions applyOps", []), ("killSessions", [])],
 }
 CLI = {
     "a login": ["user whoami", "collection list", "operations list"],

@@ -1,1 +1,1 @@
-terrane_test(query_test DEPS query)
+terrane_test(query_test DEPS geo query)

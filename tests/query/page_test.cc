@@ -7,6 +7,7 @@
 #include <sstream>
 
 #include "flows.h"
+#include "geo/library.h"
 
 namespace terrane::query {
 namespace {
@@ -76,13 +77,15 @@ TEST(AggregationPage, ListsAllStagesAndAccumulators) {
 }
 
 TEST(AggregationPage, StagesGiveTheirResults) {
+  geo::Install();
   const std::string page = ReadPage();
   for (const std::vector<std::string>& row : RowsOf(SectionOf(page, "Stages"))) {
     ASSERT_EQ(row.size(), 4u) << row[0];
     const std::string stages = Array(CodeIn(row[2]));
     const absl::StatusOr<Pipeline> pipeline = ParsePipeline(stages);
     ASSERT_TRUE(pipeline.ok()) << row[2] << ": " << pipeline.status();
-    if (pipeline->output() != nullptr) continue;  // only a proxy writes
+    if (pipeline->output() != nullptr) continue;         // only a proxy writes
+    if (pipeline->ranked_filter() != nullptr) continue;  // only a shard has indexes
     const MemoryCollections collections = {{"", SampleDocuments(page)},
                                            {"customers", SampleDocuments(page.substr(page.find("`customers`")))}};
     EXPECT_EQ(ToText(PullAll(stages, &collections)), ToText(DocumentsOf(Array(CodeIn(row[3]))))) << row[2];

@@ -1,1 +1,1 @@
-terrane_test(search_test OPTIMIZED DEPS search support_storage)
+terrane_test(search_test OPTIMIZED DEPS geo text search support_storage)

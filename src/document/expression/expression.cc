@@ -1,8 +1,17 @@
 #include "document/expression/expression.h"
 
 #include "document/expression/expression_node.h"
+#include "document/search/meta.h"
 
 namespace terrane::document {
+
+ValueView Evaluation::root() {
+  if (MetaOf(document_).empty()) return {Type::kDocument, document_};
+  if (root_) return {Type::kDocument, *root_};
+  std::string& plain = root_.emplace(document_);
+  DropMeta(&plain);
+  return {Type::kDocument, plain};
+}
 
 absl::StatusOr<Expression> Expression::Parse(ValueView spec, std::vector<std::string> variables) {
   expression::NodeParser parser(/*fold=*/true, std::move(variables));

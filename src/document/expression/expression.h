@@ -43,6 +43,7 @@ class Evaluation {
   // $$ROOT and $$CURRENT: a validated document, which must live until the next Begin. Ends the life of earlier results.
   void Begin(std::string_view document) {
     document_ = document;
+    root_.reset();
     steps_ = 0;
     memory_.Clear();
   }
@@ -53,6 +54,8 @@ class Evaluation {
 
   // For the operators.
   std::string_view document() const { return document_; }
+  // Without the field of search/meta.h.
+  ValueView root();
   int64_t now_ms() const { return now_ms_; }
   Collation collation() const { return collation_; }
   int Compare(ValueView a, ValueView b) {
@@ -73,6 +76,7 @@ class Evaluation {
 
  private:
   std::string_view document_;
+  std::optional<std::string> root_;
   const int64_t now_ms_;
   const Collation collation_;
   bool has_compared_texts_ = false;

@@ -142,6 +142,7 @@ Result GetField(const Call& call);
 Result SetField(const Call& call);
 Result UnsetField(const Call& call);
 absl::StatusOr<NodePtr> ParseLiteral(NodeParser& parser, const Operator& op, ValueView operand);
+absl::StatusOr<NodePtr> ParseMeta(NodeParser& parser, const Operator& op, ValueView operand);
 
 // expression_types.cc
 Result Convert(const ExpressionNode& node, Evaluation* evaluation);

@@ -2,6 +2,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "document/builder.h"
 #include "document/expression/expression_functions.h"
+#include "document/search/meta.h"
 
 namespace terrane::document::expression {
 namespace {
@@ -147,6 +148,11 @@ Result UnsetField(const Call& call) {
 
 absl::StatusOr<NodePtr> ParseLiteral(NodeParser& /*parser*/, const Operator& /*op*/, ValueView operand) {
   return NodeParser::Constant(Value(operand));
+}
+
+absl::StatusOr<NodePtr> ParseMeta(NodeParser& parser, const Operator& /*op*/, ValueView operand) {
+  TERRANE_ASSIGN_OR_RETURN(const std::string path, PathOfMeta(operand));
+  return parser.Parse(Value::String("$$ROOT." + path));
 }
 
 }  // namespace terrane::document::expression

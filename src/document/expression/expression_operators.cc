@@ -89,6 +89,7 @@ constexpr Operator kOperators[] = {
     {"$maxN", 0, 0, "n input", MaxN},
     {"$median", 0, 0, "input method!", Median},
     {"$mergeObjects", 0, kAny, "", MergeObjects},
+    {"$meta", "", ParseMeta},
     {"$millisecond", 1, 1, "date timezone?", Millisecond},
     {"$min", 0, kAny, "", Min},
     {"$minN", 0, 0, "n input", MinN},

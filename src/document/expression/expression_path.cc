@@ -4,6 +4,7 @@
 #include "common/error_kind.h"
 #include "document/expression/expression_node.h"
 #include "document/reference.h"
+#include "document/search/meta.h"
 
 namespace terrane::document::expression {
 namespace {
@@ -29,6 +30,7 @@ Result Walk(const ExpressionNode& node, Evaluation* evaluation, ValueView value,
 }
 
 Result EvaluatePath(const ExpressionNode& node, Evaluation* evaluation) {
+  if (node.names.empty()) return Operand(evaluation->root());
   return Walk(node, evaluation, ValueView(Type::kDocument, evaluation->document()), 0);
 }
 

@@ -140,6 +140,10 @@ bool ConditionHolds(const FilterNode& node, std::optional<ValueView> value) {
     case Kind::kBits:
     case Kind::kProperty:
       return value && node.test(*value);
+    case Kind::kRegion:
+      return value && node.region->Matches(*value);
+    case Kind::kText:
+    case Kind::kNear:
     case Kind::kSchema:
     case Kind::kNothing:
     case Kind::kExpression:
@@ -298,7 +302,8 @@ bool MatchesDocument(const FilterNode& node, std::string_view doc) {
   if (node.is_logical()) {
     return Combine(node, [&](const FilterNode& child) { return MatchesDocument(child, doc); });
   }
-  if (node.kind == Kind::kSchema) return node.test({Type::kDocument, doc});
+  if (node.kind == Kind::kSchema || node.kind == Kind::kText || node.kind == Kind::kNear)
+    return node.test && node.test({Type::kDocument, doc});
   // $exists: false holds if there is no value at all. It does not hold because one of several values is missing.
   if (node.kind == Kind::kExists && node.number == 0) {
     FilterNode exists{.kind = Kind::kExists, .number = 1};

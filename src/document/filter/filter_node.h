@@ -12,6 +12,8 @@
 #include "document/collation.h"
 #include "document/expression/expression.h"
 #include "document/filter.h"
+#include "document/search/geo_library.h"
+#include "document/search/text_library.h"
 #include "document/value.h"
 
 namespace re2 {
@@ -45,6 +47,9 @@ struct FilterNode {
     kBits,             // test
     kProperty,         // test, of a value in a $jsonSchema: it does not look into an array
     kSchema,           // $jsonSchema: test, of the whole document
+    kRegion,           // $geoWithin and $geoIntersects: region
+    kText,             // values[0]: the operand. Once it is bound: text; test, of the whole document
+    kNear,             // near, region. Once it is bound: test, of the whole document
     kNothing,          // never holds: {$all: []}
     kExpression,       // $expr: expression; values[0]: its source; number: $$NOW; proven. Only in CheckDocument
   };
@@ -67,6 +72,12 @@ struct FilterNode {
   std::optional<Expression> expression;
   std::vector<FieldCondition> proven;  // what a true expression says of single fields
   Collation collation;                 // not simple: it matters for the node, and `values` are folded
+  std::shared_ptr<const TextSearch> text;
+  std::shared_ptr<const GeoSearch> region;
+  const NearSearch* near = nullptr;  // the same object
+  // For the root, see search/ranked_filter.h. With a ranking, values[0] is the whole filter, and `number` is $$NOW.
+  FilterNode* ranking = nullptr;
+  bool wants_meta = false;
 
   bool is_logical() const { return kind == Kind::kAnd || kind == Kind::kOr || kind == Kind::kNor; }
 };

@@ -113,10 +113,7 @@ class IndexKey::Entry {
   absl::Status AddWildcard(FieldPlaces& places, std::string_view document) {
     FieldPlace& wildcard = places[index_.special_part_];
     wildcard.value.emplace();
-    for (FieldPlace& place : places) {
-      place.Walk();
-      if (place.array || place.is_at_position) TERRANE_RETURN_IF_ERROR(CheckArray(places, place));
-    }
+    TERRANE_RETURN_IF_ERROR(WalkWithoutArrays(places));
     const auto add = [&](std::string_view path, ValueView value) {
       wildcard.value = value;
       return AddValues(places, path);
@@ -124,7 +121,66 @@ class IndexKey::Entry {
     return index_.wildcard_.Visit(document, index_.collation_, add, &out_.array_fields);
   }
 
+  absl::Status AddTerms(FieldPlaces& places, std::string_view document) {
+    if (text_library == nullptr) return InvalidArgument("only servers compute the entries of a text index");
+    FieldPlace &term = places[index_.special_part_], &score = places[index_.special_part_ + 1];
+    term.value = score.value = ValueView();
+    TERRANE_RETURN_IF_ERROR(WalkWithoutArrays(places));
+    TERRANE_ASSIGN_OR_RETURN(const std::vector<ScoredTerm> terms, text_library->terms_of(index_.text_, document));
+    if (terms.size() > kMaxIndexEntries)
+      return InvalidArgument("the text fields have more than ", kMaxIndexEntries, " different words");
+    out_.values.reserve(terms.size());
+    for (const ScoredTerm& one : terms) {
+      const Value text = Value::String(one.term), number = Value::Double(one.score);
+      term.value = text.view();
+      score.value = number.view();
+      TERRANE_RETURN_IF_ERROR(AddValues(places, ""));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status AddCells(FieldPlaces& places, std::string_view document) {
+    if (geo_library == nullptr) return InvalidArgument("only servers compute the entries of a geo index");
+    absl::InlinedVector<CellsOfPart, 1> all;
+    bool has_cells = false;
+    for (size_t i = 0; i < places.size(); ++i) {
+      if ((index_.derived_parts_ >> i & 1U) == 0) continue;
+      auto cells = geo_library->cells_of(index_.grid_, document, index_.parts_[i].path);
+      // Applications search for MongoDB's words.
+      if (!cells.ok())
+        return Invalid(ErrorKind::kBadGeometry, "Can't extract geo keys of field '", index_.parts_[i].path,
+                       "': ", MessageOf(cells.status()));
+      if (!std::ranges::all_of(*cells, &Cell::is_leaf)) out_.array_fields |= 1U << i;
+      has_cells = has_cells || !cells->empty();
+      all.push_back({i, *std::move(cells)});
+    }
+    return has_cells ? AddCombinations(places, all) : absl::OkStatus();
+  }
+
  private:
+  struct CellsOfPart {
+    size_t part = 0;
+    std::vector<Cell> cells;
+  };
+
+  absl::Status AddCombinations(FieldPlaces& places, std::span<const CellsOfPart> left) {
+    if (left.empty()) return Add(places);
+    const auto add = [&](ValueView value) {
+      places[left[0].part].value = value;
+      return AddCombinations(places, left.subspan(1));
+    };
+    for (const Cell cell : left[0].cells) TERRANE_RETURN_IF_ERROR(add(cell.ToValue()));
+    return left[0].cells.empty() ? add(ValueView()) : absl::OkStatus();
+  }
+
+  absl::Status WalkWithoutArrays(FieldPlaces& places) const {
+    for (FieldPlace& place : places) {
+      place.Walk();
+      if (place.array || place.is_at_position) TERRANE_RETURN_IF_ERROR(CheckArray(places, place));
+    }
+    return absl::OkStatus();
+  }
+
   const std::string& PathOf(const FieldPlaces& places, const FieldPlace& place) const {
     return index_.parts_[static_cast<size_t>(&place - places.data())].path;
   }
@@ -135,6 +191,8 @@ class IndexKey::Entry {
       return Invalid(ErrorKind::kHashedArray, "field '", path, "' has an array, which a hashed index cannot hold");
     if (index_.kind_ == Kind::kWildcard)
       return InvalidArgument("field '", path, "' has an array, which an index cannot hold beside a wildcard");
+    if (index_.kind_ == Kind::kText)
+      return InvalidArgument("field '", path, "' has an array, which an index cannot hold beside text fields");
     if (!place.is_ambiguous) return absl::OkStatus();
     return Invalid(ErrorKind::kAmbiguousPosition, "a number in the path '", path,
                    "' means both a position in an array and a field of its elements");
@@ -179,7 +237,10 @@ absl::StatusOr<IndexKey::Entries> IndexKey::EntriesOf(std::string_view document)
   FieldPlaces places;
   for (const Part& part : parts_) places.emplace_back(document, part.path);
   Entry entry(this, &entries);
-  TERRANE_RETURN_IF_ERROR(kind_ == Kind::kWildcard ? entry.AddWildcard(places, document) : entry.Add(places));
+  TERRANE_RETURN_IF_ERROR(kind_ == Kind::kWildcard ? entry.AddWildcard(places, document)
+                          : kind_ == Kind::kText   ? entry.AddTerms(places, document)
+                          : kind_ == Kind::kGeo    ? entry.AddCells(places, document)
+                                                   : entry.Add(places));
   if (entries.values.size() > 1) {
     std::ranges::sort(entries.values);
     entries.values.erase(std::unique(entries.values.begin(), entries.values.end()), entries.values.end());

@@ -4,7 +4,6 @@
 #include <cmath>
 
 #include "absl/strings/escaping.h"
-#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "common/status.h"
 #include "document/builder.h"
@@ -21,21 +20,12 @@ namespace {
 
 constexpr size_t kMaxIndexFields = 32;
 
-absl::Status CheckIndexPath(std::string_view path) {
-  for (const absl::string_view part : absl::StrSplit(ToAbsl(path), '.')) {
-    const std::string_view component(part.data(), part.size());
-    if (component.empty()) return InvalidArgument("index field '", path, "' has an empty component");
-    if (component[0] == '$') return InvalidArgument("index field '", path, "' has a component that begins with $");
-  }
-  return absl::OkStatus();
-}
-
 absl::StatusOr<bool> IsDescending(const Field& field) {
   const int64_t direction = field.value.ToInt64().value_or(0);
   if (direction == 1 || direction == -1) return direction == -1;
   if (field.value.type() == Type::kString) {
     return InvalidArgument("index field '", field.name, "': an index of type \"", field.value.AsString(),
-                           "\" is not supported; write 1, -1 or \"hashed\"");
+                           "\" is not supported; write 1, -1, \"hashed\", \"text\", \"2d\" or \"2dsphere\"");
   }
   return InvalidArgument("index field '", field.name, "' must be 1 or -1");
 }
@@ -70,7 +60,7 @@ absl::Status CheckPartialOperator(const Field& op, uint32_t* format) {
   const bool compares =
       op.name == "$eq" || op.name == "$gt" || op.name == "$gte" || op.name == "$lt" || op.name == "$lte";
   if (!compares && op.name != "$in" && op.name != "$type") return NotInPartialFilter(op.name);
-  if (!compares || !NeedsSuchValue(op.value)) *format = kNewestIndexFormat;
+  if (!compares || !NeedsSuchValue(op.value)) *format = kOptionsIndexFormat;
   for (const Field& listed : Fields(op.name == "$in" ? op.value.AsDocument() : "")) {
     if (listed.value.type() == Type::kRegex) return NotInPartialFilter("a value of type regex");
   }
@@ -80,7 +70,7 @@ absl::Status CheckPartialOperator(const Field& op, uint32_t* format) {
 absl::Status CheckPartialFilter(std::string_view filter, uint32_t* format) {
   for (const Field& field : Fields(filter)) {
     if (field.name == "$and" || field.name == "$or") {
-      if (field.name == "$or") *format = kNewestIndexFormat;
+      if (field.name == "$or") *format = kOptionsIndexFormat;
       for (const Field& part : Fields(field.value.AsDocument()))
         TERRANE_RETURN_IF_ERROR(CheckPartialFilter(part.value.AsDocument(), format));
     } else if (field.name.starts_with("$")) {
@@ -91,7 +81,7 @@ absl::Status CheckPartialFilter(std::string_view filter, uint32_t* format) {
       for (const Field& op : Fields(field.value.AsDocument()))
         TERRANE_RETURN_IF_ERROR(CheckPartialOperator(op, format));
     } else if (!NeedsSuchValue(field.value)) {
-      *format = kNewestIndexFormat;
+      *format = kOptionsIndexFormat;
     }
   }
   return absl::OkStatus();
@@ -111,7 +101,25 @@ Value WithReadableTexts(ValueView value, bool has_sort_keys) {
 
 }  // namespace
 
+absl::Status CheckIndexPath(std::string_view path) {
+  for (const absl::string_view part : absl::StrSplit(ToAbsl(path), '.')) {
+    const std::string_view component(part.data(), part.size());
+    if (component.empty()) return InvalidArgument("index field '", path, "' has an empty component");
+    if (component[0] == '$') return InvalidArgument("index field '", path, "' has a component that begins with $");
+  }
+  return absl::OkStatus();
+}
+
 absl::Status IndexKey::AddPart(const Field& field, std::string_view wildcard_projection) {
+  const std::string_view type = field.value.type() == Type::kString ? field.value.AsString() : "";
+  StrAppend(&default_name_, default_name_.empty() ? "" : "_", field.name, "_",
+            type.empty() ? StrCat(field.value.ToInt64().value_or(0)) : std::string(type));
+  if (kind_ == Kind::kText && field.name == kScorePart && parts_.back().path == kScorePart) return absl::OkStatus();
+  if (IsKindOfIndex(type) && type != "hashed") {
+    if (parts_.size() + (type == "text" ? 2 : 1) > kMaxIndexFields)
+      return InvalidArgument("an index has at most ", kMaxIndexFields, " fields");
+    return AddSearchPart(field);
+  }
   const bool is_wildcard = WildcardPaths::IsWildcard(field.name);
   const bool is_hashed = !is_wildcard && Equal(field.value, Value::String("hashed"));
   if (field.name != "$**")
@@ -122,28 +130,30 @@ absl::Status IndexKey::AddPart(const Field& field, std::string_view wildcard_pro
   if (parts_.size() == kMaxIndexFields) return InvalidArgument("an index has at most ", kMaxIndexFields, " fields");
   if (is_wildcard || is_hashed) {
     if (kind_ != Kind::kPlain)
-      return InvalidArgument("index field '", field.name, "': only one field can be hashed or a wildcard");
+      return InvalidArgument("index field '", field.name,
+                             "': only one field can be hashed or a wildcard, and none beside text or geo fields");
     kind_ = is_hashed ? Kind::kHashed : Kind::kWildcard;
     special_part_ = parts_.size();
-    format_ = kNewestIndexFormat;
+    format_ = kOptionsIndexFormat;
   }
   if (is_wildcard) {
     TERRANE_ASSIGN_OR_RETURN(wildcard_, WildcardPaths::Parse(field.name, wildcard_projection));
   }
   for (const absl::string_view component : absl::StrSplit(ToAbsl(field.name), '.')) {
-    if (ParseIndex({component.data(), component.size()})) format_ = kNewestIndexFormat;
+    if (ParseIndex({component.data(), component.size()})) format_ = kOptionsIndexFormat;
   }
   parts_.push_back({std::string(field.name), descending});
   return absl::OkStatus();
 }
 
 absl::StatusOr<IndexKey> IndexKey::Parse(std::string_view key, bool sparse, std::string_view filter,
-                                         std::string_view collation, std::string_view wildcard_projection) {
+                                         std::string_view collation, std::string_view wildcard_projection,
+                                         std::string_view search_options) {
   TERRANE_RETURN_IF_ERROR(Annotate(ValidateStructure(key), "index key"));
   IndexKey index;
   index.sparse_ = sparse;
   TERRANE_ASSIGN_OR_RETURN(index.collation_, Collation::FromBson(collation));
-  if (!index.collation_.is_simple()) index.format_ = kNewestIndexFormat;
+  if (!index.collation_.is_simple()) index.format_ = kOptionsIndexFormat;
   for (const Field& field : Fields(key)) TERRANE_RETURN_IF_ERROR(index.AddPart(field, wildcard_projection));
   if (index.parts_.empty()) return InvalidArgument("an index needs at least one field");
   if (index.kind_ == Kind::kWildcard) {
@@ -163,18 +173,13 @@ absl::StatusOr<IndexKey> IndexKey::Parse(std::string_view key, bool sparse, std:
     TERRANE_ASSIGN_OR_RETURN(index.filter_, Filter::Parse(index.collation_.InFilter(filter)));
     TERRANE_RETURN_IF_ERROR(CheckPartialFilter(filter, &index.format_));
   }
+  index.listed_key_ = key;
+  TERRANE_RETURN_IF_ERROR(index.SetSearchOptions(search_options));
   return index;
 }
 
 Value IndexKey::Hashed(ValueView value) {
   return Value::Int64(static_cast<int64_t>(HashValue(value) >> 11));
-}
-
-std::string IndexKey::DefaultName() const {
-  return absl::StrJoin(parts_, "_", [this](std::string* out, const Part& part) {
-    const bool is_hashed = kind_ == Kind::kHashed && &part == &parts_[special_part_];
-    out->append(part.path).append(is_hashed ? "_hashed" : part.descending ? "_-1" : "_1");
-  });
 }
 
 std::string IndexKey::Decode(std::string_view values) const {

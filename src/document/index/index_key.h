@@ -18,6 +18,10 @@
 // - "$**" is two values, path and value, once for each of wildcard_paths.h. The other fields must not have arrays.
 // - The filter may have $in, $or, $type and any values.
 //
+// Format 3 adds two kinds. A document without words or locations has no entry in them:
+// - Text fields together are two values, a term and its score, once for each term. The other fields must not have arrays.
+// - A geo field is the number of a cell, as a timestamp, once for each cell that covers its locations.
+//
 // Immutable after Parse, thread-safe, never blocks.
 #pragma once
 
@@ -32,16 +36,32 @@
 #include "document/collation.h"
 #include "document/filter.h"
 #include "document/index/wildcard_paths.h"
+#include "document/search/geo_library.h"
+#include "document/search/text_library.h"
 #include "document/sort_order.h"
 
 namespace terrane::document {
 
 inline constexpr uint32_t kIndexFormat = 1;
-inline constexpr uint32_t kNewestIndexFormat = 2;
+inline constexpr uint32_t kOptionsIndexFormat = 2;
+inline constexpr uint32_t kNewestIndexFormat = 3;
 // Limits for one document and one index.
 inline constexpr size_t kMaxIndexedBytes = size_t{16} * 1024;  // of one entry's values
 inline constexpr size_t kMaxIndexEntries = 100'000;
 inline constexpr size_t kSecondArrayBit = 16;  // see Entries
+
+// The parts that stand for all fields of a text index.
+inline constexpr std::string_view kTermPart = "_fts";
+inline constexpr std::string_view kScorePart = "_ftsx";
+
+// Whether a key may have this text in the place of 1 or -1.
+inline bool IsKindOfIndex(std::string_view type) {
+  return type == "hashed" || type == "text" || type == "2d" || type == "2dsphere";
+}
+// Whether this option of MongoDB's createIndexes belongs into `search_options`.
+bool IsSearchOption(std::string_view name);
+
+absl::Status CheckIndexPath(std::string_view path);
 
 class IndexKey {
  public:
@@ -50,11 +70,19 @@ class IndexKey {
   // `filter`, only documents that match it; it can contain values, $eq, $gt, $gte, $lt, $lte, $in, $type, {$exists: true}, $and and $or.
   // kInvalidArgument names the field or operator.
   static absl::StatusOr<IndexKey> Parse(std::string_view key, bool sparse = false, std::string_view filter = "",
-                                        std::string_view collation = "", std::string_view wildcard_projection = "");
+                                        std::string_view collation = "", std::string_view wildcard_projection = "",
+                                        std::string_view search_options = "");
   // For a v1::Index.
   template <typename Definition>
   static absl::StatusOr<IndexKey> Of(const Definition& index) {
-    return Parse(index.key(), index.sparse(), index.filter(), index.collation(), index.wildcard_projection());
+    return Parse(index.key(), index.sparse(), index.filter(), index.collation(), index.wildcard_projection(),
+                 index.search_options());
+  }
+  // Gives that v1::Index its key and search options as MongoDB lists them.
+  template <typename Definition>
+  void Normalize(Definition* index) const {
+    index->set_key(listed_key_);
+    index->set_search_options(listed_options_);
   }
 
   const std::vector<Part>& parts() const { return parts_; }
@@ -63,15 +91,22 @@ class IndexKey {
   Collation collation() const { return collation_; }
   // The first format that has all this.
   uint32_t format() const { return format_; }
-  enum class Kind { kPlain, kHashed, kWildcard };
+  enum class Kind { kPlain, kHashed, kWildcard, kText, kGeo };
   Kind kind() const { return kind_; }
-  // The part that is hashed, or has the wildcard.
+  // The first part that is not plain.
   size_t special_part() const { return special_part_; }
   const WildcardPaths& wildcard() const { return wildcard_; }
+  const TextFields& text() const { return text_; }
+  const Grid& grid() const { return grid_; }
+  // Bit i: part i has terms, scores or cells.
+  uint32_t derived_parts() const { return derived_parts_; }
+  std::optional<size_t> GeoPartOf(std::string_view path) const;
+  // Of what the libraries compute for the entries.
+  uint64_t Fingerprint() const;
   // What a hashed part stores for a value, whose texts are sort keys already.
   static Value Hashed(ValueView value);
   // "customer_1_total_-1"
-  std::string DefaultName() const;
+  const std::string& DefaultName() const { return default_name_; }
   // The values of an entry as BSON. Numbers may have other types than in the document.
   std::string Decode(std::string_view values) const;
   // The same for people: {"customer": "c-17", "total": 12.5}.
@@ -80,7 +115,8 @@ class IndexKey {
   struct Entries {
     std::vector<std::string> values;  // in order, each once
     // Bit i: field i is or lies in an array. Bit kSecondArrayBit + i: its path has a second array. An index with more
-    // fields than that has only the first kind. A wildcard index has the bits of WildcardPaths.
+    // fields than that has only the first kind. A wildcard index has the bits of WildcardPaths. The bit of a geo
+    // field says that it has a cell that is no leaf.
     uint32_t array_fields = 0;
   };
   // kInvalidArgument: the document cannot be indexed; the message names the field.
@@ -89,6 +125,10 @@ class IndexKey {
  private:
   class Entry;
   absl::Status AddPart(const Field& field, std::string_view wildcard_projection);
+  // search_parts.cc
+  absl::Status AddSearchPart(const Field& field);
+  absl::Status AddTextPart(std::string_view path);
+  absl::Status SetSearchOptions(std::string_view options);
 
   std::vector<Part> parts_;
   bool sparse_ = false;
@@ -98,6 +138,12 @@ class IndexKey {
   Kind kind_ = Kind::kPlain;
   size_t special_part_ = 0;
   WildcardPaths wildcard_;
+  TextFields text_;
+  Grid grid_;
+  uint32_t derived_parts_ = 0;
+  std::string default_name_;
+  std::string listed_key_;
+  std::string listed_options_;
 };
 
 }  // namespace terrane::document

@@ -126,8 +126,10 @@ class ProjectionParser {
     absl::StatusOr<Expression> expression = Expression::Parse(value);
     if (!expression.ok())
       return WithKind(Wrong(path, ": ", MessageOf(expression.status())), ErrorKindOf(expression.status()));
-    // A computed `_id` goes with both.
-    if (path != "_id" && style_ != ProjectionStyle::kAddFields) TERRANE_RETURN_IF_ERROR(Decide(path, true));
+    // A computed `_id` goes with both, and so does $meta.
+    const bool is_meta = op == "$meta";
+    computes_ = computes_ || !is_meta || style_ != ProjectionStyle::kFind;
+    if (path != "_id" && !is_meta && style_ != ProjectionStyle::kAddFields) TERRANE_RETURN_IF_ERROR(Decide(path, true));
     ProjectionNode leaf(NodeKind::kExpression);
     leaf.expression = *std::move(expression);
     leaf.adds = true;
@@ -184,8 +186,8 @@ class ProjectionParser {
     if (computed_id != nullptr && keep_id_) {
       return InvalidArgument(subject_, " paths '_id' and one inside of it collide");
     }
-    const bool computes = std::ranges::any_of(tree_.root.children, &ProjectionNode::adds);
-    const bool keep = keep_ ? *keep_ : computes || keep_id_.value_or(false);
+
+    const bool keep = keep_ ? *keep_ : computes_ || keep_id_.value_or(false);
     tree_.mode = keep ? Mode::kKeep : Mode::kLeaveOut;
     if (keep_id_.value_or(true) != keep || computed_id != nullptr) return absl::OkStatus();
     tree_.root.AddChild("_id").kind = NodeKind::kWhole;
@@ -197,6 +199,7 @@ class ProjectionParser {
   ProjectionTree tree_;
   std::optional<bool> keep_;
   std::optional<bool> keep_id_;
+  bool computes_ = false;
 };
 
 // Calls `visit` for every expression below the node.

@@ -6,6 +6,7 @@
 #include "common/status.h"
 #include "document/limits.h"
 #include "document/projection/projection_tree.h"
+#include "document/search/meta.h"
 
 namespace terrane::document {
 
@@ -89,6 +90,7 @@ absl::StatusOr<std::string> Transform::Apply(std::string_view document, Evaluati
   const auto subject = [this] { return StrCat("stage ", root_->stage); };
   if (!root_->root) {
     absl::StatusOr<std::string> result = ApplyProjectionTree(root_->tree, document, evaluation, std::nullopt);
+    if (result.ok()) SetMeta(MetaOf(document), &*result);
     return result.ok() ? std::move(result) : Annotate(result.status(), subject());
   }
   const absl::StatusOr<std::optional<ValueView>> root = root_->root->Evaluate(evaluation);
@@ -100,7 +102,9 @@ absl::StatusOr<std::string> Transform::Apply(std::string_view document, Evaluati
   if ((*root)->bytes().size() > kMaxDocumentBytes) {
     return InvalidArgument(subject(), " would make a document larger than ", kMaxDocumentBytes >> 20, " MiB");
   }
-  return std::string((*root)->AsDocument());
+  std::string replaced((*root)->AsDocument());
+  SetMeta(MetaOf(document), &replaced);
+  return replaced;
 }
 
 }  // namespace terrane::document

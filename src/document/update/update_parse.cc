@@ -3,6 +3,7 @@
 
 #include "common/error_kind.h"
 #include "common/status.h"
+#include "document/search/meta.h"
 #include "document/update/update_plan.h"
 
 namespace terrane::document {
@@ -37,6 +38,7 @@ absl::Status WrongOperand(const UpdateAction& action, Args&&... args) {
 absl::Status ParseSort(ValueView operand, UpdateAction* action) {
   ElementOrder& order = action->sort.emplace();
   if (operand.type() == Type::kDocument) {
+    if (MetaUsedBy(operand.AsDocument()).any()) return InvalidArgument("$sort of $push cannot have $meta");
     absl::StatusOr<SortOrder> fields = SortOrder::Parse(operand.AsDocument());
     if (!fields.ok()) return WrongOperand(*action, ": $sort: ", MessageOf(fields.status()));
     order.by_fields = true;

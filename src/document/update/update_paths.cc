@@ -7,6 +7,7 @@
 #include "common/status.h"
 #include "document/bytes.h"
 #include "document/limits.h"
+#include "document/search/ranked_filter.h"
 #include "document/update/update_plan.h"
 #include "document/update/update_tree.h"
 
@@ -92,6 +93,7 @@ absl::StatusOr<ArrayFilter> ArrayFilter::Parse(std::string_view bson, Collation 
   absl::StatusOr<Filter> filter = Filter::Parse(bson);
   if (filter.ok() && !collation.is_simple()) filter = Filter::Parse(collation.InFilter(bson));
   if (!filter.ok()) return Annotate(filter.status(), "array filter");
+  if (RankingOf(*filter) != nullptr) return InvalidArgument("an array filter cannot have $text or $near");
   TERRANE_RETURN_IF_ERROR(FindFilterName(bson, &result.name_));
   if (result.name_.empty())
     return Invalid(ErrorKind::kBadSyntax, "an array filter needs a condition, such as {x: 5} for $[x]");

@@ -58,10 +58,12 @@ absl::StatusOr<v1::Index> CompleteIndex(v1::Index index) {
   TERRANE_ASSIGN_OR_RETURN(*index.mutable_collation(), ReadObject(index.collation(), "collation"));
   TERRANE_ASSIGN_OR_RETURN(*index.mutable_wildcard_projection(),
                            ReadObject(index.wildcard_projection(), "wildcard_projection"));
+  TERRANE_ASSIGN_OR_RETURN(*index.mutable_search_options(), ReadObject(index.search_options(), "search_options"));
   TERRANE_ASSIGN_OR_RETURN(const document::IndexKey key, document::IndexKey::Of(index));
   index.set_collation(key.collation().ToBson());
-  index.set_fingerprint(key.collation().Fingerprint());
-  if (index.unique() && key.kind() != document::IndexKey::Kind::kPlain)
+  index.set_fingerprint(key.Fingerprint());
+  key.Normalize(&index);
+  if (index.unique() && key.kind() != document::IndexKey::Kind::kPlain && key.derived_parts() == 0)
     return InvalidArgument("a hashed or wildcard index cannot be unique");
   if (index.has_expire_after_seconds()) {
     if (key.parts().size() != 1 || key.kind() == document::IndexKey::Kind::kWildcard)
@@ -92,9 +94,9 @@ absl::Status CheckUnique(const v1::Collection& collection, const v1::Index& inde
         "can be on different shards");
   }
   TERRANE_ASSIGN_OR_RETURN(const auto pattern, document::ShardKeyPattern::Parse(collection.shard_key()));
-  TERRANE_ASSIGN_OR_RETURN(const auto key, document::IndexKey::Parse(index.key()));
+  TERRANE_ASSIGN_OR_RETURN(const auto key, document::IndexKey::Of(index));
   for (const std::string& path : pattern.paths()) {
-    if (std::ranges::find(key.parts(), path, &document::IndexKey::Part::path) != key.parts().end()) continue;
+    if (std::ranges::count(key.parts(), path, &document::IndexKey::Part::path) > 0 && !key.GeoPartOf(path)) continue;
     return InvalidArgument("a unique index of a sharded collection must contain the shard key, ", pattern.ToString(),
                            ": documents with other keys can be on other shards. Unsharded collections can have any");
   }

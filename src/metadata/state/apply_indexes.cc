@@ -1,6 +1,7 @@
 // Commands for the definitions of indexes. The shards build them (index_backend.h).
 #include <algorithm>
 
+#include "document/value.h"
 #include "metadata/state/transition.h"
 
 namespace terrane::metadata {
@@ -10,6 +11,10 @@ namespace {
 bool SameEntries(const v1::Index& a, const v1::Index& b) {
   return a.key() == b.key() && a.filter() == b.filter() && a.sparse() == b.sparse() && a.collation() == b.collation() &&
          a.wildcard_projection() == b.wildcard_projection();
+}
+
+bool IsTextIndex(const v1::Index& index) {
+  return document::FindDirect(index.search_options(), "weights").has_value();
 }
 
 bool SameDefinition(v1::Index a, v1::Index b) {
@@ -42,6 +47,11 @@ absl::Status Transition::Apply(const v1::MetadataCommand::CreateIndex& command) 
       *out_.result.mutable_collection() = record;
       *out_.result.mutable_index() = known;
       return absl::OkStatus();
+    }
+    if (IsTextIndex(known) && IsTextIndex(command.index())) {
+      return Refuse(
+          absl::StatusCode::kAlreadyExists, v1::ErrorDetail::INDEX_CONFLICT,
+          StrCat(record.name(), " has the text index ", known.name(), ", and a collection can have only one"));
     }
     if (known.name() == command.index().name() || SameEntries(known, command.index())) {
       return Refuse(absl::StatusCode::kAlreadyExists, v1::ErrorDetail::INDEX_CONFLICT,

@@ -32,7 +32,7 @@ inline uint32_t LevelOf(const v1::MetadataCommand& command) {
     case Command::kCreateUnsharded:
       return command.create_unsharded().has_options() ? kOptionsLevel : 3;
     case Command::kCreateIndex:
-      return command.create_index().index().format() > 1 ? kOptionsLevel : 3;
+      return LevelOfIndexFormat(command.create_index().index().format());
     case Command::kConfigureCollection:
       return kOptionsLevel;
     case Command::kRenameCollection:

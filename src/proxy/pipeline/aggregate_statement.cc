@@ -9,6 +9,7 @@
 #include "document/extended_json.h"
 #include "document/filter.h"
 #include "document/projection.h"
+#include "document/search/ranked_filter.h"
 #include "proxy/pipeline/pipeline_reads.h"
 #include "proxy/pipeline/pipeline_writer.h"
 #include "proxy/read/find_plan.h"
@@ -17,6 +18,7 @@
 #include "proxy/read/read_statements.h"
 #include "query/flow.h"
 #include "query/light.h"
+#include "query/needs.h"
 #include "query/pipeline.h"
 #include "rpc/status.h"
 
@@ -40,6 +42,7 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
                  .search = request.search(),
                  .has_no_order = of_find && !context.collection->is_view()},
         format_(of_find.value_or(request.format())),
+        is_find_(of_find.has_value()),
         stream_(std::move(stream)) {}
 
   void Run(const v1::AggregateRequest& request) {
@@ -57,13 +60,16 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
     if (pipeline.ok() && own != nullptr && !own->collation.is_simple() && !query::Pipeline::NamesCollation(stages))
       pipeline = pipeline->WithCollation(own->collation);
     if (!pipeline.ok()) return rpc::WithReason(pipeline.status(), v1::ErrorDetail::BAD_FILTER);
+    TERRANE_RETURN_IF_ERROR(rpc::WithReason(CheckRanking(stages, *pipeline), v1::ErrorDetail::BAD_FILTER));
     const bool only_reads = context_.statement.plans != nullptr && pipeline->output() != nullptr;
     pipeline_ = only_reads ? pipeline->WithoutOutput() : *std::move(pipeline);
     if (context_.statement.collection == nullptr && !pipeline_.makes_documents())
       return InvalidArgument("a pipeline without a collection must begin with $documents");
     // The results are complete only here, so the projection is applied here. If they are stored documents, they match
     // the filter.
-    const std::string filter = pipeline_.keeps_documents() ? pipeline_.filter() : std::string();
+    const std::string filter = pipeline_.ranked_filter() != nullptr ? query::FirstMatchesOf(pipeline_).filter
+                               : pipeline_.keeps_documents()        ? pipeline_.filter()
+                                                                    : std::string();
     TERRANE_ASSIGN_OR_RETURN(PlannedProjection projection,
                              PlanProjection(request.format(), request.projection(), filter, now_ms));
     projection_ = std::move(projection.parsed);
@@ -79,6 +85,15 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
                                       .spill = request.allow_disk_use() ? environment().spill : nullptr};
     flow_.emplace(writer_ != nullptr ? pipeline_.WithoutOutput() : pipeline_, settings, &*reads_);
     return absl::OkStatus();
+  }
+
+  absl::Status CheckRanking(std::string_view stages, const query::Pipeline& pipeline) const {
+    const document::Filter* const filter = pipeline.ranked_filter();
+    const document::MetaUse use = document::MetaUsedBy(stages);
+    if (filter == nullptr) return !use.any() || reads_view() ? absl::OkStatus() : document::CheckMetaUse(use, {});
+    if (document::HasNear(*filter) && !document::WantsMeta(*filter) && !is_find_ && context_.search.distinct().empty())
+      return InvalidArgument("$near sorts, which $match and counts do not; use $geoNear or $geoWithin");
+    return document::CheckMetaUse(use, *filter);
   }
 
   static absl::StatusOr<std::string> Stages(const v1::AggregateRequest& request) {
@@ -177,6 +192,7 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
       if (!projected.ok()) return rpc::WithReason(projected.status(), v1::ErrorDetail::BAD_FILTER);
       result = *std::move(projected);
     }
+    document::DropMeta(&result);
     bytes_ += static_cast<int64_t>(result.size());
     if (writer_ != nullptr) {
       unwritten_.push_back(std::move(result));
@@ -212,6 +228,7 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
 
   const PipelineContext context_;
   const v1::DocumentFormat format_;
+  const bool is_find_;
   const std::shared_ptr<FindStream> stream_;
   const std::shared_ptr<PageWindow> window_ = std::make_shared<PageWindow>(kAnswersInFlight);
   query::Pipeline pipeline_;

@@ -5,6 +5,7 @@
 #include "common/status.h"
 #include "proxy/read/find_plan.h"
 #include "proxy/read/read_statements.h"
+#include "proxy/read/view_reads.h"
 
 namespace terrane::proxy {
 namespace {
@@ -65,6 +66,7 @@ void RunFindOne(StatementContext context, const v1::FindOneRequest& request, v1:
     return done(std::move(gone));
   absl::StatusOr<FindPlan> plan = PlanFind(context, request);
   if (!plan.ok()) return done(plan.status());
+  if (plan->keys.has_near) return FindOneByFind(context, request, response, std::move(done));
   FindOne find{std::move(context), &request, response, std::move(done)};
   // A filter that names a single document needs one read and no walk. With a resume token it needs a walk, because the
   // search may already be past the document.

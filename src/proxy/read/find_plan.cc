@@ -6,6 +6,7 @@
 #include "common/status.h"
 #include "document/extended_json.h"
 #include "document/filter.h"
+#include "document/search/ranked_filter.h"
 #include "document/sort_order.h"
 #include "proxy/read/plan_collector.h"
 #include "routing/resume_key.h"
@@ -37,13 +38,27 @@ absl::StatusOr<PlannedProjection> PlanProjection(v1::DocumentFormat format, cons
   auto parsed = document::Projection::Parse(planned.bson, &collation);
   if (!parsed.ok()) return rpc::WithReason(parsed.status(), v1::ErrorDetail::BAD_FILTER);
   planned.parsed = *std::move(parsed);
-  if (!planned.parsed.uses_match()) return planned;
+  if (!planned.parsed.uses_match() && !planned.parsed.uses_meta()) return planned;
   document::Filter matched;
   if (!filter.empty()) {
     TERRANE_ASSIGN_OR_RETURN(matched, document::Filter::Parse(filter, now_ms));
   }
   TERRANE_RETURN_IF_ERROR(rpc::WithReason(planned.parsed.CheckFilter(matched), v1::ErrorDetail::BAD_FILTER));
+  TERRANE_RETURN_IF_ERROR(rpc::WithReason(document::CheckMetaUse(document::MetaUsedBy(planned.bson), matched),
+                                          v1::ErrorDetail::BAD_FILTER));
   return planned;
+}
+
+absl::StatusOr<std::string> PlanSort(v1::DocumentFormat format, const std::string& sort, std::string_view filter,
+                                     const FilterPlan& keys) {
+  if (sort.empty()) return keys.has_near ? document::NearestFirst() : "";
+  TERRANE_ASSIGN_OR_RETURN(std::string bson, ToBson(format, sort, "sort", v1::ErrorDetail::BAD_FILTER));
+  absl::Status status = document::SortOrder::Parse(bson).status();
+  if (status.ok() && document::MetaUsedBy(bson).any())
+    status = document::CheckMetaUse(document::MetaUsedBy(bson),
+                                    document::Filter::Parse(filter, keys.now_ms).value_or(document::Filter()));
+  if (!status.ok()) return rpc::WithReason(status, v1::ErrorDetail::BAD_FILTER);
+  return bson;
 }
 
 // A serialized ShardScanRequest: route.collection_id, range.min as the place where the search continues, and the resume

@@ -75,4 +75,8 @@ absl::Status FollowToken(const std::string& bytes, StatementContext* context) {
   return context->collection != nullptr ? absl::OkStatus() : FrozenCollectionIsGone();
 }
 
+// The BSON of a request's sort, or of the order that $near implies. Empty: there is none.
+absl::StatusOr<std::string> PlanSort(v1::DocumentFormat format, const std::string& sort, std::string_view filter,
+                                     const FilterPlan& keys);
+
 }  // namespace terrane::proxy

@@ -6,6 +6,7 @@
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/collation.h"
+#include "document/search/meta.h"
 #include "proxy/read/find_plan.h"
 #include "proxy/read/page_deadline.h"
 #include "proxy/read/page_window.h"
@@ -34,7 +35,10 @@ class FindStatement : public std::enable_shared_from_this<FindStatement> {
     if (request_.ordered() && !request_.sort().empty())
       return InvalidArgument("a find cannot have both `sort` and `ordered`");
     TERRANE_ASSIGN_OR_RETURN(plan_, PlanFind(context_, request_));
-    if (!request_.sort().empty()) return ReadSorted();
+    if (!request_.ordered()) {
+      TERRANE_ASSIGN_OR_RETURN(sort_, PlanSort(request_.format(), request_.sort(), plan_.filter, plan_.keys));
+    }
+    if (!sort_.empty()) return ReadSorted();
     if (context_.collection->is_view()) return AsPipeline();
     // With a resume token, the search may already be past the only document.
     if (!request_.resume_token().empty()) return Scan();
@@ -77,8 +81,7 @@ class FindStatement : public std::enable_shared_from_this<FindStatement> {
 
   absl::Status ReadSorted() {
     auto request = ShardRequest<v1::ShardSortedRequest>();
-    if (!request_.sort().empty()) {
-      TERRANE_ASSIGN_OR_RETURN(sort_, ToBson(request_.format(), request_.sort(), "sort", v1::ErrorDetail::BAD_FILTER));
+    if (!sort_.empty()) {
       request.set_sort(sort_);
       TERRANE_RETURN_IF_ERROR(ResumeSorted(request_.resume_token(), context_.collection->id, &request));
       if (context_.collection->is_view() || !context_.ShardsCanSort(plan_.filter)) return AsPipeline();
@@ -94,11 +97,13 @@ class FindStatement : public std::enable_shared_from_this<FindStatement> {
     document::ArrayBuilder stages;
     const document::Collation collation = document::Collation::OfFilter(plan_.filter);
     stages.Add(Builder().Append(document::kCollationOperator, collation.Spec()));
+    const bool uses_meta = document::MetaUsedBy(plan_.projection).any();
+    if (uses_meta) plan_.filter = document::WantingMeta(plan_.filter);
     if (!plan_.filter.empty()) stages.Add(Builder().AppendDocument("$match", plan_.filter));
     if (!sort_.empty()) stages.Add(Builder().AppendDocument("$sort", sort_));
     if (request_.skip() > 0) stages.Add(Builder().Append("$skip", request_.skip()));
     if (request_.limit() > 0) stages.Add(Builder().Append("$limit", request_.limit()));
-    if (const std::string needed = query::ProjectionFor(plan_.projection); !needed.empty())
+    if (const std::string needed = query::ProjectionFor(plan_.projection); !needed.empty() && !uses_meta)
       stages.Add(Builder().AppendDocument("$project", needed));
     v1::AggregateRequest request;
     request.set_collection(request_.collection());
@@ -169,7 +174,10 @@ class FindStatement : public std::enable_shared_from_this<FindStatement> {
 }  // namespace
 
 void RunFind(StatementContext context, const v1::FindRequest& request, std::shared_ptr<FindStream> stream) {
-  const absl::Status gone = request.sort().empty()
+  // The token of a find with $near is that of a sort.
+  const bool is_near = !request.resume_token().empty() && !request.ordered() &&
+                       PlanFind(context, request).value_or(FindPlan()).keys.has_near;
+  const absl::Status gone = request.sort().empty() && !is_near
                                 ? FollowToken<v1::ShardScanRequest>(request.resume_token(), &context)
                                 : FollowToken<v1::ShardSortedRequest>(request.resume_token(), &context);
   if (!gone.ok()) return stream->Finish(gone);

@@ -7,7 +7,7 @@
 
 namespace terrane::proxy {
 
-void FindOneInView(const StatementContext& context, const v1::FindOneRequest& request, v1::FindOneResponse* response,
+void FindOneByFind(const StatementContext& context, const v1::FindOneRequest& request, v1::FindOneResponse* response,
                    frames::Done done) {
   v1::FindRequest find;
   find.set_collection(request.collection());

@@ -6,7 +6,8 @@
 
 namespace terrane::proxy {
 
-void FindOneInView(const StatementContext& context, const v1::FindOneRequest& request, v1::FindOneResponse* response,
+// Also for $near, which needs a sort.
+void FindOneByFind(const StatementContext& context, const v1::FindOneRequest& request, v1::FindOneResponse* response,
                    frames::Done done);
 void CountInView(const StatementContext& context, const v1::CountRequest& request, v1::CountResponse* response,
                  frames::Done done);

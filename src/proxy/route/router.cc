@@ -9,6 +9,7 @@
 #include "document/filter.h"
 #include "document/filter/filter_parts.h"
 #include "document/key_encoding.h"
+#include "document/search/ranked_filter.h"
 #include "document/update/update_request.h"
 #include "document/validate.h"
 #include "rpc/status.h"
@@ -111,6 +112,7 @@ absl::StatusOr<FilterPlan> PlanFilter(const document::ShardKeyPattern& pattern, 
   plan.id = std::move(targets.id);
   plan.ranges = std::move(targets.ranges);
   plan.has_expressions = parsed->has_expressions();
+  plan.has_near = document::HasNear(*parsed);
   if (!plan.full_key() || !OnlyKeys(filter, pattern)) plan.filter = filter;
   if (plan.ranges.size() > 1) plan.range_filters = FiltersOf(plan.ranges, pattern, *parsed, filter);
   return plan;

@@ -24,6 +24,7 @@ struct FilterPlan {
   // requested together share one. Empty: `filter` holds for all ranges.
   std::vector<std::shared_ptr<const std::string>> range_filters;
   bool has_expressions = false;  // the filter contains $expr
+  bool has_near = false;
 
   // Whether the filter names a single document.
   bool full_key() const { return shard_key && id; }

@@ -6,7 +6,6 @@
 
 #include "common/status.h"
 #include "document/extended_json.h"
-#include "document/sort_order.h"
 #include "proxy/read/find_plan.h"
 #include "proxy/route/too_old.h"
 #include "proxy/write/change_first.h"
@@ -37,16 +36,6 @@ absl::StatusOr<bool> PlanReturned(const v1::FindAndModifyRequest& request, std::
   }
   returned->set_projection(std::move(projection.bson));
   return projection.parsed.depends_on_statement();
-}
-
-// The BSON of the sort order; empty if there is none.
-absl::StatusOr<std::string> SortOf(const v1::FindAndModifyRequest& request) {
-  TERRANE_ASSIGN_OR_RETURN(std::string sort,
-                           ToBson(request.format(), request.sort(), "sort", v1::ErrorDetail::BAD_FILTER));
-  if (sort.empty()) return sort;
-  const absl::Status parsed = document::SortOrder::Parse(sort).status();
-  if (!parsed.ok()) return rpc::WithReason(parsed, v1::ErrorDetail::BAD_FILTER);
-  return sort;
 }
 
 void FillIn(const Modification& m, const v1::ReturnedDocument& returned, v1::ShardFindAndModifyRequest* request) {
@@ -210,8 +199,8 @@ absl::StatusOr<Modification> PlanFindAndModify(const OpenCollection& collection,
       return InvalidArgument("there is no change; set update, replacement or remove");
   }
   const std::string& change = kind == v1::ShardModifyRequest::REPLACE ? request.replacement() : request.update();
-  return PlanModification(collection, kind, request.format(), request.filter(), change, false, request.upsert(),
-                          now_ms);
+  return PlanModification(collection, kind, request.format(), request.filter(), change, false, request.upsert(), now_ms,
+                          /*can_sort=*/true);
 }
 
 void RunFindAndModify(StatementContext context, Modification m, const v1::FindAndModifyRequest& request,
@@ -228,7 +217,7 @@ void RunFindAndModify(StatementContext context, Modification m, const v1::FindAn
   const absl::StatusOr<bool> timed = PlanReturned(request, m.filter, now_ms, &returned);
   if (!timed.ok()) return done(timed.status());
   if (*timed) m.plan.now_ms = now_ms;
-  absl::StatusOr<std::string> order = SortOf(request);
+  absl::StatusOr<std::string> order = PlanSort(request.format(), request.sort(), m.filter, m.plan);
   if (!order.ok()) return done(order.status());
   std::string sort = *std::move(order);
 

@@ -88,13 +88,17 @@ absl::Status CheckUpdate(v1::ShardModifyRequest::Kind kind, std::string_view upd
 
 absl::StatusOr<Modification> PlanModification(const OpenCollection& collection, v1::ShardModifyRequest::Kind kind,
                                               v1::DocumentFormat format, std::string_view filter,
-                                              std::string_view update, bool multi, bool upsert, int64_t now_ms) {
+                                              std::string_view update, bool multi, bool upsert, int64_t now_ms,
+                                              bool can_sort) {
   Modification m;
   m.kind = kind;
   m.multi = multi;
   m.upsert = upsert;
   TERRANE_ASSIGN_OR_RETURN(m.filter, collection.FilterOf(format, filter));
   TERRANE_ASSIGN_OR_RETURN(m.plan, PlanFilter(collection.pattern, m.filter, now_ms));
+  if (m.plan.has_near && !multi && !can_sort)
+    return rpc::WithReason(InvalidArgument("$near sorts; change the nearest document with find-and-modify"),
+                           v1::ErrorDetail::BAD_FILTER);
   if (kind == v1::ShardModifyRequest::REPLACE) {
     TERRANE_ASSIGN_OR_RETURN(m.update, ToBson(format, update, "replacement", v1::ErrorDetail::BAD_DOCUMENT));
   } else if (kind == v1::ShardModifyRequest::UPDATE) {

@@ -35,7 +35,8 @@ struct ModifyResult {
 // update or new document is wrong, or that of an upsert contains $expr or lacks the key of a sharded collection.
 absl::StatusOr<Modification> PlanModification(const OpenCollection& collection, v1::ShardModifyRequest::Kind kind,
                                               v1::DocumentFormat format, std::string_view filter,
-                                              std::string_view update, bool multi, bool upsert, int64_t now_ms);
+                                              std::string_view update, bool multi, bool upsert, int64_t now_ms,
+                                              bool can_sort = false);
 
 // Changes the first match in an unsharded collection, or inserts a document. The shard chooses it, so a repeated write
 // never changes a second one. `options` may have `returned` and `sort`.

@@ -2,6 +2,7 @@
 #include "common/error_kind.h"
 #include "common/status.h"
 #include "document/builder.h"
+#include "document/search/ranked_filter.h"
 #include "query/light.h"
 #include "query/needs.h"
 #include "query/run.h"
@@ -104,6 +105,10 @@ class PipelinePage {
     query.needs = of_elements ? search::Query::Needs::kDistinctElements : search::Query::Needs::kDistinctValues;
   }
 
+  static absl::Status AddMatch(const document::Filter& filter, std::string_view match, query::Run* run) {
+    return document::WantsMeta(filter) ? run->Add(document::WithMeta(filter, match)) : run->Add(match);
+  }
+
   absl::Status Search(SearchRequest wanted) {
     TellNeeds(&wanted);
     const bool by_copy = wanted.by_copy;
@@ -117,7 +122,7 @@ class PipelinePage {
         range_ = search->range();
       }
       TERRANE_ASSIGN_OR_RETURN(const std::string_view document, search->Document());
-      if (!document.empty()) TERRANE_RETURN_IF_ERROR(run->Add(document));
+      if (!document.empty()) TERRANE_RETURN_IF_ERROR(AddMatch(search->plans().query.filter, document, run.get()));
       if (result_bytes_ >= kUsualPageBytes || run->memory_bytes() >= kMostHeldBytes || !run->wants_more())
         search->EndPage();
     }

@@ -67,7 +67,7 @@ absl::Status FindFirstInPage(const Core& core, const CallState& call, SearchRequ
   if (request.sort() != document::Builder().Finish()) {
     TERRANE_ASSIGN_OR_RETURN(wanted.query.sort, ParseSort(request.sort()));
   }
-  return FindFirstMatch(core, call, std::move(wanted), document::Collation::OfFilter(request.filter()), response);
+  return FindFirstMatch(core, call, std::move(wanted), response);
 }
 
 }  // namespace

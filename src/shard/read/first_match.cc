@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/status.h"
+#include "document/search/ranked_filter.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -12,7 +13,7 @@ namespace v1 = terrane::v1;
 namespace {
 
 // Moves to the next match, and puts it into `page` unless that has an earlier one. False: the page has ended.
-absl::StatusOr<bool> OfferNextMatch(ShardSearch& search, const document::SortOrder& sort, document::Collation collation,
+absl::StatusOr<bool> OfferNextMatch(ShardSearch& search, const document::SortOrder& sort,
                                     v1::ShardFindFirstResponse* page) {
   std::string_view document;
   while (document.empty()) {  // a damaged index has entries without documents
@@ -20,7 +21,8 @@ absl::StatusOr<bool> OfferNextMatch(ShardSearch& search, const document::SortOrd
     if (!found) return false;
     TERRANE_ASSIGN_OR_RETURN(document, search.Document());
   }
-  std::string place = sort.parts().empty() ? std::string() : collation.KeyOf(sort, document);
+  std::string place =
+      sort.parts().empty() ? std::string() : document::SortKeyOf(search.plans().query.filter, sort, document);
   if (page->has_first() && place >= page->sort_key()) return true;
   page->mutable_first()->set_shard_key(std::string(search.match().place.shard_key));
   page->mutable_first()->set_id(std::string(search.match().place.id));
@@ -36,15 +38,14 @@ absl::StatusOr<bool> FindFirstByIndex(const Core& core, const CallState& call, S
   TERRANE_ASSIGN_OR_RETURN(const auto sorted, ShardSearch::Open(core, call, std::move(request)));
   const auto sorts_all = [](const search::Plan& plan) { return plan.sorts && plan.sorted_parts == 0; };
   if (std::ranges::all_of(sorted->plans().candidates, sorts_all)) return false;
-  TERRANE_ASSIGN_OR_RETURN(const bool found,
-                           OfferNextMatch(*sorted, sorted->plans().query.sort, sorted->plans().collation, page));
+  TERRANE_ASSIGN_OR_RETURN(const bool found, OfferNextMatch(*sorted, sorted->plans().query.sort, page));
   return found || sorted->done();
 }
 
 }  // namespace
 
 absl::Status FindFirstMatch(const Core& core, const CallState& call, SearchRequest request,
-                            document::Collation collation, v1::ShardFindFirstResponse* page) {
+                            v1::ShardFindFirstResponse* page) {
   const SearchedRanges ranges = request.ranges;
   const bool by_key = request.query.sort.parts().empty();
   if (!by_key && !request.after) {
@@ -59,7 +60,7 @@ absl::Status FindFirstMatch(const Core& core, const CallState& call, SearchReque
   TERRANE_ASSIGN_OR_RETURN(const auto matches, ShardSearch::Open(core, call, std::move(request)));
   bool found = false;
   do {
-    TERRANE_ASSIGN_OR_RETURN(found, OfferNextMatch(*matches, sort, collation, page));
+    TERRANE_ASSIGN_OR_RETURN(found, OfferNextMatch(*matches, sort, page));
   } while (found && !by_key);
   found ? ReportAllDone(ranges, page) : matches->ReportProgress(page);
   return absl::OkStatus();

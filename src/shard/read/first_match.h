@@ -2,7 +2,6 @@
 #pragma once
 
 #include "absl/status/status.h"
-#include "document/collation.h"
 #include "shard/read/shard_search.h"
 #include "terrane/v1/shard.pb.h"
 
@@ -12,7 +11,7 @@ namespace terrane::shard {
 // what an index has first. `page` may come with the first match of earlier pages. A range is reported as done if nothing
 // that is left of it can come before the match.
 absl::Status FindFirstMatch(const Core& core, const CallState& call, SearchRequest request,
-                            document::Collation collation, terrane::v1::ShardFindFirstResponse* page);
+                            terrane::v1::ShardFindFirstResponse* page);
 
 // Reports all ranges as done that this shard serves.
 void ReportAllDone(const SearchedRanges& ranges, terrane::v1::ShardFindFirstResponse* page);

@@ -134,7 +134,8 @@ absl::Status ReadPath::ReadOne(const View& view, const v1::ShardGetRequest& requ
   if (!found) return absl::OkStatus();
   const bool everything = request.filter().empty();
   if (!everything || !projection.keeps_everything()) {
-    TERRANE_ASSIGN_OR_RETURN(const document::Filter filter, ParseFilter(request.filter(), request.now_ms()));
+    TERRANE_ASSIGN_OR_RETURN(document::Filter filter, ParseFilter(request.filter(), request.now_ms()));
+    TERRANE_RETURN_IF_ERROR(BindFilter(core_->applier->IndexesOf(CopyId(request.route().copy_id())).get(), &filter));
     TERRANE_ASSIGN_OR_RETURN(const bool matches, filter.Selects(*found));
     if (!matches) return absl::OkStatus();
     if (!projection.keeps_everything()) {

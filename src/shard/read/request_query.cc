@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "common/status.h"
+#include "document/search/ranked_filter.h"
 #include "rpc/status.h"
 
 namespace terrane::shard {
@@ -38,10 +39,26 @@ int64_t PageBytes(int64_t requested) {
 
 absl::StatusOr<std::string> Project(const document::Projection& projection, std::string_view document,
                                     const document::Filter& filter, document::Evaluation* evaluation) {
+  const bool keeps_meta = document::WantsMeta(filter);
+  const std::string with_meta = keeps_meta || projection.uses_meta() ? document::WithMeta(filter, document) : "";
+  if (!with_meta.empty()) document = with_meta;
   if (projection.keeps_everything()) return std::string(document);
   auto result = projection.Apply(document, filter, evaluation);
   if (!result.ok()) return rpc::WithReason(result.status(), terrane::v1::ErrorDetail::BAD_FILTER);
+  if (!with_meta.empty() && !keeps_meta) document::DropMeta(&*result);
   return result;
+}
+
+absl::Status BindFilter(const IndexesOfCopy* indexes, document::Filter* filter) {
+  if (document::RankingOf(*filter) == nullptr) return absl::OkStatus();
+  std::vector<const document::IndexKey*> keys;
+  for (const CopyIndex& index : indexes != nullptr ? indexes->indexes : std::span<const CopyIndex>()) {
+    if (!index.Is(v1::CopyIndex::FAILED) && !index.record.definition().hidden()) keys.push_back(index.key.get());
+  }
+  absl::StatusOr<document::Filter> bound = filter->BoundTo(keys);
+  if (!bound.ok()) return rpc::WithReason(bound.status(), v1::ErrorDetail::BAD_FILTER);
+  *filter = *std::move(bound);
+  return absl::OkStatus();
 }
 
 }  // namespace terrane::shard

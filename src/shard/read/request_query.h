@@ -12,6 +12,7 @@
 #include "document/filter.h"
 #include "document/projection.h"
 #include "document/sort_order.h"
+#include "shard/state/indexes.h"
 
 namespace terrane::shard {
 
@@ -30,5 +31,8 @@ int64_t PageBytes(int64_t requested);
 // computed.
 absl::StatusOr<std::string> Project(const document::Projection& projection, std::string_view document,
                                     const document::Filter& filter, document::Evaluation* evaluation);
+
+// As Filter::BoundTo. `indexes` may be null.
+absl::Status BindFilter(const IndexesOfCopy* indexes, document::Filter* filter);
 
 }  // namespace terrane::shard

@@ -8,6 +8,7 @@
 #include "common/status.h"
 #include "ownership/state_records.h"
 #include "shard/read/copy_schema.h"
+#include "shard/read/request_query.h"
 #include "shard/request_gate.h"
 
 namespace terrane::shard {
@@ -100,7 +101,9 @@ absl::Status ShardSearch::PlanCopies() {
       search::Schema schema{pattern};
       TERRANE_RETURN_IF_ERROR(SetUsableIndexes(indexes.get(), request_.hint, *request_.options, &schema));
       if (!known.empty()) query.order = known[0].second->order;
-      alike = known.emplace(alike, indexes, search::MakePlans(query, std::move(schema)));
+      search::Query bound = query;
+      TERRANE_RETURN_IF_ERROR(BindFilter(indexes.get(), &bound.filter));
+      alike = known.emplace(alike, indexes, search::MakePlans(std::move(bound), std::move(schema)));
       has_order_ = has_order_ && alike->second->HasOrder();
     }
     copy.plans = alike->second;

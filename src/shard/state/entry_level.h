@@ -57,8 +57,9 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
     case Entry::kRepairIndexes:
       return kSortedIndexesLevel;
     case Entry::kSetIndexes:
-      for (const terrane::v1::Index& index : entry.set_indexes().indexes()) {
-        if (index.format() > 1) return kOptionsLevel;
+      if (const auto& all = entry.set_indexes().indexes(); !all.empty()) {
+        const uint32_t format = std::ranges::max_element(all, {}, &terrane::v1::Index::format)->format();
+        if (format > 1) return LevelOfIndexFormat(format);
       }
       if (entry.set_indexes().has_options()) return kOptionsLevel;
       if (entry.set_indexes().at_once()) return kSortedIndexesLevel;

@@ -31,9 +31,12 @@ absl::StatusOr<CopyIndex> ParseIndex(const v1::CopyIndex& record) {
                               ", which only a newer version knows");
   }
   TERRANE_ASSIGN_OR_RETURN(document::IndexKey key, document::IndexKey::Of(definition));
-  if (key.collation().Fingerprint() != definition.fingerprint()) {
-    return FailedPrecondition("index ", definition.name(),
-                              " was made with a version of ICU that orders texts otherwise than that of this process. "
+  if (key.Fingerprint() != definition.fingerprint()) {
+    return FailedPrecondition("index ", definition.name(), " was made with a version of ",
+                              key.kind() == document::IndexKey::Kind::kText  ? "Snowball, its stop words or ICU"
+                              : key.kind() == document::IndexKey::Kind::kGeo ? "S2 or ICU"
+                                                                             : "ICU",
+                              " that gives other entries than that of this process. "
                               "Start Terrane with that version; its portable archive has its own. To change the "
                               "version, drop the index before, and create it again afterwards");
   }

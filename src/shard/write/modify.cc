@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/status.h"
+#include "document/search/ranked_filter.h"
 #include "document/sort_order.h"
 #include "shard/read/first_match.h"
 #include "shard/write/recent_match.h"
@@ -144,8 +145,7 @@ class ModifyOperation : public WriteOperation {
     wanted.in_pages = request_.has_progress();
     v1::ShardFindFirstResponse page;
     if (selections_ == 1 && !request_.progress().resume().empty()) TERRANE_RETURN_IF_ERROR(Resume(&wanted, &page));
-    if (!page.done())
-      TERRANE_RETURN_IF_ERROR(FindFirstMatch(core_, call_, std::move(wanted), modification_.collation(), &page));
+    if (!page.done()) TERRANE_RETURN_IF_ERROR(FindFirstMatch(core_, call_, std::move(wanted), &page));
     return page;
   }
 
@@ -243,7 +243,7 @@ class ModifyOperation : public WriteOperation {
 
   // Whether the document still has the place in the order with which it was chosen.
   bool HasItsPlace(std::string_view document) const {
-    return place_.empty() || modification_.collation().KeyOf(order_, document) == place_;
+    return place_.empty() || document::SortKeyOf(modification_.filter(), order_, document) == place_;
   }
 
   absl::Status Upsert(bool id_is_taken, v1::Change* change, v1::RetryRecord* counts) {

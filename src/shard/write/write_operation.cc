@@ -212,6 +212,7 @@ absl::StatusOr<Modification> Modification::Parse(const Core& core, const v1::Rou
   result.allows_missing_key_ = route.allows_missing_key() && core.proposer->Knows(kOptionsLevel);
   if (!filter.empty()) {
     TERRANE_ASSIGN_OR_RETURN(result.filter_, ParseFilter(filter, now_ms));
+    TERRANE_RETURN_IF_ERROR(BindFilter(result.check_.schema.get(), &result.filter_));
     result.matches_everything_ = false;
     result.collation_ = document::Collation::OfFilter(filter);
   }

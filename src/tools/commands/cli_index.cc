@@ -26,6 +26,7 @@ struct IndexOptions {
   std::string filter;
   std::string collation;
   std::string wildcard_projection;
+  std::string search_options;
   std::optional<std::chrono::milliseconds> expire_after;
   bool unique = false;
   bool sparse = false;
@@ -91,6 +92,7 @@ absl::StatusOr<int> CreateIndex(Cli& cli, const IndexOptions& options) {
   TERRANE_ASSIGN_OR_RETURN(*index->mutable_collation(), ParseOption("--collation", options.collation));
   TERRANE_ASSIGN_OR_RETURN(*index->mutable_wildcard_projection(),
                            ParseOption("--wildcard-projection", options.wildcard_projection));
+  TERRANE_ASSIGN_OR_RETURN(*index->mutable_search_options(), ParseOption("--search-options", options.search_options));
   index->set_unique(options.unique);
   index->set_sparse(options.sparse);
   index->set_hidden(options.hidden);
@@ -134,6 +136,10 @@ std::string OptionsText(const v1::Index& index) {
   if (!index.collation().empty()) words.push_back(CollationText(index.collation()));
   if (!index.wildcard_projection().empty())
     words.push_back("of " + document::ToRelaxedJson(index.wildcard_projection()));
+  for (const document::Field& option : document::Fields(index.search_options())) {
+    if (!option.name.ends_with("Version"))
+      words.push_back(StrCat(option.name, " ", document::ToRelaxedJson(option.value)));
+  }
   if (index.has_expire_after_seconds()) words.push_back(StrCat("expires after ", index.expire_after_seconds(), " s"));
   return absl::StrJoin(words, ", ");
 }
@@ -181,7 +187,9 @@ void AddIndexCommands(Command& root, Cli& cli) {
   command.Example("terrane index create shop.sessions '{\"seen\": 1}' --expire-after 1h");
   command.Add("collection", &create->collection, kCollectionHelp).Required();
   command
-      .Add("key", &create->key, "The fields, each with 1 (ascending), -1 (descending) or \"hashed\"; \"$**\" means all")
+      .Add("key", &create->key,
+           "The fields, each with 1 (ascending), -1 (descending), \"hashed\", \"text\", \"2dsphere\" or \"2d\"; "
+           "\"$**\" means all")
       .Required();
   command.Add("--name", &create->name, "Name of the index (default customer_1_total_-1)");
   command.Add("--unique", &create->unique, "Refuse documents with values that another one has");
@@ -189,6 +197,10 @@ void AddIndexCommands(Command& root, Cli& cli) {
   command.Add("--filter", &create->filter, "Leave out documents that do not match this filter").Type("JSON");
   command.Add("--collation", &create->collation, "How texts compare (default: as in the collection)").Type("JSON");
   command.Add("--wildcard-projection", &create->wildcard_projection, "The fields that \"$**\" means, or leaves out")
+      .Type("JSON");
+  command
+      .Add("--search-options", &create->search_options,
+           "For text: weights, default_language, language_override. For 2d: min, max")
       .Type("JSON");
   command.Add("--expire-after", &create->expire_after,
               "Delete documents when the date in the field is this long ago, within some seconds");

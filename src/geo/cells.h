@@ -1,0 +1,28 @@
+// Covers locations and the regions of queries with cells. A flat grid has the cells of one face of the sphere. Pure.
+#pragma once
+
+#include <s2/r2rect.h>
+#include <s2/s2cap.h>
+
+#include <span>
+#include <vector>
+
+#include "document/search/geo_library.h"
+#include "geo/geometry.h"
+
+namespace terrane::geo {
+
+using CellRanges = std::vector<document::CellRange>;
+
+// As GeoLibrary::cells_of. Indexes store the results, so they never change.
+absl::StatusOr<std::vector<document::Cell>> CellsOfDocument(const document::Grid& grid, std::string_view document,
+                                                            std::string_view path);
+
+// As GeoSearch::Cells.
+CellRanges CellsAround(const Geometry& geometry, const document::Grid& grid, bool only_leaves);
+CellRanges CellsAround(const S2Point& center, double angle, const document::Grid& grid, bool only_leaves);
+// These two are for a flat grid.
+CellRanges CellsAround(const R2Rect& box, const document::Grid& grid);
+R2Rect BoxOf(document::Cell cell, const document::Grid& grid);
+
+}  // namespace terrane::geo

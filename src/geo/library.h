@@ -1,0 +1,9 @@
+// Gives filters and indexes their searches of places.
+#pragma once
+
+namespace terrane::geo {
+
+// Sets document::geo_library.
+void Install();
+
+}  // namespace terrane::geo

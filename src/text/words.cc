@@ -1,0 +1,143 @@
+#include "text/words.h"
+
+#include <unicode/normalizer2.h>
+#include <unicode/uchar.h>
+#include <unicode/unistr.h>
+#include <unicode/utf8.h>
+
+#include <algorithm>
+#include <array>
+#include <new>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "common/strings.h"
+#include "document/shard_key.h"
+#include "document/utf8.h"
+
+namespace terrane::text {
+
+namespace {
+
+constexpr UChar32 kAsciiEnd = 0x80;
+
+// REQUIRES: the text is not empty.
+UChar32 TakeCharacter(std::string_view* text) {
+  const auto* const bytes = reinterpret_cast<const uint8_t*>(text->data());
+  int32_t size = 1;
+  UChar32 character = bytes[0];
+  if (character >= kAsciiEnd)
+    character = utf8_nextCharSafeBody(bytes, &size, static_cast<int32_t>(text->size()), character,
+                                      /*strict=*/-3);  // U+FFFD for damage
+  text->remove_prefix(static_cast<size_t>(size));
+  return character;
+}
+
+bool SeparatesWords(UChar32 character) {
+  constexpr UProperty kProperties[] = {UCHAR_WHITE_SPACE, UCHAR_PATTERN_SYNTAX, UCHAR_DASH,
+                                       UCHAR_HYPHEN,      UCHAR_QUOTATION_MARK, UCHAR_TERMINAL_PUNCTUATION};
+  return u_isalnum(character) == 0 &&
+         std::ranges::any_of(kProperties, [&](UProperty one) { return u_hasBinaryProperty(character, one) != 0; });
+}
+
+void AppendWithoutAccents(UChar32 character, icu::UnicodeString* out) {
+  const auto is_accent = [](UChar32 one) { return u_hasBinaryProperty(one, UCHAR_DIACRITIC) != 0; };
+  if (is_accent(character)) return;
+  UErrorCode error = U_ZERO_ERROR;
+  const icu::Normalizer2* const composer = icu::Normalizer2::getNFCInstance(error);
+  if (composer == nullptr) throw std::bad_alloc();
+  icu::UnicodeString parts, kept;
+  if (composer->getDecomposition(character, parts) == 0) {
+    out->append(character);
+    return;
+  }
+  for (int32_t i = 0; i < parts.length(); i = parts.moveIndex32(i, 1)) {
+    if (!is_accent(parts.char32At(i))) kept.append(parts.char32At(i));
+  }
+  out->append(composer->normalize(kept, error));
+}
+
+// Empty for a stop word.
+std::string TermOf(std::string_view word, const Language& language, Exactness exactness) {
+  if (word.size() > kLongestWord) {
+    const std::string folded = Folded(word, language, exactness);
+    return StrCat(document::Utf8Prefix(folded, kLongestWord), " ",
+                  document::HashValue(document::Value::String(folded)));
+  }
+  const std::string lower = Folded(word, language, {.accents = true});
+  if (language.IsStopWord(lower)) return "";
+  return Folded(language.Stem(exactness.letter_case ? word : lower), language,
+                {.letter_case = true, .accents = exactness.accents});
+}
+
+// Most words of a text are frequent ones, and a stem takes ten times as long as a look into this table.
+const std::string& RememberedTermOf(std::string_view word, const Language& language) {
+  struct Known {
+    const Language* language = nullptr;
+    std::string word;
+    std::string term;
+  };
+  constexpr size_t kKnownWords = 8192;
+  thread_local std::vector<Known> table(kKnownWords);
+  Known& known = table[std::hash<std::string_view>()(word) % kKnownWords];
+  if (known.language != &language || known.word != word)
+    known = {&language, std::string(word), TermOf(word, language, {})};
+  return known.term;
+}
+
+}  // namespace
+
+std::string Folded(std::string_view text, const Language& language, Exactness exactness) {
+  const uint32_t options = language.is_turkish() ? U_FOLD_CASE_EXCLUDE_SPECIAL_I : U_FOLD_CASE_DEFAULT;
+  std::string folded;
+  folded.reserve(text.size());
+  while (!text.empty()) {
+    UChar32 character = TakeCharacter(&text);
+    // For Unicode, ^ and ` are accents.
+    if (character < kAsciiEnd && character != '^' && character != '`' && options == U_FOLD_CASE_DEFAULT) {
+      folded += exactness.letter_case ? static_cast<char>(character)
+                                      : absl::ascii_tolower(static_cast<unsigned char>(character));
+      continue;
+    }
+    if (!exactness.letter_case) character = u_foldCase(character, options);
+    icu::UnicodeString kept;
+    if (exactness.accents) {
+      kept.append(character);
+    } else {
+      AppendWithoutAccents(character, &kept);
+    }
+    kept.toUTF8String(folded);
+  }
+  return folded;
+}
+
+std::string_view Terms::NextWord() {
+  static const auto ascii = [] {
+    std::array<bool, kAsciiEnd> separates{};
+    for (UChar32 character = 0; character < kAsciiEnd; ++character) separates[character] = SeparatesWords(character);
+    return separates;
+  }();
+  const std::string_view begin = rest_;
+  while (!rest_.empty()) {
+    const size_t size = begin.size() - rest_.size();
+    const UChar32 character = TakeCharacter(&rest_);
+    const bool separates = character < kAsciiEnd ? ascii[character] : SeparatesWords(character);
+    if (separates && (character != '\'' || !language_.is_english())) return begin.substr(0, size);
+  }
+  return begin;
+}
+
+const std::string* Terms::Next() {
+  constexpr size_t kLongestKnown = 32;
+  while (!rest_.empty()) {
+    const std::string_view word = NextWord();
+    if (word.empty()) continue;
+    const bool is_usual = !exactness_.letter_case && !exactness_.accents && word.size() <= kLongestKnown;
+    if (!is_usual) term_ = TermOf(word, language_, exactness_);
+    const std::string& term = is_usual ? RememberedTermOf(word, language_) : term_;
+    if (!term.empty()) return &term;
+  }
+  return nullptr;
+}
+
+}  // namespace terrane::text
