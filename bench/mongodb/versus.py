@@ -21,13 +21,14 @@ from mongodb_servers import ServerError, mongodb_build, mongodb_servers  # noqa:
 from query_rows import queries  # noqa: E402
 from request_rows import requests  # noqa: E402
 from scoreboard import Scoreboard  # noqa: E402
+from search_rows import searches  # noqa: E402
 from sharding_rows import chunks, moves  # noqa: E402
 from write_rows import writes  # noqa: E402
 
 # These parts share servers and orders. Each changes data that the earlier ones need, so their order is fixed.
 SHARED_PARTS = {"queries": queries, "requests": requests, "writes": writes}
 TWO_SHARD_PARTS = {"chunks": chunks, "moves": moves}
-PARTS = SHARED_PARTS | TWO_SHARD_PARTS
+PARTS = SHARED_PARTS | {"searches": searches} | TWO_SHARD_PARTS
 FEWEST_ORDERS = 10_000
 
 
@@ -62,8 +63,8 @@ def argument_problem(args: argparse.Namespace) -> str | None:
         return "--shards, --least and --mean must be 0 or more"
     if args.replicas not in (1, 3, 5):
         return f"--replicas is {args.replicas}, but must be 1, 3 or 5"
-    if args.replicas > 1 and not args.shards and SHARED_PARTS.keys() & args.parts:
-        return f"--replicas needs --shards for the parts {', '.join(SHARED_PARTS)}"
+    if args.replicas > 1 and not args.shards and set(args.parts) - TWO_SHARD_PARTS.keys():
+        return f"--replicas needs --shards for the parts {', '.join(SHARED_PARTS)}, searches"
     for directory in (args.dir, args.report and args.report.parent):
         if directory and not directory.is_dir():
             return f"{directory} is not a directory"
@@ -97,6 +98,11 @@ def run_parts(args: argparse.Namespace, board: Scoreboard) -> None:
             contest.fill()
             for name in shared:
                 SHARED_PARTS[name](contest)
+    if "searches" in args.parts:
+        with start_contest("searches", setup, board) as contest:
+            if setup.shards:
+                contest.shard("places", {"_id": "hashed"})
+            searches(contest)
     for name, part in TWO_SHARD_PARTS.items():
         if name in args.parts:
             with start_contest(name, dataclasses.replace(setup, orders=orders(200_000), shards=2), board) as contest:

@@ -15,6 +15,7 @@ from pathlib import Path
 
 import known
 import recordings
+import searches
 import work
 from cases import LAYOUTS, Case
 from comparison import compare
@@ -42,7 +43,10 @@ def parse_arguments() -> argparse.Namespace:
                         f"difference and, without --replay, up to {RECORDED_COMMANDS} generated cases")
     ending.add_argument("--work", action="store_true", help="send ordinary queries to larger collections instead, and also compare "
                         "how many keys and documents they read; --save gets those that read too much")
+    ending.add_argument("--searches", action="store_true", help="send so many text searches and so many geo searches instead")
     arguments = parser.parse_args()
+    if arguments.searches and (arguments.replay or arguments.save or arguments.layouts is not USUAL_LAYOUTS):
+        parser.error("--searches takes only --commands and --seed")
     if arguments.work and (arguments.replay or arguments.layouts is not USUAL_LAYOUTS):
         parser.error("--work takes neither --replay nor --layouts")
     if arguments.commands is None:
@@ -122,6 +126,8 @@ def run(arguments: argparse.Namespace, cases: Iterable[tuple[int, Case]], entrie
 def main() -> int:
     arguments = parse_arguments()
     try:
+        if arguments.searches:
+            return searches.run(arguments.terrane, arguments.seed, arguments.commands)
         if arguments.work:
             return work.run(arguments.terrane, arguments.seed, arguments.commands, arguments.save)
         cases = enumerate(cases_in(arguments.replay)) if arguments.replay else generated_cases(arguments)

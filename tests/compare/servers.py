@@ -27,10 +27,11 @@ def _scratch() -> Path:
 
 
 @contextlib.contextmanager
-def terrane_uri(program: Path) -> Iterator[str]:
+def terrane_uri(program: Path, shards: int = 2) -> Iterator[str]:
     directory = tempfile.mkdtemp(prefix="terrane-compare-", dir=_scratch())
     # The script stops the cluster when its input closes.
-    script = '"$0" cluster start --dir "$1" --mongo --json; exec >/dev/null; read -r _; "$0" cluster stop --dir "$1"; rm -rf "$1"'
+    script = (f'"$0" cluster start --dir "$1" --shards {shards} --mongo --json; exec >/dev/null; read -r _; '
+              '"$0" cluster stop --dir "$1"; rm -rf "$1"')
     with subprocess.Popen(["sh", "-c", script, program.resolve(), directory], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                           start_new_session=True) as keeper:
         assert keeper.stdout

@@ -69,6 +69,8 @@ def imports_from_mongodb(site: Site) -> None:
                              "bytes": os.urandom(9)} for number in range(12_000))
     shop.orders.create_index("code", unique=True)
     shop.orders.create_index("at", expireAfterSeconds=60)
+    shop.orders.create_index([("code", "text")], weights={"code": 2})
+    shop.orders.create_index([("place", "2dsphere")])
     node = Node(site, "n").start()
     command = ("import", "shop", "--from", uri + "?timeoutMS=5000&appName=shop&maxConnecting=2&uuidRepresentation=standard",
                "--proxy", node.address)

@@ -18,6 +18,7 @@ import backups
 import certificates
 import compatibility
 import console
+import dumps
 import founding
 import installations
 import keyless
@@ -34,6 +35,7 @@ import schemas
 import searching_writes
 import serve
 import streams
+import text_and_geo
 import wire_compression
 import writes
 from site_of_test import Site
@@ -106,6 +108,10 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "WorkersTakeEachJobOnce": keyless.workers_take_each_job_once,
     "SlowTransactionsGetThrough": keyless.slow_transactions_get_through,
     "PosesAsAReplicaSet": replica_set.poses_as_a_replica_set,
+    "SearchesInEveryRequestLikeMongodb": text_and_geo.searches_in_every_request_like_mongodb,
+    "GeneratedSearchesAgreeWithMongodb": text_and_geo.generated_searches_agree_with_mongodb,
+    "RankedCursorsSurviveMoves": text_and_geo.ranked_cursors_survive_moves,
+    "DumpsRestoreInBothDirections": dumps.dumps_restore_in_both_directions,
     "DriversReachTheInstallations": installations.drivers_reach_the_installations,
     "BacksUpIntoMinio": outside_servers.backs_up_into_minio,
     "BackupOutlastsABusyStoreAndItsKeys": outside_servers.backup_outlasts_a_busy_store_and_its_keys,

@@ -9,16 +9,20 @@ from rights import expect_code
 from schemas import CASELESS
 from site_of_test import Cluster, Site, wait_until
 
+SIMPLE = {"locale": "simple"}
 # Arguments of `terrane index create`, and a filter that this index must answer with document 7.
 INDEXES: dict[str, tuple[list[Any], Any]] = {
     "hashed": ([{"h": "hashed"}], {"h": "H7"}),
     "wildcard": ([{"$**": 1}, "--wildcard-projection", {"free": 1}], {"free.f1": 7}),
     "position": ([{"list.1": 1}], {"list.1": 7}),
     "collated": ([{"name": 1}], {"name": "NAME7"}),
-    "simple": ([{"s": 1}, "--collation", {"locale": "simple"}], {"s": 7}),
+    "simple": ([{"s": 1}, "--collation", SIMPLE], {"s": 7}),
     "type": ([{"t": 1}, "--filter", {"name": {"$type": "string"}}], {"t": 7, "name": {"$type": "string"}}),
     "in": ([{"i": 1}, "--filter", {"odd": {"$in": [1, 2]}}], {"i": 7, "odd": 1}),
     "or": ([{"o": 1}, "--filter", {"$or": [{"odd": 1}, {"s": 2}]}], {"o": 7, "odd": 1}),
+    "text": ([{"h": "text"}, "--search-options", {"default_language": "none"}, "--collation", SIMPLE], {"$text": {"$search": "H7"}}),
+    "2d": ([{"xy": "2d"}, "--search-options", {"max": 2000}, "--collation", SIMPLE], {"xy": {"$near": [7, 1], "$maxDistance": 0.1}}),
+    "2dsphere": ([{"at": "2dsphere"}], {"at": {"$geoWithin": {"$centerSphere": [[0.7, 1], 0.0001]}}}),
     "null": ([{"u": 1}, "--filter", {"gone": None}], {"u": 7, "gone": None})}
 VALIDATOR = {"$jsonSchema": {"required": ["name"]}}
 # Arguments of `terrane collection create`.
@@ -41,7 +45,7 @@ class Schemas:
         for name, options in COLLECTIONS.items():
             self.cluster.run("collection", "create", f"shop.{name}", *words(options))
         self.shop.c.insert_many({"_id": n, "h": f"h{n}", "name": f"name{n}", "free": {f"f{n % 3}": n}, "list": [7, n], "odd": n % 2,
-                                 **dict.fromkeys("kstiou", n)} for n in range(1200))
+                                 "xy": [n, 1], "at": [n / 10, 1], **dict.fromkeys("kstiou", n)} for n in range(1200))
         self.shop.c.insert_one({"_id": "invalid, and without a key"})
         self.cluster.run("collection", "set", "shop.c", *words(["--validator", VALIDATOR]))
         for name, (options, _) in INDEXES.items():

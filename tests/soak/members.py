@@ -1,5 +1,6 @@
 """A sharded collection with a validator, a default collation, pre-images, special indexes and a view."""
 import itertools
+import math
 from collections import defaultdict
 from collections.abc import Callable, Iterable
 from random import Random
@@ -20,6 +21,9 @@ INDEXES = [
     IndexModel("free.$**", name="wildcard"),
     IndexModel("town", name="collated"),
     IndexModel("list.0", name="position"),
+    IndexModel([("town", "text")], name="text", collation={"locale": "simple"}),
+    IndexModel([("free", "2d")], name="flat", collation={"locale": "simple"}),
+    IndexModel([("free", "2dsphere")], name="sphere"),
     IndexModel("rank", name="type", partialFilterExpression={"phone": {"$type": "string"}}),
     IndexModel([("rank", -1)], name="in", partialFilterExpression={"state": {"$in": LISTED}}),
 ]
@@ -41,6 +45,9 @@ def searches(value: int) -> dict[str, tuple[Doc, Callable[[Doc], object]]]:
         "wildcard": ({"free.y": value}, lambda d: d["free"]["y"] == value),
         "collated": ({"town": {"$gte": f"TOWN{value}"}}, lambda d: d["town"].lower() >= f"town{value}"),
         "position": ({"list.0": value}, lambda d: d["list"][:1] == [value]),
+        "text": ({"$text": {"$search": f"TOWN{value}"}}, lambda d: d["town"].lower() == f"town{value}"),
+        "flat": ({"free": {"$near": [0, 0], "$maxDistance": value + 0.5}}, lambda d: math.hypot(*d["free"].values()) < value + 0.5),
+        "sphere": ({"free": {"$geoWithin": {"$centerSphere": [[0, -90], math.radians(90.5 + value)]}}}, lambda d: d["free"]["y"] <= value),
         "type": ({"rank": {"$gte": value}, "phone": {"$type": "string"}}, lambda d: d["rank"] >= value and isinstance(d["phone"], str)),
         "in": ({"rank": {"$lte": value}, "state": {"$in": LISTED}}, lambda d: d["rank"] <= value and d["state"].lower() in LISTED),
     }

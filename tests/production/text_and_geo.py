@@ -1,0 +1,90 @@
+"""Text and geo searches in all kinds of requests, beside a real MongoDB."""
+import os
+import subprocess
+import sys
+from typing import Any
+
+from compatibility import Both
+from schemas import insert, update
+from site_of_test import SOURCE, Cluster, Site, outside_program
+
+SCORE = {"$meta": "textScore"}
+CATS = {"$text": {"$search": "cats"}}
+
+
+def point(x: float, y: float) -> Any:
+    return {"type": "Point", "coordinates": [x, y]}
+
+
+def polygon(*rings: Any) -> Any:
+    return {"type": "Polygon", "coordinates": rings}
+
+
+NEAR = {"at": {"$near": {"$geometry": point(3.2, 0)}}}
+SQUARE = [[0, 0], [4, 0], [4, 4], [0, 4], [0, 0]]
+INVALID = [point(0, 91), point(float("nan"), 0), polygon(SQUARE[:-1]), polygon([[0, 0], [4, 4], [4, 0], [0, 4], [0, 0]]), polygon(),
+           polygon(SQUARE, [[5, 5], [6, 5], [6, 6], [5, 5]]), {"type": "LineString", "coordinates": [[1, 1], [1, 1]]}, {"type": "Circle"}]
+
+
+def requests(name: str) -> list[Any]:
+    indexes = [{"key": {"t": "text"}, "name": "t", "weights": {"u": 2}}, {"key": {"at": "2dsphere"}, "name": "at"}]
+    find, create = {"find": name}, {"createIndexes": name, "indexes": indexes}
+    nearest = [{"$geoNear": {"near": "$$at", "distanceField": "d", "includeLocs": "l"}}, {"$limit": 1}]
+    pipelines = [
+        [{"$match": CATS}, {"$facet": {"best": [{"$sort": {"s": SCORE}}, {"$limit": 2}], "n": [{"$count": "n"}]}}],
+        [{"$match": CATS | {"$expr": {"$gt": ["$_id", 1]}}}, {"$replaceWith": {"a": ["$t", 1]}}, {"$sort": {"s": SCORE}}],
+        [{"$sort": {"_id": 1}}, {"$lookup": {"from": name, "let": {"at": "$at"}, "pipeline": nearest, "as": "same"}}],
+        [{"$sort": {"_id": 1}}, {"$lookup": {"from": name, "localField": "_id", "foreignField": "_id", "as": "cats",
+                                             "pipeline": [{"$match": CATS}, {"$set": {"s": SCORE}}]}}], [{"$set": {"s": SCORE}}]]
+    return [
+        find | {"filter": CATS}, find | {"filter": NEAR}, create, create, {"listIndexes": name},
+        {"createIndexes": name, "indexes": [{"key": {"v": "text"}, "name": "v"}]}, find | {"projection": {"s": SCORE}},
+        find | {"filter": CATS | {"_id": 2}, "projection": {"s": SCORE}}, find | {"filter": NEAR, "limit": 1},
+        find | {"filter": NEAR, "sort": {"_id": -1}}, find | {"filter": {"$or": [CATS, {"_id": 0}]}, "sort": {"_id": 1}},
+        find | {"filter": {"$nor": [CATS]}}, find | {"filter": CATS | NEAR}, {"count": name, "query": CATS},
+        {"distinct": name, "key": "_id", "query": CATS}, *({"aggregate": name, "pipeline": one, "cursor": {}} for one in pipelines),
+        *(insert(name, {"_id": 99, "at": shape}) for shape in INVALID), insert(name, {"_id": 99, "language": "klingon"}),
+        *(find | {"filter": {"at": {"$geoIntersects": {"$geometry": shape}}}} for shape in INVALID),
+        update(name, CATS, {"$inc": {"n": 1}}, multi=True), update(name, NEAR, {"$set": {"t": "dog"}}),
+        {"findAndModify": name, "query": CATS, "sort": {"s": SCORE}, "fields": {"s": SCORE}, "remove": True},
+        {"findAndModify": name, "query": NEAR, "update": {"$set": {"at": point(50, 50)}}},
+        {"delete": name, "deletes": [{"q": NEAR, "limit": 1}]}, find | {"filter": NEAR}, find | {"filter": CATS, "sort": {"s": SCORE}},
+        {"dropIndexes": name, "index": {"_fts": "text", "_ftsx": 1}}, find | {"filter": CATS}]
+
+
+def searches_in_every_request_like_mongodb(site: Site) -> None:
+    both = Both(site)
+    both.fill([{"t": "Cat " * n + "and mouse", "at": point(n, 0)} for n in range(8)])
+    for command in *requests("c"), *requests("plain"):
+        both.run(command, without=("createdCollectionAutomatically",))
+    both.finish()
+
+
+def generated_searches_agree_with_mongodb(site: Site) -> None:
+    subprocess.run([sys.executable, "-B", SOURCE / "tests/compare/compare.py", "--terrane", site.terrane, "--searches", "--commands=150"],
+                   env=os.environ | {"PATH": f"{outside_program('TERRANE_MONGODB')}:{os.environ['PATH']}"}, check=True)
+
+
+def ranked_cursors_survive_moves(site: Site) -> None:
+    cluster = Cluster(site, secured=False)
+    cluster.run("balancer", "off")
+    cluster.run("collection", "create", "shop.c", "--shard-key", '{"_id": "hashed"}', "--chunks", "4")
+    places = cluster.mongo().shop.c
+    # Several pages of each shard, with many ties.
+    places.insert_many(({"_id": n, "t": "cat" + " x" * (n // 50), "at": point(4 + n // 50, 0), "pad": bytes(8000)} for n in range(3000)),
+                       ordered=False)
+    for key in '{"t": "text"}', '{"at": "2dsphere"}':
+        cluster.run("index", "create", "shop.c", key)
+    cursors = [places.find(CATS, sort=[("s", SCORE)], batch_size=100), places.find(NEAR, batch_size=100),
+               places.aggregate([{"$geoNear": {"near": point(0, 0), "distanceField": "d"}}], batchSize=100)]
+    seen: list[list[int]] = [[] for _ in cursors]
+    for chunk in range(3):
+        for cursor, ids in zip(cursors, seen):
+            ids += [next(cursor)["_id"] for _ in range(300)]
+        cluster.move("shop.c", chunk)
+    for cursor, ids in zip(cursors, seen):
+        ids += [one["_id"] for one in cursor]
+        assert sorted(ids) == list(range(3000)) and ids == sorted(ids, key=lambda n: n // 50)
+    with places.database.client.start_session() as session, session.start_transaction():
+        places.insert_one({"_id": -1, "t": "cat cat", "at": point(3, 0)}, session=session)
+        assert places.find_one(NEAR, session=session)["_id"] == places.find_one(CATS, sort=[("s", SCORE)], session=session)["_id"] == -1
