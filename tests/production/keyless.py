@@ -10,7 +10,7 @@ import pymongo
 from bson import Int64
 from pymongo.errors import PyMongoError
 
-from compatibility import Both
+from compatibility import Both, comparable
 from rights import expect_code
 from schemas import insert, update
 from site_of_test import Cluster, Site, wait_until
@@ -89,6 +89,31 @@ def repeated_writes_choose_one_document(site: Site) -> None:
         clients[0].admin.command("reshardCollection", "shop.t", key={key: "hashed"})
         assert send(1, number, write) == 1
     assert shop.t.count_documents({"n": 0}) == 158
+
+
+def repeats_follow_their_outcomes(site: Site) -> None:
+    """The outcome of a write without the key lies in any chunk, and moves with it."""
+    cluster = Cluster(site, secured=False)
+    cluster.run("balancer", "off")
+    cluster.run("collection", "create", "shop.t", "--shard-key", '{"k": 1}', "--split-at", '{"k": 5}')
+    client = cluster.mongo()
+    client.shop.t.insert_many({"_id": k, "k": k, "n": 0} for k in (1, 2, 3, 4, 7))
+    writes = [update("t", {"n": 9}, {"$inc": {"n": 1}}), update("t", {"n": 0}, {"$inc": {"n": 1}}), update("t", {"n": 0}, {"k": 2}),
+              {"delete": "t", "deletes": [{"q": {"n": 0}, "limit": 1}]}, {"findAndModify": "t", "query": {"n": 0}, "remove": True},
+              update("t", {"_id": 7}, {"$inc": {"k": 1}})]
+    sessions = [site.ends.enter_context(client.start_session()) for _ in writes]
+
+    def answers() -> list[Any]:
+        return [comparable(client.shop.command({**write, "txnNumber": Int64(99)}, session=one)) for write, one in zip(writes, sessions)]
+
+    with client.shop.t.watch() as stream:
+        first = answers()
+        events = [next(stream)["operationType"] for _ in range(4)]
+    for chunk in 1, 0, 1:
+        cluster.move("shop.t", chunk)
+        assert answers() == first, answers()
+    assert events == ["update", "replace", "delete", "delete"], events
+    assert list(client.shop.t.find()) == [{"_id": 1, "k": 1, "n": 1}, {"_id": 2, "k": 2}, {"_id": 7, "k": 8, "n": 0}]
 
 
 def workers_take_each_job_once(site: Site) -> None:

@@ -83,9 +83,10 @@ void Transaction::ClaimAt(const v1::Route& contested, frames::Done then) {
   get->Start();
 }
 
-void Transaction::AddRetry(const v1::RetryRecord& record) {
+void Transaction::StandForWrite(const v1::RetryRecord& record, bool replaces) {
   std::lock_guard lock(mutex_);
   changes_.AddRetry(record.SerializeAsString());
+  if (replaces) changes_.MarkAsReplaced();
 }
 
 void Transaction::NoteClaim(uint64_t claim) {

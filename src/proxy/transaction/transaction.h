@@ -96,8 +96,8 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
 
   // Call it before the first statement. Otherwise the primary document is the first one that is changed.
   void SetPrimary(CollectionId collection, const v1::DocumentId& key);
-  // As WriteSet::AddRetry.
-  void AddRetry(const v1::RetryRecord& record);
+  // The transaction stands for one retryable write. See WriteSet::AddRetry and MarkAsReplaced.
+  void StandForWrite(const v1::RetryRecord& record, bool replaces);
   // Returns the stored outcome. `in_doubt`: a commit may be stored despite an error.
   using Decided = std::function<void(absl::StatusOr<v1::RetryRecord>, bool in_doubt)>;
   // Sends the changes once, with `counts` for the outcome (commit_run.cc).

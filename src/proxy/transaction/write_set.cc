@@ -84,7 +84,9 @@ void WriteSet::AddTo(const routing::ChunkMap& map, std::string_view shard,
       part->set_copy_id(route->copy.value());
       part->set_token(route->token.value());
     }
-    Describe(key, versions.back(), part->add_changes());
+    v1::Change* const last_version = part->add_changes();
+    Describe(key, versions.back(), last_version);
+    last_version->set_replaced(replaced_);
     const auto retries = retries_.find(key);
     if (retries == retries_.end()) continue;
     for (const std::string& record : retries->second) {

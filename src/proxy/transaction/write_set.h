@@ -34,6 +34,8 @@ class WriteSet {
   void AddRetry(const std::string& record) {
     for (const auto& document : documents_) retries_[document.first].insert(record);
   }
+  // Change streams will show the changed documents as replaced.
+  void MarkAsReplaced() { replaced_ = true; }
   // Whether another document of this set has had one of the change's unique values.
   bool MayCollide(CollectionId collection, const v1::EvaluatedChange& change) const;
   // Sets `own` and `own_is_partial`. Without `names`, the request gets all changes of the collection.
@@ -81,6 +83,7 @@ class WriteSet {
   std::multiset<Step> pinned_;
   Step step_ = 0;
   size_t bytes_ = 0;
+  bool replaced_ = false;
 };
 
 }  // namespace terrane::proxy

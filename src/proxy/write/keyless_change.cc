@@ -143,7 +143,7 @@ class KeylessChange : public std::enable_shared_from_this<KeylessChange> {
     *record.mutable_id() = m_.retry;
     record.set_inserted(counts.upserted_id().empty() ? 0 : 1);
     record.set_expires_ms((context_.clock().Wall() + rpc::kRetryIdProtects * 3 / 2).count());
-    transaction_->AddRetry(record);
+    transaction_->StandForWrite(record, m_.kind == v1::ShardModifyRequest::REPLACE);
     transaction_->SendCommit(own_call_, counts, [self = shared_from_this()](const auto& outcome, bool) {
       if (!outcome.ok()) return self->Failed(outcome.status());
       self->Decided(outcome, FailedPrecondition("this write was refused before, and has changed nothing"));

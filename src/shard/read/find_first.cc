@@ -1,4 +1,5 @@
 // Tells a write without the shard key where it has something to change.
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -8,6 +9,7 @@
 #include "shard/read/first_match.h"
 #include "shard/read/read_path.h"
 #include "shard/read/request_query.h"
+#include "shard/retry_records.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -22,9 +24,10 @@ absl::Status FindChangedBefore(const SearchedRanges& ranges, const v1::RetryId& 
     if (range.view == nullptr || !seen.insert(range.copy).second) continue;
     TERRANE_ASSIGN_OR_RETURN(const auto records,
                              range.view->FindRetry({&range.copy, 1}, retry.session(), retry.statement()));
-    if (records.empty()) continue;
-    response->mutable_first()->set_shard_key(records.front().shard_key);
-    response->mutable_first()->set_id(records.front().id);
+    const auto found = std::ranges::find_if_not(records, IsBareOutcome, &storage::FoundRetry::record);
+    if (found == records.end()) continue;
+    response->mutable_first()->set_shard_key(found->shard_key);
+    response->mutable_first()->set_id(found->id);
     response->set_changed(true);
     ReportAllDone(ranges, response);
     break;

@@ -11,6 +11,7 @@
 
 #include "common/status.h"
 #include "shard/read/shard_search.h"
+#include "shard/retry_records.h"
 #include "shard/write/write_operation.h"
 #include "shard/write/write_path.h"
 
@@ -139,7 +140,7 @@ class ModifyManyOperation : public WriteOperation {
     for (const storage::FoundRetry& found : records) {
       Key key(found.shard_key, found.id);
       const bool is_before = found.shard_key < range_.min || (from_ && key <= *from_);
-      if (is_before && !request_.only_one()) continue;
+      if ((is_before && !request_.only_one()) || IsBareOutcome(found.record)) continue;
       --left_;
       if (is_before) return TakeRecord(std::move(key), found.record);
     }
@@ -209,6 +210,7 @@ class ModifyManyOperation : public WriteOperation {
       if (visited % kCheckEvery == 0) TERRANE_RETURN_IF_ERROR(call_.Check(*core_.clock));
       Key key(cursor->shard_key(), cursor->id());
       if ((from_ && key <= *from_) || (!page_done_ && last_ && key > *last_)) continue;
+      if (request_.only_one() && IsBareOutcome(cursor->record())) continue;
       TERRANE_RETURN_IF_ERROR(TakeRecord(std::move(key), cursor->record()));
       // A document that has changed its shard key has the record under both keys.
       if (request_.limit() == 1) break;
