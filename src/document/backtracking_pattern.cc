@@ -1,6 +1,7 @@
 #include "document/backtracking_pattern.h"
 
 #include <dlfcn.h>
+#include <re2/re2.h>
 
 #include <array>
 #include <string>
@@ -18,8 +19,8 @@ namespace terrane::document {
 namespace {
 
 // A search may take so many steps, and some more for each byte of the text.
-constexpr int64_t kMostPatternSteps = 1'000'000;
-constexpr int64_t kPatternStepsOfByte = 2;
+constexpr int64_t kMostPatternSteps = 4'000'000;
+constexpr int64_t kPatternStepsOfByte = 8;
 constexpr int64_t kBytesOfPatternStep = 16;
 constexpr uint32_t kMostPatternKibibytes = 32 << 10;
 
@@ -71,6 +72,14 @@ struct PatternSteps {
   int64_t position;
 };
 
+// (?=.*a)(?=.*b) means "has all these". If it matches somewhere in a line, it also matches at the line's beginning. PCRE2 would
+// try every place, and read the rest of the line each time.
+std::string OnlyAtLineBeginnings(std::string_view pattern) {
+  static const RE2 has_all(R"re((?:\(\?=\.\*(?:[^()|*+{][^()|]*)\))+(?:\.[*+]\$?)?)re");
+  const bool is_such = RE2::FullMatch(re2::StringPiece(pattern.data(), pattern.size()), has_all);
+  return StrCat(is_such ? R"((?:\G|(?<=\n)))" : "", pattern);
+}
+
 class PcrePattern final : public BacktrackingPattern {
  public:
   PcrePattern(pcre2_code* code, std::string_view source) : code_(code, Pcre().code_free), source_(source) {}
@@ -92,7 +101,7 @@ class PcrePattern final : public BacktrackingPattern {
     if (found < 0 && found != PCRE2_ERROR_NOMATCH && !is_no_text) {
       PatternWatch::Fail(Invalid(ErrorKind::kCostlyPattern, "the regular expression /", source_,
                                  "/ needs too many steps or too much memory for a text of ", text.size(),
-                                 " bytes; avoid repetitions within repetitions"));
+                                 " bytes; begin it with ^, and avoid repetitions within repetitions"));
     }
     std::vector<std::string_view> groups(found < 0 ? 0 : pcre.get_ovector_count(data.get()));
     const PCRE2_SIZE* ends = pcre.get_ovector_pointer(data.get());
@@ -122,11 +131,13 @@ absl::StatusOr<std::shared_ptr<const BacktrackingPattern>> BacktrackingPattern::
   }
   int error = 0;
   PCRE2_SIZE offset = 0;
-  pcre2_code* const code = Pcre().compile(PcreBytes(pattern), pattern.size(), flags, &error, &offset, nullptr);
+  const std::string text = (flags & PCRE2_EXTENDED) != 0 ? std::string(pattern) : OnlyAtLineBeginnings(pattern);
+  pcre2_code* const code = Pcre().compile(PcreBytes(text), text.size(), flags, &error, &offset, nullptr);
   if (code != nullptr) return std::make_shared<const PcrePattern>(code, pattern);
   std::array<PCRE2_UCHAR, 256> message{};
   Pcre().get_error_message(error, message.data(), message.size());
-  return InvalidArgument(reinterpret_cast<const char*>(message.data()), ", at byte ", offset);
+  return InvalidArgument(reinterpret_cast<const char*>(message.data()), ", at byte ",
+                         offset - (text.size() - pattern.size()));
 }
 #else
 absl::StatusOr<std::shared_ptr<const BacktrackingPattern>> BacktrackingPattern::Compile(std::string_view,

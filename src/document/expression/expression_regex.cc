@@ -20,27 +20,21 @@ class Regex : public Prepared {
  public:
   static absl::StatusOr<std::shared_ptr<const Regex>> Compile(const Call& call, std::string_view pattern,
                                                               std::string_view options) {
-    const auto where = [&] { return StrCat("regular expression /", pattern, "/"); };
     absl::StatusOr<RegexPattern> translated = TranslateRegex(pattern, options);
     auto regex = std::make_shared<Regex>();
     if (translated.ok()) regex->whole_ = Make(translated->text);
-    if (!translated.ok() || !regex->whole_->ok()) {
-      auto compiled = BacktrackingPattern::Compile(pattern, options);
-      if (!compiled.ok()) return call.Wrong("cannot use the ", where(), ": ", MessageOf(compiled.status()));
-      regex->backtracking_ = *std::move(compiled);
-      return std::shared_ptr<const Regex>(std::move(regex));
-    }
+    if (!translated.ok() || !regex->whole_->ok()) return Backtracking(call, pattern, options);
     if (translated->without_last_newline) regex->cut_ = Make(*translated->without_last_newline);
     regex->ignore_match_at_end_ = translated->ignore_match_at_end;
-    if (pattern.find('(') == pattern.npos) return std::shared_ptr<const Regex>(std::move(regex));
+    if (pattern.find('(') == pattern.npos || call.node().op->name == "$regexMatch")
+      return std::shared_ptr<const Regex>(std::move(regex));
     // The translation has no groups that capture. So the groups are taken from the pattern as RE2 itself reads it.
     std::string flags;
     for (const char option : options) {
       if (option == 'i' || option == 'm' || option == 's') flags += option;
     }
     regex->groups_ = Make(flags.empty() ? std::string(pattern) : StrCat("(?", flags, ")", pattern));
-    const bool extended = options.find('x') != options.npos;
-    regex->groups_known_ = !extended && regex->groups_->ok();
+    if (options.find('x') != options.npos || !regex->groups_->ok()) return Backtracking(call, pattern, options);
     return std::shared_ptr<const Regex>(std::move(regex));
   }
 
@@ -70,10 +64,9 @@ class Regex : public Prepared {
       match.groups[i].data() == nullptr ? out->Add(ValueView()) : out->AddString(match.groups[i]);
     if (groups_ == nullptr) return absl::OkStatus();
     if (match.before_last_newline) text.remove_suffix(1);
-    std::vector<re2::StringPiece> found(groups_known_ ? static_cast<size_t>(groups_->NumberOfCapturingGroups()) + 1
-                                                      : 0);
-    if (!groups_known_ || !groups_->Match(Piece(text), match.begin, match.end, RE2::ANCHOR_BOTH, found.data(),
-                                          static_cast<int>(found.size()))) {
+    std::vector<re2::StringPiece> found(static_cast<size_t>(groups_->NumberOfCapturingGroups()) + 1);
+    if (!groups_->Match(Piece(text), match.begin, match.end, RE2::ANCHOR_BOTH, found.data(),
+                        static_cast<int>(found.size()))) {
       return call.Wrong("cannot tell what the groups of this regular expression capture; write them (?:..)");
     }
     for (size_t i = 1; i < found.size(); ++i) {
@@ -87,6 +80,16 @@ class Regex : public Prepared {
   }
 
  private:
+  static absl::StatusOr<std::shared_ptr<const Regex>> Backtracking(const Call& call, std::string_view pattern,
+                                                                   std::string_view options) {
+    auto compiled = BacktrackingPattern::Compile(pattern, options);
+    if (!compiled.ok())
+      return call.Wrong("cannot use the regular expression /", pattern, "/: ", MessageOf(compiled.status()));
+    auto regex = std::make_shared<Regex>();
+    regex->backtracking_ = *std::move(compiled);
+    return std::shared_ptr<const Regex>(std::move(regex));
+  }
+
   static re2::StringPiece Piece(std::string_view text) { return {text.data(), text.size()}; }
 
   static std::unique_ptr<const RE2> Make(const std::string& text) {
@@ -106,7 +109,6 @@ class Regex : public Prepared {
   std::unique_ptr<const RE2> whole_;
   std::unique_ptr<const RE2> cut_;
   std::unique_ptr<const RE2> groups_;  // null: the pattern has no groups
-  bool groups_known_ = true;
   bool ignore_match_at_end_ = false;
 };
 
