@@ -238,7 +238,7 @@ TEST(ExpressionNumbersTest, ConversionsNameWhatCannotBeConverted) {
       {"{}", R"({"$convert": {"input": "$a", "to": "int", "onNull": 0}})", "0"},
       {"{}", R"({"$convert": {"input": "5", "to": 18}})", R"({"$numberLong": "5"})"},
       {"{}", R"({"$convert": {"input": "5", "to": "int", "onError": {"$divide": [1, 0]}}})", "5"},
-      {"{}", R"({"$convert": {"input": "5", "to": "regex"}})",
+      {"{}", R"({"$convert": {"input": "5", "to": "text"}})",
        "expression operator $convert needs one of these types as to: double, string, objectId, bool, date, int, long, "
        "decimal, binData"},
   });

@@ -1,6 +1,7 @@
 // Dates as text, with the specifiers of $dateToString and $dateFromString.
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "absl/strings/str_format.h"
 #include "document/expression/expression_dates.h"
@@ -86,6 +87,26 @@ class DateReader {
   DateReader(std::string_view text, std::string_view format) : text_(text), format_(format) {}
 
   absl::StatusOr<ReadParts> Read() {
+    TERRANE_RETURN_IF_ERROR(ReadBeginning());
+    if (!text_.empty()) return Wrong("is longer than the format");
+    return parts_;
+  }
+
+  // Reads the first of these formats that fits the beginning of the rest.
+  bool ReadOneOf(std::initializer_list<std::string_view> formats) {
+    for (const std::string_view format : formats) {
+      DateReader trial = *this;
+      trial.format_ = format;
+      // A year has all its digits, so that 01/02/03 is not guessed.
+      if (!trial.ReadBeginning().ok() || trial.parts_.year < 1000) continue;
+      *this = trial;
+      return true;
+    }
+    return false;
+  }
+
+ private:
+  absl::Status ReadBeginning() {
     while (!format_.empty()) {
       const char c = Next();
       if (c != '%') {
@@ -97,11 +118,9 @@ class DateReader {
                       : InvalidArgument("the format has the unknown specifier %", std::string(1, specifier));
       }
     }
-    if (!text_.empty()) return Wrong("is longer than the format");
-    return parts_;
+    return absl::OkStatus();
   }
 
- private:
   static absl::Status Wrong(std::string_view what) { return InvalidArgument("the text ", what); }
 
   char Next() {
@@ -223,6 +242,62 @@ absl::StatusOr<absl::CivilDay> DayOf(const ReadParts& parts) {
   return day;
 }
 
+absl::StatusOr<int64_t> TimeOf(const ReadParts& parts, std::optional<TimeZone> zone) {
+  if (parts.offset && zone) return InvalidArgument("the text names a time zone, and so does timezone");
+  TERRANE_ASSIGN_OR_RETURN(const absl::CivilDay day, DayOf(parts));
+  const absl::CivilSecond second(day.year(), day.month(), day.day(), parts.hour, parts.minute, parts.second);
+  const TimeZone in = parts.offset ? TimeZone{.offset = *parts.offset} : zone.value_or(TimeZone());
+  return *FromLocal(second, parts.millisecond, in);
+}
+
+// Also without NUL and the space that does not break.
+std::string_view WithoutBlanks(std::string_view text) {
+  using namespace std::string_view_literals;
+  for (size_t size = 0; std::exchange(size, text.size()) != text.size();) {
+    for (const std::string_view blank : {" "sv, "\t"sv, "\n"sv, "\r"sv, "\0"sv, "\xC2\xA0"sv}) {
+      if (text.starts_with(blank)) text.remove_prefix(blank.size());
+      if (text.ends_with(blank)) text.remove_suffix(blank.size());
+    }
+  }
+  return text;
+}
+
+// A date as people, mail and JavaScript write it: "June 15, 2024", "6/15/2024 10:30", "Sat, 15 Jun 2024 10:30:00 GMT".
+std::optional<ReadParts> ReadUsualDate(std::string_view text) {
+  constexpr std::array<std::string_view, 7> kWeekdays = {"Monday", "Tuesday",  "Wednesday", "Thursday",
+                                                         "Friday", "Saturday", "Sunday"};
+  const std::string_view word = text.substr(0, text.find_first_of(", "));
+  const auto* const weekday = std::ranges::find_if(
+      kWeekdays, [word](std::string_view name) { return word == name || word == name.substr(0, kShortName); });
+  if (weekday != kWeekdays.end()) text.remove_prefix(std::min(text.find_first_not_of(", ", word.size()), text.size()));
+  DateReader reader(text, "");
+  if (!reader.ReadOneOf(
+          {"%B %d, %Y", "%B %d %Y", "%d %B %Y", "%d-%B-%Y", "%Y/%m/%d", "%m/%d/%Y", "%Y-%m-%d", "%d.%m.%Y"}))
+    return std::nullopt;
+  const bool is_utc = reader.ReadOneOf({" %H:%M:%S", " %H:%M"}) && !reader.ReadOneOf({" GMT%z", " %z"}) &&
+                      reader.ReadOneOf({" GMT", " UTC"});
+  absl::StatusOr<ReadParts> parts = reader.Read();
+  if (!parts.ok()) return std::nullopt;
+  if (is_utc) parts->offset = 0;
+  const absl::CivilDay day(parts->year, parts->month, parts->day);
+  if (weekday != kWeekdays.end() && weekday - kWeekdays.begin() + 1 != IsoWeekday(day)) return std::nullopt;
+  return *parts;
+}
+
+absl::StatusOr<int64_t> ParseIsoDateIn(std::string_view text, std::optional<TimeZone> zone) {
+  // ParseIsoDate needs a time zone after a time, but takes a day alone as midnight in UTC.
+  constexpr size_t kDayBytes = 10;
+  const bool day_only = text.size() == kDayBytes;
+  const std::string completed = day_only ? StrCat(text, "T00:00:00Z") : StrCat(text, "Z");
+  const absl::StatusOr<int64_t> without_zone = ParseIsoDate(completed);
+  if (!without_zone.ok()) {
+    if (zone && ParseIsoDate(text).ok()) return InvalidArgument("the text names a time zone, and so does timezone");
+    return ParseIsoDate(text);
+  }
+  const LocalTime local = ToLocal(*without_zone, TimeZone());
+  return *FromLocal(local.second, local.millisecond, zone.value_or(TimeZone()));
+}
+
 }  // namespace
 
 absl::StatusOr<std::string> FormatDate(const LocalTime& time, std::string_view format) {
@@ -245,25 +320,14 @@ absl::StatusOr<std::string> FormatDate(const LocalTime& time, std::string_view f
 }
 
 absl::StatusOr<int64_t> ParseDate(std::string_view text, std::string_view format, std::optional<TimeZone> zone) {
-  if (format.empty()) {
-    // ParseIsoDate needs a time zone after a time, but takes a day alone as midnight in UTC.
-    constexpr size_t kDayBytes = 10;
-    const bool day_only = text.size() == kDayBytes;
-    const std::string completed = day_only ? StrCat(text, "T00:00:00Z") : StrCat(text, "Z");
-    const absl::StatusOr<int64_t> without_zone = ParseIsoDate(completed);
-    if (!without_zone.ok()) {
-      if (zone && ParseIsoDate(text).ok()) return InvalidArgument("the text names a time zone, and so does timezone");
-      return ParseIsoDate(text);
-    }
-    const LocalTime local = ToLocal(*without_zone, TimeZone());
-    return *FromLocal(local.second, local.millisecond, zone.value_or(TimeZone()));
+  if (!format.empty()) {
+    TERRANE_ASSIGN_OR_RETURN(const ReadParts parts, DateReader(text, format).Read());
+    return TimeOf(parts, zone);
   }
-  TERRANE_ASSIGN_OR_RETURN(const ReadParts parts, DateReader(text, format).Read());
-  if (parts.offset && zone) return InvalidArgument("the text names a time zone, and so does timezone");
-  TERRANE_ASSIGN_OR_RETURN(const absl::CivilDay day, DayOf(parts));
-  const absl::CivilSecond second(day.year(), day.month(), day.day(), parts.hour, parts.minute, parts.second);
-  const TimeZone in = parts.offset ? TimeZone{.offset = *parts.offset} : zone.value_or(TimeZone());
-  return *FromLocal(second, parts.millisecond, in);
+  text = WithoutBlanks(text);
+  const absl::StatusOr<int64_t> iso = ParseIsoDateIn(text, zone);
+  const std::optional<ReadParts> usual = iso.ok() ? std::nullopt : ReadUsualDate(text);
+  return usual ? TimeOf(*usual, zone) : iso;
 }
 
 }  // namespace terrane::document::expression

@@ -1,6 +1,8 @@
 // Operators on strings. Positions and lengths of the CP operators count code points, those of the others bytes.
 #include <algorithm>
+#include <cmath>
 
+#include "document/expression/expression_decimal.h"
 #include "document/expression/expression_functions.h"
 #include "document/expression/expression_text.h"
 
@@ -35,6 +37,15 @@ absl::StatusOr<size_t> Position(const Call& call, const Operand& value, std::str
   const std::optional<int64_t> number = value ? value->ToInt64() : std::nullopt;
   if (!number || *number < 0) return call.Wrong("needs a whole number from 0 on as the ", what);
   return static_cast<size_t>(*number);
+}
+
+// A double loses its fraction, and a decimal is rounded.
+std::optional<int64_t> CoercedNumber(const Operand& value) {
+  if (!value) return std::nullopt;
+  if (value->type() == Type::kDouble) return Value::Double(std::trunc(value->AsDouble())).view().ToInt64();
+  if (value->type() == Type::kDecimal128 && IsFinite(value->AsDecimal128()))
+    return ToWhole(RoundTo(value->AsDecimal128(), 0, Rounding::kHalfEven));
+  return value->ToInt64();
 }
 
 struct IndexRange {
@@ -187,9 +198,10 @@ Result SubstrCp(const Call& call) {
 
 Result SubstrBytes(const Call& call) {
   TERRANE_ASSIGN_OR_RETURN(const std::string text, Coerced(call, call[0]));
-  TERRANE_ASSIGN_OR_RETURN(const size_t start, Position(call, call[1], "start"));
-  const std::optional<int64_t> length = call[2] ? call[2]->ToInt64() : std::nullopt;
+  const std::optional<int64_t> first = CoercedNumber(call[1]), length = CoercedNumber(call[2]);
+  if (!first || *first < 0) return call.Wrong("needs a whole number from 0 on as the start");
   if (!length) return call.Wrong("needs a whole number as the length");
+  const auto start = static_cast<size_t>(*first);
   if (start >= text.size()) return call.String("");
   // A negative length means the rest of the string.
   const std::string_view part =

@@ -116,8 +116,12 @@ absl::StatusOr<Value> ConvertToObjectId(ValueView value) {
   return Value::ObjectId(BytesOfHex(text));
 }
 
+constexpr Type kTargets[] = {Type::kDouble, Type::kString, Type::kObjectId,   Type::kBool,  Type::kDate,
+                             Type::kInt32,  Type::kInt64,  Type::kDecimal128, Type::kBinary};
+
 // The error says why it is not possible. `value` must not be null.
 absl::StatusOr<Value> ConvertTo(ValueView value, Type to) {
+  if (std::ranges::count(kTargets, to) == 0) return NoConversion(value, to);
   if (value.type() == to) return Value(value);
   if (value.type() == Type::kSymbol) return ConvertTo(Value::String(value.AsString()), to);
   switch (to) {
@@ -177,17 +181,22 @@ Result ConvertOnly(const Call& call, Type to) {
   return ConvertInput(call, {to});
 }
 
-constexpr Type kTargets[] = {Type::kDouble, Type::kString, Type::kObjectId,   Type::kBool,  Type::kDate,
-                             Type::kInt32,  Type::kInt64,  Type::kDecimal128, Type::kBinary};
+// By its name or number, which is -1 for minKey. Any type can be asked for, but only null becomes one outside of kTargets.
+std::optional<Type> TypeNamedBy(ValueView name) {
+  for (int number = -1; number <= INT8_MAX; ++number) {
+    const auto type = static_cast<Type>(number);
+    const bool is_named = IsString(name) ? name.AsString() == TypeName(type) : name.ToInt64() == number;
+    if (is_named && TypeName(type) != "unknown") return type;
+  }
+  return std::nullopt;
+}
 
 // From the operands `to`, which may be {type, subtype}, and `format`.
 absl::StatusOr<Conversion> ReadConversion(const Call& call) {
   const std::string_view parts = IsDocument(call[1]) ? call[1]->AsDocument() : "";
   const ValueView name = FindDirect(parts, "type").value_or(*call[1]);
-  const auto* const to = std::ranges::find_if(kTargets, [name](Type type) {
-    return IsString(name) ? name.AsString() == TypeName(type) : name.ToInt64() == static_cast<int64_t>(type);
-  });
-  if (to == std::end(kTargets)) {
+  const std::optional<Type> to = TypeNamedBy(name);
+  if (!to) {
     return WithKind(
         call.Wrong("needs one of these types as to: double, string, objectId, bool, date, int, long, decimal, binData"),
         IsString(name) ? ErrorKind::kNone : ErrorKind::kBadSyntax);
