@@ -258,6 +258,10 @@ absl::StatusOr<NodePtr> ParseOperator(std::string_view path, const Field& field,
   if (op == "$mod") return ParseMod(path, operand);
   if (IsBitOperator(op)) return ParseBitOperator(path, op, operand);
   if (IsRegionOperator(op)) return ParseRegionOperator(path, op, operand);
+  if (op == "$text")
+    return InvalidArgument("field '", path, "': $text stands without a field; its index names the fields");
+  if (op == "$near" || op == "$nearSphere")
+    return InvalidArgument("field '", path, "': ", op, " must not be in $elemMatch, $not or $pull");
   if (!op.empty() && op[0] == '$')
     return InvalidArgument("filter operator ", op, " is not supported (field '", path, "')");
   return InvalidArgument("field '", path, "': '", op, "' is mixed with filter operators, but is not one");

@@ -1,4 +1,4 @@
 terrane_library(geo DEPS document)
 target_link_libraries(geo PRIVATE ${S2_LIBRARY})
-# GCC takes the copy of an empty queue in s2closest_edge_query_base.h for a mistake.
-target_compile_options(geo PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+# GCC takes the copy of an empty queue in s2closest_edge_query_base.h for a mistake. Clang lacks that warning.
+target_compile_options(geo PRIVATE -Wno-maybe-uninitialized -Wno-unknown-warning-option)

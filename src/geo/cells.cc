@@ -49,8 +49,8 @@ absl::Status AddFlatCell(document::ValueView value, const Grid& grid, std::vecto
   const absl::StatusOr<R2Point> pair = ParsePair(value, /*allows_more=*/true);
   if (!pair.ok()) return InvalidArgument("a 2d index needs pairs of finite numbers; GeoJSON needs a 2dsphere index");
   if (std::min(pair->x(), pair->y()) < grid.min || std::max(pair->x(), pair->y()) > grid.max)
-    return InvalidArgument("the point [", pair->x(), ", ", pair->y(), "] is not within the index's range from ",
-                           grid.min, " to ", grid.max);
+    return InvalidArgument("the point ", TextOf(*pair), " is not within the index's range from ", grid.min, " to ",
+                           grid.max);
   cells->push_back({S2CellId::FromFaceIJ(0, StepOf(pair->x(), grid), StepOf(pair->y(), grid)).id()});
   return absl::OkStatus();
 }
@@ -66,11 +66,10 @@ absl::Status AddFlatCells(document::ValueView value, const Grid& grid, std::vect
 absl::Status AddSphereCells(document::ValueView value, std::vector<Cell>* cells) {
   if (value.type() == document::Type::kNull || value.type() == document::Type::kUndefined || IsEmptyContainer(value))
     return absl::OkStatus();
-  const document::Fields elements(value.type() == document::Type::kArray ? value.AsDocument() : "");
-  if (elements.begin() != elements.end() && elements.begin()->value.type() == document::Type::kDocument) {
-    for (const document::Field& one : elements) TERRANE_RETURN_IF_ERROR(AddSphereCells(one.value, cells));
-    return absl::OkStatus();
-  }
+  // MongoDB could not restore a dump with it.
+  if (value.type() == document::Type::kArray && !LooksLikePair(value))
+    return InvalidArgument(
+        "an array must be a pair of numbers; several places need a MultiPoint or GeometryCollection");
   TERRANE_ASSIGN_OR_RETURN(const Geometry geometry, ParseGeometry(value, Origin::kDocument));
   if (!geometry.is_on_sphere()) return OnSphere(geometry.pair.value_or(R2Point())).status();
   for (const S2Point& point : geometry.points) cells->push_back({S2CellId(point).id()});

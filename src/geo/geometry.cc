@@ -9,6 +9,7 @@
 
 #include "common/status.h"
 #include "document/expression/expression_decimal.h"
+#include "document/extended_json.h"
 
 namespace terrane::geo {
 
@@ -24,8 +25,13 @@ ValueView MemberOf(ValueView object, std::string_view name) {
                                           : ValueView();
 }
 
-std::string_view TextOf(ValueView value) {
+std::string_view StringOf(ValueView value) {
   return value.type() == Type::kString ? value.AsString() : "";
+}
+
+// In C++20, S2's operator is ambiguous with its own reverse.
+bool IsSame(const S2Point& a, const S2Point& b) {
+  return a.operator==(b);
 }
 
 // Whether the inside of a polygon is to the left of its ring. Otherwise it is the smaller side.
@@ -33,7 +39,7 @@ absl::StatusOr<bool> FollowsWinding(ValueView object) {
   const ValueView crs = MemberOf(object, "crs");
   if (crs.type() == Type::kNull) return false;
   const std::string_view name =
-      TextOf(MemberOf(crs, "type")) == "name" ? TextOf(MemberOf(MemberOf(crs, "properties"), "name")) : "";
+      StringOf(MemberOf(crs, "type")) == "name" ? StringOf(MemberOf(MemberOf(crs, "properties"), "name")) : "";
   if (name == "urn:x-mongodb:crs:strictwinding:EPSG:4326") return true;
   if (name == "EPSG:4326" || name == "urn:ogc:def:crs:OGC:1.3:CRS84") return false;
   return InvalidArgument("crs must name EPSG:4326");
@@ -44,7 +50,7 @@ class GeoJsonReader {
   GeoJsonReader(Origin origin, Geometry* out) : origin_(origin), out_(*out) {}
 
   absl::Status AddWhole(ValueView object) {
-    const std::string_view type = TextOf(MemberOf(object, "type"));
+    const std::string_view type = StringOf(MemberOf(object, "type"));
     if (type == "GeometryCollection") return AddEach(MemberOf(object, "geometries"), "geometry", &GeoJsonReader::Add);
     TERRANE_RETURN_IF_ERROR(Add(object));
     if (type == "Point") out_.pair = last_pair_;
@@ -53,7 +59,7 @@ class GeoJsonReader {
 
  private:
   absl::Status Add(ValueView object) {
-    const std::string_view type = TextOf(MemberOf(object, "type"));
+    const std::string_view type = StringOf(MemberOf(object, "type"));
     const ValueView coordinates = MemberOf(object, "coordinates");
     TERRANE_ASSIGN_OR_RETURN(follows_winding_, FollowsWinding(object));
     if (follows_winding_ && (origin_ != Origin::kQuery || type != "Polygon"))
@@ -92,9 +98,9 @@ class GeoJsonReader {
 
   absl::Status AddVertex(ValueView value) {
     TERRANE_ASSIGN_OR_RETURN(const S2Point vertex, ReadPosition(value));
-    if (!vertices_.empty() && vertices_.back() == -vertex)
+    if (!vertices_.empty() && IsSame(vertices_.back(), -vertex))
       return InvalidArgument("it is on the opposite side of the earth from the one before");
-    if (vertices_.empty() || vertices_.back() != vertex) vertices_.push_back(vertex);
+    if (vertices_.empty() || !IsSame(vertices_.back(), vertex)) vertices_.push_back(vertex);
     return absl::OkStatus();
   }
 
@@ -115,7 +121,7 @@ class GeoJsonReader {
 
   absl::Status AddRing(ValueView array) {
     TERRANE_RETURN_IF_ERROR(ReadVertices(array));
-    if (vertices_.front() != vertices_.back())
+    if (!IsSame(vertices_.front(), vertices_.back()))
       return InvalidArgument("it is not closed: the last vertex must repeat the first");
     vertices_.pop_back();
     if (vertices_.size() < 3) return InvalidArgument("needs at least 3 different vertices");
@@ -153,6 +159,11 @@ class GeoJsonReader {
 
 }  // namespace
 
+std::string TextOf(R2Point pair) {
+  const auto text = [](double number) { return document::ToRelaxedJson(document::Value::Double(number)); };
+  return StrCat("[", text(pair.x()), ", ", text(pair.y()), "]");
+}
+
 double NumberOf(ValueView value) {
   return value.IsNumber() ? document::expression::ToDouble(value) : std::nan("");
 }
@@ -177,8 +188,8 @@ absl::StatusOr<R2Point> ParsePair(ValueView value, bool allows_more) {
 absl::StatusOr<S2Point> OnSphere(R2Point longitude_latitude) {
   const double longitude = longitude_latitude.x(), latitude = longitude_latitude.y();
   if (std::abs(longitude) > 180 || std::abs(latitude) > 90)
-    return InvalidArgument("longitude/latitude is out of bounds: [", longitude, ", ", latitude,
-                           "]; the longitude comes first");
+    return InvalidArgument("longitude/latitude is out of bounds: ", TextOf(longitude_latitude),
+                           "; the longitude comes first");
   // The squares of smaller differences would underflow in S2.
   const auto rounded = [](double degrees) { return std::abs(degrees) < 1e-30 ? 0 : degrees; };
   return S2LatLng::FromDegrees(rounded(latitude), rounded(longitude)).ToPoint();

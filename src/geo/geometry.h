@@ -40,6 +40,8 @@ struct Geometry {
   bool is_on_sphere() const { return !points.empty() || !lines.empty() || !polygons.empty(); }
 };
 
+// With all digits.
+std::string TextOf(R2Point pair);
 // NaN for what is no number.
 double NumberOf(document::ValueView value);
 // An array or object whose first value is a number.

@@ -94,11 +94,19 @@ class Near final : public document::NearSearch {
     for (const document::Field& option : document::Fields(wrapped ? op.value.AsDocument() : "")) {
       if (option.name != "$geometry") TERRANE_RETURN_IF_ERROR(ReadLimit(option));
     }
-    TERRANE_ASSIGN_OR_RETURN(const Geometry point, ParseGeometry(wrapped.value_or(op.value), Origin::kQuery));
-    if (!point.pair || !point.is_geojson) return InvalidArgument("$geometry must be GeoJSON of type Point");
-    pair_ = point.pair.value_or(R2Point());
+    TERRANE_ASSIGN_OR_RETURN(pair_, ReadPoint(wrapped.value_or(op.value)));
     unit_ = Unit::kMeters;
     return absl::OkStatus();
+  }
+
+  // It may lack its type.
+  static absl::StatusOr<R2Point> ReadPoint(ValueView geojson) {
+    const std::string_view object = geojson.type() == document::Type::kDocument ? geojson.AsDocument() : "";
+    const std::optional<ValueView> coordinates = document::FindDirect(object, "coordinates");
+    if (coordinates && !document::FindDirect(object, "type")) return ParsePair(*coordinates, /*allows_more=*/true);
+    TERRANE_ASSIGN_OR_RETURN(const Geometry point, ParseGeometry(geojson, Origin::kQuery));
+    if (!point.pair || !point.is_geojson) return InvalidArgument("$geometry must be GeoJSON of type Point");
+    return point.pair.value_or(R2Point());
   }
 
   // A third number is the greatest distance.

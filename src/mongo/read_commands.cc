@@ -1,6 +1,7 @@
 // find, getMore, killCursors, count and distinct.
 #include <algorithm>
 
+#include "document/search/meta.h"
 #include "mongo/collations.h"
 #include "mongo/commands.h"
 #include "mongo/find_options.h"
@@ -76,6 +77,8 @@ Task Count(Command& command) {
   const CursorOptions options{.search = ReadSearchOptions(arguments)};
   arguments.Ignore({"fields"});
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
+  // A $match takes $near only in this form.
+  if (SortsByDistance(find.filter())) find.set_filter(document::WantingMeta(find.filter()));
   const std::string pipeline = WithCollation(AskedCollation::OfFilter(find.filter()), StagesOfCount(find));
   Documents results;
   TERRANE_CO_RETURN_IF_ERROR(co_await ReadAll(command, pipeline, options, &results));

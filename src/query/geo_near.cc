@@ -1,5 +1,6 @@
 // $geoNear is a $match with $near, a $sort by the distance, and a $set.
 
+#include "common/error_kind.h"
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/expression/expression_decimal.h"
@@ -33,6 +34,8 @@ absl::Status AppendNearOperators(const Options& options, Builder* search) {
     document::Evaluation evaluation(0);
     evaluation.Begin(nothing);
     TERRANE_ASSIGN_OR_RETURN(const std::optional<ValueView> value, expression->Evaluate(&evaluation));
+    if (option != "near" && !(value && value->IsNumber()))
+      return Invalid(ErrorKind::kWrongType, option, " must be a number");
     operators.Append(op, value.value_or(ValueView()));
   }
   search->Append("near", operators);
@@ -53,8 +56,9 @@ absl::StatusOr<std::vector<WrittenStage>> LongGeoNear(ValueView operand) {
   TERRANE_RETURN_IF_ERROR(AppendNearOperators(options, &search));
   Builder distance = Builder().Append("$meta", "geoNearDistance");
   if (const std::optional<ValueView> given = options.Any("distanceMultiplier")) {
-    const double factor = given->IsNumber() ? document::expression::ToDouble(*given) : -1;
-    if (!(factor >= 0)) return InvalidArgument("distanceMultiplier must be a number that is not negative");
+    if (!given->IsNumber()) return Invalid(ErrorKind::kWrongType, "distanceMultiplier must be a number");
+    const double factor = document::expression::ToDouble(*given);
+    if (!(factor >= 0)) return InvalidArgument("distanceMultiplier must not be negative");
     distance = Builder().Append("$multiply", document::ArrayBuilder().Add(distance).Add(factor));
   }
   std::vector<WrittenStage> stages = {

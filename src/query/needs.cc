@@ -36,10 +36,6 @@ ValueView IdOfGroup(const Step& step) {
   return document::FindDirect(step.operand.view().AsDocument(), "_id").value_or(ValueView());
 }
 
-bool UsesMeta(const Step& step) {
-  return step.operand.view().IsContainer() && document::MetaUsedBy(step.operand.view().AsDocument()).any();
-}
-
 // Collects top-level fields. Each function returns false if all may be read.
 class ReadFields {
  public:
@@ -166,12 +162,12 @@ absl::StatusOr<Pipeline> WithCount(const Pipeline& part, int64_t count) {
   return part.WithSteps({std::move(step)});
 }
 
-std::string ProjectionFor(std::span<const Step> steps) {
+std::string ProjectionFor(std::span<const Step> steps, bool keeps_meta) {
   ReadFields fields;
   for (const Step& step : steps) {
     if (const auto* group = step.As<Group>())
       return step.mode == Step::Mode::kWhole && fields.Add(*group) ? fields.Projection() : "";
-    if (step.name == "$project" && std::ranges::any_of(steps, UsesMeta)) fields.AddPath(document::kMetaField);
+    if (step.name == "$project" && keeps_meta) fields.AddPath(document::kMetaField);
     if (step.name == "$project")
       return fields.AddProjection(step.operand.view().AsDocument()) ? fields.Projection() : "";
     if (const auto* sort = step.As<Sort>()) {

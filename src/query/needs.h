@@ -36,8 +36,9 @@ std::string FieldOfFirsts(const Step& step);
 // For a part that counts: gives for one empty document what the part gives for `count` matches.
 absl::StatusOr<Pipeline> WithCount(const Pipeline& part, int64_t count);
 
-// A projection that keeps the top-level fields which these steps read. Empty: they may read all.
-std::string ProjectionFor(std::span<const Step> steps);
+// A projection that keeps the top-level fields which these steps read, and the score or distance if the documents carry one.
+// Empty: they may read all.
+std::string ProjectionFor(std::span<const Step> steps, bool keeps_meta);
 // The same for the projection of a find.
 std::string ProjectionFor(std::string_view projection);
 

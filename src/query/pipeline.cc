@@ -81,13 +81,48 @@ bool IsRankedMatch(const Step& step) {
   return filter != nullptr && document::RankingOf(*filter) != nullptr;
 }
 
+bool MatchesEverything(const Step& step) {
+  return step.As<document::Filter>() != nullptr &&
+         Fields(step.operand.view().AsDocument()).begin() == std::default_sentinel;
+}
+
+// The operand of a $unionWith whose matches bring their scores. nullopt: its pipeline does not begin with $text.
+std::optional<Value> UnionWantingMeta(ValueView operand, int64_t now_ms) {
+  const std::string_view options = operand.IsContainer() ? operand.AsDocument() : "";
+  const std::optional<ValueView> pipeline = document::FindDirect(options, "pipeline");
+  const std::optional<ValueView> match =
+      pipeline ? document::FindField(pipeline->AsDocument(), "0.$match") : std::nullopt;
+  if (!pipeline || !match ||
+      document::RankingOf(document::Filter::Parse(match->AsDocument(), now_ms).value_or(document::Filter())) == nullptr)
+    return std::nullopt;
+  document::Builder changed;
+  for (const Field& option : Fields(options)) {
+    if (option.name != "pipeline") changed.AppendElement(option.element);
+  }
+  document::ArrayBuilder stages;
+  stages.Add(document::Builder().AppendDocument("$match", document::WantingMeta(match->AsDocument())));
+  for (auto stage = ++Fields(pipeline->AsDocument()).begin(); stage != std::default_sentinel; ++stage)
+    stages.Add(stage->value);
+  return Value::Document(changed.Append("pipeline", stages).Finish());
+}
+
 // Lets the matches bring their scores or distances if the pipeline reads them.
 absl::Status PrepareRanking(std::string_view bson, int64_t now_ms, std::vector<Step>* steps) {
+  // Builders of pipelines often begin with {$match: {}}.
+  if (const auto first = std::ranges::find_if_not(*steps, MatchesEverything);
+      first != steps->end() && IsRankedMatch(*first))
+    steps->erase(steps->begin(), first);
   for (size_t i = 1; i < steps->size(); ++i) {
     if (IsRankedMatch((*steps)[i]))
       return InvalidArgument((*steps)[i].label, ": $text, $near and $geoNear are only for the first stage");
   }
   if (steps->empty() || !IsRankedMatch(steps->front()) || !document::MetaUsedBy(bson).any()) return absl::OkStatus();
+  for (Step& step : *steps) {
+    const std::optional<Value> operand =
+        step.name == "$unionWith" ? UnionWantingMeta(step.operand, now_ms) : std::nullopt;
+    if (!operand) continue;
+    TERRANE_ASSIGN_OR_RETURN(step, Step::Parse(step.label, "$unionWith", *operand, now_ms));
+  }
   Step& first = steps->front();
   TERRANE_ASSIGN_OR_RETURN(
       first, Step::Parse(first.label, "$match",

@@ -1,5 +1,6 @@
 // The beginning of a pipeline whose collection is on the shards.
 #include "common/status.h"
+#include "document/search/ranked_filter.h"
 #include "query/needs.h"
 #include "query/rewrite.h"
 #include "query/source.h"
@@ -7,9 +8,14 @@
 namespace terrane::query {
 namespace {
 
+bool CarriesMeta(const Pipeline& pipeline) {
+  const document::Filter* const filter = pipeline.ranked_filter();
+  return filter != nullptr && document::WantsMeta(*filter);
+}
+
 std::unique_ptr<Source> OpenInKeyOrder(const Pipeline& pipeline, const std::string& collection, FlowState* state) {
   Pipeline::Split split = pipeline.SplitForShards();
-  if (const std::string needed = ProjectionFor(split.merge.steps()); !needed.empty()) {
+  if (const std::string needed = ProjectionFor(split.merge.steps(), CarriesMeta(pipeline)); !needed.empty()) {
     absl::StatusOr<Step> project =
         Step::Parse(split.merge.steps()[0].label, "$project", document::Value::Document(needed), pipeline.now_ms());
     std::vector<Step> steps = split.shard.steps();
@@ -74,7 +80,7 @@ std::unique_ptr<Source> OpenOnShards(const Pipeline& pipeline, const std::string
   std::vector<Step> rest(steps.begin(),
                          steps.begin() + (matches.has_expressions ? static_cast<ptrdiff_t>(matches.steps) : 0));
   rest.insert(rest.end(), later.begin(), later.end());
-  read.projection = ProjectionFor(rest);
+  read.projection = ProjectionFor(rest, CarriesMeta(pipeline));
   std::unique_ptr<Source> sorted = state->host->ReadSorted(collection, read);
   if (sorted == nullptr) return OpenInKeyOrder(pipeline, collection, state);
   const Pipeline merge = pipeline.WithSteps(std::move(rest));

@@ -222,8 +222,8 @@ void AddWildcardScans(const Index& index, const Conditions& conditions, document
   }
 }
 
-// A text or geo index serves only its own operators. Its derived parts are like arrays without an order.
-void AddDerivedScans(const Index& index, const Conditions& conditions, document::Collation asked,
+// A text or geo index serves only its own operators, unless a hint forces a geo index. Its derived parts are like arrays without an order.
+void AddDerivedScans(const Index& index, const Conditions& conditions, document::Collation asked, bool forced,
                      std::vector<SharedScan>* scans) {
   const document::IndexKey& key = *index.key;
   Scan empty{.index = &index,
@@ -247,7 +247,8 @@ void AddDerivedScans(const Index& index, const Conditions& conditions, document:
     empty.helps = true;
     if (node->kind != document::FilterNode::Kind::kRegion) empty.ranked_part = part;
   }
-  if (empty.helps) AddScans(empty, PointersTo(stored), asked, /*forced=*/false, scans);
+  if (empty.helps || (forced && key.kind() == document::IndexKey::Kind::kGeo))
+    AddScans(empty, PointersTo(stored), asked, /*forced=*/false, scans);
 }
 
 }  // namespace
@@ -296,7 +297,7 @@ std::vector<SharedScan> ScansOfIndex(const Index& index, const Conditions& condi
   if (key.kind() == kWildcard) {
     AddWildcardScans(index, conditions, asked, &scans);
   } else if (key.derived_parts() != 0) {
-    AddDerivedScans(index, conditions, asked, &scans);
+    AddDerivedScans(index, conditions, asked, forced, &scans);
   } else if (key.format() == document::kIndexFormat && asked.is_simple()) {
     AddScans(empty, conditions, asked, forced, &scans);
   } else {

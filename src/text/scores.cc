@@ -18,7 +18,7 @@ using document::ValueView;
 class TextCollector {
  public:
   TextCollector(const document::TextFields* fields, std::vector<WeightedText>* out)
-      : fields_(*fields), out_(*out), others_(fields->weights.find("$**")) {}
+      : fields_(*fields), out_(*out), has_wildcard_(fields->weights.contains("$**")) {}
 
   // An object may name the language of all that is in it.
   absl::Status AddObject(std::string_view object, const std::string& prefix, const Language* language) {
@@ -31,7 +31,8 @@ class TextCollector {
       language = *named;
     }
     for (const document::Field& field : document::Fields(object)) {
-      if (has_wildcard() && field.name == fields_.language_field) continue;
+      // No path names a field with a dot.
+      if ((has_wildcard_ && field.name == fields_.language_field) || field.name.find('.') != field.name.npos) continue;
       if (field.value.type() == Type::kString || field.value.IsContainer())
         TERRANE_RETURN_IF_ERROR(Add(field.value, StrCat(prefix, field.name), language));
     }
@@ -39,22 +40,21 @@ class TextCollector {
   }
 
  private:
-  bool has_wildcard() const { return others_ != fields_.weights.end(); }
-
   absl::Status Add(ValueView value, const std::string& path, const Language* language) {
     const auto& weights = fields_.weights;
     if (value.type() == Type::kString) {
-      auto weight = weights.find(path);
-      if (weight == weights.end()) weight = others_;
-      if (weight != weights.end()) out_.push_back({value.AsString(), language, static_cast<double>(weight->second)});
+      // As in MongoDB, a weight of "$**" has no effect.
+      const auto weight = weights.find(path);
+      if (weight != weights.end() || has_wildcard_)
+        out_.push_back({value.AsString(), language, weight == weights.end() ? 1.0 : weight->second});
     } else if (value.type() == Type::kDocument) {
       const std::string prefix = path + ".";
       const auto inner = weights.lower_bound(prefix);
-      if (has_wildcard() || (inner != weights.end() && inner->first.starts_with(prefix)))
+      if (has_wildcard_ || (inner != weights.end() && inner->first.starts_with(prefix)))
         return AddObject(value.AsDocument(), prefix, language);
     } else if (value.type() == Type::kArray) {
       for (const document::Field& element : document::Fields(value.AsDocument())) {
-        if (element.value.type() != Type::kArray || has_wildcard())
+        if (element.value.type() != Type::kArray || has_wildcard_)
           TERRANE_RETURN_IF_ERROR(Add(element.value, path, language));
       }
     }
@@ -63,7 +63,7 @@ class TextCollector {
 
   const document::TextFields& fields_;
   std::vector<WeightedText>& out_;
-  const decltype(document::TextFields::weights)::const_iterator others_;
+  const bool has_wildcard_;
 };
 
 // Each repetition counts half as much as the one before. A term counts more in a short text, and most as the whole text.

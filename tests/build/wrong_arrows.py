@@ -44,7 +44,7 @@ ARROWS = {
     "streams": ["client"],
     "backup": ["streams"],
     "importer": ["client", "formats"],
-    "tools": ["local_cluster", "access", "cutover", "backup", "importer"],
+    "tools": ["local_cluster", "access", "cutover", "backup", "importer", "geo"],
 }
 # Named by the architecture as what must never be: roles do not include each other.
 NEVER = [("proxy", "shard"), ("shard", "proxy"), ("shard", "metadata"), ("proxy", "metadata"), ("client", "proxy"),

@@ -299,6 +299,18 @@ TEST_F(FormatTest, OpensAClusterOfLevel14WithItsOptions) {
   }
 }
 
+TEST_F(FormatTest, OpensAClusterOfLevel15WithItsTextAndGeoIndexes) {
+  ASSERT_NO_FATAL_FAILURE(OpenAndContinue(kSearchesFixture));
+  for (const char* filter : {R"({"$text": {"$search": "run"}})", R"({"xy": {"$near": [1, 2], "$maxDistance": 1}})",
+                             R"({"at": {"$nearSphere": [9.5, 48], "$maxDistance": 0.001}})"}) {
+    EXPECT_TRUE(
+        client_->FindOne("searches.places", document::DocumentFromJson(filter, document::JsonMode::kQuery).value())
+            .value()
+            .has_value())
+        << filter;
+  }
+}
+
 TEST_F(FormatTest, AClusterFileOfANewerFormatIsRefusedByName) {
   const auto unpacked = UnpackFormatFixture();
   ASSERT_TRUE(unpacked.ok()) << unpacked.status();
@@ -442,6 +454,22 @@ class MakeFormatTest : public FormatTest {
     v1::PauseMigrationResponse paused;
     ASSERT_TRUE(client_->Administer(pause, &paused).ok());
   }
+  void CreateWithSearches() {
+    v1::CreateCollectionRequest places;
+    places.set_name("searches.places");
+    ASSERT_TRUE(client_->CreateCollection(places).ok());
+    const auto place = document::DocumentFromJson(
+        R"({"_id": 1, "t": "Running", "xy": [1, 2], "at": {"type": "LineString", "coordinates": [[9, 48], [10, 48]]}})");
+    ASSERT_EQ(client_->Insert(places.name(), {place.value()}).value().inserted, 1);
+    for (const char* key : {R"({"t": "text"})", R"({"xy": "2d"})", R"({"at": "2dsphere"})"}) {
+      v1::CreateIndexRequest index;
+      index.set_collection(places.name());
+      index.mutable_index()->set_key(key);
+      ASSERT_TRUE(
+          testing::Await([&] { return client_->CreateIndex(index).value().index().state() == v1::Index::READY; }));
+    }
+  }
+
   void CreateWithOptions() {
     v1::ConfigureCollectionRequest capped, view;
     v1::ConfigureCollectionResponse created;
@@ -541,6 +569,7 @@ TEST_F(MakeFormatTest, DISABLED_Make) {
   ASSERT_NO_FATAL_FAILURE(PauseAt("catching_up"));
   Move(195, Migration::CATCHING_UP);
   ASSERT_NO_FATAL_FAILURE(CreateWithOptions());
+  ASSERT_NO_FATAL_FAILURE(CreateWithSearches());
   ASSERT_NO_FATAL_FAILURE(IndexAndPauseAMove());
   ASSERT_NO_FATAL_FAILURE(BeginResharding(documents));
   for (int n = 150; n < 160; ++n) {

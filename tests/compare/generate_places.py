@@ -72,6 +72,8 @@ def search(random: Random, name: str) -> Any:
     if random.random() < 0.5:
         match = {"at": region(random)} if random.random() < 0.9 else {"$or": [{"at": region(random)}, {"at": region(random)}]}
         return find | {"filter": match | others}
+    if name == "points":  # MongoDB needs the first field of the index
+        others["kind"] = random.randrange(3)
     unit = random.choice([1, 57 if name == "pairs" else 6378100])  # radians, degrees or meters
     near = geometry(random, "Point") if unit > 57 else position(random)
     least, greatest = sorted([size(random) * unit, size(random) * unit])

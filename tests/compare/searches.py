@@ -16,6 +16,7 @@ from servers import mongodb_uri, terrane_uri
 sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
 from package_texts import package_texts  # noqa: E402
 
+PAIRS_ON_SPHERE = "pairs on the sphere"
 WORD = re.compile(r"[\w']+")
 
 
@@ -78,11 +79,18 @@ def fill(sides: list[Any], name: str, indexes: list[Any], documents: list[Any]) 
         db[name].insert_many(documents[1::2], ordered=False)
 
 
+def for_mongodb(command: Any) -> Any:
+    """On the sphere, its 2d index misses places across the date line and the poles. So it answers from a copy with a 2dsphere index."""
+    verb, text = next(iter(command)), json.dumps(command)
+    is_spherical = "Sphere" in text or '"spherical": true' in text
+    return command | {verb: PAIRS_ON_SPHERE} if command[verb] == "pairs" and is_spherical else command
+
+
 def survey(sides: list[Any], kind: str, count: int, draw: Callable[[], Any]) -> int:
     differences = found = 0
     for _ in range(count):
         command = draw()
-        theirs = answer(sides[0], command)
+        theirs = answer(sides[0], for_mongodb(command))
         found += bool(theirs)
         for db in sides[1:]:
             if not agree(command, ours := answer(db, command), theirs):
@@ -113,5 +121,7 @@ def run(program: Path, seed: int, count: int) -> int:
         differences = survey(sides, "text", count, lambda: generate_text.search(random, random.choice(list(generate_text.INDEXES)), stored))
         for name, indexes in generate_places.INDEXES.items():
             fill(sides, name, indexes, generate_places.documents(random, name, size // 2))
+        sides[0].pairs.aggregate([{"$out": PAIRS_ON_SPHERE}])
+        sides[0][PAIRS_ON_SPHERE].create_index([("at", "2dsphere")])
         differences += survey(sides, "geo", count, lambda: generate_places.search(random, random.choice(list(generate_places.INDEXES))))
     return 1 if differences else 0

@@ -547,7 +547,7 @@ TEST(FilterTest, ElementFilters) {
     EXPECT_EQ(filter->MatchesElement(Val(c.element)), c.matches) << c.element << " against " << c.conditions;
   }
   EXPECT_EQ(ErrorOf(Filter::ParseForElements(Val(R"({"b": {"$near": 1}})"))),
-            "filter operator $near is not supported (field 'b')");
+            "field 'b': $near must not be in $elemMatch, $not or $pull");
 }
 
 }  // namespace

@@ -250,7 +250,7 @@ TEST(UpdateTest, AddToSetPopAndPull) {
       {R"({"b": 1})", R"({"$pull": {"a": 1}})", R"({"b": 1})"},
       {R"({"a": 1})", R"({"$pull": {"a": 1}})", "cannot $pull field 'a': it is of type int"},
       {R"({"a": [1]})", R"({"$pull": {"a": {"$near": 1}}})",
-       "$pull of field 'a': filter operator $near is not supported (field '')"},
+       "$pull of field 'a': field '': $near must not be in $elemMatch, $not or $pull"},
   });
 }
 

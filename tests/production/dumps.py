@@ -60,7 +60,7 @@ def change(db: Any) -> None:
 def dumps_restore_in_both_directions(site: Site) -> None:
     os.environ["PATH"] = f"{outside_program('TERRANE_MONGODB')}:{outside_program('TERRANE_MONGO_TOOLS')}:{os.environ['PATH']}"
     their_uri = site.ends.enter_context(mongodb_servers(replicas=1, directory=site.work, cache_gb=0.25)).uri
-    theirs = site.ends.enter_context(pymongo.MongoClient(their_uri))
+    theirs = site.ends.enter_context(pymongo.MongoClient(their_uri, uuidRepresentation="standard"))
     cluster = Cluster(site, secured=False)
     our_uri = f"mongodb://{cluster.processes['p1']['mongo_endpoint']}"
     fill(theirs.shop)
@@ -68,7 +68,7 @@ def dumps_restore_in_both_directions(site: Site) -> None:
     dumped_at = theirs.local.oplog.rs.find_one(sort=[("$natural", -1)])["ts"]
     change(theirs.shop)
     expected = contents(theirs.shop)
-    (site.work / "there/oplog.bson").write_bytes(b"".join(theirs.local.oplog.rs.find_raw_batches({"ts": {"$gt": dumped_at}})))
+    (site.work / "there/oplog.bson").write_bytes(b"".join(map(bson.encode, theirs.local.oplog.rs.find({"ts": {"$gt": dumped_at}}))))
     assert len(bson.decode_all((site.work / "there/oplog.bson").read_bytes())) > len(UPDATES)
     subprocess.run(["mongorestore", "--uri", our_uri, "--oplogReplay", "--dir=there"], cwd=site.work, check=True)
     theirs.drop_database("shop")

@@ -53,6 +53,9 @@ class Schemas:
         self.shop.names.insert_one({"_id": "ann"})
         self.shop.bare.insert_one({"name": "a"})
         site.refused("has documents", "collection", "set", "shop.bare", *words(["--collation", CASELESS]), "--dir", "cluster")
+        for option, wrong, cause in ("--validator", '{"$x": 1}', "$x"), ("--collation", '{"locale": "zz"}', "zz"):
+            site.refused(cause, "collection", "create", "shop.wrong", option, wrong, "--dir", "cluster")
+        assert "wrong" not in self.shop.list_collection_names()
         self.cluster.run("export", "shop.c", "c.ndjson")
         for mode in "insert", "upsert":
             self.cluster.run("import", "other.c", "c.ndjson", "--create", "--shard-key", '{"k": 1}', "--allow-missing-key", "--mode", mode)

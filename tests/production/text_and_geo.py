@@ -1,4 +1,5 @@
 """Text and geo searches in all kinds of requests, beside a real MongoDB."""
+import itertools
 import os
 import subprocess
 import sys
@@ -23,25 +24,33 @@ def polygon(*rings: Any) -> Any:
 NEAR = {"at": {"$near": {"$geometry": point(3.2, 0)}}}
 SQUARE = [[0, 0], [4, 0], [4, 4], [0, 4], [0, 0]]
 INVALID = [point(0, 91), point(float("nan"), 0), polygon(SQUARE[:-1]), polygon([[0, 0], [4, 4], [4, 0], [0, 4], [0, 0]]), polygon(),
-           polygon(SQUARE, [[5, 5], [6, 5], [6, 6], [5, 5]]), {"type": "LineString", "coordinates": [[1, 1], [1, 1]]}, {"type": "Circle"}]
+           polygon(SQUARE, [[5, 5], [6, 5], [6, 6], [5, 5]]), {"type": "LineString", "coordinates": [[1, 1], [1, 1]]}, {"type": "Circle"},
+           [point(1, 1), point(2, 2)]]
 
 
 def requests(name: str) -> list[Any]:
     indexes = [{"key": {"t": "text"}, "name": "t", "weights": {"u": 2}}, {"key": {"at": "2dsphere"}, "name": "at"}]
     find, create = {"find": name}, {"createIndexes": name, "indexes": indexes}
     nearest = [{"$geoNear": {"near": "$$at", "distanceField": "d", "includeLocs": "l"}}, {"$limit": 1}]
-    pipelines = [
+    mice = {"$match": {"$text": {"$search": "mouse"}}}
+    others: list[list[Any]] = [[mice], [mice, {"$sort": {"t": 1}}, {"$project": {"t": 1}}]]
+    pipelines: list[list[Any]] = [
         [{"$match": CATS}, {"$facet": {"best": [{"$sort": {"s": SCORE}}, {"$limit": 2}], "n": [{"$count": "n"}]}}],
         [{"$match": CATS | {"$expr": {"$gt": ["$_id", 1]}}}, {"$replaceWith": {"a": ["$t", 1]}}, {"$sort": {"s": SCORE}}],
         [{"$sort": {"_id": 1}}, {"$lookup": {"from": name, "let": {"at": "$at"}, "pipeline": nearest, "as": "same"}}],
-        [{"$sort": {"_id": 1}}, {"$lookup": {"from": name, "localField": "_id", "foreignField": "_id", "as": "cats",
-                                             "pipeline": [{"$match": CATS}, {"$set": {"s": SCORE}}]}}], [{"$set": {"s": SCORE}}]]
+        [{"$sort": {"_id": 1}}, {"$lookup": {"from": name, "as": "cats", "pipeline": [{"$match": CATS}, {"$sort": {"s": SCORE}}]}}],
+        [{"$set": {"s": SCORE}}],
+        [{"$match": {}}, {"$geoNear": {"near": point(2.1, 0), "distanceField": "d"}}],
+        *([{"$match": CATS}, {"$unionWith": {"coll": name, "pipeline": other}}, {"$project": {"s": SCORE}}, {"$sort": {"_id": 1, "s": 1}}]
+          for other in others)]
     return [
         find | {"filter": CATS}, find | {"filter": NEAR}, create, create, {"listIndexes": name},
         {"createIndexes": name, "indexes": [{"key": {"v": "text"}, "name": "v"}]}, find | {"projection": {"s": SCORE}},
         find | {"filter": CATS | {"_id": 2}, "projection": {"s": SCORE}}, find | {"filter": NEAR, "limit": 1},
         find | {"filter": NEAR, "sort": {"_id": -1}}, find | {"filter": {"$or": [CATS, {"_id": 0}]}, "sort": {"_id": 1}},
         find | {"filter": {"$nor": [CATS]}}, find | {"filter": CATS | NEAR}, {"count": name, "query": CATS},
+        {"count": name, "query": NEAR}, find | {"filter": {"at": {"$near": {"$geometry": {"coordinates": [3.2, 0]}}}}},
+        find | {"filter": {"$or": [CATS, {"_id": 0}]}, "sort": {"_id": 1}, "projection": {"s": SCORE}},
         {"distinct": name, "key": "_id", "query": CATS}, *({"aggregate": name, "pipeline": one, "cursor": {}} for one in pipelines),
         *(insert(name, {"_id": 99, "at": shape}) for shape in INVALID), insert(name, {"_id": 99, "language": "klingon"}),
         *(find | {"filter": {"at": {"$geoIntersects": {"$geometry": shape}}}} for shape in INVALID),
@@ -57,6 +66,27 @@ def searches_in_every_request_like_mongodb(site: Site) -> None:
     both.fill([{"t": "Cat " * n + "and mouse", "at": point(n, 0)} for n in range(8)])
     for command in *requests("c"), *requests("plain"):
         both.run(command, without=("createdCollectionAutomatically",))
+    both.finish()
+
+
+def unusual_indexes_search_like_mongodb(site: Site) -> None:
+    both = Both(site)
+    both.fill([{"t": "cats", "at": point(1, 1), "l": [1, 2], "m": [3, 4], "s": 1}, {"u": "cats", "at": point(5, 1), "l": 2, "m": 5, "s": 1},
+               {"a": {"b": "cats"}}])
+    for name in "c", "plain":
+        both.run(insert(name, {"_id": 3, "a.b": "cats", "s": 1}))
+    inside = {"at": {"$geoWithin": {"$geometry": polygon(SQUARE)}}}
+    wider = {"at": {"$geoWithin": {"$geometry": polygon([[2 * x, y] for x, y in SQUARE])}}}
+    scores = {"filter": CATS, "projection": {"s": SCORE}}
+    cases: list[tuple[Any, list[Any]]] = [
+        ({"key": {"$**": "text"}, "weights": {"$**": 5, "t": 2}}, [scores]), ({"key": {"a.b": "text"}}, [scores]),
+        ({"key": {"at": "2dsphere", "l": 1, "m": 1}}, [{"hint": "i"}, {"filter": wider | {"l": 2, "m": 3}}, {"filter": NEAR | {"m": 4}}]),
+        ({"key": {"s": 1}, "partialFilterExpression": inside}, [{"hint": "i"}, *({"filter": one | {"s": 1}} for one in (inside, wider))])]
+    for name, (index, finds) in itertools.product(("c", "plain"), cases):
+        both.run({"createIndexes": name, "indexes": [{"name": "i", **index}]}, fields=("ok",))
+        for find in finds:
+            both.run({"find": name, "sort": {"_id": 1}, **find})
+        both.run({"dropIndexes": name, "index": "*"}, fields=("ok",))
     both.finish()
 
 

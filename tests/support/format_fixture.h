@@ -29,6 +29,8 @@ inline constexpr char kSortedIndexFixture[] = TERRANE_SOURCE_DIR "/tests/fixture
 inline constexpr char kArrayFieldsFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-13";
 // The same at feature level 14, with a view of a capped collection that has a collation, a validator and special indexes.
 inline constexpr char kOptionsFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-14";
+// The same at feature level 15, with a text index and both geo indexes.
+inline constexpr char kSearchesFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-15";
 
 // What the fixture holds. It was stopped in an orderly way while one move was held in `catching_up`.
 inline constexpr char kTypesCollection[] = "format.types";     // a document for each type of BSON

@@ -86,7 +86,8 @@ class IndexKey::Entry {
         out_.array_fields |= uint32_t{1} << (&place - places.data());
         continue;
       }
-      if (in_array != nullptr && in_array->array->data() != place.array->data()) {
+      // A geo index has each combination of the elements of two arrays.
+      if (in_array != nullptr && in_array->array->data() != place.array->data() && index_.kind_ != Kind::kGeo) {
         return InvalidArgument("the fields '", PathOf(places, *in_array), "' and '", PathOf(places, place),
                                "' are in two arrays, which cannot be indexed together");
       }
@@ -100,7 +101,7 @@ class IndexKey::Entry {
     const auto enter = [&](ValueView element) {
       FieldPlaces inside = places;
       for (FieldPlace& place : inside) {
-        if (place.array) place.Enter(element);
+        if (place.array && place.array->data() == array.data()) place.Enter(element);
       }
       return Add(inside);
     };

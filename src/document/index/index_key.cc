@@ -10,6 +10,7 @@
 #include "document/extended_json.h"
 #include "document/filter/filter_node.h"
 #include "document/key_encoding.h"
+#include "document/search/ranked_filter.h"
 #include "document/shard_key.h"
 #include "document/update/update_tree.h"
 #include "document/utf8.h"
@@ -49,7 +50,8 @@ bool NeedsSuchValue(ValueView value) {
 
 absl::Status NotInPartialFilter(std::string_view what) {
   return InvalidArgument("the filter of an index cannot contain ", what,
-                         "; it can have values, $eq, $gt, $gte, $lt, $lte, $in, $type, {$exists: true}, $and and $or");
+                         "; it can have values, $eq, $gt, $gte, $lt, $lte, $in, $type, {$exists: true}, $geoWithin, "
+                         "$geoIntersects, $and and $or");
 }
 
 absl::Status CheckPartialOperator(const Field& op, uint32_t* format) {
@@ -57,10 +59,14 @@ absl::Status CheckPartialOperator(const Field& op, uint32_t* format) {
     const bool no = op.value.type() == Type::kBool ? !op.value.AsBool() : op.value.ToInt64() == 0;
     return no ? NotInPartialFilter("{$exists: false}") : absl::OkStatus();
   }
+  if (IsRegionOperator(op.name)) {
+    *format = kNewestIndexFormat;
+    return absl::OkStatus();
+  }
   const bool compares =
       op.name == "$eq" || op.name == "$gt" || op.name == "$gte" || op.name == "$lt" || op.name == "$lte";
   if (!compares && op.name != "$in" && op.name != "$type") return NotInPartialFilter(op.name);
-  if (!compares || !NeedsSuchValue(op.value)) *format = kOptionsIndexFormat;
+  if (!compares || !NeedsSuchValue(op.value)) *format = std::max(*format, kOptionsIndexFormat);
   for (const Field& listed : Fields(op.name == "$in" ? op.value.AsDocument() : "")) {
     if (listed.value.type() == Type::kRegex) return NotInPartialFilter("a value of type regex");
   }
@@ -70,7 +76,7 @@ absl::Status CheckPartialOperator(const Field& op, uint32_t* format) {
 absl::Status CheckPartialFilter(std::string_view filter, uint32_t* format) {
   for (const Field& field : Fields(filter)) {
     if (field.name == "$and" || field.name == "$or") {
-      if (field.name == "$or") *format = kOptionsIndexFormat;
+      if (field.name == "$or") *format = std::max(*format, kOptionsIndexFormat);
       for (const Field& part : Fields(field.value.AsDocument()))
         TERRANE_RETURN_IF_ERROR(CheckPartialFilter(part.value.AsDocument(), format));
     } else if (field.name.starts_with("$")) {
@@ -81,7 +87,7 @@ absl::Status CheckPartialFilter(std::string_view filter, uint32_t* format) {
       for (const Field& op : Fields(field.value.AsDocument()))
         TERRANE_RETURN_IF_ERROR(CheckPartialOperator(op, format));
     } else if (!NeedsSuchValue(field.value)) {
-      *format = kOptionsIndexFormat;
+      *format = std::max(*format, kOptionsIndexFormat);
     }
   }
   return absl::OkStatus();

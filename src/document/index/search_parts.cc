@@ -164,7 +164,8 @@ std::optional<size_t> IndexKey::GeoPartOf(std::string_view path) const {
 
 uint64_t IndexKey::Fingerprint() const {
   if (kind_ == Kind::kText && text_library != nullptr) return text_library->fingerprint();
-  return collation_.Fingerprint() ^ (kind_ == Kind::kGeo && geo_library != nullptr ? geo_library->fingerprint() : 0);
+  const bool has_geometry = format_ == kNewestIndexFormat;  // in its key or its filter
+  return collation_.Fingerprint() ^ (has_geometry && geo_library != nullptr ? geo_library->fingerprint() : 0);
 }
 
 }  // namespace terrane::document

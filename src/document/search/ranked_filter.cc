@@ -69,7 +69,7 @@ absl::Status BindNear(std::span<const IndexKey* const> indexes, FilterNode* node
   // Parse Server searches for these words, and then creates the index.
   if (std::ranges::none_of(indexes, serves)) {
     return Invalid(ErrorKind::kNoPlan, "unable to find index for $geoNear query: field=", node->path, " needs a ",
-                   node->near->CanUse(Grid()) ? "2dsphere" : "2d", " index");
+                   node->near->CanUse(Grid()) ? "2dsphere index" : "2d index; with a 2dsphere index, write $geometry");
   }
   node->test = [node](ValueView document) {
     const auto nearest = node->near->NearestOf(document.AsDocument(), node->path);
@@ -94,7 +94,8 @@ std::string WithMeta(const Filter& filter, std::string_view document) {
   if (ranking == nullptr || !ranking->test) return result;
   Builder known;
   if (ranking->text != nullptr) {
-    known.Append("textScore", ranking->text->Score(document));
+    // Another branch of an $or may have matched.
+    if (const double score = ranking->text->Score(document); score > 0) known.Append("textScore", score);
   } else if (const auto nearest = ranking->near->NearestOf(document, ranking->path)) {
     known.Append("geoNearDistance", nearest->distance).Append("geoNearPoint", nearest->location);
   }
@@ -130,6 +131,7 @@ absl::StatusOr<std::unique_ptr<FilterNode>> ParseRegionOperator(std::string_view
   auto region = geo_library->parse_region(op, operand);
   if (!region.ok()) return Annotate(region.status(), StrCat("filter operator ", op, " of field '", path, "'"));
   auto node = MakeSearchNode(FilterNode::Kind::kRegion, path);
+  node->values.push_back(Value::Document(Builder().Append(op, operand).Finish()));  // a partial index compares it
   node->region = *std::move(region);
   return node;
 }

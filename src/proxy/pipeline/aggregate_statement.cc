@@ -92,7 +92,7 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
     const document::MetaUse use = document::MetaUsedBy(stages);
     if (filter == nullptr) return !use.any() || reads_view() ? absl::OkStatus() : document::CheckMetaUse(use, {});
     if (document::HasNear(*filter) && !document::WantsMeta(*filter) && !is_find_ && context_.search.distinct().empty())
-      return InvalidArgument("$near sorts, which $match and counts do not; use $geoNear or $geoWithin");
+      return InvalidArgument("$near sorts, which $match does not; use $geoNear or $geoWithin");
     return document::CheckMetaUse(use, *filter);
   }
 

@@ -97,8 +97,9 @@ absl::StatusOr<Modification> PlanModification(const OpenCollection& collection, 
   TERRANE_ASSIGN_OR_RETURN(m.filter, collection.FilterOf(format, filter));
   TERRANE_ASSIGN_OR_RETURN(m.plan, PlanFilter(collection.pattern, m.filter, now_ms));
   if (m.plan.has_near && !multi && !can_sort)
-    return rpc::WithReason(InvalidArgument("$near sorts; change the nearest document with find-and-modify"),
-                           v1::ErrorDetail::BAD_FILTER);
+    return rpc::WithReason(
+        InvalidArgument("$near sorts; change the nearest document with find-and-modify (in the CLI, add --return)"),
+        v1::ErrorDetail::BAD_FILTER);
   if (kind == v1::ShardModifyRequest::REPLACE) {
     TERRANE_ASSIGN_OR_RETURN(m.update, ToBson(format, update, "replacement", v1::ErrorDetail::BAD_DOCUMENT));
   } else if (kind == v1::ShardModifyRequest::UPDATE) {

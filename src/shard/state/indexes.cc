@@ -34,7 +34,7 @@ absl::StatusOr<CopyIndex> ParseIndex(const v1::CopyIndex& record) {
   if (key.Fingerprint() != definition.fingerprint()) {
     return FailedPrecondition("index ", definition.name(), " was made with a version of ",
                               key.kind() == document::IndexKey::Kind::kText  ? "Snowball, its stop words or ICU"
-                              : key.kind() == document::IndexKey::Kind::kGeo ? "S2 or ICU"
+                              : key.format() == document::kNewestIndexFormat ? "S2 or ICU"
                                                                              : "ICU",
                               " that gives other entries than that of this process. "
                               "Start Terrane with that version; its portable archive has its own. To change the "

@@ -7,6 +7,7 @@
 #include "common/process.h"
 #include "common/units.h"
 #include "document/shard_key_text.h"
+#include "document/validator.h"
 #include "tools/cli_command.h"
 #include "tools/commands/cli_options.h"
 #include "tools/json.h"
@@ -87,6 +88,10 @@ absl::StatusOr<int> CreateCollection(Cli& cli, const CreateOptions& options) {
   TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern pattern, ParseShardKey(options.shard_key));
   request.set_shard_key(pattern.spec());
   TERRANE_RETURN_IF_ERROR(AddChunks(options, pattern, &request));
+  // The options follow in a second request, so a mistake in them must stop the first.
+  TERRANE_RETURN_IF_ERROR(Annotate(document::Collation::FromBson(options.schema.collation()).status(), "--collation"));
+  if (!options.schema.validator().empty())
+    TERRANE_RETURN_IF_ERROR(document::Validator::Parse(options.schema.validator(), {}).status());
   TERRANE_ASSIGN_OR_RETURN(std::unique_ptr<client::Client> client, cli.Connect());
   TERRANE_ASSIGN_OR_RETURN(const v1::CreateCollectionResponse response,
                            client->CreateCollection(std::move(request), cli.Call()));
