@@ -2,6 +2,7 @@
 
 #include <iterator>
 
+#include "common/error_kind.h"
 #include "common/status.h"
 
 namespace terrane::document {
@@ -30,7 +31,7 @@ absl::StatusOr<PipelineTarget> TargetOf(const Field& stage) {
   if (name.type() == Type::kString) target.collection = name.AsString();
   for (const Field& field : Fields(name.type() == Type::kDocument ? name.AsDocument() : std::string_view())) {
     if (field.name != "db" && field.name != "coll") return InvalidArgument("has no option '", field.name, "'");
-    if (field.value.type() != Type::kString) return InvalidArgument(field.name, " must be a string");
+    if (field.value.type() != Type::kString) return Invalid(ErrorKind::kWrongType, field.name, " must be a string");
     (field.name == "db" ? target.database : target.collection) = field.value.AsString();
   }
   if (target.collection.empty()) return InvalidArgument("needs the name of a collection, or {db: .., coll: ..}");

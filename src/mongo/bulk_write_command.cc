@@ -42,6 +42,7 @@ absl::Status ReadBulkRuns(Command& command, std::vector<BulkRun>* runs) {
   if (command.request.database != "admin")
     return Error(Code::kUnauthorized, "bulkWrite runs only on the database admin");
   TERRANE_ASSIGN_OR_RETURN(const auto collections, ReadBulkCollections(command));
+  TERRANE_RETURN_IF_ERROR(command.arguments.status());
   Variables variables(command.variables, &command.arguments);
   const std::vector<std::string_view> operations = command.Statements("ops", "nsInfo");
   for (size_t index = 0; index < operations.size(); ++index) {
@@ -51,6 +52,7 @@ absl::Status ReadBulkRuns(Command& command, std::vector<BulkRun>* runs) {
     Arguments operation("bulkWrite.ops", operations[index]);
     operation.Require(verb);
     const auto place = static_cast<size_t>(operation.Count(verb).value_or(0));
+    TERRANE_RETURN_IF_ERROR(operation.status());
     if (place >= collections.size())
       return InvalidArgument("field 'bulkWrite.ops.", index, ".", verb, "' is ", place,
                              ", but nsInfo has no such element");

@@ -20,9 +20,8 @@ constexpr std::chrono::milliseconds kMostWaitForEvents(60'000);
 
 // Reads {_data: "..."}. Empty: the field is missing.
 std::string ReadChangeToken(Arguments& options, std::string_view name) {
-  const std::optional<ValueView> token = options.Any(name);
-  if (!token) return "";
-  const auto data = token->type() == Type::kDocument ? FindDirect(token->AsDocument(), "_data") : std::nullopt;
+  if (!options.Any(name)) return "";
+  const auto data = FindDirect(options.Document(name), "_data");
   const auto position = proxy::ParseChangeToken(data && data->type() == Type::kString ? data->AsString() : "");
   if (!position.ok()) {
     options.Fail(WithCode(Annotate(position.status(), name), Code::kFailedToParse));

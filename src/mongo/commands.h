@@ -97,6 +97,7 @@ absl::Status BuildInfo(Command& command);
 absl::Status HostInfo(Command& command);
 absl::Status ServerStatus(Command& command);
 absl::Status GetParameter(Command& command);
+absl::Status GetDefaultRwConcern(Command& command);
 absl::Status GetLog(Command& command);
 absl::Status GetCmdLineOpts(Command& command);
 absl::Status ListCommands(Command& command);

@@ -24,7 +24,10 @@ absl::Status ReadOptionsOf(std::string_view preference, std::string_view concern
     return Error(Code::kInvalidOptions, "readConcern level '", level,
                  "' is not supported; expected local, available, majority, linearizable or snapshot");
   }
-  if (of_concern.Any("atClusterTime") && level != "snapshot")
+  const std::optional<ValueView> at = of_concern.Any("atClusterTime");
+  if (at && at->type() != Type::kTimestamp)
+    return Error(Code::kTypeMismatch, "readConcern.atClusterTime must be a timestamp");
+  if (at && level != "snapshot")
     return Error(Code::kInvalidOptions, "readConcern.atClusterTime needs the level snapshot");
   // A linearizable read sees every acknowledged write, whatever its time.
   if (level == "linearizable" || of_concern.Any("afterClusterTime")) return absl::OkStatus();
@@ -50,7 +53,7 @@ absl::StatusOr<v1::Durability> DurabilityOf(std::string_view concern, bool in_tr
                  "'; expected a number or 'majority'");
   }
   const std::optional<int64_t> replicas = fields.Count("w");
-  TERRANE_RETURN_IF_ERROR(fields.status());
+  TERRANE_RETURN_IF_ERROR(WithCode(fields.status(), Code::kFailedToParse));
   if (in_transaction && replicas > kMostReplicas) {
     return Error(Code::kUnsatisfiableWriteConcern, "writeConcern.w is ", *replicas, ", but a shard has at most ",
                  kMostReplicas, " replicas");

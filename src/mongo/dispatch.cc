@@ -120,6 +120,7 @@ constexpr KnownCommand kKnownCommands[] = {
     {"serverStatus", AtOnce<ServerStatus>, kReadsCluster},
     {"replSetGetStatus", AtOnce<ReplSetGetStatus>, kReadsCluster},
     {"getParameter", AtOnce<GetParameter>, kUser},
+    {"getDefaultRWConcern", AtOnce<GetDefaultRwConcern>, kUser},
     {"getLog", AtOnce<GetLog>, kUser},
     {"getCmdLineOpts", AtOnce<GetCmdLineOpts>, kReadsCluster},
     {"listCommands", AtOnce<ListCommands>, kUser},

@@ -74,6 +74,7 @@ Task Explain(Command& command) {
   // An aggregate can ask for this with an option.
   const std::string_view inner =
       command.name == "explain" ? command.arguments.Document("explain") : command.request.command;
+  TERRANE_CO_RETURN_IF_ERROR(command.arguments.status());
   const Field first = FirstField(inner);
   if (first.value.type() != Type::kString)
     co_return Error(Code::kBadValue, "explain needs a command with the name of a collection");

@@ -223,6 +223,7 @@ Task CreateIndexes(Command& command) {
 Task ListIndexes(Command& command) {
   command.ReadCollection();
   const CursorOptions options = ReadCursorOptions(command, INT64_MAX);
+  command.arguments.Refuse({"includeBuildUUIDs", "includeIndexBuildInfo"});
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   Indexes present;
   const absl::Status status = co_await FetchIndexes(command, &present);

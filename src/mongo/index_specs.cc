@@ -13,6 +13,7 @@ void ReadSearchPart(std::string_view spec, Arguments& fields, v1::Index* index) 
   Builder options;
   for (const Field& field : Fields(spec)) {
     if (!document::IsSearchOption(field.name)) continue;
+    if (field.name == "default_language" || field.name == "language_override") fields.Text(field.name);
     fields.Ignore({field.name});
     if (field.value.type() != Type::kNull) index->set_search_options(options.AppendElement(field.element).Finish());
   }

@@ -54,12 +54,14 @@ Task Validate(Command& command) {
   };
   TERRANE_CO_RETURN_IF_ERROR(co_await command.OnWorker(verify));
   Size invalid;
+  ArrayBuilder warnings, errors;
   if (const auto options = KnownOptions(command);
       !options->validator().empty() && options->validation_level() != v1::CollectionOptions::OFF) {
     const std::string filter = Object("$nor", ArrayBuilder().AddDocument(options->validator())).Finish();
-    TERRANE_CO_RETURN_IF_ERROR(co_await MeasureMatches(command, filter, &invalid));
+    const absl::Status counted = co_await MeasureMatches(command, filter, &invalid);
+    if (!counted.ok() && !absl::IsInvalidArgument(counted)) co_return counted;
+    if (!counted.ok()) warnings.Add(StrCat("the validator fails for a document: ", MessageOf(counted)));
   }
-  ArrayBuilder warnings, errors;
   if (invalid.documents > 0) warnings.Add("some documents do not match the validator");
   for (const std::string& finding : findings) errors.Add(finding);
   Builder& reply = command.reply;

@@ -104,6 +104,21 @@ absl::Status GetParameter(Command& command) {
 }
 
 // The server's log is not in MongoDB's format, so drivers get none of it.
+// No command changes these defaults.
+absl::Status GetDefaultRwConcern(Command& command) {
+  if (command.request.database != "admin")
+    return Error(Code::kUnauthorized, command.name, " runs only on the database admin");
+  const bool in_memory = command.arguments.Flag("inMemory");
+  TERRANE_RETURN_IF_ERROR(command.arguments.Finish());
+  command.reply.Append("defaultReadConcern", Object("level", "local"))
+      .Append("defaultWriteConcern", Object("w", "majority").Append("wtimeout", 0))
+      .Append("defaultWriteConcernSource", "implicit")
+      .Append("defaultReadConcernSource", "implicit");
+  if (in_memory) command.reply.Append("inMemory", true);
+  command.reply.Append("localUpdateWallClockTime", Value::Date(Clock::System()->Wall().count()));
+  return absl::OkStatus();
+}
+
 absl::Status GetLog(Command& command) {
   const std::string_view name = command.arguments.Text(command.name);
   TERRANE_RETURN_IF_ERROR(command.arguments.status());

@@ -54,6 +54,8 @@ document::Builder DescriptionOf(const v1::SchemaChange& change) {
   document::Builder all = OptionsOf(change.options());
   if (change.kind() == v1::SchemaChange::CREATE && !change.options().has_view_on())
     all.AppendDocument("idIndex", SpecOf(IdIndex(change.options().collation())));
+  if (change.kind() != v1::SchemaChange::CREATE && change.options().has_pre_images() && !change.options().pre_images())
+    all.Append("changeStreamPreAndPostImages", document::Builder().Append("enabled", false));
   if (change.has_index()) all.Append("indexes", document::ArrayBuilder().AddDocument(SpecOf(change.index())));
   if (!change.shard_key().empty()) all.AppendDocument("shardKey", change.shard_key()).Append("unique", false);
   if (const v1::IndexChange& changed = change.index_change(); change.has_index_change()) {

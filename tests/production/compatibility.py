@@ -41,6 +41,15 @@ SCHEMAS = [*({name: operand} for name, operands in KEYWORDS.items() for operand 
 WRONG_EXPRESSIONS = [{"$toInt": "x"}, {"$toDate": [[]]}, {"$toUUID": "x"}, {"$add": [1, "x"]}, {"$multiply": [1, "x"]}, {"$divide": [1, 0]},
                      {"$dateFromString": {"dateString": 5}}, {"$convert": {"input": 1, "to": 1.5}}, {"$let": {"vars": {"X": 1}, "in": 1}},
                      {"$add": [{"$unknown": 1}]}]
+DATES = [" 2024-06-15\t\n", "June 15, 2024", "15 Jun 2024 10:30:00 GMT", "Sat, 15 Jun 2024 10:30:00 +0200", "6/15/2024 10:30",
+         "2024/06/15", "Sat Jun 15 2024 10:30:00 GMT+0200", "15.06.2024", "2024-6-5", "15-Jun-2024", "June 31, 2024x"]
+CONVERSIONS = [*({"$toDate": text} for text in DATES), {"$dateFromString": {"dateString": "June 15, 2024", "timezone": "+02"}},
+               *({"$convert": {"input": value, "to": to, "onError": 5}} for value in (None, [1]) for to in ("array", "regex", -1, 20)),
+               {"$substr": ["abcdef", 1.9, Decimal128("2.9")]}, {"$substr": ["abcdef", -0.5, -1.5]}]
+WRONG_OPTIONS = [
+    *({"insert": "c", "documents": [{}], "writeConcern": {"w": w}} for w in (True, -1, NAN)), {"explain": 1},
+    {"find": "c", "readConcern": {"atClusterTime": 1}}, {"aggregate": "c", "pipeline": [{"$out": {"db": "x", "coll": 1}}], "cursor": {}},
+    {"createIndexes": "c", "indexes": [{"key": {"t": "text"}, "name": "t", "default_language": 1}]}]
 WRONG_UPDATES = [{"$set": {"n.x": 1}}, {"$set": {"list.x": 1}}, {"$inc": {"text": 1}}, {"$inc": {"n": "x"}}, {"$pop": {"n": 1}},
                  {"$pop": {"list": 2}}, {"$push": {"n": 1}}, {"$push": {"list": {"$each": 1}}}, {"$addToSet": {"list": {"$each": 1}}},
                  {"$bit": {"n": {"or": "x"}}}, {"$set": {"a..b": 1}}, {"$set": {"a": 1, "a.b": 1}}, {"$rename": {"n": "n.x"}},
@@ -115,8 +124,11 @@ def compare_values(both: Both) -> None:
         for source, to in ("binData", "string"), ("string", {"type": "binData", "subtype": subtype}):
             both.aggregate({"$match": {"a": {"$type": source}}}, {"$set": {"a": {"$convert": {**convert, "to": to}}}})
     both.aggregate({"$match": {"a": {"$type": "binData"}}}, {"$set": {"a": {"$toString": "$a"}, "b": {"$toUUID": UUID}}})
-    for expression in WRONG_EXPRESSIONS:
+    for expression in *WRONG_EXPRESSIONS, *CONVERSIONS:
         both.aggregate({"$set": {"a": expression}})
+    for command in WRONG_OPTIONS:
+        both.run(command, fields=("ok", "code"))
+    assert both.clients[0].admin.command("getDefaultRWConcern")["defaultWriteConcern"] == {"w": "majority", "wtimeout": 0}
 
 
 def compare_graphs(both: Both) -> None:

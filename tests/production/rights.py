@@ -56,8 +56,8 @@ GRPC: dict[str, list[tuple[str, dict[str, Any]]]] = {
 # Names, and the value of their first field. They run in the database shop.
 MONGO: dict[str, list[tuple[str, Any]]] = {
     "nothing": [("hello isMaster ping buildInfo connectionStatus whatsmyuri saslStart saslContinue", 1), ("endSessions", [])],
-    "a login": [("listDatabases listCommands getParameter getLog startSession refreshSessions killSessions killCursors usersInfo "
-                 "currentOp killOp commitTransaction abortTransaction updateUser", 1)],
+    "a login": [("listDatabases listCommands getParameter getLog getDefaultRWConcern startSession refreshSessions killSessions "
+                 "killCursors usersInfo currentOp killOp commitTransaction abortTransaction updateUser", 1)],
     "read:shop": [("find aggregate count distinct explain listCollections listIndexes dbStats collStats", "none"),
                   ("getMore", Int64(1)), ("dataSize", "shop.none")],
     "readWrite:shop": [("insert update delete findAndModify create collMod drop createIndexes dropIndexes dropDatabase", ""),

@@ -40,6 +40,9 @@ def collates_and_indexes_like_mongodb(site: Site) -> None:
     for pattern in PATTERNS:
         both.aggregate({"$match": {"w": Regex(pattern)}}, {"$set": {"l": {"$regexFindAll": {"input": "$w", "regex": pattern}}}})
         both.run({"find": "plain", "filter": {"_id": 12, "w": {"$not": Regex(pattern)}}})
+    for pattern, options in ("(?=.*f)(?=.*o).*", ""), ("(?=.*bar)(?=.*z|x)", ""), ("(o) f  # two", "x"), ("(?#first)a", ""):
+        for text in "$w", "a\nof bar\nxoff", "lorem " * (2000 if pattern.endswith("*") else 9):
+            both.aggregate({"$project": {"l": {"$regexFindAll": {"input": text, "regex": pattern, "options": options}}}})
     changes: list[Any] = [{"u": {"$addToSet": {"l": "b"}}}, {"u": {"$push": {"l": {"$each": ["C"], "$sort": 1}}}},
                           {"u": {"$max": {"w": "D"}}}, {"u": {"$pull": {"l": "c"}}}, {"u": {"$pullAll": {"l": ["Z", "a"]}}},
                           {"u": {"$set": {"l.$[x]": "Q"}}, "arrayFilters": [{"x": "b"}]}, {"u": [{"$set": {"e": {"$eq": ["$w", "d"]}}}]}]
@@ -131,6 +134,9 @@ def has_options_like_mongodb(site: Site) -> None:
     for index in {"name": "n", "hidden": True}, {"keyPattern": {"n": 1}, "expireAfterSeconds": 5}, {"name": "x", "hidden": True}:
         both.run({"collMod": "plain", "index": index})
     both.run({"validate": "log"}, fields=("valid", "nrecords", "nIndexes", "errors"))
+    both.run({"collMod": "plain", "validator": {"$expr": {"$divide": [1, "$n"]}}, "validationAction": "warn"})
+    both.run({"validate": "plain"}, fields=("valid",))
+    both.run({"collMod": "plain", "validator": {}})
     ranges: list[Any] = [{}, {"keyPattern": {"_id": 1}, "min": {"_id": 1}, "max": {"_id": 3}}]
     for bounds in ranges:
         both.run({"dataSize": "shop.c", **bounds}, fields=("size", "numObjects"))
@@ -179,6 +185,8 @@ def streams_old_documents_and_schemas(site: Site) -> None:
     assert kinds == ["create", "insert", "update", "modify", "update", "createIndexes", "dropIndexes", "delete"], kinds
     assert expanded[5]["operationDescription"] == {"indexes": [{"v": 2, "key": {"n": 1}, "name": "n_1"}]}
     assert len({comparable(event["collectionUUID"]) for event in expanded}) == 1
+    database.command("collMod", "e", changeStreamPreAndPostImages={"enabled": False})
+    assert events(9, showExpandedEvents=True)[8]["operationDescription"] == {"changeStreamPreAndPostImages": {"enabled": False}}
 
 
 def refuses_costly_requests_quickly(site: Site) -> None:

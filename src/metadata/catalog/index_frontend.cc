@@ -67,7 +67,7 @@ absl::StatusOr<v1::Index> CompleteIndex(v1::Index index) {
     return InvalidArgument("a hashed or wildcard index cannot be unique");
   if (index.has_expire_after_seconds()) {
     if (key.parts().size() != 1 || key.kind() == document::IndexKey::Kind::kWildcard)
-      return InvalidArgument("an index with expire_after_seconds has one field");
+      return InvalidArgument("an index that expires documents has one field, and is no wildcard or text index");
     if (index.expire_after_seconds() < 0) return InvalidArgument("expire_after_seconds must not be negative");
     if (index.expire_after_seconds() > INT32_MAX) {
       return InvalidArgument("expire_after_seconds must not be above ", INT32_MAX, " (68 years)");

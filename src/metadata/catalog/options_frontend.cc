@@ -55,7 +55,7 @@ absl::Status CheckOptionsFit(const v1::CollectionOptions& kind, const v1::Collec
   if (!kind.has_view_on() && (wanted.has_view_on() || wanted.has_pipeline()))
     return OptionConflict("only a view has a pipeline, and it gets its source when it is created");
   if (!kind.has_capped_bytes() && caps)
-    return OptionConflict("the collection is not capped; that needs a size when it is created");
+    return OptionConflict("the collection is not capped; that needs a size in bytes when it is created");
   if (wanted.has_capped_bytes() && (wanted.capped_bytes() < 1 || wanted.capped_bytes() > kMostCappedBytes))
     return InvalidArgument("the size of a capped collection must be from 1 byte to 1 PiB");
   if (wanted.capped_documents() < 0 || wanted.capped_documents() > INT32_MAX)
