@@ -32,13 +32,17 @@ class ServerTest : public ::testing::Test {
     collections_ = v1::Collections::NewStub(channel_);
   }
 
-  void Register(const std::string& name, const std::string& address) {
+  void Register(const std::string& name, const std::string& address) { RegisterReplicas(name, {address}); }
+
+  void RegisterReplicas(const std::string& name, const std::vector<std::string>& addresses) {
     v1::RegisterShardRequest request;
     v1::RegisterShardResponse response;
     request.set_shard(name);
-    auto* replica = request.add_replicas();
-    replica->set_replica_id(1);
-    replica->set_endpoint(address);
+    for (const std::string& address : addresses) {
+      auto* replica = request.add_replicas();
+      replica->set_replica_id(request.replicas_size());
+      replica->set_endpoint(address);
+    }
     // A node that has just started leads, and gives the cluster its id, soon.
     absl::Status status;
     for (int i = 0; i < 200; ++i) {

@@ -95,20 +95,8 @@ TEST_F(SilentShardTest, IsRefusedAsTheTargetOfAMove) {
 
 // The leader that was known is gone; another replica leads.
 TEST_F(SilentShardTest, IsNotAShardThatHasJustElectedALeader) {
-  for (const std::string shard : {"s1", "s2"}) {
-    v1::RegisterShardRequest request;
-    v1::RegisterShardResponse response;
-    request.set_shard(shard);
-    const auto endpoints = shard == "s1" ? std::vector<std::string>{s1_.address(), "127.0.0.1:2"}
-                                         : std::vector<std::string>{std::string(kNobody), s2_.address()};
-    for (const std::string& endpoint : endpoints) {
-      auto* replica = request.add_replicas();
-      replica->set_replica_id(request.replicas_size());
-      replica->set_endpoint(endpoint);
-    }
-    grpc::ClientContext context;
-    ASSERT_TRUE(metadata_->RegisterShard(&context, request, &response).ok());
-  }
+  RegisterReplicas("s1", {s1_.address(), "127.0.0.1:2"});
+  RegisterReplicas("s2", {kNobody, s2_.address()});
   const auto created = Create("shop.orders");
   ASSERT_TRUE(created.ok()) << created.status();
   EXPECT_THAT(ShardsOf(*created), ElementsAre("s1", "s2"));
