@@ -3,6 +3,7 @@
 #include "fuzz/fuzzing.h"
 #include "fuzz/random_requests.h"
 #include "gateway_fixture.h"
+#include "mongo/compression.h"
 #include "mongo/dispatch.h"
 
 namespace terrane::mongo {
@@ -102,6 +103,23 @@ TEST(WireFuzzTest, YieldsOnlyValidDocuments) {
       for (const std::string_view one : sequence.documents) EXPECT_TRUE(document::ValidateEnvelope(one).ok());
     }
     return request->problem.ok();
+  });
+}
+
+TEST(WireFuzzTest, DecompressesToTheClaimedSizeOrRefuses) {
+  fuzz::Fuzz(3000, 10, [](uint64_t seed) {
+    Random random(seed);
+    const std::string message = RandomMessage(seed, 1);
+    std::string compressed = Compress(message, static_cast<Compressor>(1 + random.Below(3)));
+    if (compressed == message) return false;
+    EXPECT_EQ(Decompress(compressed).value_or(""), message);
+    while (random.OneIn(2)) compressed[random.Below(compressed.size())] = static_cast<char>(random.Next());
+    if (random.OneIn(10)) compressed.resize(kHeaderBytes + random.Below(compressed.size() - kHeaderBytes));
+    if (!IsCompressed(compressed)) return false;
+    const absl::StatusOr<std::string> damaged = Decompress(compressed);
+    if (!damaged.ok()) return false;
+    EXPECT_EQ(damaged->size(), DecompressedSize(compressed).value_or(0));
+    return true;
   });
 }
 

@@ -106,7 +106,7 @@ def check_mongo(cluster: Cluster) -> None:
     def is_allowed(user: str, name: str, value: Any) -> bool:
         bulk = {"nsInfo": [{"ns": "shop.none"}], "ops": [{"delete": 0, "filter": {}}]} if name == "bulkWrite" else {}
         try:
-            clients[user]["admin" if bulk or name.endswith("Transaction") else "shop"].command(name, value, **bulk)
+            clients[user]["admin" if bulk or name.endswith(("Transaction", "RWConcern")) else "shop"].command(name, value, **bulk)
         except OperationFailure as error:
             return bool(error.code != 13)
         return True

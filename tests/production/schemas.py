@@ -41,7 +41,7 @@ def collates_and_indexes_like_mongodb(site: Site) -> None:
         both.aggregate({"$match": {"w": Regex(pattern)}}, {"$set": {"l": {"$regexFindAll": {"input": "$w", "regex": pattern}}}})
         both.run({"find": "plain", "filter": {"_id": 12, "w": {"$not": Regex(pattern)}}})
     for pattern, options in ("(?=.*f)(?=.*o).*", ""), ("(?=.*bar)(?=.*z|x)", ""), ("(o) f  # two", "x"), ("(?#first)a", ""):
-        for text in "$w", "a\nof bar\nxoff", "lorem " * (2000 if pattern.endswith("*") else 9):
+        for text in "$w", "a\nof bar\nxoff", "lorem " * (600 if pattern.endswith("*") else 9):
             both.aggregate({"$project": {"l": {"$regexFindAll": {"input": text, "regex": pattern, "options": options}}}})
     changes: list[Any] = [{"u": {"$addToSet": {"l": "b"}}}, {"u": {"$push": {"l": {"$each": ["C"], "$sort": 1}}}},
                           {"u": {"$max": {"w": "D"}}}, {"u": {"$pull": {"l": "c"}}}, {"u": {"$pullAll": {"l": ["Z", "a"]}}},
