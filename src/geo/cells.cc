@@ -3,6 +3,7 @@
 #include <s2/s2cell.h>
 #include <s2/s2latlng_rect.h>
 #include <s2/s2region_coverer.h>
+#include <s2/s2shape_index_region.h>
 
 #include <algorithm>
 #include <cmath>
@@ -124,11 +125,17 @@ CellRanges CellsAround(const Geometry& geometry, const Grid& grid, bool only_lea
     for (const S2Region* region : regions) bound = bound.Union(region->GetRectBound());
     return FlatCellsAround(bound, grid);
   }
+  // A line on the border of a leaf meets the points on both sides, but its own covering may have only one side. That of its
+  // index has both, and a point brings its neighbors.
   std::vector<S2CellId> cells(geometry.points.begin(), geometry.points.end());
-  for (const S2Region* region : regions) {
-    for (const S2CellId cell : CoveringOf(*region, std::max(4, kCellsOfQuery / static_cast<int>(regions.size()))))
+  for (const S2Point& point : std::span(geometry.points).first(only_leaves ? 0 : geometry.points.size()))
+    S2CellId(point).AppendAllNeighbors(S2CellId::kMaxLevel, &cells);
+  const auto cover = [&](const S2Region& region) {
+    for (const S2CellId cell : CoveringOf(region, std::max(4, kCellsOfQuery / static_cast<int>(regions.size()))))
       cells.push_back(cell);
-  }
+  };
+  for (const auto& line : geometry.lines) cover(MakeS2ShapeIndexRegion(&line->index));
+  for (const auto& polygon : geometry.polygons) cover(*polygon);
   return RangesOf(S2CellUnion(std::move(cells)), only_leaves);
 }
 

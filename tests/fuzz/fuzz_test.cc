@@ -346,6 +346,21 @@ TEST(FuzzTest, GeoSearches) {
   });
 }
 
+TEST(FuzzTest, GeoIndexFindsAPointOnALineAlongTheBorderOfCells) {
+  geo::Install();
+  const auto bson = [](const std::string& json) {
+    return document::DocumentFromJson(json, document::JsonMode::kQuery).value();
+  };
+  const std::string point = R"({"type": "Point", "coordinates": [180, 1e-20]})";
+  const std::string lines = R"({"type": "MultiLineString", "coordinates": [[[0, 2], [90, 0], [180, 2], [-180, -1]],
+                                                                          [[2, 1e-20], [-135, 1e-300], [0, -1], [0, 2]]]})";
+  for (const auto& [sought, stored] : {std::pair(lines, point), std::pair(point, lines)}) {
+    EXPECT_TRUE(CheckSearch(document::IndexKey::Parse(bson(R"({"a": "2dsphere"})")),
+                            bson(R"({"a": {"$geoIntersects": {"$geometry": )" + sought + "}}}"),
+                            bson(R"({"a": )" + stored + "}")));
+  }
+}
+
 TEST(FuzzTest, TextSearches) {
   text::Install();
   Fuzz(5000, 50, [](uint64_t seed) {
