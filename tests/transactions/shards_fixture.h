@@ -26,6 +26,9 @@ class SeveralShardsTest : public ChangeStreamTest {
       Run({"collection", "create", name, "--unsharded"});
       Run({"insert", name, R"({"_id": 1, "n": 0})"});
       MoveTo(name, shard);
+      // Tests pause the metadata service. A proxy that has just started may not have its routes yet.
+      ASSERT_EQ(CounterOf(*first_, name), 0);
+      ASSERT_EQ(CounterOf(*second_, name), 0);
     }
   }
   void TearDown() override {
