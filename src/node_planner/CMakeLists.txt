@@ -1,0 +1,1 @@
+terrane_library(node_planner DEPS common)

@@ -1,0 +1,12 @@
+// Decides which replica leads each group. Pure.
+#pragma once
+
+#include "node_planner/planner.h"
+
+namespace terrane::node_planner {
+
+// For the groups that have no step in `plan` yet. Takes leaders from nodes that retire or are held, and spreads the others
+// over the hosts.
+void PlanLeaders(const Snapshot& snapshot, const Policy& policy, Plan* plan);
+
+}  // namespace terrane::node_planner
