@@ -259,6 +259,14 @@ void Operations::CancelOverdue() {
   }
 }
 
+bool Operations::AnyRunsSince(MonotonicTime time) const {
+  return std::ranges::any_of(parts_, [time](const Part& part) {
+    std::lock_guard lock(part.mutex);
+    return std::ranges::any_of(part.running,
+                               [time](const Running* one) { return one->operation.limited && one->began <= time; });
+  });
+}
+
 std::map<std::string_view, Operations::Figures> Operations::Ended() const {
   std::map<std::string_view, Figures> all;
   for (const Part& part : parts_) {

@@ -68,6 +68,8 @@ class Operations {
   absl::Status Cancel(const Account& asking, uint64_t id);
   // Cancels the requests that have run for max_request_time. Call it a few times a second.
   void CancelOverdue();
+  // Whether a limited request that began by this time is still running.
+  bool AnyRunsSince(MonotonicTime time) const;
 
   struct Figures {
     metrics::Durations durations;

@@ -9,6 +9,7 @@
 #include "terrane/v1/backup.pb.h"
 #include "terrane/v1/changes.pb.h"
 #include "terrane/v1/cluster.pb.h"
+#include "terrane/v1/nodes.pb.h"
 #include "terrane/v1/placement.pb.h"
 #include "terrane/v1/transactions.pb.h"
 
@@ -93,6 +94,8 @@ class Rules {
     Add<v1::GetPlanRequest, v1::ExplainChunkRequest, v1::ListHistoryRequest>(Level::kRead, Kind::kLook);
     Add<v1::MergeChunksRequest, v1::PinChunkRequest, v1::SetZoneRequest, v1::TagShardRequest, v1::DrainShardsRequest,
         v1::ConsolidateShardsRequest, v1::RemoveShardRequest>(Level::kAdmin, Kind::kCommand);
+    Add<v1::ListNodesRequest, v1::GetNodePlanRequest, v1::ListNodeHistoryRequest>(Level::kRead, Kind::kLook);
+    Add<v1::RetireNodesRequest, v1::MaintainNodeRequest>(Level::kAdmin, Kind::kCommand);
   }
 
   void AddAccess() {

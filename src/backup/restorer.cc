@@ -73,7 +73,8 @@ class Restorer {
     for (const v1::Collection& collection : catalog().collections())
       TERRANE_RETURN_IF_ERROR(Annotate(SetZonesAndPins(collection), collection.name()));
     for (const auto& [name, value] : catalog().settings()) {
-      if (name != kRestoreSetting && name != kSettingOfCopies)
+      // These describe the machines of the other cluster.
+      if (name != kRestoreSetting && name != kSettingOfCopies && !name.starts_with("nodes."))
         TERRANE_RETURN_IF_ERROR(client_.SetSetting(name, value, settings_.call));
     }
     TERRANE_RETURN_IF_ERROR(client_.SetSetting(kRestoreSetting, "", settings_.call));

@@ -35,7 +35,7 @@ struct InnerPeer::Running {
 void InnerPeer::Begin(uint32_t call, uint16_t method, const google::protobuf::MessageLite& request,
                       MonotonicTime deadline) {
   const Methods::Method* found = methods_.Find(method);
-  if (found == nullptr) return End(call, absl::UnimplementedError("there is no such method"), {});
+  if (found == nullptr) return End(call, methods_.Missing(method), {});
   // Done owns it.
   auto* const running = new Running(shared_from_this(), call, *found, request, deadline);
   running_.emplace(call, running);

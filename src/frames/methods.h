@@ -147,6 +147,14 @@ class Methods {
   const Method* Find(uint16_t number) const {
     return number < methods_.size() && methods_[number].run ? &methods_[number] : nullptr;
   }
+  // The answer to a method that Find does not have.
+  absl::Status Missing(uint16_t number) const {
+    const bool needs_shard = number < kMethodOf<v1::FindOneRequest> && Find(kMethodOf<v1::ShardGetRequest>) == nullptr;
+    return needs_shard && !without_shard_.ok() ? without_shard_
+                                               : absl::UnimplementedError("this server does not know the method");
+  }
+  // Sets that answer for the methods of shards, as long as there are none.
+  void WithoutShard(absl::Status answer) { without_shard_ = std::move(answer); }
   bool empty() const { return methods_.empty(); }
 
  private:
@@ -156,6 +164,7 @@ class Methods {
   }
 
   std::vector<Method> methods_;
+  absl::Status without_shard_;
 };
 
 }  // namespace terrane::frames

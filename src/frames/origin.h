@@ -28,6 +28,7 @@ struct Origin {
   std::optional<Certificate> certificate;  // set only if a trusted authority has signed it
   std::string token;                       // as the client has sent it; not checked
   std::string cluster;                     // of a calling node; empty: any cluster may answer
+  std::string shard;                       // that the caller wants; empty: any
 
   // What a caller of the public API says about itself.
   enum class Claim {

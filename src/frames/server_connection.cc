@@ -142,7 +142,7 @@ void ServerConnection::Begin(const Header& header, std::string_view payload, std
   const auto refuse = [&](const absl::Status& why) {
     Send({.kind = Kind::kError, .call = header.call, .time = Time()}, EncodeError(why));
   };
-  if (method == nullptr) return refuse(absl::UnimplementedError("this server does not know the method"));
+  if (method == nullptr) return refuse(server_.options().methods->Missing(header.method));
   if (running_.contains(header.call)) return Close();  // the client breaks the rules
   if (!server_.BeginRequest()) return Send({.kind = Kind::kRefusal, .call = header.call, .time = Time()});
   if (header.time != 0 && server_.options().hybrid_clock != nullptr) {

@@ -1,1 +1,1 @@
-terrane_library(metadata DEPS access replication document query migration balancer)
+terrane_library(metadata DEPS access replication document query migration balancer node_planner)

@@ -12,6 +12,7 @@
 
 #include "common/clock.h"
 #include "common/feature_level.h"
+#include "metadata/nodes/node_registry.h"
 #include "metadata/proxy_registry.h"
 #include "metadata/shard_registry.h"
 #include "metadata/state/command_times.h"
@@ -59,6 +60,7 @@ class Node : public migration::MetadataGateway {
   MetadataStateMachine& machine() { return *machine_; }
   ShardRegistry& registry() { return registry_; }
   const ShardRegistry& registry() const { return registry_; }
+  NodeRegistry& node_registry() { return node_registry_; }
   ProxyRegistry& proxies() { return proxies_; }
   const ProxyRegistry& proxies() const { return proxies_; }
   CommandTimes& command_times() { return command_times_; }
@@ -112,6 +114,7 @@ class Node : public migration::MetadataGateway {
   std::atomic<replication::ReplicatedLog*> log_ = nullptr;
   migration::ShardGateway* shards_ = nullptr;
   ShardRegistry registry_;
+  NodeRegistry node_registry_{options_.clock};
   ProxyRegistry proxies_;
   HybridClock own_hybrid_{options_.clock};
   CommandTimes command_times_{options_.hybrid_clock != nullptr ? options_.hybrid_clock : &own_hybrid_};

@@ -26,7 +26,7 @@ absl::StatusOr<v1::Shard> Known(Node& node, const std::string& name, MonotonicTi
 template <typename Method, typename Request, typename Response>
 absl::Status ReplicaFrontend::CallLeader(const std::string& shard, MonotonicTime deadline, Method method,
                                          const Request& request, Response* response, bool repeatable) {
-  rpc::LeaderClient leader(pool_, node_.Endpoints(shard), "the replica");
+  rpc::LeaderClient leader(pool_, node_.Endpoints(shard), "the replica", shard);
   {
     std::lock_guard lock(mutex_);
     if (cancelled_) return Unavailable("shard ", shard, ": shutting down");

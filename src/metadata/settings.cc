@@ -8,6 +8,7 @@
 #include "common/suggest.h"
 #include "migration/coordinator.h"
 #include "migration/stages.h"
+#include "node_planner/policy.h"
 
 namespace terrane::metadata {
 namespace {
@@ -104,6 +105,12 @@ const std::vector<Setting>& Settings() {
        "How many moves may run at the same time, 1 to 1000.", CheckNumber<1, 1000>},
       {std::string(migration::kMovesPerShardSetting), StrCat(kUsual.moves_per_shard),
        "How many moves may leave or reach one shard at the same time, 1 to 64.", CheckNumber<1, 64>},
+      {node_planner::kAutomaticSetting, "off",
+       "Whether lost copies are restored, spares become shards and leaders spread, on or off.", CheckOnOrOff},
+      {node_planner::kReplaceAfterSetting, StrCat(node_planner::Policy().replace_after.count()),
+       "After how many seconds a silent node is replaced, 5 to 1000000.", CheckNumber<5, 1'000'000>},
+      {node_planner::kSparesSetting, "0", "How many spares do not become new shards, 0 to 10000.",
+       CheckNumber<0, 10'000>},
       {"restore.unfinished", "", "The backup that terrane restore has begun to bring in.",
        [](const std::string&) { return absl::OkStatus(); }, /*hidden=*/true},
       {std::string(migration::kPauseAtSetting), "", "For tests: the stage in which moves wait.", CheckPause,

@@ -143,7 +143,7 @@ std::vector<ReplicaAnswer> AskReplicas(rpc::ChannelPool* pool, const v1::Shard& 
   const MonotonicTime until = Clock::System()->Now() + 2 * limit;
   for (const v1::ShardReplica& replica : shard.replicas()) {
     auto question = std::make_shared<Question>();
-    question->stub = v1::ShardAdmin::NewStub(pool->Get(replica.endpoint()));
+    question->stub = v1::ShardAdmin::NewStub(pool->Get(replica.endpoint(), shard.name()));
     question->context.set_deadline(std::chrono::system_clock::now() + limit);
     Waiting<bool> waiting;
     question->stub->async()->Describe(&question->context, &question->request, &question->answer,

@@ -228,7 +228,7 @@ class RpcShardGateway : public ShardGateway {
       if (!cancelled) running_[&call->context] = call;
     }
     if (cancelled) return refuse(absl::CancelledError("shutting down"));
-    start(pool_->Get(endpoint), call.get(), [this, call, tracker, endpoint, shard, done](grpc::Status wire) {
+    start(pool_->Get(endpoint, shard), call.get(), [this, call, tracker, endpoint, shard, done](grpc::Status wire) {
       absl::Status status = rpc::FromGrpc(wire);
       if (status.ok()) {
         tracker->Learn(endpoint);

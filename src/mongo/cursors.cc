@@ -1,5 +1,6 @@
 #include "mongo/cursors.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/transaction_limits.h"
@@ -90,6 +91,14 @@ void Cursors::Expire(MonotonicTime now) {
     const std::chrono::seconds limit = entry.cursor->never_expires ? kLongestIdleTime : kIdleTime;
     return entry.idle_since &&
            now - *entry.idle_since > (entry.cursor->snapshot != nullptr ? kTransactionLifetime : limit);
+  });
+}
+
+bool Cursors::AnyUsedSince(MonotonicTime time) {
+  std::lock_guard lock(mutex_);
+  return std::ranges::any_of(entries_, [time](const auto& one) {
+    const Entry& entry = one.second;
+    return entry.cursor->changes == nullptr && entry.cursor->tail == nullptr && entry.idle_since.value_or(time) >= time;
   });
 }
 

@@ -68,6 +68,8 @@ class Cursors {
   void KillOfTransaction(std::string_view session);
   void Expire(MonotonicTime now);
   int64_t size();
+  // Whether a cursor was read since this time. Change streams and tailable cursors do not count, because they never end.
+  bool AnyUsedSince(MonotonicTime time);
 
  private:
   struct Entry {

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <future>
+#include <thread>
 #include <utility>
 
 #include "common/endpoint.h"
@@ -69,6 +70,23 @@ class GatewayImpl final : public Gateway {
     server_ = std::make_unique<frames::Server>(std::move(server), std::exchange(port_.sockets, {}));
   }
 
+  void SendDriversAway(MonotonicTime until) override {
+    constexpr std::chrono::milliseconds kStillInUse(500);
+    constexpr std::chrono::milliseconds kQuiet(100);
+    const Clock& clock = *Clock::System();
+    // A driver that is sent away gives up its cursors and transactions here. So wait for a moment without any.
+    const MonotonicTime latest = (clock.Now() + until) / 2;
+    while (clock.Now() < latest && (shared_.cursors.AnyUsedSince(clock.Now() - kStillInUse) ||
+                                    shared_.proxy.transactions->AnyUsedSince(clock.Now() - kStillInUse)))
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    shared_.topology.Stop();
+    // Commands that are on their way would meet a closed port, and drivers repeat only some of them.
+    for (int64_t seen = -1; clock.Now() < until && HasPeers(); std::this_thread::sleep_for(kQuiet)) {
+      const int64_t commands = DataCommands();
+      if (std::exchange(seen, commands) == commands) return;
+    }
+  }
+
   void Stop() override {
     for (const int fd : std::exchange(port_.sockets, {})) close(fd);
     if (server_ == nullptr) return;
@@ -88,6 +106,18 @@ class GatewayImpl final : public Gateway {
   }
 
  private:
+  bool HasPeers() {
+    std::lock_guard lock(shared_.peers_mutex);
+    return !shared_.peers.empty();
+  }
+  // How many have begun. Without getMore, which a change stream sends all the time.
+  int64_t DataCommands() const {
+    int64_t sum = 0;
+    for (const Kind kind : {Kind::kInsert, Kind::kQuery, Kind::kUpdate, Kind::kDelete})
+      sum += shared_.commands[static_cast<size_t>(kind)];
+    return sum;
+  }
+
   const GatewayOptions options_;
   const std::shared_ptr<const frames::Tls> tls_;
   frames::OpenPort port_;  // the server takes its sockets

@@ -37,6 +37,9 @@ class Gateway {
   virtual std::string address() const = 0;
   // Call it once. The proxy must run until Stop has returned.
   virtual void Serve(proxy::ProxyServer* proxy) = 0;
+  // Before a planned stop. Sends drivers to other proxies, and serves what they still send. Blocks until they have gone, at
+  // most until `until`.
+  virtual void SendDriversAway(MonotonicTime until) = 0;
   // Refuses new commands and gives running ones a second to end; then it interrupts the proxy. Blocks. May be called twice.
   virtual void Stop() = 0;
 };

@@ -7,6 +7,8 @@
 #include <optional>
 #include <thread>
 
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "common/known_endpoints.h"
 #include "common/logging.h"
 #include "common/process.h"
@@ -14,6 +16,7 @@
 #include "common/status.h"
 #include "node/adopt.h"
 #include "node/founding.h"
+#include "node/heartbeat_link.h"
 #include "node/join_plan.h"
 #include "replication/transport_switch.h"
 #include "rpc/server.h"
@@ -23,7 +26,6 @@ namespace {
 
 using replication::ForeignCall;
 
-constexpr char kMetadataFolder[] = "metadata";
 constexpr std::chrono::milliseconds kBetweenLooksAtPeers(100);
 // Twice the longest pause between a channel's attempts to connect.
 constexpr std::chrono::milliseconds kTimeToReconnect(600);
@@ -66,7 +68,7 @@ NodeFile FirstNode(const NodeOptions& options, const std::string& address, std::
   first.cluster = std::move(cluster);
   first.address = address;
   if (!options.shard.empty()) first.shard = options.shard;
-  first.metadata_folder = kMetadataFolder;
+  first.metadata_folder = NodeFile::kMetadataFolder;
   first.shard_folder = first.shard;
   return first;
 }
@@ -77,16 +79,26 @@ absl::StatusOr<v1::StatusResponse> StatusFrom(const std::string& contact, const 
   return client->Status({.deadline = limit});
 }
 
-absl::StatusOr<NodeFile> PlaceIn(const v1::StatusResponse& cluster, const NodeOptions& options,
+// `contact` has sent the status.
+absl::StatusOr<NodeFile> PlaceIn(v1::StatusResponse cluster, const std::string& contact, const NodeOptions& options,
                                  const std::string& address) {
-  TERRANE_ASSIGN_OR_RETURN(NodeFile file, PlanJoin(cluster, {.address = address,
-                                                             .shard = options.shard,
-                                                             .replaces = options.replaces,
-                                                             .may_begin_shard = options.has_peer_list()}));
-  file.cluster = cluster.cluster();
-  if (!file.metadata_members.empty()) file.metadata_folder = kMetadataFolder;
-  file.shard_folder = file.shard;
-  return file;
+  for (const MonotonicTime end = Clock::System()->Now() + kJoinTime;;) {
+    TERRANE_ASSIGN_OR_RETURN(
+        NodeFile file, PlanJoin(cluster, {.address = address, .shard = options.shard, .replaces = options.replaces}));
+    file.cluster = cluster.cluster();
+    if (!file.metadata_members.empty()) file.metadata_folder = NodeFile::kMetadataFolder;
+    file.shard_folder = file.shard;
+    if (cluster.feature_level() < kNodesLevel) return file;
+    file.SetAddress(address);
+    file.member = file.shard.empty() && file.metadata_members.empty();  // it has no group to enter
+    absl::StatusOr<NodeFile> registered = RegisterNewNode(options, std::move(file));
+    if (registered.ok()) return registered;
+    if (!absl::IsAborted(registered.status()) || Clock::System()->Now() > end || StopSignal::Arrived())
+      return absl::AbortedError(Annotate(registered.status(), "cannot join the cluster").message());
+    // The node that had this address may report a new one.
+    std::this_thread::sleep_for(kBetweenLooksAtPeers);
+    if (auto newer = StatusFrom(contact, options, kTimeForStatus); newer.ok()) cluster = *std::move(newer);
+  }
 }
 
 // For an empty node without --join.
@@ -105,7 +117,7 @@ absl::StatusOr<NodeFile> ReturnOrFound(const NodeOptions& options, const std::st
     return Aborted(lost, ". The node cannot return while that cluster has no majority (", MessageOf(cluster.status()),
                    "). See terrane metadata recover. To begin a new cluster, stop the other nodes first");
   }
-  return PlaceIn(*cluster, options, address);
+  return PlaceIn(*cluster, call->address, options, address);
 }
 
 // The one cluster that the listed peers belong to. An error says what the node waits for.
@@ -118,11 +130,12 @@ absl::StatusOr<v1::StatusResponse> ClusterOf(const std::vector<ListedPeer>& peer
       return Unavailable("the nodes of --join belong to two clusters, ", found->cluster(), " and ", status->cluster());
     if (!found.ok()) found = std::move(status);
   }
-  if (found.ok() && found->shards().empty()) return Unavailable("the cluster is starting");
+  if (found.ok() && (found->shards().empty() || (found->feature_level() >= kNodesLevel && found->nodes().empty())))
+    return Unavailable("the cluster is starting");
   return found;
 }
 
-// Nodes that plan at the same time would choose the same places.
+// Without the node planner, nodes that plan at the same time would choose the same places.
 bool IsNextToJoin(const std::vector<ListedPeer>& peers) {
   const auto next =
       std::ranges::find_if(peers, [](const ListedPeer& peer) { return peer.state != ListedPeer::State::kInCluster; });
@@ -143,9 +156,11 @@ absl::StatusOr<NodeFile> JoinOrAwaitInit(const NodeOptions& options, const std::
     const std::vector<ListedPeer> peers = founding->AskPeers();
     const absl::StatusOr<v1::StatusResponse> cluster = ClusterOf(peers, options);
     const MonotonicTime now = Clock::System()->Now();
-    if (cluster.ok() && !founding->promised().empty() && !IsNextToJoin(peers) && now < without_cluster + kJoinTime)
+    if (cluster.ok() && !cluster->automatic_nodes() && !founding->promised().empty() && !IsNextToJoin(peers) &&
+        now < without_cluster + kJoinTime)
       continue;
-    if (cluster.ok() && founding->Choose(cluster->cluster())) return PlaceIn(*cluster, options, address);
+    if (cluster.ok() && founding->Choose(cluster->cluster()))
+      return PlaceIn(*cluster, absl::StrJoin(options.join, ","), options, address);
     if (!cluster.ok()) without_cluster = now;
     const std::string why =
         cluster.ok() ? StrCat("it has promised to join cluster ", founding->promised(), ", not ", cluster->cluster())
@@ -165,12 +180,12 @@ absl::Status HasOwnCluster(const NodeOptions& options) {
                             " contains a cluster of its own. Start with an empty directory to join another one");
 }
 
-// A founder may have a list of peers, if it has founded their cluster.
+// A founder may name other nodes if it has founded their cluster, or if some have joined it.
 absl::Status CheckFounder(const NodeOptions& options, const NodeFile& file) {
   if (options.join.empty()) return absl::OkStatus();
   TERRANE_ASSIGN_OR_RETURN(const std::string promised, PromisedCluster(options.directory));
   const bool has_grown = KnownEndpoints({}, options.directory / "metadata-nodes").All().size() > 1;
-  return options.has_peer_list() && (promised == file.cluster || has_grown) ? absl::OkStatus() : HasOwnCluster(options);
+  return has_grown || (options.has_peer_list() && promised == file.cluster) ? absl::OkStatus() : HasOwnCluster(options);
 }
 
 absl::Status RemoveFrom(const std::filesystem::path& directory, const std::vector<std::string>& names) {
@@ -184,7 +199,8 @@ absl::Status RemoveFrom(const std::filesystem::path& directory, const std::vecto
 
 absl::StatusOr<NodeFile> Continue(const NodeOptions& options, const std::string& address, NodeFile file) {
   if (file.IsFounder()) TERRANE_RETURN_IF_ERROR(CheckFounder(options, file));
-  TERRANE_RETURN_IF_ERROR(RemoveFrom(options.directory, {std::exchange(file.discarded, "")}));
+  TERRANE_RETURN_IF_ERROR(
+      RemoveFrom(options.directory, absl::StrSplit(std::string(std::exchange(file.discarded, "")), ',')));
   if (std::exchange(file.claim, NodeFile::Claim::kNone) == NodeFile::Claim::kNone) return file;
   if (address != file.address) return file;
   return FailedPrecondition(
@@ -212,7 +228,7 @@ absl::StatusOr<NodeFile> AskCluster(const std::string& contact, const NodeOption
                                     const std::string& address) {
   const absl::StatusOr<v1::StatusResponse> cluster = StatusFrom(contact, options, kJoinTime);
   if (!cluster.ok()) return absl::AbortedError(Annotate(cluster.status(), "--join").message());
-  return PlaceIn(*cluster, options, address);
+  return PlaceIn(*cluster, contact, options, address);
 }
 
 absl::StatusOr<NodeFile> Identify(const NodeOptions& options, const std::string& address) {

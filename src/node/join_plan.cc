@@ -49,11 +49,24 @@ uint64_t NextNumber(const v1::StatusResponse& cluster) {
 }
 
 bool IsKnown(const v1::StatusResponse& cluster, const std::string& address) {
-  const auto is_it = [&](const auto& member) { return member.endpoint() == address; };
+  // A group learns a moment later than the metadata service that a member has moved away.
+  const auto is_it = [&](const auto& member) {
+    const auto node = std::ranges::find(cluster.nodes(), member.replica_id(), &v1::NodeInfo::number);
+    return member.endpoint() == address &&
+           (node == cluster.nodes().end() || std::ranges::count(cluster.nodes(), address, &v1::NodeInfo::address) > 0);
+  };
   if (std::any_of(cluster.metadata().begin(), cluster.metadata().end(), is_it)) return true;
   return std::any_of(cluster.shards().begin(), cluster.shards().end(), [&](const v1::Shard& shard) {
     return std::any_of(shard.replicas().begin(), shard.replicas().end(), is_it);
   });
+}
+
+// The planner leaves groups alone that have members with processes of their own.
+bool PlannerDecides(const v1::StatusResponse& cluster) {
+  int others = cluster.metadata_size();
+  for (const v1::Shard& shard : cluster.shards()) others += shard.replicas_size();
+  for (const v1::NodeInfo& node : cluster.nodes()) others -= node.roles_size();
+  return cluster.automatic_nodes() && others <= 0;
 }
 
 // The node takes the roles of one that is gone.
@@ -80,6 +93,10 @@ absl::Status TakePlace(const v1::StatusResponse& cluster, const std::string& nam
       file->shard_members = MembersOf(shard);
       file->replaces = replica.replica_id();
     }
+  }
+  for (const v1::NodeInfo& node : cluster.nodes()) {
+    // The cluster may have taken its roles already.
+    if (file->replaces == 0 && (node.number() == number || node.address() == name)) file->replaces = node.number();
   }
   if (file->replaces == 0) return InvalidArgument("there is no node ", name, " (terrane status lists them)");
   return absl::OkStatus();
@@ -124,16 +141,13 @@ absl::Status ChooseShard(const v1::StatusResponse& cluster, const JoinRequest& r
     file->shard_members = MembersOf(shard);
     return absl::OkStatus();
   }
+  if (cluster.feature_level() >= kNodesLevel) return absl::OkStatus();  // a spare
   const std::string dead = SilentNode(cluster);
-  if (dead.empty() && request.may_begin_shard) {
-    file->shard = StrCat("s", free);
-    return absl::OkStatus();
-  }
   return FailedPrecondition(
       "every shard has ", usual, " replicas. ",
       dead.empty() ? ""
                    : StrCat("To take the place of node ", dead, ", which does not answer: ", "--replace ", dead, ". "),
-      "To begin a new shard on this node: --shard s", free);
+      "To begin a new shard on this node: --shard s", free, ". Spares need: terrane upgrade finish");
 }
 
 }  // namespace
@@ -144,19 +158,22 @@ absl::StatusOr<NodeFile> PlanJoin(const v1::StatusResponse& cluster, const JoinR
         "the cluster runs an older version, or its upgrade is not finished (terrane upgrade finish)");
   }
   NodeFile file;
-  file.number = NextNumber(cluster);
+  const bool knows_nodes = cluster.feature_level() >= kNodesLevel;
+  const bool leaves_it_open = request.shard.empty() && PlannerDecides(cluster);
+  file.number = knows_nodes ? 0 : NextNumber(cluster);
+  if (knows_nodes) file.shard.clear();
   file.address = request.address;
   if (IsKnown(cluster, request.address)) {
     TERRANE_RETURN_IF_ERROR(
         Annotate(TakePlace(cluster, request.address, &file), "this address belongs to the cluster already"));
     file.number = std::exchange(file.replaces, 0);
-    if (file.shard_members.empty()) TERRANE_RETURN_IF_ERROR(ChooseShard(cluster, request, &file));
+    if (file.shard_members.empty() && !leaves_it_open) TERRANE_RETURN_IF_ERROR(ChooseShard(cluster, request, &file));
     const auto is_it = [&](const replication::Member& member) { return member.address == request.address; };
     std::erase_if(file.metadata_members, is_it);
     std::erase_if(file.shard_members, is_it);
   } else if (!request.replaces.empty()) {
     TERRANE_RETURN_IF_ERROR(Annotate(TakePlace(cluster, request.replaces, &file), "--replace"));
-  } else {
+  } else if (!leaves_it_open) {
     if (cluster.metadata_size() < kUsualReplicas) file.metadata_members = MembersOf(cluster);
     TERRANE_RETURN_IF_ERROR(ChooseShard(cluster, request, &file));
   }

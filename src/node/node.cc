@@ -10,17 +10,23 @@
 #include "common/endpoint.h"
 #include "common/executor.h"
 #include "common/hybrid_clock.h"
+#include "common/known_endpoints.h"
 #include "common/logging.h"
 #include "common/process.h"
 #include "common/status.h"
 #include "frames/sockets.h"
+#include "metadata/state/node_records.h"
+#include "node/address_exchange.h"
 #include "node/enter_groups.h"
 #include "node/identify.h"
 #include "node/join_plan.h"
+#include "node/node_agent.h"
 #include "node/node_file.h"
 #include "node/replacement_task.h"
+#include "replication/planned_stop.h"
 #include "replication/transport_switch.h"
 #include "rpc/shared_listener.h"
+#include "rpc/status.h"
 
 namespace terrane::node {
 namespace {
@@ -32,6 +38,7 @@ constexpr std::chrono::milliseconds kBetweenLooks(20);
 constexpr char kUsualAddress[] = "127.0.0.1:7420";  // where the `terrane` command looks
 constexpr char kNameCharacters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_";
 constexpr size_t kNameLength = 64;
+constexpr size_t kDomainLength = 120;
 
 class NodeImpl final : public Node {
  public:
@@ -41,40 +48,29 @@ class NodeImpl final : public Node {
   absl::Status Start() {
     const std::string address = options_.advertise.empty() ? options_.listen : options_.advertise;
     if (absl::IsNotFound(NodeFile::Load(options_.directory).status())) TERRANE_RETURN_IF_ERROR(CheckSettings());
+    if (options_.shard_server.failure_domain.size() > kDomainLength)
+      return InvalidArgument("--failure-domain has at most ", kDomainLength, " bytes");
     TERRANE_ASSIGN_OR_RETURN(file_, Identify(options_, address));
-    if (file_.address != address) {
-      LogWarn("node", "other nodes may know this one at its former address",
-              {{"former", file_.address}, {"now", address}});
-      file_.address = address;
-    }
+    if (file_.address != address) LogInfo("node", "has a new address", {{"former", file_.address}, {"now", address}});
+    file_.SetAddress(address);
     file_.listen = options_.listen;
     TERRANE_RETURN_IF_ERROR(file_.Save(options_.directory));
     const bool joins = !file_.metadata_members.empty() || !file_.shard_members.empty();
     if (!file_.member && joins) TERRANE_RETURN_IF_ERROR(EnterCluster());
-    const bool has_metadata = !file_.metadata_folder.empty();
-    begins_shard_ = !file_.member && !file_.IsFounder() && file_.shard_members.empty();
-    listener_ = std::make_unique<rpc::SharedListener>(
-        rpc::ServerOptions{.address = options_.listen,
-                           .tls = options_.tls,
-                           .insecure = options_.insecure,
-                           .introduction = "this node may be of an older version than its client",
-                           .hybrid_clock = &hybrid_,
-                           .counter = &requests_,
-                           .cluster = file_.cluster},
-        address, (has_metadata ? 1 : 0) + 2 + 1);
-    peers_.Expect(file_.cluster, [this](const replication::ForeignCall& call) {
-      if (started_ && !claimed_.exchange(true)) claimed_ = claims_.Post([this, call] { YieldTo(call); });
-    });
-    TERRANE_RETURN_IF_ERROR(listener_->Add({peers_.service()}));
-    if (has_metadata) TERRANE_RETURN_IF_ERROR(StartMetadata());
+    stored_ = std::make_unique<StoredNodeFile>(options_.directory, file_);
+    begins_shard_ = !file_.member && !file_.IsFounder() && !file_.shard.empty() && file_.shard_members.empty();
+    TERRANE_RETURN_IF_ERROR(Listen());
+    if (!file_.metadata_folder.empty()) TERRANE_RETURN_IF_ERROR(StartMetadata());
     TERRANE_RETURN_IF_ERROR(StartProxy());
-    TERRANE_RETURN_IF_ERROR(StartShard());
-    TERRANE_RETURN_IF_ERROR(AwaitShard());
+    if (!file_.shard.empty()) TERRANE_RETURN_IF_ERROR(StartShard());
+    addresses_->Start();
+    agent_ = std::make_unique<NodeAgent>(file_, stored_.get(), heartbeats_.get(), addresses_.get());
+    TERRANE_RETURN_IF_ERROR(AwaitCluster());
     begins_shard_ = false;
     listener_->SetServing(true);
     if (!file_.member && file_.replaces == 0) TERRANE_RETURN_IF_ERROR(BecomeMember());
     started_ = true;
-    if (file_.member || file_.replaces == 0) return absl::OkStatus();
+    if (file_.replaces == 0) return absl::OkStatus();
     const auto done = [this] {
       if (absl::Status saved = BecomeMember(); !saved.ok()) {
         LogWarn("node", "cannot note that the other node is removed; removes it again at the next start",
@@ -94,9 +90,25 @@ class NodeImpl final : public Node {
     std::string text = StrCat("node ", file_.number, " of cluster ", file_.cluster, " serves at ", file_.address,
                               "\n  data    ", options_.directory.native(), "\n  try     terrane status",
                               file_.address == kUsualAddress ? "" : " --proxy " + file_.address, "\n");
+    if (file_.shard.empty()) text += "  spare   it serves clients, and gets a shard when the cluster needs it\n";
     if (everywhere)
       StrAppend(&text, "  grow    terrane serve --dir DIR --listen HOST:PORT --join ", file_.address, "\n");
     return text;
+  }
+
+  absl::Status Ready() override {
+    absl::Status status;
+    ForEachLog([&](const std::string& shard, const replication::ReplicatedLog& log) {
+      status.Update(
+          Annotate(replication::CheckUpToDate(log), shard.empty() ? "the metadata service" : "shard " + shard));
+    });
+    return status;
+  }
+
+  void HandOn() override {
+    agent_->AnnounceStop();
+    listener_->SetServing(false);
+    ForEachLog([](const std::string&, replication::ReplicatedLog& log) { replication::HandOn(log); });
   }
 
   void Stop() override {
@@ -104,6 +116,8 @@ class NodeImpl final : public Node {
     if (stopped_) return;
     stopped_ = true;
     replacing_.reset();
+    agent_.reset();
+    if (addresses_) addresses_->Stop();
     // New requests are refused from here on. Those of clients get some time, because they need the other roles.
     std::thread refuse([this] {
       if (listener_) listener_->Shutdown(kGrace);
@@ -122,6 +136,73 @@ class NodeImpl final : public Node {
   }
 
  private:
+  // `shard` is empty for the metadata service.
+  void ForEachLog(const std::function<void(const std::string& shard, replication::ReplicatedLog&)>& use) {
+    if (shard_) shard_->WithLog([&](replication::ReplicatedLog& log) { use(file_.shard, log); });
+    if (metadata_) use("", metadata_->log());
+  }
+
+  // The server starts when each role has added its services.
+  absl::Status Listen() {
+    const bool has_metadata = !file_.metadata_folder.empty();
+    std::vector<std::string> absent;
+    if (!has_metadata) absent = {"/terrane.v1.Metadata/", "/terrane.v1.ChangeSources/", "/terrane.v1.NodeHeartbeats/"};
+    if (file_.shard.empty()) absent.emplace_back("/terrane.v1.Shard");
+    listener_ = std::make_unique<rpc::SharedListener>(
+        rpc::ServerOptions{.address = options_.listen,
+                           .tls = options_.tls,
+                           .insecure = options_.insecure,
+                           .introduction = "this node may be of an older version than its client",
+                           .hybrid_clock = &hybrid_,
+                           .counter = &requests_,
+                           .cluster = file_.cluster,
+                           .shard = file_.shard,
+                           .absent_methods = std::move(absent)},
+        file_.address, (has_metadata ? 1 : 0) + (file_.shard.empty() ? 0 : 1) + 2);
+    peers_.Expect(file_.cluster, [this](const replication::ForeignCall& call) {
+      if (started_ && !claimed_.exchange(true)) claimed_ = claims_.Post([this, call] { YieldTo(call); });
+    });
+    MakeAddressExchange();
+    return listener_->Add({peers_.service(), addresses_->service()});
+  }
+
+  void MakeAddressExchange() {
+    AddressExchange::Options options{
+        .cluster = file_.cluster,
+        .address = file_.address,
+        .seeds = options_.join,
+        .metadata = KnownEndpoints(MetadataEndpoints(), options_.directory / "metadata-nodes").All(),
+        .channels = {.tls = options_.tls, .listener = listener_.get()}};
+    const auto add_role = [&](const std::string& shard) {
+      v1::MemberAddress& own = options.own.emplace_back();
+      own.set_shard(shard);
+      own.set_replica_id(file_.number);
+      own.set_address(file_.address);
+      own.set_version(file_.address_version);
+    };
+    if (!file_.metadata_folder.empty()) add_role("");
+    if (!file_.shard.empty()) add_role(file_.shard);
+    options.peers = [this] {
+      std::vector<std::string> peers;
+      ForEachLog([&](const std::string&, const replication::ReplicatedLog& log) {
+        for (replication::MemberStatus& member : log.Members()) peers.push_back(std::move(member.address));
+      });
+      return peers;
+    };
+    options.on_member = [this](const v1::MemberAddress& member) {
+      ForEachLog([&](const std::string& shard, replication::ReplicatedLog& log) {
+        if (shard == member.shard()) log.SetAddress({ReplicaId(member.replica_id()), member.address()});
+      });
+    };
+    options.on_metadata = [this](const std::vector<std::string>& endpoints) {
+      heartbeats_->SetMetadata(endpoints);
+      proxy_->SetMetadata(endpoints);
+      if (shard_) shard_->SetMetadata(endpoints);
+    };
+    heartbeats_ = std::make_unique<HeartbeatLink>(options_, options.metadata, options.channels);
+    addresses_ = AddressExchange::Make(std::move(options));
+  }
+
   // Members for the options of a group: all that are known before this node is one of them, then only itself, because
   // the group knows its members better.
   std::vector<replication::Member> MembersWith(std::vector<replication::Member> others) const {
@@ -158,11 +239,12 @@ class NodeImpl final : public Node {
     LogWarn("node", "another cluster has a member at the address of this node",
             {{"cluster", call.cluster}, {"node", call.to}, {"caller", call.address}});
     if (stopped_ || !file_.IsFounder() || !metadata_->IsAlone()) return;
-    NodeFile next = file_;
-    next.member = true;
-    next.claim = metadata_->StopAndAskIfUsed() ? NodeFile::Claim::kUsed : NodeFile::Claim::kUnused;
-    if (absl::Status saved = next.Save(options_.directory); !saved.ok())
-      LogError("node", "cannot note the call of the other cluster", {{"status", saved}});
+    const bool used = metadata_->StopAndAskIfUsed();
+    const absl::Status saved = stored_->Change([used](NodeFile* file) {
+      file->member = true;
+      file->claim = used ? NodeFile::Claim::kUsed : NodeFile::Claim::kUnused;
+    });
+    if (!saved.ok()) LogError("node", "cannot note the call of the other cluster", {{"status", saved}});
     options_.start_again();
   }
 
@@ -194,14 +276,18 @@ class NodeImpl final : public Node {
     options.shard = file_.shard;
     options.replica = ReplicaId(file_.number);
     options.members = MembersWith(file_.shard_members);
-    options.join = file_.member || !file_.shard_members.empty();
+    options.join = !file_.begins_shard && (file_.member || !file_.shard_members.empty());
     options.metadata = MetadataEndpoints();
     options.tls = options_.tls;
     options.listener = listener_.get();
     options.hybrid_clock = &hybrid_;
     options.peers = &peers_;
     options.start_again = options_.start_again;
-    options.on_refused = [this] { JoinShardInstead(); };
+    options.on_refused = [this](const absl::Status& why) {
+      JoinShardInstead();
+      // Its next heartbeat tells the node what follows.
+      return file_.begins_shard || (stored_->Get().registered && rpc::ReasonOf(why) == v1::ErrorDetail::SHARD_REMOVED);
+    };
     options.start_alone = options_.start_again;
     TERRANE_ASSIGN_OR_RETURN(shard_, shard::ShardServer::Start(std::move(options)));
     return absl::OkStatus();
@@ -248,6 +334,7 @@ class NodeImpl final : public Node {
         return absl::AbortedError(Annotate(status, "cannot join the cluster").message());
       if (absl::IsAlreadyExists(status)) {
         TERRANE_ASSIGN_OR_RETURN(file_, AskCluster(OtherNodes(), options_, file_.address));
+        file_.SetAddress(file_.address);
         file_.listen = options_.listen;
         TERRANE_RETURN_IF_ERROR(file_.Save(options_.directory));
       } else {
@@ -263,60 +350,67 @@ class NodeImpl final : public Node {
     const auto cluster = client::Client::Connect(Access(OtherNodes(), options_.tls));
     const auto status = cluster.ok() ? (*cluster)->Status() : cluster.status();
     if (!status.ok()) return;
-    NodeFile next = file_;
+    std::vector<replication::Member> members;
     for (const v1::Shard& shard : status->shards()) {
       if (shard.name() != file_.shard) continue;
       for (const v1::ShardReplica& replica : shard.replicas()) {
         if (replica.endpoint() == file_.address) return;  // this one was known before, so it may have data
-        next.shard_members.push_back({ReplicaId(replica.replica_id()), replica.endpoint()});
+        members.push_back({ReplicaId(replica.replica_id()), replica.endpoint()});
       }
     }
-    next.discarded = file_.shard_folder;
-    if (next.shard_members.empty() || !next.Save(options_.directory).ok()) return;
+    const auto join = [&](NodeFile* file) {
+      file->shard_members = members;
+      file->discarded = file->shard_folder;
+    };
+    if (members.empty() || !stored_->Change(join).ok()) return;
     LogInfo("node", "another node has begun this shard at the same time; joins it", {{"shard", file_.shard}});
     options_.start_again();
   }
 
-  // Gives the shard some time to get a leader and to be known, so that the commands that follow the greeting find it.
-  // kFailedPrecondition: the cluster has removed this node.
-  absl::Status AwaitShard() const {
+  // Gives the node some time to be known, and its shard to get a leader, so that the commands that follow the greeting find
+  // them. kFailedPrecondition: the cluster has removed this node.
+  absl::Status AwaitCluster() const {
     absl::StatusOr<std::unique_ptr<client::Client>> client =
         client::Client::Connect(Access(file_.address, options_.tls));
     const auto limit = std::chrono::steady_clock::now() + kShardStarts;
     bool removed = false;  // The metadata service may not know a new member yet, so only the last answer counts.
     for (; client.ok() && std::chrono::steady_clock::now() < limit && !StopSignal::Arrived();
          std::this_thread::sleep_for(kBetweenLooks)) {
+      if (!agent_->HasAnswer()) continue;
+      if (file_.shard.empty() || !agent_->Refusal().ok()) break;
       const absl::StatusOr<v1::StatusResponse> cluster = (*client)->Status({.deadline = kShardStarts});
       if (!cluster.ok()) continue;
-      removed = file_.member && WasRemoved(*cluster, file_);
+      // A node that the metadata service has known as a member follows its heartbeats instead.
+      removed = file_.member && file_.in_shard_since == 0 && !file_.begins_shard && WasRemoved(*cluster, file_);
       if (removed) continue;
-      for (const v1::Shard& shard : cluster->shards()) {
-        if (shard.name() != file_.shard || shard.leader_endpoint().empty()) continue;
-        if (!begins_shard_ || shard.leader_endpoint() == file_.address) return absl::OkStatus();
-      }
+      if (std::ranges::count(cluster->removed_shards(), file_.shard) > 0) break;
+      const auto shard = std::ranges::find(cluster->shards(), file_.shard, &v1::Shard::name);
+      if (shard == cluster->shards().end() || shard->leader_endpoint().empty()) continue;
+      if (!begins_shard_ || shard->leader_endpoint() == file_.address) break;
     }
-    if (!removed) return absl::OkStatus();
-    return FailedPrecondition("node ", file_.number, " no longer belongs to the cluster: it was removed, or another ",
-                              "node has taken its place. To add this machine again, start with an empty --dir and ",
-                              "--join HOST:PORT");
+    return removed ? FailedPrecondition(metadata::NoLongerBelongs(file_.number)) : agent_->Refusal();
   }
 
   absl::Status BecomeMember() {
-    NodeFile member = file_;
-    member.member = true;
-    member.replaces = 0;
-    return member.Save(options_.directory);
+    return stored_->Change([](NodeFile* file) {
+      file->member = true;
+      file->replaces = 0;
+    });
   }
 
   const NodeOptions options_;
-  NodeFile file_;  // const after Start
+  NodeFile file_;  // as the process has started; const after Start
+  std::unique_ptr<StoredNodeFile> stored_;
   HybridClock hybrid_{Clock::System()};
   CallCounter requests_{"/terrane.v1.Documents/", "/terrane.v1.Transactions/"};
   replication::TransportSwitch peers_;
+  std::unique_ptr<AddressExchange> addresses_;
   std::unique_ptr<rpc::SharedListener> listener_;
+  std::unique_ptr<HeartbeatLink> heartbeats_;
   std::unique_ptr<metadata::MetadataServer> metadata_;
   std::unique_ptr<proxy::ProxyServer> proxy_;
   std::unique_ptr<shard::ShardServer> shard_;
+  std::unique_ptr<NodeAgent> agent_;
   std::unique_ptr<ReplacementTask> replacing_;
   std::mutex mutex_;
   bool stopped_ = false;

@@ -1,4 +1,4 @@
-// A node: metadata service, one shard and a proxy in one process, at one address. What `terrane serve` runs.
+// A node: a proxy and, by its roles, one shard and the metadata service in one process, at one address. What `terrane serve` runs.
 //
 // The formats of the directories are those of the separate programs.
 #pragma once
@@ -36,6 +36,7 @@ struct NodeOptions {
   absl::Status may_found;  // an error is the answer to `terrane init`
   // Gets a text for people, once, when the node has to wait for a cluster.
   std::function<void(const std::string&)> on_waiting;
+  MonotonicTime started = Clock::System()->Now();  // of the process
 
   bool has_peer_list() const { return join.size() > 1; }
 };
@@ -59,6 +60,10 @@ class Node {
   virtual proxy::ProxyServer* proxy() = 0;
   // What a person should know now, in a few lines.
   virtual std::string Greeting() const = 0;
+  // kUnavailable: one of its replicas is not up to date.
+  virtual absl::Status Ready() = 0;
+  // Before a planned stop: hands its leaderships on, and continues to serve. Blocks.
+  virtual void HandOn() = 0;
   // Hands leadership on, refuses new requests and stops the roles. Blocks. May be called twice.
   virtual void Stop() = 0;
 };

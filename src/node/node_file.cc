@@ -1,16 +1,20 @@
 #include "node/node_file.h"
 
+#include <algorithm>
 #include <map>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
+#include "common/clock.h"
 #include "common/process.h"
+#include "common/random.h"
 #include "common/status.h"
 
 namespace terrane::node {
 namespace {
 
-constexpr int kFormat = 1;
+// Format 2 is written only for what older programs would misread: a spare, and a node that begins a shard.
+constexpr int kFormat = 2;
 constexpr const char* kClaims[] = {"", "used", "unused"};
 
 // "1=db1:7420,2=db2:7420"
@@ -57,25 +61,61 @@ absl::StatusOr<NodeFile> NodeFile::Load(const std::filesystem::path& directory) 
   file.discarded = values["discarded"];
   file.member = values["member"] == "1";
   if (!values["claim"].empty()) file.claim = values["claim"] == "unused" ? Claim::kUnused : Claim::kUsed;
-  const bool good = format == kFormat && !file.cluster.empty() && !file.shard.empty() && !file.shard_folder.empty() &&
-                    absl::SimpleAtoi(values["number"], &file.number) &&
-                    absl::SimpleAtoi(values["replaces"], &file.replaces) &&
-                    ReadMembers(values["metadata-members"], &file.metadata_members) &&
-                    ReadMembers(values["metadata-contacts"], &file.metadata_contacts) &&
-                    ReadMembers(values["shard-members"], &file.shard_members);
+  file.id = values["id"];
+  file.registered = values["registered"] == "1";
+  file.begins_shard = values["begins-shard"] == "1";
+  const auto read_if_there = [&](const std::string& name, auto* number) {
+    return !values.contains(name) || absl::SimpleAtoi(values[name], number);
+  };
+  const bool good =
+      format >= 1 && !file.cluster.empty() && (format > 1 || !file.shard.empty()) &&
+      file.shard.empty() == file.shard_folder.empty() && read_if_there("address-version", &file.address_version) &&
+      read_if_there("in-metadata-since", &file.in_metadata_since) &&
+      read_if_there("in-shard-since", &file.in_shard_since) && absl::SimpleAtoi(values["number"], &file.number) &&
+      absl::SimpleAtoi(values["replaces"], &file.replaces) &&
+      ReadMembers(values["metadata-members"], &file.metadata_members) &&
+      ReadMembers(values["metadata-contacts"], &file.metadata_contacts) &&
+      ReadMembers(values["shard-members"], &file.shard_members);
   if (!good) return DataLoss(path.native(), " is damaged");
   return file;
 }
 
 absl::Status NodeFile::Save(const std::filesystem::path& directory) const {
-  return WriteFileDurably(
-      directory / kName,
-      StrCat("format=", kFormat, "\ncluster=", cluster, "\nnumber=", number, "\naddress=", address, "\nlisten=", listen,
-             "\nshard=", shard, "\nmetadata-folder=", metadata_folder, "\nshard-folder=", shard_folder,
-             "\nmember=", member ? 1 : 0, "\nmetadata-members=", WriteMembers(metadata_members),
-             "\nshard-members=", WriteMembers(shard_members), "\nreplaces=", replaces, "\ndiscarded=", discarded,
-             "\nmetadata-contacts=", WriteMembers(metadata_contacts), "\nclaim=", kClaims[static_cast<int>(claim)],
-             "\n"));
+  return WriteFileDurably(directory / kName, ToText());
+}
+
+std::string NodeFile::ToText() const {
+  return StrCat("format=", shard.empty() || begins_shard ? kFormat : 1, "\ncluster=", cluster, "\nnumber=", number,
+                "\naddress=", address, "\nlisten=", listen, "\nshard=", shard, "\nmetadata-folder=", metadata_folder,
+                "\nshard-folder=", shard_folder, "\nmember=", member ? 1 : 0,
+                "\nmetadata-members=", WriteMembers(metadata_members), "\nshard-members=", WriteMembers(shard_members),
+                "\nreplaces=", replaces, "\ndiscarded=", discarded,
+                "\nmetadata-contacts=", WriteMembers(metadata_contacts), "\nclaim=", kClaims[static_cast<int>(claim)],
+                "\nid=", id, "\nregistered=", registered ? 1 : 0, "\naddress-version=", address_version,
+                "\nbegins-shard=", begins_shard ? 1 : 0, "\nin-metadata-since=", in_metadata_since,
+                "\nin-shard-since=", in_shard_since, "\n");
+}
+
+void NodeFile::SetAddress(const std::string& now_at) {
+  if (id.empty()) id = NewUniqueId();
+  // By the clock, so that it also grows beyond those of a directory that was lost.
+  if (address != now_at || address_version == 0)
+    address_version = std::max(address_version + 1, Clock::System()->Wall().count());
+  address = now_at;
+}
+
+NodeFile StoredNodeFile::Get() const {
+  std::lock_guard lock(mutex_);
+  return file_;
+}
+
+absl::Status StoredNodeFile::Change(const std::function<void(NodeFile*)>& change) {
+  std::lock_guard lock(mutex_);
+  NodeFile next = file_;
+  change(&next);
+  if (next.ToText() != file_.ToText()) TERRANE_RETURN_IF_ERROR(next.Save(directory_));
+  file_ = std::move(next);
+  return absl::OkStatus();
 }
 
 }  // namespace terrane::node

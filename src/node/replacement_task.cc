@@ -1,7 +1,10 @@
 #include "node/replacement_task.h"
 
+#include <algorithm>
+
 #include "common/logging.h"
 #include "common/status.h"
+#include "terrane/v1/nodes.pb.h"
 
 namespace terrane::node {
 namespace {
@@ -73,7 +76,11 @@ absl::Status ReplacementTask::Step() {
     request.set_replica_id(file_.replaces);
     TERRANE_RETURN_IF_ERROR(client_->ChangeReplica(request, {.deadline = kRequestTime}).status());
   }
-  return absl::OkStatus();
+  if (std::ranges::count(status.nodes(), file_.replaces, &v1::NodeInfo::number) != 1) return absl::OkStatus();
+  v1::RetireNodesRequest retire;
+  retire.add_nodes(StrCat(file_.replaces));
+  v1::NodePlan plan;
+  return client_->Administer(retire, &plan, {.deadline = kRequestTime});
 }
 
 }  // namespace terrane::node

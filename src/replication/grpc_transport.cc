@@ -8,6 +8,7 @@
 #include <mutex>
 #include <thread>
 
+#include "common/executor.h"
 #include "common/status.h"
 #include "replication/checkpoint_stream.h"
 #include "replication/peer_lane.h"
@@ -80,20 +81,15 @@ class GrpcTransportImpl : public GrpcTransport {
   }
 
   void SetMember(const Member& member) override {
-    Peer replaced;  // stopped and destroyed after the lock is released
-    {
-      std::lock_guard lock(mutex_);
-      if (stopped_) return;
-      auto it = peers_.find(member.replica);
-      if (it != peers_.end()) {
-        if (it->second.address == member.address) return;
-        replaced = std::move(it->second);
-        peers_.erase(it);
-      }
-      Connect(member);
+    std::lock_guard lock(mutex_);
+    if (stopped_) return;
+    if (const auto known = peers_.find(member.replica); known != peers_.end()) {
+      if (known->second.address == member.address) return;
+      // Its lanes may be waiting for a connection to the old address, and the caller must not wait for them.
+      (void)closing_.Post([replaced = std::make_shared<Peer>(std::move(known->second))] { *replaced = {}; });
+      peers_.erase(known);
     }
-    if (replaced.urgent != nullptr) replaced.urgent->Stop();
-    if (replaced.bulk != nullptr) replaced.bulk->Stop();
+    Connect(member);
   }
 
   void Stop() override {
@@ -109,6 +105,7 @@ class GrpcTransportImpl : public GrpcTransport {
       peer.urgent->Stop();
       peer.bulk->Stop();
     }
+    closing_.Stop();
   }
 
   void Send(PeerBatch batch, bool urgent) override {
@@ -204,6 +201,7 @@ class GrpcTransportImpl : public GrpcTransport {
   bool stopped_ = false;
   std::map<ReplicaId, Peer> peers_;
   grpc::ClientContext* fetch_ = nullptr;  // of the current fetch; there is only one at a time
+  Executor closing_{"old-lanes", 1};
 };
 
 }  // namespace

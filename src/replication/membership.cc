@@ -27,6 +27,7 @@ bool Membership::Joining() const {
 }
 
 std::string Membership::AddressOf(ReplicaId id) const {
+  if (const auto announced = announced_.find(id); announced != announced_.end()) return announced->second;
   for (const Member& member : options_.members) {
     if (member.replica == id && !member.address.empty()) return member.address;
   }
@@ -37,9 +38,18 @@ std::vector<ReplicaId> Membership::Others() const {
   std::set<ReplicaId> others(core_.configuration().voters.begin(), core_.configuration().voters.end());
   others.insert(core_.configuration().learners.begin(), core_.configuration().learners.end());
   for (const Member& member : options_.members) others.insert(member.replica);
-  if (Joining()) others.insert(callers_.begin(), callers_.end());
+  if (Joining()) {
+    others.insert(callers_.begin(), callers_.end());
+    for (const auto& [id, address] : announced_) others.insert(id);
+  }
   others.erase(options_.identity.replica);
   return {others.begin(), others.end()};
+}
+
+bool Membership::Announce(const Member& member) {
+  if (member.replica == options_.identity.replica) return false;
+  if (!Joining() && !core_.configuration().Contains(member.replica)) return false;
+  return std::exchange(announced_[member.replica], member.address) != member.address;
 }
 
 bool Membership::NoteCaller(ReplicaId id) {
@@ -48,6 +58,8 @@ bool Membership::NoteCaller(ReplicaId id) {
 
 std::vector<Member> Membership::Adopt() {
   const raft::Configuration& configuration = core_.configuration();
+  // A member that has left may come back at another address.
+  if (!Joining()) std::erase_if(announced_, [&](const auto& one) { return !configuration.Contains(one.first); });
   std::vector<Member> known;
   for (const std::vector<ReplicaId>* list : {&configuration.voters, &configuration.learners}) {
     for (ReplicaId id : *list) {
@@ -212,6 +224,14 @@ std::vector<Membership::OwnChange> Membership::PlanOwnChanges(MonotonicTime now,
       SetRecord(&next, self, record);
       changes.push_back({std::move(next), "notes the leader's address", self});
     }
+  }
+  for (const auto& [id, address] : announced_) {
+    MemberRecord record = RecordOf(current, id);
+    if (!current.Contains(id) || record.address == address) continue;
+    record.address = address;
+    raft::Configuration next = current;
+    SetRecord(&next, id, record);
+    changes.push_back({std::move(next), "notes the new address of a member", id});
   }
   // The group's first configuration names no directories. The leader adds those of the founders when it has heard from
   // them.

@@ -58,6 +58,8 @@ class Membership {
 
   std::string AddressOf(ReplicaId id) const;
   std::vector<ReplicaId> Others() const;
+  // See ReplicatedLog::SetAddress. Returns false if that was known, or is of no member.
+  bool Announce(const Member& member);
   // A peer has called. Returns true if this replica waits to be added and has no address of the peer; it then greets that
   // one too.
   bool NoteCaller(ReplicaId id);
@@ -117,6 +119,7 @@ class Membership {
   const raft::Core& core_;
   bool acknowledged_ = false;
   std::set<ReplicaId> callers_;
+  std::map<ReplicaId, std::string> announced_;
   std::map<ReplicaId, StartId> heard_;
   std::map<ReplicaId, uint32_t> levels_;
   // Peers whose directories wait to be added. An entry ends when the configuration names this directory, or when the

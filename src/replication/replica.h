@@ -72,6 +72,7 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   absl::Status TransferLeadership(ReplicaId to) override;
   void ChangeMember(MemberChange change, ReplicaId replica, const std::string& address,
                     std::function<void(absl::Status)> done) override;
+  void SetAddress(const Member& member) override;
   std::vector<MemberStatus> Members() const override;
   Position ConfigurationPosition() const override;
   std::optional<MonotonicTime> LeaderContact() const override;

@@ -61,6 +61,12 @@ std::vector<MemberStatus> Replica::Members() const {
   return members;
 }
 
+void Replica::SetAddress(const Member& member) {
+  std::lock_guard lock(mutex_);
+  if (closed_ || dead_ || options_.transport == nullptr || !membership_.Announce(member)) return;
+  options_.transport->SetMember(member);
+}
+
 Position Replica::ConfigurationPosition() const {
   std::lock_guard lock(mutex_);
   return core_.configuration_index() <= core_.commit() ? core_.configuration_index() : Position();

@@ -245,6 +245,9 @@ class ReplicatedLog {
   //   kNotFound            kPromote: there is no such member
   virtual void ChangeMember(MemberChange change, ReplicaId replica, const std::string& address,
                             std::function<void(absl::Status)> done) = 0;
+  // A member has announced this address. It replaces those of the options and of the list of members. A leader writes it into
+  // that list.
+  virtual void SetAddress(const Member& /*member*/) {}
   // The members by the current configuration, which may not be committed yet.
   virtual std::vector<MemberStatus> Members() const = 0;
   // Log position of the last committed configuration. Grows with each change.

@@ -85,6 +85,8 @@ void ReadOrigin(GuardedContext* context) {
   }
   if (const auto found = metadata.find(kClusterKey); found != metadata.end())
     origin.cluster.assign(found->second.data(), found->second.size());
+  if (const auto found = metadata.find(kShardKey); found != metadata.end())
+    origin.shard.assign(found->second.data(), found->second.size());
   if (metadata.contains(kNodeKey)) origin.claim = frames::Origin::Claim::kNode;
   if (metadata.contains(kPassedOnKey)) origin.claim = frames::Origin::Claim::kPassedOn;
 }

@@ -26,6 +26,8 @@ grpc::ChannelArguments Arguments(const ChannelOptions& options) {
   // Despite its name, the time limit of one attempt. TCP, TLS and the first settings need four round trips, and a lost
   // packet costs a second.
   arguments.SetInt(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, 5000);
+  // The name of a node may lead to a new address after its restart. gRPC would look it up again only after 30 s.
+  arguments.SetInt(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, 1000);
   // Pings notice a vanished peer after at most 8 s.
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIME_MS, options.reads_always ? 5000 : 2000);
   arguments.SetInt(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, options.reads_always ? 3000 : 6000);
@@ -75,6 +77,8 @@ std::shared_ptr<grpc::Channel> Broken(const std::string& endpoint, const std::st
 
 std::shared_ptr<grpc::Channel> MakeChannel(const std::string& endpoint, const ChannelOptions& options) {
   if (options.listener != nullptr && endpoint == options.listener->address()) {
+    if (!options.shard.empty() && options.shard != options.listener->shard())
+      return Broken(endpoint, std::string(MessageOf(NoConnection("the node at this address has another role"))));
     auto channel = options.listener->Channel(options.hybrid_clock);
     return channel != nullptr ? channel : Broken(endpoint, "this process is starting");
   }
@@ -92,6 +96,10 @@ std::shared_ptr<grpc::Channel> MakeChannel(const std::string& endpoint, const Ch
       if (!headers->contains(kClusterKey)) headers->emplace(kClusterKey, cluster);
     }));
   }
+  if (!options.shard.empty()) {
+    interceptors.push_back(std::make_unique<HeadersOfChannel>(
+        [shard = options.shard](auto* headers) { headers->emplace(kShardKey, shard); }));
+  }
   return grpc::experimental::CreateCustomChannelWithInterceptors(address, *credentials, arguments,
                                                                  std::move(interceptors));
 }
@@ -104,16 +112,19 @@ bool AwaitConnection(grpc::Channel* channel, MonotonicTime until) {
   }
 }
 
-std::shared_ptr<grpc::Channel> ChannelPool::Get(std::string_view endpoint) {
+std::shared_ptr<grpc::Channel> ChannelPool::Get(std::string_view endpoint, std::string_view shard) {
   std::lock_guard lock(mutex_);
-  auto it = entries_.find(endpoint);
-  if (it == entries_.end()) {
+  auto of_shard = entries_.find(shard);
+  if (of_shard == entries_.end()) of_shard = entries_.try_emplace(std::string(shard)).first;
+  auto it = of_shard->second.find(endpoint);
+  if (it == of_shard->second.end()) {
+    ChannelOptions one = options_;
+    if (!shard.empty()) one.shard = shard;
     // Before the common server has started, there is nothing to keep.
     const bool starting = options_.listener != nullptr && endpoint == options_.listener->address() &&
                           options_.listener->Channel(nullptr) == nullptr;
-    if (starting) return MakeChannel(std::string(endpoint), options_);
-    it = entries_.emplace(std::string(endpoint), Entry()).first;
-    ChannelOptions one = options_;
+    if (starting) return MakeChannel(std::string(endpoint), one);
+    it = of_shard->second.emplace(std::string(endpoint), Entry()).first;
     one.own_connection |= options_.connections > 1;
     for (int i = 0; i < std::max(1, options_.connections); ++i) {
       it->second.channels.push_back(MakeChannel(it->first, one));

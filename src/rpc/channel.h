@@ -37,6 +37,8 @@ struct ChannelOptions {
   HybridClock* hybrid_clock = nullptr;
   // Calls to its address stay within this process, and the others name its cluster. Null: none.
   SharedListener* listener = nullptr;
+  // Only a replica of this shard may answer. Empty: any server.
+  std::string shard;
   // Adds to the metadata of each call, such as a token. Null: nothing.
   using AddHeaders = std::function<void(std::multimap<std::string, std::string>*)>;
   AddHeaders add_headers;
@@ -59,7 +61,8 @@ bool AwaitConnection(grpc::Channel* channel, MonotonicTime until);
 class ChannelPool {
  public:
   explicit ChannelPool(ChannelOptions options = {}) : options_(std::move(options)) {}
-  std::shared_ptr<grpc::Channel> Get(std::string_view endpoint);
+  // `shard`, if it is given, replaces that of the options.
+  std::shared_ptr<grpc::Channel> Get(std::string_view endpoint, std::string_view shard = "");
 
  private:
   struct Entry {
@@ -68,7 +71,7 @@ class ChannelPool {
   };
   const ChannelOptions options_;
   std::mutex mutex_;
-  std::map<std::string, Entry, std::less<>> entries_;
+  std::map<std::string, std::map<std::string, Entry, std::less<>>, std::less<>> entries_;  // by shard, then endpoint
 };
 
 }  // namespace terrane::rpc

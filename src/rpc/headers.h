@@ -15,6 +15,8 @@ inline constexpr const char* kPassedOnKey = "terrane-passed-on";
 inline constexpr const char* kNodeKey = "terrane-node";
 // The cluster of the calling node. A node of another cluster may have taken the address of a member.
 inline constexpr const char* kClusterKey = "terrane-cluster";
+// The shard that the caller wants. After nodes have moved, a replica of another one may have the address.
+inline constexpr const char* kShardKey = "terrane-shard-bin";
 // In the trailers of an answer: the id of the request.
 inline constexpr const char* kRequestIdKey = "terrane-request-id";
 

@@ -72,7 +72,7 @@ absl::Status LeaderClient::Call(MonotonicTime deadline, const Attempt& attempt,
 
 absl::Status LeaderClient::Try(const Attempt& attempt, const std::string& endpoint, MonotonicTime deadline,
                                bool* cancelled) {
-  const std::shared_ptr<grpc::Channel> channel = pool_->Get(endpoint);
+  const std::shared_ptr<grpc::Channel> channel = pool_->Get(endpoint, shard_);
   const bool connected = AwaitConnection(channel.get(), std::min(deadline, Clock::System()->Now() + kConnectPatience));
   grpc::ClientContext context;
   context.set_deadline(SystemDeadline(deadline));

@@ -25,8 +25,10 @@ namespace terrane::rpc {
 class LeaderClient {
  public:
   // `pool` must outlive this object. `service` is for messages: "the metadata service at host:port: no answer in time".
-  LeaderClient(ChannelPool* pool, std::vector<std::string> endpoints, std::string service = "the metadata service")
-      : pool_(pool), service_(std::move(service)), tracker_(std::move(endpoints)) {}
+  // `shard` is as in ChannelOptions.
+  LeaderClient(ChannelPool* pool, std::vector<std::string> endpoints, std::string service = "the metadata service",
+               std::string shard = "")
+      : pool_(pool), service_(std::move(service)), shard_(std::move(shard)), tracker_(std::move(endpoints)) {}
 
   using Attempt = std::function<grpc::Status(const std::shared_ptr<grpc::Channel>&, grpc::ClientContext*)>;
 
@@ -52,6 +54,7 @@ class LeaderClient {
 
   ChannelPool* const pool_;
   const std::string service_;
+  const std::string shard_;
   LeaderTracker tracker_;
   std::mutex mutex_;
   std::condition_variable wake_;

@@ -19,7 +19,7 @@ constexpr unsigned kShards = BitOf(Holder::kShard);
 constexpr unsigned kMetadataNodes = BitOf(Holder::kMetadata);
 
 // The first fitting entry counts. A node has all roles, so it may call all of these.
-constexpr std::array<std::pair<std::string_view, unsigned>, 21> kInternalMethods = {{
+constexpr std::array<std::pair<std::string_view, unsigned>, 23> kInternalMethods = {{
     {"ShardDocuments/", kProxies},
     {"ShardBackup/", kProxies},
     {"ShardChanges/", kProxies},
@@ -36,6 +36,8 @@ constexpr std::array<std::pair<std::string_view, unsigned>, 21> kInternalMethods
     {"RaftTransport/", kMetadataNodes | kShards},
     {"Founding/Greet", kMetadataNodes},
     {"Founding/Promise", kMetadataNodes},
+    {"NodeHeartbeats/", kMetadataNodes},
+    {"NodeAddresses/", kMetadataNodes},
     {"Metadata/GetMigration", kMetadataNodes | kShards},
     {"Metadata/RegisterShard", kShards},
     {"Metadata/FindShard", kShards},
@@ -86,6 +88,8 @@ absl::Status PeerGate::Enter(const frames::Arrival& arrival, frames::Call* call)
   }
   if (!cluster_.empty() && !origin.cluster.empty() && origin.cluster != cluster_)
     return NoConnection("a node of another cluster has this address");
+  if (!shard_.empty() && !origin.shard.empty() && origin.shard != shard_)
+    return NoConnection(StrCat("a replica of shard ", shard_, " has this address"));
   return next_ == nullptr ? absl::OkStatus() : next_->Enter(Judged(arrival), call);
 }
 

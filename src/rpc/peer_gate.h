@@ -14,8 +14,13 @@ namespace terrane::rpc {
 class PeerGate final : public frames::Gate {
  public:
   // `own`: what the certificate of this process is for. The others are those of ServerOptions.
-  PeerGate(frames::Holder own, frames::Gate* next, bool serves_applications, std::string cluster = "")
-      : own_(own), next_(next), serves_applications_(serves_applications), cluster_(std::move(cluster)) {}
+  PeerGate(frames::Holder own, frames::Gate* next, bool serves_applications, std::string cluster = "",
+           std::string shard = "")
+      : own_(own),
+        next_(next),
+        serves_applications_(serves_applications),
+        cluster_(std::move(cluster)),
+        shard_(std::move(shard)) {}
 
   bool Ready(const frames::Arrival& arrival) const override;
   void AwaitReady(const frames::Call& call, const frames::Done& done) override { next_->AwaitReady(call, done); }
@@ -34,6 +39,7 @@ class PeerGate final : public frames::Gate {
   frames::Gate* const next_;
   const bool serves_applications_;
   const std::string cluster_;
+  const std::string shard_;
 };
 
 }  // namespace terrane::rpc

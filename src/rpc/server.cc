@@ -36,7 +36,7 @@ void EnablePlugins() {
 class UnknownMethods final : public grpc::CallbackGenericService {
  public:
   explicit UnknownMethods(const ServerOptions& options)
-      : introduction_(options.introduction), starting_(options.starting) {}
+      : introduction_(options.introduction), starting_(options.starting), absent_(options.absent_methods) {}
   grpc::ServerGenericBidiReactor* CreateReactor(grpc::GenericCallbackServerContext* context) override {
     class Refusal final : public grpc::ServerGenericBidiReactor {
      public:
@@ -44,12 +44,15 @@ class UnknownMethods final : public grpc::CallbackGenericService {
       void OnDone() override { delete this; }
     };
     if (starting_) return new Refusal(NoConnection(introduction_));
+    if (std::ranges::any_of(absent_, [&](const std::string& prefix) { return context->method().starts_with(prefix); }))
+      return new Refusal(NoConnection("the node at this address has another role"));
     return new Refusal(absl::UnimplementedError(StrCat(introduction_, " (there is no ", context->method(), " here)")));
   }
 
  private:
   const std::string introduction_;
   const bool starting_;
+  const std::vector<std::string> absent_;
 };
 
 class CountedCall final : public grpc::experimental::Interceptor {
@@ -145,8 +148,8 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& optio
   auto impl = std::make_unique<Impl>(options);
   impl->credentials = credentials;
   if (listens) {
-    impl->gate =
-        std::make_unique<PeerGate>(HolderOf(options.tls), options.gate, options.serves_applications, options.cluster);
+    impl->gate = std::make_unique<PeerGate>(HolderOf(options.tls), options.gate, options.serves_applications,
+                                            options.cluster, options.shard);
     interceptors.push_back(GuardCalls(impl->gate.get(), &builder));
   }
   if (!interceptors.empty()) builder.experimental().SetInterceptorCreators(std::move(interceptors));

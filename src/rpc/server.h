@@ -67,6 +67,11 @@ struct ServerOptions {
   bool starting = false;
   // Nodes of another cluster cannot connect. Empty: not known.
   std::string cluster;
+  // Of which this node has a replica. Those who want another one cannot connect. Empty: none, or not known.
+  std::string shard;
+  // Beginnings of the names of methods, such as "/terrane.v1.Shard", whose role this node does not have at present. Their
+  // callers cannot connect, so they try another address.
+  std::vector<std::string> absent_methods;
 };
 
 // Thread-safe.

@@ -1,6 +1,7 @@
 #include "rpc/shared_listener.h"
 
 #include "common/status.h"
+#include "rpc/status.h"
 
 namespace terrane::rpc {
 namespace {
@@ -24,6 +25,7 @@ absl::Status SharedListener::Add(const std::vector<grpc::Service*>& services, co
   if (methods != nullptr) methods_.Add(*methods);
   if (gate != nullptr) gate_ = gate;
   if (--missing_ > 0) return absl::OkStatus();
+  methods_.WithoutShard(NoConnection("the node at this address has another role"));
   ServerOptions inside = options_;
   inside.address.clear();
   inside.counter = &calls_inside_;

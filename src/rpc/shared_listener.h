@@ -32,6 +32,7 @@ class SharedListener {
   const std::string& listens() const { return options_.address; }
   const std::string& address() const { return address_; }
   const std::string& cluster() const { return options_.cluster; }
+  const std::string& shard() const { return options_.shard; }
 
   // For what the roles do on the threads of its frames.
   frames::Loops* loops() { return &loops_; }

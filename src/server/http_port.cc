@@ -22,6 +22,7 @@ absl::Status HttpPort::Listen(const CommonSettings& common) {
     server = web::HttpServer::Listen(address, common.tls, common.insecure);
   if (server.ok()) {
     server_ = *std::move(server);
+    server_->Serve([this](web::HttpRequest& request) { return Respond(request); });
     return WriteFileAtomically(endpoint_file_, server_->address() + "\n");
   }
   if (given) return Annotate(server.status(), "--http-listen");
@@ -32,23 +33,54 @@ absl::Status HttpPort::Listen(const CommonSettings& common) {
   return absl::OkStatus();
 }
 
-std::string HttpPort::Serve(web::Handler console) {
+web::HttpResponse HttpPort::Respond(web::HttpRequest& request) {
+  constexpr std::chrono::seconds kPatienceWithStart(2);
+  if (request.path == "/healthz") return {200, "ok\n"};
+  std::unique_lock lock(mutex_);
+  if (request.path != "/ready")
+    started_.wait_for(lock, kPatienceWithStart, [this] { return stage_ != Stage::kStarting; });
+  const RunningServer* const running = running_;
+  const Stage stage = stage_;
+  lock.unlock();
+  if (running == nullptr) return {503, "this process is starting, or waits for its cluster\n"};
+  if (request.path == "/ready") {
+    if (stage == Stage::kStopping) return {503, "this process is stopping\n"};
+    for (const auto& check : running->readiness) {
+      if (const absl::Status status = check(); !status.ok()) return {503, StrCat(MessageOf(status), "\n")};
+    }
+    return {200, "ready\n"};
+  }
+  if (request.path != "/metrics") {
+    if (running->console) return running->console(request);
+    return {404, "this process has only /metrics, /healthz and /ready; a proxy has the console\n"};
+  }
+  if (metrics_need_certificate_ && !request.origin.certificate)
+    return {403, "/metrics needs a client certificate, unless tls-auth-clients is optional\n"};
+  return {200, metrics::Scrape(), "text/plain; version=0.0.4; charset=utf-8"};
+}
+
+void HttpPort::BeginStop() {
+  std::lock_guard lock(mutex_);
+  stage_ = Stage::kStopping;
+  started_.notify_all();
+}
+
+std::string HttpPort::Serve(const RunningServer& server) {
+  {
+    std::lock_guard lock(mutex_);
+    running_ = &server;
+    stage_ = Stage::kServing;
+    started_.notify_all();
+  }
   if (!taken_.empty())
     return StrCat("  console none, because ", taken_, " is in use; --http-listen HOST:PORT takes another address\n");
   if (server_ == nullptr) return "";
-  server_->Serve([this, console = std::move(console)](web::HttpRequest& request) -> web::HttpResponse {
-    if (request.path != "/metrics")
-      return console ? console(request)
-                     : web::HttpResponse{404, "this process has only /metrics; a proxy has the console\n"};
-    if (metrics_need_certificate_ && !request.origin.certificate)
-      return {403, "/metrics needs a client certificate, unless tls-auth-clients is optional\n"};
-    return {200, metrics::Scrape(), "text/plain; version=0.0.4; charset=utf-8"};
-  });
   LogInfo("http", "serving HTTP", {{"endpoint", server_->address()}});
   return StrCat("  console ", encrypted_ ? "https://" : "http://", server_->address(), "/\n");
 }
 
 void HttpPort::Stop() {
+  BeginStop();
   std::error_code ignored;
   if (std::exchange(server_, nullptr) != nullptr) std::filesystem::remove(endpoint_file_, ignored);
 }

@@ -1,8 +1,10 @@
-// The setting http-listen: the port for /metrics and, in a process with a proxy, for the console.
+// The setting http-listen: the port for /healthz, /ready, /metrics and, in a process with a proxy, for the console.
 #pragma once
 
+#include <condition_variable>
 #include <filesystem>
 #include <memory>
+#include <mutex>
 #include <string>
 
 #include "server/server_main.h"
@@ -15,14 +17,23 @@ class HttpPort {
   ~HttpPort() { Stop(); }
 
   // Takes the port before the server starts, so that a wrong setting leaves no traces. If the usual address is in use, the
-  // server starts without the port.
+  // server starts without the port. The probes are answered from now on, because a start can take long.
   absl::Status Listen(const CommonSettings& common);
-  // Returns the line for the server's greeting. `console` may be null.
-  std::string Serve(web::Handler console);
+  // Returns the line for the server's greeting. Call Stop before `server` stops.
+  std::string Serve(const RunningServer& server);
+  // /ready fails from now on.
+  void BeginStop();
   // Waits for the running requests. May be called twice.
   void Stop();
 
  private:
+  enum class Stage { kStarting, kServing, kStopping };
+  web::HttpResponse Respond(web::HttpRequest& request);
+
+  std::mutex mutex_;
+  std::condition_variable started_;
+  Stage stage_ = Stage::kStarting;
+  const RunningServer* running_ = nullptr;
   std::unique_ptr<web::HttpServer> server_;
   std::filesystem::path endpoint_file_;
   std::string taken_;  // the usual address, if it is in use

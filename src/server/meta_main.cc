@@ -1,6 +1,7 @@
 // terrane-meta: one node of the chunk metadata service.
 #include "common/version.h"
 #include "metadata/server/server.h"
+#include "replication/planned_stop.h"
 #include "server/first_admin.h"
 #include "server/server_main.h"
 #include "server/start_again.h"
@@ -39,6 +40,8 @@ int main(int argc, char** argv) {
     options.feature_level = static_cast<uint32_t>(group.feature_level);
     TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<metadata::MetadataServer> server,
                              metadata::MetadataServer::Start(std::move(options)));
-    return server::RunningServer{server->address(), [server] { server->Stop(); }};
+    server::RunningServer running{server->address(), [server] { server->Stop(); }};
+    running.readiness.emplace_back([server] { return replication::CheckUpToDate(server->log()); });
+    return running;
   });
 }

@@ -61,6 +61,7 @@ RunningServer MongoPort::Serve(proxy::ProxyServer* proxy, RunningServer server) 
   LogInfo("mongo", "serving MongoDB drivers", {{"endpoint", address}});
   if (greets)
     StrAppend(&server.greeting, "  drivers mongodb://", address, options_.tls.empty() ? "" : "/?tls=true", "\n");
+  server.before_stop.emplace_back([this](MonotonicTime until) { gateway_->SendDriversAway(until); });
   server.stop = [this, stop = std::move(server.stop)] {
     gateway_->Stop();
     Release();

@@ -44,8 +44,8 @@ int main(int argc, char** argv) {
   common.Define(&line);
   line.Add("advertise", &options.advertise, "host:port at which other nodes reach this one; empty: found by itself");
   line.Add("join", &options.join,
-           "If the directory is empty: address of any node of the cluster. With a list, the node waits for one of them "
-           "or for terrane init");
+           "Address of any node of the cluster, to join it or to find it after addresses have changed. With a list, an "
+           "empty node waits for one of them or for terrane init");
   line.Add("shard", &options.shard,
            "If the directory is empty: the shard of which to hold a replica; a new name begins a shard");
   line.Add("replace", &options.replaces,
@@ -113,8 +113,10 @@ int main(int argc, char** argv) {
     options.start_again = [] { server::StartAgain(); };
     TERRANE_RETURN_IF_ERROR(mongo.Listen(common));
     TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<node::Node> node, node::Node::Start(std::move(options)));
-    return mongo.Serve(node->proxy(), server::WithConsole(node->proxy(), {node->address(), [node] { node->Stop(); },
-                                                                          node->Greeting()}));
+    server::RunningServer running{node->address(), [node] { node->Stop(); }, node->Greeting()};
+    running.readiness.emplace_back([node] { return node->Ready(); });
+    running.before_stop.emplace_back([node](MonotonicTime) { node->HandOn(); });
+    return server::WithProxy(node->proxy(), mongo.Serve(node->proxy(), std::move(running)));
   };
   return server::Serve("terrane-node", common, start, check);
 }

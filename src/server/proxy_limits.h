@@ -49,7 +49,10 @@ inline void CompleteProxyOptions(CommonSettings* common, proxy::ProxyServerOptio
   if (options->audit_log == "off") options->audit_log.clear();
 }
 
-inline RunningServer WithConsole(proxy::ProxyServer* proxy, RunningServer server) {
+// Adds what each process with a proxy has.
+inline RunningServer WithProxy(proxy::ProxyServer* proxy, RunningServer server) {
+  server.readiness.emplace_back([proxy] { return proxy->Ready(); });
+  server.before_stop.emplace_back([proxy](MonotonicTime until) { proxy->AwaitRequests(until); });
   server.console = console::MakeConsole(proxy->entrance());
   server.interrupt = [proxy] { proxy->Interrupt(); };
   return server;

@@ -31,7 +31,7 @@ int RunProxyProgram(int argc, char** argv, mongo::GatewayOptions gateway) {
     options.insecure = common.insecure;
     TERRANE_RETURN_IF_ERROR(mongo.Listen(common));
     TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<proxy::ProxyServer> server, proxy::ProxyServer::Start(std::move(options)));
-    return mongo.Serve(server.get(), WithConsole(server.get(), {server->address(), [server] { server->Stop(); }}));
+    return WithProxy(server.get(), mongo.Serve(server.get(), {server->address(), [server] { server->Stop(); }}));
   });
 }
 

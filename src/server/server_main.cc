@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/file.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 #include <cstdlib>
@@ -27,6 +28,7 @@
 #include "server/process_metrics.h"
 #include "server/protobuf_log.h"
 #include "server/service_manager.h"
+#include "server/start_again.h"
 #include "text/library.h"
 
 namespace terrane::server {
@@ -66,7 +68,10 @@ absl::Status CheckOwnCertificate(const std::string& program, const rpc::TlsFiles
                          " recognizes its peers by their certificates; say optional");
 }
 
-void StopRunning(const RunningServer& server, HttpPort* http) {
+void StopRunning(const RunningServer& server, std::chrono::milliseconds grace, HttpPort* http) {
+  http->BeginStop();
+  const MonotonicTime until = Clock::System()->Now() + grace;
+  for (const auto& step : server.before_stop) step(until);
   Timer timer;
   const Timer::Id interrupt = server.interrupt ? timer.After(std::chrono::seconds(1), server.interrupt) : 0;
   http->Stop();
@@ -120,7 +125,9 @@ void CommonSettings::Define(CommandLine* line) {
     http_listen = address;
     return std::string();
   };
-  line->Add("http-listen", http_usual, take_http, "host:port for /metrics and, with a proxy, the web console; or off");
+  line->Add("http-listen", http_usual, take_http,
+            "host:port for /healthz, /ready, /metrics and, with a proxy, the web console; or off");
+  line->Add("stop-grace", &stop_grace, "After SIGTERM, how long running requests of clients may take to end");
   line->Add("address-map", &address_map, "Connect to the second address instead of the first: host:port=host:port,...");
 }
 
@@ -219,7 +226,8 @@ void AnnounceStart(const std::string& text) {
 
 int Serve(const std::string& program, const CommonSettings& settings,
           const std::function<absl::StatusOr<RunningServer>()>& start, const std::function<absl::Status()>& check) {
-  StopSignal stop;  // before any thread
+  StopSignal stop;                      // before any thread
+  prctl(PR_SET_NAME, program.c_str());  // after StartAgain, ps and pgrep would know the process as "exe"
   text::Install();
   geo::Install();
   // Otherwise gRPC would log each failed connection in its own words. Our log has the status of the call.
@@ -253,19 +261,21 @@ int Serve(const std::string& program, const CommonSettings& settings,
   if (prepared.ok()) prepared = http.Listen(settings);
   absl::StatusOr<RunningServer> server = prepared.ok() ? start() : prepared;
   absl::Status status = server.status();
+  const std::string console = status.ok() ? http.Serve(*server) : "";
   if (status.ok()) status = WriteFileAtomically(directory / "endpoint", server->address + "\n");
   if (!status.ok()) {
+    http.Stop();
     if (server.ok()) server->stop();
     std::error_code ignored;
     fs::remove(directory / "pid", ignored);
     return absl::IsCancelled(status) && StopSignal::Arrived() ? kExitOk : Fail(program, status);
   }
   LogInfo(program, "serving", {{"endpoint", server->address}});
-  const std::string console = http.Serve(server->console);
   AnnounceStart(server->greeting.empty() ? "" : server->greeting + console);
   const int signal = stop.Wait();
   LogInfo(program, "stopping", {{"signal", signal}});
-  StopRunning(*server, &http);
+  StopRunning(*server, settings.stop_grace, &http);
+  if (signal == StopSignal::kRestart && !StopSignal::Arrived()) StartAgain();
   std::error_code ignored;
   fs::remove(directory / "endpoint", ignored);
   fs::remove(directory / "pid", ignored);

@@ -32,6 +32,7 @@ struct CommonSettings {
   std::vector<std::string> address_map;  // "host:port=host:port"
   std::string http_listen;               // empty: `http_usual`, if it is free
   std::string http_usual = "off";
+  std::chrono::milliseconds stop_grace{5000};
   bool names_client_certificates = false;   // tls-auth-clients is given
   bool needs_certificate_or_login = false;  // see ProxyServerOptions
 
@@ -78,13 +79,17 @@ struct RunningServer {
   web::Handler console;  // null: the HTTP port has only metrics
   // Makes the console's running requests end soon. Null: there is no console.
   std::function<void()> interrupt;
+  // For /ready: each says why the process should get no clients, or not let others stop.
+  std::vector<std::function<absl::Status()>> readiness;
+  // Run in this order before `stop`, while the process still serves. They may block until the time that they get.
+  std::vector<std::function<void(MonotonicTime)>> before_stop;
 };
 
 // Prints the text, and tells the parent process that this one is ready. Serve calls it if needed.
 void AnnounceStart(const std::string& text);
 
 // Runs a process and returns its exit code. Creates and locks its directory, starts the log, calls `start`, writes
-// `pid` and `endpoint`, waits for SIGTERM or SIGINT, and stops. An error is written to the log and, as one line `error:
+// `pid` and `endpoint`, waits for a signal, and stops; after StopSignal::kRestart it starts again. An error is written to the log and, as one line `error:
 // ...`, to standard error. `check` may refuse the settings before any port is opened.
 int Serve(const std::string& program, const CommonSettings& settings,
           const std::function<absl::StatusOr<RunningServer>()>& start,

@@ -26,8 +26,9 @@ inline void DefineShardLimits(CommandLine* line, shard::ShardServerOptions* opti
                  "Disk space for those changes; beyond it, the oldest ones are removed earlier");
   line->Add("storage-format", &options->storage_format, 1, storage::kFormatVersion,
             "For an empty directory: 1, or 2, which needs less disk and more CPU");
-  line->Add("failure-domain", &options->failure_domain,
-            "What fails together with this machine, such as its rack; terrane status warns if that stops a shard");
+  line->Add(
+      "failure-domain", &options->failure_domain,
+      "What fails together with this machine, such as its rack. The replicas of a shard should be in different ones");
   // A process that has the machine for itself begins with a share of its memory.
   const std::string usual = options->store_memory.share_of.bytes == 0 ? "64MiB" : "a third of the memory";
   const auto take_cache = [options](const std::string& text) {

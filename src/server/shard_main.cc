@@ -1,6 +1,7 @@
 // terrane-shard: one replica of one shard.
 #include "common/clock_at_rate.h"
 #include "common/version.h"
+#include "replication/planned_stop.h"
 #include "server/server_main.h"
 #include "server/shard_limits.h"
 #include "server/start_again.h"
@@ -56,6 +57,12 @@ int main(int argc, char** argv) {
     options.start_alone = [] { server::StartAgain(); };
     options.feature_level = static_cast<uint32_t>(group.feature_level);
     TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<shard::ShardServer> server, shard::ShardServer::Start(std::move(options)));
-    return server::RunningServer{server->address(), [server] { server->Stop(); }};
+    server::RunningServer running{server->address(), [server] { server->Stop(); }};
+    running.readiness.emplace_back([server] {
+      absl::Status status = Unavailable("its log is not open");
+      server->WithLog([&](const replication::ReplicatedLog& log) { status = replication::CheckUpToDate(log); });
+      return status;
+    });
+    return running;
   });
 }

@@ -50,6 +50,8 @@ struct Core {
   // Called when a request knows a newer owner than this shard. Makes the shard ask the metadata service. Must not
   // block.
   std::function<void()> ask_metadata;
+  // The members have changed. Makes the leader tell the metadata service. Must not block. May be null.
+  std::function<void()> report_members;
   // Asks another shard which transactions it has prepared. Blocks. Null: no shard answers.
   std::function<absl::StatusOr<terrane::v1::ListPreparedResponse>(const std::string& shard)> list_prepared;
   // Called when the disk has no room for a write of this size. Returns true if another replica may have room, so the

@@ -70,6 +70,7 @@ int RunCli(int argc, const char* const* argv, std::ostream& out, std::ostream& e
   root.Add("--json", &cli.json, "Print JSON, with the fields of the gRPC API");
   AddServeCommand(root, cli);
   AddInitCommand(root, cli);
+  AddNodeCommands(root, cli);
   AddClusterCommands(root, cli);
   AddStatusCommands(root, cli);
   AddCollectionCommands(root, cli);

@@ -79,6 +79,7 @@ void AddConnectionOptions(Command& root, Cli& cli);
 // Each adds its group of commands. `root` and `cli` outlive the parse and the command.
 void AddServeCommand(Command& root, Cli& cli);
 void AddInitCommand(Command& root, Cli& cli);
+void AddNodeCommands(Command& root, Cli& cli);
 void AddClusterCommands(Command& root, Cli& cli);
 void AddStatusCommands(Command& root, Cli& cli);
 void AddSettingsCommands(Command& root, Cli& cli);
@@ -122,7 +123,7 @@ void AddCutoverCommands(Command& root, Cli& cli);
 void AddRecoverCommands(Command& root, Cli& cli);
 
 // For Command::ListedAs, so that the main help fits one screen.
-inline constexpr char kNodesListing[] = "Run a database or a node; found a cluster of nodes";
+inline constexpr char kNodesListing[] = "Run a node; found a cluster; list and retire nodes";
 inline constexpr char kCopiesListing[] = "Copy the cluster, and bring it back";
 inline constexpr char kOtherSystemsListing[] = "Move in from a running MySQL; send changes to Kafka";
 inline constexpr char kServersListing[] = "Shards and metadata nodes: list, add, remove, ...";

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "common/feature_level.h"
 #include "common/status.h"
 
 namespace terrane::node {
@@ -107,12 +108,47 @@ TEST(JoinPlanTest, AnEmptyNodeReturnsToThePlaceOfItsAddress) {
   }
 }
 
-TEST(JoinPlanTest, AListedNodeBeginsAShardUnlessAnotherIsSilent) {
-  v1::StatusResponse cluster = Cluster(3);
-  const JoinRequest request{.address = "new:7420", .may_begin_shard = true};
-  EXPECT_EQ(PlanJoin(cluster, request).value().shard, "s2");
+// The same cluster, whose metadata service knows its nodes.
+v1::StatusResponse ClusterWithRecords(uint64_t nodes, bool automatic) {
+  v1::StatusResponse cluster = Cluster(nodes);
+  cluster.set_feature_level(kNodesLevel);
+  cluster.set_automatic_nodes(automatic);
+  for (const v1::MetadataNode& member : cluster.metadata()) {
+    v1::NodeInfo& node = *cluster.add_nodes();
+    node.set_number(member.replica_id());
+    node.set_address(member.endpoint());
+    node.add_roles();
+    node.add_roles()->set_shard("s1");
+  }
+  return cluster;
+}
+
+TEST(JoinPlanTest, ANodeIsASpareIfThePlannerDecidesOrNoShardNeedsIt) {
+  const JoinRequest request{.address = "new:7420"};
+  EXPECT_EQ(PlanJoin(ClusterWithRecords(3, false), request).value().shard, "");
+  EXPECT_EQ(PlanJoin(ClusterWithRecords(2, false), request).value().shard, "s1");
+  v1::StatusResponse cluster = ClusterWithRecords(2, true);
+  const NodeFile spare = PlanJoin(cluster, request).value();
+  EXPECT_EQ(spare.shard, "");
+  EXPECT_EQ(spare.number, 0U);
+  EXPECT_TRUE(spare.metadata_members.empty());
+  EXPECT_EQ(PlanJoin(cluster, {.address = "new:7420", .shard = "s2"}).value().shard, "s2");
+  cluster.mutable_nodes()->RemoveLast();
+  EXPECT_EQ(PlanJoin(cluster, request).value().shard, "s1") << "a member has a process of its own";
+}
+
+TEST(JoinPlanTest, DoesNotTakeTheNumberOfANodeThatHasMovedAway) {
+  v1::StatusResponse cluster = ClusterWithRecords(3, true);
   cluster.mutable_metadata(1)->set_reachable(false);
-  EXPECT_FALSE(PlanJoin(cluster, request).ok());
+  EXPECT_EQ(PlanJoin(cluster, {.address = "db2:7420"}).value().number, 2U);
+  cluster.mutable_nodes(1)->set_address("elsewhere:7420");
+  EXPECT_EQ(PlanJoin(cluster, {.address = "db2:7420"}).value().number, 0U);
+}
+
+TEST(JoinPlanTest, ReplacesANodeThatHasLostItsRolesAlready) {
+  v1::StatusResponse cluster = ClusterWithRecords(3, true);
+  cluster.add_nodes()->set_number(4);
+  EXPECT_EQ(PlanJoin(cluster, {.address = "new:7420", .replaces = "4"}).value().replaces, 4U);
 }
 
 }  // namespace

@@ -39,6 +39,22 @@ TEST(NodeFileTest, IsReadAsItWasWritten) {
   EXPECT_EQ(read->replaces, 3u);
 }
 
+TEST(NodeFileTest, OnlyASpareNeedsTheSecondFormat) {
+  const TempDirectory directory("node-file");
+  NodeFile file{.cluster = "c1", .shard_folder = "s1", .registered = true, .in_metadata_since = 7, .in_shard_since = 9};
+  file.SetAddress("db1:7420");
+  EXPECT_TRUE(file.ToText().starts_with("format=1\n"));
+  const int64_t version = file.address_version;
+  file.SetAddress("db1:7420");
+  EXPECT_EQ(file.address_version, version);
+  file.SetAddress("db2:7420");
+  EXPECT_GT(file.address_version, version);
+  file.shard = file.shard_folder = "";
+  EXPECT_TRUE(file.ToText().starts_with("format=2\n"));
+  ASSERT_TRUE(file.Save(directory.path()).ok());
+  EXPECT_EQ(NodeFile::Load(directory.path()).value().ToText(), file.ToText());
+}
+
 TEST(NodeFileTest, RefusesWhatItCannotRead) {
   const TempDirectory directory("node-file");
   std::ofstream(directory / "node") << "format=9\n";

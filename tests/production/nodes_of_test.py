@@ -22,9 +22,10 @@ class Node:
 
     def launch(self, before: tuple[str, ...] = ()) -> "Node":
         (self.directory / "endpoint").unlink(missing_ok=True)
+        http = [] if "--http-listen" in self.flags else ["--http-listen", "off"]
         self.process: subprocess.Popen[bytes] = self.site.spawn(
             [*before, str(self.site.terrane), "serve", "--dir", str(self.directory), "--listen", self.address, "--mongo-listen",
-             self.mongo_address, "--http-listen", "off", *self.flags], f"{self.directory.name}.log")
+             self.mongo_address, *http, *self.flags], f"{self.directory.name}.log")
         return self
 
     def start(self, before: tuple[str, ...] = ()) -> "Node":

@@ -24,7 +24,7 @@ ALLOWED = {
     "read": {"read", "readWrite", "admin"},
     "admin": {"admin"},
 }
-INTERNAL = ("Shard", "Raft", "Metadata/", "ChangeSources/", "Founding/")
+INTERNAL = ("Shard", "Raft", "Metadata/", "ChangeSources/", "Founding/", "NodeHeartbeats/", "NodeAddresses/")
 
 # The arguments name things that do not exist, so a command that is allowed changes little.
 IN_SHOP = {"collection": "shop.none"}
@@ -44,12 +44,13 @@ GRPC: dict[str, list[tuple[str, dict[str, Any]]]] = {
     "admin:shop": [("Collections/Shard Collections/Reshard Collections/SteerResharding Collections/SetWriteGate", NAMED),
                    ("Cluster/SplitChunk Cluster/Check Cluster/Compact", IN_SHOP)],
     "read": [("Cluster/Status Cluster/ListShards Cluster/ListMigrations Cluster/ShowMigration Cluster/ListSettings "
-              "Cluster/ListChunks Placement/GetPlan Placement/ExplainChunk Placement/ListHistory Changes/Read", {})],
+              "Cluster/ListChunks Placement/GetPlan Placement/ExplainChunk Placement/ListHistory Changes/Read "
+              "Nodes/List Nodes/GetPlan Nodes/ListHistory", {})],
     "admin": [("Cluster/MoveChunk", IN_SHOP),
               ("Cluster/AbortMigration Cluster/DecideMigration Cluster/Verify Cluster/ChangeReplica Cluster/StepDown "
                "Cluster/ChangeMetadataNode Cluster/FinishUpgrade Cluster/PauseMigration "
                "Placement/MergeChunks Placement/PinChunk Placement/SetZone Placement/TagShard Placement/DrainShards "
-               "Placement/ConsolidateShards Placement/RemoveShard "
+               "Placement/ConsolidateShards Placement/RemoveShard Nodes/Retire Nodes/Maintain "
                "Cluster/SetSetting Cluster/Check Users/Create Users/Update Users/Drop Users/List Backups/GetCatalog "
                "Backups/ReadChunks Backups/RestoreCollection Backups/RestoreUsers Recovery/Inspect Recovery/Recover", {})],
 }

@@ -23,6 +23,8 @@ import founding
 import installations
 import keyless
 import monitoring
+import node_changes
+import node_fixture
 import outside_servers
 import placement
 import reads
@@ -115,6 +117,18 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "RankedCursorsSurviveMoves": text_and_geo.ranked_cursors_survive_moves,
     "DumpsRestoreInBothDirections": dumps.dumps_restore_in_both_directions,
     "DriversReachTheInstallations": installations.drivers_reach_the_installations,
+    "RunsTheCommandsOfTheComposeFile": installations.runs_the_commands_of_the_compose_file,
+    "RunsTheCommandsOfTheStatefulSet": installations.runs_the_commands_of_the_stateful_set,
+    "NodesGrowRepairMoveAndRetire": node_changes.grow_repair_move_and_retire,
+    "NodesRestoreCopiesWithoutASpare": node_changes.restore_copies_without_a_spare,
+    "NodesOutlastFlappingAndASplit": node_changes.outlast_flapping_and_a_split,
+    "AnEmptyNodeInheritsALivingAddress": node_changes.empty_node_inherits_a_living_address,
+    "NodesRestartOneAfterTheOther": node_changes.restart_one_after_the_other,
+    "NodesOfAnOlderClusterWaitForTheOperator": node_changes.older_cluster_waits_for_the_operator,
+    "NodesOfLevel16OpenAtOtherAddresses": node_fixture.opens_at_other_addresses,
+    "ASingleNodeMovesToAnotherMachine": node_changes.single_node_moves_to_another_machine,
+    "AStoppingNodeEndsItsRequests": node_changes.stopping_node_ends_its_requests,
+    "LeadersSpreadOverHosts": node_changes.leaders_spread_over_hosts,
     "BacksUpIntoMinio": outside_servers.backs_up_into_minio,
     "BackupOutlastsABusyStoreAndItsKeys": outside_servers.backup_outlasts_a_busy_store_and_its_keys,
     "ImportsFromMongodb": outside_servers.imports_from_mongodb,

@@ -5,6 +5,7 @@
 #include "common/disk.h"
 #include "common/status.h"
 #include "common/units.h"
+#include "metadata/health/node_problems.h"
 #include "metadata/health/shard_warnings.h"
 #include "metadata/levels.h"
 #include "metadata/node.h"
@@ -63,7 +64,7 @@ Waiting<Probed> StartProbe(rpc::ChannelPool* pool, const std::string& endpoint, 
   return waiting;
 }
 
-void AddMetadataNodes(Node& node, rpc::ChannelPool* pool, v1::StatusResponse* response) {
+void AddMetadataNodes(Node& node, rpc::ChannelPool* pool, NodeProblems* nodes, v1::StatusResponse* response) {
   std::vector<std::pair<size_t, Waiting<Probed>>> probes;
   const std::vector<replication::MemberStatus> members = node.Members();
   for (size_t i = 0; i < members.size(); ++i) {
@@ -86,7 +87,7 @@ void AddMetadataNodes(Node& node, rpc::ChannelPool* pool, v1::StatusResponse* re
     v1::MetadataNode& info = *response->mutable_metadata(static_cast<int>(i));
     const Probed probed = probe.Wait(until).value_or(Probed::kSilent);
     info.set_reachable(probed == Probed::kAnswers);
-    if (info.reachable()) continue;
+    if (info.reachable() || (probed == Probed::kSilent && nodes->TakeSilent("", info.replica_id()))) continue;
     response->add_problems(
         StrCat("metadata node ", info.replica_id(), " at ", info.endpoint(),
                probed == Probed::kSilent
@@ -100,7 +101,7 @@ void AddMetadataNodes(Node& node, rpc::ChannelPool* pool, v1::StatusResponse* re
     reachable += info.reachable() && !info.learner() ? 1 : 0;
   }
   const int more = reachable - (voters / 2 + 1);
-  if (voters > 1 && more == 0) {
+  if (voters > 1 && more == 0 && !nodes->TakeLastMajority("")) {
     response->add_problems("no further metadata node may fail: exactly a majority answers");
   }
 }
@@ -114,19 +115,20 @@ void AskSilentShard(rpc::ChannelPool* pool, const v1::Shard& shard, v1::StatusRe
   }
 }
 
-void CheckReplicas(const std::string& shard, const v1::ShardStatistics& statistics, v1::StatusResponse* response) {
+void CheckReplicas(const std::string& shard, const v1::ShardStatistics& statistics, NodeProblems* nodes,
+                   v1::StatusResponse* response) {
   int voters = 0;
   int answering = 0;
   for (const v1::ReplicaStatus& replica : statistics.replicas()) {
     const bool answers = replica.leader() || replica.silent_ms() < kReplicaSilenceMs;
     voters += replica.learner() ? 0 : 1;
     answering += !replica.learner() && answers ? 1 : 0;
-    if (!answers) {
+    if (!answers && !nodes->TakeSilent(shard, replica.replica_id())) {
       response->add_problems(StrCat("replica ", replica.replica_id(), " of shard ", shard, " at ", replica.endpoint(),
                                     " has not been heard of for ", replica.silent_ms() / 1000, " s"));
     }
   }
-  if (voters > 1 && answering == voters / 2 + 1) {
+  if (voters > 1 && answering == voters / 2 + 1 && !nodes->TakeLastMajority(shard)) {
     response->add_problems(
         StrCat("no further replica of shard ", shard, " may fail: exactly a majority of its voters answers"));
   }
@@ -152,17 +154,19 @@ void CheckDisk(const std::string& shard, const v1::ShardStatistics& statistics, 
 }
 
 void CheckShard(const v1::Shard& shard, const ShardRegistry& registry, rpc::ChannelPool* pool, MonotonicTime now,
-                v1::StatusResponse* response) {
+                NodeProblems* nodes, v1::StatusResponse* response) {
   const auto silence = std::chrono::duration_cast<std::chrono::seconds>(now - registry.SilentSince(shard.name()));
   const std::optional<ShardRegistry::Report> report = registry.Find(shard.name());
   if (silence >= kShardSilence) {
-    response->add_problems(StrCat("shard ", shard.name(), " has been silent for ", silence.count(), " s",
-                                  report ? "" : ", for as long as this metadata leader is listening"));
+    // With more replicas, it takes more than one node to silence a shard.
+    if (shard.replicas_size() > 1 || !nodes->TakeSilent(shard.name(), shard.replicas(0).replica_id()))
+      response->add_problems(StrCat("shard ", shard.name(), " has been silent for ", silence.count(), " s",
+                                    report ? "" : ", for as long as this metadata leader is listening"));
     AskSilentShard(pool, shard, response);
   }
   if (!report) return;
   const auto& statistics = report->statistics;
-  if (silence < kShardSilence) CheckReplicas(shard.name(), statistics, response);
+  if (silence < kShardSilence) CheckReplicas(shard.name(), statistics, nodes, response);
   CheckDisk(shard.name(), statistics, response);
   if (statistics.oldest_lock_ms() >= kStuckLockMs) {
     response->add_problems(StrCat("a transaction has locked documents on shard ", shard.name(), " for ",
@@ -209,7 +213,7 @@ void AddLevels(const Node& node, v1::StatusResponse* response) {
 }  // namespace
 
 absl::StatusOr<v1::StatusResponse> MakeStatusReport(Node& node, rpc::ChannelPool* pool,
-                                                    const std::vector<std::string>& balancer_warnings,
+                                                    const std::vector<std::string>& planner_warnings,
                                                     MonotonicTime deadline) {
   TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
   v1::StatusResponse response;
@@ -252,19 +256,21 @@ absl::StatusOr<v1::StatusResponse> MakeStatusReport(Node& node, rpc::ChannelPool
     }
   });
   if (response.shards().empty()) response.add_problems("no shard has registered: nothing can be stored");
-  AddMetadataNodes(node, pool, &response);
+  NodeProblems nodes(SurveyNodes(node), response.copies());
+  AddMetadataNodes(node, pool, &nodes, &response);
   const MonotonicTime now = node.clock()->Now();
   const balancer::Policy policy = PolicyOf(node);
   response.set_balancer(policy.Describe(node.clock()->Wall()));
   for (auto& shard : *response.mutable_shards()) {
-    CheckShard(shard, node.registry(), pool, now, &response);
+    CheckShard(shard, node.registry(), pool, now, &nodes, &response);
     node.registry().Describe(&shard);
     shard.mutable_statistics()->set_chunks(chunks[shard.name()]);
     for (std::string& warning : WarningsAbout(shard, policy)) response.add_warnings(std::move(warning));
     response.set_documents(response.documents() + shard.statistics().documents());
     response.set_bytes(response.bytes() + shard.statistics().document_bytes());
   }
-  response.mutable_warnings()->Add(balancer_warnings.begin(), balancer_warnings.end());
+  nodes.AddTo(&response);
+  response.mutable_warnings()->Add(planner_warnings.begin(), planner_warnings.end());
   CheckMoves(node, &response);
   AddLevels(node, &response);
   return response;

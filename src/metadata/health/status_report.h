@@ -11,7 +11,7 @@ namespace terrane::metadata {
 class Node;
 
 absl::StatusOr<v1::StatusResponse> MakeStatusReport(Node& node, rpc::ChannelPool* pool,
-                                                    const std::vector<std::string>& balancer_warnings,
+                                                    const std::vector<std::string>& planner_warnings,
                                                     MonotonicTime deadline);
 
 }  // namespace terrane::metadata

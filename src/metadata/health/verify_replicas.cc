@@ -128,7 +128,8 @@ class ReplicaVerification {
     context.set_deadline(std::chrono::system_clock::now() + limit);
     Response response;
     auto call = std::async(std::launch::async, [&] {
-      return (v1::ShardAdmin::NewStub(pool_->Get(endpoint)).get()->*method)(&context, request, &response);
+      return (v1::ShardAdmin::NewStub(pool_->Get(endpoint, shard_.name())).get()->*method)(&context, request,
+                                                                                           &response);
     });
     while (call.wait_for(kBetweenTriesForAChunk) != std::future_status::ready) {
       if (over_()) context.TryCancel();

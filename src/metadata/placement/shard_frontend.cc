@@ -26,15 +26,15 @@ std::string Chunks(int64_t n) {
 }
 
 // Refuses a drain that could not end. `plan` was made as if the shards were draining.
-absl::Status CheckCanEnd(const Survey& survey, const balancer::Plan& plan, const std::set<std::string>& names) {
+absl::Status CheckCanEnd(const Survey& survey, const balancer::Plan& plan, const std::set<std::string>& names,
+                         std::string_view how_to_unpin) {
   const std::vector<balancer::Chunk>& chunks = survey.snapshot.chunks;
   const auto shard_of = [&](balancer::ChunkIndex i) -> const std::string& {
     return survey.snapshot.shards[chunks[i].shard].name;
   };
   for (balancer::ChunkIndex i = 0; i < chunks.size(); ++i) {
     if (!chunks[i].pinned || chunks[i].moving_to != balancer::kNoShard || !names.contains(shard_of(i))) continue;
-    return FailedPrecondition(survey.NameOf(i), " is pinned to ", shard_of(i),
-                              ". To move pinned chunks too, repeat the command with --unpin");
+    return FailedPrecondition(survey.NameOf(i), " is pinned to ", shard_of(i), how_to_unpin);
   }
   for (const balancer::Obstacle& obstacle : plan.obstacles) {
     if (!names.contains(shard_of(obstacle.chunk))) continue;
@@ -62,7 +62,9 @@ absl::StatusOr<v1::PlacementPlan> DrainNow(Node& node, Survey survey, const v1::
   for (balancer::Chunk& chunk : survey.snapshot.chunks)
     chunk.pinned = chunk.pinned && !(request.unpin() && names.contains(shards[chunk.shard].name));
   const balancer::Plan plan = balancer::MakePlan(survey.snapshot, survey.policy, balancer::Scope::kDrains);
-  if (!request.cancel()) TERRANE_RETURN_IF_ERROR(CheckCanEnd(survey, plan, names));
+  if (!request.cancel())
+    TERRANE_RETURN_IF_ERROR(
+        CheckCanEnd(survey, plan, names, ". To move pinned chunks too, repeat the command with --unpin"));
   v1::PlacementPlan report = ReportPlan(survey, plan);
   report.mutable_chosen()->Add(names.begin(), names.end());
   if (request.dry_run()) return report;
@@ -87,8 +89,9 @@ absl::Status CheckNoMetadataNode(const Node& node, const v1::Shard& shard) {
   for (const replication::MemberStatus& member : node.Members()) {
     if (std::ranges::count(shard.replicas(), member.address, &v1::ShardReplica::endpoint) == 0) continue;
     return FailedPrecondition("the node at ", member.address, " runs shard ", shard.name(),
-                              " and the metadata service, and would stop. Leave the shard drained. ",
-                              "If the node is dead for good, first: terrane metadata remove ", member.replica.value());
+                              " and the metadata service, and would stop. To hand its roles on: terrane node retire ",
+                              member.replica.value(), ". If the node is dead for good, first: terrane metadata remove ",
+                              member.replica.value());
   }
   return absl::OkStatus();
 }
@@ -215,6 +218,35 @@ absl::StatusOr<v1::RemoveShardResponse> RemoveShard(Node& node, const v1::Remove
       std::min<MonotonicTime>(node.clock()->Now() + kTimeForHeirs, (node.clock()->Now() + deadline) / 2),
       [](const State& state) { return state.lost_chunks().empty(); });
   return response;
+}
+
+absl::StatusOr<int64_t> CheckMayDrain(Surveyor& surveyor, const std::string& name, MonotonicTime deadline) {
+  TERRANE_ASSIGN_OR_RETURN(Survey survey, surveyor.Take(deadline));
+  const auto shard = std::ranges::find(survey.snapshot.shards, name, &balancer::Shard::name);
+  if (shard == survey.snapshot.shards.end() || !shard->answers) return Unavailable("shard ", name, " does not answer");
+  shard->draining = true;
+  const balancer::Plan plan = balancer::MakePlan(survey.snapshot, survey.policy, balancer::Scope::kDrains);
+  TERRANE_RETURN_IF_ERROR(CheckCanEnd(survey, plan, {name}, " (terrane chunk unpin)"));
+  int64_t bytes = 0;
+  for (const balancer::Chunk& chunk : survey.snapshot.chunks)
+    bytes += survey.snapshot.shards[chunk.shard].name == name ? chunk.bytes : 0;
+  return bytes;
+}
+
+absl::Status RemoveEmptyShard(Node& node, const std::string& name, bool dead, const std::string& note,
+                              MonotonicTime deadline) {
+  const v1::Shard shard = node.Read([&](const State& state) {
+    const v1::Shard* const found = state.FindShard(name);
+    return found == nullptr ? v1::Shard() : *found;
+  });
+  if (!dead) TERRANE_RETURN_IF_ERROR(AwaitChangeStreams(node, shard, deadline));
+  v1::MetadataCommand command;
+  command.set_request_id(NewUniqueBytes());
+  command.set_node_note(note);
+  command.mutable_remove_shard()->set_name(name);
+  command.mutable_remove_shard()->set_dead(dead);  // the state refuses it all the same if the shard has a chunk by now
+  command.mutable_remove_shard()->set_frees_nodes(true);
+  return node.Commit(std::move(command), deadline).status();
 }
 
 }  // namespace terrane::metadata

@@ -17,4 +17,11 @@ absl::StatusOr<v1::PlacementPlan> ConsolidateShards(Node& node, Surveyor& survey
 absl::StatusOr<v1::RemoveShardResponse> RemoveShard(Node& node, const v1::RemoveShardRequest& request,
                                                     MonotonicTime deadline);
 
+// These two are for the node planner.
+// Returns the bytes that would move. kFailedPrecondition: a chunk has no place to go.
+absl::StatusOr<int64_t> CheckMayDrain(Surveyor& surveyor, const std::string& name, MonotonicTime deadline);
+// Its nodes become spares. `note` is for their history.
+absl::Status RemoveEmptyShard(Node& node, const std::string& name, bool dead, const std::string& note,
+                              MonotonicTime deadline);
+
 }  // namespace terrane::metadata

@@ -20,6 +20,8 @@
 #include "metadata/levels.h"
 #include "metadata/node.h"
 #include "metadata/node_changes.h"
+#include "metadata/nodes/heartbeat_service.h"
+#include "metadata/nodes/nodes_service.h"
 #include "metadata/placement/chunk_frontend.h"
 #include "metadata/placement/copies.h"
 #include "metadata/replica_frontend.h"
@@ -154,12 +156,13 @@ class CollectionsService final : public v1::Collections::CallbackService {
 
 class ClusterRpc final : public v1::Cluster::CallbackService {
  public:
-  ClusterRpc(Node* node, ChunkFrontend* chunks, BalancerLoop* balancer, rpc::ChannelPool* pool, Executor* executor,
-             Executor* slow)
+  ClusterRpc(Node* node, ChunkFrontend* chunks, BalancerLoop* balancer, const NodeLoop* nodes, rpc::ChannelPool* pool,
+             Executor* executor, Executor* slow)
       : node_(*node),
         pool_(pool),
         chunks_(*chunks),
         balancer_(*balancer),
+        nodes_(*nodes),
         replicas_(node, pool),
         executor_(executor),
         slow_(slow) {}
@@ -172,7 +175,9 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
   grpc::ServerUnaryReactor* Status(grpc::CallbackServerContext* context, const v1::StatusRequest*,
                                    v1::StatusResponse* response) override {
     return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
-      return Fill(MakeStatusReport(node_, pool_, balancer_.Warnings(), call.DeadlineOr(kDefaultDeadline)), response);
+      std::vector<std::string> warnings = nodes_.Waits();
+      for (std::string& warning : balancer_.Warnings()) warnings.push_back(std::move(warning));
+      return Fill(MakeStatusReport(node_, pool_, warnings, call.DeadlineOr(kDefaultDeadline)), response);
     });
   }
   grpc::ServerUnaryReactor* ListChunks(grpc::CallbackServerContext* context, const v1::ListChunksRequest* request,
@@ -305,6 +310,10 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
         TERRANE_RETURN_IF_ERROR(node_.CheckLeader());
         TERRANE_RETURN_IF_ERROR(node_.CheckLevel(kPlacementLevel));
       }
+      if (request->name() == node_planner::kAutomaticSetting && request->value() == "on") {
+        TERRANE_RETURN_IF_ERROR(node_.CheckLeader());
+        TERRANE_RETURN_IF_ERROR(node_.CheckLevel(kNodesLevel));
+      }
       v1::MetadataCommand command;
       command.set_request_id(NewUniqueBytes());
       command.mutable_set_setting()->set_name(request->name());
@@ -340,6 +349,7 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
   rpc::ChannelPool* const pool_;
   ChunkFrontend& chunks_;
   BalancerLoop& balancer_;
+  const NodeLoop& nodes_;
   ReplicaFrontend replicas_;
   std::mutex repair_mutex_;
   std::atomic<bool> cancelled_ = false;
@@ -359,20 +369,30 @@ class ClusterService::Impl {
         chunks_(node, coordinator),
         surveyor_(node, &chunks_),
         balancer_(node, &chunks_, &surveyor_),
-        cluster_(node, &chunks_, &balancer_, pool, &executor_, &slow_),
+        node_loop_(node, &surveyor_, pool),
+        cluster_(node, &chunks_, &balancer_, &node_loop_, pool, &executor_, &slow_),
         placement_(MakePlacementService(node, &chunks_, &surveyor_, &balancer_, &executor_)),
         users_(MakeUserService(node, &executor_)),
-        catalog_(MakeCatalogService(node, backend, old_disk, &executor_)) {}
+        catalog_(MakeCatalogService(node, backend, old_disk, &executor_)),
+        nodes_(MakeNodesService(node, &node_loop_, &executor_)),
+        heartbeats_(MakeHeartbeatService(node, &node_loop_, &beats_)) {}
   std::vector<grpc::Service*> services() {
-    return {&collections_, &cluster_, placement_.get(), users_.get(), catalog_.get()};
+    return {&collections_, &cluster_, placement_.get(), users_.get(), catalog_.get(), nodes_.get()};
   }
-  void Start() { balancer_.Start(); }
+  grpc::Service* heartbeats() { return heartbeats_.get(); }
+  void Start() {
+    balancer_.Start();
+    node_loop_.Start();
+  }
   void Cancel() {
+    node_loop_.BeginStop();
     balancer_.BeginStop();
     cluster_.Cancel();
   }
   void Stop() {
     balancer_.Stop();
+    node_loop_.Stop();
+    beats_.Stop();
     executor_.Stop();
     slow_.Stop();
   }
@@ -380,14 +400,18 @@ class ClusterService::Impl {
  private:
   Executor executor_;
   Executor slow_;
+  Executor beats_{"node-beats", 4};  // apart, so that busy operators make no node look silent
   CollectionsService collections_;
   ChunkFrontend chunks_;
   Surveyor surveyor_;
   BalancerLoop balancer_;
+  NodeLoop node_loop_;
   ClusterRpc cluster_;
   const std::unique_ptr<grpc::Service> placement_;
   const std::unique_ptr<grpc::Service> users_;
   const std::unique_ptr<grpc::Service> catalog_;
+  const std::unique_ptr<grpc::Service> nodes_;
+  const std::unique_ptr<grpc::Service> heartbeats_;
 };
 
 ClusterService::ClusterService(Node* node, migration::Coordinator* coordinator, CollectionBackend* backend,
@@ -398,6 +422,9 @@ ClusterService::~ClusterService() {
 }
 std::vector<grpc::Service*> ClusterService::services() {
   return impl_->services();
+}
+grpc::Service* ClusterService::heartbeats() {
+  return impl_->heartbeats();
 }
 void ClusterService::Start() {
   impl_->Start();

@@ -1,4 +1,4 @@
-// The gRPC services of the admin API, and the balancer, which uses the same frontends.
+// The gRPC services of the admin API, and the balancer and the node planner, which use the same frontends.
 #pragma once
 
 #include <memory>
@@ -28,7 +28,9 @@ class ClusterService {
   ~ClusterService();
 
   std::vector<grpc::Service*> services();
-  // Starts the balancer. Call it once, when the node has its log.
+  // For the nodes of `terrane serve`. No proxy passes its calls on.
+  grpc::Service* heartbeats();
+  // Starts balancer and node planner. Call it once, when the node has its log.
   void Start();
   // Ends running and later calls that wait for shards, soon, with kUnavailable. The reason is OUTCOME_UNKNOWN if a
   // shard may have carried out the request. Calls through the node's ShardGateway are not ended.

@@ -3,6 +3,7 @@
 #include "balancer/policy.h"
 #include "common/logging.h"
 #include "common/random.h"
+#include "node_planner/policy.h"
 
 namespace terrane::metadata {
 
@@ -39,13 +40,16 @@ void LeaderTasks::BeginCluster(Term term) {
 }
 
 void LeaderTasks::NameCluster(Term term) {
-  if (node_.options().balances_new_cluster && node_.options().feature_level >= kPlacementLevel) {
+  const auto switch_on = [&](const char* setting) {
     v1::MetadataCommand enable;
-    enable.mutable_set_setting()->set_name(balancer::kEnabledSetting);
+    enable.mutable_set_setting()->set_name(setting);
     enable.mutable_set_setting()->set_value("on");
     // If it is lost, so is the next command.
     node_.Propose(term, std::move(enable), [](const absl::StatusOr<v1::CommandResult>&) {});
-  }
+  };
+  if (node_.options().balances_new_cluster && node_.options().feature_level >= kPlacementLevel)
+    switch_on(balancer::kEnabledSetting);
+  if (node_.options().feature_level >= kNodesLevel) switch_on(node_planner::kAutomaticSetting);
   v1::MetadataCommand command;
   command.mutable_initialize_cluster()->set_cluster(cluster_.empty() ? NewUniqueId() : cluster_);
   node_.Propose(term, std::move(command), [](const absl::StatusOr<v1::CommandResult>& result) {
@@ -57,6 +61,7 @@ void LeaderTasks::OnLeaderStart(Term term) {
   LogInfo("metadata", "became the leader", {{"term", term}});
   // Shards send heartbeats only to the leader, so this node begins to listen now.
   node_.registry().Clear();
+  node_.node_registry().Clear();
   if (node_.Read([](const State& state) { return state.cluster().empty(); })) {
     BeginCluster(term);
   } else if (node_.options().first_admin && node_.Read([](const State& state) { return state.users().empty(); })) {
@@ -73,6 +78,7 @@ void LeaderTasks::OnLeaderStop(Term term) {
   coordinator_.StopLeading();
   backend_.StopLeading();
   node_.registry().Clear();
+  node_.node_registry().Clear();
   service_.CutOffWatchers();
 }
 

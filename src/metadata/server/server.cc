@@ -18,6 +18,7 @@
 #include "migration/rpc_shard_gateway.h"
 #include "replication/grpc_transport.h"
 #include "replication/log_metrics.h"
+#include "replication/planned_stop.h"
 #include "replication/unusable.h"
 #include "rpc/server.h"
 
@@ -61,6 +62,7 @@ class Server final : public MetadataServer {
 
   std::string address() const override { return server_->address(); }
   std::vector<grpc::Service*> admin_services() override { return cluster_service_->services(); }
+  replication::ReplicatedLog& log() override { return *log_; }
   bool IsAlone() const override { return log_->Members().size() == 1; }
   bool StopAndAskIfUsed() override {
     const bool knows_its_log = node_->Barrier(Clock::System()->Now() + std::chrono::seconds(10)).ok();
@@ -74,7 +76,7 @@ class Server final : public MetadataServer {
     if (stopped_) return;
     stopped_ = true;
     metrics_.reset();
-    if (log_) (void)log_->TransferLeadership();
+    if (log_) replication::HandOn(*log_);
     if (machine_) machine_->Interrupt();
     if (metadata_service_) metadata_service_->CutOffWatchers();
     // Shutdown waits for running handlers. Some of them wait for the log and return when it stops, so it has its own
@@ -160,7 +162,8 @@ class Server final : public MetadataServer {
   }
 
   absl::Status Listen() {
-    std::vector<grpc::Service*> services = {metadata_service_->service(), change_sources_.get()};
+    std::vector<grpc::Service*> services = {metadata_service_->service(), change_sources_.get(),
+                                            cluster_service_->heartbeats()};
     if (options_.listener == nullptr) {
       for (grpc::Service* service : cluster_service_->services()) services.push_back(service);
     }

@@ -72,6 +72,7 @@ class MetadataServer {
   // The admin services, if there is a common server: its proxy answers those calls, and passes on to
   // them what is meant for this node.
   virtual std::vector<grpc::Service*> admin_services() = 0;
+  virtual replication::ReplicatedLog& log() = 0;
   // Whether the service has no other node.
   virtual bool IsAlone() const = 0;
   // False only if no client has ever created a collection or a user. It stops, so that none can do so afterwards.

@@ -57,8 +57,15 @@ absl::Status Transition::Apply(const v1::MetadataCommand::DrainShards& command) 
   }
   for (int i = 0; i < command.names_size(); ++i) {
     v1::Shard& shard = state_.shards_[command.names(i)];
+    // The node planner leaves an operator's drain alone, and an operator can take over one of the planner.
+    if (shard.has_drain() && command.automatic() && !shard.drain().automatic()) continue;
+    if (shard.drain().automatic() && !command.automatic()) {
+      Change();
+      shard.mutable_drain()->clear_automatic();
+    }
     if (shard.has_drain() != command.cancel()) continue;
     Change();
+    shard.mutable_drain()->set_automatic(command.automatic());
     shard.mutable_drain()->set_began_ms(now_ms_);
     shard.mutable_drain()->set_bytes(i < command.bytes_size() ? command.bytes(i) : 0);
     if (command.cancel()) shard.clear_drain();
@@ -121,6 +128,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::RemoveShard& command) 
     if (migration::BeforeCommit(migration::StageOf(record))) Abort(&record, StrCat("shard ", name, " was removed"));
   }
   if (chunks > 0 || is_heir) LoseChunks(command);
+  if (!command.frees_nodes()) RetireNodesOf(*shard);
   state_.removed_shards_[name] = *shard;
   if (chunks > 0 && ServesStreams()) state_.removed_shards_[name].set_emptied_time(hybrid_time_);
   state_.shards_.erase(name);

@@ -11,6 +11,8 @@ namespace terrane::metadata {
 // The compiler warns if a new kind is missing here.
 inline uint32_t LevelOf(const v1::MetadataCommand& command) {
   using Command = v1::MetadataCommand;
+  if (!command.node_note().empty() || command.drain_shards().automatic() || command.remove_shard().frees_nodes())
+    return kNodesLevel;
   if (!command.note().empty()) return kPlacementLevel;
   switch (command.command_case()) {
     case Command::kInitializeCluster:
@@ -71,6 +73,9 @@ inline uint32_t LevelOf(const v1::MetadataCommand& command) {
       return kWriteGateLevel;
     case Command::kPauseMigration:
       return kPausedMovesLevel;
+    case Command::kAnnounceNode:
+    case Command::kChangeNodes:
+      return kNodesLevel;
   }
   return kFirstFeatureLevel;
 }

@@ -22,12 +22,14 @@ Applied State::Apply(const v1::MetadataCommand& command) {
   }
   Transition transition(this, command.now_ms(), command.request_id(), &out);
   absl::Status status = transition.Run(command);
-  if (transition.changed() && !command.note().empty()) {
-    v1::PlacementEvent& event = history_.emplace_back();
+  for (const auto& [note, history] :
+       {std::pair(&command.note(), &history_), std::pair(&command.node_note(), &node_history_)}) {
+    if (!transition.changed() || note->empty()) continue;
+    v1::PlacementEvent& event = history->emplace_back();
     event.set_wall_ms(command.now_ms());
-    event.set_text(command.note());
+    event.set_text(*note);
     event.set_migration_id(out.result.migration().id());
-    if (history_.size() > kKeptHistory) history_.pop_front();
+    if (history->size() > kKeptHistory) history->pop_front();
   }
   out.result.set_code(static_cast<int>(status.code()));
   out.result.set_message(std::string(MessageOf(status)));
@@ -130,6 +132,10 @@ absl::Status Transition::Run(const v1::MetadataCommand& command) {
       return Apply(command.configure_collection());
     case v1::MetadataCommand::kSetWriteGate:
       return Apply(command.set_write_gate());
+    case v1::MetadataCommand::kAnnounceNode:
+      return Apply(command.announce_node());
+    case v1::MetadataCommand::kChangeNodes:
+      return Apply(command.change_nodes());
     case v1::MetadataCommand::COMMAND_NOT_SET:
       return Refuse(absl::StatusCode::kUnimplemented, v1::ErrorDetail::NOT_SUPPORTED,
                     "a command that this version does not know");
@@ -307,6 +313,8 @@ v1::MetadataState State::ToProto() const {
   for (const auto& [name, shard] : removed_shards_) *proto.add_removed_shards() = shard;
   for (const auto& [id, lost] : lost_chunks_) *proto.add_lost_chunks() = lost;
   proto.mutable_history()->Add(history_.begin(), history_.end());
+  for (const auto& [number, node] : nodes_) *proto.add_nodes() = node;
+  proto.mutable_node_history()->Add(node_history_.begin(), node_history_.end());
   proto.mutable_name_changes()->Add(name_changes_.begin(), name_changes_.end());
   proto.mutable_schema_changes()->Add(schema_changes_.begin(), schema_changes_.end());
   proto.set_schemas_known_after(schemas_known_after_);
@@ -349,6 +357,8 @@ absl::StatusOr<State> State::FromProto(const v1::MetadataState& proto) {
   for (const auto& shard : proto.removed_shards()) state.removed_shards_[shard.name()] = shard;
   for (const auto& lost : proto.lost_chunks()) state.lost_chunks_[lost.id()] = lost;
   state.history_.assign(proto.history().begin(), proto.history().end());
+  for (const auto& node : proto.nodes()) state.nodes_.emplace(node.number(), node);
+  state.node_history_.assign(proto.node_history().begin(), proto.node_history().end());
   state.name_changes_.assign(proto.name_changes().begin(), proto.name_changes().end());
   state.schema_changes_.assign(proto.schema_changes().begin(), proto.schema_changes().end());
   state.schemas_known_after_ = proto.schemas_known_after();

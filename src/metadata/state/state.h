@@ -103,6 +103,9 @@ class State {
   // By id. Each chunk of a removed shard is here until its heir owns it.
   const std::map<uint64_t, v1::LostChunk>& lost_chunks() const { return lost_chunks_; }
   const std::deque<v1::PlacementEvent>& history() const { return history_; }
+  // By number. Retired ones stay, so that they are refused and their numbers are not used again.
+  const std::multimap<uint64_t, v1::NodeRecord>& nodes() const { return nodes_; }
+  const std::deque<v1::PlacementEvent>& node_history() const { return node_history_; }
   // All changes of names with a later hybrid time than names_known_after(), oldest first.
   const std::deque<v1::NameChange>& name_changes() const { return name_changes_; }
   const std::deque<v1::SchemaChange>& schema_changes() const { return schema_changes_; }
@@ -147,6 +150,8 @@ class State {
   std::map<std::string, int64_t> chunks_of_shards_;               // follows from collections_
   std::map<uint64_t, v1::LostChunk> lost_chunks_;
   std::deque<v1::PlacementEvent> history_;
+  std::multimap<uint64_t, v1::NodeRecord> nodes_;
+  std::deque<v1::PlacementEvent> node_history_;
   std::deque<v1::NameChange> name_changes_;  // their times grow
   std::deque<v1::SchemaChange> schema_changes_;
   uint64_t schemas_known_after_ = 0;

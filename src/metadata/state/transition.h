@@ -110,6 +110,12 @@ class Transition {
   absl::StatusOr<v1::Shard*> LiveShard(const std::string& name);
   void LoseChunks(const v1::MetadataCommand::RemoveShard& command);
   void PassToHeir(uint64_t lost_id);
+  // apply_nodes.cc
+  absl::Status Apply(const v1::MetadataCommand::AnnounceNode& command);
+  absl::Status Apply(const v1::MetadataCommand::ChangeNodes& command);
+  // Null: no node has this id.
+  v1::NodeRecord* FindNode(const std::string& id);
+  void RetireNodesOf(const v1::Shard& shard);
   // apply_way_back.cc
   absl::Status Apply(const v1::MetadataCommand::WishWayBack& command);
   // For a move that has just entered REVERSIBLE: hands its chunk to a new way back, if one is wanted and possible.

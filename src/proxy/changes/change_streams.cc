@@ -231,7 +231,7 @@ class ChangeStreams::Reading : public std::enable_shared_from_this<Reading> {
       question.request = RequestForShard(*round_, shard);
       question.context.set_deadline(
           rpc::SystemDeadline(std::min<MonotonicTime>(deadline_, Now() + kTimeForChangePage)));
-      question.stub = v1::ShardChanges::NewStub(parts_.metadata->pool()->Get(question.endpoint));
+      question.stub = v1::ShardChanges::NewStub(parts_.metadata->pool()->Get(question.endpoint, shard));
       question.stub->async()->Read(
           &question.context, &question.request, page,
           [answered = question.answered](const grpc::Status& status) { answered->set_value(rpc::FromGrpc(status)); });

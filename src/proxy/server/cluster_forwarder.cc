@@ -3,6 +3,7 @@
 #include "rpc/stream.h"
 #include "terrane/v1/access.grpc.pb.h"
 #include "terrane/v1/cluster.grpc.pb.h"
+#include "terrane/v1/nodes.grpc.pb.h"
 #include "terrane/v1/placement.grpc.pb.h"
 
 namespace terrane::proxy {
@@ -194,6 +195,28 @@ class PlacementForwarder final : public Forwarder<v1::Placement> {
   }
 };
 
+class NodesForwarder final : public Forwarder<v1::Nodes> {
+ public:
+  using Forwarder::Forwarder;
+
+  Reactor* List(Context* context, const v1::ListNodesRequest* in, v1::ListNodesResponse* out) override {
+    return Pass(&Base::List, context, in, out);
+  }
+  Reactor* GetPlan(Context* context, const v1::GetNodePlanRequest* in, v1::NodePlan* out) override {
+    return Pass(&Base::GetPlan, context, in, out);
+  }
+  Reactor* ListHistory(Context* context, const v1::ListNodeHistoryRequest* in,
+                       v1::ListNodeHistoryResponse* out) override {
+    return Pass(&Base::ListHistory, context, in, out);
+  }
+  Reactor* Retire(Context* context, const v1::RetireNodesRequest* in, v1::NodePlan* out) override {
+    return Pass(&Base::Retire, context, in, out);
+  }
+  Reactor* Maintain(Context* context, const v1::MaintainNodeRequest* in, v1::MaintainNodeResponse* out) override {
+    return Pass(&Base::Maintain, context, in, out);
+  }
+};
+
 class UsersForwarder final : public Forwarder<v1::Users> {
  public:
   using Forwarder::Forwarder;
@@ -247,6 +270,7 @@ std::vector<std::unique_ptr<grpc::Service>> MakeClusterForwarders(const Forwardi
   services.push_back(std::make_unique<CollectionsForwarder>(forwarding));
   services.push_back(std::make_unique<ClusterForwarder>(forwarding));
   services.push_back(std::make_unique<PlacementForwarder>(forwarding));
+  services.push_back(std::make_unique<NodesForwarder>(forwarding));
   services.push_back(std::make_unique<UsersForwarder>(forwarding));
   services.push_back(std::make_unique<LoginService>(forwarding));
   services.push_back(std::make_unique<OperationsService>(forwarding));

@@ -44,6 +44,10 @@ class Forwarder : public Service::CallbackService {
   Reactor* Pass(Reactor* (Base::*method)(Context*, const Request*, Response*), Context* context, const Request* request,
                 Response* response, bool slow = false) const {
     if (Base* const local = LocalFor(*context)) return (local->*method)(context, request, response);
+    if (context->client_metadata().contains(rpc::kPassedOnKey)) {
+      // The metadata service has left this address. Two such proxies could pass a call to each other for ever.
+      return rpc::RunBlocking(context, nullptr, [](const rpc::Call&) { return rpc::NotLeader(""); });
+    }
     return Run(context, request, response, slow ? forwarding_.slow : forwarding_.workers);
   }
   Reactor* Run(Context* context, const google::protobuf::Message* request, google::protobuf::Message* response,

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <thread>
 #include <utility>
 
 #include "common/executor.h"
@@ -93,11 +94,9 @@ class ProxyServerImpl final : public ProxyServer {
 
   absl::Status Start() {
     TERRANE_RETURN_IF_ERROR(guard_.audit().Check());
-    watcher_ = std::make_unique<MetadataWatcher>(&metadata_, host_.table(), &guard_.users(), &timer_,
-                                                 [this](std::vector<std::string> nodes) {
-                                                   if (metadata_endpoints_.Learn(std::move(nodes)))
-                                                     metadata_.tracker().SetEndpoints(metadata_endpoints_.All());
-                                                 });
+    watcher_ =
+        std::make_unique<MetadataWatcher>(&metadata_, host_.table(), &guard_.users(), &timer_,
+                                          [this](std::vector<std::string> nodes) { SetMetadata(std::move(nodes)); });
     if (options_.listener == nullptr) own_loops_ = std::make_unique<frames::Loops>("proxy-loop", rpc::LoopsOfServer());
     frames::Loops* const loops = own_loops_ ? own_loops_.get() : options_.listener->loops();
     TERRANE_ASSIGN_OR_RETURN(auto tls, rpc::TlsOfClient(options_.tls));
@@ -151,6 +150,22 @@ class ProxyServerImpl final : public ProxyServer {
             .guard = &guard_,
             .default_deadline = options_.default_deadline,
             .interrupt = [this] { Interrupt(); }};
+  }
+
+  absl::Status Ready() override {
+    if (host_.table()->Get()->revision() > Revision(0)) return absl::OkStatus();
+    return Unavailable("the proxy has no routes from the metadata service yet");
+  }
+
+  void SetMetadata(std::vector<std::string> endpoints) override {
+    if (metadata_endpoints_.Learn(std::move(endpoints))) metadata_.tracker().SetEndpoints(metadata_endpoints_.All());
+  }
+
+  void AwaitRequests(MonotonicTime until) override {
+    constexpr std::chrono::milliseconds kBetweenLooksAtStop(5);
+    const MonotonicTime began = Clock::System()->Now();
+    while (guard_.operations().AnyRunsSince(began) && Clock::System()->Now() < until)
+      std::this_thread::sleep_for(kBetweenLooksAtStop);
   }
 
   void Interrupt() override {

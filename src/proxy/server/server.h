@@ -65,6 +65,12 @@ class ProxyServer {
   virtual std::string address() const = 0;
   // For front ends of other protocols (entrance.h). Stop them before this server.
   virtual Entrance entrance() = 0;
+  // kUnavailable: it has no routes yet.
+  virtual absl::Status Ready() = 0;
+  // The metadata service has these addresses now.
+  virtual void SetMetadata(std::vector<std::string> endpoints) = 0;
+  // Before a planned stop. Returns when the requests for documents that run now have ended, or at `until`.
+  virtual void AwaitRequests(MonotonicTime until) = 0;
   // Answers running requests with UNAVAILABLE, soon. With a common server, call it before the server is shut down, and
   // Stop afterwards.
   virtual void Interrupt() = 0;

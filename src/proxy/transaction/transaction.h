@@ -94,6 +94,10 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
 
   // ---- for batches, whose attempts all have the same id -------------------------------------------------------------
 
+  bool IsOpen() const {
+    std::lock_guard lock(mutex_);
+    return state_ == State::kOpen;
+  }
   // Call it before the first statement. Otherwise the primary document is the first one that is changed.
   void SetPrimary(CollectionId collection, const v1::DocumentId& key);
   // The transaction stands for one retryable write. See WriteSet::AddRetry and MarkAsReplaced.

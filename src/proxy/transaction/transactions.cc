@@ -143,6 +143,14 @@ void Transactions::Trim() {
   }
 }
 
+bool Transactions::AnyUsedSince(MonotonicTime time) {
+  std::lock_guard lock(mutex_);
+  for (auto entry = entries_.rbegin(); entry != entries_.rend() && entry->used >= time; ++entry) {
+    if (entry->transaction->IsOpen()) return true;
+  }
+  return false;
+}
+
 void Transactions::SweepLater() {
   static constexpr std::chrono::seconds kPause{5};
   environment_.calls->timer->After(kPause, [this, asked = environment_.calls->clock->Now()] {

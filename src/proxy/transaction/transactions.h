@@ -38,6 +38,8 @@ class Transactions {
 
   // Call it after a statement, which may have taken memory.
   void Trim();
+  // Whether an open transaction has had a statement since this time.
+  bool AnyUsedSince(MonotonicTime time);
 
  private:
   struct Entry {

@@ -32,7 +32,7 @@ class RekeyedReceiver {
  public:
   RekeyedReceiver(rpc::ChannelPool* pool, const v1::RekeyedSending::Receiver& receiver)
       : shard_(receiver.shard()),
-        client_(pool, {receiver.endpoints().begin(), receiver.endpoints().end()}, "its replica") {}
+        client_(pool, {receiver.endpoints().begin(), receiver.endpoints().end()}, "its replica", shard_) {}
   ~RekeyedReceiver() { client_.Cancel(); }
   RekeyedReceiver(const RekeyedReceiver&) = delete;
   RekeyedReceiver& operator=(const RekeyedReceiver&) = delete;

@@ -5,6 +5,7 @@
 #include <iostream>
 #include <mutex>
 #include <optional>
+#include <shared_mutex>
 #include <thread>
 #include <utility>
 
@@ -42,6 +43,16 @@ class RejoiningServer final : public ShardServer {
   }
 
   std::string address() const override { return address_; }
+
+  void WithLog(const std::function<void(replication::ReplicatedLog&)>& use) override {
+    const std::shared_lock lock(replacing_, std::try_to_lock);
+    if (lock && server_) server_->WithLog(use);
+  }
+
+  void SetMetadata(std::vector<std::string> endpoints) override {
+    const std::shared_lock lock(replacing_, std::try_to_lock);
+    if (lock && server_) server_->SetMetadata(std::move(endpoints));
+  }
 
   void Stop() override {
     {
@@ -90,6 +101,7 @@ class RejoiningServer final : public ShardServer {
         if (stopping_) return;
         why = *why_;
       }
+      const std::lock_guard replacing(replacing_);
       if (!options_.start_again) server_.reset();
       // Listen on the same address, because the others know it.
       options_.listen = address_;
@@ -108,6 +120,7 @@ class RejoiningServer final : public ShardServer {
   const StartServer start_;
   std::string address_;                  // const after Start
   std::unique_ptr<ShardServer> server_;  // used by Start, then by Run, then by Stop
+  std::shared_mutex replacing_;          // held alone while Run replaces it
   std::mutex mutex_;
   std::condition_variable changed_;
   uint64_t life_ = 0;                // number of the current server

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <future>
 #include <memory>
-#include <thread>
 
 #include "common/status.h"
 #include "replication/member_change.h"
+#include "replication/planned_stop.h"
 #include "rpc/status.h"
 
 namespace terrane::shard {
@@ -14,19 +14,6 @@ namespace v1 = terrane::v1;
 namespace {
 
 constexpr std::chrono::milliseconds kHandOver{2000};
-constexpr std::chrono::milliseconds kHandOnStop{500};
-constexpr std::chrono::milliseconds kBetweenLooks{2};
-
-// Returns the new leader; nullopt if no other replica leads within `limit`.
-std::optional<ReplicaId> AwaitOtherLeader(const replication::ReplicatedLog& log, std::chrono::milliseconds limit) {
-  const MonotonicTime end = Clock::System()->Now() + limit;
-  while (Clock::System()->Now() < end) {
-    const replication::LeaderState leader = log.Leader();
-    if (!leader.is_leader && leader.leader) return leader.leader;
-    std::this_thread::sleep_for(kBetweenLooks);
-  }
-  return std::nullopt;
-}
 
 }  // namespace
 
@@ -63,6 +50,7 @@ absl::StatusOr<v1::ChangeShardReplicaResponse> ChangeReplica(const Core& core,
   if (absl::IsFailedPrecondition(status)) return rpc::WithReason(status, v1::ErrorDetail::REPLICA_CONFLICT);
   if (absl::IsNotFound(status)) return rpc::WithReason(status, v1::ErrorDetail::NO_SUCH_REPLICA);
   TERRANE_RETURN_IF_ERROR(status);
+  if (core.report_members) core.report_members();
   v1::ChangeShardReplicaResponse response;
   const Membership membership = MembersOf(*log);
   response.set_configuration(membership.position.value());
@@ -94,7 +82,7 @@ absl::StatusOr<v1::ShardStepDownResponse> StepDown(const Core& core, const v1::S
   if (absl::Status status = log->TransferLeadership(ReplicaId(request.to())); !status.ok()) {
     return rpc::WithReason(status, v1::ErrorDetail::REPLICA_CONFLICT);
   }
-  const std::optional<ReplicaId> next = AwaitOtherLeader(*log, kHandOver);
+  const std::optional<ReplicaId> next = replication::AwaitOtherLeader(*log, kHandOver);
   if (!next) {
     return Unavailable("no other replica of ", core.shard, " has become the leader within ", kHandOver.count(), " ms");
   }
@@ -103,11 +91,6 @@ absl::StatusOr<v1::ShardStepDownResponse> StepDown(const Core& core, const v1::S
     if (member.replica == *next) response.set_leader_endpoint(member.address);
   }
   return response;
-}
-
-void HandOn(replication::ReplicatedLog& log) {
-  if (!log.Leader().is_leader || log.Members().size() < 2) return;
-  if (log.TransferLeadership().ok()) AwaitOtherLeader(log, kHandOnStop);
 }
 
 }  // namespace terrane::shard

@@ -22,10 +22,6 @@ absl::StatusOr<terrane::v1::ChangeShardReplicaResponse> ChangeReplica(
 absl::StatusOr<terrane::v1::ShardStepDownResponse> StepDown(const Core& core,
                                                             const terrane::v1::ShardStepDownRequest& request);
 
-// Transfers the leadership before a planned stop, if another voter can lead. Blocks until that is done, for at most
-// half a second.
-void HandOn(replication::ReplicatedLog& log);
-
 // The members after the last committed change, and the log position of that change; 0 while a change is under way.
 struct Membership {
   std::vector<replication::MemberStatus> members;

@@ -27,6 +27,7 @@
 #include "replication/file_system.h"
 #include "replication/grpc_transport.h"
 #include "replication/log_metrics.h"
+#include "replication/planned_stop.h"
 #include "rpc/channel.h"
 #include "rpc/server.h"
 #include "shard/jobs/compactor.h"
@@ -93,6 +94,7 @@ class ShardServerImpl final : public ShardServer {
         steps_("shard-step", kStepWorkers),
         slow_("shard-slow", kSlowWorkers),
         pool_(Channels()),
+        peer_pool_(Channels(options_.shard)),
         metadata_(MetadataLink::Connect(metadata_endpoints_.All(), Channels())),
         outcome_metadata_(MetadataLink::Connect(metadata_endpoints_.All(), Channels())),
         others_(outcome_metadata_.get(), &pool_) {}
@@ -102,6 +104,16 @@ class ShardServerImpl final : public ShardServer {
 
   std::string address() const override { return server_->address(); }
 
+  void WithLog(const std::function<void(replication::ReplicatedLog&)>& use) override {
+    if (host_ && host_->proposer().log() != nullptr) use(*host_->proposer().log());
+  }
+
+  void SetMetadata(std::vector<std::string> endpoints) override {
+    if (!metadata_endpoints_.Learn(std::move(endpoints))) return;
+    metadata_->SetEndpoints(metadata_endpoints_.All());
+    outcome_metadata_->SetEndpoints(metadata_endpoints_.All());
+  }
+
   void Stop() override {
     std::lock_guard lock(stop_mutex_);
     if (std::exchange(stopped_, true)) return;
@@ -109,7 +121,7 @@ class ShardServerImpl final : public ShardServer {
       std::lock_guard damage(damage_mutex_);
       ending_ = true;
     }
-    if (host_ && host_->proposer().log() != nullptr) HandOn(*host_->proposer().log());
+    WithLog(replication::HandOn);
     parts_.Stop();
   }
 
@@ -167,8 +179,8 @@ class ShardServerImpl final : public ShardServer {
     };
   }
 
-  rpc::ChannelOptions Channels() {
-    return {.tls = options_.tls, .hybrid_clock = hybrid_, .listener = options_.listener};
+  rpc::ChannelOptions Channels(const std::string& shard = "") {
+    return {.tls = options_.tls, .hybrid_clock = hybrid_, .listener = options_.listener, .shard = shard};
   }
 
   std::filesystem::path ClusterFile() const { return options_.directory / "cluster"; }
@@ -247,6 +259,9 @@ class ShardServerImpl final : public ShardServer {
     host_->mutable_core()->ask_metadata = [this] {
       if (OutcomeWatch* outcomes = running_outcomes_.load()) outcomes->Poke();
     };
+    host_->mutable_core()->report_members = [this] {
+      if (Attendance* attendance = running_attendance_.load()) attendance->Poke();
+    };
     host_->mutable_core()->list_prepared = [this](const std::string& shard) { return others_.ListPrepared(shard); };
     return absl::OkStatus();
   }
@@ -291,7 +306,7 @@ class ShardServerImpl final : public ShardServer {
   absl::Status MakeFiles() {
     SegmentFiles::Options options;
     options.store = &host_->store();
-    options.peers = MakeGrpcPeerReplicas(&pool_, [this] { return Others(); });
+    options.peers = MakeGrpcPeerReplicas(&peer_pool_, [this] { return Others(); });
     options.endpoint = [this] { return OwnEndpoint(); };
     options.ownership = [this] { return host_->applier().View(); };
     options.log_first = [this] {
@@ -317,7 +332,7 @@ class ShardServerImpl final : public ShardServer {
                                const std::function<bool()>& cancelled) {
       return files_->HoldOnMajority(move, copy, files, cancelled);
     };
-    options.host.peers = [this] { return MakeGrpcPeerReplicas(&pool_, [this] { return Others(); }); };
+    options.host.peers = [this] { return MakeGrpcPeerReplicas(&peer_pool_, [this] { return Others(); }); };
     pacer_ = std::make_unique<Pacer>(&host_->core().counts->paced_us, [this] { return HealthOf(host_->core()); });
     options.host.pacer = host_->mutable_core()->pacer = pacer_.get();
     options.host.replay = std::bind_front(&ReadPath::Replay, &host_->reads());
@@ -326,7 +341,7 @@ class ShardServerImpl final : public ShardServer {
   }
 
   absl::Status WatchSpace() {
-    space_peers_ = MakeGrpcPeerReplicas(&pool_, [this] { return Others(); });
+    space_peers_ = MakeGrpcPeerReplicas(&peer_pool_, [this] { return Others(); });
     SpaceWatch::Options options;
     options.leads = [this] { return host_->proposer().ServingTerm().ok(); };
     options.disk = [this] { return host_->store().Disk(); };
@@ -461,16 +476,13 @@ class ShardServerImpl final : public ShardServer {
     }
     options.on_cluster = [this](const std::string& told) { OpenFirstLog(told); };
     options.on_admitted = [this] { host_->proposer().SetAdmitted(true); };
-    options.on_metadata = [this](std::vector<std::string> endpoints) {
-      if (!metadata_endpoints_.Learn(std::move(endpoints))) return;
-      metadata_->SetEndpoints(metadata_endpoints_.All());
-      outcome_metadata_->SetEndpoints(metadata_endpoints_.All());
-    };
+    options.on_metadata = [this](std::vector<std::string> endpoints) { SetMetadata(std::move(endpoints)); };
     options.on_refused = [this](const absl::Status& why) {
-      if (options_.on_refused) options_.on_refused();
+      if (options_.on_refused && options_.on_refused(why)) return;
       EndRefused("shard", "the metadata service refuses this replica", why);
     };
     options.on_removed = [this](const absl::Status& why) {
+      if (options_.on_refused && options_.on_refused(why)) return;
       if (options_.listener == nullptr) EndRefused("shard", "this replica stops serving", why);
       // The node's proxy finishes the requests of its clients first.
       LogError("shard", "this node stops", {{"status", why}});
@@ -569,6 +581,7 @@ class ShardServerImpl final : public ShardServer {
   Executor slow_;
   Executor changes_{"changes", kChangeWorkers};
   rpc::ChannelPool pool_;
+  rpc::ChannelPool peer_pool_;  // for the other replicas of this shard
   std::unique_ptr<MetadataLink> metadata_;
   std::unique_ptr<MetadataLink> outcome_metadata_;  // separate, so that heartbeats do not delay it
   OtherShards others_;

@@ -73,8 +73,9 @@ struct ShardServerOptions {
   // The same, for a group that an operator lets continue from this replica. Null: that is refused.
   std::function<void()> start_alone;
   std::chrono::milliseconds slow_request{100};  // requests that take longer are logged; 0: none
-  // Called before the process ends because the metadata service has refused this replica. Need not return.
-  std::function<void()> on_refused;
+  // Called when the metadata service has refused this replica, or its shard is removed. The replica serves no more. The
+  // process ends, unless the function returns true.
+  std::function<bool(const absl::Status&)> on_refused;
   // Called in a group of several replicas when this directory is unusable but the group continues (set by rejoin.h).
   // Null: the process ends instead.
   std::function<void(const absl::Status&)> on_rejoin;
@@ -98,6 +99,10 @@ class ShardServer {
 
   // The host:port on which it listens.
   virtual std::string address() const = 0;
+  // Runs `use` with the log, unless that is not open at present. The log stays open until `use` returns.
+  virtual void WithLog(const std::function<void(replication::ReplicatedLog&)>& use) = 0;
+  // The metadata service has these addresses now.
+  virtual void SetMetadata(std::vector<std::string> endpoints) = 0;
   // Refuses new requests, gives running ones up to a second to end, and stops the log. Blocks. May be called twice.
   virtual void Stop() = 0;
 };

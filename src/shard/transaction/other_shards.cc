@@ -25,7 +25,7 @@ absl::StatusOr<Response> OtherShards::Call(const v1::FindShardResponse& shard, M
   std::unique_lock lock(mutex_);
   if (cancelled_) return absl::CancelledError("this replica is stopping");
   std::unique_ptr<rpc::LeaderClient>& known = clients_[name];
-  if (known == nullptr) known = std::make_unique<rpc::LeaderClient>(pool_, endpoints, "shard " + name);
+  if (known == nullptr) known = std::make_unique<rpc::LeaderClient>(pool_, endpoints, "shard " + name, name);
   rpc::LeaderClient& client = *known;
   lock.unlock();
   client.tracker().SetEndpoints(endpoints);

@@ -16,11 +16,12 @@ bool AllHaveJoined(const v1::StatusResponse& cluster, int nodes) {
   const auto votes = [](const auto& members) {
     return members.size() < 3 || std::ranges::none_of(members, [](const auto& member) { return member.learner(); });
   };
-  for (const v1::Shard& shard : cluster.shards()) {
-    if (!votes(shard.replicas())) return false;
-    nodes -= shard.replicas_size();
-  }
-  return nodes <= 0 && votes(cluster.metadata());
+  // Further shards follow without this command.
+  const auto is_complete = [&](const auto& members) { return members.size() >= std::min(nodes, 3) && votes(members); };
+  int replicas = 0;
+  for (const v1::Shard& shard : cluster.shards()) replicas += shard.replicas_size();
+  return std::max(replicas, cluster.nodes_size()) >= nodes && is_complete(cluster.metadata()) &&
+         !cluster.shards().empty() && is_complete(cluster.shards(0).replicas());
 }
 
 absl::StatusOr<int> InitCluster(Cli& cli, const InitOptions&) {

@@ -8,6 +8,7 @@
 #include "common/progress.h"
 #include "common/units.h"
 #include "tools/cli_command.h"
+#include "tools/commands/cli_node.h"
 #include "tools/json.h"
 #include "tools/migration_text.h"
 
@@ -110,44 +111,43 @@ void ShowTransports(Cli& cli, const v1::StatusResponse& status) {
   }
 }
 
-// A node of `terrane serve`: several roles at one address.
-struct ServeNode {
-  uint64_t number = 0;
-  std::vector<std::string> roles;
-  bool silent = false;
-};
-
-// Empty for clusters of separate processes, which have one role each.
-std::map<std::string, ServeNode> NodesOf(const v1::StatusResponse& status) {
-  std::map<std::string, ServeNode> nodes;
+// Below feature level 16 the metadata service does not know the nodes. They are the addresses of members, if one has several
+// roles.
+std::vector<v1::NodeInfo> NodesOf(const v1::StatusResponse& status) {
+  if (!status.nodes().empty()) return {status.nodes().begin(), status.nodes().end()};
+  std::map<std::string, v1::NodeInfo> by_address;
+  const auto add = [&](const auto& member, const std::string& shard) -> v1::NodeInfo& {
+    v1::NodeInfo& node = by_address[member.endpoint()];
+    node.set_answers(node.answers() || node.roles().empty());
+    node.set_number(member.replica_id());
+    node.set_address(member.endpoint());
+    v1::NodeInfo::Role& role = *node.add_roles();
+    role.set_shard(shard);
+    role.set_leader(member.leader());
+    return node;
+  };
+  for (const v1::MetadataNode& metadata : status.metadata()) add(metadata, "").set_answers(metadata.reachable());
   bool shared = false;
-  for (const v1::MetadataNode& metadata : status.metadata()) {
-    ServeNode& node = nodes[metadata.endpoint()];
-    node.number = metadata.replica_id();
-    node.roles.emplace_back(metadata.leader() ? "metadata (leader)" : "metadata");
-    node.silent = !metadata.reachable();
-  }
   for (const v1::Shard& shard : status.shards()) {
-    for (const v1::ReplicaStatus& replica : shard.statistics().replicas()) {
-      ServeNode& node = nodes[replica.endpoint()];
-      shared = shared || !node.roles.empty();
-      node.number = replica.replica_id();
-      node.roles.push_back(shard.name() + (replica.leader() ? " (leader)" : ""));
-    }
+    for (const v1::ReplicaStatus& replica : shard.statistics().replicas())
+      shared = add(replica, shard.name()).roles_size() > 1 || shared;
   }
-  if (!shared) nodes.clear();
+  std::vector<v1::NodeInfo> nodes;
+  for (auto& [address, node] : by_address) {
+    if (shared) nodes.push_back(std::move(node));
+  }
+  std::ranges::sort(nodes, {}, &v1::NodeInfo::number);
   return nodes;
 }
 
 void ShowNodes(Cli& cli, const v1::StatusResponse& status) {
-  const std::map<std::string, ServeNode> nodes = NodesOf(status);
-  std::vector<std::pair<uint64_t, std::string>> lines;
-  for (const auto& [address, node] : nodes) {
-    lines.emplace_back(node.number,
-                       StrCat(address, ", ", absl::StrJoin(node.roles, ", "), node.silent ? ", does not answer" : ""));
+  const std::vector<v1::NodeInfo> nodes = NodesOf(status);
+  for (const v1::NodeInfo& node : nodes) {
+    const std::string remarks = RemarksOn(node);
+    cli.Line(StrCat("  node ", absl::StrFormat("%-6u", node.number()), node.address(), ", ", RolesOf(node),
+                    remarks.empty() ? "" : ", ", remarks));
   }
-  std::sort(lines.begin(), lines.end());
-  for (const auto& [number, text] : lines) cli.Line(StrCat("  node ", absl::StrFormat("%-6u", number), text));
+  if (status.copies() > 1) return;
   if (nodes.size() == 1) {
     cli.Line("             The data has only this copy. To add nodes: terrane serve --dir DIR --join HOST:PORT");
   } else if (nodes.size() == 2) {

@@ -1,0 +1,87 @@
+#include "metadata/health/node_problems.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_join.h"
+#include "common/strings.h"
+#include "common/units.h"
+#include "node_planner/stops.h"
+
+namespace terrane::metadata {
+
+bool NodeProblems::TakeSilent(const std::string& shard, uint64_t replica) {
+  const auto group = std::ranges::find(survey_.snapshot.groups, shard, &node_planner::Group::shard);
+  if (group == survey_.snapshot.groups.end()) return false;
+  const auto member = std::ranges::find(group->members, replica, &node_planner::Member::replica);
+  if (member == group->members.end() || member->node == node_planner::kNoNode) return false;
+  const v1::NodeRecord& record = survey_.records[member->node];
+  const bool runs_it = shard.empty() ? record.metadata() : record.shard() == shard;
+  // A living node starts again for a new role, as soon as its other group can spare it.
+  if (runs_it || member->voter) missing_in_[member->node].insert(shard);
+  return true;
+}
+
+bool NodeProblems::TakeLastMajority(const std::string& shard) {
+  at_last_majority_.insert(shard);
+  return std::ranges::any_of(missing_in_, [&](const auto& node) { return node.second.contains(shard); });
+}
+
+std::string NodeProblems::Remedy(node_planner::NodeIndex index) const {
+  const v1::NodeInfo& info = survey_.infos[index];
+  if (info.retiring()) return "It retires (terrane node plan)";
+  if (info.hold_left_ms() > 0)
+    return StrCat("It is under maintenance for another ", FormatMillis(static_cast<double>(info.hold_left_ms())),
+                  ". Start it again");
+  const auto others = std::ranges::count_if(survey_.infos, [&](const v1::NodeInfo& other) {
+    return &other != &info && other.answers() && !other.retiring();
+  });
+  const std::string retire = StrCat("terrane node retire ", info.number());
+  const auto is_alone = [index](const node_planner::Group& group) {
+    return group.members.size() == 1 && group.members[0].node == index;
+  };
+  if (std::ranges::any_of(survey_.snapshot.groups, is_alone))
+    return "That has no other replica, so start it again with its directory";
+  if (others < copies_)
+    return StrCat("Start it again. If it is gone for good, start another node (terrane serve --join), then: ", retire);
+  if (!survey_.policy.automatic) return "Start it again. If it is gone for good: " + retire;
+  const auto left = survey_.policy.replace_after - survey_.snapshot.nodes[index].silent;
+  if (left.count() <= 0) return "The cluster is restoring its copies: terrane node plan";
+  return StrCat("Start it again, or the cluster replaces it in ", (left.count() + 999) / 1000,
+                " s. To do that now: ", retire);
+}
+
+std::string NodeProblems::Describe(node_planner::NodeIndex index) const {
+  const v1::NodeInfo& info = survey_.infos[index];
+  const auto missing = missing_in_.find(index);
+  std::vector<std::string> groups;
+  bool is_last = false;
+  for (const v1::NodeInfo::Role& role : info.roles()) {
+    if (info.answers() && !missing->second.contains(role.shard())) continue;
+    groups.push_back(node_planner::NameOf({.shard = role.shard()}));
+    is_last = is_last || at_last_majority_.contains(role.shard());
+  }
+  return StrCat("node ", info.number(), " at ", info.address(),
+                info.answers() ? " does not answer" : StrCat(" has been silent for ", info.silent_ms() / 1000, " s"),
+                ". It is missing in ", absl::StrJoin(groups, " and "),
+                is_last ? ", where no further node may fail. " : ". ", Remedy(index));
+}
+
+void NodeProblems::AddTo(v1::StatusResponse* response) const {
+  response->set_automatic_nodes(survey_.policy.automatic);
+  google::protobuf::RepeatedPtrField<std::string> problems;
+  for (node_planner::NodeIndex index = 0; index < survey_.infos.size(); ++index) {
+    const v1::NodeInfo& info = *response->add_nodes() = survey_.infos[index];
+    if (info.answers() && !missing_in_.contains(index)) continue;
+    if (!info.roles().empty()) {
+      problems.Add(Describe(index));
+    } else if (!info.retiring()) {
+      response->add_warnings(StrCat("node ", info.number(), " at ", info.address(),
+                                    " has no role, and has been silent for ", info.silent_ms() / 1000,
+                                    " s. If it is gone for good: terrane node retire ", info.number()));
+    }
+  }
+  problems.MergeFrom(response->problems());
+  response->mutable_problems()->Swap(&problems);
+}
+
+}  // namespace terrane::metadata

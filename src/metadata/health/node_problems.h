@@ -1,0 +1,34 @@
+// Gathers what `status` finds about the roles of a node into one problem, with the command that helps.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+
+#include "metadata/nodes/node_survey.h"
+#include "terrane/v1/cluster.pb.h"
+
+namespace terrane::metadata {
+
+class NodeProblems {
+ public:
+  NodeProblems(NodeSurvey survey, int copies) : survey_(std::move(survey)), copies_(copies) {}
+
+  // This member of a shard or, for "", of the metadata service does not answer. False: it is no node, so the caller reports it.
+  bool TakeSilent(const std::string& shard, uint64_t replica);
+  // No further voter of the group may fail. False: no node is the cause, so the caller reports it.
+  bool TakeLastMajority(const std::string& shard);
+  // Adds the nodes, and their problems before all others.
+  void AddTo(v1::StatusResponse* response) const;
+
+ private:
+  std::string Describe(node_planner::NodeIndex index) const;
+  std::string Remedy(node_planner::NodeIndex index) const;
+
+  const NodeSurvey survey_;
+  const int copies_;
+  std::map<node_planner::NodeIndex, std::set<std::string>> missing_in_;  // the groups of each node
+  std::set<std::string> at_last_majority_;
+};
+
+}  // namespace terrane::metadata

@@ -1,0 +1,18 @@
+// The gRPC service NodeHeartbeats.
+#pragma once
+
+#include <memory>
+
+#include "common/executor.h"
+#include "metadata/nodes/node_loop.h"
+
+namespace grpc {
+class Service;
+}
+
+namespace terrane::metadata {
+
+// All must outlive the service.
+std::unique_ptr<grpc::Service> MakeHeartbeatService(Node* node, NodeLoop* loop, Executor* executor);
+
+}  // namespace terrane::metadata

@@ -1,0 +1,84 @@
+// The host of the node planner (node_planner/planner.h). While this node leads, it surveys nodes and groups and carries out the
+// plan. It keeps nothing that a new leader would need.
+#pragma once
+
+#include <condition_variable>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "metadata/nodes/node_survey.h"
+#include "metadata/placement/survey.h"
+#include "metadata/replica_frontend.h"
+#include "node_planner/planner.h"
+
+namespace terrane::metadata {
+
+// Thread-safe.
+class NodeLoop {
+ public:
+  // All must outlive this object.
+  NodeLoop(Node* node, Surveyor* chunks, rpc::ChannelPool* pool)
+      : node_(*node), chunks_(*chunks), replicas_(node, pool) {}
+  ~NodeLoop() { Stop(); }
+
+  // Call it once, when the node has its log.
+  void Start();
+  // Does not block.
+  void BeginStop();
+  // May be called twice.
+  void Stop();
+  // Begins the next round at once.
+  void Poke();
+
+  // A survey with what this loop remembers of the groups.
+  NodeSurvey Look();
+  // Blocks while it checks whether a shard can drain.
+  node_planner::Plan MakePlan(NodeSurvey* survey);
+  // Of the latest round.
+  std::vector<std::string> Waits() const;
+  // Whether the planner has chosen this node for a role, or has not planned since this time.
+  bool MayGiveRole(const std::string& id, MonotonicTime since) const;
+
+ private:
+  struct Memory {
+    uint64_t configuration = 0;
+    MonotonicTime changed{0};
+    uint64_t leader = 0;
+    MonotonicTime leads_since{0};
+    uint64_t chosen_leader = 0;  // by the planner; 0: the present one has come otherwise
+    int bounces = 0;             // how often such a leader has given the lead up soon
+    MonotonicTime busy_until{0};
+    std::string drain_obstacle;
+    MonotonicTime drain_checked{0};
+  };
+
+  void Run();
+  // Returns whether it has carried out a step.
+  bool Round();
+  // REQUIRES: mutex_
+  void Remember(const NodeSurvey& survey, uint64_t configuration, node_planner::Group* group);
+  std::string DrainObstacle(const std::string& shard);
+
+  Node& node_;
+  Surveyor& chunks_;
+  ReplicaFrontend replicas_;
+
+  mutable std::mutex mutex_;
+  std::condition_variable wake_;
+  bool stopping_ = false;
+  bool poked_ = false;
+  Term term_;                             // to which the next values belong
+  std::map<std::string, Memory> groups_;  // by shard; "": the metadata service
+  std::vector<std::string> waits_;
+  std::set<std::string> chosen_;
+  MonotonicTime planned_at_{0};
+  std::optional<MonotonicTime> paused_at_;
+  std::thread thread_;
+};
+
+}  // namespace terrane::metadata

@@ -1,0 +1,100 @@
+#include "node/node_agent.h"
+
+#include "common/logging.h"
+#include "common/process.h"
+#include "common/status.h"
+#include "node/roles.h"
+
+namespace terrane::node {
+namespace {
+
+constexpr std::chrono::milliseconds kBetweenHeartbeats(1000);
+constexpr std::chrono::milliseconds kBetweenUrgentHeartbeats(100);
+constexpr std::chrono::milliseconds kTimeForHeartbeat(1500);
+
+}  // namespace
+
+NodeAgent::NodeAgent(NodeFile running, StoredNodeFile* stored, HeartbeatLink* link, AddressExchange* addresses)
+    : running_(std::move(running)), stored_(*stored), link_(*link), addresses_(*addresses), thread_([this] {
+        Run();
+      }) {}
+
+bool NodeAgent::HasAnswer() const {
+  std::lock_guard lock(mutex_);
+  return has_answer_;
+}
+
+absl::Status NodeAgent::Refusal() const {
+  std::lock_guard lock(mutex_);
+  return refusal_;
+}
+
+void NodeAgent::AnnounceStop() {
+  std::lock_guard lock(mutex_);
+  stops_ = true;
+  wake_.notify_all();
+}
+
+void NodeAgent::Stop() {
+  {
+    std::lock_guard lock(mutex_);
+    ended_ = true;
+    wake_.notify_all();
+  }
+  link_.Cancel();
+  if (thread_.joinable()) thread_.join();
+}
+
+void NodeAgent::Run() {
+  std::unique_lock lock(mutex_);
+  while (!ended_ && refusal_.ok()) {
+    const bool stopped_before = stops_;
+    lock.unlock();
+    const bool urgent = Beat();
+    lock.lock();
+    wake_.wait_for(lock, urgent ? kBetweenUrgentHeartbeats : kBetweenHeartbeats,
+                   [&] { return ended_ || stops_ != stopped_before; });
+  }
+}
+
+bool NodeAgent::Beat() {
+  v1::NodeHeartbeatRequest request;
+  std::unique_lock lock(mutex_);
+  request.set_stops(stops_);
+  lock.unlock();
+  request.set_wants_restart(wants_restart_);
+  const absl::StatusOr<v1::NodeHeartbeatResponse> answer = link_.Beat(running_, request, kTimeForHeartbeat);
+  absl::Status status = answer.status();
+  if (answer.ok()) addresses_.Confirm(*answer);
+  if (answer.ok() && !restarts_ && !request.stops()) status = Follow(*answer);
+  const bool is_too_old = absl::IsUnimplemented(status);
+  lock.lock();
+  has_answer_ = has_answer_ || answer.ok() || is_too_old;
+  if (absl::IsFailedPrecondition(answer.status())) {
+    refusal_ = status;
+    has_answer_ = true;
+    LogWarn("node", "this node stops", {{"status", status}});
+    StopSignal::RequestStop();
+  } else if (!std::exchange(has_failed_, !status.ok()) && !status.ok() && !is_too_old && !ended_) {
+    LogWarn("node", "the heartbeat has failed; trying again", {{"status", status}});
+  }
+  return (wants_restart_ && !restarts_) || (!answer.ok() && !is_too_old);
+}
+
+absl::Status NodeAgent::Follow(const v1::NodeHeartbeatResponse& answer) {
+  NodeFile next;
+  TERRANE_RETURN_IF_ERROR(stored_.Change([&](NodeFile* file) {
+    next = FollowGroups(*file, answer);
+    if (HaveSameRoles(next, running_) || answer.may_restart()) *file = next;
+  }));
+  running_.registered = true;
+  wants_restart_ = !HaveSameRoles(next, running_);
+  if (!wants_restart_ || !answer.may_restart()) return absl::OkStatus();
+  LogInfo("node", "starts again with other roles",
+          {{"shard", next.shard}, {"metadata", next.metadata_folder.empty() ? "no" : "yes"}});
+  restarts_ = true;
+  StopSignal::RequestRestart();
+  return absl::OkStatus();
+}
+
+}  // namespace terrane::node

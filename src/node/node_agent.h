@@ -1,0 +1,55 @@
+// Sends the heartbeats of a running node, and lets it follow their answers: it starts again with other roles, or ends.
+#pragma once
+
+#include <condition_variable>
+#include <functional>
+#include <mutex>
+#include <thread>
+
+#include "node/address_exchange.h"
+#include "node/heartbeat_link.h"
+#include "node/node_file.h"
+
+namespace terrane::node {
+
+// Thread-safe.
+class NodeAgent {
+ public:
+  // All must outlive this object. `running` has the roles of this process.
+  NodeAgent(NodeFile running, StoredNodeFile* stored, HeartbeatLink* link, AddressExchange* addresses);
+  ~NodeAgent() { Stop(); }
+
+  // Whether the metadata service has answered, also with a refusal.
+  bool HasAnswer() const;
+  // kFailedPrecondition: the node must not serve. The agent has asked the process to stop.
+  absl::Status Refusal() const;
+  // Tells the metadata service that this process is about to end.
+  void AnnounceStop();
+  // May be called twice.
+  void Stop();
+
+ private:
+  void Run();
+  // Returns whether the next one should follow soon.
+  bool Beat();
+  absl::Status Follow(const v1::NodeHeartbeatResponse& answer);
+
+  // Used only by the thread:
+  NodeFile running_;
+  StoredNodeFile& stored_;
+  HeartbeatLink& link_;
+  AddressExchange& addresses_;
+  bool wants_restart_ = false;
+  bool restarts_ = false;
+  bool has_failed_ = false;  // the last heartbeat; it was logged
+
+  mutable std::mutex mutex_;
+  std::condition_variable wake_;
+  bool has_answer_ = false;
+  absl::Status refusal_;
+  bool stops_ = false;
+  bool ended_ = false;
+  std::thread thread_;
+};
+
+}  // namespace terrane::node
