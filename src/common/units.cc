@@ -11,8 +11,12 @@ namespace terrane {
 
 absl::StatusOr<std::chrono::milliseconds> ParseDuration(std::string_view text) {
   absl::Duration duration;
-  if (!absl::ParseDuration(ToAbsl(text), &duration) || duration < absl::ZeroDuration() ||
-      duration == absl::InfiniteDuration()) {
+  bool parsed = absl::ParseDuration(ToAbsl(text), &duration);
+  if (int32_t days = 0; text.ends_with('d') && absl::SimpleAtoi(ToAbsl(text.substr(0, text.size() - 1)), &days)) {
+    duration = days * absl::Hours(24);
+    parsed = true;
+  }
+  if (!parsed || duration < absl::ZeroDuration() || duration == absl::InfiniteDuration()) {
     return InvalidArgument("\"", text, "\" is not a duration (write 50ms, 2s, 10m or 1h)");
   }
   return std::chrono::milliseconds(absl::ToInt64Milliseconds(duration));

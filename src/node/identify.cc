@@ -82,6 +82,7 @@ absl::StatusOr<v1::StatusResponse> StatusFrom(const std::string& contact, const 
 // `contact` has sent the status.
 absl::StatusOr<NodeFile> PlaceIn(v1::StatusResponse cluster, const std::string& contact, const NodeOptions& options,
                                  const std::string& address) {
+  absl::Status told;
   for (const MonotonicTime end = Clock::System()->Now() + kJoinTime;;) {
     TERRANE_ASSIGN_OR_RETURN(
         NodeFile file, PlanJoin(cluster, {.address = address, .shard = options.shard, .replaces = options.replaces}));
@@ -95,6 +96,8 @@ absl::StatusOr<NodeFile> PlaceIn(v1::StatusResponse cluster, const std::string& 
     if (registered.ok()) return registered;
     if (!absl::IsAborted(registered.status()) || Clock::System()->Now() > end || StopSignal::Arrived())
       return absl::AbortedError(Annotate(registered.status(), "cannot join the cluster").message());
+    if (std::exchange(told, registered.status()) != registered.status())
+      LogInfo("node", "waits for its cluster", {{"why", MessageOf(told)}});
     // The node that had this address may report a new one.
     std::this_thread::sleep_for(kBetweenLooksAtPeers);
     if (auto newer = StatusFrom(contact, options, kTimeForStatus); newer.ok()) cluster = *std::move(newer);
@@ -169,6 +172,7 @@ absl::StatusOr<NodeFile> JoinOrAwaitInit(const NodeOptions& options, const std::
     if (std::exchange(told, why).empty() && options.on_waiting) {
       options.on_waiting(StrCat("the node at ", address, " waits: ", why,
                                 "\n  to found a new one, start all nodes and run: terrane init --proxy ", address,
+                                "\n  to join one whose listed nodes have retired, name a running one in --join"
                                 "\n"));
     }
   }

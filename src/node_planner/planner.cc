@@ -43,7 +43,7 @@ class Planner {
 
   Plan Make() && {
     if (TooManyAreSilent()) return std::move(plan_);
-    ExplainWaitAfterPause();
+    if (policy_.automatic) NoteCountdowns();
     for (const GroupIndex shard : ShardsByUrgency()) PlanShard(shard);
     PlanDrain();
     if (policy_.automatic) PlanNewShards();
@@ -96,14 +96,26 @@ class Planner {
     return true;
   }
 
-  void ExplainWaitAfterPause() {
-    if (!policy_.automatic || snapshot_.since_pause >= policy_.replace_after) return;
+  void NoteCountdowns() {
     for (NodeIndex index = 0; index < snapshot_.nodes.size(); ++index) {
       const Node& node = snapshot_.nodes[index];
-      if (!has_role_[index] || node.retiring || node.held || node.silent < policy_.replace_after) continue;
-      const auto left = std::chrono::ceil<std::chrono::seconds>(policy_.replace_after - snapshot_.since_pause);
-      plan_.waits.push_back(StrCat(NameOfNode(index), " has another ", left.count(),
-                                   " s to return, because more than a third of the nodes were silent"));
+      if (!has_role_[index] || node.answers || node.retiring) continue;
+      const auto left =
+          std::chrono::ceil<std::chrono::seconds>(policy_.replace_after - std::min(node.silent, snapshot_.since_pause));
+      if (node.held) {
+        plan_.countdowns.push_back(NameOfNode(index) + " is not replaced while it is under maintenance");
+      } else if (left.count() > 0) {
+        plan_.countdowns.push_back(StrCat(NameOfNode(index), " has another ", left.count(), " s to return"));
+      }
+    }
+    for (GroupIndex index = 0; index < rosters_.size(); ++index) {
+      const Roster& roster = rosters_[index];
+      const Group& group = snapshot_.groups[index];
+      const auto left = std::chrono::ceil<std::chrono::seconds>(policy_.replace_after - group.unchanged);
+      if (roster.voters % 2 == 1 || roster.voters <= roster.size || !roster.leaving.empty() || left.count() <= 0)
+        continue;
+      plan_.countdowns.push_back(
+          StrCat(NameOf(group), " keeps its ", roster.voters, " voters for another ", left.count(), " s"));
     }
   }
 
@@ -405,8 +417,11 @@ class Planner {
       const int spares = candidates_.spares();
       const std::vector<NodeIndex> nodes = TakeSpares({}, nullptr, policy_.copies, policy_.copies, true);
       if (std::cmp_less(nodes.size(), policy_.copies)) {
+        const auto is_unsteady_spare = [](const Node& node) { return node.unsteady && !node.runs_shard; };
         plan_.waits.push_back(StrCat("a new shard needs ", Plural(policy_.copies, "spare"),
-                                     " in different failure domains that have answered for some time"));
+                                     std::ranges::any_of(snapshot_.nodes, is_unsteady_spare)
+                                         ? " that have not been away lately"
+                                         : " in different failure domains"));
         return;
       }
       while (names.contains(StrCat("s", number))) ++number;

@@ -37,9 +37,10 @@ struct Step {
 
 struct Plan {
   std::vector<Step> steps;
-  std::vector<std::string> waits;  // what needs a step and has none, for people
-  std::set<NodeIndex> chosen;      // the nodes that get a role now, or in one of the next plans
-  bool paused = false;             // too many nodes are silent
+  std::vector<std::string> waits;       // what needs a step and has none, for people
+  std::vector<std::string> countdowns;  // what gets a step only after some time, for people
+  std::set<NodeIndex> chosen;           // the nodes that get a role now, or in one of the next plans
+  bool paused = false;                  // too many nodes are silent
 };
 
 // Of the drains of a plan, its host checks first whether each chunk has a place. If not, it sets Group::drain_obstacle and

@@ -38,6 +38,8 @@ TEST(RandomTest, IdsDiffer) {
 
 TEST(UnitsTest, ReadsAndWrites) {
   EXPECT_EQ(ParseDuration("1m30s").value(), std::chrono::seconds(90));
+  EXPECT_EQ(ParseDuration("7d").value(), std::chrono::hours(168));
+  EXPECT_FALSE(ParseDuration("-7d").ok());
   EXPECT_FALSE(ParseDuration("90").ok());
   EXPECT_FALSE(ParseDuration("-1s").ok());
   EXPECT_EQ(ParseBytes("16MiB").value(), 16 << 20);

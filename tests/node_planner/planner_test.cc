@@ -69,7 +69,7 @@ TEST_F(NodePlannerTest, GivesTheLastNodesOfASplitTheirFullTime) {
   Silence(2, 900);
   snapshot_.since_pause = std::chrono::seconds(100);
   EXPECT_THAT(Steps(), IsEmpty());
-  EXPECT_THAT(MakePlan(snapshot_, policy_).waits, ElementsAre(HasSubstr("node 2 has another 200 s")));
+  EXPECT_THAT(MakePlan(snapshot_, policy_).countdowns, ElementsAre(HasSubstr("node 2 has another 200 s")));
   snapshot_.since_pause = std::chrono::seconds(300);
   EXPECT_EQ(Steps().size(), 2U);
 }

@@ -124,6 +124,8 @@ def empty_node_inherits_a_living_address(site: Site) -> None:
         machines.network.move({wiped: machines.network.addresses[late], late: "10.9.0.99"})
         machines.start(wiped)
         assert machines.processes.pop(wiped).wait() == 1 and "s2 has no majority" in (site.work / f"{wiped}.log").read_text()
+        problems = str(machines.status()["problems"])
+        assert "without a majority cannot be repaired" in problems and "replaces it" not in problems, problems
         machines.start(wiped, late)
     assert machines.node_at(late)["number"] == number
     machines.finish()
@@ -133,7 +135,7 @@ def restart_one_after_the_other(site: Site) -> None:
     machines = Machines(site, 3)
     for name in machines.names:
         with machines.step(f"{name} restarts", shards=1):
-            assert "may stop now" in machines.run("node", "maintain", machines.address_of(name), "--wait")
+            assert "may stop now" in machines.run("node", "maintain", machines.address_of(name), "--for", "7d", "--wait")
             other = machines.address_of(machines.names[machines.names.index(name) - 1])
             refused = machines.attempt("node", "maintain", other)
             assert refused.returncode == 1 and "is under maintenance" in refused.stdout, refused.stdout + refused.stderr

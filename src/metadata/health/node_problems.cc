@@ -41,11 +41,16 @@ std::string NodeProblems::Remedy(node_planner::NodeIndex index) const {
   };
   if (std::ranges::any_of(survey_.snapshot.groups, is_alone))
     return "That has no other replica, so start it again with its directory";
+  const auto has_no_leader = [index](const node_planner::Group& group) {
+    return !group.has_leader && std::ranges::count(group.members, index, &node_planner::Member::node) > 0;
+  };
+  if (std::ranges::any_of(survey_.snapshot.groups, has_no_leader))
+    return "Start it again, because a shard without a majority cannot be repaired (terrane node plan)";
   if (others < copies_)
     return StrCat("Start it again. If it is gone for good, start another node (terrane serve --join), then: ", retire);
   if (!survey_.policy.automatic) return "Start it again. If it is gone for good: " + retire;
   const auto left = survey_.policy.replace_after - survey_.snapshot.nodes[index].silent;
-  if (left.count() <= 0) return "The cluster is restoring its copies: terrane node plan";
+  if (left.count() <= 0) return "Start it again, or see whether the cluster can replace it: terrane node plan";
   return StrCat("Start it again, or the cluster replaces it in ", (left.count() + 999) / 1000,
                 " s. To do that now: ", retire);
 }

@@ -29,7 +29,8 @@ std::vector<std::string> WarningsAbout(const v1::Shard& shard, const balancer::P
     if (count == 1 || voters - count > voters / 2) continue;
     warnings.push_back(StrCat("shard ", shard.name(), " stops if ", domain, " fails, which has ", count, " of its ",
                               voters,
-                              " replicas. Add a replica elsewhere, and remove one there (terrane shard replica)"));
+                              " replicas. Start a node in another failure domain (terrane node plan), or move a "
+                              "replica there by hand (terrane shard replica)"));
   }
   return warnings;
 }

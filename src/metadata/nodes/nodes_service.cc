@@ -80,6 +80,7 @@ class NodesService final : public v1::Nodes::CallbackService {
     const node_planner::Plan plan = loop_.MakePlan(&survey);
     for (const node_planner::Step& step : plan.steps) response->add_steps(step.text);
     response->mutable_waits()->Add(plan.waits.begin(), plan.waits.end());
+    response->mutable_waits()->Add(plan.countdowns.begin(), plan.countdowns.end());
     for (const v1::NodeInfo& info : survey.infos) {
       if (info.retiring()) *response->add_retiring() = info;
     }
@@ -114,7 +115,10 @@ class NodesService final : public v1::Nodes::CallbackService {
     std::vector<uint64_t> numbers;
     bool takes_roles = false;
     for (const std::string& name : request.nodes()) {
-      TERRANE_ASSIGN_OR_RETURN(const node_planner::NodeIndex index, Find(survey, name));
+      const absl::StatusOr<node_planner::NodeIndex> found = Find(survey, name);
+      if (!found.ok())
+        return request.nodes_size() > 1 ? Annotate(found.status(), "no node was changed") : found.status();
+      const node_planner::NodeIndex index = *found;
       v1::NodeInfo& info = survey.infos[index];
       if (info.retiring() != request.cancel()) continue;
       takes_roles = takes_roles || !info.roles().empty();

@@ -120,7 +120,7 @@ absl::StatusOr<v1::ListNodesResponse> AwaitRetirement(Cli& cli, const NodeComman
     if (!left->retiring()) return Aborted("the retirement of node ", left->number(), " was cancelled");
     TERRANE_RETURN_IF_ERROR(Annotate(client->Administer(v1::GetNodePlanRequest(), &plan, cli.Call()), continues));
     const std::string text =
-        plan.waits().empty() ? StrCat("node ", left->number(), " still is: ", RolesOf(*left)) : plan.waits(0);
+        plan.waits().empty() ? StrCat("node ", left->number(), " still has the roles ", RolesOf(*left)) : plan.waits(0);
     if (options.wait.limit && std::chrono::steady_clock::now() - began >= *options.wait.limit)
       return absl::DeadlineExceededError(StrCat(text, "; ", continues));
     progress.Update(text);
@@ -160,7 +160,8 @@ absl::StatusOr<int> RetireNodes(Cli& cli, const NodeCommandOptions& options) {
 absl::StatusOr<int> MaintainNode(Cli& cli, const NodeCommandOptions& options) {
   if (options.cancel && (options.wait.wanted || options.hold || options.dry_run))
     return InvalidArgument("--end cannot be combined with --for, --wait or --dry-run");
-  if (options.hold && options.hold->count() <= 0) return InvalidArgument("--for must be longer than 0");
+  if (options.hold && (options.hold->count() <= 0 || *options.hold > std::chrono::days(7)))
+    return InvalidArgument("--for must be longer than 0, and at most 7d");
   TERRANE_ASSIGN_OR_RETURN(const auto client, cli.Connect());
   v1::MaintainNodeRequest request;
   request.set_node(options.node);
@@ -207,7 +208,7 @@ std::string RolesOf(const v1::NodeInfo& node) {
                                                                              : role.learner() ? " (learner)"
                                                                                               : ""));
   if (std::ranges::all_of(node.roles(), [](const v1::NodeInfo::Role& role) { return role.shard().empty(); }))
-    roles.emplace_back("spare");
+    roles.emplace_back(node.answers() ? "spare" : "no shard");
   return absl::StrJoin(roles, ", ");
 }
 
