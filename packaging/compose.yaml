@@ -1,10 +1,13 @@
 # Three nodes of Terrane for Docker Compose or podman-compose. The image comes from `./dev package --image`.
 # It has no TLS and no users, so its ports are published on this machine only. docs/operations/nodes.md explains it.
+name: terrane
+
 x-node: &node
   image: terrane:latest
   command: [serve, --dir, /data, --listen, "0.0.0.0:7420", --mongo-listen, "0.0.0.0:27017", --http-listen, "0.0.0.0:7480",
-            --join, "db1:7420,db2:7420,db3:7420", --cache, 20%, --insecure]
-  restart: on-failure
+            --join, "db1:7420,db2:7420,db3:7420", --insecure]
+  mem_limit: 2g  # the cache and all budgets follow it
+  restart: unless-stopped
   stop_grace_period: 30s
   healthcheck:
     test: [CMD, bash, -c, 'exec 3<>/dev/tcp/127.0.0.1/7480 && printf "GET /ready HTTP/1.0\r\n\r\n" >&3 && head -1 <&3 | grep -q 200']

@@ -1,7 +1,7 @@
 # Terrane on Kubernetes. Push the image of `./dev package --image` to your registry, and name it below. Then:
 #
 #   kubectl apply -f kubernetes.yaml
-#   kubectl exec terrane-0 -- terrane init
+#   kubectl exec terrane-0 -- terrane init      # when all three pods run
 #
 # It has no TLS and no users, so every pod can read and change all data. docs/operations/nodes.md explains it.
 
@@ -49,7 +49,7 @@ spec:
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: ScheduleAnyway
+          whenUnsatisfiable: ScheduleAnyway  # also runs on one machine; terrane status warns of replicas that share one
           labelSelector:
             matchLabels: {app: terrane}
       containers:

@@ -110,6 +110,7 @@ def main() -> None:
     options = parser.parse_args()
     if min(options.rounds, options.kills) < 1:
         parser.error("--rounds and --kills must be at least 1")
+    pymongo.helpers._handle_exception = lambda: None  # PyMongo 3 prints a traceback when its pool meets a stopped server
     print("| database | event | requests | errors | longest request, median of the events | longest of all |\n|---|---|--:|--:|--:|--:|")
     for kind in (Terrane, Mongodb):
         with tempfile.TemporaryDirectory(prefix="terrane-restarts-") as work, contextlib.ExitStack() as ends:
