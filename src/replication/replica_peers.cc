@@ -82,8 +82,9 @@ void Replica::CheckDiskLocked(MonotonicTime now) {
 void Replica::GreetLocked(MonotonicTime now) {
   // Voters without a leader ask for votes. A learner would be silent, and a process that has lost the directory of the only
   // voter would not learn of the group.
+  const std::optional<MonotonicTime> current = freshness_.as_of();
   const bool forsaken = core_.configuration().IsLearner(options_.identity.replica) &&
-                        now - freshness_.as_of().value_or(now) > options_.timeouts.election_min;
+                        (!current || now - *current > options_.timeouts.election_min);
   if ((!membership_.MustGreet() && !forsaken) || now < next_greeting_) return;
   next_greeting_ = now + kGreetingInterval;
   if (membership_.Joining() && ++greetings_ % kGreetingsForAWarning == 0) {
