@@ -25,7 +25,7 @@ def admits_only_fitting_peers(site: Site) -> None:
     assert site.run("count", "shop.orders", *admin).replace(",", "") == "2000\n"
 
     # A client's certificate opens no method of a shard or a metadata node, even if its user is an administrator.
-    of_metadata = ("Metadata/", "Raft", "Collections", "Cluster", "Placement", "Node", "Users", "Backups")
+    of_metadata = ("Metadata/", "Raft", "Collections", "Cluster", "Placement", "Nodes", "NodeHeartbeats", "Users", "Backups")
     for process, services in (("s1-a", ("Shard", "Raft")), ("m1", of_metadata)):
         client = GrpcClient(site, cluster.processes[process]["endpoint"], "client-admin")
         for name in client.methods:

@@ -160,7 +160,7 @@ def older_cluster_waits_for_the_operator(site: Site) -> None:
         node.flags.remove(older)
         node.start().await_voters(3)
     site.refused("terrane upgrade finish", "node", "list", "--proxy", first.address)
-    first.run("upgrade", "finish")
+    wait_until(lambda: site.attempt("upgrade", "finish", "--proxy", first.address).returncode == 0, "the last node has reported")
     wait_until(lambda: len(first.status()["nodes"]) == 3, "all nodes have registered")
     spare = Node(site, "n4", "--join", first.address).start()
     first.run("settings", "set", "nodes.replace_after_seconds", "5")
