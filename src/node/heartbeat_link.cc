@@ -62,9 +62,8 @@ absl::StatusOr<NodeFile> RegisterNewNode(const NodeOptions& options, NodeFile fi
   const bool has_no_role = file.shard.empty() && file.metadata_members.empty();
   for (const MonotonicTime end = Clock::System()->Now() + kJoinTime;; std::this_thread::sleep_for(kBetweenQuestions)) {
     TERRANE_ASSIGN_OR_RETURN(const v1::NodeHeartbeatResponse answer, link.Beat(file, request, kJoinTime));
-    file.number = answer.node().number();
-    file.registered = true;
-    if (has_no_role) file = FollowGroups(std::move(file), answer);
+    // A group may remove a returning node before its next heartbeat.
+    file = has_no_role ? FollowGroups(std::move(file), answer) : NoteMemberships(std::move(file), answer);
     const bool is_over = Clock::System()->Now() > end || StopSignal::Arrived();
     if (is_over || !answer.expects_role() || file.begins_shard) return file;
   }

@@ -65,7 +65,7 @@ void FollowShards(const v1::NodeHeartbeatResponse& answer, NodeFile* file) {
 
 }  // namespace
 
-NodeFile FollowGroups(NodeFile file, const v1::NodeHeartbeatResponse& answer) {
+NodeFile NoteMemberships(NodeFile file, const v1::NodeHeartbeatResponse& answer) {
   file.registered = true;
   file.number = answer.node().number();
   if (!file.metadata_folder.empty() && answer.metadata().has_node() && file.in_metadata_since == 0)
@@ -75,6 +75,11 @@ NodeFile FollowGroups(NodeFile file, const v1::NodeHeartbeatResponse& answer) {
     file.in_shard_since = own.configuration();
     file.begins_shard = false;
   }
+  return file;
+}
+
+NodeFile FollowGroups(NodeFile file, const v1::NodeHeartbeatResponse& answer) {
+  file = NoteMemberships(std::move(file), answer);
   if (answer.node().stage() != v1::NodeRecord::ACTIVE) return file;  // it ends soon, and need not start again before
   NodeFile next = file;
   FollowMetadata(answer.metadata(), &next);

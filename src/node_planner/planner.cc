@@ -160,7 +160,8 @@ class Planner {
                 member->replica);
     }
     for (const Member* const member : roster.staying) {
-      if (member->voter || !has_candidate || snapshot_.nodes[member->node].held) continue;
+      const Node& node = snapshot_.nodes[member->node];
+      if (member->voter || !has_candidate || node.held || node.restarting) continue;
       if (!policy_.automatic || SilenceOf(snapshot_, group, *member) < Patience()) continue;
       return Do(
           Kind::kRemove, index,
@@ -402,7 +403,7 @@ class Planner {
       if (node.begins_shard.empty()) continue;
       names.insert(node.begins_shard);
       ++beginning_;
-      if (node.silent >= Patience() || node.retiring) {
+      if ((node.silent >= Patience() && !node.restarting) || node.retiring) {
         plan_.steps.push_back(
             {.kind = Kind::kCancelShard,
              .node = index,

@@ -33,7 +33,7 @@ Roster::Roster(const Snapshot& snapshot, const Policy& policy, const Group& grou
     voters += member.voter ? 1 : 0;
     living_voters += member.voter && living ? 1 : 0;
     dependable_voters += member.voter && living && IsDependable(snapshot, member) ? 1 : 0;
-    const bool given_up = policy.automatic && !node.held &&
+    const bool given_up = policy.automatic && !node.held && !node.restarting &&
                           std::min(SilenceOf(snapshot, group, member), snapshot.since_pause) >= policy.replace_after;
     if (!given_up && !node.retiring) {
       staying.push_back(&member);

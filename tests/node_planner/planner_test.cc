@@ -64,6 +64,16 @@ TEST_F(NodePlannerTest, ReplacesASilentNodeAfterItsTimeUnlessItIsHeldOrThePlanne
               ElementsAre(HasSubstr("s1, because node 2 retires"), HasSubstr("service, because node 2 retires")));
 }
 
+TEST_F(NodePlannerTest, WaitsForARestartThatItHasAskedFor) {
+  Begin(1, 1);
+  policy_.replace_after = std::chrono::seconds(5);
+  Silence(2, 10);
+  NodeAt(2).restarting = true;
+  EXPECT_THAT(Steps(), IsEmpty());
+  snapshot_.groups[1].members[1].voter = false;
+  EXPECT_THAT(Steps(), IsEmpty());
+}
+
 TEST_F(NodePlannerTest, GivesTheLastNodesOfASplitTheirFullTime) {
   Begin(1, 1);
   Silence(2, 900);

@@ -36,7 +36,7 @@ class Machines:
         self.network.enter()
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
         self.start(*self.names[:3])
-        self.run("init")
+        self.run("init", "--deadline", "60s")
         # Only so that the test needs neither five minutes nor gigabytes.
         for setting, value in (("nodes.replace_after_seconds", REPLACE_AFTER), ("balancer.least_mb", 1), ("balancer.rest_seconds", 0)):
             self.run("settings", "set", setting, str(value))
