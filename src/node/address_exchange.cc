@@ -102,7 +102,7 @@ class AddressExchangeImpl final : public AddressExchange, public v1::NodeAddress
     std::vector<std::string> partners(all.begin(), all.end());
     if (partners.size() <= kPartnersAtOnce) return partners;
     turn_ = (turn_ + kPartnersAtOnce) % partners.size();
-    std::ranges::rotate(partners, partners.begin() + static_cast<ptrdiff_t>(turn_));
+    std::rotate(partners.begin(), partners.begin() + static_cast<ptrdiff_t>(turn_), partners.end());
     partners.resize(kPartnersAtOnce);
     return partners;
   }

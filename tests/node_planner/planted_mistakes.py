@@ -14,7 +14,7 @@ ROOT = Path(__file__).resolve().parents[2]
 MISTAKES = {
     "a voter leaves before its successor votes": ("planner.cc", "roster.voters > Needed(roster) && (!living", "(!living"),
     "a living voter leaves while another is silent": ("planner.cc", "(!living || others >= Needed(roster))", "true"),
-    "a shard without a majority is repaired": ("planner.cc", "if (!roster.HasMajority()) return PlanWithoutMajority", "if (false) return PlanWithoutMajority"),
+    "a shard without a majority is repaired": ("planner.cc", "!roster.HasMajority()) return PlanWithout", "false) return PlanWithout"),
     "repairs continue in a split network": ("planner.cc", "3 * silent <= with_roles", "silent <= with_roles"),
     "repairs begin while a split heals": ("roster.cc", "snapshot.since_pause", "std::chrono::milliseconds::max()"),
     "a node under maintenance is replaced": ("roster.cc", " && !node.held", ""),

@@ -4,7 +4,7 @@ import runpy
 import shutil
 from typing import Any
 
-import yaml
+import yaml  # type: ignore[import]
 
 from machines import probe
 from network_of_test import Network

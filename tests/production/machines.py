@@ -82,7 +82,8 @@ class Machines:
 
     def holders(self, shard: str) -> list[str]:
         """"" is the metadata service. The leader comes first."""
-        nodes = wait_until(self.status, "the cluster answers")["nodes"]
+        status: Any = wait_until(self.status, "the cluster answers")
+        nodes = status["nodes"]
         roles = [(not role["leader"], node["address"]) for node in nodes for role in node["roles"] if role["shard"] == shard]
         return [name for _, address in sorted(roles) for name in self.names if self.address_of(name) == address]
 

@@ -112,7 +112,8 @@ def main() -> None:
         parser.error("--rounds and --kills must be at least 1")
     pymongo.helpers._handle_exception = lambda: None  # PyMongo 3 prints a traceback when its pool meets a stopped server
     print("| database | event | requests | errors | longest request, median of the events | longest of all |\n|---|---|--:|--:|--:|--:|")
-    for kind in (Terrane, Mongodb):
+    kinds: list[type[Terrane] | type[Mongodb]] = [Terrane, Mongodb]
+    for kind in kinds:
         with tempfile.TemporaryDirectory(prefix="terrane-restarts-") as work, contextlib.ExitStack() as ends:
             side: Side = kind(Site(options.terrane.resolve(), Path(work), Path(work), ends))
             traffic = Traffic(side.uri, workers=4, pause=0.005)
