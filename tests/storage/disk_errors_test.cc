@@ -31,8 +31,9 @@ TEST_F(DiskErrorsTest, T33_ReportsAnUnreadableSectorAsDamage) {
   std::atomic<bool> take{false};
   options_.on_damage = [&](const absl::Status& why) {
     EXPECT_EQ(why.code(), absl::StatusCode::kDataLoss) << why;
-    // RocksDB's background work may meet the bad sector as well.
-    if (why.message().find("reading documents") != std::string_view::npos) ++asked;
+    // RocksDB's background work may meet the bad sector as well. If that damage were taken over, no reader would ask.
+    if (why.message().find("reading documents") == std::string_view::npos) return false;
+    ++asked;
     return take.load();
   };
   ASSERT_NO_FATAL_FAILURE(Open());
