@@ -47,7 +47,8 @@ void Redact(google::protobuf::Message* message) {
   for (const google::protobuf::FieldDescriptor* field : fields) {
     if (field->name() == "password") {
       reflection.SetString(message, field, "(hidden)");
-    } else if (field->name() == "keys" || field->name() == "request_id" || field->name() == "chunks") {
+    } else if (field->name() == "keys" || field->name() == "credentials" || field->name() == "request_id" ||
+               field->name() == "chunks") {
       reflection.ClearField(message, field);
     } else if (field->is_repeated()) {
       const bool of_roles = field->message_type() == v1::UserRole::descriptor();

@@ -114,6 +114,13 @@ bool ChangesOnlyOwnPassword(const v1::User& user, const v1::UpdateUserRequest& u
   return update.name() == user.name() && !update.revoke_all() && update.revoke().empty() && update.grant().empty();
 }
 
+// Such a request closes a database, or passes its gate. So it needs the same right as SetWriteGate.
+bool ChangesCollectionAsWriter(const Rule& rule, const Message& request) {
+  if (rule.kind != Rule::Kind::kCommand) return false;
+  const auto* const writer = request.GetDescriptor()->FindFieldByName("writer");
+  return writer != nullptr && request.GetReflection()->GetUInt64(request, writer) != 0;
+}
+
 // The other collections that a pipeline reads are in the database of its own, so only its target needs another right. A
 // pipeline that cannot be read here is refused by its statement.
 absl::Status CheckTarget(const v1::User& user, const v1::AggregateRequest& request) {
@@ -160,13 +167,15 @@ absl::Status Authorize(const v1::User& user, const Message& request) {
     for (const v1::ApplyOperation& operation : apply->operations())
       TERRANE_RETURN_IF_ERROR(CheckRight(user, {Level::kWrite, DatabaseIn(operation.collection())}, rule.name));
   } else if (const auto* const rename = dynamic_cast<const v1::RenameCollectionRequest*>(&request)) {
-    TERRANE_RETURN_IF_ERROR(CheckRight(user, {Level::kWrite, DatabaseIn(rename->to())}, rule.name));
+    const Level level = rename->writer() != 0 ? Level::kAdmin : Level::kWrite;
+    TERRANE_RETURN_IF_ERROR(CheckRight(user, {level, DatabaseIn(rename->to())}, rule.name));
   } else if (const auto* const aggregate = dynamic_cast<const v1::AggregateRequest*>(&statement)) {
     TERRANE_RETURN_IF_ERROR(CheckTarget(user, *aggregate));
   } else if (const auto* const update = dynamic_cast<const v1::UpdateUserRequest*>(&request)) {
     if (ChangesOnlyOwnPassword(user, *update)) return absl::OkStatus();
   }
-  return CheckRight(user, {rule.level, DatabaseIn(TextOfField(statement, rule.collection))}, rule.name);
+  const Level level = ChangesCollectionAsWriter(rule, statement) ? Level::kAdmin : rule.level;
+  return CheckRight(user, {level, DatabaseIn(TextOfField(statement, rule.collection))}, rule.name);
 }
 
 }  // namespace terrane::access

@@ -27,6 +27,7 @@ inline absl::StatusOr<BulkWriteResult> RunBulk(
     request.set_collection(std::string(collection));
     request.set_unordered(options.unordered);
     request.set_writer(options.writer);
+    request.set_bypass_validator(options.bypass_validator);
     *request.mutable_retry() = retry;
     request.mutable_retry()->set_statement(retry.statement() + static_cast<int64_t>(begin));
     request.set_durable(options.durable);

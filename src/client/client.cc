@@ -37,6 +37,7 @@ class GrpcClient : public Client {
     request.set_without_ids(options.without_ids);
     request.set_writer(options.writer);
     request.set_allow_missing_key(options.allow_missing_key);
+    request.set_bypass_validator(options.bypass_validator);
     bool received = false;
     TERRANE_ASSIGN_OR_RETURN(v1::InsertResponse response, Write(&DocumentsStub::StubInterface::Insert, request, options,
                                                                 Repeat::kWhenSilent, &received));
@@ -173,6 +174,7 @@ class GrpcClient : public Client {
     v1::DropCollectionRequest request;
     request.set_name(std::string(name));
     request.set_request_id(RandomId());
+    request.set_writer(options.writer);
     return caller_.Call<CollectionsStub>(&CollectionsStub::StubInterface::Drop, request, options).status();
   }
   absl::StatusOr<v1::ListCollectionsResponse> ListCollections(CallOptions options) override {

@@ -75,8 +75,9 @@ struct CallOptions {
   // Called about ten times a second, on another thread, while a read or write of documents waits for its answer. If it
   // returns true, the call ends with kCancelled.
   std::function<bool()> cancelled{};
-  uint64_t writer = 0;             // for Insert, by the tool that has closed the collection: see v1::WriteGate
+  uint64_t writer = 0;             // for Insert and DropCollection, by the tool that has closed it: see v1::WriteGate
   bool allow_missing_key = false;  // for Insert: a missing field of the shard key counts as null
+  bool bypass_validator = false;   // for Insert: the documents need not match the collection's validator
 };
 
 struct InsertResult {
@@ -161,7 +162,8 @@ struct BulkWriteOptions {
   // Called after each request, on the caller's thread. If the call fails, this much was done for certain.
   std::function<void(const BulkWriteResult&)> progress{};
   std::function<bool()> cancelled{};  // see CallOptions
-  uint64_t writer = 0;                // see CallOptions
+  uint64_t writer = 0;                // see CallOptions. With it, a missing field of the shard key counts as null
+  bool bypass_validator = false;      // see CallOptions
 };
 
 struct FindOptions {

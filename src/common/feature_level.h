@@ -21,6 +21,7 @@
 //   level 14 options of collections, views, indexes of format 2, documents without their shard key
 //   level 15 text and geo indexes, which have format 3
 //   level 16 the metadata service knows the nodes of `terrane serve`
+//   level 17 write gates that cover a database; their writer creates, renames and drops collections
 //
 // To add an entry: raise kFeatureLevel once in each version that adds any, and give the entry its level in LevelOf() of
 // shard/state/entry_level.h or metadata/state/command_level.h. A new field of an old kind needs that as well, because
@@ -34,7 +35,7 @@
 
 namespace terrane {
 
-inline constexpr uint32_t kFeatureLevel = 16;
+inline constexpr uint32_t kFeatureLevel = 17;
 // Of programs that do not name a level.
 inline constexpr uint32_t kFirstFeatureLevel = 1;
 // From this level on, all replicas know what find-and-modify and bulk writes add to retry records.
@@ -55,6 +56,7 @@ inline constexpr uint32_t kArrayFieldsLevel = 13;
 inline constexpr uint32_t kOptionsLevel = 14;
 inline constexpr uint32_t kTextAndGeoLevel = 15;
 inline constexpr uint32_t kNodesLevel = 16;
+inline constexpr uint32_t kDatabaseGateLevel = 17;
 
 // The first level with this format of index entries.
 inline uint32_t LevelOfIndexFormat(uint32_t format) {

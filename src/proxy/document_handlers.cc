@@ -207,6 +207,7 @@ void DocumentHandlers::Distinct(const Call& call, const v1::DistinctRequest* req
 void DocumentHandlers::Insert(const Call& call, const v1::InsertRequest* request, v1::InsertResponse* response,
                               Done done) const {
   if (request->allow_missing_key()) call.waivers().shard_key = true;
+  if (request->bypass_validator()) call.waivers().validator = true;
   Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
     RunInsert(std::move(statement), *request, response, std::move(done));
   });
@@ -295,6 +296,8 @@ void DocumentHandlers::FindAndModify(const Call& call, const v1::FindAndModifyRe
 
 void DocumentHandlers::BulkWrite(const Call& call, const v1::BulkWriteRequest* request, v1::BulkWriteResponse* response,
                                  Done done) const {
+  if (request->writer() != 0) call.waivers().shard_key = true;
+  if (request->bypass_validator()) call.waivers().validator = true;
   Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
     RunBulk(std::move(statement), *request, response, std::move(done));
   });

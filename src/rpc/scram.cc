@@ -15,9 +15,6 @@
 namespace terrane::rpc {
 namespace {
 
-// A server could keep its client busy with more.
-constexpr int kMostScramIterations = 10'000'000;
-
 const unsigned char* Unsigned(std::string_view bytes) {
   return reinterpret_cast<const unsigned char*>(bytes.data());
 }

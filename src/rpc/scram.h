@@ -12,6 +12,8 @@ namespace terrane::rpc {
 
 inline constexpr size_t kScramKeyBytes = 32;
 inline constexpr int kLeastScramIterations = 4096;
+// A server could keep its client busy with more.
+inline constexpr int kMostScramIterations = 10'000'000;
 
 std::string Sha256(std::string_view bytes);
 std::string HmacSha256(std::string_view key, std::string_view bytes);

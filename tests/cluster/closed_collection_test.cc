@@ -7,6 +7,7 @@
 #include "balanced_cluster.h"
 #include "client/transaction.h"
 #include "document/builder.h"
+#include "document/extended_json.h"
 #include "rpc/status.h"
 
 namespace terrane::testing {
@@ -39,6 +40,35 @@ class ClosedCollectionTest : public BalancedClusterTest {
     request.set_reversible_ms(reversible.count());
     return client().MoveChunk(request).value().migration().id();
   }
+  static std::string FromJson(const std::string& json) {
+    return document::DocumentFromJson(json, document::JsonMode::kQuery).value();
+  }
+  // Inserts, replaces, upserts and deletes documents that lack the field k. Leaves those with the ids 1 and 3.
+  void WriteAsWriter(const std::string& name, uint64_t writer) {
+    SCOPED_TRACE(name);
+    client::CallOptions call{.writer = writer, .allow_missing_key = true};
+    EXPECT_EQ(client().Insert(name, {WithId(1)}, call).value().errors.size(), 1);
+    call.bypass_validator = true;
+    ASSERT_EQ(client().Insert(name, {WithId(1), WithId(2)}, call).value().inserted, 2);
+    EXPECT_TRUE(IsClosed(client().Delete(name, WithId(1)).status()));
+    const auto filter = [](int id) { return FromJson(StrCat(R"({"_id": {"$eq": )", id, R"(}, "k": {"$eq": null}})")); };
+    std::vector<v1::BulkOperation> operations(3);
+    operations[0].mutable_remove()->set_filter(filter(2));
+    for (const int id : {1, 3}) {
+      auto& replace = *operations[id == 1 ? 1 : 2].mutable_replace();
+      replace.set_filter(filter(id));
+      replace.set_replacement(FromJson(StrCat(R"({"_id": )", id, R"(, "v": 1})")));
+      replace.set_upsert(true);
+    }
+    EXPECT_EQ(client().BulkWrite(name, {operations[1]}, {.writer = writer}).value().errors, 1);
+    const auto written = client().BulkWrite(name, operations, {.writer = writer, .bypass_validator = true}).value();
+    for (const v1::BulkResult& result : written.results) EXPECT_EQ(result.code(), 0) << result.ShortDebugString();
+    EXPECT_EQ(client().Count(name).value(), 2);
+    for (const int id : {1, 3}) {
+      EXPECT_EQ(document::ToCanonicalJson(client().FindOne(name, WithId(id)).value().value_or(WithId(0))),
+                document::ToCanonicalJson(FromJson(StrCat(R"({"_id": )", id, R"(, "v": 1})"))));
+    }
+  }
   bool IsOn(const std::string& shard) {
     return Eventually([&] { return Chunks(kName).at(0).shard() == shard; });
   }
@@ -67,6 +97,53 @@ TEST_F(ClosedCollectionTest, RefusesEveryKindOfWriteButAnswersARepeatedOne) {
 
   Run({"collection", "open", kName});
   EXPECT_EQ(Upsert(1), absl::OkStatus());
+  ExpectNothingLost();
+}
+
+TEST_F(ClosedCollectionTest, LetsItsWriterCopyDocumentsThatBreakItsRules) {
+  constexpr uint64_t kWriter = 7;
+  Begin(2);
+  v1::ConfigureCollectionRequest configure;
+  v1::ConfigureCollectionResponse configured;
+  configure.set_writer(kWriter);
+  configure.mutable_options()->set_validator(R"({"n": {"$gt": 0}})");
+  for (const auto& [name, key] : {std::pair("test.hashed", R"({"k": "hashed"})"), {"test.ranged", R"({"k": 1})"}}) {
+    v1::CreateCollectionRequest create;
+    create.set_name(name);
+    create.set_shard_key(key);
+    create.set_writer(kWriter);
+    ASSERT_EQ(client().CreateCollection(create).status(), absl::OkStatus());
+    configure.set_name(name);
+    ASSERT_EQ(client().Administer(configure, &configured), absl::OkStatus());
+    WriteAsWriter(name, kWriter);
+    v1::BulkOperation keyless;
+    keyless.mutable_replace()->set_filter(WithId(9));
+    keyless.mutable_replace()->set_replacement(WithId(9));
+    keyless.mutable_replace()->set_upsert(true);
+    EXPECT_EQ(client().BulkWrite(name, {keyless}, {.writer = kWriter}).value().results.at(0).detail().reason(),
+              v1::ErrorDetail::SHARD_KEY_MISSING);
+  }
+  configure.set_create(true);
+  configure.set_name("test.unsharded");
+  ASSERT_EQ(client().Administer(configure, &configured), absl::OkStatus());
+  WriteAsWriter(configure.name(), kWriter);
+
+  configure.set_name("test.capped");
+  configure.mutable_options()->set_capped_bytes(100'000);
+  configure.mutable_options()->set_capped_documents(2);
+  ASSERT_EQ(client().Administer(configure, &configured), absl::OkStatus());
+  WriteAsWriter(configure.name(), kWriter);
+  ASSERT_EQ(client().Insert("test.capped", {WithId(4)}, {.writer = kWriter, .bypass_validator = true})->inserted, 1);
+  EXPECT_EQ(client().Count("test.capped").value(), 2);
+  EXPECT_EQ(client().Count("test.capped", WithId(1)).value(), 0);
+
+  v1::BulkOperation all;
+  all.mutable_remove()->set_multi(true);
+  for (const char* name : {"test.hashed", "test.unsharded"})
+    EXPECT_EQ(client().BulkWrite(name, {all}, {.writer = kWriter}).value().deleted, 2) << name;
+
+  EXPECT_TRUE(IsClosed(client().DropCollection("test.capped")));
+  EXPECT_EQ(client().DropCollection("test.capped", {.writer = kWriter}), absl::OkStatus());
   ExpectNothingLost();
 }
 

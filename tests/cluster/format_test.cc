@@ -79,6 +79,8 @@ constexpr char kReshardedCollection[] = "format.resharded";
 constexpr char kCommittedCollection[] = "format.committed";
 constexpr char kPreparedCollection[] = "format.prepared";
 constexpr char kIndexedCollection[] = "format.indexed";
+constexpr char kCoveringCollection[] = "covered.first";
+constexpr uint64_t kCoveringWriter = 7;
 
 class FormatTest : public ::testing::Test {
  protected:
@@ -309,6 +311,15 @@ TEST_F(FormatTest, OpensAClusterOfLevel15WithItsTextAndGeoIndexes) {
             .has_value())
         << filter;
   }
+}
+
+TEST_F(FormatTest, OpensAClusterOfLevel17AndKeepsItsDatabaseClosed) {
+  ASSERT_NO_FATAL_FAILURE(OpenAndContinue(kDatabaseGateFixture));
+  v1::CreateUnshardedRequest create;
+  create.set_name("covered.second");
+  EXPECT_EQ(rpc::ReasonOf(client_->CreateUnsharded(create).status()), v1::ErrorDetail::WRITES_CLOSED);
+  EXPECT_EQ(client_->Insert(kCoveringCollection, {Order("a", 1)}, {.writer = kCoveringWriter}).value().inserted, 1);
+  EXPECT_EQ(rpc::ReasonOf(client_->DeleteMany(kCoveringCollection, "").status()), v1::ErrorDetail::WRITES_CLOSED);
 }
 
 TEST_F(FormatTest, AClusterFileOfANewerFormatIsRefusedByName) {
@@ -570,6 +581,10 @@ TEST_F(MakeFormatTest, DISABLED_Make) {
   Move(195, Migration::CATCHING_UP);
   ASSERT_NO_FATAL_FAILURE(CreateWithOptions());
   ASSERT_NO_FATAL_FAILURE(CreateWithSearches());
+  v1::CreateUnshardedRequest covering;
+  covering.set_name(kCoveringCollection);
+  covering.set_writer(kCoveringWriter);
+  ASSERT_TRUE(client_->CreateUnsharded(covering).ok());
   ASSERT_NO_FATAL_FAILURE(IndexAndPauseAMove());
   ASSERT_NO_FATAL_FAILURE(BeginResharding(documents));
   for (int n = 150; n < 160; ++n) {

@@ -16,6 +16,7 @@ from pathlib import Path
 import archives
 import backups
 import certificates
+import closed_database
 import compatibility
 import console
 import dumps
@@ -129,6 +130,8 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "ASingleNodeMovesToAnotherMachine": node_changes.single_node_moves_to_another_machine,
     "AStoppingNodeEndsItsRequests": node_changes.stopping_node_ends_its_requests,
     "LeadersSpreadOverHosts": node_changes.leaders_spread_over_hosts,
+    "ClosesADatabaseToAllButItsWriter": closed_database.admits_only_its_writer,
+    "TakesTheCredentialsOfMongodb": closed_database.takes_credentials,
     "BacksUpIntoMinio": outside_servers.backs_up_into_minio,
     "BackupOutlastsABusyStoreAndItsKeys": outside_servers.backup_outlasts_a_busy_store_and_its_keys,
     "ImportsFromMongodb": outside_servers.imports_from_mongodb,

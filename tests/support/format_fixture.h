@@ -31,6 +31,8 @@ inline constexpr char kArrayFieldsFixture[] = TERRANE_SOURCE_DIR "/tests/fixture
 inline constexpr char kOptionsFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-14";
 // The same at feature level 15, with a text index and both geo indexes.
 inline constexpr char kSearchesFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-15";
+// The same at feature level 17, with a collection that a writer has created, whose gate covers its database.
+inline constexpr char kDatabaseGateFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-17";
 
 // What the fixture holds. It was stopped in an orderly way while one move was held in `catching_up`.
 inline constexpr char kTypesCollection[] = "format.types";     // a document for each type of BSON

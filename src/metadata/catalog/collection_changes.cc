@@ -67,6 +67,7 @@ absl::StatusOr<v1::CreateCollectionResponse> CreateUnsharded(Node& node, Collect
                                                              MonotonicTime deadline,
                                                              v1::MetadataCommand::CreateUnsharded with_options) {
   TERRANE_RETURN_IF_ERROR(CheckCollectionName(request.name()));
+  TERRANE_RETURN_IF_ERROR(CheckGateNumber(request.writer(), "writer"));
   TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
   AwaitEarlierCall(node, backend, request.name(), deadline);
   TERRANE_ASSIGN_OR_RETURN(const std::vector<std::string> shards, ShardsForChunks(node, deadline));
@@ -74,6 +75,7 @@ absl::StatusOr<v1::CreateCollectionResponse> CreateUnsharded(Node& node, Collect
   command.set_request_id(IdOr(request.request_id()));
   *command.mutable_create_unsharded() = std::move(with_options);
   command.mutable_create_unsharded()->set_name(request.name());
+  command.mutable_create_unsharded()->set_writer(request.writer());
   command.mutable_create_unsharded()->set_shard(Roomiest(node, shards));
   TERRANE_ASSIGN_OR_RETURN(const v1::CommandResult result, node.Commit(std::move(command), deadline));
   return AwaitCreation(node, backend, result.collection(),
@@ -101,12 +103,14 @@ absl::StatusOr<v1::RenameCollectionResponse> RenameCollection(Node& node, const 
   TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
   v1::MetadataCommand command;
   command.set_request_id(IdOr(request.request_id()));
-  TERRANE_RETURN_IF_ERROR(CheckNotClosed(node, request.name(), command.request_id()));
-  if (request.replace()) TERRANE_RETURN_IF_ERROR(CheckNotClosed(node, request.to(), command.request_id()));
+  TERRANE_RETURN_IF_ERROR(CheckNotClosed(node, request.name(), request.writer(), command.request_id()));
+  if (request.replace())
+    TERRANE_RETURN_IF_ERROR(CheckNotClosed(node, request.to(), request.writer(), command.request_id()));
   auto* rename = command.mutable_rename_collection();
   rename->set_name(request.name());
   rename->set_to(request.to());
   rename->set_replace(request.replace());
+  rename->set_writer(request.writer());
   ExchangeTimes(node, {request.name(), request.to()}, deadline);
   auto result = node.Commit(std::move(command), deadline);
   if (absl::IsNotFound(result.status())) return NoSuchCollection(node, request.name());

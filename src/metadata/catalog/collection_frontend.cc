@@ -33,6 +33,7 @@ absl::StatusOr<v1::CreateCollectionResponse> CreateCollection(Node& node, Collec
                                                               const v1::CreateCollectionRequest& request,
                                                               MonotonicTime deadline) {
   TERRANE_RETURN_IF_ERROR(CheckCollectionName(request.name()));
+  TERRANE_RETURN_IF_ERROR(CheckGateNumber(request.writer(), "writer"));
   document::ShardKeyPattern pattern;
   if (!request.shard_key().empty()) {
     TERRANE_ASSIGN_OR_RETURN(pattern, ReadShardKey(request.shard_key()));
@@ -43,6 +44,7 @@ absl::StatusOr<v1::CreateCollectionResponse> CreateCollection(Node& node, Collec
   command.set_request_id(request.request_id().empty() ? NewUniqueBytes() : request.request_id());
   auto* create = command.mutable_create_collection();
   create->set_name(request.name());
+  create->set_writer(request.writer());
   create->set_shard_key(pattern.spec());
   TERRANE_ASSIGN_OR_RETURN(std::vector<std::string> shards, ShardsForChunks(node, deadline));
   create->mutable_shards()->Add(shards.begin(), shards.end());
@@ -57,14 +59,15 @@ absl::Status DropCollection(Node& node, const v1::DropCollectionRequest& request
   TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
   v1::MetadataCommand command;
   command.set_request_id(request.request_id().empty() ? NewUniqueBytes() : request.request_id());
-  TERRANE_RETURN_IF_ERROR(CheckNotClosed(node, request.name(), command.request_id()));
+  TERRANE_RETURN_IF_ERROR(CheckNotClosed(node, request.name(), request.writer(), command.request_id()));
   for (const std::string& follower : request.followers()) {
     if (DatabaseOf(follower) != DatabaseOf(request.name()))
       return InvalidArgument("followers: ", follower, " is in another database");
-    TERRANE_RETURN_IF_ERROR(CheckNotClosed(node, follower, command.request_id()));
+    TERRANE_RETURN_IF_ERROR(CheckNotClosed(node, follower, request.writer(), command.request_id()));
   }
   command.mutable_drop_collection()->set_name(request.name());
   command.mutable_drop_collection()->set_ends_database(request.ends_database());
+  command.mutable_drop_collection()->set_writer(request.writer());
   ExchangeTimes(node, {request.name()}, deadline);
   auto result = node.Commit(std::move(command), deadline);
   if (absl::IsNotFound(result.status())) return NoSuchCollection(node, request.name());

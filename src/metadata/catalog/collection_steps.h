@@ -15,12 +15,15 @@ inline v1::CreateChunkStep CreateStep(const v1::Collection& collection, const v1
   entry->set_token(chunk.token());
   entry->set_collection(collection.name());
   entry->set_shard_key(collection.shard_key());
-  if (!collection.has_options()) return step;
+  // A collection that its writer creates is closed before any proxy has its routes.
+  const bool closed = collection.write_gate().closed() && collection.write_gate().covers_database();
+  if (!collection.has_options() && !closed) return step;
   v1::SetIndexes& schema = *entry->mutable_schema();
   schema.set_collection_id(collection.id());
   schema.set_copy_id(chunk.copy_id());
   schema.set_schema_revision(1);  // every later step replaces it
-  *schema.mutable_options() = collection.options();
+  if (collection.has_options()) *schema.mutable_options() = collection.options();
+  if (closed) *schema.mutable_write_gate() = collection.write_gate();
   // A resharding builds its indexes after the copy.
   if (collection.replaces() == 0) *schema.mutable_indexes() = collection.indexes();
   return step;

@@ -128,6 +128,7 @@ absl::StatusOr<v1::Collection> CreateWithOptions(Node& node, CollectionBackend& 
   v1::CreateUnshardedRequest create;
   create.set_name(request.name());
   create.set_request_id(request.request_id());
+  create.set_writer(request.writer());
   TERRANE_ASSIGN_OR_RETURN(const v1::CreateCollectionResponse created,
                            CreateUnsharded(node, backend, create, deadline, std::move(command)));
   // A pipeline looks for views in the routes that its proxy has.
@@ -149,6 +150,7 @@ absl::StatusOr<v1::Collection> ChangeOptions(Node& node, const IndexBackend& bac
   command.set_request_id(request.request_id().empty() ? NewUniqueBytes() : request.request_id());
   auto& configure = *command.mutable_configure_collection();
   configure.set_name(request.name());
+  configure.set_writer(request.writer());
 
   TERRANE_RETURN_IF_ERROR(SetOptionsOfCommand(present, request, &configure));
 
@@ -159,7 +161,7 @@ absl::StatusOr<v1::Collection> ChangeOptions(Node& node, const IndexBackend& bac
   }
   if (request.has_index())
     TERRANE_RETURN_IF_ERROR(CheckIndexChange(present, *configure.mutable_index() = request.index()));
-  if (!configure.has_options() && !configure.has_index()) return present;
+  if (!configure.has_options() && !configure.has_index() && request.writer() == 0) return present;
   TERRANE_ASSIGN_OR_RETURN(const v1::CommandResult result, node.Commit(std::move(command), deadline));
   one_at_a_time.unlock();
   const uint64_t revision = result.collection().schema_revision();

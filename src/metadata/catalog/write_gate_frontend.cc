@@ -22,7 +22,7 @@ constexpr uint64_t kGreatestGateNumber = uint64_t{1} << 62;
 absl::StatusOr<v1::SetWriteGateResponse> SetWriteGate(Node& node, const IndexBackend& backend,
                                                       const v1::SetWriteGateRequest& request, MonotonicTime deadline) {
   if (!request.has_gate()) return InvalidArgument("gate is missing");
-  if (request.gate().number() > kGreatestGateNumber) return InvalidArgument("gate.number must not be above 2^62");
+  TERRANE_RETURN_IF_ERROR(CheckGateNumber(request.gate().number(), "gate.number"));
   TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
   v1::MetadataCommand command;
   command.set_request_id(request.request_id().empty() ? NewUniqueBytes() : request.request_id());
@@ -43,10 +43,15 @@ absl::StatusOr<v1::SetWriteGateResponse> SetWriteGate(Node& node, const IndexBac
   return response;
 }
 
-absl::Status CheckNotClosed(const Node& node, const std::string& name, const std::string& request_id) {
+absl::Status CheckGateNumber(uint64_t number, std::string_view field) {
+  return number <= kGreatestGateNumber ? absl::OkStatus() : InvalidArgument(field, " must not be above 2^62");
+}
+
+absl::Status CheckNotClosed(const Node& node, const std::string& name, uint64_t writer, const std::string& request_id) {
   const bool closed = node.Read([&](const State& state) {
     const State::CollectionEntry* const entry = state.FindCollection(name);
-    return entry != nullptr && entry->record.write_gate().closed() && !state.ResultOf(request_id);
+    return entry != nullptr && entry->record.write_gate().closed() && entry->record.write_gate().number() != writer &&
+           !state.ResultOf(request_id);
   });
   if (!closed) return absl::OkStatus();
   return rpc::WithReason(FailedPrecondition(name, " is closed to writes, by a cutover or by hand. To drop, rename or ",

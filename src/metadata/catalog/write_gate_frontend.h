@@ -14,7 +14,11 @@ class Node;
 absl::StatusOr<v1::SetWriteGateResponse> SetWriteGate(Node& node, const IndexBackend& backend,
                                                       const v1::SetWriteGateRequest& request, MonotonicTime deadline);
 
-// Refuses to drop, rename or replace a closed collection. A request that has taken effect may be repeated.
-absl::Status CheckNotClosed(const Node& node, const std::string& name, const std::string& request_id);
+// kInvalidArgument: it is too great for a gate. `field` is for the message.
+absl::Status CheckGateNumber(uint64_t number, std::string_view field);
+
+// Refuses to drop, rename or replace a collection that is closed to `writer`, which may be 0. A request that has taken
+// effect may be repeated.
+absl::Status CheckNotClosed(const Node& node, const std::string& name, uint64_t writer, const std::string& request_id);
 
 }  // namespace terrane::metadata

@@ -4,6 +4,7 @@
 #include "access/roles.h"
 #include "common/random.h"
 #include "metadata/node.h"
+#include "rpc/scram.h"
 #include "rpc/unary.h"
 #include "terrane/v1/access.grpc.pb.h"
 
@@ -18,6 +19,39 @@ absl::Status CommitChangeOfUser(Node& node, v1::MetadataCommand command, const s
   return node.Commit(std::move(command), deadline).status();
 }
 
+absl::StatusOr<v1::PasswordKeys> KeysOfCredentials(const v1::ScramCredentials& credentials) {
+  if (credentials.salt().size() != access::kSaltBytes)
+    return InvalidArgument("credentials.salt must have ", access::kSaltBytes, " bytes, not ",
+                           credentials.salt().size());
+  if (credentials.iterations() < rpc::kLeastScramIterations || credentials.iterations() > rpc::kMostScramIterations) {
+    return InvalidArgument("credentials.iterations must be from ", rpc::kLeastScramIterations, " to ",
+                           rpc::kMostScramIterations, ", not ", credentials.iterations());
+  }
+  for (const auto& [field, bytes] : {std::pair("stored_key", credentials.stored_key().size()),
+                                     std::pair("server_key", credentials.server_key().size())}) {
+    if (bytes != rpc::kScramKeyBytes)
+      return InvalidArgument("credentials.", field, " must have ", rpc::kScramKeyBytes, " bytes, not ", bytes);
+  }
+  v1::PasswordKeys keys;
+  keys.set_salt(credentials.salt());
+  keys.set_iterations(credentials.iterations());
+  keys.set_stored_key(credentials.stored_key());
+  keys.set_server_key(credentials.server_key());
+  return keys;
+}
+
+// Sets none if the request has neither a password nor credentials.
+template <typename Request, typename Target>
+absl::Status SetKeysOfUser(const Request& request, Target* target) {
+  if (request.has_credentials()) {
+    if (!request.password().empty()) return InvalidArgument("give either password or credentials, not both");
+    TERRANE_ASSIGN_OR_RETURN(*target->mutable_keys(), KeysOfCredentials(request.credentials()));
+  } else if (!request.password().empty()) {
+    TERRANE_ASSIGN_OR_RETURN(*target->mutable_keys(), access::MakePasswordKeys(request.password()));
+  }
+  return absl::OkStatus();
+}
+
 class UserService final : public v1::Users::CallbackService {
  public:
   using Context = grpc::CallbackServerContext;
@@ -29,9 +63,7 @@ class UserService final : public v1::Users::CallbackService {
       v1::User user;
       user.set_name(request->name());
       *user.mutable_roles() = request->roles();
-      if (!request->password().empty()) {
-        TERRANE_ASSIGN_OR_RETURN(*user.mutable_keys(), access::MakePasswordKeys(request->password()));
-      }
+      TERRANE_RETURN_IF_ERROR(SetKeysOfUser(*request, &user));
       return CreateUser(node_, user, request->request_id(), call.DeadlineOr(kTimeForUsers));
     });
   }
@@ -48,9 +80,7 @@ class UserService final : public v1::Users::CallbackService {
       update.set_revoke_all(request->revoke_all());
       *update.mutable_revoke() = request->revoke();
       *update.mutable_grant() = request->grant();
-      if (!request->password().empty()) {
-        TERRANE_ASSIGN_OR_RETURN(*update.mutable_keys(), access::MakePasswordKeys(request->password()));
-      }
+      TERRANE_RETURN_IF_ERROR(SetKeysOfUser(*request, &update));
       return CommitChangeOfUser(node_, std::move(command), request->request_id(), call.DeadlineOr(kTimeForUsers));
     });
   }

@@ -5,6 +5,15 @@ namespace terrane::metadata {
 
 using migration::Stage;
 
+absl::Status Transition::CheckMayCreate(const std::string& name, uint64_t writer) {
+  const bool exists = state_.FindCollection(name) != nullptr;
+  // A stale writer must not take the collection of its successor for its own.
+  if (!exists || writer != 0) TERRANE_RETURN_IF_ERROR(CheckDatabaseGate(name, writer));
+  if (!exists) return absl::OkStatus();
+  return Refuse(absl::StatusCode::kAlreadyExists, v1::ErrorDetail::COLLECTION_EXISTS,
+                StrCat("collection ", name, " exists"));
+}
+
 absl::Status Transition::CheckChunks(const Strings& shards, const Strings& split_points) {
   if (shards.empty()) {
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::NO_SUCH_SHARD,
@@ -63,13 +72,12 @@ State::CollectionEntry& Transition::AddCollection(const std::string& name, const
 }
 
 absl::Status Transition::Apply(const v1::MetadataCommand::CreateCollection& command) {
-  if (state_.FindCollection(command.name()) != nullptr) {
-    return Refuse(absl::StatusCode::kAlreadyExists, v1::ErrorDetail::COLLECTION_EXISTS,
-                  StrCat("collection ", command.name(), " exists"));
-  }
+  TERRANE_RETURN_IF_ERROR(CheckMayCreate(command.name(), command.writer()));
   TERRANE_RETURN_IF_ERROR(CheckChunks(command.shards(), command.split_points()));
-  *out_.result.mutable_collection() =
+  v1::Collection& record =
       AddCollection(command.name(), command.shard_key(), command.shards(), command.split_points()).record;
+  CloseForWriter(command.writer(), &record);
+  *out_.result.mutable_collection() = record;
   NoteSchemaChange(out_.result.collection(), v1::SchemaChange::CREATE);
   NoteSchemaChange(out_.result.collection(), v1::SchemaChange::SHARD);
   return absl::OkStatus();
@@ -108,8 +116,9 @@ absl::Status Transition::Apply(const v1::MetadataCommand::DropCollection& comman
     return Refuse(absl::StatusCode::kNotFound, v1::ErrorDetail::NO_SUCH_COLLECTION,
                   StrCat("no collection ", command.name()));
   }
-  Change();
   const uint32_t id = name->second;
+  TERRANE_RETURN_IF_ERROR(CheckWriter(state_.collections_[id].record, command.writer()));
+  Change();
   Drop(id, command.ends_database() ? Ending::kDroppedWithDatabase : Ending::kDropped);
   *out_.result.mutable_collection() = state_.collections_[id].record;
   return absl::OkStatus();

@@ -75,6 +75,7 @@ absl::Status Transition::CheckView(const std::string& name, const v1::Collection
 
 absl::Status Transition::Apply(const v1::MetadataCommand::ConfigureCollection& command) {
   TERRANE_ASSIGN_OR_RETURN(State::CollectionEntry* const entry, ReadyCollection(command.name()));
+  if (command.writer() != 0) TERRANE_RETURN_IF_ERROR(CheckWriter(entry->record, command.writer()));
   v1::Collection next = *out_.result.mutable_collection() = entry->record;
   if (command.options().has_view_on()) next.mutable_options()->clear_reads();
   if (command.has_options()) next.mutable_options()->MergeFrom(command.options());

@@ -19,10 +19,7 @@ absl::StatusOr<State::CollectionEntry*> Transition::ReadyCollection(const std::s
 }
 
 absl::Status Transition::Apply(const v1::MetadataCommand::CreateUnsharded& command) {
-  if (state_.FindCollection(command.name()) != nullptr) {
-    return Refuse(absl::StatusCode::kAlreadyExists, v1::ErrorDetail::COLLECTION_EXISTS,
-                  StrCat("collection ", command.name(), " exists"));
-  }
+  TERRANE_RETURN_IF_ERROR(CheckMayCreate(command.name(), command.writer()));
   const std::string home = state_.HomeOfDatabase(DatabaseOf(command.name()));
   Strings shards;
   *shards.Add() = home.empty() ? command.shard() : home;
@@ -30,6 +27,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::CreateUnsharded& comma
   TERRANE_RETURN_IF_ERROR(CheckView(command.name(), command.options()));
   v1::Collection& record = AddCollection(command.name(), UnshardedKey(), shards, {}).record;
   record.set_unsharded(true);
+  CloseForWriter(command.writer(), &record);
   if (command.has_options()) *record.mutable_options() = command.options();
   if (command.options().has_capped_bytes())
     record.set_shard_key(document::Builder().Append(document::kInsertionField, 1).Finish());
@@ -43,6 +41,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::RenameCollection& comm
   TERRANE_ASSIGN_OR_RETURN(State::CollectionEntry * entry, ReadyCollection(command.name()));
   v1::Collection& record = entry->record;
   *out_.result.mutable_collection() = record;
+  TERRANE_RETURN_IF_ERROR(CheckWriter(record, command.writer()));
   if (command.name() == command.to()) return absl::OkStatus();
   TERRANE_RETURN_IF_ERROR(RefuseView(record, "be renamed"));
   if (state_.feature_level() < kOptionsLevel && record.unsharded() &&
@@ -62,6 +61,10 @@ absl::Status Transition::Apply(const v1::MetadataCommand::RenameCollection& comm
     return Refuse(absl::StatusCode::kAlreadyExists, v1::ErrorDetail::COLLECTION_EXISTS,
                   StrCat("collection ", command.to(), " exists"));
   }
+  if (command.writer() == 0 || DatabaseOf(command.name()) != DatabaseOf(command.to()))
+    TERRANE_RETURN_IF_ERROR(CheckDatabaseGate(command.to(), command.writer()));
+  if (taken != state_.names_.end())
+    TERRANE_RETURN_IF_ERROR(CheckWriter(state_.collections_[taken->second].record, command.writer()));
   Change();
   if (taken != state_.names_.end()) Drop(taken->second);
   v1::NameChange change;

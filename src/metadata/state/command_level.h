@@ -11,6 +11,10 @@ namespace terrane::metadata {
 // The compiler warns if a new kind is missing here.
 inline uint32_t LevelOf(const v1::MetadataCommand& command) {
   using Command = v1::MetadataCommand;
+  if (command.set_write_gate().gate().covers_database() || command.create_collection().writer() != 0 ||
+      command.create_unsharded().writer() != 0 || command.configure_collection().writer() != 0 ||
+      command.rename_collection().writer() != 0 || command.drop_collection().writer() != 0)
+    return kDatabaseGateLevel;
   if (!command.node_note().empty() || command.drain_shards().automatic() || command.remove_shard().frees_nodes())
     return kNodesLevel;
   if (!command.note().empty()) return kPlacementLevel;

@@ -51,6 +51,11 @@ class Transition {
 
   // apply_write_gate.cc
   absl::Status Apply(const v1::MetadataCommand::SetWriteGate& command);
+  // Whether a collection may get this name, by the gates of its database. `writer` is 0 if the request names none.
+  absl::Status CheckDatabaseGate(const std::string& name, uint64_t writer);
+  // Whether `writer` may drop, rename or replace the collection.
+  absl::Status CheckWriter(const v1::Collection& collection, uint64_t writer);
+  static void CloseForWriter(uint64_t writer, v1::Collection* collection);
   absl::Status RefuseWhileClosed(const v1::Collection& collection, std::string_view afterwards);
   // apply_resharding.cc
   absl::Status Apply(const v1::MetadataCommand::StartResharding& command);
@@ -135,6 +140,7 @@ class Transition {
   absl::StatusOr<State::CollectionEntry*> ReadyCollection(const std::string& name);
   using Strings = google::protobuf::RepeatedPtrField<std::string>;
   // Refuses chunks on unknown shards or with bounds that are not in order.
+  absl::Status CheckMayCreate(const std::string& name, uint64_t writer);
   absl::Status CheckChunks(const Strings& shards, const Strings& split_points);
   absl::Status CheckSplitPoints(const Strings& split_points);
   // Adds a collection with its chunks, in the state CREATING. The name must be free, or that of the collection that this

@@ -46,6 +46,7 @@ class PageWalk : public std::enable_shared_from_this<PageWalk<Request, Response>
         method_(method) {}
 
   std::deque<WalkPiece> pieces;
+  uint64_t writer = 0;  // see v1::WriteGate
   // Fills in the request, except for route, range and resume.
   std::function<void(Request&)> prepare;
   // Called for each page. go_on(true), now or later, requests the next page; go_on(false) ends the walk with OK. At
@@ -78,8 +79,8 @@ class PageWalk : public std::enable_shared_from_this<PageWalk<Request, Response>
     if (pieces.empty()) return Finish(absl::OkStatus());
     const WalkPiece& piece = pieces.front();
     const KeyRange part = NextPart();
-    auto call =
-        std::make_shared<Call>(environment_, CallScope{collection_, deadline_(), caller_}, part.min, write_, method_);
+    const CallScope scope{collection_, deadline_(), caller_, /*may_read_frozen=*/false, writer};
+    auto call = std::make_shared<Call>(environment_, scope, part.min, write_, method_);
     routing::ToProto(part, call->request.mutable_range());
     call->request.set_resume(piece.resume);
     prepare(call->request);

@@ -60,6 +60,7 @@ class ChangeFirst : public std::enable_shared_from_this<ChangeFirst<Request, Res
         context_.environment->calls, context_.collection->id, [self] { return self->context_.NextDeadline(); },
         context_.caller, /*write=*/true, method_);
     walk->pieces = std::move(pieces);
+    walk->writer = context_.writer;
     walk->prepare = [self](Request& page) { page.MergeFrom(self->request_); };
     walk->page = [self](Response& page, const typename Pages::GoOn& go_on) { go_on(!self->Take(page)); };
     walk->end = [self](const absl::Status& status) {

@@ -88,6 +88,7 @@ class KeyChange : public std::enable_shared_from_this<KeyChange> {
 }  // namespace
 
 bool NeedsKeyChange(const StatementContext& context, const absl::Status& answer) {
+  if (context.writer != 0) return false;  // the commit of a transaction names no writer
   return !answer.ok() && rpc::ReasonOf(answer) == v1::ErrorDetail::SHARD_KEY_CHANGED && context.caller != nullptr &&
          context.caller->attachment() == nullptr;
 }

@@ -203,6 +203,7 @@ class KeylessChange : public std::enable_shared_from_this<KeylessChange> {
 }  // namespace
 
 bool IsKeyless(const StatementContext& context, const Modification& m) {
+  if (context.writer != 0) return false;  // the commit of a transaction names no writer
   if (m.plan.shard_key || context.collection->unsharded || context.collection->needs_key) return false;
   return m.upsert || (!m.plan.id && context.caller->attachment() == nullptr &&
                       m.retry.session() != context.environment->session->IdOf(0).session());

@@ -66,6 +66,7 @@ class ModifyMany : public std::enable_shared_from_this<ModifyMany> {
         context_.environment->calls, context_.collection->id, [context = context_] { return context.NextDeadline(); },
         context_.caller, /*write=*/true, kModifyMany);
     walk->pieces = std::move(pieces);
+    walk->writer = context_.writer;
     walk->prepare = [self = shared_from_this()](v1::ShardModifyManyRequest& page) {
       page.set_kind(self->m_.kind);
       page.set_filter(self->m_.filter);

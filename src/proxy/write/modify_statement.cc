@@ -84,6 +84,12 @@ absl::Status CheckUpdate(v1::ShardModifyRequest::Kind kind, std::string_view upd
   return absl::OkStatus();
 }
 
+absl::Status UpsertLacksKey(const OpenCollection& collection) {
+  return rpc::WithReason(InvalidArgument("an upsert needs the full shard key ", collection.pattern.ToString(),
+                                         " in its filter, each field with one value"),
+                         v1::ErrorDetail::SHARD_KEY_MISSING);
+}
+
 }  // namespace
 
 absl::StatusOr<Modification> PlanModification(const OpenCollection& collection, v1::ShardModifyRequest::Kind kind,
@@ -115,11 +121,7 @@ absl::StatusOr<Modification> PlanModification(const OpenCollection& collection, 
                                    "not say which document to insert"),
                            v1::ErrorDetail::BAD_FILTER);
   }
-  if (upsert && !m.plan.shard_key && !collection.unsharded && collection.needs_key) {
-    return rpc::WithReason(InvalidArgument("an upsert needs the full shard key ", collection.pattern.ToString(),
-                                           " in its filter, each field with one value"),
-                           v1::ErrorDetail::SHARD_KEY_MISSING);
-  }
+  if (upsert && !m.plan.shard_key && !collection.unsharded && collection.needs_key) return UpsertLacksKey(collection);
   return m;
 }
 
@@ -150,6 +152,8 @@ void ModifyUnsharded(const StatementContext& context, const Modification& m, v1:
 void ModifyOne(const StatementContext& context, const Modification& m, ModifyDone done) {
   if (IsKeyless(context, m)) return RunKeyless(context, m, std::nullopt, ModifyWithCounts, WithResult(std::move(done)));
   if (!m.plan.shard_key) {
+    if (context.writer != 0 && m.upsert && !context.collection->unsharded)
+      return done(UpsertLacksKey(*context.collection), {});
     return ModifyUnsharded(context, m, {}, [done = std::move(done)](const absl::Status& status, auto& response) {
       done(status, ResultOf(status, response));
     });

@@ -210,6 +210,7 @@ absl::StatusOr<Modification> Modification::Parse(const Core& core, const v1::Rou
   TERRANE_ASSIGN_OR_RETURN(result.pattern_, PatternOf(core, copy));
   result.check_ = {core.applier->IndexesOf(copy), route.skips_validator(), core.clock};
   result.allows_missing_key_ = route.allows_missing_key() && core.proposer->Knows(kOptionsLevel);
+  result.replaces_exactly_ = result.allows_missing_key_ && route.writer() != 0;
   if (!filter.empty()) {
     TERRANE_ASSIGN_OR_RETURN(result.filter_, ParseFilter(filter, now_ms));
     TERRANE_RETURN_IF_ERROR(BindFilter(result.check_.schema.get(), &result.filter_));
@@ -240,6 +241,11 @@ absl::StatusOr<Modification> Modification::Parse(const Core& core, const v1::Rou
   return result;
 }
 
+std::span<const std::string> Modification::KeptPaths() const {
+  if (replaces_exactly_) return {};
+  return pattern_.paths();
+}
+
 absl::Status Modification::CheckShardKey(std::string_view document, std::string_view shard_key) const {
   auto encoded = pattern_.EncodeWithNulls(document);
   if (pattern_.by_insertion() || (encoded.ok() && *encoded == shard_key)) return absl::OkStatus();
@@ -254,7 +260,7 @@ absl::Status Modification::CheckShardKey(std::string_view document, std::string_
 
 absl::StatusOr<std::string> Modification::Apply(std::string_view document, std::string_view shard_key,
                                                 int64_t wall_ms) const {
-  auto changed = update_.ApplyToMatch(filter_, document, wall_ms, pattern_.paths());
+  auto changed = update_.ApplyToMatch(filter_, document, wall_ms, KeptPaths());
   if (!changed.ok()) return rpc::WithReason(changed.status(), v1::ErrorDetail::BAD_UPDATE);
   if (may_change_shard_key_) {
     absl::Status status = CheckShardKey(*changed, shard_key);
@@ -317,7 +323,7 @@ absl::Status Modification::Change(std::string_view document, std::string_view sh
 }
 
 absl::StatusOr<std::string> Modification::Upsert(std::optional<std::string_view> shard_key, int64_t wall_ms) const {
-  auto made = update_.ApplyAsUpsert(plain_filter_.value_or(filter_), wall_ms, pattern_.paths());
+  auto made = update_.ApplyAsUpsert(plain_filter_.value_or(filter_), wall_ms, KeptPaths());
   if (!made.ok()) return rpc::WithReason(made.status(), v1::ErrorDetail::BAD_UPDATE);
   std::string document = document::WithId(*made);
   if (shard_key) {

@@ -170,6 +170,8 @@ class Modification {
 
  private:
   absl::StatusOr<std::string> Apply(std::string_view document, std::string_view shard_key, int64_t wall_ms) const;
+  // The fields that a replacement gets from the old document or the filter, if it lacks them.
+  std::span<const std::string> KeptPaths() const;
   absl::Status CheckShardKey(std::string_view document, std::string_view shard_key) const;
   // `before` or `after` is nullopt if there is no such document.
   absl::Status SetAnswer(std::optional<std::string_view> before, std::optional<std::string_view> after,
@@ -185,6 +187,7 @@ class Modification {
   bool may_change_shard_key_ = true;
   bool allows_key_change_ = false;
   bool allows_missing_key_ = false;
+  bool replaces_exactly_ = false;  // the writer of a closed collection copies documents, so they gain no fields
   DocumentCheck check_;
   bool returns_ = false;
   bool returns_after_ = false;
