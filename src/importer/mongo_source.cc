@@ -1,29 +1,17 @@
 #include "importer/mongo_source.h"
 
 #include <algorithm>
-#include <array>
-#include <limits>
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
 #include "common/status.h"
 #include "common/suggest.h"
 #include "document/builder.h"
 #include "document/validate.h"
-#include "importer/mongoc_library.h"
+#include "importer/mongo_uri.h"
+#include "importer/mongoc_uri.h"
 
 namespace terrane::tools {
 namespace {
 
-template <auto Destroy>
-struct MongocDeleter {
-  template <typename T>
-  void operator()(T* object) const {
-    (Mongoc().*Destroy)(object);
-  }
-};
-using MongocUri = std::unique_ptr<mongoc_uri_t, MongocDeleter<&MongocLibrary::uri_destroy>>;
 using MongocClient = std::unique_ptr<mongoc_client_t, MongocDeleter<&MongocLibrary::client_destroy>>;
 using MongocDatabase = std::unique_ptr<mongoc_database_t, MongocDeleter<&MongocLibrary::database_destroy>>;
 using MongocCollection = std::unique_ptr<mongoc_collection_t, MongocDeleter<&MongocLibrary::collection_destroy>>;
@@ -32,69 +20,10 @@ using MongocCursor = std::unique_ptr<mongoc_cursor_t, MongocDeleter<&MongocLibra
 // A batch of the source is small enough to arrive while the workers of the import write the one before.
 constexpr int kSourceBatchDocuments = 5000;
 
-class MongocDocument {
- public:
-  explicit MongocDocument(const document::Builder& fields) : bytes_(fields.Finish()) {
-    bson_init_static(&bson_, reinterpret_cast<const uint8_t*>(bytes_.data()), bytes_.size());
-  }
-  MongocDocument(const MongocDocument&) = delete;
-  MongocDocument& operator=(const MongocDocument&) = delete;
-  const bson_t* get() const { return &bson_; }
-
- private:
-  bson_t bson_;
-  const std::string bytes_;
-};
-
-// The last warning of libmongoc. It reports unknown options of a URI and unreadable TLS files only in this way.
-thread_local std::string mongoc_warning;
-
-void KeepMongocWarning(mongoc_log_level_t level, const char*, const char* message, void*) {
-  if (level <= MONGOC_LOG_LEVEL_WARNING) mongoc_warning = message;
-}
-
 absl::Status SourceError(const bson_error_t& error) {
   const bool lost = error.domain == MONGOC_ERROR_STREAM || error.domain == MONGOC_ERROR_SERVER_SELECTION;
   return MakeStatus(lost ? absl::StatusCode::kUnavailable : absl::StatusCode::kFailedPrecondition,
                     "cannot read from the source: ", error.message);
-}
-
-absl::StatusOr<MongocUri> ParseSourceUri(const std::string& text) {
-  if (!text.starts_with("mongodb://") && !text.starts_with("mongodb+srv://")) {
-    return InvalidArgument("--from: expected mongodb://HOST:PORT or mongodb+srv://HOST");
-  }
-  // libmongoc would take a part of such a password for a host or an option, and name it in its errors.
-  const size_t hosts = text.find("//") + 2;
-  const size_t first_at = text.find('@');
-  if (first_at != std::string::npos && (first_at > text.find_first_of("/?", hosts) ||
-                                        text.find('@', first_at + 1) < text.find('=', text.find('?', hosts)))) {
-    return InvalidArgument("--from: in a user name, password or option, write @ as %40, / as %2F and ? as %3F");
-  }
-  bson_error_t error;
-  MongocUri uri(Mongoc().uri_new_with_error(text.c_str(), &error));
-  if (uri != nullptr && mongoc_warning.empty()) return uri;
-  // libmongoc's messages quote values, so they are not shown if the URI may contain a secret.
-  const bool secret = first_at != std::string::npos || strcasestr(text.c_str(), "password") != nullptr ||
-                      strcasestr(text.c_str(), "token") != nullptr;
-  if (secret && (uri == nullptr || !mongoc_warning.starts_with("Unsupported URI option"))) {
-    return InvalidArgument(
-        "--from: expected mongodb://USER:PASSWORD@HOST:PORT/DATABASE?OPTION=VALUE. In a password, write : as %3A and % "
-        "as %25. For details, try the URI without user and passwords");
-  }
-  return InvalidArgument("--from: ", uri == nullptr ? error.message : mongoc_warning.c_str());
-}
-
-// libmongoc 1.23 crashes in SCRAM, its default mechanism, if there is no password.
-absl::Status CompletePassword(mongoc_uri_t* uri, const std::string& password) {
-  const char* const given = Mongoc().uri_get_password(uri);
-  if (Mongoc().uri_get_username(uri) == nullptr || (given != nullptr && *given != '\0')) return absl::OkStatus();
-  if (!password.empty()) {
-    if (Mongoc().uri_set_password(uri, password.c_str())) return absl::OkStatus();
-    return InvalidArgument("TERRANE_SOURCE_PASSWORD is not UTF-8");
-  }
-  const char* const mechanism = Mongoc().uri_get_auth_mechanism(uri);
-  if (mechanism != nullptr && strcasestr(mechanism, "SCRAM") == nullptr) return absl::OkStatus();
-  return InvalidArgument("--from names a user without a password. Set TERRANE_SOURCE_PASSWORD");
 }
 
 // The view is valid until the next call.
@@ -120,15 +49,6 @@ absl::StatusOr<std::vector<std::string>> ReadSourceList(const MongocCursor& curs
 std::string SourceText(std::string_view entry, std::string_view name) {
   const std::optional<document::ValueView> value = document::FindDirect(entry, name);
   return value && value->type() == document::Type::kString ? std::string(value->AsString()) : "";
-}
-
-bool IsServerDatabase(std::string_view name) {
-  return name == "admin" || name == "config" || name == "local";
-}
-
-// The server keeps views, time series and its profile in these. Views and time series are also listed by themselves.
-bool IsServerCollection(std::string_view name) {
-  return name == "system.views" || name == "system.profile" || name.starts_with("system.buckets.");
 }
 
 class MongocReader : public formats::DocumentReader {
@@ -238,42 +158,16 @@ class MongocSource : public MongoSource {
 
 absl::StatusOr<std::unique_ptr<MongoSource>> MongoSource::Connect(const std::string& uri, const std::string& password,
                                                                   std::chrono::milliseconds patience) {
-  TERRANE_RETURN_IF_ERROR(Mongoc().status);
-  Mongoc().log_set_handler(KeepMongocWarning, nullptr);
-  mongoc_warning.clear();
-  TERRANE_ASSIGN_OR_RETURN(const MongocUri parsed, ParseSourceUri(uri));
-  TERRANE_RETURN_IF_ERROR(CompletePassword(parsed.get(), password));
-  const auto limit = static_cast<int32_t>(std::min<int64_t>(patience.count(), std::numeric_limits<int32_t>::max()));
-  for (const char* option : {MONGOC_URI_CONNECTTIMEOUTMS, MONGOC_URI_SERVERSELECTIONTIMEOUTMS}) {
-    if (!Mongoc().uri_has_option(parsed.get(), option)) Mongoc().uri_set_option_as_int32(parsed.get(), option, limit);
-  }
+  TERRANE_ASSIGN_OR_RETURN(const MongocUri parsed, ReadMongoUri(uri, "--from", password, patience));
   bson_error_t error;
   MongocClient client(Mongoc().client_new_from_uri_with_error(parsed.get(), &error));
   if (client == nullptr) return SourceError(error);
   Mongoc().client_set_error_api(client.get(), MONGOC_ERROR_API_VERSION_2);
   const MongocDocument ping(document::Builder().Append("ping", 1));
   if (!Mongoc().client_read_command_with_opts(client.get(), "admin", ping.get(), nullptr, nullptr, nullptr, &error)) {
-    const absl::Status status = SourceError(error);
-    return mongoc_warning.empty() ? status : MakeStatus(status.code(), MessageOf(status), "; ", mongoc_warning);
+    return WithMongocWarning(SourceError(error));
   }
   return std::make_unique<MongocSource>(std::move(client));
-}
-
-std::vector<std::string> RemoveOptionsOfApplications(std::string* uri) {
-  constexpr std::array<std::string_view, 8> kOfApplications = {
-      "timeoutms", "maxconnecting", "uuidrepresentation", "servermonitoringmode", "maxlifetimems",
-      "tz_aware",  "connect",       "monitorcommands"};
-  std::vector<std::string> removed;
-  const size_t mark = uri->find('?');
-  if (mark == std::string::npos) return removed;
-  std::vector<std::string> kept;
-  for (const absl::string_view option : absl::StrSplit(uri->substr(mark + 1), '&')) {
-    const absl::string_view name = option.substr(0, option.find('='));
-    const bool is_known = std::ranges::count(kOfApplications, absl::AsciiStrToLower(name)) > 0;
-    is_known ? removed.emplace_back(name) : kept.emplace_back(option);
-  }
-  *uri = StrCat(uri->substr(0, mark), kept.empty() ? "" : "?", absl::StrJoin(kept, "&"));
-  return removed;
 }
 
 }  // namespace terrane::tools

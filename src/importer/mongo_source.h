@@ -39,8 +39,4 @@ class MongoSource {
   virtual std::unique_ptr<formats::DocumentReader> Read(const SourceCollection& collection, int64_t skip) = 0;
 };
 
-// Removes the options that drivers know and libmongoc refuses, and returns their names. They tune an application, and
-// change nothing that is read. Unknown names stay, because one may be a misspelt `tls`.
-std::vector<std::string> RemoveOptionsOfApplications(std::string* uri);
-
 }  // namespace terrane::tools

@@ -10,7 +10,7 @@ namespace terrane::tools {
 namespace {
 
 MongocLibrary WithoutMongoc() {
-  return {.status = FailedPrecondition("--from needs the package libmongoc-1.0-0: ", dlerror())};
+  return {.status = FailedPrecondition("a MongoDB source needs the package libmongoc-1.0-0: ", dlerror())};
 }
 
 MongocLibrary LoadMongoc() {

@@ -149,4 +149,13 @@ SourceSchema TranslateSchema(std::string_view options, const std::vector<std::st
   return schema;
 }
 
+bool IndexesAgree(const v1::Index& a, const v1::Index& b) {
+  return document::Equal(document::Value::Document(a.key()), document::Value::Document(b.key())) &&
+         a.filter() == b.filter() && a.collation() == b.collation() &&
+         a.wildcard_projection() == b.wildcard_projection() && a.search_options() == b.search_options() &&
+         a.unique() == b.unique() && a.sparse() == b.sparse() && a.hidden() == b.hidden() &&
+         a.has_expire_after_seconds() == b.has_expire_after_seconds() &&
+         a.expire_after_seconds() == b.expire_after_seconds();
+}
+
 }  // namespace terrane::tools

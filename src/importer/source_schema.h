@@ -18,4 +18,7 @@ struct SourceSchema {
 // `options` comes from listCollections, `indexes` from listIndexes. All are valid BSON.
 SourceSchema TranslateSchema(std::string_view options, const std::vector<std::string>& indexes);
 
+// The names may differ.
+bool IndexesAgree(const v1::Index& a, const v1::Index& b);
+
 }  // namespace terrane::tools

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "common/process.h"
+#include "importer/mongo_uri.h"
 #include "tools/interrupt.h"
 #include "tools/json.h"
 
