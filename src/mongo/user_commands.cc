@@ -1,7 +1,8 @@
-// The commands for users, and MongoDB's names for Terrane's roles.
+// The commands for users.
 #include <array>
 #include <set>
 
+#include "access/mongo_roles.h"
 #include "document/utf8.h"
 #include "mongo/admin.h"
 #include "mongo/commands.h"
@@ -9,17 +10,8 @@
 namespace terrane::mongo {
 namespace {
 
-struct MongoRole {
-  std::string_view name;
-  v1::UserRole::Kind kind;
-  bool of_cluster;  // MongoDB has it in the database admin
-};
-constexpr std::array<MongoRole, 6> kMongoRoles = {{{"read", v1::UserRole::READ, false},
-                                                   {"readWrite", v1::UserRole::READ_WRITE, false},
-                                                   {"dbOwner", v1::UserRole::ADMIN, false},
-                                                   {"readAnyDatabase", v1::UserRole::READ, true},
-                                                   {"readWriteAnyDatabase", v1::UserRole::READ_WRITE, true},
-                                                   {"root", v1::UserRole::ADMIN, true}}};
+using access::kMongoRoles;
+using access::MongoRole;
 
 // `given` is a name, which stands for the command's database, or {role, db}.
 absl::StatusOr<v1::UserRole> ReadRole(ValueView given, std::string_view database) {
@@ -30,13 +22,7 @@ absl::StatusOr<v1::UserRole> ReadRole(ValueView given, std::string_view database
     database = fields.Text("db");
     TERRANE_RETURN_IF_ERROR(fields.Finish());
   }
-  for (const MongoRole& known : kMongoRoles) {
-    if (known.name != name || database.empty() || (known.of_cluster && database != "admin")) continue;
-    v1::UserRole role;
-    role.set_kind(known.kind);
-    if (!known.of_cluster) role.set_database(std::string(database));
-    return role;
-  }
+  if (const std::optional<v1::UserRole> role = access::RoleOfMongo(name, database)) return *role;
   return Error(Code::kRoleNotFound, "no role '", name, "' in the database '", database,
                "'. Roles: read, readWrite and dbOwner; in admin also readAnyDatabase, readWriteAnyDatabase and root");
 }
