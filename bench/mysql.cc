@@ -8,6 +8,8 @@
 #include <thread>
 
 #include "common/process.h"
+#include "cutover/mysql/connection.h"
+#include "cutover/mysql/mysql_source.h"
 #include "cutover/tool.h"
 #include "load.h"
 #include "local_cluster/child_process.h"
@@ -107,8 +109,8 @@ class MysqlBench {
         copy = std::chrono::steady_clock::now() - start;
       is_done = !state.HasPasses();
     };
-    absl::Status status =
-        cutover::RunCutover(client, mapping, {[](const std::string&) {}, stored, [&] { return is_done; }});
+    absl::Status status = cutover::RunCutover(client, *cutover::MakeMysqlSource(client, mapping),
+                                              {[](const std::string&) {}, stored, [&] { return is_done; }});
     if (!absl::IsCancelled(status)) return status;
     const std::string terrane = options_.programs / "terrane", file = options_.directory / "orders.ndjson";
     TERRANE_RETURN_IF_ERROR(

@@ -1,10 +1,7 @@
 #include "cutover/document_writer.h"
 
-#include <algorithm>
-#include <atomic>
-#include <future>
-
 #include "common/status.h"
+#include "cutover/side_by_side.h"
 #include "document/builder.h"
 #include "rpc/status.h"
 
@@ -27,24 +24,27 @@ absl::Status RecordOutcome(const Outcome& outcome, DocumentWrite* write) {
   return absl::OkStatus();
 }
 
-absl::Status InsertPart(client::Client& terrane, const std::string& collection, uint64_t writer,
+absl::Status InsertPart(client::Client& terrane, const std::string& collection, WriteManner manner,
                         const WritePart& part) {
   std::vector<std::string> documents;
   for (const DocumentWrite* write : part) documents.push_back(write->document);
-  TERRANE_ASSIGN_OR_RETURN(
-      const client::InsertResult result,
-      terrane.Insert(collection, documents, {.without_retry_records = true, .without_ids = true, .writer = writer}));
+  TERRANE_ASSIGN_OR_RETURN(const client::InsertResult result, terrane.Insert(collection, documents,
+                                                                             {.without_retry_records = true,
+                                                                              .without_ids = true,
+                                                                              .writer = manner.writer,
+                                                                              .allow_missing_key = manner.unchecked,
+                                                                              .bypass_validator = manner.unchecked}));
   for (DocumentWrite* write : part) write->changed = true;
   for (const v1::WriteError& error : result.errors)
     TERRANE_RETURN_IF_ERROR(RecordOutcome(error, part.at(error.index())));
   return absl::OkStatus();
 }
 
-absl::Status ChangePart(client::Client& terrane, const std::string& collection, uint64_t writer,
+absl::Status ChangePart(client::Client& terrane, const std::string& collection, WriteManner manner,
                         const WritePart& part) {
   std::vector<v1::BulkOperation> operations;
   for (const DocumentWrite* write : part) {
-    std::string filter = document::Builder().Append("_id", document::Builder().Append("$eq", write->id)).Finish();
+    std::string filter = FilterOf(*write);
     v1::BulkOperation& operation = operations.emplace_back();
     if (write->kind == DocumentWrite::Kind::kDelete) {
       operation.mutable_remove()->set_filter(std::move(filter));
@@ -54,8 +54,10 @@ absl::Status ChangePart(client::Client& terrane, const std::string& collection, 
       operation.mutable_replace()->set_upsert(true);
     }
   }
-  TERRANE_ASSIGN_OR_RETURN(const client::BulkWriteResult all,
-                           terrane.BulkWrite(collection, operations, {.unordered = true, .writer = writer}));
+  TERRANE_ASSIGN_OR_RETURN(
+      const client::BulkWriteResult all,
+      terrane.BulkWrite(collection, operations,
+                        {.unordered = true, .writer = manner.writer, .bypass_validator = manner.unchecked}));
   for (const v1::BulkResult& result : all.results) {
     DocumentWrite* const write = part.at(result.index());
     write->changed = result.modified() + result.deleted() > 0 || !result.upserted_id().empty();
@@ -84,23 +86,22 @@ std::vector<WritePart> PartsOfWrites(std::vector<DocumentWrite>* writes) {
 
 }  // namespace
 
-absl::Status WriteDocuments(client::Client& terrane, const std::string& collection, uint64_t writer,
+std::string FilterOf(const DocumentWrite& write) {
+  using document::Builder;
+  Builder filter = Builder().Append("_id", Builder().Append("$eq", write.id));
+  for (const document::Field& field : document::Fields(write.key))
+    filter.Append(field.name, Builder().Append("$eq", field.value));
+  return filter.Finish();
+}
+
+absl::Status WriteDocuments(client::Client& terrane, const std::string& collection, WriteManner manner,
                             std::vector<DocumentWrite>* writes) {
   const std::vector<WritePart> parts = PartsOfWrites(writes);
-  std::atomic<size_t> next = 0;
-  const auto work = [&]() -> absl::Status {
-    for (size_t i = next++; i < parts.size(); i = next++) {
-      const bool inserts = parts[i][0]->kind == DocumentWrite::Kind::kInsert;
-      TERRANE_RETURN_IF_ERROR((inserts ? InsertPart : ChangePart)(terrane, collection, writer, parts[i]));
-    }
-    return absl::OkStatus();
-  };
-  std::vector<std::future<absl::Status>> others;
-  for (size_t i = 1; i < std::min(parts.size(), kPartsAtATime); ++i)
-    others.push_back(std::async(std::launch::async, work));
-  absl::Status status = work();
-  for (auto& other : others) status.Update(other.get());
-  if (writer != 0 && rpc::ReasonOf(status) == v1::ErrorDetail::WRITES_CLOSED)
+  absl::Status status = SideBySide(parts.size(), manner.in_order ? 1 : kPartsAtATime, [&](size_t i) {
+    const bool inserts = parts[i][0]->kind == DocumentWrite::Kind::kInsert;
+    return (inserts ? InsertPart : ChangePart)(terrane, collection, manner, parts[i]);
+  });
+  if (manner.writer != 0 && rpc::ReasonOf(status) == v1::ErrorDetail::WRITES_CLOSED)
     return Aborted(collection,
                    " refuses this tool's writes: another tool has taken over, or an operator has opened it");
   return status;

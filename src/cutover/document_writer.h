@@ -15,14 +15,24 @@ struct DocumentWrite {
   Kind kind = Kind::kInsert;
   document::Value id;
   std::string document;
+  std::string key;  // BSON: the fields of the shard key besides `_id`, by their paths; may be empty
   // The outcome.
   bool changed = false;  // for certain
   absl::Status refusal;  // kAlreadyExists for a duplicate, else kInvalidArgument
 };
 
+struct WriteManner {
+  uint64_t writer = 0;
+  bool unchecked = false;  // documents may break the validator, and lack the shard key
+  bool in_order = false;   // inserts keep their order
+};
+
+// {_id: {$eq: ...}, ...}
+std::string FilterOf(const DocumentWrite& write);
+
 // Does the writes in any order. An error means that some have an unknown outcome. kAborted: the collection's write gate
 // has another number than `writer`.
-absl::Status WriteDocuments(client::Client& terrane, const std::string& collection, uint64_t writer,
+absl::Status WriteDocuments(client::Client& terrane, const std::string& collection, WriteManner manner,
                             std::vector<DocumentWrite>* writes);
 
 }  // namespace terrane::cutover

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "common/random.h"
-#include "cutover/collections.h"
 #include "document/builder.h"
+#include "relational/mapping.h"
 
 namespace terrane::cutover {
 namespace {
@@ -29,20 +29,19 @@ int64_t RandomNumber() {
   return static_cast<int64_t>(Random::SystemSeed() >> 2) + 1;
 }
 
-absl::Status CheckMappingOf(const State& state, const relational::Mapping& mapping) {
-  const auto is_known = [&](const auto& rule) { return state.collections.contains(rule.collection); };
-  if (!state.collections.empty() && std::none_of(mapping.collections.begin(), mapping.collections.end(), is_known)) {
-    return FailedPrecondition("the cutover ", mapping.name, " copies other collections, such as ",
-                              state.collections.begin()->first, ". Finish it, or give this mapping another \"name\"");
-  }
-  if (state.phase == Phase::kFollowing || state.rules == FingerprintOfRules(mapping)) return absl::OkStatus();
-  return FailedPrecondition("the mapping has changed since the switch. Use the one with which you have switched");
+absl::Status EnsureCollection(client::Client& terrane, const std::string& name) {
+  if (terrane.ListIndexes(name).ok()) return absl::OkStatus();
+  v1::CreateUnshardedRequest request;
+  request.set_name(name);
+  const absl::Status status = terrane.CreateUnsharded(std::move(request)).status();
+  return absl::IsAlreadyExists(status) ? absl::OkStatus() : status;
 }
 
-RecordStore::RecordStore(client::Client& terrane, const relational::Mapping& mapping)
+RecordStore::RecordStore(client::Client& terrane, const Source::Names& names)
     : terrane_(terrane),
-      collection_(StrCat(mapping.database, ".", relational::kCutoverTable)),
-      name_(mapping.name),
+      collection_(StrCat(names.database, ".", relational::kCutoverTable)),
+      name_(names.cutover),
+      system_(names.system),
       filter_(Builder().Append("_id", name_).Finish()) {}
 
 absl::StatusOr<Record> RecordStore::Decode(const absl::StatusOr<std::optional<std::string>>& found) const {
@@ -64,11 +63,13 @@ absl::StatusOr<Record> RecordStore::TakeOver(bool may_begin, int64_t least) {
   raise.Append("$max", Builder().Append("tool", least));
   if (may_begin) {
     TERRANE_RETURN_IF_ERROR(EnsureCollection(terrane_, collection_));
-    raise.Append("$setOnInsert", Builder().AppendDocument("state", EncodeState({.id = RandomNumber()})));
+    raise.Append("$setOnInsert",
+                 Builder().AppendDocument("state", EncodeState({.id = RandomNumber(), .source = system_})));
   }
   const absl::Status raised = terrane_.Update(collection_, filter_, raise.Finish(), {.upsert = may_begin}).status();
   if (!raised.ok()) return Decode(raised);
-  update.Append("$inc", Builder().Append("tool", int64_t{1})).Append("$set", WishFields({}));
+  update.Append("$inc", Builder().Append("tool", int64_t{1}).Append("heartbeat", int64_t{1}))
+      .Append("$set", WishFields({}));
   const auto result = terrane_.FindAndModify(collection_, filter_, {.document = update.Finish()}, {.return_new = true});
   return result.ok() ? Decode(result->document) : Decode(result.status());
 }
@@ -86,6 +87,19 @@ absl::StatusOr<Wish> RecordStore::Store(int64_t tool, const State& state) {
 
 absl::Status RecordStore::SetWish(Wish wish) {
   return terrane_.Update(collection_, filter_, Builder().Append("$set", WishFields(wish)).Finish()).status();
+}
+
+absl::Status RecordStore::SendHeartbeat(int64_t tool, bool ends) {
+  const Builder change = Builder().Append(ends ? "$set" : "$inc", Builder().Append("heartbeat", int64_t{ends ? 0 : 1}));
+  return terrane_.Update(collection_, Builder().Append("_id", name_).Append("tool", tool).Finish(), change.Finish())
+      .status();
+}
+
+absl::StatusOr<int64_t> RecordStore::ReadHeartbeat() {
+  const absl::StatusOr<std::optional<std::string>> found = terrane_.FindOne(collection_, filter_);
+  if (absl::IsNotFound(found.status())) return 0;
+  TERRANE_RETURN_IF_ERROR(found.status());
+  return NumberIn(found->value_or(""), "heartbeat");
 }
 
 absl::Status RecordStore::Remove() {

@@ -7,17 +7,9 @@
 #include <string>
 
 #include "client/client.h"
-#include "cutover/state.h"
-#include "relational/mapping.h"
+#include "cutover/source.h"
 
 namespace terrane::cutover {
-
-struct Wish {
-  // Stored as numbers.
-  enum class Kind { kNone = 0, kSwitch = 1, kBack = 2, kRerun = 3, kFinish = 4, kBackAtOnce = 5 };
-  Kind kind = Kind::kNone;
-  int64_t id = 0;  // random
-};
 
 struct Record {
   int64_t tool = 0;
@@ -28,13 +20,12 @@ struct Record {
 // Positive, with room to count on.
 int64_t RandomNumber();
 
-// kFailedPrecondition: the mapping is meant for another cutover, or has changed after the switch. With another mapping,
-// the way back would take missing fields for deleted values.
-absl::Status CheckMappingOf(const State& state, const relational::Mapping& mapping);
+// For the tool's own collections, and those of tables. A new one is unsharded.
+absl::Status EnsureCollection(client::Client& terrane, const std::string& name);
 
 class RecordStore {
  public:
-  RecordStore(client::Client& terrane, const relational::Mapping& mapping);
+  RecordStore(client::Client& terrane, const Source::Names& names);
 
   // kNotFound: the cutover has not begun, or is finished.
   absl::StatusOr<Record> Read();
@@ -44,13 +35,16 @@ class RecordStore {
   // Returns the present wish. kAborted: another tool has taken over.
   absl::StatusOr<Wish> Store(int64_t tool, const State& state);
   absl::Status SetWish(Wish wish);
+  // For a source that has no lock. The count grows while the tool runs, and is 0 when it has ended or there is no record.
+  absl::Status SendHeartbeat(int64_t tool, bool ends);
+  absl::StatusOr<int64_t> ReadHeartbeat();
   absl::Status Remove();
 
  private:
   absl::StatusOr<Record> Decode(const absl::StatusOr<std::optional<std::string>>& found) const;
 
   client::Client& terrane_;
-  const std::string collection_, name_, filter_;
+  const std::string collection_, name_, system_, filter_;
 };
 
 }  // namespace terrane::cutover

@@ -2,7 +2,6 @@
 
 #include "common/clock.h"
 #include "cutover/record.h"
-#include "cutover/terrane_gate.h"
 
 namespace terrane::cutover {
 
@@ -11,10 +10,9 @@ bool MayPass(const absl::Status& status) {
          absl::IsResourceExhausted(status);
 }
 
-absl::StatusOr<bool> ReopenTerrane(client::Client& terrane, const relational::Mapping& mapping, int64_t tool,
-                                   const absl::Status& failure) {
+absl::StatusOr<bool> ReopenTerrane(client::Client& terrane, Source& source, int64_t tool, const absl::Status& failure) {
   constexpr int64_t kLongestClosureMs = 20'000;
-  RecordStore store(terrane, mapping);
+  RecordStore store(terrane, source.names());
   TERRANE_ASSIGN_OR_RETURN(Record record, store.Read());
   const int64_t now_ms = Clock::System()->Wall().count();
   if (record.state.phase != Phase::kGoingBack) return false;
@@ -28,10 +26,7 @@ absl::StatusOr<bool> ReopenTerrane(client::Client& terrane, const relational::Ma
   state.settled = false;  // the next session drops the triggers that this one has restored
   state.refusal = MessageOf(failure);
   TERRANE_RETURN_IF_ERROR(store.Store(record.tool, state).status());
-  absl::Status opened;
-  for (const auto& [name, progress] : state.collections)
-    opened.Update(SetTerraneGate(terrane, name, static_cast<uint64_t>(record.tool), /*closed=*/false));
-  TERRANE_RETURN_IF_ERROR(opened);
+  TERRANE_RETURN_IF_ERROR(source.SetGates(state, record.tool, /*closed=*/false));
   return true;
 }
 

@@ -1,11 +1,11 @@
-// Gives up a way back without MySQL's help. MySQL opens only after the next phase is stored, so until then Terrane may
+// Gives up a way back without the source's help. The source opens only after the next phase is stored, so until then Terrane may
 // open again.
 #pragma once
 
 #include <cstdint>
 
 #include "client/client.h"
-#include "relational/mapping.h"
+#include "cutover/source.h"
 
 namespace terrane::cutover {
 
@@ -14,7 +14,6 @@ bool MayPass(const absl::Status& status);
 
 // Call it when a session has failed; `tool` is its number, or 0. If both sides are closed for the way back, opens Terrane:
 // at once after a lasting error, otherwise after 20 s. Leaves another tool alone that is working. Returns whether it has.
-absl::StatusOr<bool> ReopenTerrane(client::Client& terrane, const relational::Mapping& mapping, int64_t tool,
-                                   const absl::Status& failure);
+absl::StatusOr<bool> ReopenTerrane(client::Client& terrane, Source& source, int64_t tool, const absl::Status& failure);
 
 }  // namespace terrane::cutover

@@ -2,11 +2,8 @@
 
 #include <thread>
 
-#include "cutover/catalog.h"
+#include "common/clock.h"
 #include "cutover/reopen.h"
-#include "cutover/server_checks.h"
-#include "cutover/terrane_gate.h"
-#include "document/builder.h"
 
 namespace terrane::cutover {
 namespace {
@@ -17,8 +14,7 @@ constexpr std::chrono::seconds kLongestLastRounds(10);
 // A swap of unique values may need a second round.
 constexpr int kRoundsForProblems = 3;
 constexpr std::chrono::seconds kLongestLag(5);
-constexpr std::chrono::seconds kBetweenLooksAtTriggers(1);
-constexpr std::chrono::minutes kSessionPatience(2);
+constexpr std::chrono::seconds kBetweenLooksAtSource(1);
 
 int64_t WallMs() {
   return Clock::System()->Wall().count();
@@ -31,35 +27,32 @@ bool IsRefusal(const absl::Status& status) {
 
 class Session {
  public:
-  Session(Sides sides, const relational::Mapping& mapping, const SessionOptions& options, Marker& marker, Record record)
-      : sides_(sides),
-        mapping_(mapping),
+  Session(client::Client& terrane, Source& source, Link& link, const SessionOptions& options, Record record)
+      : source_(source),
+        link_(link),
         options_(options),
-        marker_(marker),
-        store_(sides.terrane, mapping),
+        store_(terrane, source.names()),
         tool_(record.tool),
-        state_(std::move(record.state)),
-        gate_(sides.mysql, marker, sides.model),
-        rounds_(sides, mapping, &marker, &state_, options.tell) {}
+        state_(std::move(record.state)) {}
 
   absl::Status Run() {
-    TERRANE_RETURN_IF_ERROR(CheckMappingOf(state_, mapping_));
+    TERRANE_RETURN_IF_ERROR(source_.Check(state_));
     absl::Status status = RunRounds();
     if (status.ok() || MayPass(status) || state_.phase != Phase::kSwitching) return status;
-    // No later session would get further, so MySQL opens again. A failed round may have left the state half changed.
+    // No later session would get further, so the source opens again. A failed round may have left the state half changed.
     if (absl::StatusOr<Record> stored = store_.Read();
         stored.ok() && stored->state.phase == Phase::kSwitching && stored->tool == tool_) {
       state_ = std::move(stored->state);
       const absl::Status opened = GiveUp(Phase::kFollowing, MessageOf(status));
-      if (!opened.ok()) options_.tell(StrCat("MySQL is still closed: ", MessageOf(opened)));
+      if (!opened.ok()) options_.tell(StrCat(state_.source, " is still closed: ", MessageOf(opened)));
     }
     return status;
   }
 
  private:
   absl::Status RunRounds() {
-    state_.rules = FingerprintOfRules(mapping_);
-    const absl::Status prepared = rounds_.Prepare();
+    state_.rules = source_.names().rules;
+    const absl::Status prepared = link_.Prepare({tool_, &state_, [this] { return Store(); }, options_.tell});
     // A switched collection was dropped or resharded, so nothing can be copied any more.
     if (absl::IsFailedPrecondition(prepared) && state_.phase == Phase::kSwitched &&
         options_.wish.kind == Wish::Kind::kFinish)
@@ -75,27 +68,20 @@ class Session {
         TERRANE_RETURN_IF_ERROR(Store());
         return is_done ? absl::OkStatus() : absl::CancelledError("interrupted");
       }
-      TERRANE_RETURN_IF_ERROR(WatchTriggers());
+      TERRANE_RETURN_IF_ERROR(WatchSource());
       TERRANE_ASSIGN_OR_RETURN(const bool is_complete, Round());
       const Wish wish = options_.wish.kind != Wish::Kind::kNone ? options_.wish : wish_;
       if (wish.kind == Wish::Kind::kFinish && is_complete) return Finish();
       if (wish.kind != Wish::Kind::kNone && wish.id != state_.answered && is_complete) {
         TERRANE_RETURN_IF_ERROR(Answer(wish));
-      } else if (!state_.HasPasses()) {
+      } else {
         std::this_thread::sleep_for(next - Clock::System()->Now());
       }
     }
   }
 
   absl::Status Begin() {
-    const bool finishes = options_.wish.kind == Wish::Kind::kFinish;
-    if (!state_.marked || options_.wish.kind == Wish::Kind::kRerun || finishes)
-      TERRANE_RETURN_IF_ERROR(marker_.Create());
-    TERRANE_ASSIGN_OR_RETURN(const Marker::Rows rows, marker_.Read());
-    if (rows.closed_by != 0 && rows.closed_by != state_.id)
-      return FailedPrecondition("another cutover with the name ", mapping_.name,
-                                " has switched these tables, and they are closed");
-    TERRANE_RETURN_IF_ERROR(marker_.Claim(tool_));
+    TERRANE_RETURN_IF_ERROR(link_.Claim(options_.wish.kind));
     state_.marked = true;
     state_.stopped = false;
     TERRANE_RETURN_IF_ERROR(Store());
@@ -110,27 +96,16 @@ class Session {
   }
 
   absl::StatusOr<bool> Round() {
-    absl::StatusOr<bool> is_complete = rounds_.Run();
-    if (is_complete.ok()) {
-      TERRANE_RETURN_IF_ERROR(Store());
-    } else if (absl::IsDataLoss(is_complete.status()) && state_.CopiesToTerrane()) {
-      const std::string why = StrCat("the log cannot be followed: ", MessageOf(is_complete.status()));
-      for (auto& [name, progress] : state_.collections) progress.Restart(why);
-      state_.position = {};
-      TERRANE_RETURN_IF_ERROR(Store());
-      return Aborted(why);
-    } else if (state_.token.empty()) {
-      TERRANE_RETURN_IF_ERROR(Store());  // or the next session would meet the same dropped collection
-    }
+    TERRANE_ASSIGN_OR_RETURN(const bool is_complete, link_.Round());
+    TERRANE_RETURN_IF_ERROR(Store());
     return is_complete;
   }
 
-  // A table that is swapped by RENAME after the switch has no gate.
-  absl::Status WatchTriggers() {
-    if (state_.phase != Phase::kSwitched || Clock::System()->Now() < next_look_at_triggers_) return absl::OkStatus();
-    next_look_at_triggers_ = Clock::System()->Now() + kBetweenLooksAtTriggers;
-    TERRANE_ASSIGN_OR_RETURN(const bool is_installed, gate_.IsInstalled());
-    return is_installed ? absl::OkStatus() : Settle();
+  absl::Status WatchSource() {
+    if (state_.phase != Phase::kSwitched || Clock::System()->Now() < next_look_at_source_) return absl::OkStatus();
+    next_look_at_source_ = Clock::System()->Now() + kBetweenLooksAtSource;
+    TERRANE_ASSIGN_OR_RETURN(const bool is_closed, link_.IsStillClosed());
+    return is_closed ? absl::OkStatus() : Settle();
   }
 
   absl::Status Enter(Phase phase) {
@@ -142,24 +117,16 @@ class Session {
     return state_.IsClosed() ? absl::OkStatus() : Settle();
   }
 
+  absl::Status SetGates(bool closed) { return source_.SetGates(state_, tool_, closed); }
+
   // Closes one side, and only then opens the other one.
   absl::Status Settle() {
-    TERRANE_ASSIGN_OR_RETURN(const Marker::Rows rows, marker_.Read());
     if (state_.phase == Phase::kFollowing) {
-      TERRANE_RETURN_IF_ERROR(SetTerraneGates(sides_, /*closed=*/true));
-      TERRANE_RETURN_IF_ERROR(gate_.Restore(state_.triggers));
-      state_.triggers.clear();
-      if (rows.closed_by != 0) TERRANE_RETURN_IF_ERROR(marker_.SetGate(0));
+      TERRANE_RETURN_IF_ERROR(SetGates(/*closed=*/true));
+      TERRANE_RETURN_IF_ERROR(link_.Open());
     } else {
-      TERRANE_ASSIGN_OR_RETURN(const bool is_installed, gate_.IsInstalled());
-      if (rows.closed_by == 0 || !is_installed) {
-        for (auto& [name, progress] : state_.collections) progress.Redo("MySQL was open after the switch");
-        TERRANE_RETURN_IF_ERROR(Store());
-        TERRANE_RETURN_IF_ERROR(gate_.Install());
-        TERRANE_RETURN_IF_ERROR(gate_.Close(state_.id));
-      }
-      TERRANE_RETURN_IF_ERROR(gate_.Drop(state_.triggers));
-      TERRANE_RETURN_IF_ERROR(SetTerraneGates(sides_, /*closed=*/false));
+      TERRANE_RETURN_IF_ERROR(link_.KeepClosed());
+      TERRANE_RETURN_IF_ERROR(SetGates(/*closed=*/false));
     }
     if (state_.closed_ms != 0) state_.pause_ms = WallMs() - std::exchange(state_.closed_ms, 0);
     state_.settled = true;
@@ -170,11 +137,10 @@ class Session {
     const bool goes_forward = wish.kind == Wish::Kind::kSwitch;
     const bool goes_back = wish.kind == Wish::Kind::kBack || wish.kind == Wish::Kind::kBackAtOnce;
     const bool moves = goes_forward ? state_.phase == Phase::kFollowing : goes_back && state_.phase == Phase::kSwitched;
-    if (moves && wish.kind == Wish::Kind::kBack) {
-      // TRUNCATE and cascades pass the gate. Afterwards MySQL decides, so the rows that they took would be lost.
-      if (std::exchange(checked_for_, wish.id) != wish.id) {
-        for (auto& [name, progress] : state_.collections) progress.Restart("checking MySQL before the way back");
-      }
+    if (moves && wish.kind == Wish::Kind::kBack && link_.MayChangeUnseen()) {
+      // Afterwards the source decides, so what it has lost would be lost on both sides.
+      if (std::exchange(checked_for_, wish.id) != wish.id)
+        state_.RestartPasses(StrCat("checking ", state_.source, " before the way back"));
       if (state_.HasPasses()) return absl::OkStatus();
     }
     // The pause would be as long as the round. The next one is shorter.
@@ -186,7 +152,7 @@ class Session {
     if (moves) {
       TERRANE_ASSIGN_OR_RETURN(const std::string problem, LastingProblem());
       ready = CheckEqual(problem);
-      if (ready.ok() && goes_forward) ready = PrepareSwitch();
+      if (ready.ok() && goes_forward) ready = link_.PrepareSwitch();
     }
     if (!ready.ok() && !IsRefusal(ready)) return ready;
     state_.answered = wish.id;
@@ -201,34 +167,28 @@ class Session {
   }
 
   absl::Status CheckEqual(const std::string& problem) const {
+    if (!state_.obstacles.empty()) return FailedPrecondition(state_.obstacles.front());
     for (const auto& [name, progress] : state_.collections) {
       if (progress.step != Progress::Step::kDone)
-        return FailedPrecondition("the tool is still reading all rows of ", name, " (", progress.reason, ")");
+        return FailedPrecondition("the tool is still reading all ", state_.Unit(), "s of ", name, " (", progress.reason,
+                                  ")");
       if (!progress.indexed) return FailedPrecondition("the indexes of ", name, " are not ready yet");
     }
-    return problem.empty() ? absl::OkStatus() : FailedPrecondition("there are problem rows, such as ", problem);
+    return problem.empty() ? absl::OkStatus() : FailedPrecondition(ProblemText(problem));
+  }
+
+  std::string ProblemText(const std::string& problem) const {
+    return state_.obstacles.empty() ? StrCat("there are problem ", state_.Unit(), "s, such as ", problem) : problem;
   }
 
   // Under load there may always be some rows that wait for their partner in a swap. They do not last.
   absl::StatusOr<std::string> LastingProblem() {
     const std::string first = state_.FirstProblem();
     for (int round = 0; round < kRoundsForProblems && !first.empty() && state_.FirstProblem() == first; ++round) {
-      rounds_.HurryProblems();
+      link_.HurryProblems();
       TERRANE_RETURN_IF_ERROR(Round().status());
     }
     return state_.FirstProblem() == first ? first : "";
-  }
-
-  absl::Status PrepareSwitch() {
-    TERRANE_RETURN_IF_ERROR(RefuseFindings(CheckRights(sides_.mysql, sides_.model, mapping_.source.database),
-                                           Finding::Level::kBeforeSwitch));
-    TERRANE_RETURN_IF_ERROR(gate_.CheckNoOtherGate());
-    TERRANE_ASSIGN_OR_RETURN(std::vector<SavedTrigger> triggers, gate_.OwnTriggers());
-    for (const SavedTrigger& trigger : triggers) TERRANE_RETURN_IF_ERROR(marker_.Vouch(trigger));
-    TERRANE_RETURN_IF_ERROR(gate_.Install());
-    TERRANE_RETURN_IF_ERROR(gate_.TryDefiners());
-    state_.triggers = std::move(triggers);
-    return absl::OkStatus();
   }
 
   // No side takes writes now. Returns why both sides are not equal; empty if they are.
@@ -240,7 +200,7 @@ class Session {
       if (!is_complete || state_.HasPasses()) continue;
       const std::string problem = state_.FirstProblem();
       if (problem.empty()) return problem;
-      if (++with_problems == kRoundsForProblems) return "there are problem rows, such as " + problem;
+      if (++with_problems == kRoundsForProblems) return ProblemText(problem);
     }
     return StrCat("the last rounds took more than ", kLongestLastRounds.count(), " s");
   }
@@ -252,100 +212,61 @@ class Session {
   }
 
   absl::Status EndSwitch() {
-    TERRANE_RETURN_IF_ERROR(SetTerraneGates(sides_, /*closed=*/true));  // with this tool's number
-    absl::Status status = gate_.Install();
-    if (status.ok()) status = gate_.Close(state_.id);
-    if (status.ok()) status = gate_.Drop(state_.triggers);
-    if (IsRefusal(status)) return GiveUp(Phase::kFollowing, MessageOf(status));
-    TERRANE_RETURN_IF_ERROR(status);
-    options_.tell("MySQL is closed");
+    TERRANE_RETURN_IF_ERROR(SetGates(/*closed=*/true));  // with this tool's number
+    const absl::Status closed = link_.Close();
+    if (IsRefusal(closed)) return GiveUp(Phase::kFollowing, MessageOf(closed));
+    TERRANE_RETURN_IF_ERROR(closed);
+    options_.tell(state_.source + " is closed");
     TERRANE_ASSIGN_OR_RETURN(const std::string obstacle, LastRounds());
     if (!obstacle.empty()) return GiveUp(Phase::kFollowing, obstacle);
-    TERRANE_RETURN_IF_ERROR(WriteCounters());
-    TERRANE_ASSIGN_OR_RETURN(const Marker::Rows rows, marker_.Read());
-    state_.number = rows.number;
+    const absl::Status ended = link_.EndSwitch();
+    if (absl::IsFailedPrecondition(ended)) return GiveUp(Phase::kFollowing, MessageOf(ended));
+    TERRANE_RETURN_IF_ERROR(ended);
     return Enter(Phase::kSwitched);
   }
 
-  absl::Status WriteCounters() {
-    using document::Builder;
-    const std::string counters = StrCat(mapping_.database, ".", relational::kCountersCollection);
-    for (const relational::TableShape* shape : sides_.model.MappedTables()) {
-      TERRANE_ASSIGN_OR_RETURN(const int64_t next, NextAutoIncrement(sides_.mysql, shape->table));
-      if (next == 0) continue;
-      TERRANE_RETURN_IF_ERROR(EnsureCollection(sides_.terrane, counters));
-      TERRANE_RETURN_IF_ERROR(sides_.terrane
-                                  .Update(counters, Builder().Append("_id", shape->table.name.table).Finish(),
-                                          Builder().Append("$max", Builder().Append("next", next)).Finish(),
-                                          {.upsert = true})
-                                  .status());
-    }
-    return absl::OkStatus();
-  }
-
   absl::Status EndWayBack() {
-    const absl::Status closed = SetTerraneGates(sides_, /*closed=*/true);
+    const absl::Status closed = SetGates(/*closed=*/true);
     if (absl::IsFailedPrecondition(closed)) return GiveUp(Phase::kSwitched, MessageOf(closed));
     TERRANE_RETURN_IF_ERROR(closed);
     options_.tell("Terrane is closed");
     TERRANE_ASSIGN_OR_RETURN(const std::string obstacle, LastRounds());
     if (!obstacle.empty()) return GiveUp(Phase::kSwitched, obstacle);
-    const absl::Status restored = gate_.Restore(state_.triggers);
-    if (IsRefusal(restored)) return GiveUp(Phase::kSwitched, MessageOf(restored));
-    TERRANE_RETURN_IF_ERROR(restored);
-    // MySQL has rounded values, and documents may have their fields in another order.
-    for (auto& [name, progress] : state_.collections) progress.Restart("the way back has ended");
-    state_.position = {};
+    const absl::Status ended = link_.EndWayBack();
+    if (IsRefusal(ended)) return GiveUp(Phase::kSwitched, MessageOf(ended));
+    TERRANE_RETURN_IF_ERROR(ended);
     return Enter(Phase::kFollowing);
   }
 
-  // After the switch, MySQL stays closed. Before it, Terrane does.
+  // After the switch, the source stays closed. Before it, Terrane does.
   absl::Status Finish() {
     const bool is_switched = state_.phase == Phase::kSwitched;
-    if (!is_switched) {
-      TERRANE_RETURN_IF_ERROR(gate_.Uninstall());
-      options_.tell("the collections stay closed to writes; `terrane collection open NAME` opens one");
-    }
-    TERRANE_RETURN_IF_ERROR(marker_.Remove(/*keep_gate=*/is_switched));
+    TERRANE_RETURN_IF_ERROR(link_.Finish(is_switched));
+    if (!is_switched) options_.tell("the collections stay closed to writes; `terrane collection open NAME` opens one");
     return store_.Remove();
   }
 
-  const Sides sides_;
-  const relational::Mapping& mapping_;
+  Source& source_;
+  Link& link_;
   const SessionOptions& options_;
-  Marker& marker_;
   RecordStore store_;
   const int64_t tool_;
   State state_;
-  Gate gate_;
-  Rounds rounds_;
   Wish wish_;  // as of the last write of the state
   int slow_rounds_ = 0;
   int64_t checked_for_ = 0;  // the wish to go back for which the passes were begun
-  MonotonicTime next_look_at_triggers_ = Clock::System()->Now() + kBetweenLooksAtTriggers;
+  MonotonicTime next_look_at_source_ = Clock::System()->Now() + kBetweenLooksAtSource;
 };
 
 }  // namespace
 
-absl::Status RunSession(client::Client& terrane, const relational::Mapping& mapping, const SessionOptions& options,
-                        int64_t* tool) {
-  TERRANE_ASSIGN_OR_RETURN(const std::unique_ptr<Connection> mysql, Connection::Open(mapping.source, kSessionPatience));
-  Marker marker(*mysql, mapping);
-  TERRANE_RETURN_IF_ERROR(marker.Lock(options.lock_seconds));
-  TERRANE_ASSIGN_OR_RETURN(const relational::Model model, LoadModel(*mysql, mapping, /*cascades=*/true));
-  TERRANE_RETURN_IF_ERROR(RefuseFindings(CheckLog(*mysql, model), Finding::Level::kBeforeRun));
-  TERRANE_RETURN_IF_ERROR(
-      RefuseFindings(CheckRights(*mysql, model, mapping.source.database), Finding::Level::kBeforeRun));
-  TERRANE_ASSIGN_OR_RETURN(const int64_t least, GreatestGateNumber(terrane, model));
+absl::Status RunSession(client::Client& terrane, Source& source, const SessionOptions& options, int64_t* tool) {
+  TERRANE_ASSIGN_OR_RETURN(const std::unique_ptr<Link> link, source.Lock(options.lock_seconds));
+  TERRANE_ASSIGN_OR_RETURN(const int64_t least, link->GreatestGateNumber());
   TERRANE_ASSIGN_OR_RETURN(Record record,
-                           RecordStore(terrane, mapping).TakeOver(options.may_begin && *tool == 0, least));
+                           RecordStore(terrane, source.names()).TakeOver(options.may_begin && *tool == 0, least));
   *tool = record.tool;
-  const Sides sides{*mysql, terrane, model, static_cast<uint64_t>(record.tool)};
-  absl::Status status = Session(sides, mapping, options, marker, std::move(record)).Run();
-  if (!absl::IsFailedPrecondition(status)) return status;
-  // A SELECT fails if its table was altered after the marker.
-  TERRANE_RETURN_IF_ERROR(CheckModel(*mysql, mapping, model));
-  return status;
+  return link->Explain(Session(terrane, source, *link, options, std::move(record)).Run());
 }
 
 }  // namespace terrane::cutover

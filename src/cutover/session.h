@@ -1,10 +1,10 @@
 // A tool that has the lock of a cutover. It runs rounds, and moves from phase to phase:
 //
-//   phase       MySQL   Terrane  copies
+//   phase       source  Terrane  copies
 //   following   open    closed   to Terrane
 //   switching   closed  closed   to Terrane, the last rounds
-//   switched    closed  open     to MySQL
-//   going back  closed  closed   to MySQL, the last rounds
+//   switched    closed  open     to the source
+//   going back  closed  closed   to the source, the last rounds
 //
 // It stores each phase before it acts on it, and every action may run twice. So a tool may die at any step, and the next
 // one continues.
@@ -13,9 +13,8 @@
 #include <functional>
 #include <optional>
 
-#include "cutover/gate.h"
 #include "cutover/record.h"
-#include "cutover/rounds.h"
+#include "cutover/source.h"
 
 namespace terrane::cutover {
 
@@ -32,7 +31,6 @@ struct SessionOptions {
 //   kCancelled      it was interrupted
 //   kAlreadyExists  another tool has the lock
 //   kUnavailable, kDeadlineExceeded, kAborted  a new session may succeed
-absl::Status RunSession(client::Client& terrane, const relational::Mapping& mapping, const SessionOptions& options,
-                        int64_t* tool);
+absl::Status RunSession(client::Client& terrane, Source& source, const SessionOptions& options, int64_t* tool);
 
 }  // namespace terrane::cutover

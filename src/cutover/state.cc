@@ -73,6 +73,35 @@ void VisitState(T& state, Visit& visit) {
   visit("refusal", state.refusal);
 }
 
+// A cutover from MySQL lacks these.
+template <typename T, typename Visit>
+void VisitMongodbProgress(T& progress, Visit& visit) {
+  visit("source_id", progress.source_id);
+  visit("was_empty", progress.was_empty);
+  visit("ranges", progress.ranges);
+  visit("indexes", progress.indexes);
+}
+
+template <typename T, typename Visit>
+void VisitMongodbState(T& state, Visit& visit) {
+  visit("source", state.source);
+  visit("source_token", state.source_token);
+  visit("gate", state.gate);
+  visit("obstacles", state.obstacles);
+  visit("users", state.users);
+  visit("foreign_writes", state.foreign_writes);
+  visit("last_foreign_write", state.last_foreign_write);
+  visit("slowed", state.slowed);
+}
+
+Value ElementOf(const std::string& text) {
+  return document::IsUtf8(text) ? Value::String(text) : Value::Binary(text);
+}
+
+Value ElementOf(const Range& range) {
+  return Value::Document(document::Builder().Append("from", range.from).Append("until", range.until).Finish());
+}
+
 struct StateWriter {
   document::Builder fields;
 
@@ -81,10 +110,17 @@ struct StateWriter {
     if constexpr (std::is_enum_v<T>) {
       fields.Append(name, static_cast<int64_t>(value));
     } else if constexpr (std::is_same_v<T, std::string>) {
-      fields.Append(name, document::IsUtf8(value) ? Value::String(value) : Value::Binary(value));
+      fields.Append(name, ElementOf(value));
     } else {
       fields.Append(name, value);
     }
+  }
+
+  template <typename T>
+  void operator()(std::string_view name, const std::vector<T>& values) {
+    document::ArrayBuilder array;
+    for (const T& value : values) array.Add(ElementOf(value));
+    fields.Append(name, array);
   }
 };
 
@@ -111,9 +147,24 @@ struct StateReader {
   }
 
   template <typename T>
+  static bool Take(ValueView value, std::vector<T>& target) {
+    if (value.type() != Type::kArray) return false;
+    for (const document::Field& element : document::Fields(value.AsDocument())) {
+      if (!Take(element.value, target.emplace_back())) return false;
+    }
+    return true;
+  }
+
+  template <typename T>
   static bool Take(ValueView value, T& target) {
     if constexpr (std::is_same_v<T, Value>) {
       target = Value(value);
+    } else if constexpr (std::is_same_v<T, Range>) {
+      if (value.type() != Type::kDocument) return false;
+      const auto from = document::FindDirect(value.AsDocument(), "from");
+      const auto until = document::FindDirect(value.AsDocument(), "until");
+      if (!from || !until) return false;
+      target = {Value(*from), Value(*until)};
     } else if constexpr (std::is_same_v<T, std::string>) {
       if (value.type() != Type::kString && value.type() != Type::kBinary) return false;
       target = value.type() == Type::kString ? value.AsString() : value.AsBinary();
@@ -140,13 +191,14 @@ void Progress::Restart(std::string why) {
   after = Value::Null();
   token.clear();
   rows = documents = 0;
-  again = more_problems = false;
+  ranges.clear();
+  again = more_problems = was_empty = false;
   reason = std::move(why);
 }
 
 void Progress::Redo(std::string why) {
   if (step == Step::kDone) return Restart(std::move(why));
-  if (step == Step::kRows && rows == 0) return;
+  if (step == Step::kRows && rows == 0 && ranges.empty() && !was_empty) return;
   again = true;
   reason = std::move(why);
 }
@@ -170,7 +222,12 @@ bool State::HasPasses() const {
                      [](const auto& entry) { return entry.second.step != Progress::Step::kDone; });
 }
 
+void State::RestartPasses(const std::string& why) {
+  for (auto& [name, progress] : collections) progress.Restart(why);
+}
+
 std::string State::FirstProblem() const {
+  if (!obstacles.empty()) return obstacles.front();
   for (const auto& [name, progress] : collections) {
     if (progress.problems.empty()) continue;
     const Problem& problem = progress.problems.begin()->second;
@@ -196,10 +253,12 @@ std::string EncodeState(const State& state) {
     StateWriter writer;
     writer("name", name);
     VisitProgress(progress, writer);
+    if (state.source != kMysql) VisitMongodbProgress(progress, writer);
     collections.Add(writer.fields.Append("problems", problems));
   }
   StateWriter writer;
   VisitState(state, writer);
+  if (state.source != kMysql) VisitMongodbState(state, writer);
   return writer.fields.Append("triggers", triggers).Append("collections", collections).Finish();
 }
 
@@ -208,6 +267,7 @@ absl::StatusOr<State> DecodeState(std::string_view bson) {
   const StateReader reader{bson, &damaged};
   State state;
   VisitState(state, reader);
+  if (document::FindDirect(bson, "source")) VisitMongodbState(state, reader);
   if (state.phase < Phase::kFollowing || state.phase > Phase::kGoingBack) damaged = "phase";
   for (const StateReader& trigger : reader.List("triggers")) VisitTrigger(state.triggers.emplace_back(), trigger);
   for (const StateReader& collection : reader.List("collections")) {
@@ -215,6 +275,7 @@ absl::StatusOr<State> DecodeState(std::string_view bson) {
     collection("name", name);
     Progress& progress = state.collections[name];
     VisitProgress(progress, collection);
+    if (state.source != kMysql) VisitMongodbProgress(progress, collection);
     if (progress.step < Progress::Step::kRows || progress.step > Progress::Step::kDone) damaged = "step";
     for (const StateReader& stored : collection.List("problems")) {
       Problem problem;

@@ -14,17 +14,33 @@
 
 namespace terrane::cutover {
 
+inline constexpr char kMysql[] = "MySQL", kMongodb[] = "MongoDB";
+
 // Stored as numbers.
 enum class Phase { kFollowing = 0, kSwitching = 1, kSwitched = 2, kGoingBack = 3 };
 std::string_view NameOf(Phase phase);
 
-// A row that cannot become a document, or the other way round.
+// What a command asks of the tool.
+struct Wish {
+  // Stored as numbers.
+  enum class Kind { kNone = 0, kSwitch = 1, kBack = 2, kRerun = 3, kFinish = 4, kBackAtOnce = 5 };
+  Kind kind = Kind::kNone;
+  int64_t id = 0;  // random
+};
+
+// A row or document that the other side does not take.
 struct Problem {
   document::Value id;
   std::string reason;  // "orders.total: ..."
 };
 
-// A pass makes a collection equal. It first goes through all rows, and then through all documents.
+// What a pass has still to read of a part of a collection. Null stands for the collection's beginning or end.
+struct Range {
+  document::Value from, until;
+};
+
+// A pass makes a collection equal. It first goes through all rows, and then through all documents. For a MongoDB, it first
+// goes through the open side, and then through the closed one.
 struct Progress {
   enum class Step { kRows = 0, kDocuments = 1, kDone = 2 };
   static constexpr size_t kMostProblems = 1000;
@@ -41,6 +57,12 @@ struct Progress {
   std::map<std::string, Problem> problems;  // by the encoded `_id`
   bool more_problems = false;               // a pass must find them
 
+  // Only for a MongoDB.
+  int64_t source_id = 0;             // changes when the collection is created anew there
+  bool was_empty = false;            // the closed side, when this pass began
+  std::vector<Range> ranges;         // of this step; empty: it has not begun
+  std::vector<std::string> indexes;  // the names of those that the open side has had
+
   void Restart(std::string why);
   // Lets a running pass end first, so that frequent reasons cannot keep it from its end.
   void Redo(std::string why);
@@ -56,11 +78,12 @@ struct SavedTrigger {
 };
 
 struct State {
-  int64_t id = 0;     // random; tells this cutover from others with the same name
+  int64_t id = 0;  // random; tells this cutover from others with the same name
+  std::string source = kMysql;
   int64_t rules = 0;  // fingerprint of the mapping; it must not change after the switch
   Phase phase = Phase::kFollowing;
   bool settled = false;              // the side that the phase opens is open
-  bool marked = false;               // MySQL has the marker row
+  bool marked = false;               // the source has the marker
   relational::LogPosition position;  // of a marker. Without a file, the log must be joined anew
   int64_t number = 0;                // of that marker
   std::string token;                 // of Terrane's change stream
@@ -76,10 +99,23 @@ struct State {
   std::vector<SavedTrigger> triggers;
   std::map<std::string, Progress> collections;
 
+  // Only for a MongoDB.
+  std::string source_token;            // of its change stream
+  int64_t gate = 0;                    // the number of the last tool that has set Terrane's gates
+  std::vector<std::string> obstacles;  // of a switch or a way back, each with its remedy
+  std::vector<std::string> users;      // that were copied
+  int64_t foreign_writes = 0;          // that MongoDB has taken after the switch
+  std::string last_foreign_write;
+  bool slowed = false;  // the passes, because the open side answers slowly
+
   bool IsClosed() const { return phase == Phase::kSwitching || phase == Phase::kGoingBack; }
   bool CopiesToTerrane() const { return phase == Phase::kFollowing || phase == Phase::kSwitching; }
+  // For messages.
+  const char* Unit() const { return source == kMysql ? "row" : "document"; }
+  const char* NameOfFile() const { return source == kMysql ? "mapping" : "plan"; }
   bool HasPasses() const;
-  // Describes one. Empty: there is none.
+  void RestartPasses(const std::string& why);
+  // Describes an obstacle or a problem. Empty: there is none.
   std::string FirstProblem() const;
 };
 

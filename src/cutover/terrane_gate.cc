@@ -2,32 +2,35 @@
 
 #include <algorithm>
 
+#include "cutover/side_by_side.h"
+
 namespace terrane::cutover {
 
-absl::StatusOr<int64_t> GreatestGateNumber(client::Client& terrane, const relational::Model& model) {
+absl::StatusOr<int64_t> GreatestGateNumber(client::Client& terrane,
+                                           const std::function<bool(const std::string&)>& covers) {
   TERRANE_ASSIGN_OR_RETURN(const v1::ListCollectionsResponse list, terrane.ListCollections());
   uint64_t greatest = 0;
   for (const v1::CollectionInfo& info : list.collections()) {
-    const auto is_it = [&](const relational::Shape& shape) { return shape.collection == info.collection().name(); };
-    if (std::any_of(model.shapes.begin(), model.shapes.end(), is_it))
-      greatest = std::max(greatest, info.collection().write_gate().number());
+    if (covers(info.collection().name())) greatest = std::max(greatest, info.collection().write_gate().number());
   }
   return static_cast<int64_t>(greatest);
 }
 
-absl::Status SetTerraneGate(client::Client& terrane, const std::string& collection, uint64_t writer, bool closed) {
-  v1::SetWriteGateRequest request;
-  request.set_name(collection);
-  request.mutable_gate()->set_number(writer);
-  request.mutable_gate()->set_closed(closed);
-  v1::SetWriteGateResponse response;
-  return terrane.Administer(request, &response);
-}
-
-absl::Status SetTerraneGates(Sides sides, bool closed) {
-  for (const relational::Shape& shape : sides.model.shapes)
-    TERRANE_RETURN_IF_ERROR(SetTerraneGate(sides.terrane, shape.collection, sides.writer, closed));
-  return absl::OkStatus();
+absl::Status SetTerraneGates(client::Client& terrane, const std::vector<std::string>& collections,
+                             const v1::WriteGate& gate) {
+  // Both sides are closed meanwhile, and each call waits for the shards.
+  constexpr size_t kGatesAtATime = 16;
+  std::vector<absl::Status> refusals(collections.size());
+  absl::Status status = SideBySide(collections.size(), kGatesAtATime, [&](size_t i) {
+    v1::SetWriteGateRequest request;
+    request.set_name(collections[i]);
+    *request.mutable_gate() = gate;
+    v1::SetWriteGateResponse response;
+    refusals[i] = terrane.Administer(request, &response);
+    return absl::IsNotFound(refusals[i]) || absl::IsFailedPrecondition(refusals[i]) ? absl::OkStatus() : refusals[i];
+  });
+  for (const absl::Status& refusal : refusals) status.Update(refusal);
+  return status;
 }
 
 }  // namespace terrane::cutover

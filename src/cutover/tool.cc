@@ -2,6 +2,7 @@
 
 #include <thread>
 
+#include "common/clock.h"
 #include "cutover/reopen.h"
 
 namespace terrane::cutover {
@@ -11,11 +12,11 @@ constexpr std::chrono::milliseconds kBetweenSessions(500), kBetweenLooks(20);
 // A tool that was just killed may still have the lock.
 constexpr int kSecondsForTheLock = 3;
 
-absl::Status RunSessions(client::Client& terrane, const relational::Mapping& mapping, const SessionOptions& options) {
+absl::Status RunSessions(client::Client& terrane, Source& source, const SessionOptions& options) {
   int64_t tool = 0;
   for (std::string last;;) {
-    absl::Status status = RunSession(terrane, mapping, options, &tool);
-    if (!status.ok() && !absl::IsAlreadyExists(status) && ReopenTerrane(terrane, mapping, tool, status).value_or(false))
+    absl::Status status = RunSession(terrane, source, options, &tool);
+    if (!status.ok() && !absl::IsAlreadyExists(status) && ReopenTerrane(terrane, source, tool, status).value_or(false))
       options.tell("giving up the way back; Terrane takes writes again");
     // The server may not have noticed yet that this tool's last connection is gone.
     const bool waits_for_lock = absl::IsAlreadyExists(status) && options.may_begin;
@@ -29,12 +30,8 @@ absl::Status RunSessions(client::Client& terrane, const relational::Mapping& map
 
 }  // namespace
 
-absl::StatusOr<bool> IsToolRunning(Connection& mysql, const relational::Mapping& mapping) {
-  return Marker(mysql, mapping).IsLocked();
-}
-
-absl::Status RunCutover(client::Client& terrane, const relational::Mapping& mapping, const ToolHooks& hooks) {
-  return RunSessions(terrane, mapping,
+absl::Status RunCutover(client::Client& terrane, Source& source, const ToolHooks& hooks) {
+  return RunSessions(terrane, source,
                      {.may_begin = true,
                       .lock_seconds = kSecondsForTheLock,
                       .tell = hooks.tell,
@@ -42,16 +39,14 @@ absl::Status RunCutover(client::Client& terrane, const relational::Mapping& mapp
                       .interrupted = hooks.interrupted});
 }
 
-absl::StatusOr<State> Ask(client::Client& terrane, const relational::Mapping& mapping, Wish::Kind kind,
-                          const ToolHooks& hooks) {
-  RecordStore store(terrane, mapping);
+absl::StatusOr<State> Ask(client::Client& terrane, Source& source, Wish::Kind kind, const ToolHooks& hooks) {
+  RecordStore store(terrane, source.names());
   TERRANE_ASSIGN_OR_RETURN(const Record first, store.Read());
-  TERRANE_RETURN_IF_ERROR(CheckMappingOf(first.state, mapping));
+  TERRANE_RETURN_IF_ERROR(source.Check(first.state));
   if (kind == Wish::Kind::kFinish && !first.state.CopiesToTerrane()) {
     for (const SavedTrigger& trigger : first.state.triggers)
       hooks.tell("this trigger stays dropped: " + trigger.definition);
   }
-  TERRANE_ASSIGN_OR_RETURN(const std::unique_ptr<Connection> mysql, Connection::Open(mapping.source));
   const Wish wish{kind, RandomNumber()};
   while (true) {
     absl::StatusOr<Record> record = store.Read();
@@ -65,18 +60,18 @@ absl::StatusOr<State> Ask(client::Client& terrane, const relational::Mapping& ma
       if (record->wish.id == wish.id) TERRANE_RETURN_IF_ERROR(store.SetWish({}));
       return absl::CancelledError("interrupted. `terrane cutover status` tells whether the tool had already begun");
     }
-    TERRANE_ASSIGN_OR_RETURN(const bool is_running, IsToolRunning(*mysql, mapping));
+    TERRANE_ASSIGN_OR_RETURN(const bool is_running, source.IsToolRunning());
     if (!is_running) {
       const absl::Status status =
-          RunSessions(terrane, mapping,
+          RunSessions(terrane, source,
                       {.wish = wish, .tell = hooks.tell, .stored = hooks.stored, .interrupted = hooks.interrupted});
       const bool is_finished = kind == Wish::Kind::kFinish && absl::IsNotFound(status);
       if (!absl::IsAlreadyExists(status) && !is_finished) TERRANE_RETURN_IF_ERROR(status);
       continue;
     }
-    if (!is_taken && state.rules != 0 && state.rules != FingerprintOfRules(mapping))
-      return FailedPrecondition(
-          "the running tool has another mapping than this file. Start `terrane cutover run` again");
+    if (!is_taken && state.rules != 0 && state.rules != source.names().rules)
+      return FailedPrecondition("the running tool has another ", state.NameOfFile(),
+                                " than this file. Start `terrane cutover run` again");
     // The wish of another command goes first.
     const bool is_free = record->wish.kind == Wish::Kind::kNone || record->wish.id == state.answered;
     if (!is_taken && is_free) TERRANE_RETURN_IF_ERROR(store.SetWish(wish));

@@ -13,14 +13,10 @@ struct ToolHooks {
 
 // Copies and follows until the cutover is finished (OK), the tool is interrupted (kCancelled), or a person is needed.
 // Once it has started, it waits for servers that are away.
-absl::Status RunCutover(client::Client& terrane, const relational::Mapping& mapping, const ToolHooks& hooks);
+absl::Status RunCutover(client::Client& terrane, Source& source, const ToolHooks& hooks);
 
 // Asks the running tool. If there is none, this process does the work. Returns the state afterwards, which is empty for
 // kFinish. kFailedPrecondition says why the wish was refused.
-absl::StatusOr<State> Ask(client::Client& terrane, const relational::Mapping& mapping, Wish::Kind kind,
-                          const ToolHooks& hooks);
-
-// Whether a tool has the lock now.
-absl::StatusOr<bool> IsToolRunning(Connection& mysql, const relational::Mapping& mapping);
+absl::StatusOr<State> Ask(client::Client& terrane, Source& source, Wish::Kind kind, const ToolHooks& hooks);
 
 }  // namespace terrane::cutover

@@ -125,7 +125,7 @@ void AddRecoverCommands(Command& root, Cli& cli);
 // For Command::ListedAs, so that the main help fits one screen.
 inline constexpr char kNodesListing[] = "Run a node; found a cluster; list and retire nodes";
 inline constexpr char kCopiesListing[] = "Copy the cluster, and bring it back";
-inline constexpr char kOtherSystemsListing[] = "Move in from a running MySQL; send changes to Kafka";
+inline constexpr char kOtherSystemsListing[] = "Move in from MongoDB or MySQL; send changes to Kafka";
 inline constexpr char kServersListing[] = "Shards and metadata nodes: list, add, remove, ...";
 inline constexpr char kPlacementListing[] = "Keep the shards even; tie ranges of keys to shards";
 inline constexpr char kInAndOutListing[] = "Bring documents in; write them or their changes out";

@@ -28,7 +28,7 @@ NEW_MARKER = "  const int64_t number = RandomNumber();"
 COUNT_ROWS = "  progress->rows += std::ssize(ids);"
 MISTAKES = [
     Mistake("no marker", "follow_test.py Follow.test_waits_for_a_commit_that_the_log_shows_before_select_does", [
-        ("log_follower.cc", NEW_MARKER, """if (PLANTED) {
+        ("mysql/log_follower.cc", NEW_MARKER, """if (PLANTED) {
           static int64_t at = 0;
           if (at == 0) TERRANE_RETURN_IF_ERROR(marker_.Write(RandomNumber()));
           TERRANE_ASSIGN_OR_RETURN(const relational::LogPosition end, EndOfLog(sides_.mysql));
@@ -40,9 +40,9 @@ MISTAKES = [
           return Copy(collector_.Take());
         }""" + NEW_MARKER)]),
     Mistake("ignored cascades", "follow_test.py Follow.test_follows_chains_of_cascades", [
-        ("to_terrane.cc", "if (fresh.empty())", "if (PLANTED || fresh.empty())")]),
+        ("mysql/to_terrane.cc", "if (fresh.empty())", "if (PLANTED || fresh.empty())")]),
     Mistake("deletes by range", "follow_test.py Follow.test_keeps_documents_whose_keys_mysql_sorts_in_another_order", [
-        ("pass.cc", COUNT_ROWS, """if (PLANTED && after && !ids.empty()) {
+        ("mysql/pass.cc", COUNT_ROWS, """if (PLANTED && after && !ids.empty()) {
           document::ArrayBuilder kept;
           for (const auto& id : ids) kept.Add(id);
           const auto range = document::Builder().Append("$gt", progress->after).Append("$lte", ids.back()).Append("$nin", kept);
@@ -55,12 +55,12 @@ MISTAKES = [
             TERRANE_RETURN_IF_ERROR(sides.terrane.BulkWrite(shape.collection, deletes, {.writer = sides.writer}).status());
         }""" + COUNT_ROWS),
         # A tool expects its own deletes in the change stream, and does not copy their rows again.
-        ("change_feed.cc", "i < changed.size();", "i < changed.size() && !PLANTED;")]),
+        ("mysql/change_feed.cc", "i < changed.size();", "i < changed.size() && !PLANTED;")]),
     Mistake("an unchecked position", "mishap_test.py Mishaps.test_reset_of_the_log_that_leaves_the_position_valid", [
-        ("log_follower.cc", "if (!last_number_ && marker->number", "if (!PLANTED && !last_number_ && marker->number")]),
+        ("mysql/log_follower.cc", "if (!last_number_ && marker->number", "if (!PLANTED && !last_number_ && marker->number")]),
     Mistake("late writes of a dead tool", "switch_test.py Switch.test_refuses_a_late_write_of_a_tool_that_has_stood_still", [
-        ("terrane_gate.cc", "set_closed(closed)", "set_closed(closed && !PLANTED)"),
-        ("to_terrane.cc", "sides_.writer", "PLANTED ? 0 : sides_.writer")]),
+        ("mysql/mysql_source.cc", "set_closed(closed)", "set_closed(closed && !PLANTED)"),
+        ("mysql/to_terrane.cc", "sides_.writer", "PLANTED ? 0 : sides_.writer")]),
 ]
 
 
@@ -69,7 +69,7 @@ def commands_of(build: Path, target: str) -> list[str]:
 
 
 def build_with_mistakes(build: Path, folder: Path) -> Path:
-    texts = {path.name: path.read_text() for path in sorted(SOURCES.glob("*.cc"))}
+    texts = {str(path.relative_to(SOURCES)): path.read_text() for path in sorted(SOURCES.rglob("*.cc"))}
     for mistake in MISTAKES:
         for file, old, new in mistake.edits:
             assert texts[file].count(old) == 1, f"{file} no longer has exactly one: {old}"

@@ -34,6 +34,7 @@ class Build:
 class Servers:
     uri: str
     shard_uris: dict[str, str]  # by name: s1, s2, ...
+    members: dict[str, list["Server"]] = dataclasses.field(default_factory=dict)  # rs, or mongos, config, s1, ...
 
 
 def _program(name: str) -> str:
@@ -64,7 +65,7 @@ def reserved_port() -> Iterator[int]:
         yield holder.getsockname()[1]
 
 
-class _Server:
+class Server:
     """One mongod or mongos, which is killed when `stack` closes."""
 
     def __init__(self, stack: contextlib.ExitStack, directory: Path, program: str, *flags: object) -> None:
@@ -72,11 +73,18 @@ class _Server:
         self.address = f"127.0.0.1:{port}"
         self._name = f"{program} at {self.address}"
         directory.mkdir()
-        self._log = directory / "log"
-        command = dying_with_parent(_program(program), "--bind_ip", "127.0.0.1", "--port", port, "--nounixsocket", *flags)
-        with self._log.open("wb") as log:
-            self._process = stack.enter_context(subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log))
-        stack.callback(self._process.kill)
+        self.log = directory / "log"
+        self._command = dying_with_parent(_program(program), "--bind_ip", "127.0.0.1", "--port", port, "--nounixsocket", *flags)
+        self.start()
+        stack.callback(self.kill)
+
+    def start(self) -> None:
+        with self.log.open("ab") as log:
+            self._process = subprocess.Popen(self._command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def kill(self) -> None:
+        self._process.kill()
+        self._process.wait()
 
     def command(self, name: str, value: object = 1, /, **fields: object) -> Any:
         client: Any = pymongo.MongoClient(self.address, directConnection=True, serverSelectionTimeoutMS=START_SECONDS * 1000)
@@ -95,7 +103,7 @@ class _Server:
                 time.sleep(0.1)
         code = self._process.returncode
         what = f"was not ready after {START_SECONDS} s" if code is None else f"ended with code {code}"
-        lines = self._log.read_text(errors="replace").splitlines()
+        lines = self.log.read_text(errors="replace").splitlines()
         errors = [line for line in lines if '"s":"E"' in line or '"s":"F"' in line]
         raise ServerError("\n".join([f"{self._name} {what}. From its log:", *(errors or lines)[-5:]]))
 
@@ -109,10 +117,13 @@ class _Launcher:
     stack: contextlib.ExitStack
     directory: Path
     cache_gb: float
+    oplog_mb: int
+    flags: tuple[str, ...]
+    members: dict[str, list[Server]] = dataclasses.field(default_factory=dict)
 
-    def mongod(self, name: str, *flags: object) -> _Server:
+    def mongod(self, name: str, *flags: object) -> Server:
         data = self.directory / name
-        return _Server(self.stack, data, "mongod", "--dbpath", data, "--wiredTigerCacheSizeGB", self.cache_gb, *flags)
+        return Server(self.stack, data, "mongod", "--dbpath", data, "--wiredTigerCacheSizeGB", self.cache_gb, *self.flags, *flags)
 
     def standalone(self) -> Servers:
         server = self.mongod("standalone")
@@ -121,17 +132,19 @@ class _Launcher:
 
     def replica_set(self, name: str, replicas: int, *flags: object) -> str:
         """Returns the members' addresses, separated by commas, once all of them serve."""
-        members = [self.mongod(f"{name}-{i}", "--replSet", name, "--oplogSize", 2000, *flags) for i in range(replicas)]
+        members = [self.mongod(f"{name}-{i}", "--replSet", name, "--oplogSize", self.oplog_mb, *flags) for i in range(replicas)]
         for member in members:
             member.await_hello()
         members[0].command("replSetInitiate", {"_id": name, "members": [{"_id": i, "host": m.address} for i, m in enumerate(members)]})
         for member in members:
             member.await_hello(_leads_or_follows)
+        self.members[name] = members
         return ",".join(member.address for member in members)
 
     def sharded(self, shards: int, replicas: int) -> Servers:
         config = self.replica_set("config", 1, "--configsvr")
-        router = _Server(self.stack, self.directory / "mongos", "mongos", "--configdb", f"config/{config}")
+        router = Server(self.stack, self.directory / "mongos", "mongos", "--configdb", f"config/{config}", *self.flags)
+        self.members["mongos"] = [router]
         shard_uris = {}
         for name in (f"s{i + 1}" for i in range(shards)):
             # With the default delay, a chunk cannot move back for 15 minutes.
@@ -139,25 +152,25 @@ class _Launcher:
             router.await_hello()
             router.command("addShard", f"{name}/{hosts}", name=name)
             shard_uris[name] = f"mongodb://{hosts}/?replicaSet={name}"
-        return Servers(f"mongodb://{router.address}/", shard_uris)
+        return Servers(f"mongodb://{router.address}/", shard_uris, self.members)
 
 
 @contextlib.contextmanager
 def mongodb_servers(*, shards: int = 0, replicas: int | None = None, directory: Path | None = None,
-                    cache_gb: float = 1) -> Iterator[Servers]:
+                    cache_gb: float = 1, oplog_mb: int = 2000, flags: tuple[str, ...] = ()) -> Iterator[Servers]:
     """Runs a standalone mongod, or a replica set of `replicas`, or mongos with `shards` shards of `replicas` (default 1) each.
 
-    The data goes into a temporary directory under `directory`. `cache_gb` is the cache of each mongod.
+    The data goes into a temporary directory under `directory`. `cache_gb` is the cache of each mongod. All servers get `flags`.
     """
     if shards < 0:
         raise ValueError(f"shards is {shards}, but must not be negative")
     if replicas is not None and not 1 <= replicas <= 7:
         raise ValueError(f"replicas is {replicas}, but MongoDB allows 1 to 7 voters")
     with tempfile.TemporaryDirectory(prefix="mongodb-", dir=directory) as data, contextlib.ExitStack() as stack:
-        launcher = _Launcher(stack, Path(data), cache_gb)
+        launcher = _Launcher(stack, Path(data), cache_gb, oplog_mb, flags)
         if shards:
             yield launcher.sharded(shards, replicas or 1)
         elif replicas:
-            yield Servers(f"mongodb://{launcher.replica_set('rs', replicas)}/?replicaSet=rs", {})
+            yield Servers(f"mongodb://{launcher.replica_set('rs', replicas)}/?replicaSet=rs", {}, launcher.members)
         else:
             yield launcher.standalone()

@@ -1,15 +1,19 @@
-// terrane cutover plan|try|run|status|compare|rerun|switch|back|finish
+// terrane cutover plan|try|run|status|compare|shadow|rerun|switch|back|finish
 #include <thread>
 
 #include "common/clock.h"
 #include "common/process.h"
 #include "common/progress.h"
-#include "cutover/catalog.h"
-#include "cutover/planner.h"
+#include "cutover/mongodb/mongodb_source.h"
+#include "cutover/mysql/catalog.h"
+#include "cutover/mysql/mysql_source.h"
+#include "cutover/mysql/planner.h"
 #include "cutover/tool.h"
 #include "document/extended_json.h"
+#include "importer/mongo_uri.h"
 #include "relational/samples.h"
 #include "tools/commands/cli_cutover_status.h"
+#include "tools/commands/cli_mongodb.h"
 #include "tools/commands/cli_mysql.h"
 #include "tools/interrupt.h"
 
@@ -23,21 +27,36 @@ struct CutoverArguments {
   int64_t show = 20;
   bool relaxed = false, canonical = false, at_once = false;
   cutover::Wish::Kind wish = cutover::Wish::Kind::kNone;
+  ShadowArguments shadow;
 };
 
-// A mapping with connections to both sides.
+// The file of a cutover, with a connection to Terrane.
 struct OpenCutover {
+  std::optional<cutover::mongodb::Plan> plan;  // otherwise it is a mapping
   relational::Mapping mapping;
   std::unique_ptr<cutover::Connection> mysql;
   std::unique_ptr<client::Client> terrane;
+  std::unique_ptr<cutover::Source> source;
 
-  static absl::StatusOr<OpenCutover> Of(const Cli& cli, const std::string& file) {
+  // Without `needs_source`, the source may be away.
+  static absl::StatusOr<OpenCutover> Of(const Cli& cli, const std::string& file, bool needs_source = true) {
     OpenCutover open;
-    TERRANE_ASSIGN_OR_RETURN(open.mapping, ReadMapping(file));
-    TERRANE_ASSIGN_OR_RETURN(open.mysql, ConnectToMysql(&open.mapping.source));
-    TERRANE_ASSIGN_OR_RETURN(open.terrane, ConnectForBatches(cli));
+    TERRANE_ASSIGN_OR_RETURN(open.plan, ReadPlan(file));
+    if (!open.plan) {
+      TERRANE_ASSIGN_OR_RETURN(open.mapping, ReadMapping(file));
+    }
+    if (!open.plan && needs_source) {
+      TERRANE_ASSIGN_OR_RETURN(open.mysql, ConnectToMysql(&open.mapping.source));
+    }
+    // Before other threads start.
+    if (open.plan && needs_source) TERRANE_RETURN_IF_ERROR(LoadMongoLibrary());
+    TERRANE_ASSIGN_OR_RETURN(open.terrane, needs_source ? ConnectForBatches(cli) : cli.Connect());
+    open.source = open.plan ? MakeSource(*open.terrane, *open.plan, SourceOptions(cli, *open.plan))
+                            : cutover::MakeMysqlSource(*open.terrane, open.mapping);
     return open;
   }
+
+  cutover::RecordStore Store() const { return {*terrane, source->names()}; }
 };
 
 CutoverView ViewNow(const cutover::State& state, const CutoverArguments& arguments) {
@@ -58,8 +77,10 @@ cutover::ToolHooks HooksFor(const Cli& cli, ProgressLine& line, const CutoverArg
           .interrupted = [] { return Interrupted() != 0; }};
 }
 
-absl::StatusOr<int> PlanCutover(Cli& cli, const CutoverArguments& arguments) {
-  using Level = cutover::Finding::Level;
+absl::StatusOr<std::vector<cutover::Finding>> PrintPlanOrMapping(Cli& cli, const CutoverArguments& arguments) {
+  if (IsMongoUri(arguments.file)) return PlanMongodb(cli, {.source = arguments.file}, /*is_new=*/true);
+  TERRANE_ASSIGN_OR_RETURN(const std::optional<cutover::mongodb::Plan> plan, ReadPlan(arguments.file));
+  if (plan) return PlanMongodb(cli, *plan, /*is_new=*/false);
   const bool is_new = arguments.file.find("://") != std::string::npos;
   relational::Mapping mapping;
   if (is_new) {
@@ -75,6 +96,12 @@ absl::StatusOr<int> PlanCutover(Cli& cli, const CutoverArguments& arguments) {
   TERRANE_ASSIGN_OR_RETURN(const std::vector<cutover::Finding> checked, CheckMapping(*mysql, &mapping));
   findings.insert(findings.end(), checked.begin(), checked.end());
   cli.Line(MappingText(mapping));
+  return findings;
+}
+
+absl::StatusOr<int> PlanCutover(Cli& cli, const CutoverArguments& arguments) {
+  using Level = cutover::Finding::Level;
+  TERRANE_ASSIGN_OR_RETURN(const std::vector<cutover::Finding> findings, PrintPlanOrMapping(cli, arguments));
   bool can_run = true;
   for (const auto& [level, label] : {std::pair(Level::kNote, "note"), std::pair(Level::kBeforeSwitch, "before switch"),
                                      std::pair(Level::kBeforeRun, "before run")}) {
@@ -92,6 +119,8 @@ absl::StatusOr<int> PlanCutover(Cli& cli, const CutoverArguments& arguments) {
 }
 
 absl::StatusOr<int> TryMapping(Cli& cli, const CutoverArguments& arguments) {
+  if (ReadPlan(arguments.file).value_or(std::nullopt))
+    return InvalidArgument("`try` is for MySQL. Documents of MongoDB stay as they are");
   TERRANE_ASSIGN_OR_RETURN(const relational::Mapping mapping, ReadMapping(arguments.file));
   TERRANE_ASSIGN_OR_RETURN(const relational::Tables tables, DescribedTables(mapping));
   TERRANE_ASSIGN_OR_RETURN(const std::vector<relational::Shape> shapes, BindMapping(mapping, tables));
@@ -114,28 +143,28 @@ absl::StatusOr<int> TryMapping(Cli& cli, const CutoverArguments& arguments) {
   return exit;
 }
 
-absl::StatusOr<int> FollowMysql(Cli& cli, const CutoverArguments& arguments) {
+absl::StatusOr<int> FollowSource(Cli& cli, const CutoverArguments& arguments) {
   TERRANE_ASSIGN_OR_RETURN(OpenCutover open, OpenCutover::Of(cli, arguments.file));
   open.mysql.reset();
   const InterruptWatch watch;
   ProgressLine line(cli.err, cli.err_is_terminal, !cli.json);
-  const absl::Status status = RunCutover(*open.terrane, open.mapping, HooksFor(cli, line, arguments));
+  const absl::Status status = RunCutover(*open.terrane, *open.source, HooksFor(cli, line, arguments));
   if (!absl::IsCancelled(status)) TERRANE_RETURN_IF_ERROR(status);
   line.Keep(status.ok() ? "the cutover is finished" : "stopped; the same command continues");
   return status.ok() ? kExitOk : 128 + Interrupted();
 }
 
 absl::StatusOr<int> ShowCutover(Cli& cli, const CutoverArguments& arguments) {
-  TERRANE_ASSIGN_OR_RETURN(const relational::Mapping mapping, ReadMapping(arguments.file));
-  TERRANE_ASSIGN_OR_RETURN(const auto terrane, cli.Connect());
-  TERRANE_ASSIGN_OR_RETURN(const cutover::Record record, cutover::RecordStore(*terrane, mapping).Read());
+  TERRANE_ASSIGN_OR_RETURN(const OpenCutover open, OpenCutover::Of(cli, arguments.file, /*needs_source=*/false));
+  TERRANE_ASSIGN_OR_RETURN(const cutover::Record record, open.Store().Read());
   const CutoverView view = ViewNow(record.state, arguments);
   for (const std::string& text : cli.json ? std::vector{view.Json()} : view.Lines()) cli.Line(text);
   return kExitOk;
 }
 
 // The round that is running may have begun before the call, so this waits for two.
-absl::Status AwaitRounds(OpenCutover& open, cutover::RecordStore& store) {
+absl::Status AwaitRounds(const OpenCutover& open) {
+  cutover::RecordStore store = open.Store();
   TERRANE_ASSIGN_OR_RETURN(const cutover::Record first, store.Read());
   while (Interrupted() == 0) {
     std::this_thread::sleep_for(kBetweenLooksAtRounds);
@@ -143,39 +172,63 @@ absl::Status AwaitRounds(OpenCutover& open, cutover::RecordStore& store) {
     if (now.state.phase != first.state.phase) return Aborted("the cutover has changed sides. Compare again");
     if (now.state.rounds >= first.state.rounds + 2) return absl::OkStatus();
     if (ViewNow(now.state, {}).now_ms - now.state.stored_ms < 5'000) continue;
-    TERRANE_ASSIGN_OR_RETURN(const bool is_running, IsToolRunning(*open.mysql, open.mapping));
+    TERRANE_ASSIGN_OR_RETURN(const bool is_running, open.source->IsToolRunning());
     if (!is_running) return Aborted("the tool has stopped. Start it, and compare again");
   }
   return absl::CancelledError("interrupted");
 }
 
-absl::StatusOr<int> CompareCutover(Cli& cli, const CutoverArguments& arguments) {
-  TERRANE_ASSIGN_OR_RETURN(OpenCutover open, OpenCutover::Of(cli, arguments.file));
-  TERRANE_ASSIGN_OR_RETURN(relational::Model model, LoadModel(*open.mysql, open.mapping, /*cascades=*/false));
-  cutover::RecordStore store(*open.terrane, open.mapping);
-  const absl::StatusOr<cutover::Record> record = store.Read();
+absl::StatusOr<cutover::ComparisonOptions> OptionsOfComparison(const Cli& cli, const OpenCutover& open) {
+  const absl::StatusOr<cutover::Record> record = open.Store().Read();
   if (!absl::IsNotFound(record.status())) TERRANE_RETURN_IF_ERROR(record.status());
-  TERRANE_ASSIGN_OR_RETURN(const bool is_running, IsToolRunning(*open.mysql, open.mapping));
-  cutover::ComparisonOptions options{.is_switched = record.ok() && !record->state.CopiesToTerrane(),
-                                     .named = static_cast<size_t>(arguments.show)};
+  TERRANE_ASSIGN_OR_RETURN(const bool is_running, open.source->IsToolRunning());
+  cutover::ComparisonOptions options{.is_switched = record.ok() && !record->state.CopiesToTerrane()};
   if (is_running && record.ok()) {
-    options.await_round = [&] { return AwaitRounds(open, store); };
+    options.await_round = [&open] { return AwaitRounds(open); };
   } else if (!cli.json) {
     cli.err << "note: no tool is running, so the latest changes count as differences" << std::endl;
   }
-  const InterruptWatch watch;
-  int64_t count = 0;
+  return options;
+}
+
+absl::Status CompareMysql(Cli& cli, const OpenCutover& open, const std::string& database,
+                          const cutover::ComparisonOptions& options,
+                          const std::function<void(const cutover::Differences&)>& print) {
+  TERRANE_ASSIGN_OR_RETURN(relational::Model model, LoadModel(*open.mysql, open.mapping, /*cascades=*/false));
   for (size_t i = 0; i < model.shapes.size(); ++i) {
     std::string& name = model.shapes[i].collection;
-    if (!arguments.database.empty()) name = arguments.database + name.substr(name.find('.'));
+    if (!database.empty()) name = database + name.substr(name.find('.'));
     TERRANE_ASSIGN_OR_RETURN(const cutover::Differences differences,
                              CompareWithProgress(cli, {*open.mysql, *open.terrane, model}, i, options));
+    print(differences);
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<int> ShadowCutover(Cli& cli, const CutoverArguments& arguments) {
+  TERRANE_ASSIGN_OR_RETURN(const OpenCutover open, OpenCutover::Of(cli, arguments.file));
+  if (!open.plan)
+    return InvalidArgument("`shadow` is for a cutover from MongoDB; Terrane cannot run the queries of MySQL");
+  TERRANE_ASSIGN_OR_RETURN(const cutover::ComparisonOptions options, OptionsOfComparison(cli, open));
+  return ShadowMongodb(cli, *open.plan, arguments.shadow, options.await_round);
+}
+
+absl::StatusOr<int> CompareCutover(Cli& cli, const CutoverArguments& arguments) {
+  TERRANE_ASSIGN_OR_RETURN(const OpenCutover open, OpenCutover::Of(cli, arguments.file));
+  if (open.plan && !arguments.database.empty()) return InvalidArgument("--database is for a cutover from MySQL");
+  TERRANE_ASSIGN_OR_RETURN(cutover::ComparisonOptions options, OptionsOfComparison(cli, open));
+  options.named = static_cast<size_t>(arguments.show);
+  const InterruptWatch watch;
+  int64_t count = 0;
+  const auto print = [&](const cutover::Differences& differences) {
     count += differences.Count();
     JsonObject object;
     AddDifferences(differences, &object);
-    cli.Line(cli.json ? object.Finish() : name);
-    if (!cli.json) PrintDifferences(cli, differences);
-  }
+    cli.Line(cli.json ? object.Finish() : differences.collection);
+    if (!cli.json) PrintDifferences(cli, differences, open.plan ? "document" : "row");
+  };
+  TERRANE_RETURN_IF_ERROR(open.plan ? CompareMongodb(cli, *open.terrane, *open.plan, options, print)
+                                    : CompareMysql(cli, open, arguments.database, options, print));
   if (!cli.json) cli.Line(count == 0 ? "no differences" : Plural(count, "difference"));
   if (!cli.json && count > 0 && arguments.database.empty())
     cli.Line("To make both sides equal: terrane cutover rerun " + arguments.file);
@@ -188,7 +241,7 @@ absl::StatusOr<int> AskCutoverTool(Cli& cli, const CutoverArguments& arguments) 
   const InterruptWatch watch;
   ProgressLine line(cli.err, cli.err_is_terminal, !cli.json);
   TERRANE_ASSIGN_OR_RETURN(const cutover::State state,
-                           Ask(*open.terrane, open.mapping, arguments.at_once ? Kind::kBackAtOnce : arguments.wish,
+                           Ask(*open.terrane, *open.source, arguments.at_once ? Kind::kBackAtOnce : arguments.wish,
                                HooksFor(cli, line, arguments)));
   line.Erase();
   if (arguments.wish == Kind::kFinish) {
@@ -206,37 +259,51 @@ absl::StatusOr<int> AskCutoverTool(Cli& cli, const CutoverArguments& arguments) 
 
 void AddCutoverCommands(Command& root, Cli& cli) {
   using Kind = cutover::Wish::Kind;
-  Command& group = root.AddCommand("cutover", "Move from a running MySQL or MariaDB to Terrane, and back");
-  group.ListedAs(kOtherSystemsListing).Hint("To begin: terrane cutover plan mysql://USER@HOST/DATABASE > shop.json");
+  Command& group = root.AddCommand("cutover", "Move from a running MongoDB, MySQL or MariaDB to Terrane, and back");
+  group.ListedAs(kOtherSystemsListing)
+      .Hint("To begin: terrane cutover plan mongodb://USER@HOST > shop.json, or mysql://USER@HOST/DATABASE");
   std::shared_ptr<CutoverArguments> arguments;
   const auto add = [&](const char* name, const char* help, auto run, Kind wish = Kind::kNone) -> Command& {
     arguments = std::make_shared<CutoverArguments>(CutoverArguments{.wish = wish});
     Command& command = AddCommand(group, cli, name, help, arguments, run);
-    command.Add("file", &arguments->file, "The mapping, as `terrane cutover plan` prints it").Required();
+    command.Add("file", &arguments->file, "The plan or mapping, as `terrane cutover plan` prints it").Required();
     return command.Example(StrCat("terrane cutover ", name, " shop.json", run == TryMapping ? " rows.ndjson" : ""));
   };
   arguments = std::make_shared<CutoverArguments>();
-  Command& plan = AddCommand(group, cli, "plan", "Check the server and print a mapping; exit code 1 if not ready",
-                             arguments, PlanCutover);
+  Command& plan =
+      AddCommand(group, cli, "plan", "Check the source and print a plan or mapping; exit code 1 if not ready",
+                 arguments, PlanCutover);
+  plan.Example("terrane cutover plan 'mongodb://cutover@db1,db2,db3/?replicaSet=rs' > shop.json");
   plan.Example("terrane cutover plan mysql://cutover@db1/shop > shop.json");
-  plan.Add("source", &arguments->file, "mysql://USER@HOST[:PORT]/DATABASE, or a mapping file to check again")
+  plan.Add("source", &arguments->file, "mongodb://..., mysql://USER@HOST[:PORT]/DATABASE, or a file to check again")
       .Required();
 
-  Command& sample = add("try", "Print the documents of sample rows; needs no server", TryMapping);
+  Command& sample = add("try", "MySQL: print the documents of sample rows; needs no server", TryMapping);
   sample.Add("rows", &arguments->rows, R"(A file with lines such as {"orders": {"id": 7}})").Required();
   sample.Add("--relaxed", &arguments->relaxed, "Plain numbers and dates (default)");
   sample.Add("--canonical", &arguments->canonical, "Extended JSON that keeps every type");
-  add("run", "Copy, then follow; may be stopped and started at any time", FollowMysql);
-  add("status", "Show phase, lag, time left, problem rows and the next step", ShowCutover);
-  Command& compare = add("compare", "Compare rows and documents; exit code 1 if they differ", CompareCutover);
+  add("run", "Copy, then follow; may be stopped and started at any time", FollowSource);
+  add("status", "Show phase, lag, time left, problems and the next step", ShowCutover);
+  Command& compare = add("compare", "Compare both sides; exit code 1 if they differ", CompareCutover);
   compare.Add("--show", &arguments->show, 1, "Name this many documents for each kind of difference (default 20)");
-  compare.Add("--database", &arguments->database, "Compare with the collections of this database, as in a rehearsal")
+  compare
+      .Add("--database", &arguments->database,
+           "MySQL: compare with the collections of this database, as in a rehearsal")
       .Type("NAME");
-  add("rerun", "Let the tool read all rows again and write what differs", AskCutoverTool, Kind::kRerun);
-  add("switch", "Close MySQL, and open Terrane for writes", AskCutoverTool, Kind::kSwitch);
-  Command& back = add("back", "Close Terrane, and open MySQL for writes again", AskCutoverTool, Kind::kBack);
+  Command& shadow =
+      add("shadow", "MongoDB: replay its reads on both sides; exit code 1 if Terrane is worse", ShadowCutover);
+  shadow
+      .Add("--target", &arguments->shadow.target, "The connection string of Terrane for drivers; not needed with --dir")
+      .Type("URI");
+  shadow.Add("--for", &arguments->shadow.duration, "Also replay the reads that come during this time");
+  shadow.Add("--log", &arguments->shadow.logs, "Take the reads from a log of mongod or mongos; may be repeated")
+      .Type("FILE");
+  shadow.Add("--samples", &arguments->shadow.samples, 1, "Replay this many reads of each shape (default 20)");
+  add("rerun", "Let the tool read everything again and write what differs", AskCutoverTool, Kind::kRerun);
+  add("switch", "Close the source, and open Terrane for writes", AskCutoverTool, Kind::kSwitch);
+  Command& back = add("back", "Close Terrane, and open the source for writes again", AskCutoverTool, Kind::kBack);
   back.Add("--at-once", &arguments->at_once,
-           "Do not check all rows first. Rows that a TRUNCATE has taken are then lost");
+           "MySQL: do not check all rows first. Rows that a TRUNCATE has taken are then lost");
   add("finish", "End the copying for good; the side that is open stays open", AskCutoverTool, Kind::kFinish);
 }
 

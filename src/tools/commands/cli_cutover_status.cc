@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 
+#include "cutover/mongodb/plan.h"
 #include "document/extended_json.h"
 #include "tools/commands/cli_mysql.h"
 
@@ -42,10 +43,11 @@ double LagMsOf(const CutoverView& view) {
 
 std::string PassText(const cutover::State& state, const std::string& name, const cutover::Progress& progress) {
   using Step = cutover::Progress::Step;
+  if (progress.step == Step::kDone && progress.collection_id == 0) return name + "  not created";
   if (progress.step == Step::kDone) return StrCat(name, "  equal", progress.indexed ? "" : "; building indexes");
   if (progress.step == Step::kDocuments)
     return RowsProgressText(name + "  checking documents", progress.documents, progress.estimate, 0);
-  return RowsProgressText(name + "  reading rows", progress.rows, progress.estimate,
+  return RowsProgressText(StrCat(name, "  reading ", state.Unit(), "s"), progress.rows, progress.estimate,
                           static_cast<double>(state.rows_per_second));
 }
 
@@ -54,6 +56,9 @@ std::string NextStepOf(const CutoverView& view) {
   const auto command = [&](const char* verb) { return StrCat("terrane cutover ", verb, " ", view.file); };
   if (!SeemsToRun(view)) return command("run");
   if (!state.settled) return "wait; the tool is changing sides";
+  if (!state.obstacles.empty())
+    return StrCat("remove the obstacles. After a change of the plan, start again: ", command("run"));
+  if (!state.FirstProblem().empty() && state.source != cutover::kMysql) return "correct the problem documents";
   if (!state.FirstProblem().empty())
     return state.CopiesToTerrane() ? "correct the problem rows, or the mapping"
                                    : "correct the documents, or the tables";
@@ -65,8 +70,8 @@ std::string NextStepOf(const CutoverView& view) {
 }  // namespace
 
 std::string CutoverView::Headline() const {
-  const char* const writer = !state.settled                              ? "no side takes writes"
-                             : state.phase == cutover::Phase::kFollowing ? "MySQL takes the writes"
+  const std::string writer = !state.settled                              ? "no side takes writes"
+                             : state.phase == cutover::Phase::kFollowing ? state.source + " takes the writes"
                                                                          : "Terrane takes the writes";
   const bool has_begun = state.rounds > 0;
   return StrCat(NameOf(state.phase),
@@ -79,7 +84,9 @@ std::string CutoverView::OneLine() const {
       if (progress.step == step) return PassText(state, name, progress);
     }
   }
-  return Headline() + (state.FirstProblem().empty() ? "" : "; there are problem rows");
+  return Headline() + (state.FirstProblem().empty() ? ""
+                       : state.obstacles.empty()    ? StrCat("; there are problem ", state.Unit(), "s")
+                                                    : "; there are obstacles");
 }
 
 std::vector<std::string> CutoverView::Lines() const {
@@ -91,10 +98,16 @@ std::vector<std::string> CutoverView::Lines() const {
                            progress.step == cutover::Progress::Step::kDone ? "" : StrCat("  (", progress.reason, ")")));
     if (!progress.problems.empty() && progress.step == cutover::Progress::Step::kDone) lines.back() += " but for:";
     for (const auto& [column, group] : ProblemGroupsOf(progress)) {
-      lines.push_back(StrCat("    ", progress.more_problems ? "at least " : "", Plural(group.count, "problem row"),
-                             ", such as ", group.example));
+      lines.push_back(StrCat("    ", progress.more_problems ? "at least " : "",
+                             Plural(group.count, StrCat("problem ", state.Unit())), ", such as ", group.example));
     }
   }
+  if (state.slowed) lines.push_back("  the tool reads more slowly, because the open side answers slowly");
+  for (const std::string& obstacle : state.obstacles) lines.push_back("  obstacle: " + obstacle);
+  if (state.foreign_writes > 0)
+    lines.push_back(StrCat("  warning: MongoDB has taken ", Plural(state.foreign_writes, "write"),
+                           " after the switch, last to ", state.last_foreign_write,
+                           ". The tool has undone them; the documents are in ", cutover::mongodb::kForeignWrites));
   lines.push_back("next: " + NextStepOf(*this));
   return lines;
 }
@@ -128,6 +141,10 @@ std::string CutoverView::Json() const {
   object.Add("seconds_left", state.rows_per_second > 0 ? rows_left / state.rows_per_second : 0);
   object.Add("last_pause_seconds", static_cast<double>(state.pause_ms) / 1000)
       .AddRaw("collections", JsonArray(collections));
+  if (state.source != cutover::kMysql) {
+    object.AddRaw("obstacles", JsonStrings(state.obstacles)).Add("slowed", state.slowed);
+    object.Add("foreign_writes", state.foreign_writes).Add("last_foreign_write", state.last_foreign_write);
+  }
   return object.Add("next", NextStepOf(*this)).Finish();
 }
 

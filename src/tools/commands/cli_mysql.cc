@@ -9,10 +9,10 @@
 #include "absl/strings/str_format.h"
 #include "common/process.h"
 #include "common/progress.h"
-#include "cutover/catalog.h"
-#include "cutover/collections.h"
-#include "cutover/planner.h"
-#include "cutover/table_import.h"
+#include "cutover/mysql/catalog.h"
+#include "cutover/mysql/collections.h"
+#include "cutover/mysql/planner.h"
+#include "cutover/mysql/table_import.h"
 #include "tools/interrupt.h"
 #include "tools/prompt.h"
 
@@ -25,14 +25,6 @@ double SecondsSince(std::chrono::steady_clock::time_point start) {
   return std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count();
 }
 
-std::function<absl::Status(int64_t)> ShowRows(ProgressLine& line, const relational::Shape& shape, const char* verb) {
-  return [&line, &shape, verb, start = std::chrono::steady_clock::now()](int64_t rows) {
-    line.Update(RowsProgressText(StrCat(shape.collection, "  ", verb), rows, shape.root.table.estimated_rows,
-                                 static_cast<double>(rows) / SecondsSince(start)));
-    return Interrupted() != 0 ? absl::CancelledError("interrupted") : absl::OkStatus();
-  };
-}
-
 // Returns the number of differences.
 absl::StatusOr<int64_t> ImportOneTable(Cli& cli, cutover::Sides sides, size_t collection, const MysqlImport& options) {
   const relational::Shape& shape = sides.model.shapes[collection];
@@ -40,7 +32,9 @@ absl::StatusOr<int64_t> ImportOneTable(Cli& cli, cutover::Sides sides, size_t co
   cutover::ImportedTable copy;
   if (!options.compare_only) {
     ProgressLine line(cli.err, cli.err_is_terminal, !cli.json);
-    TERRANE_ASSIGN_OR_RETURN(copy, ImportTable(sides, collection, options.replaces, ShowRows(line, shape, "copying")));
+    TERRANE_ASSIGN_OR_RETURN(
+        copy, ImportTable(sides, collection, options.replaces,
+                          ShowRows(line, shape.collection + "  copying", shape.root.table.estimated_rows)));
     line.Erase();
   }
   const double copy_seconds = SecondsSince(start);
@@ -60,7 +54,7 @@ absl::StatusOr<int64_t> ImportOneTable(Cli& cli, cutover::Sides sides, size_t co
     cli.Line(StrCat(shape.collection, ": ", FormatMillis(1000 * SecondsSince(start))));
     if (!options.compare_only) cli.Line("  copied      " + Plural(copy.written, "document"));
     if (copy.zero_dates > 0) cli.Line("  left out    " + Plural(copy.zero_dates, "zero date"));
-    PrintDifferences(cli, differences);
+    PrintDifferences(cli, differences, "row");
     for (const std::string& text : copy.refused) cli.Line("  refused     " + text);
     for (const std::string& text : copy.notes) cli.Line("  note        " + text);
   }
@@ -122,17 +116,25 @@ std::string RowsProgressText(const std::string& title, int64_t done, int64_t tot
                 FormatMillis(1000 * static_cast<double>(total - done) / rate));
 }
 
+std::function<absl::Status(int64_t)> ShowRows(ProgressLine& line, const std::string& title, int64_t estimate) {
+  return [&line, title, estimate, start = std::chrono::steady_clock::now()](int64_t rows) {
+    line.Update(RowsProgressText(title, rows, estimate, static_cast<double>(rows) / SecondsSince(start)));
+    return Interrupted() != 0 ? absl::CancelledError("interrupted") : absl::OkStatus();
+  };
+}
+
 absl::StatusOr<cutover::Differences> CompareWithProgress(const Cli& cli, cutover::Sides sides, size_t collection,
                                                          cutover::ComparisonOptions options) {
   ProgressLine line(cli.err, cli.err_is_terminal, !cli.json);
-  options.progress = ShowRows(line, sides.model.shapes[collection], "comparing");
+  const relational::Shape& shape = sides.model.shapes[collection];
+  options.progress = ShowRows(line, shape.collection + "  comparing", shape.root.table.estimated_rows);
   absl::StatusOr<cutover::Differences> differences = CompareCollection(sides, collection, options);
   line.Erase();
   return differences;
 }
 
-void PrintDifferences(const Cli& cli, const cutover::Differences& differences) {
-  cli.Line(StrCat("  compared    ", Plural(differences.rows, "row"), ": ",
+void PrintDifferences(const Cli& cli, const cutover::Differences& differences, std::string_view unit) {
+  cli.Line(StrCat("  compared    ", Plural(differences.rows, unit), ": ",
                   differences.Count() == 0
                       ? "equal"
                       : StrCat(Count(differences.missing.count), " missing, ", Count(differences.extra.count),
@@ -145,7 +147,7 @@ void PrintDifferences(const Cli& cli, const cutover::Differences& differences) {
     if (others > 0) cli.Line(StrCat(label, Count(others), " more; --show ", list->count, " names all"));
   }
   if (differences.busy > 0)
-    cli.Line(StrCat("  not judged  ", Plural(differences.busy, "row"), " that changed all the time"));
+    cli.Line(StrCat("  not judged  ", Plural(differences.busy, unit), " that changed all the time"));
 }
 
 void AddDifferences(const cutover::Differences& differences, JsonObject* object) {

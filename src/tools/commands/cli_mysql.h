@@ -4,7 +4,8 @@
 #include <memory>
 #include <string>
 
-#include "cutover/comparison.h"
+#include "common/progress.h"
+#include "cutover/mysql/comparison.h"
 #include "tools/cli_command.h"
 #include "tools/json.h"
 
@@ -22,10 +23,13 @@ absl::StatusOr<std::unique_ptr<client::Client>> ConnectForBatches(const Cli& cli
 // "shop.orders  copying  [####------]  40 %  400,000 of ~1,000,000  41,300/s  ETA 15 s"
 std::string RowsProgressText(const std::string& title, int64_t done, int64_t total, double rate);
 
+// Shows how many rows are done, and fails after Ctrl-C. `line` must outlive the result.
+std::function<absl::Status(int64_t)> ShowRows(ProgressLine& line, const std::string& title, int64_t estimate);
+
 // Compares one collection and shows the progress. Ctrl-C ends it.
 absl::StatusOr<cutover::Differences> CompareWithProgress(const Cli& cli, cutover::Sides sides, size_t collection,
                                                          cutover::ComparisonOptions options);
-void PrintDifferences(const Cli& cli, const cutover::Differences& differences);
+void PrintDifferences(const Cli& cli, const cutover::Differences& differences, std::string_view unit);
 void AddDifferences(const cutover::Differences& differences, JsonObject* object);
 std::string JsonStrings(std::vector<std::string> texts);
 

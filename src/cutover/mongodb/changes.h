@@ -1,0 +1,56 @@
+// Names the documents that have changed, from the change stream of either side.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "client/client.h"
+#include "cutover/mongodb/marker.h"
+
+namespace terrane::cutover::mongodb {
+
+struct Change {
+  std::string collection;
+  document::Value id;
+  bool is_delete = false;
+  int64_t time = 0;  // of MongoDB's cluster
+};
+
+// One page of a stream, with only what the plan covers.
+struct Changes {
+  std::vector<Change> documents;
+  bool of_schema = false;
+  std::set<std::string> renamed;  // old and new names
+  std::string token;              // after all of them
+  bool more = false;
+  int64_t marker = 0;  // the greatest number that the marker got
+  int64_t time = 0;    // of the last event in MongoDB
+};
+
+// For both: an empty token begins now. kOutOfRange: the side no longer has the changes after the token.
+absl::StatusOr<Changes> ReadTerraneChanges(client::Client& terrane, const Plan& plan, const std::string& token);
+
+// Leaves out the transactions of the tools. Not thread-safe.
+class MongodbChanges {
+ public:
+  // Both outlive it. The marker has been claimed.
+  MongodbChanges(Deployment mongodb, const Plan& plan, const Marker& marker)
+      : mongodb_(mongodb), plan_(plan), marker_(marker) {}
+
+  // Waits a moment if there is no event. `token` is that of the last page, unless the call before has failed.
+  absl::StatusOr<Changes> Read(const std::string& token);
+  void Close() { session_.reset(); }
+
+ private:
+  document::Builder OpeningCommand(const std::string& token) const;
+
+  const Deployment mongodb_;
+  const Plan& plan_;
+  const Marker& marker_;
+  std::unique_ptr<MongoSession> session_;  // has the cursor
+};
+
+}  // namespace terrane::cutover::mongodb

@@ -1,0 +1,243 @@
+#include "cutover/mongodb/checks.h"
+
+#include <algorithm>
+#include <map>
+
+#include "absl/strings/str_join.h"
+#include "common/feature_level.h"
+#include "common/plural.h"
+#include "cutover/mongodb/schema_mirror.h"
+#include "cutover/mongodb/terrane_side.h"
+#include "cutover/mongodb/users.h"
+#include "document/extended_json.h"
+
+namespace terrane::cutover::mongodb {
+namespace {
+
+using document::ArrayBuilder;
+using document::Builder;
+using Findings = std::vector<Finding>;
+using FindingLevel = Finding::Level;
+
+constexpr char kBypass[] = "bypassWriteBlockingMode";
+// The state is one document, which the tool writes in each round.
+constexpr size_t kMostCollections = 10'000;
+
+void Append(const Findings& more, Findings* findings) {
+  findings->insert(findings->end(), more.begin(), more.end());
+}
+
+std::vector<std::string_view> ElementsOf(std::string_view array) {
+  std::vector<std::string_view> elements;
+  for (const document::Field& element : document::Fields(array)) {
+    if (element.value.IsContainer()) elements.push_back(element.value.AsDocument());
+  }
+  return elements;
+}
+
+// For the cluster, or for all collections of all databases or of the given one.
+bool Allows(std::string_view privileges, std::string_view action, std::string_view database = "") {
+  for (const std::string_view privilege : ElementsOf(privileges)) {
+    const std::string_view resource = DocumentAt(privilege, "resource");
+    const bool is_wide = NumberAt(resource, "cluster") != 0 || NumberAt(resource, "anyResource") != 0 ||
+                         (document::FindDirect(resource, "collection") && TextAt(resource, "collection").empty() &&
+                          TextAt(resource, "db") == database);
+    for (const document::Field& allowed : document::Fields(DocumentAt(privilege, "actions"))) {
+      const bool is_it = document::Equal(allowed.value, document::Value::String(action)) ||
+                         document::Equal(allowed.value, document::Value::String("anyAction"));
+      if (is_wide && is_it) return true;
+    }
+  }
+  return false;
+}
+
+absl::StatusOr<bool> HasAccessControl(const Deployment& mongodb) {
+  const absl::StatusOr<std::string> options =
+      mongodb.connection.Command("admin", Builder().Append("getCmdLineOpts", 1));
+  if (absl::IsPermissionDenied(options.status())) return true;
+  TERRANE_RETURN_IF_ERROR(options.status());
+  const std::string_view security = DocumentAt(*options, "parsed.security");
+  return TextAt(security, "authorization") == "enabled" || !TextAt(security, "keyFile").empty() ||
+         !TextAt(security, "clusterAuthMode").empty();
+}
+
+std::string Quoted(std::string_view text) {
+  return document::ToRelaxedJson(document::Value::String(text));
+}
+
+// `user` is DATABASE.NAME, or empty.
+std::string GrantOf(const std::string& user, const std::vector<std::string>& roles) {
+  const std::string list = absl::StrJoin(roles, ", ", [](std::string* out, const std::string& role) {
+    StrAppend(out, R"({role: ")", role, R"(", db: "admin"})");
+  });
+  if (user.empty())
+    return StrCat(R"(db.getSiblingDB("admin").createUser({user: "cutover", pwd: passwordPrompt(), roles: [)", list,
+                  R"(]}); then name that user in "source")");
+  const size_t dot = user.find('.');
+  return StrCat("db.getSiblingDB(", Quoted(user.substr(0, dot)), ").grantRolesToUser(", Quoted(user.substr(dot + 1)),
+                ", [", list, "])");
+}
+
+absl::StatusOr<Findings> CheckRights(const Deployment& mongodb, const Plan& plan) {
+  TERRANE_ASSIGN_OR_RETURN(
+      const std::string status,
+      mongodb.connection.Command("admin", Builder().Append("connectionStatus", 1).Append("showPrivileges", true)));
+  TERRANE_ASSIGN_OR_RETURN(const bool is_controlled, HasAccessControl(mongodb));
+  const std::string user = OwnUser(status);
+  const std::string_view privileges = DocumentAt(status, "authInfo.authenticatedUserPrivileges");
+  const auto lacks = [&](std::initializer_list<const char*> actions, std::string_view database = "") {
+    return is_controlled &&
+           !std::ranges::all_of(actions, [&](const char* action) { return Allows(privileges, action, database); });
+  };
+  std::vector<std::string> for_run;
+  if (lacks({"find", "changeStream", "listCollections", "listIndexes", "listDatabases", "insert", "update", "remove",
+             "createIndex", "dropIndex", "dropCollection"}))
+    for_run.emplace_back("readWriteAnyDatabase");
+  if (lacks({"inprog"}) || lacks({"find"}, "config")) for_run.emplace_back("clusterMonitor");
+  if (mongodb.is_sharded && lacks({"appendOplogNote"})) for_run.emplace_back("backup");
+  const bool lacks_restore = lacks({"bypassDocumentValidation", "collMod", "viewUser"}) ||
+                             (plan.write_block && (lacks({"setUserWriteBlockMode"}) || !Allows(privileges, kBypass)));
+  if (lacks_restore && is_controlled && (plan.users || !for_run.empty())) for_run.emplace_back("restore");
+  const std::string who = user.empty() ? "the tool has not logged in, and" : "user " + user;
+  if (!for_run.empty())
+    return Findings{{FindingLevel::kBeforeRun, StrCat(who, " lacks the rights of ", absl::StrJoin(for_run, ", ")),
+                     GrantOf(user, for_run)}};
+  if (!lacks_restore) return Findings();
+  return Findings{{FindingLevel::kBeforeSwitch,
+                   StrCat(who, " lacks the rights of restore, with which it writes to MongoDB after the switch",
+                          is_controlled ? "" : ". The write block asks for them even without access control"),
+                   GrantOf(user, user.empty() ? std::vector<std::string>{"readWriteAnyDatabase", "restore"}
+                                              : std::vector<std::string>{"restore"})}};
+}
+
+absl::StatusOr<bool> ReachesBack(const Deployment& mongodb, int64_t now_seconds, int64_t minutes) {
+  const auto time = document::Value::Timestamp(static_cast<uint32_t>(now_seconds - 60 * minutes), 1);
+  const Builder stream = Builder().Append("allChangesForCluster", true).Append("startAtOperationTime", time);
+  const auto pipeline = ArrayBuilder()
+                            .Add(Builder().Append("$changeStream", stream))
+                            .Add(Builder().Append("$project", Builder().Append("_id", 1)));
+  const Builder one = Builder().Append("batchSize", 1);
+  TERRANE_ASSIGN_OR_RETURN(const std::unique_ptr<MongoSession> session, mongodb.connection.NewSession());
+  absl::StatusOr<MongoBatch> batch =
+      session->OpenCursor("admin", Builder().Append("aggregate", 1).Append("pipeline", pipeline).Append("cursor", one));
+  // A mongos hears from its shards only in later batches.
+  for (int more = 0; more < 3 && mongodb.is_sharded && batch.ok() && !batch->is_last && batch->documents.empty();
+       ++more)
+    batch = session->NextBatch(Builder(one).Append("maxTimeMS", 100));
+  if (absl::IsOutOfRange(batch.status())) return false;
+  TERRANE_RETURN_IF_ERROR(batch.status());
+  return true;
+}
+
+absl::StatusOr<Findings> CheckOplog(const Deployment& mongodb, const Plan& plan) {
+  TERRANE_ASSIGN_OR_RETURN(const std::string pong, mongodb.connection.Command("admin", Builder().Append("ping", 1)));
+  const int64_t now_seconds = NumberAt(pong, "$clusterTime.clusterTime") >> 32;
+  if (plan.oplog_minutes == 0) return Findings();
+  int64_t reached = 0, missed = plan.oplog_minutes + 1;
+  for (int64_t minutes = plan.oplog_minutes; missed - reached > 1; minutes = (reached + missed) / 2) {
+    TERRANE_ASSIGN_OR_RETURN(const bool reaches, ReachesBack(mongodb, now_seconds, minutes));
+    (reaches ? reached : missed) = minutes;
+  }
+  if (reached == plan.oplog_minutes) return Findings();
+  return Findings{{FindingLevel::kBeforeRun,
+                   StrCat("the oplog has less than ", tools::Plural(missed, "minute"),
+                          ". After a longer stop, the tool has to compare all documents"),
+                   StrCat("on each member: db.adminCommand({replSetResizeOplog: 1, minRetentionHours: ",
+                          (plan.oplog_minutes + 59) / 60, R"(}), and wait. To begin now, set "oplog_minutes": )",
+                          reached, " in the plan")}};
+}
+
+// Without the right to read the users, the findings of the rights say what is missing.
+Findings CheckPassingUsers(const Deployment& mongodb) {
+  const auto entries = mongodb.FindAll("admin", "system.users").value_or(std::vector<std::string>());
+  const std::string own =
+      OwnUser(mongodb.connection.Command("admin", Builder().Append("connectionStatus", 1)).value_or(""));
+  std::map<std::string, bool, std::less<>> passes;  // by the BSON of the role
+  std::vector<std::string> names;
+  for (const std::string& entry : entries) {
+    const auto lets_pass = [&](std::string_view role) {
+      const auto [known, is_new] = passes.emplace(role, false);
+      if (!is_new) return known->second;
+      const Builder command = Builder().AppendDocument("rolesInfo", role).Append("showPrivileges", true);
+      const std::string info = mongodb.connection.Command("admin", command).value_or("");
+      return known->second =
+                 Allows(DocumentAt(DocumentAt(DocumentAt(info, "roles"), "0"), "inheritedPrivileges"), kBypass);
+    };
+    const std::string name = StrCat(TextAt(entry, "db"), ".", TextAt(entry, "user"));
+    if (name != own && std::ranges::any_of(ElementsOf(DocumentAt(entry, "roles")), lets_pass)) names.push_back(name);
+  }
+  if (names.empty()) return {};
+  return {{FindingLevel::kNote,
+           "these users can still write to MongoDB after the switch: " + absl::StrJoin(names, ", "),
+           "let no application log in with the role root or restore. The tool reports such writes"}};
+}
+
+absl::StatusOr<Findings> CheckTerrane(client::Client& terrane, const Plan& plan, const Catalog& source,
+                                      const State& state) {
+  TERRANE_ASSIGN_OR_RETURN(const v1::StatusResponse status, terrane.Status());
+  if (status.feature_level() < kDatabaseGateLevel)
+    return Findings{{FindingLevel::kBeforeRun, StrCat("Terrane is below feature level ", kDatabaseGateLevel),
+                     "upgrade all nodes, and run `terrane upgrade finish`"}};
+  if (!state.CopiesToTerrane()) return Findings();
+  TERRANE_ASSIGN_OR_RETURN(const Catalog present, MakeTerraneSide(terrane, plan, /*tool=*/0)->ReadCatalog());
+  return FindingsOfTerrane(source, present, state);
+}
+
+}  // namespace
+
+absl::StatusOr<Findings> CheckAccess(const Deployment& mongodb, const Plan& plan) {
+  TERRANE_ASSIGN_OR_RETURN(Findings findings, CheckRights(mongodb, plan));
+  if (!RefuseFindings(kMongodb, findings, FindingLevel::kBeforeRun).ok()) return findings;
+  if (!mongodb.is_sharded &&
+      NumberAt(mongodb.connection.Command("admin", Builder().Append("shardingState", 1)).value_or(""), "enabled") != 0)
+    findings.push_back(
+        {FindingLevel::kBeforeRun, "this replica set is a part of a sharded cluster", "name a mongos in the URI"});
+  TERRANE_ASSIGN_OR_RETURN(const std::vector<std::string> databases, mongodb.Databases());
+  for (const std::string& database : databases) {
+    if (!plan.write_block || plan.CoversDatabase(database) || plan.leave_out.contains(database)) continue;
+    findings.push_back(
+        {FindingLevel::kBeforeSwitch,
+         StrCat("the switch also blocks the writes to the database ", database, ", which is not copied"),
+         StrCat("add ", Quoted(database), R"( to "databases" or to "leave_out". Or set "write_block": false, )",
+                "and stop the writers yourself")});
+  }
+  return findings;
+}
+
+absl::StatusOr<Findings> CheckPlan(const Deployment& mongodb, client::Client* terrane, const Plan& plan,
+                                   const State& state) {
+  TERRANE_ASSIGN_OR_RETURN(Findings findings, CheckAccess(mongodb, plan));
+  if (!RefuseFindings(kMongodb, findings, FindingLevel::kBeforeRun).ok()) return findings;
+  TERRANE_ASSIGN_OR_RETURN(const Findings of_oplog, CheckOplog(mongodb, plan));
+  Append(of_oplog, &findings);
+  TERRANE_ASSIGN_OR_RETURN(const std::vector<std::string> databases, mongodb.Databases());
+  for (const std::string& database : plan.databases) {
+    if (std::ranges::count(databases, database) == 0 && !state.marked)
+      findings.push_back(
+          {FindingLevel::kBeforeRun, "MongoDB has no database " + database,
+           StrCat(R"(correct "databases"; it has )", databases.empty() ? "none" : absl::StrJoin(databases, ", "))});
+  }
+  TERRANE_ASSIGN_OR_RETURN(const Catalog catalog, mongodb.ReadCatalog(plan));
+  if (catalog.size() > kMostCollections)
+    findings.push_back({FindingLevel::kBeforeRun,
+                        StrCat("a cutover takes at most ", tools::Count(kMostCollections), " collections"),
+                        R"(name fewer "databases")"});
+  for (const auto& [name, schema] : catalog) {
+    for (const Lack& lack : schema.lacks) findings.push_back(lack.AsFinding());
+  }
+  if (terrane != nullptr) {
+    TERRANE_ASSIGN_OR_RETURN(const Findings of_terrane, CheckTerrane(*terrane, plan, catalog, state));
+    Append(of_terrane, &findings);
+  }
+  if (plan.write_block) Append(CheckPassingUsers(mongodb), &findings);
+  if (plan.users) {
+    TERRANE_ASSIGN_OR_RETURN(const UserCopies users, ReadUsers(mongodb, terrane, plan, state.users));
+    Append(users.findings, &findings);
+  } else if (HasAccessControl(mongodb).value_or(false)) {
+    findings.push_back(
+        {FindingLevel::kNote, "the users are not copied", R"(to copy them, set "users": true in the plan)"});
+  }
+  return findings;
+}
+
+}  // namespace terrane::cutover::mongodb

@@ -1,0 +1,46 @@
+#include "cutover/mongodb/lease.h"
+
+namespace terrane::cutover::mongodb {
+namespace {
+
+constexpr std::chrono::milliseconds kBetweenHeartbeats(200), kBetweenLooksAtHeartbeats(25), kTrustInAHeartbeat(500);
+constexpr int kSilentLooksAtADeadTool = 60;
+
+}  // namespace
+
+Lease::Lease(RecordStore store, int64_t tool) : store_(std::move(store)), tool_(tool) {
+  thread_ = std::thread([this] {
+    std::unique_lock lock(mutex_);
+    for (bool ends = false; !ends;) {
+      ends = ended_.wait_for(lock, kBetweenHeartbeats, [this] { return is_ended_; });
+      lock.unlock();
+      store_.SendHeartbeat(tool_, ends).IgnoreError();  // the session meets the same error
+      lock.lock();
+    }
+  });
+}
+
+Lease::~Lease() {
+  {
+    const std::lock_guard lock(mutex_);
+    is_ended_ = true;
+  }
+  ended_.notify_one();
+  thread_.join();
+}
+
+absl::StatusOr<bool> LeaseWatch::IsHeld() {
+  while (true) {
+    TERRANE_ASSIGN_OR_RETURN(const int64_t count, store_.ReadHeartbeat());
+    const int64_t before = std::exchange(count_, count);
+    if (count != before) silent_looks_ = 0;
+    if (count == 0) return false;
+    if (count != before && before != 0) trusted_until_ = Clock::System()->Now() + kTrustInAHeartbeat;
+    if (Clock::System()->Now() < trusted_until_) return true;
+    if (silent_looks_ == kSilentLooksAtADeadTool) return false;
+    ++silent_looks_;
+    std::this_thread::sleep_for(kBetweenLooksAtHeartbeats);
+  }
+}
+
+}  // namespace terrane::cutover::mongodb

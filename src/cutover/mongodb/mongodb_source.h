@@ -1,0 +1,15 @@
+// A MongoDB replica set or sharded cluster as the source of a cutover.
+#pragma once
+
+#include <memory>
+
+#include "cutover/mongodb/plan.h"
+#include "cutover/source.h"
+#include "importer/mongo_connection.h"
+
+namespace terrane::cutover::mongodb {
+
+// `terrane` must outlive the source. Does not connect yet.
+std::unique_ptr<Source> MakeSource(client::Client& terrane, Plan plan, tools::MongoOptions options);
+
+}  // namespace terrane::cutover::mongodb

@@ -1,0 +1,182 @@
+// What MongodbSide changes after the switch.
+#include <algorithm>
+
+#include "common/status.h"
+#include "cutover/mongodb/mongodb_side.h"
+#include "proxy/schema_bson.h"
+
+namespace terrane::cutover::mongodb {
+namespace {
+
+using document::ArrayBuilder;
+using document::Builder;
+using KindOfWrite = DocumentWrite::Kind;
+
+constexpr size_t kWritesInATransaction = 500, kBytesInATransaction = 4 << 20;
+// A chunk that moves makes a transaction fail.
+constexpr int kAttemptsOfATransaction = 3;
+
+// Each build of MongoDB has its own version of ICU, and refuses another one.
+std::string WithoutVersion(std::string_view collation) {
+  Builder rest;
+  for (const document::Field& field : document::Fields(collation)) {
+    if (field.name != "version") rest.AppendElement(field.element);
+  }
+  return rest.Finish();
+}
+
+Builder CommandOf(const Schema& schema, KindOfWrite kind, const std::vector<DocumentWrite*>& writes) {
+  ArrayBuilder list;
+  for (const DocumentWrite* write : writes) {
+    if (kind == KindOfWrite::kInsert) {
+      list.AddDocument(write->document);
+      continue;
+    }
+    Builder statement = Builder().AppendDocument("q", FilterOf(*write));
+    list.Add(kind == KindOfWrite::kDelete ? statement.Append("limit", 1)
+                                          : statement.AppendDocument("u", write->document));
+  }
+  if (kind == KindOfWrite::kDelete) return Builder().Append("delete", schema.collection()).Append("deletes", list);
+  const bool inserts = kind == KindOfWrite::kInsert;
+  return Builder()
+      .Append(inserts ? "insert" : "update", schema.collection())
+      .Append(inserts ? "documents" : "updates", list)
+      .Append("bypassDocumentValidation", true);
+}
+
+// Stops at the first write that MongoDB refuses, and sets `*refused`. Those before it count as changed.
+absl::Status SendWrites(MongoSession& session, const Schema& schema, std::span<DocumentWrite* const> part,
+                        bool* refused) {
+  for (const KindOfWrite kind : {KindOfWrite::kDelete, KindOfWrite::kReplace, KindOfWrite::kInsert}) {
+    std::vector<DocumentWrite*> writes;
+    for (DocumentWrite* write : part) {
+      if (write->kind == kind && write->refusal.ok() && !write->changed) writes.push_back(write);
+    }
+    if (writes.empty()) continue;
+    const Builder command = CommandOf(schema, kind, writes);
+    TERRANE_ASSIGN_OR_RETURN(const std::string answer,
+                             session.Command(schema.database(), schema.is_capped() ? ByMajority(command) : command));
+    const std::string_view error = DocumentAt(DocumentAt(answer, "writeErrors"), "0");
+    const size_t done = error.empty() ? writes.size() : static_cast<size_t>(NumberAt(error, "index"));
+    for (size_t i = 0; i < std::min(done, writes.size()); ++i) writes[i]->changed = true;
+    if (error.empty()) continue;
+    absl::Status status = tools::StatusOfMongoError(kMongodb, error);
+    constexpr int kWritesAreBlocked = 371;
+    *refused = done < writes.size() && tools::MongoCodeOf(status) != kWritesAreBlocked &&
+               (absl::IsAlreadyExists(status) || absl::IsFailedPrecondition(status));
+    if (*refused) writes[done]->refusal = status;
+    return status;
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status MongodbSide::CheckMarker() {
+  return marker_->InTransaction([](MongoSession&) { return absl::OkStatus(); });
+}
+
+// A refusal ends the transaction, so the other writes are sent again.
+absl::Status MongodbSide::WritePart(const Schema& schema, std::span<DocumentWrite* const> part) {
+  for (int failures = 0;;) {
+    bool refused = false;
+    absl::Status status;
+    if (schema.is_capped()) {
+      TERRANE_RETURN_IF_ERROR(CheckMarker());
+      TERRANE_ASSIGN_OR_RETURN(const std::unique_ptr<MongoSession> session, mongodb_.connection.NewSession());
+      status = SendWrites(*session, schema, part, &refused);
+      if (!refused) return status;
+      continue;
+    }
+    for (DocumentWrite* write : part) write->changed = false;
+    status = marker_->InTransaction([&](MongoSession& session) { return SendWrites(session, schema, part, &refused); });
+    if (!refused && (!absl::IsUnavailable(status) || ++failures == kAttemptsOfATransaction)) return status;
+  }
+}
+
+absl::Status MongodbSide::Write(const Schema& schema, std::vector<DocumentWrite>* writes) {
+  std::vector<DocumentWrite*> part;
+  size_t bytes = 0;
+  for (const bool deletes : {true, false}) {
+    for (DocumentWrite& write : *writes) {
+      if ((write.kind == KindOfWrite::kDelete) != deletes) continue;
+      const size_t size = write.document.size() + write.id.view().bytes().size() + write.key.size();
+      if (!part.empty() && (part.size() == kWritesInATransaction || bytes + size > kBytesInATransaction)) {
+        TERRANE_RETURN_IF_ERROR(WritePart(schema, std::exchange(part, {})));
+        bytes = 0;
+      }
+      part.push_back(&write);
+      bytes += size;
+    }
+  }
+  return part.empty() ? absl::OkStatus() : WritePart(schema, part);
+}
+
+absl::Status MongodbSide::Define(std::string_view database, const Builder& command) {
+  TERRANE_RETURN_IF_ERROR(CheckMarker());
+  const absl::Status status = mongodb_.connection.Command(database, ByMajority(command)).status();
+  return absl::IsNotFound(status) ? Aborted(MessageOf(status)) : status;
+}
+
+absl::Status MongodbSide::Create(const Schema& like) {
+  v1::CollectionOptions first = like.options;
+  first.clear_validator();
+  first.clear_validation_level();
+  first.clear_validation_action();
+  if (first.has_collation()) first.set_collation(WithoutVersion(first.collation()));
+  Builder command = Builder().Append("create", like.collection());
+  const std::string options = proxy::OptionsOf(first).Finish();
+  for (const document::Field& option : document::Fields(options)) command.AppendElement(option.element);
+  return Define(like.database(), command);
+}
+
+absl::Status MongodbSide::Drop(const Schema& schema) {
+  return Define(schema.database(), Builder().Append("drop", schema.collection()));
+}
+
+absl::Status MongodbSide::Rename(const Schema& schema, const std::string& to) {
+  return Define("admin", Builder().Append("renameCollection", schema.name).Append("to", to));
+}
+
+absl::Status MongodbSide::Configure(const Schema& schema, const v1::CollectionOptions& changed) {
+  Builder command = Builder().Append("collMod", schema.collection());
+  if (changed.has_view_on()) command.Append("viewOn", changed.view_on()).AppendArray("pipeline", changed.pipeline());
+  if (changed.has_validator()) {
+    command.AppendDocument("validator", changed.validator().empty() ? Builder().Finish() : changed.validator());
+    command.Append("validationLevel", proxy::kValidationLevels.at(changed.validation_level()));
+    command.Append("validationAction", proxy::kValidationActions.at(changed.validation_action()));
+  }
+  if (changed.has_pre_images())
+    command.Append("changeStreamPreAndPostImages", Builder().Append("enabled", changed.pre_images()));
+  if (changed.has_capped_bytes()) command.Append("cappedSize", changed.capped_bytes());
+  if (changed.has_capped_documents()) command.Append("cappedMax", changed.capped_documents());
+  return Define(schema.database(), command);
+}
+
+// MongoDB answers when the builds have ended, and goes on with them when its client has left.
+absl::Status MongodbSide::BuildIndexes(const Schema& schema, const std::vector<v1::Index>& indexes) {
+  ArrayBuilder specs;
+  for (v1::Index index : indexes) {
+    if (schema.options.has_collation() && index.collation().empty())
+      index.set_collation(Builder().Append("locale", "simple").Finish());
+    if (!index.collation().empty()) index.set_collation(WithoutVersion(index.collation()));
+    specs.AddDocument(proxy::SpecOf(index));
+  }
+  TERRANE_RETURN_IF_ERROR(CheckMarker());
+  const Builder command = Builder().Append("createIndexes", schema.collection()).Append("indexes", specs);
+  const absl::Status status = impatient_->Command(schema.database(), ByMajority(command)).status();
+  return absl::IsUnavailable(status) ? absl::OkStatus() : status;
+}
+
+absl::Status MongodbSide::ChangeIndex(const Schema& schema, const v1::IndexChange& change) {
+  Builder index = Builder().Append("name", change.name());
+  if (change.has_hidden()) index.Append("hidden", change.hidden());
+  if (change.has_expire_after_seconds()) index.Append("expireAfterSeconds", change.expire_after_seconds());
+  return Define(schema.database(), Builder().Append("collMod", schema.collection()).Append("index", index));
+}
+
+absl::Status MongodbSide::DropIndex(const Schema& schema, const std::string& name) {
+  return Define(schema.database(), Builder().Append("dropIndexes", schema.collection()).Append("index", name));
+}
+
+}  // namespace terrane::cutover::mongodb

@@ -1,0 +1,34 @@
+// Copies MongoDB's users with their SCRAM-SHA-256 credentials, so that applications keep their passwords.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "client/client.h"
+#include "cutover/mongodb/deployment.h"
+#include "cutover/source.h"
+#include "terrane/v1/access.pb.h"
+
+namespace terrane::cutover::mongodb {
+
+struct UserCopies {
+  std::vector<v1::CreateUserRequest> users;
+  std::vector<Finding> findings;
+};
+
+// Pure. `entries` are the documents of admin.system.users. `own` is the tool's user, as DATABASE.NAME; it stays behind.
+// `taken` are the users of Terrane that no cutover has made.
+UserCopies TranslateUsers(const std::vector<std::string>& entries, const Plan& plan, const std::string& own,
+                          const std::vector<std::string>& taken);
+
+// Only reads. Without `terrane`, it does not look for users that are in the way. `copied` are those of earlier runs.
+absl::StatusOr<UserCopies> ReadUsers(const Deployment& mongodb, client::Client* terrane, const Plan& plan,
+                                     const std::vector<std::string>& copied);
+
+// Creates and changes the users, and drops the copies of those that MongoDB no longer has. May be repeated.
+absl::Status WriteUsers(client::Client& terrane, const UserCopies& copies, const SessionParts& parts);
+
+// The tool's user as DATABASE.NAME, from the answer of connectionStatus; empty: it has not logged in.
+std::string OwnUser(std::string_view connection_status);
+
+}  // namespace terrane::cutover::mongodb

@@ -1,0 +1,33 @@
+// Closes the whole MongoDB deployment to the application, with setUserWriteBlockMode. Users with the role `root` or
+// `restore` pass, and so does the tool.
+#pragma once
+
+#include <cstdint>
+
+#include "cutover/mongodb/marker.h"
+
+namespace terrane::cutover::mongodb {
+
+// Not thread-safe. Every call may be repeated.
+class WriteBlock {
+ public:
+  WriteBlock(Deployment mongodb, Marker& marker) : mongodb_(mongodb), marker_(marker) {}
+
+  // The block waits for open transactions, and in a sharded cluster so do all writes meanwhile. So this waits for old ones
+  // beforehand. kDeadlineExceeded names one that is still open after two seconds.
+  absl::Status AwaitTransactions();
+  // Returns the cluster's time after the block. kDeadlineExceeded: open transactions were in the way.
+  absl::StatusOr<int64_t> Close();
+  absl::StatusOr<bool> IsClosed();
+  // Leaves a block alone that this cutover has not asked for.
+  absl::Status Open();
+
+ private:
+  // Describes the oldest one; empty: there is none.
+  absl::StatusOr<std::string> OldTransaction();
+
+  const Deployment mongodb_;
+  Marker& marker_;
+};
+
+}  // namespace terrane::cutover::mongodb

@@ -1,0 +1,58 @@
+// One round copies the changes since the last one in the direction of the phase, tries problem rows again, and does a
+// part of the passes. It changes the state only in memory. If the state is not stored, the next tool repeats the round.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "common/clock.h"
+#include "cutover/mysql/change_feed.h"
+#include "cutover/mysql/collections.h"
+#include "cutover/mysql/log_follower.h"
+#include "cutover/mysql/to_mysql.h"
+
+namespace terrane::cutover {
+
+// Not thread-safe. After an error, make a new one from the stored state.
+class Rounds {
+ public:
+  Rounds(Sides sides, const relational::Mapping& mapping, Marker* marker, State* state, Tell tell);
+
+  // Creates the collections, and asks for passes where the mapping has changed. Writes no document.
+  absl::Status Prepare();
+  // Returns whether all changes before the call were copied. See LogFollower for errors.
+  absl::StatusOr<bool> Run();
+  // The next round tries the problem rows again. Usually that happens once a second.
+  void HurryProblems() { next_retry_ = {}; }
+
+ private:
+  absl::Status PrepareCollection(size_t collection, std::optional<int64_t> id);
+  Copier& copier() { return state_.CopiesToTerrane() ? static_cast<Copier&>(to_terrane_) : to_mysql_; }
+  Progress& ProgressOf(size_t collection) { return state_.collections[sides_.model.shapes[collection].collection]; }
+  void RedoAll(const std::string& why);
+  absl::StatusOr<bool> ReadFeed();
+  absl::Status CheckMysqlAfterSwitch();
+  absl::Status RetryProblems();
+  absl::Status StepPasses();
+  absl::Status BuildIndexes();
+  void TellOnce(const std::string& text);
+  void TellOfPasses();
+
+  const Sides sides_;
+  const relational::Mapping& mapping_;
+  Marker& marker_;
+  State& state_;
+  const Tell tell_;
+  ChangeFeed feed_;
+  ToTerrane to_terrane_;
+  ToMysql to_mysql_;
+  std::optional<LogFollower> log_;
+  bool forgives_lost_token_;
+  MonotonicTime next_retry_{}, next_indexes_{}, last_passes_ = Clock::System()->Now();
+  std::map<std::string, std::string> told_passes_;  // the reason, by collection
+  std::set<std::string> told_;
+};
+
+}  // namespace terrane::cutover

@@ -1,0 +1,77 @@
+#include "tools/commands/cli_mongodb.h"
+
+#include <cstdlib>
+
+#include "common/process.h"
+#include "common/progress.h"
+#include "cutover/mongodb/checks.h"
+#include "cutover/mongodb/comparison.h"
+#include "cutover/mongodb/mongodb_source.h"
+#include "cutover/record.h"
+#include "importer/mongo_uri.h"
+#include "tools/commands/cli_mysql.h"
+
+namespace terrane::tools {
+
+absl::StatusOr<std::optional<cutover::mongodb::Plan>> ReadPlan(const std::string& file) {
+  if (IsMongoUri(file))
+    return InvalidArgument("expected the file of a plan. To make one: terrane cutover plan mongodb://USER@HOST > FILE");
+  const absl::StatusOr<std::string> text = ReadWholeFile(file);
+  if (!text.ok() || !cutover::mongodb::IsPlan(*text)) return std::nullopt;  // ReadMapping says what is wrong
+  absl::StatusOr<cutover::mongodb::Plan> plan = cutover::mongodb::ParsePlan(*text);
+  if (!plan.ok()) return Annotate(plan.status(), file);
+  return *std::move(plan);
+}
+
+MongoOptions SourceOptions(const Cli& cli, const cutover::mongodb::Plan& plan) {
+  const char* const password = std::getenv("TERRANE_SOURCE_PASSWORD");
+  MongoOptions options{.uri = plan.source,
+                       .label = "source",
+                       .password = password != nullptr ? password : "",
+                       .patience = cli.Deadline()};
+  RemoveOptionsOfApplications(&options.uri);
+  return options;
+}
+
+absl::StatusOr<std::vector<cutover::Finding>> PlanMongodb(Cli& cli, cutover::mongodb::Plan plan, bool is_new) {
+  const MongoOptions options = SourceOptions(cli, plan);
+  TERRANE_ASSIGN_OR_RETURN(const std::unique_ptr<MongoConnection> connection, MongoConnection::Open(options));
+  TERRANE_ASSIGN_OR_RETURN(const auto mongodb, cutover::mongodb::Deployment::Of(*connection));
+  if (is_new && plan.CoversDatabase(connection->DatabaseOfUri())) plan.databases = {connection->DatabaseOfUri()};
+
+  std::vector<cutover::Finding> notes;
+  absl::StatusOr<std::unique_ptr<client::Client>> terrane = cli.Connect();
+  const absl::StatusOr<cutover::Record> record =
+      terrane.ok()
+          ? cutover::RecordStore(**terrane, cutover::mongodb::MakeSource(**terrane, plan, options)->names()).Read()
+          : terrane.status();
+  const bool has_terrane = terrane.ok() && (record.ok() || absl::IsNotFound(record.status()));
+  if (!has_terrane) notes.push_back({.text = StrCat("Terrane was not checked: ", MessageOf(record.status()))});
+  TERRANE_ASSIGN_OR_RETURN(
+      std::vector<cutover::Finding> findings,
+      CheckPlan(mongodb, has_terrane ? terrane->get() : nullptr, plan, record.ok() ? record->state : cutover::State()));
+  if (std::exchange(plan.source, WithoutPassword(plan.source)) != plan.source)
+    notes.push_back({.text = "the plan does not have the password", .remedy = "set TERRANE_SOURCE_PASSWORD"});
+  cli.Line(PlanText(plan));
+  findings.insert(findings.end(), notes.begin(), notes.end());
+  return findings;
+}
+
+absl::Status CompareMongodb(Cli& cli, client::Client& terrane, const cutover::mongodb::Plan& plan,
+                            const cutover::ComparisonOptions& options,
+                            const std::function<void(const cutover::Differences&)>& print) {
+  TERRANE_ASSIGN_OR_RETURN(const std::unique_ptr<MongoConnection> connection,
+                           MongoConnection::Open(SourceOptions(cli, plan)));
+  TERRANE_ASSIGN_OR_RETURN(const auto mongodb, cutover::mongodb::Deployment::Of(*connection));
+  ProgressLine line(cli.err, cli.err_is_terminal, !cli.json);
+  const auto begin = [&](const std::string& name, int64_t estimate) {
+    return ShowRows(line, name + "  comparing", estimate);
+  };
+  const auto end = [&](const cutover::Differences& differences) {
+    line.Erase();
+    print(differences);
+  };
+  return CompareAll(mongodb, terrane, plan, options, {begin, end});
+}
+
+}  // namespace terrane::tools

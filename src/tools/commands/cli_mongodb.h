@@ -1,0 +1,41 @@
+// The cutover commands that differ for a MongoDB.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cutover/differences.h"
+#include "cutover/finding.h"
+#include "cutover/mongodb/plan.h"
+#include "importer/mongo_connection.h"
+#include "tools/cli_command.h"
+
+namespace terrane::tools {
+
+// nullopt: the file is no plan for a MongoDB. The error names the file.
+absl::StatusOr<std::optional<cutover::mongodb::Plan>> ReadPlan(const std::string& file);
+
+// How to reach the plan's source. Without a password in the URI, takes that of TERRANE_SOURCE_PASSWORD.
+MongoOptions SourceOptions(const Cli& cli, const cutover::mongodb::Plan& plan);
+
+// Prints the plan without a password, and returns its findings. `is_new`: only its source is set.
+absl::StatusOr<std::vector<cutover::Finding>> PlanMongodb(Cli& cli, cutover::mongodb::Plan plan, bool is_new);
+
+// Shows the progress, and gives `print` the result of each collection.
+absl::Status CompareMongodb(Cli& cli, client::Client& terrane, const cutover::mongodb::Plan& plan,
+                            const cutover::ComparisonOptions& options,
+                            const std::function<void(const cutover::Differences&)>& print);
+
+struct ShadowArguments {
+  std::string target;
+  std::vector<std::string> logs;
+  std::chrono::milliseconds duration{0};
+  int64_t samples = 20;
+};
+// Prints the report and returns the exit code.
+absl::StatusOr<int> ShadowMongodb(Cli& cli, const cutover::mongodb::Plan& plan, const ShadowArguments& arguments,
+                                  std::function<absl::Status()> await_round);
+
+}  // namespace terrane::tools

@@ -1,0 +1,141 @@
+#!/usr/bin/python3
+"""`terrane cutover switch`, `back` and `finish`, with a MongoDB that has no access control.
+
+usage: switch_test.py TERRANE [CLASS[.TEST]...]
+"""
+import random
+import signal
+import unittest
+
+from case import MongodbCase
+from rig import wait_for
+from switches import STEPS_OF_BACK, STEPS_OF_SWITCH, Switches
+from writers import Churn, Counters, Threads, fill_orders
+
+
+class Switch(MongodbCase):
+    def test_loses_no_write_when_the_tool_is_killed(self) -> None:
+        Counters.prepare(self.rig)
+        switches = Switches(self.rig)
+        self.rig.start()
+        self.rig.await_ready()
+        writers = Counters(self.rig)
+        self.addCleanup(writers.end)
+        switches.there_and_back(writers)
+        for steps in random.sample(list(zip(STEPS_OF_SWITCH, STEPS_OF_BACK)), 2):
+            with self.subTest(steps):
+                switches.there_and_back(writers, steps)
+        writers.check(self.rig)
+
+    def test_waits_for_no_open_transaction_and_names_it(self) -> None:
+        self.theirs.orders.insert_one({"_id": 1})
+        self.follow()
+        slow = self.rig.connect(self.rig.servers.uri, appname="slow job")
+        with slow.start_session() as session, session.start_transaction():
+            slow.shop.orders.insert_one({"_id": 2}, session=session)
+            self.assertRegex(self.rig.cutover("switch", code=1), "a transaction has been open for .* application slow job")
+            self.rig.source.shop.orders.insert_one({"_id": 3})
+        self.rig.cutover("switch")
+        self.assertEqual(self.ours.orders.distinct("_id"), [1, 2, 3])
+
+    def test_reports_a_root_writer_and_keeps_its_documents(self) -> None:
+        self.theirs.orders.insert_one({"_id": 1})
+        self.follow()
+        root = Threads(2, lambda _: self.theirs.orders.insert_one({}))
+        self.addCleanup(root.end)
+        self.assertIn("role root or restore passes the block", self.rig.cutover("switch", code=1))
+        root.end()
+        self.rig.source.shop.orders.insert_one({"_id": 2})
+        self.rig.cutover("switch")
+        self.rig.assert_equal()
+
+        self.assert_closed(self.rig.source.shop.orders)
+        self.theirs.orders.insert_one({"_id": "late", "by": "root"})
+        self.rig.assert_equal()
+        self.assertIn('MongoDB has taken 1 write after the switch, last to shop.orders _id "late"', self.rig.cutover("status"))
+        self.assertEqual(self.rig.admin.terrane_cutover.foreign_writes.find_one()["document"], {"_id": "late", "by": "root"})
+        self.assertIsNone(self.theirs.orders.find_one({"_id": "late"}))
+
+        self.rig.root.admin.command("setUserWriteBlockMode", 1, **{"global": False})
+        wait_for(lambda: self.rig.root.config.user_writes_critical_sections.find_one(), "the tool to block the writes again")
+        self.rig.cutover("finish")
+        self.assert_closed(self.rig.source.shop.orders)
+        self.assertNotIn("terrane_cutover", self.rig.root.list_database_names())
+
+    def test_needs_a_login_or_stopped_writers(self) -> None:
+        self.theirs.orders.insert_one({"_id": 1})
+        self.follow(source=self.rig.servers.uri)
+        self.assertIn("createUser", self.rig.cutover("switch", code=1))
+        self.rig.stop()
+        self.follow(source=self.rig.servers.uri, write_block=False)
+        writer = Threads(1, lambda _: self.rig.source.shop.orders.insert_one({}))
+        self.addCleanup(writer.end)
+        self.assertIn("stop all writers first", self.rig.cutover("switch", code=1))
+        writer.end()
+        self.rig.cutover("switch")
+        self.rig.target.shop.orders.delete_one({"_id": 1})
+        self.rig.cutover("back")
+        self.rig.assert_equal()
+
+    def test_refuses_the_writes_of_a_tool_that_has_stood_still(self) -> None:
+        self.theirs.orders.insert_one({"_id": 1, "by": "nobody"})
+        switches = Switches(self.rig)
+        self.rig.start()
+        self.rig.await_ready()
+        self.rig.cutover("switch")
+        old, self.rig.tool = self.rig.tool, None
+        assert old is not None
+
+        def go_back_meanwhile() -> None:
+            old.send_signal(signal.SIGSTOP)
+            self.rig.cutover("back")
+            self.rig.source.shop.orders.update_one({"_id": 1}, {"$set": {"by": "mongodb"}})
+            old.send_signal(signal.SIGCONT)
+        switches.relay.action, switches.relay.awaited = go_back_meanwhile, [b"updates\0"]
+        self.rig.target.shop.orders.update_one({"_id": 1}, {"$set": {"by": "terrane"}})
+        wait_for(lambda: "starting again" in self.rig.log(), "the old tool to fail")
+        self.rig.tool = old
+        self.rig.assert_equal()
+        self.assertEqual(self.theirs.orders.find_one()["by"], "mongodb")
+
+
+class Sharded(MongodbCase):
+    shape = {"shards": 2}
+
+    def test_moves_in_and_back_while_chunks_move(self) -> None:
+        admin = self.rig.root.admin
+        fill_orders(self.rig.root, 12_000, is_sharded=True)
+        self.theirs.orders.insert_one({"_id": "without the key"})
+        self.theirs.create_collection("names", collation={"locale": "en", "strength": 2})
+        admin.command("shardCollection", "shop.names", key={"city": 1}, collation={"locale": "simple"})
+        self.theirs.names.insert_one({"_id": "a", "city": "Ulm"})
+        Counters.prepare(self.rig)
+        churn = Churn(self.rig.source, 12_000, rate=50)
+        self.addCleanup(churn.end)
+        self.rig.start()
+        for shard in ("s1", "s2", "s1"):
+            admin.command("moveChunk", "shop.orders", find={"customer": 9950}, to=shard)
+        admin.command("shardCollection", "shop.counts", key={"_id": 1})
+        churn.end()
+        self.rig.assert_equal()
+        keys = {one["_id"]: one["key"] for one in self.rig.admin.config.collections.find()}
+        self.assertEqual(keys, {"shop.orders": {"customer": 1}, "shop.log": {"_id": "hashed"}, "shop.names": {"city": 1},
+                                "shop.counts": {"_id": 1}})
+
+        writers = Counters(self.rig)
+        self.addCleanup(writers.end)
+        self.rig.cutover("switch")
+        writers.await_writes("terrane")
+        churn = Churn(self.rig.target, 12_000, rate=100)
+        self.addCleanup(churn.end)
+        admin.command("moveChunk", "shop.orders", find={"customer": 9950}, to="s2")
+        wait_for(lambda: churn.done["swap"] > 5 and churn.done["rekey"] > 2, "changes in Terrane")
+        churn.end()
+        self.assertEqual(churn.errors, [])
+        self.rig.cutover("back")
+        writers.await_writes("mongodb")
+        writers.check(self.rig)
+
+
+if __name__ == "__main__":
+    unittest.main()
