@@ -21,6 +21,8 @@ namespace terrane::tools {
 namespace {
 
 constexpr std::chrono::milliseconds kBetweenLooksAtRounds(50);
+// `run` may have been started just before `status --wait`.
+constexpr std::chrono::seconds kPatienceForATool(30);
 
 struct CutoverArguments {
   std::string file, rows, database;
@@ -28,6 +30,7 @@ struct CutoverArguments {
   bool relaxed = false, canonical = false, at_once = false;
   cutover::Wish::Kind wish = cutover::Wish::Kind::kNone;
   ShadowArguments shadow;
+  Wait wait;
 };
 
 // The file of a cutover, with a connection to Terrane.
@@ -156,10 +159,25 @@ absl::StatusOr<int> FollowSource(Cli& cli, const CutoverArguments& arguments) {
 
 absl::StatusOr<int> ShowCutover(Cli& cli, const CutoverArguments& arguments) {
   TERRANE_ASSIGN_OR_RETURN(const OpenCutover open, OpenCutover::Of(cli, arguments.file, /*needs_source=*/false));
-  TERRANE_ASSIGN_OR_RETURN(const cutover::Record record, open.Store().Read());
-  const CutoverView view = ViewNow(record.state, arguments);
-  for (const std::string& text : cli.json ? std::vector{view.Json()} : view.Lines()) cli.Line(text);
-  return kExitOk;
+  const MonotonicTime start = Clock::System()->Now();
+  ProgressLine line(cli.err, cli.err_is_terminal, !cli.json);
+  for (;; std::this_thread::sleep_for(kBetweenLooksAtRounds)) {
+    const MonotonicTime waited = Clock::System()->Now() - start;
+    const bool may_wait = arguments.wait.wanted && (!arguments.wait.limit || waited < *arguments.wait.limit);
+    const bool awaits_tool = may_wait && waited < kPatienceForATool;
+    const absl::StatusOr<cutover::Record> record = open.Store().Read();
+    if (awaits_tool && absl::IsNotFound(record.status())) continue;
+    TERRANE_RETURN_IF_ERROR(record.status());
+    const CutoverView view = ViewNow(record->state, arguments);
+    const bool is_ready = view.IsReady() && view.SeemsToRun();
+    if (may_wait && !is_ready && (view.SeemsToRun() ? view.state.obstacles.empty() : awaits_tool)) {
+      line.Update(view.OneLine());
+      continue;
+    }
+    line.Erase();
+    for (const std::string& text : cli.json ? std::vector{view.Json()} : view.Lines()) cli.Line(text);
+    return is_ready || !arguments.wait.wanted ? kExitOk : kExitFailure;
+  }
 }
 
 // The round that is running may have begun before the call, so this waits for two.
@@ -283,7 +301,8 @@ void AddCutoverCommands(Command& root, Cli& cli) {
   sample.Add("--relaxed", &arguments->relaxed, "Plain numbers and dates (default)");
   sample.Add("--canonical", &arguments->canonical, "Extended JSON that keeps every type");
   add("run", "Copy, then follow; may be stopped and started at any time", FollowSource);
-  add("status", "Show phase, lag, time left, problems and the next step", ShowCutover);
+  Command& status = add("status", "Show phase, lag, time left, problems and the next step", ShowCutover);
+  status.Add("--wait", &arguments->wait, "Wait until `switch` or `back` can begin; exit code 1 if that needs a person");
   Command& compare = add("compare", "Compare both sides; exit code 1 if they differ", CompareCutover);
   compare.Add("--show", &arguments->show, 1, "Name this many documents for each kind of difference (default 20)");
   compare

@@ -28,10 +28,6 @@ std::map<std::string, ProblemGroup> ProblemGroupsOf(const cutover::Progress& pro
   return groups;
 }
 
-bool SeemsToRun(const CutoverView& view) {
-  return !view.state.stopped && view.now_ms - view.state.stored_ms < kSilentToolMs;
-}
-
 bool HasAllIndexes(const cutover::State& state) {
   return std::all_of(state.collections.begin(), state.collections.end(),
                      [](const auto& entry) { return entry.second.indexed; });
@@ -54,7 +50,7 @@ std::string PassText(const cutover::State& state, const std::string& name, const
 std::string NextStepOf(const CutoverView& view) {
   const cutover::State& state = view.state;
   const auto command = [&](const char* verb) { return StrCat("terrane cutover ", verb, " ", view.file); };
-  if (!SeemsToRun(view)) return command("run");
+  if (!view.SeemsToRun()) return command("run");
   if (!state.settled) return "wait; the tool is changing sides";
   if (!state.obstacles.empty())
     return StrCat("remove the obstacles. After a change of the plan, start again: ", command("run"));
@@ -68,6 +64,15 @@ std::string NextStepOf(const CutoverView& view) {
 }
 
 }  // namespace
+
+bool CutoverView::SeemsToRun() const {
+  return !state.stopped && now_ms - state.stored_ms < kSilentToolMs;
+}
+
+bool CutoverView::IsReady() const {
+  return state.settled && state.rounds > 0 && !state.HasPasses() && HasAllIndexes(state) &&
+         state.FirstProblem().empty();
+}
 
 std::string CutoverView::Headline() const {
   const std::string writer = !state.settled                              ? "no side takes writes"
@@ -91,7 +96,7 @@ std::string CutoverView::OneLine() const {
 
 std::vector<std::string> CutoverView::Lines() const {
   std::vector<std::string> lines = {Headline()};
-  if (!SeemsToRun(*this))
+  if (!SeemsToRun())
     lines.push_back(StrCat("  no tool has reported for ", FormatMillis(static_cast<double>(now_ms - state.stored_ms))));
   for (const auto& [name, progress] : state.collections) {
     lines.push_back(StrCat("  ", PassText(state, name, progress),
@@ -130,13 +135,11 @@ std::string CutoverView::Json() const {
     collections.push_back(
         object.AddRaw("problems", JsonArray(problems)).Add("more_problems", progress.more_problems).Finish());
   }
-  const bool is_ready =
-      state.settled && state.rounds > 0 && !state.HasPasses() && HasAllIndexes(state) && state.FirstProblem().empty();
   JsonObject object;
   object.Add("phase", NameOf(state.phase))
       .Add("open", state.settled)
-      .Add("running", SeemsToRun(*this))
-      .Add("ready", is_ready);
+      .Add("running", SeemsToRun())
+      .Add("ready", IsReady());
   object.Add("rounds", state.rounds).Add("lag_seconds", state.rounds > 0 ? LagMsOf(*this) / 1000 : 0.0);
   object.Add("seconds_left", state.rows_per_second > 0 ? rows_left / state.rows_per_second : 0);
   object.Add("last_pause_seconds", static_cast<double>(state.pause_ms) / 1000)

@@ -14,6 +14,9 @@ struct CutoverView {
   int64_t now_ms = 0;
   std::string file;  // of the mapping
 
+  bool SeemsToRun() const;
+  // For `switch` or `back`.
+  bool IsReady() const;
   // "following: MySQL takes the writes; lag 0.2 s"
   std::string Headline() const;
   // The pass that is running, or else the headline.

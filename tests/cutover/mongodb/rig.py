@@ -18,9 +18,9 @@ from bson.raw_bson import RawBSONDocument
 HERE = Path(__file__).resolve().parent
 sys.path += [str(HERE.parent), str(HERE.parents[1] / "support")]
 from cutover_servers import PASSWORD, Relay, Terrane  # noqa: E402
-from mongodb_servers import mongodb_servers  # noqa: E402
+from mongodb_servers import dying_with_parent, mongodb_servers, reserved_port  # noqa: E402
 
-__all__ = ["PASSWORD", "Relay", "Rig", "SECRET", "applications_of", "differences", "wait_for"]
+__all__ = ["PASSWORD", "Relay", "Rig", "SECRET", "applications_of", "differences", "dying_with_parent", "reserved_port", "wait_for"]
 
 SECRET = "open:se@same"  # of the tool's user in MongoDB
 RAW: Any = CodecOptions(document_class=RawBSONDocument)

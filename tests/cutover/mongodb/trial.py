@@ -13,9 +13,10 @@ from pathlib import Path
 from typing import Any
 
 import pymongo
+from parse_trial import move_parse_server
 from rig import Rig, differences, wait_for
 from switches import STEPS_OF_BACK, STEPS_OF_SWITCH, Switches
-from writers import Churn, Counters, Threads, fill_orders
+from writers import Batches, Churn, Counters, Threads, fill_orders
 
 LONG = 1800
 
@@ -134,9 +135,9 @@ def dump_and_restore(rig: Rig, other: Rig) -> float:
     return seconds
 
 
-def rate_of(rig: Rig, documents: int, rate: float | None, seconds: float, lags: list[float]) -> float:
+def rate_of(rig: Rig, load: type[Churn], documents: int, rate: float | None, seconds: float, lags: list[float]) -> float:
     """The lag is the time until Terrane shows a document that MongoDB has acknowledged."""
-    churn = Churn(rig.source, documents, rate, threads=16)
+    churn = load(rig.source, documents, rate, threads=16)
     start = time.monotonic()
     while rig.tool is not None and time.monotonic() < start + seconds:
         written = rig.source.shop.log.insert_one({}).inserted_id
@@ -156,19 +157,27 @@ def speed(options: argparse.Namespace, cleanup: contextlib.ExitStack) -> None:
             fill_orders(rig.root, documents, options.sharded)
             with contextlib.ExitStack() as peer:
                 theirs = dump_and_restore(rig, Rig(rig.program, peer, cache_gb=1))
-            lags: list[float] = []
-            peak = rate_of(rig, documents, None, 10, lags) if documents == options.documents else 0
             ours, memory = first_copy(rig)
             print(f"{documents} documents: first copy with indexes {ours:.1f} s, mongodump | mongorestore {theirs:.1f} s, "
                   f"{theirs / ours:.2f} times as fast; the tool's peak memory {memory:.0f} MB")
-            if peak:
-                rate = rate_of(rig, documents, peak / 2, 30, lags)
-                print(f"{rate:.0f} changes/s, of a peak of {peak:.0f}: lag p50 {statistics.median(lags):.2f} s, longest {max(lags):.2f} s")
+            for load in (Churn, Batches) if documents == options.documents else ():
+                rig.stop()
+                lags: list[float] = []
+                peak = rate_of(rig, load, documents, None, 10, lags)
+                rig.start()
+                rig.await_ready(LONG)
+                rate = rate_of(rig, load, documents, peak / 2, 30, lags)
+                print(f"{rate:.0f} {'batches' if load is Batches else 'requests'} a second, of a peak of {peak:.0f} without the tool: "
+                      f"lag p50 {statistics.median(lags):.2f} s, longest {max(lags):.2f} s")
             rig.await_ready(LONG)
             assert "no differences" in rig.cutover("compare")
 
 
-TRIALS: dict[str, Any] = {"faults": faults, "switches": switches, "speed": speed}
+def parse(options: argparse.Namespace, cleanup: contextlib.ExitStack) -> None:
+    move_parse_server(make_rig(options, cleanup, cluster=True), options.packages.resolve())
+
+
+TRIALS: dict[str, Any] = {"faults": faults, "switches": switches, "speed": speed, "parse": parse}
 
 
 def main() -> None:
@@ -180,6 +189,7 @@ def main() -> None:
     parser.add_argument("--kills", type=int, default=30, help="of the tool in `faults`; each ten bring a failover on each side")
     parser.add_argument("--rate", type=float, default=100, help="changes a second in `faults` (default 100)")
     parser.add_argument("--terrane", type=Path, required=True, help=argparse.SUPPRESS)
+    parser.add_argument("--packages", type=Path, help=argparse.SUPPRESS)  # what tests/applications/install.sh has filled
     options = parser.parse_args()
     with contextlib.ExitStack() as cleanup:
         TRIALS[options.trial](options, cleanup)

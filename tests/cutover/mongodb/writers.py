@@ -70,6 +70,9 @@ class Churn(Threads):
     def _step(self, thread: int) -> None:
         self._next[thread] = max(self._next[thread] + self._interval, time.monotonic() - 1)
         time.sleep(max(0, self._next[thread] - time.monotonic()))
+        self.change()
+
+    def change(self) -> None:
         change = random.choices([self.insert, self.update, self.delete, self.transfer, self.swap, self.rekey], [25, 45, 15, 6, 6, 3])[0]
         change(self.client.shop)
         self.done[change.__name__] += 1
@@ -109,11 +112,21 @@ class Churn(Threads):
         self._in_transaction(body)
 
 
+class Batches(Churn):
+    """Each step changes 100 documents, so that the server limits the rate, not this client."""
+
+    def change(self) -> None:
+        first = self.orders + random.getrandbits(40)
+        self.client.shop.orders.insert_many([order(0) | {"_id": first + i, "code": f"b{first + i}"} for i in range(50)])
+        self.client.shop.orders.update_many({"_id": {"$in": random.sample(range(self.orders), 50)}}, {"$inc": {"version": 1}})
+        self.done["batch"] += 1
+
+
 class Counters(Threads):
     """Each writer tries a random side, so a moment with two open sides, a lost write or a doubled one breaks its sequence."""
 
-    def __init__(self, rig: Rig, writers: int = 8) -> None:
-        self.sides = {"mongodb": rig.source, "terrane": rig.target}
+    def __init__(self, rig: Rig, writers: int = 8, sides: tuple[str, ...] = ("mongodb", "terrane")) -> None:
+        self.sides = {side: rig.source if side == "mongodb" else rig.target for side in sides}
         self.counts = [rig.root.shop.counts.find_one({"_id": number})["n"] for number in range(writers)]
         self.acknowledged: list[tuple[float, str]] = []
         super().__init__(writers, self._step)
