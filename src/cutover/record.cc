@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/clock.h"
 #include "common/random.h"
 #include "document/builder.h"
 #include "relational/mapping.h"
@@ -51,7 +52,10 @@ absl::StatusOr<Record> RecordStore::Decode(const absl::StatusOr<std::optional<st
   const std::optional<document::ValueView> stored = document::FindDirect(**found, "state");
   absl::StatusOr<State> state = DecodeState(stored && stored->IsContainer() ? stored->AsDocument() : "");
   if (!state.ok()) return FailedPrecondition(collection_, ": ", MessageOf(state.status()));
-  return Record{NumberIn(**found, "tool"), WishIn(**found), *std::move(state)};
+  const std::optional<document::ValueView> trouble = document::FindDirect(**found, "trouble");
+  return Record{NumberIn(**found, "tool"), WishIn(**found), *std::move(state),
+                std::string(trouble && trouble->type() == document::Type::kString ? trouble->AsString() : ""),
+                NumberIn(**found, "trouble_ms")};
 }
 
 absl::StatusOr<Record> RecordStore::Read() {
@@ -87,6 +91,15 @@ absl::StatusOr<Wish> RecordStore::Store(int64_t tool, const State& state) {
 
 absl::Status RecordStore::SetWish(Wish wish) {
   return terrane_.Update(collection_, filter_, Builder().Append("$set", WishFields(wish)).Finish()).status();
+}
+
+absl::Status RecordStore::SetTrouble(int64_t tool, std::string_view why) {
+  const Builder fields =
+      Builder().Append("trouble", why).Append("trouble_ms", int64_t{Clock::System()->Wall().count()});
+  return terrane_
+      .Update(collection_, Builder().Append("_id", name_).Append("tool", tool).Finish(),
+              Builder().Append("$set", fields).Finish())
+      .status();
 }
 
 absl::Status RecordStore::SendHeartbeat(int64_t tool, bool ends) {

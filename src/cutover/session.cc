@@ -242,7 +242,9 @@ class Session {
   absl::Status Finish() {
     const bool is_switched = state_.phase == Phase::kSwitched;
     TERRANE_RETURN_IF_ERROR(link_.Finish(is_switched));
-    if (!is_switched) options_.tell("the collections stay closed to writes; `terrane collection open NAME` opens one");
+    if (!is_switched)
+      options_.tell(
+          "the collections stay closed to writes; `terrane collection open NAME` opens one, or those of a database");
     return store_.Remove();
   }
 

@@ -24,6 +24,7 @@ absl::Status RunSessions(client::Client& terrane, Source& source, const SessionO
     if (options.interrupted()) return absl::CancelledError("interrupted");
     const bool is_new = std::exchange(last, MessageOf(status)) != MessageOf(status);
     if (is_new || absl::IsAborted(status)) options.tell(StrCat("starting again: ", last));
+    if (!absl::IsAborted(status)) RecordStore(terrane, source.names()).SetTrouble(tool, last).IgnoreError();
     if (!is_new || !absl::IsAborted(status)) std::this_thread::sleep_for(kBetweenSessions);
   }
 }

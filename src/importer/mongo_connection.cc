@@ -14,6 +14,7 @@ namespace {
 using document::Builder;
 
 constexpr char kMongoCodeUrl[] = "terrane/mongodb-code";
+constexpr int kLoginFailed = 18;
 
 // Failovers, network errors, conflicts, stale routes, and cursors or index builds that have been ended.
 constexpr std::array kPassingMongoCodes = {6,     7,     24,    43,    46,    63,    64,    89,   90,  91,   112,
@@ -28,7 +29,7 @@ absl::StatusCode StatusCodeOfMongo(int code) {
   switch (code) {
     case 13:
       return absl::StatusCode::kPermissionDenied;
-    case 18:
+    case kLoginFailed:
       return absl::StatusCode::kUnauthenticated;
     case 26:
     case 27:
@@ -47,9 +48,15 @@ absl::StatusCode StatusCodeOfMongo(int code) {
   }
 }
 
+absl::Status WithMongoCode(absl::Status status, int code) {
+  status.SetPayload(kMongoCodeUrl, absl::Cord(StrCat(code)));
+  return status;
+}
+
 absl::Status StatusOfMongoc(std::string_view system, const bson_error_t& error, std::string_view reply) {
+  // libmongoc says this too if the server goes away during a login. So only the first login is refused for good.
   if (error.domain == MONGOC_ERROR_CLIENT && error.code == MONGOC_ERROR_CLIENT_AUTHENTICATE)
-    return MakeStatus(absl::StatusCode::kUnauthenticated, system, ": ", error.message);
+    return WithMongoCode(Unavailable(system, ": ", error.message), kLoginFailed);
   if (error.domain == MONGOC_ERROR_SERVER && NumberAt(reply, "code") != 0) return StatusOfMongoError(system, reply);
   const bool may_pass = error.domain == MONGOC_ERROR_STREAM || error.domain == MONGOC_ERROR_SERVER_SELECTION ||
                         error.domain == MONGOC_ERROR_WRITE_CONCERN || error.domain == MONGOC_ERROR_SERVER ||
@@ -222,8 +229,7 @@ absl::Status StatusOfMongoError(std::string_view system, std::string_view error)
   }
   absl::Status status = MakeStatus(is_labelled ? absl::StatusCode::kUnavailable : StatusCodeOfMongo(code), system, ": ",
                                    TextAt(error, "errmsg"));
-  status.SetPayload(kMongoCodeUrl, absl::Cord(StrCat(code)));
-  return status;
+  return WithMongoCode(std::move(status), code);
 }
 
 absl::Status LoadMongoLibrary() {
@@ -253,6 +259,11 @@ absl::StatusOr<std::unique_ptr<MongoConnection>> MongoConnection::Open(const Mon
   auto connection =
       std::make_unique<MongocConnection>(std::move(pool), options.system, database != nullptr ? database : "");
   const absl::Status answered = connection->Command("admin", Builder().Append("ping", 1)).status();
+  if (MongoCodeOf(answered) == kLoginFailed) {
+    const bool logs_in_there = database != nullptr && strcasestr(options.uri.c_str(), "authSource=") == nullptr;
+    return MakeStatus(absl::StatusCode::kUnauthenticated, MessageOf(answered),
+                      logs_in_there ? " For a user of the database admin, add authSource=admin to the URI" : "");
+  }
   if (!answered.ok()) return WithMongocWarning(answered);
   return connection;
 }

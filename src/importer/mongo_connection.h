@@ -2,7 +2,8 @@
 //
 //   kUnavailable        no answer, a failover, a conflict or a lost cursor: the same work may succeed later
 //   kDeadlineExceeded   maxTimeMS has passed
-//   kUnauthenticated, kPermissionDenied
+//   kUnauthenticated    only at the first login
+//   kPermissionDenied
 //   kNotFound           the collection or index does not exist
 //   kAlreadyExists      the collection exists, or a key is a duplicate
 //   kOutOfRange         the oplog no longer has the position of a change stream

@@ -6,6 +6,7 @@
 #include "absl/strings/str_join.h"
 #include "common/feature_level.h"
 #include "common/plural.h"
+#include "common/suggest.h"
 #include "cutover/mongodb/schema_mirror.h"
 #include "cutover/mongodb/terrane_side.h"
 #include "cutover/mongodb/users.h"
@@ -97,17 +98,17 @@ absl::StatusOr<Findings> CheckRights(const Deployment& mongodb, const Plan& plan
   if (mongodb.is_sharded && lacks({"appendOplogNote"})) for_run.emplace_back("backup");
   const bool lacks_restore = lacks({"bypassDocumentValidation", "collMod", "viewUser"}) ||
                              (plan.write_block && (lacks({"setUserWriteBlockMode"}) || !Allows(privileges, kBypass)));
-  if (lacks_restore && is_controlled && (plan.users || !for_run.empty())) for_run.emplace_back("restore");
-  const std::string who = user.empty() ? "the tool has not logged in, and" : "user " + user;
-  if (!for_run.empty())
-    return Findings{{FindingLevel::kBeforeRun, StrCat(who, " lacks the rights of ", absl::StrJoin(for_run, ", ")),
-                     GrantOf(user, for_run)}};
-  if (!lacks_restore) return Findings();
-  return Findings{{FindingLevel::kBeforeSwitch,
-                   StrCat(who, " lacks the rights of restore, with which it writes to MongoDB after the switch",
-                          is_controlled ? "" : ". The write block asks for them even without access control"),
-                   GrantOf(user, user.empty() ? std::vector<std::string>{"readWriteAnyDatabase", "restore"}
-                                              : std::vector<std::string>{"restore"})}};
+  std::vector<std::string> for_switch;
+  if (lacks_restore) (plan.users && is_controlled ? for_run : for_switch).emplace_back("restore");
+  if (mongodb.is_sharded && plan.write_block && lacks({"killop"})) for_switch.emplace_back("hostManager");
+  std::vector<std::string> all = for_run;
+  all.insert(all.end(), for_switch.begin(), for_switch.end());
+  if (all.empty()) return Findings();
+  const std::string text = StrCat(user.empty() ? "the tool has not logged in, and" : "user " + user,
+                                  " lacks the rights of ", absl::StrJoin(all, ", "),
+                                  is_controlled ? "" : ". The write block asks for them even without access control");
+  if (user.empty() && !is_controlled) all.emplace_back("readWriteAnyDatabase");
+  return Findings{{for_run.empty() ? FindingLevel::kBeforeSwitch : FindingLevel::kBeforeRun, text, GrantOf(user, all)}};
 }
 
 absl::StatusOr<bool> ReachesBack(const Deployment& mongodb, int64_t now_seconds, int64_t minutes) {
@@ -172,6 +173,39 @@ Findings CheckPassingUsers(const Deployment& mongodb) {
            "let no application log in with the role root or restore. The tool reports such writes"}};
 }
 
+// A misspelt entry leaves nothing out. It may also name what is gone, or what will come.
+absl::StatusOr<Findings> CheckLeaveOut(const Deployment& mongodb, client::Client* terrane, const Plan& plan) {
+  if (plan.leave_out.empty()) return Findings();
+  const Plan everything{.databases = plan.databases};
+  TERRANE_ASSIGN_OR_RETURN(std::vector<std::string> known, mongodb.Databases());
+  std::vector<Catalog> catalogs(2);
+  TERRANE_ASSIGN_OR_RETURN(catalogs[0], mongodb.ReadCatalog(everything));
+  if (terrane != nullptr) {
+    TERRANE_ASSIGN_OR_RETURN(catalogs[1], MakeTerraneSide(*terrane, everything, /*tool=*/0)->ReadCatalog());
+  }
+  for (const Catalog& catalog : catalogs) {
+    for (const auto& [name, schema] : catalog) {
+      known.insert(known.end(), {name, std::string(schema.database())});
+      for (const Lack& lack : schema.lacks) known.push_back(lack.entry);
+      for (const v1::Index& index : schema.indexes) known.push_back(StrCat(name, " index ", index.name()));
+      if (!schema.shard_key.empty()) known.push_back(name + " shard key");
+      if (!schema.options.validator().empty()) known.push_back(name + " option validator");
+    }
+  }
+  for (const std::string& entry : mongodb.FindAll("admin", "system.users").value_or(std::vector<std::string>())) {
+    const std::string user = StrCat("user ", TextAt(entry, "db"), ".", TextAt(entry, "user"));
+    known.insert(known.end(), {user, user + " authenticationRestrictions"});
+    for (const std::string_view role : ElementsOf(DocumentAt(entry, "roles")))
+      known.push_back(StrCat(user, " role ", TextAt(role, "db"), ".", TextAt(role, "role")));
+  }
+  Findings findings;
+  for (const std::string& entry : plan.leave_out) {
+    if (std::ranges::count(known, entry) == 0)
+      findings.push_back({.text = StrCat("leave_out: there is no ", Quoted(entry), DidYouMean(entry, known))});
+  }
+  return findings;
+}
+
 absl::StatusOr<Findings> CheckTerrane(client::Client& terrane, const Plan& plan, const Catalog& source,
                                       const State& state) {
   TERRANE_ASSIGN_OR_RETURN(const v1::StatusResponse status, terrane.Status());
@@ -229,6 +263,8 @@ absl::StatusOr<Findings> CheckPlan(const Deployment& mongodb, client::Client* te
     TERRANE_ASSIGN_OR_RETURN(const Findings of_terrane, CheckTerrane(*terrane, plan, catalog, state));
     Append(of_terrane, &findings);
   }
+  TERRANE_ASSIGN_OR_RETURN(const Findings of_entries, CheckLeaveOut(mongodb, terrane, plan));
+  Append(of_entries, &findings);
   if (plan.write_block) Append(CheckPassingUsers(mongodb), &findings);
   if (plan.users) {
     TERRANE_ASSIGN_OR_RETURN(const UserCopies users, ReadUsers(mongodb, terrane, plan, state.users));

@@ -25,6 +25,14 @@ DocumentWrite WriteOf(WriteKind kind, std::string_view bson, std::string_view sh
   return {.kind = kind, .id = document::Value(IdOf(bson)), .key = key.Finish()};
 }
 
+// A replacement cannot have a field that looks like an operator. An insert can.
+bool CanReplace(std::string_view bson) {
+  for (const document::Field& field : document::Fields(bson)) {
+    if (field.name.starts_with('$')) return false;
+  }
+  return true;
+}
+
 std::string TypedBytes(document::ValueView value) {
   return StrCat(static_cast<int>(value.type()), ":", value.bytes());
 }
@@ -79,8 +87,11 @@ std::vector<DocumentWrite> WritesToEqual(IdSpan ids, Documents wanted, const Doc
   std::vector<std::pair<size_t, DocumentWrite>> placed;
   for (std::string& bson : wanted) {
     DocumentWrite write = WriteOf(WriteKind::kInsert, bson, shard_key);
-    if (const auto found = surplus.extract(identity(write))) {
-      if (found.mapped() == bson) continue;
+    const auto found = surplus.find(identity(write));
+    if (found != surplus.end() && (found->second == bson || CanReplace(bson))) {
+      const bool is_equal = found->second == bson;
+      surplus.erase(found);
+      if (is_equal) continue;
       write.kind = WriteKind::kReplace;
     }
     write.document = std::move(bson);

@@ -12,6 +12,9 @@ absl::StatusOr<Deployment> Deployment::Of(MongoConnection& connection) {
   constexpr int64_t kWireVersionOf6 = 17;
   TERRANE_ASSIGN_OR_RETURN(const std::string hello, connection.Command("admin", Builder().Append("isMaster", 1)));
   const bool is_sharded = TextAt(hello, "msg") == "isdbgrid";
+  TERRANE_ASSIGN_OR_RETURN(const std::string build, connection.Command("admin", Builder().Append("buildInfo", 1)));
+  if (document::FindDirect(build, "terraneVersion"))
+    return InvalidArgument("source: that server is a Terrane, not a MongoDB");
   if (NumberAt(hello, "maxWireVersion") < kWireVersionOf6)
     return FailedPrecondition(
         "MongoDB is older than 6.0. Upgrade it, or stop the application and use `terrane import`");
@@ -36,6 +39,15 @@ absl::StatusOr<std::vector<std::string>> Deployment::Databases() const {
 absl::StatusOr<std::vector<std::string>> Deployment::FindAll(std::string_view database, std::string_view collection,
                                                              const Builder& filter) const {
   return connection.ReadAll(database, Builder().Append("find", collection).Append("filter", filter));
+}
+
+absl::StatusOr<std::vector<std::string>> Deployment::Operations(const Builder& filter) const {
+  const auto pipeline =
+      document::ArrayBuilder()
+          .Add(Builder().Append("$currentOp", Builder().Append("allUsers", true).Append("idleSessions", true)))
+          .Add(Builder().Append("$match", filter));
+  return connection.ReadAll("admin",
+                            Builder().Append("aggregate", 1).Append("pipeline", pipeline).Append("cursor", Builder()));
 }
 
 absl::StatusOr<Catalog> Deployment::ReadCatalog(const Plan& plan) const {

@@ -27,6 +27,8 @@ struct Deployment {
   // Those of applications.
   absl::StatusOr<std::vector<std::string>> Databases() const;
   absl::StatusOr<Catalog> ReadCatalog(const Plan& plan) const;
+  // The running operations and open transactions that match. It needs no lock.
+  absl::StatusOr<std::vector<std::string>> Operations(const document::Builder& filter) const;
   // The documents of a small collection that match.
   absl::StatusOr<std::vector<std::string>> FindAll(std::string_view database, std::string_view collection,
                                                    const document::Builder& filter = {}) const;

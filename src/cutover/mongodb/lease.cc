@@ -8,25 +8,14 @@ constexpr int kSilentLooksAtADeadTool = 60;
 
 }  // namespace
 
+// The session meets the same errors.
 Lease::Lease(RecordStore store, int64_t tool) : store_(std::move(store)), tool_(tool) {
-  thread_ = std::thread([this] {
-    std::unique_lock lock(mutex_);
-    for (bool ends = false; !ends;) {
-      ends = ended_.wait_for(lock, kBetweenHeartbeats, [this] { return is_ended_; });
-      lock.unlock();
-      store_.SendHeartbeat(tool_, ends).IgnoreError();  // the session meets the same error
-      lock.lock();
-    }
-  });
+  heartbeats_.emplace(kBetweenHeartbeats, [this] { store_.SendHeartbeat(tool_, /*ends=*/false).IgnoreError(); });
 }
 
 Lease::~Lease() {
-  {
-    const std::lock_guard lock(mutex_);
-    is_ended_ = true;
-  }
-  ended_.notify_one();
-  thread_.join();
+  heartbeats_.reset();
+  store_.SendHeartbeat(tool_, /*ends=*/true).IgnoreError();
 }
 
 absl::StatusOr<bool> LeaseWatch::IsHeld() {

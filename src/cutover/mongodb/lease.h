@@ -2,13 +2,12 @@
 // Nothing breaks if two tools hold it, because both sides refuse the one with the lower number.
 #pragma once
 
-#include <condition_variable>
 #include <cstdint>
-#include <mutex>
-#include <thread>
+#include <optional>
 
 #include "common/clock.h"
 #include "cutover/record.h"
+#include "cutover/repeater.h"
 
 namespace terrane::cutover::mongodb {
 
@@ -23,10 +22,7 @@ class Lease {
  private:
   RecordStore store_;
   const int64_t tool_;
-  std::mutex mutex_;
-  std::condition_variable ended_;
-  bool is_ended_ = false;
-  std::thread thread_;
+  std::optional<Repeater> heartbeats_;
 };
 
 // Not thread-safe.

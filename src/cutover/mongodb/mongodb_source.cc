@@ -23,7 +23,9 @@ class MongodbLink final : public Link {
  public:
   MongodbLink(client::Client& terrane, const Plan& plan, const Source::Names& names, Deployment mongodb,
               MongoConnection& impatient)
-      : terrane_(terrane), plan_(plan), names_(names), mongodb_(mongodb), impatient_(impatient) {}
+      : terrane_(terrane), plan_(plan), names_(names), mongodb_(mongodb), impatient_(impatient) {
+    if (plan.write_block) block_.Watch();
+  }
 
   absl::StatusOr<int64_t> GreatestGateNumber() override {
     // Also of what is left out: a collection is not created beside a greater number.
@@ -166,10 +168,11 @@ class MongodbSource final : public Source {
       TERRANE_ASSIGN_OR_RETURN(impatient_, MongoConnection::Open(impatient));
     }
     TERRANE_ASSIGN_OR_RETURN(const Deployment mongodb, Deployment::Of(*connection_));
+    auto link = std::make_unique<MongodbLink>(terrane_, plan_, names_, mongodb, *impatient_);
     TERRANE_RETURN_IF_ERROR(RefuseFindings(kMongodb, CheckAccess(mongodb, plan_), Finding::Level::kBeforeRun));
     for (const MonotonicTime end = Clock::System()->Now() + std::chrono::seconds(wait_seconds);;) {
       TERRANE_ASSIGN_OR_RETURN(const bool is_held, lease_.IsHeld());
-      if (!is_held) return std::make_unique<MongodbLink>(terrane_, plan_, names_, mongodb, *impatient_);
+      if (!is_held) return link;
       if (Clock::System()->Now() >= end)
         return absl::AlreadyExistsError("another tool is running the cutover " + plan_.name);
       std::this_thread::sleep_for(std::chrono::milliseconds(100));

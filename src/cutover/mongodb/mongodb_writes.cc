@@ -25,6 +25,14 @@ std::string WithoutVersion(std::string_view collation) {
   return rest.Finish();
 }
 
+// MongoDB would put the present time there.
+bool HasEmptyTimestamp(const DocumentWrite* write) {
+  for (const document::Field& field : document::Fields(write->document)) {
+    if (field.value.type() == document::Type::kTimestamp && field.value.AsTimestamp() == 0) return true;
+  }
+  return false;
+}
+
 Builder CommandOf(const Schema& schema, KindOfWrite kind, const std::vector<DocumentWrite*>& writes) {
   ArrayBuilder list;
   for (const DocumentWrite* write : writes) {
@@ -38,10 +46,11 @@ Builder CommandOf(const Schema& schema, KindOfWrite kind, const std::vector<Docu
   }
   if (kind == KindOfWrite::kDelete) return Builder().Append("delete", schema.collection()).Append("deletes", list);
   const bool inserts = kind == KindOfWrite::kInsert;
-  return Builder()
-      .Append(inserts ? "insert" : "update", schema.collection())
-      .Append(inserts ? "documents" : "updates", list)
-      .Append("bypassDocumentValidation", true);
+  Builder command = Builder().Append(inserts ? "insert" : "update", schema.collection());
+  command.Append(inserts ? "documents" : "updates", list).Append("bypassDocumentValidation", true);
+  // Only where it is needed, because servers before 6.0.17 and 7.0.13 do not know it.
+  if (std::ranges::any_of(writes, HasEmptyTimestamp)) command.Append("bypassEmptyTsReplacement", true);
+  return command;
 }
 
 // Stops at the first write that MongoDB refuses, and sets `*refused`. Those before it count as changed.
@@ -54,8 +63,16 @@ absl::Status SendWrites(MongoSession& session, const Schema& schema, std::span<D
     }
     if (writes.empty()) continue;
     const Builder command = CommandOf(schema, kind, writes);
-    TERRANE_ASSIGN_OR_RETURN(const std::string answer,
-                             session.Command(schema.database(), schema.is_capped() ? ByMajority(command) : command));
+    const absl::StatusOr<std::string> sent =
+        session.Command(schema.database(), schema.is_capped() ? ByMajority(command) : command);
+    constexpr int kUnknownField = 40415;
+    for (DocumentWrite* write : writes) {
+      if (tools::MongoCodeOf(sent.status()) != kUnknownField || !HasEmptyTimestamp(write)) continue;
+      write->refusal = FailedPrecondition("this version of MongoDB cannot store Timestamp(0, 0)");
+      *refused = true;
+    }
+    TERRANE_RETURN_IF_ERROR(sent.status());
+    const std::string& answer = *sent;
     const std::string_view error = DocumentAt(DocumentAt(answer, "writeErrors"), "0");
     const size_t done = error.empty() ? writes.size() : static_cast<size_t>(NumberAt(error, "index"));
     for (size_t i = 0; i < std::min(done, writes.size()); ++i) writes[i]->changed = true;

@@ -257,7 +257,7 @@ void Rounds::TellOfNews() {
   told_obstacles_ = state_.obstacles;
   if (state_.foreign_writes == told_foreign_writes_ || Clock::System()->Now() < next_foreign_news_) return;
   parts_.tell(StrCat("warning: another client has written to MongoDB after the switch, last to ",
-                     state_.last_foreign_write, ". The tool undoes that, and keeps the documents in ", kForeignWrites));
+                     state_.last_foreign_write, ". `terrane cutover status` tells more"));
   told_foreign_writes_ = state_.foreign_writes;
   next_foreign_news_ = Clock::System()->Now() + kBetweenForeignNews;
 }

@@ -13,9 +13,10 @@ int64_t FingerprintOfShardKey(const Schema& schema) {
   return static_cast<int64_t>(document::HashValue(document::Value::Binary(schema.copied_shard_key)));
 }
 
-Finding InTheWay(const std::string& name, std::string_view why) {
-  Finding finding = Lack{name, std::string(why)}.AsFinding();
-  finding.remedy = "drop it there, or " + finding.remedy;
+Finding InTheWay(const Schema& schema, std::string_view why) {
+  Finding finding = Lack{schema.name, std::string(why)}.AsFinding();
+  const std::string opening = StrCat("`terrane collection open ", schema.database(), "`, and ");
+  finding.remedy = StrCat(schema.gate.closed() ? opening : "", "drop it there, or ", finding.remedy);
   return finding;
 }
 
@@ -91,7 +92,7 @@ class Mirror {
         }
         if (!is_empty) {
           const std::string why = StrCat("it has documents from elsewhere in ", target_.side.name());
-          obstacles_.push_back(ObstacleOf(InTheWay(name, why)));
+          obstacles_.push_back(ObstacleOf(InTheWay(*present, why)));
           continue;
         }
       }
@@ -223,9 +224,9 @@ std::vector<Finding> FindingsOfTerrane(const Catalog& mongodb, const Catalog& te
   for (const auto& [name, schema] : terrane) {
     if (state.collections.contains(name)) continue;
     if (!mongodb.contains(name)) {
-      findings.push_back(InTheWay(name, "it is only in Terrane, and would be copied to MongoDB after the switch"));
+      findings.push_back(InTheWay(schema, "it is only in Terrane, and would be copied to MongoDB after the switch"));
     } else if (schema.documents > 0) {
-      findings.push_back(InTheWay(name, "it has documents from elsewhere in Terrane"));
+      findings.push_back(InTheWay(schema, "it has documents from elsewhere in Terrane"));
     }
   }
   return findings;

@@ -3,7 +3,9 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
+#include "cutover/mongodb/deadlock_watch.h"
 #include "cutover/mongodb/marker.h"
 
 namespace terrane::cutover::mongodb {
@@ -13,6 +15,8 @@ class WriteBlock {
  public:
   WriteBlock(Deployment mongodb, Marker& marker) : mongodb_(mongodb), marker_(marker) {}
 
+  // For a block that an earlier tool may have left under way. Watches for deadlocks until MongoDB is open or closed.
+  void Watch();
   // The block waits for open transactions, and in a sharded cluster so do all writes meanwhile. So this waits for old ones
   // beforehand. kDeadlineExceeded names one that is still open after two seconds.
   absl::Status AwaitTransactions();
@@ -28,6 +32,7 @@ class WriteBlock {
 
   const Deployment mongodb_;
   Marker& marker_;
+  std::optional<DeadlockWatch> watch_;
 };
 
 }  // namespace terrane::cutover::mongodb

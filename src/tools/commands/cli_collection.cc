@@ -246,13 +246,23 @@ absl::StatusOr<int> ShowCollection(Cli& cli, const CollectionOptions& options) {
 
 absl::StatusOr<int> SetWriteGate(Cli& cli, const std::string& name, bool closed) {
   TERRANE_ASSIGN_OR_RETURN(std::unique_ptr<client::Client> client, cli.Connect());
-  v1::SetWriteGateRequest request;
-  request.set_name(name);
-  request.mutable_gate()->set_closed(closed);
-  v1::SetWriteGateResponse response;
-  const absl::Status status = client->Administer(request, &response, cli.Call());
-  if (!status.ok()) return Explain(*client, status, name);
-  cli.Line(cli.json ? ToJson(response) : StrCat(name, closed ? " is closed to writes" : " is open for writes"));
+  std::vector<std::string> names;
+  if (name.find('.') == std::string::npos) {
+    TERRANE_ASSIGN_OR_RETURN(const v1::ListCollectionsResponse list, client->ListCollections(cli.Call()));
+    for (const v1::CollectionInfo& info : list.collections()) {
+      if (info.collection().name().starts_with(name + ".")) names.push_back(info.collection().name());
+    }
+  }
+  if (names.empty()) names = {name};
+  for (const std::string& one : names) {
+    v1::SetWriteGateRequest request;
+    request.set_name(one);
+    request.mutable_gate()->set_closed(closed);
+    v1::SetWriteGateResponse response;
+    const absl::Status status = client->Administer(request, &response, cli.Call());
+    if (!status.ok()) return Explain(*client, status, one);
+    cli.Line(cli.json ? ToJson(response) : StrCat(one, closed ? " is closed to writes" : " is open for writes"));
+  }
   return kExitOk;
 }
 
@@ -304,7 +314,7 @@ void AddCollectionCommands(Command& root, Cli& cli) {
   renaming.Add("collection", &rename->name, kCollectionHelp).Required();
   renaming.Add("to", &rename->to, "The new name: DATABASE.COLLECTION").Required();
   renaming.Add("--replace", &rename->replace, "Delete a collection that has the new name");
-  AddNamed(group, cli, "close", "Refuse all writes to the documents of a collection",
+  AddNamed(group, cli, "close", "Refuse all writes to a collection, or to those of a database",
            [](Cli& own, const CollectionOptions& options) { return SetWriteGate(own, options.name, /*closed=*/true); });
   AddNamed(
       group, cli, "open", "Take writes again after `collection close`",

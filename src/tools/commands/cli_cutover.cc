@@ -12,6 +12,7 @@
 #include "document/extended_json.h"
 #include "importer/mongo_uri.h"
 #include "relational/samples.h"
+#include "tools/commands/cli_cutover_file.h"
 #include "tools/commands/cli_cutover_status.h"
 #include "tools/commands/cli_mongodb.h"
 #include "tools/commands/cli_mysql.h"
@@ -23,6 +24,8 @@ namespace {
 constexpr std::chrono::milliseconds kBetweenLooksAtRounds(50);
 // `run` may have been started just before `status --wait`.
 constexpr std::chrono::seconds kPatienceForATool(30);
+// A tool that waits for a server says so at least this often.
+constexpr int64_t kLongestAttemptMs = 30'000;
 
 struct CutoverArguments {
   std::string file, rows, database;
@@ -34,20 +37,15 @@ struct CutoverArguments {
 };
 
 // The file of a cutover, with a connection to Terrane.
-struct OpenCutover {
-  std::optional<cutover::mongodb::Plan> plan;  // otherwise it is a mapping
-  relational::Mapping mapping;
+struct OpenCutover : CutoverFile {
   std::unique_ptr<cutover::Connection> mysql;
   std::unique_ptr<client::Client> terrane;
   std::unique_ptr<cutover::Source> source;
 
   // Without `needs_source`, the source may be away.
   static absl::StatusOr<OpenCutover> Of(const Cli& cli, const std::string& file, bool needs_source = true) {
-    OpenCutover open;
-    TERRANE_ASSIGN_OR_RETURN(open.plan, ReadPlan(file));
-    if (!open.plan) {
-      TERRANE_ASSIGN_OR_RETURN(open.mapping, ReadMapping(file));
-    }
+    TERRANE_ASSIGN_OR_RETURN(CutoverFile read, ReadCutoverFile(file));
+    OpenCutover open{std::move(read)};
     if (!open.plan && needs_source) {
       TERRANE_ASSIGN_OR_RETURN(open.mysql, ConnectToMysql(&open.mapping.source));
     }
@@ -82,14 +80,14 @@ cutover::ToolHooks HooksFor(const Cli& cli, ProgressLine& line, const CutoverArg
 
 absl::StatusOr<std::vector<cutover::Finding>> PrintPlanOrMapping(Cli& cli, const CutoverArguments& arguments) {
   if (IsMongoUri(arguments.file)) return PlanMongodb(cli, {.source = arguments.file}, /*is_new=*/true);
-  TERRANE_ASSIGN_OR_RETURN(const std::optional<cutover::mongodb::Plan> plan, ReadPlan(arguments.file));
-  if (plan) return PlanMongodb(cli, *plan, /*is_new=*/false);
   const bool is_new = arguments.file.find("://") != std::string::npos;
   relational::Mapping mapping;
   if (is_new) {
     TERRANE_ASSIGN_OR_RETURN(mapping.source, relational::ParseAddress(arguments.file));
   } else {
-    TERRANE_ASSIGN_OR_RETURN(mapping, ReadMapping(arguments.file));
+    TERRANE_ASSIGN_OR_RETURN(CutoverFile read, ReadCutoverFile(arguments.file));
+    if (read.plan) return PlanMongodb(cli, *read.plan, /*is_new=*/false);
+    mapping = std::move(read.mapping);
   }
   TERRANE_ASSIGN_OR_RETURN(const auto mysql, ConnectToMysql(&mapping.source));
   std::vector<cutover::Finding> findings;
@@ -122,8 +120,6 @@ absl::StatusOr<int> PlanCutover(Cli& cli, const CutoverArguments& arguments) {
 }
 
 absl::StatusOr<int> TryMapping(Cli& cli, const CutoverArguments& arguments) {
-  if (ReadPlan(arguments.file).value_or(std::nullopt))
-    return InvalidArgument("`try` is for MySQL. Documents of MongoDB stay as they are");
   TERRANE_ASSIGN_OR_RETURN(const relational::Mapping mapping, ReadMapping(arguments.file));
   TERRANE_ASSIGN_OR_RETURN(const relational::Tables tables, DescribedTables(mapping));
   TERRANE_ASSIGN_OR_RETURN(const std::vector<relational::Shape> shapes, BindMapping(mapping, tables));
@@ -168,7 +164,9 @@ absl::StatusOr<int> ShowCutover(Cli& cli, const CutoverArguments& arguments) {
     const absl::StatusOr<cutover::Record> record = open.Store().Read();
     if (awaits_tool && absl::IsNotFound(record.status())) continue;
     TERRANE_RETURN_IF_ERROR(record.status());
-    const CutoverView view = ViewNow(record->state, arguments);
+    CutoverView view = ViewNow(record->state, arguments);
+    if (record->trouble_ms > view.state.stored_ms && view.now_ms - record->trouble_ms < kLongestAttemptMs)
+      view.trouble = record->trouble;
     const bool is_ready = view.IsReady() && view.SeemsToRun();
     if (may_wait && !is_ready && (view.SeemsToRun() ? view.state.obstacles.empty() : awaits_tool)) {
       line.Update(view.OneLine());
@@ -258,6 +256,7 @@ absl::StatusOr<int> AskCutoverTool(Cli& cli, const CutoverArguments& arguments) 
   TERRANE_ASSIGN_OR_RETURN(const OpenCutover open, OpenCutover::Of(cli, arguments.file));
   const InterruptWatch watch;
   ProgressLine line(cli.err, cli.err_is_terminal, !cli.json);
+  TERRANE_ASSIGN_OR_RETURN(const cutover::Record before, open.Store().Read());
   TERRANE_ASSIGN_OR_RETURN(const cutover::State state,
                            Ask(*open.terrane, *open.source, arguments.at_once ? Kind::kBackAtOnce : arguments.wish,
                                HooksFor(cli, line, arguments)));
@@ -267,7 +266,7 @@ absl::StatusOr<int> AskCutoverTool(Cli& cli, const CutoverArguments& arguments) 
     return kExitOk;
   }
   const CutoverView view = ViewNow(state, arguments);
-  if (!cli.json && arguments.wish != Kind::kRerun && state.pause_ms > 0)
+  if (!cli.json && (state.phase != before.state.phase || !before.state.settled) && state.pause_ms > 0)
     cli.Line(StrCat("both sides were closed for ", FormatMillis(static_cast<double>(state.pause_ms))));
   for (const std::string& text : cli.json ? std::vector{view.Json()} : view.Lines()) cli.Line(text);
   return kExitOk;

@@ -50,6 +50,7 @@ std::string PassText(const cutover::State& state, const std::string& name, const
 std::string NextStepOf(const CutoverView& view) {
   const cutover::State& state = view.state;
   const auto command = [&](const char* verb) { return StrCat("terrane cutover ", verb, " ", view.file); };
+  if (!view.trouble.empty()) return "remove the cause; the tool keeps trying";
   if (!view.SeemsToRun()) return command("run");
   if (!state.settled) return "wait; the tool is changing sides";
   if (!state.obstacles.empty())
@@ -96,8 +97,13 @@ std::string CutoverView::OneLine() const {
 
 std::vector<std::string> CutoverView::Lines() const {
   std::vector<std::string> lines = {Headline()};
-  if (!SeemsToRun())
+  if (!trouble.empty()) {
+    lines.push_back("  the tool cannot go on: " + trouble);
+  } else if (state.stored_ms == 0) {
+    lines.emplace_back("  no tool has begun");
+  } else if (!SeemsToRun()) {
     lines.push_back(StrCat("  no tool has reported for ", FormatMillis(static_cast<double>(now_ms - state.stored_ms))));
+  }
   for (const auto& [name, progress] : state.collections) {
     lines.push_back(StrCat("  ", PassText(state, name, progress),
                            progress.step == cutover::Progress::Step::kDone ? "" : StrCat("  (", progress.reason, ")")));
@@ -112,7 +118,8 @@ std::vector<std::string> CutoverView::Lines() const {
   if (state.foreign_writes > 0)
     lines.push_back(StrCat("  warning: MongoDB has taken ", Plural(state.foreign_writes, "write"),
                            " after the switch, last to ", state.last_foreign_write,
-                           ". The tool has undone them; the documents are in ", cutover::mongodb::kForeignWrites));
+                           ". The tool undoes those to collections that Terrane has, and keeps their documents in ",
+                           cutover::mongodb::kForeignWrites));
   lines.push_back("next: " + NextStepOf(*this));
   return lines;
 }
@@ -148,6 +155,7 @@ std::string CutoverView::Json() const {
     object.AddRaw("obstacles", JsonStrings(state.obstacles)).Add("slowed", state.slowed);
     object.Add("foreign_writes", state.foreign_writes).Add("last_foreign_write", state.last_foreign_write);
   }
+  if (!trouble.empty()) object.Add("trouble", trouble);
   return object.Add("next", NextStepOf(*this)).Finish();
 }
 

@@ -12,7 +12,8 @@ namespace terrane::tools {
 struct CutoverView {
   const cutover::State& state;
   int64_t now_ms = 0;
-  std::string file;  // of the mapping
+  std::string file;     // of the mapping
+  std::string trouble;  // why a running tool cannot go on; may be empty
 
   bool SeemsToRun() const;
   // For `switch` or `back`.

@@ -2,7 +2,6 @@
 
 #include <cstdlib>
 
-#include "common/process.h"
 #include "common/progress.h"
 #include "cutover/mongodb/checks.h"
 #include "cutover/mongodb/comparison.h"
@@ -12,16 +11,6 @@
 #include "tools/commands/cli_mysql.h"
 
 namespace terrane::tools {
-
-absl::StatusOr<std::optional<cutover::mongodb::Plan>> ReadPlan(const std::string& file) {
-  if (IsMongoUri(file))
-    return InvalidArgument("expected the file of a plan. To make one: terrane cutover plan mongodb://USER@HOST > FILE");
-  const absl::StatusOr<std::string> text = ReadWholeFile(file);
-  if (!text.ok() || !cutover::mongodb::IsPlan(*text)) return std::nullopt;  // ReadMapping says what is wrong
-  absl::StatusOr<cutover::mongodb::Plan> plan = cutover::mongodb::ParsePlan(*text);
-  if (!plan.ok()) return Annotate(plan.status(), file);
-  return *std::move(plan);
-}
 
 MongoOptions SourceOptions(const Cli& cli, const cutover::mongodb::Plan& plan) {
   const char* const password = std::getenv("TERRANE_SOURCE_PASSWORD");

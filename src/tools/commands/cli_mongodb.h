@@ -2,7 +2,6 @@
 #pragma once
 
 #include <functional>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,9 +12,6 @@
 #include "tools/cli_command.h"
 
 namespace terrane::tools {
-
-// nullopt: the file is no plan for a MongoDB. The error names the file.
-absl::StatusOr<std::optional<cutover::mongodb::Plan>> ReadPlan(const std::string& file);
 
 // How to reach the plan's source. Without a password in the URI, takes that of TERRANE_SOURCE_PASSWORD.
 MongoOptions SourceOptions(const Cli& cli, const cutover::mongodb::Plan& plan);

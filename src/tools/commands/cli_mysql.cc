@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <fstream>
 
 #include "absl/strings/str_format.h"
 #include "common/process.h"
@@ -13,6 +12,7 @@
 #include "cutover/mysql/collections.h"
 #include "cutover/mysql/planner.h"
 #include "cutover/mysql/table_import.h"
+#include "tools/commands/cli_cutover_file.h"
 #include "tools/interrupt.h"
 #include "tools/prompt.h"
 
@@ -76,17 +76,6 @@ absl::StatusOr<relational::Mapping> MappingOfImport(cutover::Connection& mysql, 
 }
 
 }  // namespace
-
-absl::StatusOr<relational::Mapping> ReadMapping(const std::string& file) {
-  // The message about a missing file would repeat the password of an address.
-  if (relational::IsMysqlUri(file) || (file.find('@') != std::string::npos && !std::ifstream(file)))
-    return InvalidArgument(
-        "expected a mapping file. To make one: terrane cutover plan mysql://USER@HOST/DATABASE > FILE");
-  TERRANE_ASSIGN_OR_RETURN(const std::string text, ReadWholeFile(file));
-  absl::StatusOr<relational::Mapping> mapping = relational::ParseMapping(text);
-  if (!mapping.ok()) return Annotate(mapping.status(), file);
-  return mapping;
-}
 
 absl::StatusOr<std::unique_ptr<cutover::Connection>> ConnectToMysql(relational::Address* address) {
   if (address->database.empty()) return InvalidArgument(R"(the mapping lacks "source": "mysql://USER@HOST/DATABASE")");

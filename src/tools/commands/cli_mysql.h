@@ -11,9 +11,6 @@
 
 namespace terrane::tools {
 
-// The error names the file.
-absl::StatusOr<relational::Mapping> ReadMapping(const std::string& file);
-
 // Without a password in the address or its option file, takes that of TERRANE_SOURCE_PASSWORD, or asks. The address
 // keeps it for further connections.
 absl::StatusOr<std::unique_ptr<cutover::Connection>> ConnectToMysql(relational::Address* address);

@@ -24,6 +24,7 @@ CASELESS = {"locale": "en", "strength": 2}
 def create_all_kinds(shop: Any) -> None:
     shop.mixed.insert_many([{"_id": key, "pattern": Regex("a.", "i")} for key in IDS])
     shop.mixed.insert_one({"_id": "large", "text": "x" * (15 << 20)})
+    shop.command("insert", "mixed", documents=[{"_id": "odd", "$schema": 1, "a.b": 2}])
     shop.checked.insert_one({"_id": 1, "age": "older than the validator"})
     shop.command("collMod", "checked", validator={"age": {"$gte": 0}}, validationLevel="moderate",
                  changeStreamPreAndPostImages={"enabled": True})
@@ -95,6 +96,7 @@ class Follow(MongodbCase):
         self.follow()
         self.rig.cutover("switch")
         create_all_kinds(self.ours)
+        self.ours.mixed.insert_one({"_id": "no time", "at": Timestamp(0, 0)})
         self.rig.assert_equal()
         change_all_kinds(self.ours)
         self.rig.assert_equal()
@@ -160,6 +162,10 @@ class Follow(MongodbCase):
         self.assertNotIn("terrane_cutover", self.rig.root.list_database_names() + self.rig.admin.list_database_names())
         self.assertIn("shop.clustered option clusteredIndex", self.rig.cutover("run", code=1))
 
+        self.rig.write_plan(oplog_minutes=0, leave_out=[*entries, "shop.ordrs"])
+        self.rig.file.write_text(self.rig.file.read_text(), encoding="utf-16")
+        self.assertEqual([one["text"] for one in self.findings(code=0) if "leave_out" in one["text"]],
+                         ['leave_out: there is no "shop.ordrs". Did you mean shop.orders?'])
         self.follow(leave_out=entries)
         self.assertEqual(sorted(self.ours.list_collection_names()), ["clustered", "orders", "taken"])
         self.assertEqual((self.ours.clustered.find_one(), self.ours.orders.options()), ({"_id": 5}, {}))
@@ -216,6 +222,18 @@ class Follow(MongodbCase):
         delay()
         self.rig.await_ready()
         self.assertEqual(self.ours.orders.count_documents({}), 80_000)
+
+    def test_goes_on_when_the_server_goes_away_during_a_login(self) -> None:
+        self.theirs.orders.insert_one({"_id": 1})
+        self.follow()
+        data = {"failCommands": ["getMore", "saslContinue"], "appName": "terrane", "closeConnection": True}
+        self.addCleanup(self.rig.root.admin.command, "configureFailPoint", "failCommand", mode="off")
+        self.rig.root.admin.command("configureFailPoint", "failCommand", mode="alwaysOn", data=data)
+        wait_for(lambda: '"sasl' in self.rig.log(), "a login that fails")
+        wait_for(lambda: "the tool cannot go on: MongoDB" in self.rig.cutover("status"), "the status to say so")
+        self.rig.root.admin.command("configureFailPoint", "failCommand", mode="off")
+        self.theirs.orders.insert_one({})
+        self.rig.assert_equal()
 
     def open_terrane(self) -> None:
         self.rig.stop()

@@ -25,7 +25,7 @@ __all__ = ["PASSWORD", "Relay", "Rig", "SECRET", "applications_of", "differences
 SECRET = "open:se@same"  # of the tool's user in MongoDB
 RAW: Any = CodecOptions(document_class=RawBSONDocument)
 PATIENCE = 120
-ALL_ROLES = ["readWriteAnyDatabase", "restore", "clusterMonitor", "backup"]
+ALL_ROLES = ["readWriteAnyDatabase", "restore", "clusterMonitor", "backup", "hostManager"]
 
 
 def wait_for(condition: Callable[[], Any], what: str, seconds: float = PATIENCE) -> None:
@@ -202,9 +202,8 @@ class Rig:
             process.wait()
         self.tool = None
         self.root.admin.command("setUserWriteBlockMode", 1, **{"global": False})
-        for entry in json.loads(self.run("collection", "list", "--json").stdout).get("collections", []):
-            if entry["collection"].get("write_gate", {}).get("closed"):
-                self.run("collection", "open", entry["collection"]["name"])
+        for database in applications_of(self.admin):
+            self.run("collection", "open", database)
         for client in (self.root, self.admin):
             for database in [*applications_of(client), "terrane_cutover"]:
                 client.drop_database(database)

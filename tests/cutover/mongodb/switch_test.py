@@ -10,7 +10,7 @@ import unittest
 from case import MongodbCase
 from rig import wait_for
 from switches import STEPS_OF_BACK, STEPS_OF_SWITCH, Switches
-from writers import Churn, Counters, Threads, fill_orders
+from writers import Churn, Counters, Threads, Transfers, fill_orders
 
 
 class Switch(MongodbCase):
@@ -124,7 +124,13 @@ class Sharded(MongodbCase):
 
         writers = Counters(self.rig)
         self.addCleanup(writers.end)
-        self.rig.cutover("switch")
+        transfers = Transfers(self.rig)
+        self.addCleanup(transfers.end)
+        for verb in ("switch", "back", "switch", "back", "switch"):
+            goal = sum(transfers.committed) + 5
+            wait_for(lambda: sum(transfers.committed) >= goal, "transactions")
+            self.rig.cutover(verb)
+        transfers.end()
         writers.await_writes("terrane")
         churn = Churn(self.rig.target, 12_000, rate=100)
         self.addCleanup(churn.end)
@@ -135,6 +141,7 @@ class Sharded(MongodbCase):
         self.rig.cutover("back")
         writers.await_writes("mongodb")
         writers.check(self.rig)
+        transfers.check(self.rig)
 
 
 if __name__ == "__main__":

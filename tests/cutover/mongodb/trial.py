@@ -16,7 +16,7 @@ import pymongo
 from parse_trial import move_parse_server
 from rig import Rig, differences, wait_for
 from switches import STEPS_OF_BACK, STEPS_OF_SWITCH, Switches
-from writers import Batches, Churn, Counters, Threads, fill_orders
+from writers import Batches, Churn, Counters, Threads, Transfers, fill_orders
 
 LONG = 1800
 
@@ -68,14 +68,14 @@ def faults(options: argparse.Namespace, cleanup: contextlib.ExitStack) -> None:
         stored = rig.state().get("stored_ms", 0)
         rig.start()
         wait_for(lambda: rig.state().get("stored_ms", 0) > stored, "the tool to begin", LONG)
-        if kill % 10 == 3:
+        if kill % 10 == 7:
             fail_over_mongodb(rig)
-        if kill % 10 == 6:
+        if kill % 10 == 9:
             fail_over_terrane(rig)
-        if kill % 10 == 8:
+        if kill % 10 == 4:
             rig.root.shop.seats.create_index([(f"extra{kill}", 1), ("seat", 1)], unique=True)
             rig.root.shop.orders.create_index(f"extra{kill}", sparse=True)
-        time.sleep(random.uniform(0, 2.5))
+        time.sleep(random.uniform(0, 2))
         kills_in_copy += any(one["step"] != 2 for one in rig.state()["collections"])
         rig.stop(kill=True)
     rig.start()
@@ -85,7 +85,7 @@ def faults(options: argparse.Namespace, cleanup: contextlib.ExitStack) -> None:
     rig.await_ready(LONG)
     found = differences(rig.root, rig.admin)
     print(f"{rig.root.shop.orders.count_documents({})} orders, {options.kills} kills ({kills_in_copy} during the copy), "
-          f"{len(range(3, options.kills, 10))} + {len(range(6, options.kills, 10))} failovers, {moves} moves, {dict(churn.done)}, "
+          f"{len(range(7, options.kills, 10))} + {len(range(9, options.kills, 10))} failovers, {moves} moves, {dict(churn.done)}, "
           f"{len(churn.errors)} failed writes, {time.monotonic() - start:.0f} s: {len(found)} differences")
     assert not found, "\n".join([*found, rig.log()])
 
@@ -101,9 +101,14 @@ def switches(options: argparse.Namespace, cleanup: contextlib.ExitStack) -> None
         writers = Counters(rig)
         cleanup.callback(writers.end)
         writers.await_writes("mongodb")
+        rig.root.shop.log.delete_many({})
+        transfers = Transfers(rig, options.transactions)
+        cleanup.callback(transfers.end)
         for steps in all_steps:
             sides.there_and_back(writers, steps)
+        transfers.end()
         writers.check(rig)
+        transfers.check(rig)
         for side in ("terrane", "mongodb"):
             pauses = writers.pauses(side)
             assert len(pauses) == len(all_steps), f"the writes have changed sides {len(pauses)} times"
@@ -188,6 +193,7 @@ def main() -> None:
     parser.add_argument("--documents", type=int, default=1_000_000)
     parser.add_argument("--kills", type=int, default=30, help="of the tool in `faults`; each ten bring a failover on each side")
     parser.add_argument("--rate", type=float, default=100, help="changes a second in `faults` (default 100)")
+    parser.add_argument("--transactions", type=int, default=1, help="further writers in `switches`, with transactions (default 1)")
     parser.add_argument("--terrane", type=Path, required=True, help=argparse.SUPPRESS)
     parser.add_argument("--packages", type=Path, help=argparse.SUPPRESS)  # what tests/applications/install.sh has filled
     options = parser.parse_args()

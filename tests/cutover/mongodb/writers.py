@@ -122,6 +122,31 @@ class Batches(Churn):
         self.done["batch"] += 1
 
 
+class Transfers(Threads):
+    """Transactions on all shards of the side that is open, one after the other. The write block can deadlock with them."""
+
+    def __init__(self, rig: Rig, threads: int = 2) -> None:
+        self.sides, self.committed = [rig.source, rig.target], [0] * threads
+        super().__init__(threads, self._step)
+
+    def _step(self, number: int) -> None:
+        side = self.sides[0]
+        try:
+            with side.start_session() as session:
+                session.with_transaction(lambda _: side.shop.log.insert_many([{"by": number} for _ in range(4)], session=session))
+            self.committed[number] += 1
+        except pymongo.errors.OperationFailure as error:
+            if error.details.get("writeErrors", [error.details])[0]["code"] != CLOSED:
+                raise
+            self.sides = sorted(self.sides, key=lambda one: one is side)
+        time.sleep(0.01)
+
+    def check(self, rig: Rig) -> None:
+        """Call it when both sides are equal."""
+        assert not self.errors, self.errors[:5]
+        assert [rig.root.shop.log.count_documents({"by": number}) / 4 for number in range(len(self.committed))] == self.committed
+
+
 class Counters(Threads):
     """Each writer tries a random side, so a moment with two open sides, a lost write or a doubled one breaks its sequence."""
 
