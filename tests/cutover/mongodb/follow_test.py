@@ -33,7 +33,7 @@ def create_all_kinds(shop: Any) -> None:
     shop.names.create_index("city", collation={"locale": "simple"})
     shop.create_collection("recent", capped=True, size=65536, max=20).insert_many([{"_id": 100 - number} for number in range(30)])
     shop.command("create", "adults", viewOn="checked", pipeline=[{"$match": {"age": {"$gte": 18}}}])
-    shop.places.insert_one({"at": {"type": "Point", "coordinates": [8, 50]}, "title": "a small town", "until": datetime.datetime(2999, 1, 1)})
+    shop.places.insert_one({"at": {"type": "Point", "coordinates": [8, 50]}, "title": "a town", "until": datetime.datetime(2999, 1, 1)})
     shop.places.create_indexes([pymongo.IndexModel([("at", "2dsphere")]), pymongo.IndexModel([("title", "text")]),
                                 pymongo.IndexModel("until", expireAfterSeconds=60), pymongo.IndexModel("tags.$**"),
                                 pymongo.IndexModel([("zip", "hashed")], hidden=True),
@@ -291,8 +291,8 @@ class Follow(MongodbCase):
                              [('shop.orders find {"_id": ?} limit', "the result with _id 7 differs in total")])
             self.assertEqual([(one["calls"], "code_1" in one["missing_index"]) for one in found["missing_index"]], [(4, True)])
         self.assertNotIn("written", self.theirs.list_collection_names() + self.ours.list_collection_names())
-        self.assertIn("no Terrane", self.rig.cutover("shadow", "--target", self.rig.servers.uri.replace("//", "//root:a%20long%20password@"),
-                                                     code=2))
+        mongodb = self.rig.servers.uri.replace("//", "//root:a%20long%20password@")
+        self.assertIn("no Terrane", self.rig.cutover("shadow", "--target", mongodb, code=2))
 
 
 if __name__ == "__main__":

@@ -83,8 +83,8 @@ class Switch(MongodbCase):
         self.rig.start()
         self.rig.await_ready()
         self.rig.cutover("switch")
-        old, self.rig.tool = self.rig.tool, None
-        assert old is not None
+        assert self.rig.tool is not None
+        old = self.rig.tool
 
         def go_back_meanwhile() -> None:
             old.send_signal(signal.SIGSTOP)
@@ -94,7 +94,6 @@ class Switch(MongodbCase):
         switches.relay.action, switches.relay.awaited = go_back_meanwhile, [b"updates\0"]
         self.rig.target.shop.orders.update_one({"_id": 1}, {"$set": {"by": "terrane"}})
         wait_for(lambda: "starting again" in self.rig.log(), "the old tool to fail")
-        self.rig.tool = old
         self.rig.assert_equal()
         self.assertEqual(self.theirs.orders.find_one()["by"], "mongodb")
 

@@ -36,10 +36,9 @@ class Switches:
         rig.stop()
         command = [*rig.command, "cutover", verb, str(rig.file)]
         self.relay.awaited = [] if isinstance(step, str) else list(step)
-        self.relay.action = lambda: process.kill()
         with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                               env=rig.environment) as process:
-            output = ""
+            self.relay.action, output = process.kill, ""
             for line in process.stdout or []:
                 output += line
                 if isinstance(step, str) and step in line:

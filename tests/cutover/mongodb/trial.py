@@ -22,8 +22,8 @@ LONG = 1800
 
 
 def make_rig(options: argparse.Namespace, cleanup: contextlib.ExitStack, cluster: bool) -> Rig:
-    shape = {"shards": 2} if options.sharded else {}
-    return Rig(str(options.terrane.resolve()), cleanup, cluster=cluster, replicas=options.replicas, cache_gb=1, **shape)
+    return Rig(str(options.terrane.resolve()), cleanup, cluster=cluster, replicas=options.replicas, cache_gb=1,
+               shards=2 if options.sharded else 0)
 
 
 def fail_over_mongodb(rig: Rig) -> None:
@@ -40,10 +40,10 @@ def fail_over_mongodb(rig: Rig) -> None:
 def fail_over_terrane(rig: Rig) -> None:
     processes = {one["endpoint"]: one["name"] for one in json.loads(rig.run("cluster", "status", "--json").stdout)["processes"]}
     shards = json.loads(rig.run("status", "--json", code=None).stdout)["shards"]
-    leader = processes[max(shards, key=lambda shard: shard["statistics"]["documents"])["leader_endpoint"]]
-    rounds = rig.state()["stored_ms"]
+    leader = processes[max(shards, key=lambda shard: int(shard["statistics"]["documents"]))["leader_endpoint"]]
+    stored = rig.state()["stored_ms"]
     rig.run("cluster", "kill", leader)
-    wait_for(lambda: rig.state()["stored_ms"] > rounds + 2000, "the tool to go on", LONG)
+    wait_for(lambda: rig.state()["stored_ms"] > stored + 2000, "the tool to go on", LONG)
     rig.run("cluster", "restart", leader)
 
 
@@ -97,7 +97,8 @@ def switches(options: argparse.Namespace, cleanup: contextlib.ExitStack) -> None
     sides = Switches(rig)
     rig.start()
     rig.await_ready(LONG)
-    for name, all_steps in (("without kills", [None] * 10), ("with kills", list(zip(STEPS_OF_SWITCH, STEPS_OF_BACK)))):
+    runs: dict[str, list[Any]] = {"without kills": [None] * 10, "with kills": list(zip(STEPS_OF_SWITCH, STEPS_OF_BACK))}
+    for name, all_steps in runs.items():
         writers = Counters(rig)
         cleanup.callback(writers.end)
         writers.await_writes("mongodb")
@@ -112,8 +113,8 @@ def switches(options: argparse.Namespace, cleanup: contextlib.ExitStack) -> None
         for side in ("terrane", "mongodb"):
             pauses = writers.pauses(side)
             assert len(pauses) == len(all_steps), f"the writes have changed sides {len(pauses)} times"
-            print(f"{name}, {len(pauses)} times to {side}: no writes for p50 {statistics.median(pauses):.2f} s, longest {max(pauses):.2f} s; "
-                  f"{len(writers.acknowledged)} writes")
+            print(f"{name}, {len(pauses)} times to {side}: no writes for p50 {statistics.median(pauses):.2f} s, "
+                  f"longest {max(pauses):.2f} s; {len(writers.acknowledged)} writes")
 
 
 def peak_memory_mb(rig: Rig) -> float:

@@ -38,14 +38,14 @@ def fill_orders(client: Any, count: int, is_sharded: bool) -> None:
 
 
 class Threads:
-    def __init__(self, count: int, step: Callable[[int], None]) -> None:
+    def __init__(self, count: int, step: Callable[[int], object]) -> None:
         self.errors: list[str] = []
         self._ended = threading.Event()
         self._threads = [threading.Thread(target=self._run, args=(number, step), daemon=True) for number in range(count)]
         for thread in self._threads:
             thread.start()
 
-    def _run(self, number: int, step: Callable[[int], None]) -> None:
+    def _run(self, number: int, step: Callable[[int], object]) -> None:
         while not self._ended.is_set():
             try:
                 step(number)
