@@ -144,7 +144,8 @@ class MysqlBench {
       std::atomic<bool> ended = false;
       auto tool = std::async(std::launch::async, [&] {
         return cutover::RunCutover(
-            client, mapping, {[](const std::string&) {}, [](const cutover::State&) {}, [&] { return ended.load(); }});
+            client, *cutover::MakeMysqlSource(client, mapping),
+            {[](const std::string&) {}, [](const cutover::State&) {}, [&] { return ended.load(); }});
       });
       const absl::StatusOr<LoadResult> load = LoadOnMysql(mapping.source);
       ended = true;

@@ -1,7 +1,7 @@
 #include "cutover/mongodb/mongodb_source.h"
 
 #include <algorithm>
-#include <set>
+#include <map>
 #include <thread>
 
 #include "cutover/mongodb/checks.h"
@@ -184,19 +184,24 @@ class MongodbSource final : public Source {
   // While a collection is open, the application may create further ones. So it looks again until all are closed.
   absl::Status SetGates(const State& state, int64_t tool, bool closed) override {
     const v1::WriteGate gate = GateOf(tool, closed);
-    for (std::set<uint32_t> gated;;) {
+    while (true) {
       TERRANE_ASSIGN_OR_RETURN(const v1::ListCollectionsResponse list, terrane_.ListCollections());
       std::vector<std::string> names;
+      std::map<uint32_t, std::string> gates;
       for (const v1::CollectionInfo& info : list.collections()) {
         const v1::Collection& collection = info.collection();
         const bool is_own = state.collections.contains(collection.name()) ||
                             (!state.CopiesToTerrane() && plan_.Covers(collection.name()));
-        if (is_own && collection.state() == v1::Collection::READY && gated.emplace(collection.id()).second)
+        if (!is_own || collection.state() != v1::Collection::READY) continue;
+        const std::string& wanted = gates[collection.id()] = gate.SerializeAsString();
+        if (collection.write_gate().SerializeAsString() != wanted || confirmed_gates_[collection.id()] != wanted)
           names.push_back(collection.name());
       }
+      confirmed_gates_.clear();
       const absl::Status status = SetTerraneGates(terrane_, names, gate);
-      if (status.ok() && !names.empty() && closed && !state.CopiesToTerrane()) continue;
-      return absl::IsNotFound(status) ? Aborted(MessageOf(status)) : status;
+      if (!status.ok()) return absl::IsNotFound(status) ? Aborted(MessageOf(status)) : status;
+      confirmed_gates_ = std::move(gates);
+      if (names.empty() || !closed || state.CopiesToTerrane()) return absl::OkStatus();
     }
   }
 
@@ -207,6 +212,7 @@ class MongodbSource final : public Source {
   const Names names_;
   LeaseWatch lease_{RecordStore(terrane_, names_)};
   std::unique_ptr<MongoConnection> connection_, impatient_;
+  std::map<uint32_t, std::string> confirmed_gates_;  // by the shards; the catalog shows a gate before they have it
 };
 
 }  // namespace

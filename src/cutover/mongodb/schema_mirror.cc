@@ -121,7 +121,7 @@ class Mirror {
         TERRANE_RETURN_IF_ERROR(target_.side.Drop(*replaced));
       }
       // After a refusal, the collection is copied anew.
-      const absl::Status renamed = target_.side.Rename(*old, *now);
+      absl::Status renamed = target_.side.Rename(*old, *now);
       if (MayPass(renamed)) return renamed;
       parts_.tell(StrCat(name, " is now ", *now));
       next = std::exchange(progress, {});

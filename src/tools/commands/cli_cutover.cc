@@ -213,7 +213,7 @@ absl::Status CompareMysql(Cli& cli, const OpenCutover& open, const std::string& 
   TERRANE_ASSIGN_OR_RETURN(relational::Model model, LoadModel(*open.mysql, open.mapping, /*cascades=*/false));
   for (size_t i = 0; i < model.shapes.size(); ++i) {
     std::string& name = model.shapes[i].collection;
-    if (!database.empty()) name = database + name.substr(name.find('.'));
+    if (!database.empty()) name.replace(0, name.find('.'), database);
     TERRANE_ASSIGN_OR_RETURN(const cutover::Differences differences,
                              CompareWithProgress(cli, {*open.mysql, *open.terrane, model}, i, options));
     print(differences);

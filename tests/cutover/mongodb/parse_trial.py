@@ -80,9 +80,9 @@ def move_parse_server(rig: Rig, packages: Path) -> None:
             assert "no differences" in rig.cutover("compare")
             assert clients.failed == failed, "requests have failed on the open side"
             if verb:
-                wait_for(lambda: rig.run("cutover", verb, str(rig.file), code=None).returncode == 0, verb)
+                rig.cutover(verb)
             else:
                 clients.end()
     rig.assert_equal()
     print(f"{len(clients.objects)} objects and {len(clients.users)} users acknowledged, and all are there; "
-          f"{clients.failed} requests failed while Parse Server started")
+          f"{clients.failed} requests failed until Parse Server had started on the open side")

@@ -40,8 +40,8 @@ def applications_of(client: Any) -> list[str]:
 
 
 def _described(options: Any) -> dict[str, Any]:
-    """Without the versions of index formats and of ICU."""
-    kept = {key: value for key, value in options.items() if key != "v"}
+    """Without the versions of index formats and of ICU, and without `background`, which MongoDB only stores."""
+    kept = {key: value for key, value in options.items() if key not in ("v", "background")}
     return kept | ({"collation": dict(kept["collation"], version=None)} if "collation" in kept else {})
 
 
