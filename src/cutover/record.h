@@ -7,7 +7,7 @@
 #include <string>
 
 #include "client/client.h"
-#include "cutover/source.h"
+#include "cutover/source_link.h"
 
 namespace terrane::cutover {
 

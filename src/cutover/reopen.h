@@ -5,7 +5,7 @@
 #include <cstdint>
 
 #include "client/client.h"
-#include "cutover/source.h"
+#include "cutover/source_link.h"
 
 namespace terrane::cutover {
 

@@ -14,7 +14,7 @@
 #include <optional>
 
 #include "cutover/record.h"
-#include "cutover/source.h"
+#include "cutover/source_link.h"
 
 namespace terrane::cutover {
 

@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "cutover/mongodb/plan.h"
-#include "cutover/source.h"
+#include "cutover/source_link.h"
 #include "importer/mongo_connection.h"
 
 namespace terrane::cutover::mongodb {

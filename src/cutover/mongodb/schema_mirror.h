@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "cutover/mongodb/side.h"
-#include "cutover/source.h"
+#include "cutover/source_link.h"
 
 namespace terrane::cutover::mongodb {
 

@@ -6,7 +6,7 @@
 
 #include "client/client.h"
 #include "cutover/mongodb/deployment.h"
-#include "cutover/source.h"
+#include "cutover/source_link.h"
 #include "terrane/v1/access.pb.h"
 
 namespace terrane::cutover::mongodb {

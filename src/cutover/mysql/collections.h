@@ -8,7 +8,7 @@
 
 #include "client/client.h"
 #include "cutover/record.h"
-#include "cutover/source.h"
+#include "cutover/source_link.h"
 #include "relational/model.h"
 
 namespace terrane::cutover {

@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include "cutover/source.h"
+#include "cutover/source_link.h"
 #include "relational/mapping.h"
 
 namespace terrane::cutover {
