@@ -41,7 +41,7 @@ ARROWS = {
     "node": ["metadata", "shard", "proxy", "client", "local_cluster"],
     "formats": ["document"],
     "relational": ["document"],
-    "cutover": ["relational", "client"],
+    "cutover": ["relational", "importer", "query", "access"],
     "streams": ["client"],
     "backup": ["streams"],
     "importer": ["client", "formats"],

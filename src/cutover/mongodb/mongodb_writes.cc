@@ -3,7 +3,7 @@
 
 #include "common/status.h"
 #include "cutover/mongodb/mongodb_side.h"
-#include "proxy/schema_bson.h"
+#include "document/schema_specs.h"
 
 namespace terrane::cutover::mongodb {
 namespace {
@@ -142,7 +142,7 @@ absl::Status MongodbSide::Create(const Schema& like) {
   first.clear_validation_action();
   if (first.has_collation()) first.set_collation(WithoutVersion(first.collation()));
   Builder command = Builder().Append("create", like.collection());
-  const std::string options = proxy::OptionsOf(first).Finish();
+  const std::string options = document::OptionsOf(first).Finish();
   for (const document::Field& option : document::Fields(options)) command.AppendElement(option.element);
   return Define(like.database(), command);
 }
@@ -160,8 +160,8 @@ absl::Status MongodbSide::Configure(const Schema& schema, const v1::CollectionOp
   if (changed.has_view_on()) command.Append("viewOn", changed.view_on()).AppendArray("pipeline", changed.pipeline());
   if (changed.has_validator()) {
     command.AppendDocument("validator", changed.validator().empty() ? Builder().Finish() : changed.validator());
-    command.Append("validationLevel", proxy::kValidationLevels.at(changed.validation_level()));
-    command.Append("validationAction", proxy::kValidationActions.at(changed.validation_action()));
+    command.Append("validationLevel", document::kValidationLevels.at(changed.validation_level()));
+    command.Append("validationAction", document::kValidationActions.at(changed.validation_action()));
   }
   if (changed.has_pre_images())
     command.Append("changeStreamPreAndPostImages", Builder().Append("enabled", changed.pre_images()));
@@ -177,7 +177,7 @@ absl::Status MongodbSide::BuildIndexes(const Schema& schema, const std::vector<v
     if (schema.options.has_collation() && index.collation().empty())
       index.set_collation(Builder().Append("locale", "simple").Finish());
     if (!index.collation().empty()) index.set_collation(WithoutVersion(index.collation()));
-    specs.AddDocument(proxy::SpecOf(index));
+    specs.AddDocument(document::SpecOf(index));
   }
   TERRANE_RETURN_IF_ERROR(CheckMarker());
   const Builder command = Builder().Append("createIndexes", schema.collection()).Append("indexes", specs);

@@ -6,11 +6,11 @@
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
+#include "document/schema_specs.h"
 #include "document/shard_key.h"
 #include "document/validator.h"
 #include "importer/mongo_connection.h"
 #include "importer/source_schema.h"
-#include "proxy/schema_bson.h"
 #include "query/pipeline.h"
 
 namespace terrane::cutover::mongodb {
@@ -147,7 +147,7 @@ Schema SchemaOf(const v1::CollectionInfo& collection, const Plan& plan) {
                 .documents = collection.documents()};
   if (!record.unsharded() && !schema.is_capped()) schema.shard_key = schema.copied_shard_key = record.shard_key();
   for (const v1::Index& index : record.indexes()) {
-    const bool is_of_id = index.name() == proxy::IdIndex().name();
+    const bool is_of_id = index.name() == document::IdIndex().name();
     schema.has_id_index = schema.has_id_index || is_of_id;
     if (!is_of_id) schema.indexes.push_back(index);
   }
@@ -217,7 +217,7 @@ std::vector<std::string> SchemaDifferences(const Schema& mongodb, const Schema& 
   std::vector<std::string> sentences;
   if (!HaveSameKind(mongodb, terrane) || ChangedOptions(mongodb, terrane).ByteSizeLong() > 0) {
     const auto text = [](const Schema& schema) {
-      return document::ToRelaxedJson(proxy::OptionsOf(schema.options).Finish());
+      return document::ToRelaxedJson(document::OptionsOf(schema.options).Finish());
     };
     sentences.push_back(StrCat("the options: ", text(mongodb), " in MongoDB, ", text(terrane), " in Terrane"));
   }

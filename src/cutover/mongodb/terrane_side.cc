@@ -5,8 +5,8 @@
 
 #include "common/polling.h"
 #include "cutover/terrane_gate.h"
+#include "document/schema_specs.h"
 #include "document/shard_key.h"
-#include "proxy/schema_bson.h"
 #include "rpc/status.h"
 
 namespace terrane::cutover::mongodb {
@@ -107,7 +107,7 @@ class TerraneSide final : public Side {
     // Changes name their documents by `_id`. A driver's shardCollection creates the same index.
     TERRANE_ASSIGN_OR_RETURN(const auto pattern, document::ShardKeyPattern::Parse(schema.shard_key));
     if (!pattern.hashed() && pattern.paths().front() == "_id") return absl::OkStatus();
-    return BuildIndexes(schema, {proxy::IdIndex(schema.options.collation())});
+    return BuildIndexes(schema, {document::IdIndex(schema.options.collation())});
   }
 
   absl::Status Drop(const Schema& schema) override {
