@@ -70,13 +70,15 @@ ShardReports Describe(Node& node, const std::set<std::string>& shards, const v1:
 
 }  // namespace
 
-ShardReports DescribeShards(Node& node, MonotonicTime deadline) {
+ShardReports DescribeShards(Node& node, MonotonicTime deadline, bool awaits_restarts) {
   const std::set<std::string> all = node.Read([](const State& state) {
     std::set<std::string> names;
     for (const auto& [name, shard] : state.shards()) names.insert(name);
     return names;
   });
-  return Describe(node, all, {}, deadline, deadline - node.clock()->Now());
+  const MonotonicTime now = node.clock()->Now();
+  return Describe(node, all, {}, deadline, deadline - now,
+                  awaits_restarts ? now + kReconnectPatience : MonotonicTime());
 }
 
 std::map<std::string, absl::Status> AskLeaders(Node& node, const std::set<std::string>& shards,

@@ -19,7 +19,8 @@ class Node;
 using ShardReports = std::map<std::string, absl::StatusOr<v1::DescribeResponse>>;
 
 // One entry for each registered shard; kDeadlineExceeded if it has not answered in time.
-ShardReports DescribeShards(Node& node, MonotonicTime deadline);
+// `awaits_restarts`: it also waits a moment for a shard with one replica, which may have just come back.
+ShardReports DescribeShards(Node& node, MonotonicTime deadline, bool awaits_restarts = false);
 
 // Whether the leaders of these shards answer, by name: OK, or why not. Replicas that are electing a leader have two
 // seconds for it.

@@ -161,7 +161,7 @@ absl::Status RunCheck(Node& node, const v1::CheckRequest& request, MonotonicTime
   for (int i = 0; i < kMapTries; ++i) {
     const MonotonicTime patience = node.clock()->Now() + std::chrono::seconds(5);
     state = node.Read([](const State& state) { return state.ToProto(); });
-    const ShardReports reports = DescribeShards(node, std::min(deadline, patience));
+    const ShardReports reports = DescribeShards(node, std::min(deadline, patience), /*awaits_restarts=*/i == 0);
     findings = CompareMapWithShards(state, reports, request.collection());
     const uint64_t after = node.Read([](const State& state) { return state.revision().value(); });
     const bool absent = std::any_of(reports.begin(), reports.end(),
