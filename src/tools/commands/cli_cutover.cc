@@ -277,8 +277,7 @@ absl::StatusOr<int> AskCutoverTool(Cli& cli, const CutoverArguments& arguments) 
 void AddCutoverCommands(Command& root, Cli& cli) {
   using Kind = cutover::Wish::Kind;
   Command& group = root.AddCommand("cutover", "Move from a running MongoDB, MySQL or MariaDB to Terrane, and back");
-  group.ListedAs(kOtherSystemsListing)
-      .Hint("To begin: terrane cutover plan mongodb://USER@HOST > shop.json, or mysql://USER@HOST/DATABASE");
+  group.ListedAs(kOtherSystemsListing).Hint("To begin: terrane cutover plan URI > shop.json");
   std::shared_ptr<CutoverArguments> arguments;
   const auto add = [&](const char* name, const char* help, auto run, Kind wish = Kind::kNone) -> Command& {
     arguments = std::make_shared<CutoverArguments>(CutoverArguments{.wish = wish});

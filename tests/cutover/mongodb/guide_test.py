@@ -17,7 +17,7 @@ from writers import Counters, Threads, fill_orders
 
 GUIDE = (HERE.parents[2] / "docs/operations/from-mongodb.md").read_text()
 # In this order.
-EXPECTED = [r"following: MongoDB takes the writes", r"shop\.orders\n  compared +2,000 documents: equal", r"no differences",
+EXPECTED = [r"following: MongoDB takes the writes", r"shop\.orders\n  compared +2000 documents: equal", r"no differences",
             r"replayed \d+ reads? of \d+ shapes?", r"switched: Terrane takes the writes", r"following: MongoDB takes the writes",
             r"switched: Terrane takes the writes", r"the cutover is finished"]
 

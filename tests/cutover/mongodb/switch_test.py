@@ -9,8 +9,8 @@ import unittest
 
 from case import MongodbCase
 from rig import wait_for
-from switches import STEPS_OF_BACK, STEPS_OF_SWITCH, Switches
-from writers import Churn, Counters, Threads, Transfers, fill_orders
+from switches import BLOCK, MARK, STEPS_OF_BACK, STEPS_OF_SWITCH, Switches
+from writers import Churn, Counters, Transfers, fill_orders
 
 
 class Switch(MongodbCase):
@@ -40,11 +40,11 @@ class Switch(MongodbCase):
 
     def test_reports_a_root_writer_and_keeps_its_documents(self) -> None:
         self.theirs.orders.insert_one({"_id": 1})
-        self.follow()
-        root = Threads(2, lambda _: self.theirs.orders.insert_one({}))
-        self.addCleanup(root.end)
+        relay = Switches(self.rig).relay
+        self.rig.start()
+        self.rig.await_ready()
+        relay.action, relay.awaited = lambda: self.theirs.orders.insert_one({}), [BLOCK, MARK]
         self.assertIn("role root or restore passes the block", self.rig.cutover("switch", code=1))
-        root.end()
         self.rig.source.shop.orders.insert_one({"_id": 2})
         self.rig.cutover("switch")
         self.rig.assert_equal()
@@ -67,11 +67,11 @@ class Switch(MongodbCase):
         self.follow(source=self.rig.servers.uri)
         self.assertIn("createUser", self.rig.cutover("switch", code=1))
         self.rig.stop()
-        self.follow(source=self.rig.servers.uri, write_block=False)
-        writer = Threads(1, lambda _: self.rig.source.shop.orders.insert_one({}))
-        self.addCleanup(writer.end)
+        relay = Switches(self.rig).relay
+        self.follow(source=f"mongodb://127.0.0.1:{relay.port}/?directConnection=true", write_block=False)
+        # The tool checks its rights, notes the time with a first marker, and then begins the last round.
+        relay.action, relay.awaited = lambda: self.rig.source.shop.orders.insert_one({}), [b"connectionStatus\0", MARK, MARK]
         self.assertIn("stop all writers first", self.rig.cutover("switch", code=1))
-        writer.end()
         self.rig.cutover("switch")
         self.rig.target.shop.orders.delete_one({"_id": 1})
         self.rig.cutover("back")
