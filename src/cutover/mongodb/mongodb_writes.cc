@@ -170,7 +170,7 @@ absl::Status MongodbSide::Configure(const Schema& schema, const v1::CollectionOp
   return Define(schema.database(), command);
 }
 
-// MongoDB answers when the builds have ended, and goes on with them when its client has left.
+// MongoDB answers only when the indexes are built. It continues the builds if the client disconnects.
 absl::Status MongodbSide::BuildIndexes(const Schema& schema, const std::vector<v1::Index>& indexes) {
   ArrayBuilder specs;
   for (v1::Index index : indexes) {

@@ -75,7 +75,7 @@ absl::StatusOr<bool> WriteBlock::IsClosed() {
   return !found.empty();
 }
 
-// A sharded cluster goes on with a block that has timed out, and refuses to open until that has ended: kUnavailable.
+// A sharded cluster continues a request to block after its timeout. Until that request ends, this returns kUnavailable.
 absl::Status WriteBlock::Open() {
   TERRANE_ASSIGN_OR_RETURN(const bool is_own, marker_.IsBlocking());
   if (is_own) {

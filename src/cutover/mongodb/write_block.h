@@ -17,7 +17,7 @@ class WriteBlock {
 
   // For a block that an earlier tool may have left under way. Watches for deadlocks until MongoDB is open or closed.
   void Watch();
-  // The block waits for open transactions, and in a sharded cluster so do all writes meanwhile. So this waits for old ones
+  // The block waits for open transactions, and in a sharded cluster so do all other requests. So this waits for old ones
   // beforehand. kDeadlineExceeded names one that is still open after two seconds.
   absl::Status AwaitTransactions();
   // Returns the cluster's time after the block. kDeadlineExceeded: open transactions were in the way.
