@@ -68,7 +68,8 @@ def outlast_flapping_and_a_split(site: Site) -> None:
     grow(machines, 7)
 
     def changes() -> list[str]:
-        return [text for text in machines.history() if "takes the lead" not in text]
+        """A learner gets its vote from its group's leader or from the planner, whichever sees first that it has caught up."""
+        return [text for text in machines.history() if "takes the lead" not in text and "gets a vote" not in text]
 
     def longest_silence(seen_from: list[str]) -> int:
         listed = json.loads(machines.attempt("node", "list", "--json", at=seen_from).stdout or "{}")
@@ -100,6 +101,7 @@ def outlast_flapping_and_a_split(site: Site) -> None:
     with machines.step("a node is replaced", shards=2):
         replaced = machines.holders("")[0]
         machines.kill(replaced)
+    wait_until(lambda: len(changes()) >= len(before) + 4, "the history has the last step")
     repaired = changes()
     assert len(repaired) == len(before) + 4, repaired[len(before):]  # each of its groups gains a node and loses one
     with machines.step("the replaced node returns", shards=2):

@@ -10,6 +10,7 @@ import contextlib
 import signal
 import sys
 import tempfile
+import traceback
 from collections.abc import Callable
 from pathlib import Path
 
@@ -156,6 +157,8 @@ def main() -> None:
         try:
             TESTS[sys.argv[3]](site)
         except BaseException:
+            # Also before the logs, for those who see only the beginning of the output.
+            traceback.print_exc(file=sys.stdout)
             site.print_logs()
             raise
 
