@@ -21,7 +21,8 @@ absl::StatusOr<double> SecondsOf(const std::function<absl::Status()>& work) {
 
 absl::StatusOr<tools::MadeBackup> BackUp(client::Client& client, const std::filesystem::path& folder) {
   TERRANE_ASSIGN_OR_RETURN(const auto store, tools::OpenBackupStore(folder, "", kBackupPatience, nullptr));
-  tools::BackupMaker maker(&client, store.get(), {.deadline = kBackupPatience}, TellNobody, [](const std::string&) {});
+  tools::BackupMaker maker(&client, store.get(), {.place = folder}, {.deadline = kBackupPatience}, TellNobody,
+                           [](const std::string&) {});
   TERRANE_RETURN_IF_ERROR(maker.Begin());
   return maker.Make();
 }

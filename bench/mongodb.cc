@@ -21,7 +21,7 @@ namespace {
 // Blocks until versus.py has ended. Returns its exit code.
 absl::StatusOr<int> RunVersus(const BenchOptions& options, const std::string& action) {
   const std::filesystem::path program = options.programs / "terrane-bench-mongodb";
-  if (access(program.c_str(), X_OK) != 0) {
+  if (::access(program.c_str(), X_OK) != 0) {
     return FailedPrecondition("cannot run ", program.string(), "; `./dev bench --sections mongodb` provides it");
   }
   const MongodbOptions& mongodb = options.mongodb;

@@ -136,7 +136,7 @@ void Stop(const ProcessId& process, int signal) {
 
 absl::Status CheckPostgresPrograms() {
   for (const char* const program : {kPostgres, kPgbouncer}) {
-    if (access(program, X_OK) != 0) {
+    if (::access(program, X_OK) != 0) {
       return FailedPrecondition("there is no ", program, "; `./dev bench --peers` installs it as root");
     }
   }

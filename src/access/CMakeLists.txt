@@ -1,1 +1,1 @@
-terrane_library(access DEPS document rpc PkgConfig::IDN)
+terrane_library(access DEPS query workload rpc PkgConfig::IDN)

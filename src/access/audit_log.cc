@@ -9,15 +9,17 @@
 #include <cstring>
 
 #include "absl/time/time.h"
-#include "access/filter_shape.h"
 #include "common/logging.h"
 #include "common/status.h"
 #include "document/extended_json.h"
 #include "frames/call.h"
 #include "terrane/v1/metadata_state.pb.h"
+#include "workload/filter_shape.h"
 
 namespace terrane::access {
 namespace {
+
+using workload::Excerpt;
 
 constexpr size_t kAuditFileBytes = size_t{64} << 20;
 constexpr size_t kOldAuditFiles = 9;

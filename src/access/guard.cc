@@ -10,6 +10,7 @@
 #include "rpc/status.h"
 #include "terrane/v1/backup.pb.h"
 #include "terrane/v1/documents.pb.h"
+#include "terrane/v1/transactions.pb.h"
 
 namespace terrane::access {
 namespace {
@@ -45,10 +46,12 @@ bool RecoversMetadata(const Message& request) {
 
 Operation OperationOf(const Message& request, const Rule& rule) {
   const bool json = rule.format != nullptr && request.GetReflection()->GetEnumValue(request, rule.format) != v1::BSON;
-  return {.name = rule.name,
-          .collection = TextOfField(request, rule.collection),
-          .filter = TextOfField(request, rule.filter),
-          .filter_is_json = json,
+  return {.query = {.operation = rule.name,
+                    .collection = TextOfField(request, rule.collection),
+                    .filter = TextOfField(request, rule.filter),
+                    .sort = TextOfField(request, rule.sort),
+                    .is_json = json},
+          .writes = (rule.actions & action::kWrites) != 0 || request.GetDescriptor() == v1::ApplyRequest::descriptor(),
           .limited = rule.kind == Rule::Kind::kData,
           .id = IdOfSteps(request)};
 }
@@ -102,12 +105,12 @@ absl::Status Guard::Enter(const frames::Arrival& arrival, frames::Call* call) {
   const Message& request = RequestOf(arrival);
   const Message& statement = StatementIn(request);
   const Rule& rule = RuleFor(statement.GetDescriptor());
-  if (rule.level == Level::kFree) return absl::OkStatus();
+  if (rule.kind == Rule::Kind::kFree) return absl::OkStatus();
   const std::string_view client = arrival.origin->address;
   absl::StatusOr<SharedAccount> account = AccountFor(arrival);
   if (!account.ok()) return Refuse({"", client}, rule.name, account.status());
   const std::string_view user = (*account)->user.name();
-  if (absl::Status right = Authorize((*account)->user, request); !right.ok())
+  if (absl::Status right = Authorize(**account, users_, request); !right.ok())
     return Refuse({user, client}, rule.name, std::move(right));
 
   Operation operation = OperationOf(statement, rule);
@@ -123,11 +126,11 @@ absl::Status Guard::Enter(const frames::Arrival& arrival, frames::Call* call) {
 }
 
 absl::Status Guard::Enter(Operation operation, const Need& need, frames::Origin* origin, frames::Call* call) {
-  if (operation.limited && LoopLagsBehind()) return Refuse({}, operation.name, lagging_);
+  if (operation.limited && LoopLagsBehind()) return Refuse({}, operation.query.operation, lagging_);
   absl::StatusOr<SharedAccount> account = users_.Identify(origin);
-  if (!account.ok()) return Refuse({"", origin->address}, operation.name, account.status());
-  if (absl::Status right = CheckRight((*account)->user, need, operation.name); !right.ok())
-    return Refuse({(*account)->user.name(), origin->address}, operation.name, std::move(right));
+  if (!account.ok()) return Refuse({"", origin->address}, operation.query.operation, account.status());
+  if (absl::Status right = (*account)->Check(need, operation.query.operation); !right.ok())
+    return Refuse({(*account)->user.name(), origin->address}, operation.query.operation, std::move(right));
   operation.account = *std::move(account);
   operation.origin = origin;
   return Begin(std::move(operation), call);
@@ -135,12 +138,13 @@ absl::Status Guard::Enter(Operation operation, const Need& need, frames::Origin*
 
 absl::Status Guard::Require(const frames::Call& call, const frames::Origin& origin, const Need& need,
                             std::string_view what) {
-  const v1::User& user = AccountOf(call)->user;
-  return Refuse({user.name(), origin.address, call.id()}, what, CheckRight(user, need, what));
+  const Account& account = *AccountOf(call);
+  if (account.grants.Allow(need)) return absl::OkStatus();
+  return Refuse({account.user.name(), origin.address, call.id()}, what, account.Check(need, what));
 }
 
 absl::Status Guard::Begin(Operation operation, frames::Call* call) {
-  const std::string_view name = operation.name;
+  const std::string_view name = operation.query.operation;
   return Refuse({}, name, operations_.Begin(std::move(operation), call));
 }
 

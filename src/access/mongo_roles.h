@@ -1,37 +1,32 @@
-// MongoDB's names for Terrane's roles. Pure.
+// Users, roles and privileges as MongoDB writes them, in commands and in admin.system.users. Pure. All BSON must be valid.
 #pragma once
 
-#include <array>
 #include <optional>
 #include <string>
 #include <string_view>
 
-#include "terrane/v1/metadata_state.pb.h"
+#include "access/roles.h"
+#include "document/builder.h"
 
 namespace terrane::access {
 
-struct MongoRole {
-  std::string_view name;
-  v1::UserRole::Kind kind;
-  bool of_cluster;  // MongoDB has it in the database admin
-};
-inline constexpr std::array<MongoRole, 6> kMongoRoles = {{{"read", v1::UserRole::READ, false},
-                                                          {"readWrite", v1::UserRole::READ_WRITE, false},
-                                                          {"dbOwner", v1::UserRole::ADMIN, false},
-                                                          {"readAnyDatabase", v1::UserRole::READ, true},
-                                                          {"readWriteAnyDatabase", v1::UserRole::READ_WRITE, true},
-                                                          {"root", v1::UserRole::ADMIN, true}}};
+// A name that is not built in is a custom role. kInvalidArgument: the role cannot be in this database.
+absl::StatusOr<v1::UserRole> RoleOfMongo(std::string_view name, std::string_view database);
+// An array of names, which stand for roles of `database`, and of {role, db}.
+absl::StatusOr<Roles> RolesOfMongo(std::string_view array, std::string_view database);
+// {role, db}
+document::Builder MongoRole(const v1::UserRole& role);
+document::ArrayBuilder MongoRoles(const Roles& roles);
 
-// nullopt: Terrane has no such role.
-inline std::optional<v1::UserRole> RoleOfMongo(std::string_view name, std::string_view database) {
-  for (const MongoRole& known : kMongoRoles) {
-    if (known.name != name || database.empty() || (known.of_cluster && database != "admin")) continue;
-    v1::UserRole role;
-    role.set_kind(known.kind);
-    if (!known.of_cluster) role.set_database(std::string(database));
-    return role;
-  }
-  return std::nullopt;
-}
+// An array of {resource, actions}. Privileges on time series are left out, because there are none.
+absl::StatusOr<Privileges> PrivilegesOfMongo(std::string_view array);
+document::ArrayBuilder MongoPrivileges(const Privileges& privileges);
+
+// For a document of admin.system.roles.
+absl::StatusOr<v1::CustomRole> CustomRoleOfMongo(std::string_view entry);
+// For a document of admin.system.users. nullopt: it has no password for SCRAM-SHA-256.
+std::optional<v1::PasswordKeys> KeysOfMongo(std::string_view entry);
+// Whether such a user or role may log in only from some addresses.
+bool HasAuthenticationRestrictions(std::string_view entry);
 
 }  // namespace terrane::access

@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "access/filter_shape.h"
 #include "access/roles.h"
 #include "common/logging.h"
 #include "common/random.h"
 #include "common/status.h"
 #include "common/units.h"
 #include "rpc/status.h"
+#include "workload/filter_shape.h"
 
 namespace terrane::access {
 namespace {
@@ -22,13 +22,8 @@ double MillisecondsIn(std::chrono::nanoseconds duration) {
   return static_cast<double>(duration / std::chrono::microseconds(100)) / 10;
 }
 
-std::string CollectionOf(const Operation& operation) {
-  if (operation.database.empty()) return Excerpt(operation.collection);
-  return StrCat(Excerpt(operation.database), operation.collection.empty() ? "" : ".", Excerpt(operation.collection));
-}
-
-bool MaySee(const Account& asking, const Operation& operation) {
-  return IsClusterAdmin(asking.user.roles()) || asking.user.name() == operation.account->user.name();
+bool MayReach(const Account& asking, Actions action, const Operation& operation) {
+  return asking.grants.Allow({action}) || asking.user.name() == operation.account->user.name();
 }
 
 absl::Status EndedBy(std::string_view cause) {
@@ -71,7 +66,8 @@ class Operations::Running final : public frames::Visit {
   const Operation operation;
   frames::Call& call;
   const MonotonicTime began;
-  absl::Status cancelled;  // guarded by part.mutex
+  absl::Status cancelled;                                   // guarded by part.mutex
+  mutable std::shared_ptr<const v1::QueryShape> continued;  // set: the call reads on in a cursor
 
  private:
   Operations& owner_;
@@ -81,6 +77,17 @@ class Operations::Running final : public frames::Visit {
 const Account* AccountOf(const frames::Call& call) {
   const auto* const running = dynamic_cast<const Operations::Running*>(call.visit());
   return running == nullptr ? nullptr : running->operation.account.get();
+}
+
+std::shared_ptr<const v1::QueryShape> ShapeOfCall(const frames::Call& call) {
+  const auto* const running = dynamic_cast<const Operations::Running*>(call.visit());
+  if (running == nullptr || !running->operation.limited) return nullptr;
+  return std::make_shared<const v1::QueryShape>(workload::ShapeOf(running->operation.query));
+}
+
+void ContinueQuery(const frames::Call& call, std::shared_ptr<const v1::QueryShape> shape) {
+  if (const auto* const running = dynamic_cast<const Operations::Running*>(call.visit()))
+    running->continued = std::move(shape);
 }
 
 absl::Status Overloaded(std::string_view why) {
@@ -159,11 +166,10 @@ absl::Status Operations::End(Running* running, absl::Status status) {
     part.running.erase(running);
     // A request that has reached its end keeps its result. Any other error could make the client repeat it.
     if (!running->cancelled.ok() && !status.ok()) status = running->cancelled;
-    auto& [name, figures] = part.ended[operation.name.data()];
-    name = operation.name;
+    auto& [name, figures] = part.ended[operation.query.operation.data()];
+    name = operation.query.operation;
     figures.durations.Record(lasted);
     if (!status.ok()) ++figures.errors;
-    if (operation.limited) part.of_data.Record(lasted);
     if (operation.limited && status.ok()) {
       ++part.interval.ended;
       if (lasted > kQueues * limits_.max_queue_time) ++part.interval.slow;
@@ -171,7 +177,16 @@ absl::Status Operations::End(Running* running, absl::Status status) {
   }
   if (operation.limited) {
     FreeRoom(*operation.account);
-    LogEnd(*running, lasted, status);
+    const workload::EndedRequest ended{
+        .ended = clock_.Wall(),
+        .lasted = std::chrono::ceil<std::chrono::microseconds>(lasted),
+        .writes = operation.writes,
+        .failed = !status.ok(),
+        .continues = running->continued != nullptr,
+        .application = operation.application.empty() ? operation.account->user.name() : operation.application,
+        .work = running->call.TakeWork()};
+    Count(*running, ended);
+    LogEnd(*running, ended, status);
     const MonotonicTime now = running->began + lasted;
     if (limits_.max_queue_time.count() > 0 && now - interval_began_.load() >= StandingQueue::kInterval)
       EndInterval(now);
@@ -180,18 +195,38 @@ absl::Status Operations::End(Running* running, absl::Status status) {
   return status;
 }
 
-void Operations::LogEnd(const Running& running, std::chrono::nanoseconds lasted, const absl::Status& status) {
-  if (limits_.slow_request.count() == 0 || lasted < limits_.slow_request) return;
+void Operations::Count(const Running& running, const workload::EndedRequest& ended) {
+  const workload::Query& query = running.operation.query;
+  // Someone who looks for a cause must not change the figures.
+  if (query.operation == "explain" || query.operation == "Explain") return;
+  thread_local std::string key;
+  key.clear();
+  ended.continues ? void(key = workload::KeyOf(*running.continued)) : workload::AppendKey(query, &key);
+  const auto shape = [&] { return ended.continues ? *running.continued : workload::ShapeOf(query); };
+  std::lock_guard lock(running.part.mutex);
+  running.part.workload.Add(key, shape, ended);
+}
+
+void Operations::LogEnd(const Running& running, const workload::EndedRequest& ended, const absl::Status& status) {
+  if (ended.lasted < slow_from()) return;
   slow_.fetch_add(1, std::memory_order_relaxed);
-  const std::optional<int64_t> left_out = slow_lines_.Take(running.began + lasted);
+  const std::optional<int64_t> left_out = slow_lines_.Take(running.began + ended.lasted);
   if (!left_out) return;
   const Operation& operation = running.operation;
+  const v1::QueryShape shape = ended.continues ? *running.continued : workload::ShapeOf(operation.query);
   LogInfo("slow", "a request was slow",
           {{"request", frames::RequestIdText(running.call.id())},
-           {"ms", MillisecondsIn(lasted)},
-           {"operation", operation.name},
-           {"collection", CollectionOf(operation)},
-           {"filter", ShapeOf(operation.filter, operation.filter_is_json)},
+           {"ms", MillisecondsIn(ended.lasted)},
+           {"operation", operation.query.operation},
+           {"collection", shape.collection()},
+           {"filter", shape.filter()},
+           {"sort", shape.sort()},
+           {"plan", workload::PlanOf(ended.work)},
+           {"keys", ended.work.keys},
+           {"documents", ended.work.documents},
+           {"matches", ended.work.matches},
+           {"application", workload::Excerpt(operation.application)},
+           {"comment", workload::Excerpt(operation.comment)},
            {"user", operation.account->user.name()},
            {"client", operation.origin->address},
            {"resent", running.call.resent()},
@@ -206,16 +241,16 @@ std::vector<v1::Operation> Operations::List(const Account& asking, size_t most) 
     std::lock_guard lock(part.mutex);
     std::vector<const Running*> oldest;
     std::ranges::copy_if(part.running, std::back_inserter(oldest),
-                         [&](const Running* running) { return MaySee(asking, running->operation); });
+                         [&](const Running* running) { return MayReach(asking, action::kInprog, running->operation); });
     std::ranges::sort(oldest, {}, &Running::began);
     oldest.resize(std::min(oldest.size(), most));
     for (const Running* running : oldest) {
       const Operation& operation = running->operation;
       v1::Operation& shown = list.emplace_back();
       shown.set_id(frames::RequestIdText(running->call.id()));
-      shown.set_name(std::string(operation.name));
-      shown.set_collection(CollectionOf(operation));
-      shown.set_filter(ShapeOf(operation.filter, operation.filter_is_json));
+      shown.set_name(std::string(operation.query.operation));
+      shown.set_collection(workload::CollectionOf(operation.query));
+      shown.set_filter(workload::ShapeOf(operation.query.filter, operation.query.is_json));
       shown.set_user(operation.account->user.name());
       shown.set_client(operation.origin->address);
       shown.set_running_ms(std::max(MillisecondsIn(now - running->began), 0.0));
@@ -232,7 +267,7 @@ absl::Status Operations::Cancel(const Account& asking, uint64_t id) {
   for (Part& part : parts_) {
     std::lock_guard lock(part.mutex);
     for (Running* running : part.running) {
-      if (running->call.id() != id || !MaySee(asking, running->operation)) continue;
+      if (running->call.id() != id || !MayReach(asking, action::kKillOp, running->operation)) continue;
       running->Cancel(EndedBy("an operator has cancelled the request"));
       found = true;
     }
@@ -279,11 +314,13 @@ std::map<std::string_view, Operations::Figures> Operations::Ended() const {
   return all;
 }
 
-metrics::Durations Operations::DurationsOfData() const {
-  metrics::Durations all;
-  for (const Part& part : parts_) {
-    std::lock_guard lock(part.mutex);
-    all += part.of_data;
+v1::WorkloadFigures Operations::TakeWorkload() {
+  v1::WorkloadFigures all;
+  for (Part& part : parts_) {
+    std::unique_lock lock(part.mutex);
+    const workload::Tally taken = std::exchange(part.workload, {});
+    lock.unlock();
+    taken.WriteTo(&all);
   }
   return all;
 }

@@ -22,19 +22,20 @@
 #include "common/metrics.h"
 #include "frames/call.h"
 #include "terrane/v1/access.pb.h"
+#include "workload/query_shape.h"
+#include "workload/tally.h"
 
 namespace terrane::access {
 
 // All views and pointers must stay valid until the call ends.
 struct Operation {
-  std::string_view name;  // one of a fixed set, and valid for ever
+  workload::Query query;  // its operation is one of a fixed set, and valid for ever
   SharedAccount account;
   const frames::Origin* origin = nullptr;
-  std::string_view database;  // empty: `collection` begins with it
-  std::string_view collection;
-  std::string_view filter;  // BSON or JSON, not checked
-  bool filter_is_json = false;
-  bool limited = true;  // counts against the limits, and is logged if it is slow
+  std::string_view application;
+  std::string_view comment;
+  bool writes = false;
+  bool limited = true;  // counts against the limits and in the statistics, and is logged if it is slow
   uint64_t id = 0;      // of a statement that has several calls; 0: a new one
   // Makes a cancelled call notice that sooner; may be null. Called under a lock, on any thread, so it must only post a task.
   std::function<void()> interrupt;
@@ -44,6 +45,9 @@ struct Operation {
 
 // The user whose request this is. Null: the call has not passed Operations::Begin.
 const Account* AccountOf(const frames::Call& call);
+// For a cursor: the shape of the call that opens it, and a later call that counts as a part of that query.
+std::shared_ptr<const v1::QueryShape> ShapeOfCall(const frames::Call& call);
+void ContinueQuery(const frames::Call& call, std::shared_ptr<const v1::QueryShape> shape);
 
 inline constexpr std::string_view kQueueIsTooLong =
     "requests arrive faster than the shards can run them (max-queue-time)";
@@ -62,7 +66,7 @@ class Operations {
   // Whether so many requests wait for the shards that a further one would wait too long (standing_queue.h).
   bool QueueIsTooLong() const;
 
-  // Both are for the requests of `asking`, or for all if that is an administrator of the cluster.
+  // Both are for the requests of `asking`, or for all if its roles allow that.
   std::vector<v1::Operation> List(const Account& asking, size_t most = 1000) const;  // the oldest ones
   // kNotFound: no such request runs.
   absl::Status Cancel(const Account& asking, uint64_t id);
@@ -77,8 +81,12 @@ class Operations {
   };
   // Of the ended requests, by name.
   std::map<std::string_view, Figures> Ended() const;
-  // Of the limited ones.
-  metrics::Durations DurationsOfData() const;
+  // The limited ones since the last call.
+  v1::WorkloadFigures TakeWorkload();
+  // From this time on, a request is slow. It begins as limits().slow_request.
+  std::chrono::milliseconds slow_from() const { return slow_from_.load(std::memory_order_relaxed); }
+  void SetSlowFrom(std::chrono::milliseconds time) { slow_from_ = time; }
+  static constexpr std::chrono::milliseconds kNeverSlow{INT32_MAX};
   int64_t running() const { return running_.load(std::memory_order_relaxed); }
   int64_t slow() const { return slow_.load(std::memory_order_relaxed); }
   const RequestLimits& limits() const { return limits_; }
@@ -86,19 +94,22 @@ class Operations {
  private:
   class Running;
   friend const Account* AccountOf(const frames::Call& call);
+  friend std::shared_ptr<const v1::QueryShape> ShapeOfCall(const frames::Call& call);
+  friend void ContinueQuery(const frames::Call& call, std::shared_ptr<const v1::QueryShape> shape);
   // A thread always uses the same part, so that threads seldom meet at a lock.
   struct Part {
     mutable std::mutex mutex;
     absl::flat_hash_set<Running*> running;
     absl::flat_hash_map<const char*, std::pair<std::string_view, Figures>> ended;  // by the address of the name
-    metrics::Durations of_data;
+    workload::Tally workload;
     StandingQueue::Interval interval;
   };
   absl::Status TakeRoom(const Account& account);
   void FreeRoom(const Account& account);
   void EndInterval(MonotonicTime now);
   absl::Status End(Running* running, absl::Status status);
-  void LogEnd(const Running& running, std::chrono::nanoseconds lasted, const absl::Status& status);
+  void Count(const Running& running, const workload::EndedRequest& ended);
+  void LogEnd(const Running& running, const workload::EndedRequest& ended, const absl::Status& status);
 
   const RequestLimits limits_;
   const Clock& clock_;
@@ -106,6 +117,8 @@ class Operations {
   std::atomic<uint64_t> next_id_;
   std::atomic<int64_t> running_{0};  // the limited ones
   std::atomic<int64_t> slow_{0};
+  std::atomic<std::chrono::milliseconds> slow_from_{limits_.slow_request.count() > 0 ? limits_.slow_request
+                                                                                     : kNeverSlow};
   std::mutex queue_mutex_;  // taken before the lock of a part
   StandingQueue queue_;
   std::atomic<MonotonicTime> interval_began_{clock_.Now()};

@@ -1,10 +1,8 @@
 #include "access/rights.h"
 
 #include "absl/container/flat_hash_map.h"
+#include "access/needs.h"
 #include "common/status.h"
-#include "document/extended_json.h"
-#include "document/pipeline_target.h"
-#include "document/validate.h"
 #include "terrane/v1/access.pb.h"
 #include "terrane/v1/backup.pb.h"
 #include "terrane/v1/changes.pb.h"
@@ -12,6 +10,7 @@
 #include "terrane/v1/nodes.pb.h"
 #include "terrane/v1/placement.pb.h"
 #include "terrane/v1/transactions.pb.h"
+#include "terrane/v1/workload.pb.h"
 
 namespace terrane::access {
 namespace {
@@ -35,109 +34,118 @@ class Rules {
 
  private:
   using Kind = Rule::Kind;
+  static constexpr Actions kSeesStatus = action::kServerStatus | action::kListShards;
+  static constexpr Actions kLogin = 0;
 
   // `collection`: the name of the field that names one; empty: the request is about the cluster.
   template <typename... Requests>
-  void Add(Level level, Kind kind, const std::string& collection = "") {
+  void Add(Actions actions, Kind kind, const std::string& collection = "", Need::Kind need = Need::Kind::kAll) {
     for (const Descriptor* request : {Requests::descriptor()...}) {
       std::string_view name = request->name();
       name.remove_suffix(std::string_view("Request").size());
       const auto* const filter = request->FindFieldByName("filter");
       rules_[request] = {name,
-                         level,
+                         actions,
+                         need,
                          kind,
                          request->FindFieldByName(collection),
                          filter != nullptr ? filter : request->FindFieldByName("pipeline"),
+                         request->FindFieldByName("sort"),
                          request->FindFieldByName("format")};
     }
   }
 
   void AddDocuments() {
     Add<v1::FindRequest, v1::FindOneRequest, v1::CountRequest, v1::AggregateRequest, v1::ExplainRequest,
-        v1::DistinctRequest>(Level::kRead, Kind::kData, "collection");
-    Add<v1::InsertRequest, v1::UpdateRequest, v1::ReplaceRequest, v1::DeleteRequest, v1::UpdateManyRequest,
-        v1::DeleteManyRequest, v1::FindAndModifyRequest, v1::BulkWriteRequest>(Level::kWrite, Kind::kData,
-                                                                               "collection");
+        v1::DistinctRequest>(action::kFind, Kind::kData, "collection");
+    Add<v1::InsertRequest>(action::kInsert, Kind::kData, "collection");
+    Add<v1::UpdateRequest, v1::ReplaceRequest, v1::UpdateManyRequest>(action::kUpdate, Kind::kData, "collection");
+    Add<v1::DeleteRequest, v1::DeleteManyRequest>(action::kRemove, Kind::kData, "collection");
+    Add<v1::FindAndModifyRequest, v1::BulkWriteRequest>(action::kWrites, Kind::kData, "collection", Need::Kind::kOne);
     // It waits on purpose, so it must not count as slow or as a sign of overload.
-    Add<v1::ReadChangesRequest>(Level::kRead, Kind::kLook, "scope");
-    // Authorize checks what they contain.
-    Add<v1::StatementRequest, v1::ApplyRequest>(Level::kLogin, Kind::kData);
+    Add<v1::ReadChangesRequest>(action::kFind | action::kChangeStream, Kind::kLook, "scope");
+    // What they contain decides.
+    Add<v1::StatementRequest, v1::ApplyRequest>(kLogin, Kind::kData);
     // Only the client that knows the random session can end its transaction, and the limits must not keep it from that.
-    Add<v1::CommitRequest, v1::AbortRequest>(Level::kLogin, Kind::kLook);
+    Add<v1::CommitRequest, v1::AbortRequest>(kLogin, Kind::kLook);
   }
 
   void AddCollections() {
-    Add<v1::ListCollectionsRequest>(Level::kLogin, Kind::kLook);  // the answer has only what the user may read
-    Add<v1::ListIndexesRequest, v1::ListChunksRequest>(Level::kRead, Kind::kLook, "collection");
-    Add<v1::CreateCollectionRequest, v1::CreateUnshardedRequest, v1::DropCollectionRequest, v1::RenameCollectionRequest,
-        v1::ConfigureCollectionRequest>(Level::kWrite, Kind::kCommand, "name");
-    Add<v1::CreateIndexRequest, v1::DropIndexRequest>(Level::kWrite, Kind::kCommand, "collection");
-    Add<v1::ShardCollectionRequest, v1::ReshardRequest, v1::SteerReshardingRequest>(Level::kAdmin, Kind::kCommand,
-                                                                                    "name");
-    Add<v1::SetWriteGateRequest>(Level::kAdmin, Kind::kCommand, "name");
-    Add<v1::ShowReshardingRequest>(Level::kRead, Kind::kLook, "name");
-    Add<v1::SplitChunkRequest, v1::CheckRequest, v1::CompactRequest>(Level::kAdmin, Kind::kCommand, "collection");
+    constexpr Need::Kind kOne = Need::Kind::kOne;
+    Add<v1::ListCollectionsRequest>(kLogin, Kind::kLook);  // the answer has only what concerns the user
+    Add<v1::ListIndexesRequest>(action::kListIndexes | action::kIndexStats, Kind::kLook, "collection", kOne);
+    Add<v1::ListIndexUsesRequest>(action::kIndexStats, Kind::kLook, "collection");
+    Add<v1::ListChunksRequest>(action::kCollStats | action::kMoveChunk, Kind::kLook, "collection", kOne);
+    Add<v1::ListQueriesRequest>(action::kCollStats, Kind::kLook, "scope");
+    Add<v1::CreateCollectionRequest>(action::kCreateCollection, Kind::kCommand, "name");
+    // The first document or index creates its collection.
+    Add<v1::CreateUnshardedRequest>(action::kCreateCollection | action::kInsert | action::kCreateIndex, Kind::kCommand,
+                                    "name", kOne);
+    Add<v1::ConfigureCollectionRequest>(action::kCreateCollection | action::kCollMod, Kind::kCommand, "name", kOne);
+    Add<v1::DropCollectionRequest>(action::kDropCollection | action::kDropDatabase, Kind::kCommand, "name", kOne);
+    Add<v1::RenameCollectionRequest>(action::kDropCollection | action::kRenameCollection, Kind::kCommand, "name", kOne);
+    Add<v1::CreateIndexRequest>(action::kCreateIndex, Kind::kCommand, "collection");
+    Add<v1::DropIndexRequest>(action::kDropIndex, Kind::kCommand, "collection");
+    Add<v1::ShardCollectionRequest>(action::kEnableSharding, Kind::kCommand, "name");
+    Add<v1::ReshardRequest, v1::SteerReshardingRequest>(action::kReshardCollection, Kind::kCommand, "name");
+    Add<v1::ShowReshardingRequest>(action::kCollStats | action::kReshardCollection, Kind::kLook, "name", kOne);
+    Add<v1::SetWriteGateRequest>(action::kBlockWrites, Kind::kCommand, "name");
+    Add<v1::SplitChunkRequest>(action::kSplitChunk, Kind::kCommand, "collection");
+    Add<v1::CheckRequest>(action::kValidate, Kind::kCommand, "collection");
+    Add<v1::CompactRequest>(action::kCompact, Kind::kCommand, "collection");
   }
 
   void AddCluster() {
-    Add<v1::StatusRequest, v1::ListShardsRequest, v1::ListMigrationsRequest, v1::ShowMigrationRequest,
-        v1::ListSettingsRequest>(Level::kRead, Kind::kLook);
-    Add<v1::InspectGroupRequest>(Level::kAdmin, Kind::kLook);
-    Add<v1::MoveChunkRequest, v1::DecideMigrationRequest, v1::VerifyCollectionRequest, v1::AbortMigrationRequest,
-        v1::ChangeReplicaRequest, v1::StepDownRequest, v1::ChangeMetadataNodeRequest, v1::FinishUpgradeRequest,
-        v1::SetSettingRequest, v1::GetCatalogRequest, v1::ReadChunksRequest, v1::RestoreCollectionRequest,
-        v1::RestoreUsersRequest, v1::RecoverGroupRequest, v1::PauseMigrationRequest>(Level::kAdmin, Kind::kCommand);
+    Add<v1::StatusRequest, v1::ListMigrationsRequest, v1::ShowMigrationRequest, v1::ListSettingsRequest,
+        v1::GetLoadRequest>(kSeesStatus, Kind::kLook, "", Need::Kind::kOne);
+    Add<v1::ListShardsRequest>(action::kListShards, Kind::kLook);
+    Add<v1::ResetQueriesRequest>(action::kEnableProfiler, Kind::kCommand);
+    Add<v1::MoveChunkRequest>(action::kMoveChunk | action::kMoveCollection, Kind::kCommand, "collection",
+                              Need::Kind::kOne);
+    Add<v1::DecideMigrationRequest, v1::AbortMigrationRequest, v1::PauseMigrationRequest>(action::kMoveChunk,
+                                                                                          Kind::kCommand);
+    Add<v1::VerifyCollectionRequest, v1::ChangeReplicaRequest, v1::ChangeMetadataNodeRequest>(
+        action::kConfigureReplicas, Kind::kCommand);
+    Add<v1::StepDownRequest>(action::kStepDown, Kind::kCommand);
+    Add<v1::FinishUpgradeRequest>(action::kFinishUpgrade, Kind::kCommand);
+    Add<v1::SetSettingRequest>(action::kSetSetting, Kind::kCommand);
+    Add<v1::GetCatalogRequest, v1::ReadChunksRequest, v1::NoteBackupRequest>(action::kBackUp, Kind::kCommand);
+    Add<v1::InspectGroupRequest>(action::kAll, Kind::kLook);
+    Add<v1::RestoreCollectionRequest, v1::RecoverGroupRequest>(action::kAll, Kind::kCommand);
   }
 
   void AddPlacement() {
     // Their answers show shard keys of all databases.
-    Add<v1::GetPlanRequest, v1::ExplainChunkRequest, v1::ListHistoryRequest>(Level::kRead, Kind::kLook);
-    Add<v1::MergeChunksRequest, v1::PinChunkRequest, v1::SetZoneRequest, v1::TagShardRequest, v1::DrainShardsRequest,
-        v1::ConsolidateShardsRequest, v1::RemoveShardRequest>(Level::kAdmin, Kind::kCommand);
-    Add<v1::ListNodesRequest, v1::GetNodePlanRequest, v1::ListNodeHistoryRequest>(Level::kRead, Kind::kLook);
-    Add<v1::RetireNodesRequest, v1::MaintainNodeRequest>(Level::kAdmin, Kind::kCommand);
+    Add<v1::GetPlanRequest, v1::ExplainChunkRequest, v1::ListHistoryRequest>(kSeesStatus, Kind::kLook, "",
+                                                                             Need::Kind::kOne);
+    Add<v1::MergeChunksRequest, v1::PinChunkRequest, v1::SetZoneRequest>(action::kMoveChunk, Kind::kCommand,
+                                                                         "collection");
+    Add<v1::TagShardRequest>(action::kAddShard, Kind::kCommand);
+    Add<v1::DrainShardsRequest, v1::ConsolidateShardsRequest, v1::RemoveShardRequest, v1::RetireNodesRequest>(
+        action::kRemoveShard, Kind::kCommand);
+    Add<v1::ListNodesRequest, v1::GetNodePlanRequest, v1::ListNodeHistoryRequest>(kSeesStatus, Kind::kLook, "",
+                                                                                  Need::Kind::kOne);
+    Add<v1::MaintainNodeRequest>(action::kStepDown, Kind::kCommand);
   }
 
   void AddAccess() {
-    Add<v1::StartLoginRequest, v1::FinishLoginRequest>(Level::kFree, Kind::kLook);
-    Add<v1::WhoAmIRequest, v1::ListOperationsRequest>(Level::kLogin, Kind::kLook);
-    Add<v1::CancelOperationRequest>(Level::kLogin, Kind::kCommand);
-    Add<v1::ListUsersRequest>(Level::kAdmin, Kind::kLook);
-    Add<v1::CreateUserRequest, v1::UpdateUserRequest, v1::DropUserRequest>(Level::kAdmin, Kind::kCommand);
+    Add<v1::StartLoginRequest, v1::FinishLoginRequest>(kLogin, Kind::kFree);
+    Add<v1::WhoAmIRequest, v1::ListOperationsRequest, v1::ListRolesRequest>(kLogin, Kind::kLook);
+    Add<v1::ListUsersRequest>(action::kViewUser, Kind::kLook, "", Need::Kind::kSomewhere);
+    Add<v1::CancelOperationRequest, v1::CreateUserRequest, v1::UpdateUserRequest, v1::DropUserRequest,
+        v1::ChangeRoleRequest>(kLogin, Kind::kCommand);
+    Add<v1::RestoreUsersRequest>(action::kCreateUser | action::kCreateRole | action::kGrantRole, Kind::kCommand);
   }
 
   absl::flat_hash_map<const Descriptor*, Rule> rules_;
   const Rule unknown_{.name = "Unknown"};
 };
 
-bool ChangesOnlyOwnPassword(const v1::User& user, const v1::UpdateUserRequest& update) {
-  return update.name() == user.name() && !update.revoke_all() && update.revoke().empty() && update.grant().empty();
-}
-
 // Such a request closes a database, or passes its gate. So it needs the same right as SetWriteGate.
 bool ChangesCollectionAsWriter(const Rule& rule, const Message& request) {
   if (rule.kind != Rule::Kind::kCommand) return false;
   const auto* const writer = request.GetDescriptor()->FindFieldByName("writer");
   return writer != nullptr && request.GetReflection()->GetUInt64(request, writer) != 0;
-}
-
-// The other collections that a pipeline reads are in the database of its own, so only its target needs another right. A
-// pipeline that cannot be read here is refused by its statement.
-absl::Status CheckTarget(const v1::User& user, const v1::AggregateRequest& request) {
-  std::string_view stages = request.pipeline();
-  absl::StatusOr<document::Value> parsed;
-  if (request.format() == v1::EXTENDED_JSON) {
-    parsed = document::ValueFromJson(stages, document::JsonMode::kQuery);
-    if (!parsed.ok() || parsed->type() != document::Type::kArray) return absl::OkStatus();
-    stages = parsed->view().AsDocument();
-  }
-  if (!document::ValidateStructure(stages).ok()) return absl::OkStatus();
-  const std::optional<document::Field> stage = document::WritingStage(stages);
-  if (!stage) return absl::OkStatus();
-  const absl::StatusOr<document::PipelineTarget> target = document::TargetOf(*stage);
-  if (!target.ok()) return absl::OkStatus();
-  const std::string name = target->FullName(request.collection());
-  return CheckRight(user, {Level::kWrite, DatabaseIn(name)}, stage->name);
 }
 
 }  // namespace
@@ -159,23 +167,16 @@ std::string_view TextOfField(const Message& request, const google::protobuf::Fie
   return request.GetReflection()->GetStringReference(request, field, nullptr);
 }
 
-absl::Status Authorize(const v1::User& user, const Message& request) {
-  if (IsClusterAdmin(user.roles())) return absl::OkStatus();
+absl::Status Authorize(const Account& account, const UserDirectory& users, const Message& request) {
+  if (account.grants.AllowAll()) return absl::OkStatus();
   const Message& statement = StatementIn(request);
   const Rule& rule = RuleFor(statement.GetDescriptor());
-  if (const auto* const apply = dynamic_cast<const v1::ApplyRequest*>(&request)) {
-    for (const v1::ApplyOperation& operation : apply->operations())
-      TERRANE_RETURN_IF_ERROR(CheckRight(user, {Level::kWrite, DatabaseIn(operation.collection())}, rule.name));
-  } else if (const auto* const rename = dynamic_cast<const v1::RenameCollectionRequest*>(&request)) {
-    const Level level = rename->writer() != 0 ? Level::kAdmin : Level::kWrite;
-    TERRANE_RETURN_IF_ERROR(CheckRight(user, {level, DatabaseIn(rename->to())}, rule.name));
-  } else if (const auto* const aggregate = dynamic_cast<const v1::AggregateRequest*>(&statement)) {
-    TERRANE_RETURN_IF_ERROR(CheckTarget(user, *aggregate));
-  } else if (const auto* const update = dynamic_cast<const v1::UpdateUserRequest*>(&request)) {
-    if (ChangesOnlyOwnPassword(user, *update)) return absl::OkStatus();
-  }
-  const Level level = ChangesCollectionAsWriter(rule, statement) ? Level::kAdmin : rule.level;
-  return CheckRight(user, {level, DatabaseIn(TextOfField(statement, rule.collection))}, rule.name);
+  const Require require = [&account, &rule](const Need& need) { return account.Check(need, rule.name); };
+  const std::string_view place = TextOfField(statement, rule.collection);
+  if (ChangesCollectionAsWriter(rule, statement))
+    TERRANE_RETURN_IF_ERROR(require(Need::On(place, action::kBlockWrites)));
+  TERRANE_RETURN_IF_ERROR(require(Need::On(place, rule.actions, rule.need)));
+  return CheckContent(account, users, statement, require);
 }
 
 }  // namespace terrane::access

@@ -1,28 +1,30 @@
-// Which role each request of the gRPC API needs. Thread-safe.
+// Which rights each request of the gRPC API needs. Thread-safe.
 #pragma once
 
 #include <google/protobuf/message.h>
 
 #include <string_view>
 
-#include "access/roles.h"
+#include "access/user_directory.h"
 
 namespace terrane::access {
 
 // About one type of request.
 struct Rule {
   enum class Kind {
+    kFree,     // needs no login
     kData,     // counts against the limits
     kLook,     // shows the state of the cluster
     kCommand,  // changes the cluster, or hands out all its data; the audit log records it
   };
-  std::string_view name;  // of the operation, for people and metrics
-  Level level = Level::kAdmin;
+  std::string_view name;           // of the operation, for people and metrics
+  Actions actions = action::kAll;  // needs.h may ask for more
+  Need::Kind need = Need::Kind::kAll;
   Kind kind = Kind::kCommand;
-  // Fields of the request; null: it has none. The level is needed for the database of `collection`, or else for the
-  // cluster.
+  // Fields of the request; null: it has none. The actions are needed on `collection`, or else on the cluster.
   const google::protobuf::FieldDescriptor* collection = nullptr;
   const google::protobuf::FieldDescriptor* filter = nullptr;
+  const google::protobuf::FieldDescriptor* sort = nullptr;
   const google::protobuf::FieldDescriptor* format = nullptr;
 };
 
@@ -35,6 +37,6 @@ const google::protobuf::Message& StatementIn(const google::protobuf::Message& re
 std::string_view TextOfField(const google::protobuf::Message& request, const google::protobuf::FieldDescriptor* field);
 
 // kPermissionDenied names the missing role.
-absl::Status Authorize(const v1::User& user, const google::protobuf::Message& request);
+absl::Status Authorize(const Account& account, const UserDirectory& users, const google::protobuf::Message& request);
 
 }  // namespace terrane::access

@@ -23,6 +23,7 @@ SharedAccount AdminNamed(const std::string& name) {
   auto account = std::make_shared<Account>();
   account->user.set_name(name);
   account->user.add_roles()->set_kind(v1::UserRole::ADMIN);
+  account->grants = Grants(account->user.roles());
   return account;
 }
 
@@ -57,11 +58,15 @@ void UserDirectory::Apply(const v1::WatchEvent& event) {
   std::lock_guard lock(mutex_);
   if (event.revision() < revision_) return;
   revision_ = event.revision();
+  auto custom = std::make_shared<CustomRoles>();
+  for (const v1::CustomRole& role : event.users().roles()) (*custom)[{role.database(), role.name()}] = role;
+  custom_roles_ = custom;
   Accounts next;
   for (const v1::User& user : event.users().users()) {
     const auto before = accounts_.find(user.name());
     next[user.name()] = std::make_shared<const Account>(
-        Account{user, before != accounts_.end() ? before->second->running : std::make_shared<std::atomic<int64_t>>(0)});
+        Account{user, Grants(user.roles(), *custom),
+                before != accounts_.end() ? before->second->running : std::make_shared<std::atomic<int64_t>>(0)});
   }
   accounts_ = std::move(next);
   has_users_.store(!accounts_.empty(), std::memory_order_release);
@@ -72,6 +77,11 @@ SharedAccount UserDirectory::Find(std::string_view name) const {
   std::lock_guard lock(mutex_);
   const auto found = accounts_.find(name);
   return found == accounts_.end() ? nullptr : found->second;
+}
+
+std::shared_ptr<const CustomRoles> UserDirectory::custom_roles() const {
+  std::lock_guard lock(mutex_);
+  return custom_roles_;
 }
 
 v1::PasswordKeys UserDirectory::DecoyKeys(std::string_view name) const {

@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "access/grants.h"
 #include "common/clock.h"
 #include "frames/origin.h"
 #include "terrane/v1/metadata.pb.h"
@@ -18,7 +19,11 @@
 namespace terrane::access {
 
 struct Account {
+  // kPermissionDenied says what is missing. `what` names the command.
+  absl::Status Check(const Need& need, std::string_view what) const { return CheckRight(user, grants, need, what); }
+
   v1::User user;  // without a name: the cluster has no users
+  Grants grants;
   // The user's requests at this proxy. Shared with earlier and later versions of the account. Null: they are not limited.
   std::shared_ptr<std::atomic<int64_t>> running;
 };
@@ -48,6 +53,8 @@ class UserDirectory {
 
   // Null: there is no such user.
   SharedAccount Find(std::string_view name) const;
+  // Never null.
+  std::shared_ptr<const CustomRoles> custom_roles() const;
   // Keys for a name without a password. They fit no password, and their salt is the same at all proxies. So a login does
   // not show which users exist.
   v1::PasswordKeys DecoyKeys(std::string_view name) const;
@@ -65,6 +72,7 @@ class UserDirectory {
   const Clock& clock_;
   mutable std::mutex mutex_;
   Accounts accounts_;
+  std::shared_ptr<const CustomRoles> custom_roles_ = std::make_shared<const CustomRoles>();
   uint64_t revision_ = 0;  // of the event that accounts_ comes from
   std::atomic<bool> known_{false};
   std::atomic<bool> has_users_{false};  // set before known_

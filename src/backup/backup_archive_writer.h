@@ -32,6 +32,9 @@ class ArchiveWriter final : public BackupStore {
     return store_.Read(name, offset, most);
   }
   absl::StatusOr<bool> IsEmpty() const override { return store_.IsEmpty(); }
+  absl::StatusOr<std::vector<std::string>> List(const std::string& folder) const override {
+    return store_.List(folder);
+  }
   absl::Status BeginWriting() override { return store_.BeginWriting(); }
   absl::Status Write(const std::string& name, std::string_view content) override;
   absl::Status Remove(const std::string& name) override;

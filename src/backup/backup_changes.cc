@@ -65,11 +65,10 @@ absl::Status AddArchivedChange(const v1::ChangeEvent& event, v1::ArchivedChanges
 
 class ChangeArchiver {
  public:
-  ChangeArchiver(client::Client* client, ArchiveWriter* archive, const client::CallOptions* call)
-      : client_(*client), archive_(*archive), call_(*call) {}
+  ChangeArchiver(client::Client* client, ArchiveWriter* archive, v1::ArchivedBase base, const client::CallOptions* call)
+      : client_(*client), archive_(*archive), call_(*call), base_(std::move(base)) {}
 
   absl::Status Run(const std::function<absl::Status(int64_t)>& stored) {
-    TERRANE_ASSIGN_OR_RETURN(base_, archive_.LastBase());
     TERRANE_ASSIGN_OR_RETURN(const int64_t now_ms, SaveCatalog());
     v1::ReadChangesRequest request;
     request.set_resume_token(base_.resume_token());
@@ -156,9 +155,12 @@ class ChangeArchiver {
   }
 
   absl::Status Record(const std::function<void(v1::ArchivedBase&)>& change) {
-    return archive_.ChangeLastBase([&](v1::ArchivedBase& base) {
-      change(base);
-      base_ = base;
+    return archive_.Change([&](v1::BackupArchive& archive) {
+      for (v1::ArchivedBase& base : *archive.mutable_bases()) {
+        if (base.number() != base_.number()) continue;
+        change(base);
+        base_ = base;
+      }
     });
   }
 
@@ -174,9 +176,9 @@ absl::StatusOr<v1::ReadChangesResponse> OpenChanges(client::Client& client, cons
   return ReadPageOfChanges(client, {}, call);
 }
 
-absl::Status ArchiveChanges(client::Client& client, ArchiveWriter& archive, const client::CallOptions& call,
-                            const std::function<absl::Status(int64_t)>& stored) {
-  return ChangeArchiver(&client, &archive, &call).Run(stored);
+absl::Status ArchiveChanges(client::Client& client, ArchiveWriter& archive, const v1::ArchivedBase& base,
+                            const client::CallOptions& call, const std::function<absl::Status(int64_t)>& stored) {
+  return ChangeArchiver(&client, &archive, base, &call).Run(stored);
 }
 
 }  // namespace terrane::tools

@@ -1,4 +1,4 @@
-// Adds the changes of a cluster to the last base of an archive.
+// Adds the changes of a cluster to a base of an archive.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +15,7 @@ absl::StatusOr<v1::ReadChangesResponse> OpenChanges(client::Client& client, cons
 // Stores the catalog if it has changed, and all changes up to now. Then the base's `until_ms` is later than every write
 // that was applied before the call. Stores its progress as it goes, and calls `stored` with the number of changes after each
 // file; an error of it ends the call. kOutOfRange: the cluster no longer has the first of these changes.
-absl::Status ArchiveChanges(client::Client& client, ArchiveWriter& archive, const client::CallOptions& call,
-                            const std::function<absl::Status(int64_t)>& stored);
+absl::Status ArchiveChanges(client::Client& client, ArchiveWriter& archive, const v1::ArchivedBase& base,
+                            const client::CallOptions& call, const std::function<absl::Status(int64_t)>& stored);
 
 }  // namespace terrane::tools

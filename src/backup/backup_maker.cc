@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "backup/backup_changes.h"
+#include "backup/backup_prune.h"
 #include "backup/backup_writer.h"
 #include "common/feature_level.h"
 #include "common/plural.h"
@@ -28,9 +29,14 @@ bool IsPassingBackupError(const absl::Status& status) {
   return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) || absl::IsAborted(status);
 }
 
-BackupMaker::BackupMaker(client::Client* client, BackupStore* store, client::CallOptions call, Tell tell,
-                         std::function<void(const std::string&)> warn)
-    : client_(*client), store_(*store), call_(std::move(call)), tell_(std::move(tell)), warn_(std::move(warn)) {}
+BackupMaker::BackupMaker(client::Client* client, BackupStore* store, BackupWishes wishes, client::CallOptions call,
+                         Tell tell, std::function<void(const std::string&)> warn)
+    : client_(*client),
+      store_(*store),
+      wishes_(std::move(wishes)),
+      call_(std::move(call)),
+      tell_(std::move(tell)),
+      warn_(std::move(warn)) {}
 
 absl::Status BackupMaker::Begin() {
   // Finds a wrong address or login without further attempts.
@@ -60,6 +66,7 @@ absl::StatusOr<MadeBackup> BackupMaker::Make() {
   if (!archive_) {
     MadeBackup made;
     TERRANE_ASSIGN_OR_RETURN(made.copy, WriteSingleCopy(client_, store_, call_, tell_));
+    TellCluster(made);
     return made;
   }
   changes_ = 0;
@@ -67,7 +74,38 @@ absl::StatusOr<MadeBackup> BackupMaker::Make() {
   // A collection was resharded while the base was copied, or the cluster has forgotten the changes of that time.
   constexpr int kMostTries = 5;
   for (int tries = 1; tries < kMostTries && absl::IsOutOfRange(extended.status()); ++tries) extended = ExtendArchive();
+  TERRANE_RETURN_IF_ERROR(extended.status());
+  TellCluster(*extended);
+  if (wishes_.keep) {
+    TERRANE_ASSIGN_OR_RETURN(extended->pruned, PruneArchive(*archive_, *wishes_.keep));
+  }
   return extended;
+}
+
+void BackupMaker::TellCluster(const MadeBackup& made) {
+  v1::NoteBackupRequest request;
+  v1::NoteBackupResponse response;
+  v1::LastBackup& backup = *request.mutable_backup();
+  backup.set_place(wishes_.place);
+  if (made.base) {
+    backup.set_from_ms(made.base->from_ms());
+    backup.set_until_ms(made.base->until_ms());
+    const v1::BackupArchive archive = archive_->Load().value_or(v1::BackupArchive());
+    const int outdated = wishes_.keep ? static_cast<int>(OutdatedBases(archive, *wishes_.keep).size()) : 0;
+    for (int i = archive.bases_size() - 2; i >= outdated && archive.bases(i).until_ms() + 1 >= backup.from_ms(); --i)
+      backup.set_from_ms(archive.bases(i).from_ms());
+  } else if (made.copy) {
+    backup.set_from_ms(made.copy->created_ms());
+    backup.set_until_ms(made.copy->created_ms());
+  }
+  const absl::Status noted = client_.Administer(request, &response, call_);
+  if (!noted.ok() && !absl::IsUnimplemented(noted) && !absl::IsCancelled(noted))
+    warn_(StrCat("the backup is complete, but terrane status will not show it: ", MessageOf(noted)));
+}
+
+bool BackupMaker::WantsNewBase(const v1::ArchivedBase& last) const {
+  return last.from_ms() != 0 &&
+         (wishes_.new_base || (wishes_.keep && last.until_ms() - last.from_ms() >= wishes_.keep->count()));
 }
 
 absl::StatusOr<MadeBackup> BackupMaker::ExtendArchive() {
@@ -76,7 +114,11 @@ absl::StatusOr<MadeBackup> BackupMaker::ExtendArchive() {
   const absl::Status added = archive.bases().empty() ? absl::OkStatus() : ContinueBase(*archive.bases().rbegin());
   if (!absl::IsOutOfRange(added)) TERRANE_RETURN_IF_ERROR(added);
   if (!added.ok()) warn_(StrCat("all documents are copied again, and the archive has a gap: ", MessageOf(added)));
-  if (!added.ok() || archive.bases().empty()) TERRANE_RETURN_IF_ERROR(BeginBase(archive));
+  const bool renews =
+      added.ok() && !archive.bases().empty() && WantsNewBase(archive_->LastBase().value_or(v1::ArchivedBase()));
+  if (renews || !added.ok()) extends_previous_ = renews;
+  if (renews || !added.ok() || archive.bases().empty()) TERRANE_RETURN_IF_ERROR(BeginBase(archive));
+  wishes_.new_base = false;
   TERRANE_ASSIGN_OR_RETURN(made.base, archive_->LastBase());
   if (made.base->from_ms() == 0) {
     TERRANE_ASSIGN_OR_RETURN(made.copy, FinishBase(*made.base));
@@ -112,10 +154,18 @@ absl::Status BackupMaker::ContinueBase(const v1::ArchivedBase& base) {
 }
 
 absl::Status BackupMaker::AddChanges(bool tells) {
-  return ArchiveChanges(client_, *archive_, call_, [&](int64_t changes) {
+  TERRANE_ASSIGN_OR_RETURN(const v1::ArchivedBase last, archive_->LastBase());
+  TERRANE_RETURN_IF_ERROR(ArchiveChanges(client_, *archive_, last, call_, [&](int64_t changes) {
     changes_ += changes;
     return tells ? tell_(StrCat("archiving: ", Plural(changes_, "change"))) : absl::OkStatus();
-  });
+  }));
+  if (last.from_ms() != 0 || !extends_previous_) return absl::OkStatus();
+  TERRANE_ASSIGN_OR_RETURN(const v1::BackupArchive archive, archive_->Load());
+  if (archive.bases_size() < 2) return absl::OkStatus();
+  const absl::Status extended = ArchiveChanges(client_, *archive_, archive.bases(archive.bases_size() - 2), call_,
+                                               [](int64_t) { return absl::OkStatus(); });
+  extends_previous_ = !absl::IsOutOfRange(extended);
+  return extends_previous_ ? extended : absl::OkStatus();
 }
 
 absl::Status BackupMaker::BeginBase(const v1::BackupArchive& archive) {

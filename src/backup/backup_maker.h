@@ -6,6 +6,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "backup/backup_archive.h"
 #include "backup/backup_archive_writer.h"
@@ -18,13 +19,21 @@ struct MadeBackup {
   std::optional<v1::BackupManifest> copy;  // unset: only changes were added
   std::optional<v1::ArchivedBase> base;    // unset: the copy is a backup of format 1
   int64_t changes = 0;                     // that were added
+  std::vector<v1::ArchivedBase> pruned;
+};
+
+struct BackupWishes {
+  std::string place;  // for the cluster's status
+  bool new_base = false;
+  // Set: a base is renewed when it is so old, and removed when no moment within this time needs it.
+  std::optional<std::chrono::milliseconds> keep;
 };
 
 // Not thread-safe; calls block.
 class BackupMaker {
  public:
   // `call` is for the short calls. `warn` gets what the operator must know, on the caller's thread.
-  BackupMaker(client::Client* client, BackupStore* store, client::CallOptions call, Tell tell,
+  BackupMaker(client::Client* client, BackupStore* store, BackupWishes wishes, client::CallOptions call, Tell tell,
               std::function<void(const std::string&)> warn);
 
   // Call it first. Writes nothing if the cluster or the place is of no use.
@@ -32,7 +41,7 @@ class BackupMaker {
   // False: the cluster has no change streams, so the backup is a single copy of format 1.
   bool archives() const { return archive_.has_value(); }
   // Afterwards the backup has every write that was acknowledged before the call. An archive gets a new base if it has none,
-  // or if the cluster no longer has the changes since its end. For an archive the call may be repeated, also after an error.
+  // if that is wished, or if the cluster no longer has the changes since its end. For an archive the call may be repeated, also after an error.
   absl::StatusOr<MadeBackup> Make();
   // Waits between two backups to an archive. Meanwhile the cluster removes no shard whose changes the archive lacks.
   // `sleep` waits for the given time, or returns false at once to end the pause. Returns false then.
@@ -42,21 +51,25 @@ class BackupMaker {
   absl::StatusOr<MadeBackup> ExtendArchive();
   // kOutOfRange: a new base is needed.
   absl::Status ContinueBase(const v1::ArchivedBase& base);
+  bool WantsNewBase(const v1::ArchivedBase& last) const;
   absl::Status AddChanges(bool tells);
   absl::Status BeginBase(const v1::BackupArchive& archive);
   absl::StatusOr<v1::BackupManifest> CopyWhileArchiving(const v1::ArchivedBase& base);
   absl::StatusOr<v1::BackupManifest> FinishBase(const v1::ArchivedBase& base);
+  void TellCluster(const MadeBackup& made);
   absl::Status RemoveFiles(const v1::ArchivedBase& base, ArchiveFile kind, uint32_t count,
                            const v1::BackupManifest& except = {});
 
   client::Client& client_;
   BackupStore& store_;
+  BackupWishes wishes_;
   const client::CallOptions call_;
   const Tell tell_;
   const std::function<void(const std::string&)> warn_;
   std::optional<ArchiveWriter> archive_;
   bool has_checked_files_ = false;
-  int64_t changes_ = 0;  // of this Make
+  bool extends_previous_ = true;  // while a base is copied, so that the two leave no gap
+  int64_t changes_ = 0;           // of this Make
 };
 
 // Whether a later attempt may succeed without the operator's help.

@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/statusor.h"
 
@@ -26,12 +27,14 @@ class BackupStore {
   virtual absl::StatusOr<std::string> Read(const std::string& name, size_t offset, size_t most) const = 0;
   absl::StatusOr<std::string> ReadAll(const std::string& name) const { return Read(name, 0, kWholeFile); }
   virtual absl::StatusOr<bool> IsEmpty() const = 0;
+  // Some or all names of the files in a folder such as "base-1/". Empty: it has none.
+  virtual absl::StatusOr<std::vector<std::string>> List(const std::string& folder) const = 0;
 
   // Call it once before the first write. kFailedPrecondition: another command writes here. Not every store can tell.
   virtual absl::Status BeginWriting() = 0;
   // Creates or replaces a file in one step. Durable on return.
   virtual absl::Status Write(const std::string& name, std::string_view content) = 0;
-  // A missing file is no error.
+  // A missing file is no error. Also removes an empty folder.
   virtual absl::Status Remove(const std::string& name) = 0;
 };
 

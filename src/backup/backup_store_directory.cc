@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdio>
 #include <cstring>
 #include <fstream>
 #include <utility>
@@ -52,6 +53,16 @@ class DirectoryStore final : public BackupStore {
     return !error && entry == end(entry);
   }
 
+  absl::StatusOr<std::vector<std::string>> List(const std::string& folder) const override {
+    std::vector<std::string> names;
+    std::error_code error;
+    for (std::filesystem::directory_iterator entry(directory_ / folder, error); !error && entry != end(entry);
+         entry.increment(error))
+      names.push_back(folder + entry->path().filename().native());
+    if (!error || error == std::errc::no_such_file_or_directory) return names;
+    return MakeStatus(absl::StatusCode::kUnknown, "cannot list ", PathOf(folder), ": ", error.message());
+  }
+
   absl::Status BeginWriting() override {
     std::error_code ignored;
     const bool existed = std::filesystem::exists(directory_, ignored);
@@ -76,7 +87,7 @@ class DirectoryStore final : public BackupStore {
   }
 
   absl::Status Remove(const std::string& name) override {
-    if (unlink((directory_ / name).c_str()) == 0 || errno == ENOENT) return absl::OkStatus();
+    if (std::remove((directory_ / name).c_str()) == 0 || errno == ENOENT) return absl::OkStatus();
     return MakeStatus(absl::StatusCode::kUnknown, "cannot remove ", PathOf(name), ": ", std::strerror(errno));
   }
 

@@ -126,6 +126,19 @@ class S3Store final : public BackupStore {
     return first == answer.body.rfind("<Key>") && answer.body.find("/</Key>") != std::string::npos;
   }
 
+  absl::StatusOr<std::vector<std::string>> List(const std::string& folder) const override {
+    const std::string query = "?list-type=2&prefix=" + S3Escape(place_.prefix + folder, false);
+    TERRANE_ASSIGN_OR_RETURN(const S3Answer answer, Send({.target = query}));
+    TERRANE_RETURN_IF_ERROR(StatusOf(answer, folder));
+    std::vector<std::string> names;
+    // XML may have escaped the prefix, but not the names that backups give.
+    for (size_t end = answer.body.find("</Key>"); end != std::string::npos; end = answer.body.find("</Key>", end + 1)) {
+      const size_t begin = answer.body.rfind(folder, end);
+      if (begin != std::string::npos) names.push_back(answer.body.substr(begin, end - begin));
+    }
+    return names;
+  }
+
   absl::Status BeginWriting() override { return absl::OkStatus(); }
 
   absl::Status Write(const std::string& name, std::string_view content) override {

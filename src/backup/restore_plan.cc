@@ -1,6 +1,7 @@
 #include "backup/restore_plan.h"
 
 #include <charconv>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -8,6 +9,7 @@
 #include "backup/restore_catalog.h"
 #include "common/plural.h"
 #include "common/status.h"
+#include "common/suggest.h"
 
 namespace terrane::tools {
 namespace {
@@ -52,18 +54,38 @@ v1::BackupManifest CopyOfCollections(const v1::BackupManifest& copy, const v1::C
   return rest;
 }
 
-absl::StatusOr<RestorePlan> PlanSingleCopy(const BackupStore& store, const Tell& tell) {
+// `drop` is the advice of DropsOfPart.
+absl::Status NarrowToPart(const RestoredPart& part, const std::string& drop, RestorePlan* plan) {
+  if (part.only.empty()) return absl::OkStatus();
+  std::vector<std::string> names;
+  for (const v1::Collection& collection : plan->catalog.catalog().collections()) {
+    const bool of_database = part.only.find('.') == std::string::npos;
+    names.push_back(collection.name().substr(0, of_database ? collection.name().find('.') : std::string::npos));
+  }
+  KeepOnly(part, plan->catalog.mutable_catalog());
+  std::erase_if(plan->warnings, [&](const std::string& text) { return text.find(part.only) == std::string::npos; });
+  if (plan->catalog.catalog().collections().empty()) {
+    return InvalidArgument("the backup has no ", part.only, " at ", MomentText(plan->moment_ms),
+                           drop.empty() ? DidYouMean(part.only, names) : ": " + drop);
+  }
+  if (!drop.empty()) plan->warnings.push_back(drop);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<RestorePlan> PlanSingleCopy(const BackupStore& store, const RestoredPart& part, const Tell& tell) {
   RestorePlan plan;
   TERRANE_ASSIGN_OR_RETURN(plan.copy, ReadManifest(store, ""));
-  TERRANE_RETURN_IF_ERROR(CheckDocumentFiles(store, "", plan.copy, tell));
   plan.moment_ms = plan.copy.created_ms();
   *plan.catalog.mutable_catalog() = plan.copy.catalog();
+  TERRANE_RETURN_IF_ERROR(NarrowToPart(part, "", &plan));
+  if (!part.only.empty()) plan.copy = CopyOfCollections(plan.copy, plan.catalog.catalog());
+  TERRANE_RETURN_IF_ERROR(CheckDocumentFiles(store, "", plan.copy, tell));
   return plan;
 }
 
 // `everything`: also checks the files that this moment does not need.
 absl::StatusOr<RestorePlan> PlanMoment(const BackupStore& store, const v1::ArchivedBase& base, int64_t moment_ms,
-                                       bool everything, const Tell& tell) {
+                                       const RestoredPart& part, bool everything, const Tell& tell) {
   RestorePlan plan{.moment_ms = moment_ms, .folder = FolderOfBase(base), .base = base};
   const uint64_t time = EndOfMoment(moment_ms);
   TERRANE_ASSIGN_OR_RETURN(const v1::BackupManifest copy, ReadManifest(store, plan.folder));
@@ -76,16 +98,26 @@ absl::StatusOr<RestorePlan> PlanMoment(const BackupStore& store, const v1::Archi
   for (uint32_t number = 1; everything && number <= base.catalogs(); ++number)
     TERRANE_RETURN_IF_ERROR(ReadSavedCatalog(store, base, number).status());
   CatalogAtMoment catalog(std::move(before));
+  DropsOfPart drops;
+  std::map<uint32_t, int64_t> changes;  // by collection
   const auto take = [&](const v1::ArchivedChanges& file) {
     for (const v1::ArchivedChange& change : file.changes()) {
       if (change.time() > time) break;
       catalog.Apply(change);
+      drops.Apply(part, change);
+      ++changes[change.collection_id()];
       ++plan.changes;
     }
     return tell(StrCat("checking the files: ", Plural(plan.changes, "change")));
   };
   TERRANE_RETURN_IF_ERROR(ReadArchivedChanges(store, base, everything ? UINT64_MAX : time, take));
   plan.catalog = catalog.Finish(later, &plan.warnings);
+  TERRANE_RETURN_IF_ERROR(NarrowToPart(part, drops.Advice(part), &plan));
+  if (!part.only.empty()) {
+    plan.changes = 0;
+    for (const v1::Collection& collection : plan.catalog.catalog().collections())
+      plan.changes += changes[collection.id()];
+  }
   plan.copy = CopyOfCollections(copy, plan.catalog.catalog());
   TERRANE_RETURN_IF_ERROR(CheckDocumentFiles(store, plan.folder, everything ? copy : plan.copy, tell));
   return plan;
@@ -108,10 +140,10 @@ std::string RestorePlan::Mark() const {
 }
 
 absl::StatusOr<RestorePlan> PlanRestore(const BackupStore& store, std::optional<int64_t> moment_ms,
-                                        const std::string& mark, const Tell& tell) {
+                                        const std::string& mark, const RestoredPart& part, const Tell& tell) {
   TERRANE_ASSIGN_OR_RETURN(const v1::BackupArchive archive, ReadArchive(store));
   if (archive.format() == kSingleCopyFormat) {
-    if (!moment_ms) return PlanSingleCopy(store, tell);
+    if (!moment_ms) return PlanSingleCopy(store, part, tell);
     return InvalidArgument(store.PathOf(""), " is a backup of format 1, which has only one moment; leave out --to");
   }
   TERRANE_ASSIGN_OR_RETURN(const std::vector<v1::ArchivedBase> bases, FinishedBases(store, archive));
@@ -120,7 +152,8 @@ absl::StatusOr<RestorePlan> PlanRestore(const BackupStore& store, std::optional<
   if (!moment_ms && mark.starts_with(archive.cluster() + "-"))
     std::from_chars(mark.data() + archive.cluster().size() + 1, mark.data() + mark.size(), moment);
   for (auto base = bases.rbegin(); base != bases.rend(); ++base) {
-    if (base->from_ms() <= moment && moment <= base->until_ms()) return PlanMoment(store, *base, moment, false, tell);
+    if (base->from_ms() <= moment && moment <= base->until_ms())
+      return PlanMoment(store, *base, moment, part, false, tell);
   }
   std::string covered;
   for (const v1::ArchivedBase& base : bases)
@@ -130,11 +163,11 @@ absl::StatusOr<RestorePlan> PlanRestore(const BackupStore& store, std::optional<
 
 absl::StatusOr<RestorePlan> VerifyBackupFiles(const BackupStore& store, const Tell& tell) {
   TERRANE_ASSIGN_OR_RETURN(const v1::BackupArchive archive, ReadArchive(store));
-  if (archive.format() == kSingleCopyFormat) return PlanSingleCopy(store, tell);
+  if (archive.format() == kSingleCopyFormat) return PlanSingleCopy(store, {}, tell);
   TERRANE_ASSIGN_OR_RETURN(const std::vector<v1::ArchivedBase> bases, FinishedBases(store, archive));
   RestorePlan plan;
   for (const v1::ArchivedBase& base : bases) {
-    TERRANE_ASSIGN_OR_RETURN(plan, PlanMoment(store, base, base.until_ms(), true, tell));
+    TERRANE_ASSIGN_OR_RETURN(plan, PlanMoment(store, base, base.until_ms(), {}, true, tell));
   }
   return plan;
 }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "backup/backup_folder.h"
+#include "backup/restore_part.h"
 #include "terrane/v1/backup_archive.pb.h"
 
 namespace terrane::tools {
@@ -27,9 +28,10 @@ struct RestorePlan {
 };
 
 // Plans the restore of a moment, and checks the files that it needs. Without `moment_ms`, it is the moment of `mark` if that
-// names this backup, and otherwise the last one. kInvalidArgument: the backup does not cover the moment.
+// names this backup, and otherwise the last one. kInvalidArgument: the backup does not cover the moment, or
+// lacks the part then.
 absl::StatusOr<RestorePlan> PlanRestore(const BackupStore& store, std::optional<int64_t> moment_ms,
-                                        const std::string& mark, const Tell& tell);
+                                        const std::string& mark, const RestoredPart& part, const Tell& tell);
 
 // Checks the files of all finished bases. Returns the plan for the last moment.
 absl::StatusOr<RestorePlan> VerifyBackupFiles(const BackupStore& store, const Tell& tell);

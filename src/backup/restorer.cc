@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_join.h"
 #include "backup/backup_archive.h"
 #include "backup/restore_documents.h"
 #include "backup/restore_layout.h"
+#include "backup/restore_names.h"
 #include "client/index_builds.h"
 #include "common/plural.h"
 #include "common/units.h"
@@ -18,8 +20,7 @@ namespace {
 
 // So many collections build their indexes at once, which gives work to several shards.
 constexpr int kCollectionsBuiltAtOnce = 8;
-// Names the backup while it is restored, so that --resume continues nothing else.
-// Follow the name in the setting. A resumed restore must not go back: after the first change the digests of the copy no
+// These follow the name of the backup in kRestoreSetting. A resumed restore must not go back: after the first change the digests of the copy no
 // longer hold, and a unique index may refuse the changes.
 constexpr char kAtChanges[] = " changes";
 constexpr char kAtIndexes[] = " indexes";
@@ -63,7 +64,7 @@ class Restorer {
       TERRANE_RETURN_IF_ERROR(ApplyChanges());
       TERRANE_RETURN_IF_ERROR(Enter(kAtIndexes));
     }
-    TERRANE_RETURN_IF_ERROR(SetTags());
+    if (IsWhole()) TERRANE_RETURN_IF_ERROR(SetTags());
     for (const v1::Collection& collection : catalog().collections()) {
       if (collection.has_options())
         TERRANE_RETURN_IF_ERROR(
@@ -72,21 +73,28 @@ class Restorer {
     TERRANE_RETURN_IF_ERROR(BuildIndexes());
     for (const v1::Collection& collection : catalog().collections())
       TERRANE_RETURN_IF_ERROR(Annotate(SetZonesAndPins(collection), collection.name()));
+    return IsWhole() ? SetSettingsAndUsers() : absl::OkStatus();
+  }
+
+ private:
+  bool IsWhole() const { return settings_.part.only.empty(); }
+
+  absl::Status SetSettingsAndUsers() {
     for (const auto& [name, value] : catalog().settings()) {
       // These describe the machines of the other cluster.
       if (name != kRestoreSetting && name != kSettingOfCopies && !name.starts_with("nodes."))
         TERRANE_RETURN_IF_ERROR(client_.SetSetting(name, value, settings_.call));
     }
     TERRANE_RETURN_IF_ERROR(client_.SetSetting(kRestoreSetting, "", settings_.call));
-    if (settings_.without_users || catalog().users().empty()) return absl::OkStatus();
+    if (settings_.without_users || (catalog().users().empty() && catalog().roles().empty())) return absl::OkStatus();
     // This comes last, because this client may have no login afterwards.
     v1::RestoreUsersRequest users;
     v1::RestoreUsersResponse done;
     *users.mutable_users() = catalog().users();
+    *users.mutable_roles() = catalog().roles();
     return client_.Administer(users, &done, settings_.call);
   }
 
- private:
   // What the plan has of one collection.
   struct Saved {
     std::vector<const v1::Chunk*> chunks;
@@ -96,7 +104,7 @@ class Restorer {
 
   const v1::Catalog& catalog() const { return plan_.catalog.catalog(); }
   absl::Status Enter(const char* stage) {
-    return client_.SetSetting(kRestoreSetting, plan_.Mark() + stage, settings_.call);
+    return IsWhole() ? client_.SetSetting(kRestoreSetting, plan_.Mark() + stage, settings_.call) : absl::OkStatus();
   }
 
   // Returns the stage to continue with.
@@ -119,7 +127,7 @@ class Restorer {
       if (settings_.resume && fits) continue;
       return FailedPrecondition("the cluster is not empty: it has ", name,
                                 fits ? ". A restore of this backup was interrupted; to continue it, add --resume"
-                                     : ". Restore into a new cluster");
+                                     : ". Restore into a new cluster, or one collection or database with --only");
     }
     if (!stage.empty() && wanted.size() != existing_.size())
       return FailedPrecondition("a collection was dropped since the restore began. Restore into a new cluster");
@@ -202,8 +210,8 @@ class Restorer {
     if (is.SerializeAsString() == was.SerializeAsString()) return absl::OkStatus();
     return DataLoss("it has ", FormatCount(is.count()), " documents with the digest ", SumText(is),
                     ", and the backup has ", FormatCount(was.count()), " with ", SumText(was),
-                    ". An application or a TTL index may have changed it. Drop the collection, and repeat the "
-                    "command with --resume");
+                    ". An application or a TTL index may have changed it. ",
+                    IsWhole() ? "Drop the collection, and repeat the command with --resume" : "Repeat the command");
   }
 
   absl::Status ApplyChanges() {
@@ -216,7 +224,9 @@ class Restorer {
     int64_t applied = 0;
     return ReadArchivedChanges(store_, *plan_.base, EndOfMoment(plan_.moment_ms), [&](const v1::ArchivedChanges& file) {
       TERRANE_RETURN_IF_ERROR(ApplySavedChanges(client_, names, capped, file, settings_.call));
-      applied += file.changes_size();
+      applied += std::ranges::count_if(file.changes(), [&](const v1::ArchivedChange& change) {
+        return IsWhole() || names.contains(change.collection_id());
+      });
       return tell_(StrCat("restoring: ", FormatCount(applied), " of ", FormatCount(plan_.changes), " changes"));
     });
   }
@@ -336,18 +346,76 @@ class Restorer {
   int64_t documents_ = 0;
 };
 
+// The cluster keeps its tags, so a zone for which it has none is left out.
+void FitZonesToShards(const RestoreLayout::TagsOfShards& shards, RestorePlan* plan) {
+  plan->catalog.clear_tags();
+  std::set<std::string> known;
+  for (const auto& [shard, tags] : shards) {
+    known.insert(tags.begin(), tags.end());
+    if (!tags.empty()) (*plan->catalog.mutable_tags())[shard].mutable_tags()->Add(tags.begin(), tags.end());
+  }
+  for (v1::Collection& collection : *plan->catalog.mutable_catalog()->mutable_collections()) {
+    const auto zones = std::move(*collection.mutable_zones());
+    collection.clear_zones();
+    for (const v1::Zone& zone : zones) {
+      if (known.contains(zone.name())) {
+        *collection.add_zones() = zone;
+      } else {
+        plan->warnings.push_back(
+            StrCat("a zone of ", collection.name(), " is left out: no shard has the tag ", zone.name()));
+      }
+    }
+  }
+}
+
+void WarnOfExpiry(RestorePlan* plan) {
+  for (const v1::Collection& collection : plan->catalog.catalog().collections()) {
+    for (const v1::Index& index : collection.indexes()) {
+      if (!index.has_expire_after_seconds()) continue;
+      plan->warnings.push_back(StrCat("the TTL index ", index.name(), " of ", collection.name(),
+                                      " deletes what has expired since; --hold-expiry would keep that"));
+    }
+  }
+}
+
+absl::Status RestorePart(client::Client& client, const BackupStore& store, v1::Catalog present,
+                         const RestoreLayout::TagsOfShards& shards, const RestoreSettings& settings, const Tell& tell,
+                         RestorePlan* plan) {
+  FitZonesToShards(shards, plan);
+  if (!settings.hold_expiry) WarnOfExpiry(plan);
+  WarnOfNeighbours(settings.part, present, plan->catalog.catalog(), &plan->warnings);
+  RestoreNames names(&client, settings.replace, settings.call);
+  TERRANE_RETURN_IF_ERROR(names.Begin(present, plan->catalog.mutable_catalog()));
+  present.clear_collections();
+  const Tell tell_names = [&](const std::string& line) { return tell(names.InText(line)); };
+  absl::Status status = Restorer(&client, &store, plan, std::move(present), shards, &settings, &tell_names).Run();
+  if (status.ok()) status = names.Finish(plan->catalog.mutable_catalog());
+  if (!status.ok()) names.GiveUp();
+  for (std::string& warning : plan->warnings) warning = names.InText(warning);
+  return {status.code(), names.InText(std::string(status.message()))};
+}
+
 }  // namespace
 
 absl::StatusOr<RestorePlan> Restore(client::Client& client, const BackupStore& store, const RestoreSettings& settings,
                                     const Tell& tell) {
+  const RestoredPart& part = settings.part;
+  TERRANE_RETURN_IF_ERROR(part.Check());
+  if (part.only.empty() ? settings.replace : settings.resume)
+    return InvalidArgument(settings.replace && part.only.empty()
+                               ? "--replace needs --only"
+                               : "--resume is for a whole backup; with --only, repeat the command");
   v1::Catalog present;
   if (!settings.moment_ms) {
     // A place without a backup is reported before a cluster that does not answer.
     TERRANE_RETURN_IF_ERROR(ReadArchive(store).status());
     TERRANE_RETURN_IF_ERROR(client.Administer(v1::GetCatalogRequest(), &present, settings.call));
   }
-  const std::string mark = present.collections().empty() ? "" : UnfinishedRestoreOf(present);
-  TERRANE_ASSIGN_OR_RETURN(RestorePlan plan, PlanRestore(store, settings.moment_ms, mark, tell));
+  const std::string mark = present.collections().empty() || !part.only.empty() ? "" : UnfinishedRestoreOf(present);
+  TERRANE_ASSIGN_OR_RETURN(RestorePlan plan, PlanRestore(store, settings.moment_ms, mark, part, tell));
+  for (v1::Collection& collection : *plan.catalog.mutable_catalog()->mutable_collections())
+    collection.set_name(part.NewNameOf(collection.name()));
+  if (settings.hold_expiry) HoldExpiry(plan.catalog.mutable_catalog(), &plan.warnings);
   // Checking the files may have taken hours.
   TERRANE_RETURN_IF_ERROR(client.Administer(v1::GetCatalogRequest(), &present, settings.call));
   v1::ListShardsResponse list;
@@ -357,7 +425,9 @@ absl::StatusOr<RestorePlan> Restore(client::Client& client, const BackupStore& s
     if (list.take_chunks().empty() || std::ranges::count(list.take_chunks(), shard.name()) > 0)
       shards[shard.name()].insert(shard.tags().begin(), shard.tags().end());
   }
-  TERRANE_RETURN_IF_ERROR(Restorer(&client, &store, &plan, std::move(present), shards, &settings, &tell).Run());
+  TERRANE_RETURN_IF_ERROR(part.only.empty()
+                              ? Restorer(&client, &store, &plan, std::move(present), shards, &settings, &tell).Run()
+                              : RestorePart(client, store, std::move(present), shards, settings, tell, &plan));
   return plan;
 }
 

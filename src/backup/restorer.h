@@ -1,4 +1,4 @@
-// Brings a backup into an empty cluster, through a proxy.
+// Brings a backup into an empty cluster, or a part of it into any, through a proxy.
 #pragma once
 
 #include <cstdint>
@@ -13,12 +13,15 @@ struct RestoreSettings {
   std::optional<int64_t> moment_ms;  // unset: the last one of the backup, or that of the restore that is resumed
   bool resume = false;               // the cluster may have collections of the backup
   bool without_users = false;
+  bool hold_expiry = false;
+  RestoredPart part;
+  bool replace = false;      // collections that have the new names of the part
   client::CallOptions call;  // for each call
 };
 
 // Checks the files. Creates the collections with their chunks (restore_layout.h), inserts the documents, and compares the
 // digest of each collection with that of the copy. Then applies the changes up to the moment, builds the indexes, and sets
-// tags, zones, pins, settings and users. Each step may be repeated. Returns what it has restored. kDataLoss: a file is
+// tags, zones, pins, settings and users. Each step may be repeated. A part brings no tags, settings and users. Returns what it has restored. kDataLoss: a file is
 // damaged, or a digest differs.
 absl::StatusOr<RestorePlan> Restore(client::Client& client, const BackupStore& store, const RestoreSettings& settings,
                                     const Tell& tell);

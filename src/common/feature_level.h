@@ -22,6 +22,7 @@
 //   level 15 text and geo indexes, which have format 3
 //   level 16 the metadata service knows the nodes of `terrane serve`
 //   level 17 write gates that cover a database; their writer creates, renames and drops collections
+//   level 18 further built-in roles and custom ones
 //
 // To add an entry: raise kFeatureLevel once in each version that adds any, and give the entry its level in LevelOf() of
 // shard/state/entry_level.h or metadata/state/command_level.h. A new field of an old kind needs that as well, because
@@ -35,7 +36,7 @@
 
 namespace terrane {
 
-inline constexpr uint32_t kFeatureLevel = 17;
+inline constexpr uint32_t kFeatureLevel = 18;
 // Of programs that do not name a level.
 inline constexpr uint32_t kFirstFeatureLevel = 1;
 // From this level on, all replicas know what find-and-modify and bulk writes add to retry records.
@@ -57,6 +58,7 @@ inline constexpr uint32_t kOptionsLevel = 14;
 inline constexpr uint32_t kTextAndGeoLevel = 15;
 inline constexpr uint32_t kNodesLevel = 16;
 inline constexpr uint32_t kDatabaseGateLevel = 17;
+inline constexpr uint32_t kRolesLevel = 18;
 
 // The first level with this format of index entries.
 inline uint32_t LevelOfIndexFormat(uint32_t format) {

@@ -7,6 +7,9 @@
 
 namespace terrane {
 
+// In a cluster with more collections, a hint names only those of the same database.
+inline constexpr size_t kMostHintedCollections = 50;
+
 // The candidate most similar to `word`; "" if none is similar.
 std::string Closest(std::string_view word, const std::vector<std::string>& candidates);
 

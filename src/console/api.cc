@@ -2,19 +2,21 @@
 
 #include <google/protobuf/util/json_util.h>
 
+#include <algorithm>
 #include <future>
 #include <memory>
 
 #include "access/rights.h"
 #include "common/status.h"
 #include "console/first_documents.h"
-#include "document/builder.h"
 #include "document/extended_json.h"
 #include "document/shard_key_text.h"
 #include "routing/range_proto.h"
 #include "rpc/any_method.h"
 #include "terrane/v1/access.pb.h"
 #include "terrane/v1/cluster.pb.h"
+#include "terrane/v1/placement.pb.h"
+#include "terrane/v1/workload.pb.h"
 
 namespace terrane::console {
 namespace {
@@ -33,11 +35,11 @@ std::unique_ptr<Message> NewOneOf(std::string_view name) {
 
 // Null: the page has no such call.
 std::unique_ptr<Message> NewRequest(std::string_view name) {
-  // The figures of this proxy need the same role as the status.
   return NewOneOf<v1::StartLoginRequest, v1::FinishLoginRequest, v1::WhoAmIRequest, v1::StatusRequest,
                   v1::ListCollectionsRequest, v1::ListChunksRequest, v1::ListMigrationsRequest,
                   v1::ShowMigrationRequest, v1::MoveChunkRequest, v1::AbortMigrationRequest, v1::ListOperationsRequest,
-                  v1::CancelOperationRequest, v1::FindRequest>(name == "Load" ? "Status" : name);
+                  v1::CancelOperationRequest, v1::FindRequest, v1::ExplainRequest, v1::GetLoadRequest,
+                  v1::ListQueriesRequest, v1::GetPlanRequest, v1::ExplainChunkRequest, v1::ListHistoryRequest>(name);
 }
 
 absl::Status PassGuard(access::Guard& guard, const frames::Arrival& arrival, frames::Call* call) {
@@ -49,20 +51,8 @@ absl::Status PassGuard(access::Guard& guard, const frames::Arrival& arrival, fra
   return guard.Enter(arrival, call);
 }
 
-// What this proxy has served since it started. The page computes rates and percentiles from two of these.
-std::string LoadJson(access::Guard& guard) {
-  const metrics::Durations durations = guard.operations().DurationsOfData();
-  document::ArrayBuilder bounds;
-  document::ArrayBuilder counts;
-  for (const double seconds : metrics::Durations::kSeconds) bounds.Add(seconds);
-  for (const int64_t count : durations.counts) counts.Add(count);
-  document::Builder load;
-  load.Append("bounds", bounds).Append("counts", counts).Append("overloaded", guard.overloaded());
-  return document::ToRelaxedJson(load.Finish());
-}
-
 // The page cannot read BSON or encoded keys, so it gets text in their place. Only the lower bounds of chunks stay, because
-// a move names its chunk by that.
+// a move names its chunk by that. A move gets the name of its collection in the place of its request id.
 void MakeReadable(const routing::ChunkMap& routes, Message* response) {
   const auto to_json = [](std::string* bson) { *bson = bson->empty() ? "" : document::ToRelaxedJson(*bson); };
   if (auto* const list = dynamic_cast<v1::ListCollectionsResponse*>(response)) {
@@ -74,6 +64,13 @@ void MakeReadable(const routing::ChunkMap& routes, Message* response) {
       }
     }
   }
+  const auto name = [&routes](v1::Migration& move) {
+    const auto* const collection = routes.FindCollection(CollectionId(move.collection_id()));
+    move.set_request_id(collection == nullptr ? "" : collection->name);
+  };
+  if (auto* const list = dynamic_cast<v1::ListMigrationsResponse*>(response))
+    std::ranges::for_each(*list->mutable_migrations(), name);
+  if (auto* const shown = dynamic_cast<v1::ShowMigrationResponse*>(response)) name(*shown->mutable_migration());
   if (auto* const list = dynamic_cast<v1::ListChunksResponse*>(response)) {
     for (v1::ChunkInfo& info : *list->mutable_chunks()) {
       const auto* const collection = routes.FindCollection(info.collection());
@@ -84,16 +81,25 @@ void MakeReadable(const routing::ChunkMap& routes, Message* response) {
   }
 }
 
-absl::StatusOr<std::string> Run(const proxy::Entrance& proxy, std::string_view name, const frames::Arrival& arrival,
-                                Message& request, frames::Call* call) {
+absl::Status Answer(const proxy::Entrance& proxy, const frames::Call& call, const frames::Origin& origin,
+                    const Message& request, Message* response) {
+  const auto* const explain = dynamic_cast<const v1::ExplainRequest*>(&request);
+  if (explain == nullptr) return proxy.admin->Run(call, origin.address, request, response);
+  const auto explained = std::make_shared<std::promise<absl::Status>>();
+  proxy.documents->Explain(call, explain, static_cast<v1::ExplainResponse*>(response),
+                           [explained](const absl::Status& status) { explained->set_value(status); });
+  return explained->get_future().get();
+}
+
+absl::StatusOr<std::string> Run(const proxy::Entrance& proxy, const frames::Arrival& arrival, Message& request,
+                                frames::Call* call) {
   TERRANE_RETURN_IF_ERROR(PassGuard(*proxy.guard, arrival, call));
-  if (name == "Load") return LoadJson(*proxy.guard);
   if (const auto* const find = dynamic_cast<const v1::FindRequest*>(&request))
     return FirstDocuments(*proxy.documents, *call, *find);
   const std::unique_ptr<Message> response(google::protobuf::MessageFactory::generated_factory()
                                               ->GetPrototype(rpc::MethodTaking(request)->output_type())
                                               ->New());
-  TERRANE_RETURN_IF_ERROR(proxy.admin->Run(*call, arrival.origin->address, request, response.get()));
+  TERRANE_RETURN_IF_ERROR(Answer(proxy, *call, *arrival.origin, request, response.get()));
   MakeReadable(*proxy.routes->Get(), response.get());
   google::protobuf::util::JsonPrintOptions options;
   options.always_print_primitive_fields = true;
@@ -114,7 +120,7 @@ absl::StatusOr<std::string> CallApi(const proxy::Entrance& proxy, std::string_vi
     return InvalidArgument("the body is not the JSON of a ", request->GetTypeName());
   rpc::FillRequestId(request.get());
   frames::Call call(Clock::System()->Now() + kTimeForCall);
-  absl::StatusOr<std::string> answer = Run(proxy, name, {.origin = origin, .request = request.get()}, *request, &call);
+  absl::StatusOr<std::string> answer = Run(proxy, {.origin = origin, .request = request.get()}, *request, &call);
   TERRANE_RETURN_IF_ERROR(call.End(answer.status()));
   return answer;
 }

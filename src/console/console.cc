@@ -4,13 +4,13 @@
 #include <array>
 #include <utility>
 
-#include "access/filter_shape.h"
 #include "common/status.h"
 #include "console/api.h"
 #include "console/page_files.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
 #include "rpc/headers.h"
+#include "workload/filter_shape.h"
 
 namespace terrane::console {
 namespace {
@@ -34,7 +34,8 @@ web::HttpResponse AnswerWithFile(const std::string& asked) {
 // An error of the database is an answer like any other. With an HTTP error, browsers would log it as a fault of the page.
 std::string ErrorJson(const absl::Status& error) {
   document::Builder json;
-  json.Append("error", access::Excerpt(MessageOf(error), 2000)).Append("code", absl::StatusCodeToString(error.code()));
+  json.Append("error", workload::Excerpt(MessageOf(error), 2000))
+      .Append("code", absl::StatusCodeToString(error.code()));
   return document::ToRelaxedJson(json.Finish());
 }
 

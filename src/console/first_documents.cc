@@ -5,10 +5,10 @@
 #include <mutex>
 #include <utility>
 
-#include "access/filter_shape.h"
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
+#include "workload/filter_shape.h"
 
 namespace terrane::console {
 namespace {
@@ -52,7 +52,7 @@ class ShownDocuments final : public proxy::FindStream {
     std::lock_guard lock(mutex_);
     for (const std::string& document : page.documents()) {
       more_ = shown_.size() == kShownDocuments;
-      if (!more_) shown_.Add(access::Excerpt(document, kShownBytes));
+      if (!more_) shown_.Add(workload::Excerpt(document, kShownBytes));
     }
   }
 
@@ -73,6 +73,7 @@ absl::StatusOr<std::string> FirstDocuments(const proxy::DocumentHandlers& handle
   while (result.wait_for(std::chrono::milliseconds(100)) != std::future_status::ready) {
     if (call.cancelled()) stream->Cancel();
   }
+  call.AddWork(stream->call().TakeWork());
   return result.get();
 }
 

@@ -6,12 +6,14 @@
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
 
 #include "absl/status/status.h"
 #include "common/clock.h"
+#include "common/search_work.h"
 
 namespace terrane::frames {
 
@@ -66,6 +68,19 @@ class Call {
   // Notes that the request was sent again or held. The client learns how often.
   void NoteResent() const { resent_.fetch_add(1, std::memory_order_relaxed); }
   int64_t resent() const { return resent_.load(std::memory_order_relaxed); }
+  // What shards have read for the call.
+  void AddWork(SearchWork work) const {
+    std::lock_guard lock(work_mutex_);
+    work_.Add(std::move(work));
+  }
+  SearchWork work() const {
+    std::lock_guard lock(work_mutex_);
+    return work_;
+  }
+  SearchWork TakeWork() const {
+    std::lock_guard lock(work_mutex_);
+    return std::exchange(work_, {});
+  }
 
   // What a handler passes on to all work of the call, such as its transaction. Attach it before that work begins.
   struct Attachment {
@@ -104,6 +119,8 @@ class Call {
   const std::optional<std::chrono::milliseconds> step_timeout_;
   std::atomic<bool> cancelled_{false};
   mutable std::atomic<int64_t> resent_{0};
+  mutable std::mutex work_mutex_;
+  mutable SearchWork work_;
   mutable std::shared_ptr<Attachment> attachment_;
   mutable std::shared_ptr<WriteWatch> write_watch_;
   mutable Waivers waivers_;

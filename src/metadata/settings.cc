@@ -6,6 +6,7 @@
 #include "balancer/policy.h"
 #include "common/status.h"
 #include "common/suggest.h"
+#include "metadata/health/last_backup.h"
 #include "migration/coordinator.h"
 #include "migration/stages.h"
 #include "node_planner/policy.h"
@@ -61,6 +62,9 @@ const std::vector<Setting>& Settings() {
   constexpr migration::Limits kUsual;
   constexpr balancer::Policy kPolicy;
   static const auto* settings = new std::vector<Setting>{
+      {kBackupWarningSetting, StrCat(kUsualBackupWarning.count()),
+       "From which age of the last backup terrane status warns, up to 1000000000. 0: never.",
+       CheckNumber<0, 1'000'000'000>},
       {balancer::kBytesPercentSetting, StrCat(kPolicy.bytes_percent),
        "By how many percent the bytes of a shard may differ from the mean, 1 to 1000.", CheckNumber<1, 1000>},
       {balancer::kChunkSizeSetting, StrCat(kPolicy.chunk_bytes / balancer::kMegabyte),

@@ -26,12 +26,14 @@ constexpr std::chrono::milliseconds kAnswerAttempt{700};
 // A channel fails at once between two tries to connect, even if the shard is back (rpc/channel.cc).
 constexpr std::chrono::milliseconds kReconnectPatience{500};
 
+using Questions = std::map<std::string, v1::DescribeRequest>;  // by shard
+
 // `attempt` limits one call. A call without an answer is repeated while the shard may be electing a leader.
 // A shard with one replica holds no election, and is asked again only until `lone_patience`.
-ShardReports Describe(Node& node, const std::set<std::string>& shards, const v1::DescribeRequest& request,
-                      MonotonicTime deadline, MonotonicTime attempt, MonotonicTime lone_patience = {}) {
+ShardReports Describe(Node& node, const Questions& questions, MonotonicTime deadline, MonotonicTime attempt,
+                      MonotonicTime lone_patience = {}) {
   std::map<std::string, Waiting<absl::StatusOr<v1::DescribeResponse>>> waiting;
-  for (const std::string& name : shards) waiting[name];
+  for (const auto& [name, question] : questions) waiting[name];
   const std::set<std::string> replicated = node.Read([](const State& state) {
     std::set<std::string> names;
     for (const auto& [name, shard] : state.shards()) {
@@ -49,7 +51,7 @@ ShardReports Describe(Node& node, const std::set<std::string>& shards, const v1:
     for (auto& [name, answer] : waiting) {
       const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(until(name) - began);
       answer = {};
-      node.shards().Describe(name, request, std::max(left, std::chrono::milliseconds(1)),
+      node.shards().Describe(name, questions.at(name), std::max(left, std::chrono::milliseconds(1)),
                              [answer](absl::StatusOr<v1::DescribeResponse> report) { answer.Set(std::move(report)); });
     }
     std::erase_if(waiting, [&](const auto& asked) {
@@ -71,23 +73,46 @@ ShardReports Describe(Node& node, const std::set<std::string>& shards, const v1:
 }  // namespace
 
 ShardReports DescribeShards(Node& node, MonotonicTime deadline, bool awaits_restarts) {
-  const std::set<std::string> all = node.Read([](const State& state) {
-    std::set<std::string> names;
-    for (const auto& [name, shard] : state.shards()) names.insert(name);
-    return names;
+  Questions all;
+  node.Read([&](const State& state) {
+    for (const auto& [name, shard] : state.shards()) all[name];
   });
   const MonotonicTime now = node.clock()->Now();
-  return Describe(node, all, {}, deadline, deadline - now,
-                  awaits_restarts ? now + kReconnectPatience : MonotonicTime());
+  return Describe(node, all, deadline, deadline - now, awaits_restarts ? now + kReconnectPatience : MonotonicTime());
+}
+
+ShardReports DescribeCollections(Node& node, const std::vector<uint32_t>& collections, MonotonicTime deadline,
+                                 bool by_index) {
+  std::map<std::string, std::set<uint32_t>> copies;
+  node.Read([&](const State& state) {
+    for (const uint32_t id : collections) {
+      const State::CollectionEntry* const entry = state.FindCollection(CollectionId(id));
+      if (entry == nullptr) continue;
+      for (const auto& [min, chunk] : entry->chunks) {
+        copies[chunk.shard()].insert(chunk.copy_id());
+        // The move may switch before the shards answer.
+        if (const v1::Migration* const move = state.FindMigration(chunk.migration_id())) {
+          copies[move->source()].insert(move->source_copy());
+          copies[move->target()].insert(move->target_copy());
+        }
+      }
+    }
+  });
+  Questions questions;
+  for (const auto& [shard, ids] : copies) {
+    questions[shard].mutable_copies()->Add(ids.begin(), ids.end());
+    questions[shard].set_by_index(by_index);
+  }
+  return Describe(node, questions, deadline, deadline - node.clock()->Now());
 }
 
 std::map<std::string, absl::Status> AskLeaders(Node& node, const std::set<std::string>& shards,
                                                MonotonicTime deadline) {
   const MonotonicTime began = node.clock()->Now();
-  v1::DescribeRequest brief;
-  brief.set_brief(true);
-  const ShardReports reports = Describe(node, shards, brief, std::min(deadline, began + kAnswerPatience),
-                                        kAnswerAttempt, began + kReconnectPatience);
+  Questions brief;
+  for (const std::string& shard : shards) brief[shard].set_brief(true);
+  const ShardReports reports =
+      Describe(node, brief, std::min(deadline, began + kAnswerPatience), kAnswerAttempt, began + kReconnectPatience);
   std::map<std::string, absl::Status> answers;
   for (const auto& [name, report] : reports) {
     absl::Status& answer = answers[name] = report.status();

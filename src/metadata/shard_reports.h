@@ -22,6 +22,11 @@ using ShardReports = std::map<std::string, absl::StatusOr<v1::DescribeResponse>>
 // `awaits_restarts`: it also waits a moment for a shard with one replica, which may have just come back.
 ShardReports DescribeShards(Node& node, MonotonicTime deadline, bool awaits_restarts = false);
 
+// The same, but only these collections are sure to be in the reports, and only their shards are asked.
+// `by_index`: as in v1::DiskUse.
+ShardReports DescribeCollections(Node& node, const std::vector<uint32_t>& collections, MonotonicTime deadline,
+                                 bool by_index = false);
+
 // Whether the leaders of these shards answer, by name: OK, or why not. Replicas that are electing a leader have two
 // seconds for it.
 std::map<std::string, absl::Status> AskLeaders(Node& node, const std::set<std::string>& shards, MonotonicTime deadline);

@@ -13,11 +13,10 @@ Task CallAdmin(Command& command, Message& request, Message* response) {
   rpc::FillRequestId(&request);
   access::Guard& guard = *command.shared.proxy.guard;
   const access::Rule& rule = access::RuleFor(request.GetDescriptor());
-  const v1::User& user = command.account().user;
-  const access::Actor actor{user.name(), command.peer.origin.address, command.call().id()};
-  // Dispatch has checked the right to the command. What the command reads on its way is its own business.
+  const access::Actor actor{command.user(), command.peer.origin.address, command.call().id()};
+  // Dispatch has checked the right to the command, and that covers the steps on its way.
   const bool changes = rule.kind == access::Rule::Kind::kCommand;
-  if (changes) TERRANE_CO_RETURN_IF_ERROR(guard.Refuse(actor, rule.name, access::Authorize(user, request)));
+  if (changes) TERRANE_CO_RETURN_IF_ERROR(command.RequireForContent(request));
   const std::function<absl::Status()> call = [&] {
     if (changes) guard.audit().Began(actor, rule.name, request);
     absl::Status status = command.shared.proxy.admin->Run(command.call(), actor.client, request, response);

@@ -1,6 +1,7 @@
 // aggregate, with the stages that only drivers and their tools use.
 #include <algorithm>
 
+#include "access/needs.h"
 #include "document/pipeline_target.h"
 #include "mongo/admin.h"
 #include "mongo/change_stream.h"
@@ -40,19 +41,20 @@ absl::StatusOr<std::string> TranslateStages(std::string_view given, Field* repor
   return stages.Finish();
 }
 
-// Checks that the command may write to the target of $out or $merge, and sets `target`. The other collections that a
-// pipeline reads are in the database of the command.
+// Checks that the command may read what its pipeline joins, and write to the target of $out or $merge. Sets `target`.
 absl::Status CheckOtherCollections(Command& command, std::string_view stages, std::string* target) {
-  const auto require = [&command](const access::Need& need, std::string_view what) {
-    return command.shared.proxy.guard->Require(command.call(), command.peer.origin, need, what);
-  };
+  const access::Require require = [&command](const access::Need& need) { return command.Require(need); };
   // Without a collection, the command itself has needed only a login.
   if (command.value.IsNumber()) {
     const absl::StatusOr<query::Pipeline> pipeline = query::Pipeline::Parse(stages, /*now_ms=*/1);
     TERRANE_RETURN_IF_ERROR(pipeline.status());
-    if (pipeline->makes_documents() || !pipeline->OtherCollections().empty())
-      TERRANE_RETURN_IF_ERROR(require({access::Level::kRead, command.request.database}, "aggregate"));
+    if (pipeline->makes_documents()) {
+      TERRANE_RETURN_IF_ERROR(
+          require({access::action::kFind, command.request.database, "", access::Need::Kind::kSomewhere}));
+    }
   }
+  TERRANE_RETURN_IF_ERROR(access::CheckPipeline(command.account().grants, command.collection, stages,
+                                                command.call().waivers().validator, require));
   const std::optional<Field> stage = document::WritingStage(stages);
   if (!stage) return absl::OkStatus();
   if (Arguments("readConcern", command.arguments.Document("readConcern")).Text("level") == "linearizable")
@@ -62,7 +64,7 @@ absl::Status CheckOtherCollections(Command& command, std::string_view stages, st
   *target = named->FullName(command.collection);
   TERRANE_RETURN_IF_ERROR(CheckNewName(*target));
   command.only_reads = command.transaction != nullptr;
-  return require({access::Level::kWrite, access::DatabaseIn(*target)}, stage->name);
+  return absl::OkStatus();
 }
 
 bool BeginsWithDocuments(std::string_view stages) {

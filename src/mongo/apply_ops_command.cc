@@ -150,6 +150,7 @@ Task Replay(Command& command, std::string_view bson) {
 }  // namespace
 
 Task ApplyOps(Command& command) {
+  TERRANE_CO_RETURN_IF_ERROR(command.Require(access::Need()));
   const std::vector<std::string_view> entries = command.arguments.DocumentList("applyOps");
   command.arguments.Ignore({"allowAtomic", "bypassDocumentValidation", "oplogApplicationMode"});
   command.arguments.Refuse({"preCondition", "alwaysUpsert"});

@@ -22,9 +22,7 @@ absl::StatusOr<std::vector<std::string_view>> ReadBulkCollections(Command& comma
     const std::string_view name = names.emplace_back(info.Text("ns"));
     TERRANE_RETURN_IF_ERROR(info.Finish());
     TERRANE_RETURN_IF_ERROR(CheckNamespace(name));
-    const access::Need need{access::Level::kWrite, access::DatabaseIn(name)};
-    TERRANE_RETURN_IF_ERROR(
-        command.shared.proxy.guard->Require(command.call(), command.peer.origin, need, "bulkWrite"));
+    TERRANE_RETURN_IF_ERROR(command.Require(access::Need::On(name, access::action::kWrites, access::Need::Kind::kOne)));
   }
   return names;
 }
@@ -132,6 +130,8 @@ Task BulkWrite(Command& command) {
   arguments.Ignore({"bypassEmptyTsReplacement"});
   command.ReadBypass();
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
+  for (const BulkRun& run : runs)
+    TERRANE_CO_RETURN_IF_ERROR(command.RequireWrite(run.collection, ActionsOf(run.writes)));
   for (const BulkRun& run : runs) {
     command.collection = run.collection;
     WriteTally tally(run.collection, ordered);

@@ -125,9 +125,8 @@ absl::Status CutToBatch(int64_t batch_size, v1::ReadChangesResponse* page) {
 Task ReadChangeBatch(Command& command, int64_t batch_size, v1::ReadChangesRequest* request,
                      v1::ReadChangesResponse* page) {
   // The user's roles may have changed since the last batch.
-  const access::Need need{access::Level::kRead, access::DatabaseIn(request->scope())};
   TERRANE_CO_RETURN_IF_ERROR(
-      command.shared.proxy.guard->Require(command.call(), command.peer.origin, need, kChangeStream));
+      command.Require(access::Need::On(request->scope(), access::action::kFind | access::action::kChangeStream)));
   request->set_limit(static_cast<int32_t>(std::clamp<int64_t>(batch_size, 1, INT32_MAX)));
   const absl::Status status = co_await UntilDone(
       [&](frames::Done done) { command.shared.proxy.changes->Read(command.call(), request, page, std::move(done)); });

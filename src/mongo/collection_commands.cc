@@ -7,16 +7,6 @@
 #include "mongo/reading.h"
 
 namespace terrane::mongo {
-namespace {
-
-// Full names.
-std::vector<std::string> CollectionsIn(const routing::ChunkMap& map, std::string_view database) {
-  std::vector<std::string> names = map.CollectionNames();
-  std::erase_if(names, [&](const std::string& name) { return DatabaseOf(name) != database; });
-  return names;
-}
-
-}  // namespace
 
 Task Drop(Command& command) {
   command.ReadCollection();
@@ -29,6 +19,8 @@ Task Drop(Command& command) {
   request.set_name(command.collection);
   // AdminCalls refreshes the routes after a drop.
   if (status.ok()) status = co_await CallAdmin(command, request, &response);
+  if (IsMissingCollection(status) && IsProfile(command.collection))
+    co_return command.shared.profiler.Drop(command.request.database);
   if (IsMissingCollection(status)) co_return absl::OkStatus();
   if (!indexes.empty()) command.reply.Append("nIndexesWas", static_cast<int32_t>(indexes.size()));
   command.reply.Append("ns", command.collection);
@@ -44,7 +36,7 @@ Task DropDatabase(Command& command) {
     co_return Error(Code::kBadValue, "the value of dropDatabase must be 1");
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
-  const std::vector<std::string> names = CollectionsIn(*command.shared.proxy.routes->Get(), command.request.database);
+  const std::vector<std::string> names = command.shared.proxy.routes->Get()->CollectionNames(command.request.database);
   for (const std::string& name : names) {
     v1::DropCollectionRequest request;
     v1::DropCollectionResponse response;
@@ -80,12 +72,17 @@ Task ListCollections(Command& command) {
   const std::string_view filter = arguments.Document("filter");
   const bool name_only = arguments.Flag("nameOnly");
   const CursorOptions options = ReadCursorOptions(command, INT64_MAX);
-  arguments.Ignore({"authorizedCollections"});
+  access::Need need{access::action::kListCollections, command.request.database};
+  // Then a user gets the names of those on which it has any action.
+  if (arguments.Flag("authorizedCollections") && name_only)
+    need = {access::action::kOnDatabases, need.database, "", access::Need::Kind::kSomewhere};
+  TERRANE_CO_RETURN_IF_ERROR(command.Require(need));
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
   TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
   const auto map = command.shared.proxy.routes->Get();
   Documents listed;
-  for (const std::string& name : CollectionsIn(*map, command.request.database)) {
+  for (const std::string& name : map->CollectionNames(command.request.database)) {
+    if (!command.account().grants.Allow(access::Need::On(name, need.actions, access::Need::Kind::kOne))) continue;
     const routing::CollectionRoutes& routes = *map->FindCollection(name);
     const v1::CollectionOptions& own =
         routes.options != nullptr ? *routes.options : v1::CollectionOptions::default_instance();

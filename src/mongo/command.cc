@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "access/needs.h"
 #include "common/collection_name.h"
 #include "common/polling.h"
 #include "mongo/cluster_time.h"
@@ -12,19 +13,29 @@
 namespace terrane::mongo {
 namespace {
 
-// The filter or pipeline of a command; for updates and deletes, that of the first statement. Empty: there is none.
-std::string_view FilterIn(const Request& request) {
-  std::optional<ValueView> found;
-  for (const Field& field : Fields(request.command)) {
-    if (field.name == "filter" || field.name == "query" || field.name == "pipeline") found = field.value;
-    if ((field.name == "updates" || field.name == "deletes") && field.value.type() == Type::kArray)
-      found = document::FindField(field.value.AsDocument(), "0.q");
+void ReadQuery(std::string_view bson, access::Operation* operation) {
+  for (const Field& field : Fields(bson)) {
+    if (field.name == "comment" && field.value.type() == Type::kString) operation->comment = field.value.AsString();
+    if (!field.value.IsContainer()) continue;
+    const std::string_view part = field.value.AsDocument();
+    if (field.name == "filter" || field.name == "query" || field.name == "pipeline" || field.name == "q")
+      operation->query.filter = part;
+    if (field.name == "sort") operation->query.sort = part;
+    if (field.name == "collation") operation->query.collation = part;
   }
-  for (const Sequence& sequence : request.sequences) {
-    if (sequence.name != "documents" && !sequence.documents.empty())
-      found = FindDirect(sequence.documents.front(), "q");
-  }
-  return found && (found->type() == Type::kDocument || found->type() == Type::kArray) ? found->AsDocument() : "";
+}
+
+// Of updates and deletes, the first statement counts.
+void ReadQuery(const Request& request, access::Operation* operation) {
+  ReadQuery(request.command, operation);
+  const std::string_view name = operation->query.operation;
+  if (name != "update" && name != "delete") return;
+  if (!request.sequences.empty() && !request.sequences.front().documents.empty())
+    return ReadQuery(request.sequences.front().documents.front(), operation);
+  const std::optional<ValueView> statements = FindDirect(request.command, name == "update" ? "updates" : "deletes");
+  const ValueView first =
+      statements && statements->IsContainer() ? FirstField(statements->AsDocument()).value : ValueView();
+  if (first.IsContainer()) ReadQuery(first.AsDocument(), operation);
 }
 
 }  // namespace
@@ -117,14 +128,36 @@ void Command::ReadTimeLimit() {
   }
 }
 
-absl::Status Command::Enter(std::string_view known_name, const access::Need& need, bool limited) {
-  access::Operation operation{.name = known_name,
-                              .database = request.database,
-                              .collection = value.type() == Type::kString ? value.AsString() : "",
-                              .filter = limited ? FilterIn(request) : "",
+absl::Status Command::Enter(std::string_view known_name, const access::Need& need, bool limited, bool writes) {
+  const std::string_view named = value.type() == Type::kString ? value.AsString() : "";
+  access::Operation operation{.query = {.operation = known_name,
+                                        .database = request.database,
+                                        .collection = limited && named.empty() ? need.collection : named},
+                              .application = peer.application,
+                              .writes = writes,
                               .limited = limited,
                               .interrupt = interrupt};
+  if (limited) {
+    ReadQuery(request, &operation);
+    query_ = operation.query;
+  }
+  entered_with_ = need.actions;
   return shared.proxy.guard->Enter(std::move(operation), need, &peer.origin, &*call_);
+}
+
+absl::Status Command::RequireForContent(const google::protobuf::Message& content) const {
+  return access::CheckContent(account(), shared.proxy.guard->users(), content,
+                              [this](const access::Need& need) { return Require(need); });
+}
+
+absl::Status Command::RequireWrite(std::string_view target, access::Actions actions) const {
+  return Require(
+      access::Need::On(target, actions | (call_->waivers().validator ? access::action::kBypassValidation : 0)));
+}
+
+absl::Status Command::End(absl::Status status) {
+  if (query_ && call_->visit() != nullptr) shared.profiler.Note(*this, *query_, status);
+  return call_->End(std::move(status));
 }
 
 absl::Status Command::ReadCommonOptions() {

@@ -24,13 +24,22 @@ class Command {
   // Reads maxTimeMS. Call it first.
   void ReadTimeLimit();
   // Passes the command through the proxy's guard. `name` and `need` come from the table of commands.
-  absl::Status Enter(std::string_view known_name, const access::Need& need, bool limited);
+  absl::Status Enter(std::string_view known_name, const access::Need& need, bool limited, bool writes);
   // REQUIRES: Enter has succeeded.
   const access::Account& account() const { return *access::AccountOf(*call_); }
+  // Further checks, which the audit log records if they fail. Both REQUIRE the same.
+  absl::Status Require(const access::Need& need) const {
+    return shared.proxy.guard->Require(*call_, peer.origin, need, name);
+  }
+  absl::Status RequireForContent(const google::protobuf::Message& content) const;
+  // For a write to this collection, with the command's bypassDocumentValidation.
+  absl::Status RequireWrite(std::string_view target, access::Actions actions) const;
+  // One of these has let the command in.
+  access::Actions entered_with() const { return entered_with_; }
   // Empty: the cluster has no users, or the command needs no login.
   std::string_view user() const;
   // Call it when the command has ended. Returns the status for the client.
-  absl::Status End(absl::Status status) { return call_->End(std::move(status)); }
+  absl::Status End(absl::Status status);
   // Reads sessions, concerns and read preference into the fields below.
   absl::Status ReadCommonOptions();
   // Sets `collection` from the command's value. Mistakes go to `arguments`.
@@ -122,6 +131,8 @@ class Command {
   absl::Status ReadTransaction();
   void ReadTimes();
 
+  access::Actions entered_with_ = 0;
+  std::optional<workload::Query> query_;                           // set: the profiler may want the command
   std::optional<frames::Call> call_{std::in_place, std::nullopt};  // always set
 };
 

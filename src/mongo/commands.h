@@ -77,8 +77,23 @@ Task GrantRolesToUser(Command& command);
 Task RevokeRolesFromUser(Command& command);
 Task DropUser(Command& command);
 Task UsersInfo(Command& command);
-// The roles with MongoDB's names: [{role, db}].
-ArrayBuilder MongoRoles(const access::Roles& roles);
+// The field `roles`. Mistakes go to the arguments.
+access::Roles ReadRoles(Command& command);
+
+// role_commands.cc
+Task CreateRole(Command& command);
+Task UpdateRole(Command& command);
+Task DropRole(Command& command);
+Task DropAllRoles(Command& command);
+Task GrantToRole(Command& command);
+Task RevokeFromRole(Command& command);
+Task RolesInfo(Command& command);
+
+// merge_users_command.cc
+Task MergeUsersAndRoles(Command& command);
+
+// profile_command.cc
+absl::Status Profile(Command& command);
 
 // operation_commands.cc
 absl::Status CurrentOp(Command& command);

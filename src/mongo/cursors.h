@@ -9,11 +9,13 @@
 #include <set>
 #include <string>
 
+#include "access/actions.h"
 #include "common/budget.h"
 #include "common/clock.h"
 #include "common/random.h"
 #include "mongo/results.h"
 #include "proxy/transaction/transaction.h"
+#include "terrane/v1/workload.pb.h"
 
 namespace terrane::v1 {
 class ReadChangesRequest;
@@ -35,6 +37,8 @@ struct Cursor {
   bool never_expires = false;
   bool in_transaction = false;
   std::shared_ptr<proxy::InTransaction> snapshot;  // null: it reads the latest documents
+  access::Actions needs = access::action::kFind;   // one of them on the collection, for each batch
+  std::shared_ptr<const v1::QueryShape> shape;     // of the query, in whose statistics all batches count
   std::shared_ptr<Results> results;
   // Set: `results` has only the beginning of a find, and this request reads the rest. So a cursor that its client
   // forgets after the first batch holds no pages.

@@ -3,11 +3,14 @@
 #include <algorithm>
 
 #include "mongo/commands.h"
+#include "mongo/rights.h"
 #include "mongo/variables.h"
 #include "mongo/write_concern.h"
 
 namespace terrane::mongo {
 namespace {
+
+namespace action = access::action;
 
 constexpr unsigned kStable = 1;      // part of version 1 of MongoDB's stable API
 constexpr unsigned kReads = 2;       // changes nothing, so it can end when its client has gone
@@ -15,34 +18,6 @@ constexpr unsigned kRetryable = 4;   // may have a txnNumber
 constexpr unsigned kSequences = 8;   // may have documents beside it
 constexpr unsigned kStatement = 16;  // may be a statement of a transaction
 constexpr unsigned kSnapshot = 32;   // may read at a snapshot outside of a transaction
-
-// What a command needs of its user.
-struct Right {
-  enum class Scope {
-    kDatabase,  // of the command
-    kNamed,     // the database in the command's value
-    kCluster,
-  };
-  access::Level level;
-  Scope scope = Scope::kCluster;
-  bool limited = false;      // counts against the limits for requests
-  bool needs_users = false;  // although it is free, it must wait until the proxy knows the users
-};
-using access::Level;
-constexpr Right kEveryone{Level::kFree};
-constexpr Right kLogsIn{.level = Level::kFree, .needs_users = true};
-constexpr Right kUser{Level::kLogin};
-constexpr Right kReadsData{Level::kRead, Right::Scope::kDatabase, true};
-constexpr Right kWritesData{Level::kWrite, Right::Scope::kDatabase, true};
-constexpr Right kNamesItsDatabases{.level = Level::kLogin, .limited = true};  // and checks the right for each
-constexpr Right kReadsDatabase{Level::kRead, Right::Scope::kDatabase};
-constexpr Right kWritesDatabase{Level::kWrite, Right::Scope::kDatabase};
-constexpr Right kReadsNamed{Level::kRead, Right::Scope::kNamed};
-constexpr Right kWritesNamed{Level::kWrite, Right::Scope::kNamed};
-constexpr Right kOwnsDatabase{Level::kAdmin, Right::Scope::kDatabase};
-constexpr Right kOwnsNamed{Level::kAdmin, Right::Scope::kNamed};
-constexpr Right kReadsCluster{Level::kRead};
-constexpr Right kOwnsCluster{Level::kAdmin};
 
 struct KnownCommand {
   std::string_view name;
@@ -63,76 +38,88 @@ Task Acknowledge(Command&) {
 
 // The most frequent ones come first.
 constexpr KnownCommand kKnownCommands[] = {
-    {"find", Find, kReadsData, kStable | kReads | kStatement | kSnapshot, Kind::kQuery},
-    {"insert", Insert, kWritesData, kStable | kRetryable | kSequences | kStatement, Kind::kInsert},
-    {"update", Update, kWritesData, kStable | kRetryable | kSequences | kStatement, Kind::kUpdate},
-    {"delete", Delete, kWritesData, kStable | kRetryable | kSequences | kStatement, Kind::kDelete},
-    {"getMore", GetMore, kReadsData, kStable | kReads | kStatement, Kind::kGetMore},
-    {"findAndModify", FindAndModify, kWritesData, kStable | kRetryable | kStatement},
-    {"bulkWrite", BulkWrite, kNamesItsDatabases, kStable | kRetryable | kSequences | kStatement},
+    {"find", Find, ReadsData(), kStable | kReads | kStatement | kSnapshot, Kind::kQuery},
+    {"insert", Insert, WritesData(action::kInsert), kStable | kRetryable | kSequences | kStatement, Kind::kInsert},
+    {"update", Update, WritesData(action::kUpdate), kStable | kRetryable | kSequences | kStatement, Kind::kUpdate},
+    {"delete", Delete, WritesData(action::kRemove), kStable | kRetryable | kSequences | kStatement, Kind::kDelete},
+    {"getMore", GetMore, ReadsData(Right::Scope::kCursor), kStable | kReads | kStatement, Kind::kGetMore},
+    {"findAndModify", FindAndModify, WritesData(action::kUpdate | action::kRemove), kStable | kRetryable | kStatement},
+    {"bulkWrite", BulkWrite, WritesData(0), kStable | kRetryable | kSequences | kStatement},
     {"commitTransaction", CommitTransaction, kUser, kStable},
     {"abortTransaction", AbortTransaction, kUser, kStable},
-    {"aggregate", Aggregate, kReadsData, kStable | kReads | kStatement | kSnapshot},
-    {"count", Count, kReadsData, kStable | kReads},
-    {"distinct", Distinct, kReadsData, kReads | kStatement | kSnapshot},
-    {"explain", Explain, kReadsData, kStable | kReads},
+    {"aggregate", Aggregate, ReadsData(Right::Scope::kPipeline), kStable | kReads | kStatement | kSnapshot},
+    {"count", Count, ReadsData(), kStable | kReads},
+    {"distinct", Distinct, ReadsData(), kReads | kStatement | kSnapshot},
+    {"explain", Explain, ReadsData(Right::Scope::kExplained), kStable | kReads},
     {"killCursors", AtOnce<KillCursors>, kUser, kStable | kStatement},
     {"hello", Hello, kEveryone, kStable | kStatement},
     {"isMaster", Hello, kEveryone, kStable | kStatement},
     {"ping", Acknowledge, kEveryone, kStable},
-    {"create", Create, kWritesDatabase, kStable | kStatement},
-    {"drop", Drop, kWritesDatabase, kStable},
-    {"dropDatabase", DropDatabase, kWritesDatabase, kStable},
-    {"renameCollection", RenameCollection, kWritesNamed},
-    {"listCollections", ListCollections, kReadsDatabase, kStable},
+    {"create", Create, OnCollection(action::kCreateCollection | action::kInsert), kStable | kStatement},
+    {"drop", Drop, OnCollection(action::kDropCollection), kStable},
+    {"dropDatabase", DropDatabase, OnDatabase(action::kDropDatabase), kStable},
+    {"renameCollection", RenameCollection, OnNamed(action::kRenameCollection | action::kDropCollection)},
+    {"listCollections", ListCollections, kUser, kStable},
     {"listDatabases", ListDatabases, kUser, kStable},
-    {"createIndexes", CreateIndexes, kWritesDatabase, kStable | kStatement},
-    {"listIndexes", ListIndexes, kReadsDatabase, kStable},
-    {"dropIndexes", DropIndexes, kWritesDatabase, kStable},
-    {"applyOps", ApplyOps, kOwnsCluster},
-    {"dbStats", DbStats, kReadsDatabase},
-    {"collStats", CollStats, kReadsDatabase},
-    {"compact", Compact, kOwnsDatabase},
-    {"collMod", CollMod, kWritesDatabase, kStable},
-    {"validate", Validate, kOwnsDatabase, kReads},
-    {"dataSize", DataSize, kReadsNamed, kReads},
-    {"enableSharding", AtOnce<EnableSharding>, kOwnsNamed},
-    {"shardCollection", ShardCollection, kOwnsNamed},
-    {"reshardCollection", ReshardCollection, kOwnsNamed},
-    {"abortReshardCollection", AbortReshardCollection, kOwnsNamed},
-    {"split", Split, kOwnsNamed},
-    {"moveChunk", MoveChunk, kOwnsCluster},
-    {"moveCollection", MoveCollection, kOwnsCluster},
-    {"listShards", ListShards, kReadsCluster},
-    {"balancerStatus", BalancerStatus, kReadsCluster},
-    {"balancerStart", SwitchBalancer, kOwnsCluster},
-    {"balancerStop", SwitchBalancer, kOwnsCluster},
+    {"createIndexes", CreateIndexes, OnCollection(action::kCreateIndex), kStable | kStatement},
+    {"listIndexes", ListIndexes, OnCollection(action::kListIndexes), kStable},
+    {"dropIndexes", DropIndexes, OnCollection(action::kDropIndex), kStable},
+    {"applyOps", ApplyOps, kUser},
+    {"dbStats", DbStats, OnDatabase(action::kDbStats)},
+    {"collStats", CollStats, OnCollection(action::kCollStats)},
+    {"compact", Compact, OnCollection(action::kCompact)},
+    {"collMod", CollMod, OnCollection(action::kCollMod), kStable},
+    {"validate", Validate, OnCollection(action::kValidate), kReads},
+    {"dataSize", DataSize, OnNamed(action::kFind), kReads},
+    {"enableSharding", AtOnce<EnableSharding>, OnNamed(action::kEnableSharding)},
+    {"shardCollection", ShardCollection, OnNamed(action::kEnableSharding)},
+    {"reshardCollection", ReshardCollection, OnNamed(action::kReshardCollection)},
+    {"abortReshardCollection", AbortReshardCollection, OnNamed(action::kReshardCollection)},
+    {"split", Split, OnNamed(action::kSplitChunk)},
+    {"moveChunk", MoveChunk, OnNamed(action::kMoveChunk)},
+    {"moveCollection", MoveCollection, OnNamed(action::kMoveCollection)},
+    {"listShards", ListShards, OnCluster(action::kListShards)},
+    {"balancerStatus", BalancerStatus, OnCluster(action::kServerStatus | action::kListShards)},
+    {"balancerStart", SwitchBalancer, OnCluster(action::kSetSetting)},
+    {"balancerStop", SwitchBalancer, OnCluster(action::kSetSetting)},
     {"startSession", AtOnce<StartSession>, kUser},
     {"refreshSessions", Acknowledge, kUser, kStable},  // a session that has expired begins again with its next command
     {"endSessions", AtOnce<EndSessions>, kEveryone, kStable},
     {"killSessions", AtOnce<KillSessions>, kUser},
-    {"killAllSessions", AtOnce<KillAllSessions>, kOwnsCluster},
+    {"killAllSessions", AtOnce<KillAllSessions>, OnCluster(action::kKillAnySession)},
     {"connectionStatus", AtOnce<ConnectionStatus>, kEveryone},
     {"usersInfo", UsersInfo, kUser},
     {"whatsmyuri", AtOnce<WhatsMyUri>, kEveryone},
     {"buildInfo", AtOnce<BuildInfo>, kEveryone},
-    {"hostInfo", AtOnce<HostInfo>, kReadsCluster},
-    {"serverStatus", AtOnce<ServerStatus>, kReadsCluster},
-    {"replSetGetStatus", AtOnce<ReplSetGetStatus>, kReadsCluster},
+    {"hostInfo", AtOnce<HostInfo>, OnCluster(action::kHostInfo)},
+    {"serverStatus", AtOnce<ServerStatus>, OnCluster(action::kServerStatus)},
+    {"replSetGetStatus", AtOnce<ReplSetGetStatus>, OnCluster(action::kReplSetGetStatus)},
     {"getParameter", AtOnce<GetParameter>, kUser},
     {"getDefaultRWConcern", AtOnce<GetDefaultRwConcern>, kUser},
     {"getLog", AtOnce<GetLog>, kUser},
-    {"getCmdLineOpts", AtOnce<GetCmdLineOpts>, kReadsCluster},
+    {"getCmdLineOpts", AtOnce<GetCmdLineOpts>, OnCluster(action::kGetCmdLineOpts)},
     {"listCommands", AtOnce<ListCommands>, kUser},
     {"saslStart", AtOnce<SaslStart>, kLogsIn, kStable},
     {"saslContinue", AtOnce<SaslContinue>, kLogsIn, kStable},
     {"authenticate", AtOnce<Authenticate>, kLogsIn, kStable},
     {"logout", AtOnce<Logout>, kEveryone},
-    {"createUser", CreateUser, kOwnsCluster},
-    {"updateUser", UpdateUser, kUser},  // CallAdmin checks what it changes
-    {"grantRolesToUser", GrantRolesToUser, kOwnsCluster},
-    {"revokeRolesFromUser", RevokeRolesFromUser, kOwnsCluster},
-    {"dropUser", DropUser, kOwnsCluster},
+    // CallAdmin checks what these change.
+    {"createUser", CreateUser, kUser},
+    {"updateUser", UpdateUser, kUser},
+    {"grantRolesToUser", GrantRolesToUser, kUser},
+    {"revokeRolesFromUser", RevokeRolesFromUser, kUser},
+    {"dropUser", DropUser, kUser},
+    {"createRole", CreateRole, kUser},
+    {"updateRole", UpdateRole, kUser},
+    {"dropRole", DropRole, kUser},
+    {"grantPrivilegesToRole", GrantToRole, kUser},
+    {"grantRolesToRole", GrantToRole, kUser},
+    {"revokePrivilegesFromRole", RevokeFromRole, kUser},
+    {"revokeRolesFromRole", RevokeFromRole, kUser},
+    {"dropAllRolesFromDatabase", DropAllRoles, OnDatabase(action::kDropRole)},
+    {"rolesInfo", RolesInfo, kUser},
+    {"_mergeAuthzCollections", MergeUsersAndRoles, OnCluster(action::kCreateUser)},
+    {"profile", AtOnce<Profile>, OnDatabase(action::kEnableProfiler | action::kInprog)},
     {"currentOp", AtOnce<CurrentOp>, kUser},
     {"killOp", KillOp, kUser},
 };
@@ -143,8 +130,8 @@ constexpr std::pair<std::string_view, std::string_view> kOldSpellings[] = {
 
 // MongoDB has these.
 constexpr std::string_view kMissingCommands[] = {
-    "addShard",    "convertToCapped", "createRole", "createSearchIndexes", "fsync",        "mapReduce", "mergeChunks",
-    "movePrimary", "moveRange",       "profile",    "removeShard",         "setParameter", "top",       "dbHash"};
+    "addShard",    "convertToCapped", "createSearchIndexes", "fsync",        "mapReduce", "mergeChunks",
+    "movePrimary", "moveRange",       "removeShard",         "setParameter", "top",       "dbHash"};
 
 const KnownCommand* LookUp(std::string_view name) {
   for (const KnownCommand& known : kKnownCommands) {
@@ -161,23 +148,6 @@ absl::Status Unknown(std::string_view name) {
     return Error(Code::kCommandNotSupported, "command ", name, " is not supported");
   }
   return Error(Code::kCommandNotFound, "no such command: '", name, "'");
-}
-
-access::Need NeedOf(Command& command, const KnownCommand* known) {
-  const Right right = known == nullptr ? kEveryone : known->right;
-  if (right.level == Level::kFree) {
-    // These options would let a stranger keep state here, or compute.
-    const bool works = command.arguments.Any("txnNumber") || command.arguments.Any("let");
-    return {works ? Level::kLogin : Level::kFree, ""};
-  }
-  // Such a pipeline begins with a stage that reports, and that stage decides what the user sees.
-  if (known->run == Aggregate && command.value.IsNumber()) return {Level::kLogin, ""};
-  if (known->run == GetMore && command.request.problem.ok() &&
-      command.arguments.Text("collection").starts_with("$cmd."))
-    return {Level::kLogin, ""};
-  if (right.scope == Right::Scope::kNamed && command.value.type() == Type::kString)
-    return {right.level, access::DatabaseIn(command.value.AsString())};
-  return {right.level, right.scope == Right::Scope::kDatabase ? command.request.database : ""};
 }
 
 absl::Status Admit(Command& command, const KnownCommand* known) {
@@ -233,13 +203,14 @@ Task RunAsStatement(Command& command, const KnownCommand* known, absl::Status ad
   co_return co_await RunInTransaction(command, statement);
 }
 
-Task EnterAndRun(Command& command, const KnownCommand* known, const access::Need& need) {
+Task EnterAndRun(Command& command, const KnownCommand* known, const std::optional<access::Need>& need) {
   absl::Status admitted;
-  if (need.level != Level::kFree) {
+  if (need) {
     // A command with a problem may not be valid BSON. One that waits for changes is neither slow nor a sign of overload.
     const bool limited =
         known != nullptr && known->right.limited && command.request.problem.ok() && !command.awaits_changes;
-    admitted = command.Enter(known == nullptr ? "unknown" : known->name, need, limited);
+    admitted =
+        command.Enter(known == nullptr ? "unknown" : known->name, *need, limited, limited && known->right.writes);
     if (absl::IsUnauthenticated(admitted)) return Ended(std::move(admitted));
   }
   admitted.Update(Admit(command, known));
@@ -253,7 +224,7 @@ Task EnterAndRun(Command& command, const KnownCommand* known, const access::Need
   return RunAdmitted(command, known);
 }
 
-Task RunWhenUsersAreKnown(Command& command, const KnownCommand* known, access::Need need) {
+Task RunWhenUsersAreKnown(Command& command, const KnownCommand* known, std::optional<access::Need> need) {
   const absl::Status ready = co_await UntilDone(
       [&](const frames::Done& done) { command.shared.proxy.guard->AwaitReady(command.call(), done); });
   if (!ready.ok()) co_return ready;
@@ -268,8 +239,8 @@ Task Dispatch(Command& command) {
                            command.value.type() == Type::kInt64 &&
                            command.shared.cursors.AwaitsChanges(command.value.AsInt64());
   command.ReadTimeLimit();
-  const access::Need need = NeedOf(command, known);
-  const bool needs_users = need.level != Level::kFree || (known != nullptr && known->right.needs_users);
+  const std::optional<access::Need> need = NeedOf(command, known == nullptr ? kEveryone : known->right);
+  const bool needs_users = need || (known != nullptr && known->right.needs_users);
   if (needs_users && !command.shared.proxy.guard->users().known()) return RunWhenUsersAreKnown(command, known, need);
   return EnterAndRun(command, known, need);
 }

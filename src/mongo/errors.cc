@@ -37,6 +37,7 @@ constexpr std::pair<int32_t, std::string_view> kCodeNames[] = {{1, "InternalErro
                                                                {43, "CursorNotFound"},
                                                                {47, "NoMatchingDocument"},
                                                                {48, "NamespaceExists"},
+                                                               {49, "InvalidRoleModification"},
                                                                {50, "MaxTimeMSExpired"},
                                                                {52, "DollarPrefixedFieldName"},
                                                                {53, "InvalidIdField"},
@@ -255,6 +256,12 @@ Code CodeOf(const absl::Status& error) {
       return Code::kNoMatchingDocument;
     case Detail::NO_SUCH_USER:
       return Code::kUserNotFound;
+    case Detail::NO_SUCH_ROLE:
+      return Code::kRoleNotFound;
+    case Detail::ROLE_EXISTS:
+      return Code::kRoleExists;
+    case Detail::ROLE_CONFLICT:
+      return Code::kInvalidRoleModification;
     case Detail::USER_EXISTS:
       return Code::kUserExists;
     default:

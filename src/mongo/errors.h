@@ -31,6 +31,7 @@ enum class Code : int32_t {
   kCursorNotFound = 43,
   kNoMatchingDocument = 47,
   kNamespaceExists = 48,
+  kInvalidRoleModification = 49,
   kMaxTimeMsExpired = 50,
   kDollarPrefixedFieldName = 52,
   kInvalidIdField = 53,
@@ -100,6 +101,7 @@ enum class Code : int32_t {
   kUnrecognizedStage = 40324,
   kMissingField = 40414,
   kUnknownField = 40415,
+  kRoleExists = 51002,
   kUserExists = 51003,
   kCostlyPattern = 51156,
 };

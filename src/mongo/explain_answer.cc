@@ -5,8 +5,8 @@
 namespace terrane::mongo {
 namespace {
 
-struct SearchWork {
-  SearchWork& Add(const v1::PlanStage& stage) {
+struct StageWork {
+  StageWork& Add(const v1::PlanStage& stage) {
     entries += stage.entries();
     documents += stage.documents();
     for (const v1::PlanStage& input : stage.inputs()) Add(input);
@@ -88,9 +88,9 @@ Builder QueryPlannerOf(const ExplainedRun& run) {
 
 Builder ExecutionStatsOf(const ExplainedRun& run, bool with_rejected) {
   const auto work_of = [](const v1::PlanStage& plan) {
-    return SearchWork().Add(plan).Describe(plan.returned()).Append("executionStages", StageOf(plan, true));
+    return StageWork().Add(plan).Describe(plan.returned()).Append("executionStages", StageOf(plan, true));
   };
-  SearchWork total;
+  StageWork total;
   ArrayBuilder shards, trials;
   for (const v1::ShardPlans& shard : run.plans.shards()) {
     const v1::PlanStage winner = WinningPlanOf(shard);

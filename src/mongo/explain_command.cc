@@ -92,6 +92,7 @@ Task Explain(Command& command) {
   TERRANE_CO_RETURN_IF_ERROR(co_await ComputeVariables(command, explained.Document("let")));
   const absl::StatusOr<std::string> filter = ReadExplained(command, first.name, explained, &request);
   if (!filter.ok()) co_return filter.status();
+  TERRANE_CO_RETURN_IF_ERROR(command.RequireForContent(request));
   if (request.has_find())
     TERRANE_CO_RETURN_IF_ERROR(co_await OpenForNaturalOrder(command, request.mutable_find()->mutable_sort()));
   ExplainedRun run{command.collection, *filter};

@@ -83,8 +83,12 @@ Task FetchIndexes(Command& command, std::vector<v1::Index>* indexes) {
   TERRANE_CO_RETURN_IF_ERROR(RefuseView(command));
   indexes->assign(1, IdIndex());
   for (const v1::IndexInfo& info : response.indexes()) {
-    IsIdIndex(info.index()) ? indexes->front().set_collation(info.index().collation())
-                            : indexes->push_back(info.index());
+    if (IsIdIndex(info.index())) {
+      indexes->front().set_id(info.index().id());
+      indexes->front().set_collation(info.index().collation());
+    } else {
+      indexes->push_back(info.index());
+    }
   }
   co_return absl::OkStatus();
 }

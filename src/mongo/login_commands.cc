@@ -1,6 +1,7 @@
 // Logins of drivers: SCRAM-SHA-256 and MONGODB-X509. Users belong to the cluster, so the database of a login has no effect.
 #include <utility>
 
+#include "access/mongo_roles.h"
 #include "mongo/commands.h"
 
 namespace terrane::mongo {
@@ -94,8 +95,12 @@ absl::Status ConnectionStatus(Command& command) {
   ArrayBuilder users;
   if (account != nullptr) users.Add(Object("user", account->user.name()).Append("db", "admin"));
   Builder info = Object("authenticatedUsers", users);
-  info.Append("authenticatedUserRoles", account != nullptr ? MongoRoles(account->user.roles()) : ArrayBuilder());
-  if (command.arguments.Flag("showPrivileges")) info.Append("authenticatedUserPrivileges", ArrayBuilder());
+  const access::Roles roles = account != nullptr ? account->user.roles() : access::Roles();
+  info.Append("authenticatedUserRoles", access::MongoRoles(access::WithIncluded(roles, *directory.custom_roles())));
+  if (command.arguments.Flag("showPrivileges")) {
+    info.Append("authenticatedUserPrivileges",
+                account != nullptr ? access::MongoPrivileges(account->grants.List()) : ArrayBuilder());
+  }
   command.reply.Append("authInfo", info);
   return command.arguments.status();
 }

@@ -134,6 +134,8 @@ Task Create(Command& command) {
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   TERRANE_CO_RETURN_IF_ERROR(CheckNewName(command.collection));
   TERRANE_CO_RETURN_IF_ERROR(WithCode(CheckCollectionName(command.collection), Code::kInvalidNamespace));
+  // MongoDB's manual says to do that for a larger profile. A stored collection would hide it.
+  if (IsProfile(command.collection) && request.options().has_capped_bytes()) co_return absl::OkStatus();
   Task creation =
       request.options().ByteSizeLong() == 0 ? CreateUnsharded(command) : ChangeCollections(command, request, &response);
   const absl::Status status = co_await std::move(creation);

@@ -55,7 +55,7 @@ absl::Status KillCursors(Command& command) {
   const std::string_view ids = command.arguments.Array("cursors");
   TERRANE_RETURN_IF_ERROR(command.arguments.Finish());
   const auto owner =
-      access::IsClusterAdmin(command.account().user.roles()) ? std::nullopt : std::optional(command.user());
+      command.account().grants.Allow({access::action::kKillAnyCursor}) ? std::nullopt : std::optional(command.user());
   ArrayBuilder killed;
   ArrayBuilder not_found;
   for (const Field& element : Fields(ids)) {

@@ -98,6 +98,7 @@ Task FillBatch(Command& command, Cursor* cursor, Batch* batch) {
   while (true) {
     if (batch->may_be_short && budget.used() > budget.limit() / 2) batch->most_bytes = kSmallBatchBytes;
     const absl::StatusOr<Results::Filled> filled = cursor->results->Fill(batch);
+    command.call().AddWork(cursor->results->call().TakeWork());
     TERRANE_CO_RETURN_IF_ERROR(ReserveAnswer(batch->bytes, &memory));
     if (!filled.ok() || *filled == Results::Filled::kFull) co_return filled.status();
     if (*filled == Results::Filled::kWaiting) {
@@ -138,6 +139,8 @@ Task AnswerWithCursor(Command& command, const StartCursor& start, const CursorOp
     cursor->collection = command.collection;
     cursor->session = command.session;
     cursor->user = command.user();
+    cursor->needs = command.entered_with();
+    cursor->shape = access::ShapeOfCall(command.call());
     cursor->in_transaction = command.transaction_id.has_value();
     cursor->never_expires = options.never_expires;
     id = command.shared.cursors.Add(cursor, Clock::System()->Now());
@@ -205,9 +208,18 @@ bool ReachesOtherCollections(std::string_view stages) {
   return pipeline.ok() && (pipeline->output() != nullptr || !pipeline->OtherCollections().empty());
 }
 
-// For a collection that no shard stores. It shows the cluster, or is empty; mistakes in the pipeline are still reported.
+// A collection that no shard stores shows the cluster or the profile, or is empty.
+Task MakeUnstored(Command& command, Documents* documents) {
+  if (IsConfig(command.collection)) co_return co_await ReadConfig(command, documents);
+  if (IsProfile(command.collection))
+    *documents = command.shared.profiler.EntriesOf(access::DatabaseIn(command.collection));
+  if (documents->empty()) co_return absl::OkStatus();
+  co_return command.Require(access::Need::On(command.collection, kReadsProfile, access::Need::Kind::kOne));
+}
+
+// Mistakes in the pipeline are reported also if there are no documents.
 Task ReadUnstored(Command& command, std::string_view pipeline, Documents* results) {
-  if (IsConfig(command.collection)) TERRANE_CO_RETURN_IF_ERROR(co_await ReadConfig(command, results));
+  TERRANE_CO_RETURN_IF_ERROR(co_await MakeUnstored(command, results));
   co_return co_await RunLocally(command, pipeline, results);
 }
 
@@ -262,7 +274,7 @@ Task AnswerWithFind(Command& command, const v1::FindRequest& find, const CursorO
   const absl::Status status = co_await std::move(stored);
   if (!IsMissingCollection(status)) co_return status;
   ArrayBuilder stages = StagesOfFind(find);
-  if (IsConfig(command.collection) && !find.projection().empty())
+  if ((IsConfig(command.collection) || IsProfile(command.collection)) && !find.projection().empty())
     stages.Add(Builder().AppendDocument("$project", find.projection()));
   const std::string pipeline = PipelineOfFind(find, stages);
   Documents documents;
@@ -279,7 +291,7 @@ Task AnswerWithPipeline(Command& command, std::string_view pipeline, const Curso
   } else {
     TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
   }
-  if (IsConfig(command.collection)) TERRANE_CO_RETURN_IF_ERROR(co_await ReadConfig(command, &documents));
+  TERRANE_CO_RETURN_IF_ERROR(co_await MakeUnstored(command, &documents));
   co_return co_await AnswerWithPipelineOver(command, documents, pipeline, options);
 }
 
@@ -320,6 +332,13 @@ Task AnswerWithMore(Command& command, int64_t id, int64_t batch_size) {
                     "getMore must run in the transaction that has opened the cursor, or in none if none has");
   }
   if (cursor->changes != nullptr) co_return co_await AnswerWithMoreChanges(command, id, cursor, batch_size);
+  if (absl::Status right =
+          command.Require(access::Need::On(cursor->collection, cursor->needs, access::Need::Kind::kOne));
+      !right.ok()) {
+    cursors.GiveBack(id, Clock::System()->Now());
+    co_return right;
+  }
+  access::ContinueQuery(command.call(), cursor->shape);
   if (cursor->tail != nullptr) co_return co_await AnswerWithMoreOfTail(command, id, cursor->tail.get(), batch_size);
   Batch batch{.most_documents = batch_size};
   absl::Status status = cursor->rest ? CheckCursorMemory(command.shared.cursor_memory) : absl::OkStatus();

@@ -4,6 +4,7 @@
 #include "mongo/commands.h"
 #include "mongo/index_specs.h"
 #include "mongo/sizes.h"
+#include "terrane/v1/workload.pb.h"
 
 namespace terrane::mongo {
 namespace {
@@ -29,11 +30,22 @@ Task ReportSizes(Command& command, std::string_view options, Documents* document
 
 Task ReportIndexes(Command& command, Documents* documents) {
   std::vector<v1::Index> indexes;
-  const absl::Status status = co_await FetchIndexes(command, &indexes);
+  v1::ListIndexUsesRequest request;
+  v1::ListIndexUsesResponse used;
+  request.set_collection(command.collection);
+  absl::Status status = co_await FetchIndexes(command, &indexes);
+  if (status.ok()) status = co_await CallAdmin(command, request, &used);
+  if (absl::IsUnimplemented(status)) status = absl::OkStatus();  // an older metadata service
   for (const v1::Index& index : indexes) {
     if (index.state() == v1::Index::FAILED) continue;
     Builder report =
         Object("name", index.name()).AppendDocument("key", index.key()).Append("host", command.shared.address);
+    int64_t uses = 0;
+    for (const v1::IndexUses& one : used.uses()) {
+      if (one.index_id() == index.id() || (IsIdIndex(index) && one.index_id() == 0)) uses += one.uses();
+    }
+    if (used.since_ms() != 0)
+      report.Append("accesses", Object("ops", uses).Append("since", Value::Date(used.since_ms())));
     report.AppendDocument("spec", SpecOf(index));
     if (index.state() == v1::Index::BUILDING) report.Append("building", true);
     documents->push_back(report.Finish());
@@ -76,9 +88,7 @@ Task Report(Command& command, const Field& stage, Documents* documents) {
   if (stage.name == "$collStats") co_return co_await ReportSizes(command, stage.value.AsDocument(), documents);
   if (stage.name == "$indexStats") co_return co_await ReportIndexes(command, documents);
   if (stage.name == "$shardedDataDistribution") {
-    const access::Need need{access::Level::kRead, ""};
-    TERRANE_CO_RETURN_IF_ERROR(
-        command.shared.proxy.guard->Require(command.call(), command.peer.origin, need, stage.name));
+    TERRANE_CO_RETURN_IF_ERROR(command.Require({access::action::kCollStats}));
     co_return co_await ReportDistribution(command, documents);
   }
   *documents = RunningOperations(command);

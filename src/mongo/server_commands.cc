@@ -97,13 +97,21 @@ absl::Status ServerStatus(Command& command) {
 absl::Status GetParameter(Command& command) {
   const bool all = document::Equal(command.value, Value::String("*")) ||
                    (command.value.type() == Type::kDocument && FindDirect(command.value.AsDocument(), "allParameters"));
-  if (!all && !command.arguments.Any("featureCompatibilityVersion"))
-    return Error(Code::kInvalidOptions, "no option found to get");
-  command.reply.Append("featureCompatibilityVersion", Object("version", kFeatureVersion));
+  const bool of_features = all || command.arguments.Any("featureCompatibilityVersion");
+  const bool of_users = command.arguments.Any("authSchemaVersion").has_value();
+  if (!of_features && !of_users) return Error(Code::kInvalidOptions, "no option found to get");
+  // mongorestore asks this before it restores anything of a dump with users.
+  if (of_users && !command.shared.proxy.guard->users().HasUsers()) {
+    return Error(
+        Code::kIllegalOperation,
+        "this cluster has no users, and the first one would lock out a running restore. Create an administrator "
+        "(terrane user create admin --role admin) and log in, or leave out the users (--nsExclude 'admin.*')");
+  }
+  if (of_users) command.reply.Append("authSchemaVersion", 5);
+  if (of_features) command.reply.Append("featureCompatibilityVersion", Object("version", kFeatureVersion));
   return absl::OkStatus();
 }
 
-// The server's log is not in MongoDB's format, so drivers get none of it.
 // No command changes these defaults.
 absl::Status GetDefaultRwConcern(Command& command) {
   if (command.request.database != "admin")
@@ -119,11 +127,17 @@ absl::Status GetDefaultRwConcern(Command& command) {
   return absl::OkStatus();
 }
 
+// The server's log is not in MongoDB's format, so drivers get only the slow commands.
 absl::Status GetLog(Command& command) {
   const std::string_view name = command.arguments.Text(command.name);
   TERRANE_RETURN_IF_ERROR(command.arguments.status());
   if (name == "*") {
     command.reply.Append("names", ArrayBuilder().Add("global").Add("startupWarnings"));
+  } else if (name == "global" && command.account().grants.Allow({access::action::kGetLog})) {
+    const auto [lines, written] = command.shared.profiler.SlowLines();
+    ArrayBuilder log;
+    for (const std::string& line : lines) log.Add(line);
+    command.reply.Append("totalLinesWritten", Narrow(written)).Append("log", log);
   } else if (name == "global" || name == "startupWarnings") {
     command.reply.Append("totalLinesWritten", 0).Append("log", ArrayBuilder());
   } else {

@@ -56,8 +56,8 @@ absl::Status KillAllSessions(Command& command) {
   const bool all = command.arguments.DocumentList(command.name).empty();
   TERRANE_RETURN_IF_ERROR(command.arguments.status());
   access::Guard& guard = *command.shared.proxy.guard;
-  TERRANE_RETURN_IF_ERROR(guard.Require(command.call(), command.peer.origin, access::Need(), "killAllSessions"));
-  if (!all && !guard.users().HasUsers()) return absl::OkStatus();  // the list names no session then
+  TERRANE_RETURN_IF_ERROR(command.Require({access::action::kKillAnySession}));  // killSessions comes here too
+  if (!all && !guard.users().HasUsers()) return absl::OkStatus();               // the list names no session then
   if (!all) return Error(Code::kNotImplemented, "killAllSessions cannot choose sessions by their users; give []");
   command.shared.proxy.transactions->EndSessions(std::nullopt);
   command.shared.cursors.KillIf([](const Cursor& cursor) { return !cursor.session.empty(); });

@@ -14,6 +14,7 @@
 #include "common/timer.h"
 #include "document/object_id.h"
 #include "mongo/cursors.h"
+#include "mongo/profiler.h"
 #include "mongo/sessions.h"
 #include "mongo/task.h"
 #include "mongo/topology.h"
@@ -62,6 +63,7 @@ struct Shared {
   CallCounter statements{""};  // that fill cursors
   Cursors cursors;
   Sessions sessions;
+  Profiler profiler;
   Topology topology;
   Timer timer;
   Executor workers{"mongo", 8};  // for calls to the metadata service

@@ -17,10 +17,11 @@ struct DatabaseSize : Size {
   int64_t indexes = 0;
 };
 
-// The chunks of shards that do not answer are left out.
-Task MeasureDatabases(Command& command, std::map<std::string, DatabaseSize>* databases) {
+// The chunks of shards that do not answer are left out. `only` may be empty.
+Task MeasureDatabases(Command& command, std::string_view only, std::map<std::string, DatabaseSize>* databases) {
   v1::ListCollectionsRequest request;
   v1::ListCollectionsResponse response;
+  request.set_database(std::string(only));
   TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, request, &response));
   for (const v1::CollectionInfo& info : response.collections()) {
     DatabaseSize& size = (*databases)[std::string(DatabaseOf(info.collection().name()))];
@@ -46,7 +47,7 @@ Task ListDatabases(Command& command) {
   command.arguments.Ignore({"authorizedDatabases"});
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   std::map<std::string, DatabaseSize> databases;
-  TERRANE_CO_RETURN_IF_ERROR(co_await MeasureDatabases(command, &databases));
+  TERRANE_CO_RETURN_IF_ERROR(co_await MeasureDatabases(command, "", &databases));
   Documents entries;
   for (const auto& [name, size] : databases) {
     entries.push_back(Object("name", name).Append("sizeOnDisk", size.OnDisk()).Append("empty", false).Finish());
@@ -67,7 +68,7 @@ Task DbStats(Command& command) {
   const int64_t scale = ReadScale(command.arguments);
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.status());
   std::map<std::string, DatabaseSize> databases;
-  TERRANE_CO_RETURN_IF_ERROR(co_await MeasureDatabases(command, &databases));
+  TERRANE_CO_RETURN_IF_ERROR(co_await MeasureDatabases(command, command.request.database, &databases));
   const DatabaseSize& size = databases[std::string(command.request.database)];
   const Value bytes = Narrow(size.bytes / scale);
   Builder& reply = command.reply;

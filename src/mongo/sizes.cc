@@ -34,7 +34,10 @@ int64_t ReadScale(Arguments& arguments) {
 Builder StorageStats(const Size& size, const CollectionSizes& all, int64_t scale) {
   const std::vector<v1::Index>& indexes = all.indexes;
   Builder index_sizes;
-  for (const v1::Index& index : indexes) index_sizes.Append(index.name(), 0);
+  for (const v1::Index& index : indexes) {
+    const auto known = size.of_index.find(index.id());
+    index_sizes.Append(index.name(), Narrow(known == size.of_index.end() ? 0 : known->second / scale));
+  }
   const Value bytes = Narrow(size.bytes / scale);
   Builder stats =
       Object("count", Narrow(size.documents)).Append("size", bytes).Append("avgObjSize", Narrow(size.Average()));

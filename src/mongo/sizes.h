@@ -1,5 +1,5 @@
 // The sizes of collections, from the running digests of their chunks. They count documents and keys before compression.
-// The shards estimate the use of their disks, for all indexes of a collection together.
+// The shards estimate the use of their disks.
 #pragma once
 
 #include <map>
@@ -20,6 +20,7 @@ struct Size {
   void Add(const v1::DiskUse& use) {
     stored_bytes += use.documents();
     index_bytes += use.indexes();
+    for (const auto& [id, more] : use.by_index()) of_index[id] += more;
   }
   int64_t Stored() const { return stored_bytes == 0 ? bytes : stored_bytes; }  // older shards do not say it
   int64_t OnDisk() const { return Stored() + index_bytes; }
@@ -30,6 +31,7 @@ struct Size {
   int64_t chunks = 0;
   int64_t stored_bytes = 0;
   int64_t index_bytes = 0;
+  std::map<uint32_t, int64_t> of_index;
 };
 
 struct CollectionSizes {

@@ -1,5 +1,4 @@
 // The commands for users.
-#include <array>
 #include <set>
 
 #include "access/mongo_roles.h"
@@ -9,32 +8,6 @@
 
 namespace terrane::mongo {
 namespace {
-
-using access::kMongoRoles;
-using access::MongoRole;
-
-// `given` is a name, which stands for the command's database, or {role, db}.
-absl::StatusOr<v1::UserRole> ReadRole(ValueView given, std::string_view database) {
-  std::string_view name = given.type() == Type::kString ? given.AsString() : "";
-  if (given.type() == Type::kDocument) {
-    Arguments fields("roles", given.AsDocument());
-    name = fields.Text("role");
-    database = fields.Text("db");
-    TERRANE_RETURN_IF_ERROR(fields.Finish());
-  }
-  if (const std::optional<v1::UserRole> role = access::RoleOfMongo(name, database)) return *role;
-  return Error(Code::kRoleNotFound, "no role '", name, "' in the database '", database,
-               "'. Roles: read, readWrite and dbOwner; in admin also readAnyDatabase, readWriteAnyDatabase and root");
-}
-
-void ReadRoles(Command& command, access::Roles* roles) {
-  const std::string_view given = command.arguments.Array("roles");
-  for (const Field& element : Fields(given.empty() ? kEmptyDocument : given)) {
-    const absl::StatusOr<v1::UserRole> role = ReadRole(element.value, command.request.database);
-    command.arguments.Fail(role.status());
-    if (role.ok()) *roles->Add() = *role;
-  }
-}
 
 std::string NameOfUser(Command& command) {
   const std::string_view name = command.arguments.Text(command.name);
@@ -70,15 +43,12 @@ void AddAskedNames(ValueView asked, std::set<std::string_view>* names) {
 
 }  // namespace
 
-ArrayBuilder MongoRoles(const access::Roles& roles) {
-  ArrayBuilder list;
-  for (const v1::UserRole& role : roles) {
-    for (const MongoRole& known : kMongoRoles) {
-      if (known.kind == role.kind() && known.of_cluster == role.database().empty())
-        list.Add(Object("role", known.name).Append("db", known.of_cluster ? "admin" : role.database()));
-    }
-  }
-  return list;
+access::Roles ReadRoles(Command& command) {
+  const std::string_view given = command.arguments.Array("roles");
+  absl::StatusOr<access::Roles> roles =
+      access::RolesOfMongo(given.empty() ? kEmptyDocument : given, command.request.database);
+  command.arguments.Fail(WithCode(roles.status(), Code::kRoleNotFound));
+  return std::move(roles).value_or(access::Roles());
 }
 
 Task CreateUser(Command& command) {
@@ -87,7 +57,7 @@ Task CreateUser(Command& command) {
   if (command.request.database != "$external") command.arguments.Require("pwd");
   request.set_password(ReadPassword(command));
   command.arguments.Require("roles");
-  ReadRoles(command, request.mutable_roles());
+  *request.mutable_roles() = ReadRoles(command);
   co_return co_await ChangeUser(command, request);
 }
 
@@ -96,21 +66,21 @@ Task UpdateUser(Command& command) {
   request.set_name(NameOfUser(command));
   request.set_password(ReadPassword(command));
   request.set_revoke_all(command.arguments.Any("roles").has_value());
-  ReadRoles(command, request.mutable_grant());
+  *request.mutable_grant() = ReadRoles(command);
   co_return co_await ChangeUser(command, request);
 }
 
 Task GrantRolesToUser(Command& command) {
   v1::UpdateUserRequest request;
   request.set_name(NameOfUser(command));
-  ReadRoles(command, request.mutable_grant());
+  *request.mutable_grant() = ReadRoles(command);
   co_return co_await ChangeUser(command, request);
 }
 
 Task RevokeRolesFromUser(Command& command) {
   v1::UpdateUserRequest request;
   request.set_name(NameOfUser(command));
-  ReadRoles(command, request.mutable_revoke());
+  *request.mutable_revoke() = ReadRoles(command);
   co_return co_await ChangeUser(command, request);
 }
 
@@ -121,7 +91,8 @@ Task DropUser(Command& command) {
 }
 
 Task UsersInfo(Command& command) {
-  command.arguments.Ignore({"showPrivileges", "showCustomData", "showAuthenticationRestrictions"});
+  const bool with_privileges = command.arguments.Flag("showPrivileges");
+  command.arguments.Ignore({"showCustomData", "showAuthenticationRestrictions"});
   command.arguments.Refuse({"showCredentials", "filter"});
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   v1::ListUsersRequest request;
@@ -131,13 +102,16 @@ Task UsersInfo(Command& command) {
                    (command.value.type() == Type::kDocument && FindDirect(command.value.AsDocument(), "forAllDBs"));
   std::set<std::string_view> asked;
   AddAskedNames(command.value, &asked);
-  const v1::User& me = command.account().user;
+  const auto custom = command.shared.proxy.guard->users().custom_roles();
   ArrayBuilder users;
   for (const v1::UserInfo& user : response.users()) {
-    if ((!all && !asked.contains(user.name())) || (user.name() != me.name() && !access::IsClusterAdmin(me.roles())))
-      continue;
+    if (!all && !asked.contains(user.name())) continue;
     Builder info = Object("_id", "admin." + user.name()).Append("user", user.name()).Append("db", "admin");
-    info.Append("roles", MongoRoles(user.roles()));
+    info.Append("roles", access::MongoRoles(user.roles()));
+    if (with_privileges) {
+      info.Append("inheritedRoles", access::MongoRoles(access::WithIncluded(user.roles(), *custom)));
+      info.Append("inheritedPrivileges", access::MongoPrivileges(access::Grants(user.roles(), *custom).List()));
+    }
     users.Add(info.Append("mechanisms", ArrayBuilder().Add(user.has_password() ? "SCRAM-SHA-256" : "external")));
   }
   command.reply.Append("users", users);

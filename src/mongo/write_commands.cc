@@ -1,6 +1,7 @@
 // insert, update, delete and findAndModify.
 #include <utility>
 
+#include "access/needs.h"
 #include "mongo/admin.h"
 #include "mongo/collations.h"
 #include "mongo/commands.h"
@@ -43,6 +44,7 @@ Task WriteStatements(Command& command, std::string_view field,
   command.arguments.Ignore({"bypassEmptyTsReplacement"});
   command.ReadBypass();
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
+  TERRANE_CO_RETURN_IF_ERROR(command.RequireWrite(command.collection, ActionsOf(writes)));
   TERRANE_CO_RETURN_IF_ERROR(co_await RunWrites(command, writes, &tally));
   if (command.transaction != nullptr && tally.stopped()) command.transaction->Fail(tally.first_error());
   tally.AppendTo(command.name == "update", &command.reply);
@@ -74,7 +76,8 @@ absl::Status ReadFindAndModify(Command& command, v1::FindAndModifyRequest* reque
   }
   *request->mutable_search() = ReadSearchOptions(arguments);
   command.ReadBypass();
-  return arguments.Finish();
+  TERRANE_RETURN_IF_ERROR(arguments.Finish());
+  return command.RequireWrite(command.collection, access::ActionsOf(*request));
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "access/needs.h"
 #include "mongo/collations.h"
 #include "mongo/find_options.h"
 
@@ -26,6 +27,12 @@ Change ReadChangeWithConstants(Arguments& statement, const UpdateFields& fields,
 }
 
 }  // namespace
+
+access::Actions ActionsOf(const Writes& writes) {
+  access::Actions actions = 0;
+  for (const v1::BulkOperation& statement : writes.statements) actions |= access::ActionsOf(statement);
+  return actions;
+}
 
 Change ReadChange(Arguments& arguments, std::string_view name, Variables& variables) {
   arguments.Require(name);

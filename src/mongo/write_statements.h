@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "access/actions.h"
 #include "mongo/variables.h"
 
 namespace terrane::mongo {
@@ -16,6 +17,8 @@ struct Writes {
   std::map<size_t, std::string> sorts;  // by the place of an update that has one
   size_t first_index = 0;               // in the command
 };
+
+access::Actions ActionsOf(const Writes& writes);
 
 struct Change {
   bool replaces = false;

@@ -43,7 +43,7 @@
 #include "absl/status/statusor.h"
 #include "common/ids.h"
 #include "common/key_range.h"
-#include "ownership/shared_table.h"
+#include "common/shared_table.h"
 #include "storage/digest.h"
 #include "terrane/v1/shard_log.pb.h"
 

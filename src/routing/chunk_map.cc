@@ -35,18 +35,49 @@ std::vector<ChunkRoute> Ahead(const ChunkRoutes& old, const ChunkRoutes& fresh) 
 
 }  // namespace
 
+ChunkMap::Bucket ChunkMap::BucketOf(std::string_view collection) {
+  constexpr size_t kBuckets = 4096;
+  return Bucket(
+      static_cast<uint32_t>(std::hash<std::string_view>()(collection.substr(0, collection.find('.'))) % kBuckets));
+}
+
 const CollectionRoutes* ChunkMap::FindCollection(std::string_view name) const {
-  auto it = names_.find(name);
-  return it == names_.end() ? nullptr : FindCollection(it->second);
+  const Names* const names = names_.Find(BucketOf(name));
+  if (names == nullptr) return nullptr;
+  const auto it = names->find(name);
+  return it == names->end() ? nullptr : FindCollection(it->second);
 }
 
 const CollectionRoutes* ChunkMap::FindCollection(CollectionId id) const {
-  auto it = collections_.find(id);
-  return it == collections_.end() ? nullptr : it->second.get();
+  return collections_.Find(id);
 }
 
 bool ChunkMap::IsReplaced(CollectionId id) const {
-  return std::ranges::any_of(collections_, [id](const auto& entry) { return entry.second->replaces == id; });
+  return std::ranges::any_of(replacing_, [&](CollectionId other) { return FindCollection(other)->replaces == id; });
+}
+
+void ChunkMap::Remove(CollectionId id) {
+  const CollectionRoutes* const known = FindCollection(id);
+  if (known == nullptr) return;
+  if (FindCollection(known->name) == known) names_[BucketOf(known->name)].erase(known->name);
+  replacing_.erase(id);
+  collections_.Erase(id);
+  --collection_count_;
+}
+
+void ChunkMap::Put(CollectionRoutes collection, bool has_name) {
+  const CollectionId id = collection.id;
+  Remove(id);  // it may have got another name
+  if (has_name) names_[BucketOf(collection.name)][collection.name] = id;
+  if (collection.replaces.value() != 0) replacing_.insert(id);
+  collections_[id] = std::move(collection);
+  ++collection_count_;
+}
+
+std::set<CollectionId> ChunkMap::DifferingFrom(const ChunkMap& other) const {
+  std::set<CollectionId> ids;
+  collections_.AddUnshared(other.collections_, &ids);
+  return ids;
 }
 
 const CollectionRoutes* ChunkMap::FindFrozen(CollectionId id) const {
@@ -56,13 +87,16 @@ const CollectionRoutes* ChunkMap::FindFrozen(CollectionId id) const {
 
 void ChunkMap::KeepFrozen(const ChunkMap& before) {
   frozen_.clear();
-  for (const auto& [id, collection] : collections_) {
-    if (!collection->keeps_replaced) continue;
-    for (const auto* known : {&std::as_const(collections_), &before.collections_, &before.frozen_}) {
-      if (auto it = known->find(collection->replaces); it != known->end()) frozen_.insert(*it);
+  for (const CollectionId id : replacing_) {
+    if (!FindCollection(id)->keeps_replaced) continue;
+    const CollectionId replaced = FindCollection(id)->replaces;
+    for (const CollectionRoutes* known :
+         {FindCollection(replaced), before.FindCollection(replaced), before.FindFrozen(replaced)}) {
+      if (known != nullptr && !frozen_.contains(replaced))
+        frozen_[replaced] = std::make_shared<CollectionRoutes>(*known);
     }
   }
-  for (const auto& [id, collection] : frozen_) collections_.erase(id);
+  for (const auto& [id, collection] : frozen_) Remove(id);
 }
 
 const ChunkRoute* ChunkMap::Find(CollectionId id, std::string_view key) const {
@@ -78,13 +112,27 @@ const ShardEndpoints* ChunkMap::FindShard(std::string_view name) const {
 
 std::vector<std::string> ChunkMap::CollectionNames() const {
   std::vector<std::string> names;
-  for (const auto& [name, id] : names_) names.push_back(name);
+  names.reserve(collection_count_);
+  for (const auto& [bucket, its] : names_) {
+    for (const auto& [name, id] : its) names.push_back(name);
+  }
+  std::ranges::sort(names);
+  return names;
+}
+
+std::vector<std::string> ChunkMap::CollectionNames(std::string_view database) const {
+  std::vector<std::string> names;
+  const std::string prefix = std::string(database) + ".";
+  const Names* const known = names_.Find(BucketOf(prefix));
+  if (known == nullptr) return names;
+  for (auto name = known->lower_bound(prefix); name != known->end() && name->first.starts_with(prefix); ++name)
+    names.push_back(name->first);
   return names;
 }
 
 size_t ChunkMap::chunk_count() const {
   size_t count = 0;
-  for (const auto& [id, collection] : collections_) count += collection->chunks.size();
+  for (const auto& [id, collection] : collections_) count += collection.chunks.size();
   return count;
 }
 
@@ -99,17 +147,7 @@ std::shared_ptr<const ChunkMap> ChunkMap::With(const v1::WatchEvent& event) cons
   for (const v1::Chunk& chunk : event.chunks())
     updates[CollectionId(chunk.collection_id())].push_back(FromChunk(chunk));
 
-  const auto forget_name = [&next](CollectionId id) {
-    const CollectionRoutes* known = next->FindCollection(id);
-    if (known == nullptr) return;
-    auto name = next->names_.find(known->name);
-    if (name != next->names_.end() && name->second == id) next->names_.erase(name);
-  };
-  const auto drop = [&](CollectionId id) {
-    forget_name(id);
-    next->collections_.erase(id);
-  };
-  for (uint32_t id : event.dropped_collections()) drop(CollectionId(id));
+  for (uint32_t id : event.dropped_collections()) next->Remove(CollectionId(id));
   for (const v1::Collection& message : event.collections()) {
     const CollectionId id(message.id());
     // A snapshot has a collection that is being dropped only if a resharding has frozen it.
@@ -118,36 +156,30 @@ std::shared_ptr<const ChunkMap> ChunkMap::With(const v1::WatchEvent& event) cons
                              return other.replaces() == id.value();
                            });
     if (message.state() != v1::Collection::READY && !is_frozen) {
-      drop(id);
+      next->Remove(id);
       continue;
     }
-    auto collection = std::make_shared<CollectionRoutes>();
-    if (const CollectionRoutes* known = next->FindCollection(id)) *collection = *known;
-    collection->id = id;
-    collection->name = message.name();
-    collection->shard_key = message.shard_key();
-    collection->unsharded = message.unsharded();
-    collection->epoch = message.epoch();
-    if (message.has_options()) collection->options = std::make_shared<v1::CollectionOptions>(message.options());
-    collection->replaces = CollectionId(message.replaces());
-    collection->keeps_replaced = message.resharding().stage() == v1::Resharding::SWITCHED ||
-                                 message.resharding().stage() == v1::Resharding::KEEPING_OLD;
-    forget_name(id);  // it may have got another one
-    if (!is_frozen) next->names_[collection->name] = id;
-    next->collections_[id] = std::move(collection);
+    CollectionRoutes collection;
+    if (const CollectionRoutes* known = next->FindCollection(id)) collection = *known;
+    collection.id = id;
+    collection.name = message.name();
+    collection.shard_key = message.shard_key();
+    collection.unsharded = message.unsharded();
+    collection.epoch = message.epoch();
+    if (message.has_options()) collection.options = std::make_shared<v1::CollectionOptions>(message.options());
+    collection.replaces = CollectionId(message.replaces());
+    collection.keeps_replaced = message.resharding().stage() == v1::Resharding::SWITCHED ||
+                                message.resharding().stage() == v1::Resharding::KEEPING_OLD;
+    next->Put(std::move(collection), !is_frozen);
   }
   for (auto& [id, chunks] : updates) {
-    const CollectionRoutes* known = next->FindCollection(id);
-    if (known == nullptr) continue;  // the collection is not ready, or is being dropped
-    auto collection = std::make_shared<CollectionRoutes>(*known);
-    collection->chunks = known->chunks.With(chunks);
-    if (event.snapshot()) {
-      if (const CollectionRoutes* before = FindCollection(id)) {
-        const std::vector<ChunkRoute> ahead = Ahead(before->chunks, collection->chunks);
-        if (!ahead.empty()) collection->chunks = collection->chunks.With(ahead);
-      }
+    if (next->FindCollection(id) == nullptr) continue;  // the collection is not ready, or is being dropped
+    ChunkRoutes& routes = next->collections_[id].chunks;
+    routes = routes.With(chunks);
+    if (const CollectionRoutes* before = event.snapshot() ? FindCollection(id) : nullptr) {
+      const std::vector<ChunkRoute> ahead = Ahead(before->chunks, routes);
+      if (!ahead.empty()) routes = routes.With(ahead);
     }
-    next->collections_[id] = std::move(collection);
   }
   next->KeepFrozen(*this);
   if (event.shards().empty() && event.removed_shards().empty()) return next;
@@ -184,10 +216,8 @@ std::shared_ptr<const ChunkMap> ChunkMap::WithLearned(const v1::Route& route) co
   const auto overlapping = known->chunks.Overlapping(update.range);
   for (const ChunkRoute* old : overlapping) news |= old->token < update.token;
   if (!news && !overlapping.empty()) return nullptr;
-  auto collection = std::make_shared<CollectionRoutes>(*known);
-  collection->chunks = known->chunks.With({std::move(update)});
   auto next = std::make_shared<ChunkMap>(*this);
-  next->collections_[known->id] = std::move(collection);
+  next->collections_[known->id].chunks = known->chunks.With({std::move(update)});
   return next;
 }
 

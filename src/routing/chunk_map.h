@@ -6,11 +6,13 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "common/ids.h"
+#include "common/shared_table.h"
 #include "routing/chunk_routes.h"
 #include "terrane/v1/metadata.pb.h"
 
@@ -53,7 +55,12 @@ class ChunkMap {
   const ChunkRoute* Find(CollectionId id, std::string_view key) const;
   const ShardEndpoints* FindShard(std::string_view name) const;
 
+  // Both are sorted.
   std::vector<std::string> CollectionNames() const;
+  std::vector<std::string> CollectionNames(std::string_view database) const;
+  size_t collection_count() const { return collection_count_; }
+  // At least those of this map's collections that `other` lacks, or has with other contents.
+  std::set<CollectionId> DifferingFrom(const ChunkMap& other) const;
   using Shards = std::map<std::string, ShardEndpoints, std::less<>>;
   // Versions with the same shards return the same object.
   const Shards& shards() const { return *shards_; }
@@ -71,12 +78,21 @@ class ChunkMap {
   // For an event that is not newer than this map.
   std::shared_ptr<const ChunkMap> WithLeaders(const v1::WatchEvent& event) const;
   void KeepFrozen(const ChunkMap& before);
+  void Put(CollectionRoutes collection, bool has_name);
+  void Remove(CollectionId id);
+
+  // The collections of a database are in one bucket, so a change copies only a few names of other databases.
+  using Bucket = StrongId<struct BucketTag, uint32_t>;
+  using Names = std::map<std::string, CollectionId, std::less<>>;
+  static Bucket BucketOf(std::string_view collection);
 
   Revision revision_;
   uint32_t feature_level_ = 0;
-  std::map<CollectionId, std::shared_ptr<const CollectionRoutes>> collections_;
+  SharedTable<CollectionId, CollectionRoutes> collections_;
+  size_t collection_count_ = 0;
+  std::set<CollectionId> replacing_;  // those whose `replaces` is set
   std::map<CollectionId, std::shared_ptr<const CollectionRoutes>> frozen_;
-  std::map<std::string, CollectionId, std::less<>> names_;
+  SharedTable<Bucket, Names> names_;
   std::shared_ptr<const Shards> shards_ = std::make_shared<Shards>();
 };
 

@@ -19,11 +19,12 @@ constexpr unsigned kShards = BitOf(Holder::kShard);
 constexpr unsigned kMetadataNodes = BitOf(Holder::kMetadata);
 
 // The first fitting entry counts. A node has all roles, so it may call all of these.
-constexpr std::array<std::pair<std::string_view, unsigned>, 23> kInternalMethods = {{
+constexpr std::array<std::pair<std::string_view, unsigned>, 24> kInternalMethods = {{
     {"ShardDocuments/", kProxies},
     {"ShardBackup/", kProxies},
     {"ShardChanges/", kProxies},
     {"ChangeSources/", kProxies},
+    {"WorkloadReports/", kProxies},
     {"ShardMove/StoreRekeyed", kShards},
     {"ShardMove/", kMetadataNodes},
     {"ShardAdmin/Rejoin", kMetadataNodes},

@@ -10,6 +10,18 @@ constexpr int kStepsOfTurn = 16;
 // A plan that costs no more is taken without a look at the others.
 constexpr int64_t kNegligibleCost = 200;
 
+void AddWays(const Plan& plan, SearchWork* work) {
+  const auto add = [&](const Scan& scan, bool gives_order) {
+    if (scan.index != nullptr) return work->Use({.id = scan.index->id, .name = scan.index->name});
+    scan.helps || gives_order ? work->Use({}) : void(work->scans = true);
+  };
+  for (const Streams& streams : plan.streams) add(*streams.scan, streams.sorted_parts > 0);
+  for (const std::vector<SharedScan>& branch : plan.branches) {
+    for (const SharedScan& scan : branch) add(*scan, false);
+  }
+  work->sorts = work->sorts || plan.sorts;
+}
+
 class Choice final : public Search {
  public:
   Choice(std::shared_ptr<const Plans> plans, Source source, std::optional<size_t> only)
@@ -52,6 +64,11 @@ class Choice final : public Search {
     for (const auto& trial : trials_) {
       if (trial.get() != winner_) trial->ExplainTrial(plans->add_rejected());
     }
+  }
+  void AddWork(SearchWork* work) const override {
+    if (source_.ranges.empty()) return;
+    for (const auto& trial : trials_) trial->AddReads(work);
+    if (winner_ != nullptr) AddWays(winner_->plan(), work);
   }
 
  private:

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "common/search_work.h"
 #include "search/plan.h"
 #include "storage/read_view.h"
 #include "terrane/v1/common.pb.h"
@@ -101,6 +102,8 @@ class Search : public Operator {
   // Null until the choice is made.
   virtual const Plan* chosen() const = 0;
   virtual void ExplainRejected(v1::ShardPlans* plans) const = 0;
+  // What all trials have read so far, and how the chosen plan reads.
+  virtual void AddWork(SearchWork* work) const = 0;
 };
 
 // Merges rows by their places, and gives each place once.

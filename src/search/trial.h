@@ -38,6 +38,10 @@ class Trial {
   const absl::Status& status() const { return probed_.status.ok() ? context_.status : probed_.status; }
   void Explain(v1::PlanStage* stage) { Root().Explain(stage); }
   void ExplainTrial(v1::PlanStage* stage);
+  void AddReads(SearchWork* work) const {
+    work->keys += context_.entries + probed_.entries;
+    work->documents += context_.scanned + probed_.scanned + context_.fetcher.fetched();
+  }
 
  private:
   struct Kept {

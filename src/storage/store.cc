@@ -269,8 +269,8 @@ class StoreImpl : public Store {
     return CompactDatabase(*Present(), options_, wish);
   }
 
-  uint64_t EstimateIndexBytes(CopyId copy) const override {
-    return EstimateRange(*Present(), Family::kIndexes, CopyRange(copy));
+  uint64_t EstimateIndexBytes(CopyId copy, uint32_t index) const override {
+    return EstimateRange(*Present(), Family::kIndexes, IndexRange(copy, index, KeyRange()));
   }
 
   MonotonicTime WriteBegan() const { return Present()->write_began(); }

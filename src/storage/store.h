@@ -225,8 +225,8 @@ class Store {
   virtual absl::StatusOr<std::vector<CopyOnDisk>> ListCopies() const = 0;
   // Estimated size of the documents in the range.
   virtual uint64_t EstimateBytes(CopyId copy, const KeyRange& range) const = 0;
-  // Estimated size of the copy's indexes in files.
-  virtual uint64_t EstimateIndexBytes(CopyId) const { return 0; }
+  // Estimated size of one index of the copy.
+  virtual uint64_t EstimateIndexBytes(CopyId, uint32_t /*index*/) const { return 0; }
   // A shard key near the middle of the range's data. There are documents before it and from it on. kFailedPrecondition:
   // the range contains only one shard key, or none.
   virtual absl::StatusOr<std::string> MiddleKey(CopyId copy, const KeyRange& range) = 0;

@@ -84,8 +84,10 @@ int RunCli(int argc, const char* const* argv, std::ostream& out, std::ostream& e
   AddSettingsCommands(root, cli);
   AddUpgradeCommands(root, cli);
   AddUserCommands(root, cli);
+  AddRoleCommands(root, cli);
   AddCertificateCommands(root, cli);
   AddOperationCommands(root, cli);
+  AddQueriesCommand(root, cli);
   AddBackupCommands(root, cli);
   AddCutoverCommands(root, cli);
   AddRecoverCommands(root, cli);

@@ -10,6 +10,7 @@
 #include "document/shard_key_text.h"
 #include "rpc/status.h"
 #include "tools/cli_command.h"
+#include "workload/filter_shape.h"
 
 namespace terrane::tools {
 
@@ -50,7 +51,10 @@ absl::Status Explain(client::Client& client, const absl::Status& status, std::st
 }
 
 absl::StatusOr<v1::CollectionInfo> FindCollection(Cli& cli, client::Client& client, std::string_view name) {
-  TERRANE_ASSIGN_OR_RETURN(v1::ListCollectionsResponse list, client.ListCollections(cli.Call()));
+  v1::ListCollectionsRequest request;
+  v1::ListCollectionsResponse list;
+  request.set_database(workload::Excerpt(name.substr(0, name.find('.'))));
+  TERRANE_RETURN_IF_ERROR(client.Administer(request, &list, cli.Call()));
   for (const v1::CollectionInfo& info : list.collections()) {
     if (info.collection().name() == name) return info;
   }

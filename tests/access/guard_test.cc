@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <list>
 
-#include "access/filter_shape.h"
 #include "access/rights.h"
 #include "common/process.h"
 #include "common/status.h"
@@ -57,62 +56,6 @@ class GuardTest : public ::testing::Test {
   std::optional<Guard> guard_;
   std::list<Request> requests_;
 };
-
-TEST(RightsTest, HasARuleForEachPublicMethod) {
-  for (const auto* message :
-       {v1::FindRequest::descriptor(), v1::CommitRequest::descriptor(), v1::StatusRequest::descriptor(),
-        v1::WhoAmIRequest::descriptor(), v1::Catalog::descriptor()}) {
-    for (int s = 0; s < message->file()->service_count(); ++s) {
-      const google::protobuf::ServiceDescriptor& service = *message->file()->service(s);
-      for (int m = 0; m < service.method_count() && service.name() != "ShardBackup"; ++m)
-        EXPECT_NE(RuleFor(service.method(m)->input_type()).name, "Unknown") << service.method(m)->full_name();
-    }
-  }
-  EXPECT_TRUE(absl::IsPermissionDenied(Authorize(UserWith("ann", {"readWrite"}), v1::ShardBackupRequest())));
-}
-
-TEST(RightsTest, ChecksEveryDatabaseThatARequestNames) {
-  const v1::User ann = UserWith("ann", {"readWrite:shop", "read:bank"});
-  v1::ApplyRequest apply;
-  apply.add_operations()->set_collection("shop.a");
-  EXPECT_TRUE(Authorize(ann, apply).ok());
-  apply.add_operations()->set_collection("bank.a");
-  EXPECT_EQ(MessageOf(Authorize(ann, apply)),
-            "user ann may not run Apply: it needs the role readWrite:bank, and the user has readWrite:shop, read:bank");
-  v1::RenameCollectionRequest rename;
-  rename.set_name("shop.a");
-  rename.set_to("bank.a");
-  EXPECT_FALSE(Authorize(ann, rename).ok());
-  rename.mutable_name()->swap(*rename.mutable_to());
-  EXPECT_FALSE(Authorize(ann, rename).ok());
-  v1::StatementRequest statement;
-  statement.mutable_count()->set_collection("bank.a");
-  EXPECT_TRUE(Authorize(ann, statement).ok());
-  statement.mutable_remove()->set_collection("bank.a");
-  EXPECT_FALSE(Authorize(ann, statement).ok());
-  for (const char* collection : {"shopping.a", "sho.p", ".shop", "", "Shop.a"}) {
-    statement.mutable_count()->set_collection(collection);
-    EXPECT_FALSE(Authorize(ann, statement).ok()) << collection;
-  }
-}
-
-TEST(RightsTest, LetsUsersChangeOnlyTheirOwnPassword) {
-  const v1::User ann = UserWith("ann", {"admin:shop"});
-  v1::UpdateUserRequest update;
-  update.set_name("ann");
-  update.set_password("new");
-  EXPECT_TRUE(Authorize(ann, update).ok());
-  *update.add_grant() = ParseRole("admin").value();
-  EXPECT_FALSE(Authorize(ann, update).ok());
-  update.clear_grant();
-  update.set_name("bob");
-  EXPECT_FALSE(Authorize(ann, update).ok());
-}
-
-TEST(RightsTest, RefusesRolesThatDoNotExist) {
-  for (const char* text : {"", "root", "read:", ":shop", "read:shop.orders", "read:*", "READ", "read:a\nb"})
-    EXPECT_TRUE(absl::IsInvalidArgument(ParseRole(text).status())) << text;
-}
 
 TEST_F(GuardTest, RefusesClientThatClaimsToBeAProcessOfTheCluster) {
   Start();
@@ -200,7 +143,9 @@ TEST(OperationsTest, CancelsRequestsThatRunTooLong) {
   Operations operations({.max_request_time = std::chrono::seconds(2)}, &clock);
   const frames::Origin origin;
   frames::Call call(std::nullopt);
-  ASSERT_TRUE(operations.Begin({.name = "Count", .account = AccountOfPeer(origin), .origin = &origin}, &call).ok());
+  ASSERT_TRUE(
+      operations.Begin({.query = {.operation = "Count"}, .account = AccountOfPeer(origin), .origin = &origin}, &call)
+          .ok());
   clock.Advance(std::chrono::seconds(1));
   operations.CancelOverdue();
   EXPECT_FALSE(call.cancelled());
@@ -209,18 +154,6 @@ TEST(OperationsTest, CancelsRequestsThatRunTooLong) {
   EXPECT_TRUE(call.cancelled());
   EXPECT_THAT(MessageOf(call.End(absl::CancelledError())), HasSubstr("max-request-time"));
   EXPECT_EQ(operations.Ended().at("Count").errors, 1);
-}
-
-TEST(FilterShapeTest, ShowsNamesButNoValues) {
-  const std::string json = R"({"card": {"$in": [4111, 4222]}, "$or": [{"a": "x"}, {"b": null}]})";
-  const std::string shape = R"({"card": {"$in": [?, ...]}, "$or": [{"a": ?}, {"b": ?}]})";
-  EXPECT_EQ(ShapeOf(json, true), shape);
-  EXPECT_EQ(ShapeOf(document::DocumentFromJson(json, document::JsonMode::kQuery).value(), false), shape);
-  EXPECT_EQ(ShapeOf(R"([{"$match": {"a": 1}}])", true), R"([{"$match": {"a": ?}}])");
-  EXPECT_EQ(ShapeOf("\x7f\1\1\1 secret", false), "(not readable)");
-  EXPECT_EQ(ShapeOf("{secret", true), "(not readable)");
-  EXPECT_EQ(Excerpt("a\u00e4b", 2), "a...");
-  EXPECT_EQ(Excerpt("a\xff"), "a\\xff");
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include "backup/backup_archive.h"
 #include "backup/backup_archive_writer.h"
 #include "backup/backup_pieces.h"
+#include "backup/backup_prune.h"
 #include "backup/restore_catalog.h"
 #include "backup/restore_documents.h"
 #include "backup/restore_layout.h"
@@ -196,6 +197,13 @@ class BackupStoreInMemory final : public BackupStore {
     return files_.at(name).substr(offset, most);
   }
   absl::StatusOr<bool> IsEmpty() const override { return files_.empty(); }
+  absl::StatusOr<std::vector<std::string>> List(const std::string& folder) const override {
+    std::vector<std::string> names;
+    for (const auto& [name, content] : files_) {
+      if (name.starts_with(folder) && names.size() < 2) names.push_back(name);
+    }
+    return names;
+  }
   absl::Status BeginWriting() override { return absl::OkStatus(); }
   absl::Status Write(const std::string& name, std::string_view content) override {
     files_[name] = content;
@@ -221,6 +229,40 @@ TEST(ArchiveWriterTest, RefusesWritesAfterAnotherCommandHasBegun) {
   EXPECT_TRUE(absl::IsFailedPrecondition(first.Write("file", "late")));
   EXPECT_TRUE(absl::IsFailedPrecondition(first.Change([](v1::BackupArchive&) {})));
   EXPECT_EQ(store.ReadAll("file").value(), "second");
+}
+
+v1::BackupArchive ArchiveOfSpans(std::initializer_list<std::pair<int64_t, int64_t>> spans) {
+  v1::BackupArchive archive;
+  for (const auto& [from_ms, until_ms] : spans) {
+    v1::ArchivedBase& base = *archive.add_bases();
+    base.set_number(archive.bases_size());
+    base.set_from_ms(from_ms);
+    base.set_until_ms(until_ms);
+  }
+  return archive;
+}
+
+TEST(PruneTest, KeepsWhatTheLastMomentsNeed) {
+  const v1::BackupArchive archive = ArchiveOfSpans({{10, 21}, {20, 30}, {50, 100}, {0, 200}});
+  for (const auto& [keep_ms, outdated] : {std::pair(0, 2U), {69, 2U}, {70, 1U}, {80, 1U}, {81, 0U}})
+    EXPECT_EQ(OutdatedBases(archive, std::chrono::milliseconds(keep_ms)).size(), outdated) << keep_ms;
+}
+
+TEST(PruneTest, AlsoRemovesWhatAnInterruptedCallHasLeft) {
+  BackupStoreInMemory store;
+  ArchiveWriter writer(&store, "cluster");
+  ASSERT_TRUE(writer.Begin().ok());
+  ASSERT_TRUE(writer
+                  .Change([](v1::BackupArchive& archive) {
+                    *archive.mutable_bases() = ArchiveOfSpans({{1, 2}, {3, 4}, {5, 6}}).bases();
+                    archive.mutable_bases()->DeleteSubrange(0, 1);
+                  })
+                  .ok());
+  for (const char* name : {"base-1/a", "base-2/a", "base-2/b", "base-2/c", "base-3/a"})
+    ASSERT_TRUE(store.Write(name, "x").ok());
+  EXPECT_EQ(PruneArchive(writer, {}).value().size(), 1U);
+  EXPECT_EQ(store.List("base-").value(), std::vector<std::string>{"base-3/a"});
+  EXPECT_EQ(writer.Load().value().bases_size(), 1);
 }
 
 // Format 1 has one file for all documents of a collection on a shard.

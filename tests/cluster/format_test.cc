@@ -24,6 +24,7 @@
 #include "support/await.h"
 #include "support/format_fixture.h"
 #include "support/settings.h"
+#include "terrane/v1/access.pb.h"
 #include "terrane/v1/documents.grpc.pb.h"
 
 namespace terrane::testing {
@@ -322,6 +323,14 @@ TEST_F(FormatTest, OpensAClusterOfLevel17AndKeepsItsDatabaseClosed) {
   EXPECT_EQ(rpc::ReasonOf(client_->DeleteMany(kCoveringCollection, "").status()), v1::ErrorDetail::WRITES_CLOSED);
 }
 
+TEST_F(FormatTest, OpensAClusterOfLevel18WithItsRole) {
+  ASSERT_NO_FATAL_FAILURE(OpenAndContinue(kRolesFixture));
+  v1::ListRolesResponse list;
+  ASSERT_TRUE(client_->Administer(v1::ListRolesRequest(), &list).ok());
+  EXPECT_EQ(list.ShortDebugString(),
+            R"(roles { name: "clerk" privileges { actions: "find" } roles { kind: NAMED name: "clusterMonitor" } })");
+}
+
 TEST_F(FormatTest, AClusterFileOfANewerFormatIsRefusedByName) {
   const auto unpacked = UnpackFormatFixture();
   ASSERT_TRUE(unpacked.ok()) << unpacked.status();
@@ -585,6 +594,14 @@ TEST_F(MakeFormatTest, DISABLED_Make) {
   covering.set_name(kCoveringCollection);
   covering.set_writer(kCoveringWriter);
   ASSERT_TRUE(client_->CreateUnsharded(covering).ok());
+  v1::ChangeRoleRequest role;
+  v1::UserChangeResponse made;
+  role.mutable_change()->set_kind(v1::RoleChange::CREATE);
+  role.mutable_change()->set_name("clerk");
+  role.mutable_change()->add_grant_privileges()->add_actions("find");
+  role.mutable_change()->add_grant_roles()->set_kind(v1::UserRole::NAMED);
+  role.mutable_change()->mutable_grant_roles(0)->set_name("clusterMonitor");
+  ASSERT_TRUE(client_->Administer(role, &made).ok());
   ASSERT_NO_FATAL_FAILURE(IndexAndPauseAMove());
   ASSERT_NO_FATAL_FAILURE(BeginResharding(documents));
   for (int n = 150; n < 160; ++n) {

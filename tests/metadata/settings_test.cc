@@ -7,17 +7,17 @@ namespace {
 
 TEST(SettingsTest, ListsAllSettingsWithTheirCurrentValues) {
   const std::vector<v1::SettingInfo> unset = DescribeSettings({});
-  ASSERT_EQ(unset.size(), 26u);
-  EXPECT_EQ(unset[22].name(), "migration.moves_per_shard");
-  EXPECT_EQ(unset[22].value(), "4");
-  EXPECT_EQ(unset[22].default_value(), "4");
-  EXPECT_NE(unset[22].description(), "");
+  ASSERT_EQ(unset.size(), 27u);
+  EXPECT_EQ(unset[23].name(), "migration.moves_per_shard");
+  EXPECT_EQ(unset[23].value(), "4");
+  EXPECT_EQ(unset[23].default_value(), "4");
+  EXPECT_NE(unset[23].description(), "");
   const std::vector<v1::SettingInfo> set =
       DescribeSettings({{"migration.moves_per_shard", "2"}, {"test.pause_at", "copying"}});
-  ASSERT_EQ(set.size(), 27u);
-  EXPECT_EQ(set[22].value(), "2");
-  EXPECT_EQ(set[22].default_value(), "4");
-  EXPECT_EQ(set[26].value(), "copying");
+  ASSERT_EQ(set.size(), 28u);
+  EXPECT_EQ(set[23].value(), "2");
+  EXPECT_EQ(set[23].default_value(), "4");
+  EXPECT_EQ(set[27].value(), "copying");
 }
 
 TEST(SettingsTest, WhatIsWrongIsNamed) {

@@ -12,7 +12,7 @@ endforeach()
 set_tests_properties(production.ServeStaysOnLoopbackWithoutTlsAndUsers production.AnswersOverloadByName
                      PROPERTIES RUN_SERIAL TRUE)
 set(with_node production.ConsoleShowsAndMovesChunks production.ResumesABackupIntoS3
-              production.BackupOutlastsABusyStoreAndItsKeys)
+              production.BackupOutlastsABusyStoreAndItsKeys production.PrunesAnArchiveWithoutAGap)
 set_tests_properties(${with_node} PROPERTIES FIXTURES_REQUIRED driver_packages)
 # The locked Node.js runs only on x86-64.
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)

@@ -1,18 +1,25 @@
-"""The web console in Chromium. console_walk.js acts as its user."""
+"""The web console in Chromium. console_walk.js acts as its user. TEST_COLLECTIONS in the environment adds so many."""
 import concurrent.futures
+import datetime
 import http.client
 import json
+import os
 import shutil
 import subprocess
 import threading
 from pathlib import Path
 from typing import Any
 
+import bson
+
 from site_of_test import Cluster, Site
 
 HOSTILE: dict[str, Any] = {
     "_id": 1, "script": "<script>window.hacked = true</script><img src=x onerror='window.hacked = true'>",
     "arabic": "\u0645\u0631\u062d\u0628\u0627 \u05e9\u05dc\u05d5\u05dd 123", "override": "a\u202egnp.exe", "long": "w" * 100_000}
+
+KINDS = {"_id": bson.ObjectId("65a000000000000000000001"), "at": datetime.datetime(2026, 1, 31, 12), "big": 2**53 + 1, "name": "O'Neil",
+         "price": bson.Decimal128("1.10"), "deep": {"list": [0.5, None]}}
 
 
 def write_until(stop: threading.Event, client: Any) -> None:
@@ -40,6 +47,13 @@ def shows_and_moves_chunks(site: Site) -> None:
     client.shop.texts.insert_one(HOSTILE)
     client.shop.texts.create_index("<b>bold</b>", name="<img src=x onerror=alert(1)>")
     client.hidden.secrets.insert_one({})
+    client.shop.kinds.insert_many([KINDS, *({"_id": number} for number in range(60))])
+    for number in range(int(os.environ.get("TEST_COLLECTIONS", 30))):
+        client[f"tenant{number:04}"].create_collection("things")
+    reports = cluster.mongo("admin", appname="<b>reports</b>")
+    for number in range(20):
+        list(reports.shop.orders.find({"n": number, "<i>": {"$ne": 1}}))
+    cluster.run("backup", "create", "saved")
     assert json.loads(cluster.run("export", "shop.texts", "-")) == {**HOSTILE, "_id": {"$numberInt": "1"}}
 
     modules = site.packages / "node_modules"

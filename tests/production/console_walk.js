@@ -18,7 +18,9 @@ async function logIn(page, user, password) {
 // With the keyboard alone.
 async function moveAChunk(page) {
   terrane('settings', 'set', 'test.pause_at', 'verifying');
-  await page.locator('.chunk').first().waitFor();
+  await page.getByLabel('Search').fill('shop.ORD');
+  await page.getByText('1 to 1 of 1', {exact: true}).waitFor();
+  await page.waitForFunction(() => [...document.querySelectorAll('.chunk')].every((chunk) => chunk.title.startsWith('shop.orders')));
   await page.getByRole('link', {name: 'Shards'}).press('Enter');
   for (const key of ['Tab', 'ArrowRight', 'Enter', 'Tab', 'Enter']) await page.keyboard.press(key);
   await page.getByText('Move 1 was started.').waitFor();
@@ -28,22 +30,58 @@ async function moveAChunk(page) {
   terrane('settings', 'reset', 'test.pause_at');
   await page.getByRole('cell', {name: /equal on both sides/}).waitFor();
   await page.getByRole('cell', {name: /^writes .* reads /}).waitFor();
+  await page.getByText('It is on s2').waitFor();
 }
 
 async function findHostileText(page) {
-  await page.locator('#find select').selectOption('shop.texts');
+  await page.getByLabel('Search').fill('');
+  await page.getByLabel('Collection', {exact: true}).fill('shop.texts');
   await page.getByLabel('Filter').fill('{"_id": ');
   await page.keyboard.press('Enter');
   await page.locator('#find-result .error').waitFor();
   await page.getByLabel('Filter').fill('{"_id": 1}');
   await page.keyboard.press('Enter');
+  await page.locator('#documents summary').click();
   const text = await page.locator('#documents li').textContent();
   assert.match(text, /<script>window.hacked = true<\/script>/);
   assert.match(text, /a\\u202egnp.exe/);
-  await page.getByText('<img src=x onerror=alert(1)>').waitFor();
+  await page.getByText('<img src=x onerror=alert(1)>', {exact: true}).waitFor();
   assert.equal(await page.evaluate(() => window.hacked), undefined);
-  assert.equal(await page.locator('main img, main script, main b').count(), 0);
+  assert.equal(await page.locator('main img, main script, main b, main i').count(), 0);
   assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), 'long text widens the page');
+}
+
+async function findLikeMongosh(page) {
+  await page.getByLabel('Collection', {exact: true}).fill('shop.kinds');
+  await page.getByLabel('Sort').fill('{_id: -1}');
+  await page.getByRole('button', {name: 'Find', exact: true}).click();
+  await page.getByText('The first 50 documents').waitFor();
+  await page.getByRole('button', {name: 'More documents'}).click();
+  await page.getByText('61 documents', {exact: true}).waitFor();
+  await page.getByLabel('Filter').fill(`{_id: ObjectId('65a000000000000000000001'), at: {$gte: ISODate('2026-01-31T12:00'), $lt: new Date(),},
+    big: NumberLong('9007199254740993'), name: {$in: [/^o'n/i]}, price: NumberDecimal("1.1"), 'deep.list': [.5, null]}`);
+  await page.keyboard.press('Enter');
+  await page.getByText('1 document', {exact: true}).waitFor();
+  assert.match(await page.locator('#documents li').textContent(), /9007199254740993/);
+  await page.getByRole('button', {name: 'Explain'}).click();
+  await page.getByText('Matches: 1').waitFor();
+  await page.getByLabel('Filter').fill('{name: alert(1)}');
+  await page.keyboard.press('Enter');
+  await page.getByText('filter: alert is no value').waitFor();
+}
+
+async function lookAround(page) {
+  await page.getByText('terrane index create shop.orders \'{"n": 1, "<i>": 1}\'').waitFor();
+  await page.getByRole('cell', {name: '<b>reports</b>'}).waitFor();
+  await page.getByText('It can restore each moment').waitFor();
+  await page.getByText('The balancer is').waitFor();
+  await page.getByRole('button', {name: 'Next'}).click();
+  await page.getByText(/^21 to /).waitFor();
+  await page.getByRole('button', {name: 'Previous'}).click();
+  await page.getByText(/^1 to 20 /).waitFor();
+  await page.locator('#span').selectOption('3 minutes');
+  await page.getByText(/^Shaded: \d+ move/).waitFor();
+  await page.getByText(/^peak [1-9]/).first().waitFor();
 }
 
 async function main() {
@@ -63,11 +101,14 @@ async function main() {
     await logIn(page, 'admin', process.env.TERRANE_PASSWORD);
     await page.getByText('Healthy').waitFor();
     await moveAChunk(page);
+    await findLikeMongosh(page);
     await findHostileText(page);
+    await lookAround(page);
     await shoot(page, 'light');
 
     terrane('cluster', 'kill', 's3-b');
     await page.getByText('terrane shard replica replace').waitFor();
+    await page.locator('#node-list').getByText(/^silent/).waitFor();
     await page.getByRole('button', {name: 'Light or dark'}).press('Enter');
     assert.equal(await page.evaluate(() => getComputedStyle(document.documentElement).colorScheme), 'dark');
     await shoot(page, 'dark');

@@ -24,17 +24,19 @@ ALLOWED = {
     "read": {"read", "readWrite", "admin"},
     "admin": {"admin"},
 }
-INTERNAL = ("Shard", "Raft", "Metadata/", "ChangeSources/", "Founding/", "NodeHeartbeats/", "NodeAddresses/")
+INTERNAL = ("Shard", "Raft", "Metadata/", "ChangeSources/", "Founding/", "NodeHeartbeats/", "NodeAddresses/", "WorkloadReports/")
 
 # The arguments name things that do not exist, so a command that is allowed changes little.
 IN_SHOP = {"collection": "shop.none"}
 NAMED = {"name": "shop."}
 GRPC: dict[str, list[tuple[str, dict[str, Any]]]] = {
     "nothing": [("Login/Start", {})],
-    "a login": [("Login/WhoAmI Operations/List Operations/Cancel Collections/List Transactions/Commit Transactions/Abort", {})],
+    "a login": [("Login/WhoAmI Operations/List Operations/Cancel Collections/List Transactions/Commit Transactions/Abort "
+                 "Users/ListRoles", {})],
     "read:shop": [("Documents/Find Documents/FindSorted Documents/FindOne Documents/Count Documents/Aggregate Documents/Explain "
-                   "Documents/Distinct Collections/ListIndexes Cluster/ListChunks", IN_SHOP),
-                  ("Transactions/Run", {"find": IN_SHOP}), ("Changes/Read", {"scope": "shop"}), ("Collections/ShowResharding", NAMED)],
+                   "Documents/Distinct Collections/ListIndexes Cluster/ListChunks Workload/ListIndexUses", IN_SHOP),
+                  ("Transactions/Run", {"find": IN_SHOP}), ("Changes/Read Workload/ListQueries", {"scope": "shop"}),
+                  ("Collections/ShowResharding", NAMED)],
     "readWrite:shop": [("Documents/Insert Documents/Update Documents/Replace Documents/Delete Documents/UpdateMany "
                         "Documents/DeleteMany Documents/FindAndModify Documents/BulkWrite Collections/CreateIndex "
                         "Collections/DropIndex", IN_SHOP),
@@ -45,38 +47,47 @@ GRPC: dict[str, list[tuple[str, dict[str, Any]]]] = {
                    ("Cluster/SplitChunk Cluster/Check Cluster/Compact", IN_SHOP)],
     "read": [("Cluster/Status Cluster/ListShards Cluster/ListMigrations Cluster/ShowMigration Cluster/ListSettings "
               "Cluster/ListChunks Placement/GetPlan Placement/ExplainChunk Placement/ListHistory Changes/Read "
-              "Nodes/List Nodes/GetPlan Nodes/ListHistory", {})],
+              "Nodes/List Nodes/GetPlan Nodes/ListHistory Workload/ListQueries Workload/GetLoad", {})],
     "admin": [("Cluster/MoveChunk", IN_SHOP),
               ("Cluster/AbortMigration Cluster/DecideMigration Cluster/Verify Cluster/ChangeReplica Cluster/StepDown "
                "Cluster/ChangeMetadataNode Cluster/FinishUpgrade Cluster/PauseMigration "
                "Placement/MergeChunks Placement/PinChunk Placement/SetZone Placement/TagShard Placement/DrainShards "
                "Placement/ConsolidateShards Placement/RemoveShard Nodes/Retire Nodes/Maintain "
                "Cluster/SetSetting Cluster/Check Users/Create Users/Update Users/Drop Users/List Backups/GetCatalog "
+               "Users/ChangeRole Backups/NoteBackup Workload/ResetQueries "
                "Backups/ReadChunks Backups/RestoreCollection Backups/RestoreUsers Recovery/Inspect Recovery/Recover", {})],
 }
 # Names, and the value of their first field. They run in the database shop.
 MONGO: dict[str, list[tuple[str, Any]]] = {
     "nothing": [("hello isMaster ping buildInfo connectionStatus whatsmyuri saslStart saslContinue", 1), ("endSessions", [])],
     "a login": [("listDatabases listCommands getParameter getLog getDefaultRWConcern startSession refreshSessions killSessions "
-                 "killCursors usersInfo currentOp killOp commitTransaction abortTransaction updateUser", 1)],
+                 "killCursors usersInfo currentOp killOp commitTransaction abortTransaction updateUser rolesInfo", 1)],
     "read:shop": [("find aggregate count distinct explain listCollections listIndexes dbStats collStats", "none"),
                   ("getMore", Int64(1)), ("dataSize", "shop.none")],
     "readWrite:shop": [("insert update delete findAndModify create collMod drop createIndexes dropIndexes dropDatabase", ""),
                        ("renameCollection", "shop.none"), ("bulkWrite", 1)],
-    "admin:shop": [("enableSharding", "shop"), ("compact validate", "none"),
+    "admin:shop": [("enableSharding", "shop"), ("profile", -1), ("compact validate", "none"),
                    ("shardCollection reshardCollection abortReshardCollection split", "shop.none")],
     "read": [("listShards balancerStatus serverStatus replSetGetStatus hostInfo getCmdLineOpts", 1)],
     "admin": [("balancerStart balancerStop", 1),
               ("moveChunk moveCollection createUser grantRolesToUser revokeRolesFromUser dropUser", "none"),
-              ("killAllSessions applyOps", []), ("killSessions", [])],
+              ("createRole updateRole dropRole grantPrivilegesToRole grantRolesToRole revokePrivilegesFromRole revokeRolesFromRole",
+               "read"),
+              ("dropAllRolesFromDatabase _mergeAuthzCollections", 1), ("killAllSessions applyOps", []), ("killSessions", [])],
 }
+# Without these fields, a command would end before it says what it changes.
+FIELDS: dict[str, dict[str, Any]] = {
+    "bulkWrite": {"nsInfo": [{"ns": "shop.none"}], "ops": [{"delete": 0, "filter": {}}]}, "createUser": {"pwd": "x", "roles": ["none"]},
+    "createRole": {"privileges": [], "roles": []}, "updateRole": {"roles": []},
+    **{name: {"roles": ["none"]} for name in "grantRolesToUser revokeRolesFromUser grantRolesToRole revokeRolesFromRole".split()},
+    **{name: {"privileges": []} for name in ("grantPrivilegesToRole", "revokePrivilegesFromRole")}}
 CLI = {
-    "a login": ["user whoami", "collection list", "operations list"],
+    "a login": ["user whoami", "collection list", "operations list", "role list"],
     "read:shop": ["find shop.orders {}", "count shop.orders", "export shop.orders -", "index list shop.orders", "chunk list shop.orders",
-                  "watch shop --until-now"],
+                  "watch shop --until-now", "queries shop", "collection advise shop.orders"],
     "readWrite:shop": ["insert shop.orders {}", "import --collection shop.orders one.ndjson", "delete shop.orders {} --multi"],
     "admin:shop": ["check shop.orders"],
-    "read": ["status", "shard list", "move list", "settings list"],
+    "read": ["status", "shard list", "move list", "settings list", "queries"],
     "admin": ["user list", "settings set migration.moves_per_shard 4", "upgrade finish", "backup create backup"],
 }
 
@@ -105,9 +116,9 @@ def check_mongo(cluster: Cluster) -> None:
     clients = {user: cluster.mongo(user) for user in USERS}
 
     def is_allowed(user: str, name: str, value: Any) -> bool:
-        bulk = {"nsInfo": [{"ns": "shop.none"}], "ops": [{"delete": 0, "filter": {}}]} if name == "bulkWrite" else {}
+        database = "admin" if name.endswith(("bulkWrite", "Transaction", "RWConcern")) else "shop"
         try:
-            clients[user]["admin" if bulk or name.endswith(("Transaction", "RWConcern")) else "shop"].command(name, value, **bulk)
+            clients[user][database].command(name, value, **FIELDS.get(name, {}))
         except OperationFailure as error:
             return bool(error.code != 13)
         return True

@@ -28,12 +28,15 @@ import monitoring
 import node_changes
 import node_fixture
 import outside_servers
+import partial_restores
 import placement
+import queries
 import reads
 import recovery
 import replica_set
 import resources
 import rights
+import roles
 import schema_moves
 import schemas
 import searching_writes
@@ -46,6 +49,14 @@ from site_of_test import Site
 
 TESTS: dict[str, Callable[[Site], None]] = {
     "RefusesEachCommandWithoutItsRole": rights.refuses_each_command_without_its_role,
+    "RolesChangeAtOnceAndSurviveARestore": roles.change_at_once_and_survive_a_restore,
+    "RolesAllowWhatMongodbAllows": roles.allow_what_mongodb_allows,
+    "RolesComeWithADump": roles.come_with_a_dump,
+    "FindsSlowQueriesAndTheirIndexes": queries.finds_slow_queries_and_their_indexes,
+    "AdvisesOnShardKeys": queries.advises_on_shard_keys,
+    "ProfilesLikeMongodb": queries.answers_the_commands_of_mongodb,
+    "RestoresADroppedCollectionWhileOthersAreWritten": partial_restores.restores_a_dropped_collection,
+    "PrunesAnArchiveWithoutAGap": partial_restores.prunes_without_a_gap,
     "AdmitsOnlyFittingPeers": certificates.admits_only_fitting_peers,
     "NamesTheCauseWhenTlsFails": certificates.names_the_cause_when_tls_fails,
     "RenewsCertificatesWithoutRestart": certificates.renews_without_restart,

@@ -128,13 +128,13 @@ class Cluster:
         """The options of a client. Without a user, it does not log in."""
         return ["--proxy", self.proxy, *self.site.tls(), *(["--user", user] if user else [])]
 
-    def mongo(self, user: str = "", **options: Any) -> Any:
+    def mongo(self, user: str = "", proxy: str = "p1", **options: Any) -> Any:
         if self.secured:
             options = {"tls": True, "tlsCAFile": str(self.site.work / "certs/ca.pem"), **options}
         if user:
             options = {"username": user, "password": PASSWORD, **options}
         # Old drivers compare only names with the certificate, not addresses.
-        client = pymongo.MongoClient(self.processes["p1"]["mongo_endpoint"].replace("127.0.0.1", "localhost"), **options)
+        client = pymongo.MongoClient(self.processes[proxy]["mongo_endpoint"].replace("127.0.0.1", "localhost"), **options)
         self.site.ends.callback(client.close)
         return client
 

@@ -55,7 +55,8 @@ class ClusterForwarderTest : public ::testing::Test {
   ClusterForwarderTest() {
     metadata_server_ = *rpc::Server::Start({}, {&cluster_});
     metadata_ = std::make_unique<rpc::LeaderClient>(&pool_, std::vector<std::string>{metadata_server_->address()});
-    admin_.emplace(metadata_.get(), &guard_, &refresher_, [](v1::StatusResponse*) {});
+    workload_.emplace(metadata_.get(), &guard_, &routes_);
+    admin_.emplace(metadata_.get(), &guard_, &refresher_, &*workload_, [](v1::StatusResponse*) {});
     forwarders_ = MakeClusterForwarders({&*admin_, metadata_.get(), &executor_, &slow_, {}});
     std::vector<grpc::Service*> services;
     for (const auto& service : forwarders_) services.push_back(service.get());
@@ -64,6 +65,7 @@ class ClusterForwarderTest : public ::testing::Test {
   }
   ~ClusterForwarderTest() override {
     proxy_->Shutdown(seconds(1));
+    workload_->Stop();
     metadata_server_->Shutdown(seconds(1));
   }
 
@@ -84,6 +86,8 @@ class ClusterForwarderTest : public ::testing::Test {
   std::unique_ptr<rpc::LeaderClient> metadata_;
   access::Guard guard_{{}};
   RoutesAreFresh refresher_;
+  routing::RouteTable routes_;
+  std::optional<WorkloadLink> workload_;
   std::optional<AdminCalls> admin_;
   std::vector<std::unique_ptr<grpc::Service>> forwarders_;
   std::unique_ptr<v1::Cluster::Stub> stub_;

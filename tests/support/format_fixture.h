@@ -33,6 +33,8 @@ inline constexpr char kOptionsFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/le
 inline constexpr char kSearchesFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-15";
 // The same at feature level 17, with a collection that a writer has created, whose gate covers its database.
 inline constexpr char kDatabaseGateFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-17";
+// The same at feature level 18, with a custom role.
+inline constexpr char kRolesFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-18";
 
 // What the fixture holds. It was stopped in an orderly way while one move was held in `catching_up`.
 inline constexpr char kTypesCollection[] = "format.types";     // a document for each type of BSON

@@ -66,6 +66,10 @@ export function bytes(number) {
 }
 
 export function duration(ms) {
+  if (ms >= 7_200_000) return `${(ms / 3_600_000).toFixed(1)} h`;
+  if (ms >= 120_000) return `${Math.round(ms / 60_000)} min`;
   if (ms >= 1000) return `${(ms / 1000).toFixed(1)} s`;
   return `${Number(ms.toPrecision(ms < 100 ? 2 : 3))} ms`;
 }
+
+export const moment = (ms) => new Date(Number(ms)).toLocaleString('sv');

@@ -1,5 +1,5 @@
-// The state of the cluster in sentences, and the charts of this proxy's requests.
-import {byId, bytes, count, duration, element, plural, show} from './elements.js';
+// The state of the cluster in sentences, its backups, and its nodes.
+import {byId, bytes, duration, element, moment, plural, show, stored, table} from './elements.js';
 
 // For problems whose sentence does not say what to do.
 const ADVICE = [
@@ -12,8 +12,6 @@ const ADVICE = [
   [/is not usable yet/, 'Start the shards that do not answer.'],
   [/^no shard has registered/, 'Start a shard with the addresses of this metadata service.'],
 ];
-const SAMPLES = 120;
-const SVG = 'http://www.w3.org/2000/svg';
 
 const sentence = (text) => `${text[0].toUpperCase()}${text.slice(1)}.`;
 
@@ -25,52 +23,49 @@ export function showHealth(status) {
   show(byId('summary'), state, `: ${plural(status.shards.length, 'shard')}, ${plural(status.chunks, 'chunk')}, ` +
     `${plural(status.documents, 'document')}, ${bytes(status.bytes)}. ` +
     `Metadata nodes that answer: ${answering} of ${status.metadata.length}.`);
-  const problems = status.problems.map((problem) => element('li', {}, element('span', {class: 'error'}, sentence(problem)),
+  const problems = status.problems.map((problem) => element('li', {}, element('span', {class: 'error'}, stored(sentence(problem))),
     element('span', {class: 'advice'}, ADVICE.find(([pattern]) => pattern.test(problem))?.[1] ?? '')));
-  show(byId('problems'), problems, status.open.map((door) => element('li', {class: 'open'}, sentence(door))));
+  show(byId('problems'), problems,
+    [...status.warnings, ...status.open].map((warning) => element('li', {class: 'open'}, stored(sentence(warning)))));
 }
 
-// In milliseconds. Assumes that the requests of a bucket are spread evenly over it.
-function percentile(counts, bounds, share) {
-  let rank = share * counts.reduce((a, b) => a + b, 0);
-  for (const [i, bound] of bounds.entries()) {
-    const lower = i === 0 ? 0 : bounds[i - 1];
-    if (counts[i] > 0 && rank <= counts[i]) return 1000 * (lower + (bound - lower) * rank / counts[i]);
-    rank -= counts[i];
+export function showBackup({lastBackup: backup, warnings}) {
+  if (!backup) {
+    return show(byId('backup'), element('p', {class: 'open'}, 'No backup has succeeded yet.'),
+      element('p', {class: 'hint'}, 'To begin: terrane backup create /backups/cluster --follow --keep 168h'));
   }
-  return rank > 0 ? 1000 * bounds.at(-1) : 0;
+  const isOld = warnings.some((warning) => warning.startsWith('backups have stopped'));
+  show(byId('backup'),
+    element('p', {}, element('strong', {class: isOld ? 'error' : 'good'}, `${duration(Number(backup.ageMs))} old`), ', in ',
+      element('code', {}, stored(backup.place))),
+    element('p', {class: 'hint'}, `It can restore each moment from ${moment(backup.fromMs)} to ${moment(backup.untilMs)}.`));
 }
 
-function chart(caption, values, format) {
-  const peak = Math.max(...values);
-  const line = document.createElementNS(SVG, 'polyline');
-  const point = (value, i) => `${SAMPLES - values.length + i},${(98 - 94 * value / (peak || 1)).toFixed(1)}`;
-  line.setAttribute('points', values.map(point).join(' '));
-  const picture = document.createElementNS(SVG, 'svg');
-  picture.setAttribute('viewBox', `0 0 ${SAMPLES} 100`);
-  picture.setAttribute('preserveAspectRatio', 'none');
-  picture.setAttribute('aria-hidden', 'true');
-  picture.append(line);
-  return element('figure', {}, element('figcaption', {}, caption), picture, element('p', {class: 'hint'}, `peak ${format(peak)}`));
+const roleText = (group, {leader, learner}) => `${group || 'metadata'}${leader ? ' (leads)' : learner ? ' (learns)' : ''}`;
+const stateCell = (answers, silentMs, otherwise = 'answers') => (answers ? otherwise
+  : element('strong', {class: 'error'}, silentMs === undefined ? 'silent' : `silent for ${duration(Number(silentMs))}`));
+
+function nodeRow(node) {
+  const roles = node.roles.map((role) => roleText(role.shard, role));
+  const state = node.retiring ? 'retires' : Number(node.holdLeftMs) > 0 ? 'in maintenance' : undefined;
+  return [node.number, node.address, stored(node.failureDomain),
+    stored([...roles, ...(node.roles.some((role) => role.shard) ? [] : ['spare'])].join(', ')),
+    stateCell(node.answers, node.silentMs, state)];
 }
 
-const samples = [];
-let before = null;
+// For a cluster whose servers were started one by one.
+function processRows(status) {
+  const replicas = status.shards.flatMap((shard) => shard.replicas.map((replica) => {
+    const heard = shard.statistics?.replicas.find((other) => other.replicaId === replica.replicaId);
+    const answers = shard.leaderEndpoint !== '' && (!heard || heard.leader || Number(heard.silentMs) < 3000);
+    return [replica.replicaId, replica.endpoint, '', stored(roleText(shard.name, answers ? heard ?? {} : {})),
+      stateCell(answers, shard.leaderEndpoint ? heard?.silentMs : undefined)];
+  }));
+  return [...status.metadata.map((node) => [node.replicaId, node.endpoint, '', roleText('', node), stateCell(node.reachable)]),
+    ...replicas];
+}
 
-export function showLoad(load) {
-  const now = {...load, time: performance.now()};
-  const last = before ?? now;
-  before = now;
-  // The counts begin again when the proxy does.
-  const counts = now.counts.map((value, i) => Math.max(0, value - last.counts[i]));
-  const seconds = (now.time - last.time) / 1000 || 1;
-  samples.push({rate: counts.reduce((a, b) => a + b, 0) / seconds, p99: percentile(counts, now.bounds, 0.99)});
-  samples.splice(0, samples.length - SAMPLES);
-  const {rate, p99} = samples.at(-1);
-  const refused = now.overloaded > last.overloaded
-    ? element('span', {class: 'error'}, `; overloaded: ${count((now.overloaded - last.overloaded) / seconds)} refused`) : '';
-  const median = duration(percentile(counts, now.bounds, 0.5));
-  show(byId('charts'),
-    chart([element('strong', {}, count(rate)), ' per second', refused], samples.map((sample) => sample.rate), count),
-    chart([element('strong', {}, duration(p99)), ` p99, median ${median}`], samples.map((sample) => sample.p99), duration));
+export function showNodes(status) {
+  show(byId('node-list'), table(['Number', 'Address', 'Failure domain', 'Serves', 'State'],
+    status.nodes.length > 0 ? status.nodes.map(nodeRow) : processRows(status), 'No node has registered.'));
 }

@@ -1,5 +1,5 @@
-// The tables of moves, collections and running requests, and the query box.
-import {bytesOf, call, textOf} from './api.js';
+// The tables of moves, collections and running requests.
+import {call, textOf} from './api.js';
 import {byId, bytes, coloured, count, duration, element, plural, show, stored, table} from './elements.js';
 
 const ABORTABLE = ['PLANNED', 'PREPARING', 'COPYING', 'CATCHING_UP', 'VERIFYING', 'FENCING'];
@@ -21,20 +21,19 @@ function progressOf(move, progress) {
     ` ${bytes(copied)} of ${bytes(total)} `, stored(move.reason)];
 }
 
-function moveRow({migration: move, progress}, names, mayAbort) {
+function moveRow({migration: move, progress}, mayAbort) {
   const figures = move.figures ?? {};
   const rate = progress?.mbPerS || figures.copyMbPerS;
   const pauses = figures.writePauseMs ? `writes ${duration(figures.writePauseMs)}, reads ${duration(figures.readPauseMs)}` : '';
-  return [move.id, stored(names.get(move.collectionId) ?? 'dropped'), stored(`${move.source} → ${move.target}`),
+  return [move.id, stored(textOf(move.requestId) || 'dropped'), stored(`${move.source} → ${move.target}`),
     move.paused ? 'paused' : move.stage.toLowerCase().replace('_', ' '), progressOf(move, progress),
     [rate ? `${rate.toFixed(1)} MB/s` : '', progress?.pace].filter(Boolean).join(', '), pauses,
     mayAbort && ABORTABLE.includes(move.stage) ? action('Abort', 'AbortMigration', move.id) : ''];
 }
 
-export function showMoves(moves, collections, mayAbort) {
-  const names = new Map(collections.map(({collection}) => [collection.id, collection.name]));
+export function showMoves(moves, mayAbort) {
   show(byId('move-list'), table(['Move', 'Collection', 'Shards', 'Stage', 'Progress', 'Pace', 'Pause', 'Action'],
-    moves.map((move) => moveRow(move, names, mayAbort)), 'No chunk has moved yet.'));
+    moves.map((move) => moveRow(move, mayAbort)), 'No chunk has moved yet.'));
 }
 
 function indexLine(index) {
@@ -45,16 +44,34 @@ function indexLine(index) {
     stored(traits.filter(Boolean).join(', ')));
 }
 
-export function showCollections(collections) {
+const PAGE = 20;
+let skip = 0;
+
+export const askForCollections = () => call('ListCollections', {search: byId('search').value.trim(), skip, limit: PAGE});
+
+// Calls `changed` when the user wants to see other collections.
+export function onOtherCollections(changed) {
+  const goTo = (first) => {
+    skip = Math.max(0, first);
+    changed();
+  };
+  byId('search').addEventListener('input', () => goTo(0));
+  byId('previous').addEventListener('click', () => goTo(skip - PAGE));
+  byId('next').addEventListener('click', () => goTo(skip + PAGE));
+}
+
+export function showCollections({collections, total}) {
+  show(byId('page'), collections.length === 0 ? '' : `${count(skip + 1)} to ${count(skip + collections.length)} of ${count(total)}`);
+  byId('previous').disabled = skip === 0;
+  byId('next').disabled = skip + PAGE >= Number(total);
   const rows = collections.map(({collection, ...size}) => [
     [coloured(element('span', {class: 'swatch'}), collection.id), stored(collection.name)],
-    collection.unsharded ? 'not sharded' : element('code', {}, stored(textOf(collection.shardKey))),
+    collection.options?.viewOn !== undefined ? 'view' : collection.unsharded ? 'not sharded' : element('code', {}, stored(textOf(collection.shardKey))),
     count(size.chunks), count(size.documents), bytes(size.bytes),
     collection.indexes.length === 0 ? 'none' : collection.indexes.map(indexLine)]);
   show(byId('collection-list'), table(['Name', 'Shard key', 'Chunks', 'Documents', 'Size', 'Indexes'], rows,
-    'There is no collection that you may read. To make one: terrane collection create.'));
-  show(byId('find').elements.collection,
-    collections.map(({collection}) => element('option', {value: collection.name}, collection.name)));
+    byId('search').value ? 'No name contains that.' : 'There is no collection that you may read. To make one: terrane collection create.'));
+  show(byId('names'), collections.map(({collection}) => element('option', {value: collection.name})));
 }
 
 export function showOperations(operations) {
@@ -70,19 +87,4 @@ export function showOperations(operations) {
 document.addEventListener('click', async ({target}) => {
   if (!target.dataset?.call) return;
   await call(target.dataset.call, {id: target.dataset.key}).catch((error) => alert(error.message));
-});
-
-byId('find').addEventListener('submit', async (event) => {
-  event.preventDefault();
-  const {collection, filter} = event.target.elements;
-  show(byId('find-result'), 'Searching…');
-  show(byId('documents'));
-  try {
-    const {documents, more} =
-      await call('Find', {collection: collection.value, format: 'EXTENDED_JSON', filter: bytesOf(filter.value.trim())});
-    show(byId('find-result'), `${more ? 'The first ' : ''}${plural(documents.length, 'document')}`);
-    show(byId('documents'), documents.map((text) => element('li', {}, element('div', {}, stored(text)))));
-  } catch (error) {
-    show(byId('find-result'), element('span', {class: 'error'}, stored(error.message)));
-  }
 });

@@ -1,12 +1,20 @@
 // Logs in, and refreshes the page every second.
+import {showPlan, showQueries} from './advice.js';
 import {call, hasToken, logIn, logOut} from './api.js';
+import {showLoad} from './charts.js';
+import './documents.js';
 import {byId, show, stored} from './elements.js';
-import {showHealth, showLoad} from './health.js';
-import {hasEnded, showCollections, showMoves, showOperations} from './lists.js';
+import {showBackup, showHealth, showNodes} from './health.js';
+import {askForCollections, hasEnded, onOtherCollections, showCollections, showMoves, showOperations} from './lists.js';
 import {showMap} from './map.js';
 
 const SHOWN_MOVES = 12;
+const SHOWN_QUERIES = 8;
+const BETWEEN_SLOW_PARTS_MS = 5000;
 let timer;
+let refreshing = false;
+let wantedAgain = false;
+let slowPartsAt = -Infinity;
 
 function setTheme(theme) {
   document.documentElement.dataset.theme = theme;
@@ -17,30 +25,52 @@ function setVisible(selector, visible) {
 }
 
 // The running moves first, with their progress; then the newest ones.
-async function recentMoves() {
-  const {migrations} = await call('ListMigrations');
+function recentMoves(migrations) {
   migrations.sort((a, b) => hasEnded(a) - hasEnded(b) || b.id - a.id);
   return Promise.all(migrations.slice(0, SHOWN_MOVES)
     .map((migration) => (hasEnded(migration) ? {migration} : call('ShowMigration', {id: migration.id}))));
 }
 
+// Without a right to the whole cluster, the user sees those of the first listed database.
+async function askForQueries(me, collections) {
+  const scope = me.actions.includes('collStats') ? '' : collections[0]?.collection.name.split('.')[0] ?? '';
+  try {
+    return await call('ListQueries', {scope, order: byId('order').value, limit: SHOWN_QUERIES});
+  } catch (error) {
+    if (error.code === 'PERMISSION_DENIED') return null;
+    throw error;
+  }
+}
+
+async function refreshCluster(me, collections, withSlowParts) {
+  const among = me.actions.includes('collStats') || me.actions.includes('moveChunk') ? collections.map((info) => info.collection.name) : [];
+  const [status, {chunks}, {migrations}] = await Promise.all(
+    [call('Status'), among.length === 0 ? {chunks: []} : call('ListChunks', {among}), call('ListMigrations')]);
+  const mayMove = me.actions.includes('moveChunk');
+  showHealth(status);
+  showBackup(status);
+  showNodes(status);
+  showMap(status.shards, chunks, mayMove);
+  showMoves(await recentMoves(migrations), mayMove);
+  if (!withSlowParts) return;
+  showLoad(await call('GetLoad'), migrations);
+  showPlan(...await Promise.all([call('GetPlan'), call('ListHistory')]));
+}
+
 async function refreshAll() {
   const me = await call('WhoAmI');
-  const ofCluster = me.roles.filter((role) => role.database === '');
-  const isAdmin = ofCluster.some((role) => role.kind === 'ADMIN');
+  const seesCluster = me.actions.includes('serverStatus') || me.actions.includes('listShards');
+  const withSlowParts = performance.now() - slowPartsAt >= BETWEEN_SLOW_PARTS_MS;
+  if (withSlowParts) slowPartsAt = performance.now();
   show(byId('user'), me.name);
   byId('logout').hidden = !hasToken();
   setVisible('.with-login', true);
-  setVisible('.of-cluster', ofCluster.length > 0);
+  setVisible('.of-cluster', seesCluster);
   showOperations((await call('ListOperations')).operations);
-  if (ofCluster.length === 0) return showCollections((await call('ListCollections')).collections);
-  showLoad(await call('Load'));
-  const status = await call('Status');
-  showHealth(status);
-  const [{collections}, {chunks}, moves] = await Promise.all([call('ListCollections'), call('ListChunks'), recentMoves()]);
-  showCollections(collections);
-  showMap(status.shards, chunks, isAdmin);
-  showMoves(moves, collections, isAdmin);
+  const list = await askForCollections();
+  showCollections(list);
+  if (seesCluster) await refreshCluster(me, list.collections, withSlowParts);
+  if (withSlowParts) showQueries(await askForQueries(me, list.collections));
 }
 
 function askForLogin(why) {
@@ -53,6 +83,10 @@ function askForLogin(why) {
 }
 
 async function refresh() {
+  // One at a time, so that an old answer cannot replace a newer one.
+  wantedAgain = refreshing;
+  if (refreshing) return;
+  refreshing = true;
   clearTimeout(timer);
   try {
     if (!document.hidden) await refreshAll();
@@ -61,8 +95,18 @@ async function refresh() {
     if (error.code === 'UNAUTHENTICATED') return askForLogin(error.message);
     show(byId('silence'), 'This page shows the last known state, because: ', stored(error.message),
       '. Check that the proxy and most metadata nodes are running.');
+  } finally {
+    refreshing = false;
   }
-  timer = setTimeout(refresh, 1000);
+  timer = setTimeout(refresh, wantedAgain ? 0 : 1000);
+}
+
+onOtherCollections(refresh);
+for (const choice of [byId('span'), byId('order')]) {
+  choice.addEventListener('change', () => {
+    slowPartsAt = -Infinity;
+    refresh();
+  });
 }
 
 byId('login').addEventListener('submit', async (event) => {

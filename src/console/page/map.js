@@ -34,7 +34,7 @@ function shardCard(shard) {
   const figures = shard.statistics ?? {};
   return element('div', {class: 'shard'},
     element('h3', {}, stored(shard.name)),
-    element('p', {}, `${plural(all.length, 'chunk')}, ${plural(figures.documents ?? 0, 'document')}, ` +
+    element('p', {}, `${plural(figures.chunks ?? 0, 'chunk')}, ${plural(figures.documents ?? 0, 'document')}, ` +
       `${bytes(figures.documentBytes ?? 0)}; ${bytes(figures.diskFreeBytes ?? 0)} free`),
     element('p', {}, `${count(figures.readsPerSecond ?? 0)} reads/s, ${count(figures.writesPerSecond ?? 0)} writes/s, ` +
       `p99 ${duration(figures.foregroundP99Ms ?? 0)}`),
@@ -55,15 +55,27 @@ function draw() {
 }
 
 export function showMap(shards, chunks, mayMove) {
+  const ownerOfChosen = () => known.chunks.find((info) => keyOf(info) === chosen)?.chunk.shard;
+  const before = ownerOfChosen();
   known = {shards, chunks, mayMove};
   draw();
+  if (ownerOfChosen() && ownerOfChosen() !== before) explainChosen();
 }
 
 function choose(button) {
   chosen = button.dataset.chunk;
   show(byId('chunk-result'));
+  show(byId('chunk-reasons'));
   draw();
   button.focus();
+  explainChosen();
+}
+
+async function explainChosen() {
+  const info = known.chunks.find((other) => keyOf(other) === chosen);
+  const {sentences} = await call('ExplainChunk', {collection: info.collection, key: info.chunk.range.min})
+    .catch((error) => ({sentences: [error.message]}));
+  if (keyOf(info) === chosen) show(byId('chunk-reasons'), sentences.map((sentence) => element('span', {class: 'advice'}, stored(sentence))));
 }
 
 byId('shards').addEventListener('click', ({target}) => {

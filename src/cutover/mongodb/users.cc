@@ -3,21 +3,71 @@
 #include <algorithm>
 #include <map>
 
-#include "absl/strings/escaping.h"
+#include "access/built_in_roles.h"
+#include "access/grants.h"
 #include "access/mongo_roles.h"
+#include "terrane/v1/backup.pb.h"
 
 namespace terrane::cutover::mongodb {
 namespace {
 
 std::optional<v1::ScramCredentials> CredentialsOf(std::string_view entry) {
-  const std::string_view scram = DocumentAt(entry, "credentials.SCRAM-SHA-256");
+  const std::optional<v1::PasswordKeys> keys = access::KeysOfMongo(entry);
+  if (!keys) return std::nullopt;
   v1::ScramCredentials credentials;
-  credentials.set_iterations(static_cast<int32_t>(NumberAt(scram, "iterationCount")));
-  const bool is_whole = !scram.empty() &&
-                        absl::Base64Unescape(ToAbsl(TextAt(scram, "salt")), credentials.mutable_salt()) &&
-                        absl::Base64Unescape(ToAbsl(TextAt(scram, "storedKey")), credentials.mutable_stored_key()) &&
-                        absl::Base64Unescape(ToAbsl(TextAt(scram, "serverKey")), credentials.mutable_server_key());
-  return is_whole ? std::optional(credentials) : std::nullopt;
+  credentials.set_iterations(keys->iterations());
+  credentials.set_salt(keys->salt());
+  credentials.set_stored_key(keys->stored_key());
+  credentials.set_server_key(keys->server_key());
+  return credentials;
+}
+
+// Without those that Terrane would refuse, or not restrict as MongoDB does.
+access::CustomRoles TranslateRoles(const std::vector<std::string>& entries) {
+  access::CustomRoles roles;
+  for (const std::string& entry : entries) {
+    const absl::StatusOr<v1::CustomRole> role = access::CustomRoleOfMongo(entry);
+    if (!role.ok() || access::HasAuthenticationRestrictions(entry)) continue;
+    v1::RoleChange change;
+    change.set_name(role->name());
+    change.set_database(role->database());
+    *change.mutable_grant_privileges() = role->privileges();
+    if (access::CheckRoleChange(change).ok()) roles[{role->database(), role->name()}] = *role;
+  }
+  return roles;
+}
+
+// Adds the custom roles that it needs to `needed`. False: Terrane cannot have one of them.
+bool TakeCustomRoles(const v1::UserRole& granted, const access::CustomRoles& known, access::CustomRoles* needed) {
+  access::CustomRoles own;
+  for (const v1::UserRole& role : access::WithIncluded(access::Roles(&granted, &granted + 1), known)) {
+    if (access::FindBuiltIn(role) != nullptr) continue;
+    const auto custom = known.find({role.database(), role.name()});
+    if (custom == known.end()) return false;
+    own.insert(*custom);
+  }
+  needed->merge(own);
+  return true;
+}
+
+// A role that exists stays as it is, because other users may depend on it.
+absl::Status FindDifferentRoles(client::Client& terrane, UserCopies* copies) {
+  if (copies->roles.empty()) return absl::OkStatus();
+  v1::ListRolesResponse list;
+  TERRANE_RETURN_IF_ERROR(terrane.Administer(v1::ListRolesRequest(), &list));
+  access::CustomRoles wanted;
+  for (const v1::CustomRole& role : copies->roles) wanted[{role.database(), role.name()}] = role;
+  access::CustomRoles present = wanted;
+  for (const v1::CustomRole& role : list.roles()) present[{role.database(), role.name()}] = role;
+  for (const v1::CustomRole& role : copies->roles) {
+    const v1::UserRole named = access::NamedRole(role.name(), role.database());
+    const access::Roles one(&named, &named + 1);
+    if (access::Grants(one, wanted) == access::Grants(one, present)) continue;
+    copies->findings.push_back({Finding::Level::kBeforeRun,
+                                StrCat("Terrane has another role ", access::RoleText(named)),
+                                "terrane role drop " + access::RoleText(named)});
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -28,8 +78,10 @@ std::string OwnUser(std::string_view connection_status) {
 }
 
 UserCopies TranslateUsers(const std::vector<std::string>& entries, const Plan& plan, const std::string& own,
-                          const std::vector<std::string>& taken) {
+                          const std::vector<std::string>& taken, const std::vector<std::string>& role_entries) {
   UserCopies copies;
+  const access::CustomRoles custom = TranslateRoles(role_entries);
+  access::CustomRoles needed;
   // Returns whether the operator has still to decide.
   const auto lacks = [&](const std::string& entry, const std::string& why) {
     if (!plan.leave_out.contains(entry)) copies.findings.push_back(Lack{entry, why}.AsFinding());
@@ -46,8 +98,8 @@ UserCopies TranslateUsers(const std::vector<std::string>& entries, const Plan& p
     if (std::ranges::count(taken, name) > 0 && lacks(title, "Terrane has a user with this name")) continue;
     if (!titles.emplace(name, title).second && lacks(title, StrCat("Terrane cannot tell it from the ", titles[name])))
       continue;
-    const bool is_restricted = !DocumentAt(DocumentAt(entry, "authenticationRestrictions"), "0").empty();
-    if (is_restricted && lacks(title + " authenticationRestrictions", "Terrane lets a user log in from any address"))
+    if (access::HasAuthenticationRestrictions(entry) &&
+        lacks(title + " authenticationRestrictions", "Terrane lets a user log in from any address"))
       continue;
     v1::CreateUserRequest& user = copies.users.emplace_back();
     user.set_name(name);
@@ -56,11 +108,16 @@ UserCopies TranslateUsers(const std::vector<std::string>& entries, const Plan& p
       const std::string_view granted = element.value.IsContainer() ? element.value.AsDocument() : "";
       const std::string_view role = TextAt(granted, "role"), database = TextAt(granted, "db");
       const std::string part = StrCat(title, " role ", database, ".", role);
-      const std::optional<v1::UserRole> known = access::RoleOfMongo(role, database);
-      if (!known) lacks(part, "Terrane has no such role");
-      if (known && !plan.leave_out.contains(part)) *user.add_roles() = *known;
+      if (plan.leave_out.contains(part)) continue;
+      const absl::StatusOr<v1::UserRole> known = access::RoleOfMongo(role, database);
+      if (known.ok() && TakeCustomRoles(*known, custom, &needed)) {
+        *user.add_roles() = *known;
+      } else {
+        lacks(part, "Terrane has no such role");
+      }
     }
   }
+  for (const auto& [name, role] : needed) copies.roles.push_back(role);
   return copies;
 }
 
@@ -75,7 +132,10 @@ absl::StatusOr<UserCopies> ReadUsers(const Deployment& mongodb, client::Client* 
   for (const v1::UserInfo& user : present.users()) {
     if (std::ranges::count(copied, user.name()) == 0) taken.push_back(user.name());
   }
-  UserCopies copies = TranslateUsers(entries, plan, OwnUser(status), taken);
+  // Without the right to read them, each custom role is reported as missing.
+  const absl::StatusOr<std::vector<std::string>> roles = mongodb.FindAll("admin", "system.roles");
+  UserCopies copies = TranslateUsers(entries, plan, OwnUser(status), taken, roles.value_or(std::vector<std::string>()));
+  if (terrane != nullptr) TERRANE_RETURN_IF_ERROR(FindDifferentRoles(*terrane, &copies));
   if (terrane == nullptr || !present.users().empty() || copies.users.empty()) return copies;
   return UserCopies{
       .findings = {{Finding::Level::kBeforeRun, "Terrane has no users, and its first one would lock the tool out",
@@ -95,6 +155,10 @@ absl::Status WriteUsers(client::Client& terrane, const UserCopies& copies, const
       TERRANE_RETURN_IF_ERROR(Annotate(dropped, "user " + name));
   }
   if (std::exchange(copied, names) != names) TERRANE_RETURN_IF_ERROR(parts.store());
+  v1::RestoreUsersRequest roles;
+  v1::RestoreUsersResponse restored;
+  roles.mutable_roles()->Add(copies.roles.begin(), copies.roles.end());
+  if (!copies.roles.empty()) TERRANE_RETURN_IF_ERROR(terrane.Administer(roles, &restored));
   for (const v1::CreateUserRequest& user : copies.users) {
     v1::UpdateUserRequest update;
     update.set_name(user.name());

@@ -13,13 +13,14 @@ namespace terrane::cutover::mongodb {
 
 struct UserCopies {
   std::vector<v1::CreateUserRequest> users;
+  std::vector<v1::CustomRole> roles;  // that these users have
   std::vector<Finding> findings;
 };
 
 // Pure. `entries` are the documents of admin.system.users. `own` is the tool's user, as DATABASE.NAME; it stays behind.
-// `taken` are the users of Terrane that no cutover has made.
+// `taken` are the users of Terrane that no cutover has made. `role_entries` are those of admin.system.roles.
 UserCopies TranslateUsers(const std::vector<std::string>& entries, const Plan& plan, const std::string& own,
-                          const std::vector<std::string>& taken);
+                          const std::vector<std::string>& taken, const std::vector<std::string>& role_entries = {});
 
 // Only reads. Without `terrane`, it does not look for users that are in the way. `copied` are those of earlier runs.
 absl::StatusOr<UserCopies> ReadUsers(const Deployment& mongodb, client::Client* terrane, const Plan& plan,

@@ -130,10 +130,10 @@ class CollectionBackend::Loop : public std::enable_shared_from_this<CollectionBa
     std::vector<v1::Collection> moving = node_->Read([](const State& state) {
       std::vector<v1::Collection> moving;
       std::set<uint32_t> kept;
-      for (const auto& [id, entry] : state.collections()) {
-        if (KeepsOldDocuments(entry.record)) kept.insert(entry.record.replaces());
-        if (entry.record.state() != v1::Collection::READY && !IsBeingFilled(entry.record))
-          moving.push_back(entry.record);
+      for (const State::CollectionEntry* entry : state.UnsettledCollections()) {
+        if (KeepsOldDocuments(entry->record)) kept.insert(entry->record.replaces());
+        if (entry->record.state() != v1::Collection::READY && !IsBeingFilled(entry->record))
+          moving.push_back(entry->record);
       }
       std::erase_if(moving, [&](const v1::Collection& record) { return kept.contains(record.id()); });
       return moving;
@@ -310,10 +310,10 @@ class CollectionBackend::Loop : public std::enable_shared_from_this<CollectionBa
                            : 0;
       // By a lost chunk, or by a collection that replaces another one.
       uint64_t needed = state.lost_chunks().empty() ? UINT64_MAX : state.lost_chunks().begin()->first;
-      for (const auto& [id, entry] : state.collections()) {
-        if (IsBeingResharded(entry.record)) needed = std::min(needed, entry.record.resharding().id());
-        if (entry.record.replacement_move() != 0 && entry.record.state() == v1::Collection::CREATING) {
-          needed = std::min(needed, entry.record.replacement_move());
+      for (const State::CollectionEntry* entry : state.UnsettledCollections()) {
+        if (IsBeingResharded(entry->record)) needed = std::min(needed, entry->record.resharding().id());
+        if (entry->record.replacement_move() != 0 && entry->record.state() == v1::Collection::CREATING) {
+          needed = std::min(needed, entry->record.replacement_move());
         }
       }
       for (const auto& [id, record] : state.migrations()) {
@@ -356,13 +356,13 @@ void CollectionBackend::StopLeading() {
   indexes_->StopLeading();
   resharder_.Lead(std::nullopt);
 }
-void CollectionBackend::Changed() {
+void CollectionBackend::Changed(std::vector<uint32_t> collections) {
   loop_->Post([](Loop& loop) { loop.Look(); });
-  indexes_->Changed();
+  indexes_->Changed(std::move(collections));
   resharder_.Changed();
 }
 void CollectionBackend::MovesChanged() {
-  loop_->LookSoon([this] { Changed(); });
+  loop_->LookSoon([this] { Changed({}); });
 }
 void CollectionBackend::GiveUp(CollectionId id, std::function<void(std::string)> done) {
   loop_->Post([id, done = std::move(done)](Loop& loop) { loop.GiveUp(id.value(), done); });

@@ -25,8 +25,8 @@ class CollectionBackend {
   void StartLeading(Term term);
   void StopLeading();
   // Call it when collections have changed.
-  void Changed();
-  // The same for moves. These change often, and each look goes through all collections, so many calls share one.
+  void Changed(std::vector<uint32_t> collections);
+  // The same for moves. These change often, so many calls share one.
   void MovesChanged();
   // Drops a collection that is still being created if a shard has not answered for some seconds. Calls `done` on any
   // thread with the name of that shard, or with "" if the collection stays. Never drops a collection that is ready.

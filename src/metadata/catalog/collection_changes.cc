@@ -54,8 +54,8 @@ void AwaitRename(Node& node, const std::string& to, uint64_t revision, Monotonic
   const MonotonicTime until = std::min<MonotonicTime>(deadline, node.clock()->Now() + std::chrono::seconds(3));
   node.proxies().AwaitConfirmations(revision, until - node.clock()->Now());
   node.machine().WaitUntil(until, [&](const State& state) {
-    return std::ranges::none_of(state.collections(), [&](const auto& entry) {
-      return entry.second.record.state() == v1::Collection::DROPPING && entry.second.record.name() == to;
+    return std::ranges::none_of(state.UnsettledCollections(), [&](const State::CollectionEntry* entry) {
+      return entry->record.state() == v1::Collection::DROPPING && entry->record.name() == to;
     });
   });
 }
@@ -89,7 +89,7 @@ absl::StatusOr<v1::ChunkDigest> DigestOfUnsharded(Node& node, const std::string&
     return entry->chunks.begin()->second;
   });
   if (!chunk) return v1::ChunkDigest();
-  const ShardReports reports = DescribeShards(node, deadline);
+  const ShardReports reports = DescribeCollections(node, {chunk->collection_id()}, deadline);
   const auto report = reports.find(chunk->shard());
   if (report == reports.end() || !report->second.ok()) {
     return Unavailable("shard ", chunk->shard(), ", which has ", name, ", does not answer");

@@ -1,7 +1,6 @@
 #include "metadata/catalog/collection_frontend.h"
 
 #include <algorithm>
-#include <set>
 
 #include "common/collection_name.h"
 #include "common/random.h"
@@ -19,11 +18,10 @@ absl::Status NoSuchCollection(Node& node, const std::string& name) {
   std::vector<std::string> names;
   node.Read([&](const State& state) {
     // A user may lack the right to know the names in other databases.
-    const std::string database = state.users().empty() ? "" : name.substr(0, name.find('.')) + ".";
-    for (const auto& [id, entry] : state.collections()) {
-      if (State::IsListed(entry.record) && entry.record.name().starts_with(database))
-        names.push_back(entry.record.name());
-    }
+    const bool among_all = state.users().empty() && state.collections().size() <= kMostHintedCollections;
+    if (!among_all && DatabaseOf(name).empty()) return;
+    for (const State::CollectionEntry* entry : state.CollectionsIn(among_all ? "" : DatabaseOf(name)))
+      names.push_back(entry->record.name());
   });
   return rpc::WithReason(NotFound("no collection ", name, DidYouMean(name, names)),
                          v1::ErrorDetail::NO_SUCH_COLLECTION);
@@ -79,57 +77,6 @@ absl::Status DropCollection(Node& node, const v1::DropCollectionRequest& request
   node.machine().WaitUntil(std::min(deadline, patience),
                            [id](const State& state) { return state.FindCollection(id) == nullptr; });
   return absl::OkStatus();
-}
-
-absl::StatusOr<v1::ListCollectionsResponse> ListCollections(Node& node, MonotonicTime deadline) {
-  TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
-  const MonotonicTime patience = node.clock()->Now() + std::chrono::seconds(2);
-  const ShardReports reports = DescribeShards(node, std::min(deadline, patience));
-  TERRANE_RETURN_IF_ERROR(NotCutOff(reports));
-  struct Sum {
-    int64_t documents = 0;
-    int64_t bytes = 0;
-    v1::DiskUse disk;
-  };
-  std::map<uint32_t, Sum> sums;
-  for (const auto& [name, report] : reports) {
-    if (!report.ok()) continue;
-    for (const auto& [collection, use] : report->disk_use()) {
-      v1::DiskUse& sum = sums[collection].disk;
-      sum.set_documents(sum.documents() + use.documents());
-      sum.set_indexes(sum.indexes() + use.indexes());
-    }
-    for (const auto& chunk : report->ownership().chunks()) {
-      if (chunk.state() != v1::OwnedChunk::OWNED && chunk.state() != v1::OwnedChunk::WRITE_FENCED &&
-          chunk.state() != v1::OwnedChunk::READ_FENCED) {
-        continue;
-      }
-      Sum& sum = sums[chunk.collection_id()];
-      sum.documents += chunk.digest().documents().count();
-      sum.bytes += chunk.digest().documents().bytes();
-    }
-  }
-  return node.Read([&](const State& state) {
-    v1::ListCollectionsResponse response;
-    for (const auto& [id, entry] : state.collections()) {
-      if (!State::IsListed(entry.record)) continue;
-      auto* info = response.add_collections();
-      *info->mutable_collection() = entry.record;
-      info->set_chunks(static_cast<int64_t>(entry.chunks.size()));
-      info->set_documents(sums[id].documents);
-      info->set_bytes(sums[id].bytes);
-      if (sums[id].disk.documents() > 0) *info->mutable_disk_use() = sums[id].disk;
-      std::set<std::string> silent;
-      for (const auto& [min, chunk] : entry.chunks) {
-        const auto report = reports.find(chunk.shard());
-        if (report != reports.end() && report->second.ok()) continue;
-        info->set_unknown_chunks(info->unknown_chunks() + 1);
-        silent.insert(chunk.shard());
-      }
-      info->mutable_silent_shards()->Add(silent.begin(), silent.end());
-    }
-    return response;
-  });
 }
 
 }  // namespace terrane::metadata

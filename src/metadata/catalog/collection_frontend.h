@@ -24,7 +24,6 @@ absl::StatusOr<v1::CreateCollectionResponse> CreateCollection(Node& node, Collec
 // Returns OK when the shards have dropped the collection, or after 5 s: a shard that was away drops it later. kNotFound
 // suggests a similar name.
 absl::Status DropCollection(Node& node, const v1::DropCollectionRequest& request, MonotonicTime deadline);
-absl::StatusOr<v1::ListCollectionsResponse> ListCollections(Node& node, MonotonicTime deadline);
 
 // NO_SUCH_COLLECTION, with the most similar known name.
 absl::Status NoSuchCollection(Node& node, const std::string& name);

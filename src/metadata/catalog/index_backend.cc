@@ -65,7 +65,11 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
     leading_ = true;
     done_.clear();
     Forget();
-    Look();
+    Look(node_->Read([](const State& state) {
+      std::vector<uint32_t> all;
+      for (const auto& [id, entry] : state.collections()) all.push_back(id);
+      return all;
+    }));
   }
   void StopLeading() {
     leading_ = false;
@@ -73,18 +77,18 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
   }
 
   // Begins with collections whose indexes have changed, or that got new copies.
-  void Look() {
+  void Look(const std::vector<uint32_t>& collections) {
     if (!leading_) return;
+    std::set<uint32_t> ids(collections.begin(), collections.end());
+    for (const auto& [id, building] : building_) ids.insert(id);
     std::vector<uint32_t> changed;
     node_->Read([&](const State& state) {
-      std::erase_if(done_, [&](const auto& done) { return state.FindCollection(CollectionId(done.first)) == nullptr; });
-      {
-        std::lock_guard lock(mutex_);
-        std::erase_if(told_,
-                      [&](const auto& told) { return state.FindCollection(CollectionId(told.first)) == nullptr; });
-        told_changed_.notify_all();
-      }
-      for (const auto& [id, entry] : state.collections()) {
+      for (const uint32_t id : ids) {
+        if (state.FindCollection(CollectionId(id)) == nullptr) {
+          ForgetGone(id);
+          continue;
+        }
+        const State::CollectionEntry& entry = *state.FindCollection(CollectionId(id));
         const bool has_schema =
             entry.record.next_index_id() != 0 || entry.record.has_write_gate() || entry.record.has_options();
         if (!has_schema || entry.record.state() != v1::Collection::READY) continue;
@@ -105,7 +109,8 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
 
   bool AwaitShards(CollectionId collection, uint64_t revision, MonotonicTime deadline) {
     std::unique_lock lock(mutex_);
-    told_.try_emplace(collection.value());
+    if (told_.try_emplace(collection.value()).second)
+      Post([collection](Loop& loop) { loop.Look({collection.value()}); });  // it may be gone already
     return told_changed_.wait_for(lock, deadline - node_->clock()->Now(), [&] {
       const auto told = told_.find(collection.value());
       return told == told_.end() || told->second >= revision;
@@ -117,6 +122,15 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
     building_.clear();
     std::lock_guard lock(mutex_);
     progress_.clear();
+  }
+
+  void ForgetGone(uint32_t id) {
+    done_.erase(id);
+    building_.erase(id);
+    std::lock_guard lock(mutex_);
+    progress_.erase(id);
+    told_.erase(id);
+    told_changed_.notify_all();
   }
 
   void Advance(uint32_t id) {
@@ -295,8 +309,8 @@ void IndexBackend::StartLeading(Term term) {
 void IndexBackend::StopLeading() {
   loop_->Post([](Loop& loop) { loop.StopLeading(); });
 }
-void IndexBackend::Changed() {
-  loop_->Post([](Loop& loop) { loop.Look(); });
+void IndexBackend::Changed(std::vector<uint32_t> collections) {
+  loop_->Post([collections = std::move(collections)](Loop& loop) { loop.Look(collections); });
 }
 std::optional<IndexProgress> IndexBackend::Progress(CollectionId collection) const {
   return loop_->Progress(collection);

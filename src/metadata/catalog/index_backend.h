@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "common/clock.h"
 #include "common/ids.h"
@@ -29,8 +30,8 @@ class IndexBackend {
 
   void StartLeading(Term term);
   void StopLeading();
-  // Call it when collections or chunks have changed.
-  void Changed();
+  // Call it when the records of these collections have changed, or any chunks.
+  void Changed(std::vector<uint32_t> collections);
   std::optional<IndexProgress> Progress(CollectionId collection) const;
   // Returns true when all copies know indexes and write gate of this revision, or the collection is gone. Returns false at
   // the deadline.

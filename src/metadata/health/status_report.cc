@@ -5,6 +5,7 @@
 #include "common/disk.h"
 #include "common/status.h"
 #include "common/units.h"
+#include "metadata/health/last_backup.h"
 #include "metadata/health/node_problems.h"
 #include "metadata/health/shard_warnings.h"
 #include "metadata/levels.h"
@@ -239,7 +240,13 @@ absl::StatusOr<v1::StatusResponse> MakeStatusReport(Node& node, rpc::ChannelPool
       response.add_problems(StrCat(state.lost_chunks().size(), " chunks of a removed shard wait for ",
                                    state.lost_chunks().begin()->second.heir(), " to take them over"));
     }
-    for (const auto& [id, entry] : state.collections()) {
+    if (const std::optional<v1::LastBackup> backup = LastBackupOf(state, node.clock()->Wall())) {
+      *response.mutable_last_backup() = *backup;
+      if (std::string warning = WarningAboutBackup(state, *backup); !warning.empty())
+        response.add_warnings(std::move(warning));
+    }
+    for (const State::CollectionEntry* unsettled : state.UnsettledCollections()) {
+      const State::CollectionEntry& entry = *unsettled;
       if (IsBeingResharded(entry.record) && entry.record.resharding().stopped()) {
         response.add_warnings(StrCat("the resharding of ", entry.record.name(), " is stopped. Its shards keep all ",
                                      "their changes, and its chunks do not move, until it is resumed or cancelled"));

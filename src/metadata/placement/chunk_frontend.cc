@@ -1,5 +1,7 @@
 #include "metadata/placement/chunk_frontend.h"
 
+#include <set>
+
 #include "balancer/policy.h"
 #include "common/random.h"
 #include "common/status.h"
@@ -114,23 +116,31 @@ absl::StatusOr<v1::ListChunksResponse> ChunkFrontend::List(const v1::ListChunksR
                                                            MonotonicTime deadline) {
   TERRANE_RETURN_IF_ERROR(node_->Barrier(deadline));
   v1::ListChunksResponse response;
-  const bool known = node_->Read([&](const State& state) {
-    bool found = request.collection().empty();
-    for (const auto& [id, entry] : state.collections()) {
-      if (!State::IsListed(entry.record)) continue;
-      if (!request.collection().empty() && entry.record.name() != request.collection()) continue;
-      found = true;
+  std::set<uint32_t> wanted;
+  node_->Read([&](const State& state) {
+    const auto want = [&wanted](const State::CollectionEntry* entry) {
+      if (entry != nullptr) wanted.insert(entry->record.id());
+    };
+    if (!request.collection().empty()) {
+      want(state.FindCollection(request.collection()));
+    } else if (!request.among().empty()) {
+      for (const std::string& name : request.among()) want(state.FindCollection(name));
+    } else {
+      std::ranges::for_each(state.CollectionsIn(""), want);
+    }
+    for (const uint32_t id : wanted) {
+      const State::CollectionEntry& entry = state.collections().at(id);
       for (const auto& [min, chunk] : entry.chunks) {
         auto* info = response.add_chunks();
         *info->mutable_chunk() = chunk;
         info->set_collection(entry.record.name());
       }
     }
-    return found;
   });
-  if (!known) return NoSuchCollection(*node_, request.collection());
+  if (wanted.empty() && !request.collection().empty()) return NoSuchCollection(*node_, request.collection());
   const MonotonicTime patience = node_->clock()->Now() + std::chrono::seconds(2);
-  const ShardReports reports = DescribeShards(*node_, std::min(deadline, patience));
+  const ShardReports reports = DescribeCollections(*node_, {wanted.begin(), wanted.end()}, std::min(deadline, patience),
+                                                   /*by_index=*/!request.collection().empty());
   TERRANE_RETURN_IF_ERROR(NotCutOff(reports));
   for (auto& info : *response.mutable_chunks()) {
     const auto report = reports.find(info.chunk().shard());

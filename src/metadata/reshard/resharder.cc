@@ -74,8 +74,8 @@ void Resharder::Run() {
 Resharder::Pause Resharder::RunSteps(Term term) {
   const std::vector<uint32_t> collections = node_.Read([](const State& state) {
     std::vector<uint32_t> ids;
-    for (const auto& [id, entry] : state.collections()) {
-      if (HasReshardingWork(entry.record)) ids.push_back(id);
+    for (const State::CollectionEntry* entry : state.UnsettledCollections()) {
+      if (HasReshardingWork(entry->record)) ids.push_back(entry->record.id());
     }
     return ids;
   });

@@ -4,6 +4,7 @@
 #include "common/collection_name.h"
 #include "common/random.h"
 #include "metadata/catalog/collection_creation.h"
+#include "metadata/health/last_backup.h"
 #include "metadata/node.h"
 #include "metadata/old_disk.h"
 #include "metadata/server/user_service.h"
@@ -27,7 +28,9 @@ v1::Catalog CatalogOf(const State& state) {
   }
   for (const auto& [name, user] : state.users()) *catalog.add_users() = user;
   for (const auto& [name, shard] : state.shards()) catalog.add_shards(name);
+  for (const auto& [name, role] : state.roles()) *catalog.add_roles() = role;
   catalog.mutable_settings()->insert(state.settings().begin(), state.settings().end());
+  catalog.mutable_settings()->erase(kLastBackupSetting);
   return catalog;
 }
 
@@ -51,13 +54,37 @@ absl::StatusOr<v1::CreateCollectionResponse> CreateWithChunks(Node& node, Collec
   return AwaitCreation(node, backend, result.collection(), "Start it, and repeat the command", deadline);
 }
 
+// A role comes after those that it includes.
+absl::Status CreateMissingRoles(Node& node, const v1::RestoreUsersRequest& request, MonotonicTime deadline) {
+  std::vector<v1::CustomRole> waiting(request.roles().begin(), request.roles().end());
+  while (!waiting.empty()) {
+    absl::Status first_error;
+    const auto create = [&](const v1::CustomRole& role) {
+      v1::RoleChange change;
+      change.set_kind(v1::RoleChange::CREATE);
+      change.set_name(role.name());
+      change.set_database(role.database());
+      *change.mutable_grant_privileges() = role.privileges();
+      *change.mutable_grant_roles() = role.roles();
+      const absl::Status created = ChangeRole(node, change, "", deadline);
+      if (created.ok() || absl::IsAlreadyExists(created)) return true;
+      first_error.Update(
+          Annotate(created, "role " + access::RoleText(access::NamedRole(role.name(), role.database()))));
+      return false;
+    };
+    if (std::erase_if(waiting, create) == 0) return first_error;
+  }
+  return absl::OkStatus();
+}
+
 absl::Status CreateMissingUsers(Node& node, const v1::RestoreUsersRequest& request, MonotonicTime deadline) {
+  TERRANE_RETURN_IF_ERROR(CreateMissingRoles(node, request, deadline));
   // The first user of a cluster must be an administrator.
   for (const bool admins : {true, false}) {
     for (const v1::User& user : request.users()) {
-      if (access::IsClusterAdmin(user.roles()) != admins) continue;
+      if (access::AdministersUsers(user.roles()) != admins) continue;
       absl::Status created = CreateUser(node, user, "", deadline);
-      if (!created.ok() && !absl::IsAlreadyExists(created)) return created;
+      if (!created.ok() && !absl::IsAlreadyExists(created)) return Annotate(created, "user " + user.name());
     }
   }
   return absl::OkStatus();
@@ -91,6 +118,14 @@ class CatalogService final : public v1::Backups::CallbackService {
                                          v1::RestoreUsersResponse*) override {
     return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
       return CreateMissingUsers(node_, *request, call.DeadlineOr(kTimeForCatalog));
+    });
+  }
+  grpc::ServerUnaryReactor* NoteBackup(Context* context, const v1::NoteBackupRequest* request,
+                                       v1::NoteBackupResponse*) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) -> absl::Status {
+      TERRANE_ASSIGN_OR_RETURN(v1::MetadataCommand command, CommandToNote(request->backup()));
+      command.set_request_id(NewUniqueBytes());
+      return node_.Commit(std::move(command), call.DeadlineOr(kTimeForCatalog)).status();
     });
   }
   grpc::ServerWriteReactor<v1::BackupPart>* ReadChunks(Context* context, const v1::ReadChunksRequest*) override {

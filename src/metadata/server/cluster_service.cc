@@ -10,11 +10,13 @@
 #include "metadata/catalog/collection_backend.h"
 #include "metadata/catalog/collection_changes.h"
 #include "metadata/catalog/collection_frontend.h"
+#include "metadata/catalog/collection_list.h"
 #include "metadata/catalog/index_frontend.h"
 #include "metadata/catalog/options_frontend.h"
 #include "metadata/catalog/write_gate_frontend.h"
 #include "metadata/compact_frontend.h"
 #include "metadata/health/check.h"
+#include "metadata/health/last_backup.h"
 #include "metadata/health/status_report.h"
 #include "metadata/health/verify_replicas.h"
 #include "metadata/levels.h"
@@ -29,6 +31,7 @@
 #include "metadata/server/catalog_service.h"
 #include "metadata/server/placement_service.h"
 #include "metadata/server/user_service.h"
+#include "metadata/server/workload_service.h"
 #include "metadata/settings.h"
 #include "rpc/stream.h"
 #include "rpc/unary.h"
@@ -67,10 +70,10 @@ class CollectionsService final : public v1::Collections::CallbackService {
       return DropCollection(node_, *request, call.DeadlineOr(kDefaultDeadline));
     });
   }
-  grpc::ServerUnaryReactor* List(grpc::CallbackServerContext* context, const v1::ListCollectionsRequest*,
+  grpc::ServerUnaryReactor* List(grpc::CallbackServerContext* context, const v1::ListCollectionsRequest* request,
                                  v1::ListCollectionsResponse* response) override {
     return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
-      return Fill(ListCollections(node_, call.DeadlineOr(kDefaultDeadline)), response);
+      return Fill(ListCollections(node_, *request, call.DeadlineOr(kDefaultDeadline)), response);
     });
   }
   grpc::ServerUnaryReactor* CreateUnsharded(grpc::CallbackServerContext* context,
@@ -330,6 +333,7 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
       TERRANE_RETURN_IF_ERROR(node_.Barrier(call.DeadlineOr(kDefaultDeadline)));
       node_.Read([&](const State& state) {
         for (const auto& [name, value] : state.settings()) (*response->mutable_settings())[name] = value;
+        response->mutable_settings()->erase(kLastBackupSetting);
         for (v1::SettingInfo& info : DescribeSettings(state.settings())) *response->add_known() = std::move(info);
       });
       return absl::OkStatus();
@@ -375,11 +379,13 @@ class ClusterService::Impl {
         users_(MakeUserService(node, &executor_)),
         catalog_(MakeCatalogService(node, backend, old_disk, &executor_)),
         nodes_(MakeNodesService(node, &node_loop_, &executor_)),
-        heartbeats_(MakeHeartbeatService(node, &node_loop_, &beats_)) {}
+        heartbeats_(MakeHeartbeatService(node, &node_loop_, &beats_)),
+        workload_(node, &executor_) {}
   std::vector<grpc::Service*> services() {
-    return {&collections_, &cluster_, placement_.get(), users_.get(), catalog_.get(), nodes_.get()};
+    return {&collections_,  &cluster_,    placement_.get(),   users_.get(),
+            catalog_.get(), nodes_.get(), workload_.service()};
   }
-  grpc::Service* heartbeats() { return heartbeats_.get(); }
+  std::vector<grpc::Service*> inner_services() { return {heartbeats_.get(), workload_.reports()}; }
   void Start() {
     balancer_.Start();
     node_loop_.Start();
@@ -412,6 +418,7 @@ class ClusterService::Impl {
   const std::unique_ptr<grpc::Service> catalog_;
   const std::unique_ptr<grpc::Service> nodes_;
   const std::unique_ptr<grpc::Service> heartbeats_;
+  WorkloadService workload_;
 };
 
 ClusterService::ClusterService(Node* node, migration::Coordinator* coordinator, CollectionBackend* backend,
@@ -423,8 +430,8 @@ ClusterService::~ClusterService() {
 std::vector<grpc::Service*> ClusterService::services() {
   return impl_->services();
 }
-grpc::Service* ClusterService::heartbeats() {
-  return impl_->heartbeats();
+std::vector<grpc::Service*> ClusterService::inner_services() {
+  return impl_->inner_services();
 }
 void ClusterService::Start() {
   impl_->Start();

@@ -28,8 +28,8 @@ class ClusterService {
   ~ClusterService();
 
   std::vector<grpc::Service*> services();
-  // For the nodes of `terrane serve`. No proxy passes its calls on.
-  grpc::Service* heartbeats();
+  // For the heartbeats of nodes and the reports of proxies. No proxy passes their calls on.
+  std::vector<grpc::Service*> inner_services();
   // Starts balancer and node planner. Call it once, when the node has its log.
   void Start();
   // Ends running and later calls that wait for shards, soon, with kUnavailable. The reason is OUTCOME_UNKNOWN if a

@@ -27,6 +27,7 @@ class EventParts {
     if (part->more()) return part;
     part->set_revision(event_->revision());
     part->set_snapshot(event_->snapshot());
+    part->set_feature_level(event_->feature_level());
     *part->mutable_collections() = event_->collections();
     *part->mutable_dropped_collections() = event_->dropped_collections();
     *part->mutable_shards() = event_->shards();

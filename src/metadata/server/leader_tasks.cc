@@ -9,14 +9,14 @@ namespace terrane::metadata {
 
 void LeaderTasks::OnApplied(const std::vector<Applied>& applied) {
   std::vector<uint64_t> migrations;
-  bool collections = false;
+  std::vector<uint32_t> collections;
   bool settings = false;
   for (const Applied& one : applied) {
     migrations.insert(migrations.end(), one.migrations.begin(), one.migrations.end());
-    collections |= !one.collections.empty();
+    collections.insert(collections.end(), one.collections.begin(), one.collections.end());
     settings |= one.settings;
   }
-  if (collections) backend_.Changed();
+  if (!collections.empty()) backend_.Changed(std::move(collections));
   if (!migrations.empty()) backend_.MovesChanged();
   if (!migrations.empty()) coordinator_.RecordsChanged(std::move(migrations));
   if (settings) coordinator_.SettingsChanged();

@@ -19,6 +19,9 @@
 namespace terrane::metadata {
 namespace {
 
+// With more, a proxy that asks for new routes waits for them on its stream, which has only the changes.
+constexpr size_t kChunksOfQuickAnswer = 256;
+
 constexpr int kMetadataThreads = 8;
 constexpr std::chrono::seconds kMetadataDeadline(5);
 
@@ -188,7 +191,8 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
       if (!node_.machine().WaitUntil(deadline, [least](const State& state) { return state.revision() >= least; })) {
         return Unavailable("this node has not reached revision ", least.value(), " yet");
       }
-      if (!request->watches() || node_.Read([](const State& state) { return state.chunk_count(); }) <= kChunksInAPart) {
+      if (!request->watches() ||
+          node_.Read([](const State& state) { return state.chunk_count(); }) <= kChunksOfQuickAnswer) {
         *response = node_.machine().Routes();
         return absl::OkStatus();
       }

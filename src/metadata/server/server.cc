@@ -53,7 +53,8 @@ class Server final : public MetadataServer {
     TERRANE_RETURN_IF_ERROR(OpenLog(members));
     metrics_.emplace([this](metrics::Page* page) {
       replication::WriteLogMetrics(*log_, kGroup, page);
-      if (log_->Leader().is_leader) node_->Read([page](const State& state) { WriteStateMetrics(state, page); });
+      if (log_->Leader().is_leader)
+        node_->Read([&](const State& state) { WriteStateMetrics(state, node_->clock()->Wall(), page); });
     });
     TERRANE_RETURN_IF_ERROR(Listen());
     cluster_service_->Start();
@@ -162,8 +163,8 @@ class Server final : public MetadataServer {
   }
 
   absl::Status Listen() {
-    std::vector<grpc::Service*> services = {metadata_service_->service(), change_sources_.get(),
-                                            cluster_service_->heartbeats()};
+    std::vector<grpc::Service*> services = {metadata_service_->service(), change_sources_.get()};
+    for (grpc::Service* service : cluster_service_->inner_services()) services.push_back(service);
     if (options_.listener == nullptr) {
       for (grpc::Service* service : cluster_service_->services()) services.push_back(service);
     }

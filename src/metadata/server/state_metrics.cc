@@ -1,10 +1,11 @@
 #include "metadata/server/state_metrics.h"
 
+#include "metadata/health/last_backup.h"
 #include "migration/stages.h"
 
 namespace terrane::metadata {
 
-void WriteStateMetrics(const State& state, metrics::Page* page) {
+void WriteStateMetrics(const State& state, WallTime now, metrics::Page* page) {
   int64_t running = 0;
   const v1::Migration* last_switch = nullptr;
   for (const auto& [id, move] : state.migrations()) {
@@ -18,6 +19,10 @@ void WriteStateMetrics(const State& state, metrics::Page* page) {
   page->Counter("terrane_cluster_moves_total", "Moves that were begun.", {}, state.next_migration_id() - 1);
   page->Gauge("terrane_cluster_last_write_pause_seconds", "How long the newest move that has switched has held writes.",
               {}, last_switch == nullptr ? 0 : last_switch->figures().write_pause_ms() / 1000);
+  if (const std::optional<v1::LastBackup> backup = LastBackupOf(state, now)) {
+    page->Gauge("terrane_cluster_backup_age_seconds", "Age of the latest moment in the last backup.", {},
+                static_cast<double>(backup->age_ms()) / 1000);
+  }
 }
 
 }  // namespace terrane::metadata

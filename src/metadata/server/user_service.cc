@@ -111,6 +111,24 @@ class UserService final : public v1::Users::CallbackService {
     });
   }
 
+  grpc::ServerUnaryReactor* ChangeRole(Context* context, const v1::ChangeRoleRequest* request,
+                                       v1::UserChangeResponse*) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      return metadata::ChangeRole(node_, request->change(), request->request_id(), call.DeadlineOr(kTimeForUsers));
+    });
+  }
+
+  grpc::ServerUnaryReactor* ListRoles(Context* context, const v1::ListRolesRequest*,
+                                      v1::ListRolesResponse* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) -> absl::Status {
+      TERRANE_RETURN_IF_ERROR(node_.Barrier(call.DeadlineOr(kTimeForUsers)));
+      node_.Read([&](const State& state) {
+        for (const auto& [name, role] : state.roles()) *response->add_roles() = role;
+      });
+      return absl::OkStatus();
+    });
+  }
+
  private:
   Node& node_;
   Executor* const executor_;
@@ -124,6 +142,14 @@ absl::Status CreateUser(Node& node, const v1::User& user, const std::string& req
   if (user.has_keys()) TERRANE_RETURN_IF_ERROR(access::CheckPasswordKeys(user.keys()));
   v1::MetadataCommand command;
   *command.mutable_create_user()->mutable_user() = user;
+  return CommitChangeOfUser(node, std::move(command), request_id, deadline);
+}
+
+absl::Status ChangeRole(Node& node, const v1::RoleChange& change, const std::string& request_id,
+                        MonotonicTime deadline) {
+  TERRANE_RETURN_IF_ERROR(access::CheckRoleChange(change));
+  v1::MetadataCommand command;
+  *command.mutable_change_role() = change;
   return CommitChangeOfUser(node, std::move(command), request_id, deadline);
 }
 

@@ -18,6 +18,9 @@ class Node;
 
 // Checks the user and stores it. `request_id` may be empty. Blocks.
 absl::Status CreateUser(Node& node, const v1::User& user, const std::string& request_id, MonotonicTime deadline);
+// The same for a custom role.
+absl::Status ChangeRole(Node& node, const v1::RoleChange& change, const std::string& request_id,
+                        MonotonicTime deadline);
 
 // Both must outlive the service.
 std::unique_ptr<grpc::Service> MakeUserService(Node* node, Executor* executor);

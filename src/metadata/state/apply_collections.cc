@@ -51,6 +51,7 @@ State::CollectionEntry& Transition::AddCollection(const std::string& name, const
   entry.record.set_state(v1::Collection::CREATING);
   entry.record.set_replaces(replaces);
   if (replaces == 0) state_.names_[name] = id;
+  state_.SortOut(id);
   for (int i = 0; i <= split_points.size(); ++i) {
     v1::Chunk chunk;
     chunk.set_collection_id(id);
@@ -125,8 +126,8 @@ absl::Status Transition::Apply(const v1::MetadataCommand::DropCollection& comman
 }
 
 uint32_t Transition::ReplacementOf(uint32_t id) const {
-  for (const auto& [other, entry] : state_.collections_) {
-    if (entry.record.replaces() == id && entry.record.state() == v1::Collection::CREATING) return other;
+  for (const State::CollectionEntry* entry : state_.UnsettledCollections()) {
+    if (entry->record.replaces() == id && entry->record.state() == v1::Collection::CREATING) return entry->record.id();
   }
   return 0;
 }

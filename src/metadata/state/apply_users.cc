@@ -10,11 +10,7 @@ namespace {
 // Each change sends all users to all proxies.
 constexpr size_t kMostUsers = 10'000;
 
-bool HasRole(const access::Roles& roles, const v1::UserRole& role) {
-  return std::any_of(roles.begin(), roles.end(), [&](const v1::UserRole& other) {
-    return other.kind() == role.kind() && other.database() == role.database();
-  });
-}
+using access::HasRole;
 
 void GrantRoles(const access::Roles& roles, v1::User* user) {
   for (const v1::UserRole& role : roles) {
@@ -26,21 +22,23 @@ void GrantRoles(const access::Roles& roles, v1::User* user) {
 
 absl::Status Transition::PutUser(const std::string& name, const v1::User* user) {
   const auto is_other_admin = [&](const auto& entry) {
-    return entry.first != name && access::IsClusterAdmin(entry.second.roles());
+    return entry.first != name && access::AdministersUsers(entry.second.roles());
   };
-  if ((user == nullptr || !access::IsClusterAdmin(user->roles())) &&
+  if ((user == nullptr || !access::AdministersUsers(user->roles())) &&
       std::ranges::none_of(state_.users_, is_other_admin)) {
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
-                  state_.users_.empty() ? "the first user must have the role admin for the whole cluster"
-                                        : StrCat(name, " is the last user with the role admin for the whole cluster"));
+                  state_.users_.empty()
+                      ? "the first user must have the role admin for the whole cluster, or userAdmin"
+                      : StrCat(name, " is the last user with the role admin for the whole cluster, or userAdmin"));
   }
+  if (user != nullptr) TERRANE_RETURN_IF_ERROR(CheckRolesExist(user->roles()));
   Change();
   if (user == nullptr) {
     state_.users_.erase(name);
   } else {
     state_.users_[name] = *user;
   }
-  for (const auto& entry : state_.users_) *out_.delta.mutable_users()->add_users() = entry.second;
+  state_.WriteUsers(out_.delta.mutable_users());
   return absl::OkStatus();
 }
 

@@ -1,6 +1,7 @@
 // The feature level of each kind of command (common/feature_level.h).
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 #include "common/feature_level.h"
@@ -11,6 +12,10 @@ namespace terrane::metadata {
 // The compiler warns if a new kind is missing here.
 inline uint32_t LevelOf(const v1::MetadataCommand& command) {
   using Command = v1::MetadataCommand;
+  for (const auto* roles :
+       {&command.create_user().user().roles(), &command.update_user().grant(), &command.update_user().revoke()}) {
+    if (std::ranges::count(*roles, v1::UserRole::NAMED, &v1::UserRole::kind) > 0) return kRolesLevel;
+  }
   if (command.set_write_gate().gate().covers_database() || command.create_collection().writer() != 0 ||
       command.create_unsharded().writer() != 0 || command.configure_collection().writer() != 0 ||
       command.rename_collection().writer() != 0 || command.drop_collection().writer() != 0)
@@ -51,6 +56,8 @@ inline uint32_t LevelOf(const v1::MetadataCommand& command) {
     case Command::kUpdateUser:
     case Command::kDropUser:
       return kUsersLevel;
+    case Command::kChangeRole:
+      return kRolesLevel;
     case Command::kStartMigration: {
       const Command::StartMigration& start = command.start_migration();
       if (start.pins() || !start.cause().empty()) return kPlacementLevel;

@@ -1,8 +1,8 @@
 #include "metadata/state/node_records.h"
 
-#include "access/filter_shape.h"
 #include "common/status.h"
 #include "common/strings.h"
+#include "workload/filter_shape.h"
 
 namespace terrane::metadata {
 
@@ -53,7 +53,7 @@ absl::StatusOr<const v1::NodeRecord*> NodeNamed(const State& state, const std::s
     }
     found = &record;
   }
-  if (found == nullptr) return NotFound("there is no node ", access::Excerpt(name), " (terrane node list)");
+  if (found == nullptr) return NotFound("there is no node ", workload::Excerpt(name), " (terrane node list)");
   return found;
 }
 

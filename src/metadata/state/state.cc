@@ -22,6 +22,7 @@ Applied State::Apply(const v1::MetadataCommand& command) {
   }
   Transition transition(this, command.now_ms(), command.request_id(), &out);
   absl::Status status = transition.Run(command);
+  for (const uint32_t id : out.collections) SortOut(id);
   for (const auto& [note, history] :
        {std::pair(&command.note(), &history_), std::pair(&command.node_note(), &node_history_)}) {
     if (!transition.changed() || note->empty()) continue;
@@ -106,6 +107,8 @@ absl::Status Transition::Run(const v1::MetadataCommand& command) {
       return Apply(command.update_user());
     case v1::MetadataCommand::kDropUser:
       return Apply(command.drop_user());
+    case v1::MetadataCommand::kChangeRole:
+      return Apply(command.change_role());
     case v1::MetadataCommand::kMergeChunks:
       return Apply(command.merge_chunks());
     case v1::MetadataCommand::kPinChunk:
@@ -209,6 +212,35 @@ const State::CollectionEntry* State::FindCollection(CollectionId id) const {
   return entry == collections_.end() ? nullptr : &entry->second;
 }
 
+std::vector<const State::CollectionEntry*> State::CollectionsIn(std::string_view database) const {
+  const std::string prefix = database.empty() ? "" : StrCat(database, ".");
+  std::vector<const CollectionEntry*> entries;
+  for (auto name = names_.lower_bound(prefix); name != names_.end() && name->first.starts_with(prefix); ++name)
+    entries.push_back(&collections_.at(name->second));
+  return entries;
+}
+
+std::vector<const State::CollectionEntry*> State::UnsettledCollections() const {
+  std::vector<const CollectionEntry*> entries;
+  entries.reserve(unsettled_.size());
+  for (const uint32_t id : unsettled_) entries.push_back(&collections_.at(id));
+  return entries;
+}
+
+void State::SortOut(uint32_t collection) {
+  const CollectionEntry* const entry = FindCollection(CollectionId(collection));
+  if (entry != nullptr && (entry->record.state() != v1::Collection::READY || entry->record.has_resharding())) {
+    unsettled_.insert(collection);
+  } else {
+    unsettled_.erase(collection);
+  }
+}
+
+void State::WriteUsers(v1::UserList* list) const {
+  for (const auto& [name, user] : users_) *list->add_users() = user;
+  for (const auto& [name, role] : roles_) *list->add_roles() = role;
+}
+
 const v1::Chunk* State::FindChunk(CollectionId collection, std::string_view key) const {
   const CollectionEntry* entry = FindCollection(collection);
   return entry == nullptr ? nullptr : entry->chunks.Containing(key);
@@ -252,7 +284,7 @@ v1::WatchEvent State::Routes() const {
     if (frozen != nullptr && KeepsOldDocuments(entry.record)) add(*frozen);
   }
   for (const auto& [name, shard] : shards_) *event.add_shards() = shard;
-  for (const auto& [name, user] : users_) *event.mutable_users()->add_users() = user;
+  if (!users_.empty() || !roles_.empty()) WriteUsers(event.mutable_users());
   return event;
 }
 
@@ -290,7 +322,7 @@ std::string State::HomeOfDatabase(std::string_view database) const {
 
 size_t State::chunk_count() const {
   size_t count = 0;
-  for (const auto& [id, entry] : collections_) count += entry.chunks.size();
+  for (const auto& [shard, chunks] : chunks_of_shards_) count += static_cast<size_t>(chunks);
   return count;
 }
 
@@ -322,6 +354,7 @@ v1::MetadataState State::ToProto() const {
   for (const auto& [id, record] : migrations_) *proto.add_migrations() = record;
   for (const auto& [name, value] : settings_) (*proto.mutable_settings())[name] = value;
   for (const auto& [name, user] : users_) *proto.add_users() = user;
+  for (const auto& [name, role] : roles_) *proto.add_roles() = role;
   // Request ids may contain any bytes, so they are written in hex. Protobuf would write a string that is not UTF-8, but
   // refuse to read it again.
   for (const auto& id : request_order_) {
@@ -348,6 +381,7 @@ absl::StatusOr<State> State::FromProto(const v1::MetadataState& proto) {
   for (const auto& record : proto.collections()) {
     state.collections_[record.id()].record = record;
     if (IsListed(record)) state.names_[record.name()] = record.id();
+    state.SortOut(record.id());
   }
   for (const auto& chunk : proto.chunks()) {
     state.collections_[chunk.collection_id()].chunks.Add(chunk);
@@ -366,6 +400,7 @@ absl::StatusOr<State> State::FromProto(const v1::MetadataState& proto) {
   for (const auto& record : proto.migrations()) state.migrations_[record.id()] = record;
   for (const auto& [name, value] : proto.settings()) state.settings_[name] = value;
   for (const auto& user : proto.users()) state.users_[user.name()] = user;
+  for (const auto& role : proto.roles()) state.roles_[{role.database(), role.name()}] = role;
   for (const auto& text : proto.recent_order()) {
     auto known = proto.recent_requests().find(text);
     if (known == proto.recent_requests().end()) continue;

@@ -22,6 +22,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -29,6 +30,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "access/roles.h"
 #include "common/feature_level.h"
 #include "common/ids.h"
 #include "metadata/state/chunk_table.h"
@@ -94,6 +96,10 @@ class State {
   const CollectionEntry* FindCollection(std::string_view name) const;
   const CollectionEntry* FindCollection(CollectionId id) const;
   const std::map<uint32_t, CollectionEntry>& collections() const { return collections_; }
+  // The listed ones, by name. Empty `database`: all.
+  std::vector<const CollectionEntry*> CollectionsIn(std::string_view database) const;
+  // Those that are being created or dropped, or have the record of a resharding. They are few, however many others there are.
+  std::vector<const CollectionEntry*> UnsettledCollections() const;
   // The chunk that contains `key`; null if the collection is unknown.
   const v1::Chunk* FindChunk(CollectionId collection, std::string_view key) const;
   const v1::Shard* FindShard(std::string_view name) const;
@@ -118,6 +124,7 @@ class State {
   std::optional<v1::CommandResult> ResultOf(const std::string& request_id) const;
   const std::map<std::string, std::string, std::less<>>& settings() const { return settings_; }
   const std::map<std::string, v1::User, std::less<>>& users() const { return users_; }
+  const access::CustomRoles& roles() const { return roles_; }
   // All routes that proxies may see, as one event.
   v1::WatchEvent Routes() const;
   size_t chunk_count() const;
@@ -135,6 +142,9 @@ class State {
 
  private:
   friend class Transition;
+  // Call it after the collection has changed.
+  void SortOut(uint32_t collection);
+  void WriteUsers(v1::UserList* list) const;
 
   uint64_t revision_ = 0;
   uint32_t next_collection_id_ = 1;
@@ -145,6 +155,7 @@ class State {
   std::string cluster_;
   std::map<uint32_t, CollectionEntry> collections_;
   std::map<std::string, uint32_t, std::less<>> names_;  // without collections that are being dropped
+  std::set<uint32_t> unsettled_;                        // follows from collections_
   std::map<std::string, v1::Shard, std::less<>> shards_;
   std::map<std::string, v1::Shard, std::less<>> removed_shards_;  // never in shards_ again
   std::map<std::string, int64_t> chunks_of_shards_;               // follows from collections_
@@ -158,7 +169,8 @@ class State {
   uint64_t names_known_after_ = 0;
   std::map<uint64_t, v1::Migration> migrations_;
   std::map<std::string, std::string, std::less<>> settings_;
-  std::map<std::string, v1::User, std::less<>> users_;     // none, or at least one administrator of the cluster
+  std::map<std::string, v1::User, std::less<>> users_;     // none, or at least one who administers users
+  access::CustomRoles roles_;                              // each custom role of a user or role is here
   std::unordered_map<std::string, std::string> requests_;  // id -> serialized CommandResult
   std::deque<std::string> request_order_;                  // oldest first
 };

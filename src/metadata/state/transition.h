@@ -80,6 +80,10 @@ class Transition {
   absl::Status Apply(const v1::MetadataCommand::DropUser& command);
   // Stores the user, or removes it if `user` is null.
   absl::Status PutUser(const std::string& name, const v1::User* user);
+  // apply_roles.cc
+  absl::Status Apply(const v1::RoleChange& change);
+  absl::Status CheckRolesExist(const access::Roles& roles);
+  absl::Status CheckCustomRole(const v1::CustomRole& role);
   // apply_migrations.cc
   absl::Status Apply(const v1::MetadataCommand::StartMigration& command);
   absl::Status Apply(const v1::MetadataCommand::AdvanceMigration& command);

@@ -128,7 +128,9 @@ class ChangeStreams::Reading : public std::enable_shared_from_this<Reading> {
   std::string UserNow() const {
     const access::Account* const entered = access::AccountOf(call_);
     const access::SharedAccount now = entered == nullptr ? nullptr : parts_.users->Find(entered->user.name());
-    return StrCat(parts_.users->HasUsers() ? "+" : "-", now == nullptr ? "" : now->user.SerializeAsString());
+    if (now == nullptr) return parts_.users->HasUsers() ? "+" : "-";
+    const access::Need scope = access::Need::On(request_.scope(), 0);
+    return StrCat(now->grants.On(scope.database, scope.collection), now->user.SerializeAsString());
   }
 
   // An answer without events, after which the stream stands where it stood.

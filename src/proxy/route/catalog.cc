@@ -7,6 +7,7 @@
 #include "common/collection_name.h"
 #include "common/feature_level.h"
 #include "common/status.h"
+#include "common/suggest.h"
 #include "document/validate.h"
 #include "proxy/route/router.h"
 
@@ -65,7 +66,10 @@ void Catalog::Open(std::string_view name, MonotonicTime deadline,
       return then(Unavailable("collection '", name,
                               "' is not known here and the metadata service does not answer: ", MessageOf(refreshed)));
     }
-    then(NoSuchCollection(name, table_->Get()->CollectionNames()));
+    const auto map = table_->Get();
+    then(NoSuchCollection(name, map->collection_count() <= kMostHintedCollections
+                                    ? map->CollectionNames()
+                                    : map->CollectionNames(name.substr(0, name.find('.')))));
   });
 }
 

@@ -23,9 +23,13 @@ class NameChanges {
     if (before == nullptr) known_since_ = now;
     if (before == nullptr || before->revision() == map->revision()) return;
     known_since_ = std::max<WallTime>(known_since_, now - 2 * kTransactionLifetime);
-    std::erase_if(changed_, [this](const auto& change) { return change.second < known_since_; });
-    for (const std::string& name : before->CollectionNames()) {
-      const routing::CollectionRoutes* const same = map->FindCollection(before->FindCollection(name)->id);
+    if (changed_.size() > 2 * kept_) {
+      std::erase_if(changed_, [this](const auto& change) { return change.second < known_since_; });
+      kept_ = changed_.size();
+    }
+    for (const CollectionId id : before->DifferingFrom(*map)) {
+      const std::string& name = before->FindCollection(id)->name;
+      const routing::CollectionRoutes* const same = map->FindCollection(id);
       if (same != nullptr && same->name == name) continue;
       changed_[name] = now;
       if (same != nullptr) changed_[same->name] = now;
@@ -35,7 +39,7 @@ class NameChanges {
   bool MayHaveChangedAfter(std::string_view name, WallTime time) const {
     std::lock_guard lock(mutex_);
     const auto change = changed_.find(name);
-    return time < (change != changed_.end() ? change->second : known_since_);
+    return time < (change != changed_.end() ? std::max(change->second, known_since_) : known_since_);
   }
 
  private:
@@ -43,6 +47,7 @@ class NameChanges {
   std::shared_ptr<const routing::ChunkMap> last_;
   WallTime known_since_{};
   std::map<std::string, WallTime, std::less<>> changed_;
+  size_t kept_ = 0;  // by the last removal of old changes
 };
 
 }  // namespace terrane::proxy

@@ -161,6 +161,7 @@ void RoutedCall::Answered(absl::Status status) {
     if (!AnyReplica()) link_->Answered(endpoint_);
     if (watch_ != nullptr) watch_->NoteWritten(route_.shard);
     const absl::StatusOr<bool> accepted = in_transaction() ? evaluated_->Accept(route_) : true;
+    if (std::lock_guard lock(caller_mutex_); !abandoned_ && scope_.caller != nullptr) scope_.caller->AddWork(Work());
     return accepted.value_or(true) ? End(CallEnd::kAnswered, accepted.status()) : Attempt();
   }
   maybe_applied_ = maybe_applied_ || MayBeApplied(status, rpc::DetailOf(status));

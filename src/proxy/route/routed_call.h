@@ -16,6 +16,7 @@
 #include "common/clock.h"
 #include "common/ids.h"
 #include "common/timer.h"
+#include "proxy/route/answer_work.h"
 #include "proxy/route/holds.h"
 #include "proxy/route/route_refresher.h"
 #include "proxy/route/shard_links.h"
@@ -124,6 +125,8 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   // Whether all keys of the request lie in the route's range. The key given to the constructor does.
   virtual bool Fits(const routing::ChunkRoute& route) const = 0;
   virtual int64_t Bytes() const = 0;
+  // What the shard has read for its answer.
+  virtual SearchWork Work() const = 0;
   // Called exactly once, on a thread of gRPC, a loop, the timer or a worker. Must not block. The status can be shown to
   // applications.
   virtual void Ended(CallEnd end, absl::Status status) = 0;
@@ -266,6 +269,7 @@ class ShardCall final : public RoutedCall {
   }
   bool Fits(const routing::ChunkRoute& route) const override { return !fits || fits(route); }
   int64_t Bytes() const override { return request.ByteSizeLong(); }
+  SearchWork Work() const override { return WorkFor(scope().collection, response); }
   void Ended(CallEnd end, absl::Status status) override {
     Then last = std::move(then);
     then = nullptr;

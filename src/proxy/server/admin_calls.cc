@@ -4,12 +4,14 @@
 #include <future>
 
 #include "absl/strings/numbers.h"
+#include "proxy/server/visible_parts.h"
 #include "rpc/any_method.h"
 #include "rpc/leader_client.h"
 #include "terrane/v1/access.pb.h"
 #include "terrane/v1/backup.pb.h"
 #include "terrane/v1/cluster.pb.h"
 #include "terrane/v1/placement.pb.h"
+#include "terrane/v1/workload.pb.h"
 
 namespace terrane::proxy {
 namespace {
@@ -36,14 +38,6 @@ bool MayBeRepeated(const Message& request) {
   return id == nullptr || !request.GetReflection()->GetString(request, id).empty();
 }
 
-void KeepReadable(const access::Account& account, v1::ListCollectionsResponse* list) {
-  auto& collections = *list->mutable_collections();
-  const auto hidden = [&](const v1::CollectionInfo& info) {
-    return !access::Allows(account.user.roles(), {access::Level::kRead, access::DatabaseIn(info.collection().name())});
-  };
-  collections.erase(std::remove_if(collections.begin(), collections.end(), hidden), collections.end());
-}
-
 absl::Status CancelOperation(access::Operations& operations, const access::Account& account, const std::string& text) {
   uint64_t id = 0;
   if (!absl::SimpleHexAtoi(text, &id))
@@ -61,17 +55,36 @@ bool AdminCalls::IsLocal(const Message& request) {
 absl::Status AdminCalls::Run(const frames::Call& call, std::string_view client, const Message& request,
                              Message* response) {
   if (IsLocal(request)) return RunLocal(call, client, request, response);
-  TERRANE_RETURN_IF_ERROR(PassOn(call, request, response));
+  // The caller's own requests are in the figures, and those after a reset are not forgotten with it.
+  if (IsOneOf<v1::ListQueriesRequest, v1::ListIndexUsesRequest, v1::ResetQueriesRequest>(request)) workload_.Report();
+  TERRANE_RETURN_IF_ERROR(PassOnForUser(call, request, response));
+  if (IsOneOf<v1::ResetQueriesRequest>(request)) workload_.Report();
   if (auto* const status = dynamic_cast<v1::StatusResponse*>(response)) complete_status_(status);
-  const access::Account* const account = access::AccountOf(call);
-  auto* const collections = dynamic_cast<v1::ListCollectionsResponse*>(response);
-  if (collections != nullptr && account != nullptr) KeepReadable(*account, collections);
   if (IsOneOf<v1::UserChangeResponse, v1::RestoreUsersResponse, v1::DropCollectionResponse>(*response)) {
     // The next request at this proxy meets the change. If the refresh fails, the change arrives with the routes.
     const auto refreshed = std::make_shared<std::promise<void>>();
     refresher_.Refresh(call.DeadlineOr(kAdminDeadline), [refreshed](const absl::Status&) { refreshed->set_value(); });
     refreshed->get_future().wait();
   }
+  return absl::OkStatus();
+}
+
+absl::Status AdminCalls::PassOnForUser(const frames::Call& call, const Message& request, Message* response) {
+  const access::Account* const account = access::AccountOf(call);
+  const auto* const listing = dynamic_cast<const v1::ListCollectionsRequest*>(&request);
+  if (listing != nullptr && account != nullptr && !SeesAllCollections(*account)) {
+    v1::ListCollectionsRequest whole = *listing;
+    // The metadata service refuses negative ones.
+    whole.set_skip(std::min(whole.skip(), 0));
+    whole.set_limit(std::min(whole.limit(), 0));
+    TERRANE_RETURN_IF_ERROR(PassOn(call, whole, response));
+    KeepVisible(*account, *listing, static_cast<v1::ListCollectionsResponse*>(response));
+    return absl::OkStatus();
+  }
+  TERRANE_RETURN_IF_ERROR(PassOn(call, request, response));
+  if (account == nullptr) return absl::OkStatus();
+  if (auto* const users = dynamic_cast<v1::ListUsersResponse*>(response)) KeepVisible(*account, users);
+  if (auto* const roles = dynamic_cast<v1::ListRolesResponse*>(response)) KeepVisible(*account, roles);
   return absl::OkStatus();
 }
 
@@ -131,6 +144,7 @@ absl::Status AdminCalls::RunLocal(const frames::Call& call, std::string_view cli
   if (auto* const me = dynamic_cast<v1::WhoAmIResponse*>(response)) {
     me->set_name(account->user.name());
     *me->mutable_roles() = account->user.roles();
+    for (const std::string_view name : access::NamesOf(account->grants.On(""))) me->add_actions(std::string(name));
     return absl::OkStatus();
   }
   for (v1::Operation& operation : guard_.operations().List(*account)) {

@@ -10,6 +10,7 @@
 #include "access/guard.h"
 #include "frames/call.h"
 #include "proxy/route/route_refresher.h"
+#include "proxy/server/workload_link.h"
 
 namespace terrane::rpc {
 class LeaderClient;
@@ -24,9 +25,13 @@ namespace terrane::proxy {
 class AdminCalls {
  public:
   // `complete_status` adds to each status what only this proxy knows; it may block. All must outlive this object.
-  AdminCalls(rpc::LeaderClient* metadata, access::Guard* guard, RouteRefresher* refresher,
+  AdminCalls(rpc::LeaderClient* metadata, access::Guard* guard, RouteRefresher* refresher, WorkloadLink* workload,
              std::function<void(v1::StatusResponse*)> complete_status)
-      : metadata_(*metadata), guard_(*guard), refresher_(*refresher), complete_status_(std::move(complete_status)) {}
+      : metadata_(*metadata),
+        guard_(*guard),
+        refresher_(*refresher),
+        workload_(*workload),
+        complete_status_(std::move(complete_status)) {}
 
   // Calls the method that takes this type of request; `response` must have the type that it gives. `client` is the address
   // of the caller, and needed for logins only.
@@ -40,12 +45,16 @@ class AdminCalls {
  private:
   absl::Status RunLocal(const frames::Call& call, std::string_view client, const google::protobuf::Message& request,
                         google::protobuf::Message* response);
+  // PassOn, without what the user of the call may not see.
+  absl::Status PassOnForUser(const frames::Call& call, const google::protobuf::Message& request,
+                             google::protobuf::Message* response);
   absl::Status PassOn(const frames::Call& call, const google::protobuf::Message& request,
                       google::protobuf::Message* response);
 
   rpc::LeaderClient& metadata_;
   access::Guard& guard_;
   RouteRefresher& refresher_;
+  WorkloadLink& workload_;
   const std::function<void(v1::StatusResponse*)> complete_status_;
 };
 

@@ -24,6 +24,9 @@ class BackupForwarder final : public Forwarder<v1::Backups> {
   Reactor* RestoreUsers(Context* context, const v1::RestoreUsersRequest* in, v1::RestoreUsersResponse* out) override {
     return Pass(&Base::RestoreUsers, context, in, out);
   }
+  Reactor* NoteBackup(Context* context, const v1::NoteBackupRequest* in, v1::NoteBackupResponse* out) override {
+    return Pass(&Base::NoteBackup, context, in, out);
+  }
   grpc::ServerWriteReactor<v1::BackupPart>* ReadChunks(Context* context,
                                                        const v1::ReadChunksRequest* request) override {
     return rpc::RunStream<v1::BackupPart>(context, forwarding().slow, [this, request](const auto& stream) {

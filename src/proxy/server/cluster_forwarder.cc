@@ -5,6 +5,7 @@
 #include "terrane/v1/cluster.grpc.pb.h"
 #include "terrane/v1/nodes.grpc.pb.h"
 #include "terrane/v1/placement.grpc.pb.h"
+#include "terrane/v1/workload.grpc.pb.h"
 
 namespace terrane::proxy {
 namespace {
@@ -233,6 +234,31 @@ class UsersForwarder final : public Forwarder<v1::Users> {
   Reactor* List(Context* context, const v1::ListUsersRequest* in, v1::ListUsersResponse* out) override {
     return Pass(&Base::List, context, in, out);
   }
+  Reactor* ChangeRole(Context* context, const v1::ChangeRoleRequest* in, v1::UserChangeResponse* out) override {
+    return Pass(&Base::ChangeRole, context, in, out);
+  }
+  Reactor* ListRoles(Context* context, const v1::ListRolesRequest* in, v1::ListRolesResponse* out) override {
+    return Pass(&Base::ListRoles, context, in, out);
+  }
+};
+
+class WorkloadForwarder final : public Forwarder<v1::Workload> {
+ public:
+  using Forwarder::Forwarder;
+
+  Reactor* ListQueries(Context* context, const v1::ListQueriesRequest* in, v1::ListQueriesResponse* out) override {
+    return Pass(&Base::ListQueries, context, in, out);
+  }
+  Reactor* ResetQueries(Context* context, const v1::ResetQueriesRequest* in, v1::ResetQueriesResponse* out) override {
+    return Pass(&Base::ResetQueries, context, in, out);
+  }
+  Reactor* ListIndexUses(Context* context, const v1::ListIndexUsesRequest* in,
+                         v1::ListIndexUsesResponse* out) override {
+    return Pass(&Base::ListIndexUses, context, in, out);
+  }
+  Reactor* GetLoad(Context* context, const v1::GetLoadRequest* in, v1::GetLoadResponse* out) override {
+    return Pass(&Base::GetLoad, context, in, out);
+  }
 };
 
 // This service and the next need no worker, so they answer also while the metadata service does not.
@@ -272,6 +298,7 @@ std::vector<std::unique_ptr<grpc::Service>> MakeClusterForwarders(const Forwardi
   services.push_back(std::make_unique<PlacementForwarder>(forwarding));
   services.push_back(std::make_unique<NodesForwarder>(forwarding));
   services.push_back(std::make_unique<UsersForwarder>(forwarding));
+  services.push_back(std::make_unique<WorkloadForwarder>(forwarding));
   services.push_back(std::make_unique<LoginService>(forwarding));
   services.push_back(std::make_unique<OperationsService>(forwarding));
   return services;

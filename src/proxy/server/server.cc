@@ -185,6 +185,7 @@ class ProxyServerImpl final : public ProxyServer {
     host_.Drain();
     if (frames_ != nullptr) frames_->Stop();
     if (watcher_ != nullptr) watcher_->Stop();
+    if (workload_ != nullptr) workload_->Stop();
     timer_.Stop();
     changes_.Stop();
     workers_.Stop();
@@ -194,11 +195,13 @@ class ProxyServerImpl final : public ProxyServer {
 
  private:
   void MakeAdminServices() {
-    admin_calls_ =
-        std::make_unique<AdminCalls>(&metadata_, &guard_, watcher_.get(), [this](v1::StatusResponse* status) {
-          AddTransports(*frames_, status);
-          for (std::string& door : OpenDoors(ProtectionOf(*status))) status->add_open(std::move(door));
-        });
+    workload_ = std::make_unique<WorkloadLink>(&metadata_, &guard_, host_.table());
+    admin_calls_ = std::make_unique<AdminCalls>(&metadata_, &guard_, watcher_.get(), workload_.get(),
+                                                [this](v1::StatusResponse* status) {
+                                                  AddTransports(*frames_, status);
+                                                  for (std::string& door : OpenDoors(ProtectionOf(*status)))
+                                                    status->add_open(std::move(door));
+                                                });
     const Forwarding forwarding{admin_calls_.get(), &metadata_, &admin_, &slow_, options_.local_admin};
     for (auto& service : MakeClusterForwarders(forwarding)) services_.push_back(std::move(service));
     services_.push_back(MakeBackupService(forwarding, host_.table()));
@@ -256,6 +259,7 @@ class ProxyServerImpl final : public ProxyServer {
                           .timer = &timer_,
                           .default_deadline = options_.default_deadline}};
   std::unique_ptr<MetadataWatcher> watcher_;
+  std::unique_ptr<WorkloadLink> workload_;
   std::unique_ptr<AdminCalls> admin_calls_;
   frames::Methods methods_;
   std::unique_ptr<frames::Loops> own_loops_;  // null: those of the common server

@@ -12,7 +12,7 @@ namespace {
 class AllPages final : public FindStream {
  public:
   AllPages(const frames::Call& call, const Clock* clock, v1::FindResponse* response, frames::Done done)
-      : call_(call.deadline(), std::nullopt, clock), response_(*response), done_(std::move(done)) {
+      : call_(call.deadline(), std::nullopt, clock), caller_(call), response_(*response), done_(std::move(done)) {
     call_.Attach(call.attachment());
     call_.SetId(call.id());
   }
@@ -28,6 +28,7 @@ class AllPages final : public FindStream {
     if (too_large_)
       status = absl::ResourceExhaustedError(
           "the results of a statement have more than 16 MiB; read them in parts, with a limit");
+    caller_.AddWork(call_.TakeWork());
     done_(std::move(status));
   }
 
@@ -45,6 +46,7 @@ class AllPages final : public FindStream {
   }
 
   const frames::Call call_;  // its own, because a statement may use it after the answer
+  const frames::Call& caller_;
   v1::FindResponse& response_;
   const frames::Done done_;
   size_t bytes_ = 0;

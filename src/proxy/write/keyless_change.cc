@@ -182,6 +182,7 @@ class KeylessChange : public std::enable_shared_from_this<KeylessChange> {
 
   void End(const absl::StatusOr<v1::RetryRecord>& answer) {
     turns_->Pass();
+    context_.caller->AddWork(own_call_.TakeWork());
     done_(answer);
   }
 

@@ -66,8 +66,8 @@ class PipelinePage {
   }
 
   absl::Status Count(SearchRequest wanted) {
-    TERRANE_ASSIGN_OR_RETURN(const int64_t count,
-                             CountPage(core_, call_, std::move(wanted), response_.mutable_ranges(), plans_));
+    TERRANE_ASSIGN_OR_RETURN(const int64_t count, CountPage(core_, call_, std::move(wanted), response_.mutable_ranges(),
+                                                            plans_, response_.mutable_work()));
     if (count == 0) return absl::OkStatus();
     TERRANE_ASSIGN_OR_RETURN(const query::Pipeline sum, query::WithCount(pipeline_, count));
     const auto run = NewRun(sum);
@@ -127,6 +127,7 @@ class PipelinePage {
         search->EndPage();
     }
     search->ReportRanges(response_.mutable_ranges());
+    search->ReportWork(response_.mutable_work());
     if (plans_ != nullptr) search->Explain(plans_);
     for (auto i = static_cast<int>(range_); !run->wants_more() && i < response_.ranges_size(); ++i)
       response_.mutable_ranges(i)->set_done(true);

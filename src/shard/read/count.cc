@@ -30,7 +30,7 @@ absl::StatusOr<std::optional<int64_t>> CountOfChunks(const SearchedRanges& range
 }  // namespace
 
 absl::StatusOr<int64_t> CountPage(const Core& core, const CallState& call, SearchRequest wanted,
-                                  RangesProgress* progress, v1::ShardPlans* plans) {
+                                  RangesProgress* progress, v1::ShardPlans* plans, v1::SearchWork* work) {
   if (wanted.query.filter.root().children.empty() && wanted.ReadsWholeRanges(call)) {
     TERRANE_ASSIGN_OR_RETURN(const std::optional<int64_t> count, CountOfChunks(wanted.ranges));
     if (count) {
@@ -49,6 +49,7 @@ absl::StatusOr<int64_t> CountPage(const Core& core, const CallState& call, Searc
     count += search->match().count;
   }
   search->ReportRanges(progress);
+  search->ReportWork(work);
   if (plans != nullptr) search->Explain(plans);
   return count;
 }
@@ -57,8 +58,8 @@ void ReadPath::Count(const CallState& call, const v1::ShardCountRequest* request
                      DoneCallback done) {
   BeginSearch(call, request, request->read(), std::move(done), [=, this](SearchRequest wanted) -> absl::Status {
     TERRANE_ASSIGN_OR_RETURN(wanted.query.filter, ParseFilter(request->filter(), request->now_ms()));
-    TERRANE_ASSIGN_OR_RETURN(const int64_t count,
-                             CountPage(*core_, call, std::move(wanted), response->mutable_ranges(), nullptr));
+    TERRANE_ASSIGN_OR_RETURN(const int64_t count, CountPage(*core_, call, std::move(wanted), response->mutable_ranges(),
+                                                            nullptr, response->mutable_work()));
     response->set_count(count);
     ReportFirstRange(response);
     return absl::OkStatus();

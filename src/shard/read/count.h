@@ -7,6 +7,7 @@ namespace terrane::shard {
 
 // `plans` gets how; it can be null.
 absl::StatusOr<int64_t> CountPage(const Core& core, const CallState& call, SearchRequest wanted,
-                                  RangesProgress* progress, terrane::v1::ShardPlans* plans);
+                                  RangesProgress* progress, terrane::v1::ShardPlans* plans,
+                                  terrane::v1::SearchWork* work);
 
 }  // namespace terrane::shard

@@ -49,6 +49,8 @@ absl::Status FindIdleRanges(const Core& core, const CallState& call, SearchReque
     busy.insert(matches->range());
     if (count == kMostMatches) matches->EndPage();
   }
+  matches->ReportWork(response->mutable_work());
+  response->mutable_work()->clear_matches();  // the writes find them again
   RangesProgress progress;
   matches->ReportRanges(&progress);
   for (size_t i = 0; i < ranges.size(); ++i) {

@@ -39,6 +39,7 @@ absl::StatusOr<bool> FindFirstByIndex(const Core& core, const CallState& call, S
   const auto sorts_all = [](const search::Plan& plan) { return plan.sorts && plan.sorted_parts == 0; };
   if (std::ranges::all_of(sorted->plans().candidates, sorts_all)) return false;
   TERRANE_ASSIGN_OR_RETURN(const bool found, OfferNextMatch(*sorted, sorted->plans().query.sort, page));
+  sorted->ReportWork(page->mutable_work());
   return found || sorted->done();
 }
 
@@ -62,6 +63,11 @@ absl::Status FindFirstMatch(const Core& core, const CallState& call, SearchReque
   do {
     TERRANE_ASSIGN_OR_RETURN(found, OfferNextMatch(*matches, sort, page));
   } while (found && !by_key);
+  matches->ReportWork(page->mutable_work());
+  if (!by_key) {
+    page->mutable_work()->set_sorts(true);
+    page->mutable_work()->set_matches(std::min<int64_t>(page->work().matches(), 1));
+  }
   found ? ReportAllDone(ranges, page) : matches->ReportProgress(page);
   return absl::OkStatus();
 }

@@ -60,6 +60,7 @@ absl::Status ScanPage(const Core& core, const CallState& call, const v1::ShardSc
       search->EndPage();
   }
   search->ReportProgress(response);
+  search->ReportWork(response->mutable_work());
   // A key may be as large as its document. The proxy needs the last place only as `resume`.
   if (const int last = response->place_ends_size() - 1; last >= 0) {
     response->mutable_places()->resize(last > 0 ? response->place_ends(last - 1) : 0);

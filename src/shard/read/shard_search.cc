@@ -143,13 +143,17 @@ absl::Status ShardSearch::Hold(Copy* copy) {
   if (copy->search == nullptr) OpenCopy(copy);
   TERRANE_ASSIGN_OR_RETURN(copy->held, Take(*copy->owned));
   // The next copy then works in memory that is still in the processor's cache.
-  if (copy->held == search::Step::kEnd && copy != &copies_.front() && !request_.options->explain())
+  if (copy->held == search::Step::kEnd && copy != &copies_.front() && !request_.options->explain()) {
+    copy->search->AddWork(&work_);
     *copy = {.held = search::Step::kEnd};
+  }
   return absl::OkStatus();
 }
 
 absl::StatusOr<bool> ShardSearch::Next() {
-  return merged_ != nullptr ? NextSorted() : NextByKey();
+  absl::StatusOr<bool> found = merged_ != nullptr ? NextSorted() : NextByKey();
+  if (found.ok() && *found) work_.matches += match_->count;
+  return found;
 }
 
 absl::StatusOr<std::string_view> ShardSearch::Document() {
@@ -244,6 +248,23 @@ void ShardSearch::ReportRanges(RangesProgress* ranges) const {
   for (size_t i = 0; i < visit_; ++i) ranges->Mutable(static_cast<int>(visits_[i]))->set_done(true);
   if (reached_)
     ranges->Mutable(static_cast<int>(reached_range_))->set_resume(EncodeResume(reached_->shard_key, reached_->id));
+}
+
+void ShardSearch::ReportWork(v1::SearchWork* work) const {
+  SearchWork all = work_;
+  for (const Copy& copy : copies_) {
+    if (copy.search != nullptr) copy.search->AddWork(&all);
+  }
+  work->set_keys(work->keys() + all.keys);
+  work->set_documents(work->documents() + all.documents);
+  work->set_matches(work->matches() + all.matches);
+  work->set_scans(work->scans() || all.scans);
+  work->set_sorts(work->sorts() || all.sorts);
+  for (SearchWork::Index& index : all.indexes) {
+    v1::SearchWork::Index& added = *work->add_indexes();
+    added.set_id(index.id);
+    added.set_name(std::move(index.name));
+  }
 }
 
 void ShardSearch::Explain(v1::ShardPlans* plans) const {

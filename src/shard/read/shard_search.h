@@ -82,6 +82,8 @@ class ShardSearch {
   }
   void ReportRanges(RangesProgress* ranges) const;
   void Explain(terrane::v1::ShardPlans* plans) const;
+  // Adds to what `work` has.
+  void ReportWork(terrane::v1::SearchWork* work) const;
 
   // Of the first copy; the order is that of all.
   const search::Plans& plans() const { return *plans_; }
@@ -123,6 +125,7 @@ class ShardSearch {
   std::optional<search::Place> reached_;
   size_t reached_range_ = 0;
   PageTime time_;
+  SearchWork work_;  // of the closed copies, and the matches of all
   int64_t read_bytes_ = 0;
   bool is_resumable_ = true;  // false: the rest of this copy must be read
   bool has_entered_range_ = false;

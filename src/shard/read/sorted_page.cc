@@ -100,6 +100,11 @@ absl::Status SortedPage(const Core& core, const CallState& call, const v1::Shard
   }
   response->mutable_order()->set_fields(search->plans().order.fields.ToBson());
   response->mutable_order()->set_descending_keys(search->plans().order.descending_keys);
+  search->ReportWork(response->mutable_work());
+  if (response->no_order()) {  // the caller reads the matches again, and sorts them
+    response->mutable_work()->clear_matches();
+    response->mutable_work()->set_sorts(true);
+  }
   if (request.search().explain()) search->Explain(response->mutable_plans());
   return absl::OkStatus();
 }

@@ -12,6 +12,7 @@
 #include "rpc/unary.h"
 #include "shard/jobs/compactor.h"
 #include "shard/jobs/index_audit.h"
+#include "shard/server/describe_copies.h"
 #include "shard/server/replica_changes.h"
 #include "terrane/v1/shard.grpc.pb.h"
 #include "transfer/background.h"
@@ -47,19 +48,6 @@ absl::StatusOr<int64_t> CountMisplaced(const Core& core, const CallState& call, 
   }
   TERRANE_RETURN_IF_ERROR(cursor->status());
   return misplaced;
-}
-
-void AddDiskUse(const storage::Store& store, const Ownership& ownership, v1::DescribeResponse* response) {
-  // The store's estimate can miss a few documents.
-  constexpr uint64_t kBlock = 4096;
-  std::set<CopyId> counted;
-  for (const OwnedChunk* chunk : ownership.All()) {
-    if (!counted.insert(chunk->copy).second) continue;
-    v1::DiskUse& use = (*response->mutable_disk_use())[chunk->collection.value()];
-    use.set_documents(use.documents() +
-                      static_cast<int64_t>(std::max(store.EstimateBytes(chunk->copy, KeyRange()), kBlock)));
-    use.set_indexes(use.indexes() + static_cast<int64_t>(store.EstimateIndexBytes(chunk->copy)));
-  }
 }
 
 void PaceHashing(const Core& core, int64_t bytes, const rpc::Call& call) {
@@ -125,15 +113,8 @@ class AdminService final : public v1::ShardAdmin::CallbackService {
       response->set_leader(core_.proposer->ServingTerm().ok());
       if (const auto* log = core_.proposer->log()) response->set_problem(log->Statistics().held_up);
       if (response->problem().empty() && waiting_) response->set_problem(waiting_());
-      TERRANE_ASSIGN_OR_RETURN(const Ownership ownership, LoadOwnership(*core_.store->View()));
-      *response->mutable_ownership() = ownership.Save();
-      for (const OwnedChunk* chunk : ownership.All()) {
-        const std::shared_ptr<const IndexesOfCopy> indexes = core_.applier->IndexesOf(chunk->copy);
-        if (indexes == nullptr) continue;
-        uint64_t& revision = (*response->mutable_schema_revisions())[chunk->collection.value()];
-        revision = std::max(revision, indexes->schema_revision);
-      }
-      AddDiskUse(*core_.store, ownership, response);
+      TERRANE_RETURN_IF_ERROR(DescribeCopies(core_, *request, response));
+      if (!request->copies().empty()) return absl::OkStatus();
       *response->mutable_statistics() = statistics_.Collect();
       TERRANE_ASSIGN_OR_RETURN(const auto copies, core_.store->ListCopies());
       for (const storage::CopyOnDisk& copy : copies) response->add_copies_on_disk(copy.copy.value());

@@ -175,8 +175,8 @@ absl::Status Applier::FindDuplicates(CopyId copy, const v1::WriteEntry& write, a
 
 std::shared_ptr<const IndexesOfCopy> Applier::IndexesOf(CopyId copy) const {
   const std::shared_ptr<const Indexes::Map> all = AllIndexes();
-  const auto found = all->find(copy);
-  return found == all->end() ? nullptr : found->second;
+  const auto* const found = all->Find(copy);
+  return found == nullptr ? nullptr : *found;
 }
 
 std::shared_ptr<const Indexes::Map> Applier::AllIndexes() const {

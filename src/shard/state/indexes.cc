@@ -174,9 +174,8 @@ absl::StatusOr<Indexes> Indexes::Load(const storage::ReadView& view, const Owner
 }
 
 const IndexesOfCopy* Indexes::Find(CopyId copy) const {
-  if (copies_.empty()) return nullptr;
-  const auto found = copies_.find(copy);
-  return found == copies_.end() ? nullptr : found->second.get();
+  const auto* const found = copies_.Find(copy);
+  return found == nullptr ? nullptr : found->get();
 }
 
 const CopyIndex* Indexes::Find(CopyId copy, uint32_t id) const {
@@ -301,7 +300,7 @@ void Indexes::Finish(const v1::IndexRange& entry, const std::vector<uint32_t>& i
 
 void Indexes::Add(CopyId copy, uint32_t index, const DocumentPlace& place, std::string_view document,
                   storage::ApplyBatch* batch) {
-  const std::shared_ptr<const IndexesOfCopy> present = copies_[copy];
+  const std::shared_ptr<const IndexesOfCopy> present = *copies_.Find(copy);
   const auto found = std::ranges::find(present->indexes, index, &CopyIndex::id);
   if (!found->Is(v1::CopyIndex::FAILED)) Exchange(copy, *found, place, std::nullopt, document, batch);
 }
@@ -346,10 +345,9 @@ void Indexes::Exchange(CopyId copy, const CopyIndex& index, const DocumentPlace&
 
 void Indexes::Replace(CopyId copy, const DocumentPlace& place, std::optional<std::string_view> old,
                       std::optional<std::string_view> now, storage::ApplyBatch* batch) {
-  if (copies_.empty()) return;
-  const auto found = copies_.find(copy);
-  if (found == copies_.end()) return;
-  const std::shared_ptr<const IndexesOfCopy> present = found->second;  // a change makes a new version
+  const auto* const found = copies_.Find(copy);
+  if (found == nullptr) return;
+  const std::shared_ptr<const IndexesOfCopy> present = *found;  // a change makes a new version
   for (const CopyIndex& index : present->indexes) {
     if (index.Covers(place) || index.HasSideRecords()) Exchange(copy, index, place, old, now, batch);
   }
@@ -377,7 +375,7 @@ bool Indexes::Save(const Ownership& ownership, storage::ApplyBatch* batch) {
     // The data of the copy is removed together with the entries.
     changed_.insert(copy);
     files_ended_.insert(copy);
-    copies_.erase(copy);
+    copies_.Erase(copy);
   }
   if (changed_.empty()) return false;
   for (const CopyId copy : changed_) {

@@ -29,6 +29,7 @@
 
 #include "absl/status/statusor.h"
 #include "common/ids.h"
+#include "common/shared_table.h"
 #include "document/index/index_key.h"
 #include "document/validator.h"
 #include "ownership/ownership.h"
@@ -127,7 +128,7 @@ absl::StatusOr<bool> NeedsNoMoreFiles(const storage::ReadView& view, CopyId copy
 // For the apply thread. The parts that View() returns are immutable.
 class Indexes {
  public:
-  using Map = std::map<CopyId, std::shared_ptr<const IndexesOfCopy>>;
+  using Map = SharedTable<CopyId, std::shared_ptr<const IndexesOfCopy>>;
 
   static absl::StatusOr<Indexes> Load(const storage::ReadView& view, const Ownership& ownership);
 

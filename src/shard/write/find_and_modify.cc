@@ -30,6 +30,7 @@ struct Work {
     to->set_modified(response.modified());
     to->set_deleted(response.deleted());
     if (response.has_answer()) *to->mutable_answer() = std::move(*response.mutable_answer());
+    if (response.has_work()) *to->mutable_work() = std::move(*response.mutable_work());
   }
 
   Request request;

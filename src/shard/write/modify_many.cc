@@ -113,6 +113,12 @@ class ModifyManyOperation : public WriteOperation {
     wanted.options = &request_.search();
     TERRANE_RETURN_IF_ERROR(wanted.Resume(request_.resume()));
     TERRANE_ASSIGN_OR_RETURN(const auto matches, ShardSearch::Open(core_, call_, std::move(wanted)));
+    TERRANE_RETURN_IF_ERROR(TakeCandidates(matches.get(), most));
+    matches->ReportWork(response_.mutable_work());
+    return absl::OkStatus();
+  }
+
+  absl::Status TakeCandidates(ShardSearch* matches, int64_t most) {
     for (int64_t bytes = 0; std::ssize(candidates_) < most && bytes < kPageBytes;) {
       TERRANE_ASSIGN_OR_RETURN(const bool found, matches->Next());
       if (!found) {

@@ -1,9 +1,11 @@
-// terrane backup create|list|verify, terrane restore.
+// terrane backup create|list|verify|prune, terrane restore.
 #include <algorithm>
+#include <filesystem>
 #include <thread>
 
 #include "absl/strings/str_format.h"
 #include "backup/backup_maker.h"
+#include "backup/backup_prune.h"
 #include "backup/restorer.h"
 #include "common/process.h"
 #include "common/progress.h"
@@ -13,6 +15,7 @@
 #include "tools/interrupt.h"
 #include "tools/json.h"
 #include "tools/table.h"
+#include "workload/filter_shape.h"
 
 namespace terrane::tools {
 namespace {
@@ -25,6 +28,8 @@ struct BackupOptions {
   std::string place;
   std::string s3_endpoint;
   Wait follow;
+  BackupWishes wishes;
+  bool dry_run = false;
   RestoreSettings restore;
 };
 
@@ -46,6 +51,17 @@ absl::StatusOr<std::unique_ptr<BackupStore>> StoreOfBackup(const Cli& cli, const
 
 std::string CoveredMoments(const v1::ArchivedBase& base) {
   return StrCat(MomentText(base.from_ms()), " to ", MomentText(base.until_ms()));
+}
+
+void ShowPruned(Cli& cli, const std::vector<v1::ArchivedBase>& bases, std::string_view verb) {
+  for (const v1::ArchivedBase& base : bases) {
+    const int64_t bytes = base.bytes() + base.change_bytes();
+    JsonObject object;
+    object.Add("pruned", int64_t{base.number()}).Add("from_ms", base.from_ms()).Add("until_ms", base.until_ms());
+    cli.Line(cli.json ? object.Add("bytes", bytes).Finish()
+                      : StrCat(verb, " base ", base.number(), " (", FormatBytes(bytes), "): ", CoveredMoments(base)));
+  }
+  cli.out.flush();
 }
 
 // Shows the progress of a long command, and ends it at Ctrl-C.
@@ -123,17 +139,24 @@ absl::StatusOr<int> CreateBackup(Cli& cli, const BackupOptions& options) {
   TERRANE_ASSIGN_OR_RETURN(const auto store, StoreOfBackup(cli, options));
   TERRANE_ASSIGN_OR_RETURN(const auto client, cli.Connect());
   LongCommand command(&cli);
-  BackupMaker maker(client.get(), store.get(), command.Call(), command.tell(),
+  BackupWishes wishes = options.wishes;
+  std::error_code ignored;
+  wishes.place =
+      options.place.starts_with("s3://") ? options.place : std::filesystem::absolute(options.place, ignored).native();
+  wishes.place = workload::Excerpt(wishes.place, 2000);
+  BackupMaker maker(client.get(), store.get(), wishes, command.Call(), command.tell(),
                     [&](const std::string& text) { command.Warn(text); });
   TERRANE_RETURN_IF_ERROR(maker.Begin());
-  if (options.follow.wanted && !maker.archives())
-    return FailedPrecondition("--follow needs change streams, which this cluster lacks; see terrane upgrade status");
+  if ((options.follow.wanted || wishes.keep) && !maker.archives())
+    return FailedPrecondition(wishes.keep ? "--keep" : "--follow",
+                              " needs change streams, which this cluster lacks; see terrane upgrade status");
   for (bool first = true; first || (options.follow.wanted && maker.Pause(pause, SleepBetweenBackups)); first = false) {
     if (!first) command.CountTimeAnew();
     const absl::StatusOr<MadeBackup> made = maker.Make();
     command.Erase();
     if (made.ok()) {
       command.Report(*made, options.place);
+      ShowPruned(cli, made->pruned, "removed");
     } else if (BackupIsInterrupted()) {
       if (!first) break;
       return absl::CancelledError(maker.archives() ? "interrupted. To continue, repeat the command"
@@ -187,6 +210,23 @@ absl::StatusOr<int> ListBackups(Cli& cli, const BackupOptions& options) {
   return kExitOk;
 }
 
+absl::StatusOr<int> PruneBackup(Cli& cli, const BackupOptions& options) {
+  TERRANE_ASSIGN_OR_RETURN(const auto store, StoreOfBackup(cli, options));
+  TERRANE_ASSIGN_OR_RETURN(const v1::BackupArchive archive, ReadArchive(*store));
+  const std::chrono::milliseconds keep = options.wishes.keep.value_or(std::chrono::milliseconds::max());
+  std::vector<v1::ArchivedBase> bases = OutdatedBases(archive, keep);
+  if (!options.dry_run && archive.format() != kSingleCopyFormat) {
+    ArchiveWriter writer(store.get(), archive.cluster());
+    TERRANE_RETURN_IF_ERROR(writer.BeginWriting());
+    TERRANE_RETURN_IF_ERROR(writer.Begin());
+    TERRANE_ASSIGN_OR_RETURN(bases, PruneArchive(writer, keep));
+  }
+  ShowPruned(cli, bases, options.dry_run ? "would remove" : "removed");
+  if (bases.empty() && !cli.json)
+    cli.Line("nothing to remove: these moments need all bases. To add a newer one: terrane backup create --new-base");
+  return kExitOk;
+}
+
 absl::StatusOr<int> VerifyBackup(Cli& cli, const BackupOptions& options) {
   TERRANE_ASSIGN_OR_RETURN(const auto store, StoreOfBackup(cli, options));
   LongCommand command(&cli);
@@ -204,12 +244,15 @@ absl::StatusOr<int> RestoreBackup(Cli& cli, const BackupOptions& options) {
   const absl::StatusOr<RestorePlan> plan = Restore(*client, *store, settings, command.tell());
   command.Erase();
   if (absl::IsCancelled(plan.status()))
-    return absl::CancelledError("interrupted. To continue, repeat the command with --resume");
+    return absl::CancelledError(settings.part.only.empty()
+                                    ? "interrupted. To continue, repeat the command with --resume"
+                                    : "interrupted. To begin again, repeat the command");
   TERRANE_RETURN_IF_ERROR(plan.status());
   for (const std::string& warning : plan->warnings) command.Warn(warning);
   const int users = settings.without_users ? 0 : plan->catalog.catalog().users_size();
   command.Report("restored", *plan,
                  StrCat("; equal in all collections", plan->changes == 0 ? "" : " before the changes",
+                        settings.part.only.empty() ? "" : "\n  name    " + settings.part.NewNameOf(settings.part.only),
                         users == 0 ? "" : StrCat("\n  users   ", users, ", so clients must log in")));
   return kExitOk;
 }
@@ -218,29 +261,52 @@ absl::StatusOr<int> RestoreBackup(Cli& cli, const BackupOptions& options) {
 
 void AddBackupCommands(Command& root, Cli& cli) {
   const auto options = std::make_shared<BackupOptions>();
+  const auto add_place = [&options](Command& command) {
+    command.Add("folder", &options->place, "Directory of the backup on this machine, or s3://BUCKET/PREFIX").Required();
+    command.Add("--s3-endpoint", &options->s3_endpoint, "Address of the S3 store (default: AWS_ENDPOINT_URL)")
+        .Type("URL");
+  };
   const auto add = [&](Command& parent, const std::string& name, const std::string& help,
                        absl::StatusOr<int> (*run)(Cli&, const BackupOptions&)) -> Command& {
     Command& command = AddCommand(parent, cli, name, help, options, run);
     command.Example(command.Words() + " /backups/shop");
-    command.Add("folder", &options->place, "Directory of the backup on this machine, or s3://BUCKET/PREFIX").Required();
-    command.Add("--s3-endpoint", &options->s3_endpoint, "Address of the S3 store (default: AWS_ENDPOINT_URL)")
-        .Type("URL");
+    add_place(command);
     return command;
   };
-  Command& group = root.AddCommand("backup", "A copy of the whole cluster: create, list, verify");
-  group.ListedAs(kCopiesListing).Hint("To bring a backup into an empty cluster: terrane restore FOLDER");
+  Command& group = root.AddCommand("backup", "A copy of the whole cluster: create, list, verify, prune");
+  group.ListedAs(kCopiesListing).Hint("To bring back all of it, or one collection: terrane restore FOLDER");
   Command& create =
       add(group, "create", "Copy the cluster while it serves, or add its changes to a backup", CreateBackup);
   create.Add("--follow", &options->follow, "Add changes until Ctrl-C, with this pause (default 10s)");
+  create.Add("--new-base", &options->wishes.new_base, "Copy all documents again, so that older bases can be pruned");
+  create.Add("--keep", &options->wishes.keep, "Keep the moments of this time, such as 168h: renew the base, and prune");
+  Command& prune =
+      AddCommand(group, cli, "prune", "Remove the bases that only older moments need", options, PruneBackup);
+  prune.Example("terrane backup prune /backups/shop --keep 168h");
+  add_place(prune);
+  prune.Add("--keep", &options->wishes.keep, "The moments of this time before the last one stay").Required();
+  prune.Add("--dry-run", &options->dry_run, "Only show what would be removed");
   add(group, "list", "Show which moments a backup can restore", ListBackups);
   add(group, "verify", "Compare the files of a backup with their checksums", VerifyBackup);
-  Command& restore = add(root, "restore", "Bring a backup into an empty cluster", RestoreBackup);
+  Command& restore =
+      add(root, "restore", "Bring a backup into an empty cluster, or a part of it into any", RestoreBackup);
   restore.ListedAs(kCopiesListing).Example("terrane restore /backups/shop --to 2026-01-31T12:00:00Z");
   restore.Add("--to", "TIME", "The moment to restore, with its time zone (default: the last one)",
               [moment = &options->restore.moment_ms](const std::string& text) -> absl::Status {
                 TERRANE_ASSIGN_OR_RETURN(*moment, document::ParseIsoDate(text));
                 return absl::OkStatus();
               });
+  restore.Example("terrane restore /backups/shop --only shop.orders --as shop.orders_old");
+  restore.Add("--only", "NAME", "Only this collection or database; the cluster may be in use",
+              [only = &options->restore.part.only](const std::string& name) -> absl::Status {
+                if (name.empty()) return InvalidArgument("the name is empty");
+                if (!only->empty()) return InvalidArgument("give one name; run the command again for another");
+                *only = name;
+                return absl::OkStatus();
+              });
+  restore.Add("--as", &options->restore.part.as, "With --only: its new name").Type("NAME");
+  restore.Add("--replace", &options->restore.replace, "With --only: replace collections that have these names");
+  restore.Add("--hold-expiry", &options->restore.hold_expiry, "TTL indexes delete nothing until you let them");
   restore.Add("--resume", &options->restore.resume, "Continue a restore that was interrupted");
   restore.Add("--without-users", &options->restore.without_users, "Leave out the users of the backup");
 }

@@ -188,7 +188,7 @@ absl::StatusOr<int> ListCertificates(Cli& cli, const CertificateOptions& options
 
 void AddCertificateCommands(Command& root, Cli& cli) {
   Command& group = root.AddCommand("certificates", "Certificates for TLS: create, renew, list");
-  group.Alias("certificate").ListedAs("Users with their roles; certificates for TLS");
+  group.Alias("certificate").ListedAs(kAccessListing);
   const auto options = std::make_shared<CertificateOptions>();
   const auto add = [&](const std::string& name, const std::string& help,
                        absl::StatusOr<int> (*run)(Cli&, const CertificateOptions&)) -> Command& {

@@ -306,6 +306,7 @@ void AddCollectionCommands(Command& root, Cli& cli) {
   sharding.Add("--chunks", &shard->chunks, 1, "How many chunks to begin with; needs an empty collection");
   sharding.Add("--split-at", &shard->split_at, "Begin a chunk at this shard key; needs an empty collection")
       .Type("KEY");
+  AddAdviseCommand(group, cli);
   AddReshardCommand(group, cli);
   AddCompactCommand(group, cli);
   auto rename = std::make_shared<RenameOptions>();

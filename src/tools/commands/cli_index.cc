@@ -1,5 +1,6 @@
 // terrane index create|drop|list
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <thread>
 
@@ -8,6 +9,7 @@
 #include "common/progress.h"
 #include "common/units.h"
 #include "document/extended_json.h"
+#include "terrane/v1/workload.pb.h"
 #include "tools/cli_command.h"
 #include "tools/commands/cli_options.h"
 #include "tools/interrupt.h"
@@ -155,6 +157,26 @@ std::string StateOfIndex(const v1::IndexInfo& info) {
   }
 }
 
+// "1.2 MB, 17 uses", by the ids of the indexes. It lacks what the user may not see, or the servers do not tell.
+std::map<uint32_t, std::string> CostsOfIndexes(Cli& cli, client::Client& client, const std::string& collection,
+                                               const v1::ListIndexesResponse& list) {
+  const v1::ListChunksResponse chunks = client.ListChunks(collection, cli.Call()).value_or(v1::ListChunksResponse());
+  v1::ListIndexUsesRequest request;
+  v1::ListIndexUsesResponse used;
+  request.set_collection(collection);
+  const bool knows_uses = client.Administer(request, &used, cli.Call()).ok();
+  std::map<uint32_t, std::string> texts;
+  for (const v1::IndexInfo& info : list.indexes()) {
+    const uint32_t id = info.index().id();
+    int64_t bytes = 0;
+    for (const auto& [shard, use] : chunks.disk_use()) bytes += use.by_index().contains(id) ? use.by_index().at(id) : 0;
+    const auto uses = std::ranges::find(used.uses(), id, &v1::IndexUses::index_id);
+    if (bytes > 0) texts[id] = FormatBytes(bytes) + (knows_uses ? ", " : "");
+    if (knows_uses) texts[id] += Plural(uses == used.uses().end() ? 0 : uses->uses(), "use");
+  }
+  return texts;
+}
+
 absl::StatusOr<int> ListIndexes(Cli& cli, const IndexOptions& options) {
   TERRANE_ASSIGN_OR_RETURN(std::unique_ptr<client::Client> client, cli.Connect());
   const auto list = client->ListIndexes(options.collection, cli.Call());
@@ -167,11 +189,12 @@ absl::StatusOr<int> ListIndexes(Cli& cli, const IndexOptions& options) {
     cli.Line(StrCat("no indexes. Make one: terrane index create ", options.collection, " '{\"FIELD\": 1}'"));
   }
   std::vector<std::vector<std::string>> rows;
+  std::map<uint32_t, std::string> costs = CostsOfIndexes(cli, *client, options.collection, *list);
   for (const v1::IndexInfo& info : list->indexes()) {
     rows.push_back({info.index().name(), document::ToRelaxedJson(info.index().key()), OptionsText(info.index()),
-                    StateOfIndex(info)});
+                    StateOfIndex(info), info.index().state() == v1::Index::READY ? costs[info.index().id()] : ""});
   }
-  for (const std::string& line : Table({{}, {}, {}, {}}, rows)) cli.Line(line);
+  for (const std::string& line : Table({{}, {}, {}, {}, {}}, rows)) cli.Line(line);
   return kExitOk;
 }
 
@@ -213,7 +236,7 @@ void AddIndexCommands(Command& root, Cli& cli) {
   dropping.Add("collection", &drop->collection, kCollectionHelp).Required();
   dropping.Add("name", &drop->name, "Name of the index: terrane index list").Required();
   auto list = std::make_shared<IndexOptions>();
-  AddCommand(group, cli, "list", "List the indexes of a collection, with the progress of builds", list, ListIndexes)
+  AddCommand(group, cli, "list", "List the indexes of a collection: sizes, uses, builds", list, ListIndexes)
       .Example("terrane index list shop.orders")
       .Add("collection", &list->collection, kCollectionHelp)
       .Required();

@@ -34,8 +34,11 @@ absl::Status AskEachProxy(Cli& cli, const google::protobuf::Message& request, go
   TERRANE_ASSIGN_OR_RETURN(const auto any, client::Client::Connect(options));
   v1::WhoAmIResponse me;
   TERRANE_RETURN_IF_ERROR(any->Administer(v1::WhoAmIRequest(), &me, call));
-  const bool sees_status =
-      std::any_of(me.roles().begin(), me.roles().end(), [](const auto& role) { return role.database().empty(); });
+  // An older proxy names no actions.
+  const bool sees_status = std::ranges::count(me.actions(), "serverStatus") > 0 ||
+                           std::ranges::any_of(me.roles(), [](const v1::UserRole& role) {
+                             return role.database().empty() && role.kind() != v1::UserRole::NAMED;
+                           });
   const v1::StatusResponse status =
       sees_status ? any->Status(call).value_or(v1::StatusResponse()) : v1::StatusResponse();
   for (const v1::ProxyInfo& proxy : status.proxies()) {
@@ -125,6 +128,7 @@ absl::StatusOr<int> CancelOperation(Cli& cli, const OperationOptions& options) {
 
 void AddOperationCommands(Command& root, Cli& cli) {
   Command& group = root.AddCommand("operations", "Requests that are running now: list, cancel");
+  group.ListedAs(kRequestsListing);
   group.Alias("operation");
   const auto options = std::make_shared<OperationOptions>();
   AddCommand(group, cli, "list", "Show what runs now, for whom and how long; administrators see all users", options,

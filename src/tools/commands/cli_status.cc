@@ -187,6 +187,10 @@ absl::StatusOr<int> ShowStatus(Cli& cli, const StatusOptions&) {
     if (const std::string cache = CacheLine(shard); !cache.empty()) cli.Line(cache);
   }
   if (!status.balancer().empty()) cli.Line("  balancer   " + status.balancer());
+  if (status.has_last_backup()) {
+    cli.Line(StrCat("  backup     ", FormatMillis(static_cast<double>(status.last_backup().age_ms())), " old, in ",
+                    status.last_backup().place()));
+  }
   ShowTransports(cli, status);
   for (const v1::Migration& m : status.active_migrations()) {
     cli.Line(StrCat("  move ", m.id(), "     ", m.source(), " -> ", m.target(), ", ", StateText(m),

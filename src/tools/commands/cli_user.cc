@@ -18,7 +18,8 @@ struct UserOptions {
   bool no_password = false;
 };
 
-constexpr char kRolesHelp[] = "read, readWrite or admin; for one database only: readWrite:shop";
+constexpr char kRolesHelp[] =
+    "read, readWrite, admin or another of terrane role list; for one database only: readWrite:shop";
 
 absl::Status ParseRoles(const std::vector<std::string>& texts, access::Roles* roles) {
   for (const std::string& text : texts) {
@@ -130,7 +131,7 @@ absl::StatusOr<int> ShowOwnUser(Cli& cli, const UserOptions&) {
 
 void AddUserCommands(Command& root, Cli& cli) {
   Command& group = root.AddCommand("user", "Users and their roles: create, list, password, grant, ...");
-  group.Alias("users").ListedAs("Users with their roles; certificates for TLS");
+  group.Alias("users").ListedAs(kAccessListing);
   const auto options = std::make_shared<UserOptions>();
   const auto add = [&](const std::string& name, const std::string& help, const std::string& example,
                        absl::StatusOr<int> (*run)(Cli&, const UserOptions&)) -> Command& {

@@ -6,12 +6,12 @@
 
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
-#include "access/filter_shape.h"
 #include "common/plural.h"
 #include "common/strings.h"
 #include "cutover/differences.h"
 #include "document/extended_json.h"
 #include "importer/mongo_connection.h"
+#include "workload/filter_shape.h"
 
 namespace terrane::cutover::mongodb {
 namespace {
@@ -118,9 +118,9 @@ std::string ShadowRead::Shape() const {
   for (const document::Field& field : document::Fields(command)) {
     if (IsAmong(field.name, {"filter", "query", "pipeline", "projection"}) && field.value.IsContainer()) {
       StrAppend(&shape, field.name == "projection" ? " projection " : " ",
-                access::ShapeOf(field.value.AsDocument(), false));
+                workload::ShapeOf(field.value.AsDocument(), false));
     } else if (IsAmong(field.name, {"key", "sort", "hint", "collation"})) {
-      StrAppend(&shape, " ", field.name, " ", access::Excerpt(document::ToRelaxedJson(field.value)));
+      StrAppend(&shape, " ", field.name, " ", workload::Excerpt(document::ToRelaxedJson(field.value)));
     } else if (IsAmong(field.name, {"skip", "limit", "min", "max", "returnKey", "showRecordId"})) {
       StrAppend(&shape, " ", field.name);
     }
@@ -159,8 +159,8 @@ std::string ShadowRead::DescribeDifference(const std::vector<std::string>& of_mo
   size_t at = 0;
   while (at + 1 < ours.size() && ours[at].first == theirs[at].first) ++at;
   const std::optional<document::ValueView> id = document::FindDirect(theirs[at].second, "_id");
-  return access::Excerpt(StrCat(id ? "the result with _id " + document::ToRelaxedJson(*id) : "a result", " differs in ",
-                                DifferentFields(theirs[at].second, ours[at].second)));
+  return workload::Excerpt(StrCat(id ? "the result with _id " + document::ToRelaxedJson(*id) : "a result",
+                                  " differs in ", DifferentFields(theirs[at].second, ours[at].second)));
 }
 
 }  // namespace terrane::cutover::mongodb

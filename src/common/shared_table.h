@@ -8,7 +8,7 @@
 
 #include "absl/container/btree_map.h"
 
-namespace terrane::shard {
+namespace terrane {
 
 // Other threads may read copies while one thread changes the original. That thread must keep its latest copy until it
 // has made the next one: otherwise it could change a value in place that another thread has only just let go.
@@ -43,6 +43,7 @@ class SharedTable {
 
   Iterator begin() const { return {pages_.begin(), pages_}; }
   Iterator end() const { return {pages_.end(), pages_}; }
+  bool empty() const { return pages_.empty(); }
   bool contains(Id id) const { return Find(id) != nullptr; }
 
   // Null: there is none.
@@ -87,4 +88,4 @@ class SharedTable {
   Pages pages_;
 };
 
-}  // namespace terrane::shard
+}  // namespace terrane

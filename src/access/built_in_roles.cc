@@ -1,0 +1,70 @@
+#include "access/built_in_roles.h"
+
+#include <array>
+#include <string>
+
+namespace terrane::access {
+namespace action {
+namespace {
+
+constexpr Actions kLooks = kListCollections | kListIndexes | kCollStats | kDbStats;
+constexpr Actions kReads = kFind | kChangeStream | kLooks | kIndexStats;
+constexpr Actions kShapes = kCreateCollection | kDropCollection | kDropDatabase | kRenameCollection | kCollMod |
+                            kCreateIndex | kDropIndex | kBypassValidation;
+constexpr Actions kMaintains = kValidate | kCompact | kEnableProfiler;
+constexpr Actions kShards = kEnableSharding | kReshardCollection | kSplitChunk;
+constexpr Actions kManagesUsers = kCreateUser | kDropUser | kChangePassword | kViewUser | kCreateRole | kDropRole |
+                                  kGrantRole | kRevokeRole | kViewRole;
+constexpr Actions kSeesCluster =
+    kServerStatus | kListDatabases | kListShards | kHostInfo | kGetCmdLineOpts | kReplSetGetStatus | kGetLog;
+constexpr Actions kMonitorsData = kCollStats | kDbStats | kIndexStats;
+constexpr Actions kPlacesData = kShards | kMoveChunk | kMoveCollection;
+constexpr Actions kManagesCluster = kListShards | kReplSetGetStatus | kAddShard | kRemoveShard | kConfigureReplicas |
+                                    kStepDown | kSetSetting | kFinishUpgrade;
+constexpr Actions kManagesHosts = kKillOp | kKillAnyCursor | kKillAnySession | kCompact;
+constexpr Actions kRestores = kInsert | kBypassValidation | kCreateCollection | kDropCollection | kCollMod |
+                              kCreateIndex | kListCollections | kManagesUsers;
+
+constexpr v1::UserRole::Kind kNamed = v1::UserRole::NAMED;
+constexpr auto kBuiltInRoles = std::to_array<BuiltInRole>({
+    {"read", v1::UserRole::READ, "read", "readAnyDatabase", kReads, kSeesCluster},
+    {"readWrite", v1::UserRole::READ_WRITE, "readWrite", "readWriteAnyDatabase", kReads | kWrites | kShapes,
+     kSeesCluster},
+    {"admin", v1::UserRole::ADMIN, "dbOwner", "root", kReads | kWrites | kShapes | kMaintains | kShards | kBlockWrites,
+     kAll},
+    {"dbAdmin", kNamed, "dbAdmin", "dbAdminAnyDatabase", kLooks | kShapes | kMaintains, kListDatabases},
+    {"userAdmin", kNamed, "userAdmin", "userAdminAnyDatabase", kManagesUsers, kListDatabases},
+    {"clusterMonitor", kNamed, "", "clusterMonitor", kMonitorsData, kSeesCluster | kInprog, kReads},
+    {"clusterManager", kNamed, "", "clusterManager", kPlacesData, kManagesCluster, kReads},
+    {"hostManager", kNamed, "", "hostManager", 0, kManagesHosts},
+    {"clusterAdmin", kNamed, "", "clusterAdmin", kMonitorsData | kPlacesData | kDropDatabase,
+     kSeesCluster | kInprog | kManagesCluster | kManagesHosts, kReads},
+    {"backup", kNamed, "", "backup",
+     kFind | kChangeStream | kListCollections | kListIndexes | kCollStats | kViewUser | kViewRole,
+     kServerStatus | kListDatabases | kListShards | kBackUp},
+    {"restore", kNamed, "", "restore", kRestores},
+});
+
+}  // namespace
+}  // namespace action
+
+std::span<const BuiltInRole> BuiltInRoles() {
+  return action::kBuiltInRoles;
+}
+
+const BuiltInRole* FindBuiltIn(const v1::UserRole& role) {
+  for (const BuiltInRole& known : BuiltInRoles()) {
+    if (known.kind == role.kind() && (known.kind != v1::UserRole::NAMED || known.name == role.name())) return &known;
+  }
+  return nullptr;
+}
+
+v1::UserRole RoleOf(const BuiltInRole& role, std::string_view database) {
+  v1::UserRole made;
+  made.set_kind(role.kind);
+  made.set_database(std::string(database));
+  if (role.kind == v1::UserRole::NAMED) made.set_name(std::string(role.name));
+  return made;
+}
+
+}  // namespace terrane::access

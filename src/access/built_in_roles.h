@@ -1,0 +1,28 @@
+// The roles that every cluster has (docs/operations/security.md). Pure.
+#pragma once
+
+#include <span>
+#include <string_view>
+
+#include "access/actions.h"
+#include "terrane/v1/metadata_state.pb.h"
+
+namespace terrane::access {
+
+struct BuiltInRole {
+  std::string_view name;
+  v1::UserRole::Kind kind;
+  // MongoDB's names. Without the first, the role is only for the whole cluster.
+  std::string_view in_database;
+  std::string_view in_cluster;
+  Actions on_database = 0;  // also on each, if the role names none
+  Actions on_cluster = 0;   // only if it names none
+  Actions on_config = 0;    // likewise, on the database that shows the cluster to MongoDB's tools
+};
+
+std::span<const BuiltInRole> BuiltInRoles();
+// Null: it is a custom role, or an unknown kind.
+const BuiltInRole* FindBuiltIn(const v1::UserRole& role);
+v1::UserRole RoleOf(const BuiltInRole& role, std::string_view database);
+
+}  // namespace terrane::access

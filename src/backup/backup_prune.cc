@@ -1,0 +1,65 @@
+#include "backup/backup_prune.h"
+
+#include <utility>
+
+#include "backup/backup_archive.h"
+#include "backup/backup_folder.h"
+#include "common/status.h"
+
+namespace terrane::tools {
+namespace {
+
+std::string FolderOfNumber(uint32_t number) {
+  v1::ArchivedBase base;
+  base.set_number(number);
+  return FolderOfBase(base);
+}
+
+absl::Status RemoveFolder(BackupStore& store, const std::string& folder) {
+  constexpr size_t kRemovalsAtOnce = 8;
+  for (std::vector<std::string> before;;) {
+    TERRANE_ASSIGN_OR_RETURN(std::vector<std::string> names, store.List(folder));
+    if (names.empty()) return store.Remove(folder);
+    if (names == before)
+      return FailedPrecondition("cannot remove ", store.PathOf(names.front()), ": the store keeps it");
+    TERRANE_RETURN_IF_ERROR(
+        RunJobs(names.size(), kRemovalsAtOnce, [&](size_t job) { return store.Remove(names[job]); }));
+    before = std::move(names);
+  }
+}
+
+}  // namespace
+
+std::vector<v1::ArchivedBase> OutdatedBases(const v1::BackupArchive& archive, std::chrono::milliseconds keep) {
+  std::vector<v1::ArchivedBase> bases(archive.bases().begin(), archive.bases().end());
+  if (!bases.empty() && bases.back().from_ms() == 0) bases.pop_back();
+  if (bases.empty()) return bases;
+  const int64_t oldest_kept_ms = bases.back().until_ms() - keep.count();
+  size_t outdated = 0;
+  while (outdated + 1 < bases.size() &&
+         (bases[outdated].until_ms() < oldest_kept_ms || bases[outdated + 1].from_ms() <= oldest_kept_ms))
+    ++outdated;
+  bases.resize(outdated);
+  return bases;
+}
+
+absl::StatusOr<std::vector<v1::ArchivedBase>> PruneArchive(ArchiveWriter& archive, std::chrono::milliseconds keep) {
+  TERRANE_ASSIGN_OR_RETURN(const v1::BackupArchive before, archive.Load());
+  std::vector<v1::ArchivedBase> outdated = OutdatedBases(before, keep);
+  if (before.bases().empty()) return outdated;
+  const auto count = static_cast<int>(outdated.size());
+  if (count > 0)
+    TERRANE_RETURN_IF_ERROR(
+        archive.Change([count](v1::BackupArchive& changed) { changed.mutable_bases()->DeleteSubrange(0, count); }));
+  // The oldest folder goes first, so those that an earlier call has left end just before the first base.
+  uint32_t number = before.bases(0).number();
+  for (; number > 1; --number) {
+    TERRANE_ASSIGN_OR_RETURN(const std::vector<std::string> left, archive.List(FolderOfNumber(number - 1)));
+    if (left.empty()) break;
+  }
+  for (; number < before.bases(count).number(); ++number)
+    TERRANE_RETURN_IF_ERROR(RemoveFolder(archive, FolderOfNumber(number)));
+  return outdated;
+}
+
+}  // namespace terrane::tools

@@ -1,0 +1,105 @@
+#include "backup/restore_names.h"
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+#include "backup/restore_part.h"
+#include "common/collection_name.h"
+#include "common/random.h"
+#include "common/status.h"
+
+namespace terrane::tools {
+
+absl::Status RestoreNames::Begin(const v1::Catalog& present, v1::Catalog* part) {
+  std::map<std::string, const v1::Collection*> existing;
+  for (const v1::Collection& collection : present.collections()) existing[collection.name()] = &collection;
+  for (const v1::Collection& collection : part->collections()) {
+    TERRANE_RETURN_IF_ERROR(CheckCollectionName(collection.name()));
+    const auto old = existing.find(collection.name());
+    if (old == existing.end()) continue;
+    if (!replace_)
+      return FailedPrecondition(collection.name(), " exists. Choose another name with --as, or add --replace");
+    if (old->second->write_gate().closed())
+      return FailedPrecondition(collection.name(), " is closed to writes. Open it, or choose another name with --as");
+    if (old->second->options().has_view_on()) replaced_views_.insert(collection.name());
+  }
+  const std::string run = absl::BytesToHexString(NewUniqueBytes().substr(0, 4));
+  const auto all = std::move(*part->mutable_collections());
+  part->clear_collections();
+  for (const v1::Collection& collection : all) {
+    if (collection.options().has_view_on()) {
+      views_.push_back(collection);
+      continue;
+    }
+    const std::string prefix = PrefixWhileRestored(collection.name());
+    for (auto left = existing.lower_bound(prefix); left != existing.end() && left->first.starts_with(prefix); ++left) {
+      if (absl::Status dropped = client_.DropCollection(left->first, call_);
+          !dropped.ok() && !absl::IsNotFound(dropped))
+        return dropped;
+    }
+    const std::string temporary = StrCat(prefix, run, "_", collection.id(), "_");
+    names_[temporary] = collection.name();
+    (*part->add_collections() = collection).set_name(temporary);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status RestoreNames::Finish(v1::Catalog* part) {
+  std::vector<std::string> done;
+  const auto note = [&done](const std::string& name, const absl::Status& status) {
+    if (status.ok()) done.push_back(name);
+    if (status.ok() || done.empty()) return Annotate(status, name);
+    return Annotate(status, StrCat("restored only ", absl::StrJoin(done, ", "), "; ", name));
+  };
+  for (v1::Collection& collection : *part->mutable_collections()) {
+    const std::string& name = names_.at(collection.name());
+    TERRANE_RETURN_IF_ERROR(note(name, Rename(collection.name(), name)));
+    collection.set_name(name);
+  }
+  for (const v1::Collection& view : views_) {
+    TERRANE_RETURN_IF_ERROR(note(view.name(), CreateView(view)));
+    *part->add_collections() = view;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status RestoreNames::Rename(const std::string& temporary, const std::string& name) {
+  // A rename replaces no view.
+  if (absl::Status dropped = replaced_views_.contains(name) ? client_.DropCollection(name, call_) : absl::OkStatus();
+      !absl::IsNotFound(dropped))
+    TERRANE_RETURN_IF_ERROR(dropped);
+  v1::RenameCollectionRequest request;
+  request.set_name(temporary);
+  request.set_to(name);
+  request.set_replace(replace_);
+  absl::Status renamed = client_.RenameCollection(request, call_).status();
+  if (!absl::IsAlreadyExists(renamed)) return renamed;
+  return FailedPrecondition("it was created meanwhile. Choose another name with --as, or ",
+                            replace_ ? "repeat the command" : "add --replace");
+}
+
+absl::Status RestoreNames::CreateView(const v1::Collection& view) {
+  if (absl::Status dropped = replace_ ? client_.DropCollection(view.name(), call_) : absl::OkStatus();
+      !absl::IsNotFound(dropped))
+    TERRANE_RETURN_IF_ERROR(dropped);
+  v1::ConfigureCollectionRequest request;
+  v1::ConfigureCollectionResponse response;
+  request.set_name(view.name());
+  request.set_create(true);
+  *request.mutable_options() = view.options();
+  return client_.Administer(request, &response, call_);
+}
+
+void RestoreNames::GiveUp() {
+  for (const auto& [temporary, name] : names_) {
+    // Also after an interrupt.
+    const absl::Status dropped = client_.DropCollection(temporary, {.deadline = std::chrono::seconds(10)});
+    if (!dropped.ok() && !absl::IsNotFound(dropped)) return;
+  }
+}
+
+std::string RestoreNames::InText(const std::string& text) const {
+  return text.find(".restoring_") == std::string::npos ? text : absl::StrReplaceAll(text, names_);
+}
+
+}  // namespace terrane::tools

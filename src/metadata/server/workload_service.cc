@@ -1,0 +1,140 @@
+#include "metadata/server/workload_service.h"
+
+#include <functional>
+#include <mutex>
+#include <optional>
+
+#include "common/status.h"
+#include "metadata/catalog/collection_frontend.h"
+#include "metadata/node.h"
+#include "rpc/unary.h"
+#include "terrane/v1/workload.grpc.pb.h"
+#include "workload/listing.h"
+#include "workload/reports.h"
+
+namespace terrane::metadata {
+namespace {
+
+using workload::ClusterTally;
+
+// The tally of this node's present term as the leader.
+class TallyOfLeader {
+ public:
+  using Use = std::function<absl::Status(ClusterTally&)>;
+  TallyOfLeader(Node* node, Executor* executor) : node_(*node), executor_(executor) {}
+
+  grpc::ServerUnaryReactor* Run(grpc::CallbackServerContext* context, Use use) {
+    return rpc::RunBlocking(context, executor_, [this, use = std::move(use)](const rpc::Call&) -> absl::Status {
+      TERRANE_RETURN_IF_ERROR(node_.CheckLeader());
+      const Term term = node_.log().Leader().term;
+      std::lock_guard lock(mutex_);
+      if (!tally_ || term != term_) tally_.emplace(node_.clock()->Wall());
+      term_ = term;
+      return use(*tally_);
+    });
+  }
+  Node& node() { return node_; }
+
+ private:
+  Node& node_;
+  Executor* const executor_;
+  std::mutex mutex_;
+  Term term_;
+  std::optional<ClusterTally> tally_;
+};
+
+class ReportsRpc final : public v1::WorkloadReports::CallbackService {
+ public:
+  explicit ReportsRpc(TallyOfLeader* leader) : leader_(*leader) {}
+
+  grpc::ServerUnaryReactor* Report(grpc::CallbackServerContext* context, const v1::WorkloadReport* report,
+                                   v1::WorkloadReceipt* receipt) override {
+    return leader_.Run(context, [=, &node = leader_.node()](ClusterTally& sum) {
+      *receipt = sum.Take(*report, node.clock()->Wall());
+      node.Read([&sum](const State& state) {
+        sum.tally().ForgetDropped([&state](uint32_t id) { return state.FindCollection(CollectionId(id)) != nullptr; });
+      });
+      return absl::OkStatus();
+    });
+  }
+
+ private:
+  TallyOfLeader& leader_;
+};
+
+void AddAdvice(const State& state, const ClusterTally& sum, const std::string& scope, v1::ListQueriesResponse* list) {
+  workload::AddProposals(list, [&state](std::string_view name) -> const v1::Collection* {
+    const State::CollectionEntry* const entry = state.FindCollection(name);
+    return entry == nullptr ? nullptr : &entry->record;
+  });
+  for (const State::CollectionEntry* entry : state.CollectionsIn(DatabaseOf(scope))) {
+    if (workload::IsInScope(entry->record.name(), scope)) workload::AddUnused(sum, entry->record, list);
+  }
+}
+
+class WorkloadRpc final : public v1::Workload::CallbackService {
+ public:
+  using Context = grpc::CallbackServerContext;
+  explicit WorkloadRpc(TallyOfLeader* leader) : leader_(*leader), node_(leader->node()) {}
+
+  grpc::ServerUnaryReactor* ListQueries(Context* context, const v1::ListQueriesRequest* request,
+                                        v1::ListQueriesResponse* response) override {
+    return leader_.Run(context, [=, this](ClusterTally& sum) -> absl::Status {
+      TERRANE_ASSIGN_OR_RETURN(*response, workload::ListQueries(sum, *request));
+      node_.Read([&](const State& state) { AddAdvice(state, sum, request->scope(), response); });
+      return absl::OkStatus();
+    });
+  }
+  grpc::ServerUnaryReactor* ResetQueries(Context* context, const v1::ResetQueriesRequest*,
+                                         v1::ResetQueriesResponse*) override {
+    return leader_.Run(context, [this](ClusterTally& sum) {
+      sum.ResetQueries(node_.clock()->Wall());
+      return absl::OkStatus();
+    });
+  }
+  grpc::ServerUnaryReactor* ListIndexUses(Context* context, const v1::ListIndexUsesRequest* request,
+                                          v1::ListIndexUsesResponse* response) override {
+    return leader_.Run(context, [=, this](ClusterTally& sum) {
+      const uint32_t id = node_.Read([request](const State& state) {
+        const State::CollectionEntry* const entry = state.FindCollection(request->collection());
+        return entry == nullptr ? 0 : entry->record.id();
+      });
+      if (id == 0) return NoSuchCollection(node_, request->collection());
+      *response = workload::ListIndexUses(sum, id);
+      return absl::OkStatus();
+    });
+  }
+  grpc::ServerUnaryReactor* GetLoad(Context* context, const v1::GetLoadRequest*,
+                                    v1::GetLoadResponse* response) override {
+    return leader_.Run(context, [=, this](ClusterTally& sum) {
+      *response = workload::ListLoad(sum, node_.clock()->Wall());
+      return absl::OkStatus();
+    });
+  }
+
+ private:
+  TallyOfLeader& leader_;
+  Node& node_;
+};
+
+}  // namespace
+
+class WorkloadService::Impl {
+ public:
+  Impl(Node* node, Executor* executor) : leader(node, executor) {}
+
+  TallyOfLeader leader;
+  WorkloadRpc service{&leader};
+  ReportsRpc reports{&leader};
+};
+
+WorkloadService::WorkloadService(Node* node, Executor* executor) : impl_(std::make_unique<Impl>(node, executor)) {}
+WorkloadService::~WorkloadService() = default;
+grpc::Service* WorkloadService::service() {
+  return &impl_->service;
+}
+grpc::Service* WorkloadService::reports() {
+  return &impl_->reports;
+}
+
+}  // namespace terrane::metadata

@@ -1,0 +1,31 @@
+// The gRPC services Workload and WorkloadReports. The leader keeps the sum of the proxies' reports in memory.
+#pragma once
+
+#include <memory>
+
+#include "common/executor.h"
+
+namespace grpc {
+class Service;
+}
+
+namespace terrane::metadata {
+
+class Node;
+
+// Thread-safe.
+class WorkloadService {
+ public:
+  // Both must outlive this object.
+  WorkloadService(Node* node, Executor* executor);
+  ~WorkloadService();
+
+  grpc::Service* service();
+  grpc::Service* reports();
+
+ private:
+  class Impl;
+  std::unique_ptr<Impl> impl_;
+};
+
+}  // namespace terrane::metadata

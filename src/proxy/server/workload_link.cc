@@ -1,0 +1,71 @@
+#include "proxy/server/workload_link.h"
+
+#include "common/random.h"
+#include "rpc/any_method.h"
+#include "rpc/leader_client.h"
+
+namespace terrane::proxy {
+
+WorkloadLink::WorkloadLink(rpc::LeaderClient* metadata, access::Guard* guard, const routing::RouteTable* routes)
+    : metadata_(*metadata),
+      guard_(*guard),
+      routes_(*routes),
+      reporter_(NewUniqueBytes(), Clock::System()->Wall()),
+      thread_([this] { Run(); }) {}
+
+void WorkloadLink::Stop() {
+  {
+    std::lock_guard lock(stop_mutex_);
+    stopping_ = true;
+  }
+  wake_.notify_all();
+  if (thread_.joinable()) thread_.join();
+}
+
+void WorkloadLink::Run() {
+  constexpr int kTurnsWhenIdle = 5;  // a new leader gets the sum of an idle proxy too
+  std::unique_lock stop(stop_mutex_);
+  for (int64_t turn = 1; !wake_.wait_for(stop, workload::kBetweenReports, [this] { return stopping_; }); ++turn) {
+    stop.unlock();
+    {
+      std::lock_guard lock(reporter_mutex_);
+      Collect();
+      if (reporter_.HasNews() || turn % kTurnsWhenIdle == 0) Send();
+    }
+    stop.lock();
+  }
+}
+
+void WorkloadLink::Report() {
+  std::lock_guard lock(reporter_mutex_);
+  Collect();
+  Send();
+}
+
+void WorkloadLink::Collect() {
+  v1::WorkloadFigures figures = guard_.operations().TakeWorkload();
+  const int64_t refused = guard_.overloaded();
+  workload::Tally refusals;
+  refusals.AddRefused(Clock::System()->Wall(), refused - std::exchange(refused_, refused));
+  refusals.WriteTo(&figures);
+  reporter_.Add(figures);
+  const std::shared_ptr<const routing::ChunkMap> map = routes_.Get();
+  reporter_.ForgetDropped([&map](uint32_t id) { return map->FindCollection(CollectionId(id)) != nullptr; });
+}
+
+void WorkloadLink::Send() {
+  // One that was lost, one that a new leader refuses, and the whole sum.
+  constexpr int kMostReports = 3;
+  constexpr std::chrono::seconds kTimeForReports(1);
+  const MonotonicTime deadline = Clock::System()->Now() + kTimeForReports;
+  for (int i = 0; i < kMostReports && (i == 0 || reporter_.HasNews()); ++i) {
+    v1::WorkloadReceipt receipt;
+    const auto attempt = [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext* context) {
+      return rpc::CallMethod(channel.get(), context, reporter_.NextReport(), &receipt);
+    };
+    if (!metadata_.Call(deadline, attempt).ok()) return;
+    reporter_.Take(receipt);
+  }
+}
+
+}  // namespace terrane::proxy

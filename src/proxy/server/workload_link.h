@@ -1,0 +1,48 @@
+// Reports the requests of this proxy to the leader of the metadata service.
+#pragma once
+
+#include <condition_variable>
+#include <mutex>
+#include <thread>
+
+#include "access/guard.h"
+#include "routing/route_table.h"
+#include "workload/reports.h"
+
+namespace terrane::rpc {
+class LeaderClient;
+}
+
+namespace terrane::proxy {
+
+// Thread-safe.
+class WorkloadLink {
+ public:
+  // Starts a thread. All must outlive this object.
+  WorkloadLink(rpc::LeaderClient* metadata, access::Guard* guard, const routing::RouteTable* routes);
+  ~WorkloadLink() { Stop(); }
+
+  // Sends all that the leader lacks. Blocks for up to a few seconds. After a failure, a later report has it.
+  void Report();
+  // Cancel the client before. May be called twice.
+  void Stop();
+
+ private:
+  void Run();
+  // Both REQUIRE reporter_mutex_.
+  void Collect();
+  void Send();
+
+  rpc::LeaderClient& metadata_;
+  access::Guard& guard_;
+  const routing::RouteTable& routes_;
+  std::mutex reporter_mutex_;
+  workload::Reporter reporter_;
+  int64_t refused_ = 0;  // of those that the guard has counted, so many are collected
+  std::mutex stop_mutex_;
+  std::condition_variable wake_;
+  bool stopping_ = false;
+  std::thread thread_;
+};
+
+}  // namespace terrane::proxy

@@ -1,0 +1,21 @@
+// Queries and their advice as lines for people. Pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "terrane/v1/workload.pb.h"
+
+namespace terrane::tools {
+
+// Without the characters with which users' text could steer a terminal.
+std::string ForTerminal(std::string_view text);
+// As one word of a shell's command line.
+std::string ShellWord(std::string_view text);
+
+// find shop.orders {"customer": ?} sort {"date": -1}
+std::string QueryText(const terrane::v1::QueryShape& shape);
+// terrane index create ...
+std::string CommandFor(const terrane::v1::IndexProposal& proposal);
+
+}  // namespace terrane::tools

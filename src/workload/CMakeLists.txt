@@ -1,0 +1,1 @@
+terrane_library(workload DEPS document proto)

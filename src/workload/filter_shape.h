@@ -1,0 +1,28 @@
+// Shows a filter or pipeline without the data in it, for logs, statistics and the list of running requests. Pure.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "document/value.h"
+
+namespace terrane::workload {
+
+// The BSON of what a client has sent, as BSON or, with `json`, as extended JSON. `storage` may get its bytes. nullopt: it
+// is damaged, or too much JSON to read it twice.
+std::optional<std::string_view> ReadableBson(std::string_view sent, bool json, std::string* storage);
+// An array of documents has the same bytes as a document with the names "0", "1", ...
+// For the operand of $exists.
+bool AsksForPresence(document::ValueView operand);
+bool IsPipeline(std::string_view bson);
+
+// {"age": {"$gt": ?}}. The result is valid UTF-8 of at most a few kB. `bson` must be valid.
+void AppendShape(std::string_view bson, std::string* out);
+// The same for what a client has sent.
+std::string ShapeOf(std::string_view filter, bool json);
+
+// The text as valid UTF-8, cut after about `longest` bytes.
+std::string Excerpt(std::string_view text, size_t longest = 200);
+
+}  // namespace terrane::workload

@@ -1,0 +1,204 @@
+#include "workload/query_shape.h"
+
+#include <algorithm>
+
+#include "document/collation.h"
+#include "document/extended_json.h"
+#include "document/value.h"
+#include "workload/filter_shape.h"
+
+namespace terrane::workload {
+namespace {
+
+using document::Field;
+using document::Fields;
+using document::Type;
+using document::ValueView;
+using Paths = google::protobuf::RepeatedPtrField<std::string>;
+
+constexpr int kMostPaths = 8;  // of each kind
+constexpr size_t kLongestPath = 200;
+constexpr size_t kLongestNameInShape = 255;
+
+// Empty if there is none, or it cannot be read.
+class SentPart {
+ public:
+  SentPart(std::string_view sent, bool json)
+      : bson_(sent.empty() ? std::string_view() : ReadableBson(sent, json, &storage_).value_or("")) {}
+  SentPart(const SentPart&) = delete;
+  SentPart& operator=(const SentPart&) = delete;
+  ~SentPart() = default;
+
+  std::string_view bson() const { return bson_; }
+
+ private:
+  std::string storage_;
+  std::string_view bson_;
+};
+
+std::string_view FieldsIn(std::optional<ValueView> value) {
+  return value && value->IsContainer() ? value->AsDocument() : "";
+}
+
+std::string TextOfSort(const Query& query) {
+  const SentPart sort(query.sort, query.is_json);
+  std::string text;
+  for (const Field& field : Fields(sort.bson())) {
+    if (text.size() > kLongestPath) break;
+    text += text.empty() ? "{" : ", ";
+    text += document::ToRelaxedJson(document::Value::String(Excerpt(field.name)).view());
+    text += !field.value.IsNumber() ? ": ?" : field.value.ToInt64().value_or(1) < 0 ? ": -1" : ": 1";
+  }
+  return text.empty() ? text : text + "}";
+}
+
+// Only a valid one is shown, because anything else could be data.
+std::string TextOfCollation(const Query& query) {
+  const SentPart sent(query.collation, query.is_json);
+  if (sent.bson().empty() || !document::Collation::FromBson(sent.bson()).ok()) return "";
+  return Excerpt(document::ToRelaxedJson(sent.bson()));
+}
+
+void AddPath(const std::string& path, Paths* paths) {
+  if (paths->size() < kMostPaths && path.size() <= kLongestPath && std::ranges::count(*paths, path) == 0)
+    paths->Add(std::string(path));
+}
+
+bool HasOperators(ValueView value) {
+  const Fields::Iterator first = Fields(value.type() == Type::kDocument ? value.AsDocument() : "").begin();
+  return first != std::default_sentinel && first->name.starts_with('$');
+}
+
+class ConditionReader {
+ public:
+  // Without `shape`, it passes over each $or.
+  ConditionReader(v1::QueryShape::Conditions* conditions, v1::QueryShape* shape)
+      : conditions_(*conditions), shape_(shape) {}
+
+  void ReadFilter(std::string_view filter, const std::string& prefix = "") {
+    for (const Field& field : Fields(filter)) {
+      if (field.name == "$and") {
+        for (const Field& part : Fields(FieldsIn(field.value))) ReadFilter(FieldsIn(part.value), prefix);
+      } else if (field.name == "$or" && prefix.empty()) {
+        ReadAlternatives(FieldsIn(field.value));
+      } else if (!field.name.starts_with('$')) {
+        ReadCondition(prefix + std::string(field.name), field.value);
+      }
+    }
+  }
+
+ private:
+  void ReadCondition(const std::string& path, ValueView value) {
+    if (!HasOperators(value))
+      return AddPath(path, value.type() == Type::kRegex ? conditions_.mutable_range() : conditions_.mutable_equal());
+    for (const auto& [name, operand, element] : Fields(value.AsDocument())) {
+      if (name == "$eq") {
+        AddPath(path, conditions_.mutable_equal());
+      } else if (name == "$in" || name == "$all") {
+        AddPath(path, conditions_.mutable_among());
+      } else if (name == "$elemMatch" && operand.type() == Type::kDocument) {
+        HasOperators(operand) ? ReadCondition(path, operand) : ReadFilter(operand.AsDocument(), path + ".");
+      } else if (name == "$exists" && AsksForPresence(operand)) {
+        AddPath(path, conditions_.mutable_present());
+      } else if (name.starts_with("$gt") || name.starts_with("$lt") || name == "$ne" || name == "$nin" ||
+                 name == "$regex" || name == "$exists" || name == "$type") {
+        AddPath(path, conditions_.mutable_range());
+      }
+    }
+  }
+
+  // Indexes serve an $or only if each branch has one.
+  void ReadAlternatives(std::string_view branches) {
+    if (shape_ == nullptr || !shape_->alternatives().empty()) return;
+    for (const Field& branch : Fields(branches)) {
+      v1::QueryShape::Conditions own;
+      ConditionReader(&own, nullptr).ReadFilter(FieldsIn(branch.value));
+      const std::string bytes = own.SerializeAsString();
+      const auto is_same = [&](const auto& other) { return other.SerializeAsString() == bytes; };
+      if (std::ranges::any_of(shape_->alternatives(), is_same)) continue;
+      if (bytes.empty() || shape_->alternatives_size() == kMostPaths) return shape_->clear_alternatives();
+      *shape_->add_alternatives() = std::move(own);
+    }
+  }
+
+  v1::QueryShape::Conditions& conditions_;
+  v1::QueryShape* const shape_;
+};
+
+void ReadOrder(std::string_view sort, v1::QueryShape* shape) {
+  for (const Field& field : Fields(sort)) {
+    if (!field.value.IsNumber() || field.name.starts_with('$') || field.name.size() > kLongestPath ||
+        shape->order_size() == kMostPaths)
+      return shape->clear_order();
+    v1::QueryShape::SortField& added = *shape->add_order();
+    added.set_path(std::string(field.name));
+    added.set_descending(field.value.ToInt64().value_or(1) < 0);
+  }
+}
+
+void ReadJoin(std::string_view operand, std::string_view name_of_field, v1::QueryShape* shape) {
+  const auto text = [operand](std::string_view name) {
+    const std::optional<ValueView> value = document::FindDirect(operand, name);
+    return value && value->type() == Type::kString ? Excerpt(value->AsString()) : "";
+  };
+  if (text("from").empty() || text(name_of_field).empty() || shape->joins_size() == kMostPaths) return;
+  v1::QueryShape::Join& join = *shape->add_joins();
+  join.set_collection(shape->collection().substr(0, shape->collection().find('.')) + "." + text("from"));
+  join.set_field(text(name_of_field));
+}
+
+void ReadStages(std::string_view pipeline, v1::QueryShape* shape) {
+  bool selects = true;  // the stages so far leave the documents as they are stored
+  for (const Field& element : Fields(pipeline)) {
+    for (const auto& [name, operand, bytes] : Fields(FieldsIn(element.value))) {
+      if (name == "$lookup") ReadJoin(FieldsIn(operand), "foreignField", shape);
+      if (name == "$graphLookup") ReadJoin(FieldsIn(operand), "connectToField", shape);
+      selects = selects && (name == "$match" || name == document::kCollationOperator ||
+                            (name == "$sort" && shape->order().empty()));
+      if (selects && name == "$match")
+        ConditionReader(shape->mutable_conditions(), shape).ReadFilter(FieldsIn(operand));
+      if (selects && name == "$sort") ReadOrder(FieldsIn(operand), shape);
+    }
+  }
+}
+
+}  // namespace
+
+std::string CollectionOf(const Query& query) {
+  if (query.database.empty()) return Excerpt(query.collection, kLongestNameInShape);
+  std::string name(query.database.substr(0, kLongestNameInShape));
+  if (!query.collection.empty()) name.append(1, '.').append(query.collection.substr(0, kLongestNameInShape));
+  return Excerpt(name, kLongestNameInShape);
+}
+
+void AppendKey(const Query& query, std::string* key) {
+  key->append(query.operation).push_back('\0');
+  key->append(CollectionOf(query)).push_back('\0');
+  if (const SentPart filter(query.filter, query.is_json); !filter.bson().empty()) AppendShape(filter.bson(), key);
+  key->append(1, '\0').append(TextOfSort(query));
+  key->append(1, '\0').append(TextOfCollation(query));
+}
+
+v1::QueryShape ShapeOf(const Query& query) {
+  v1::QueryShape shape;
+  shape.set_operation(std::string(query.operation));
+  shape.set_collection(CollectionOf(query));
+  shape.set_sort(TextOfSort(query));
+  shape.set_collation(TextOfCollation(query));
+  ReadOrder(SentPart(query.sort, query.is_json).bson(), &shape);
+  const SentPart filter(query.filter, query.is_json);
+  if (filter.bson().empty()) return shape;
+  AppendShape(filter.bson(), shape.mutable_filter());
+  IsPipeline(filter.bson()) ? ReadStages(filter.bson(), &shape)
+                            : ConditionReader(shape.mutable_conditions(), &shape).ReadFilter(filter.bson());
+  return shape;
+}
+
+std::string KeyOf(const v1::QueryShape& shape) {
+  std::string key = shape.operation();
+  for (const std::string* part : {&shape.collection(), &shape.filter(), &shape.sort(), &shape.collation()})
+    key.append(1, '\0').append(*part);
+  return key;
+}
+
+}  // namespace terrane::workload

@@ -1,0 +1,29 @@
+// Tells which requests are the same query with other values. Pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "terrane/v1/workload.pb.h"
+
+namespace terrane::workload {
+
+// As the client has sent it, so it may be damaged.
+struct Query {
+  std::string_view operation;
+  std::string_view database;  // empty: `collection` begins with it
+  std::string_view collection;
+  std::string_view filter;  // or a pipeline
+  std::string_view sort;
+  std::string_view collation;
+  bool is_json = false;  // for the last three
+};
+
+// "database.collection", fit for people.
+std::string CollectionOf(const Query& query);
+// Equal for queries of one shape, and quicker than ShapeOf.
+void AppendKey(const Query& query, std::string* key);
+v1::QueryShape ShapeOf(const Query& query);
+std::string KeyOf(const v1::QueryShape& shape);
+
+}  // namespace terrane::workload

@@ -1,0 +1,1 @@
+terrane_test(workload_test DEPS workload)
