@@ -2,6 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <list>
+
 #include "rpc/status.h"
 #include "shard/fake_log.h"
 #include "shard/shard_fixture.h"
@@ -250,6 +252,62 @@ TEST_F(EarlyWriteTest, NotBehindAWriteByProof) {
   EXPECT_TRUE(known.synced);
   LetGo(std::move(known));
   EXPECT_TRUE(call->answer.get().ok());
+}
+
+// The first write holds the latch until the test lets its entry go.
+class SharedEntryTest : public EarlyWriteTest {
+ protected:
+  Call& Wait(std::string_view update, int64_t statement, std::string_view filter = "") {
+    Call& call = calls_.emplace_back();
+    call.request = ModifyOf("a", 1, update, RouteTo());
+    call.request.mutable_retry()->set_session(std::string(16, 's'));
+    call.request.mutable_retry()->set_statement(statement);
+    if (!filter.empty()) call.request.set_filter(Json(filter));
+    const auto promise = std::make_shared<std::promise<absl::Status>>();
+    call.answer = promise->get_future();
+    host_->writes().Modify({}, &call.request, &call.response,
+                           [promise](absl::Status status) { promise->set_value(std::move(status)); });
+    return call;
+  }
+  static int ChangesIn(const FakeLog::Proposal& proposal) {
+    v1::ShardEntry entry;
+    return entry.ParseFromString(proposal.data) ? entry.write().changes_size() : -1;
+  }
+
+  static constexpr char kIncrement[] = R"({"$inc": {"n": 1}})";
+  std::list<Call> calls_;
+};
+
+TEST_F(SharedEntryTest, WritesThatWaitForOneDocumentShareAnEntry) {
+  for (int statement = 1; statement <= 4; ++statement) Wait(kIncrement, statement);
+  Call& repeated = Wait(kIncrement, 3);
+  Call& conditional = Wait(R"({"$set": {"seen": true}})", 5, R"({"n": 5})");
+  Call& outdated = Wait(kIncrement, 6, R"({"n": 2})");
+  LetGo(TakeNext());
+  FakeLog::Proposal shared = TakeNext();
+  EXPECT_EQ(ChangesIn(shared), 4);
+  EXPECT_FALSE(outdated.Answered() || conditional.Answered());
+  host_->proposer().SetLog(real_);
+  LetGo(std::move(shared));
+  for (Call& call : calls_) EXPECT_TRUE(call.answer.get().ok());
+  EXPECT_TRUE(repeated.response.repeated());
+  EXPECT_EQ(conditional.response.modified(), 1);
+  EXPECT_EQ(outdated.response.matched(), 0);
+  EXPECT_EQ(Get("a", 1), R"({"_id":1,"k":"a","n":5,"seen":true})");
+}
+
+TEST_F(SharedEntryTest, AllItsWritesFailWithIt) {
+  for (int statement = 1; statement <= 3; ++statement) Wait(kIncrement, statement);
+  LetGo(TakeNext());
+  const FakeLog::Proposal shared = TakeNext();
+  OnApplyThread([&] {
+    shared.done({.outcome = replication::ProposeOutcome::kUnknown, .status = absl::AbortedError("lost"), .value = {}});
+  });
+  EXPECT_TRUE(calls_.front().answer.get().ok());
+  for (Call* call : {&*std::next(calls_.begin()), &calls_.back()}) {
+    EXPECT_EQ(rpc::ReasonOf(call->answer.get()), v1::ErrorDetail::OUTCOME_UNKNOWN);
+    EXPECT_EQ(call->response.modified(), 0);
+  }
 }
 
 }  // namespace

@@ -1,4 +1,5 @@
-// Changes, replaces, deletes or upserts one document.
+// Changes, replaces, deletes or upserts one document. Writes that wait for the same one share a log entry (waiting_groups.h).
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -17,14 +18,16 @@ using replication::ProposeResult;
 namespace {
 
 constexpr int kMaxSelections = 32;
+constexpr size_t kMostSharedBytes = 4 << 20;
 
 class ModifyOperation : public WriteOperation {
  public:
-  ModifyOperation(const Core* core, CallState call, const v1::ShardModifyRequest* request,
+  ModifyOperation(const Core* core, WaitingGroups* groups, CallState call, const v1::ShardModifyRequest* request,
                   v1::ShardModifyResponse* response, DoneCallback done)
       : WriteOperation(core, std::move(call), &request->route(), std::move(done)),
         request_(*request),
         response_(*response),
+        groups_(groups),
         shard_key_(request->key().shard_key()),
         id_(request->key().id()) {}
 
@@ -48,7 +51,7 @@ class ModifyOperation : public WriteOperation {
       if (absl::Status status = modification_.Return(request_.returned()); !status.ok()) return Finish(status);
     }
     if (absl::Status status = ParseOrder(); !status.ok()) return Finish(status);
-    if (!id_.empty()) return LatchDocument();
+    if (!id_.empty()) return MayShareEntry() ? LatchInGroup() : LatchDocument();
     // The request names no document, so this operation chooses one. Attempts of the same write choose one after the
     // other, so that a retry finds the document that the first attempt has changed (trap T67).
     const std::string_view among = anywhere_ ? request_.filter() : shard_key_;
@@ -59,6 +62,8 @@ class ModifyOperation : public WriteOperation {
   }
 
  private:
+  using Operations = std::vector<std::shared_ptr<ModifyOperation>>;
+
   absl::Status CheckOwned() const override {
     const std::string_view key = shard_key_;
     return anywhere_ ? CheckRange(core_, route_, KeyRange(), true) : CheckKeys(core_, route_, {&key, 1}, true);
@@ -110,7 +115,8 @@ class ModifyOperation : public WriteOperation {
         return absl::OkStatus();
       }
     }
-    TERRANE_ASSIGN_OR_RETURN(const v1::ShardFindFirstResponse page, SearchPage(ground));
+    TERRANE_ASSIGN_OR_RETURN(v1::ShardFindFirstResponse page, SearchPage(ground));
+    response_.mutable_work()->Swap(page.mutable_work());
     if (!page.done()) {
       ReportProgress(page, ground.view->AppliedPosition());
       End(absl::OkStatus());
@@ -186,28 +192,111 @@ class ModifyOperation : public WriteOperation {
     });
   }
 
-  void Latched() {
+  bool MayShareEntry() const {
+    if (call_.statement != nullptr || modification_.pattern().by_insertion()) return false;
+    return core_.latches->Holds(DocumentLatch(copy(), shard_key_, id_));
+  }
+
+  void LatchInGroup() {
+    // All that an entry says about its changes.
+    std::string name = StrCat(route_.collection_id(), " ", route_.copy_id(), " ", route_.token(), " ", route_.writer(),
+                              " ", shard_key_.size(), " ", shard_key_, id_);
+    if (groups_->Join(name, Self())) return;
+    Acquire({DocumentLatch(copy(), shard_key_, id_)}, [self = Self(), name = std::move(name)](Latches::Hold hold) {
+      self->hold_ = std::move(hold);
+      Operations others;
+      for (const auto& other : self->groups_->Close(name))
+        others.push_back(std::static_pointer_cast<ModifyOperation>(other));
+      self->Latched(&others);
+      for (const auto& other : others) other->RunAlone();
+    });
+  }
+
+  void RunAlone() {
+    response_.Clear();
+    upsert_.reset();
+    LatchDocument();
+  }
+
+  // Takes those out of `others` whose changes it proposes too.
+  void Latched(Operations* others = nullptr) {
     const auto ground = Stand();
     if (!ground.ok()) return End(ground.status());
-    auto change = Decide(*ground->view);
+    const auto old = ground->view->GetDocument(copy(), shard_key_, id_);
+    if (!old.ok()) return End(old.status());
+    auto change = Decide(*ground->view, *old);
     if (!change.ok()) return End(change.status());
     if (std::exchange(choose_again_, false)) return SelectAgain();
     if (!*change) return End(response_.repeated() ? absl::OkStatus() : CheckOpen());
     std::vector<v1::ShardEntry> entries;
     entries.push_back(NewEntry());
-    *entries.back().mutable_write()->add_changes() = **std::move(change);
-    auto then = [self = Self()](std::vector<ProposeResult> results) {
+    v1::WriteEntry& write = *entries.back().mutable_write();
+    *write.add_changes() = **std::move(change);
+    Operations sharing = others == nullptr ? Operations() : AddChangesOf(others, *ground->view, *old, &write);
+    // Only this write could be answered early.
+    const auto durable = sharing.empty() ? std::optional(request_.durable()) : std::nullopt;
+    auto then = [self = Self(), sharing = std::move(sharing)](std::vector<ProposeResult> results) {
       absl::Status status = self->core_.proposer->StatusOf(results[0]);
       if (!status.ok()) self->response_.Clear();
       if (absl::IsAlreadyExists(status) && self->SearchesAgain()) return;
-      self->End(std::move(status));
+      self->End(status);
+      for (const auto& other : sharing) {
+        if (!status.ok()) other->response_.Clear();
+        other->End(status);
+      }
     };
-    Propose(ground->term, std::move(entries), std::move(then), request_.durable());
+    Propose(ground->term, std::move(entries), std::move(then), durable);
+  }
+
+  // A write without a change of its own stays in `others`, because its answer would rest on changes that may yet be lost.
+  Operations AddChangesOf(Operations* others, const storage::ReadView& view, std::optional<std::string_view> document,
+                          v1::WriteEntry* write) {
+    Operations sharing;
+    if (!Follow(write->changes(0), &document)) return sharing;
+    size_t bytes = write->changes(0).document().size();
+    std::erase_if(*others, [&](const std::shared_ptr<ModifyOperation>& other) {
+      const auto is_repeated = [&other](const auto& earlier) { return other->Repeats(*earlier); };
+      if (bytes > kMostSharedBytes || !other->call_.Check(*core_.clock).ok() || other->Repeats(*this) ||
+          std::ranges::any_of(sharing, is_repeated))
+        return false;
+      auto change = other->Decide(view, document);
+      if (!change.ok() || !*change) return false;
+      const v1::Change& added = *write->add_changes() = **std::move(change);
+      if (!Follow(added, &document)) {
+        write->mutable_changes()->RemoveLast();
+        return false;
+      }
+      bytes += added.document().size() + added.retry().size();
+      sharing.push_back(other);
+      return true;
+    });
+    return sharing;
+  }
+
+  bool Repeats(const ModifyOperation& other) const {
+    const v1::RetryId &own = request_.retry(), &its = other.request_.retry();
+    return request_.has_retry() && own.statement() == its.statement() && own.session() == its.session();
+  }
+
+  // Makes `document` the result of the change. False: the change needs an entry of its own, because it has other values in a
+  // unique index, and those are checked only for the last change of an entry.
+  bool Follow(const v1::Change& change, std::optional<std::string_view>* document) const {
+    if (change.document().empty() && !change.deleted()) return true;
+    if (const std::shared_ptr<const IndexesOfCopy> schema = core_.applier->IndexesOf(copy())) {
+      for (const CopyIndex& index : schema->indexes) {
+        if (!index.record.definition().unique()) continue;
+        if (change.deleted() || !*document) return false;
+        const auto before = index.key->EntriesOf(**document), after = index.key->EntriesOf(change.document());
+        if (!before.ok() || !after.ok() || before->values != after->values) return false;
+      }
+    }
+    *document = change.deleted() ? std::nullopt : std::optional<std::string_view>(change.document());
+    return true;
   }
 
   // Returns the change to propose, or nullopt if there is none, and sets the response. Sets choose_again_ if another
   // write has changed the chosen document first.
-  absl::StatusOr<std::optional<v1::Change>> Decide(const storage::ReadView& view) {
+  absl::StatusOr<std::optional<v1::Change>> Decide(const storage::ReadView& view, std::optional<std::string_view> old) {
     if (request_.has_retry()) {
       TERRANE_ASSIGN_OR_RETURN(const auto record, FindRecord(view, copy(), shard_key_, id_, request_.retry()));
       if (record) {
@@ -216,7 +305,6 @@ class ModifyOperation : public WriteOperation {
         return std::nullopt;
       }
     }
-    TERRANE_ASSIGN_OR_RETURN(const auto old, view.GetDocument(copy(), shard_key_, id_));
     v1::Change change;
     change.set_shard_key(shard_key_);
     change.set_id(id_);
@@ -274,7 +362,8 @@ class ModifyOperation : public WriteOperation {
 
   const v1::ShardModifyRequest& request_;
   v1::ShardModifyResponse& response_;
-  const bool anywhere_ = false;  // the request names no shard key, so shard_key_ is chosen together with id_
+  WaitingGroups* const groups_ = nullptr;  // set if the request can name its document
+  const bool anywhere_ = false;            // the request names no shard key, so shard_key_ is chosen together with id_
   std::string shard_key_;
   std::string id_;
   Modification modification_;
@@ -291,7 +380,7 @@ class ModifyOperation : public WriteOperation {
 
 void WritePath::Modify(CallState call, const v1::ShardModifyRequest* request, v1::ShardModifyResponse* response,
                        DoneCallback done) {
-  std::make_shared<ModifyOperation>(core_, std::move(call), request, response, std::move(done))->Start();
+  std::make_shared<ModifyOperation>(core_, &groups_, std::move(call), request, response, std::move(done))->Start();
 }
 
 void WritePath::ModifyUnsharded(CallState call, const v1::ShardModifyUnshardedRequest* request,

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "shard/core.h"
+#include "shard/write/waiting_groups.h"
 #include "terrane/v1/shard.pb.h"
 
 namespace terrane::shard {
@@ -35,6 +36,7 @@ class WritePath {
 
  private:
   const Core* const core_;
+  WaitingGroups groups_;
 };
 
 }  // namespace terrane::shard
