@@ -22,6 +22,7 @@ import compatibility
 import console
 import dumps
 import founding
+import hot_documents
 import installations
 import keyless
 import monitoring
@@ -57,6 +58,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "ProfilesLikeMongodb": queries.answers_the_commands_of_mongodb,
     "RestoresADroppedCollectionWhileOthersAreWritten": partial_restores.restores_a_dropped_collection,
     "PrunesAnArchiveWithoutAGap": partial_restores.prunes_without_a_gap,
+    "EachWriteToAHotDocumentHasItsAnswerAndEvent": hot_documents.each_write_has_its_answer_and_event,
     "AdmitsOnlyFittingPeers": certificates.admits_only_fitting_peers,
     "NamesTheCauseWhenTlsFails": certificates.names_the_cause_when_tls_fails,
     "RenewsCertificatesWithoutRestart": certificates.renews_without_restart,

@@ -1,6 +1,7 @@
 #include "simulation/system_ledger.h"
 
 #include <algorithm>
+#include <set>
 
 #include "metadata/state/invariants.h"
 #include "ownership/convert.h"
@@ -179,11 +180,14 @@ void SystemLedger::ShardApplied(ShardReplica& replica, Position position, const 
 }
 
 void SystemLedger::WriteApplied(const v1::WriteEntry& write, uint64_t time) {
+  std::set<std::string_view> changed;  // the changes of one entry have its time, and their order in it
   for (const v1::Change& change : write.changes()) {
     const std::string name = NameOf(change.shard_key());
     if (IsOfTransactions(name)) continue;
     Key& key = keys_[change.shard_key()];
-    if (time <= key.time) Fail(StrCat(name, " is written at ", time, ", and was at ", key.time, " before"));
+    const bool is_first = changed.insert(change.shard_key()).second;
+    if (!is_first) system_.world.Probe("writes share an entry");
+    if (is_first && time <= key.time) Fail(StrCat(name, " is written at ", time, ", and was at ", key.time, " before"));
     key.time = std::max(key.time, time);
     const Token token(write.token());
     if (token < key.token) {

@@ -27,6 +27,7 @@ const std::vector<std::string>& Probes::Names() {
       "client tries again",
       "a retry found its record",
       "write refused at apply",
+      "writes share an entry",
       "leader elected",
       "leadership transfer",
       "proposal of an older term refused",

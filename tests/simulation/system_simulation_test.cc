@@ -38,6 +38,7 @@ TEST_P(SystemSimulation, HoldsItsPromisesAndEveryMoveEnds) {
   std::printf("%s", probes.ToString(kSeedsEach).c_str());
   // A run that never met a fault has not tested it.
   EXPECT_GT(probes.Count("write acknowledged"), 50 * kSeedsEach);
+  EXPECT_GT(probes.Count("writes share an entry"), 0u);
   EXPECT_GT(probes.Count("replica killed"), 2 * kSeedsEach);
   EXPECT_GT(probes.Count("move committed"), kSeedsEach);
   EXPECT_EQ(probes.Count("history checked for snapshot isolation"), kSeedsEach);

@@ -1,6 +1,7 @@
 #include "simulation/system_transaction_ledger.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "simulation/system_documents.h"
 
@@ -59,12 +60,14 @@ void TransactionLedger::Applied(const std::string& shard, const v1::ShardEntry& 
     parts_.emplace(PartName(shard, attempt.session(), attempt.statement()), Part{entry.prepare(), entry.hybrid_time()});
     return;
   }
-  Commit commit{.time = entry.hybrid_time()};
+  Commit commit{.moment = {entry.hybrid_time(), 0}};
   v1::RetryRecord outcome;
   const auto collect = [&](const v1::WriteEntry& write) {
     for (const v1::Change& change : write.changes()) {
       const std::string name = NameOf(change.shard_key());
       if (!IsOfTransactions(name)) continue;
+      if (entry.has_write() && commit.changes.contains(name))
+        Committed(outcome.id(), std::exchange(commit, {.moment = {commit.moment.time, commit.moment.place + 1}}));
       if (!change.retry().empty()) outcome.ParseFromString(change.retry());
       if (change.deleted() || !change.document().empty()) commit.changes[name] = ContentOf(change.document());
     }
@@ -76,24 +79,27 @@ void TransactionLedger::Applied(const std::string& shard, const v1::ShardEntry& 
     const auto part = parts_.find({holder, prepared.attempt().session(), prepared.attempt().statement()});
     if (part == parts_.end())
       return world_.Fail(StrCat(LabelOf(outcome.id()), " commits without its part on ", holder));
-    if (commit.time <= part->second.time)
+    if (commit.moment.time <= part->second.time)
       return world_.Fail(StrCat(LabelOf(outcome.id()), " commits before its Prepare"));
-    part->second.commit_time = commit.time;
+    part->second.commit_time = commit.moment.time;
     for (const v1::WriteEntry& write : part->second.entry.parts()) collect(write);
   }
   if (outcome.has_prepared()) world_.Probe("commit changed several shards");
   if (outcome.decision() == v1::RetryRecord::ABORTED) world_.Probe("shard stored an abort");
   if (entry.transaction().parts_size() > 1) world_.Probe("commit changed several chunks");
-  if (commit.changes.empty()) return;
-  const std::string writer = LabelOf(outcome.id());
+  if (!commit.changes.empty()) Committed(outcome.id(), std::move(commit));
+}
+
+void TransactionLedger::Committed(const v1::RetryId& id, Commit commit) {
+  const std::string writer = LabelOf(id);
   if (!records_.contains(writer)) return world_.Fail("a write in the log lacks the retry id of its client");
   for (const auto& [name, content] : commit.changes) {
-    if (world_.tracing()) world_.Trace(StrCat(writer, " writes ", name, " at ", commit.time));
+    if (world_.tracing()) world_.Trace(StrCat(writer, " writes ", name, " at ", commit.moment.time));
     auto& versions = versions_[name];
-    if (versions.lower_bound(commit.time) != versions.end()) {
+    if (versions.lower_bound(commit.moment) != versions.end()) {
       world_.Fail(StrCat(writer, " writes ", name, " at an earlier time than the write before"));
     }
-    versions[commit.time] = {content, writer};
+    versions[commit.moment] = {content, writer};
   }
   commits_.emplace(writer, std::move(commit));
 }
@@ -104,7 +110,7 @@ void TransactionLedger::CheckAtEnd(const Contents& last) {
   for (const auto& [label, record] : records_) CheckSums(record);
   for (const auto& [label, record] : records_) CheckAgainstLog(record);
   for (const auto& [name, content] : last) {
-    if (content != ContentAt(name, UINT64_MAX)) world_.Fail(StrCat("the last write of ", name, " is lost"));
+    if (content != ContentAt(name, {UINT64_MAX})) world_.Fail(StrCat("the last write of ", name, " is lost"));
   }
 }
 
@@ -138,70 +144,73 @@ void TransactionLedger::CheckSums(const TransactionRecord& record) {
 
 void TransactionLedger::CheckAgainstLog(const TransactionRecord& record) {
   const std::string label = LabelOf(record.id);
-  const uint64_t time = SnapshotOf(record);
-  const Contents changes = Replay(record, time);
+  const Moment moment = SnapshotOf(record);
+  const Contents changes = Replay(record, moment);
   const auto commit = commits_.find(label);
   if (commit == commits_.end()) {
     if (record.outcome == TransactionOutcome::kCommitted && !changes.empty())
       Fail(record, "is acknowledged and in no log");
-    return CheckFresh(record, time);
+    return CheckFresh(record, moment);
   }
   if (commits_.count(label) > 1) Fail(record, "is applied twice");
   if (record.outcome == TransactionOutcome::kAborted)
     Fail(record, "is applied, and its client heard that it is aborted");
   if (commit->second.changes != changes) Fail(record, "has written something else than its statements say");
-  if (commit->second.time <= time) Fail(record, "commits at a time before its snapshot");
+  if (commit->second.moment <= moment) Fail(record, "commits at a time before its snapshot");
   if (world_.failed()) return;
   for (const auto& [name, content] : changes) {
-    const std::string& next = versions_[name].upper_bound(time)->second.writer;
+    const std::string& next = versions_[name].upper_bound(moment)->second.writer;
     if (next != label) Fail(record, StrCat("commits, although ", next, " has written ", name, " since its snapshot"));
   }
-  CheckFresh(record, time);
+  CheckFresh(record, moment);
 }
 
 // Batches and plain operations do not tell their time. This finds one that fits.
-uint64_t TransactionLedger::SnapshotOf(const TransactionRecord& record) {
-  if (record.snapshot != 0 || record.statements.empty()) return record.snapshot;
-  if (const auto commit = commits_.find(LabelOf(record.id)); commit != commits_.end()) return commit->second.time - 1;
+TransactionLedger::Moment TransactionLedger::SnapshotOf(const TransactionRecord& record) {
+  if (record.snapshot != 0 || record.statements.empty()) return {record.snapshot};
+  if (const auto commit = commits_.find(LabelOf(record.id)); commit != commits_.end())
+    return {commit->second.moment.time, commit->second.moment.place - 1};
   const Statement& first = record.statements.front();
-  if (first.writes()) return UINT64_MAX;
-  for (const auto& [time, version] : versions_[first.name]) {
-    if (version.content == first.seen.at(first.name)) return time;
+  if (first.writes()) return {UINT64_MAX};
+  for (const auto& [moment, version] : versions_[first.name]) {
+    if (version.content == first.seen.at(first.name)) return moment;
   }
-  return 0;
+  return {};
 }
 
-void TransactionLedger::CheckFresh(const TransactionRecord& record, uint64_t time) {
+void TransactionLedger::CheckFresh(const TransactionRecord& record, Moment moment) {
   if (record.statements.empty()) return;
   const Statement& first = record.statements.front();
   if (first.kind != Kind::kGet && !first.writes()) return;
   for (const auto& [written, version] : versions_[first.name]) {
-    if (written <= time || records_.at(version.writer).ended >= record.began) continue;
+    if (written <= moment || records_.at(version.writer).ended >= record.began) continue;
     Fail(record, StrCat("misses ", version.writer, " in ", first.name, ", which was acknowledged before it began"));
   }
 }
 
-Contents TransactionLedger::Replay(const TransactionRecord& record, uint64_t time) {
+Contents TransactionLedger::Replay(const TransactionRecord& record, Moment moment) {
   Contents own;
-  const auto expected = [&](const std::string& name) { return own.contains(name) ? own[name] : ContentAt(name, time); };
+  const auto expected = [&](const std::string& name) {
+    return own.contains(name) ? own[name] : ContentAt(name, moment);
+  };
   const auto exists = [&](const std::string& name) { return !expected(name).empty(); };
   for (const Statement& statement : record.statements) {
     for (const auto& [name, content] : statement.seen) {
       if (content != expected(name))
-        Fail(record, StrCat("reads another version of ", name, " than that at its time ", time));
+        Fail(record, StrCat("reads another version of ", name, " than that at its time ", moment.time));
     }
     if (statement.kind == Kind::kCountAccounts &&
         statement.value != std::ranges::count_if(statement.Covered(), exists)) {
-      Fail(record, StrCat("counts other accounts than those at its time ", time));
+      Fail(record, StrCat("counts other accounts than those at its time ", moment.time));
     }
     if (statement.writes()) own.insert_or_assign(statement.name, statement.Change(expected(statement.name)));
   }
   return own;
 }
 
-Content TransactionLedger::ContentAt(const std::string& name, uint64_t time) {
+Content TransactionLedger::ContentAt(const std::string& name, Moment moment) {
   const auto& versions = versions_[name];
-  const auto later = versions.upper_bound(time);
+  const auto later = versions.upper_bound(moment);
   return later == versions.begin() ? Content() : std::prev(later)->second.content;
 }
 

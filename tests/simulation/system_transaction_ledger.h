@@ -12,6 +12,8 @@
 //   freshness  If the first statement names a document, the snapshot has all acknowledged writes of that document.
 #pragma once
 
+#include <climits>
+#include <compare>
 #include <map>
 #include <string>
 #include <tuple>
@@ -48,12 +50,18 @@ class TransactionLedger {
   void CheckAtEnd(const Contents& last);
 
  private:
+  // Plain writes to one document can share an entry. They then have its time, and their order in it.
+  struct Moment {
+    uint64_t time = 0;
+    int place = INT_MAX;  // by default after all writes of that time
+    std::strong_ordering operator<=>(const Moment&) const = default;
+  };
   struct Version {
     Content content;
     std::string writer;
   };
   struct Commit {
-    uint64_t time = 0;
+    Moment moment;
     Contents changes;
   };
   struct Part {
@@ -65,20 +73,21 @@ class TransactionLedger {
 
   void Fail(const TransactionRecord& record, std::string_view what);
   void Resolved(const std::string& shard, const v1::ResolveEntry& resolve);
+  void Committed(const v1::RetryId& id, Commit commit);
   void CheckLists(const Contents& last);
   void CheckSums(const TransactionRecord& record);
   void CheckAgainstLog(const TransactionRecord& record);
-  void CheckFresh(const TransactionRecord& record, uint64_t time);
-  uint64_t SnapshotOf(const TransactionRecord& record);
+  void CheckFresh(const TransactionRecord& record, Moment moment);
+  Moment SnapshotOf(const TransactionRecord& record);
   // Checks the reads, and returns the changes.
-  Contents Replay(const TransactionRecord& record, uint64_t time);
-  Content ContentAt(const std::string& name, uint64_t time);
+  Contents Replay(const TransactionRecord& record, Moment moment);
+  Content ContentAt(const std::string& name, Moment moment);
 
   World& world_;
-  std::map<std::string, TransactionRecord> records_;             // by session and number
-  std::multimap<std::string, Commit> commits_;                   // likewise
-  std::map<std::string, std::map<uint64_t, Version>> versions_;  // by document and hybrid time
-  std::map<PartName, Part> parts_;                               // between Prepare and Resolve
+  std::map<std::string, TransactionRecord> records_;           // by session and number
+  std::multimap<std::string, Commit> commits_;                 // likewise
+  std::map<std::string, std::map<Moment, Version>> versions_;  // by document
+  std::map<PartName, Part> parts_;                             // between Prepare and Resolve
 };
 
 }  // namespace terrane::simulation
