@@ -107,6 +107,10 @@ absl::StatusOr<v1::UserRole> ParseRole(std::string_view text) {
   const std::string_view name = text.substr(0, colon);
   const std::string_view database = colon == std::string_view::npos ? "" : text.substr(colon + 1);
   const auto built_in = std::ranges::find(BuiltInRoles(), name, &BuiltInRole::name);
+  for (const BuiltInRole& known : BuiltInRoles()) {
+    if (name != known.name && (name == known.in_database || name == known.in_cluster))
+      return InvalidArgument("no role ", name, "; that is MongoDB's name for ", known.name);
+  }
   v1::UserRole role = built_in != BuiltInRoles().end() ? RoleOf(*built_in, database) : NamedRole(name, database);
   TERRANE_RETURN_IF_ERROR(CheckRole(role));
   return role;

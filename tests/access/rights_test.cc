@@ -47,7 +47,8 @@ TEST(RightsTest, ChecksEveryDatabaseThatARequestNames) {
   EXPECT_TRUE(AuthorizeUser(ann, apply).ok());
   apply.add_operations()->set_collection("bank.a");
   EXPECT_EQ(MessageOf(AuthorizeUser(ann, apply)),
-            "user ann may not run Apply: it needs the role readWrite:bank, and the user has readWrite:shop, read:bank");
+            "user ann may not run Apply: it needs the role readWrite:bank, and the user has readWrite:shop, read:bank; "
+            "the action insert on bank.a is missing");
   v1::RenameCollectionRequest rename;
   rename.set_name("shop.a");
   rename.set_to("bank.a");

@@ -33,7 +33,8 @@ TEST(SettingsTest, WhatIsWrongIsNamed) {
   EXPECT_TRUE(CheckSetting("test.pause_at", "fencing.commit").ok());
   EXPECT_EQ(CheckSetting("test.pause_at", "nowhere").code(), absl::StatusCode::kInvalidArgument);
   const absl::Status unknown = CheckSetting("speed", "4");
-  EXPECT_NE(unknown.ToString().find("Settings: balancer.bytes_percent, "), std::string::npos) << unknown;
+  EXPECT_NE(unknown.ToString().find("Settings: backup.warn_after_seconds, balancer.bytes_percent, "), std::string::npos)
+      << unknown;
   const absl::Status close = CheckSetting("migration.move_per_shard", "4");
   EXPECT_NE(close.ToString().find("Did you mean migration.moves_per_shard?"), std::string::npos) << close;
 }

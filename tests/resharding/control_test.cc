@@ -85,12 +85,14 @@ TEST_F(ReshardTest, KeepsIndexesAndRefusesAKeyThatAUniqueOneLacks) {
   const std::vector<std::string> unique = {
       "index", "create", kItems, R"({"g": 1, "mail": 1})", "--unique", "--filter", R"({"mail": {"$exists": true}})"};
   Run(unique);
-  const std::string indexes = Run({"index", "list", kItems});
+  std::string indexes = Run({"index", "list", kItems});
+  indexes.erase(indexes.find("  ready  ") + std::string_view("  ready  ").size());  // size and uses follow
   BeginAndHold();
   Run(unique);  // as an application does when it starts
   ASSERT_EQ(client().Insert(kItems, {Bson(R"({"_id": "a", "g": 1, "mail": "x"})")}).value().inserted, 1);
   ReleaseAndAwaitSwitch();
-  EXPECT_EQ(Run({"index", "list", kItems}), indexes);
+  const std::string after = Run({"index", "list", kItems});
+  EXPECT_TRUE(after.starts_with(indexes) && after.find('\n') + 1 == after.size()) << after;
   EXPECT_EQ(client().Insert(kItems, {Bson(R"({"_id": "b", "g": 1, "mail": "x"})")}).value().inserted, 0);
   Run({"check"});
 }

@@ -67,7 +67,8 @@ TEST_F(CliTest, ErrorsSayWhatToDo) {
            {{"fnd", "shop.orders"}, "error: no command terrane fnd. Did you mean find?"},
            {{"collection", "creat", "x"}, "error: no command terrane collection creat. Did you mean create?"},
            {{"collection"},
-            "error: terrane collection needs a command: create, set, shard, reshard, compact, rename, close, open, "
+            "error: terrane collection needs a command: create, set, shard, advise, reshard, compact, rename, close, "
+            "open, "
             "drop, "
             "list, stats"},
            {{"ls"}, "error: no command terrane ls. See terrane --help"},
