@@ -18,7 +18,7 @@ def each_write_has_its_answer_and_event(site: Site) -> None:
 
     stream = watch()
     with concurrent.futures.ThreadPoolExecutor(WRITERS) as threads:
-        found = threads.map(lambda _: db.counters.find_one_and_update({"_id": 1}, {"$inc": {"n": 1}})["n"], range(WRITES))
+        found = threads.map(lambda _: int(db.counters.find_one_and_update({"_id": 1}, {"$inc": {"n": 1}})["n"]), range(WRITES))
     assert sorted(found) == list(range(WRITES))
     for before in range(WRITES):
         event = next(stream)

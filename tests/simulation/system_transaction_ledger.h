@@ -13,7 +13,6 @@
 #pragma once
 
 #include <climits>
-#include <compare>
 #include <map>
 #include <string>
 #include <tuple>
@@ -54,7 +53,8 @@ class TransactionLedger {
   struct Moment {
     uint64_t time = 0;
     int place = INT_MAX;  // by default after all writes of that time
-    std::strong_ordering operator<=>(const Moment&) const = default;
+    bool operator<(const Moment& other) const { return std::tie(time, place) < std::tie(other.time, other.place); }
+    bool operator<=(const Moment& other) const { return !(other < *this); }
   };
   struct Version {
     Content content;
