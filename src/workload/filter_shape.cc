@@ -22,15 +22,6 @@ constexpr size_t kLongestShape = 800;
 constexpr size_t kLongestPlainName = 100;
 constexpr size_t kLargestJson = size_t{64} << 10;
 
-void AppendQuoted(std::string_view name, std::string* out) {
-  const auto is_plain = [](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; };
-  if (name.size() <= kLongestPlainName && std::ranges::all_of(name, is_plain)) {
-    out->append(1, '"').append(name).push_back('"');
-  } else {
-    *out += document::ToRelaxedJson(document::Value::String(Excerpt(name)).view());
-  }
-}
-
 class ShapeWriter {
  public:
   explicit ShapeWriter(std::string* out) : out_(*out), end_(out->size() + kLongestShape) {}
@@ -108,6 +99,16 @@ class ShapeWriter {
 };
 
 }  // namespace
+
+void AppendQuoted(std::string_view name, std::string* out) {
+  const auto is_plain = [](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; };
+  if (name.size() <= kLongestPlainName && std::ranges::all_of(name, is_plain)) {
+    out->push_back('"');
+    out->append(name).push_back('"');
+  } else {
+    *out += document::ToRelaxedJson(document::Value::String(Excerpt(name)).view());
+  }
+}
 
 std::optional<std::string_view> ReadableBson(std::string_view sent, bool json, std::string* storage) {
   if (!json) return document::ValidateStructure(sent).ok() ? std::optional(sent) : std::nullopt;

@@ -25,4 +25,7 @@ std::string ShapeOf(std::string_view filter, bool json);
 // The text as valid UTF-8, cut after about `longest` bytes.
 std::string Excerpt(std::string_view text, size_t longest = 200);
 
+// Appends an excerpt of the name as a JSON string.
+void AppendQuoted(std::string_view name, std::string* out);
+
 }  // namespace terrane::workload

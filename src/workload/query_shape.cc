@@ -4,6 +4,7 @@
 
 #include "document/collation.h"
 #include "document/extended_json.h"
+#include "document/utf8.h"
 #include "document/value.h"
 #include "workload/filter_shape.h"
 
@@ -40,16 +41,27 @@ std::string_view FieldsIn(std::optional<ValueView> value) {
   return value && value->IsContainer() ? value->AsDocument() : "";
 }
 
-std::string TextOfSort(const Query& query) {
+void AppendSort(const Query& query, std::string* out) {
   const SentPart sort(query.sort, query.is_json);
-  std::string text;
+  const size_t begin = out->size();
   for (const Field& field : Fields(sort.bson())) {
-    if (text.size() > kLongestPath) break;
-    text += text.empty() ? "{" : ", ";
-    text += document::ToRelaxedJson(document::Value::String(Excerpt(field.name)).view());
-    text += !field.value.IsNumber() ? ": ?" : field.value.ToInt64().value_or(1) < 0 ? ": -1" : ": 1";
+    if (out->size() - begin > kLongestPath) break;
+    *out += out->size() == begin ? "{" : ", ";
+    AppendQuoted(field.name, out);
+    *out += !field.value.IsNumber() ? ": ?" : field.value.ToInt64().value_or(1) < 0 ? ": -1" : ": 1";
   }
-  return text.empty() ? text : text + "}";
+  if (out->size() > begin) out->push_back('}');
+}
+
+// Each request does this, so a usual name is not copied on its way.
+void AppendCollection(const Query& query, std::string* out) {
+  const size_t begin = out->size();
+  out->append(query.database.substr(0, kLongestNameInShape));
+  if (!query.database.empty() && !query.collection.empty()) out->push_back('.');
+  out->append(query.collection.substr(0, kLongestNameInShape + 1));
+  const std::string_view name = std::string_view(*out).substr(begin);
+  if (name.size() > kLongestNameInShape || !document::IsUtf8(name))
+    out->replace(begin, name.size(), Excerpt(name, kLongestNameInShape));
 }
 
 // Only a valid one is shown, because anything else could be data.
@@ -165,25 +177,27 @@ void ReadStages(std::string_view pipeline, v1::QueryShape* shape) {
 }  // namespace
 
 std::string CollectionOf(const Query& query) {
-  if (query.database.empty()) return Excerpt(query.collection, kLongestNameInShape);
-  std::string name(query.database.substr(0, kLongestNameInShape));
-  if (!query.collection.empty()) name.append(1, '.').append(query.collection.substr(0, kLongestNameInShape));
-  return Excerpt(name, kLongestNameInShape);
+  std::string name;
+  AppendCollection(query, &name);
+  return name;
 }
 
 void AppendKey(const Query& query, std::string* key) {
   key->append(query.operation).push_back('\0');
-  key->append(CollectionOf(query)).push_back('\0');
+  AppendCollection(query, key);
+  key->push_back('\0');
   if (const SentPart filter(query.filter, query.is_json); !filter.bson().empty()) AppendShape(filter.bson(), key);
-  key->append(1, '\0').append(TextOfSort(query));
-  key->append(1, '\0').append(TextOfCollation(query));
+  key->push_back('\0');
+  if (!query.sort.empty()) AppendSort(query, key);
+  key->push_back('\0');
+  if (!query.collation.empty()) key->append(TextOfCollation(query));
 }
 
 v1::QueryShape ShapeOf(const Query& query) {
   v1::QueryShape shape;
   shape.set_operation(std::string(query.operation));
   shape.set_collection(CollectionOf(query));
-  shape.set_sort(TextOfSort(query));
+  AppendSort(query, shape.mutable_sort());
   shape.set_collation(TextOfCollation(query));
   ReadOrder(SentPart(query.sort, query.is_json).bson(), &shape);
   const SentPart filter(query.filter, query.is_json);
