@@ -59,7 +59,8 @@ absl::StatusOr<std::string> Run(const UpdatePlan& plan, std::string_view old_doc
     result = tree.Write();
     TERRANE_RETURN_IF_ERROR(CheckId(FindDirect(old_doc, "_id"), result));
   }
-  TERRANE_RETURN_IF_ERROR(Annotate(ValidateDocument(result), "after the update"));
+  TERRANE_RETURN_IF_ERROR(
+      Annotate(ValidateDocument(result, setting.insert ? std::string_view() : old_doc), "after the update"));
   return result;
 }
 

@@ -8,6 +8,7 @@
 #include "common/error_kind.h"
 #include "common/status.h"
 #include "document/bytes.h"
+#include "document/element_scan.h"
 #include "document/limits.h"
 #include "document/utf8.h"
 #include "document/value.h"
@@ -17,8 +18,9 @@ namespace {
 
 // A document or array that is being checked.
 struct Level {
-  std::string_view rest;  // the elements that are not checked yet
-  std::string_view name;  // of the field that contains it
+  std::string_view rest;   // the elements that are not checked yet
+  std::string_view name;   // of the field that contains it
+  std::string_view known;  // valid elements of the same depth; the next one of `rest` may be the first of them
   bool is_array;
   size_t next_index = 0;
 };
@@ -43,8 +45,9 @@ class Walk {
   // `top` may be null.
   explicit Walk(TopLevel* top, size_t most_levels = kMaxNesting) : top_(top), most_levels_(most_levels) {}
 
-  absl::Status Run(std::string_view bson) {
-    TERRANE_RETURN_IF_ERROR(Enter(bson, "", false));
+  absl::Status Run(std::string_view bson, std::string_view known = {}) {
+    end_ = bson.data() + bson.size();
+    TERRANE_RETURN_IF_ERROR(Enter(bson, "", false, known));
     while (!levels_.empty()) {
       if (levels_.back().rest.empty()) {
         levels_.pop_back();
@@ -57,7 +60,7 @@ class Walk {
 
  private:
   template <typename... Args>
-  absl::Status Fail(std::string_view name, Args&&... args) const {
+  [[gnu::cold, gnu::noinline]] absl::Status Fail(std::string_view name, Args&&... args) const {
     std::string path;
     for (size_t i = 1; i < levels_.size(); ++i) StrAppend(&path, levels_[i].name, ".");
     StrAppend(&path, name);
@@ -70,28 +73,53 @@ class Walk {
   }
 
   // `bytes` are those of the document or array: length, content, NUL.
-  absl::Status Enter(std::string_view bytes, std::string_view name, bool is_array) {
+  absl::Status Enter(std::string_view bytes, std::string_view name, bool is_array, std::string_view known = {}) {
     if (levels_.size() >= most_levels_) return Fail(name, "nested deeper than ", kMaxNesting, " levels");
     if (bytes.size() < 5 || LoadLittle<uint32_t>(bytes) != bytes.size()) {
       return Fail(name, "length ", LoadLittle<uint32_t>(bytes), " does not agree with its ", bytes.size(), " bytes");
     }
     if (bytes.back() != '\0') return Fail(name, "does not end with a NUL byte");
-    levels_.push_back({.rest = bytes.substr(4, bytes.size() - 5), .name = name, .is_array = is_array});
+    if (!known.empty()) known = known.substr(4, known.size() - 5);
+    levels_.push_back({.rest = bytes.substr(4, bytes.size() - 5), .name = name, .known = known, .is_array = is_array});
     return absl::OkStatus();
   }
 
-  absl::Status Element() {
+  // Most texts are short and ASCII. The bytes after one may be read, as far as the document goes.
+  [[gnu::always_inline]] bool IsText(std::string_view text) const {
+    constexpr uint64_t kHighBits = 0x8080808080808080;
+    const size_t whole = text.size() / sizeof(kHighBits) * sizeof(kHighBits);
+    const std::string_view readable(text.data(), static_cast<size_t>(end_ - text.data()));
+    if (readable.size() < whole + sizeof(kHighBits)) return IsUtf8(text);
+    uint64_t bits = LoadLittle<uint64_t>(readable, whole) & ((uint64_t{1} << 8 * (text.size() - whole)) - 1);
+    for (size_t at = 0; at < whole; at += sizeof(kHighBits)) bits |= LoadLittle<uint64_t>(readable, at);
+    return (bits & kHighBits) == 0 || IsUtf8(text);
+  }
+
+  // Takes the first known element if it has this name. Returns its value if it has this type too.
+  static std::string_view TakeKnown(Level* level, Type type, std::string_view name) {
+    const size_t name_end = EndOfName(level->known);
+    if (level->known.substr(1, name_end - 1) != name) return {};
+    const auto its_type = static_cast<Type>(static_cast<uint8_t>(level->known[0]));
+    const std::string_view after = level->known.substr(name_end + 1);
+    const std::string_view value = after.substr(0, SizeOfValue(its_type, after));
+    level->known = after.substr(value.size());
+    return its_type == type ? value : std::string_view();
+  }
+
+  [[gnu::always_inline]] absl::Status Element() {
     Level& level = levels_.back();
-    size_t name_end = level.rest.find('\0', 1);
-    if (name_end == level.rest.npos) return Fail("", "a field name has no end");
+    const size_t name_end = EndOfName(level.rest);
+    if (name_end >= level.rest.size()) return Fail("", "a field name has no end");
     uint8_t type_byte = static_cast<uint8_t>(level.rest[0]);
     Type type = static_cast<Type>(type_byte);
-    std::string_view name = level.rest.substr(1, name_end - 1);
-    if (!IsUtf8(name)) return Fail(name, "the name is not UTF-8");
-    std::string_view after = level.rest.substr(name_end + 1);
-    std::optional<size_t> size = ValueSize(type, after);
-    if (!size && TypeName(type) == "unknown") return Fail(name, "unknown BSON type ", static_cast<int>(type_byte));
-    if (!size) return Fail(name, TypeName(type), " does not fit into the ", after.size(), " bytes that are left");
+    const std::string_view name(level.rest.data() + 1, name_end - 1);
+    if (!IsText(name)) return Fail(name, "the name is not UTF-8");
+    const std::string_view after(level.rest.data() + name_end + 1, level.rest.size() - name_end - 1);
+    const size_t size = SizeOfValue(type, after);
+    if (size > after.size()) {
+      if (TypeName(type) == "unknown") return Fail(name, "unknown BSON type ", static_cast<int>(type_byte));
+      return Fail(name, TypeName(type), " does not fit into the ", after.size(), " bytes that are left");
+    }
     if (level.is_array && !IsArrayKey(name, level.next_index++)) {
       return Fail(name, "array keys must be 0, 1, 2, ..., expected ", level.next_index - 1);
     }
@@ -99,12 +127,14 @@ class Walk {
       top_->names.push_back(name);
       if (name == "_id") top_->id = type;
     }
-    level.rest = after.substr(*size);
-    return Content(name, ValueView(type, after.substr(0, *size)));
+    level.rest = {after.data() + size, after.size() - size};
+    const std::string_view value(after.data(), size);
+    const std::string_view known = level.known.empty() ? level.known : TakeKnown(&level, type, name);
+    return known == value ? absl::OkStatus() : Content(name, ValueView(type, value), known);
   }
 
   // Enter() invalidates references to the level, so it must be the last step for an element.
-  absl::Status Content(std::string_view name, ValueView value) {
+  [[gnu::always_inline]] absl::Status Content(std::string_view name, ValueView value, std::string_view known) {
     std::string_view bytes = value.bytes();
     switch (value.type()) {
       case Type::kString:
@@ -126,7 +156,7 @@ class Walk {
         return absl::OkStatus();
       case Type::kDocument:
       case Type::kArray:
-        return Enter(bytes, name, value.type() == Type::kArray);
+        return Enter(bytes, name, value.type() == Type::kArray, known);
       case Type::kCodeWithScope: {
         size_t text_size = LoadLittle<uint32_t>(bytes, 4);
         if (text_size < 1 || text_size > bytes.size() - 8 - 5) return Fail(name, "code does not fit into its value");
@@ -141,12 +171,13 @@ class Walk {
   // Checks a string: length, text, NUL. The caller has checked that the length fits.
   absl::Status Text(std::string_view name, Type type, std::string_view bytes) {
     if (bytes.back() != '\0') return Fail(name, TypeName(type), " does not end with a NUL byte");
-    if (!IsUtf8(bytes.substr(4))) return Fail(name, TypeName(type), " is not UTF-8");
+    if (!IsText(bytes.substr(4))) return Fail(name, TypeName(type), " is not UTF-8");
     return absl::OkStatus();
   }
 
   TopLevel* const top_;
   const size_t most_levels_;
+  const char* end_ = nullptr;  // of the whole document
   absl::InlinedVector<Level, 8> levels_;
 };
 
@@ -178,10 +209,10 @@ absl::Status ValidateEnvelope(std::string_view bson) {
   return Walk(nullptr, kMaxNesting + 20).Run(bson);
 }
 
-absl::Status ValidateDocument(std::string_view bson) {
+absl::Status ValidateDocument(std::string_view bson, std::string_view known) {
   TERRANE_RETURN_IF_ERROR(WithKind(CheckSize(bson), ErrorKind::kDocumentTooLarge));
   TopLevel top;
-  TERRANE_RETURN_IF_ERROR(Walk(&top).Run(bson));
+  TERRANE_RETURN_IF_ERROR(Walk(&top).Run(bson, known));
   TERRANE_RETURN_IF_ERROR(CheckNames(std::move(top.names)));
   if (top.id == Type::kArray || top.id == Type::kRegex || top.id == Type::kUndefined) {
     return Invalid(ErrorKind::kInvalidId, "field '_id': must not be of type ", TypeName(*top.id));

@@ -19,7 +19,8 @@ absl::Status ValidateStructure(std::string_view bson);
 absl::Status ValidateEnvelope(std::string_view bson);
 
 // For documents to store. Like ValidateStructure, and in addition no field name may occur twice at the top level, and
-// `_id` must not be an array, a regular expression or undefined.
-absl::Status ValidateDocument(std::string_view bson);
+// `_id` must not be an array, a regular expression or undefined. `known` is empty or a valid document, such as the
+// version before an update. Values that have stayed at their places are not checked again.
+absl::Status ValidateDocument(std::string_view bson, std::string_view known = {});
 
 }  // namespace terrane::document

@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "document/bytes.h"
+#include "document/element_scan.h"
 
 namespace terrane::document {
 namespace {
@@ -235,59 +236,6 @@ Value Value::MaxKey() {
 }
 
 namespace {
-
-// A value has `fixed` bytes and, if it begins with a length, so many more.
-struct ValueShape {
-  bool is_known = false;
-  uint8_t fixed = 0;
-  bool has_length = false;
-  uint8_t least_length = 0;
-};
-constexpr std::array<ValueShape, 256> kValueShapes = [] {
-  using enum Type;
-  std::array<ValueShape, 256> shapes{};
-  const auto set = [&](std::initializer_list<Type> types, ValueShape shape) {
-    for (const Type type : types) shapes[static_cast<uint8_t>(type)] = shape;
-  };
-  set({kUndefined, kNull, kMinKey, kMaxKey}, {true, 0});
-  set({kBool}, {true, 1});
-  set({kInt32}, {true, 4});
-  set({kDouble, kDate, kTimestamp, kInt64}, {true, 8});
-  set({kObjectId}, {true, 12});
-  set({kDecimal128}, {true, 16});
-  set({kString, kSymbol, kCode}, {true, 4, true, 1});
-  set({kDbPointer}, {true, 4 + 12, true, 1});
-  set({kBinary}, {true, 5, true, 0});
-  set({kDocument, kArray}, {true, 0, true, 5});
-  set({kCodeWithScope}, {true, 0, true, 14});
-  return shapes;
-}();
-
-// Greater than `rest` if the value does not fit, or its type is unknown. Scans spend much of their time here.
-[[gnu::always_inline]] inline size_t SizeOfValue(Type type, std::string_view rest) {
-  const ValueShape shape = kValueShapes[static_cast<uint8_t>(type)];
-  if (shape.has_length) {
-    const size_t length = LoadLittle<uint32_t>(rest);
-    return length < shape.least_length ? rest.npos : length + shape.fixed;
-  }
-  if (shape.is_known) return shape.fixed;
-  const size_t pattern = type == Type::kRegex ? rest.find('\0') : rest.npos;
-  const size_t options = pattern == rest.npos ? pattern : rest.find('\0', pattern + 1);
-  return options == rest.npos ? options : options + 1;
-}
-
-// Where the name of the first element ends. Names are too short for memchr, so this looks at eight bytes at once.
-[[gnu::always_inline]] inline size_t EndOfName(std::string_view elements) {
-  constexpr uint64_t kOnes = 0x0101010101010101;
-  size_t at = 1;
-  for (; at + sizeof(kOnes) <= elements.size(); at += sizeof(kOnes)) {
-    const auto word = LoadLittle<uint64_t>(elements, at);
-    if (const uint64_t zeros = (word - kOnes) & ~word & (kOnes << 7U); zeros != 0)
-      return at + std::countr_zero(zeros) / 8;
-  }
-  while (at < elements.size() && elements[at] != '\0') ++at;
-  return at;
-}
 
 std::string_view BytesOfElements(std::string_view bson) {
   const size_t size = LoadLittle<uint32_t>(bson);

@@ -9,6 +9,7 @@
 #include <random>
 
 #include "document/builder.h"
+#include "document/extended_json.h"
 #include "document/limits.h"
 #include "document/update.h"
 #include "document/utf8.h"
@@ -191,6 +192,19 @@ TEST(ValidateTest, StoredDocumentsHaveEachTopLevelNameOnce) {
   EXPECT_EQ(Structure(doc), "OK");
   EXPECT_EQ(Document(doc), "field 'b' appears twice");
   EXPECT_EQ(Document(Builder().Append("a", Builder().Append("x", 1).Append("x", 1)).Finish()), "OK");
+}
+
+TEST(ValidateTest, AKnownVersionHidesNoDamage) {
+  const std::string known =
+      DocumentFromJson(R"({"_id": 1, "a": {"b": [true, "text", {"c": null}], "long name": "a longer text"}, "d": "x"})")
+          .value();
+  for (size_t at = 0; at < known.size(); ++at) {
+    for (int byte = 0; byte < 256; ++byte) {
+      std::string changed = known;
+      changed[at] = static_cast<char>(byte);
+      ASSERT_EQ(ValidateDocument(changed, known), ValidateDocument(changed)) << at << " " << byte;
+    }
+  }
 }
 
 TEST(ValidateTest, IdsHaveATypeThatCanBeAKey) {
