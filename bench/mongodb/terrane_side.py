@@ -11,12 +11,12 @@ from mongodb_servers import START_SECONDS, ServerError, dying_with_parent, reser
 
 
 @contextlib.contextmanager
-def terrane_node(terrane: Path, directory: Path) -> Iterator[str]:
-    """Yields the URI of `terrane serve`, which has as much cache as a mongod."""
+def terrane_node(terrane: Path, directory: Path, cache: str = "1GiB") -> Iterator[str]:
+    """Yields the URI of `terrane serve`, which by default has as much cache as a mongod."""
     with contextlib.ExitStack() as stack:
         address, mongo_address = (f"127.0.0.1:{stack.enter_context(reserved_port())}" for _ in range(2))
         log = directory.with_suffix(".log")
-        command = dying_with_parent(terrane, "serve", "--dir", directory, "--cache", "1GiB",
+        command = dying_with_parent(terrane, "serve", "--dir", directory, "--cache", cache,
                                     "--listen", address, "--mongo-listen", mongo_address, "--http-listen", "off")
         with log.open("wb") as output:
             process = stack.enter_context(subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output))
