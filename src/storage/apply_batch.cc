@@ -2,8 +2,7 @@
 
 #include <rocksdb/write_batch.h>
 
-#include <set>
-
+#include "absl/container/btree_map.h"
 #include "common/status.h"
 #include "storage/range_iterator.h"
 #include "storage/views.h"
@@ -15,6 +14,9 @@ namespace {
 class ApplyBatchImpl : public ApplyBatch {
  public:
   explicit ApplyBatchImpl(BatchHooks hooks) : hooks_(std::move(hooks)), written_(&batch_) {}
+  ~ApplyBatchImpl() override {
+    if (database_ != nullptr && batch_.Count() > 0) database_->oplog_bases().Clear();
+  }
 
   absl::StatusOr<std::optional<std::string>> GetDocument(CopyId copy, std::string_view shard_key,
                                                          std::string_view id) override {
@@ -43,15 +45,11 @@ class ApplyBatchImpl : public ApplyBatch {
   }
   void PutIndexEntry(CopyId copy, uint32_t index, std::string_view values, std::string_view shard_key,
                      std::string_view id) override {
-    std::string key = IndexKey(copy, index, values, shard_key, id);
-    PutReadable(Family::kIndexes, key, {});
-    entries_.insert(std::move(key));
+    SetEntry(IndexKey(copy, index, values, shard_key, id), true);
   }
   void DeleteIndexEntry(CopyId copy, uint32_t index, std::string_view values, std::string_view shard_key,
                         std::string_view id) override {
-    const std::string key = IndexKey(copy, index, values, shard_key, id);
-    Delete(Family::kIndexes, key);
-    entries_.erase(key);
+    SetEntry(IndexKey(copy, index, values, shard_key, id), false);
   }
 
   void DeleteIndex(CopyId copy, uint32_t index) override {
@@ -67,17 +65,22 @@ class ApplyBatchImpl : public ApplyBatch {
       if (parts && parts->values == values) found.emplace_back(parts->shard_key, parts->id);
     };
     const RawRange range = IndexPoint(copy, index, values);
-    for (auto key = entries_.lower_bound(range.min); key != entries_.end() && *key < *range.max; ++key) add(*key);
+    for (auto own = entries_.lower_bound(range.min); own != entries_.end() && own->first < *range.max; ++own) {
+      if (own->second) add(own->first);
+    }
     RangeIterator stored(*Present(), Family::kIndexes, range);
     for (; stored.Valid(); stored.Next()) {
       // What this batch has written counts more, and was added above.
-      if (!written_.Find(Family::kIndexes, stored.key()).written) add(stored.key());
+      if (!entries_.contains(ToAbsl(stored.key()))) add(stored.key());
     }
     TERRANE_RETURN_IF_ERROR(stored.status());
     return found;
   }
 
-  void PutOplog(Position position, std::string_view entry) override { Put(Family::kOplog, OplogKey(position), entry); }
+  void PutOplog(Position position, std::string_view entry, uint64_t subject) override {
+    Database& database = *Present();
+    database.oplog_bases().Put(database, position, entry, subject, &batch_);
+  }
 
   absl::StatusOr<std::optional<std::string>> GetState(std::string_view name) override {
     return Get(Family::kState, std::string(name));
@@ -95,17 +98,21 @@ class ApplyBatchImpl : public ApplyBatch {
     ingested_.insert(ingested_.end(), names.begin(), names.end());
   }
 
-  size_t SizeBytes() const override { return batch_.GetDataSize(); }
+  size_t SizeBytes() const override { return batch_.GetDataSize() + entry_bytes_; }
 
   absl::Status Commit(Position applied) override {
     Put(Family::kState, std::string(kAppliedName), EncodeNumber(applied.value()));
     for (const std::string& name : ingested_) {
       Put(Family::kState, StrCat(kIngestedPrefix, name), EncodeNumber(applied.value()));
     }
+    rocksdb::ColumnFamilyHandle* const indexes = database_->handle(Family::kIndexes);
+    for (const auto& [key, is_present] : entries_)
+      (is_present ? batch_.Put(indexes, key, {}) : batch_.Delete(indexes, key)).PermitUncheckedError();
     absl::Status status = database_->Write(&batch_, "writing a batch");
     batch_.Clear();
     written_.Clear();
     entries_.clear();
+    entry_bytes_ = 0;
     database_.reset();
     std::vector<std::string> ingested = std::exchange(ingested_, {});
     TERRANE_RETURN_IF_ERROR(status);
@@ -120,6 +127,10 @@ class ApplyBatchImpl : public ApplyBatch {
     return database_;
   }
 
+  void SetEntry(std::string key, bool is_present) {
+    entry_bytes_ += key.size();
+    entries_.insert_or_assign(std::move(key), is_present);
+  }
   void Put(Family family, const std::string& key, std::string_view value) {
     batch_.Put(Present()->handle(family), key, ToSlice(value)).PermitUncheckedError();
   }
@@ -143,7 +154,9 @@ class ApplyBatchImpl : public ApplyBatch {
   std::shared_ptr<Database> database_;
   rocksdb::WriteBatch batch_;
   WrittenValues written_;
-  std::set<std::string, std::less<>> entries_;  // of indexes, as far as this batch adds them
+  // Of indexes, each with whether it is present. RocksDB gets them at the commit, because it takes sorted keys faster.
+  absl::btree_map<std::string, bool> entries_;
+  size_t entry_bytes_ = 0;
   std::vector<std::string> ingested_;
 };
 

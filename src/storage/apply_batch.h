@@ -51,8 +51,10 @@ class ApplyBatch {
   virtual absl::StatusOr<std::vector<std::pair<std::string, std::string>>> FindIndexed(CopyId copy, uint32_t index,
                                                                                        std::string_view values) = 0;
 
-  // `entry` is a serialized OplogEntry.
-  virtual void PutOplog(Position position, std::string_view entry) = 0;
+  // `entry` is a serialized OplogEntry. Entries with the same `subject` are large and similar, so the store may keep only
+  // their differences. 0: none, as is required below kPatchesLevel.
+  virtual void PutOplog(Position position, std::string_view entry, uint64_t subject) = 0;
+  void PutOplog(Position position, std::string_view entry) { PutOplog(position, entry, 0); }
 
   // Names that begin with '_' belong to the store.
   virtual absl::StatusOr<std::optional<std::string>> GetState(std::string_view name) = 0;

@@ -177,7 +177,7 @@ absl::StatusOr<CompactResult> CompactDatabase(const Database& database, const St
     const uint64_t garbage = all - std::min(all, live);
     return is_due || (garbage >= kLeastGarbage && garbage >= all / 100 * wish.least_percent);
   };
-  const RawRange kept{OplogKey(Position(database.oplog_first.load())), std::nullopt};
+  const RawRange kept{OplogKey(Position(database.oplog_stored.load())), std::nullopt};
   const uint64_t live_documents = wish.document_bytes + kRecordOverhead * wish.documents;
   const bool documents = is_worth(ContentOf(database, Family::kDocuments).bytes(), live_documents);
   std::vector<Family> families;

@@ -144,12 +144,41 @@ class IndexCursorImpl final : public ParsingCursor<IndexCursor, ParseIndexKey> {
   const uint32_t index_;
 };
 
-class OplogCursorImpl final : public ParsingCursor<OplogCursor, ParseOplogKey> {
+class StoredOplogCursor final : public ParsingCursor<OplogCursor, ParseOplogKey> {
  public:
-  OplogCursorImpl(std::unique_ptr<RangeIterator> iterator, std::shared_ptr<const void> keep)
+  StoredOplogCursor(std::unique_ptr<RangeIterator> iterator, std::shared_ptr<const void> keep)
       : ParsingCursor("oplog", std::move(iterator), std::move(keep)) {}
   Position position() const override { return parts(); }
   std::string_view entry() const override { return value(); }
+};
+
+// Makes whole entries of patches.
+class OplogCursorImpl final : public OplogCursor {
+ public:
+  OplogCursorImpl(const Database* database, const rocksdb::Snapshot* snapshot, std::unique_ptr<RangeIterator> iterator,
+                  std::shared_ptr<const void> keep)
+      : database_(*database), snapshot_(snapshot), stored_(std::move(iterator), std::move(keep)) {
+    Expand();
+  }
+  bool Valid() const override { return expanded_.ok() && stored_.Valid(); }
+  void Next() override {
+    stored_.Next();
+    Expand();
+  }
+  absl::Status status() const override { return expanded_.ok() ? stored_.status() : expanded_.status(); }
+  Position position() const override { return stored_.position(); }
+  std::string_view entry() const override { return IsOplogPatch(stored_.entry()) ? *expanded_ : stored_.entry(); }
+
+ private:
+  void Expand() {
+    if (Valid() && IsOplogPatch(stored_.entry()))
+      expanded_ = ExpandOplogPatch(database_, snapshot_, stored_.position(), stored_.entry());
+  }
+
+  const Database& database_;
+  const rocksdb::Snapshot* const snapshot_;
+  StoredOplogCursor stored_;
+  absl::StatusOr<std::string> expanded_ = std::string();
 };
 
 }  // namespace
@@ -169,9 +198,10 @@ std::unique_ptr<IndexCursor> MakeIndexCursor(CopyId copy, uint32_t index, std::u
   return std::make_unique<IndexCursorImpl>(copy, index, std::move(iterator), std::move(keep));
 }
 
-std::unique_ptr<OplogCursor> MakeOplogCursor(std::unique_ptr<RangeIterator> iterator,
+std::unique_ptr<OplogCursor> MakeOplogCursor(const Database* database, const rocksdb::Snapshot* snapshot,
+                                             std::unique_ptr<RangeIterator> iterator,
                                              std::shared_ptr<const void> keep) {
-  return std::make_unique<OplogCursorImpl>(std::move(iterator), std::move(keep));
+  return std::make_unique<OplogCursorImpl>(database, snapshot, std::move(iterator), std::move(keep));
 }
 
 std::unique_ptr<RetryCursor> MakeStatementCursor(std::string_view session, std::unique_ptr<RangeIterator> iterator,

@@ -228,13 +228,18 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
   table.block_cache = cache;
   table.block_size = 16 << 10;
   // A lookup goes from a restart point to its key, and each document on the way misses the processor's cache.
-  if (family == Family::kDocuments) table.block_restart_interval = 4;
+  if (family == Family::kDocuments) {
+    table.block_restart_interval = 4;
+    table.data_block_index_type = rocksdb::BlockBasedTableOptions::kDataBlockBinaryAndHash;
+  }
   table.format_version = 5;
   if (kIteratorsHideErrors) table.read_amp_bytes_per_bit = 1 << 20;
   table.cache_index_and_filter_blocks = false;
   cf.compression = options.format >= 2 ? rocksdb::kZSTD : Compression();
   if (options.format >= 2) cf.compression_opts.level = 1;
   cf.level_compaction_dynamic_level_bytes = true;
+  // All families are flushed together, so most get tiny files. These should meet a small level first, not all the data.
+  cf.max_bytes_for_level_base = 32 << 20;
   cf.write_buffer_size = options.write_buffer_bytes;
   cf.max_write_buffer_number = 4;
   cf.target_file_size_base = 64 << 20;
@@ -307,6 +312,8 @@ absl::StatusOr<std::shared_ptr<Database>> Database::Open(const std::filesystem::
   TERRANE_RETURN_IF_ERROR(database->CheckFormat(create, options.format));
   TERRANE_ASSIGN_OR_RETURN(uint64_t first, database->GetNumber(kOplogFirstName));
   database->oplog_first = first;
+  TERRANE_ASSIGN_OR_RETURN(const uint64_t stored, database->GetNumber(kOplogStoredName));
+  database->oplog_stored = stored != 0 ? stored : first;
   return database;
 }
 
@@ -472,16 +479,25 @@ absl::StatusOr<uint64_t> Database::FlushedPosition() const {
   return FlushedNumber(kAppliedName);
 }
 
-absl::Status Database::TrimOplog(uint64_t position) {
+absl::Status Database::CheckOplogKeeps(Position position) const {
   const uint64_t first = oplog_first.load();
-  if (position > first) {
-    oplog_first = position;
+  if (first <= 1 || position.value() >= first) return absl::OkStatus();
+  return MakeStatus(absl::StatusCode::kOutOfRange, "oplog position ", position.value(),
+                    " is no longer kept: the first is ", first);
+}
+
+absl::Status Database::TrimOplog(uint64_t position) {
+  if (position > oplog_first.load()) {
     rocksdb::WriteBatch batch;
+    TERRANE_ASSIGN_OR_RETURN(const uint64_t needed, ReleaseOplogBases(*this, position, &batch));
+    oplog_first = position;
     batch.Put(handle(Family::kState), ToSlice(kOplogFirstName), EncodeNumber(position));
-    batch.DeleteRange(handle(Family::kOplog), OplogKey(Position(first)), OplogKey(Position(position)));
+    batch.Put(handle(Family::kState), ToSlice(kOplogStoredName), EncodeNumber(needed));
+    if (const uint64_t stored = oplog_stored.exchange(needed); stored < needed)
+      batch.DeleteRange(handle(Family::kOplog), OplogKey(Position(stored)), OplogKey(Position(needed)));
     TERRANE_RETURN_IF_ERROR(Write(&batch, "trimming the oplog"));
   }
-  TERRANE_ASSIGN_OR_RETURN(const uint64_t flushed, FlushedNumber(kOplogFirstName));
+  TERRANE_ASSIGN_OR_RETURN(const uint64_t flushed, FlushedNumber(kOplogStoredName));
   if (flushed <= oplog_deleted_) return absl::OkStatus();
   TERRANE_RETURN_IF_ERROR(DropFiles(Family::kOplog, OplogKey(Position(0)), OplogKey(Position(flushed))));
   oplog_deleted_ = flushed;

@@ -24,6 +24,7 @@
 #include "storage/compaction_room.h"
 #include "storage/gaps.h"
 #include "storage/keys.h"
+#include "storage/oplog_patches.h"
 #include "storage/store.h"
 #include "storage/wal_chain.h"
 
@@ -42,6 +43,7 @@ std::optional<Family> FamilyByName(std::string_view name);
 inline constexpr std::string_view kAppliedName = "_applied";
 inline constexpr std::string_view kFormatName = "_format";
 inline constexpr std::string_view kOplogFirstName = "_oplog_first";
+inline constexpr std::string_view kOplogStoredName = "_oplog_stored";
 inline constexpr std::string_view kIngestedPrefix = "_ingested/";
 
 std::string EncodeNumber(uint64_t value);
@@ -137,6 +139,11 @@ class Database {
 
   // The first oplog position that is kept. 0 or 1: nothing was ever removed.
   std::atomic<uint64_t> oplog_first{0};
+  // The first one that is not deleted. It is less than oplog_first if a kept entry has its base there.
+  std::atomic<uint64_t> oplog_stored{0};
+  // kOutOfRange: the position is before oplog_first.
+  absl::Status CheckOplogKeeps(Position position) const;
+  OplogBases& oplog_bases() { return oplog_bases_; }
   // Removes the oplog entries before `position`. The disk keeps them until a flush has stored the new first position,
   // because files are deleted durably at once; a later call then deletes them. One call at a time.
   absl::Status TrimOplog(uint64_t position);
@@ -170,6 +177,7 @@ class Database {
   std::unique_ptr<WalChain> wal_chain_;  // must outlive db_, which uses it
   mutable std::mutex write_mutex_;
   mutable std::atomic<int64_t> write_began_{0};
+  OplogBases oplog_bases_;
   uint64_t oplog_deleted_ = 0;  // files with only smaller positions are deleted; for TrimOplog
 };
 
@@ -181,7 +189,8 @@ std::unique_ptr<DocumentCursor> MakeDocumentCursor(CopyId copy, std::unique_ptr<
 std::unique_ptr<IndexCursor> MakeIndexCursor(CopyId copy, uint32_t index, std::unique_ptr<RangeIterator> iterator,
                                              std::shared_ptr<const void> keep);
 std::unique_ptr<RetryCursor> MakeRetryCursor(std::unique_ptr<RangeIterator> iterator, std::shared_ptr<const void> keep);
-std::unique_ptr<OplogCursor> MakeOplogCursor(std::unique_ptr<RangeIterator> iterator, std::shared_ptr<const void> keep);
+std::unique_ptr<OplogCursor> MakeOplogCursor(const Database* database, const rocksdb::Snapshot* snapshot,
+                                             std::unique_ptr<RangeIterator> iterator, std::shared_ptr<const void> keep);
 // `iterator` has the keys of one statement of this session, in the second order of `retries`.
 std::unique_ptr<RetryCursor> MakeStatementCursor(std::string_view session, std::unique_ptr<RangeIterator> iterator,
                                                  std::shared_ptr<const ReadView> view);

@@ -55,6 +55,18 @@ class ReadViewImpl : public ReadView, public std::enable_shared_from_this<ReadVi
     return database_->Get(Family::kRetries, RetryKey(copy, shard_key, id, session, statement), snapshot_, reach_);
   }
 
+  absl::StatusOr<std::vector<bool>> HaveRetries(CopyId copy, std::span<const DocumentName> documents,
+                                                std::string_view session,
+                                                std::span<const int64_t> statements) const override {
+    Check(copy);
+    if (documents.size() == 1) return ReadView::HaveRetries(copy, documents, session, statements);
+    std::vector<std::string> keys;
+    keys.reserve(documents.size());
+    for (size_t i = 0; i < documents.size(); ++i)
+      keys.push_back(RetryKey(copy, documents[i].shard_key, documents[i].id, session, statements[i]));
+    return database_->Have(Family::kRetries, keys, snapshot_, reach_);
+  }
+
   absl::StatusOr<std::vector<FoundRetry>> FindRetry(std::span<const CopyId> copies, std::string_view session,
                                                     int64_t statement) const override {
     std::vector<FoundRetry> found;
@@ -129,28 +141,23 @@ class ReadViewImpl : public ReadView, public std::enable_shared_from_this<ReadVi
 
   absl::StatusOr<std::optional<std::string>> GetOplog(Position position) const override {
     absl::StatusOr<std::optional<std::string>> entry = database_->Get(Family::kOplog, OplogKey(position), snapshot_);
-    TERRANE_RETURN_IF_ERROR(CheckKept(position));
-    return entry;
+    TERRANE_RETURN_IF_ERROR(database_->CheckOplogKeeps(position));
+    if (!entry.ok() || !*entry || !IsOplogPatch(**entry)) return entry;
+    return ExpandOplogPatch(*database_, snapshot_, position, **entry);
   }
 
   absl::StatusOr<std::unique_ptr<OplogCursor>> Oplog(Position from) const override {
     std::unique_ptr<OplogCursor> cursor =
-        MakeOplogCursor(Iterate(Family::kOplog, RawRange{OplogKey(from), std::nullopt}, true), shared_from_this());
+        MakeOplogCursor(database_.get(), snapshot_,
+                        Iterate(Family::kOplog, RawRange{OplogKey(from), std::nullopt}, true), shared_from_this());
     // Check this after creating the iterator. Trimming the oplog deletes files although a snapshot needs them, but not
     // while an iterator does.
-    TERRANE_RETURN_IF_ERROR(CheckKept(from));
+    TERRANE_RETURN_IF_ERROR(database_->CheckOplogKeeps(from));
     return cursor;
   }
 
  private:
   void Check(CopyId copy) const { Require(references_.Holds(copy), "a copy is read without a reference"); }
-
-  absl::Status CheckKept(Position position) const {
-    uint64_t first = database_->oplog_first.load();
-    if (first <= 1 || position.value() >= first) return absl::OkStatus();
-    return MakeStatus(absl::StatusCode::kOutOfRange, "oplog position ", position.value(),
-                      " is no longer kept: the first is ", first);
-  }
 
   std::unique_ptr<RangeIterator> Iterate(Family family, RawRange range, bool for_scan, bool backward = false) const {
     rocksdb::ReadOptions options;
@@ -181,6 +188,19 @@ absl::StatusOr<std::vector<bool>> ReadView::HaveDocuments(CopyId copy, std::span
   have.reserve(documents.size());
   for (const DocumentName& document : documents) {
     TERRANE_ASSIGN_OR_RETURN(const auto found, GetDocument(copy, document.shard_key, document.id));
+    have.push_back(found.has_value());
+  }
+  return have;
+}
+
+absl::StatusOr<std::vector<bool>> ReadView::HaveRetries(CopyId copy, std::span<const DocumentName> documents,
+                                                        std::string_view session,
+                                                        std::span<const int64_t> statements) const {
+  std::vector<bool> have;
+  have.reserve(documents.size());
+  for (size_t i = 0; i < documents.size(); ++i) {
+    TERRANE_ASSIGN_OR_RETURN(const auto found,
+                             GetRetry(copy, documents[i].shard_key, documents[i].id, session, statements[i]));
     have.push_back(found.has_value());
   }
   return have;

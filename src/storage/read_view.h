@@ -138,6 +138,10 @@ class ReadView {
     std::string_view id;
   };
   virtual absl::StatusOr<std::vector<bool>> HaveDocuments(CopyId copy, std::span<const DocumentName> documents) const;
+  // The same for their retry records. Each document has its own statement.
+  virtual absl::StatusOr<std::vector<bool>> HaveRetries(CopyId copy, std::span<const DocumentName> documents,
+                                                        std::string_view session,
+                                                        std::span<const int64_t> statements) const;
   virtual absl::StatusOr<std::optional<std::string>> GetDocument(CopyId copy, std::string_view shard_key,
                                                                  std::string_view id) const = 0;
   // Returns the serialized RetryRecord.

@@ -1,5 +1,7 @@
 #include "storage/written_values.h"
 
+#include <xxhash.h>
+
 namespace terrane::storage {
 namespace {
 
@@ -12,9 +14,14 @@ size_t SizeOfSize(size_t size) {
 
 }  // namespace
 
+size_t WrittenValues::HashOf(std::string_view key) {
+  return XXH3_64bits(key.data(), key.size());
+}
+
 void WrittenValues::NotePut(Family family, std::string_view key, size_t value_bytes) {
   const size_t value_at = batch_.GetDataSize() - value_bytes;
-  Note({.key_at = value_at - SizeOfSize(value_bytes) - key.size(),
+  Note({.hash = HashOf(key),
+        .key_at = value_at - SizeOfSize(value_bytes) - key.size(),
         .value_at = value_at,
         .key_bytes = static_cast<uint32_t>(key.size()),
         .value_bytes = static_cast<uint32_t>(value_bytes),
@@ -23,7 +30,8 @@ void WrittenValues::NotePut(Family family, std::string_view key, size_t value_by
 }
 
 void WrittenValues::NoteDelete(Family family, std::string_view key) {
-  Note({.key_at = batch_.GetDataSize() - key.size(),
+  Note({.hash = HashOf(key),
+        .key_at = batch_.GetDataSize() - key.size(),
         .value_at = 0,
         .key_bytes = static_cast<uint32_t>(key.size()),
         .value_bytes = 0,

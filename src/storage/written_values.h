@@ -9,7 +9,6 @@
 #include <string_view>
 
 #include "absl/container/flat_hash_set.h"
-#include "absl/hash/hash.h"
 #include "storage/database.h"
 
 namespace terrane::storage {
@@ -17,7 +16,7 @@ namespace terrane::storage {
 // For one thread. The batch must outlive it.
 class WrittenValues {
  public:
-  explicit WrittenValues(const rocksdb::WriteBatch* batch) : values_(0, Hash{batch}, Equal{batch}), batch_(*batch) {}
+  explicit WrittenValues(const rocksdb::WriteBatch* batch) : values_(0, Hash{}, Equal{batch}), batch_(*batch) {}
 
   // Call it directly after the batch has got a Put of this key and a value of this size.
   void NotePut(Family family, std::string_view key, size_t value_bytes);
@@ -36,6 +35,7 @@ class WrittenValues {
  private:
   // Where a key and its value stand in the batch. Offsets, because the batch moves when it grows.
   struct Place {
+    size_t hash;  // of the key
     size_t key_at;
     size_t value_at;
     uint32_t key_bytes;
@@ -51,11 +51,11 @@ class WrittenValues {
   static Key KeyAt(const rocksdb::WriteBatch& batch, const Place& place) {
     return {place.family, std::string_view(batch.Data()).substr(place.key_at, place.key_bytes)};
   }
+  static size_t HashOf(std::string_view key);
   struct Hash {
     using is_transparent = void;
-    const rocksdb::WriteBatch* batch;
-    size_t operator()(const Key& key) const { return absl::Hash<std::string_view>()(key.bytes); }
-    size_t operator()(const Place& place) const { return (*this)(KeyAt(*batch, place)); }
+    size_t operator()(const Key& key) const { return HashOf(key.bytes); }
+    size_t operator()(const Place& place) const { return place.hash; }
   };
   struct Equal {
     using is_transparent = void;

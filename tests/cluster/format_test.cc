@@ -80,6 +80,7 @@ constexpr char kReshardedCollection[] = "format.resharded";
 constexpr char kCommittedCollection[] = "format.committed";
 constexpr char kPreparedCollection[] = "format.prepared";
 constexpr char kIndexedCollection[] = "format.indexed";
+constexpr char kOrderedCollection[] = "format.ordered";
 constexpr char kCoveringCollection[] = "covered.first";
 constexpr uint64_t kCoveringWriter = 7;
 
@@ -152,6 +153,17 @@ class FormatTest : public ::testing::Test {
     });
     ASSERT_TRUE(checked.ok()) << checked.status();
     EXPECT_EQ(*checked, 0) << findings;
+  }
+
+  void FinishPausedMove() {
+    const Migration paused = client_->ListMigrations(/*active_only=*/true).value().migrations(0);
+    ASSERT_TRUE(paused.paused());
+    v1::PauseMigrationRequest resume;
+    resume.set_id(paused.id());
+    resume.set_resume(true);
+    v1::PauseMigrationResponse resumed;
+    ASSERT_TRUE(client_->Administer(resume, &resumed).ok());
+    ASSERT_TRUE(Await(paused.id(), [](const Migration& record) { return record.stage() == Migration::DONE; }).ok());
   }
 
   void OpenAndContinue(const std::string& fixture);
@@ -265,14 +277,7 @@ TEST_F(FormatTest, OpensAClusterOfLevel12WithItsIndexAndItsPausedMove) {
   EXPECT_EQ(client_->Count(kReshardedCollection).value(), 199);
   const std::string filter = document::Builder().Append("n", 7).Finish();
   EXPECT_EQ(client_->Count(kIndexedCollection, filter).value(), 1);
-  const Migration paused = client_->ListMigrations(/*active_only=*/true).value().migrations(0);
-  ASSERT_TRUE(paused.paused());
-  v1::PauseMigrationRequest resume;
-  resume.set_id(paused.id());
-  resume.set_resume(true);
-  v1::PauseMigrationResponse resumed;
-  ASSERT_TRUE(client_->Administer(resume, &resumed).ok());
-  ASSERT_TRUE(Await(paused.id(), [](const Migration& record) { return record.stage() == Migration::DONE; }).ok());
+  ASSERT_NO_FATAL_FAILURE(FinishPausedMove());
   EXPECT_EQ(client_->Count(kIndexedCollection, filter).value(), 1);
 }
 
@@ -329,6 +334,14 @@ TEST_F(FormatTest, OpensAClusterOfLevel18WithItsRole) {
   ASSERT_TRUE(client_->Administer(v1::ListRolesRequest(), &list).ok());
   EXPECT_EQ(list.ShortDebugString(),
             R"(roles { name: "clerk" privileges { actions: "find" } roles { kind: NAMED name: "clusterMonitor" } })");
+}
+
+TEST_F(FormatTest, OpensAClusterOfLevel19AndMovesItsPatches) {
+  ASSERT_NO_FATAL_FAILURE(OpenAndContinue(kPatchesFixture));
+  EXPECT_EQ(client_->Count(kOrderedCollection).value(), 40);
+  ASSERT_TRUE(ReshardingReaches(v1::Resharding::KEEPING_OLD));
+  ASSERT_NO_FATAL_FAILURE(FinishPausedMove());
+  EXPECT_EQ(client_->Count(kIndexedCollection, document::Builder().Append("changes", 5).Finish()).value(), 1);
 }
 
 TEST_F(FormatTest, AClusterFileOfANewerFormatIsRefusedByName) {
@@ -515,6 +528,22 @@ class MakeFormatTest : public FormatTest {
     ASSERT_TRUE(client_->Administer(view, &created).ok());
   }
   // Stops the metadata service, so that s2 cannot ask for the outcome, and then s2.
+  void PatchAndInsertInOrder() {
+    for (int i = 0; i < 5; ++i) {
+      document::Builder update;
+      update.Append("$inc", document::Builder().Append("changes", 1));
+      update.Append("$set", document::Builder().Append("pad", std::string(8000, '.')));
+      ASSERT_TRUE(
+          client_->Update(kIndexedCollection, document::Builder().Append("_id", "1").Finish(), update.Finish()).ok());
+    }
+    v1::CreateCollectionRequest hashed;
+    hashed.set_name(kOrderedCollection);
+    hashed.set_chunks(2);
+    ASSERT_TRUE(client_->CreateCollection(hashed).ok());
+    std::vector<v1::BulkOperation> inserts(40);
+    for (int n = 0; n < 40; ++n) inserts[n].set_insert(Order(StrCat(n), n));
+    ASSERT_TRUE(client_->BulkWrite(kOrderedCollection, inserts).ok());
+  }
   void LeaveATransactionPrepared() {
     const std::string document = document::Builder().Append("_id", 1).Finish();
     std::atomic<bool> over = false;
@@ -603,6 +632,7 @@ TEST_F(MakeFormatTest, DISABLED_Make) {
   role.mutable_change()->mutable_grant_roles(0)->set_name("clusterMonitor");
   ASSERT_TRUE(client_->Administer(role, &made).ok());
   ASSERT_NO_FATAL_FAILURE(IndexAndPauseAMove());
+  ASSERT_NO_FATAL_FAILURE(PatchAndInsertInOrder());
   ASSERT_NO_FATAL_FAILURE(BeginResharding(documents));
   for (int n = 150; n < 160; ++n) {
     const std::string filter = document::Builder().Append("_id", StrCat("order-", n)).Append("k", KeyText(n)).Finish();

@@ -25,9 +25,11 @@ import founding
 import hot_documents
 import installations
 import keyless
+import large_documents
 import monitoring
 import node_changes
 import node_fixture
+import ordered_inserts
 import outside_servers
 import partial_restores
 import placement
@@ -59,6 +61,10 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "RestoresADroppedCollectionWhileOthersAreWritten": partial_restores.restores_a_dropped_collection,
     "PrunesAnArchiveWithoutAGap": partial_restores.prunes_without_a_gap,
     "EachWriteToAHotDocumentHasItsAnswerAndEvent": hot_documents.each_write_has_its_answer_and_event,
+    "LargeDocumentsKeepEachVersionThroughMovesAndKills": large_documents.keep_each_version_through_moves_and_kills,
+    "OrderedInsertsStopAtTheFirstError": ordered_inserts.stop_at_the_first_error,
+    "OrderedInsertsHaveTheirEventsInOrder": ordered_inserts.have_their_events_in_order,
+    "OrderedInsertsLeaveNoGapWhenKilled": ordered_inserts.leave_no_gap_when_killed,
     "AdmitsOnlyFittingPeers": certificates.admits_only_fitting_peers,
     "NamesTheCauseWhenTlsFails": certificates.names_the_cause_when_tls_fails,
     "RenewsCertificatesWithoutRestart": certificates.renews_without_restart,

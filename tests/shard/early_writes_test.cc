@@ -254,6 +254,53 @@ TEST_F(EarlyWriteTest, NotBehindAWriteByProof) {
   EXPECT_TRUE(call->answer.get().ok());
 }
 
+class PageTest : public EarlyWriteTest {
+ protected:
+  struct Page {
+    v1::ShardModifyManyRequest request;
+    v1::ShardModifyManyResponse response;
+    std::promise<absl::Status> answer;
+  };
+  Page& Send(const std::string& resume) {
+    Page& page = pages_.emplace_back();
+    *page.request.mutable_route() = RouteTo();
+    page.request.set_filter(Json(R"({"n": 1})"));
+    page.request.set_update(Json(R"({"$inc": {"n": 1}})"));
+    page.request.set_resume(resume);
+    host_->writes().ModifyMany({}, &page.request, &page.response,
+                               [&page](absl::Status status) { page.answer.set_value(std::move(status)); });
+    return page;
+  }
+  std::list<Page> pages_;
+};
+
+TEST_F(PageTest, OnlyTheNextPageSearchesBeforeACommittedOneIsApplied) {
+  host_->proposer().SetLog(real_);
+  std::vector<std::string> documents;
+  for (int id = 2; id <= 600; ++id) documents.push_back(StrCat(R"({"_id": )", id, R"(, "k": "a", "n": 1})"));
+  v1::ShardInsertResponse inserted;
+  ASSERT_TRUE(Insert(InsertOf(documents, RouteTo()), &inserted).ok());
+  host_->proposer().SetLog(&log_);
+
+  Page& first = Send("");
+  FakeLog::Proposal of_first = TakeNext();
+  ASSERT_TRUE(of_first.committed);
+  OnApplyThread(of_first.committed);
+  ASSERT_TRUE(first.answer.get_future().get().ok());
+  Page& second = Send(first.response.resume());
+  ASSERT_EQ(log_.proposals(), 1U);
+  FakeLog::Proposal of_second = TakeNext();
+  OnApplyThread(of_second.committed);
+  EXPECT_EQ(first.response.modified() + second.response.modified(), 600);
+
+  Page& other = Send("");
+  host_->proposer().SetLog(real_);
+  LetGo(std::move(of_first));
+  LetGo(std::move(of_second));
+  ASSERT_TRUE(other.answer.get_future().get().ok());
+  EXPECT_TRUE(other.response.done() && !other.response.vanished()) << "it has searched among the old documents";
+}
+
 // The first write holds the latch until the test lets its entry go.
 class SharedEntryTest : public EarlyWriteTest {
  protected:
@@ -294,6 +341,44 @@ TEST_F(SharedEntryTest, WritesThatWaitForOneDocumentShareAnEntry) {
   EXPECT_EQ(conditional.response.modified(), 1);
   EXPECT_EQ(outdated.response.matched(), 0);
   EXPECT_EQ(Get("a", 1), R"({"_id":1,"k":"a","n":5,"seen":true})");
+}
+
+class PatchTest : public SharedEntryTest {
+ protected:
+  void Enlarge(uint32_t level) {
+    host_->proposer().SetLog(real_);
+    v1::ShardEntry raise;
+    raise.mutable_raise_level()->set_level(level);
+    Propose(std::move(raise));
+    ASSERT_TRUE(Modify(ModifyOf("a", 1, StrCat(R"({"$set": {"pad": ")", pad_, R"("}})"))).ok());
+    host_->proposer().SetLog(&log_);
+  }
+  const std::string pad_ = std::string(100'000, '.');
+};
+
+TEST_F(PatchTest, SmallChangesOfALargeDocumentMakeSmallEntries) {
+  ASSERT_NO_FATAL_FAILURE(Enlarge(kPatchesLevel));
+  for (int statement = 1; statement <= 4; ++statement) Wait(kIncrement, statement);
+  for (const int changes : {1, 3}) {
+    FakeLog::Proposal proposal = TakeNext();
+    EXPECT_EQ(ChangesIn(proposal), changes);
+    EXPECT_LT(proposal.data.size(), 1000U);
+    LetGo(std::move(proposal));
+  }
+  for (Call& call : calls_) EXPECT_TRUE(call.answer.get().ok());
+  Restart();
+  real_ = host_->proposer().log();
+  EXPECT_EQ(Get("a", 1), StrCat(R"({"_id":1,"k":"a","n":5,"pad":")", pad_, R"("})"));
+  ExpectSoundCopy();
+}
+
+TEST_F(PatchTest, OlderReplicasGetTheWholeDocument) {
+  ASSERT_NO_FATAL_FAILURE(Enlarge(kPatchesLevel - 1));
+  Call& call = Wait(kIncrement, 1);
+  FakeLog::Proposal proposal = TakeNext();
+  EXPECT_GT(proposal.data.size(), pad_.size());
+  LetGo(std::move(proposal));
+  EXPECT_TRUE(call.answer.get().ok());
 }
 
 TEST_F(SharedEntryTest, AllItsWritesFailWithIt) {

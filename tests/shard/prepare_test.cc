@@ -66,7 +66,7 @@ class PrepareTest : public IndexesTest {
   }
   // Returns the time of the lock.
   absl::StatusOr<uint64_t> Prepare(int64_t attempt, std::string_view json = R"({"_id": 1, "k": "a", "n": 1})",
-                                   uint64_t snapshot = 0) {
+                                   uint64_t snapshot = 0, uint64_t batch = 0) {
     v1::ShardPrepareRequest request;
     *request.mutable_route() = RouteTo();
     request.set_time(snapshot != 0 ? snapshot : Now());
@@ -78,6 +78,13 @@ class PrepareTest : public IndexesTest {
     part.set_copy_id(kCopy.value());
     part.set_token(kToken.value());
     *part.mutable_changes() = InsertOf({std::string(json)}, RouteTo()).documents();
+    if (batch != 0) {
+      v1::RetryRecord record;
+      *record.mutable_id() = Id('c', attempt);
+      record.set_inserted(1);
+      part.mutable_changes(0)->set_batch(batch);
+      part.mutable_changes(0)->set_retry(record.SerializeAsString());
+    }
     TERRANE_ASSIGN_OR_RETURN(const v1::ShardPrepareResponse response, Call(&TransactionPath::Prepare, request));
     return response.time();
   }
@@ -139,6 +146,23 @@ class PrepareTest : public IndexesTest {
     return ids;
   }
 };
+
+TEST_F(PrepareTest, NobodyMissesAnOrderedInsertThatMayBeCommitted) {
+  EXPECT_EQ(rpc::ReasonOf(Prepare(1, R"({"_id": 1, "k": "a"})", 0, /*batch=*/7).status()), Reason::WRITE_CONFLICT);
+  const uint64_t time = Prepare(2, R"({"_id": 2, "k": "b"})", 0, /*batch=*/7).value();
+  EXPECT_EQ(Get("a", 1), R"({"_id":1,"k":"a","n":0})");
+  EXPECT_EQ(Get("b", 2), MessageOf(rpc::DocumentLocked()));
+  v1::ShardScanRequest scan;
+  *scan.mutable_route() = RouteTo();
+  v1::ShardScanResponse page;
+  EXPECT_EQ(rpc::ReasonOf(Read(&ReadPath::Scan, scan, &page)), Reason::DOCUMENT_LOCKED);
+  v1::ShardModifyRequest any = ModifyOf("b", 2, R"({"$set": {"n": 1}})");
+  any.mutable_key()->clear_id();
+  EXPECT_EQ(rpc::ReasonOf(Modify(any).status()), Reason::DOCUMENT_LOCKED);
+  Resolve(2, time + 1);
+  EXPECT_EQ(Get("b", 2), R"({"_id":2,"k":"b"})");
+  ExpectSoundCopy();
+}
 
 TEST_F(PrepareTest, ShowsALockInTheMetricsUntilItEnds) {
   const auto scrape = [this] {

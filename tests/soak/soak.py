@@ -42,7 +42,9 @@ def fill(run: Run, products: Products, log: CappedLog) -> None:
     for setting, value in ("rest_seconds", 10), ("merge_after_seconds", 30), ("least_mb", 1):
         run.cluster.ask("settings", "set", f"balancer.{setting}", value)
     db.accounts.insert_many([key_of(n) | {"balance": BALANCE} for n in range(ACCOUNTS)], ordered=False)
-    db.counters.insert_many([key_of(n) | {"group": n // GROUP, "n": 0} for n in range(GROUPS * GROUP)], ordered=False)
+    # The changes of the large ones are logged as patches.
+    db.counters.insert_many([key_of(n) | {"group": n // GROUP, "n": 0, "pad": "." * (5000 if n % 4 == 0 else 0)}
+                             for n in range(GROUPS * GROUP)], ordered=False)
     db.still.insert_many(map(still_document, range(STILL)), ordered=False)
     products.fill(random)
     log.fill(random)

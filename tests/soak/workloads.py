@@ -199,8 +199,8 @@ class Items:
         items = self.run.db.items
         fields = {"x": random.randrange(20), "tags": random.sample(range(20), random.randrange(4))}
         if len(self.model) < random.randrange(1, ITEMS):
-            new = {n: key_of(n) | fields for n in range(self.next, self.next + 5)}
-            self.next += 5
+            new = {n: key_of(n) | fields for n in range(self.next, self.next + 10)}
+            self.next += 10
             with self.run.request("insertMany"):
                 items.insert_many(list(new.values()), ordered=random.random() < 0.5)
                 self.model |= new

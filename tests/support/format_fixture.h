@@ -35,6 +35,8 @@ inline constexpr char kSearchesFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/l
 inline constexpr char kDatabaseGateFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-17";
 // The same at feature level 18, with a custom role.
 inline constexpr char kRolesFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-18";
+// The same at feature level 19, with ordered inserts that have committed together. The paused move has yet to read patches.
+inline constexpr char kPatchesFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-19";
 
 // What the fixture holds. It was stopped in an orderly way while one move was held in `catching_up`.
 inline constexpr char kTypesCollection[] = "format.types";     // a document for each type of BSON

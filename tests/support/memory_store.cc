@@ -285,7 +285,7 @@ class MemoryBatch final : public ApplyBatch {
     }
     return found;
   }
-  void PutOplog(Position position, std::string_view entry) override {
+  void PutOplog(Position position, std::string_view entry, uint64_t /*subject*/) override {
     Write(MemoryFamily::kOplog, OplogKey(position), std::string(entry));
   }
   absl::StatusOr<std::optional<std::string>> GetState(std::string_view name) override {

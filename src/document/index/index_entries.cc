@@ -232,6 +232,15 @@ class IndexKey::Entry {
   Entries& out_;
 };
 
+bool IndexKey::SeesNoChange(std::string_view before, std::string_view after) const {
+  if (filter_ || (kind_ != Kind::kPlain && kind_ != Kind::kHashed)) return false;
+  return std::ranges::all_of(parts_, [&](const Part& part) {
+    const std::string_view name = std::string_view(part.path).substr(0, part.path.find('.'));
+    const std::optional<ValueView> old = FindDirect(before, name), now = FindDirect(after, name);
+    return old && now ? old->type() == now->type() && old->bytes() == now->bytes() : !old && !now;
+  });
+}
+
 absl::StatusOr<IndexKey::Entries> IndexKey::EntriesOf(std::string_view document) const {
   Entries entries;
   if (filter_ && !filter_->Matches(document)) return entries;

@@ -121,6 +121,8 @@ class IndexKey {
   };
   // kInvalidArgument: the document cannot be indexed; the message names the field.
   absl::StatusOr<Entries> EntriesOf(std::string_view document) const;
+  // True if EntriesOf is certain to be the same for both. Much cheaper than that.
+  bool SeesNoChange(std::string_view before, std::string_view after) const;
 
  private:
   class Entry;

@@ -121,9 +121,15 @@ class ChangeMerge {
     return {time, StrCat(std::string(1, goes_first ? kTurnOfDeletes : kTurnOfTheRest), shard), number};
   }
 
+  ChangePosition PositionOf(const std::string& shard, const v1::ShardChange& change) const {
+    if (change.batch() == 0 || !times_with_turns_.contains(change.time()))
+      return PositionOf(change.time(), shard, change.number(), change.goes_first());
+    return PositionOf(change.time(), StrCat(change.batch()), change.place(), /*goes_first=*/true);
+  }
+
   void AddPage(const std::string& shard, const v1::ShardChangesResponse& page) {
     for (const v1::ShardChange& change : page.changes())
-      changes_.push_back({PositionOf(change.time(), shard, change.number(), change.goes_first()), &change, nullptr});
+      changes_.push_back({PositionOf(shard, change), &change, nullptr});
     if (page.next_time() == 0) return;
     end_ = std::min(end_, PositionOf(page.next_time(), shard, page.next_number(), /*goes_first=*/false));
     page_.set_more(true);

@@ -27,6 +27,7 @@ struct ChangePosition {
 // A transaction may delete a document and insert its _id under another shard key. The delete must come first, for readers
 // who keep a copy by _id. So the shards have two turns at a time with such deletes, and `shard` begins with the mark of one.
 // Both sort before all names. A token of an earlier version has none, and its stream finishes that time in the old order.
+// Ordered inserts that commit together are in the first turn too, as if their batch were one shard.
 inline constexpr char kTurnOfDeletes = '\x01';
 inline constexpr char kTurnOfTheRest = '\x02';
 

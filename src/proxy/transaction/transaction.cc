@@ -89,6 +89,11 @@ void Transaction::StandForWrite(const v1::RetryRecord& record, bool replaces) {
   if (replaces) changes_.MarkAsReplaced();
 }
 
+void Transaction::SetChanges(WriteSet changes) {
+  std::lock_guard lock(mutex_);
+  changes_ = std::move(changes);
+}
+
 void Transaction::NoteClaim(uint64_t claim) {
   // The first documents that were changed, and room for those of conflicts.
   const size_t most = failure_.ok() ? 32 : 64;

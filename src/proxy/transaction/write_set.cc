@@ -16,6 +16,16 @@ void WriteSet::Put(CollectionId collection, v1::EvaluatedChange* change) {
   for (const uint64_t value : change->unique_values()) unique_values_[value] = &key;
 }
 
+bool WriteSet::PutInsert(CollectionId collection, uint64_t batch, const v1::DocumentId& key, std::string document,
+                         std::string retry) {
+  const auto [added, is_new] = documents_.try_emplace({collection, key.shard_key(), key.id()});
+  if (!is_new) return false;
+  batch_ = batch;
+  bytes_ += key.shard_key().size() + key.id().size() + document.size() + retry.size();
+  added->second.push_back({++step_, std::move(document), std::move(retry)});
+  return true;
+}
+
 void WriteSet::PassOnRetries(CollectionId collection, const v1::EvaluatedChange& change) {
   std::set<std::string>& records = retries_[{collection, change.moved().shard_key(), change.id()}];
   if (auto earlier = retries_.extract({collection, change.shard_key(), change.id()})) records.merge(earlier.mapped());
@@ -87,6 +97,12 @@ void WriteSet::AddTo(const routing::ChunkMap& map, std::string_view shard,
     v1::Change* const last_version = part->add_changes();
     Describe(key, versions.back(), last_version);
     last_version->set_replaced(replaced_);
+    if (batch_ != 0) {
+      last_version->set_batch(batch_);
+      last_version->set_place(static_cast<uint32_t>(versions.back().step));
+      last_version->set_retry(versions.back().retry);
+      last_version->set_named(true);
+    }
     const auto retries = retries_.find(key);
     if (retries == retries_.end()) continue;
     for (const std::string& record : retries->second) {

@@ -28,6 +28,10 @@ class WriteSet {
 
   // Takes the document out of `change`.
   void Put(CollectionId collection, v1::EvaluatedChange* change);
+  // Adds the next insert of an ordered bulk (v1::Change::batch), to a set that has only those. False: its document is here
+  // already.
+  bool PutInsert(CollectionId collection, uint64_t batch, const v1::DocumentId& key, std::string document,
+                 std::string retry);
   // For a change of the shard key. The commit will store the document's retry records under the new key too.
   void PassOnRetries(CollectionId collection, const v1::EvaluatedChange& change);
   // The commit will store this retry record with each changed document.
@@ -73,6 +77,7 @@ class WriteSet {
   struct Version {
     Step step = 0;
     std::string document;  // empty: deleted
+    std::string retry{};   // of an insert of batch_
   };
 
   static void Describe(const Key& key, const Version& version, v1::Change* change);
@@ -84,6 +89,7 @@ class WriteSet {
   Step step_ = 0;
   size_t bytes_ = 0;
   bool replaced_ = false;
+  uint64_t batch_ = 0;
 };
 
 }  // namespace terrane::proxy

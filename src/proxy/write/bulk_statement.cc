@@ -16,6 +16,7 @@
 #include "proxy/route/router.h"
 #include "proxy/route/too_old.h"
 #include "proxy/write/bulk_parts.h"
+#include "proxy/write/ordered_inserts.h"
 #include "rpc/status.h"
 
 namespace terrane::proxy {
@@ -43,7 +44,9 @@ class Lane : public std::enable_shared_from_this<Lane> {
  private:
   void SendTogether();
   void RunAlone();
+  void Commit(size_t inserts);
   void TakeBack(v1::ShardBulkRequest& request);
+  void Failed(int sent, const absl::Status& error);
   void Answered(int sent, const absl::Status& status, v1::ShardBulkResponse& response);
   // Ends the lane, because a resharding has replaced the collection.
   void GiveBack();
@@ -52,6 +55,7 @@ class Lane : public std::enable_shared_from_this<Lane> {
 
   const std::shared_ptr<BulkStatement> bulk_;
   std::deque<BulkPart> parts_;
+  bool may_commit_ = true;  // no commit of inserts has failed
 };
 
 class BulkStatement : public std::enable_shared_from_this<BulkStatement> {
@@ -279,7 +283,25 @@ void Lane::Next() {
   }
   if (parts_.empty()) return bulk_->LaneEnded();
   if (!bulk_->request().unordered() && bulk_->Over()) return bulk_->LaneEnded(parts_.front().index);
-  parts_.front().statement ? RunAlone() : SendTogether();
+  if (parts_.front().statement) return RunAlone();
+  const size_t inserts =
+      may_commit_ && !bulk_->request().unordered() ? CountInsertsToCommit(bulk_->context(), parts_) : 0;
+  inserts > 0 ? Commit(inserts) : SendTogether();
+}
+
+void Lane::Commit(size_t inserts) {
+  CommitInserts(bulk_->context(), bulk_->retry().session(), parts_, inserts,
+                [self = shared_from_this(), inserts](const absl::StatusOr<bool>& committed) {
+                  if (!committed.ok()) return self->Failed(static_cast<int>(inserts), committed.status());
+                  self->may_commit_ = *committed;
+                  for (size_t i = 0; *committed && i < inserts; ++i) {
+                    v1::BulkResult result;
+                    result.set_inserted_id(
+                        InFormat(self->bulk_->request().format(), std::move(self->parts_.front().inserted_id)));
+                    self->Record(absl::OkStatus(), std::move(result));
+                  }
+                  self->Next();
+                });
 }
 
 void Lane::RunAlone() {
@@ -344,16 +366,18 @@ void Lane::TakeBack(v1::ShardBulkRequest& request) {
   }
 }
 
+void Lane::Failed(int sent, const absl::Status& error) {
+  bulk_->RecordCallError(error);
+  for (int i = 0; i < sent; ++i) {
+    if (!Record(error, {})) return;
+  }
+  Next();
+}
+
 void Lane::Answered(int sent, const absl::Status& status, v1::ShardBulkResponse& response) {
   const bool complete = response.outcomes_size() > 0 && response.outcomes_size() <= sent;
-  if (!status.ok() || !complete) {
-    const absl::Status error = status.ok() ? Internal("the shard has returned a wrong number of outcomes") : status;
-    bulk_->RecordCallError(error);
-    for (int i = 0; i < sent; ++i) {
-      if (!Record(error, {})) return;
-    }
-    return Next();
-  }
+  if (!status.ok()) return Failed(sent, status);
+  if (!complete) return Failed(sent, Internal("the shard has returned a wrong number of outcomes"));
   const v1::DocumentFormat format = bulk_->request().format();
   for (v1::ShardBulkResponse::Outcome& outcome : *response.mutable_outcomes()) {
     absl::Status error;

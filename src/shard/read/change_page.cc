@@ -71,7 +71,7 @@ class ChangePage {
     const uint32_t skipped = time_ == request_.from() ? request_.skip() : 0;
     for (v1::Change& change : *changes) {
       const uint32_t number = number_++;
-      const bool goes_first = change.deleted() && !entry->parts().empty();
+      const bool goes_first = (change.deleted() || change.batch() != 0) && !entry->parts().empty();
       if (!wanted || (full() && !goes_first) || number < skipped || (change.document().empty() && !change.deleted()))
         continue;
       if (number - first_number_ >= static_cast<uint32_t>(entry->notes_size())) {
@@ -89,6 +89,8 @@ class ChangePage {
       out->set_time(time_);
       out->set_number(number);
       out->set_goes_first(goes_first);
+      out->set_batch(change.batch());
+      out->set_place(change.place());
       out->set_collection_id(collection);
       TakeChange(&change, note, request_.full_document(), out);
       if (request_.pre_images()) out->set_before(std::move(*note->mutable_before()));

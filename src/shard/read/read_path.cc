@@ -13,6 +13,7 @@
 #include "rpc/status.h"
 #include "shard/read/request_query.h"
 #include "shard/request_gate.h"
+#include "shard/transaction/transaction_path.h"
 #include "shard/transaction/transaction_statement.h"
 
 namespace terrane::shard {
@@ -46,9 +47,23 @@ absl::Status ReadPath::MayRead(const v1::ReadOptions& read) const {
       v1::ErrorDetail::TOO_STALE);
 }
 
-void ReadPath::Begin(const CallState& call, const v1::Route* route, KeyRange range, const v1::ReadOptions& read,
-                     std::span<const CopyId> copies, OnView then) {
+void ReadPath::Begin(const CallState& call, const v1::Route* route, KeyRange range, const Routes* others,
+                     const v1::ReadOptions& read, std::span<const CopyId> copies, OnView then) {
   if (call.statement != nullptr) return LookInTransaction(call, route, range, copies, std::move(then));
+  if (read.mode() != v1::FOLLOWER && core_->applier->locks().Any()) {
+    std::vector<CopyRange> ranges = {{CopyId(route->copy_id()), range}};
+    for (int i = 0; others != nullptr && i < others->size(); ++i)
+      ranges.emplace_back(CopyId(others->Get(i).copy_id()), FromProto(others->Get(i).range()));
+    const auto later = [=, this](const absl::Status& status) {
+      status.ok() ? LookAfterEarlyWrites(call, route, range, read, copies, then) : then(status);
+    };
+    if (core_->transactions->AwaitOrderedInserts(std::move(ranges), later)) return;
+  }
+  LookAfterEarlyWrites(call, route, std::move(range), read, copies, std::move(then));
+}
+
+void ReadPath::LookAfterEarlyWrites(const CallState& call, const v1::Route* route, KeyRange range,
+                                    const v1::ReadOptions& read, std::span<const CopyId> copies, OnView then) {
   if (read.mode() == v1::FOLLOWER || !core_->early_writes->Any())
     return Look(call, route, std::move(range), read, copies, std::move(then));
   // Clients must see their writes that were answered early, so wait until those are applied.
@@ -116,13 +131,14 @@ void ReadPath::Get(const CallState& call, const v1::ShardGetRequest* request, v1
   const CopyId copy(request->route().copy_id());
   const bool current =
       !core_->early_writes->Any() || !core_->latches->Holds(DocumentLatch(copy, key, request->key().id()));
-  const auto read = current && call.statement == nullptr ? &ReadPath::Look : &ReadPath::Begin;
-  (this->*read)(
-      call, &request->route(), RangeOfKey(key), request->read(), {},
-      [this, request, response, copy, statement = call.statement, done = std::move(done)](absl::StatusOr<View> view) {
-        if (view.ok()) view = AsSeenBy(statement, copy, *std::move(view));
-        done(view.ok() ? ReadOne(*view, *request, response) : view.status());
-      });
+  OnView then = [this, request, response, copy, statement = call.statement,
+                 done = std::move(done)](absl::StatusOr<View> view) {
+    if (view.ok()) view = AsSeenBy(statement, copy, *std::move(view));
+    done(view.ok() ? ReadOne(*view, *request, response) : view.status());
+  };
+  if (current && call.statement == nullptr && !core_->applier->locks().Any())
+    return Look(call, &request->route(), RangeOfKey(key), request->read(), {}, std::move(then));
+  Begin(call, &request->route(), RangeOfKey(key), nullptr, request->read(), {}, std::move(then));
 }
 
 absl::Status ReadPath::ReadOne(const View& view, const v1::ShardGetRequest& request, v1::ShardGetResponse* response) {
@@ -183,7 +199,7 @@ void ReadPath::BeginRanges(const CallState& call, const v1::Route* route, const 
     }
     return page(std::move(begun->wanted));
   };
-  Begin(call, route, begun->wanted.ranges[0].keys, read, begun->copies,
+  Begin(call, route, begun->wanted.ranges[0].keys, others, read, begun->copies,
         [search = std::move(search), done = std::move(done)](const absl::StatusOr<View>& view) {
           done(view.ok() ? search(*view) : view.status());
         });

@@ -55,9 +55,11 @@ class ReadPath {
 
   absl::Status MayRead(const terrane::v1::ReadOptions& read) const;
   // Passes on a view of the copy in which this shard owns `range` and the read is as fresh as requested. The view also has
-  // `copies`, which must live until then. `then` is called here or on a worker.
-  void Begin(const CallState& call, const terrane::v1::Route* route, KeyRange range,
+  // `copies`, which must live until then, for the ranges of `others`. `then` is called here or on a worker.
+  void Begin(const CallState& call, const terrane::v1::Route* route, KeyRange range, const Routes* others,
              const terrane::v1::ReadOptions& read, std::span<const CopyId> copies, OnView then);
+  void LookAfterEarlyWrites(const CallState& call, const terrane::v1::Route* route, KeyRange range,
+                            const terrane::v1::ReadOptions& read, std::span<const CopyId> copies, OnView then);
   void LookInTransaction(const CallState& call, const terrane::v1::Route* route, const KeyRange& range,
                          std::span<const CopyId> copies, OnView then);
   absl::StatusOr<View> ViewOf(const CallState& call, const terrane::v1::Route& route, const KeyRange& range,

@@ -362,6 +362,10 @@ class ShardServerImpl final : public ShardServer {
     log.join = options_.join;
     log.on_rejoin = options_.on_rejoin;
     log.disk_reserve_bytes = static_cast<uint64_t>(options_.disk_reserve_bytes);
+    // Each cut of the log flushes the store, and fewer flushes save compactions. But a flush must fit into the buffers, and
+    // into the reserve of a full disk.
+    const uint64_t reserve = host_->store().Disk().value_or(storage::DiskUsage()).reserve_bytes;
+    log.keep_bytes = std::max(log.keep_bytes, std::min(2 * options_.store_memory.write_buffer_bytes, reserve / 4));
     if (log.members.empty()) {
       log.members.push_back({options_.replica, options_.advertise.empty() ? options_.listen : options_.advertise});
     }

@@ -171,6 +171,10 @@ class Applier : public replication::StateMachine {
   // apply_changes.cc
   absl::Status ApplyWrite(Position position, terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
   absl::Status ApplyTransaction(Position position, terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
+  // Sets the result's status if the chunk does not take the write.
+  void AdmitKeys(const terrane::v1::WriteEntry& write, replication::ApplyResult* result);
+  // Gives each change with a patch its document.
+  absl::Status ExpandPatches(Position position, terrane::v1::WriteEntry* write);
   // Sets the result's status if the gate, a lock or a unique index refuses the write.
   absl::Status AdmitWrite(const terrane::v1::WriteEntry* write, replication::ApplyResult* result);
   absl::Status AdmitParts(const google::protobuf::RepeatedPtrField<terrane::v1::WriteEntry>& parts,
@@ -183,7 +187,7 @@ class Applier : public replication::StateMachine {
   absl::Status WriteChange(OwnedChunk* chunk, const terrane::v1::Change& change,
                            terrane::v1::ChangeNote* note = nullptr, uint64_t commit_time = 0);
   absl::Status WriteRetry(CopyId copy, const terrane::v1::Change& change, ChunkDigest* removed, ChunkDigest* added);
-  void WriteOplog(Position position, const terrane::v1::OplogEntry& entry);
+  void WriteOplog(Position position, const terrane::v1::OplogEntry& entry, uint64_t subject = 0);
 
   // Stores the collected changes. All entries up to `applied` are then done.
   absl::Status Commit(Position applied);

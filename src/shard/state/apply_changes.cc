@@ -1,12 +1,16 @@
 // Applies the entries that change documents and retry records.
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "common/status.h"
 #include "ownership/convert.h"
 #include "shard/state/applier.h"
 #include "shard/state/change_notes.h"
+#include "shard/state/entry_level.h"
+#include "shard/state/latches.h"
 #include "shard/state/write_gate.h"
+#include "storage/byte_patch.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -27,16 +31,43 @@ void SetCommitTime(v1::OplogEntry* transaction) {
 
 }  // namespace
 
+void Applier::AdmitKeys(const v1::WriteEntry& write, ApplyResult* result) {
+  keys_.clear();
+  for (const v1::Change& change : write.changes()) keys_.push_back(change.shard_key());
+  const Verdict verdict = ownership_.AdmitWrite(
+      {CollectionId(write.collection_id()), CopyId(write.copy_id()), Token(write.token())}, keys_);
+  result->status = verdict.serves() ? absl::OkStatus() : ToStatus(verdict, options_.shard);
+}
+
+// The leader has read the documents under their latches, so each replica must have the same ones.
+absl::Status Applier::ExpandPatches(Position position, v1::WriteEntry* write) {
+  std::map<DocumentPlace, std::string_view> changed;  // by this entry
+  for (v1::Change& change : *write->mutable_changes()) {
+    const DocumentPlace place(change.shard_key(), change.id());
+    if (!change.patch().empty()) {
+      std::optional<std::string> stored;
+      const auto earlier = changed.find(place);
+      if (earlier == changed.end()) {
+        TERRANE_ASSIGN_OR_RETURN(stored, batch_->GetDocument(CopyId(write->copy_id()), place.first, place.second));
+      }
+      const std::string_view old = stored ? *stored : earlier != changed.end() ? earlier->second : std::string_view();
+      std::optional<std::string> document = storage::ApplyPatch(old, change.patch());
+      if (!document) {
+        return replication::NeedsCheckpoint(position, StrCat("entry ", position.value(), " of shard ", options_.shard,
+                                                             " changes a document that differs on this replica"));
+      }
+      change.set_document(*std::move(document));
+      change.clear_patch();
+    }
+    if (change.deleted() || !change.document().empty()) changed[place] = change.document();
+  }
+  return absl::OkStatus();
+}
+
 absl::Status Applier::AdmitWrite(const v1::WriteEntry* write, ApplyResult* result) {
   const CopyId copy(write->copy_id());
-  keys_.clear();
-  for (const v1::Change& change : write->changes()) keys_.push_back(change.shard_key());
-  const Verdict verdict =
-      ownership_.AdmitWrite({CollectionId(write->collection_id()), copy, Token(write->token())}, keys_);
-  if (!verdict.serves()) {
-    result->status = ToStatus(verdict, options_.shard);
-    return absl::OkStatus();
-  }
+  AdmitKeys(*write, result);
+  if (!result->status.ok()) return absl::OkStatus();
   result->status = CheckNotLocked(*write);
   if (!result->status.ok()) return absl::OkStatus();
   return FindDuplicates(copy, *write, &result->status);
@@ -87,6 +118,14 @@ absl::Status Applier::ApplyWrite(Position position, v1::ShardEntry* entry, Apply
   v1::WriteEntry* write = entry->mutable_write();
   const bool is_capped = IsCapped(*write) && !ownership_.OfCopy(CopyId(write->copy_id())).empty();
   if (is_capped) TERRANE_RETURN_IF_ERROR(PlaceInCapped(position, write));
+  uint64_t subject = 0;
+  if (HasPatches(*write)) {
+    AdmitKeys(*write, result);
+    if (!result->status.ok()) return absl::OkStatus();
+    TERRANE_RETURN_IF_ERROR(ExpandPatches(position, write));
+    if (write->changes_size() == 1)
+      subject = DocumentLatch(CopyId(write->copy_id()), write->changes(0).shard_key(), write->changes(0).id());
+  }
   TERRANE_RETURN_IF_ERROR(AdmitWrite(write, result));
   if (result->status.ok() || absl::IsAlreadyExists(result->status)) {
     absl::Status passes = CheckWriteGate(indexes_.Find(CopyId(write->copy_id())), write->writer());
@@ -100,7 +139,7 @@ absl::Status Applier::ApplyWrite(Position position, v1::ShardEntry* entry, Apply
   oplog.set_collection_id(write->collection_id());
   oplog.set_copy_id(write->copy_id());
   oplog.mutable_changes()->Swap(write->mutable_changes());
-  WriteOplog(position, oplog);
+  WriteOplog(position, oplog, subject);
   return absl::OkStatus();
 }
 

@@ -282,14 +282,14 @@ void Applier::ApplyReserveTime(Position position, const v1::ShardEntry& entry) {
   WriteOplog(position, mark);
 }
 
-void Applier::WriteOplog(Position position, const v1::OplogEntry& entry) {
+void Applier::WriteOplog(Position position, const v1::OplogEntry& entry, uint64_t subject) {
   std::string bytes = entry.SerializeAsString();
   if (const uint64_t since = PreparedSince(entry.hybrid_time()); since != 0) {
     v1::OplogEntry rest;
     rest.set_prepared_since(since);
     rest.AppendToString(&bytes);
   }
-  batch_->PutOplog(position, bytes);
+  batch_->PutOplog(position, bytes, subject);
 }
 
 }  // namespace terrane::shard

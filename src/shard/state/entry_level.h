@@ -1,12 +1,22 @@
 // The feature level of each kind of log entry (common/feature_level.h).
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 
 #include "common/feature_level.h"
 #include "terrane/v1/shard_log.pb.h"
 
 namespace terrane::shard {
+
+inline bool HasPatches(const terrane::v1::WriteEntry& write) {
+  return std::ranges::any_of(write.changes(), [](const auto& change) { return !change.patch().empty(); });
+}
+
+// A transaction has only such changes, or none.
+inline bool AreOrderedInserts(const google::protobuf::RepeatedPtrField<terrane::v1::WriteEntry>& parts) {
+  return !parts.empty() && !parts[0].changes().empty() && parts[0].changes(0).batch() != 0;
+}
 
 // The compiler warns if a new kind is missing here.
 inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
@@ -38,8 +48,10 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
     case Entry::kReserveTime:
       return kTransactionsLevel;
     case Entry::kTransaction:
+      if (AreOrderedInserts(entry.transaction().parts())) return kOrderedInsertsLevel;
       return entry.transaction().has_prepared() ? kPrepareLevel : kTransactionsLevel;
     case Entry::kPrepare:
+      return AreOrderedInserts(entry.prepare().parts()) ? kOrderedInsertsLevel : kPrepareLevel;
     case Entry::kResolve:
       return kPrepareLevel;
     case Entry::kPin:
@@ -51,6 +63,7 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
       if (entry.prepare_copy().shared()) return kPlacementLevel;
       return entry.prepare_copy().standby() ? kWayBackLevel : kFirstFeatureLevel;
     case Entry::kWrite:
+      if (HasPatches(entry.write())) return kPatchesLevel;
       return entry.write().writer() != 0 ? kWriteGateLevel : kFirstFeatureLevel;
     case Entry::kBeginIndexBuild:
     case Entry::kIndexBuildStep:

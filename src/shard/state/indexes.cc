@@ -349,6 +349,7 @@ void Indexes::Replace(CopyId copy, const DocumentPlace& place, std::optional<std
   if (found == nullptr) return;
   const std::shared_ptr<const IndexesOfCopy> present = *found;  // a change makes a new version
   for (const CopyIndex& index : present->indexes) {
+    if (index.Keeps(old, now)) continue;
     if (index.Covers(place) || index.HasSideRecords()) Exchange(copy, index, place, old, now, batch);
   }
 }
@@ -392,10 +393,11 @@ bool Indexes::Save(const Ownership& ownership, storage::ApplyBatch* batch) {
   return true;
 }
 
-absl::Status CheckIndexable(const IndexesOfCopy* indexes, std::string_view document) {
+absl::Status CheckIndexable(const IndexesOfCopy* indexes, std::string_view document,
+                            std::optional<std::string_view> old) {
   if (indexes == nullptr) return absl::OkStatus();
   for (const CopyIndex& index : indexes->indexes) {
-    if (index.record.state() == v1::CopyIndex::FAILED) continue;
+    if (index.record.state() == v1::CopyIndex::FAILED || index.Keeps(old, document)) continue;
     const auto entries = index.key->EntriesOf(document);
     if (!entries.ok()) {
       return rpc::WithReason(Annotate(entries.status(), index.Name()), v1::ErrorDetail::NOT_INDEXABLE);

@@ -86,6 +86,10 @@ struct CopyIndex {
   uint32_t array_fields() const { return ArrayFieldsOf(record); }
   bool KnowsArrays(uint32_t fields) const { return (fields & ~array_fields()) == 0; }
   void AddArrays(uint32_t fields);
+  // Whether the index has the right entries for `now` already, because it has those of `old`.
+  bool Keeps(std::optional<std::string_view> old, std::optional<std::string_view> now) const {
+    return old && now && Is(terrane::v1::CopyIndex::COMPLETE) && key->SeesNoChange(*old, *now);
+  }
   // Whether the index has the entries of the document at this place.
   bool Covers(const DocumentPlace& place) const;
   // "unique index email_1", for messages.
@@ -197,7 +201,8 @@ std::string WhyNotIndexable(const DocumentPlace& place, const absl::Status& stat
 std::string WhyNotUnique(const CopyIndex& index, std::string_view values);
 
 // OK if the document can get entries in all indexes of the copy. INVALID_ARGUMENT with NOT_INDEXABLE. `indexes` may be null.
-absl::Status CheckIndexable(const IndexesOfCopy* indexes, std::string_view document);
+absl::Status CheckIndexable(const IndexesOfCopy* indexes, std::string_view document,
+                            std::optional<std::string_view> old = std::nullopt);
 
 // Why two documents cannot both have these values in a unique index. ALREADY_EXISTS with DUPLICATE_KEY.
 absl::Status DuplicateValues(const CopyIndex& index, std::string_view values);

@@ -110,7 +110,7 @@ class CommitOperation : public TransactionWrite {
     v1::ShardEntry entry;
     entry.mutable_transaction()->set_has_prepared(request_.outcome().has_prepared());
     auto& parts = *entry.mutable_transaction()->mutable_parts();
-    parts = request_.parts();
+    parts = LoggedParts();
     const auto has_route = [this](const v1::WriteEntry& part) {
       return part.copy_id() == route_.copy_id() && part.token() == route_.token();
     };

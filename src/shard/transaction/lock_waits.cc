@@ -2,6 +2,7 @@
 #include <future>
 
 #include "rpc/transaction_errors.h"
+#include "shard/state/entry_level.h"
 #include "shard/transaction/transaction_path.h"
 
 namespace terrane::shard {
@@ -26,6 +27,19 @@ absl::Status TransactionPath::BlockUntilUnlocked(Locks::Condition blocks) {
   std::future<bool> unlocked = ended->get_future();
   if (!AwaitUnlocked(std::move(blocks), [ended](bool in_time) { ended->set_value(in_time); })) return absl::OkStatus();
   return unlocked.get() ? absl::OkStatus() : rpc::DocumentLocked();
+}
+
+bool TransactionPath::AwaitOrderedInserts(std::vector<CopyRange> ranges, DoneCallback then) {
+  const std::shared_ptr<const PreparedList> all = core_->applier->locks().All();
+  if (all->empty() || !core_->proposer->ServingTerm().ok()) return false;
+  auto blocks = [ranges = std::move(ranges), newest = all->back()->time()](const Prepared& prepared) {
+    return prepared.time() <= newest && AreOrderedInserts(prepared.entry().parts()) && prepared.LocksIn(ranges);
+  };
+  return AwaitUnlocked(std::move(blocks), [this, then = std::move(then)](bool unlocked) {
+    if (!unlocked) return then(rpc::DocumentLocked());
+    if (!core_->executor->Post([then] { then(absl::OkStatus()); }))
+      then(Unavailable("the server is overloaded or stopping"));
+  });
 }
 
 Locks::Condition TransactionPath::PreparedByNow(CopyId copy) const {

@@ -55,6 +55,7 @@ class PrepareOperation : public TransactionWrite {
       return rpc::SnapshotUnavailable(StrCat("too many transactions wait for their outcome on shard ", core_.shard));
     std::vector<v1::ShardEntry> entries(1);
     *entries[0].mutable_prepare() = entry_;
+    *entries[0].mutable_prepare()->mutable_parts() = LoggedParts();
     const auto self = std::static_pointer_cast<PrepareOperation>(shared_from_this());
     Propose(ground.term, std::move(entries), [self](const std::vector<replication::ProposeResult>& results) {
       if (const auto* time = std::any_cast<uint64_t>(&results[0].value)) self->response_.set_time(*time);

@@ -47,6 +47,9 @@ class TransactionPath {
                      std::chrono::nanoseconds limit = kLongestLockWait);
   // The same, but blocks. Returns OK or DOCUMENT_LOCKED.
   absl::Status BlockUntilUnlocked(Locks::Condition blocks);
+  // Returns false if no ordered inserts are prepared in these ranges. Otherwise calls `then` on a worker when they have
+  // ended, or with an error. Another shard may show later inserts of their batch already.
+  bool AwaitOrderedInserts(std::vector<CopyRange> ranges, DoneCallback then);
   // The transactions that have a lock in this copy now.
   Locks::Condition PreparedByNow(CopyId copy) const;
   // How long the oldest lock of the chunk has stood; 0: there is none.

@@ -2,14 +2,17 @@
 
 #include <algorithm>
 
+#include "common/error_kind.h"
 #include "common/transaction_limits.h"
 #include "rpc/transaction_errors.h"
+#include "shard/state/entry_level.h"
 
 namespace terrane::shard {
 
 namespace v1 = terrane::v1;
 
 void TransactionWrite::Begin(std::vector<LatchName> more) {
+  if (!call_.may_block && AreOrderedInserts(changes_.parts)) return End(NeedsWorker());
   latches_ = std::move(more);
   if (absl::Status status = AdmitChanges(); !status.ok()) return End(status);
   Latch();
@@ -70,11 +73,49 @@ absl::Status TransactionWrite::CheckParts() const {
     for (const v1::Change& change : part.changes()) {
       const Verdict verdict = ownership->CheckKey(route, change.shard_key(), /*write=*/true);
       if (!verdict.serves()) return ForTransaction(ToStatus(verdict, core_.shard));
+      if (change.batch() != 0) continue;
       TERRANE_RETURN_IF_ERROR(CheckUnchanged(core_, route.copy, {change.shard_key(), change.id()}, changes_.time));
       if (!change.document().empty()) TERRANE_RETURN_IF_ERROR(CheckIndexable(indexes.get(), change.document()));
     }
+    if (AreOrderedInserts(changes_.parts)) TERRANE_RETURN_IF_ERROR(CheckInserts(part));
   }
   return absl::OkStatus();
+}
+
+// After any refusal the proxy sends the inserts one after the other, which gives each its own answer.
+absl::Status TransactionWrite::CheckInserts(const v1::WriteEntry& part) const {
+  if (WallOfHybrid(changes_.time) > std::max(core_.clock->Wall(), core_.proposer->LogWall()) + HybridClock::kMaxAhead)
+    return rpc::SnapshotUnavailable("the clock of the proxy is ahead");
+  const CopyId copy(part.copy_id());
+  // This comes first: when a lock has ended, the store has its change.
+  for (const v1::Change& change : part.changes()) {
+    const LatchName name = DocumentLatch(copy, change.shard_key(), change.id());
+    if (core_.applier->locks().Find([name](const Prepared& prepared) { return prepared.Locks(name); }))
+      return rpc::WriteConflict("another transaction is committing a change of the same document");
+  }
+  const auto view = core_.store->View(copy);
+  if (!view.ok()) return rpc::ChunkMoving();
+  const DocumentCheck check{core_.applier->IndexesOf(copy), /*skips_validator=*/false, core_.clock};
+  v1::RetryRecord record;
+  for (const v1::Change& change : part.changes()) {
+    if (!record.ParseFromString(change.retry())) return InvalidArgument("the retry record of an insert is damaged");
+    TERRANE_ASSIGN_OR_RETURN(const auto stored, (*view)->GetDocument(copy, change.shard_key(), change.id()));
+    TERRANE_ASSIGN_OR_RETURN(const auto done, FindRecord(**view, copy, change.shard_key(), change.id(), record.id()));
+    if (stored || done) return rpc::WriteConflict("a document has been inserted before");
+    TERRANE_RETURN_IF_ERROR(check.Check(change.document()));
+  }
+  return absl::OkStatus();
+}
+
+TransactionWrite::Parts TransactionWrite::LoggedParts() const {
+  Parts parts = changes_.parts;
+  if (!AreOrderedInserts(parts)) return parts;
+  v1::RetryRecord expiry;
+  expiry.set_expires_ms(ExpiryOfRetries());
+  for (v1::WriteEntry& part : parts) {
+    for (v1::Change& change : *part.mutable_changes()) expiry.AppendToString(change.mutable_retry());
+  }
+  return parts;
 }
 
 absl::Status TransactionWrite::ForTransaction(absl::Status refusal) const {

@@ -16,7 +16,7 @@ class TransactionWrite : public WriteOperation {
   // The request must live until the operation is answered.
   struct Changes {
     const terrane::v1::RetryId& transaction;
-    uint64_t time;  // of the snapshot
+    uint64_t time;  // of the snapshot; for ordered inserts, which have none, the clock of their proxy
     const Parts& parts;
     bool of_several_shards;
   };
@@ -35,6 +35,8 @@ class TransactionWrite : public WriteOperation {
   // A message that was lost for long must not pass after "aborted" has expired.
   absl::Status CheckYoung() const;
   absl::Status CheckParts() const;
+  // The parts as they are logged.
+  Parts LoggedParts() const;
   // Turns the refusal of a write into that of a transaction.
   absl::Status ForTransaction(absl::Status refusal) const;
   void End(absl::Status status);
@@ -43,6 +45,7 @@ class TransactionWrite : public WriteOperation {
   bool WaitsForLocks() const override { return false; }
   absl::Status AdmitChanges();
   void Latch();
+  absl::Status CheckInserts(const terrane::v1::WriteEntry& part) const;
 
   const Changes changes_;
   Claims& claims_;

@@ -99,6 +99,7 @@ class BulkOperation : public WriteOperation {
     if (absl::Status status = Decide(*ground->view, &entries); !status.ok()) return Finish(status);
     if (entries.empty()) return Finish(any_repeated_ ? absl::OkStatus() : CheckOpen());
     auto then = [self = Self()](const std::vector<ProposeResult>& results) { self->Applied(results); };
+    Shorten(*ground->view, &entries);
     Propose(ground->term, std::move(entries), std::move(then), request_.durable());
   }
 

@@ -7,7 +7,7 @@
 namespace terrane::shard {
 
 absl::Status DocumentCheck::Check(std::string_view document, std::optional<std::string_view> old) const {
-  TERRANE_RETURN_IF_ERROR(CheckIndexable(schema.get(), document));
+  TERRANE_RETURN_IF_ERROR(CheckIndexable(schema.get(), document, old));
   if (schema == nullptr || schema->validator == nullptr || skips_validator || old == document) return absl::OkStatus();
   const int64_t now_ms = clock->Wall().count();
   TERRANE_ASSIGN_OR_RETURN(const bool is_valid, schema->validator->Accepts(document, now_ms));

@@ -82,14 +82,19 @@ class InsertOperation : public WriteOperation {
     names.reserve(static_cast<size_t>(request_.documents_size()));
     for (const v1::Change& document : request_.documents()) names.push_back({document.shard_key(), document.id()});
     TERRANE_ASSIGN_OR_RETURN(const std::vector<bool> there, view.HaveDocuments(copy(), names));
+    std::vector<bool> recorded(names.size());
+    if (request_.has_retry()) {
+      const std::span statements(request_.statements().data(), names.size());
+      TERRANE_ASSIGN_OR_RETURN(recorded, view.HaveRetries(copy(), names, request_.retry().session(), statements));
+    }
     const DocumentCheck check = NewCheck();
     const bool each_alone = EachAlone();
     size_t entry_bytes = 0;
     for (int i = 0; i < request_.documents_size(); ++i) {
       const v1::Change& document = request_.documents(i);
       v1::WriteOutcome* outcome = response_.add_outcomes();
-      v1::RetryId retry = request_.retry();
-      if (request_.has_retry()) {
+      if (recorded[static_cast<size_t>(i)]) {
+        v1::RetryId retry = request_.retry();
         retry.set_statement(request_.statements(i));
         TERRANE_ASSIGN_OR_RETURN(const auto record,
                                  FindRecord(view, copy(), document.shard_key(), document.id(), retry));
@@ -137,7 +142,7 @@ class InsertOperation : public WriteOperation {
   }
 
   // Adds the document with this index to an entry.
-  void AddTo(v1::ShardEntry* entry, int index) const {
+  void AddTo(v1::ShardEntry* entry, int index) {
     const v1::Change& document = request_.documents(index);
     v1::Change* change = entry->mutable_write()->add_changes();
     change->set_shard_key(document.shard_key());
@@ -146,11 +151,13 @@ class InsertOperation : public WriteOperation {
     change->set_added(true);
     change->set_named(true);
     if (!request_.has_retry()) return;
-    v1::RetryId retry = request_.retry();
-    retry.set_statement(request_.statements(index));
-    v1::RetryRecord counts;
-    counts.set_inserted(1);
-    change->set_retry(NewRetry(retry, std::move(counts)));
+    if (!record_.has_id()) {
+      record_.set_inserted(1);
+      *record_.mutable_id() = request_.retry();
+      record_.set_expires_ms(ExpiryOfRetries());
+    }
+    record_.mutable_id()->set_statement(request_.statements(index));
+    record_.SerializeToString(change->mutable_retry());
   }
 
   void Applied(const std::vector<ProposeResult>& results) {
@@ -200,6 +207,7 @@ class InsertOperation : public WriteOperation {
   const v1::ShardInsertRequest& request_;
   v1::ShardInsertResponse& response_;
   Term term_;
+  v1::RetryRecord record_;                  // of the last document; they differ only in the statement
   std::vector<std::string_view> keys_;      // of the documents
   std::vector<std::vector<int>> entry_of_;  // for each entry, the indexes of its documents
   // For a document, the next one with its key. That is a duplicate only if the earlier one is stored.

@@ -57,7 +57,7 @@ class ModifyOperation : public WriteOperation {
     const std::string_view among = anywhere_ ? request_.filter() : shard_key_;
     Acquire({SelectionLatch(copy(), among)}, [self = Self()](Latches::Hold hold) {
       self->selection_ = std::move(hold);
-      self->AfterEarlyWrites([self] { self->Select(); });
+      self->AfterEarlyWrites(self->anywhere_ ? KeyRange() : RangeOfKey(self->shard_key_), [self] { self->Select(); });
     });
   }
 
@@ -245,6 +245,7 @@ class ModifyOperation : public WriteOperation {
         other->End(status);
       }
     };
+    Shorten(*ground->view, &entries);
     Propose(ground->term, std::move(entries), std::move(then), durable);
   }
 

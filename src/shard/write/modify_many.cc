@@ -5,6 +5,8 @@
 // that have a retry record of this statement are not changed again; their counts come from the record. A page ends
 // early when its changes are large, because all of them are in memory until they are proposed. Small documents can
 // become large ones.
+//
+// Without a limit, a page is answered when it is committed. So the next page searches while this one is applied.
 #include <algorithm>
 #include <map>
 #include <optional>
@@ -73,7 +75,13 @@ class ModifyManyOperation : public WriteOperation {
   }
 
   void LookAfterEarlyWrites() {
-    AfterEarlyWrites([self = Self()] { self->Look(); });
+    AfterEarlyWrites(
+        range_, [self = Self()] { self->Look(); }, NameOfPageBefore(request_.resume()));
+  }
+
+  // Such a page has changed no document after `resume`.
+  std::string NameOfPageBefore(std::string_view resume) const {
+    return resume.empty() || request_.limit() > 0 ? "" : StrCat(route_.copy_id(), " ", resume);
   }
 
   void Look() {
@@ -160,8 +168,15 @@ class ModifyManyOperation : public WriteOperation {
     if (parts_.empty()) return Answer(0);
     std::vector<v1::ShardEntry> entries;
     for (Part& part : parts_) entries.push_back(std::move(part.entry));
-    Propose(ground->term, std::move(entries),
-            [self = Self()](std::vector<ProposeResult> results) { self->Applied(results); });
+    Shorten(*ground->view, &entries);
+    std::optional<v1::Durability> durable;
+    if (request_.limit() == 0) {
+      durable = v1::MAJORITY;
+      SetResponse(parts_.size());
+      early_name_ = NameOfPageBefore(response_.resume());
+    }
+    const auto then = [self = Self()](const std::vector<ProposeResult>& results) { self->Applied(results); };
+    Propose(ground->term, std::move(entries), then, durable);
   }
 
   absl::Status Decide(const storage::ReadView& view) {
@@ -260,9 +275,14 @@ class ModifyManyOperation : public WriteOperation {
     Answer(applied);
   }
 
+  void Answer(size_t applied) {
+    SetResponse(applied);
+    End(absl::OkStatus());
+  }
+
   // The first `applied` parts are applied. If others were refused, the next call begins there. If the page was cut, it
   // begins after the cut.
-  void Answer(size_t applied) {
+  void SetResponse(size_t applied) {
     const Key* end = applied < parts_.size() ? &parts_[applied - 1].last : cut_ ? &*cut_ : nullptr;
     v1::RetryRecord sum;
     for (const auto& [key, counts] : counted_) {
@@ -279,7 +299,6 @@ class ModifyManyOperation : public WriteOperation {
       if (end == nullptr) end = &*last_;
       response_.set_resume(EncodeResume(end->first, end->second));
     }
-    End(absl::OkStatus());
   }
 
   static void Count(const v1::RetryRecord& counts, v1::RetryRecord* sum) {

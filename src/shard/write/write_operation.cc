@@ -14,6 +14,7 @@
 #include "shard/state/write_gate.h"
 #include "shard/transaction/transaction_path.h"
 #include "shard/transaction/transaction_statement.h"
+#include "shard/write/patches.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -82,6 +83,14 @@ v1::ShardEntry WriteOperation::NewEntry() const {
   return entry;
 }
 
+void WriteOperation::Shorten(const storage::ReadView& view, std::vector<v1::ShardEntry>* entries) const {
+  if (call_.statement != nullptr || !core_.proposer->Knows(kPatchesLevel)) return;
+  // A capped collection removes documents without their latches.
+  const std::shared_ptr<const IndexesOfCopy> schema = core_.applier->IndexesOf(copy());
+  if (schema != nullptr && schema->options.has_capped_bytes()) return;
+  for (v1::ShardEntry& entry : *entries) UsePatches(view, entry.mutable_write());
+}
+
 void WriteOperation::Propose(Term term, std::vector<v1::ShardEntry> entries,
                              std::function<void(std::vector<ProposeResult>)> then,
                              std::optional<v1::Durability> durable) {
@@ -112,7 +121,7 @@ void WriteOperation::Propose(Term term, std::vector<v1::ShardEntry> entries,
       early.when_synced = *durable == v1::LEADER;
       early.tell = [self = shared_from_this(), answers] {
         if (--answers->early_missing > 0) return;
-        answers->early = self->core_.early_writes->Begin();
+        answers->early = self->core_.early_writes->Begin(self->early_name_);
         self->Answer(absl::OkStatus());
       };
     }
@@ -120,11 +129,19 @@ void WriteOperation::Propose(Term term, std::vector<v1::ShardEntry> entries,
   }
 }
 
-void WriteOperation::AfterEarlyWrites(std::function<void()> then) {
-  if (call_.statement != nullptr || !core_.early_writes->Any()) return then();
-  core_.early_writes->WhenEnded([self = shared_from_this(), then = std::move(then)] {
-    if (!self->core_.executor->Post(then)) self->Finish(Unavailable("the server is overloaded or stopping"));
-  });
+void WriteOperation::AfterEarlyWrites(const KeyRange& keys, std::function<void()> then, std::string except) {
+  if (call_.statement != nullptr) return then();
+  const auto after_inserts = [self = shared_from_this(), then = std::move(then),
+                              except = std::move(except)](const absl::Status& status) {
+    if (!status.ok()) return self->Finish(status);
+    if (!self->core_.early_writes->Any()) return then();
+    const auto on_worker = [self, then] {
+      if (!self->core_.executor->Post(then)) self->Finish(Unavailable("the server is overloaded or stopping"));
+    };
+    self->core_.early_writes->WhenEnded(on_worker, except);
+  };
+  if (!core_.applier->locks().Any() || !core_.transactions->AwaitOrderedInserts({{copy(), keys}}, after_inserts))
+    after_inserts(absl::OkStatus());
 }
 
 void WriteOperation::Finish(absl::Status status) {
@@ -164,11 +181,13 @@ std::string WriteOperation::NewRetry(const v1::RetryId& id, v1::RetryRecord coun
     return counts.SerializeAsString();
   }
   *counts.mutable_id() = id;
-  // Other leaders decide by their own clocks when the record expires. So a slow clock here must not shorten its life
-  // (trap T44).
-  const WallTime now = std::max(core_.clock->Wall(), core_.proposer->LogWall());
-  counts.set_expires_ms((now + core_.retry_lifetime).count());
+  counts.set_expires_ms(ExpiryOfRetries());
   return counts.SerializeAsString();
+}
+
+// Other leaders decide by their own clocks when a record expires. So a slow clock here must not shorten its life (trap T44).
+int64_t WriteOperation::ExpiryOfRetries() const {
+  return (std::max(core_.clock->Wall(), core_.proposer->LogWall()) + core_.retry_lifetime).count();
 }
 
 absl::Status WriteOperation::CheckKind(const v1::RetryRecord& record, WriteKind kind, bool returns) {

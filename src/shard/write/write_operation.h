@@ -79,6 +79,8 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
     const std::shared_ptr<const IndexesOfCopy> indexes = core_.applier->IndexesOf(copy());
     return indexes != nullptr && indexes->ChecksUnique();
   }
+  // Call it before Propose, with the view from which the changes were made. No two entries may change the same document.
+  void Shorten(const storage::ReadView& view, std::vector<terrane::v1::ShardEntry>* entries) const;
   // Proposes the entries in order. `then` gets their results in order, on the apply thread.
   //
   // With `durable`, the client gets OK and the response as it is now, as soon as all entries are that durable. `then` is
@@ -88,9 +90,10 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
                std::function<void(std::vector<replication::ProposeResult>)> then,
                std::optional<terrane::v1::Durability> durable = std::nullopt);
 
-  // Calls `then` when all writes that were answered early are applied. Needed before taking a view in which to search
-  // for documents that are not latched.
-  void AfterEarlyWrites(std::function<void()> then);
+  // Calls `then` when the writes that clients may know of are applied: those that were answered early, and ordered inserts
+  // among `keys`. Needed before taking a view in which to search for documents that are not latched. `except`: see
+  // EarlyWrites.
+  void AfterEarlyWrites(const KeyRange& keys, std::function<void()> then, std::string except = "");
 
   // Releases the latches and answers. An answer without a log entry, such as "nothing matches" or "already exists", is
   // a read. It is sent only if this replica led when it read the data, which the lease or the other replicas confirm
@@ -100,6 +103,7 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
 
   // The serialized retry record of a write to a document, with its time of expiry.
   std::string NewRetry(const terrane::v1::RetryId& id, terrane::v1::RetryRecord counts) const;
+  int64_t ExpiryOfRetries() const;
   // kInvalidArgument: a write of another kind made the record, so its retry id was used twice. `returns`: whether this
   // write returns a document. kAlreadyExists with SHARD_KEY_CHANGED: the write has run as a transaction, which its proxy
   // must finish.
@@ -115,6 +119,7 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
   const CallState call_;
   const terrane::v1::Route& route_;
   Latches::Hold hold_;
+  std::string early_name_;  // for EarlyWrites::Begin
 
  private:
   void Answer(absl::Status status) { std::exchange(done_, nullptr)(std::move(status)); }

@@ -1,0 +1,41 @@
+#include "shard/write/patches.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "shard/state/indexes.h"
+#include "storage/byte_patch.h"
+
+namespace terrane::shard {
+namespace v1 = terrane::v1;
+
+void UsePatches(const storage::ReadView& view, v1::WriteEntry* write) {
+  // Below this size, a document and its patch need the same page of the log.
+  constexpr size_t kLeastPatchedBytes = 4096;
+  constexpr size_t kDocumentPerPatch = 4;
+  const auto is_worth = [](const v1::Change& change) {
+    return change.document().size() >= kLeastPatchedBytes && !change.added();
+  };
+  if (std::ranges::none_of(write->changes(), is_worth)) return;
+  std::map<DocumentPlace, std::string_view> changed;  // by this entry
+  std::vector<v1::Change*> patched;
+  for (v1::Change& change : *write->mutable_changes()) {
+    if (change.document().empty() && !change.deleted()) continue;
+    const auto [last, is_first] = changed.try_emplace({change.shard_key(), change.id()});
+    std::string_view old = std::exchange(last->second, change.document());
+    if (!is_worth(change)) continue;
+    // After an error, the whole document is logged.
+    std::optional<std::string> stored;
+    if (is_first) stored = view.GetDocument(CopyId(write->copy_id()), change.shard_key(), change.id()).value_or(stored);
+    if (stored) old = *stored;
+    auto patch = storage::MakePatch(old, change.document(), change.document().size() / kDocumentPerPatch);
+    if (!patch) continue;
+    change.set_patch(*std::move(patch));
+    patched.push_back(&change);
+  }
+  for (v1::Change* change : patched) std::string().swap(*change->mutable_document());
+}
+
+}  // namespace terrane::shard
