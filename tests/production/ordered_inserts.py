@@ -1,12 +1,15 @@
 """Ordered inserts that alternate between shards commit together, and behave as if they ran one after the other."""
 import concurrent.futures
+import functools
 import itertools
 import threading
 from typing import Any
 
 import bson
+from pymongo import WriteConcern
 from pymongo.errors import BulkWriteError
 
+from rights import expect_code
 from site_of_test import Cluster, Site, wait_until
 
 
@@ -110,3 +113,14 @@ def leave_no_gap_when_killed(site: Site) -> None:
     assert ids_in(orders) == list(range(inserted[0]))
     assert [next(stream)["documentKey"]["_id"] for _ in range(inserted[0])] == list(range(inserted[0]))
     cluster.run("check")
+
+
+def obey_wtimeout(site: Site) -> None:
+    cluster = Cluster(site, "--shards", "2", "--replicas", "3", secured=False)
+    cluster.run("collection", "create", "shop.orders", "--shard-key", '{"a": 1}', "--split-at", '{"a": 0}')
+    orders = cluster.mongo().shop.get_collection("orders", write_concern=WriteConcern("majority", wtimeout=500))
+    orders.insert_many([{"a": -1}, {"a": 1}])
+    for name in ("s2-b", "s2-c"):
+        cluster.run("cluster", "kill", name)
+    for first in (1, -1):  # either shard decides the commit
+        expect_code(64, functools.partial(orders.insert_many, [{"a": first * (-1)**number} for number in range(10)]))

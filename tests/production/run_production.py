@@ -64,6 +64,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "LargeDocumentsKeepEachVersionThroughMovesAndKills": large_documents.keep_each_version_through_moves_and_kills,
     "OrderedInsertsStopAtTheFirstError": ordered_inserts.stop_at_the_first_error,
     "OrderedInsertsHaveTheirEventsInOrder": ordered_inserts.have_their_events_in_order,
+    "OrderedInsertsObeyWtimeout": ordered_inserts.obey_wtimeout,
     "OrderedInsertsLeaveNoGapWhenKilled": ordered_inserts.leave_no_gap_when_killed,
     "AdmitsOnlyFittingPeers": certificates.admits_only_fitting_peers,
     "NamesTheCauseWhenTlsFails": certificates.names_the_cause_when_tls_fails,

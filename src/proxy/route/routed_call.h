@@ -103,6 +103,8 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   }
   // The request joins no hold, and CHUNK_MOVING ends the call. For a transaction that has locks on other shards.
   void DoNotWaitForMoves() { waits_for_moves_ = false; }
+  // For a write whose scope has no caller: it obeys this write concern all the same. Null: none.
+  void Watch(frames::WriteWatch* watch) { watch_ = watch; }
 
   // Does not block. The call keeps itself alive until it ends.
   void Start();

@@ -94,6 +94,7 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
     const auto prepare = std::make_shared<PrepareCall>(
         environment_.calls, CallScope{first.collection, Now() + patience_}, first.shard_key, /*write=*/true, kPrepare);
     prepare->DoNotWaitForMoves();
+    prepare->Watch(call_.write_watch().get());
     prepare->request.set_time(token_.time());
     v1::PrepareEntry& entry = *prepare->request.mutable_entry();
     *entry.mutable_attempt() = attempt_;
@@ -138,6 +139,7 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
     outcome.set_decision(v1::RetryRecord::COMMITTED);
     if (!holders_.empty()) {
       commit->DoNotWaitForMoves();
+      commit->Watch(call_.write_watch().get());
       commit->request.set_prepare_time(prepare_time_);
       *outcome.mutable_prepared()->mutable_attempt() = attempt_;
       for (const std::string& shard : holders_) outcome.mutable_prepared()->add_shards(shard);
