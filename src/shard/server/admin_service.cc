@@ -28,6 +28,8 @@ namespace {
 constexpr std::chrono::seconds kBehindWait{5};  // how long a lagging replica may take to catch up
 // A description is wanted most when a shard is in trouble, so it hardly waits.
 constexpr std::chrono::milliseconds kDescribeWait{100};
+// The sizes of collections are for clients, which expect to see their writes.
+constexpr std::chrono::milliseconds kSizesWait{1000};
 
 // Counts the documents that are stored under a wrong key: their content has another shard key or id.
 absl::StatusOr<int64_t> CountMisplaced(const Core& core, const CallState& call, const storage::ReadView& view,
@@ -107,7 +109,7 @@ class AdminService final : public v1::ShardAdmin::CallbackService {
       response->set_shard(core_.shard);
       response->set_leader(core_.proposer->ServingTerm().ok());
       if (request->brief() && response->leader()) return absl::OkStatus();
-      AwaitAnswered(core_, kDescribeWait).IgnoreError();
+      AwaitAnswered(core_, request->copies().empty() ? kDescribeWait : kSizesWait).IgnoreError();
       response->set_applied(core_.store->AppliedPosition().value());
       if (exported_) *response->mutable_exported() = exported_();
       response->set_leader(core_.proposer->ServingTerm().ok());
