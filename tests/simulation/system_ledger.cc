@@ -6,6 +6,7 @@
 #include "metadata/state/invariants.h"
 #include "ownership/convert.h"
 #include "ownership/state_records.h"
+#include "shard/state/entry_level.h"
 #include "simulation/system.h"
 #include "simulation/system_documents.h"
 
@@ -153,8 +154,17 @@ void SystemLedger::ShardApplied(ShardReplica& replica, Position position, const 
   if (entry.has_expire_retries()) return world.Probe("outcomes expired");
   if (entry.has_write()) {
     if (!result.status.ok()) return world.Probe("write refused at apply");
-    system_.transactions.Applied(replica.shard(), entry);
-    return WriteApplied(entry.write(), entry.hybrid_time());
+    v1::ShardEntry whole = entry;
+    if (shard::HasPatches(entry.write())) {
+      world.Probe("patch applied");
+      v1::OplogEntry logged;
+      if (!logged.ParseFromString(replica.store().View()->GetOplog(position).value_or(std::nullopt).value_or("")) ||
+          logged.changes_size() != entry.write().changes_size())
+        return Fail("the oplog lacks the documents that patches have made");
+      whole.mutable_write()->mutable_changes()->Swap(logged.mutable_changes());
+    }
+    system_.transactions.Applied(replica.shard(), whole);
+    return WriteApplied(whole.write(), entry.hybrid_time());
   }
   const auto* outcome = std::any_cast<shard::EntryResult>(&result.value);
   if (outcome == nullptr) return;

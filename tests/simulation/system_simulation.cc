@@ -28,6 +28,7 @@ const std::vector<std::string>& Probes::Names() {
       "a retry found its record",
       "write refused at apply",
       "writes share an entry",
+      "patch applied",
       "leader elected",
       "leadership transfer",
       "proposal of an older term refused",
