@@ -31,8 +31,9 @@ def stop_at_the_first_error(site: Site) -> None:
     orders = hashed(cluster, "orders", "--validator", '{"email": {"$type": "string"}}')
     orders.create_index([("a", 1), ("email", 1)], unique=True)
     stored = {"_id": -1, "a": -1, "email": "taken"}
-    wrong_ones = [(stored, 11000), (stored | {"_id": -2}, 11000), ({"_id": -3, "a": -3, "email": 3}, 121),
-                  (numbered(range(1))[0], 11000), ({"_id": -4, "a": 0, "email": "e0"}, 11000)]
+    wrong_ones: list[tuple[Any, int]] = [
+        (stored, 11000), (stored | {"_id": -2}, 11000), ({"_id": -3, "a": -3, "email": 3}, 121),
+        (numbered(range(1))[0], 11000), ({"_id": -4, "a": 0, "email": "e0"}, 11000)]
     for (wrong, code), place in itertools.product(wrong_ones, (1, 37, 60)):
         orders.delete_many({})
         orders.insert_one(stored)

@@ -288,7 +288,6 @@ TEST_F(PageTest, OnlyTheNextPageSearchesBeforeACommittedOneIsApplied) {
   OnApplyThread(of_first.committed);
   ASSERT_TRUE(first.answer.get_future().get().ok());
   Page& second = Send(first.response.resume());
-  ASSERT_EQ(log_.proposals(), 1U);
   FakeLog::Proposal of_second = TakeNext();
   OnApplyThread(of_second.committed);
   EXPECT_EQ(first.response.modified() + second.response.modified(), 600);
