@@ -3,7 +3,7 @@
 //   family oplog   00 . position of the base (8) . patch (byte_patch.h). No whole entry begins with 00
 //   family state   _oplog_base/<position of a base (8)>: the position of its last patch (8)
 //
-// A base stays on disk until its last patch is trimmed, although nobody can read it by its own position.
+// The store deletes a base only after it has trimmed the last patch of it. Readers cannot ask for a trimmed base.
 #pragma once
 
 #include <rocksdb/db.h>

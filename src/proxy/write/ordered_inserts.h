@@ -2,8 +2,8 @@
 // chunk would wait for a sync.
 //
 // The commit stores all of them or none, so no insert takes effect without those before it. Reads wait for
-// the prepared ones, so none is seen without them either. Each document gets the retry
-// record that it would get alone. So whatever happens to the commit, the bulk can send them one after the other afterwards.
+// the prepared ones, so none is seen without them either. Each document gets the retry record that it would get alone. So
+// if the commit is refused, the bulk can send them one after the other.
 #pragma once
 
 #include <deque>
