@@ -4,9 +4,13 @@
 
 #include <list>
 
+#include "rpc/channel.h"
+#include "rpc/server.h"
 #include "rpc/status.h"
 #include "shard/fake_log.h"
+#include "shard/server/admin_service.h"
 #include "shard/shard_fixture.h"
+#include "terrane/v1/shard.grpc.pb.h"
 
 namespace terrane::shard {
 namespace {
@@ -169,6 +173,40 @@ TEST_F(EarlyWriteTest, ReadsAndOtherWritesComeAfterIt) {
   EXPECT_EQ(named->response.modified() + any->response.modified(), 2);
   host_->proposer().SetLog(real_);
   EXPECT_EQ(Get("a", 1), R"({"_id":1,"k":"a","n":4})");
+}
+
+// The test says when the committed entries are applied.
+class LaggingLog : public FakeLog {
+ public:
+  void ReadIndex(std::function<void(absl::Status)> done) override { asked.set_value(std::move(done)); }
+  std::promise<std::function<void(absl::Status)>> asked;
+};
+
+TEST_F(EarlyWriteTest, CountsInTheSizeOfItsCollection) {
+  StatisticsCollector statistics(&host_->core());
+  const auto service = MakeAdminService(&host_->core(), &statistics, host_->core().executor, host_->core().executor);
+  const auto server = rpc::Server::Start({}, {service.get()});
+  ASSERT_TRUE(server.ok()) << server.status();
+  const auto stub = v1::ShardAdmin::NewStub(rpc::MakeChannel((*server)->address()));
+  const auto describe = [&stub] {
+    grpc::ClientContext context;
+    v1::DescribeRequest request;
+    request.add_copies(kCopy.value());
+    v1::DescribeResponse response;
+    EXPECT_TRUE(stub->Describe(&context, request, &response).ok());
+    return response.applied();
+  };
+  const uint64_t before = describe();
+  LaggingLog lagging;
+  host_->proposer().SetLog(&lagging);
+  auto after = std::async(std::launch::async, describe);
+  const auto tell_applied = lagging.asked.get_future().get();
+  // A question about health would not wait so long.
+  EXPECT_EQ(after.wait_for(std::chrono::milliseconds(200)), std::future_status::timeout);
+  host_->proposer().SetLog(real_);
+  EXPECT_TRUE(Insert(R"({"_id": 2, "k": "a"})").ok());
+  OnApplyThread([&] { tell_applied(absl::OkStatus()); });
+  EXPECT_GT(after.get(), before);
 }
 
 TEST_F(EarlyWriteTest, WhoWaitsGoesOnWhenTheOfficeIsLost) {
