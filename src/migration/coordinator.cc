@@ -44,6 +44,9 @@ void Coordinator::SettingsChanged() {
 std::optional<v1::MigrationProgress> Coordinator::Progress(MigrationId id) const {
   return loop_->Progress(id);
 }
+std::optional<MonotonicTime> Coordinator::LastProgress(MigrationId id) const {
+  return loop_->LastProgress(id);
+}
 void Coordinator::Stop() {
   host_->Stop();
 }

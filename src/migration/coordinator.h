@@ -48,6 +48,8 @@ class Coordinator {
 
   // What a move is doing at this moment; nullopt if this node is not working on it.
   std::optional<v1::MigrationProgress> Progress(MigrationId id) const;
+  // When its verification or its build of indexes last got further; nullopt if this node has not seen that.
+  std::optional<MonotonicTime> LastProgress(MigrationId id) const;
 
   // After it returns, no gateway is called any more. May be called twice.
   void Stop();

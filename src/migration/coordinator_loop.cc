@@ -57,7 +57,13 @@ void CoordinatorLoop::SettingsChanged() {
 std::optional<v1::MigrationProgress> CoordinatorLoop::Progress(MigrationId id) const {
   std::lock_guard lock(progress_mutex_);
   auto found = progress_.find(id.value());
-  return found == progress_.end() ? std::nullopt : std::optional(found->second);
+  return found == progress_.end() ? std::nullopt : std::optional(found->second.progress);
+}
+
+std::optional<MonotonicTime> CoordinatorLoop::LastProgress(MigrationId id) const {
+  std::lock_guard lock(progress_mutex_);
+  auto found = progress_.find(id.value());
+  return found == progress_.end() ? std::nullopt : found->second.last_progress;
 }
 
 void CoordinatorLoop::Reload() {
@@ -95,7 +101,7 @@ void CoordinatorLoop::Look(uint64_t id) {
   Perform(id, &task, std::move(plan));
   {
     std::lock_guard lock(progress_mutex_);
-    progress_[id] = task.Progress();
+    progress_[id] = {task.Progress(), task.last_progress};
   }
   if (is_newly_paused || (was_undecided && !BeforeCommit(StageOf(task.record)))) AdmitMore();
 }

@@ -51,6 +51,7 @@ class CoordinatorLoop : public std::enable_shared_from_this<CoordinatorLoop> {
 
   // From any thread:
   std::optional<v1::MigrationProgress> Progress(MigrationId id) const;
+  std::optional<MonotonicTime> LastProgress(MigrationId id) const;
 
   // Runs `fn` on the loop's thread, unless the loop is gone by then. From any thread.
   void Post(std::function<void(CoordinatorLoop&)> fn);
@@ -85,7 +86,11 @@ class CoordinatorLoop : public std::enable_shared_from_this<CoordinatorLoop> {
   Limits limits_;
 
   mutable std::mutex progress_mutex_;
-  std::map<uint64_t, v1::MigrationProgress> progress_;
+  struct Published {
+    v1::MigrationProgress progress;
+    std::optional<MonotonicTime> last_progress;
+  };
+  std::map<uint64_t, Published> progress_;
 };
 
 }  // namespace terrane::migration

@@ -71,6 +71,7 @@ bool MoveTask::Update(const v1::Migration& now_committed, uint64_t next_generati
   seen.verify.reset();
   seen.verify_restarts = 0;
   seen.indexes.reset();
+  last_progress.reset();
   seen.proposing = false;
   seen.propose_not_before = MonotonicTime(0);
   seen.propose_error = absl::OkStatus();
@@ -129,8 +130,14 @@ void MoveTask::Answered(StepKind kind, MonotonicTime sent, MonotonicTime now, ab
   } else if (auto* verify = std::get_if<v1::VerifyStatus>(&*answer)) {
     const bool again = seen.verify && seen.verify->done() && !seen.verify->equal();
     if (again) ++seen.verify_restarts;
+    if (verify->bytes() > (seen.verify ? seen.verify->bytes() : 0)) last_progress = now;
     seen.verify = std::move(*verify);
   } else if (auto* indexes = std::get_if<v1::IndexesStatus>(&*answer)) {
+    // Writes of applications raise both numbers.
+    const auto missing = [](const v1::IndexesStatus& told) { return told.documents() - told.documents_added(); };
+    if (seen.indexes && missing(*indexes) < missing(*seen.indexes) &&
+        indexes->documents_added() > seen.indexes->documents_added())
+      last_progress = now;
     seen.indexes = std::move(*indexes);
   } else {
     state.answer = std::get<v1::StepResponse>(std::move(*answer));

@@ -17,6 +17,8 @@ struct MoveTask {
   uint64_t generation = 0;  // changes with stage, attempt and pause; answers to older steps are ignored
   std::optional<Timer::Id> timer;
   std::string waiting;
+  // When the target last told of more hashed or indexed data in this stage.
+  std::optional<MonotonicTime> last_progress;
 
   // Takes over the committed record. Returns true if stage, attempt or pause have changed.
   bool Update(const v1::Migration& now_committed, uint64_t next_generation, MonotonicTime now);

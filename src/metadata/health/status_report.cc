@@ -8,6 +8,7 @@
 #include "metadata/health/last_backup.h"
 #include "metadata/health/node_problems.h"
 #include "metadata/health/shard_warnings.h"
+#include "metadata/health/slow_moves.h"
 #include "metadata/levels.h"
 #include "metadata/node.h"
 #include "metadata/placement/copies.h"
@@ -16,6 +17,7 @@
 #include "metadata/shard_reports.h"
 #include "metadata/state/resharding.h"
 #include "metadata/waiting.h"
+#include "migration/coordinator.h"
 #include "rpc/headers.h"
 #include "rpc/status.h"
 #include "rpc/unary.h"
@@ -24,11 +26,7 @@
 namespace terrane::metadata {
 namespace {
 
-using migration::Stage;
-
 constexpr std::chrono::milliseconds kProbe(300);
-// A move that stays longer in one stage is reported as a problem.
-constexpr int64_t kSlowStageMs = 30'000;
 // Longer than a failover of the shard that knows the outcome.
 constexpr int64_t kStuckLockMs = 5'000;
 constexpr double kLowDisk = 0.05;
@@ -176,26 +174,13 @@ void CheckShard(const v1::Shard& shard, const ShardRegistry& registry, rpc::Chan
   }
 }
 
-void CheckMoves(Node& node, v1::StatusResponse* response) {
-  const int64_t now_ms = node.clock()->Wall().count();
+void CheckMoves(Node& node, const migration::Coordinator& coordinator, v1::StatusResponse* response) {
   for (const auto& record : response->active_migrations()) {
-    const Stage stage = migration::StageOf(record);
-    const int64_t since = now_ms - record.stage_since_ms();
-    if (record.paused()) {
-      response->add_warnings(StrCat(
-          "move ", record.id(), " has been paused for ", since / 1000, " s",
-          stage == Stage::kPlanned ? "" : StrCat("; ", record.source(), " keeps all its changes on disk meanwhile"),
-          " (terrane move resume|abort ", record.id(), ")"));
-      continue;
-    }
-    const bool in_window = stage == Stage::kReversible || migration::WaitsForWish(record);
-    if (stage == Stage::kPlanned || stage == Stage::kCopying || in_window || since < kSlowStageMs + record.mirror_ms())
-      continue;
-    // A way back has waited in its stage before the wish came. The reversible move counts from the wish.
-    if (record.reverses() != 0 && stage == Stage::kVerifying) continue;
-    response->add_problems(StrCat("migration ", record.id(), " has been in ", migration::NameOf(stage), " for ",
-                                  since / 1000, " s", record.reason().empty() ? "" : ": ", record.reason(),
-                                  " (terrane move show ", record.id(), ")"));
+    const WallTime now = node.clock()->Wall();
+    std::optional<WallTime> last_progress;
+    if (const auto seen = coordinator.LastProgress(MigrationId(record.id())))
+      last_progress = now - std::chrono::duration_cast<WallTime>(node.clock()->Now() - *seen);
+    ReportSlowMove(record, now, last_progress, response);
   }
 }
 
@@ -213,7 +198,8 @@ void AddLevels(const Node& node, v1::StatusResponse* response) {
 
 }  // namespace
 
-absl::StatusOr<v1::StatusResponse> MakeStatusReport(Node& node, rpc::ChannelPool* pool,
+absl::StatusOr<v1::StatusResponse> MakeStatusReport(Node& node, const migration::Coordinator& coordinator,
+                                                    rpc::ChannelPool* pool,
                                                     const std::vector<std::string>& planner_warnings,
                                                     MonotonicTime deadline) {
   TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
@@ -278,7 +264,7 @@ absl::StatusOr<v1::StatusResponse> MakeStatusReport(Node& node, rpc::ChannelPool
   }
   nodes.AddTo(&response);
   response.mutable_warnings()->Add(planner_warnings.begin(), planner_warnings.end());
-  CheckMoves(node, &response);
+  CheckMoves(node, coordinator, &response);
   AddLevels(node, &response);
   return response;
 }

@@ -6,11 +6,16 @@
 #include "rpc/channel.h"
 #include "terrane/v1/cluster.pb.h"
 
+namespace terrane::migration {
+class Coordinator;
+}
+
 namespace terrane::metadata {
 
 class Node;
 
-absl::StatusOr<v1::StatusResponse> MakeStatusReport(Node& node, rpc::ChannelPool* pool,
+absl::StatusOr<v1::StatusResponse> MakeStatusReport(Node& node, const migration::Coordinator& coordinator,
+                                                    rpc::ChannelPool* pool,
                                                     const std::vector<std::string>& planner_warnings,
                                                     MonotonicTime deadline);
 

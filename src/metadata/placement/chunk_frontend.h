@@ -32,6 +32,8 @@ class ChunkFrontend {
   // Both must outlive this object.
   ChunkFrontend(Node* node, migration::Coordinator* coordinator) : node_(node), coordinator_(coordinator) {}
 
+  const migration::Coordinator& coordinator() const { return *coordinator_; }
+
   absl::StatusOr<v1::ListChunksResponse> List(const v1::ListChunksRequest& request, MonotonicTime deadline);
   // Splits a chunk. The shard has until `deadline` to read it. If the same split is already running, waits for it and
   // returns its answer; if that call had less time, tries again. Errors:

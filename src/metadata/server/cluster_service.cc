@@ -180,7 +180,8 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
     return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
       std::vector<std::string> warnings = nodes_.Waits();
       for (std::string& warning : balancer_.Warnings()) warnings.push_back(std::move(warning));
-      return Fill(MakeStatusReport(node_, pool_, warnings, call.DeadlineOr(kDefaultDeadline)), response);
+      return Fill(MakeStatusReport(node_, chunks_.coordinator(), pool_, warnings, call.DeadlineOr(kDefaultDeadline)),
+                  response);
     });
   }
   grpc::ServerUnaryReactor* ListChunks(grpc::CallbackServerContext* context, const v1::ListChunksRequest* request,
