@@ -40,6 +40,16 @@ absl::StatusOr<double> TimeProgram(const BenchOptions& options, const std::vecto
   return std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count();
 }
 
+// The tool leaves its collection closed, and a closed one cannot be dropped.
+absl::Status DropCopy(client::Client& client) {
+  v1::SetWriteGateRequest open;
+  v1::SetWriteGateResponse opened;
+  open.set_name("copy.orders");
+  open.mutable_gate()->set_closed(false);
+  TERRANE_RETURN_IF_ERROR(client.Administer(open, &opened));
+  return client.DropCollection(open.name());
+}
+
 class MysqlBench {
  public:
   MysqlBench(const BenchOptions& options, Table* table) : options_(options), table_(*table) {}
@@ -140,7 +150,7 @@ class MysqlBench {
   absl::Status MeasureEffect(client::Client& client, const relational::Mapping& mapping) {
     TERRANE_ASSIGN_OR_RETURN(const LoadResult alone, LoadOnMysql(mapping.source));
     for (const bool copies : {false, true}) {
-      if (copies) TERRANE_RETURN_IF_ERROR(client.DropCollection("copy.orders"));
+      if (copies) TERRANE_RETURN_IF_ERROR(DropCopy(client));
       std::atomic<bool> ended = false;
       auto tool = std::async(std::launch::async, [&] {
         return cutover::RunCutover(
