@@ -68,7 +68,7 @@ int RunSections(const BenchOptions& options, const std::vector<std::string>& nam
 
 void AddMongodbOptions(CommandLine* command_line, MongodbOptions* options) {
   command_line->Add("parts", &options->parts,
-                    "section mongodb: only these of queries, requests, writes, chunks, moves");
+                    "section mongodb: only these of queries, requests, writes, searches, chunks, moves");
   command_line->Add("shards", &options->shards, 0, 16,
                     "section mongodb: shards, hashed by _id; 0 means one process; chunks and moves always have 2");
   command_line->Add("replicas", &options->replicas, 1, 5, "section mongodb: replicas of each shard, 1, 3 or 5");

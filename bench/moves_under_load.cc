@@ -125,7 +125,8 @@ void AddMovingRows(const std::string& section, const MovingFigures& moving, cons
   table->Add(
       {section, "p50", MsAt(moving.tally.good_us, 0.5), "ms", MsAt(without.tally.good_us, 0.5), "without moves", ""});
   table->Add({section, "p99", MsAt(moving.tally.good_us, 0.99), "ms", MsAt(without.tally.good_us, 0.99),
-              "without moves", StrCat(moving.tally.failed + moving.tally.refused, " errors")});
+              "without moves",
+              StrCat(moving.tally.refused, " refused as overload, ", moving.tally.failed, " late or failed")});
   for (const int percent : {50, 99}) {
     table->Add({section, StrCat("longest write to the chunk p", percent),
                 MsAt(moving.longest_write_us, percent / 100.0), "ms", MsAt(without.longest_write_us, percent / 100.0),
