@@ -6,6 +6,7 @@
 #include "absl/strings/escaping.h"
 #include "common/strings.h"
 #include "document/extended_json.h"
+#include "document/filter/filter_node.h"
 #include "document/utf8.h"
 #include "document/validate.h"
 #include "document/value.h"
@@ -30,7 +31,7 @@ class ShapeWriter {
   void Write(ValueView value, std::string_view owner) {
     if (value.type() == Type::kDocument) return WriteFields(value.AsDocument(), owner);
     if (value.type() == Type::kArray) return WriteElements(value.AsDocument());
-    out_ += value.type() == Type::kRegex ? "/?/" : "?";
+    out_ += value.type() != Type::kRegex ? "?" : HasFixedBeginning(value) ? "/^?/" : "/?/";
   }
 
  private:
@@ -56,6 +57,8 @@ class ShapeWriter {
         out_ += field.value.ToInt64().value_or(1) < 0 ? "-1" : "1";
       } else if (field.name == "$exists") {
         out_ += AsksForPresence(field.value) ? "true" : "false";
+      } else if (field.name == "$regex" && !field.value.IsContainer()) {
+        out_ += HasFixedBeginning(field.value, bson) ? "/^?/" : field.value.type() == Type::kRegex ? "/?/" : "?";
       } else {
         at_operand_ = is_stage;
         Write(field.value, field.name);
@@ -121,6 +124,18 @@ std::optional<std::string_view> ReadableBson(std::string_view sent, bool json, s
 bool AsksForPresence(ValueView operand) {
   if (operand.type() == Type::kBool) return operand.AsBool();
   return operand.IsNumber() ? operand.ToInt64() != 0 : operand.type() != Type::kNull;
+}
+
+bool HasFixedBeginning(ValueView regex, std::string_view operators) {
+  if (regex.type() != Type::kRegex && regex.type() != Type::kString) return false;
+  const bool is_text = regex.type() == Type::kString;
+  const std::string_view pattern = is_text ? regex.AsString() : regex.RegexPattern();
+  std::string_view options = is_text ? "" : regex.RegexOptions();
+  for (const Field& field : Fields(operators)) {
+    if (field.name == "$options" && field.value.type() == Type::kString) options = field.value.AsString();
+  }
+  return pattern.find('\0') == pattern.npos && options.find('\0') == options.npos &&
+         !document::LiteralPrefix(document::Value::Regex(pattern, options).view()).empty();
 }
 
 bool IsPipeline(std::string_view bson) {

@@ -12,9 +12,12 @@ namespace terrane::workload {
 // The BSON of what a client has sent, as BSON or, with `json`, as extended JSON. `storage` may get its bytes. nullopt: it
 // is damaged, or too much JSON to read it twice.
 std::optional<std::string_view> ReadableBson(std::string_view sent, bool json, std::string* storage);
-// An array of documents has the same bytes as a document with the names "0", "1", ...
 // For the operand of $exists.
 bool AsksForPresence(document::ValueView operand);
+// Whether all matches begin with the same text, so that they lie together in an index. The expression may be a string;
+// `operators` is the document with `$regex` and `$options`.
+bool HasFixedBeginning(document::ValueView regex, std::string_view operators = "");
+// An array of documents has the same bytes as a document with the names "0", "1", ...
 bool IsPipeline(std::string_view bson);
 
 // {"age": {"$gt": ?}}. The result is valid UTF-8 of at most a few kB. `bson` must be valid.

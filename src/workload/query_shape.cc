@@ -81,6 +81,14 @@ bool HasOperators(ValueView value) {
   return first != std::default_sentinel && first->name.starts_with('$');
 }
 
+// An index would be read from end to end for a regular expression without a fixed beginning.
+bool ListsOpenRegex(ValueView list) {
+  for (const Field& element : Fields(FieldsIn(list))) {
+    if (element.value.type() == Type::kRegex && !HasFixedBeginning(element.value)) return true;
+  }
+  return false;
+}
+
 class ConditionReader {
  public:
   // Without `shape`, it passes over each $or.
@@ -101,19 +109,23 @@ class ConditionReader {
 
  private:
   void ReadCondition(const std::string& path, ValueView value) {
-    if (!HasOperators(value))
-      return AddPath(path, value.type() == Type::kRegex ? conditions_.mutable_range() : conditions_.mutable_equal());
+    if (value.type() == Type::kRegex) {
+      if (HasFixedBeginning(value)) AddPath(path, conditions_.mutable_range());
+      return;
+    }
+    if (!HasOperators(value)) return AddPath(path, conditions_.mutable_equal());
     for (const auto& [name, operand, element] : Fields(value.AsDocument())) {
       if (name == "$eq") {
         AddPath(path, conditions_.mutable_equal());
-      } else if (name == "$in" || name == "$all") {
+      } else if ((name == "$in" || name == "$all") && !ListsOpenRegex(operand)) {
         AddPath(path, conditions_.mutable_among());
       } else if (name == "$elemMatch" && operand.type() == Type::kDocument) {
         HasOperators(operand) ? ReadCondition(path, operand) : ReadFilter(operand.AsDocument(), path + ".");
       } else if (name == "$exists" && AsksForPresence(operand)) {
         AddPath(path, conditions_.mutable_present());
       } else if (name.starts_with("$gt") || name.starts_with("$lt") || name == "$ne" || name == "$nin" ||
-                 name == "$regex" || name == "$exists" || name == "$type") {
+                 name == "$exists" || name == "$type" ||
+                 (name == "$regex" && HasFixedBeginning(operand, value.AsDocument()))) {
         AddPath(path, conditions_.mutable_range());
       }
     }

@@ -80,6 +80,25 @@ TEST(IndexAdviceTest, ProposesWhatCanBeBuiltAndWillBeUsed) {
   EXPECT_EQ(proposal_for(R"({"a": 1, "b": 2})").key(), R"({"a": 1})");
 }
 
+TEST(IndexAdviceTest, ProposesAnIndexForARegularExpressionOnlyIfItsBeginningIsFixed) {
+  const auto literal = [](const std::string& pattern, const std::string& options) {
+    return R"({"a": {"$regularExpression": {"pattern": ")" + pattern + R"(", "options": ")" + options + R"("}}})";
+  };
+  for (const std::string& filter : {literal("^ab", ""), std::string(R"({"a": {"$regex": "^ab"}})")}) {
+    EXPECT_THAT(KeysProposedFor(FindOf(filter)), ElementsAre(R"({"a": 1})")) << filter;
+    EXPECT_THAT(ShapeOf(filter, true), ::testing::HasSubstr("/^?/"));
+  }
+  for (const std::string& filter : std::vector<std::string>{
+           literal("ab", ""), literal("^ab", "i"), R"({"a": {"$regex": "ab"}})", R"({"a": {"$regex": "^.*b"}})",
+           R"({"a": {"$options": "i", "$regex": "^ab", "$size": 1}})", R"({"a": {"$regex": 5}})",
+           R"({"a": {"$in": [1, {"$regularExpression": {"pattern": "ab", "options": ""}}]}})",
+           R"({"$or": [{"b": 1}, {"a": {"$regex": "ab"}}]})"}) {
+    EXPECT_THAT(KeysProposedFor(FindOf(filter)), IsEmpty()) << filter;
+    EXPECT_THAT(ShapeOf(filter, true), ::testing::Not(::testing::HasSubstr("^")));
+  }
+  EXPECT_THAT(KeysProposedFor(FindOf(R"({"a": {"$regex": "ab"}, "b": 1})")), ElementsAre(R"({"b": 1})"));
+}
+
 TEST(IndexAdviceTest, ProposesNothingThatWouldNotHelp) {
   EXPECT_THAT(KeysProposedFor(FindOf(R"({"a": 1, "b": 2})"), R"({"b": -1, "a": 1, "c": 1})"), IsEmpty());
   EXPECT_THAT(KeysProposedFor(FindOf(R"({"a": {"$size": 1}})")), IsEmpty());
