@@ -160,7 +160,8 @@ v1::MigrationProgress MoveTask::Progress() const {
     if (seen.import->has_mirror()) *progress.mutable_mirror() = seen.import->mirror();
   }
   if (seen.verify) progress.set_verified_bytes(seen.verify->bytes());
-  if (record.paused()) {
+  const bool copying = StageOf(record) == Stage::kCopying && seen.import;
+  if (record.paused() || seen.target_silent || seen.source_silent || (copying && !seen.import->error().empty())) {
     progress.clear_mb_per_s();
     progress.set_pace(waiting);
     return progress;
@@ -168,9 +169,7 @@ v1::MigrationProgress MoveTask::Progress() const {
   // The indexes are built while both sides hash.
   const double for_indexes = seen.indexes ? static_cast<double>(seen.indexes->left_ms()) / 1000 : 0;
   progress.set_seconds_left(std::max(SecondsLeft(record, seen), for_indexes));
-  const bool copying = StageOf(record) == Stage::kCopying && seen.import && !seen.import->pace().empty() &&
-                       seen.import->error().empty();  // after an error the copy has no speed
-  progress.set_pace(copying ? seen.import->pace() : waiting);
+  progress.set_pace(copying && !seen.import->pace().empty() ? seen.import->pace() : waiting);
   return progress;
 }
 

@@ -197,15 +197,13 @@ const v1::StepResponse* StageContext::Once(StepKind kind, const std::string& sha
 
 void StageContext::Poll(StepKind kind, const std::string& shard, StepRequest request, MonotonicTime interval) {
   const StepState& state = seen.step(kind);
+  if (state.failures > 0 && !state.error.ok()) {
+    Wait(StrCat("'", NameOf(kind), "' on ", shard, " failed ", state.failures,
+                " times and will be tried again: ", FromAbsl(state.error.message())));
+  }
   if (state.in_flight) return;
   MonotonicTime next = state.tries == 0 ? seen.now : state.last_end + interval;
-  if (state.failures > 0) {
-    next = std::max(next, state.last_end + Backoff(StageOf(record), state.failures));
-    if (!state.error.ok()) {
-      Wait(StrCat("'", NameOf(kind), "' on ", shard, " failed ", state.failures,
-                  " times and will be tried again: ", FromAbsl(state.error.message())));
-    }
-  }
+  if (state.failures > 0) next = std::max(next, state.last_end + Backoff(StageOf(record), state.failures));
   if (seen.now < next) return WakeAt(next);
   plan->sends.push_back(Step{kind, shard, std::move(request), milliseconds(2000)});
 }

@@ -1,5 +1,6 @@
 #include "migration/move_task.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 namespace terrane::migration {
@@ -46,6 +47,38 @@ TEST_F(LastProgressTest, IsWhenTheIndexesGotFurtherAndNotWhenApplicationsWrote) 
   Indexed(seconds(3), 550, 1100);
   Indexed(seconds(4), 450, 900);
   EXPECT_EQ(task_.last_progress, seconds(2));
+}
+
+TEST(MoveProgressTest, HasNoRateAndNoTimeLeftWhileTheCopyStandsStill) {
+  v1::Migration record;
+  record.set_stage(v1::Migration::COPYING);
+  record.set_target("s2");
+  MoveTask task;
+  task.Update(record, 1, {});
+  const auto progress_after = [&task](absl::StatusOr<StepAnswer> answer) {
+    task.Answered(StepKind::kImport, {}, {}, std::move(answer));
+    task.Sent(StepKind::kImport, {});
+    task.waiting = NextStep(task.record, task.seen).waiting;
+    return task.Progress();
+  };
+  v1::ImportStatus runs;
+  runs.set_bytes_total(8'000'000);
+  runs.set_recent_mb_per_s(4);
+  runs.set_pace("at its limit");
+  v1::ImportStatus lacks_source = runs;
+  lacks_source.set_error("s1 is silent");
+  const std::pair<absl::StatusOr<StepAnswer>, const char*> troubles[] = {
+      {absl::UnavailableError("it is silent"), "on s2 failed"}, {StepAnswer(lacks_source), "s1 is silent"}};
+  for (const auto& [answer, cause] : troubles) {
+    const v1::MigrationProgress running = progress_after(StepAnswer(runs));
+    EXPECT_EQ(running.mb_per_s(), 4);
+    EXPECT_EQ(running.seconds_left(), 3);
+    EXPECT_EQ(running.pace(), "at its limit");
+    const v1::MigrationProgress still = progress_after(answer);
+    EXPECT_EQ(still.mb_per_s(), 0);
+    EXPECT_EQ(still.seconds_left(), 0);
+    EXPECT_THAT(still.pace(), ::testing::HasSubstr(cause));
+  }
 }
 
 }  // namespace

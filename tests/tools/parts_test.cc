@@ -195,6 +195,15 @@ TEST(InterruptTest, TheFirstIsNotedAndTheOldHandlerComesBack) {
   EXPECT_EQ(Interrupted(), 0);
 }
 
+TEST(MigrationTextTest, ShowsThatASlowCopyRuns) {
+  v1::ShowMigrationResponse response;
+  response.mutable_migration()->set_stage(v1::Migration::COPYING);
+  response.mutable_progress()->set_mb_per_s(0.4);
+  EXPECT_THAT(ProgressText(response), ::testing::EndsWith(" 0.4 MB/s"));
+  response.mutable_progress()->set_mb_per_s(118.2);
+  EXPECT_THAT(ProgressText(response), ::testing::EndsWith(" 118 MB/s"));
+}
+
 TEST(MigrationTextTest, SaysOnlyOnceWhyAMoveWaits) {
   v1::ShowMigrationResponse response;
   response.mutable_migration()->set_stage(v1::Migration::VERIFYING);
