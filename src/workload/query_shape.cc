@@ -114,6 +114,8 @@ class ConditionReader {
       return;
     }
     if (!HasOperators(value)) return AddPath(path, conditions_.mutable_equal());
+    const std::optional<ValueView> regex = document::FindDirect(value.AsDocument(), "$regex");
+    if (regex && HasFixedBeginning(*regex, value.AsDocument())) AddPath(path, conditions_.mutable_range());
     for (const auto& [name, operand, element] : Fields(value.AsDocument())) {
       if (name == "$eq") {
         AddPath(path, conditions_.mutable_equal());
@@ -124,8 +126,7 @@ class ConditionReader {
       } else if (name == "$exists" && AsksForPresence(operand)) {
         AddPath(path, conditions_.mutable_present());
       } else if (name.starts_with("$gt") || name.starts_with("$lt") || name == "$ne" || name == "$nin" ||
-                 name == "$exists" || name == "$type" ||
-                 (name == "$regex" && HasFixedBeginning(operand, value.AsDocument()))) {
+                 name == "$exists" || name == "$type") {
         AddPath(path, conditions_.mutable_range());
       }
     }
