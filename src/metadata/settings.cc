@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_join.h"
 #include "balancer/policy.h"
+#include "common/compatibility.h"
 #include "common/status.h"
 #include "common/suggest.h"
 #include "metadata/health/last_backup.h"
@@ -30,6 +31,11 @@ absl::Status CheckOnOrOff(const std::string& value) {
 absl::Status CheckCopyCount(const std::string& value) {
   if (value == "1" || value == "3" || value == "5") return absl::OkStatus();
   return InvalidArgument("must be 1, 3 or 5, not \"", value, "\"");
+}
+
+absl::Status CheckCompatibility(const std::string& value) {
+  if (value == kCompatibleWithVersion01 || value == kCompatibleWithMongoDb) return absl::OkStatus();
+  return InvalidArgument("must be 0.1 or mongodb, not \"", value, "\"");
 }
 
 absl::Status CheckWindow(const std::string& value) {
@@ -88,6 +94,8 @@ const std::vector<Setting>& Settings() {
       {balancer::kWindowSetting, "", "When the balancer begins moves, in UTC, such as 22:00-06:00.", CheckWindow},
       {balancer::kCopiesSetting, "",
        "How many voters a shard needs to get chunks: 1, 3 or 5. Empty: as the data has now.", CheckCopyCount},
+      {kCompatibilitySetting, kCompatibleWithVersion01,
+       "Whose answers drivers get where Terrane 0.1 and MongoDB differ: 0.1 or mongodb.", CheckCompatibility},
       {balancer::kDiskActionSetting, "warn", "What follows the warning about a disk: warn, or move chunks away.",
        CheckDiskAction},
       {balancer::kDiskLimitSetting, StrCat(kPolicy.disk_limit_percent),

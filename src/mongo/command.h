@@ -75,6 +75,8 @@ class Command {
     transaction = std::move(joined);
     call_->Attach(transaction->ForCall());
   }
+  // Whether the cluster answers as MongoDB does where version 0.1 differs (common/compatibility.h).
+  bool FollowsMongoDb() const { return shared.proxy.routes->Get()->compatibility() == Compatibility::kMongoDb; }
   // What the command is to a driver that decides about retries.
   Work work();
 

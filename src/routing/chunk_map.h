@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/compatibility.h"
 #include "common/ids.h"
 #include "common/shared_table.h"
 #include "routing/chunk_routes.h"
@@ -43,6 +44,7 @@ class ChunkMap {
   Revision revision() const { return revision_; }
   // Of the cluster. 0: it is below kOptionsLevel, or not known yet.
   uint32_t feature_level() const { return feature_level_; }
+  Compatibility compatibility() const { return compatibility_; }
 
   // Null if there is no such collection. Valid as long as the map.
   const CollectionRoutes* FindCollection(std::string_view name) const;
@@ -88,6 +90,7 @@ class ChunkMap {
 
   Revision revision_;
   uint32_t feature_level_ = 0;
+  Compatibility compatibility_ = Compatibility::kVersion01;
   SharedTable<CollectionId, CollectionRoutes> collections_;
   size_t collection_count_ = 0;
   std::set<CollectionId> replacing_;  // those whose `replaces` is set

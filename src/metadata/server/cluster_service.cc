@@ -4,6 +4,7 @@
 #include <functional>
 #include <mutex>
 
+#include "common/compatibility.h"
 #include "common/executor.h"
 #include "common/random.h"
 #include "common/status.h"
@@ -322,8 +323,13 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
       command.set_request_id(NewUniqueBytes());
       command.mutable_set_setting()->set_name(request->name());
       command.mutable_set_setting()->set_value(request->value());
+      const bool concerns_proxies = request->name() == kCompatibilitySetting && node_.Read([&](const State& state) {
+        return state.Setting(kCompatibilitySetting) != request->value();
+      });
       TERRANE_ASSIGN_OR_RETURN(v1::CommandResult result,
                                node_.Commit(std::move(command), call.DeadlineOr(kDefaultDeadline)));
+      constexpr std::chrono::seconds kTimeForProxies(2);
+      if (concerns_proxies) node_.proxies().AwaitConfirmations(result.revision(), kTimeForProxies);
       response->set_revision(result.revision());
       return absl::OkStatus();
     });

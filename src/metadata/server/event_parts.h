@@ -28,6 +28,7 @@ class EventParts {
     part->set_revision(event_->revision());
     part->set_snapshot(event_->snapshot());
     part->set_feature_level(event_->feature_level());
+    part->set_compatibility(event_->compatibility());
     *part->mutable_collections() = event_->collections();
     *part->mutable_dropped_collections() = event_->dropped_collections();
     *part->mutable_shards() = event_->shards();

@@ -1,6 +1,7 @@
 #include "metadata/server/leader_tasks.h"
 
 #include "balancer/policy.h"
+#include "common/compatibility.h"
 #include "common/logging.h"
 #include "common/random.h"
 #include "node_planner/policy.h"
@@ -40,16 +41,17 @@ void LeaderTasks::BeginCluster(Term term) {
 }
 
 void LeaderTasks::NameCluster(Term term) {
-  const auto switch_on = [&](const char* setting) {
+  const auto set = [&](const char* setting, const char* value) {
     v1::MetadataCommand enable;
     enable.mutable_set_setting()->set_name(setting);
-    enable.mutable_set_setting()->set_value("on");
+    enable.mutable_set_setting()->set_value(value);
     // If it is lost, so is the next command.
     node_.Propose(term, std::move(enable), [](const absl::StatusOr<v1::CommandResult>&) {});
   };
   if (node_.options().balances_new_cluster && node_.options().feature_level >= kPlacementLevel)
-    switch_on(balancer::kEnabledSetting);
-  if (node_.options().feature_level >= kNodesLevel) switch_on(node_planner::kAutomaticSetting);
+    set(balancer::kEnabledSetting, "on");
+  if (node_.options().feature_level >= kNodesLevel) set(node_planner::kAutomaticSetting, "on");
+  if (node_.options().feature_level >= kVersion02Level) set(kCompatibilitySetting, kCompatibleWithMongoDb);
   v1::MetadataCommand command;
   command.mutable_initialize_cluster()->set_cluster(cluster_.empty() ? NewUniqueId() : cluster_);
   node_.Propose(term, std::move(command), [](const absl::StatusOr<v1::CommandResult>& result) {

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "common/compatibility.h"
 #include "common/start_number.h"
 #include "metadata/state/transition.h"
 
@@ -203,6 +204,8 @@ absl::Status Transition::Apply(const v1::MetadataCommand::SetSetting& command) {
   if (state_.Setting(command.name()) == command.value()) return absl::OkStatus();
   Change();
   out_.settings = true;
+  if (command.name() == kCompatibilitySetting)
+    out_.delta.set_compatibility(command.value().empty() ? kCompatibleWithVersion01 : command.value());
   if (command.value().empty()) {
     state_.settings_.erase(command.name());
   } else {

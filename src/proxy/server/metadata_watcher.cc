@@ -147,7 +147,8 @@ absl::Status MetadataWatcher::WatchOnce(const std::string& endpoint) {
     if (event.metadata_size() > 0) on_nodes_({event.metadata().begin(), event.metadata().end()});
     users_->Apply(event);
     table_->Apply(event);
-    if (event.collections_size() > 0) Confirm(*stub, request.watcher(), event.revision());
+    if (event.collections_size() > 0 || !event.compatibility().empty())
+      Confirm(*stub, request.watcher(), event.revision());
     if (!earlier_parts.chunks().empty()) {
       // Clear() would keep the memory.
       v1::WatchEvent().Swap(&earlier_parts);
