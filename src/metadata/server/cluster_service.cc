@@ -315,6 +315,10 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
         TERRANE_RETURN_IF_ERROR(node_.CheckLeader());
         TERRANE_RETURN_IF_ERROR(node_.CheckLevel(kPlacementLevel));
       }
+      if (request->name() == kCompatibilitySetting && !request->value().empty()) {
+        TERRANE_RETURN_IF_ERROR(node_.CheckLeader());
+        TERRANE_RETURN_IF_ERROR(node_.CheckLevel(kVersion02Level));
+      }
       if (request->name() == node_planner::kAutomaticSetting && request->value() == "on") {
         TERRANE_RETURN_IF_ERROR(node_.CheckLeader());
         TERRANE_RETURN_IF_ERROR(node_.CheckLevel(kNodesLevel));

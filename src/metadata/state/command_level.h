@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "common/compatibility.h"
 #include "common/feature_level.h"
 #include "terrane/v1/metadata_state.pb.h"
 
@@ -13,8 +12,6 @@ namespace terrane::metadata {
 // The compiler warns if a new kind is missing here.
 inline uint32_t LevelOf(const v1::MetadataCommand& command) {
   using Command = v1::MetadataCommand;
-  if (command.set_setting().name() == kCompatibilitySetting && !command.set_setting().value().empty())
-    return kVersion02Level;
   for (const auto* roles :
        {&command.create_user().user().roles(), &command.update_user().grant(), &command.update_user().revoke()}) {
     if (std::ranges::count(*roles, v1::UserRole::NAMED, &v1::UserRole::kind) > 0) return kRolesLevel;
