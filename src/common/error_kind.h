@@ -39,6 +39,7 @@ enum class ErrorKind : uint8_t {
   kBadGeometry = 25,  // in a document
   kBadLanguage = 26,  // likewise
   kMissingMeta = 27,
+  kUnknownTimeZone = 28,
 };
 
 // OK stays OK, and kNone changes nothing.
