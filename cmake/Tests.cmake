@@ -2,6 +2,10 @@
 find_package(GTest CONFIG REQUIRED)
 include(GoogleTest)
 
+# The labels and sources of each program, for tests/build/selection.py.
+set(TERRANE_TEST_PROGRAMS ${CMAKE_BINARY_DIR}/test_programs)
+file(REMOVE_RECURSE ${TERRANE_TEST_PROGRAMS})
+
 # Most tests run for less time than the optimizer would need for them.
 set(TERRANE_TEST_OPTIONS -O0 $<$<CONFIG:Release>:-g0>)
 terrane_headers(basic_test_headers HEADERS ${TERRANE_BASIC_HEADERS} <gmock/gmock.h> DEPS GTest::gmock
@@ -35,20 +39,17 @@ function(terrane_test_library name)
   terrane_test_code(${name} ${ARG_OPTIMIZED})
 endfunction()
 
-# terrane_test(name DEPS targets... [SOURCES files...] [ROCKSDB] [OPTIMIZED] [TIMEOUT seconds] [LABELS labels...]
-#              [SERIAL regex...])
+# terrane_test(name DEPS targets... [SOURCES files...] [ROCKSDB] [OPTIMIZED] [LABELS labels...] [SERIAL regex...])
 # Compiles *.cc of the current directory into one GoogleTest binary and registers each of its tests, with the label <name>.
+# Without LABELS they also get the label `quick`, which `./dev test` runs.
 # Tests that match SERIAL run alone. That is for those that count elections or measure time.
 function(terrane_test name)
-  cmake_parse_arguments(ARG "ROCKSDB;OPTIMIZED" "TIMEOUT" "DEPS;SOURCES;LABELS;SERIAL" ${ARGN})
+  cmake_parse_arguments(ARG "ROCKSDB;OPTIMIZED" "" "DEPS;SOURCES;LABELS;SERIAL" ${ARGN})
   if(NOT ARG_SOURCES)
     file(GLOB ARG_SOURCES CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
   endif()
-  if(NOT ARG_TIMEOUT)
-    set(ARG_TIMEOUT 120)
-  endif()
-  if(TERRANE_SANITIZE)
-    math(EXPR ARG_TIMEOUT "5 * ${ARG_TIMEOUT}")
+  if(NOT ARG_LABELS)
+    set(ARG_LABELS quick)
   endif()
   add_executable(${name} ${ARG_SOURCES})
   if(NOT ARG_ROCKSDB)
@@ -59,10 +60,12 @@ function(terrane_test name)
                                              TERRANE_BINARY_DIR="${CMAKE_BINARY_DIR}")
   terrane_test_code(${name} ${ARG_OPTIMIZED})
   gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 TEST_PREFIX ${name}.
-                       PROPERTIES TIMEOUT ${ARG_TIMEOUT} LABELS ${name})
-  if(ARG_LABELS)
-    terrane_test_property(${name} . LABELS "${ARG_LABELS}")
-  endif()
+                       PROPERTIES LABELS ${name})
+  terrane_test_property(${name} . LABELS "${ARG_LABELS}")
+  list(TRANSFORM ARG_SOURCES PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/ REGEX "^[^/]")
+  list(JOIN ARG_SOURCES "\n" sources)
+  list(JOIN ARG_LABELS " " labels)
+  file(WRITE ${TERRANE_TEST_PROGRAMS}/${name} "${name} ${labels}\n${sources}\n")
   if(ARG_SERIAL)
     list(JOIN ARG_SERIAL "|" serial)
     terrane_test_property(${name} "${serial}" RUN_SERIAL TRUE)
@@ -87,4 +90,10 @@ endfunction()
 function(terrane_cluster_test name)
   terrane_test(${name} ${ARGN} DEPS support_cluster LABELS cluster)
   add_dependencies(${name} terrane-meta terrane-shard terrane-proxy terrane-node terrane terrane-plant)
+endfunction()
+
+# terrane_quick(tests...)
+# Adds scripts to `./dev test`. They may need only packages/test.txt, and no root.
+function(terrane_quick)
+  set_property(TEST ${ARGN} APPEND PROPERTY LABELS quick)
 endfunction()

@@ -39,7 +39,8 @@ if(CMAKE_INSTALL_DO_STRIP)
 endif()" COMPONENT development)
 install(EXPORT TerraneTargets NAMESPACE Terrane:: DESTINATION ${cmake_dir} COMPONENT development)
 include(CMakePackageConfigHelpers)
-write_basic_package_version_file(TerraneConfigVersion.cmake COMPATIBILITY SameMinorVersion)
+# Programs that ask for an earlier version keep working.
+write_basic_package_version_file(TerraneConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
 install(FILES TerraneConfig.cmake ${CMAKE_CURRENT_BINARY_DIR}/TerraneConfigVersion.cmake DESTINATION ${cmake_dir}
         COMPONENT development)
 

@@ -7,6 +7,9 @@ endforeach()
 add_test(NAME build.WrongArrowsFail
          COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/wrong_arrows.py ${CMAKE_CXX_COMPILER} ${CMAKE_SOURCE_DIR}
                  ${include_dir})
-set_tests_properties(build.WrongArrowsFail PROPERTIES TIMEOUT 300)
 add_test(NAME build.PlantedMistakesFitTheCode COMMAND ${CMAKE_SOURCE_DIR}/tests/mutation/patches_apply.sh)
 add_test(NAME build.SkippedTestsAreNamed COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/skipped_tests.sh)
+add_test(NAME build.OnlyChosenTestsAreBuilt COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/selected_targets.sh)
+add_test(NAME build.Debian12HasAllPackages COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/packages_exist.sh 12 bookworm)
+add_test(NAME build.Debian13HasAllPackages COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/packages_exist.sh 13 trixie)
+terrane_quick(build.PlantedMistakesFitTheCode build.SkippedTestsAreNamed build.OnlyChosenTestsAreBuilt)

@@ -13,6 +13,8 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 SLOWEST = 20
+# Seconds after which a test counts as hanging, unless it has a limit of its own. Slow machines stay far below that.
+TIMEOUT = 14_400 if os.environ.get("TERRANE_LONG") else 900
 
 
 def tools_among_tests(build: str) -> set[str]:
@@ -54,7 +56,7 @@ def main(build: str, arguments: list[str]) -> int:
             arguments = ["--output-junit", f"{work}/results.xml", *arguments]
         results = Path(build, arguments[arguments.index("--output-junit") + 1])
         status = subprocess.call(["ctest", "--test-dir", build, "--output-on-failure", "--no-tests=error", "--no-label-summary",
-                                  "--test-output-truncation", "head", "-j", str(jobs), *arguments])
+                                  "--test-output-truncation", "head", "--timeout", str(TIMEOUT), "-j", str(jobs), *arguments])
         cases = ElementTree.parse(results).findall("testcase") if results.exists() else []
     cases = [case for case in cases if case.get("name") not in tools]
     if cases and summarize(cases) and os.environ.get("CI", "") not in ("", "0", "false"):

@@ -1,7 +1,7 @@
 # Unchanged MongoDB clients against a local cluster (run_drivers.py).
 set(packages ${CMAKE_CURRENT_BINARY_DIR}/npm)
 add_test(NAME drivers.InstallsLockedPackages COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install.sh ${packages})
-set_tests_properties(drivers.InstallsLockedPackages PROPERTIES TIMEOUT 600 FIXTURES_SETUP driver_packages LABELS cluster)
+set_tests_properties(drivers.InstallsLockedPackages PROPERTIES FIXTURES_SETUP driver_packages LABELS cluster)
 
 set(with_python KeepsMongoPortsOverRestarts PyMongoSurvivesMovesAndFailovers AppliesWritesOnceWhenProxyIsKilled
                 PyMongoTransactionsSurviveMovesAndFailovers RepeatsCommitAtAnotherProxy PyMongoWatchesChanges
@@ -12,7 +12,7 @@ set(with_node OldestNodeDriverSurvivesMovesAndFailovers NewestNodeDriverSurvives
 foreach(name ${with_python} ${with_node})
   add_test(NAME drivers.${name}
            COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/run_drivers.py $<TARGET_FILE:terrane> ${packages} ${name})
-  set_tests_properties(drivers.${name} PROPERTIES TIMEOUT 300 LABELS cluster)
+  set_tests_properties(drivers.${name} PROPERTIES LABELS cluster)
 endforeach()
 list(TRANSFORM with_node PREPEND drivers.)
 set_tests_properties(${with_node} PROPERTIES FIXTURES_REQUIRED driver_packages)
@@ -20,3 +20,4 @@ set_tests_properties(${with_node} PROPERTIES FIXTURES_REQUIRED driver_packages)
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   set_tests_properties(drivers.InstallsLockedPackages ${with_node} PROPERTIES DISABLED TRUE)
 endif()
+terrane_quick(drivers.PyMongoSurvivesMovesAndFailovers drivers.PyMongoTransactionsSurviveMovesAndFailovers)

@@ -2,5 +2,4 @@
 foreach(group Copying Resuming BadInput)
   add_test(NAME import_from.${group}
            COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/import_from_test.py $<TARGET_FILE:terrane> ${group})
-  set_tests_properties(import_from.${group} PROPERTIES TIMEOUT 300)
 endforeach()

@@ -1,7 +1,6 @@
 # Spin explores the models of a move and of a commit, and must find each planted mistake (check_model.sh).
 function(model_test name)
   add_test(NAME model.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_model.sh ${ARGN})
-  set_tests_properties(model.${name} PROPERTIES TIMEOUT 600)
 endfunction()
 
 model_test(MoveIsSafe move safe NTIMEOUT=0)

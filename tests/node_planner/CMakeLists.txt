@@ -9,5 +9,5 @@ terrane_test(node_planner_test DEPS node_world_support SOURCES planner_test.cc)
 if(NOT TERRANE_SANITIZE AND NOT TERRANE_COVERAGE)
   add_test(NAME node_planner_planted_mistakes COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/planted_mistakes.py
            ${CMAKE_CXX_COMPILER})
-  set_tests_properties(node_planner_planted_mistakes PROPERTIES TIMEOUT 600 LABELS planted)
+  set_tests_properties(node_planner_planted_mistakes PROPERTIES LABELS planted)
 endif()

@@ -2,14 +2,13 @@
 if(NOT TERRANE_SANITIZE AND NOT TERRANE_COVERAGE)
   add_test(NAME packaging.InstalledProgramsAndClientWork
            COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/installed.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
-  set_tests_properties(packaging.InstalledProgramsAndClientWork PROPERTIES TIMEOUT 180 PROCESSORS 2 LABELS cluster)
+  set_tests_properties(packaging.InstalledProgramsAndClientWork PROPERTIES PROCESSORS 2 LABELS cluster)
   add_test(NAME packaging.ArchiveRunsUnpacked
            COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/unpacked.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
-  set_tests_properties(packaging.ArchiveRunsUnpacked PROPERTIES TIMEOUT 180 LABELS cluster)
+  set_tests_properties(packaging.ArchiveRunsUnpacked PROPERTIES LABELS cluster)
 endif()
 add_test(NAME packaging.FetchContentAddsOnlyTheClient
          COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/fetched.py ${CMAKE_SOURCE_DIR})
-set_tests_properties(packaging.FetchContentAddsOnlyTheClient PROPERTIES TIMEOUT 60)
 
 # Not built: this tells clang-tidy where the headers are.
 add_library(packaging_application OBJECT EXCLUDE_FROM_ALL application/counted.cc)

@@ -6,7 +6,7 @@ foreach(name ${names})
   add_test(NAME production.${name}
            COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/run_production.py $<TARGET_FILE:terrane>
                    ${CMAKE_BINARY_DIR}/tests/drivers/npm ${name})
-  set_tests_properties(production.${name} PROPERTIES TIMEOUT 300 LABELS cluster SKIP_RETURN_CODE 77)
+  set_tests_properties(production.${name} PROPERTIES LABELS cluster SKIP_RETURN_CODE 77)
 endforeach()
 # One uses the default ports, and one measures time.
 set_tests_properties(production.ServeStaysOnLoopbackWithoutTlsAndUsers production.AnswersOverloadByName
@@ -18,3 +18,4 @@ set_tests_properties(${with_node} PROPERTIES FIXTURES_REQUIRED driver_packages)
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   set_tests_properties(${with_node} PROPERTIES DISABLED TRUE)
 endif()
+terrane_quick(production.RestoresABackupTakenUnderWritesAndMoves production.RankedCursorsSurviveMoves)

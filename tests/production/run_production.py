@@ -7,6 +7,7 @@ PACKAGES is the directory that tests/drivers/install.sh has filled. The test wor
 instance to look at the screenshots of the console. TEST_DOCUMENTS in the environment sets the size of the backup.
 """
 import contextlib
+import os
 import signal
 import sys
 import tempfile
@@ -157,7 +158,8 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "BackupOutlastsABusyStoreAndItsKeys": outside_servers.backup_outlasts_a_busy_store_and_its_keys,
     "ImportsFromMongodb": outside_servers.imports_from_mongodb,
 }
-LIMIT = 270  # seconds; less than ctest allows, so that the processes are stopped
+# Seconds; less than ctest allows, so that the processes are stopped.
+LIMIT = 14_000 if os.environ.get("TERRANE_LONG") else 840
 
 
 def give_up(*_: object) -> None:

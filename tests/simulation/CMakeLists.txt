@@ -6,7 +6,7 @@ add_executable(raft_simulate raft_simulate.cc)
 target_link_libraries(raft_simulate PRIVATE raft_simulation_support)
 set_target_properties(raft_simulate PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
-terrane_test(raft_simulation_test OPTIMIZED DEPS raft_simulation_support SOURCES raft_simulation_test.cc TIMEOUT 900
+terrane_test(raft_simulation_test OPTIMIZED DEPS raft_simulation_support SOURCES raft_simulation_test.cc
              LABELS simulation)
 
 # Ten mistakes put into a copy of src/raft: each must be found.
@@ -27,5 +27,5 @@ if(NOT TERRANE_SANITIZE)
   target_link_libraries(system_simulate PRIVATE PkgConfig::JEMALLOC)  # a fifth faster
 endif()
 set_target_properties(system_simulate PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
-terrane_test(system_simulation_test OPTIMIZED DEPS system_simulation_support SOURCES system_simulation_test.cc TIMEOUT 900
+terrane_test(system_simulation_test OPTIMIZED DEPS system_simulation_support SOURCES system_simulation_test.cc
              LABELS simulation)

@@ -4,4 +4,4 @@ add_test(NAME soak.FindsNothing COMMAND ${soak} --seconds 25 --seed 1)
 add_test(NAME soak.FindsPlantedMistakes COMMAND ${soak} --seconds 15 --replicas 1 --plant)
 add_test(NAME soak.BuildsSurviveKills COMMAND ${soak} --builds 6)
 set_tests_properties(soak.FindsNothing soak.FindsPlantedMistakes soak.BuildsSurviveKills
-                     PROPERTIES TIMEOUT 600 LABELS cluster RUN_SERIAL TRUE SKIP_RETURN_CODE 77)
+                     PROPERTIES LABELS cluster RUN_SERIAL TRUE SKIP_RETURN_CODE 77)
