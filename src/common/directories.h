@@ -25,4 +25,9 @@ absl::Status MakeDirectories(const std::filesystem::path& path);
 // Makes durable which names were created, renamed and removed in the directory so far.
 absl::Status SyncDirectory(const std::filesystem::path& directory);
 
+// A new volume has this folder. It belongs to the file system, so a directory counts as empty in spite of it.
+inline bool IsLostAndFound(const std::filesystem::path& entry) {
+  return entry.filename() == "lost+found";
+}
+
 }  // namespace terrane

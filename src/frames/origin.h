@@ -20,6 +20,8 @@ inline std::string_view NameOf(Holder holder) {
 struct Certificate {
   std::string name;  // the common name (CN); for a client, that of its user
   Holder holder = Holder::kUnnamed;
+  std::string subject = {};       // as RFC 2253 writes it, in UTF-8: "CN=billing,OU=Apps,O=Example,C=DE"
+  std::string organization = {};  // its parts OU, O and DC: "OU=Apps,O=Example"
 };
 
 // Belongs to a connection, or to one gRPC call. Use it on one thread at a time.
