@@ -135,21 +135,24 @@ absl::StatusOr<std::string> Update::Apply(std::string_view old_doc, int64_t wall
 }
 
 absl::StatusOr<std::string> Update::ApplyToMatch(const Filter& filter, std::string_view old_doc, int64_t wall_ms,
-                                                 std::span<const std::string> kept) const {
-  UpdateSetting setting{.wall_ms = wall_ms};
+                                                 std::span<const std::string> kept,
+                                                 const NextTimestamp& next_timestamp) const {
+  UpdateSetting setting{.wall_ms = wall_ms, .next_timestamp = next_timestamp};
   if (plan_->uses_match) setting.matched = filter.MatchedIndex(old_doc);
   return Run(*plan_, old_doc, setting, kept);
 }
 
 absl::StatusOr<std::string> Update::ApplyAsUpsert(const Filter& filter, int64_t wall_ms,
-                                                  std::span<const std::string> kept) const {
+                                                  std::span<const std::string> kept,
+                                                  const NextTimestamp& next_timestamp) const {
   if (plan_->uses_match) {
     return InvalidArgument("upsert: '$' stands for an element that the filter has found, but no document matches");
   }
   if (filter.has_expressions())
     return Invalid(ErrorKind::kMisplacedExpression, "upsert: the filter must not contain $expr");
   TERRANE_ASSIGN_OR_RETURN(std::string seed, SeedFromFilter(filter, plan_->is_replacement, kept));
-  TERRANE_ASSIGN_OR_RETURN(std::string result, Run(*plan_, seed, {.insert = true, .wall_ms = wall_ms}, kept));
+  const UpdateSetting setting{.insert = true, .wall_ms = wall_ms, .next_timestamp = next_timestamp};
+  TERRANE_ASSIGN_OR_RETURN(std::string result, Run(*plan_, seed, setting, kept));
   return MoveIdToFront(result);
 }
 

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -24,6 +25,9 @@ namespace terrane::document {
 
 class Collation;
 struct UpdatePlan;
+
+// Returns a later timestamp with each call.
+using NextTimestamp = std::function<Value()>;
 
 class Update {
  public:
@@ -54,15 +58,18 @@ class Update {
   absl::StatusOr<std::string> Apply(std::string_view old_doc, int64_t wall_ms = 0,
                                     std::span<const std::string> kept = {}) const;
   // The same for a document that `filter` matches. $ is the element that met it (Filter::MatchedIndex).
+  // $currentDate takes timestamps from `next_timestamp`. Without it, they tell only the second of `wall_ms`.
   absl::StatusOr<std::string> ApplyToMatch(const Filter& filter, std::string_view old_doc, int64_t wall_ms = 0,
-                                           std::span<const std::string> kept = {}) const;
+                                           std::span<const std::string> kept = {},
+                                           const NextTimestamp& next_timestamp = nullptr) const;
 
   // Returns the document that an upsert inserts if nothing matches. It begins with the values that the filter sets by
   // equality. Then this update is applied, with $setOnInsert, and `_id` is moved to the front. If neither names an
   // `_id`, the result has none; WithId() adds it. For a replacement, only `_id` and the fields at `kept` come from the
   // filter, which must name `_id` as a whole. kInvalidArgument as above, and for a path with $ or a filter with $expr.
   absl::StatusOr<std::string> ApplyAsUpsert(const Filter& filter, int64_t wall_ms = 0,
-                                            std::span<const std::string> kept = {}) const;
+                                            std::span<const std::string> kept = {},
+                                            const NextTimestamp& next_timestamp = nullptr) const;
 
  private:
   std::shared_ptr<const UpdatePlan> plan_;

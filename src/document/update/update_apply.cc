@@ -60,7 +60,7 @@ Value ApplyBits(const std::vector<BitStep>& steps, ValueView old) {
 
 }  // namespace
 
-absl::Status ChangeValue(const UpdateAction& action, int64_t wall_ms, UpdateTree* tree, Node* node) {
+absl::Status ChangeValue(const UpdateAction& action, const UpdateSetting& setting, UpdateTree* tree, Node* node) {
   switch (action.kind) {
     case ActionKind::kInc:
     case ActionKind::kMul: {
@@ -82,10 +82,12 @@ absl::Status ChangeValue(const UpdateAction& action, int64_t wall_ms, UpdateTree
       break;
     }
     case ActionKind::kCurrentDate:
-      tree->AssignOwned(node, Value::Date(wall_ms));
+      tree->AssignOwned(node, Value::Date(setting.wall_ms));
       break;
     case ActionKind::kCurrentTimestamp:
-      tree->AssignOwned(node, Value::Timestamp(static_cast<uint32_t>(wall_ms / 1000), 1));
+      tree->AssignOwned(node, setting.next_timestamp
+                                  ? setting.next_timestamp()
+                                  : Value::Timestamp(static_cast<uint32_t>(setting.wall_ms / 1000), 1));
       break;
     case ActionKind::kPush:
     case ActionKind::kAddToSet:
@@ -107,7 +109,7 @@ absl::Status ChangeValue(const UpdateAction& action, int64_t wall_ms, UpdateTree
   return absl::OkStatus();
 }
 
-bool MakeValue(const UpdateAction& action, int64_t wall_ms, UpdateTree* tree, Node* node) {
+bool MakeValue(const UpdateAction& action, const UpdateSetting& setting, UpdateTree* tree, Node* node) {
   switch (action.kind) {
     case ActionKind::kUnset:
     case ActionKind::kRename:
@@ -128,7 +130,7 @@ bool MakeValue(const UpdateAction& action, int64_t wall_ms, UpdateTree* tree, No
       return true;
     case ActionKind::kCurrentDate:
     case ActionKind::kCurrentTimestamp:
-      return ChangeValue(action, wall_ms, tree, node).ok();
+      return ChangeValue(action, setting, tree, node).ok();
     case ActionKind::kSet:
     case ActionKind::kSetOnInsert:
     case ActionKind::kInc:

@@ -11,6 +11,7 @@
 #include "document/filter.h"
 #include "document/projection/transform.h"
 #include "document/sort_order.h"
+#include "document/update.h"
 #include "document/update/update_paths.h"
 #include "document/update/update_tree.h"
 #include "document/value.h"
@@ -86,11 +87,20 @@ absl::Status ParseStages(std::string_view bson_array, UpdatePlan* plan);
 // Returns what the stages make of the document. They can change every field, also `_id`.
 absl::StatusOr<std::string> ApplyStages(const UpdatePlan& plan, std::string_view old_doc, int64_t wall_ms);
 
+// Where and when the actions of a plan are applied.
+struct UpdateSetting {
+  bool insert = false;            // for $setOnInsert
+  int64_t wall_ms = 0;            // for $currentDate
+  NextTimestamp next_timestamp;   // for $currentDate; may be null
+  std::optional<size_t> matched;  // the element that $ stands for
+};
+
 // Changes the value at the action's path. kInvalidArgument says why it cannot: "it is of type string". Not for kUnset
 // and kRename.
-absl::Status ChangeValue(const UpdateAction& action, int64_t wall_ms, UpdateTree* tree, UpdateTree::Node* node);
+absl::Status ChangeValue(const UpdateAction& action, const UpdateSetting& setting, UpdateTree* tree,
+                         UpdateTree::Node* node);
 // Gives a missing field its value. Returns false if the operator leaves it missing. Not for kRename.
-bool MakeValue(const UpdateAction& action, int64_t wall_ms, UpdateTree* tree, UpdateTree::Node* node);
+bool MakeValue(const UpdateAction& action, const UpdateSetting& setting, UpdateTree* tree, UpdateTree::Node* node);
 // ChangeValue for the operators of arrays. `array` is one.
 void ChangeArray(const UpdateAction& action, UpdateTree* tree, UpdateTree::Node* array);
 
@@ -98,12 +108,6 @@ void ChangeArray(const UpdateAction& action, UpdateTree* tree, UpdateTree::Node*
 // only those of `_id` and at the paths `kept`.
 absl::StatusOr<std::string> SeedFromFilter(const Filter& filter, bool replaces, std::span<const std::string> kept);
 
-// Where and when the actions of a plan are applied.
-struct UpdateSetting {
-  bool insert = false;            // for $setOnInsert
-  int64_t wall_ms = 0;            // for $currentDate
-  std::optional<size_t> matched;  // the element that $ stands for
-};
 // Applies all actions in one pass. kInvalidArgument names operator and path.
 absl::Status ApplyActions(const UpdatePlan& plan, const UpdateSetting& setting, UpdateTree* tree);
 

@@ -113,7 +113,7 @@ class UpdateWalk {
     if (!IsActive(action)) return absl::OkStatus();
     if (action.kind == UpdateAction::Kind::kRename) return Rename(path, place, node);
     if (action.kind != UpdateAction::Kind::kUnset) {
-      const absl::Status status = ChangeValue(action, setting_.wall_ms, tree_, node);
+      const absl::Status status = ChangeValue(action, setting_, tree_, node);
       return status.ok() ? status : WithKind(Refuse(place, path, MessageOf(status)), ErrorKindOf(status));
     }
     if (place.is_element) {
@@ -137,7 +137,7 @@ class UpdateWalk {
     if (path.action != nullptr) {
       if (path.is_source || !IsActive(*path.action)) return false;
       if (path.action->kind != UpdateAction::Kind::kRename) {
-        return MakeValue(*path.action, setting_.wall_ms, tree_, node);
+        return MakeValue(*path.action, setting_, tree_, node);
       }
       TERRANE_RETURN_IF_ERROR(Rename(path, place, node));
       return true;
