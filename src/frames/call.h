@@ -96,7 +96,8 @@ class Call {
   // Checks that the writes of this request need not pass. Set them before the work begins.
   struct Waivers {
     bool validator = false;
-    bool shard_key = false;  // documents and filters may lack it
+    bool shard_key = false;         // documents and filters may lack it
+    bool empty_timestamps = false;  // inserts and replacements leave it to the shard to fill in Timestamp(0, 0)
   };
   Waivers& waivers() const { return waivers_; }
 
