@@ -133,7 +133,10 @@ void ApplyThread::Run() {
     } else if (no_more_) {
       Drop(std::move(items));
     } else if (held_up_) {
-      if (too_old_) GiveUpProposals(&items);
+      if (too_old_) {
+        GiveUpProposals(&items);
+        LookAhead(items);
+      }
       held_.insert(held_.end(), std::make_move_iterator(items.begin()), std::make_move_iterator(items.end()));
     } else {
       Apply(std::move(items));
@@ -143,7 +146,7 @@ void ApplyThread::Run() {
   }
 }
 
-void ApplyThread::Apply(std::vector<Item> items) {
+std::vector<CommittedEntry> ApplyThread::EntriesOf(const std::vector<Item>& items) {
   std::vector<CommittedEntry> batch;
   for (const Item& item : items) {
     for (const raft::Entry& entry : item.entries) {
@@ -151,6 +154,19 @@ void ApplyThread::Apply(std::vector<Item> items) {
       batch.push_back({entry.index, entry.term, internal ? std::string_view() : entry.data.view(), internal});
     }
   }
+  return batch;
+}
+
+void ApplyThread::LookAhead(const std::vector<Item>& items) {
+  const std::vector<CommittedEntry> batch = EntriesOf(items);
+  if (batch.empty() || !callbacks_.needs_checkpoint || !machine_->LookAhead(batch)) return;
+  too_old_ = false;
+  callbacks_.needs_checkpoint(batch.back().position,
+                              FailedPrecondition("what this program could not apply has been removed"));
+}
+
+void ApplyThread::Apply(std::vector<Item> items) {
+  const std::vector<CommittedEntry> batch = EntriesOf(items);
   std::vector<ApplyResult> results(batch.size());
   absl::Status status = machine_->Apply(batch, results);
   const std::optional<Position> needed = callbacks_.needs_checkpoint ? CheckpointNeeded(status) : std::nullopt;
@@ -165,6 +181,7 @@ void ApplyThread::Apply(std::vector<Item> items) {
     RunDue();
     needed ? callbacks_.needs_checkpoint(*needed, std::move(status))
            : callbacks_.needs_newer_program(std::move(status));
+    if (too_old) LookAhead(held_);
     if (no_more_) Drop(std::exchange(held_, {}));
     return;
   }

@@ -83,6 +83,9 @@ class ApplyThread {
 
   void Run();
   void Apply(std::vector<Item> items);
+  static std::vector<CommittedEntry> EntriesOf(const std::vector<Item>& items);
+  // Asks for a checkpoint if the state after these items needs no other program.
+  void LookAhead(const std::vector<Item>& items);
   void Answer(std::vector<Item>* items, const std::vector<CommittedEntry>& batch, std::vector<ApplyResult>* results);
   void Drop(std::vector<Item> items);
   // Answers the proposals of entries that this program will never apply. The entries stay.

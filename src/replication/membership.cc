@@ -132,6 +132,7 @@ absl::Status Membership::CheckChange(MemberChange change, ReplicaId replica, con
       if (LevelOf(replica) != 0 && LevelOf(replica) < state_level) {
         return FailedPrecondition(name, " runs an older version that cannot read the data");
       }
+      if (!WhyHeldUp(replica).empty()) return FailedPrecondition(name, " applies no entries: ", WhyHeldUp(replica));
       std::erase(next->learners, replica);
       Insert(&next->voters, replica);
       break;
@@ -182,7 +183,7 @@ uint32_t Membership::LevelOf(ReplicaId id) const {
 bool Membership::NearlyUpToDate(ReplicaId id, MonotonicTime now) const {
   for (const raft::PeerStatus& peer : core_.peers()) {
     if (peer.id != id) continue;
-    return peer.heard && now - peer.heard_at < options_.election_max &&
+    return peer.heard && WhyHeldUp(id).empty() && now - peer.heard_at < options_.election_max &&
            peer.applied.value() + raft::Options().promotion_lag >= core_.commit().value();
   }
   return false;
@@ -209,7 +210,7 @@ std::vector<Membership::OwnChange> Membership::PlanOwnChanges(MonotonicTime now,
   const raft::Configuration& current = core_.configuration();
   for (ReplicaId id : current.learners) {
     const MemberRecord record = RecordOf(current, id);
-    if (!record.promote || LevelOf(id) < state_level) continue;
+    if (!record.promote || LevelOf(id) < state_level || !WhyHeldUp(id).empty()) continue;
     if (record.paired && !HasPartner(id, now, state_level)) continue;
     raft::Configuration next = current;
     std::erase(next.learners, id);

@@ -81,6 +81,9 @@ class Membership {
   // The feature level of a member's program; 0: not heard of since this process started.
   uint32_t LevelOf(ReplicaId id) const;
   void NoteLevel(ReplicaId id, uint32_t level) { levels_[id] = level; }
+  // Why a peer applies no entries, as it last said; "": it does.
+  std::string WhyHeldUp(ReplicaId id) const { return held_up_.contains(id) ? held_up_.at(id) : ""; }
+  void NoteHeldUp(ReplicaId id, const std::string& why) { held_up_[id] = why; }
   // A peer has greeted with a directory that waits to be added.
   void NoteJoiner(ReplicaId id, const StartId& start, MonotonicTime now) { joining_[id] = {start, now}; }
   void ForgetJoiner(ReplicaId id) { joining_.erase(id); }
@@ -122,6 +125,7 @@ class Membership {
   std::map<ReplicaId, std::string> announced_;
   std::map<ReplicaId, StartId> heard_;
   std::map<ReplicaId, uint32_t> levels_;
+  std::map<ReplicaId, std::string> held_up_;
   // Peers whose directories wait to be added. An entry ends when the configuration names this directory, or when the
   // directory that it names is heard from. Waiting peers greet all the time, so one that was silent for an election
   // timeout is dropped.

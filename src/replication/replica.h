@@ -170,6 +170,8 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   void DriveStateLocked(MonotonicTime now);
   void TakeStateLocked(absl::StatusOr<Checkpoint> checkpoint);
   void InstallState(const Checkpoint& checkpoint);
+  // The state machine has got the state at `position`. Call it on the apply thread.
+  void ResumeApplying(Position position);
 
   const Options options_;
   StateMachine* const machine_;

@@ -111,7 +111,7 @@ absl::Status Replica::Install(const raft::SnapshotReference& snapshot) {
   apply_.PushTask([&] {
     absl::Status status =
         dead_ ? Unavailable("this replica has failed") : machine_->InstallCheckpoint(snapshot.address);
-    if (status.ok()) apply_.SetApplied(snapshot.index);
+    if (status.ok()) ResumeApplying(snapshot.index);
     std::lock_guard lock(mutex);
     result = std::move(status);
     wake.notify_one();

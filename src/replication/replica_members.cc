@@ -43,6 +43,7 @@ std::vector<MemberStatus> Replica::Members() const {
       member.leads = core_.leader() == id;
       member.feature_level = membership_.LevelOf(id);
       member.group = group;
+      member.held_up = id == options_.identity.replica ? held_up_ : membership_.WhyHeldUp(id);
       if (id == options_.identity.replica) {
         member.match = core_.synced();
         member.applied = core_.applied();

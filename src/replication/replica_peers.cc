@@ -182,6 +182,7 @@ void Replica::TakeBatch(PeerBatch batch) {
     std::lock_guard lock(mutex_);
     if (closed_ || dead_) return;
     membership_.NoteLevel(batch.from, batch.feature_level);
+    membership_.NoteHeldUp(batch.from, batch.held_up);
     switch (membership_.Judge(batch)) {
       case Membership::Sender::kMember:
         break;
@@ -287,6 +288,7 @@ PeerBatch Replica::MakeBatchLocked(ReplicaId to) {
   batch.acknowledged = membership_.HeardOf(to);
   batch.joining = membership_.Joining();
   batch.feature_level = options_.feature_level;
+  batch.held_up = held_up_;
   return batch;
 }
 

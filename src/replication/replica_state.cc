@@ -4,7 +4,8 @@
 // and applies the entries after it.
 //
 // The other case is an entry that only newer programs know (NeedsNewerProgram). A peer's state does not help then,
-// because it has the new meaning too. So the replica waits for a start with a newer program.
+// because it has the new meaning too. So the replica waits for a start with a newer program, unless later entries remove
+// the obstacle (StateMachine::LookAhead).
 //
 // No marker is needed for a crash in between. The state is either the old or the new one, and both fit the log. With
 // the old one, the replica meets the same entry and starts over.
@@ -47,7 +48,7 @@ bool IsNewerProgramNeeded(const absl::Status& status) {
 
 // Called on the apply thread.
 void Replica::OnNeedsNewerProgram(const absl::Status& why) {
-  LogError("replication", "this replica waits for a newer program and applies nothing until then",
+  LogError("replication", "this replica waits for another program and applies nothing until then",
            {{"group", options_.identity.group}, {"replica", options_.identity.replica}, {"why", MessageOf(why)}});
   {
     std::lock_guard lock(mutex_);
@@ -64,6 +65,7 @@ void Replica::OnNeedsCheckpoint(Position position, const absl::Status& why) {
   {
     std::lock_guard lock(mutex_);
     alone = membership_.Alone();
+    if (alone && !held_up_.empty()) return;  // it keeps waiting for another program
   }
   if (alone) return Fatal(Annotate(why, "there is no other replica to take the state from"));
   LogWarn("replication", "this replica needs a peer's state to continue",
@@ -121,6 +123,12 @@ void Replica::TakeStateLocked(absl::StatusOr<Checkpoint> checkpoint) {
   repair_.fetched = *std::move(checkpoint);
 }
 
+void Replica::ResumeApplying(Position position) {
+  apply_.SetApplied(position);
+  std::lock_guard lock(mutex_);
+  held_up_.clear();
+}
+
 // Called on the apply thread.
 void Replica::InstallState(const Checkpoint& checkpoint) {
   if (dead_) return;
@@ -128,7 +136,7 @@ void Replica::InstallState(const Checkpoint& checkpoint) {
   if (absl::Status status = machine_->InstallCheckpoint(checkpoint.directory); !status.ok()) {
     return FailState(status, "while installing a fetched checkpoint");
   }
-  apply_.SetApplied(position);
+  ResumeApplying(position);
   ++snapshots_installed_;
   LogInfo("replication", "installed a checkpoint and kept the log",
           {{"group", options_.identity.group}, {"replica", options_.identity.replica}, {"position", position}});

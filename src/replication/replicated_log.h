@@ -96,6 +96,7 @@ struct MemberStatus {
   std::chrono::milliseconds silent{0};
   uint32_t feature_level = 0;  // of its program, as it last said; 0: not heard of since this replica started
   uint64_t group = 0;          // MemberRecord::group
+  std::string held_up;         // LogStatistics::held_up, as it last said
 };
 
 struct LogStatistics {

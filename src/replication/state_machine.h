@@ -37,9 +37,9 @@ absl::Status NeedsCheckpoint(Position position, std::string_view why);
 // The position, if `status` was made by NeedsCheckpoint.
 std::optional<Position> CheckpointNeeded(const absl::Status& status);
 
-// Apply returns this if it meets an entry that only newer programs know. The log then continues without applying
-// anything: the replica stores entries and votes, but passes leadership on. It resumes after a start with a newer
-// program.
+// Apply returns this if it meets an entry that only newer programs know, or that needs other libraries. The log then
+// continues without applying anything: the replica stores entries and votes, but passes leadership on, and tells its
+// peers why. It resumes after a start with a fitting program, or with a checkpoint (StateMachine::LookAhead).
 absl::Status NeedsNewerProgram(std::string_view why);
 bool IsNewerProgramNeeded(const absl::Status& status);
 
@@ -65,6 +65,11 @@ class StateMachine {
   // NeedsNewerProgram, and kCancelled when the process is stopping. After those the state may contain the first entries
   // of `batch`; AppliedPosition() is then called to find out how many.
   virtual absl::Status Apply(std::span<const CommittedEntry> batch, std::span<ApplyResult> results) = 0;
+
+  // After NeedsNewerProgram, gets the entry that was not applied and all later ones, in order. Returns true if this
+  // program can use the state after `batch`, because these entries have removed the obstacle. The log then fetches a
+  // checkpoint.
+  virtual bool LookAhead(std::span<const CommittedEntry> /*batch*/) { return false; }
 
   // Makes the state durable and returns a position: after a power cut, AppliedPosition() will be at least this. The log
   // before it can then be removed.

@@ -36,6 +36,7 @@ struct PeerBatch {
   uint32_t feature_level = kFirstFeatureLevel;  // of the sender's program
   std::vector<raft::Message> messages;
   std::string address;  // see raft.proto
+  std::string held_up;  // see raft.proto
 };
 
 class CheckpointSink;

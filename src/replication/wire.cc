@@ -95,6 +95,7 @@ v1::RaftBatch ToProto(PeerBatch batch) {
   proto.set_replaced_at(batch.replaced_at.value());
   proto.set_feature_level(batch.feature_level);
   proto.set_address(std::move(batch.address));
+  proto.set_held_up(std::move(batch.held_up));
   for (const raft::Message& message : batch.messages) Put(message, proto.add_messages());
   return proto;
 }
@@ -111,6 +112,7 @@ PeerBatch FromProto(v1::RaftBatch* proto) {
   batch.joining = proto->joining();
   batch.replaced_at = Position(proto->replaced_at());
   batch.address = proto->address();
+  batch.held_up = proto->held_up();
   batch.feature_level = LevelFrom(proto->feature_level());
   for (v1::RaftMessage& m : *proto->mutable_messages()) {
     raft::Message message;

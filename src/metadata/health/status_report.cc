@@ -72,6 +72,10 @@ void AddMetadataNodes(Node& node, rpc::ChannelPool* pool, NodeProblems* nodes, v
     info->set_endpoint(members[i].address);
     info->set_learner(!members[i].voter);
     info->set_feature_level(members[i].feature_level);
+    if (!members[i].held_up.empty() && members[i].silent.count() < kReplicaSilenceMs) {
+      response->add_problems(StrCat("metadata node ", info->replica_id(), " at ", info->endpoint(),
+                                    " applies no changes: ", members[i].held_up));
+    }
     if (members[i].replica == node.options().replica) {
       info->set_leader(true);
       info->set_reachable(true);
@@ -122,6 +126,10 @@ void CheckReplicas(const std::string& shard, const v1::ShardStatistics& statisti
     const bool answers = replica.leader() || replica.silent_ms() < kReplicaSilenceMs;
     voters += replica.learner() ? 0 : 1;
     answering += !replica.learner() && answers ? 1 : 0;
+    if (answers && !replica.held_up().empty()) {
+      response->add_problems(StrCat("replica ", replica.replica_id(), " of shard ", shard, " at ", replica.endpoint(),
+                                    " applies no changes: ", replica.held_up()));
+    }
     if (!answers && !nodes->TakeSilent(shard, replica.replica_id())) {
       response->add_problems(StrCat("replica ", replica.replica_id(), " of shard ", shard, " at ", replica.endpoint(),
                                     " has not been heard of for ", replica.silent_ms() / 1000, " s"));

@@ -108,8 +108,8 @@ class NodeSurveyor {
       member.silent = std::chrono::milliseconds(status.silent_ms());
       member.answers = group.has_leader && member.silent < kMemberSilence;
       // A new leader knows no position of a member that it has not heard from.
-      member.caught_up =
-          status.match() > 0 && status.match() + kEntriesBehind >= end_of_log && !status.fetching_checkpoint();
+      member.caught_up = status.match() > 0 && status.match() + kEntriesBehind >= end_of_log &&
+                         !status.fetching_checkpoint() && status.held_up().empty();
       const auto index = indexes_.find(NodeOf(state_, group.shard, status.replica_id(), status.endpoint()));
       if (index == indexes_.end()) continue;
       member.node = index->second;
@@ -172,6 +172,7 @@ NodeSurvey SurveyNodes(Node& node) {
     status.set_match(member.match.value());
     status.set_silent_ms(member.silent.count());
     status.set_fetching_checkpoint(member.fetching);
+    status.set_held_up(member.held_up);
   }
   const uint64_t configuration = node.log().ConfigurationPosition() == before ? before.value() : 0;
   return node.Read([&](const State& state) { return NodeSurveyor(&node, &state).Take(metadata, configuration); });

@@ -84,6 +84,7 @@ void StatisticsCollector::AddReplicas(v1::ShardStatistics* statistics) const {
     replica->set_silent_ms(member.silent.count());
     replica->set_fetching_checkpoint(member.fetching);
     replica->set_feature_level(member.feature_level);
+    replica->set_held_up(member.held_up);
   }
 }
 
