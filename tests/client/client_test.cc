@@ -19,6 +19,7 @@
 #include "rpc/unary.h"
 #include "support/certificates.h"
 #include "support/temp_directory.h"
+#include "support/time_limits.h"
 #include "terrane/v1/cluster.grpc.pb.h"
 #include "terrane/v1/documents.grpc.pb.h"
 
@@ -244,7 +245,7 @@ TEST_F(ClientTest, ALongSearchForOneDocumentGoesOnWhereItWas) {
   const auto began = std::chrono::steady_clock::now();
   EXPECT_EQ(client_->FindOne("shop.orders", filter_, {.deadline = 500ms}).status().code(),
             absl::StatusCode::kDeadlineExceeded);
-  EXPECT_LT(std::chrono::steady_clock::now() - began, 2s);
+  EXPECT_TRUE(testing::InTime(std::chrono::steady_clock::now() - began, 2s));
 }
 
 TEST_F(ClientTest, AChangeOfManyHasItsWholeTimeAndThenLeavesASilentProxy) {
@@ -263,7 +264,7 @@ TEST_F(ClientTest, WhenAllAreSilentTheDeadlineHolds) {
   const absl::Status status = client_->Update("shop.orders", filter_, filter_, {.call = {.deadline = 300ms}}).status();
   EXPECT_EQ(status.code(), absl::StatusCode::kDeadlineExceeded);
   EXPECT_EQ(MessageOf(status), StrCat("proxy ", two_.address(), ": no answer in time (given up after 2 attempts)"));
-  EXPECT_LT(std::chrono::steady_clock::now() - began, 2s);
+  EXPECT_TRUE(testing::InTime(std::chrono::steady_clock::now() - began, 2s));
 }
 
 TEST_F(ClientTest, ReportsUnknownOutcomesAndRepeatsWritesWithTheirRetryId) {
@@ -380,7 +381,7 @@ TEST_F(ClientTest, GivesUpAtTheDeadline) {
   const auto began = std::chrono::steady_clock::now();
   const auto inserted = client_->Insert("shop.orders", {filter_}, {.deadline = 200ms});
   EXPECT_EQ(inserted.status().code(), absl::StatusCode::kUnavailable);
-  EXPECT_LT(std::chrono::steady_clock::now() - began, 2s);
+  EXPECT_TRUE(testing::InTime(std::chrono::steady_clock::now() - began, 2s));
   EXPECT_GT(one_.retries.size() + two_.retries.size(), 2u);
 }
 
@@ -405,7 +406,7 @@ TEST_F(ClientTest, FindOneKeepsItsDeadlineAtASilentProxy) {
   const auto began = std::chrono::steady_clock::now();
   const auto found = client_->FindOne("shop.orders", filter_, {.deadline = 200ms});
   EXPECT_EQ(found.status().code(), absl::StatusCode::kDeadlineExceeded);
-  EXPECT_LT(std::chrono::steady_clock::now() - began, 2s);
+  EXPECT_TRUE(testing::InTime(std::chrono::steady_clock::now() - began, 2s));
 }
 
 TEST_F(ClientTest, AFindGivesUpWhenAStepTakesTooLong) {
@@ -414,7 +415,7 @@ TEST_F(ClientTest, AFindGivesUpWhenAStepTakesTooLong) {
   const auto found = client_->Find("shop.orders", {.idle_deadline = 200ms})->Next();
   EXPECT_EQ(found.status().code(), absl::StatusCode::kDeadlineExceeded);
   EXPECT_EQ(MessageOf(found.status()), StrCat("proxy ", one_.address(), ": no answer in time"));
-  EXPECT_LT(std::chrono::steady_clock::now() - began, 2s);
+  EXPECT_TRUE(testing::InTime(std::chrono::steady_clock::now() - began, 2s));
 }
 
 TEST_F(ClientTest, ForEverIsNotOverAtOnce) {
@@ -441,7 +442,7 @@ TEST_F(ClientTest, AFindThatGivesUpSaysWhatWasWrong) {
   while (end.ok()) end = cursor->Next().status();
   EXPECT_THAT(std::string(MessageOf(end)), ::testing::StartsWith("shard s1 at 127.0.0.1:1: cannot connect"));
   EXPECT_THAT(std::string(MessageOf(end)), ::testing::HasSubstr("given up after"));
-  EXPECT_LT(std::chrono::steady_clock::now() - began, 5s);
+  EXPECT_TRUE(testing::InTime(std::chrono::steady_clock::now() - began, 5s));
 }
 
 TEST_F(ClientTest, AnAnswerThatIsFinalIsNotGivenUp) {

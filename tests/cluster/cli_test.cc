@@ -9,6 +9,7 @@
 #include "common/process.h"
 #include "support/await.h"
 #include "support/mini_cluster.h"
+#include "support/time_limits.h"
 
 namespace terrane::testing {
 namespace {
@@ -145,7 +146,7 @@ TEST_F(CliClusterTest, AStoppedShardIsNamedInTime) {
     with_deadline.insert(with_deadline.end(), {"--deadline", "400ms"});
     const auto began = std::chrono::steady_clock::now();
     const CliResult result = Terrane(with_deadline);
-    EXPECT_LT(std::chrono::steady_clock::now() - began, std::chrono::seconds(5)) << arguments[0];
+    EXPECT_TRUE(InTime(std::chrono::steady_clock::now() - began, std::chrono::seconds(5))) << arguments[0];
     EXPECT_EQ(result.exit, 1) << arguments[0];
     EXPECT_THAT(result.err, ContainsRegex("shard " + shard + " at 127.0.0.1:[0-9]*: cannot connect: "));
   }

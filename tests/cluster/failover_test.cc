@@ -16,6 +16,7 @@
 #include "support/await.h"
 #include "support/history_workload.h"
 #include "support/mini_cluster.h"
+#include "support/time_limits.h"
 
 namespace terrane::testing {
 namespace {
@@ -130,7 +131,7 @@ class FailoverTest : public ::testing::Test {
       std::cout << "  " << gap.fault << ": " << gap.without_success.count() << " ms, of writes "
                 << gap.without_write.count() << " ms" << (gap.write_in_flight ? "" : ", no write in flight")
                 << std::endl;
-      EXPECT_LE(gap.without_success, longest * kSlowness) << gap.fault;
+      EXPECT_TRUE(InTime(gap.without_success, longest)) << gap.fault;
     }
     EXPECT_LE(static_cast<double>(result->unknown), unknown * static_cast<double>(result->operations));
     RecordProperty("summary", result->Summary());
@@ -244,10 +245,10 @@ TEST_F(DiskFailoverTest, T56_StalledDiskOfTheLeader) {
   for (const Gap& gap : gaps_) writes.push_back(gap.without_write);
   std::sort(writes.begin(), writes.end());
   ASSERT_EQ(writes.size(), static_cast<size_t>(faults));
-  EXPECT_LE(writes.back(), milliseconds(3'000) * kSlowness);
-  EXPECT_LE(writes[writes.size() / 2], milliseconds(1'500) * kSlowness);
+  EXPECT_TRUE(InTime(writes.back(), milliseconds(3'000)));
+  EXPECT_TRUE(InTime(writes[writes.size() / 2], milliseconds(1'500)));
   if (faults >= 50) {
-    EXPECT_LE(writes[writes.size() * 99 / 100], milliseconds(1'500) * kSlowness);
+    EXPECT_TRUE(InTime(writes[writes.size() * 99 / 100], milliseconds(1'500)));
   }
 }
 

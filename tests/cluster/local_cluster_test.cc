@@ -12,6 +12,7 @@
 #include "local_cluster/child_process.h"
 #include "local_cluster/health.h"
 #include "support/mini_cluster.h"
+#include "support/time_limits.h"
 #include "tools/cli.h"
 
 namespace terrane::testing {
@@ -27,7 +28,7 @@ TEST_F(DetachedCluster, StartIsQuickStopLeavesNothingAndStartAgainFindsTheData) 
   ASSERT_EQ(result.exit, 0) << result.err;
   const double took = std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count();
 #ifndef TERRANE_SANITIZED
-  EXPECT_LT(took, 3.0);
+  EXPECT_TRUE(InTime(std::chrono::duration<double>(took), seconds(3)));
 #endif
   RecordProperty("seconds_to_serve", std::to_string(took));
   EXPECT_THAT(result.out, HasSubstr("\"proxies\": [\"127.0.0.1:"));

@@ -13,6 +13,7 @@
 
 #include "cluster/detached_cluster.h"
 #include "cluster/replica_set.h"
+#include "support/time_limits.h"
 
 namespace terrane::testing {
 namespace {
@@ -74,7 +75,7 @@ TEST_F(PulledCableTest, AnotherLeadsAndTheOneThatIsPluggedInAgainFollows) {
 
   ASSERT_TRUE(cluster_->processes().Unplug(Name(old_leader)).ok());
   const milliseconds gap = TimeToProgress();
-  EXPECT_LT(gap, milliseconds(3000) * kSlowness);
+  EXPECT_TRUE(InTime(gap, milliseconds(3000)));
   ASSERT_TRUE(Await([&] { return Leader() != 0 && Leader() != old_leader; }));
   EXPECT_EQ(cluster_->processes().Process(Name(old_leader))->state, local_cluster::ProcessState::kRunning);
   AwaitProgress();

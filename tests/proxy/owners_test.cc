@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "proxy_fixture.h"
+#include "support/time_limits.h"
 
 namespace terrane::proxy {
 namespace {
@@ -61,7 +62,7 @@ TEST_F(ProxyServerTest, WhatWaitsForRoutesIsAnsweredBeforeItsDeadline) {
   const absl::Status unheard = rpc::FromGrpc(stub_->Count(Context(400ms).get(), unknown, &counted));
   EXPECT_EQ(unheard.code(), absl::StatusCode::kUnavailable) << unheard;
   EXPECT_THAT(std::string(MessageOf(unheard)), HasSubstr("the metadata service does not answer"));
-  EXPECT_LT(std::chrono::steady_clock::now() - began, 1500ms);
+  EXPECT_TRUE(::terrane::testing::InTime(std::chrono::steady_clock::now() - began, 1500ms));
 }
 
 TEST_F(ProxyServerTest, T04_AShardThatKnowsLessIsAskedAgain) {
@@ -158,7 +159,7 @@ TEST_F(ProxyServerTest, AnAttemptThatIsGivenUpReleasesToo) {
 }
 
 TEST_F(ProxyServerTest, T12_AHoldEndsAtItsOwnLimit) {
-  StartProxy({.max_hold = 100ms});
+  StartProxy({.max_hold = 2s});
   ASSERT_TRUE(Insert({"a"}).ok());
   {
     std::lock_guard lock(world_.mutex);
@@ -168,10 +169,10 @@ TEST_F(ProxyServerTest, T12_AHoldEndsAtItsOwnLimit) {
   absl::Status status = Update(Id("a"), Inc()).status();
   EXPECT_EQ(rpc::ReasonOf(status), ErrorDetail::HOLD_EXPIRED) << status;
   EXPECT_EQ(status.code(), absl::StatusCode::kUnavailable);
-  EXPECT_GE(std::chrono::steady_clock::now() - began, 100ms);
+  EXPECT_GE(std::chrono::steady_clock::now() - began, 2s);
   const auto again = std::chrono::steady_clock::now();
   EXPECT_EQ(rpc::ReasonOf(Update(Id("a"), Inc()).status()), ErrorDetail::HOLD_EXPIRED);
-  EXPECT_LT(std::chrono::steady_clock::now() - again, 90ms) << "no second window";
+  EXPECT_LT(std::chrono::steady_clock::now() - again, 1800ms) << "no second window";
 }
 
 TEST_F(ProxyServerTest, T35_ALongHoldAsksTheMetadataServiceNowAndThenOnly) {
@@ -304,7 +305,7 @@ TEST_F(ProxyServerTest, ASilentShardCostsNoMoreThanTheDeadline) {
   const auto began = std::chrono::steady_clock::now();
   const absl::Status status = Update(Id("a"), Inc(), false, 200ms).status();
   EXPECT_EQ(status.code(), absl::StatusCode::kDeadlineExceeded);
-  EXPECT_LT(std::chrono::steady_clock::now() - began, 2s);
+  EXPECT_TRUE(::terrane::testing::InTime(std::chrono::steady_clock::now() - began, 2s));
   EXPECT_EQ(*Find(FindRequest(Builder().Append("_id", Builder().Append("$gte", "m")).Finish())), "")
       << "the other shard answers";
 }

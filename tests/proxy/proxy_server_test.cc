@@ -5,6 +5,7 @@
 
 #include "document/limits.h"
 #include "proxy_fixture.h"
+#include "support/time_limits.h"
 
 namespace terrane::proxy {
 namespace {
@@ -360,7 +361,7 @@ TEST_F(ProxyServerTest, StopAnswersWhatIsHeldAndComesToAnEnd) {
   EXPECT_EQ(held.wait_for(100ms), std::future_status::timeout);
   const auto began = std::chrono::steady_clock::now();
   proxy_->Stop();
-  EXPECT_LT(std::chrono::steady_clock::now() - began, 5s);
+  EXPECT_TRUE(::terrane::testing::InTime(std::chrono::steady_clock::now() - began, 5s));
   EXPECT_FALSE(held.get().ok());
   EXPECT_FALSE(stuck.get().ok());
 }

@@ -8,6 +8,7 @@
 #include "gtest/gtest.h"
 #include "replication/transport.h"
 #include "support/replica_group.h"
+#include "support/time_limits.h"
 
 namespace terrane::replication {
 namespace {
@@ -62,7 +63,7 @@ TEST(GroupTest, ADeadLeaderIsReplacedAndNothingIsLost) {
   const uint64_t second = group.Leader();
   const auto took = std::chrono::steady_clock::now() - began;
   ASSERT_NE(second, 0u);
-  EXPECT_LT(took, std::chrono::seconds(3) * testing::kSlowness);
+  EXPECT_TRUE(testing::InTime(took, std::chrono::seconds(3)));
   EXPECT_EQ(group[second].machine.Data().size(), 10u);
   EXPECT_EQ(group.Propose(second, "b").outcome, ProposeOutcome::kApplied);
   ASSERT_TRUE(group.Start(first).ok());
@@ -229,7 +230,7 @@ TEST(GroupTest, T56_ALeaderWhoseDiskHangsHandsOn) {
   group[first].log->Propose(group[first].log->Leader().term, "b", [&](ProposeResult) { answered = true; });
   const uint64_t second = group.Leader(first);
   ASSERT_NE(second, 0u);
-  EXPECT_LT(std::chrono::steady_clock::now() - began, std::chrono::seconds(3) * testing::kSlowness);
+  EXPECT_TRUE(testing::InTime(std::chrono::steady_clock::now() - began, std::chrono::seconds(3)));
   EXPECT_EQ(group.Propose(second, "c").outcome, ProposeOutcome::kApplied);
   hold = false;
   EXPECT_TRUE(Await([&] { return answered.load(); }));
@@ -254,7 +255,7 @@ TEST(GroupTest, T56_ALeaderWhoseDiskHangsInACutHandsOn) {
   group[first].log->CutLog([&](const absl::Status& status) { cut = status.ok(); });
   const uint64_t second = group.Leader(first);
   EXPECT_NE(second, 0u);
-  EXPECT_LT(std::chrono::steady_clock::now() - began, std::chrono::seconds(3) * testing::kSlowness);
+  EXPECT_TRUE(testing::InTime(std::chrono::steady_clock::now() - began, std::chrono::seconds(3)));
   hold = false;
   EXPECT_TRUE(Await([&] { return cut.load(); }));
   ASSERT_TRUE(group.ProposeSomewhere("c"));

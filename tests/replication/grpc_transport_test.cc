@@ -8,6 +8,7 @@
 #include "support/await.h"
 #include "support/fault_file_system.h"
 #include "support/list_machine.h"
+#include "support/time_limits.h"
 
 namespace terrane::replication {
 namespace {
@@ -116,7 +117,7 @@ TEST(GrpcTransportTest, ElectsReplicatesAndFailsOver) {
   const uint64_t first = group.Leader();
   const auto began = std::chrono::steady_clock::now();
   group.Stop(first);
-  EXPECT_LT(std::chrono::steady_clock::now() - began, std::chrono::seconds(2) * testing::kSlowness);
+  EXPECT_TRUE(testing::InTime(std::chrono::steady_clock::now() - began, std::chrono::seconds(2)));
   ASSERT_TRUE(group.Propose("b"));
   group.Start(first);
   EXPECT_TRUE(group.AwaitCount(3));

@@ -9,6 +9,7 @@
 
 #include "routing/range_proto.h"
 #include "routing/route_table.h"
+#include "support/time_limits.h"
 
 namespace terrane::routing {
 namespace {
@@ -283,8 +284,8 @@ TEST(RouteTableTest, T35_AMillionChunksBlockNobody) {
   RecordProperty("delta_p50_us", std::to_string(delta_us[250]));
   std::printf("lookup %.0f ns, delta p50 %.0f us, p99 %.0f us\n", lookup_ns.load(), delta_us[250], delta_us[495]);
 #ifndef TERRANE_SANITIZED
-  EXPECT_LT(delta_us[250], 1000);
-  EXPECT_LT(lookup_ns, 10'000) << "the budget is 1 us; a loaded machine may take longer";
+  EXPECT_TRUE(testing::InTime(delta_us[250] * std::chrono::microseconds(1), std::chrono::milliseconds(1)));
+  EXPECT_TRUE(testing::InTime(lookup_ns.load() * std::chrono::nanoseconds(1), std::chrono::microseconds(10)));
 #endif
 }
 

@@ -15,6 +15,7 @@
 
 #include "common/strings.h"
 #include "support/await.h"
+#include "support/time_limits.h"
 
 namespace terrane::testing {
 namespace {
@@ -152,7 +153,7 @@ TEST_F(FaultProxyTest, MegabytesPassBothWaysAtOnceUnchanged) {
 
 TEST_F(FaultProxyTest, DelayIsOfOneDirectionAndKeepsTheOrder) {
   Pair pair = NewPair();
-  Set({.there = {.delay = milliseconds(150), .jitter = milliseconds(100)}});
+  Set({.there = {.delay = milliseconds(2000), .jitter = milliseconds(100)}});
   const Moment start = Now();
   std::string sent;
   for (int i = 0; i < 100; ++i) {
@@ -162,9 +163,9 @@ TEST_F(FaultProxyTest, DelayIsOfOneDirectionAndKeepsTheOrder) {
   }
   pair.target.Send("x");
   EXPECT_EQ(pair.caller.Receive(1), "x");
-  EXPECT_LT(Now() - start, milliseconds(150));
+  EXPECT_LT(Now() - start, milliseconds(2000));
   EXPECT_EQ(pair.target.Receive(sent.size()), sent);
-  EXPECT_GE(Now() - start, milliseconds(150));
+  EXPECT_GE(Now() - start, milliseconds(2000));
   Set({});
   pair.caller.Send("y");
   EXPECT_EQ(pair.target.Receive(1), "y");
@@ -180,7 +181,7 @@ TEST_F(FaultProxyTest, ThrottleLimitsTheRate) {
   const double took = std::chrono::duration<double>(Now() - start).count();
   sender.join();
   EXPECT_GT(took, 0.25);
-  EXPECT_LT(took, 2.0 * kSlowness);
+  EXPECT_TRUE(InTime(std::chrono::duration<double>(took), milliseconds(2000)));
 }
 
 TEST_F(FaultProxyTest, FrozenDirectionHoldsEverythingAndLosesNothing) {

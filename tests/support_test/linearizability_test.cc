@@ -9,6 +9,7 @@
 #include <chrono>
 
 #include "support/linearizability_search.h"
+#include "support/time_limits.h"
 #include "support_test/histories.h"
 
 namespace terrane::testing {
@@ -155,7 +156,7 @@ TEST(LinearizabilityTest, HundredThousandOperationsTakeSeconds) {
   EXPECT_TRUE(checked.ok()) << checked;
   RecordProperty("seconds", std::to_string(took));
 #if !defined(TERRANE_SANITIZED)
-  EXPECT_LT(took, 20);
+  EXPECT_TRUE(InTime(std::chrono::duration<double>(took), std::chrono::seconds(20)));
 #endif
 }
 

@@ -22,6 +22,7 @@
 #include "support/await.h"
 #include "support/node_process.h"
 #include "support/temp_directory.h"
+#include "support/time_limits.h"
 #include "terrane/v1/documents.pb.h"
 
 namespace terrane::frames {
@@ -103,7 +104,7 @@ TEST_F(RealServerTest, IdleConnectionsCostLittleAndDisturbNobody) {
   PutHeader({.method = kMethodOf<v1::FindOneRequest>, .call = 1, .bytes = kPieceBytes}, frame.data());
   Send(&half, std::string_view(frame).substr(0, frame.size() / 2));
 
-  EXPECT_LT(work(), std::chrono::seconds(1) * testing::kSlowness);
+  EXPECT_TRUE(testing::InTime(work(), std::chrono::seconds(1)));
   const int64_t cost = Memory() - before;
   std::printf("%zu idle connections and half a frame cost %lld KiB, %lld bytes each\n", kIdle,
               static_cast<long long>(cost >> 10), static_cast<long long>(cost) / static_cast<long long>(kIdle));
