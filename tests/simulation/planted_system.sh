@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Shows that the simulation of the whole system can fail. Each patch in planted_system/ has one mistake, which must be
-# found within SEEDS seeds. Run it by hand; it is not part of `./dev test`.
+# found within SEEDS seeds. It is part of `./dev test --long`.
 #
 # Only copies of the patched files are compiled, and linked ahead of the release build's libraries. So a patch may change
 # only .cc files.
