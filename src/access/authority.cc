@@ -10,6 +10,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_join.h"
 #include "common/status.h"
+#include "frames/stream.h"
 #include "rpc/openssl.h"
 #include "rpc/scram.h"
 
@@ -21,6 +22,7 @@ using rpc::X509Ptr;
 
 // A certificate is valid from a little before it is made, for machines whose clocks lag behind.
 constexpr std::chrono::seconds kBackdated = std::chrono::hours(1);
+constexpr char kNameOfAuthority[] = "Terrane authority ";
 
 struct Signer {
   X509Ptr certificate;
@@ -116,7 +118,7 @@ absl::StatusOr<std::string> AlternativeName(const std::string& host) {
 
 absl::StatusOr<KeyedCertificate> MakeAuthority(std::chrono::hours valid) {
   // With the same name, a certificate of another cluster would fail with a confusing error about its signature.
-  const std::string name = "Terrane authority " + absl::BytesToHexString(rpc::SecretRandomBytes(4));
+  const std::string name = kNameOfAuthority + absl::BytesToHexString(rpc::SecretRandomBytes(4));
   TERRANE_ASSIGN_OR_RETURN(const Signer own, BeginCertificate("", name));
   X509* const certificate = own.certificate.get();
   if (!AddExtension(certificate, certificate, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") ||
@@ -125,6 +127,15 @@ absl::StatusOr<KeyedCertificate> MakeAuthority(std::chrono::hours valid) {
   }
   TERRANE_ASSIGN_OR_RETURN(std::string pem, Sign(certificate, certificate, own.key.get(), valid));
   return KeyedCertificate{std::move(pem), PemOfKey(own.key)};
+}
+
+bool HasForeignAuthority(const std::string& authorities) {
+  const rpc::BioPtr reader = rpc::Reader(authorities);
+  while (const X509Ptr authority{PEM_read_bio_X509(reader.get(), nullptr, nullptr, nullptr)}) {
+    if (!frames::SubjectOf(authority.get()).name.starts_with(kNameOfAuthority)) return true;
+  }
+  ERR_clear_error();
+  return false;
 }
 
 absl::StatusOr<KeyedCertificate> Issue(const KeyedCertificate& authority, const frames::Certificate& subject,

@@ -16,6 +16,8 @@ struct KeyedCertificate {
 };
 
 absl::StatusOr<KeyedCertificate> MakeAuthority(std::chrono::hours valid);
+// Whether one of these authorities is not named like those of MakeAuthority, whose certificates all have a kind.
+bool HasForeignAuthority(const std::string& authorities);
 
 // `hosts` are the names and addresses at which clients reach a server; a client has none. A client's certificate cannot be
 // used by a server. kInvalidArgument: a name is not valid, or the authority is damaged or has expired.

@@ -18,7 +18,9 @@ namespace {
 
 using workload::Excerpt;
 
-constexpr size_t kLongestUserName = 64;  // as the common name of a certificate
+constexpr size_t kLongestRoleName = 64;
+// Enough for the subject of a certificate. The user's token must fit into 1,024 bytes.
+constexpr size_t kLongestUserName = 512;
 constexpr size_t kLongestDatabase = 118;
 constexpr int kMostRoles = 1000;
 constexpr std::string_view kCluster = "cluster";
@@ -35,8 +37,8 @@ absl::Status CheckRole(const v1::UserRole& role) {
   const BuiltInRole* const built_in = FindBuiltIn(role);
   if (role.kind() == v1::UserRole::NAMED ? role.name().empty() : built_in == nullptr || !role.name().empty())
     return InvalidArgument("a role must be read, readWrite or admin, or have the kind NAMED and a name");
-  if (role.name().size() > kLongestUserName || !IsPlainText(role.name()) || role.name().find(':') != std::string::npos)
-    return InvalidArgument("the name of a role has up to ", kLongestUserName,
+  if (role.name().size() > kLongestRoleName || !IsPlainText(role.name()) || role.name().find(':') != std::string::npos)
+    return InvalidArgument("the name of a role has up to ", kLongestRoleName,
                            " bytes, and no colon or control character");
   if (!IsDatabase(role.database())) {
     return InvalidArgument(
@@ -58,7 +60,7 @@ absl::Status CheckPrivilege(const v1::Privilege& privilege) {
   for (const std::string& name : privilege.actions()) {
     if (ActionNamed(name)) continue;
     const std::vector<std::string_view> known = NamesOf(action::kAll);
-    const std::string shown = Excerpt(name, kLongestUserName);
+    const std::string shown = Excerpt(name, kLongestRoleName);
     return InvalidArgument("no action \"", shown, "\"", DidYouMean(shown, {known.begin(), known.end()}));
   }
   return absl::OkStatus();

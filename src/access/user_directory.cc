@@ -7,9 +7,11 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "access/passwords.h"
+#include "common/certificate_setting.h"
 #include "common/status.h"
 #include "common/time_text.h"
 #include "rpc/scram.h"
+#include "rpc/subject_text.h"
 
 namespace terrane::access {
 namespace {
@@ -54,9 +56,12 @@ std::string MakeToken(std::string_view user, std::string_view client_key, std::c
 }
 
 void UserDirectory::Apply(const v1::WatchEvent& event) {
-  if (!event.snapshot() && !event.has_users()) return;
   std::lock_guard lock(mutex_);
-  if (event.revision() < revision_) return;
+  if ((event.snapshot() || !event.certificates().empty()) && event.revision() >= revision_of_setting_) {
+    revision_of_setting_ = event.revision();
+    binds_certificates_ = event.certificates() == kBoundCertificates;
+  }
+  if ((!event.snapshot() && !event.has_users()) || event.revision() < revision_) return;
   revision_ = event.revision();
   auto custom = std::make_shared<CustomRoles>();
   for (const v1::CustomRole& role : event.users().roles()) (*custom)[{role.database(), role.name()}] = role;
@@ -69,6 +74,11 @@ void UserDirectory::Apply(const v1::WatchEvent& event) {
                 before != accounts_.end() ? before->second->running : std::make_shared<std::atomic<int64_t>>(0)});
   }
   accounts_ = std::move(next);
+  by_subject_.clear();
+  for (const auto& [name, account] : accounts_) {
+    const std::string subject = rpc::NormalSubject(name);
+    if (!subject.empty() && (subject == name || !by_subject_.contains(subject))) by_subject_[subject] = account;
+  }
   has_users_.store(!accounts_.empty(), std::memory_order_release);
   known_.store(true, std::memory_order_release);
 }
@@ -130,13 +140,19 @@ absl::StatusOr<SharedAccount> UserDirectory::ByCertificate(const frames::Origin&
       return Unauthenticated("this cluster needs a login: give a user and a password, or a client certificate");
     return Unauthenticated("this cluster has no users yet, so it needs a client certificate");
   }
-  const auto& [name, holder] = *origin.certificate;
+  const auto& [name, holder, subject, organization] = *origin.certificate;
   if (holder == Holder::kShard || holder == Holder::kMetadata)
     return Unauthenticated("the certificate of a ", NameOf(holder), " process is no login; use that of a client");
   if (!HasUsers()) return AccountOfEveryone();
   if (holder == Holder::kNode || holder == Holder::kProxy) return AccountOfPeer(origin);
-  if (SharedAccount account = Find(name)) return account;
-  return Unauthenticated("the certificate is for \"", name, "\", and there is no user of this name");
+  // An authority may have given the same common name to anyone. Only the kind says that a user of Terrane is meant.
+  const bool name_counts = holder == Holder::kClient || !binds_certificates();
+  std::lock_guard lock(mutex_);
+  if (const auto named = accounts_.find(name); name_counts && named != accounts_.end()) return named->second;
+  if (const auto bound = by_subject_.find(subject); bound != by_subject_.end()) return bound->second;
+  if (name_counts) return Unauthenticated("the certificate is for \"", name, "\", and there is no user of this name");
+  return Unauthenticated("the certificate is for \"", subject, "\", and there is no user of this name. Its CN alone ",
+                         "counts only with OU=terrane-client, because ", kCertificatesSetting, " is bound");
 }
 
 absl::StatusOr<SharedAccount> UserDirectory::Identify(frames::Origin* origin) const {

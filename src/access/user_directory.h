@@ -50,6 +50,8 @@ class UserDirectory {
   bool known() const { return known_.load(std::memory_order_acquire); }
   bool HasUsers() const { return has_users_.load(std::memory_order_acquire); }
   bool needs_certificate() const { return needs_certificate_; }
+  // See common/certificate_setting.h.
+  bool binds_certificates() const { return binds_certificates_; }
 
   // Null: there is no such user.
   SharedAccount Find(std::string_view name) const;
@@ -72,8 +74,11 @@ class UserDirectory {
   const Clock& clock_;
   mutable std::mutex mutex_;
   Accounts accounts_;
+  Accounts by_subject_;  // those whose name is a subject, by its normal form
   std::shared_ptr<const CustomRoles> custom_roles_ = std::make_shared<const CustomRoles>();
   uint64_t revision_ = 0;  // of the event that accounts_ comes from
+  uint64_t revision_of_setting_ = 0;
+  std::atomic<bool> binds_certificates_{false};
   std::atomic<bool> known_{false};
   std::atomic<bool> has_users_{false};  // set before known_
 };

@@ -11,6 +11,7 @@
 #include "backup/restore_layout.h"
 #include "backup/restore_names.h"
 #include "client/index_builds.h"
+#include "common/certificate_setting.h"
 #include "common/compatibility.h"
 #include "common/plural.h"
 #include "common/units.h"
@@ -84,6 +85,10 @@ class Restorer {
     // The applications of the backup expect the answers of its cluster, not those of a new one.
     if (present_.settings().contains(kCompatibilitySetting) && !catalog().settings().contains(kCompatibilitySetting))
       TERRANE_RETURN_IF_ERROR(client_.SetSetting(kCompatibilitySetting, "", settings_.call));
+    // Likewise, its users keep their logins.
+    if (!catalog().users().empty() && present_.settings().contains(kCertificatesSetting) &&
+        !catalog().settings().contains(kCertificatesSetting))
+      TERRANE_RETURN_IF_ERROR(client_.SetSetting(kCertificatesSetting, "", settings_.call));
     for (const auto& [name, value] : catalog().settings()) {
       // These describe the machines of the other cluster.
       if (name != kRestoreSetting && name != kSettingOfCopies && !name.starts_with("nodes."))

@@ -63,6 +63,14 @@ std::string TextOfEntry(const X509_NAME_ENTRY* entry) {
   return text;
 }
 
+std::string TextOfName(const X509_NAME* name) {
+  const std::unique_ptr<BIO, decltype(&BIO_free)> out(BIO_new(BIO_s_mem()), BIO_free);
+  if (X509_NAME_print_ex(out.get(), name, 0, XN_FLAG_RFC2253 & ~ASN1_STRFLGS_ESC_MSB) <= 0) return "";
+  char* bytes = nullptr;
+  const auto size = static_cast<size_t>(BIO_get_mem_data(out.get(), &bytes));
+  return {bytes, size};
+}
+
 }  // namespace
 
 void PrepareSocket(int fd) {
@@ -79,16 +87,21 @@ void PrepareSocket(int fd) {
 Certificate SubjectOf(const X509* certificate) {
   Certificate subject;
   const X509_NAME* const name = X509_get_subject_name(certificate);
+  const std::unique_ptr<X509_NAME, decltype(&X509_NAME_free)> organization(X509_NAME_new(), X509_NAME_free);
   for (int i = 0; i < X509_NAME_entry_count(name); ++i) {
     const X509_NAME_ENTRY* const entry = X509_NAME_get_entry(name, i);
     const int kind = OBJ_obj2nid(X509_NAME_ENTRY_get_object(entry));
     const std::string text = TextOfEntry(entry);
     if (kind == NID_commonName) subject.name = text;
+    if (kind == NID_organizationalUnitName || kind == NID_organizationName || kind == NID_domainComponent)
+      X509_NAME_add_entry(organization.get(), entry, -1, 0);
     if (kind != NID_organizationalUnitName || subject.holder != Holder::kUnnamed) continue;
     for (size_t holder = 1; holder < kHolderNames.size(); ++holder) {
       if (text == StrCat("terrane-", kHolderNames[holder])) subject.holder = static_cast<Holder>(holder);
     }
   }
+  subject.subject = TextOfName(name);
+  subject.organization = TextOfName(organization.get());
   return subject;
 }
 

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_join.h"
 #include "balancer/policy.h"
+#include "common/certificate_setting.h"
 #include "common/compatibility.h"
 #include "common/status.h"
 #include "common/suggest.h"
@@ -36,6 +37,11 @@ absl::Status CheckCopyCount(const std::string& value) {
 absl::Status CheckCompatibility(const std::string& value) {
   if (value == kCompatibleWithVersion01 || value == kCompatibleWithMongoDb) return absl::OkStatus();
   return InvalidArgument("must be 0.1 or mongodb, not \"", value, "\"");
+}
+
+absl::Status CheckAnyOrBound(const std::string& value) {
+  if (value == kAnyCertificates || value == kBoundCertificates) return absl::OkStatus();
+  return InvalidArgument("must be any or bound, not \"", value, "\"");
 }
 
 absl::Status CheckWindow(const std::string& value) {
@@ -125,6 +131,8 @@ const std::vector<Setting>& Settings() {
        CheckNumber<0, 10'000>},
       {"restore.unfinished", "", "The backup that terrane restore has begun to bring in.",
        [](const std::string&) { return absl::OkStatus(); }, /*hidden=*/true},
+      {kCertificatesSetting, kAnyCertificates,
+       "Which certificates without a kind count: any, or only those bound to a user or node.", CheckAnyOrBound},
       {std::string(migration::kPauseAtSetting), "", "For tests: the stage in which moves wait.", CheckPause,
        /*hidden=*/true},
   };

@@ -3,6 +3,7 @@
 
 #include "access/mongo_roles.h"
 #include "mongo/commands.h"
+#include "rpc/subject_text.h"
 
 namespace terrane::mongo {
 namespace {
@@ -76,6 +77,7 @@ absl::Status Authenticate(Command& command) {
   // Drivers that know the subject of their certificate name it as a whole.
   if (const std::string_view named = command.arguments.Text("user");
       !named.empty() && named != (*account)->user.name() &&
+      (!origin.certificate || rpc::NormalSubject(named) != origin.certificate->subject) &&
       named.find(StrCat("CN=", (*account)->user.name())) == named.npos)
     return Error(Code::kAuthenticationFailed, "the certificate is that of ", (*account)->user.name(), ", not of ",
                  named);

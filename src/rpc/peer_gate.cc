@@ -63,8 +63,9 @@ unsigned CallersOf(std::string_view method, Holder own) {
 }  // namespace
 
 bool PeerGate::IsOneOf(const frames::Origin& origin, unsigned callers) const {
-  if (!origin.certificate) return own_ == Holder::kUnnamed;
-  return (BitOf(origin.certificate->holder) & (callers | BitOf(Holder::kNode) | BitOf(Holder::kUnnamed))) != 0;
+  if (!origin.certificate) return own_ == Holder::kUnnamed && !bindings_.has_list();
+  if (origin.certificate->holder == Holder::kUnnamed) return bindings_.Admits(*origin.certificate);
+  return (BitOf(origin.certificate->holder) & (callers | BitOf(Holder::kNode))) != 0;
 }
 
 frames::Arrival PeerGate::Judged(frames::Arrival arrival) const {
@@ -80,7 +81,17 @@ bool PeerGate::Ready(const frames::Arrival& arrival) const {
 absl::Status PeerGate::Enter(const frames::Arrival& arrival, frames::Call* call) {
   const unsigned callers = CallersOf(arrival.method, own_);
   const frames::Origin& origin = *arrival.origin;
-  if ((callers != 0 || !serves_applications_) && !IsOneOf(origin, callers != 0 ? callers : kProxies)) {
+  const bool internal = callers != 0 || !serves_applications_;
+  const bool lacks_kind = origin.certificate && origin.certificate->holder == Holder::kUnnamed;
+  if (lacks_kind && (internal || origin.claim != frames::Origin::Claim::kClient)) {
+    if (!bindings_.Admits(*origin.certificate)) {
+      return MakeStatus(absl::StatusCode::kPermissionDenied, "the certificate of ", origin.certificate->subject,
+                        " is not that of a process of this cluster. It needs a kind, such as OU=terrane-node, or the ",
+                        "other processes must name it in --tls-peers");
+    }
+    bindings_.NoteCall(*origin.certificate, Clock::System()->Now());
+  }
+  if (internal && !IsOneOf(origin, callers != 0 ? callers : kProxies)) {
     return MakeStatus(
         absl::StatusCode::kPermissionDenied, arrival.method,
         " is for certain processes of the cluster, and the caller has ",

@@ -1,13 +1,14 @@
 // Lets only the fitting kinds of processes call the internal services. Their certificates say what they are.
 //
-// A certificate that names no kind (frames::Holder::kUnnamed) may call everything, and so may a caller without a
-// certificate if that of this process names no kind. Clusters with their own certificates depend on that.
+// A certificate that names no kind (frames::Holder::kUnnamed) may call everything if the bindings admit it. So may a caller
+// without a certificate, if that of this process names no kind and the bindings have no list.
 #pragma once
 
 #include <string>
 #include <utility>
 
 #include "frames/gate.h"
+#include "rpc/peer_bindings.h"
 
 namespace terrane::rpc {
 
@@ -15,12 +16,13 @@ class PeerGate final : public frames::Gate {
  public:
   // `own`: what the certificate of this process is for. The others are those of ServerOptions.
   PeerGate(frames::Holder own, frames::Gate* next, bool serves_applications, std::string cluster = "",
-           std::string shard = "")
+           std::string shard = "", PeerBindings* bindings = &PeerBindings::OfProcess())
       : own_(own),
         next_(next),
         serves_applications_(serves_applications),
         cluster_(std::move(cluster)),
-        shard_(std::move(shard)) {}
+        shard_(std::move(shard)),
+        bindings_(*bindings) {}
 
   bool Ready(const frames::Arrival& arrival) const override;
   void AwaitReady(const frames::Call& call, const frames::Done& done) override { next_->AwaitReady(call, done); }
@@ -40,6 +42,7 @@ class PeerGate final : public frames::Gate {
   const bool serves_applications_;
   const std::string cluster_;
   const std::string shard_;
+  PeerBindings& bindings_;
 };
 
 }  // namespace terrane::rpc

@@ -13,12 +13,14 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/synchronization/mutex.h"
+#include "common/certificate_setting.h"
 #include "common/directories.h"
 #include "common/endpoint.h"
 #include "common/logging.h"
 #include "common/version.h"
 #include "geo/library.h"
 #include "rpc/address_map.h"
+#include "rpc/peer_bindings.h"
 #include "rpc/server.h"
 #include "server/advertise.h"
 #include "server/background.h"
@@ -68,6 +70,17 @@ absl::Status CheckOwnCertificate(const std::string& program, const rpc::TlsFiles
                          " recognizes its peers by their certificates; say optional");
 }
 
+absl::Status OpenPeerBindings(const CommonSettings& settings) {
+  const rpc::TlsFiles& tls = settings.tls;
+  if (tls.ca.empty() || tls.clients == rpc::ClientCertificates::kIgnored) {
+    if (settings.tls_peers.empty() || settings.tls_peers == kAnyCertificates) return absl::OkStatus();
+    return InvalidArgument("--tls-peers needs --tls-ca, and --tls-auth-clients yes or optional");
+  }
+  TERRANE_ASSIGN_OR_RETURN(const rpc::TlsPem pem, rpc::ReadTls(tls));
+  const frames::Certificate own = rpc::FactsOf(pem.certificate).value_or(rpc::CertificateFacts()).subject;
+  return Annotate(rpc::PeerBindings::OfProcess().Open(settings.directory, own, settings.tls_peers), "--tls-peers");
+}
+
 void StopRunning(const RunningServer& server, std::chrono::milliseconds grace, HttpPort* http) {
   http->BeginStop();
   const MonotonicTime until = Clock::System()->Now() + grace;
@@ -108,6 +121,8 @@ void CommonSettings::Define(CommandLine* line) {
   line->Add("tls-certificate", &tls.certificate, "PEM file with the certificate chain of this process");
   line->Add("tls-key", &tls.key, "PEM file with its key");
   line->Add("tls-ca", &tls.ca, "PEM file with the certificates of trusted authorities");
+  line->Add("tls-peers", &tls_peers,
+            "Subjects of the peers whose certificates name no kind: CN=db1,O=Example;CN=db2,O=Example; or any");
   const auto take_clients = [this](const std::string& text) {
     using Clients = rpc::ClientCertificates;
     const std::map<std::string, Clients> choices = {
@@ -127,6 +142,8 @@ void CommonSettings::Define(CommandLine* line) {
   };
   line->Add("http-listen", http_usual, take_http,
             "host:port for /healthz, /ready, /metrics and, with a proxy, the web console; or off");
+  line->Add("http-names", &http_names,
+            "Further host names at which browsers reach a console without TLS: db.example.com,*.example.org");
   line->Add("stop-grace", &stop_grace, "After SIGTERM, how long running requests of clients may take to end");
   line->Add("address-map", &address_map, "Connect to the second address instead of the first: host:port=host:port,...");
 }
@@ -258,6 +275,7 @@ int Serve(const std::string& program, const CommonSettings& settings,
   HttpPort http;
   absl::Status prepared = CheckOwnCertificate(program, settings.tls);
   if (prepared.ok() && check) prepared = check();
+  if (prepared.ok()) prepared = OpenPeerBindings(settings);
   if (prepared.ok()) prepared = http.Listen(settings);
   absl::StatusOr<RunningServer> server = prepared.ok() ? start() : prepared;
   absl::Status status = server.status();

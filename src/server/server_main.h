@@ -28,10 +28,12 @@ struct CommonSettings {
   std::string log_level = "info";
   std::string log_file;
   rpc::TlsFiles tls;
+  std::string tls_peers;  // see rpc::PeerBindings
   bool insecure = false;
   std::vector<std::string> address_map;  // "host:port=host:port"
   std::string http_listen;               // empty: `http_usual`, if it is free
   std::string http_usual = "off";
+  std::vector<std::string> http_names;
   std::chrono::milliseconds stop_grace{5000};
   bool names_client_certificates = false;   // tls-auth-clients is given
   bool needs_certificate_or_login = false;  // see ProxyServerOptions
@@ -75,8 +77,10 @@ absl::Status CheckEndpoints(std::string_view setting, const std::vector<std::str
 struct RunningServer {
   std::string address;
   std::function<void()> stop;
-  std::string greeting;  // for standard output; empty: none
-  web::Handler console;  // null: the HTTP port has only metrics
+  std::string greeting;             // for standard output; empty: none
+  web::Handler console;             // null: the HTTP port has only metrics
+  std::function<bool()> has_users;  // set with `console`
+  std::string advertised;           // host:port at which others reach the process; may be empty
   // Makes the console's running requests end soon. Null: there is no console.
   std::function<void()> interrupt;
   // For /ready: each says why the process should get no clients, or not let others stop.

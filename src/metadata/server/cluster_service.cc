@@ -4,6 +4,7 @@
 #include <functional>
 #include <mutex>
 
+#include "common/certificate_setting.h"
 #include "common/compatibility.h"
 #include "common/executor.h"
 #include "common/random.h"
@@ -34,6 +35,7 @@
 #include "metadata/server/user_service.h"
 #include "metadata/server/workload_service.h"
 #include "metadata/settings.h"
+#include "rpc/peer_bindings.h"
 #include "rpc/stream.h"
 #include "rpc/unary.h"
 #include "terrane/v1/cluster.grpc.pb.h"
@@ -315,9 +317,17 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
         TERRANE_RETURN_IF_ERROR(node_.CheckLeader());
         TERRANE_RETURN_IF_ERROR(node_.CheckLevel(kPlacementLevel));
       }
-      if (request->name() == kCompatibilitySetting && !request->value().empty()) {
+      const bool travels_with_routes =
+          request->name() == kCompatibilitySetting || request->name() == kCertificatesSetting;
+      if (travels_with_routes && !request->value().empty()) {
         TERRANE_RETURN_IF_ERROR(node_.CheckLeader());
         TERRANE_RETURN_IF_ERROR(node_.CheckLevel(kVersion02Level));
+      }
+      if (request->name() == kCertificatesSetting && request->value() == kBoundCertificates) {
+        if (const auto peer = rpc::PeerBindings::OfProcess().UnexpectedPeer(Clock::System()->Now())) {
+          return FailedPrecondition("this would lock out the process with the certificate of ", *peer,
+                                    ". First give it one with a kind, or name it in --tls-peers of all processes");
+        }
       }
       if (request->name() == node_planner::kAutomaticSetting && request->value() == "on") {
         TERRANE_RETURN_IF_ERROR(node_.CheckLeader());
@@ -327,8 +337,8 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
       command.set_request_id(NewUniqueBytes());
       command.mutable_set_setting()->set_name(request->name());
       command.mutable_set_setting()->set_value(request->value());
-      const bool concerns_proxies = request->name() == kCompatibilitySetting && node_.Read([&](const State& state) {
-        return state.Setting(kCompatibilitySetting) != request->value();
+      const bool concerns_proxies = travels_with_routes && node_.Read([&](const State& state) {
+        return state.Setting(request->name()) != request->value();
       });
       TERRANE_ASSIGN_OR_RETURN(v1::CommandResult result,
                                node_.Commit(std::move(command), call.DeadlineOr(kDefaultDeadline)));

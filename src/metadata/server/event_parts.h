@@ -29,6 +29,7 @@ class EventParts {
     part->set_snapshot(event_->snapshot());
     part->set_feature_level(event_->feature_level());
     part->set_compatibility(event_->compatibility());
+    part->set_certificates(event_->certificates());
     *part->mutable_collections() = event_->collections();
     *part->mutable_dropped_collections() = event_->dropped_collections();
     *part->mutable_shards() = event_->shards();

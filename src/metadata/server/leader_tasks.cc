@@ -1,6 +1,7 @@
 #include "metadata/server/leader_tasks.h"
 
 #include "balancer/policy.h"
+#include "common/certificate_setting.h"
 #include "common/compatibility.h"
 #include "common/logging.h"
 #include "common/random.h"
@@ -51,7 +52,10 @@ void LeaderTasks::NameCluster(Term term) {
   if (node_.options().balances_new_cluster && node_.options().feature_level >= kPlacementLevel)
     set(balancer::kEnabledSetting, "on");
   if (node_.options().feature_level >= kNodesLevel) set(node_planner::kAutomaticSetting, "on");
-  if (node_.options().feature_level >= kVersion02Level) set(kCompatibilitySetting, kCompatibleWithMongoDb);
+  if (node_.options().feature_level >= kVersion02Level) {
+    set(kCertificatesSetting, kBoundCertificates);
+    set(kCompatibilitySetting, kCompatibleWithMongoDb);
+  }
   v1::MetadataCommand command;
   command.mutable_initialize_cluster()->set_cluster(cluster_.empty() ? NewUniqueId() : cluster_);
   node_.Propose(term, std::move(command), [](const absl::StatusOr<v1::CommandResult>& result) {

@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "common/certificate_setting.h"
 #include "common/endpoint.h"
 #include "common/executor.h"
 #include "common/logging.h"
@@ -248,6 +249,8 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
                                   "; this is cluster ", cluster);
       }
       TERRANE_RETURN_IF_ERROR(CheckNotRemoved(request->shard()));
+      response->set_bound_certificates(
+          node_.Read([](const State& state) { return state.Setting(kCertificatesSetting) == kBoundCertificates; }));
       if (request->replica_id() == 0 && request->replicas().empty() &&
           node_.Read([&](const State& state) { return state.FindShard(request->shard()) != nullptr; })) {
         response->set_cluster(cluster);

@@ -2,6 +2,7 @@
 
 #include <thread>
 
+#include "common/certificate_setting.h"
 #include "common/directories.h"
 #include "common/end_refused.h"
 #include "common/hybrid_clock.h"
@@ -20,6 +21,7 @@
 #include "replication/log_metrics.h"
 #include "replication/planned_stop.h"
 #include "replication/unusable.h"
+#include "rpc/peer_bindings.h"
 #include "rpc/server.h"
 
 namespace terrane::metadata {
@@ -50,6 +52,7 @@ class Server final : public MetadataServer {
     TERRANE_ASSIGN_OR_RETURN(machine_,
                              MetadataStateMachine::Open(options_.directory / "state", options_.feature_level));
     Assemble();
+    if (rpc::PeerBindings::OfProcess().AwaitsBinding()) binder_ = std::thread([this] { BindPeersWhenTold(); });
     TERRANE_RETURN_IF_ERROR(OpenLog(members));
     metrics_.emplace([this](metrics::Page* page) {
       replication::WriteLogMetrics(*log_, kGroup, page);
@@ -79,6 +82,7 @@ class Server final : public MetadataServer {
     metrics_.reset();
     if (log_) replication::HandOn(*log_);
     if (machine_) machine_->Interrupt();
+    if (binder_.joinable()) binder_.join();
     if (metadata_service_) metadata_service_->CutOffWatchers();
     // Shutdown waits for running handlers. Some of them wait for the log and return when it stops, so it has its own
     // thread.
@@ -102,6 +106,13 @@ class Server final : public MetadataServer {
   }
 
  private:
+  // The setting may come from the snapshot, from the log, or from a peer's checkpoint.
+  void BindPeersWhenTold() {
+    constexpr std::chrono::years kUntilStop(100);
+    const auto binds = [](const State& state) { return state.Setting(kCertificatesSetting) == kBoundCertificates; };
+    if (machine_->WaitUntil(Clock::System()->Now() + kUntilStop, binds)) rpc::PeerBindings::OfProcess().Bind();
+  }
+
   void Assemble() {
     node_ = std::make_unique<Node>(Node::Options{.replica = options_.replica,
                                                  .feature_level = options_.feature_level,
@@ -188,6 +199,7 @@ class Server final : public MetadataServer {
   rpc::ChannelPool pool_;
   // In the order of construction. Each object uses some of those before it.
   std::unique_ptr<MetadataStateMachine> machine_;
+  std::thread binder_;
   std::unique_ptr<Node> node_;
   std::unique_ptr<migration::ShardGateway> shards_;
   std::unique_ptr<migration::Coordinator> coordinator_;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "common/certificate_setting.h"
 #include "common/compatibility.h"
 #include "common/start_number.h"
 #include "metadata/state/transition.h"
@@ -204,6 +205,8 @@ absl::Status Transition::Apply(const v1::MetadataCommand::SetSetting& command) {
   if (state_.Setting(command.name()) == command.value()) return absl::OkStatus();
   Change();
   out_.settings = true;
+  if (command.name() == kCertificatesSetting)
+    out_.delta.set_certificates(command.value().empty() ? kAnyCertificates : command.value());
   if (command.name() == kCompatibilitySetting)
     out_.delta.set_compatibility(command.value().empty() ? kCompatibleWithVersion01 : command.value());
   if (command.value().empty()) {

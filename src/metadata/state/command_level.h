@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "common/certificate_setting.h"
 #include "common/feature_level.h"
 #include "terrane/v1/metadata_state.pb.h"
 
@@ -12,6 +13,7 @@ namespace terrane::metadata {
 // The compiler warns if a new kind is missing here.
 inline uint32_t LevelOf(const v1::MetadataCommand& command) {
   using Command = v1::MetadataCommand;
+  if (command.create_user().user().name().size() > kLongestCommonName) return kVersion02Level;
   for (const auto* roles :
        {&command.create_user().user().roles(), &command.update_user().grant(), &command.update_user().revoke()}) {
     if (std::ranges::count(*roles, v1::UserRole::NAMED, &v1::UserRole::kind) > 0) return kRolesLevel;

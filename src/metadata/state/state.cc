@@ -1,6 +1,7 @@
 #include "metadata/state/state.h"
 
 #include "absl/strings/escaping.h"
+#include "common/certificate_setting.h"
 #include "common/compatibility.h"
 #include "common/hex.h"
 #include "common/hybrid_clock.h"
@@ -274,6 +275,7 @@ v1::WatchEvent State::Routes() const {
   event.set_revision(revision_);
   event.set_snapshot(true);
   if (feature_level_ >= kOptionsLevel) event.set_feature_level(feature_level_);
+  event.set_certificates(Setting(kCertificatesSetting));
   event.set_compatibility(Setting(kCompatibilitySetting));
   const auto add = [&event](const CollectionEntry& entry) {
     *event.add_collections() = entry.record;

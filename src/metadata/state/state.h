@@ -65,7 +65,7 @@ struct Applied {
     return delta.collections_size() + delta.dropped_collections_size() + delta.chunks_size() + delta.shards_size() >
                0 ||
            !delta.removed_shards().empty() || delta.has_users() || delta.feature_level() != 0 ||
-           !delta.compatibility().empty();
+           !delta.compatibility().empty() || !delta.certificates().empty();
   }
 };
 

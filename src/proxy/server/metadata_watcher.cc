@@ -4,9 +4,11 @@
 #include <memory>
 #include <utility>
 
+#include "common/certificate_setting.h"
 #include "common/logging.h"
 #include "common/random.h"
 #include "common/status.h"
+#include "rpc/peer_bindings.h"
 #include "rpc/retry_policy.h"
 #include "terrane/v1/metadata.grpc.pb.h"
 
@@ -145,9 +147,10 @@ absl::Status MetadataWatcher::WatchOnce(const std::string& endpoint) {
       event.mutable_chunks()->Swap(earlier_parts.mutable_chunks());
     }
     if (event.metadata_size() > 0) on_nodes_({event.metadata().begin(), event.metadata().end()});
+    if (event.certificates() == kBoundCertificates) rpc::PeerBindings::OfProcess().Bind();
     users_->Apply(event);
     table_->Apply(event);
-    if (event.collections_size() > 0 || !event.compatibility().empty())
+    if (event.collections_size() > 0 || !event.compatibility().empty() || !event.certificates().empty())
       Confirm(*stub, request.watcher(), event.revision());
     if (!earlier_parts.chunks().empty()) {
       // Clear() would keep the memory.
@@ -193,6 +196,7 @@ absl::Status MetadataWatcher::RefreshOnce() {
       });
   if (!status.ok()) return status;
   if (!event.on_stream()) {
+    if (event.certificates() == kBoundCertificates) rpc::PeerBindings::OfProcess().Bind();
     users_->Apply(event);
     table_->Apply(event);
   }

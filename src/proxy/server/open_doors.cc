@@ -18,10 +18,21 @@ std::vector<std::string> OpenDoors(const Protection& protection) {
     doors.push_back(
         StrCat("no certificates: ", programs,
                " can pose as a process of the cluster, which needs no login (terrane certificates create)"));
-  } else if (protection.users && !protection.names_kind) {
+  } else if (protection.users && !protection.names_kind && !protection.lists_peers) {
     doors.emplace_back(
         "the certificates do not say what they are for: a client can pose as a process of the cluster, which needs no "
-        "login (terrane certificates create)");
+        "login (terrane certificates create, or name the processes in --tls-peers)");
+  }
+  if (protection.users && protection.foreign_authority && !protection.binds_certificates) {
+    doors.push_back(
+        StrCat("unbound certificates: each one that your authority has signed logs in as the user of its CN",
+               protection.admits_any_peer ? ", and may join as a node" : "",
+               " (finish any upgrade; name such users by their whole subject, and nodes without a kind in --tls-peers; "
+               "then terrane settings set security.certificates bound)"));
+  } else if (protection.users && protection.foreign_authority && protection.admits_any_peer) {
+    doors.emplace_back(
+        "tls-peers is any: each certificate that your authority has signed may join as a node (name the nodes in "
+        "--tls-peers)");
   }
   return doors;
 }

@@ -7,10 +7,12 @@
 #include <thread>
 #include <utility>
 
+#include "access/authority.h"
 #include "common/executor.h"
 #include "common/hybrid_clock.h"
 #include "common/known_endpoints.h"
 #include "common/logging.h"
+#include "common/process.h"
 #include "common/status.h"
 #include "common/timer.h"
 #include "proxy/changes/change_streams.h"
@@ -25,6 +27,7 @@
 #include "proxy/server/recovery_service.h"
 #include "proxy/server/transport_report.h"
 #include "rpc/address_map.h"
+#include "rpc/peer_bindings.h"
 #include "rpc/server.h"
 #include "rpc/shared_listener.h"
 #include "terrane/v1/cluster.pb.h"
@@ -225,7 +228,13 @@ class ProxyServerImpl final : public ProxyServer {
             .tls = !options_.tls.empty(),
             .needs_certificate = required || options_.needs_certificate_or_login,
             .names_kind = rpc::HolderOf(options_.tls) != frames::Holder::kUnnamed,
-            .users = guard_.users().HasUsers()};
+            .users = guard_.users().HasUsers(),
+            .foreign_authority = !options_.tls.ca.empty() &&
+                                 options_.tls.clients != rpc::ClientCertificates::kIgnored &&
+                                 access::HasForeignAuthority(ReadWholeFile(options_.tls.ca).value_or("")),
+            .binds_certificates = guard_.users().binds_certificates(),
+            .admits_any_peer = rpc::PeerBindings::OfProcess().admits_any(),
+            .lists_peers = rpc::PeerBindings::OfProcess().has_list()};
   }
 
   void CancelOverdueRequests() {

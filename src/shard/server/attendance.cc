@@ -4,9 +4,11 @@
 #include <cstdlib>
 #include <utility>
 
+#include "common/feature_level.h"
 #include "common/hybrid_clock.h"
 #include "common/logging.h"
 #include "common/status.h"
+#include "rpc/peer_bindings.h"
 #include "rpc/status.h"
 #include "shard/server/replica_changes.h"
 
@@ -47,6 +49,23 @@ void Attendance::Run() {
   if (!registered_ && !refused_) Register();
   if (!registered_ || refused_) return;
   core_->proposer->ServingTerm().ok() ? Beat() : AskIfRemoved();
+  if (!refused_) AskIfCertificatesAreBound();
+}
+
+absl::StatusOr<v1::RegisterShardResponse> Attendance::Ask() {
+  v1::RegisterShardRequest request;  // without replicas, it changes nothing
+  request.set_cluster(options_.registration.cluster());
+  request.set_shard(core_->shard);
+  return metadata_->Register(request, kTimeout);
+}
+
+void Attendance::AskIfCertificatesAreBound() {
+  constexpr std::chrono::seconds kBetweenQuestions(5);
+  rpc::PeerBindings& bindings = rpc::PeerBindings::OfProcess();
+  const MonotonicTime now = Clock::System()->Now();
+  if (!bindings.AwaitsBinding() || !core_->proposer->Knows(kVersion02Level) || now < next_binding_question_) return;
+  next_binding_question_ = now + kBetweenQuestions;
+  if (const auto answer = Ask(); answer.ok() && answer->bound_certificates()) bindings.Bind();
 }
 
 void Attendance::AskIfRemoved() {
@@ -55,10 +74,7 @@ void Attendance::AskIfRemoved() {
   const std::optional<MonotonicTime> heard = core_->proposer->log()->LeaderContact();
   if (now < next_question_ || (heard && now - *heard < kWithoutLeader)) return;
   if (std::exchange(next_question_, now + kWithoutLeader) == MonotonicTime(0)) return;  // it has just started
-  v1::RegisterShardRequest request;  // without replicas, it changes nothing
-  request.set_cluster(options_.registration.cluster());
-  request.set_shard(core_->shard);
-  EndIfRemoved(metadata_->Register(request, kTimeout).status());
+  EndIfRemoved(Ask().status());
 }
 
 bool Attendance::EndIfRemoved(const absl::Status& answer) {
@@ -106,6 +122,7 @@ void Attendance::Register() {
     }
     return;
   }
+  if (answer->bound_certificates()) rpc::PeerBindings::OfProcess().Bind();
   // This request did not name the directory, because the log was not open yet. Register again with it, so that the
   // metadata service can recognize an old copy (trap T51).
   if (log == nullptr) {

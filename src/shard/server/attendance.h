@@ -71,6 +71,9 @@ class Attendance {
   void Beat();
   // A replica of a removed shard is left without a leader, whose heartbeat would tell it. So it asks by itself.
   void AskIfRemoved();
+  // Followers must hear of that too, and they send no heartbeats.
+  void AskIfCertificatesAreBound();
+  absl::StatusOr<terrane::v1::RegisterShardResponse> Ask();
   // Returns whether the answer says so, after calling on_removed.
   bool EndIfRemoved(const absl::Status& answer);
   // Removes what the shard remembers about moves with smaller ids, which the metadata service has forgotten.
@@ -89,7 +92,8 @@ class Attendance {
   bool refused_ = false;
   bool beat_failed_ = false;        // the last one; it was logged
   MonotonicTime next_question_{0};  // for AskIfRemoved
-  bool clock_was_off_ = false;      // at the last answered heartbeat; it was logged
+  MonotonicTime next_binding_question_{0};
+  bool clock_was_off_ = false;  // at the last answered heartbeat; it was logged
   // What the wall clock showed when the monotonic clock was 0, computed at the last answered heartbeat. kUnknown if the
   // clocks did not agree with the metadata service's.
   static constexpr int64_t kUnknown = std::numeric_limits<int64_t>::min();

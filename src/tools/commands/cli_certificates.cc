@@ -5,6 +5,7 @@
 #include "absl/strings/str_split.h"
 #include "access/authority.h"
 #include "access/roles.h"
+#include "common/certificate_setting.h"
 #include "common/clock.h"
 #include "common/directories.h"
 #include "common/private_file.h"
@@ -55,6 +56,8 @@ absl::StatusOr<std::vector<WantedCertificate>> WantedCertificates(CertificateOpt
   }
   for (const std::string& name : options.clients) {
     TERRANE_RETURN_IF_ERROR(Annotate(access::CheckUserName(name), "--client"));
+    if (name.size() > kLongestCommonName)
+      return InvalidArgument("--client: the name in a certificate has up to ", kLongestCommonName, " bytes");
     if (name.find('/') != std::string::npos)
       return InvalidArgument("--client: the name becomes that of a file, so it has no /");
     wanted.push_back({"client-" + name, {name, Holder::kClient}, {}});

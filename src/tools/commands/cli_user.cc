@@ -149,8 +149,9 @@ void AddUserCommands(Command& root, Cli& cli) {
   Command& create = add("create", "Create a user. After the first one, every client must log in",
                         "create shop-app --role readWrite:shop", CreateUser);
   create.Add("--role", &options->roles, StrCat(kRolesHelp, ". May be repeated")).Type("ROLE").Required();
-  create.Add("--no-password", &options->no_password,
-             "The user logs in only with a client certificate of the same name");
+  create.Add(
+      "--no-password", &options->no_password,
+      "The user logs in only with a client certificate. For one of your own authority, the name is its whole subject");
   add("list", "List the users with their roles", "list", ListUsers);
   add("password", "Give a user a new password, which ends the user's logins", "password shop-app", ChangePassword);
   add("grant", "Give a user more roles", "grant shop-app read:reports", ChangeRoles<true>);

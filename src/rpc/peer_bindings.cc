@@ -1,0 +1,66 @@
+#include "rpc/peer_bindings.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_split.h"
+#include "common/certificate_setting.h"
+#include "common/directories.h"
+#include "common/logging.h"
+#include "common/process.h"
+#include "common/status.h"
+#include "rpc/subject_text.h"
+
+namespace terrane::rpc {
+
+PeerBindings& PeerBindings::OfProcess() {
+  static auto* const bindings = new PeerBindings();
+  return *bindings;
+}
+
+absl::Status PeerBindings::Open(const std::filesystem::path& directory, const frames::Certificate& own,
+                                std::string_view peers) {
+  if (peers == kAnyCertificates) return absl::OkStatus();
+  for (const absl::string_view peer : absl::StrSplit(ToAbsl(peers), ';', absl::SkipWhitespace())) {
+    const std::string subject = NormalSubject(FromAbsl(peer));
+    if (subject.empty() || subject.starts_with("subject=")) {
+      return InvalidArgument("\"", FromAbsl(peer), "\" is no subject such as CN=db1,OU=Databases,O=Example, and no ",
+                             "organization such as OU=Databases,O=Example");
+    }
+    expected_.push_back(subject);
+  }
+  has_list_ = !expected_.empty();
+  if (own.holder == frames::Holder::kUnnamed) expected_.push_back(has_list_ ? own.subject : own.organization);
+  note_ = directory / "bound-certificates";
+  std::error_code ignored;
+  enforces_ = has_list_ || std::filesystem::exists(note_, ignored);
+  return absl::OkStatus();
+}
+
+void PeerBindings::Bind() {
+  if (note_.empty() || enforces_.exchange(true)) return;
+  LogInfo("tls", "certificates without a kind now need a binding to count as peers");
+  absl::Status noted = WriteFileAtomically(note_, "");
+  if (noted.ok()) noted = SyncDirectory(note_.parent_path());
+  if (!noted.ok()) LogWarn("tls", "after a restart, this process must hear that again", {{"status", noted}});
+}
+
+bool PeerBindings::Expects(const frames::Certificate& certificate) const {
+  return std::ranges::any_of(expected_, [&](const std::string& expected) {
+    return expected == certificate.subject || expected == certificate.organization;
+  });
+}
+
+void PeerBindings::NoteCall(const frames::Certificate& certificate, MonotonicTime now) {
+  if (!AwaitsBinding() || Expects(certificate)) return;
+  std::lock_guard lock(mutex_);
+  unexpected_ = certificate.subject;
+  unexpected_at_ = now;
+}
+
+std::optional<std::string> PeerBindings::UnexpectedPeer(MonotonicTime now) const {
+  constexpr std::chrono::seconds kLately(30);
+  std::lock_guard lock(mutex_);
+  return AwaitsBinding() && now - unexpected_at_ < kLately ? unexpected_ : std::nullopt;
+}
+
+}  // namespace terrane::rpc
