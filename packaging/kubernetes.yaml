@@ -62,6 +62,7 @@ spec:
             - --listen=0.0.0.0:7420
             - --mongo-listen=0.0.0.0:27017
             - --http-listen=0.0.0.0:7480
+            - --http-names=terrane,*.svc,*.svc.cluster.local  # of the console; add that of an ingress
             - --advertise=$(POD).terrane:7420
             - --join=terrane-0.terrane:7420,terrane-1.terrane:7420,terrane-2.terrane:7420
             - --failure-domain=$(HOST)

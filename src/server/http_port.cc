@@ -1,11 +1,22 @@
 #include "server/http_port.h"
 
+#include <sys/utsname.h>
+
+#include <algorithm>
 #include <utility>
 
 #include "common/logging.h"
 #include "common/metrics.h"
+#include "web/host_names.h"
 
 namespace terrane::server {
+namespace {
+
+web::HttpResponse RefusalOfHost() {
+  return {421, "this port does not answer to this host name; use its address, or add the name to --http-names\n"};
+}
+
+}  // namespace
 
 absl::Status HttpPort::Listen(const CommonSettings& common) {
   endpoint_file_ = std::filesystem::path(common.directory) / "http-endpoint";
@@ -14,6 +25,12 @@ absl::Status HttpPort::Listen(const CommonSettings& common) {
   const bool given = !common.http_listen.empty();
   const std::string address = given ? common.http_listen : common.http_usual;
   if (address == "off") return absl::OkStatus();
+  for (const std::string& name : common.http_names)
+    TERRANE_RETURN_IF_ERROR(Annotate(web::CheckHostPattern(name), "--http-names"));
+  names_ = common.http_names;
+  own_names_ = {"localhost", address, common.listen};
+  if (utsname machine = {}; uname(&machine) == 0) own_names_.emplace_back(machine.nodename);
+  on_loopback_ = rpc::IsLoopback(address);
   encrypted_ = !common.tls.empty();
   metrics_need_certificate_ = common.needs_certificate_or_login;
   absl::StatusOr<std::unique_ptr<web::HttpServer>> server = Unavailable("--listen has this port");
@@ -33,8 +50,19 @@ absl::Status HttpPort::Listen(const CommonSettings& common) {
   return absl::OkStatus();
 }
 
+bool HttpPort::ConsoleAnswersTo(const std::string& host, const RunningServer& server) const {
+  // A foreign page has neither a fitting certificate nor a login. Only programs other than browsers name no host.
+  if (encrypted_ || server.has_users() || host.empty() || web::IsIpAddress(host)) return true;
+  return web::MatchesHost(names_, host) || host == web::PlainHost(server.advertised) ||
+         std::ranges::count(own_names_, host, web::PlainHost) > 0;
+}
+
 web::HttpResponse HttpPort::Respond(web::HttpRequest& request) {
   constexpr std::chrono::seconds kPatienceWithStart(2);
+  const std::string host = web::PlainHost(request.Header("host"));
+  // Beyond loopback, probes and scrapes come with names that this process cannot know. They show no documents.
+  if (on_loopback_ && !encrypted_ && !web::IsLoopbackHost(host) && !web::MatchesHost(names_, host))
+    return RefusalOfHost();
   if (request.path == "/healthz") return {200, "ok\n"};
   std::unique_lock lock(mutex_);
   if (request.path != "/ready")
@@ -51,7 +79,7 @@ web::HttpResponse HttpPort::Respond(web::HttpRequest& request) {
     return {200, "ready\n"};
   }
   if (request.path != "/metrics") {
-    if (running->console) return running->console(request);
+    if (running->console) return ConsoleAnswersTo(host, *running) ? running->console(request) : RefusalOfHost();
     return {404, "this process has only /metrics, /healthz and /ready; a proxy has the console\n"};
   }
   if (metrics_need_certificate_ && !request.origin.certificate)

@@ -6,6 +6,7 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <vector>
 
 #include "server/server_main.h"
 #include "web/http_server.h"
@@ -29,6 +30,7 @@ class HttpPort {
  private:
   enum class Stage { kStarting, kServing, kStopping };
   web::HttpResponse Respond(web::HttpRequest& request);
+  bool ConsoleAnswersTo(const std::string& host, const RunningServer& server) const;
 
   std::mutex mutex_;
   std::condition_variable started_;
@@ -36,7 +38,10 @@ class HttpPort {
   const RunningServer* running_ = nullptr;
   std::unique_ptr<web::HttpServer> server_;
   std::filesystem::path endpoint_file_;
-  std::string taken_;  // the usual address, if it is in use
+  std::string taken_;                   // the usual address, if it is in use
+  std::vector<std::string> names_;      // the setting http-names
+  std::vector<std::string> own_names_;  // of the machine, and in the addresses of this process
+  bool on_loopback_ = false;
   bool encrypted_ = false;
   bool metrics_need_certificate_ = false;
 };

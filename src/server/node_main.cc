@@ -112,8 +112,10 @@ int main(int argc, char** argv) {
         static_cast<uint32_t>(feature_level);
     options.start_again = [] { server::StartAgain(); };
     TERRANE_RETURN_IF_ERROR(mongo.Listen(common));
+    const std::string advertised = options.advertise;
     TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<node::Node> node, node::Node::Start(std::move(options)));
     server::RunningServer running{node->address(), [node] { node->Stop(); }, node->Greeting()};
+    running.advertised = advertised;
     running.readiness.emplace_back([node] { return node->Ready(); });
     running.before_stop.emplace_back([node](MonotonicTime) { node->HandOn(); });
     return server::WithProxy(node->proxy(), mongo.Serve(node->proxy(), std::move(running)));

@@ -1,6 +1,7 @@
 // Settings and parts of a proxy that do not depend on whether it has a process of its own.
 #pragma once
 
+#include "access/guard.h"
 #include "common/command_line.h"
 #include "common/machine_memory.h"
 #include "console/console.h"
@@ -54,6 +55,7 @@ inline RunningServer WithProxy(proxy::ProxyServer* proxy, RunningServer server) 
   server.readiness.emplace_back([proxy] { return proxy->Ready(); });
   server.before_stop.emplace_back([proxy](MonotonicTime until) { proxy->AwaitRequests(until); });
   server.console = console::MakeConsole(proxy->entrance());
+  server.has_users = [guard = proxy->entrance().guard] { return guard->users().HasUsers(); };
   server.interrupt = [proxy] { proxy->Interrupt(); };
   return server;
 }

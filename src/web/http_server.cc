@@ -18,12 +18,6 @@ constexpr int kMostHttpConnections = 512;
 constexpr std::chrono::seconds kTimeForRequest(10);
 constexpr std::chrono::seconds kTimeForResponse(60);
 
-// Whether the header Host names this machine: "localhost:7480", "[::1]".
-bool NamesLoopback(std::string_view host) {
-  const bool has_port = host.find(':') != std::string_view::npos && !host.ends_with(']');
-  return !host.starts_with("unix:") && rpc::IsLoopback(StrCat(host, has_port ? "" : ":80"));
-}
-
 }  // namespace
 
 class HttpServer::Connection final : public frames::Loop::Watcher,
@@ -73,7 +67,7 @@ class HttpServer::Connection final : public frames::Loop::Watcher,
     Limit(kTimeForResponse);
     reader_.request().origin = stream_->origin();
     const bool posted = server_.workers_.Post([self = shared_from_this()] {
-      self->loop_.Post([self, response = self->server_.Respond(self->reader_.request())] { self->Send(response); });
+      self->loop_.Post([self, response = self->server_.handler_(self->reader_.request())] { self->Send(response); });
     });
     if (!posted) Send({503, "this process is stopping\n"});
   }
@@ -132,13 +126,6 @@ void HttpServer::Serve(Handler handler) {
   };
   server_ = std::make_unique<frames::Server>(frames::ServerOptions{.loops = &loops_, .tls = tls_, .serve = serve},
                                              std::exchange(port_.sockets, {}));
-}
-
-HttpResponse HttpServer::Respond(HttpRequest& request) const {
-  // A foreign web page can give its own name the address 127.0.0.1, and would then reach this port through a browser.
-  if (tls_ == nullptr && rpc::IsLoopback(address_) && !NamesLoopback(request.Header("host")))
-    return {421, "this port answers only to the names localhost and 127.0.0.1\n"};
-  return handler_(request);
 }
 
 }  // namespace terrane::web

@@ -30,7 +30,6 @@ class HttpServer {
  private:
   class Connection;
   HttpServer(std::string address, std::shared_ptr<const frames::Tls> tls, frames::OpenPort port);
-  HttpResponse Respond(HttpRequest& request) const;
 
   const std::string address_;
   const std::shared_ptr<const frames::Tls> tls_;
