@@ -2,14 +2,32 @@
 #include <cstdio>
 #include <filesystem>
 #include <thread>
+#include <vector>
 
 #include "common/command_line.h"
+#include "common/directories.h"
 #include "common/process.h"
 #include "common/version.h"
 #include "demo.h"
 
 namespace terrane::demo {
 namespace {
+
+std::vector<std::filesystem::path> ContentOf(const std::filesystem::path& directory) {
+  std::vector<std::filesystem::path> content;
+  std::error_code error;
+  for (const auto& entry : std::filesystem::directory_iterator(directory, error)) {
+    if (!IsLostAndFound(entry)) content.push_back(entry);
+  }
+  return content;
+}
+
+// The directory itself stays if it is a volume.
+void RemoveDirectory(const std::filesystem::path& directory) {
+  std::error_code ignored;
+  for (const std::filesystem::path& path : ContentOf(directory)) std::filesystem::remove_all(path, ignored);
+  std::filesystem::remove(directory, ignored);
+}
 
 int Main(int argc, char** argv) {
   DemoOptions options;
@@ -42,7 +60,8 @@ int Main(int argc, char** argv) {
       return kExitFailure;
     }
     directory = pattern;
-  } else if (std::filesystem::exists(directory) && !std::filesystem::is_empty(directory)) {
+  } else if (std::filesystem::exists(directory) &&
+             (!std::filesystem::is_directory(directory) || !ContentOf(directory).empty())) {
     std::fprintf(stderr, "error: %s is not empty: the demonstration needs an empty directory\n", directory.c_str());
     return kExitUsage;
   }
@@ -59,7 +78,7 @@ int Main(int argc, char** argv) {
   const bool interrupted = cancelled.load();
   StopSignal::RequestStop();
   watcher.join();
-  if (!options.keep) std::filesystem::remove_all(directory);
+  if (!options.keep) RemoveDirectory(directory);
   if (!report.ok() || interrupted) {
     std::fprintf(
         stderr, "%s\n",

@@ -49,7 +49,8 @@ class DirectoryStore final : public BackupStore {
     if (!std::filesystem::exists(directory_, error)) return true;
     std::filesystem::directory_iterator entry(directory_, error);
     // A crash during the first write leaves the temporary file of ReplacePrivateFile.
-    if (!error && entry != end(entry) && entry->path().filename() == "manifest.json.new") entry.increment(error);
+    while (!error && entry != end(entry) && (entry->path().filename() == "manifest.json.new" || IsLostAndFound(*entry)))
+      entry.increment(error);
     return !error && entry == end(entry);
   }
 

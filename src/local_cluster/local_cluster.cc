@@ -249,6 +249,7 @@ absl::StatusOr<std::unique_ptr<LocalCluster>> LocalCluster::Open(const fs::path&
 absl::StatusOr<ClusterFile> LocalCluster::NewCluster() const {
   std::vector<fs::path> left;
   for (const auto& entry : fs::directory_iterator(options_.directory)) {
+    if (IsLostAndFound(entry)) continue;
     if (!HoldsOnlyLogs(entry.path())) {
       return FailedPrecondition(options_.directory.native(), " is not empty and holds no cluster (there is ",
                                 entry.path().filename().native(), "). Choose another --dir");
