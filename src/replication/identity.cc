@@ -4,6 +4,9 @@
 
 #include "common/start_number.h"
 #include "common/status.h"
+#include "replication/log_recovery.h"
+#include "replication/lone_start.h"
+#include "replication/member.h"
 #include "replication/sealed_lines.h"
 
 namespace terrane::replication {
@@ -20,7 +23,39 @@ uint64_t RandomIncarnation() {
   return (static_cast<uint64_t>(device()) << 32 | device()) | 1;
 }
 
+absl::StatusOr<std::map<std::string, std::string>> ReadIdentityFields(FileSystem* file_system, const fs::path& path) {
+  TERRANE_ASSIGN_OR_RETURN(std::string content, ReadFile(file_system, path));
+  TERRANE_ASSIGN_OR_RETURN(SealedLines lines, UnsealLines(content, path));
+  return std::map<std::string, std::string>(lines.begin(), lines.end());
+}
+
+// nullopt: the log is damaged.
+std::optional<raft::Configuration> LastConfigurationIn(FileSystem* file_system, const fs::path& path,
+                                                       uint64_t incarnation) {
+  const absl::StatusOr<RecoveredLog> log = RecoverLog(file_system, path, incarnation);
+  if (!log.ok()) return std::nullopt;
+  std::string_view last = log->base_configuration;
+  for (const LogEntry& entry : log->entries) {
+    if (static_cast<raft::EntryType>(entry.kind) == raft::EntryType::kConfiguration) last = entry.data;
+  }
+  return last.empty() ? raft::Configuration() : raft::DecodeConfiguration(last);
+}
+
 }  // namespace
+
+bool HasOtherVoters(FileSystem* file_system, const fs::path& path, ReplicaId replica, size_t members, bool join) {
+  if (IsMarkedForLoneStart(file_system, path)) return false;
+  const bool knows_peers = members > 1 || file_system->Exists(path / kPeersFile);
+  auto fields = ReadIdentityFields(file_system, path / kIdentityFile);
+  if (!fields.ok()) return knows_peers || (join && !file_system->Exists(path / kIdentityFile));
+  const bool joined = (*fields)["standing"] == "joiner";
+  const uint64_t incarnation = LineNumber((*fields)["incarnation"], path).value_or(0);
+  const std::optional<raft::Configuration> group = LastConfigurationIn(file_system, path / "log", incarnation);
+  if (!group || group->voters.empty()) return knows_peers || joined;
+  // The log of a replica that is joining may end where an earlier directory of it was alone.
+  if (joined && RecordOf(*group, replica).incarnation != incarnation) return true;
+  return group->voters.size() > 1 || group->voters.front() != replica;
+}
 
 ReplicaDirectory::ReplicaDirectory(FileSystem* file_system, fs::path path, Identity identity)
     : file_system_(file_system), path_(std::move(path)), identity_(std::move(identity)) {}
@@ -48,9 +83,7 @@ absl::StatusOr<std::unique_ptr<ReplicaDirectory>> ReplicaDirectory::Open(FileSys
 
 absl::Status ReplicaDirectory::Load() {
   const fs::path path = path_ / kIdentityFile;
-  TERRANE_ASSIGN_OR_RETURN(std::string content, ReadFile(file_system_, path));
-  TERRANE_ASSIGN_OR_RETURN(SealedLines lines, UnsealLines(content, path));
-  std::map<std::string, std::string> fields(lines.begin(), lines.end());
+  TERRANE_ASSIGN_OR_RETURN(auto fields, ReadIdentityFields(file_system_, path));
   TERRANE_ASSIGN_OR_RETURN(uint64_t format, LineNumber(fields["format"], path));
   if (format > kIdentityFormat) {
     return FailedPrecondition("directory ", path_.string(), " was written in format ", format,

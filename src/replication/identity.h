@@ -23,6 +23,11 @@ struct StartId {
   friend bool operator==(const StartId&, const StartId&) = default;
 };
 
+// Whether the replica of a damaged directory can expect its data from another voter. Groups grow and shrink, so the settings
+// of the process, `members` and `join`, count only as far as the directory no longer tells. Changes nothing.
+bool HasOtherVoters(FileSystem* file_system, const std::filesystem::path& path, ReplicaId replica, size_t members,
+                    bool join);
+
 // An open directory. Locked until this object is destroyed.
 class ReplicaDirectory {
  public:

@@ -18,6 +18,7 @@
 #include "migration/coordinator.h"
 #include "migration/rpc_shard_gateway.h"
 #include "replication/grpc_transport.h"
+#include "replication/identity.h"
 #include "replication/log_metrics.h"
 #include "replication/planned_stop.h"
 #include "replication/unusable.h"
@@ -230,14 +231,14 @@ absl::Status SetAside(const std::filesystem::path& directory) {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<MetadataServer>> MetadataServer::Start(MetadataServerOptions options) {
-  const bool grouped = options.join || options.members.size() > 1;
   if (replication::IsMarkedUnusable(options.directory)) {
     TERRANE_RETURN_IF_ERROR(SetAside(options.directory));
     options.join = true;
   }
   auto server = std::make_unique<Server>(options);
   absl::Status status = server->Open();
-  if (absl::IsDataLoss(status) && grouped) {
+  if (absl::IsDataLoss(status) && replication::HasOtherVoters(replication::FileSystem::System(), options.directory,
+                                                              options.replica, options.members.size(), options.join)) {
     LogWarn("metadata", "sets its data aside and starts again from its peers",
             {{"directory", options.directory.native()}, {"why", MessageOf(status)}});
     server.reset();

@@ -13,6 +13,7 @@
 #include "common/process.h"
 #include "common/status.h"
 #include "replication/file_system.h"
+#include "replication/identity.h"
 #include "replication/unusable.h"
 
 namespace terrane::shard {
@@ -33,7 +34,10 @@ class RejoiningServer final : public ShardServer {
       options_.join = true;
     }
     absl::StatusOr<std::unique_ptr<ShardServer>> server = start_(OptionsOfLife());
-    if (absl::IsDataLoss(server.status())) server = BeginAgain(server.status());
+    if (absl::IsDataLoss(server.status()) &&
+        replication::HasOtherVoters(replication::FileSystem::System(), options_.directory / "raft", options_.replica,
+                                    options_.members.size(), options_.join))
+      server = BeginAgain(server.status());
     TERRANE_RETURN_IF_ERROR(server.status());
     std::lock_guard lock(mutex_);
     server_ = *std::move(server);

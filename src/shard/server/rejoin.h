@@ -21,9 +21,9 @@ namespace terrane::shard {
 // Starts a server. `options.on_rejoin` is set.
 using StartServer = std::function<absl::StatusOr<std::unique_ptr<ShardServer>>(ShardServerOptions options)>;
 
-// Starts the server of a replica in a group of several. Returns the errors of ShardServer::Start, except for a damaged
-// directory (kDataLoss), after which it starts again from its peers. If a later new start fails, the process ends with
-// the exit code of a refused start.
+// Starts the server of a replica whose group may grow or shrink. Returns the errors of ShardServer::Start. But if the
+// directory is damaged (kDataLoss) and there is another voter, it starts again from its peers. If a later new start
+// fails, the process ends with the exit code of a refused start.
 absl::StatusOr<std::unique_ptr<ShardServer>> StartRejoining(ShardServerOptions options, StartServer start);
 
 // Moves log and store aside and removes what was set aside before. Durable on return.

@@ -236,7 +236,7 @@ class ShardServerImpl final : public ShardServer {
     host.store.write_buffer_bytes = options_.store_memory.write_buffer_bytes;
     host.store.disk_reserve_bytes = static_cast<uint64_t>(options_.disk_reserve_bytes);
     if (options_.disk_faults) host.store.faults = storage::MakeDiskFaultStoreDisk(options_.disk_faults);
-    if (options_.on_rejoin) host.store.on_damage = [this](const absl::Status& why) { return TakeOverDamage(why); };
+    host.store.on_damage = [this](const absl::Status& why) { return TakeOverDamage(why); };
     host.clock = &clock_;
     host.hybrid = hybrid_;
     host.history_bytes = static_cast<size_t>(options_.history_bytes);
@@ -439,7 +439,7 @@ class ShardServerImpl final : public ShardServer {
           Attendance* attendance = running_attendance_.load();
           return attendance == nullptr ? std::string() : attendance->Waiting();
         },
-        [this](const absl::Status& why) { return options_.on_rejoin && TakeOverDamage(why); }));
+        [this](const absl::Status& why) { return TakeOverDamage(why); }));
     services_.push_back(MakeBackupService(&host_->core(), &slow_));
     services_.push_back(MakeChangeService(&host_->core(), &changes_));
     services_.push_back(MakeTransactionService(&host_->core()));
@@ -621,7 +621,7 @@ class ShardServerImpl final : public ShardServer {
   std::unique_ptr<Periodic> store_watch_;
   std::optional<metrics::Source> metrics_;
   std::string cluster_;   // "" if it was not known at this start
-  bool grouped_ = false;  // by the options, there are other replicas
+  bool grouped_ = false;  // the options name other replicas; only for the order of the start
   std::thread refuse_;    // shuts the server down while the log answers waiting requests
   Parts parts_{AllParts()};
   std::mutex stop_mutex_;
@@ -641,8 +641,7 @@ absl::StatusOr<std::unique_ptr<ShardServer>> ShardServer::Start(ShardServerOptio
     TERRANE_RETURN_IF_ERROR(server->Start());
     return server;
   };
-  const bool grouped = options.join || options.members.size() > 1;
-  return grouped ? StartRejoining(std::move(options), start) : start(std::move(options));
+  return StartRejoining(std::move(options), start);
 }
 
 }  // namespace terrane::shard

@@ -77,10 +77,9 @@ struct ShardServerOptions {
   // process ends, unless the function returns true.
   std::function<bool(const absl::Status&)> on_refused;
   // Called in a group of several replicas when this directory is unusable but the group continues (set by rejoin.h).
-  // Null: the process ends instead.
   std::function<void(const absl::Status&)> on_rejoin;
   // While running, a failing disk ends the process with exit code 70 (replication/replicated_log.h). So does damage
-  // that a write or compaction finds, if on_rejoin is null or there is no other voter.
+  // that a write or compaction finds, if there is no other voter.
 };
 
 // Thread-safe.
