@@ -29,19 +29,6 @@ std::vector<std::string> ShardsBelow(const Node& node, uint32_t level) {
   return below;
 }
 
-absl::Status CheckAllKnow(const std::vector<ProcessLevel>& processes, uint32_t level) {
-  std::vector<std::string> reasons;
-  for (const ProcessLevel& process : processes) {
-    if (process.level >= level) continue;
-    reasons.push_back(process.level == 0
-                          ? process.name + " does not answer"
-                          : StrCat(process.name, " runs an older version, which knows feature level ", process.level));
-  }
-  if (reasons.empty()) return absl::OkStatus();
-  return FailedPrecondition("the upgrade to feature level ", level,
-                            " cannot be finished: ", absl::StrJoin(reasons, "; "));
-}
-
 }  // namespace
 
 std::vector<ProcessLevel> LevelsOfProcesses(const Node& node) {
@@ -85,13 +72,13 @@ absl::StatusOr<v1::FinishUpgradeResponse> FinishUpgrade(Node& node, const v1::Fi
                                                         MonotonicTime deadline) {
   TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
   const std::vector<ProcessLevel> processes = LevelsOfProcesses(node);
-  const uint32_t level = request.level() != 0 ? request.level() : node.options().feature_level;
-  if (level > node.options().feature_level) {
-    return InvalidArgument("level: this version knows feature levels up to ", node.options().feature_level, ", not ",
-                           level);
-  }
-  if (node.Read([](const State& state) { return state.feature_level(); }) < level) {
-    TERRANE_RETURN_IF_ERROR(CheckAllKnow(processes, level));
+  const uint32_t newest = std::max(NewestLevel(processes), node.options().feature_level);
+  const uint32_t level = request.level() != 0 ? request.level() : newest;
+  if (level > newest)
+    return InvalidArgument("level: this version knows feature levels up to ", newest, ", not ", level);
+  const uint32_t present = node.Read([](const State& state) { return state.feature_level(); });
+  TERRANE_RETURN_IF_ERROR(CheckAllKnow(processes, level, present));
+  if (present < level) {
     v1::MetadataCommand command;
     command.set_request_id(NewUniqueBytes());
     command.mutable_raise_level()->set_level(level);

@@ -7,16 +7,12 @@
 
 #include "absl/status/statusor.h"
 #include "common/clock.h"
+#include "common/process_levels.h"
 #include "terrane/v1/cluster.pb.h"
 
 namespace terrane::metadata {
 
 class Node;
-
-struct ProcessLevel {
-  std::string name;    // "replica 2 of shard s1 at db2:7001"
-  uint32_t level = 0;  // 0: unknown, because the process does not answer
-};
 
 // Of all metadata nodes, replicas of shards and connected proxies. Call it on the leader.
 std::vector<ProcessLevel> LevelsOfProcesses(const Node& node);

@@ -1,5 +1,7 @@
 // terrane upgrade status|finish: whether all processes have the new version, and the last step of an upgrade.
+#include "common/feature_level.h"
 #include "common/process.h"
+#include "common/process_levels.h"
 #include "tools/cli_command.h"
 #include "tools/json.h"
 #include "tools/table.h"
@@ -49,12 +51,45 @@ absl::StatusOr<int> ShowUpgrade(Cli& cli, const UpgradeOptions&) {
   return kExitOk;
 }
 
+std::vector<ProcessLevel> ProcessLevelsIn(const v1::StatusResponse& status) {
+  std::vector<ProcessLevel> processes;
+  for (const v1::MetadataNode& node : status.metadata())
+    processes.push_back({StrCat("metadata node ", node.replica_id(), " at ", node.endpoint()), node.feature_level()});
+  for (const v1::Shard& shard : status.shards()) {
+    for (const v1::ReplicaStatus& replica : shard.statistics().replicas()) {
+      processes.push_back(
+          {StrCat("replica ", replica.replica_id(), " of shard ", shard.name(), " at ", replica.endpoint()),
+           shard.statistics().feature_level() == 0 ? kFirstFeatureLevel : replica.feature_level()});
+    }
+  }
+  for (const v1::ProxyInfo& proxy : status.proxies())
+    processes.push_back({"the proxy at " + proxy.endpoint(), proxy.feature_level()});
+  return processes;
+}
+
+// A metadata leader of version 0.1 takes its own level for the goal, and so reports success although it is the old one.
+// Returns the level to ask for; 0 leaves the choice to the leader.
+absl::StatusOr<uint32_t> GoalOfUpgrade(Cli& cli, client::Client& client, uint32_t asked) {
+  const absl::StatusOr<v1::StatusResponse> status = client.Status(cli.Call());
+  if (absl::IsPermissionDenied(status.status())) return asked;  // a custom role may allow only the upgrade
+  TERRANE_RETURN_IF_ERROR(status.status());
+  const std::vector<ProcessLevel> processes = ProcessLevelsIn(*status);
+  const uint32_t newest = NewestLevel(processes);
+  if (status->feature_level() == 0 || asked > newest) return asked;  // the leader refuses
+  const uint32_t goal = asked != 0 ? asked : newest;
+  TERRANE_RETURN_IF_ERROR(CheckAllKnow(processes, goal, status->feature_level()));
+  return goal;
+}
+
 absl::StatusOr<int> FinishUpgrade(Cli& cli, const UpgradeOptions& options) {
   TERRANE_ASSIGN_OR_RETURN(std::unique_ptr<client::Client> client, cli.Connect());
   v1::FinishUpgradeRequest request;
-  request.set_level(options.level);
+  TERRANE_ASSIGN_OR_RETURN(const uint32_t goal, GoalOfUpgrade(cli, *client, options.level));
+  request.set_level(goal);
   TERRANE_ASSIGN_OR_RETURN(const v1::FinishUpgradeResponse response, client->FinishUpgrade(request, cli.Call()));
   cli.Line(cli.json ? ToJson(response) : StrCat("the cluster uses feature level ", response.level()));
+  if (options.level == 0 && response.level() < kFeatureLevel)
+    cli.Warn(StrCat("this command knows feature level ", kFeatureLevel, ", but the cluster runs an older version"));
   return kExitOk;
 }
 
@@ -72,7 +107,7 @@ void AddUpgradeCommands(Command& root, Cli& cli) {
       "Let the cluster use what the new version can store; older versions cannot be started again afterwards", options,
       FinishUpgrade);
   finish.Example("terrane upgrade finish");
-  finish.Add("--level", &options->level, 1, "The feature level to use (default: the highest of this version)");
+  finish.Add("--level", &options->level, 1, "The feature level to use (default: that of the newest process)");
 }
 
 }  // namespace terrane::tools
