@@ -82,6 +82,8 @@ void Command::ReadTimes() {
                                  HybridTimeOf(FindDirect(concern, "afterClusterTime")));
   if (seen != 0) shared.proxy.hybrid_clock->ObserveForeign(seen);
   if (concern.empty() || Arguments("readConcern", concern).Text("level") != "snapshot") return;
+  // Drivers repeat the concern of a snapshot session here. But a cursor has its snapshot already.
+  if (name == "getMore" || name == "killCursors") return;
   const std::optional<ValueView> at = FindDirect(concern, "atClusterTime");
   snapshot_time = HybridTimeOf(at);
   if (at && snapshot_time == 0U)
