@@ -17,7 +17,7 @@ Chunks of data move between shards while applications read and write them.
 This package has the servers and the command line.")
 set(CPACK_DEBIAN_TERRANE_PACKAGE_SHLIBDEPS ON)
 string(REGEX MATCH "^[0-9]+" icu_major ${ICU_VERSION})
-set(CPACK_DEBIAN_TERRANE_PACKAGE_DEPENDS "adduser, libcurl4, libicu${icu_major}, libmariadb3, libmongoc-1.0-0, libpcre2-8-0, librdkafka1, tzdata")
+set(CPACK_DEBIAN_TERRANE_PACKAGE_DEPENDS "adduser, ca-certificates, libcurl4, libicu${icu_major}, libmariadb3, libmongoc-1.0-0, libpcre2-8-0, librdkafka1, tzdata")
 set(CPACK_DEBIAN_TERRANE_PACKAGE_SUGGESTS bash-completion)
 set(scripts ${CMAKE_CURRENT_SOURCE_DIR}/debian)
 set(CPACK_DEBIAN_TERRANE_PACKAGE_CONTROL_EXTRA ${scripts}/conffiles ${scripts}/postinst ${scripts}/prerm ${scripts}/postrm)
