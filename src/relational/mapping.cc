@@ -7,6 +7,7 @@
 
 #include "common/status.h"
 #include "common/suggest.h"
+#include "document/expression/named_zones.h"
 #include "document/extended_json.h"
 #include "relational/sql_text.h"
 
@@ -223,14 +224,13 @@ int64_t FingerprintOfRules(Mapping mapping) {
 }
 
 absl::StatusOr<absl::TimeZone> ParseTimeZone(const std::string& name) {
-  absl::TimeZone zone;
+  if (name == "UTC") return absl::UTCTimeZone();
   absl::Time epoch;
   if (name.starts_with('+') || name.starts_with('-')) {
     if (absl::ParseTime("%Ez", name, &epoch, nullptr))
       return absl::FixedTimeZone(static_cast<int>(-absl::ToUnixSeconds(epoch)));
-  } else if (name != "localtime" && name.find('.') == std::string::npos && !name.starts_with('/') &&
-             absl::LoadTimeZone(name, &zone)) {
-    return zone;
+  } else if (name != "localtime") {
+    if (const std::optional<absl::TimeZone> zone = document::LoadNamedZone(name)) return *zone;
   }
   return InvalidArgument("no time zone \"", name, "\". Expected one like UTC, +01:00 or Europe/Berlin");
 }

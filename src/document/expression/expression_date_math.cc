@@ -108,12 +108,13 @@ std::optional<int64_t> AddToDate(int64_t ms, Unit unit, int64_t amount, const Ti
                           __builtin_add_overflow(ms, added, &added);
     return overflow ? std::nullopt : std::optional(added);
   }
+  if (amount == 0) return ms;
   if (amount > kMostUnits || amount < -kMostUnits) return std::nullopt;
   const LocalTime time = ToLocal(ms, zone);
   const absl::CivilDay day = AddToDay(absl::CivilDay(time.second), unit, amount);
   const absl::CivilSecond second(day.year(), day.month(), day.day(), time.second.hour(), time.second.minute(),
                                  time.second.second());
-  return FromLocal(second, time.millisecond, zone);
+  return FromLocal(second, time.millisecond, zone, ms);
 }
 
 // Operands: startDate, unit, amount, timezone.

@@ -1,18 +1,15 @@
 // Dates as text, with the specifiers of $dateToString and $dateFromString.
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "absl/strings/str_format.h"
+#include "document/expression/date_spellings.h"
 #include "document/expression/expression_dates.h"
 #include "document/json/json_dates.h"
 
 namespace terrane::document::expression {
 namespace {
 
-constexpr std::array<std::string_view, 12> kMonths = {"January",   "February", "March",    "April",
-                                                      "May",       "June",     "July",     "August",
-                                                      "September", "October",  "November", "December"};
 constexpr size_t kShortName = 3;
 
 std::string OffsetText(int seconds) {
@@ -66,22 +63,6 @@ std::optional<std::string> FormatPart(const LocalTime& time, char specifier) {
   }
 }
 
-// What a text says. Parts that it does not name have these values.
-struct ReadParts {
-  int64_t year = 1970;
-  int64_t month = 1;
-  int64_t day = 1;
-  int64_t hour = 0;
-  int64_t minute = 0;
-  int64_t second = 0;
-  int64_t millisecond = 0;
-  std::optional<int64_t> day_of_year;
-  std::optional<int64_t> iso_year;
-  std::optional<int64_t> iso_week;
-  std::optional<int64_t> iso_weekday;
-  std::optional<int> offset;  // in seconds
-};
-
 class DateReader {
  public:
   DateReader(std::string_view text, std::string_view format) : text_(text), format_(format) {}
@@ -90,19 +71,6 @@ class DateReader {
     TERRANE_RETURN_IF_ERROR(ReadBeginning());
     if (!text_.empty()) return Wrong("is longer than the format");
     return parts_;
-  }
-
-  // Reads the first of these formats that fits the beginning of the rest.
-  bool ReadOneOf(std::initializer_list<std::string_view> formats) {
-    for (const std::string_view format : formats) {
-      DateReader trial = *this;
-      trial.format_ = format;
-      // A year has all its digits, so that 01/02/03 is not guessed.
-      if (!trial.ReadBeginning().ok() || trial.parts_.year < 1000) continue;
-      *this = trial;
-      return true;
-    }
-    return false;
   }
 
  private:
@@ -148,35 +116,6 @@ class DateReader {
     return digits > 0 && value >= low && value <= high;
   }
 
-  bool Month() {
-    const auto month = std::ranges::find_if(kMonths, [this](std::string_view name) {
-      return text_.size() >= kShortName && std::ranges::equal(text_.substr(0, kShortName), name.substr(0, kShortName),
-                                                              [](char a, char b) { return (a | 0x20) == (b | 0x20); });
-    });
-    if (month == kMonths.end()) return false;
-    parts_.month = month - kMonths.begin() + 1;
-    const bool whole = std::ranges::equal(text_.substr(0, month->size()), *month,
-                                          [](char a, char b) { return (a | 0x20) == (b | 0x20); });
-    text_.remove_prefix(whole ? month->size() : kShortName);
-    return true;
-  }
-
-  // +0200, +02:00, +02 or Z
-  bool Offset() {
-    if (Take('Z')) {
-      parts_.offset = 0;
-      return true;
-    }
-    const int sign = Take('+') ? 60 : Take('-') ? -60 : 0;
-    int64_t hours = 0;
-    int64_t minutes = 0;
-    if (sign == 0 || !Number(2, 0, 23, &hours)) return false;
-    Take(':');
-    if (!text_.empty() && text_[0] >= '0' && text_[0] <= '9' && !Number(2, 0, 59, &minutes)) return false;
-    parts_.offset = static_cast<int>(sign * (hours * 60 + minutes));
-    return true;
-  }
-
   bool OffsetInMinutes() {
     const int sign = Take('+') ? 60 : Take('-') ? -60 : 0;
     int64_t minutes = 0;
@@ -203,7 +142,7 @@ class DateReader {
       case 'S':
         return Number(2, 0, 59, &parts_.second);
       case 'L':
-        return Number(3, 0, 999, &parts_.millisecond);
+        return TakeFraction(&text_, 3, &parts_);
       case 'j':
         return Number(3, 1, 366, &parts_.day_of_year);
       case 'G':
@@ -214,9 +153,9 @@ class DateReader {
         return Number(1, 1, 7, &parts_.iso_weekday);
       case 'b':
       case 'B':
-        return Month();
+        return TakeMonthName(&text_, &parts_);
       case 'z':
-        return Offset();
+        return TakeZone(&text_, &parts_);
       case 'Z':
         return OffsetInMinutes();
       default:
@@ -260,28 +199,6 @@ std::string_view WithoutBlanks(std::string_view text) {
     }
   }
   return text;
-}
-
-// A date as people, mail and JavaScript write it: "June 15, 2024", "6/15/2024 10:30", "Sat, 15 Jun 2024 10:30:00 GMT".
-std::optional<ReadParts> ReadUsualDate(std::string_view text) {
-  constexpr std::array<std::string_view, 7> kWeekdays = {"Monday", "Tuesday",  "Wednesday", "Thursday",
-                                                         "Friday", "Saturday", "Sunday"};
-  const std::string_view word = text.substr(0, text.find_first_of(", "));
-  const auto* const weekday = std::ranges::find_if(
-      kWeekdays, [word](std::string_view name) { return word == name || word == name.substr(0, kShortName); });
-  if (weekday != kWeekdays.end()) text.remove_prefix(std::min(text.find_first_not_of(", ", word.size()), text.size()));
-  DateReader reader(text, "");
-  if (!reader.ReadOneOf(
-          {"%B %d, %Y", "%B %d %Y", "%d %B %Y", "%d-%B-%Y", "%Y/%m/%d", "%m/%d/%Y", "%Y-%m-%d", "%d.%m.%Y"}))
-    return std::nullopt;
-  const bool is_utc = reader.ReadOneOf({" %H:%M:%S", " %H:%M"}) && !reader.ReadOneOf({" GMT%z", " %z"}) &&
-                      reader.ReadOneOf({" GMT", " UTC"});
-  absl::StatusOr<ReadParts> parts = reader.Read();
-  if (!parts.ok()) return std::nullopt;
-  if (is_utc) parts->offset = 0;
-  const absl::CivilDay day(parts->year, parts->month, parts->day);
-  if (weekday != kWeekdays.end() && weekday - kWeekdays.begin() + 1 != IsoWeekday(day)) return std::nullopt;
-  return *parts;
 }
 
 absl::StatusOr<int64_t> ParseIsoDateIn(std::string_view text, std::optional<TimeZone> zone) {

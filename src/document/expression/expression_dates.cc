@@ -1,12 +1,11 @@
 #include "document/expression/expression_dates.h"
 
-#include <sys/stat.h>
-
 #include <algorithm>
 #include <array>
-#include <cstdlib>
 
+#include "common/error_kind.h"
 #include "document/bytes.h"
+#include "document/expression/named_zones.h"
 
 namespace terrane::document::expression {
 namespace {
@@ -27,17 +26,11 @@ std::optional<int> ParseZoneOffset(std::string_view text) {
   return (text[0] == '-' ? -60 : 60) * (hours * 60 + minutes);
 }
 
-// Abseil remembers every name that it was asked for, so ask it only for zones that exist.
-bool HasZoneFile(const std::string& name) {
-  const auto allowed = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '/' ||
-           c == '+' || c == '-';
-  };
-  if (name.empty() || name[0] == '/' || !std::ranges::all_of(name, allowed)) return false;
-  const char* folder = std::getenv("TZDIR");
-  const std::string path = StrCat(folder != nullptr ? folder : "/usr/share/zoneinfo", "/", name);
-  struct stat file {};
-  return ::stat(path.c_str(), &file) == 0 && S_ISREG(file.st_mode);
+// Chooses between the two instants of a repeated time as MongoDB does.
+bool TakesFirstInstant(const absl::TimeZone& rules, const absl::TimeZone::TimeInfo& time, int64_t start_ms) {
+  const absl::TimeZone::CivilInfo after = rules.At(time.post);
+  const bool ends_summer_time = rules.At(time.pre).is_dst && !after.is_dst;
+  return ends_summer_time ? rules.At(absl::FromUnixMillis(start_ms)).is_dst : after.offset < 0;
 }
 
 }  // namespace
@@ -53,10 +46,10 @@ std::optional<TimeZone> FindTimeZone(std::string_view name) {
   thread_local Last last;
   if (!last.name.empty() && last.name == name) return last.zone;
   const std::string copy(name);
-  TimeZone zone;
-  if (!HasZoneFile(copy) || !absl::LoadTimeZone(copy, &zone.rules)) return std::nullopt;
-  last = {.name = copy, .zone = zone};
-  return zone;
+  const std::optional<absl::TimeZone> rules = LoadNamedZone(copy);
+  if (!rules) return std::nullopt;
+  last = {.name = copy, .zone = {.rules = *rules}};
+  return last.zone;
 }
 
 LocalTime ToLocal(int64_t ms, const TimeZone& zone) {
@@ -67,13 +60,17 @@ LocalTime ToLocal(int64_t ms, const TimeZone& zone) {
   return {.second = info.cs, .millisecond = static_cast<int>(rest), .offset = info.offset + zone.offset};
 }
 
-std::optional<int64_t> FromLocal(absl::CivilSecond second, int64_t millisecond, const TimeZone& zone) {
+std::optional<int64_t> FromLocal(absl::CivilSecond second, int64_t millisecond, const TimeZone& zone,
+                                 int64_t start_ms) {
   // Far from what a date can hold, Abseil's civil times would overflow.
   constexpr int64_t kLastYear = 290'000'000;
   if (second.year() > kLastYear || second.year() < -kLastYear) return std::nullopt;
-  // A time that the change to summer time skips has the offset from before the change.
-  const absl::Time time = zone.rules.At(second - zone.offset).pre;
-  return absl::ToUnixSeconds(time) * kMsOfSecond + millisecond;
+  // Milliseconds carry over on the local clock, like the other parts.
+  const int64_t rest = (millisecond % kMsOfSecond + kMsOfSecond) % kMsOfSecond;
+  const absl::TimeZone::TimeInfo time = zone.rules.At(second + (millisecond - rest) / kMsOfSecond - zone.offset);
+  const bool has_old_offset =
+      time.kind != absl::TimeZone::TimeInfo::REPEATED || TakesFirstInstant(zone.rules, time, start_ms);
+  return absl::ToUnixSeconds(has_old_offset ? time.pre : time.post) * kMsOfSecond + rest;
 }
 
 int IsoWeekday(absl::CivilDay day) {
@@ -121,8 +118,9 @@ absl::StatusOr<std::optional<TimeZone>> ZoneOf(const Call& call, size_t i) {
   if (!IsString(call[i])) return call.Wrong("needs a string as timezone, not a value of type ", TypeText(call[i]));
   const std::string_view name = call[i]->AsString();
   std::optional<TimeZone> zone = FindTimeZone(name);
-  if (!zone) return call.Wrong("knows no timezone '", name, "'; write one like \"Europe/Berlin\" or \"+02:00\"");
-  return zone;
+  if (zone) return zone;
+  return WithKind(call.Wrong("knows no timezone '", name, "'; write one like \"Europe/Berlin\" or \"+02:00\""),
+                  ErrorKind::kUnknownTimeZone);
 }
 
 }  // namespace terrane::document::expression

@@ -31,9 +31,10 @@ struct LocalTime {
   int offset = 0;  // of the zone from UTC, in seconds
 };
 LocalTime ToLocal(int64_t ms, const TimeZone& zone);
-// nullopt: outside the range of dates. A time that a change of the clock leaves out moves on by the gap; of two equal
-// ones it is the first.
-std::optional<int64_t> FromLocal(absl::CivilSecond second, int64_t millisecond, const TimeZone& zone);
+// nullopt: outside the range of dates. A time that a change of the clock leaves out moves on by the gap. A time that
+// the end of summer time repeats is summer time if `start_ms` is, the date from which it was computed.
+std::optional<int64_t> FromLocal(absl::CivilSecond second, int64_t millisecond, const TimeZone& zone,
+                                 int64_t start_ms = 0);
 
 // 1 (Monday) to 7.
 int IsoWeekday(absl::CivilDay day);
@@ -52,7 +53,7 @@ std::string DateToText(int64_t ms);
 // With the specifiers of $dateToString (%Y, %m, ...). The error says what is wrong.
 absl::StatusOr<std::string> FormatDate(const LocalTime& time, std::string_view format);
 
-// Reads a date. An empty format means ISO 8601, where time and time zone can be left out. `zone` applies if the text
+// Reads a date. An empty format means ISO 8601 or a spelling of date_spellings.h. `zone` applies if the text
 // names none; nullopt: UTC. A text with its own zone is refused if there is a `zone`.
 absl::StatusOr<int64_t> ParseDate(std::string_view text, std::string_view format, std::optional<TimeZone> zone);
 
