@@ -6,6 +6,7 @@
 
 #include "common/error_kind.h"
 #include "common/status.h"
+#include "document/filter/expression_errors.h"
 #include "document/filter/filter_node.h"
 #include "document/reference.h"
 #include "document/search/ranked_filter.h"
@@ -357,12 +358,35 @@ absl::StatusOr<NodePtr> ParseLogical(const Field& field, const ExpressionsAllowe
   return node;
 }
 
+absl::StatusOr<NodePtr> ParseExprErrors(ValueView operand) {
+  const std::string_view choice = operand.type() == Type::kString ? operand.AsString() : "";
+  if (choice != "fail" && choice != "skip")
+    return InvalidArgument(R"(filter operator $exprErrors needs "fail" or "skip")");
+  NodePtr node = MakeNode(Kind::kAnd);
+  node->reports_errors = choice == "fail";
+  return node;
+}
+
+bool AsksForErrors(const FilterNode& node) {
+  return node.reports_errors ||
+         std::ranges::any_of(node.children, [](const NodePtr& child) { return AsksForErrors(*child); });
+}
+
+// So that an expression does not fail for a document about which the other conditions decide.
+void PutExpressionsLast(FilterNode* node) {
+  if (!node->is_logical()) return;
+  for (const NodePtr& child : node->children) PutExpressionsLast(child.get());
+  std::stable_partition(node->children.begin(), node->children.end(),
+                        [](const NodePtr& child) { return !HasExpressions(*child); });
+}
+
 // An operator in the place of a field.
 absl::StatusOr<NodePtr> ParseOuterOperator(const Field& field, const ExpressionsAllowed* expressions) {
   if (expressions != nullptr && field.name == "$text") return ParseTextOperator(field.value);
   if (expressions != nullptr && field.name == kGeoNearOperator) return ParseGeoNearOperator(field.value);
   if (field.name == kWithMetaOperator)
     return std::make_unique<FilterNode>(FilterNode{.kind = Kind::kAnd, .wants_meta = true});
+  if (expressions != nullptr && field.name == kExprErrorsOperator) return ParseExprErrors(field.value);
   if (field.name == "$comment") return MakeNode(Kind::kAnd);
   if (field.name == "$and" || field.name == "$or" || field.name == "$nor") return ParseLogical(field, expressions);
   if (field.name == "$expr") return ParseExpression(field.value, expressions);
@@ -399,6 +423,8 @@ absl::StatusOr<NodePtr> ParseWholeFilter(std::string_view bson, const Expression
       TERRANE_ASSIGN_OR_RETURN(all->children.emplace_back(), ParseField(field, expressions));
     }
   }
+  all->reports_errors = AsksForErrors(*all);
+  if (all->reports_errors) PutExpressionsLast(all.get());
   if (collation) ApplyCollation(*collation, all.get());
   all->collation = collation.value_or(Collation());
   return all;
@@ -491,6 +517,9 @@ absl::StatusOr<bool> Filter::Check(std::string_view doc) const {
 
 absl::StatusOr<bool> Filter::Selects(std::string_view doc, bool failure_matches) const {
   absl::StatusOr<bool> matches = Check(doc);
+  if (!matches.ok() && !failure_matches &&
+      (root_->reports_errors || ErrorKindOf(matches.status()) == ErrorKind::kUnknownTimeZone))
+    return matches;
   if (!matches.ok() && ErrorKindOf(matches.status()) != ErrorKind::kCostlyPattern &&
       ErrorKindOf(matches.status()) != ErrorKind::kNoPlan && ErrorKindOf(matches.status()) != ErrorKind::kNeedsWorker)
     matches = failure_matches;

@@ -59,6 +59,7 @@ class Filter {
   // Like Matches, but returns such an error: kInvalidArgument names the operator.
   absl::StatusOr<bool> Check(std::string_view doc) const;
   // Like Check, but fails only if a regular expression gives up. Otherwise a failed expression counts as `failure_matches`.
+  // If that is false, an unknown time zone fails too, and so does every error in a filter with {$exprErrors: "fail"}.
   absl::StatusOr<bool> Selects(std::string_view doc, bool failure_matches = false) const;
   // Whether it contains $expr.
   bool has_expressions() const { return has_expressions_; }

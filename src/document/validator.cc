@@ -1,8 +1,10 @@
 #include "document/validator.h"
 
+#include "common/error_kind.h"
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
+#include "document/filter/expression_errors.h"
 #include "document/search/ranked_filter.h"
 #include "document/utf8.h"
 #include "document/validate.h"
@@ -44,12 +46,19 @@ std::string WhySchemaFails(ValueView value, std::string_view schema, const std::
   return why;
 }
 
+// As in MongoDB, the document is then invalid, so that a validator that only warns refuses nothing.
+absl::StatusOr<bool> InvalidInUnknownZone(absl::StatusOr<bool> valid) {
+  if (!valid.ok() && ErrorKindOf(valid.status()) == ErrorKind::kUnknownTimeZone) return false;
+  return valid;
+}
+
 }  // namespace
 
 absl::StatusOr<Validator> Validator::Parse(std::string_view bson, Collation collation) {
   const absl::StatusOr<Filter> parsed = Filter::Parse(bson, /*now_ms=*/1);
   TERRANE_RETURN_IF_ERROR(Annotate(parsed.status(), "validator"));
   if (RankingOf(*parsed) != nullptr) return InvalidArgument("a validator cannot have $text or $near");
+  if (FilterHas(bson, kExprErrorsOperator)) return InvalidArgument("a validator cannot have $exprErrors");
   Validator validator;
   validator.bson_ = collation.InFilter(bson);
   validator.collation_ = collation;
@@ -59,9 +68,9 @@ absl::StatusOr<Validator> Validator::Parse(std::string_view bson, Collation coll
 }
 
 absl::StatusOr<bool> Validator::Accepts(std::string_view document, int64_t now_ms) const {
-  if (filter_) return filter_->Selects(document);
+  if (filter_) return InvalidInUnknownZone(filter_->Selects(document));
   TERRANE_ASSIGN_OR_RETURN(const Filter filter, Filter::Parse(bson_, now_ms));
-  return filter.Selects(document);
+  return InvalidInUnknownZone(filter.Selects(document));
 }
 
 std::string Validator::WhyNot(std::string_view document, int64_t now_ms) const {
@@ -69,7 +78,8 @@ std::string Validator::WhyNot(std::string_view document, int64_t now_ms) const {
     const auto alone = Filter::Parse(collation_.InFilter(Builder().AppendElement(rule.element).Finish()), now_ms);
     if (!alone.ok() || alone->Matches(document)) continue;
     if (rule.name == "$jsonSchema") return WhySchemaFails({Type::kDocument, document}, rule.value.AsDocument(), "");
-    return "it does not match " + RuleText(rule);
+    const absl::Status failure = alone->Check(document).status();
+    return StrCat("it does not match ", RuleText(rule), failure.ok() ? "" : ": ", MessageOf(failure));
   }
   return "it does not match the validator";
 }

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "mongo/commands.h"
+#include "mongo/expression_errors.h"
 #include "mongo/reading.h"
 #include "mongo/writing.h"
 
@@ -61,6 +62,7 @@ absl::Status ReadBulkRuns(Command& command, std::vector<BulkRun>* runs) {
     }
     TERRANE_RETURN_IF_ERROR(AddBulkOperation(verb, operation, variables, &runs->back().writes));
   }
+  for (BulkRun& run : *runs) AskForErrors(command, &run.writes);
   for (const BulkRun& run : *runs) TERRANE_RETURN_IF_ERROR(CheckRetryable(command, run.writes));
   return absl::OkStatus();
 }

@@ -2,6 +2,7 @@
 #include "mongo/admin.h"
 #include "mongo/commands.h"
 #include "mongo/config_collections.h"
+#include "mongo/expression_errors.h"
 #include "mongo/index_specs.h"
 #include "mongo/local_pipeline.h"
 #include "mongo/reading.h"
@@ -96,7 +97,7 @@ Task ListCollections(Command& command) {
     }
     listed.push_back(entry.Finish());
   }
-  TERRANE_CO_RETURN_IF_ERROR(KeepMatches(filter, &listed));
+  TERRANE_CO_RETURN_IF_ERROR(KeepMatches(FilterWithErrors(command, std::string(filter)), &listed));
   command.collection = StrCat(command.request.database, ".$cmd.listCollections");
   co_return co_await AnswerWithDocuments(command, listed, options);
 }

@@ -134,6 +134,7 @@ constexpr std::pair<ErrorKind, Code> kCodesOfKinds[] = {
     {ErrorKind::kBadGeometry, Code::kBadGeometry},
     {ErrorKind::kBadLanguage, Code::kBadLanguage},
     {ErrorKind::kMissingMeta, Code::kMissingMeta},
+    {ErrorKind::kUnknownTimeZone, Code::kUnknownTimeZone},
 };
 
 // Meteor searches error 66 for the words up to the second _id.

@@ -101,6 +101,7 @@ enum class Code : int32_t {
   kUnrecognizedStage = 40324,
   kMissingField = 40414,
   kUnknownField = 40415,
+  kUnknownTimeZone = 40485,
   kRoleExists = 51002,
   kUserExists = 51003,
   kCostlyPattern = 51156,

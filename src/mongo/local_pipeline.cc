@@ -61,8 +61,13 @@ Task RunLocally(Command& command, std::string_view pipeline, Documents* document
 absl::Status KeepMatches(std::string_view filter, Documents* documents) {
   if (filter.empty()) return absl::OkStatus();
   TERRANE_ASSIGN_OR_RETURN(const document::Filter parsed, document::Filter::Parse(filter));
-  std::erase_if(*documents, [&](const std::string& one) { return !parsed.Matches(one); });
-  return absl::OkStatus();
+  absl::Status status;
+  std::erase_if(*documents, [&](const std::string& one) {
+    const absl::StatusOr<bool> matches = parsed.Selects(one);
+    status.Update(matches.status());
+    return !matches.value_or(false);
+  });
+  return status;
 }
 
 ArrayBuilder StagesOfFind(const v1::FindRequest& find) {

@@ -4,6 +4,7 @@
 #include "absl/strings/numbers.h"
 #include "mongo/admin.h"
 #include "mongo/commands.h"
+#include "mongo/expression_errors.h"
 #include "mongo/local_pipeline.h"
 
 namespace terrane::mongo {
@@ -48,7 +49,7 @@ absl::Status CurrentOp(Command& command) {
     if (combines || !option) filter.AppendElement(field.element);
   }
   Documents documents = RunningOperations(command);
-  TERRANE_RETURN_IF_ERROR(KeepMatches(filter.Finish(), &documents));
+  TERRANE_RETURN_IF_ERROR(KeepMatches(FilterWithErrors(command, filter.Finish()), &documents));
   ArrayBuilder running;
   for (const std::string& document : documents) running.AddDocument(document);
   command.reply.Append("inprog", running);

@@ -4,6 +4,7 @@
 #include "document/search/meta.h"
 #include "mongo/collations.h"
 #include "mongo/commands.h"
+#include "mongo/expression_errors.h"
 #include "mongo/find_options.h"
 #include "mongo/local_pipeline.h"
 #include "mongo/reading.h"
@@ -20,7 +21,7 @@ Task Find(Command& command) {
   v1::FindRequest find;
   find.set_collection(command.collection);
   const AskedCollation collation = ReadCollation(arguments);
-  find.set_filter(collation.InFilter(variables.InFilter(arguments.Document("filter"))));
+  find.set_filter(FilterWithErrors(command, collation.InFilter(variables.InFilter(arguments.Document("filter")))));
   find.set_projection(variables.InProjection(arguments.Document("projection")));
   ReadFindOptions(arguments, &find);
   if (command.read.mode() != v1::LINEARIZABLE) *find.mutable_read() = command.read;

@@ -10,6 +10,7 @@
 #include "mongo/cluster_time.h"
 #include "mongo/collations.h"
 #include "mongo/config_collections.h"
+#include "mongo/expression_errors.h"
 #include "mongo/find_options.h"
 #include "mongo/local_pipeline.h"
 #include "mongo/tailing.h"
@@ -39,7 +40,7 @@ void StartFind(const Command& command, v1::FindRequest find, Cursor* cursor) {
 v1::AggregateRequest PipelineRequest(const Command& command, std::string_view pipeline, const CursorOptions& options) {
   v1::AggregateRequest request;
   request.set_collection(command.collection);
-  request.set_pipeline(std::string(pipeline));
+  request.set_pipeline(PipelineWithErrors(command, pipeline));
   *request.mutable_read() = command.read;
   request.set_allow_disk_use(options.may_use_disk);
   *request.mutable_search() = options.search;

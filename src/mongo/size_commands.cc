@@ -4,6 +4,7 @@
 #include "mongo/admin.h"
 #include "mongo/commands.h"
 #include "mongo/config_collections.h"
+#include "mongo/expression_errors.h"
 #include "mongo/index_specs.h"
 #include "mongo/local_pipeline.h"
 #include "mongo/sizes.h"
@@ -52,7 +53,7 @@ Task ListDatabases(Command& command) {
   for (const auto& [name, size] : databases) {
     entries.push_back(Object("name", name).Append("sizeOnDisk", size.OnDisk()).Append("empty", false).Finish());
   }
-  TERRANE_CO_RETURN_IF_ERROR(KeepMatches(filter, &entries));
+  TERRANE_CO_RETURN_IF_ERROR(KeepMatches(FilterWithErrors(command, std::string(filter)), &entries));
   ArrayBuilder listed;
   int64_t bytes = 0;
   for (const std::string& entry : entries) {

@@ -5,6 +5,7 @@
 #include "mongo/admin.h"
 #include "mongo/collations.h"
 #include "mongo/commands.h"
+#include "mongo/expression_errors.h"
 #include "mongo/find_options.h"
 #include "mongo/id_index.h"
 #include "mongo/variables.h"
@@ -40,6 +41,7 @@ Task WriteStatements(Command& command, std::string_view field,
   Writes writes;
   writes.statements.reserve(given.size());
   for (const std::string_view one : given) TERRANE_CO_RETURN_IF_ERROR(read(one, variables, &writes));
+  AskForErrors(command, &writes);
   WriteTally tally(command.collection, command.arguments.Flag("ordered", true) || command.transaction != nullptr);
   command.arguments.Ignore({"bypassEmptyTsReplacement"});
   command.ReadBypass();
@@ -57,7 +59,7 @@ absl::Status ReadFindAndModify(Command& command, v1::FindAndModifyRequest* reque
   Variables variables(command.variables, &arguments);
   request->set_collection(command.collection);
   const AskedCollation collation = ReadCollation(arguments);
-  request->set_filter(collation.InFilter(variables.InFilter(arguments.Document("query"))));
+  request->set_filter(FilterWithErrors(command, collation.InFilter(variables.InFilter(arguments.Document("query")))));
   request->set_projection(variables.InProjection(arguments.Document("fields")));
   request->set_sort(ReadSort(arguments));
   request->set_return_new(arguments.Flag("new"));

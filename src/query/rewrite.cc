@@ -8,6 +8,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "common/status.h"
 #include "document/builder.h"
+#include "document/filter/expression_errors.h"
 #include "document/validate.h"
 #include "query/passed_filter.h"
 #include "query/source.h"
@@ -58,17 +59,6 @@ bool AddFilterFields(std::string_view filter, std::vector<std::string>* fields) 
     fields->emplace_back(name);
   }
   return true;
-}
-
-bool HasExpression(std::string_view filter) {
-  for (const Field& field : Fields(filter)) {
-    if (field.name == "$expr") return true;
-    if (!field.name.starts_with('$') || field.value.type() != Type::kArray) continue;
-    for (const Field& part : Fields(field.value.AsDocument())) {
-      if (part.value.type() == Type::kDocument && HasExpression(part.value.AsDocument())) return true;
-    }
-  }
-  return false;
 }
 
 // Takes a filter apart. False: it has more than `most` conditions.
@@ -276,7 +266,8 @@ absl::Status MoveMatches(int64_t now_ms, std::vector<Step>* steps) {
     left -= parts.size();
     std::vector<Condition> staying;
     for (Condition& condition : parts) {
-      if (HasExpression(condition.filter)) {
+      if (document::FilterHas(condition.filter, "$expr") ||
+          document::FilterHas(condition.filter, document::kExprErrorsOperator)) {
         staying.push_back(std::move(condition));
         continue;
       }

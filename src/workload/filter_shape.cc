@@ -6,6 +6,7 @@
 #include "absl/strings/escaping.h"
 #include "common/strings.h"
 #include "document/extended_json.h"
+#include "document/filter/expression_errors.h"
 #include "document/filter/filter_node.h"
 #include "document/utf8.h"
 #include "document/validate.h"
@@ -43,6 +44,7 @@ class ShapeWriter {
     out_ += '{';
     const size_t begin = out_.size();
     for (const Field& field : Fields(bson)) {
+      if (field.name == document::kExprErrorsOperator) continue;
       if (out_.size() > begin) out_ += ", ";
       if (out_.size() > end_) {
         out_ += "...";

@@ -78,6 +78,7 @@ struct FilterNode {
   // For the root, see search/ranked_filter.h. With a ranking, values[0] is the whole filter, and `number` is $$NOW.
   FilterNode* ranking = nullptr;
   bool wants_meta = false;
+  bool reports_errors = false;  // {$exprErrors: "fail"}, and the root of its filter
 
   bool is_logical() const { return kind == Kind::kAnd || kind == Kind::kOr || kind == Kind::kNor; }
 };
