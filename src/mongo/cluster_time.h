@@ -5,15 +5,13 @@
 #include <cstdint>
 #include <optional>
 
+#include "document/server_timestamps.h"
 #include "mongo/bson.h"
 
 namespace terrane::mongo {
 
-inline constexpr uint64_t kHybridSecond = uint64_t{1000} << 16;
-
-inline Value TimestampOf(uint64_t time) {
-  return Value::Timestamp(static_cast<uint32_t>(time / kHybridSecond), static_cast<uint32_t>(time % kHybridSecond));
-}
+using document::kHybridSecond;
+using document::TimestampOf;
 
 // 0: the value is no timestamp.
 inline uint64_t HybridTimeOf(std::optional<ValueView> value) {

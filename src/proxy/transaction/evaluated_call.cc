@@ -59,6 +59,7 @@ absl::Status EvaluatedCall::AddChanges() {
     primary.mutable_primary()->set_id(response.changes(0).id());
   }
   WriteSet& changes = transaction_.changes_;
+  if (response.has_validated_revision()) changes.NoteValidation(collection_, response.validated_revision());
   for (v1::EvaluatedChange& change : *response.mutable_changes()) {
     // A transaction with claims has priority.
     if (!transaction_.intents_.Take(change.claim(), *transaction_.environment_.calls->clock) &&
@@ -89,6 +90,7 @@ void EvaluatedCall::InsertUnderNewKey(const CallScope& scope, frames::Done done)
   *insert->request.add_documents() = *std::exchange(moved_, std::nullopt);
   // The update has asked the validator, and only it has seen the old document.
   insert->request.mutable_route()->set_skips_validator(true);
+  insert->request.set_made_by_update(true);
   insert->then = [this, done = std::move(done)](CallEnd, absl::Status status, InsertCall& call) {
     if (status.ok() && call.response.outcomes(0).code() != 0)
       status = NameDuplicateId(rpc::StatusOfPart(call.response.outcomes(0)), call.request.documents(0).document());

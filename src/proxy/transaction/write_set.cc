@@ -32,6 +32,11 @@ void WriteSet::PassOnRetries(CollectionId collection, const v1::EvaluatedChange&
   for (const std::string& record : change.retries()) bytes_ += records.insert(record).second ? record.size() : 0;
 }
 
+void WriteSet::NoteValidation(CollectionId collection, uint64_t revision) {
+  uint64_t& least = validated_.try_emplace(collection, revision).first->second;
+  least = std::min(least, revision);
+}
+
 bool WriteSet::MayCollide(CollectionId collection, const v1::EvaluatedChange& change) const {
   return std::any_of(change.unique_values().begin(), change.unique_values().end(), [&](uint64_t value) {
     const auto holder = unique_values_.find(value);
@@ -93,6 +98,8 @@ void WriteSet::AddTo(const routing::ChunkMap& map, std::string_view shard,
       part->set_collection_id(std::get<0>(key).value());
       part->set_copy_id(route->copy.value());
       part->set_token(route->token.value());
+      if (const auto validated = validated_.find(std::get<0>(key)); validated != validated_.end())
+        part->set_validated_revision(validated->second);
     }
     v1::Change* const last_version = part->add_changes();
     Describe(key, versions.back(), last_version);
@@ -117,6 +124,7 @@ void WriteSet::AddTo(const routing::ChunkMap& map, std::string_view shard,
 void WriteSet::Clear() {
   unique_values_ = {};
   retries_.clear();
+  validated_.clear();
   documents_.clear();
   bytes_ = 0;
 }

@@ -38,6 +38,8 @@ class WriteSet {
   void AddRetry(const std::string& record) {
     for (const auto& document : documents_) retries_[document.first].insert(record);
   }
+  // A statement has checked its changes against this revision of the schema. If there is a newer one, the commit checks again.
+  void NoteValidation(CollectionId collection, uint64_t revision);
   // Change streams will show the changed documents as replaced.
   void MarkAsReplaced() { replaced_ = true; }
   // Whether another document of this set has had one of the change's unique values.
@@ -85,6 +87,7 @@ class WriteSet {
   std::map<Key, std::vector<Version>, KeyOrder> documents_;  // the oldest version first; at least one
   absl::flat_hash_map<uint64_t, const Key*> unique_values_;  // with the document that has taken each one last
   std::map<Key, std::set<std::string>> retries_;  // of documents that have changed their shard key, by the new one
+  std::map<CollectionId, uint64_t> validated_;    // the least revision
   std::multiset<Step> pinned_;
   Step step_ = 0;
   size_t bytes_ = 0;

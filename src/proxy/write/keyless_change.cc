@@ -1,6 +1,9 @@
 #include "proxy/write/keyless_change.h"
 
+#include "common/hybrid_clock.h"
+#include "document/builder.h"
 #include "document/object_id.h"
+#include "document/server_timestamps.h"
 #include "document/update/update_request.h"
 #include "proxy/read/find_plan.h"
 #include "proxy/route/replaced.h"
@@ -110,9 +113,19 @@ class KeylessChange : public std::enable_shared_from_this<KeylessChange> {
     TERRANE_ASSIGN_OR_RETURN(const document::Update update, m_.kind == v1::ShardModifyRequest::UPDATE
                                                                 ? document::ParseUpdateRequest(m_.update, collation)
                                                                 : document::Update::Parse(m_.update));
-    TERRANE_ASSIGN_OR_RETURN(const std::string bson,
-                             update.ApplyAsUpsert(filter, now_ms, inside.collection->pattern.paths()));
+    const std::vector<std::string>& key_paths = inside.collection->pattern.paths();
+    bool needs_timestamps = update.is_replacement() && inside.caller->waivers().empty_timestamps &&
+                            document::HasEmptyTimestamps(m_.update, key_paths);
+    const auto stand_in = [&] {
+      needs_timestamps = true;
+      return document::TimestampOf(HybridSpan(WallTime(now_ms)));
+    };
+    TERRANE_ASSIGN_OR_RETURN(const std::string bson, update.ApplyAsUpsert(filter, now_ms, key_paths, stand_in));
     TERRANE_ASSIGN_OR_RETURN(NewDocument made, MakeNewDocument(*inside.collection, v1::BSON, bson, std::nullopt));
+    if (needs_timestamps) {
+      plain_(inside, UpsertOnShard(made, /*has_new_id=*/!document::FindDirect(bson, "_id")), then);
+      return absl::OkStatus();
+    }
     v1::RetryRecord counts;
     counts.set_upserted_id(IdOf(made.document));
     if (returned_) counts.mutable_answer()->set_found(returned_->after());
@@ -125,6 +138,7 @@ class KeylessChange : public std::enable_shared_from_this<KeylessChange> {
     }
     const auto insert =
         std::make_shared<InsertCall>(environment_.calls, inside.Scope(), made.shard_key, /*write=*/true, kInsert);
+    insert->request.set_made_by_update(true);
     v1::Change& change = *insert->request.add_documents();
     change.set_shard_key(std::move(made.shard_key));
     change.set_id(std::move(made.id));
@@ -136,6 +150,22 @@ class KeylessChange : public std::enable_shared_from_this<KeylessChange> {
     };
     insert->Start();
     return absl::OkStatus();
+  }
+
+  // Timestamps come from the shard, so it makes the document once more. Nothing matches there, as the snapshot is the same.
+  Modification UpsertOnShard(const NewDocument& made, bool has_new_id) const {
+    Modification upsert = m_;
+    upsert.plan.shard_key = made.shard_key;
+    if (!has_new_id) return upsert;
+    // The shard key may depend on it.
+    document::Builder filter;
+    filter.Append("_id", *document::FindDirect(made.document, "_id"));
+    for (const document::Field& field : document::Fields(m_.filter)) {
+      if (field.name != "_id") filter.AppendElement(field.element);
+    }
+    upsert.filter = filter.Finish();
+    upsert.plan.id = made.id;
+    return upsert;
   }
 
   void Commit(const v1::RetryRecord& counts) {

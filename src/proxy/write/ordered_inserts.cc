@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/hybrid_clock.h"
+#include "document/server_timestamps.h"
 #include "proxy/transaction/transactions.h"
 
 namespace terrane::proxy {
@@ -23,6 +24,10 @@ size_t CountInsertsToCommit(const StatementContext& context, const std::deque<Bu
     const BulkPart& part = parts[count];
     bytes += part.operation.update().size() + part.operation.key().ByteSizeLong();
     if (!part.bad.ok() || part.inserted_id.empty() || bytes > kCommittedBytes) break;
+    // Timestamps ascend in the order of the inserts only if one shard follows the other.
+    if (context.caller->waivers().empty_timestamps &&
+        document::HasEmptyTimestamps(part.operation.update(), context.collection->pattern.paths()))
+      break;
     if (route != nullptr && route->range.Contains(part.operation.key().shard_key())) continue;
     route = map->Find(context.collection->id, part.operation.key().shard_key());
     if (route == nullptr) break;

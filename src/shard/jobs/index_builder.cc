@@ -74,8 +74,8 @@ absl::StatusOr<v1::IndexesStatus> IndexBuilder::Set(const v1::SetIndexesStep& st
     known = core_.applier->IndexesOf(copy);
     if (known == nullptr) return Unavailable("the copy is no longer on this shard");
   }
-  // A transaction that has passed the gate with its Prepare changes its documents later.
-  if (known != nullptr && known->write_gate.closed())
+  // A transaction that has passed the gate or an earlier validator with its Prepare changes its documents later.
+  if (known != nullptr && (known->write_gate.closed() || known->validator != nullptr))
     TERRANE_RETURN_IF_ERROR(core_.transactions->BlockUntilUnlocked(core_.transactions->PreparedByNow(copy)));
   v1::IndexesStatus status = StatusOfIndexes(known.get(), entry);
   status.set_documents(SizeOfCopy(*core_.store, *core_.applier->View(), copy).count);

@@ -394,9 +394,10 @@ bool Indexes::Save(const Ownership& ownership, storage::ApplyBatch* batch) {
 }
 
 absl::Status CheckIndexable(const IndexesOfCopy* indexes, std::string_view document,
-                            std::optional<std::string_view> old) {
+                            std::optional<std::string_view> old, bool skips_id_index) {
   if (indexes == nullptr) return absl::OkStatus();
   for (const CopyIndex& index : indexes->indexes) {
+    if (skips_id_index && index.record.definition().name() == "_id_" && !index.record.definition().unique()) continue;
     if (index.record.state() == v1::CopyIndex::FAILED || index.Keeps(old, document)) continue;
     const auto entries = index.key->EntriesOf(document);
     if (!entries.ok()) {

@@ -201,8 +201,9 @@ std::string WhyNotIndexable(const DocumentPlace& place, const absl::Status& stat
 std::string WhyNotUnique(const CopyIndex& index, std::string_view values);
 
 // OK if the document can get entries in all indexes of the copy. INVALID_ARGUMENT with NOT_INDEXABLE. `indexes` may be null.
+// `skips_id_index`: except in the index _id_, unless that is unique.
 absl::Status CheckIndexable(const IndexesOfCopy* indexes, std::string_view document,
-                            std::optional<std::string_view> old = std::nullopt);
+                            std::optional<std::string_view> old = std::nullopt, bool skips_id_index = false);
 
 // Why two documents cannot both have these values in a unique index. ALREADY_EXISTS with DUPLICATE_KEY.
 absl::Status DuplicateValues(const CopyIndex& index, std::string_view values);

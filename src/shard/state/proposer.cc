@@ -37,6 +37,13 @@ bool AllWrites(const v1::ShardEntry& entry, Condition holds) {
   return (entry.has_transaction() || entry.has_prepare()) && std::all_of(parts.begin(), parts.end(), holds);
 }
 
+template <typename Condition>
+bool AnyWrite(const v1::ShardEntry& entry, Condition holds) {
+  if (entry.has_write()) return holds(entry.write());
+  const auto& parts = entry.has_prepare() ? entry.prepare().parts() : entry.transaction().parts();
+  return std::any_of(parts.begin(), parts.end(), holds);
+}
+
 }  // namespace
 
 absl::StatusOr<Term> Proposer::ServingTerm() const {
@@ -92,7 +99,7 @@ absl::Status Proposer::CheckKnows(uint32_t feature_level, std::string_view what)
 }
 
 void Proposer::Propose(Term term, v1::ShardEntry entry, std::function<void(ProposeResult)> done,
-                       replication::ReplicatedLog::Early early) {
+                       replication::ReplicatedLog::Early early, ValidatorChanges::Epoch validated) {
   if (!Knows(LevelOf(entry))) {
     ProposeResult refused;
     refused.term = term;
@@ -111,6 +118,18 @@ void Proposer::Propose(Term term, v1::ShardEntry entry, std::function<void(Propo
   // The next write of these documents must count later than the commit, however far ahead its time is.
   if (entry.has_resolve()) hybrid_->ObserveOwn(entry.resolve().commit_time());
   std::lock_guard lock(order_);
+  const auto is_outdated = [&](const v1::WriteEntry& write) {
+    return validator_changes_.ChangedAfter(CopyId(write.copy_id()), validated);
+  };
+  // No replica leads in term 0. So the log refuses the entry, and answers on the thread that `done` expects.
+  if (AnyWrite(entry, is_outdated)) return log()->Propose(Term(0), std::move(bytes), std::move(done));
+  if (entry.has_set_indexes() && ChangesValidator(entry.set_indexes())) {
+    done = [end = validator_changes_.Begin(CopyId(entry.set_indexes().copy_id())),
+            done = std::move(done)](ProposeResult result) {
+      end();
+      done(std::move(result));
+    };
+  }
   const uint64_t time = hybrid_->Next();
   AppendHybridTime(time, &bytes);
   if (entry.has_reserve_time()) {
@@ -146,6 +165,13 @@ bool Proposer::Serves(const v1::WriteEntry& write) const {
     last = ownership->At(route.copy, change.shard_key());
   }
   return true;
+}
+
+bool Proposer::ChangesValidator(const v1::SetIndexes& schema) const {
+  const v1::CollectionOptions& next = schema.options();
+  if (next.validator().empty()) return false;
+  const std::shared_ptr<const IndexesOfCopy> known = applier_->IndexesOf(CopyId(schema.copy_id()));
+  return known == nullptr || known->options.SerializeAsString() != next.SerializeAsString();
 }
 
 bool Proposer::MayBeRefused(const v1::WriteEntry& write) const {

@@ -17,6 +17,7 @@
 #include "replication/replicated_log.h"
 #include "shard/state/applier.h"
 #include "shard/state/times_in_flight.h"
+#include "shard/state/validator_changes.h"
 #include "terrane/v1/shard_log.pb.h"
 
 namespace terrane::shard {
@@ -72,13 +73,21 @@ class Proposer {
   // The wall clock, but never earlier than the times in the log (HybridClock::Wall).
   WallTime LogWall() { return hybrid_->Wall(); }
 
+  // A time for a document. Its entry gets a later one, so later leaders and owners go on from there.
+  uint64_t NextTime() { return hybrid_->Next(); }
+  // A write takes it before it looks at a validator, and passes it to Propose.
+  ValidatorChanges::Epoch ValidatorEpoch() const { return validator_changes_.Now(); }
+
   // Proposes an entry and sets its hybrid_time. `done` is called once, on the apply thread (see
   // ReplicatedLog::Propose), or during this call if the shard's feature level is too low for the entry.
   //
   // `early` is used only for a write that can no longer be refused. That is so if the gate serves all its keys now, and no unapplied entry before it can change the gate's
   // answer, such as a fence or a write with a greater token.
+  //
+  // A write ends with kNotInLog if its collection gets a validator after `validated`. The proxy then sends it again.
   void Propose(Term term, terrane::v1::ShardEntry entry, std::function<void(replication::ProposeResult)> done,
-               replication::ReplicatedLog::Early early = {});
+               replication::ReplicatedLog::Early early = {},
+               ValidatorChanges::Epoch validated = ValidatorChanges::kLatest);
 
   // Proposes an entry that changes the ownership, in the current term. Calls `done` once, on the apply thread or during
   // this call, with the result, which may be a refusal, or with the log's error as StatusOf() returns it. Does not
@@ -101,6 +110,7 @@ class Proposer {
   // Whether a unique index or the write gate may refuse the write when it is applied. Both change only by entries that
   // count as gate_changes_.
   bool MayBeRefused(const terrane::v1::WriteEntry& write) const;
+  bool ChangesValidator(const terrane::v1::SetIndexes& schema) const;
 
   HybridClock* const hybrid_;
   const Applier* const applier_;
@@ -118,6 +128,7 @@ class Proposer {
   // and with it all entries before it. Guarded by order_.
   uint64_t reserved_until_ = 0;
   TimesInFlight in_flight_;
+  ValidatorChanges validator_changes_;  // guarded by order_, as far as it needs a lock
 };
 
 }  // namespace terrane::shard

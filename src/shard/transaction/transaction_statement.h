@@ -31,6 +31,11 @@ class TransactionStatement {
   const absl::Status& failure() const { return failure_; }
   bool may_change_key() const { return request_.may_change_key(); }
 
+  // The changes are checked against the schema of this revision. The first call counts.
+  void NoteValidation(uint64_t revision) {
+    if (!response_.has_validated_revision()) response_.set_validated_revision(revision);
+  }
+
  private:
   using UniqueValue = std::pair<uint32_t, std::string>;  // index, encoded values
 

@@ -78,6 +78,29 @@ absl::Status TransactionWrite::CheckParts() const {
       if (!change.document().empty()) TERRANE_RETURN_IF_ERROR(CheckIndexable(indexes.get(), change.document()));
     }
     if (AreOrderedInserts(changes_.parts)) TERRANE_RETURN_IF_ERROR(CheckInserts(part));
+    if (HasNewValidator(part)) TERRANE_RETURN_IF_ERROR(ValidateAgain(part));
+  }
+  return absl::OkStatus();
+}
+
+bool TransactionWrite::HasNewValidator(const v1::WriteEntry& part) const {
+  if (!part.has_validated_revision()) return false;
+  const auto schema = core_.applier->IndexesOf(CopyId(part.copy_id()));
+  return schema != nullptr && schema->validator != nullptr && schema->schema_revision > part.validated_revision();
+}
+
+// A refusal makes the client repeat the transaction. Then the statement itself gets the validator's error.
+absl::Status TransactionWrite::ValidateAgain(const v1::WriteEntry& part) const {
+  if (!call_.may_block) return NeedsWorker();
+  const CopyId copy(part.copy_id());
+  const auto view = core_.store->View(copy);
+  if (!view.ok()) return rpc::ChunkMoving();
+  const DocumentCheck check{core_.applier->IndexesOf(copy), /*skips_validator=*/false, core_.clock};
+  for (const v1::Change& change : part.changes()) {
+    if (change.document().empty()) continue;
+    TERRANE_ASSIGN_OR_RETURN(const auto old, (*view)->GetDocument(copy, change.shard_key(), change.id()));
+    if (const absl::Status refusal = check.Check(change.document(), old); !refusal.ok())
+      return rpc::SnapshotUnavailable(StrCat("a validator was set after the transaction began: ", MessageOf(refusal)));
   }
   return absl::OkStatus();
 }
@@ -109,6 +132,7 @@ absl::Status TransactionWrite::CheckInserts(const v1::WriteEntry& part) const {
 
 TransactionWrite::Parts TransactionWrite::LoggedParts() const {
   Parts parts = changes_.parts;
+  for (v1::WriteEntry& part : parts) part.clear_validated_revision();
   if (!AreOrderedInserts(parts)) return parts;
   v1::RetryRecord expiry;
   expiry.set_expires_ms(ExpiryOfRetries());

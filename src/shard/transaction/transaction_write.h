@@ -45,6 +45,8 @@ class TransactionWrite : public WriteOperation {
   bool WaitsForLocks() const override { return false; }
   absl::Status AdmitChanges();
   void Latch();
+  bool HasNewValidator(const terrane::v1::WriteEntry& part) const;
+  absl::Status ValidateAgain(const terrane::v1::WriteEntry& part) const;
   absl::Status CheckInserts(const terrane::v1::WriteEntry& part) const;
 
   const Changes changes_;

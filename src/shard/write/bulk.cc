@@ -210,15 +210,17 @@ class BulkOperation : public WriteOperation {
             absl::AlreadyExistsError("a document with this _id under this shard key is there already"),
             v1::ErrorDetail::DUPLICATE_KEY);
       }
-      TERRANE_RETURN_IF_ERROR(NewCheck().Check(part.update()));
-      change->set_document(part.update());
+      TERRANE_ASSIGN_OR_RETURN(const std::optional<std::string> filled, WithTimestamps(part.update()));
+      const std::string& bson = filled ? *filled : part.update();
+      TERRANE_RETURN_IF_ERROR(NewCheck().Check(bson));
+      change->set_document(bson);
       change->set_added(!document.touched);
       counts->set_inserted(1);
       return absl::OkStatus();
     }
     TERRANE_ASSIGN_OR_RETURN(
         Modification modification,
-        Modification::Parse(core_, route_, ModifyKindOf(part), part.filter(), part.update(), part.now_ms()));
+        Modification::Parse(core_, call_, route_, ModifyKindOf(part), part.filter(), part.update(), part.now_ms()));
     modification.AllowKeyChange(core_, call_, copy());
     const std::string& shard_key = part.key().shard_key();
     const int64_t wall_ms = core_.clock->Wall().count();

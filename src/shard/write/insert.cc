@@ -111,7 +111,8 @@ class InsertOperation : public WriteOperation {
         SetDuplicateId(outcome);
         continue;
       }
-      if (const absl::Status bad = check.Check(document.document()); !bad.ok()) {
+      TERRANE_RETURN_IF_ERROR(FillTimestamps(i));
+      if (const absl::Status bad = check.Check(BsonOf(i)); !bad.ok()) {
         if (ErrorKindOf(bad) == ErrorKind::kNeedsWorker) return bad;
         outcome->set_code(static_cast<int32_t>(bad.code()));
         outcome->set_message(std::string(MessageOf(bad)));
@@ -135,6 +136,18 @@ class InsertOperation : public WriteOperation {
     return absl::OkStatus();
   }
 
+  absl::Status FillTimestamps(int index) {
+    if (request_.made_by_update()) return absl::OkStatus();
+    TERRANE_ASSIGN_OR_RETURN(std::optional<std::string> filled, WithTimestamps(request_.documents(index).document()));
+    if (filled) filled_[index] = *std::move(filled);
+    return absl::OkStatus();
+  }
+
+  const std::string& BsonOf(int index) const {
+    const auto filled = filled_.find(index);
+    return filled != filled_.end() ? filled->second : request_.documents(index).document();
+  }
+
   static void SetDuplicateId(v1::WriteOutcome* outcome) {
     outcome->set_code(static_cast<int32_t>(absl::StatusCode::kAlreadyExists));
     outcome->set_message("a document with this _id under this shard key is there already");
@@ -147,7 +160,7 @@ class InsertOperation : public WriteOperation {
     v1::Change* change = entry->mutable_write()->add_changes();
     change->set_shard_key(document.shard_key());
     change->set_id(document.id());
-    change->set_document(document.document());
+    change->set_document(BsonOf(index));
     change->set_added(true);
     change->set_named(true);
     if (!request_.has_retry()) return;
@@ -212,6 +225,7 @@ class InsertOperation : public WriteOperation {
   std::vector<std::vector<int>> entry_of_;  // for each entry, the indexes of its documents
   // For a document, the next one with its key. That is a duplicate only if the earlier one is stored.
   absl::flat_hash_map<int, int> next_with_key_;
+  absl::flat_hash_map<int, std::string> filled_;  // the documents that have got timestamps
   bool any_applied_ = false;
   bool any_repeated_ = false;
   absl::Status first_error_;

@@ -42,8 +42,8 @@ class ModifyOperation : public WriteOperation {
   void Start() {
     const size_t bytes = request_.kind() == v1::ShardModifyRequest::DELETE ? 0 : request_.update().size() + 1;
     if (absl::Status status = Admit(bytes); !status.ok()) return Finish(status);
-    auto modification =
-        Modification::Parse(core_, route_, request_.kind(), request_.filter(), request_.update(), request_.now_ms());
+    auto modification = Modification::Parse(core_, call_, route_, request_.kind(), request_.filter(), request_.update(),
+                                            request_.now_ms());
     if (!modification.ok()) return Finish(modification.status());
     modification_ = *std::move(modification);
     modification_.AllowKeyChange(core_, call_, copy());
@@ -198,9 +198,9 @@ class ModifyOperation : public WriteOperation {
   }
 
   void LatchInGroup() {
-    // All that an entry says about its changes.
+    // All that an entry and its proposal say about its changes.
     std::string name = StrCat(route_.collection_id(), " ", route_.copy_id(), " ", route_.token(), " ", route_.writer(),
-                              " ", shard_key_.size(), " ", shard_key_, id_);
+                              " ", validator_epoch_, " ", shard_key_.size(), " ", shard_key_, id_);
     if (groups_->Join(name, Self())) return;
     Acquire({DocumentLatch(copy(), shard_key_, id_)}, [self = Self(), name = std::move(name)](Latches::Hold hold) {
       self->hold_ = std::move(hold);

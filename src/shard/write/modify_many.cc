@@ -68,8 +68,9 @@ class ModifyManyOperation : public WriteOperation {
         RequestedRange(request_.route(), request_.has_range() ? &request_.range() : nullptr, request_.resume()));
     const size_t bytes = request_.kind() == v1::ShardModifyRequest::DELETE ? 0 : request_.update().size() + 1;
     TERRANE_RETURN_IF_ERROR(Admit(bytes));
-    TERRANE_ASSIGN_OR_RETURN(modification_, Modification::Parse(core_, route_, request_.kind(), request_.filter(),
-                                                                request_.update(), request_.now_ms()));
+    TERRANE_ASSIGN_OR_RETURN(
+        modification_, Modification::Parse(core_, call_, route_, request_.kind(), request_.filter(), request_.update(),
+                                           request_.now_ms()));
     if (request_.limit() == 1) modification_.AllowKeyChange(core_, call_, copy());
     return request_.has_returned() ? modification_.Return(request_.returned()) : absl::OkStatus();
   }

@@ -6,6 +6,7 @@
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/object_id.h"
+#include "document/server_timestamps.h"
 #include "document/update/update_request.h"
 #include "rpc/status.h"
 #include "rpc/transaction_errors.h"
@@ -19,6 +20,14 @@
 namespace terrane::shard {
 namespace v1 = terrane::v1;
 using replication::ProposeResult;
+
+namespace {
+
+document::NextTimestamp TimestampsOf(Proposer* proposer) {
+  return [proposer] { return document::TimestampOf(proposer->NextTime()); };
+}
+
+}  // namespace
 
 absl::Status CheckAnswersLevel(const Core& core) {
   TERRANE_RETURN_IF_ERROR(core.proposer->ServingTerm().status());
@@ -83,6 +92,12 @@ v1::ShardEntry WriteOperation::NewEntry() const {
   return entry;
 }
 
+absl::StatusOr<std::optional<std::string>> WriteOperation::WithTimestamps(std::string_view bson) const {
+  if (!route_.fills_timestamps() || !document::HasEmptyTimestamps(bson, {})) return std::nullopt;
+  TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern pattern, PatternOf(core_, copy()));
+  return document::FillEmptyTimestamps(bson, pattern.paths(), TimestampsOf(core_.proposer));
+}
+
 void WriteOperation::Shorten(const storage::ReadView& view, std::vector<v1::ShardEntry>* entries) const {
   if (call_.statement != nullptr || !core_.proposer->Knows(kPatchesLevel)) return;
   // A capped collection removes documents without their latches.
@@ -125,7 +140,7 @@ void WriteOperation::Propose(Term term, std::vector<v1::ShardEntry> entries,
         self->Answer(absl::OkStatus());
       };
     }
-    core_.proposer->Propose(term, std::move(entries[i]), std::move(done), std::move(early));
+    core_.proposer->Propose(term, std::move(entries[i]), std::move(done), std::move(early), validator_epoch_);
   }
 }
 
@@ -219,7 +234,7 @@ absl::StatusOr<std::optional<v1::RetryRecord>> WriteOperation::FindRecord(const 
   return record;
 }
 
-absl::StatusOr<Modification> Modification::Parse(const Core& core, const v1::Route& route,
+absl::StatusOr<Modification> Modification::Parse(const Core& core, const CallState& call, const v1::Route& route,
                                                  v1::ShardModifyRequest::Kind kind, std::string_view filter,
                                                  std::string_view update, int64_t now_ms) {
   const CopyId copy(route.copy_id());
@@ -227,7 +242,9 @@ absl::StatusOr<Modification> Modification::Parse(const Core& core, const v1::Rou
   result.kind_ = kind;
   result.now_ms_ = now_ms;
   TERRANE_ASSIGN_OR_RETURN(result.pattern_, PatternOf(core, copy));
-  result.check_ = {core.applier->IndexesOf(copy), route.skips_validator(), core.clock};
+  result.check_ = DocumentCheck::Of(core, call, route);
+  result.next_timestamp_ = TimestampsOf(core.proposer);
+  result.fills_timestamps_ = route.fills_timestamps() && kind == v1::ShardModifyRequest::REPLACE;
   result.allows_missing_key_ = route.allows_missing_key() && core.proposer->Knows(kOptionsLevel);
   result.replaces_exactly_ = result.allows_missing_key_ && route.writer() != 0;
   if (!filter.empty()) {
@@ -260,6 +277,11 @@ absl::StatusOr<Modification> Modification::Parse(const Core& core, const v1::Rou
   return result;
 }
 
+void Modification::FillTimestamps(std::string* bson) const {
+  if (!fills_timestamps_) return;
+  if (auto filled = document::FillEmptyTimestamps(*bson, pattern_.paths(), next_timestamp_)) *bson = *std::move(filled);
+}
+
 std::span<const std::string> Modification::KeptPaths() const {
   if (replaces_exactly_) return {};
   return pattern_.paths();
@@ -279,8 +301,9 @@ absl::Status Modification::CheckShardKey(std::string_view document, std::string_
 
 absl::StatusOr<std::string> Modification::Apply(std::string_view document, std::string_view shard_key,
                                                 int64_t wall_ms) const {
-  auto changed = update_.ApplyToMatch(filter_, document, wall_ms, KeptPaths());
+  auto changed = update_.ApplyToMatch(filter_, document, wall_ms, KeptPaths(), next_timestamp_);
   if (!changed.ok()) return rpc::WithReason(changed.status(), v1::ErrorDetail::BAD_UPDATE);
+  FillTimestamps(&*changed);
   if (may_change_shard_key_) {
     absl::Status status = CheckShardKey(*changed, shard_key);
     if (rpc::ReasonOf(status) == v1::ErrorDetail::SHARD_KEY_MISSING) {
@@ -342,9 +365,10 @@ absl::Status Modification::Change(std::string_view document, std::string_view sh
 }
 
 absl::StatusOr<std::string> Modification::Upsert(std::optional<std::string_view> shard_key, int64_t wall_ms) const {
-  auto made = update_.ApplyAsUpsert(plain_filter_.value_or(filter_), wall_ms, KeptPaths());
+  auto made = update_.ApplyAsUpsert(plain_filter_.value_or(filter_), wall_ms, KeptPaths(), next_timestamp_);
   if (!made.ok()) return rpc::WithReason(made.status(), v1::ErrorDetail::BAD_UPDATE);
   std::string document = document::WithId(*made);
+  FillTimestamps(&document);
   if (shard_key) {
     const absl::Status key = CheckShardKey(document, *shard_key);
     if (!allows_key_change_ || rpc::ReasonOf(key) != v1::ErrorDetail::SHARD_KEY_CHANGED) TERRANE_RETURN_IF_ERROR(key);

@@ -73,7 +73,9 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
   virtual bool WaitsForLocks() const { return true; }
 
   terrane::v1::ShardEntry NewEntry() const;
-  DocumentCheck NewCheck() const { return {core_.applier->IndexesOf(copy()), route_.skips_validator(), core_.clock}; }
+  DocumentCheck NewCheck() const { return DocumentCheck::Of(core_, call_, route_); }
+  // The document to insert with the time in place of Timestamp(0, 0), if the route asks for that. nullopt: it stays as it is.
+  absl::StatusOr<std::optional<std::string>> WithTimestamps(std::string_view bson) const;
   // Whether each change needs an entry of its own, because a unique index may refuse it when it is applied.
   bool EachAlone() const {
     const std::shared_ptr<const IndexesOfCopy> indexes = core_.applier->IndexesOf(copy());
@@ -118,6 +120,7 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
   const Core& core_;
   const CallState call_;
   const terrane::v1::Route& route_;
+  const ValidatorChanges::Epoch validator_epoch_ = core_.proposer->ValidatorEpoch();
   Latches::Hold hold_;
   std::string early_name_;  // for EarlyWrites::Begin
 
@@ -138,7 +141,7 @@ class Modification {
  public:
   // Parses filter and update. The shard key's pattern comes from the ownership record of any chunk of the copy.
   // `now_ms` is that of the request. kInvalidArgument with BAD_FILTER or BAD_UPDATE.
-  static absl::StatusOr<Modification> Parse(const Core& core, const terrane::v1::Route& route,
+  static absl::StatusOr<Modification> Parse(const Core& core, const CallState& call, const terrane::v1::Route& route,
                                             terrane::v1::ShardModifyRequest::Kind kind, std::string_view filter,
                                             std::string_view update, int64_t now_ms);
 
@@ -175,6 +178,7 @@ class Modification {
 
  private:
   absl::StatusOr<std::string> Apply(std::string_view document, std::string_view shard_key, int64_t wall_ms) const;
+  void FillTimestamps(std::string* bson) const;
   // The fields that a replacement gets from the old document or the filter, if it lacks them.
   std::span<const std::string> KeptPaths() const;
   absl::Status CheckShardKey(std::string_view document, std::string_view shard_key) const;
@@ -193,6 +197,8 @@ class Modification {
   bool allows_key_change_ = false;
   bool allows_missing_key_ = false;
   bool replaces_exactly_ = false;  // the writer of a closed collection copies documents, so they gain no fields
+  bool fills_timestamps_ = false;
+  document::NextTimestamp next_timestamp_;
   DocumentCheck check_;
   bool returns_ = false;
   bool returns_after_ = false;
