@@ -37,6 +37,7 @@ std::string ReplayedUpdate(const ReplayedEntry& entry, std::string_view filter, 
   return Object("update", entry.collection)
       .Append("updates", ArrayBuilder().Add(statement))
       .Append("bypassDocumentValidation", true)
+      .Append("bypassEmptyTsReplacement", true)
       .Finish();
 }
 

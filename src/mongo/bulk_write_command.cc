@@ -129,7 +129,7 @@ Task BulkWrite(Command& command) {
   const bool ordered = arguments.Flag("ordered", true) || command.transaction != nullptr;
   BulkAnswer answer(arguments.Flag("errorsOnly"));
   const CursorOptions options = ReadCursorOptions(command, kMaxStatements);
-  arguments.Ignore({"bypassEmptyTsReplacement"});
+  command.ReadTimestampBypass();
   command.ReadBypass();
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
   for (const BulkRun& run : runs)

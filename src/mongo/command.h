@@ -48,6 +48,12 @@ class Command {
     call_->waivers().validator =
         arguments.IsSet("bypassDocumentValidation") && arguments.Any("bypassDocumentValidation")->ToInt64() != 0;
   }
+  // For inserts and updates.
+  void ReadTimestampBypass() {
+    const bool bypasses =
+        arguments.IsSet("bypassEmptyTsReplacement") && arguments.Any("bypassEmptyTsReplacement")->ToInt64() != 0;
+    call_->waivers().empty_timestamps = !bypasses && FollowsMongoDb();
+  }
   // The documents of an array, which may have come as a sequence. There must be at least one. `other`: the name of
   // a second sequence that the command may have.
   std::vector<std::string_view> Statements(std::string_view field,

@@ -1,9 +1,15 @@
 #include "mongo/id_index.h"
 
+#include <algorithm>
+
+#include "common/feature_level.h"
 #include "document/index/index_key.h"
 #include "document/key_encoding.h"
 #include "mongo/admin.h"
 #include "mongo/index_specs.h"
+#include "proxy/transaction/transactions.h"
+#include "rpc/part_status.h"
+#include "rpc/transaction_errors.h"
 
 namespace terrane::mongo {
 namespace {
@@ -21,32 +27,6 @@ Task FetchIdIndex(Command& command, IdIndexState* state) {
   }
   co_return absl::OkStatus();
 }
-
-Task CreateOrDropIdIndex(Command& command, bool waits) {
-  std::shared_ptr<const proxy::OpenCollection> collection;
-  TERRANE_CO_RETURN_IF_ERROR(co_await Open(command, IfMissing::kFail, &collection));
-  if (collection->unsharded) co_return absl::OkStatus();
-  const bool is_needed = !collection->collation.is_simple() || collection->pattern.hashed() ||
-                         collection->pattern.paths().front() != "_id";
-  IdIndexState state;
-  TERRANE_CO_RETURN_IF_ERROR(co_await FetchIdIndex(command, &state));
-  if (is_needed && !state) {
-    v1::CreateIndexRequest request;
-    v1::CreateIndexResponse response;
-    request.set_collection(command.collection);
-    *request.mutable_index() = IdIndex();
-    TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, request, &response));
-    TERRANE_CO_RETURN_IF_ERROR(co_await FetchIdIndex(command, &state));
-  }
-  while (is_needed && waits && state == v1::Index::BUILDING) {
-    TERRANE_CO_RETURN_IF_ERROR(co_await command.PauseBeforeAskingAgain());
-    TERRANE_CO_RETURN_IF_ERROR(co_await FetchIdIndex(command, &state));
-  }
-  if (!state || (is_needed && state != v1::Index::FAILED)) co_return absl::OkStatus();
-  co_return co_await DropIdIndex(command);
-}
-
-}  // namespace
 
 bool HasLongId(std::string_view bson) {
   if (bson.size() < document::kMaxIndexedBytes / 4) return false;  // a key can be longer than its BSON
@@ -68,11 +48,127 @@ Task DropIdIndex(Command& command) {
   co_return absl::IsNotFound(status) || absl::IsFailedPrecondition(status) ? absl::OkStatus() : status;
 }
 
+bool NeedsIdIndex(const proxy::OpenCollection& collection) {
+  return !collection.unsharded && (!collection.collation.is_simple() || collection.pattern.hashed() ||
+                                   collection.pattern.paths().front() != "_id");
+}
+
+Task CreateOrDropIdIndex(Command& command, bool waits) {
+  std::shared_ptr<const proxy::OpenCollection> collection;
+  TERRANE_CO_RETURN_IF_ERROR(co_await Open(command, IfMissing::kFail, &collection));
+  if (collection->unsharded) co_return absl::OkStatus();
+  const bool is_needed = NeedsIdIndex(*collection);
+  IdIndexState state;
+  TERRANE_CO_RETURN_IF_ERROR(co_await FetchIdIndex(command, &state));
+  if (is_needed && !state) {
+    v1::CreateIndexRequest request;
+    v1::CreateIndexResponse response;
+    request.set_collection(command.collection);
+    *request.mutable_index() = IdIndex();
+    TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, request, &response));
+    TERRANE_CO_RETURN_IF_ERROR(co_await FetchIdIndex(command, &state));
+  }
+  while (is_needed && waits && state == v1::Index::BUILDING) {
+    TERRANE_CO_RETURN_IF_ERROR(co_await command.PauseBeforeAskingAgain());
+    TERRANE_CO_RETURN_IF_ERROR(co_await FetchIdIndex(command, &state));
+  }
+  if (!state || (is_needed && state != v1::Index::FAILED)) co_return absl::OkStatus();
+  co_return co_await DropIdIndex(command);
+}
+
+}  // namespace
+
 Task FitIdIndex(Command& command, bool waits) {
   const absl::Status status = co_await CreateOrDropIdIndex(command, waits);
   // Another index has this key or name, a resharding runs, or the collection is gone.
   const bool cannot = absl::IsAlreadyExists(status) || absl::IsFailedPrecondition(status) || absl::IsNotFound(status);
   co_return cannot ? absl::OkStatus() : status;
+}
+
+Task NoteMissingIdIndex(Command& command, const v1::Index& listed) {
+  if (listed.id() != 0) co_return absl::OkStatus();
+  std::shared_ptr<const proxy::OpenCollection> collection;
+  const absl::Status opened = co_await Open(command, IfMissing::kFail, &collection);
+  if (opened.ok() && NeedsIdIndex(*collection)) {
+    command.reply.Append("note",
+                         "the index _id_ is not built, so a search by _id may read all documents. "
+                         "createIndex({_id: 1}) builds it, unless an _id has over 16 KiB");
+  }
+  co_return absl::OkStatus();
+}
+
+bool LongIdWrites::Concern(const v1::BulkOperation& statement) const {
+  if (!may_have_index_) return false;
+  if (const auto& update = statement.update(); update.upsert())
+    return HasLongId(update.filter()) || HasLongId(update.update());
+  if (const auto& replace = statement.replace(); replace.upsert())
+    return HasLongId(replace.filter()) || HasLongId(replace.replacement());
+  return HasLongId(statement.insert());
+}
+
+Task LongIdWrites::Before(const v1::BulkOperation& statement) {
+  // Older shards mind the index in every statement.
+  if (command_.shared.proxy.routes->Get()->feature_level() < kVersion02Level) co_return co_await Drop();
+  if (command_.transaction != nullptr) co_return absl::OkStatus();
+  v1::ListIndexesRequest request;
+  v1::ListIndexesResponse response;
+  request.set_collection(command_.collection);
+  TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command_, request, &response));
+  const auto gives_way = [](const v1::IndexInfo& info) { return IsIdIndex(info.index()) && !info.index().unique(); };
+  may_have_index_ = std::ranges::any_of(response.indexes(), gives_way);
+  // Lasting conflicts mean that the statement meets a document, and so inserts none.
+  constexpr int kTrials = 20;
+  for (int trial = 0; may_have_index_ && trial < kTrials; ++trial) {
+    bool inserts = false;
+    const absl::Status status = co_await Try(statement, &inserts);
+    if (status.ok() && inserts) co_return co_await Drop();
+    if (!rpc::MayRunAgain(status)) co_return status;
+    TERRANE_CO_RETURN_IF_ERROR(co_await command_.PauseBeforeAskingAgain());
+  }
+  co_return absl::OkStatus();
+}
+
+Task LongIdWrites::AfterSuccess() {
+  return may_have_index_ && command_.transaction != nullptr ? Drop() : Ended(absl::OkStatus());
+}
+
+Task LongIdWrites::Try(const v1::BulkOperation& statement, bool* inserts) {
+  v1::BulkWriteRequest request;
+  v1::BulkWriteResponse response;
+  request.set_collection(command_.collection);
+  v1::BulkOperation& one = *request.add_operations() = statement;
+  if (one.has_update()) one.mutable_update()->clear_multi();
+  const std::shared_ptr<proxy::Transaction> trial = command_.shared.proxy.transactions->Unlisted({});
+  command_.call().Attach(trial->ForCall());
+  const absl::Status status = co_await command_.Call(&proxy::DocumentHandlers::BulkWrite, request, &response);
+  command_.call().Attach(nullptr);
+  trial->Fail(absl::CancelledError("it was only a trial"));
+  if (!status.ok() || response.results().empty()) co_return status;
+  const v1::BulkResult& result = response.results(0);
+  *inserts = one.has_insert() || !result.upserted_id().empty();
+  co_return result.code() == 0 ? absl::OkStatus() : rpc::StatusOfPart(result);
+}
+
+Task LongIdWrites::Drop() {
+  TERRANE_CO_RETURN_IF_ERROR(co_await DropIdIndex(command_));
+  may_have_index_ = false;
+  co_return absl::OkStatus();
+}
+
+std::optional<v1::BulkOperation> UpsertOfLongId(const v1::FindAndModifyRequest& request) {
+  if (!request.upsert() ||
+      !(HasLongId(request.filter()) || HasLongId(request.update()) || HasLongId(request.replacement())))
+    return std::nullopt;
+  v1::BulkOperation statement;
+  *statement.mutable_search() = request.search();
+  const auto with_filter = [&request](auto* change) {
+    change->set_filter(request.filter());
+    change->set_upsert(true);
+    return change;
+  };
+  request.update().empty() ? with_filter(statement.mutable_replace())->set_replacement(request.replacement())
+                           : with_filter(statement.mutable_update())->set_update(request.update());
+  return statement;
 }
 
 }  // namespace terrane::mongo

@@ -2,6 +2,8 @@
 // index. It is an ordinary one with the name and key of IdIndex(), and not unique.
 #pragma once
 
+#include <optional>
+
 #include "mongo/command.h"
 
 namespace terrane::mongo {
@@ -10,9 +12,33 @@ namespace terrane::mongo {
 // have it. `waits`: until it is built.
 Task FitIdIndex(Command& command, bool waits = true);
 
-// An `_id` may be longer than a value of an index. Nobody has asked for this index, so it must not refuse a write: drop
-// it first. `bson` is a document to insert, or the filter or change of an upsert.
-bool HasLongId(std::string_view bson);
-Task DropIdIndex(Command& command);
+// For listIndexes, which names that index in any case, as drivers and tools expect. Adds a note to the reply if the collection
+// needs it, but does not have it. `listed` is the first result of FetchIndexes.
+Task NoteMissingIdIndex(Command& command, const v1::Index& listed);
+
+// An `_id` may be longer than a value of an index. Nobody has asked for this index, so it gives way to such a write. But it
+// stays if the write is refused for another reason. One object serves the writes of one command to command.collection.
+class LongIdWrites {
+ public:
+  explicit LongIdWrites(Command* command) : command_(*command) {}
+
+  // Whether the statement must run between the next two calls.
+  bool Concern(const v1::BulkOperation& statement) const;
+  // Tries the statement in a transaction that never commits, and drops the index if it inserts a document there. An error
+  // is that of the statement, which must not run then.
+  Task Before(const v1::BulkOperation& statement);
+  // In the client's own transaction the statement needs no trial, because only the commit minds the index.
+  Task AfterSuccess();
+
+ private:
+  Task Try(const v1::BulkOperation& statement, bool* inserts);
+  Task Drop();
+
+  Command& command_;
+  bool may_have_index_ = true;
+};
+
+// The same change as a statement, if it may insert a long `_id`.
+std::optional<v1::BulkOperation> UpsertOfLongId(const v1::FindAndModifyRequest& request);
 
 }  // namespace terrane::mongo

@@ -43,7 +43,7 @@ Task WriteStatements(Command& command, std::string_view field,
   for (const std::string_view one : given) TERRANE_CO_RETURN_IF_ERROR(read(one, variables, &writes));
   AskForErrors(command, &writes);
   WriteTally tally(command.collection, command.arguments.Flag("ordered", true) || command.transaction != nullptr);
-  command.arguments.Ignore({"bypassEmptyTsReplacement"});
+  command.ReadTimestampBypass();
   command.ReadBypass();
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   TERRANE_CO_RETURN_IF_ERROR(command.RequireWrite(command.collection, ActionsOf(writes)));
@@ -77,6 +77,7 @@ absl::Status ReadFindAndModify(Command& command, v1::FindAndModifyRequest* reque
     *(change.replaces ? request->mutable_replacement() : request->mutable_update()) = std::move(change.bson);
   }
   *request->mutable_search() = ReadSearchOptions(arguments);
+  command.ReadTimestampBypass();
   command.ReadBypass();
   TERRANE_RETURN_IF_ERROR(arguments.Finish());
   return command.RequireWrite(command.collection, access::ActionsOf(*request));
@@ -100,9 +101,8 @@ Task FindAndModify(Command& command) {
   v1::FindAndModifyRequest request;
   v1::FindAndModifyResponse response;
   TERRANE_CO_RETURN_IF_ERROR(ReadFindAndModify(command, &request));
-  if (request.upsert() &&
-      (HasLongId(request.filter()) || HasLongId(request.update()) || HasLongId(request.replacement())))
-    TERRANE_CO_RETURN_IF_ERROR(co_await DropIdIndex(command));
+  const std::optional<v1::BulkOperation> long_id = UpsertOfLongId(request);
+  LongIdWrites long_ids(&command);
   const IfMissing if_missing = request.upsert() ? IfMissing::kCreate : IfMissing::kFail;
   absl::Status status;
   std::shared_ptr<const proxy::OpenCollection> collection;
@@ -111,12 +111,14 @@ Task FindAndModify(Command& command) {
     if (!status.ok()) break;
     if (!request.upsert()) TERRANE_CO_RETURN_IF_ERROR(CheckRepeatable(command, *collection, request.filter()));
     FitNaturalOrder(command, request.mutable_sort());
-    status = co_await command.Call(&proxy::DocumentHandlers::FindAndModify, request, &response);
+    if (long_id) status = co_await long_ids.Before(*long_id);
+    if (status.ok()) status = co_await command.Call(&proxy::DocumentHandlers::FindAndModify, request, &response);
   } while (HasGone(command, *collection, status));
   if (IsMissingCollection(status) && !request.upsert()) status = CheckChange(request.filter(), request.update());
   TERRANE_CO_RETURN_IF_ERROR(status);
 
   const bool upserted = !response.upserted_id().empty();
+  if (long_id && upserted) TERRANE_CO_RETURN_IF_ERROR(co_await long_ids.AfterSuccess());
   Builder outcome = Object("n", upserted || response.matched() + response.deleted() > 0 ? 1 : 0);
   if (!request.remove()) outcome.Append("updatedExisting", response.matched() > 0);
   if (upserted) outcome.Append("upserted", FirstField(response.upserted_id()).value);

@@ -32,12 +32,6 @@ const std::string& FilterOf(const Statement& statement) {
                                    : statement.remove().filter();
 }
 
-bool MayInsertLongId(const v1::BulkOperation& one) {
-  if (one.update().upsert()) return HasLongId(one.update().filter()) || HasLongId(one.update().update());
-  if (one.replace().upsert()) return HasLongId(one.replace().filter()) || HasLongId(one.replace().replacement());
-  return HasLongId(one.insert());
-}
-
 // A filter would take such a field for an operator, so it could not name the document.
 absl::Status CheckId(const Statement& statement) {
   const std::optional<ValueView> id = FindDirect(statement.insert(), "_id");
@@ -68,14 +62,7 @@ class Writer {
     const Statement& first = statements_[next_];
 
     if (absl::Status wrong = CheckId(first); !wrong.ok()) return Ended(EndOne(wrong));
-    if (ChangesMany(first)) return first.has_update() ? UpdateMany(first.update()) : DeleteMany(first.remove());
-    if (writes_.sorts.contains(next_)) return ChangeFirst(first);
-    const std::span<const Statement> part = NextPart();
-    if (first.has_insert() && (part.size() == 1 || !tally_.ordered())) return InsertInAnyOrder(part);
-    if (part.size() > 1) return Bulk(part);
-    return first.has_update()    ? UpdateOne(first.update())
-           : first.has_replace() ? ReplaceOne(first.replace())
-                                 : DeleteOne(first.remove());
+    return long_ids_.Concern(first) ? RunWithLongId(first) : Run(first);
   }
 
   // Nothing matches, because the collection does not exist.
@@ -87,12 +74,31 @@ class Writer {
   }
 
  private:
+  Task Run(const Statement& first) {
+    if (ChangesMany(first)) return first.has_update() ? UpdateMany(first.update()) : DeleteMany(first.remove());
+    if (writes_.sorts.contains(next_)) return ChangeFirst(first);
+    const std::span<const Statement> part = NextPart();
+    if (first.has_insert() && (part.size() == 1 || !tally_.ordered())) return InsertInAnyOrder(part);
+    if (part.size() > 1) return Bulk(part);
+    return first.has_update()    ? UpdateOne(first.update())
+           : first.has_replace() ? ReplaceOne(first.replace())
+                                 : DeleteOne(first.remove());
+  }
+
+  Task RunWithLongId(const Statement& statement) {
+    const absl::Status tried = co_await long_ids_.Before(statement);
+    if (!tried.ok()) co_return EndOne(tried);
+    TERRANE_CO_RETURN_IF_ERROR(co_await Run(statement));
+    if (tally_.stopped()) co_return absl::OkStatus();
+    co_return co_await long_ids_.AfterSuccess();
+  }
+
   std::span<const Statement> NextPart() const {
     size_t end = next_ + 1;
     for (size_t bytes = 0; end < statements_.size() && end - next_ < kMostInOneCall; ++end) {
       bytes += statements_[end - 1].ByteSizeLong();
       if (bytes >= kBytesInOneCall || writes_.sorts.contains(end) || ChangesMany(statements_[end]) ||
-          !CheckId(statements_[end]).ok())
+          !CheckId(statements_[end]).ok() || long_ids_.Concern(statements_[end]))
         break;
     }
     return statements_.subspan(next_, end - next_);
@@ -253,6 +259,7 @@ class Writer {
   const Writes& writes_;
   const std::span<const Statement> statements_;
   WriteTally& tally_;
+  LongIdWrites long_ids_{&command_};
   size_t next_ = 0;  // all statements before it are in the tally
 };
 
@@ -273,7 +280,6 @@ absl::Status CheckRetryable(const Command& command, const Writes& writes) {
 
 Task RunWrites(Command& command, const Writes& writes, WriteTally* tally) {
   const std::vector<Statement>& statements = writes.statements;
-  if (std::ranges::any_of(statements, MayInsertLongId)) TERRANE_CO_RETURN_IF_ERROR(co_await DropIdIndex(command));
   const IfMissing if_missing =
       std::any_of(statements.begin(), statements.end(), MayInsert) ? IfMissing::kCreate : IfMissing::kFail;
   Writer writer(&command, writes, tally);
