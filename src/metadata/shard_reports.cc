@@ -158,8 +158,8 @@ absl::Status CheckAnswers(Node& node, const std::string& source, const std::stri
   return absl::OkStatus();
 }
 
-std::vector<ReplicaAnswer> AskReplicas(rpc::ChannelPool* pool, const v1::Shard& shard,
-                                       std::chrono::milliseconds limit) {
+std::vector<ReplicaAnswer> AskReplicas(rpc::ChannelPool* pool, const v1::Shard& shard, std::chrono::milliseconds limit,
+                                       const v1::DescribeRequest& request) {
   struct Question {
     grpc::ClientContext context;
     v1::DescribeRequest request;
@@ -170,6 +170,7 @@ std::vector<ReplicaAnswer> AskReplicas(rpc::ChannelPool* pool, const v1::Shard& 
   const MonotonicTime until = Clock::System()->Now() + 2 * limit;
   for (const v1::ShardReplica& replica : shard.replicas()) {
     auto question = std::make_shared<Question>();
+    question->request = request;
     question->stub = v1::ShardAdmin::NewStub(pool->Get(replica.endpoint(), shard.name()));
     question->context.set_deadline(std::chrono::system_clock::now() + limit);
     Waiting<bool> waiting;

@@ -48,7 +48,8 @@ struct ReplicaAnswer {
   std::optional<v1::DescribeResponse> report;
 };
 // Asks all replicas of a shard at once, whether they lead or not.
-std::vector<ReplicaAnswer> AskReplicas(rpc::ChannelPool* pool, const v1::Shard& shard, std::chrono::milliseconds limit);
+std::vector<ReplicaAnswer> AskReplicas(rpc::ChannelPool* pool, const v1::Shard& shard, std::chrono::milliseconds limit,
+                                       const v1::DescribeRequest& request = {});
 
 // kUnavailable if calls were ended because this node is shutting down. Missing reports then say nothing about the
 // shards.

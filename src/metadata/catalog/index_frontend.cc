@@ -11,6 +11,7 @@
 #include "metadata/catalog/collection_frontend.h"
 #include "metadata/catalog/index_backend.h"
 #include "metadata/node.h"
+#include "metadata/shard_reports.h"
 #include "rpc/status.h"
 
 namespace terrane::metadata {
@@ -26,6 +27,29 @@ std::optional<v1::Collection> Find(Node& node, const std::string& name) {
     const auto* entry = state.FindCollection(name);
     return entry == nullptr ? std::nullopt : std::optional(entry->record);
   });
+}
+
+// A replica with other libraries would stop at this index. Any shard may get a chunk of the collection. Replicas that do
+// not answer in time check for themselves later.
+absl::Status CheckLibrariesOfReplicas(Node& node, rpc::ChannelPool* pool, const v1::Index& index,
+                                      MonotonicTime deadline) {
+  constexpr std::chrono::milliseconds kPatience(3000);
+  if (index.fingerprint() == 0) return absl::OkStatus();
+  v1::DescribeRequest question;
+  question.set_brief(true);
+  *question.mutable_planned_index() = index;
+  for (const auto& [name, shard] : node.Read([](const State& state) { return state.shards(); })) {
+    const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(deadline - node.clock()->Now());
+    for (const ReplicaAnswer& answer : AskReplicas(pool, shard, std::min(kPatience, left / 4), question)) {
+      if (!answer.report || !answer.report->refuses_index()) continue;
+      return FailedPrecondition(
+          "index ", index.name(), " cannot be created: replica ", answer.replica.replica_id(), " of shard ", name,
+          " at ", answer.replica.endpoint(), " has other libraries for it than metadata node ",
+          node.options().replica.value(),
+          ". Give all processes the same versions of ICU and Snowball; the portable archive has its own");
+    }
+  }
+  return absl::OkStatus();
 }
 
 // The index of a small collection is ready within moments. Waiting for it here saves the caller a pause and another call.
@@ -120,8 +144,8 @@ absl::Status CheckIndexesAllowKey(Node& node, const std::string& name, const std
   return absl::OkStatus();
 }
 
-absl::StatusOr<v1::CreateIndexResponse> CreateIndex(Node& node, const v1::CreateIndexRequest& request,
-                                                    MonotonicTime deadline) {
+absl::StatusOr<v1::CreateIndexResponse> CreateIndex(Node& node, rpc::ChannelPool* pool,
+                                                    const v1::CreateIndexRequest& request, MonotonicTime deadline) {
   TERRANE_ASSIGN_OR_RETURN(v1::Index index, CompleteIndex(request.index()));
   std::shared_lock not_sharded_meanwhile(node.sharding_mutex());
   TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
@@ -139,6 +163,7 @@ absl::StatusOr<v1::CreateIndexResponse> CreateIndex(Node& node, const v1::Create
   if (!known && counts(index) && std::ranges::count_if(collection->indexes(), counts) >= kMaxIndexes) {
     return FailedPrecondition(request.collection(), " has ", kMaxIndexes, " indexes, which is the limit");
   }
+  if (!known) TERRANE_RETURN_IF_ERROR(CheckLibrariesOfReplicas(node, pool, index, deadline));
   v1::MetadataCommand command;
   command.set_request_id(request.request_id().empty() ? NewUniqueBytes() : request.request_id());
   command.mutable_create_index()->set_collection(request.collection());

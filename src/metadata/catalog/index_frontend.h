@@ -4,6 +4,7 @@
 
 #include "absl/status/statusor.h"
 #include "common/clock.h"
+#include "rpc/channel.h"
 #include "terrane/v1/cluster.pb.h"
 
 namespace terrane::metadata {
@@ -18,8 +19,8 @@ absl::Status CheckUnique(const v1::Collection& collection, const v1::Index& inde
 // documents with the same value can be on different shards. kAlreadyExists with INDEX_CONFLICT.
 // Refuses a shard key (BSON) under which a unique index of the collection would compare only the documents of one chunk.
 absl::Status CheckIndexesAllowKey(Node& node, const std::string& name, const std::string& shard_key);
-absl::StatusOr<v1::CreateIndexResponse> CreateIndex(Node& node, const v1::CreateIndexRequest& request,
-                                                    MonotonicTime deadline);
+absl::StatusOr<v1::CreateIndexResponse> CreateIndex(Node& node, rpc::ChannelPool* pool,
+                                                    const v1::CreateIndexRequest& request, MonotonicTime deadline);
 // Returns when the shards have dropped it too, or after 3 s. kNotFound with NO_SUCH_INDEX.
 absl::Status DropIndex(Node& node, const IndexBackend& backend, const v1::DropIndexRequest& request,
                        MonotonicTime deadline);

@@ -58,8 +58,8 @@ absl::Status Fill(absl::StatusOr<T> answer, T* response) {
 
 class CollectionsService final : public v1::Collections::CallbackService {
  public:
-  CollectionsService(Node* node, CollectionBackend* backend, Executor* executor)
-      : node_(*node), backend_(*backend), executor_(executor) {}
+  CollectionsService(Node* node, CollectionBackend* backend, rpc::ChannelPool* pool, Executor* executor)
+      : node_(*node), backend_(*backend), pool_(pool), executor_(executor) {}
 
   grpc::ServerUnaryReactor* Create(grpc::CallbackServerContext* context, const v1::CreateCollectionRequest* request,
                                    v1::CreateCollectionResponse* response) override {
@@ -123,7 +123,7 @@ class CollectionsService final : public v1::Collections::CallbackService {
   grpc::ServerUnaryReactor* CreateIndex(grpc::CallbackServerContext* context, const v1::CreateIndexRequest* request,
                                         v1::CreateIndexResponse* response) override {
     return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
-      return Fill(metadata::CreateIndex(node_, *request, call.DeadlineOr(kDefaultDeadline)), response);
+      return Fill(metadata::CreateIndex(node_, pool_, *request, call.DeadlineOr(kDefaultDeadline)), response);
     });
   }
   grpc::ServerUnaryReactor* DropIndex(grpc::CallbackServerContext* context, const v1::DropIndexRequest* request,
@@ -157,6 +157,7 @@ class CollectionsService final : public v1::Collections::CallbackService {
  private:
   Node& node_;
   CollectionBackend& backend_;
+  rpc::ChannelPool* const pool_;
   Executor* const executor_;
 };
 
@@ -390,7 +391,7 @@ class ClusterService::Impl {
        rpc::ChannelPool* pool)
       : executor_("admin", kThreads),
         slow_("admin-slow", kSlowThreads),
-        collections_(node, backend, &executor_),
+        collections_(node, backend, pool, &executor_),
         chunks_(node, coordinator),
         surveyor_(node, &chunks_),
         balancer_(node, &chunks_, &surveyor_),

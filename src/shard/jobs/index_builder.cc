@@ -64,7 +64,7 @@ absl::StatusOr<v1::IndexesStatus> IndexBuilder::Set(const v1::SetIndexesStep& st
   const CopyId copy(entry.copy_id());
   std::shared_ptr<const IndexesOfCopy> known = core_.applier->IndexesOf(copy);
   if (MustSet(known.get(), entry)) {
-    TERRANE_RETURN_IF_ERROR(CheckLibraries(entry));
+    TERRANE_RETURN_IF_ERROR(CheckCanEnforce(entry));
     v1::ShardEntry logged;
     *logged.mutable_set_indexes() = entry;
     logged.mutable_set_indexes()->set_at_once(core_.proposer->Knows(kSortedIndexesLevel) &&

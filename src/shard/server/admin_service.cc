@@ -108,6 +108,10 @@ class AdminService final : public v1::ShardAdmin::CallbackService {
     return rpc::RunBlocking(context, steps_, [this, request, response](const rpc::Call&) -> absl::Status {
       response->set_shard(core_.shard);
       response->set_leader(core_.proposer->ServingTerm().ok());
+      if (request->has_planned_index()) {
+        response->set_refuses_index(!CheckLibraries(request->planned_index()).ok());
+        return absl::OkStatus();
+      }
       if (request->brief() && response->leader()) return absl::OkStatus();
       AwaitAnswered(core_, request->copies().empty() ? kDescribeWait : kSizesWait).IgnoreError();
       response->set_applied(core_.store->AppliedPosition().value());

@@ -186,6 +186,7 @@ class MoveService final : public v1::ShardMove::CallbackService {
     return rpc::RunUnary(context, nullptr, [&](const rpc::Call&, rpc::Done done) {
       const auto term = core_.proposer->ServingTerm();
       if (!term.ok()) return done(term.status());
+      if (absl::Status fits = CheckCanEnforce(entry.create_chunk().schema()); !fits.ok()) return done(std::move(fits));
       if (entry.has_own_copy()) {
         const EntryResult may = core_.applier->View()->CheckOwn(entry.own_copy());
         if (!may.ok()) {

@@ -49,6 +49,7 @@ absl::Status Applier::Load() {
     std::lock_guard lock(finished_drops_->mutex);
     finished_drops_->done.clear();
   }
+  obstacles_ = {};
   TERRANE_RETURN_IF_ERROR(pending_segments_.Load(*view));
   Publish();
   ScheduleDrops();
@@ -134,6 +135,17 @@ absl::Status Applier::CheckKnown(Position position, const v1::ShardEntry& entry)
                                                  options_.feature_level, "; start a newer version of it"));
   }
   return absl::OkStatus();
+}
+
+bool Applier::LookAhead(std::span<const CommittedEntry> batch) {
+  std::lock_guard working(work_mutex_);
+  for (const CommittedEntry& committed : batch) {
+    if (committed.internal) continue;
+    v1::ShardEntry entry;
+    if (!entry.ParseFromArray(committed.data.data(), static_cast<int>(committed.data.size()))) entry.Clear();
+    obstacles_.Note(entry, CheckKnown(committed.position, entry).ok(), ownership_);
+  }
+  return obstacles_.AreGone();
 }
 
 absl::Status Applier::Commit(Position applied) {

@@ -7,6 +7,8 @@
 //   T70).
 // - Each entry is checked again here, in log order, because a fence may have been logged since it was proposed (trap
 //   T01). A refused entry changes only the applied position and the hybrid time.
+// - Only the entry and the state decide whether it is refused. For a reason of its own, such as its libraries or its disk,
+//   a replica stops applying.
 // - The hybrid time of the log is stored too. After a restart or a checkpoint, earlier entries are not read again, but
 //   new entries must not get an earlier time, even if the clock was set back (trap T44).
 // - After a batch the new ownership is published for requests, and only then the proposers get their answers.
@@ -32,6 +34,7 @@
 #include "shard/state/indexes.h"
 #include "shard/state/kept_views.h"
 #include "shard/state/locks.h"
+#include "shard/state/obstacles.h"
 #include "shard/state/pending_segments.h"
 #include "storage/store.h"
 #include "terrane/v1/shard_log.pb.h"
@@ -95,6 +98,7 @@ class Applier : public replication::StateMachine {
   Position AppliedPosition() override;
   absl::Status Apply(std::span<const replication::CommittedEntry> batch,
                      std::span<replication::ApplyResult> results) override;
+  bool LookAhead(std::span<const replication::CommittedEntry> batch) override;
   absl::StatusOr<Position> MakeDurable() override;
   absl::StatusOr<Position> MakeDurableSoon() override;
   absl::Status TakeCheckpoint(const std::filesystem::path& directory) override;
@@ -107,7 +111,7 @@ class Applier : public replication::StateMachine {
  private:
   Applier(Options options, storage::Store* store, HybridClock* hybrid);
   absl::Status Load();
-  // Returns why only a newer program can apply the entry, or OK.
+  // Returns why only a newer program, or one with other libraries, can apply the entry, or OK.
   absl::Status CheckKnown(Position position, const terrane::v1::ShardEntry& entry) const;
 
   // apply_entries.cc
@@ -131,7 +135,7 @@ class Applier : public replication::StateMachine {
                                replication::ApplyResult* result);
   absl::Status BuildAtOnce(Position position, CopyId copy);
   // For a copy that has just been created.
-  void SetFirstSchema(Position position, const terrane::v1::SetIndexes& schema);
+  absl::Status SetFirstSchema(Position position, const terrane::v1::SetIndexes& schema);
   // These three are in apply_capped.cc.
   bool IsCapped(const terrane::v1::WriteEntry& write) const;
   absl::Status PlaceInCapped(Position position, terrane::v1::WriteEntry* write);
@@ -210,6 +214,7 @@ class Applier : public replication::StateMachine {
   ChunkRecords chunk_records_;
   Indexes indexes_;
   PreparedStore prepared_;
+  Obstacles obstacles_;
   uint64_t hybrid_time_ = 0;        // the greatest one that the applied entries have or reserve
   uint64_t entry_time_ = 0;         // of the last applied entry
   uint64_t saved_hybrid_time_ = 0;  // the value in the store

@@ -70,7 +70,7 @@ absl::Status Applier::ApplyEntry(Position position, v1::ShardEntry* entry, Apply
       break;
     case v1::ShardEntry::kCreateChunk:
       Answer(ownership_.ApplyCreateChunk(entry->create_chunk(), position), result);
-      if (entry->create_chunk().has_schema()) SetFirstSchema(position, entry->create_chunk().schema());
+      if (entry->create_chunk().has_schema()) return SetFirstSchema(position, entry->create_chunk().schema());
       break;
     case v1::ShardEntry::kSplitBegin:
       Answer(ownership_.ApplySplitBegin(entry->split_begin(), position), result);

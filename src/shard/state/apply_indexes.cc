@@ -15,19 +15,21 @@ using replication::ApplyResult;
 
 absl::Status Applier::ApplySetIndexes(Position position, const v1::SetIndexes& entry, ApplyResult* result) {
   const CopyId copy(entry.copy_id());
-  EntryResult outcome = ownership_.OfCopy(copy).empty()
-                            ? Refuse(Outcome::kNoSuchChunk, StrCat("copy ", copy.value(), " is not here"))
-                            : indexes_.ApplySet(entry, position, batch_.get());
+  EntryResult outcome = Refuse(Outcome::kNoSuchChunk, StrCat("copy ", copy.value(), " is not here"));
+  if (!ownership_.OfCopy(copy).empty()) {
+    TERRANE_ASSIGN_OR_RETURN(outcome, indexes_.ApplySet(entry, position, batch_.get()));
+  }
   if (outcome.outcome == Outcome::kApplied && entry.at_once()) TERRANE_RETURN_IF_ERROR(BuildAtOnce(position, copy));
   result->status = ToStatus(outcome, MoveRef());
   result->value = std::move(outcome);
   return absl::OkStatus();
 }
 
-void Applier::SetFirstSchema(Position position, const v1::SetIndexes& schema) {
+absl::Status Applier::SetFirstSchema(Position position, const v1::SetIndexes& schema) {
   const CopyId copy(schema.copy_id());
-  if (ownership_.OfCopy(copy).empty() || indexes_.ApplySet(schema, position, batch_.get()).outcome != Outcome::kApplied)
-    return;
+  if (ownership_.OfCopy(copy).empty()) return absl::OkStatus();
+  TERRANE_ASSIGN_OR_RETURN(const EntryResult set, indexes_.ApplySet(schema, position, batch_.get()));
+  if (set.outcome != Outcome::kApplied) return absl::OkStatus();
   v1::IndexRange all;
   v1::EndIndexCheck checked;
   all.set_copy_id(copy.value());
@@ -37,6 +39,7 @@ void Applier::SetFirstSchema(Position position, const v1::SetIndexes& schema) {
     checked.set_index(index.id());
     indexes_.ApplyEndCheck(checked, position, batch_.get());
   }
+  return absl::OkStatus();
 }
 
 absl::Status Applier::BuildAtOnce(Position position, CopyId copy) {

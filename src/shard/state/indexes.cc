@@ -24,23 +24,35 @@ auto* FindIn(Copy* indexes, uint32_t id) {
   return &*std::ranges::find(indexes->indexes, id, &CopyIndex::id);
 }
 
+std::string_view LibrariesOf(const document::IndexKey& key) {
+  if (key.kind() == document::IndexKey::Kind::kText) return "Snowball, its stop words or ICU";
+  return key.format() == document::kNewestIndexFormat ? "the geometry code or ICU" : "ICU";
+}
+
 absl::StatusOr<CopyIndex> ParseIndex(const v1::CopyIndex& record) {
   const v1::Index& definition = record.definition();
   if (definition.format() < document::kIndexFormat || definition.format() > document::kNewestIndexFormat) {
     return FailedPrecondition("index ", definition.name(), " has format ", definition.format(),
                               ", which only a newer version knows");
   }
-  TERRANE_ASSIGN_OR_RETURN(document::IndexKey key, document::IndexKey::Of(definition));
-  if (key.Fingerprint() != definition.fingerprint()) {
-    return FailedPrecondition("index ", definition.name(), " was made with a version of ",
-                              key.kind() == document::IndexKey::Kind::kText  ? "Snowball, its stop words or ICU"
-                              : key.format() == document::kNewestIndexFormat ? "S2 or ICU"
-                                                                             : "ICU",
-                              " that gives other entries than that of this process. "
-                              "Start Terrane with that version; its portable archive has its own. To change the "
-                              "version, drop the index before, and create it again afterwards");
-  }
-  return CopyIndex{record, std::make_shared<const document::IndexKey>(std::move(key))};
+  absl::StatusOr<document::IndexKey> key = document::IndexKey::Of(definition);
+  if (key.ok() && key->Fingerprint() == definition.fingerprint())
+    return CopyIndex{record, std::make_shared<const document::IndexKey>(*std::move(key))};
+  const std::string why = key.ok() ? StrCat("was made with a version of ", LibrariesOf(*key),
+                                            " that gives other entries than that of this process")
+                                   : StrCat("cannot be used by this process: ", MessageOf(key.status()));
+  return FailedPrecondition(
+      "index ", definition.name(), " ", why,
+      ". Start Terrane with the libraries that have made the index; its portable archive has its own. "
+      "Or drop the index, and create it again when all replicas have the same libraries");
+}
+
+// Null: documents are not validated.
+absl::StatusOr<std::shared_ptr<const document::Validator>> ValidatorOf(const v1::CollectionOptions& options) {
+  if (options.validator().empty() || options.validation_level() == v1::CollectionOptions::OFF) return nullptr;
+  TERRANE_ASSIGN_OR_RETURN(const document::Collation collation, document::Collation::FromBson(options.collation()));
+  TERRANE_ASSIGN_OR_RETURN(document::Validator parsed, document::Validator::Parse(options.validator(), collation));
+  return std::make_shared<const document::Validator>(std::move(parsed));
 }
 
 void SetIndexEntry(CopyId copy, const CopyIndex& index, const EntryPlace& place, bool present,
@@ -107,23 +119,33 @@ bool IndexesOfCopy::Settled() const {
   });
 }
 
-absl::Status IndexesOfCopy::SetOptions(const v1::CollectionOptions& given) {
+void IndexesOfCopy::SetOptions(const v1::CollectionOptions& given) {
   options = given;
-  validator.reset();
-  if (given.validator().empty() || given.validation_level() == v1::CollectionOptions::OFF) return absl::OkStatus();
-  TERRANE_ASSIGN_OR_RETURN(const document::Collation collation, document::Collation::FromBson(given.collation()));
-  TERRANE_ASSIGN_OR_RETURN(document::Validator parsed, document::Validator::Parse(given.validator(), collation));
-  validator = std::make_shared<const document::Validator>(std::move(parsed));
-  return absl::OkStatus();
+  const auto parsed = ValidatorOf(given);
+  validator = parsed.value_or(nullptr);
+  validator_problem =
+      parsed.ok() ? absl::OkStatus()
+                  : FailedPrecondition("the leader of the shard cannot use the validator of this collection (",
+                                       MessageOf(parsed.status()),
+                                       "). Change the validator, or give all replicas the same version and libraries");
+}
+
+absl::Status CheckLibraries(const v1::Index& index) {
+  v1::CopyIndex record;
+  *record.mutable_definition() = index;
+  return ParseIndex(record).status();
 }
 
 absl::Status CheckLibraries(const v1::SetIndexes& schema) {
-  absl::Status status = IndexesOfCopy().SetOptions(schema.options());
-  for (v1::CopyIndex record; const v1::Index& index : schema.indexes()) {
-    *record.mutable_definition() = index;
-    if (!index.collation().empty()) status.Update(ParseIndex(record).status());
-  }
-  return status.ok() ? status : FailedPrecondition(MessageOf(status));
+  for (const v1::Index& index : schema.indexes()) TERRANE_RETURN_IF_ERROR(CheckLibraries(index));
+  return absl::OkStatus();
+}
+
+absl::Status CheckCanEnforce(const v1::SetIndexes& schema) {
+  TERRANE_RETURN_IF_ERROR(CheckLibraries(schema));
+  IndexesOfCopy parsed;
+  parsed.SetOptions(schema.options());
+  return parsed.validator_problem;
 }
 
 v1::CopyIndexes IndexesOfCopy::Save() const {
@@ -153,7 +175,7 @@ absl::StatusOr<std::shared_ptr<const IndexesOfCopy>> ParseIndexes(std::string_vi
   indexes->schema_revision = stored.schema_revision();
   indexes->write_gate = stored.write_gate();
   indexes->prefixes = stored.prefixes();
-  TERRANE_RETURN_IF_ERROR(indexes->SetOptions(stored.options()));
+  indexes->SetOptions(stored.options());
   for (const v1::CopyIndex& one : stored.indexes()) {
     TERRANE_ASSIGN_OR_RETURN(CopyIndex index, ParseIndex(one));
     indexes->indexes.push_back(std::move(index));
@@ -206,7 +228,8 @@ IndexesOfCopy& Indexes::Mutable(CopyId copy) {
   return result;
 }
 
-EntryResult Indexes::ApplySet(const v1::SetIndexes& entry, Position position, storage::ApplyBatch* batch) {
+absl::StatusOr<EntryResult> Indexes::ApplySet(const v1::SetIndexes& entry, Position position,
+                                              storage::ApplyBatch* batch) {
   const CopyId copy(entry.copy_id());
   const IndexesOfCopy* known = Find(copy);
   if (known != nullptr && known->schema_revision >= entry.schema_revision()) {
@@ -219,8 +242,7 @@ EntryResult Indexes::ApplySet(const v1::SetIndexes& entry, Position position, st
     if (old != nullptr) record = old->record;
     *record.mutable_definition() = definition;
     absl::StatusOr<CopyIndex> index = ParseIndex(record);
-    // The metadata service has checked the definition. A newer one would have raised the feature level.
-    if (!index.ok()) return Refuse(Outcome::kWrongState, std::string(MessageOf(index.status())));
+    TERRANE_RETURN_IF_ERROR(index.status());
     if (definition.state() == v1::Index::FAILED && index->record.state() != v1::CopyIndex::FAILED) {
       Clear(copy, &*index, batch);
       index->record.set_state(v1::CopyIndex::FAILED);
@@ -235,7 +257,7 @@ EntryResult Indexes::ApplySet(const v1::SetIndexes& entry, Position position, st
   indexes.collection = CollectionId(entry.collection_id());
   indexes.schema_revision = entry.schema_revision();
   indexes.write_gate = entry.write_gate();
-  indexes.SetOptions(entry.options()).IgnoreError();  // CheckLibraries has parsed them
+  indexes.SetOptions(entry.options());
   indexes.indexes = std::move(next);
   return Done(Outcome::kApplied, position);
 }

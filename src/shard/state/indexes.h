@@ -105,6 +105,8 @@ struct IndexesOfCopy {
   uint32_t prefixes = 0;              // that its builds have taken
   terrane::v1::CollectionOptions options;
   std::shared_ptr<const document::Validator> validator;  // null: documents are not validated
+  // Why this process cannot parse the validator. Only leaders validate, so applying entries does not depend on it.
+  absl::Status validator_problem;
 
   // Null: there is none with this id.
   const CopyIndex* Find(uint32_t id) const;
@@ -112,13 +114,17 @@ struct IndexesOfCopy {
   bool ChecksUnique() const;
   // Whether nothing is left to be built or checked.
   bool Settled() const;
-  absl::Status SetOptions(const terrane::v1::CollectionOptions& given);
+  void SetOptions(const terrane::v1::CollectionOptions& given);
   terrane::v1::CopyIndexes Save() const;
 };
 
-// kFailedPrecondition: this process lacks a library for the schema, or its ICU would compute other entries than the replicas
-// that have built an index.
+// kFailedPrecondition: this process lacks a library for the index, or would compute other entries than the process that has
+// defined it.
+absl::Status CheckLibraries(const terrane::v1::Index& index);
+// The same for all indexes. A replica for which this fails must not apply the schema.
 absl::Status CheckLibraries(const terrane::v1::SetIndexes& schema);
+// For a leader, before it proposes the schema. Also checks the validator.
+absl::Status CheckCanEnforce(const terrane::v1::SetIndexes& schema);
 
 // The name of the record of a copy in the column family `state`, a v1::CopyIndexes.
 std::string IndexesRecord(CopyId copy);
@@ -144,7 +150,9 @@ class Indexes {
   const IndexesOfCopy* Find(CopyId copy) const;
   const CopyIndex* Find(CopyId copy, uint32_t id) const;
 
-  EntryResult ApplySet(const terrane::v1::SetIndexes& entry, Position position, storage::ApplyBatch* batch);
+  // An error is one of this process, so it must stop applying entries.
+  absl::StatusOr<EntryResult> ApplySet(const terrane::v1::SetIndexes& entry, Position position,
+                                       storage::ApplyBatch* batch);
   EntryResult ApplyEndCheck(const terrane::v1::EndIndexCheck& entry, Position position, storage::ApplyBatch* batch);
   // The indexes to which the entry adds; none: it is late.
   std::vector<uint32_t> Begin(const terrane::v1::IndexRange& entry) const;

@@ -23,7 +23,10 @@ absl::Status DocumentCheck::Check(std::string_view document, std::optional<std::
   if (skips_id_index && schema != nullptr && schema->write_gate.closed() &&
       !CheckIndexable(schema.get(), document, old).ok())
     return CheckWriteGate(schema.get(), /*writer=*/0);
-  if (schema == nullptr || schema->validator == nullptr || skips_validator || old == document) return absl::OkStatus();
+  if (schema == nullptr || skips_validator || old == document) return absl::OkStatus();
+  if (schema->validator == nullptr)
+    return schema->options.validation_action() == v1::CollectionOptions::WARN ? absl::OkStatus()
+                                                                              : schema->validator_problem;
   const int64_t now_ms = clock->Wall().count();
   TERRANE_ASSIGN_OR_RETURN(const bool is_valid, schema->validator->Accepts(document, now_ms));
   if (is_valid) return absl::OkStatus();
