@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "document/builder.h"
-#include "document/key_encoding.h"
 #include "document/limits.h"
 #include "document/value.h"
 
@@ -82,9 +81,15 @@ absl::StatusOr<std::vector<size_t>> InsertRestored(client::Client& client, const
 
 using ChangeList = std::vector<const v1::ArchivedChange*>;
 
-// With `replaces`, the documents get their new content instead, if they exist.
-absl::Status DeleteChanged(client::Client& client, const std::string& collection, const ChangeList& changes,
-                           const client::CallOptions& call, bool replaces = false) {
+enum class ByKey {
+  kDelete,         // also a document whose key is equal only under the collection's collation
+  kDeleteExactly,  // "paris" does not name "Paris"
+  kReplace,        // the document gets its new content, if it exists
+};
+
+absl::Status ChangeByKey(client::Client& client, const std::string& collection, ByKey how, const ChangeList& changes,
+                         const client::CallOptions& call) {
+  const bool replaces = how == ByKey::kReplace;
   if (changes.empty()) return absl::OkStatus();
   std::vector<v1::BulkOperation> operations;
   for (const v1::ArchivedChange* change : changes) {
@@ -92,6 +97,7 @@ absl::Status DeleteChanged(client::Client& client, const std::string& collection
     // Without $eq, a value that is a document could be taken for operators.
     for (const document::Field& field : document::Fields(change->key()))
       filter.Append(field.name, document::Builder().Append("$eq", field.value));
+    if (how == ByKey::kDeleteExactly) filter.Append(document::kCollationOperator, document::Collation().Spec());
     v1::BulkOperation& operation = operations.emplace_back();
     if (replaces) operation.mutable_replace()->set_replacement(change->document());
     replaces ? operation.mutable_replace()->set_filter(filter.Finish())
@@ -121,25 +127,47 @@ absl::StatusOr<ChangeList> InsertChanged(client::Client& client, const std::stri
 
 // Each change is of another document. A delete and an insert give the very bytes of the backup. A replacement would not:
 // it keeps the old `_id` if the new one is an equal number of another type.
-absl::Status ApplyLastChanges(client::Client& client, const std::string& collection, const ChangeList& changes,
+absl::Status ApplyLastChanges(client::Client& client, const RestoredCollection& target, const ChangeList& changes,
                               const client::CallOptions& call) {
+  const std::string& collection = target.name;
   ChangeList deletes, inserts;
   for (const v1::ArchivedChange* change : changes) {
     if (change->kind() != v1::ArchivedChange::INSERT) deletes.push_back(change);
     if (change->kind() != v1::ArchivedChange::DELETE) inserts.push_back(change);
   }
-  TERRANE_RETURN_IF_ERROR(DeleteChanged(client, collection, deletes, call));
-  // An older or a newer version may be in the way.
+  const ByKey exactly = target.collation.is_simple() ? ByKey::kDelete : ByKey::kDeleteExactly;
+  TERRANE_RETURN_IF_ERROR(ChangeByKey(client, collection, exactly, deletes, call));
+  // An older or a newer version, perhaps with another spelling of `_id`, may be in the way.
   TERRANE_ASSIGN_OR_RETURN(const ChangeList existing, InsertChanged(client, collection, inserts, call));
-  TERRANE_RETURN_IF_ERROR(DeleteChanged(client, collection, existing, call));
+  TERRANE_RETURN_IF_ERROR(ChangeByKey(client, collection, ByKey::kDelete, existing, call));
   // Now a document exists only if this batch was sent twice.
   return InsertChanged(client, collection, existing, call).status();
 }
 
-std::string KeyOfChange(const v1::ArchivedChange& change) {
+std::string KeyOfChange(const v1::ArchivedChange& change, document::Collation collation = {}) {
   std::string key;
-  for (const document::Field& field : document::Fields(change.key())) document::AppendKey(field.value, &key);
+  for (const document::Field& field : document::Fields(change.key())) collation.AppendKey(field.value, &key);
   return key;
+}
+
+// The changes that decide the outcome, by key. They may run in any order.
+//
+// A transaction logs its changes by key, so the insert of "Paris" can precede the delete of "paris" that made room for it, and
+// a file can end between the two. So a delete concerns only its own spelling. A write proves that all others are gone.
+ChangeList LastChanges(const ChangeList& changes, document::Collation collation) {
+  std::map<std::string, const v1::ArchivedChange*> last, last_write;
+  for (const v1::ArchivedChange* change : changes) {
+    last[KeyOfChange(*change)] = change;
+    if (!collation.is_simple() && change->kind() != v1::ArchivedChange::DELETE)
+      last_write[KeyOfChange(*change, collation)] = change;
+  }
+  ChangeList deciding;
+  for (const auto& [key, change] : last) {
+    if (collation.is_simple() || change->kind() == v1::ArchivedChange::DELETE ||
+        last_write.at(KeyOfChange(*change, collation)) == change)
+      deciding.push_back(change);
+  }
+  return deciding;
 }
 
 // In a capped collection, a document has the place of its last insert.
@@ -159,8 +187,8 @@ absl::Status ApplyInOrder(client::Client& client, const std::string& collection,
   for (const auto& [key, last] : documents)
     (last.insert == nullptr && last.change->kind() == v1::ArchivedChange::REPLACE ? replacements : deletes)
         .push_back(last.change);
-  TERRANE_RETURN_IF_ERROR(DeleteChanged(client, collection, deletes, call));
-  TERRANE_RETURN_IF_ERROR(DeleteChanged(client, collection, replacements, call, /*replaces=*/true));
+  TERRANE_RETURN_IF_ERROR(ChangeByKey(client, collection, ByKey::kDelete, deletes, call));
+  TERRANE_RETURN_IF_ERROR(ChangeByKey(client, collection, ByKey::kReplace, replacements, call));
   size_t bytes = 0;
   for (const v1::ArchivedChange* change : changes) {
     const Last& last = documents[KeyOfChange(*change)];
@@ -197,35 +225,33 @@ absl::Status InsertSavedDocuments(client::Client& client, const std::string& col
   });
 }
 
-absl::Status ApplySavedChanges(client::Client& client, const std::map<uint32_t, std::string>& names,
-                               const std::set<uint32_t>& capped, const v1::ArchivedChanges& file,
-                               const client::CallOptions& call) {
-  std::map<std::pair<uint32_t, std::string>, const v1::ArchivedChange*> last;
-  std::map<uint32_t, ChangeList> in_order;
+absl::Status ApplySavedChanges(client::Client& client, const std::map<uint32_t, RestoredCollection>& collections,
+                               const v1::ArchivedChanges& file, const client::CallOptions& call) {
+  std::map<uint32_t, ChangeList> by_collection;
   for (const v1::ArchivedChange& change : file.changes()) {
-    if (change.key().empty() || !names.contains(change.collection_id())) continue;
-    if (capped.contains(change.collection_id())) {
-      in_order[change.collection_id()].push_back(&change);
-    } else {
-      last[{change.collection_id(), KeyOfChange(change)}] = &change;
-    }
+    if (!change.key().empty() && collections.contains(change.collection_id()))
+      by_collection[change.collection_id()].push_back(&change);
   }
-  for (const auto& [id, changes] : in_order)
-    TERRANE_RETURN_IF_ERROR(Annotate(ApplyInOrder(client, names.at(id), changes, call), names.at(id)));
   std::vector<ChangeList> batches;
-  size_t bytes = 0;
-  for (const auto& [key, change] : last) {
-    if (batches.empty() || batches.back().front()->collection_id() != change->collection_id() ||
-        batches.back().size() == kRestoreBatchDocuments || bytes >= kRestoreBatchBytes) {
-      batches.emplace_back();
-      bytes = 0;
+  for (const auto& [id, changes] : by_collection) {
+    const RestoredCollection& target = collections.at(id);
+    if (target.is_capped) {
+      TERRANE_RETURN_IF_ERROR(Annotate(ApplyInOrder(client, target.name, changes, call), target.name));
+      continue;
     }
-    batches.back().push_back(change);
-    bytes += change->key().size() + change->document().size();
+    size_t bytes = kRestoreBatchBytes;
+    for (const v1::ArchivedChange* change : LastChanges(changes, target.collation)) {
+      if (bytes >= kRestoreBatchBytes || batches.back().size() == kRestoreBatchDocuments) {
+        batches.emplace_back();
+        bytes = 0;
+      }
+      batches.back().push_back(change);
+      bytes += change->key().size() + change->document().size();
+    }
   }
   return RunJobs(batches.size(), kRestoreThreads, [&](size_t job) {
-    const std::string& collection = names.at(batches[job].front()->collection_id());
-    return Annotate(ApplyLastChanges(client, collection, batches[job], call), collection);
+    const RestoredCollection& target = collections.at(batches[job].front()->collection_id());
+    return Annotate(ApplyLastChanges(client, target, batches[job], call), target.name);
   });
 }
 

@@ -224,17 +224,19 @@ class Restorer {
   }
 
   absl::Status ApplyChanges() {
-    std::map<uint32_t, std::string> names;
-    std::set<uint32_t> capped;
+    std::map<uint32_t, RestoredCollection> targets;
     for (const v1::Collection& collection : catalog().collections()) {
-      names[collection.id()] = collection.name();
-      if (collection.options().has_capped_bytes()) capped.insert(collection.id());
+      RestoredCollection& target = targets[collection.id()];
+      target.name = collection.name();
+      target.is_capped = collection.options().has_capped_bytes();
+      if (!collection.unsharded()) continue;  // it gets its collation afterwards
+      TERRANE_ASSIGN_OR_RETURN(target.collation, document::Collation::FromBson(collection.options().collation()));
     }
     int64_t applied = 0;
     return ReadArchivedChanges(store_, *plan_.base, EndOfMoment(plan_.moment_ms), [&](const v1::ArchivedChanges& file) {
-      TERRANE_RETURN_IF_ERROR(ApplySavedChanges(client_, names, capped, file, settings_.call));
+      TERRANE_RETURN_IF_ERROR(ApplySavedChanges(client_, targets, file, settings_.call));
       applied += std::ranges::count_if(file.changes(), [&](const v1::ArchivedChange& change) {
-        return IsWhole() || names.contains(change.collection_id());
+        return IsWhole() || targets.contains(change.collection_id());
       });
       return tell_(StrCat("restoring: ", FormatCount(applied), " of ", FormatCount(plan_.changes), " changes"));
     });
