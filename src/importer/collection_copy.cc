@@ -178,6 +178,7 @@ class CollectionCopy {
     ImportOptions options = options_.import;
     options.collection = name_;
     options.shard_key = shard_key_;
+    options.has_collation = has_collation_;
     if (wanted_.has_capped_bytes()) options.workers = 1;  // it keeps the order
     if (options.mode == ImportMode::kInsert) options.mode = ImportMode::kKeep;
     result_.refused = {};

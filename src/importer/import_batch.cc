@@ -10,6 +10,7 @@
 
 #include "common/status.h"
 #include "document/builder.h"
+#include "document/collation.h"
 #include "document/extended_json.h"
 #include "document/object_id.h"
 #include "document/validate.h"
@@ -212,6 +213,8 @@ class BatchWriter {
           if (path != "_id")
             filter.Append(path, document::FindField(documents_[i], path).value_or(document::ValueView()));
         }
+        // Keys that are equal only under the collation belong to other documents.
+        if (options_.has_collation) filter.Append(document::kCollationOperator, document::Collation().Spec());
         const absl::Status status = client_
                                         .Replace(options_.collection, filter.Finish(), documents_[i], /*upsert=*/true,
                                                  {.deadline = options_.deadline})

@@ -24,6 +24,7 @@ enum class ImportMode {
 struct ImportOptions {
   std::string collection;
   document::ShardKeyPattern shard_key;  // of the collection
+  bool has_collation = false;           // the collection
   ImportMode mode = ImportMode::kInsert;
   ImportPoint point;
   // This import resumes another one from `point`. A stored document that equals the one in the file counts as imported.

@@ -106,13 +106,14 @@ absl::StatusOr<document::ShardKeyPattern> CreateCollection(Cli& cli, client::Cli
 
 // Returns the shard key of the collection. Creates the collection if it is missing and --create is given.
 absl::StatusOr<document::ShardKeyPattern> OpenCollection(Cli& cli, client::Client& client,
-                                                         const ImportArguments& arguments) {
+                                                         const ImportArguments& arguments, bool* has_collation) {
   const absl::StatusOr<v1::CollectionInfo> info = FindCollection(cli, client, arguments.collection);
   if (absl::IsNotFound(info.status())) {
     if (arguments.create) return CreateCollection(cli, client, arguments);
     return absl::NotFoundError(StrCat(MessageOf(info.status()), ". Or add --create to create it"));
   }
   TERRANE_RETURN_IF_ERROR(info.status());
+  *has_collation = info->collection().options().has_collation();
   TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern pattern, PatternOf(info->collection()));
   if (!arguments.shard_key.empty()) {
     TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern wanted, ParseShardKey(arguments.shard_key));
@@ -239,7 +240,7 @@ absl::StatusOr<int> RunImport(Cli& cli, const ImportArguments& arguments) {
   }
   TERRANE_ASSIGN_OR_RETURN(std::unique_ptr<client::Client> client, cli.Connect());
   // A misspelt collection is found before the first document is sent.
-  TERRANE_ASSIGN_OR_RETURN(options.shard_key, OpenCollection(cli, *client, arguments));
+  TERRANE_ASSIGN_OR_RETURN(options.shard_key, OpenCollection(cli, *client, arguments, &options.has_collation));
 
   if (const std::string types = input.documents->GuessedTypes(); !types.empty() && !cli.json)
     cli.err << "types: " << types << std::endl;
