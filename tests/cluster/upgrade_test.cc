@@ -93,7 +93,15 @@ TEST_P(UpgradeTest, RollingUpgradeUnderTraffic) {
   ASSERT_TRUE(workload.ok()) << workload.status();
   workload_ = *std::move(workload);
 
-  ChangeAll({"m1", "m2", "m3", "s1-a", "s1-b", "s1-c"}, Version::kNew);
+  Change("m1", Version::kNew);
+  if (GetParam().feature_level > kFirstFeatureLevel && GetParam().feature_level < kFeatureLevel) {
+    // The command talks to an old proxy, and an old node leads.
+    EXPECT_TRUE(Await([&] {
+      const CliResult early = cluster_->Terrane({"upgrade", "finish"});
+      return early.exit == 1 && early.err.find("metadata node 2") != std::string::npos;
+    }));
+  }
+  ChangeAll({"m2", "m3", "s1-a", "s1-b", "s1-c"}, Version::kNew);
   ASSERT_FALSE(HasFatalFailure());
   // Between shards of different versions, both ways.
   if (GetParam().feature_level >= 3) {
