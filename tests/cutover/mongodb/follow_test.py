@@ -96,7 +96,7 @@ class Follow(MongodbCase):
         self.follow()
         self.rig.cutover("switch")
         create_all_kinds(self.ours)
-        self.ours.mixed.insert_one({"_id": "no time", "at": Timestamp(0, 0)})
+        self.ours.command("insert", "mixed", documents=[{"_id": "no time", "at": Timestamp(0, 0)}], bypassEmptyTsReplacement=True)
         self.rig.assert_equal()
         change_all_kinds(self.ours)
         self.rig.assert_equal()
