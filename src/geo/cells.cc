@@ -1,15 +1,12 @@
 #include "geo/cells.h"
 
-#include <s2/s2cell.h>
-#include <s2/s2latlng_rect.h>
-#include <s2/s2region_coverer.h>
-#include <s2/s2shape_index_region.h>
-
 #include <algorithm>
 #include <cmath>
 #include <set>
 
 #include "common/status.h"
+#include "geo/sphere/covering.h"
+#include "geo/sphere/extent.h"
 
 namespace terrane::geo {
 
@@ -25,21 +22,15 @@ constexpr double kMargin = 1e-7;
 
 int StepOf(double coordinate, const Grid& grid) {
   return static_cast<int>(
-      std::clamp((coordinate - grid.min) / (grid.max - grid.min) * S2CellId::kMaxSize, 0.0, S2CellId::kMaxSize - 1.0));
+      std::clamp((coordinate - grid.min) / (grid.max - grid.min) * kLeavesAcross, 0.0, kLeavesAcross - 1.0));
 }
 
-std::vector<const S2Region*> LinesAndPolygons(const Geometry& geometry) {
-  std::vector<const S2Region*> regions;
-  regions.reserve(geometry.lines.size() + geometry.polygons.size());
-  for (const auto& line : geometry.lines) regions.push_back(&line->path);
-  for (const auto& polygon : geometry.polygons) regions.push_back(polygon.get());
-  return regions;
-}
-
-S2CellUnion CoveringOf(const S2Region& region, int most_cells) {
-  S2RegionCoverer::Options options;
-  options.set_max_cells(most_cells);
-  return S2RegionCoverer(options).GetCovering(region);
+std::vector<const Shape*> LinesAndPolygons(const Geometry& geometry) {
+  std::vector<const Shape*> shapes;
+  shapes.reserve(geometry.lines.size() + geometry.polygons.size());
+  for (const Shape& line : geometry.lines) shapes.push_back(&line);
+  for (const Shape& polygon : geometry.polygons) shapes.push_back(&polygon);
+  return shapes;
 }
 
 bool IsEmptyContainer(document::ValueView value) {
@@ -47,12 +38,12 @@ bool IsEmptyContainer(document::ValueView value) {
 }
 
 absl::Status AddFlatCell(document::ValueView value, const Grid& grid, std::vector<Cell>* cells) {
-  const absl::StatusOr<R2Point> pair = ParsePair(value, /*allows_more=*/true);
+  const absl::StatusOr<Pair> pair = ParsePair(value, /*allows_more=*/true);
   if (!pair.ok()) return InvalidArgument("a 2d index needs pairs of finite numbers; GeoJSON needs a 2dsphere index");
-  if (std::min(pair->x(), pair->y()) < grid.min || std::max(pair->x(), pair->y()) > grid.max)
+  if (std::min(pair->x, pair->y) < grid.min || std::max(pair->x, pair->y) > grid.max)
     return InvalidArgument("the point ", TextOf(*pair), " is not within the index's range from ", grid.min, " to ",
                            grid.max);
-  cells->push_back({S2CellId::FromFaceIJ(0, StepOf(pair->x(), grid), StepOf(pair->y(), grid)).id()});
+  cells->push_back({Square::At(0, StepOf(pair->x, grid), StepOf(pair->y, grid)).id()});
   return absl::OkStatus();
 }
 
@@ -72,36 +63,43 @@ absl::Status AddSphereCells(document::ValueView value, std::vector<Cell>* cells)
     return InvalidArgument(
         "an array must be a pair of numbers; several places need a MultiPoint or GeometryCollection");
   TERRANE_ASSIGN_OR_RETURN(const Geometry geometry, ParseGeometry(value, Origin::kDocument));
-  if (!geometry.is_on_sphere()) return OnSphere(geometry.pair.value_or(R2Point())).status();
-  for (const S2Point& point : geometry.points) cells->push_back({S2CellId(point).id()});
-  for (const S2Region* region : LinesAndPolygons(geometry)) {
-    for (const S2CellId cell : CoveringOf(*region, kCellsOfStoredPart)) cells->push_back({cell.id()});
-  }
+  if (!geometry.is_on_sphere()) return OnSphere(geometry.pair.value_or(Pair())).status();
+  for (const Point& point : geometry.points) cells->push_back({Square::LeafOf(point).id()});
+  const auto add = [cells](const std::vector<Square>& squares) {
+    for (const Square& square : squares) cells->push_back({square.id()});
+  };
+  for (const Shape& line : geometry.lines) add(CoverLineNarrowly(line, kCellsOfStoredPart));
+  for (const Shape& polygon : geometry.polygons) add(CoverShape(polygon, kCellsOfStoredPart));
   return absl::OkStatus();
 }
 
 // A stored cell meets one of these if it lies inside of it, or around it.
-CellRanges RangesOf(const S2CellUnion& cells, bool only_leaves) {
+CellRanges RangesOf(const std::vector<Square>& cells, bool only_leaves) {
   CellRanges ranges;
   std::set<uint64_t> around;
-  for (S2CellId cell : cells) {
+  for (Square cell : cells) {
     const document::CellRange inside = Cell{cell.id()}.inside();
     if (ranges.empty() || ranges.back().last + 2 != inside.first) ranges.push_back(inside);
     ranges.back().last = inside.last;
-    while (!only_leaves && !cell.is_face() && around.insert(cell.parent().id()).second) cell = cell.parent();
+    while (!only_leaves && cell.level() > 0) {
+      cell = cell.Parent();
+      if (!around.insert(cell.id()).second) break;
+    }
   }
   for (const uint64_t id : around) ranges.push_back({id, id});
   return ranges;
 }
 
-CellRanges FlatCellsAround(const S2LatLngRect& exact, const Grid& grid) {
-  const S2LatLngRect bound = exact.ExpandedByDistance(S1Angle::Radians(kMargin));
+CellRanges FlatCellsAround(const Box& exact, double angle, const Grid& grid) {
+  const Box extent = WidenExtent(exact, angle + kMargin);
   const auto between = [&](double west, double east) {
-    return CellsAround(R2Rect(R2Point(west, bound.lat_lo().degrees()), R2Point(east, bound.lat_hi().degrees())), grid);
+    return CellsAround(Box{{west, extent.low.y / kDegree}, {east, extent.high.y / kDegree}}, grid);
   };
-  if (!bound.is_inverted()) return between(bound.lng_lo().degrees(), bound.lng_hi().degrees());
-  CellRanges ranges = between(bound.lng_lo().degrees(), 180);
-  std::ranges::copy(between(-180, bound.lng_hi().degrees()), std::back_inserter(ranges));
+  if (extent.high.x - extent.low.x >= 2 * M_PI - kMargin) return between(-180, 180);
+  const double west = std::remainder(extent.low.x / kDegree, 360), east = std::remainder(extent.high.x / kDegree, 360);
+  if (west <= east) return between(west, east);
+  CellRanges ranges = between(west, 180);
+  std::ranges::copy(between(-180, east), std::back_inserter(ranges));
   return ranges;
 }
 
@@ -118,55 +116,54 @@ absl::StatusOr<std::vector<Cell>> CellsOfDocument(const Grid& grid, std::string_
 }
 
 CellRanges CellsAround(const Geometry& geometry, const Grid& grid, bool only_leaves) {
-  const std::vector<const S2Region*> regions = LinesAndPolygons(geometry);
+  const std::vector<const Shape*> shapes = LinesAndPolygons(geometry);
   if (grid.is_flat) {
-    S2LatLngRect bound;
-    for (const S2Point& point : geometry.points) bound.AddPoint(point);
-    for (const S2Region* region : regions) bound = bound.Union(region->GetRectBound());
-    return FlatCellsAround(bound, grid);
+    Box extent;
+    for (const Point& point : geometry.points) extent = JoinExtents(extent, ExtentOf(point));
+    for (const Shape* shape : shapes) extent = JoinExtents(extent, ExtentOf(*shape));
+    return FlatCellsAround(extent, 0, grid);
   }
-  // A line on the border of a leaf meets the points on both sides, but its own covering may have only one side. That of its
-  // index has both, and a point brings its neighbors.
-  std::vector<S2CellId> cells(geometry.points.begin(), geometry.points.end());
-  for (const S2Point& point : std::span(geometry.points).first(only_leaves ? 0 : geometry.points.size()))
-    S2CellId(point).AppendAllNeighbors(S2CellId::kMaxLevel, &cells);
-  const auto cover = [&](const S2Region& region) {
-    for (const S2CellId cell : CoveringOf(region, std::max(4, kCellsOfQuery / static_cast<int>(regions.size()))))
-      cells.push_back(cell);
-  };
-  for (const auto& line : geometry.lines) cover(MakeS2ShapeIndexRegion(&line->index));
-  for (const auto& polygon : geometry.polygons) cover(*polygon);
-  return RangesOf(S2CellUnion(std::move(cells)), only_leaves);
+  // A line on the border of a leaf meets the points on both sides, but its stored cells may be on one side only. So a line
+  // of a query gets both sides, and a point brings its neighbors.
+  std::vector<Square> cells;
+  for (const Point& point : geometry.points) {
+    const Square leaf = Square::LeafOf(point);
+    cells.push_back(leaf);
+    if (!only_leaves) std::ranges::copy(leaf.Neighborhood(), std::back_inserter(cells));
+  }
+  for (const Shape* shape : shapes)
+    std::ranges::copy(CoverShape(*shape, std::max<size_t>(4, kCellsOfQuery / shapes.size())),
+                      std::back_inserter(cells));
+  return RangesOf(Simplified(std::move(cells)), only_leaves);
 }
 
-CellRanges CellsAround(const S2Point& center, double angle, const Grid& grid, bool only_leaves) {
-  const S2Cap cap(center, S1Angle::Radians(std::min(angle + kMargin, M_PI)));
-  return grid.is_flat ? FlatCellsAround(cap.GetRectBound(), grid)
-                      : RangesOf(CoveringOf(cap, kCellsOfQuery), only_leaves);
+CellRanges CellsAround(const Point& center, double angle, const Grid& grid, bool only_leaves) {
+  const double radius = std::min(angle + kMargin, M_PI);
+  return grid.is_flat ? FlatCellsAround(ExtentOf(center), radius, grid)
+                      : RangesOf(CoverCircle(center, radius, kCellsOfQuery), only_leaves);
 }
 
-CellRanges CellsAround(const R2Rect& box, const Grid& grid) {
-  const int west = std::max(StepOf(box.x().lo(), grid) - 1, 0), south = std::max(StepOf(box.y().lo(), grid) - 1, 0);
-  const int last = S2CellId::kMaxSize - 1;
-  const int east = std::min(StepOf(box.x().hi(), grid) + 1, last),
-            north = std::min(StepOf(box.y().hi(), grid) + 1, last);
+CellRanges CellsAround(const Box& box, const Grid& grid) {
+  const int west = std::max(StepOf(box.low.x, grid) - 1, 0), south = std::max(StepOf(box.low.y, grid) - 1, 0);
+  const int last = kLeavesAcross - 1;
+  const int east = std::min(StepOf(box.high.x, grid) + 1, last), north = std::min(StepOf(box.high.y, grid) + 1, last);
   int shift = 0;
   const auto count = [&shift](int low, int high) -> int64_t { return (high >> shift) - (low >> shift) + 1; };
   while (count(west, east) * count(south, north) > int64_t{8} * kCellsOfQuery) ++shift;
-  std::vector<S2CellId> cells;
+  std::vector<Square> cells;
   for (int i = west >> shift; i <= east >> shift; ++i) {
     for (int j = south >> shift; j <= north >> shift; ++j)
-      cells.push_back(S2CellId::FromFaceIJ(0, i << shift, j << shift).parent(S2CellId::kMaxLevel - shift));
+      cells.push_back(Square::At(0, i << shift, j << shift, kLeafLevel - shift));
   }
-  return RangesOf(S2CellUnion(std::move(cells)), /*only_leaves=*/true);
+  return RangesOf(Simplified(std::move(cells)), /*only_leaves=*/true);
 }
 
-R2Rect BoxOf(Cell cell, const Grid& grid) {
-  const R2Rect unit = S2CellId(cell.id).GetBoundST();
-  const R2Point origin(grid.min, grid.min);
+Box BoxOf(Cell cell, const Grid& grid) {
+  const Box unit = Square::WithId(cell.id).Share();
+  const Pair origin{grid.min, grid.min};
   const double width = grid.max - grid.min;
-  return R2Rect(origin + unit.lo() * width, origin + unit.hi() * width)
-      .Expanded(1e-12 * std::max(std::abs(grid.min), std::abs(grid.max)));
+  return Box{origin + unit.low * width, origin + unit.high * width}.Widened(
+      1e-12 * std::max(std::abs(grid.min), std::abs(grid.max)));
 }
 
 }  // namespace terrane::geo

@@ -1,9 +1,6 @@
 // Covers locations and the regions of queries with cells. A flat grid has the cells of one face of the sphere. Pure.
 #pragma once
 
-#include <s2/r2rect.h>
-#include <s2/s2cap.h>
-
 #include <span>
 #include <vector>
 
@@ -20,9 +17,9 @@ absl::StatusOr<std::vector<document::Cell>> CellsOfDocument(const document::Grid
 
 // As GeoSearch::Cells.
 CellRanges CellsAround(const Geometry& geometry, const document::Grid& grid, bool only_leaves);
-CellRanges CellsAround(const S2Point& center, double angle, const document::Grid& grid, bool only_leaves);
+CellRanges CellsAround(const Point& center, double angle, const document::Grid& grid, bool only_leaves);
 // These two are for a flat grid.
-CellRanges CellsAround(const R2Rect& box, const document::Grid& grid);
-R2Rect BoxOf(document::Cell cell, const document::Grid& grid);
+CellRanges CellsAround(const Box& box, const document::Grid& grid);
+Box BoxOf(document::Cell cell, const document::Grid& grid);
 
 }  // namespace terrane::geo

@@ -1,15 +1,13 @@
 #include "geo/geometry.h"
 
-#include <s2/s2error.h>
-#include <s2/s2latlng.h>
-#include <s2/s2loop.h>
-
 #include <algorithm>
 #include <cmath>
+#include <utility>
 
 #include "common/status.h"
 #include "document/expression/expression_decimal.h"
 #include "document/extended_json.h"
+#include "geo/sphere/polygon.h"
 
 namespace terrane::geo {
 
@@ -27,11 +25,6 @@ ValueView MemberOf(ValueView object, std::string_view name) {
 
 std::string_view StringOf(ValueView value) {
   return value.type() == Type::kString ? value.AsString() : "";
-}
-
-// In C++20, S2's operator is ambiguous with its own reverse.
-bool IsSame(const S2Point& a, const S2Point& b) {
-  return a.operator==(b);
 }
 
 // Whether the inside of a polygon is to the left of its ring. Otherwise it is the smaller side.
@@ -85,7 +78,7 @@ class GeoJsonReader {
     return absl::OkStatus();
   }
 
-  absl::StatusOr<S2Point> ReadPosition(ValueView value) {
+  absl::StatusOr<Point> ReadPosition(ValueView value) {
     if (++vertex_count_ > kMostVertices) return InvalidArgument("a geometry has at most ", kMostVertices, " vertices");
     TERRANE_ASSIGN_OR_RETURN(last_pair_, ParsePair(value, /*allows_more=*/true));
     return OnSphere(last_pair_);
@@ -97,10 +90,10 @@ class GeoJsonReader {
   }
 
   absl::Status AddVertex(ValueView value) {
-    TERRANE_ASSIGN_OR_RETURN(const S2Point vertex, ReadPosition(value));
-    if (!vertices_.empty() && IsSame(vertices_.back(), -vertex))
+    TERRANE_ASSIGN_OR_RETURN(const Point vertex, ReadPosition(value));
+    if (!vertices_.empty() && vertices_.back() == -vertex)
       return InvalidArgument("it is on the opposite side of the earth from the one before");
-    if (vertices_.empty() || !IsSame(vertices_.back(), vertex)) vertices_.push_back(vertex);
+    if (vertices_.empty() || vertices_.back() != vertex) vertices_.push_back(vertex);
     return absl::OkStatus();
   }
 
@@ -113,55 +106,43 @@ class GeoJsonReader {
   absl::Status AddLine(ValueView array) {
     TERRANE_RETURN_IF_ERROR(ReadVertices(array));
     if (vertices_.size() < 2) return InvalidArgument("a line needs at least 2 different vertices");
-    Line& line = *out_.lines.emplace_back(std::make_unique<Line>());
-    line.path.Init(vertices_);
-    line.index.Add(std::make_unique<S2Polyline::Shape>(&line.path));
+    out_.lines.push_back(Shape::Line(vertices_));
     return absl::OkStatus();
   }
 
   absl::Status AddRing(ValueView array) {
     TERRANE_RETURN_IF_ERROR(ReadVertices(array));
-    if (!IsSame(vertices_.front(), vertices_.back()))
+    if (vertices_.front() != vertices_.back())
       return InvalidArgument("it is not closed: the last vertex must repeat the first");
-    vertices_.pop_back();
-    if (vertices_.size() < 3) return InvalidArgument("needs at least 3 different vertices");
-    auto ring = std::make_unique<S2Loop>(vertices_, S2Debug::DISABLE);
-    if (S2Error error; ring->FindValidationError(&error)) return InvalidArgument(error.text());
-    if (!follows_winding_) ring->Normalize();
+    if (vertices_.size() < 4) return InvalidArgument("needs at least 3 different vertices");
     if (follows_winding_ && !rings_.empty())
       return InvalidArgument("a polygon with the crs strictwinding has only one ring");
-    if (!rings_.empty() && !rings_[0]->Contains(*ring)) return InvalidArgument("a hole must lie inside the first ring");
-    rings_.push_back(std::move(ring));
+    rings_.push_back(vertices_);
     return absl::OkStatus();
   }
 
   absl::Status AddPolygon(ValueView array) {
     TERRANE_RETURN_IF_ERROR(AddEach(array, "ring", &GeoJsonReader::AddRing));
-    const S2Polygon& polygon =
-        *out_.polygons.emplace_back(std::make_unique<S2Polygon>(std::exchange(rings_, {}), S2Debug::DISABLE));
-    if (S2Error error; polygon.num_loops() > 1 && polygon.FindValidationError(&error))
-      return InvalidArgument(error.text());
-    for (int i = 1; i < polygon.num_loops(); ++i) {
-      if (polygon.loop(i)->depth() != 1) return InvalidArgument("a hole must not lie inside another one");
-    }
+    TERRANE_ASSIGN_OR_RETURN(Shape polygon, MakePolygon(std::exchange(rings_, {}), follows_winding_));
+    out_.polygons.push_back(std::move(polygon));
     return absl::OkStatus();
   }
 
   const Origin origin_;
   Geometry& out_;
   bool follows_winding_ = false;
-  R2Point last_pair_;
-  std::vector<S2Point> vertices_;
-  std::vector<std::unique_ptr<S2Loop>> rings_;
+  Pair last_pair_;
+  Path vertices_;
+  std::vector<Path> rings_;
   size_t vertex_count_ = 0;
   size_t part_count_ = 0;
 };
 
 }  // namespace
 
-std::string TextOf(R2Point pair) {
+std::string TextOf(Pair pair) {
   const auto text = [](double number) { return document::ToRelaxedJson(document::Value::Double(number)); };
-  return StrCat("[", text(pair.x()), ", ", text(pair.y()), "]");
+  return StrCat("[", text(pair.x), ", ", text(pair.y), "]");
 }
 
 double NumberOf(ValueView value) {
@@ -174,8 +155,8 @@ bool LooksLikePair(ValueView value) {
   return first != values.end() && first->value.IsNumber();
 }
 
-absl::StatusOr<R2Point> ParsePair(ValueView value, bool allows_more) {
-  R2Point pair;
+absl::StatusOr<Pair> ParsePair(ValueView value, bool allows_more) {
+  Pair pair;
   Fields::Iterator next = Fields(value.IsContainer() ? value.AsDocument() : "").begin();
   for (int i = 0; i < 2; ++i, ++next) {
     pair[i] = NumberOf(next == std::default_sentinel ? ValueView() : next->value);
@@ -185,14 +166,14 @@ absl::StatusOr<R2Point> ParsePair(ValueView value, bool allows_more) {
   return pair;
 }
 
-absl::StatusOr<S2Point> OnSphere(R2Point longitude_latitude) {
-  const double longitude = longitude_latitude.x(), latitude = longitude_latitude.y();
+absl::StatusOr<Point> OnSphere(Pair longitude_latitude) {
+  const double longitude = longitude_latitude.x, latitude = longitude_latitude.y;
   if (std::abs(longitude) > 180 || std::abs(latitude) > 90)
     return InvalidArgument("longitude/latitude is out of bounds: ", TextOf(longitude_latitude),
                            "; the longitude comes first");
-  // The squares of smaller differences would underflow in S2.
+  // Products of smaller numbers would underflow in the exact predicates.
   const auto rounded = [](double degrees) { return std::abs(degrees) < 1e-30 ? 0 : degrees; };
-  return S2LatLng::FromDegrees(rounded(latitude), rounded(longitude)).ToPoint();
+  return Point::At(Pair{rounded(longitude), rounded(latitude)} * kDegree);
 }
 
 absl::StatusOr<Geometry> ParseGeometry(ValueView value, Origin origin) {
@@ -202,9 +183,9 @@ absl::StatusOr<Geometry> ParseGeometry(ValueView value, Origin origin) {
     TERRANE_RETURN_IF_ERROR(GeoJsonReader(origin, &geometry).AddWhole(value));
     return geometry;
   }
-  TERRANE_ASSIGN_OR_RETURN(const R2Point pair, ParsePair(value, /*allows_more=*/origin == Origin::kDocument));
+  TERRANE_ASSIGN_OR_RETURN(const Pair pair, ParsePair(value, /*allows_more=*/origin == Origin::kDocument));
   geometry.pair = pair;
-  if (const absl::StatusOr<S2Point> point = OnSphere(pair); point.ok()) geometry.points.push_back(*point);
+  if (const absl::StatusOr<Point> point = OnSphere(pair); point.ok()) geometry.points.push_back(*point);
   return geometry;
 }
 

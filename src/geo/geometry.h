@@ -1,15 +1,7 @@
 // Reads pairs of coordinates and GeoJSON. Pure.
-//
-// Debian builds S2 with its assertions, so nothing invalid may get past this file.
 #pragma once
 
-#include <s2/mutable_s2shape_index.h>
-#include <s2/r2.h>
-#include <s2/s2polygon.h>
-#include <s2/s2polyline.h>
-
 #include <functional>
-#include <memory>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -17,6 +9,7 @@
 #include "absl/container/inlined_vector.h"
 #include "absl/status/statusor.h"
 #include "document/value.h"
+#include "geo/sphere/shape.h"
 
 namespace terrane::geo {
 
@@ -24,30 +17,25 @@ namespace terrane::geo {
 inline constexpr size_t kMostVertices = 200'000;
 inline constexpr size_t kMostParts = 10'000;  // lines and rings
 
-struct Line {
-  S2Polyline path;
-  MutableS2ShapeIndex index;
-};
-
 struct Geometry {
-  std::optional<R2Point> pair;  // set: it is a single point
+  std::optional<Pair> pair;  // set: it is a single point
   bool is_geojson = false;
   // All are empty for a pair that is no longitude and latitude.
-  absl::InlinedVector<S2Point, 1> points;
-  std::vector<std::unique_ptr<Line>> lines;
-  std::vector<std::unique_ptr<S2Polygon>> polygons;
+  absl::InlinedVector<Point, 1> points;
+  std::vector<Shape> lines;
+  std::vector<Shape> polygons;
 
   bool is_on_sphere() const { return !points.empty() || !lines.empty() || !polygons.empty(); }
 };
 
 // With all digits.
-std::string TextOf(R2Point pair);
+std::string TextOf(Pair pair);
 // NaN for what is no number.
 double NumberOf(document::ValueView value);
 // An array or object whose first value is a number.
 bool LooksLikePair(document::ValueView value);
-absl::StatusOr<R2Point> ParsePair(document::ValueView value, bool allows_more = false);
-absl::StatusOr<S2Point> OnSphere(R2Point longitude_latitude);
+absl::StatusOr<Pair> ParsePair(document::ValueView value, bool allows_more = false);
+absl::StatusOr<Point> OnSphere(Pair longitude_latitude);
 
 // Only a query may have a polygon that is larger than a hemisphere.
 enum class Origin { kDocument, kQuery };

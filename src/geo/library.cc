@@ -1,7 +1,5 @@
 #include "geo/library.h"
 
-#include <s2/s2debug.h>
-
 #include "common/strings.h"
 #include "document/builder.h"
 #include "document/shard_key.h"
@@ -20,8 +18,8 @@ uint64_t ComputeFingerprint() {
   for (int i = 0; i < 16; ++i) {
     const double size = 40.0 / (1 << i), x = 21.3 * i - 170, y = 10.1 * i - 75;
     ArrayBuilder ring;
-    for (const R2Point corner : {R2Point(x, y), R2Point(x + size, y), R2Point(x, y + size), R2Point(x, y)})
-      ring.Add(ArrayBuilder().Add(corner.x()).Add(corner.y()));
+    for (const Pair corner : {Pair{x, y}, Pair{x + size, y}, Pair{x, y + size}, Pair{x, y}})
+      ring.Add(ArrayBuilder().Add(corner.x).Add(corner.y));
     for (const std::string_view type : {"MultiPoint", "LineString", "Polygon"}) {
       const Builder shape =
           Builder().Append("type", type).Append("coordinates", type == "Polygon" ? ArrayBuilder().Add(ring) : ring);
@@ -40,7 +38,6 @@ uint64_t Fingerprint() {
 }  // namespace
 
 void Install() {
-  FLAGS_s2debug = false;  // geometry.cc validates, and reports what is wrong
   static constexpr document::GeoLibrary kLibrary{CellsOfDocument, ParseRegion, ParseNear, Fingerprint};
   document::geo_library = &kLibrary;
 }

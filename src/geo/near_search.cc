@@ -1,7 +1,4 @@
 // $near and $nearSphere.
-#include <s2/s2cell.h>
-#include <s2/s2latlng_rect.h>
-
 #include <algorithm>
 #include <cmath>
 #include <limits>
@@ -10,6 +7,7 @@
 #include "geo/cells.h"
 #include "geo/relations.h"
 #include "geo/searches.h"
+#include "geo/sphere/extent.h"
 
 namespace terrane::geo {
 
@@ -40,8 +38,7 @@ class Near final : public document::NearSearch {
 
   std::optional<CellRanges> Cells(const Grid& grid, bool only_leaves) const override {
     if (unit_ != Unit::kFlat) return CellsAround(center_, allowed_.greatest / radius(), grid, only_leaves);
-    return grid.is_flat ? std::optional(CellsAround(R2Rect::FromPoint(pair_).Expanded(allowed_.greatest), grid))
-                        : std::nullopt;
+    return grid.is_flat ? std::optional(CellsAround(Box().With(pair_).Widened(allowed_.greatest), grid)) : std::nullopt;
   }
 
   bool CanUse(const Grid& grid) const override { return unit_ != (grid.is_flat ? Unit::kMeters : Unit::kFlat); }
@@ -61,11 +58,11 @@ class Near final : public document::NearSearch {
 
   Distances To(const Grid& grid, document::Cell cell) const override {
     if (unit_ == Unit::kFlat) {
-      const R2Rect box = BoxOf(cell, grid);
-      const double least = (box.Project(pair_) - pair_).Norm();
-      return {least, (least + box.GetSize().Norm()) * (1 + 1e-12)};
+      const Box box = BoxOf(cell, grid);
+      const double least = (box.NearestTo(pair_) - pair_).Length();
+      return {least, (least + (box.high - box.low).Length()) * (1 + 1e-12)};
     }
-    const Distances angles = grid.is_flat ? AnglesTo(BoxOf(cell, grid)) : AnglesTo(S2CellId(cell.id));
+    const Distances angles = grid.is_flat ? AnglesTo(BoxOf(cell, grid)) : AnglesTo(Square::WithId(cell.id));
     // Angles near a half turn are the least exact.
     constexpr double kRounding = 1e-7;
     return {std::max(0.0, angles.least * (1 - kRounding) - 1e-14) * radius(), (angles.greatest + kRounding) * radius()};
@@ -100,13 +97,13 @@ class Near final : public document::NearSearch {
   }
 
   // It may lack its type.
-  static absl::StatusOr<R2Point> ReadPoint(ValueView geojson) {
+  static absl::StatusOr<Pair> ReadPoint(ValueView geojson) {
     const std::string_view object = geojson.type() == document::Type::kDocument ? geojson.AsDocument() : "";
     const std::optional<ValueView> coordinates = document::FindDirect(object, "coordinates");
     if (coordinates && !document::FindDirect(object, "type")) return ParsePair(*coordinates, /*allows_more=*/true);
     TERRANE_ASSIGN_OR_RETURN(const Geometry point, ParseGeometry(geojson, Origin::kQuery));
     if (!point.pair || !point.is_geojson) return InvalidArgument("$geometry must be GeoJSON of type Point");
-    return point.pair.value_or(R2Point());
+    return point.pair.value_or(Pair());
   }
 
   // A third number is the greatest distance.
@@ -121,31 +118,28 @@ class Near final : public document::NearSearch {
     const absl::StatusOr<Geometry> stored = ParseGeometry(location, Origin::kDocument);
     if (!stored.ok()) return kNowhere;
     if (unit_ != Unit::kFlat) return AngleTo(center_, *stored) * radius();
-    return (stored->pair.value_or(R2Point(kNowhere, kNowhere)) - pair_).Norm();
+    return (stored->pair.value_or(Pair{kNowhere, kNowhere}) - pair_).Length();
   }
 
-  Distances AnglesTo(S2CellId id) const {
-    if (id.is_leaf()) {
+  Distances AnglesTo(const Square& square) const {
+    if (square.level() == kLeafLevel) {
       constexpr double kAcrossLeaf = 2e-9;
-      const double angle = center_.Angle(id.ToPointRaw());
+      const double angle = center_.Angle(square.PointAt({0.5, 0.5}));
       return {angle - kAcrossLeaf, angle + kAcrossLeaf};
     }
-    const S2Cell cell(id);
-    return {cell.GetDistance(center_).radians(), cell.GetMaxDistance(center_).radians()};
+    return {square.AngleFrom(center_), M_PI - square.AngleFrom(-center_)};
   }
 
-  Distances AnglesTo(const R2Rect& box) const {
-    const R2Rect part = box.Intersection(R2Rect(R2Point(-180, -90), R2Point(180, 90)));
-    if (part.is_empty()) return {kNowhere, kNowhere};
-    const S2LatLngRect rectangle(S2LatLng::FromDegrees(part.y().lo(), part.x().lo()),
-                                 S2LatLng::FromDegrees(part.y().hi(), part.x().hi()));
-    return {rectangle.GetDistance(S2LatLng(center_)).radians(),
-            M_PI - rectangle.GetDistance(S2LatLng(-center_)).radians()};
+  Distances AnglesTo(const Box& box) const {
+    constexpr Box kEarth{{-180, -90}, {180, 90}};
+    if (!box.Meets(kEarth)) return {kNowhere, kNowhere};
+    const Box extent{kEarth.NearestTo(box.low) * kDegree, kEarth.NearestTo(box.high) * kDegree};
+    return {AngleToExtent(center_, extent), M_PI - AngleToExtent(-center_, extent)};
   }
 
   Unit unit_ = Unit::kFlat;
-  R2Point pair_;
-  S2Point center_;  // unless it is flat
+  Pair pair_;
+  Point center_;  // unless it is flat
   Distances allowed_{0, std::numeric_limits<double>::max()};
 };
 

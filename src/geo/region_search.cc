@@ -45,7 +45,7 @@ class ShapeRegion final : public Region {
 
 class CapRegion final : public Region {
  public:
-  CapRegion(const S2Point& center, double angle) : center_(center), angle_(angle) {}
+  CapRegion(const Point& center, double angle) : center_(center), angle_(angle) {}
   std::optional<CellRanges> Cells(const Grid& grid, bool only_leaves) const override {
     return CellsAround(center_, angle_, grid, only_leaves);
   }
@@ -56,14 +56,14 @@ class CapRegion final : public Region {
     return (stored.pair ? AngleTo(center_, stored) : M_PI - AngleTo(-center_, stored)) <= angle_;
   }
 
-  const S2Point center_;
+  const Point center_;
   const double angle_;
 };
 
 // It holds only points.
 class FlatRegion final : public Region {
  public:
-  FlatRegion(const R2Rect& bound, std::function<bool(R2Point)> test) : bound_(bound), test_(std::move(test)) {}
+  FlatRegion(const Box& bound, std::function<bool(Pair)> test) : bound_(bound), test_(std::move(test)) {}
   std::optional<CellRanges> Cells(const Grid& grid, bool /*only_leaves*/) const override {
     return grid.is_flat ? std::optional(CellsAround(bound_, grid)) : std::nullopt;
   }
@@ -71,18 +71,18 @@ class FlatRegion final : public Region {
  private:
   bool Has(const Geometry& stored) const override { return stored.pair && test_(*stored.pair); }
 
-  const R2Rect bound_;
-  const std::function<bool(R2Point)> test_;
+  const Box bound_;
+  const std::function<bool(Pair)> test_;
 };
 
 // With its boundary. A ray from a point inside crosses an odd number of edges.
-bool FlatPolygonHas(const std::vector<R2Point>& corners, R2Point point) {
+bool FlatPolygonHas(const std::vector<Pair>& corners, Pair point) {
   bool is_inside = false;
-  R2Point from = corners.back();
-  for (const R2Point& to : corners) {
-    const double side = (to - from).CrossProd(point - from);
-    if (side == 0 && R2Rect::FromPointPair(from, to).Contains(point)) return true;
-    if ((from.y() > point.y()) != (to.y() > point.y()) && (side > 0) == (to.y() > from.y())) is_inside = !is_inside;
+  Pair from = corners.back();
+  for (const Pair& to : corners) {
+    const double side = (to - from).Cross(point - from);
+    if (side == 0 && Box::Around(from, to).Has(point)) return true;
+    if ((from.y > point.y) != (to.y > point.y) && (side > 0) == (to.y > from.y)) is_inside = !is_inside;
     from = to;
   }
   return is_inside;
@@ -92,32 +92,32 @@ ParsedRegion ParseCorners(bool is_box, const std::vector<ValueView>& values) {
   if (values.size() < (is_box ? 2U : 3U))
     return InvalidArgument(is_box ? "needs two corners" : "needs at least three corners");
   if (values.size() > kMostVertices) return InvalidArgument("has more than ", kMostVertices, " corners");
-  std::vector<R2Point> corners;
-  R2Rect bound;
+  std::vector<Pair> corners;
+  Box bound;
   for (const ValueView value : std::span(values).first(is_box ? 2 : values.size())) {
     TERRANE_ASSIGN_OR_RETURN(corners.emplace_back(), ParsePair(value));
-    bound.AddPoint(corners.back());
+    bound = bound.With(corners.back());
   }
   return std::make_shared<FlatRegion>(
-      bound, [=](R2Point point) { return bound.Contains(point) && (is_box || FlatPolygonHas(corners, point)); });
+      bound, [=](Pair point) { return bound.Has(point) && (is_box || FlatPolygonHas(corners, point)); });
 }
 
 ParsedRegion ParseCircle(bool is_flat, const std::vector<ValueView>& values) {
   if (values.size() != 2) return InvalidArgument("needs a center and a radius");
-  TERRANE_ASSIGN_OR_RETURN(const R2Point center, ParsePair(values[0]));
+  TERRANE_ASSIGN_OR_RETURN(const Pair center, ParsePair(values[0]));
   const double radius = NumberOf(values[1]);
   if (!(radius >= 0)) return InvalidArgument("the radius must be a number that is not negative");
   if (is_flat)
-    return std::make_shared<FlatRegion>(R2Rect::FromPoint(center).Expanded(radius),
-                                        [=](R2Point point) { return (point - center).Norm() <= radius; });
-  TERRANE_ASSIGN_OR_RETURN(const S2Point on_sphere, OnSphere(center));
+    return std::make_shared<FlatRegion>(Box().With(center).Widened(radius),
+                                        [=](Pair point) { return (point - center).Length() <= radius; });
+  TERRANE_ASSIGN_OR_RETURN(const Point on_sphere, OnSphere(center));
   return std::make_shared<CapRegion>(on_sphere, std::min(radius, M_PI));
 }
 
 ParsedRegion ParseShape(bool covers, const document::Field& shape) {
   if (shape.name == "$geometry") {
     TERRANE_ASSIGN_OR_RETURN(Geometry geometry, ParseGeometry(shape.value, Origin::kQuery));
-    if (!geometry.is_on_sphere()) return OnSphere(geometry.pair.value_or(R2Point())).status();
+    if (!geometry.is_on_sphere()) return OnSphere(geometry.pair.value_or(Pair())).status();
     if (covers && geometry.polygons.empty()) return InvalidArgument("needs a Polygon or MultiPolygon");
     return std::make_shared<ShapeRegion>(std::move(geometry), covers);
   }

@@ -9,6 +9,6 @@ namespace terrane::geo {
 bool Covers(const Geometry& outer, const Geometry& inner);
 bool Intersect(const Geometry& one, const Geometry& other);
 // In radians, to the nearest point of the geometry. Infinite if that is not on the sphere.
-double AngleTo(const S2Point& from, const Geometry& geometry);
+double AngleTo(const Point& from, const Geometry& geometry);
 
 }  // namespace terrane::geo

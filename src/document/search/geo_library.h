@@ -1,5 +1,5 @@
 // What filters and indexes need for searches of places. The library `geo` has it; only servers link that, so that clients
-// do not need S2. All of it is immutable and thread-safe.
+// stay small. All of it is immutable and thread-safe.
 #pragma once
 
 #include <array>

@@ -1,0 +1,1 @@
+terrane_test(geo_test DEPS geo)
