@@ -7,6 +7,8 @@
 #include <string>
 
 #include "common/error_kind.h"
+#include "document/regex_pattern.h"
+#include "document/work_meter.h"
 
 #if __has_include(<pcre2.h>)
 #define PCRE2_CODE_UNIT_WIDTH 8
@@ -15,11 +17,18 @@
 
 namespace terrane::document {
 
+bool PatternWatch::AllowsLongSearch() {
+  if (WorkScope::Is(WorkKind::kOnLoop)) Fail(NeedsWorker());
+  return newest == nullptr || newest->status_.ok();
+}
+
 #if __has_include(<pcre2.h>)
 namespace {
 
-// A search may take so many steps, and some more for each byte of the text.
-constexpr int64_t kMostPatternSteps = 4'000'000;
+// A search may take so many steps from one place of the text and from all together, and some more for each byte.
+constexpr int64_t kMostStepsOfPlace = 4'000'000;
+constexpr int64_t kMostPatternSteps = 100'000'000;
+constexpr int64_t kQuickPatternSteps = 20'000;
 constexpr int64_t kPatternStepsOfByte = 8;
 constexpr int64_t kBytesOfPatternStep = 16;
 constexpr uint32_t kMostPatternKibibytes = 32 << 10;
@@ -65,42 +74,69 @@ struct PatternSteps {
   static int Take(pcre2_callout_block* block, void* data) {
     PatternSteps& steps = *static_cast<PatternSteps*>(data);
     const auto now = static_cast<int64_t>(block->current_position);
-    steps.left -= 1 + std::abs(now - std::exchange(steps.position, now)) / kBytesOfPatternStep;
-    return steps.left < 0 ? PCRE2_ERROR_MATCHLIMIT : 0;
+    if (std::exchange(steps.place, block->start_match) < block->start_match) steps.before_place = steps.taken;
+    steps.taken += 1 + std::abs(now - std::exchange(steps.position, now)) / kBytesOfPatternStep;
+    return steps.taken > steps.most || steps.taken - steps.before_place > steps.most_of_place ? PCRE2_ERROR_MATCHLIMIT
+                                                                                              : 0;
   }
-  int64_t left;
+  int64_t most;
+  int64_t most_of_place;
   int64_t position;
+  size_t place = 0;
+  int64_t taken = 0;
+  int64_t before_place = 0;
 };
 
-// (?=.*a)(?=.*b) means "has all these". If it matches somewhere in a line, it also matches at the line's beginning. PCRE2 would
-// try every place, and read the rest of the line each time.
-std::string OnlyAtLineBeginnings(std::string_view pattern) {
-  static const RE2 has_all(R"re((?:\(\?=\.\*(?:[^()|*+{][^()|]*)\))+(?:\.[*+]\$?)?)re");
-  const bool is_such = RE2::FullMatch(re2::StringPiece(pattern.data(), pattern.size()), has_all);
-  return StrCat(is_such ? R"((?:\G|(?<=\n)))" : "", pattern);
+// (?=.*a)(?!.*b) means "has a, but not b". PCRE2 would try every place, and read the rest of the line each time. But if the
+// first fails, it fails up to the end of the line, and the second up to the last b. The result skips those places.
+std::string SkippingHopelessPlaces(std::string_view pattern) {
+  static const RE2 has_other_ways(R"(\||\(\*|\(\?[R0]|\\[gGK])");
+  static const RE2 options(R"((\(\?[ims]+\)))");
+  static const RE2 condition(R"re(\(\?([=!])\.\*\??((?:\\Q[^\\]+\\E|\\[^QEc]|\[\^?[^\[\]\\^]+\]|[^()\\\[])+)\))re");
+  re2::StringPiece rest(pattern.data(), pattern.size());
+  if (RE2::PartialMatch(rest, has_other_ways)) return std::string(pattern);
+  std::string out, sign, wanted;
+  RE2::Consume(&rest, options, &out);
+  for (re2::StringPiece next = rest; RE2::Consume(&next, condition, &sign, &wanted); rest = next) {
+    if (wanted.find_first_of("*+?{") == 0) break;
+    out += sign == "=" ? StrCat("(?(?=.*?", wanted, ")|.*+(*SKIP)(*F))") : StrCat("(?:.*(?=", wanted, ")(*SKIP)(*F)|)");
+  }
+  return out.append(rest.data(), rest.size());
+}
+
+// A callout before each item makes a long list of words too large for PCRE2. The result has them only where a search can
+// choose: after quantifiers and before alternatives. nullopt: the pattern may have recursion, or free text such as comments.
+std::optional<std::string> WithFewCallouts(std::string_view pattern) {
+  static const RE2 is_intricate(R"(\(\?(?:[#C&R]|P>|[-+]?\d)|\(\*|\\[QEcg]|\(\?[\^a-zA-Z]*x)");
+  static const RE2 token(
+      R"re((?s)(\||(?:[*+?]|\{\d+,?\d*\})[+?]?)|)re"
+      R"re((\\(?:[xogkpP]\{|N\{U)[^}]*\}|\\.|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]])*\]|\(\?<?[|+*]?|.))re");
+  re2::StringPiece rest(pattern.data(), pattern.size());
+  if (RE2::PartialMatch(rest, is_intricate)) return std::nullopt;
+  std::string out = "(?C)";
+  for (std::string choice, other; RE2::Consume(&rest, token, &choice, &other);)
+    out += choice.empty() ? other : choice + "(?C)";
+  return rest.empty() ? std::optional(out) : std::nullopt;
 }
 
 class PcrePattern final : public BacktrackingPattern {
  public:
-  PcrePattern(pcre2_code* code, std::string_view source) : code_(code, Pcre().code_free), source_(source) {}
+  PcrePattern(pcre2_code* code, std::string_view source)
+      : code_(code, Pcre().code_free), source_(QuotedRegex(source)) {}
+
+  std::optional<bool> MatchesQuickly(std::string_view text) const override {
+    const int found = Search(text, 0, kQuickPatternSteps).first;
+    return found >= PCRE2_ERROR_NOMATCH ? std::optional(found >= 0) : std::nullopt;
+  }
 
   std::vector<std::string_view> Find(std::string_view text, size_t from) const override {
-    if (NoBacktracking::Holds()) PatternWatch::Fail(NeedsWorker());
-    if (PatternWatch::HasFailed()) return {};
+    if (!PatternWatch::AllowsLongSearch()) return {};
     const PcreLibrary& pcre = Pcre();
-    const std::shared_ptr<pcre2_match_context> context(pcre.match_context_create(nullptr), pcre.match_context_free);
-    const std::shared_ptr<pcre2_match_data> data(pcre.match_data_create_from_pattern(code_.get(), nullptr),
-                                                 pcre.match_data_free);
-    PatternSteps steps{kMostPatternSteps + kPatternStepsOfByte * std::ssize(text), static_cast<int64_t>(from)};
-    pcre.set_callout(context.get(), PatternSteps::Take, &steps);
-    pcre.set_heap_limit(context.get(), kMostPatternKibibytes);
-    // A search that continues has checked the text before.
-    const int found = pcre.match(code_.get(), PcreBytes(text), text.size(), from, from > 0 ? PCRE2_NO_UTF_CHECK : 0,
-                                 data.get(), context.get());
+    const auto [found, data] = Search(text, from, kMostPatternSteps + kPatternStepsOfByte * std::ssize(text));
     const bool is_no_text = found <= PCRE2_ERROR_UTF8_ERR1 && found >= PCRE2_ERROR_UTF8_ERR21;
     if (found < 0 && found != PCRE2_ERROR_NOMATCH && !is_no_text) {
-      PatternWatch::Fail(Invalid(ErrorKind::kCostlyPattern, "the regular expression /", source_,
-                                 "/ needs too many steps or too much memory for a text of ", text.size(),
+      PatternWatch::Fail(Invalid(ErrorKind::kCostlyPattern, "the regular expression ", source_,
+                                 " needs too many steps or too much memory for a text of ", text.size(),
                                  " bytes; begin it with ^, and avoid repetitions within repetitions"));
     }
     std::vector<std::string_view> groups(found < 0 ? 0 : pcre.get_ovector_count(data.get()));
@@ -112,6 +148,22 @@ class PcrePattern final : public BacktrackingPattern {
   }
 
  private:
+  // Returns what pcre2_match does.
+  std::pair<int, std::shared_ptr<pcre2_match_data>> Search(std::string_view text, size_t from,
+                                                           int64_t most_steps) const {
+    const PcreLibrary& pcre = Pcre();
+    const std::shared_ptr<pcre2_match_context> context(pcre.match_context_create(nullptr), pcre.match_context_free);
+    const std::shared_ptr<pcre2_match_data> data(pcre.match_data_create_from_pattern(code_.get(), nullptr),
+                                                 pcre.match_data_free);
+    PatternSteps steps{most_steps, kMostStepsOfPlace + kPatternStepsOfByte * std::ssize(text),
+                       static_cast<int64_t>(from)};
+    pcre.set_callout(context.get(), PatternSteps::Take, &steps);
+    pcre.set_heap_limit(context.get(), kMostPatternKibibytes);
+    // A search that continues has checked the text before.
+    const uint32_t flags = from > 0 ? PCRE2_NO_UTF_CHECK : 0;
+    return {pcre.match(code_.get(), PcreBytes(text), text.size(), from, flags, data.get(), context.get()), data};
+  }
+
   const std::shared_ptr<pcre2_code> code_;
   const std::string source_;
 };
@@ -122,7 +174,7 @@ absl::StatusOr<std::shared_ptr<const BacktrackingPattern>> BacktrackingPattern::
                                                                                         std::string_view options) {
   if (!Pcre().is_complete) return FailedPrecondition("it needs the package libpcre2-8-0");
   constexpr std::array<uint32_t, 5> kFlags = {PCRE2_CASELESS, PCRE2_MULTILINE, PCRE2_DOTALL, PCRE2_UTF, PCRE2_EXTENDED};
-  uint32_t flags = PCRE2_UTF | PCRE2_AUTO_CALLOUT | PCRE2_NEVER_BACKSLASH_C;
+  uint32_t flags = PCRE2_UTF | PCRE2_NEVER_BACKSLASH_C;
   for (const char option : options) {
     const size_t known = std::string_view("imsux").find(option);
     if (known == std::string_view::npos)
@@ -131,13 +183,24 @@ absl::StatusOr<std::shared_ptr<const BacktrackingPattern>> BacktrackingPattern::
   }
   int error = 0;
   PCRE2_SIZE offset = 0;
-  const std::string text = (flags & PCRE2_EXTENDED) != 0 ? std::string(pattern) : OnlyAtLineBeginnings(pattern);
-  pcre2_code* const code = Pcre().compile(PcreBytes(text), text.size(), flags, &error, &offset, nullptr);
-  if (code != nullptr) return std::make_shared<const PcrePattern>(code, pattern);
+  const auto compile = [&](std::string_view text, uint32_t callouts) {
+    pcre2_code* const code = Pcre().compile(PcreBytes(text), text.size(), flags | callouts, &error, &offset, nullptr);
+    return code != nullptr ? std::make_shared<const PcrePattern>(code, pattern) : nullptr;
+  };
+  const bool may_rewrite = (flags & PCRE2_EXTENDED) == 0;
+  if (const auto plain = compile(pattern, PCRE2_AUTO_CALLOUT)) {
+    const std::string text = may_rewrite ? SkippingHopelessPlaces(pattern) : std::string(pattern);
+    const auto skipping = text != pattern ? compile(text, PCRE2_AUTO_CALLOUT) : nullptr;
+    return skipping != nullptr ? skipping : plain;
+  }
+  // Replicas of version 0.1 could not read a validator with such a pattern.
+  if (error == PCRE2_ERROR_PATTERN_TOO_LARGE && may_rewrite && !WorkScope::Is(WorkKind::kStored)) {
+    const std::optional<std::string> text = WithFewCallouts(pattern);
+    if (const auto lean = text ? compile(*text, 0) : nullptr) return lean;
+  }
   std::array<PCRE2_UCHAR, 256> message{};
   Pcre().get_error_message(error, message.data(), message.size());
-  return InvalidArgument(reinterpret_cast<const char*>(message.data()), ", at byte ",
-                         offset - (text.size() - pattern.size()));
+  return InvalidArgument(reinterpret_cast<const char*>(message.data()), ", at byte ", std::min(offset, pattern.size()));
 }
 #else
 absl::StatusOr<std::shared_ptr<const BacktrackingPattern>> BacktrackingPattern::Compile(std::string_view,

@@ -23,6 +23,8 @@ class BacktrackingPattern {
   // The first match at or after `from`, and then its groups. A group that took no part has no data().
   // Empty: there is no match, or the search has given up and told the PatternWatch.
   virtual std::vector<std::string_view> Find(std::string_view text, size_t from) const = 0;
+  // Takes so few steps that a loop may call it. nullopt: they do not suffice, or the text is not UTF-8.
+  virtual std::optional<bool> MatchesQuickly(std::string_view text) const = 0;
 };
 
 // A filter answers yes or no, so it cannot say that a pattern has given up. The newest watch of the thread learns that. Its
@@ -34,7 +36,8 @@ class PatternWatch {
   PatternWatch(const PatternWatch&) = delete;
 
   const absl::Status& status() const { return status_; }
-  static bool HasFailed() { return newest != nullptr && !newest->status_.ok(); }
+  // False: the watch has failed. On a loop (work_meter.h) it does so now, with ErrorKind::kNeedsWorker.
+  static bool AllowsLongSearch();
   static void Fail(const absl::Status& why) {
     if (newest != nullptr) newest->status_.Update(why);
   }
@@ -43,18 +46,6 @@ class PatternWatch {
   static inline thread_local PatternWatch* newest = nullptr;
   PatternWatch* const outer_;
   absl::Status status_;
-};
-
-// While it lives, the patterns of this thread give up at once, with ErrorKind::kNeedsWorker.
-class NoBacktracking {
- public:
-  NoBacktracking() { ++count; }
-  ~NoBacktracking() { --count; }
-  NoBacktracking(const NoBacktracking&) = delete;
-  static bool Holds() { return count > 0; }
-
- private:
-  static inline thread_local int count = 0;
 };
 
 }  // namespace terrane::document

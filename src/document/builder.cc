@@ -1,6 +1,7 @@
 #include "document/builder.h"
 
 #include "document/bytes.h"
+#include "document/work_meter.h"
 
 namespace terrane::document {
 
@@ -25,6 +26,7 @@ Builder& Builder::Append(std::string_view name, const ArrayBuilder& array) {
 }
 
 Builder& Builder::AppendElement(std::string_view element) {
+  WorkMeter::Check();
   bytes_.append(element);
   return *this;
 }

@@ -11,6 +11,8 @@
 #include <string>
 #include <string_view>
 
+#include "document/work_meter.h"
+
 namespace terrane::document {
 
 static_assert(std::endian::native == std::endian::little, "BSON is read in place");
@@ -62,6 +64,7 @@ inline void CloseDocument(size_t start, std::string* out) {
 
 // Appends type byte and name. The value's bytes must follow.
 inline void AppendElementHead(uint8_t type, std::string_view name, std::string* out) {
+  WorkMeter::Check();
   out->push_back(static_cast<char>(type));
   out->append(name);
   out->push_back('\0');

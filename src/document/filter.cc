@@ -11,6 +11,7 @@
 #include "document/reference.h"
 #include "document/search/ranked_filter.h"
 #include "document/validate.h"
+#include "document/work_meter.h"
 
 namespace terrane::document {
 namespace {
@@ -19,6 +20,7 @@ using Kind = FilterNode::Kind;
 using NodePtr = std::unique_ptr<FilterNode>;
 
 NodePtr MakeNode(Kind kind, std::string_view path = "") {
+  WorkMeter::Check();
   auto node = std::make_unique<FilterNode>();
   node->kind = kind;
   node->path = std::string(path);
@@ -479,21 +481,23 @@ absl::StatusOr<std::unique_ptr<FilterNode>> ParseFilterDocument(std::string_view
 Filter::Filter() : root_(MakeNode(Kind::kAnd)), conditions_(std::make_shared<const std::vector<FieldCondition>>()) {}
 
 absl::StatusOr<Filter> Filter::Parse(std::string_view bson, std::optional<int64_t> now_ms) {
-  TERRANE_RETURN_IF_ERROR(Annotate(ValidateStructure(bson), "filter"));
-  const ExpressionsAllowed expressions{.now_ms = now_ms};
-  TERRANE_ASSIGN_OR_RETURN(NodePtr root, ParseWholeFilter(bson, &expressions));
-  TERRANE_RETURN_IF_ERROR(FindRanking(root.get()));
-  if (root->ranking != nullptr) {
-    root->values.push_back(Value::Document(bson));
-    root->number = now_ms.value_or(0);
-  }
-  auto conditions = std::make_shared<std::vector<FieldCondition>>();
-  CollectConditions(*root, conditions.get());
-  Filter filter;
-  filter.has_expressions_ = HasExpressions(*root);
-  filter.root_ = std::move(root);
-  filter.conditions_ = std::move(conditions);
-  return filter;
+  return Metered([&]() -> absl::StatusOr<Filter> {
+    TERRANE_RETURN_IF_ERROR(Annotate(ValidateStructure(bson), "filter"));
+    const ExpressionsAllowed expressions{.now_ms = now_ms};
+    TERRANE_ASSIGN_OR_RETURN(NodePtr root, ParseWholeFilter(bson, &expressions));
+    TERRANE_RETURN_IF_ERROR(FindRanking(root.get()));
+    if (root->ranking != nullptr) {
+      root->values.push_back(Value::Document(bson));
+      root->number = now_ms.value_or(0);
+    }
+    auto conditions = std::make_shared<std::vector<FieldCondition>>();
+    CollectConditions(*root, conditions.get());
+    Filter filter;
+    filter.has_expressions_ = HasExpressions(*root);
+    filter.root_ = std::move(root);
+    filter.conditions_ = std::move(conditions);
+    return filter;
+  });
 }
 
 absl::StatusOr<Filter> Filter::BoundTo(std::span<const IndexKey* const> indexes) const {
@@ -508,15 +512,18 @@ bool Filter::Matches(std::string_view doc) const {
 }
 
 absl::StatusOr<bool> Filter::Check(std::string_view doc) const {
-  if (root_->ranking != nullptr && !root_->ranking->test) return UnboundRanking();
-  const PatternWatch watch;
-  absl::StatusOr<bool> matches = has_expressions_ ? CheckDocument(*root_, doc) : MatchesDocument(*root_, doc);
-  if (!watch.status().ok()) matches = watch.status();
-  return matches;
+  return Metered([&]() -> absl::StatusOr<bool> {
+    if (root_->ranking != nullptr && !root_->ranking->test) return UnboundRanking();
+    const PatternWatch watch;
+    absl::StatusOr<bool> matches = has_expressions_ ? CheckDocument(*root_, doc) : MatchesDocument(*root_, doc);
+    if (!watch.status().ok()) matches = watch.status();
+    return matches;
+  });
 }
 
 absl::StatusOr<bool> Filter::Selects(std::string_view doc, bool failure_matches) const {
   absl::StatusOr<bool> matches = Check(doc);
+  if (absl::IsResourceExhausted(matches.status())) return matches;
   if (!matches.ok() && !failure_matches &&
       (root_->reports_errors || ErrorKindOf(matches.status()) == ErrorKind::kUnknownTimeZone))
     return matches;

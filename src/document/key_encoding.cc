@@ -8,6 +8,7 @@
 #include "document/bytes.h"
 #include "document/limits.h"
 #include "document/number.h"
+#include "document/work_meter.h"
 
 namespace terrane::document {
 namespace {
@@ -409,6 +410,7 @@ class Decoder {
 }  // namespace
 
 void AppendKey(ValueView value, std::string* out) {
+  WorkMeter::Check();
   if (value.IsNumber()) {
     CanonicalNumber number = Canonical(value);
     out->push_back(static_cast<char>(NumberTag(number)));

@@ -10,19 +10,22 @@
 #include "document/projection/projection_tree.h"
 #include "document/search/meta.h"
 #include "document/validate.h"
+#include "document/work_meter.h"
 
 namespace terrane::document {
 
 absl::StatusOr<Projection> Projection::Parse(std::string_view bson, const Collation* collation) {
-  TERRANE_RETURN_IF_ERROR(Annotate(ValidateStructure(bson), "projection"));
-  TERRANE_ASSIGN_OR_RETURN(ProjectionTree tree, ParseProjectionTree(bson, ProjectionStyle::kFind, "projection"));
-  for (const ProjectionNode& field : tree.root.children) {
-    if (collation != nullptr && field.element != nullptr) ApplyCollation(*collation, field.element.get());
-  }
-  Projection projection;
-  projection.uses_meta_ = MetaUsedBy(bson).any();
-  if (!tree.root.children.empty()) projection.tree_ = std::make_shared<const ProjectionTree>(std::move(tree));
-  return projection;
+  return Metered([&]() -> absl::StatusOr<Projection> {
+    TERRANE_RETURN_IF_ERROR(Annotate(ValidateStructure(bson), "projection"));
+    TERRANE_ASSIGN_OR_RETURN(ProjectionTree tree, ParseProjectionTree(bson, ProjectionStyle::kFind, "projection"));
+    for (const ProjectionNode& field : tree.root.children) {
+      if (collation != nullptr && field.element != nullptr) ApplyCollation(*collation, field.element.get());
+    }
+    Projection projection;
+    projection.uses_meta_ = MetaUsedBy(bson).any();
+    if (!tree.root.children.empty()) projection.tree_ = std::make_shared<const ProjectionTree>(std::move(tree));
+    return projection;
+  });
 }
 
 absl::Status Projection::CheckFilter(const Filter& filter) const {
@@ -44,9 +47,11 @@ bool Projection::depends_on_statement() const {
 
 absl::StatusOr<std::string> Projection::ApplyWithIndex(std::string_view doc, std::optional<size_t> matched_index,
                                                        Evaluation* evaluation) const {
-  evaluation->Begin(doc);
-  if (keeps_everything()) return std::string(doc);
-  return ApplyProjectionTree(*tree_, doc, evaluation, matched_index);
+  return Metered([&]() -> absl::StatusOr<std::string> {
+    evaluation->Begin(doc);
+    if (keeps_everything()) return std::string(doc);
+    return ApplyProjectionTree(*tree_, doc, evaluation, matched_index);
+  });
 }
 
 bool Projection::uses_match() const {

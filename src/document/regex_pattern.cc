@@ -4,13 +4,20 @@
 
 #include <algorithm>
 #include <charconv>
+#include <map>
 
+#include "absl/strings/str_replace.h"
 #include "common/status.h"
+#include "document/utf8.h"
 
 namespace terrane::document {
 namespace {
 
 constexpr int kMaxGroups = 250;  // nested, as in PCRE2
+// For RegexPattern::cost and is_huge.
+constexpr int64_t kCostOfProperty = 1500;
+constexpr int64_t kHugeItems = 1'000'000;
+constexpr int64_t kHugeProperties = 1000;
 
 // For use inside brackets. RE2's \s does not include the vertical tab, and its \v matches only that.
 constexpr std::string_view kSpace = R"(\t-\r )", kNotSpace = R"(\x{0}-\x{8}\x{e}-\x{1f}!-\x{10ffff})";
@@ -106,6 +113,10 @@ struct Piece {
   // The piece can end with a ^ of option m. That must not match at the end of the text.
   bool line_start_last = false;
   bool inner_line_start_last = false;  // something can be consumed before that ^
+  // With all counted repetitions unrolled.
+  int64_t items = 0;
+  int64_t properties = 0;
+  bool is_one_class = false;  // a quantifier needs no group around it
 };
 
 // Parses the pattern by recursive descent.
@@ -137,6 +148,8 @@ class Translator {
     result.text = outer + all.text;
     if (has_dollar_) result.without_last_newline = outer + all.cut;
     result.ignore_match_at_end = all.line_start_last;
+    result.cost = all.items + kCostOfProperty * all.properties;
+    result.is_huge = all.items >= kHugeItems || written_properties_ >= kHugeProperties;
     return result;
   }
 
@@ -189,17 +202,27 @@ class Translator {
 
   static Piece Both(std::string text) {
     Piece piece;
+    piece.items = 1;
     piece.cut = text;
     piece.text = std::move(text);
     return piece;
   }
 
   // A piece that matches one character. Option i applies to it where it stands, unless `text` says otherwise.
-  Piece Set(std::string text) const {
+  Piece Set(std::string text) {
     Piece piece = Both(std::move(text));
     piece.can_be_empty = false;
     piece.can_consume = true;
-    piece.newline_first = newlines_matter_ && RE2::FullMatch("\n", RE2(StrCat("(?s)", piece.text), RE2::Quiet));
+    piece.is_one_class = piece.text.starts_with('[');
+    // A property compiles slowly, so one character stands in for it.
+    std::string probe = piece.text;
+    for (const auto& [property, has_newline] : properties_) {
+      if (absl::StrReplaceAll({{property, has_newline ? R"(\n)" : "a"}}, &probe) > 0) piece.properties = 1;
+    }
+    if (!newlines_matter_) return piece;
+    const auto [known, is_new] = sets_.try_emplace(probe);
+    if (is_new) known->second = RE2::FullMatch("\n", RE2(StrCat("(?s)", probe), RE2::Quiet));
+    piece.newline_first = known->second;
     return piece;
   }
 
@@ -228,6 +251,8 @@ class Translator {
       } else {
         StrAppend(&all.text, "|", next.text);
         StrAppend(&all.cut, "|", next.cut);
+        all.items += next.items;
+        all.properties += next.properties;
         all.can_be_empty |= next.can_be_empty;
         all.can_consume |= next.can_consume;
         all.newline_first |= next.newline_first;
@@ -256,6 +281,8 @@ class Translator {
       }
       all.inner_line_start_last = next.inner_line_start_last || (all.can_consume && next.line_start_last) ||
                                   (next.can_be_empty && all.inner_line_start_last);
+      all.items += next.items;
+      all.properties += next.properties;
       all.text += next.text;
       all.cut += next.cut;
       all.newline_first |= all.can_be_empty && next.newline_first;
@@ -287,6 +314,7 @@ class Translator {
     repeated_ = false;
     size_t size = 0;
     bool none = false;
+    int32_t copies = 1;
     if (rest_.starts_with("*") || rest_.starts_with("?")) {
       size = 1;
       none = true;
@@ -302,6 +330,8 @@ class Translator {
       }
       size = end + 1;
       none = min.find_first_not_of('0') == min.npos;
+      const std::string_view most = max.empty() ? min : max;
+      std::from_chars(most.data(), most.data() + most.size(), copies);
     }
     if (size == 0) return absl::OkStatus();
     std::string quantifier(rest_.substr(0, size));
@@ -314,7 +344,11 @@ class Translator {
       newline_behind_end_ = true;
     }
     item->inner_line_start_last |= item->can_consume && item->line_start_last;
-    for (std::string* text : {&item->text, &item->cut}) *text = StrCat("(?:", *text, ")", quantifier);
+    for (std::string* text : {&item->text, &item->cut})
+      *text = item->is_one_class ? *text + quantifier : StrCat("(?:", *text, ")", quantifier);
+    item->is_one_class = false;
+    for (int64_t* count : {&item->items, &item->properties})
+      *count = std::min(*count, kHugeItems) * std::clamp<int64_t>(copies, 1, kHugeItems);
     item->can_be_empty |= none;
     repeated_ = true;
     return absl::OkStatus();
@@ -456,7 +490,14 @@ class Translator {
     const size_t end = rest_.size() > 1 && rest_[1] == '{' ? rest_.find('}') : 1;
     if (end >= rest_.size()) return InvalidArgument("a property \\p has no name");
     const std::string property = StrCat("\\", rest_.substr(0, end + 1));
-    if (!RE2(property, RE2::Quiet).ok()) return NotSupported("the character property ", property);
+    if (!properties_.contains(property)) {
+      RE2::Options options(RE2::Latin1);  // leaves few characters to compile
+      options.set_log_errors(false);
+      const RE2 alone(property, options);
+      if (!alone.ok()) return NotSupported("the character property ", property);
+      properties_[property] = RE2::FullMatch("\n", alone);
+    }
+    ++written_properties_;
     rest_.remove_prefix(end + 1);
     return property;
   }
@@ -588,12 +629,20 @@ class Translator {
   // After a $ a newline may be consumed, but need not be. That only matters if there is a \z.
   bool newline_behind_end_ = false;
   bool repeated_ = false;
+  int64_t written_properties_ = 0;
+  // Whether each contains the newline.
+  std::map<std::string, bool> properties_, sets_;
 };
 
 }  // namespace
 
 absl::StatusOr<RegexPattern> TranslateRegex(std::string_view pattern, std::string_view options) {
   return Translator(pattern).Run(options);
+}
+
+std::string QuotedRegex(std::string_view pattern) {
+  constexpr size_t kLongest = 1000;
+  return StrCat("/", Utf8Prefix(pattern, kLongest), pattern.size() > kLongest ? ".../" : "/");
 }
 
 }  // namespace terrane::document

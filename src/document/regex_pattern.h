@@ -4,6 +4,7 @@
 // references, atomic groups, recursion. Those need backtracking_pattern.h.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -22,9 +23,16 @@ struct RegexPattern {
   // With option m, PCRE's ^ does not match after a newline at the end of the text, but RE2's does. If set, a match that
   // begins at the very end of such a text does not count.
   bool ignore_match_at_end = false;
+  // About how many instructions RE2 makes of it. Each takes about a microsecond to compile.
+  int64_t cost = 0;
+  // RE2 would take much time and memory only to find it too large.
+  bool is_huge = false;
 };
 
 // `options` can contain i, m, s, u and x. An error names what is not supported; the caller adds field and pattern.
 absl::StatusOr<RegexPattern> TranslateRegex(std::string_view pattern, std::string_view options);
+
+// "/a+/", for messages. A long pattern is cut.
+std::string QuotedRegex(std::string_view pattern);
 
 }  // namespace terrane::document

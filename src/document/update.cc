@@ -6,6 +6,7 @@
 #include "document/builder.h"
 #include "document/update/update_plan.h"
 #include "document/validate.h"
+#include "document/work_meter.h"
 
 namespace terrane::document {
 namespace {
@@ -56,7 +57,7 @@ absl::StatusOr<std::string> Run(const UpdatePlan& plan, std::string_view old_doc
     const absl::Status applied = ApplyActions(plan, setting, &tree);
     TERRANE_RETURN_IF_ERROR(watch.status());
     TERRANE_RETURN_IF_ERROR(applied);
-    result = tree.Write();
+    TERRANE_ASSIGN_OR_RETURN(result, tree.Write());
     TERRANE_RETURN_IF_ERROR(CheckId(FindDirect(old_doc, "_id"), result));
   }
   TERRANE_RETURN_IF_ERROR(
@@ -79,44 +80,48 @@ std::string MoveIdToFront(const std::string& doc) {
 
 absl::StatusOr<Update> Update::Parse(std::string_view bson, std::span<const std::string> array_filters,
                                      const Collation* collation) {
-  TERRANE_RETURN_IF_ERROR(Annotate(ValidateStructure(bson), "update"));
-  auto plan = std::make_shared<UpdatePlan>();
-  if (collation != nullptr) plan->collation = *collation;
-  const auto first = Fields(bson).begin();
-  plan->is_replacement = first == std::default_sentinel || !first->name.starts_with("$");
-  for (const Field& field : Fields(bson)) {
-    if (!plan->is_replacement) {
-      TERRANE_RETURN_IF_ERROR(ParseOperator(field, plan.get()));
-    } else if (field.name.starts_with("$")) {
-      return Invalid(ErrorKind::kBadSyntax, "update operator ", field.name,
-                     " is mixed with the fields of a replacement document");
+  return Metered([&]() -> absl::StatusOr<Update> {
+    TERRANE_RETURN_IF_ERROR(Annotate(ValidateStructure(bson), "update"));
+    auto plan = std::make_shared<UpdatePlan>();
+    if (collation != nullptr) plan->collation = *collation;
+    const auto first = Fields(bson).begin();
+    plan->is_replacement = first == std::default_sentinel || !first->name.starts_with("$");
+    for (const Field& field : Fields(bson)) {
+      if (!plan->is_replacement) {
+        TERRANE_RETURN_IF_ERROR(ParseOperator(field, plan.get()));
+      } else if (field.name.starts_with("$")) {
+        return Invalid(ErrorKind::kBadSyntax, "update operator ", field.name,
+                       " is mixed with the fields of a replacement document");
+      }
     }
-  }
-  if (plan->is_replacement) {
-    TERRANE_RETURN_IF_ERROR(Annotate(ValidateDocument(bson), "replacement document"));
-    plan->replacement = std::string(bson);
-  }
-  for (const std::string& filter : array_filters) {
-    TERRANE_ASSIGN_OR_RETURN(ArrayFilter parsed, ArrayFilter::Parse(filter, plan->collation));
-    const std::string name = parsed.name();
-    if (!plan->array_filters.emplace(name, std::move(parsed)).second) {
-      return Invalid(ErrorKind::kBadSyntax, "two array filters have the name '", name,
-                     "'; combine their conditions in one");
+    if (plan->is_replacement) {
+      TERRANE_RETURN_IF_ERROR(Annotate(ValidateDocument(bson), "replacement document"));
+      plan->replacement = std::string(bson);
     }
-  }
-  TERRANE_RETURN_IF_ERROR(BuildPaths(plan->actions, plan->array_filters, &plan->root));
-  Update update;
-  update.plan_ = std::move(plan);
-  return update;
+    for (const std::string& filter : array_filters) {
+      TERRANE_ASSIGN_OR_RETURN(ArrayFilter parsed, ArrayFilter::Parse(filter, plan->collation));
+      const std::string name = parsed.name();
+      if (!plan->array_filters.emplace(name, std::move(parsed)).second) {
+        return Invalid(ErrorKind::kBadSyntax, "two array filters have the name '", name,
+                       "'; combine their conditions in one");
+      }
+    }
+    TERRANE_RETURN_IF_ERROR(BuildPaths(plan->actions, plan->array_filters, &plan->root));
+    Update update;
+    update.plan_ = std::move(plan);
+    return update;
+  });
 }
 
 absl::StatusOr<Update> Update::ParsePipeline(std::string_view bson_array, const Collation* collation) {
-  auto plan = std::make_shared<UpdatePlan>();
-  if (collation != nullptr) plan->collation = *collation;
-  TERRANE_RETURN_IF_ERROR(ParseStages(bson_array, plan.get()));
-  Update update;
-  update.plan_ = std::move(plan);
-  return update;
+  return Metered([&]() -> absl::StatusOr<Update> {
+    auto plan = std::make_shared<UpdatePlan>();
+    if (collation != nullptr) plan->collation = *collation;
+    TERRANE_RETURN_IF_ERROR(ParseStages(bson_array, plan.get()));
+    Update update;
+    update.plan_ = std::move(plan);
+    return update;
+  });
 }
 
 bool Update::is_replacement() const {
@@ -131,29 +136,33 @@ const std::vector<std::string>& Update::paths() const {
 
 absl::StatusOr<std::string> Update::Apply(std::string_view old_doc, int64_t wall_ms,
                                           std::span<const std::string> kept) const {
-  return Run(*plan_, old_doc, {.wall_ms = wall_ms}, kept);
+  return Metered([&]() -> absl::StatusOr<std::string> { return Run(*plan_, old_doc, {.wall_ms = wall_ms}, kept); });
 }
 
 absl::StatusOr<std::string> Update::ApplyToMatch(const Filter& filter, std::string_view old_doc, int64_t wall_ms,
                                                  std::span<const std::string> kept,
                                                  const NextTimestamp& next_timestamp) const {
-  UpdateSetting setting{.wall_ms = wall_ms, .next_timestamp = next_timestamp};
-  if (plan_->uses_match) setting.matched = filter.MatchedIndex(old_doc);
-  return Run(*plan_, old_doc, setting, kept);
+  return Metered([&]() -> absl::StatusOr<std::string> {
+    UpdateSetting setting{.wall_ms = wall_ms, .next_timestamp = next_timestamp};
+    if (plan_->uses_match) setting.matched = filter.MatchedIndex(old_doc);
+    return Run(*plan_, old_doc, setting, kept);
+  });
 }
 
 absl::StatusOr<std::string> Update::ApplyAsUpsert(const Filter& filter, int64_t wall_ms,
                                                   std::span<const std::string> kept,
                                                   const NextTimestamp& next_timestamp) const {
-  if (plan_->uses_match) {
-    return InvalidArgument("upsert: '$' stands for an element that the filter has found, but no document matches");
-  }
-  if (filter.has_expressions())
-    return Invalid(ErrorKind::kMisplacedExpression, "upsert: the filter must not contain $expr");
-  TERRANE_ASSIGN_OR_RETURN(std::string seed, SeedFromFilter(filter, plan_->is_replacement, kept));
-  const UpdateSetting setting{.insert = true, .wall_ms = wall_ms, .next_timestamp = next_timestamp};
-  TERRANE_ASSIGN_OR_RETURN(std::string result, Run(*plan_, seed, setting, kept));
-  return MoveIdToFront(result);
+  return Metered([&]() -> absl::StatusOr<std::string> {
+    if (plan_->uses_match) {
+      return InvalidArgument("upsert: '$' stands for an element that the filter has found, but no document matches");
+    }
+    if (filter.has_expressions())
+      return Invalid(ErrorKind::kMisplacedExpression, "upsert: the filter must not contain $expr");
+    TERRANE_ASSIGN_OR_RETURN(std::string seed, SeedFromFilter(filter, plan_->is_replacement, kept));
+    const UpdateSetting setting{.insert = true, .wall_ms = wall_ms, .next_timestamp = next_timestamp};
+    TERRANE_ASSIGN_OR_RETURN(std::string result, Run(*plan_, seed, setting, kept));
+    return MoveIdToFront(result);
+  });
 }
 
 }  // namespace terrane::document

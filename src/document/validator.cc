@@ -8,10 +8,16 @@
 #include "document/search/ranked_filter.h"
 #include "document/utf8.h"
 #include "document/validate.h"
+#include "document/work_meter.h"
 
 namespace terrane::document {
 
 namespace {
+
+absl::StatusOr<Filter> ParseStoredFilter(std::string_view bson, std::optional<int64_t> now_ms = std::nullopt) {
+  const WorkScope stored(WorkKind::kStored);
+  return Filter::Parse(bson, now_ms);
+}
 
 std::string RuleText(const Field& rule) {
   constexpr size_t kLongest = 200;
@@ -20,7 +26,7 @@ std::string RuleText(const Field& rule) {
 
 bool MeetsSchema(ValueView value, std::string_view schema) {
   const Builder properties = Builder().Append("properties", Builder().AppendDocument("v", schema));
-  const absl::StatusOr<Filter> filter = Filter::Parse(Builder().Append("$jsonSchema", properties).Finish());
+  const absl::StatusOr<Filter> filter = ParseStoredFilter(Builder().Append("$jsonSchema", properties).Finish());
   return !filter.ok() || filter->Matches(Builder().Append("v", value).Finish());
 }
 
@@ -55,27 +61,27 @@ absl::StatusOr<bool> InvalidInUnknownZone(absl::StatusOr<bool> valid) {
 }  // namespace
 
 absl::StatusOr<Validator> Validator::Parse(std::string_view bson, Collation collation) {
-  const absl::StatusOr<Filter> parsed = Filter::Parse(bson, /*now_ms=*/1);
+  const absl::StatusOr<Filter> parsed = ParseStoredFilter(bson, /*now_ms=*/1);
   TERRANE_RETURN_IF_ERROR(Annotate(parsed.status(), "validator"));
   if (RankingOf(*parsed) != nullptr) return InvalidArgument("a validator cannot have $text or $near");
   if (FilterHas(bson, kExprErrorsOperator)) return InvalidArgument("a validator cannot have $exprErrors");
   Validator validator;
   validator.bson_ = collation.InFilter(bson);
   validator.collation_ = collation;
-  if (absl::StatusOr<Filter> timeless = Filter::Parse(validator.bson_); timeless.ok())
+  if (absl::StatusOr<Filter> timeless = ParseStoredFilter(validator.bson_); timeless.ok())
     validator.filter_ = *std::move(timeless);
   return validator;
 }
 
 absl::StatusOr<bool> Validator::Accepts(std::string_view document, int64_t now_ms) const {
   if (filter_) return InvalidInUnknownZone(filter_->Selects(document));
-  TERRANE_ASSIGN_OR_RETURN(const Filter filter, Filter::Parse(bson_, now_ms));
+  TERRANE_ASSIGN_OR_RETURN(const Filter filter, ParseStoredFilter(bson_, now_ms));
   return InvalidInUnknownZone(filter.Selects(document));
 }
 
 std::string Validator::WhyNot(std::string_view document, int64_t now_ms) const {
   for (const Field& rule : Fields(bson_)) {
-    const auto alone = Filter::Parse(collation_.InFilter(Builder().AppendElement(rule.element).Finish()), now_ms);
+    const auto alone = ParseStoredFilter(collation_.InFilter(Builder().AppendElement(rule.element).Finish()), now_ms);
     if (!alone.ok() || alone->Matches(document)) continue;
     if (rule.name == "$jsonSchema") return WhySchemaFails({Type::kDocument, document}, rule.value.AsDocument(), "");
     const absl::Status failure = alone->Check(document).status();

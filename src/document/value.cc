@@ -5,6 +5,7 @@
 
 #include "document/bytes.h"
 #include "document/element_scan.h"
+#include "document/work_meter.h"
 
 namespace terrane::document {
 namespace {
@@ -266,6 +267,7 @@ std::optional<size_t> ValueSize(Type type, std::string_view rest) {
 }
 
 Fields::Iterator Fields::begin() const {
+  WorkMeter::Check();
   return Iterator(BytesOfElements(bson_));
 }
 

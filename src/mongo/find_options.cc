@@ -78,7 +78,9 @@ Task OpenForNaturalOrder(Command& command, std::string* sort) {
 
 bool SortsByDistance(std::string_view filter) {
   if (filter.find("$near") == filter.npos && filter.find("$geoNear") == filter.npos) return false;
-  return document::HasNear(document::Filter::Parse(filter, /*now_ms=*/1).value_or(document::Filter()));
+  const absl::StatusOr<document::Filter> parsed = document::Filter::Parse(filter, /*now_ms=*/1);
+  // Without memory the words decide, because the statement may get it later.
+  return parsed.ok() ? document::HasNear(*parsed) : absl::IsResourceExhausted(parsed.status());
 }
 
 }  // namespace terrane::mongo

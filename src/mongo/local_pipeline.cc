@@ -62,9 +62,10 @@ absl::Status KeepMatches(std::string_view filter, Documents* documents) {
   if (filter.empty()) return absl::OkStatus();
   TERRANE_ASSIGN_OR_RETURN(const document::Filter parsed, document::Filter::Parse(filter));
   absl::Status status;
+  absl::Status status;
   std::erase_if(*documents, [&](const std::string& one) {
-    const absl::StatusOr<bool> matches = parsed.Selects(one);
-    status.Update(matches.status());
+    const absl::StatusOr<bool> matches = status.ok() ? parsed.Selects(one) : status;
+    status = matches.status();
     return !matches.value_or(false);
   });
   return status;

@@ -206,6 +206,7 @@ std::string PipelineOfFind(const v1::FindRequest& find, const ArrayBuilder& stag
 // False also for a wrong pipeline.
 bool ReachesOtherCollections(std::string_view stages) {
   const absl::StatusOr<query::Pipeline> pipeline = query::Pipeline::Parse(stages, /*now_ms=*/1);
+  if (absl::IsResourceExhausted(pipeline.status())) return true;  // the proxy can run both kinds
   return pipeline.ok() && (pipeline->output() != nullptr || !pipeline->OtherCollections().empty());
 }
 

@@ -299,6 +299,7 @@ Task RunWrites(Command& command, const Writes& writes, WriteTally* tally) {
 absl::Status CheckRepeatable(const Command& command, const proxy::OpenCollection& collection, std::string_view filter) {
   if (!command.transaction_number || collection.unsharded || collection.without_key != nullptr) return absl::OkStatus();
   const auto parsed = document::Filter::Parse(filter.empty() ? kEmptyDocument : filter, /*now_ms=*/1);
+  if (absl::IsResourceExhausted(parsed.status())) return parsed.status();
   if (!parsed.ok()) return absl::OkStatus();  // the statement reports it
   const document::Targets targets = collection.pattern.FilterTargets(*parsed);
   if (targets.shard_key || targets.id) return absl::OkStatus();

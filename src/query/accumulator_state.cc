@@ -11,6 +11,7 @@
 #include "document/builder.h"
 #include "document/expression/percentile.h"
 #include "document/key_encoding.h"
+#include "document/work_meter.h"
 
 namespace terrane::query {
 namespace {
@@ -124,6 +125,7 @@ AccumulatorState::AccumulatorState(const Accumulator& accumulator, int64_t n) {
 
 absl::Status AccumulatorState::Add(const Accumulator& accumulator, std::optional<ValueView> value,
                                    std::string_view document, document::Collation collation, int64_t* bytes) {
+  document::WorkMeter::Check();
   switch (accumulator.op) {
     case Operator::kCount: {
       static const Value one = Value::Int32(1);

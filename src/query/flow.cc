@@ -4,6 +4,7 @@
 
 #include "common/status.h"
 #include "document/limits.h"
+#include "document/work_meter.h"
 #include "query/source.h"
 
 namespace terrane::query {
@@ -28,10 +29,12 @@ Flow::Flow(const Pipeline& pipeline, RunSettings settings, const MemoryCollectio
 Flow::~Flow() = default;
 
 absl::StatusOr<Pulled> Flow::Pull(std::string* document) {
-  TERRANE_ASSIGN_OR_RETURN(const Pulled pulled, parts_->results->Pull(document));
-  if (pulled != Pulled::kDocument || document->size() <= document::kMaxDocumentBytes) return pulled;
-  return InvalidArgument(parts_->label, ": a result has ", document->size(), " bytes, the limit is ",
-                         document::kMaxDocumentBytes);
+  return document::Metered([&]() -> absl::StatusOr<Pulled> {
+    TERRANE_ASSIGN_OR_RETURN(const Pulled pulled, parts_->results->Pull(document));
+    if (pulled != Pulled::kDocument || document->size() <= document::kMaxDocumentBytes) return pulled;
+    return InvalidArgument(parts_->label, ": a result has ", document->size(), " bytes, the limit is ",
+                           document::kMaxDocumentBytes);
+  });
 }
 
 int64_t Flow::memory_bytes() const {

@@ -127,6 +127,10 @@ class GroupStage : public Stage {
         value = *input;
       }
       TERRANE_RETURN_IF_ERROR(states[i].Add(accumulator, value, document, state_->collation(), &bytes));
+      if (bytes > state_->max_memory_bytes) {  // temporary files cannot divide a group
+        return MakeStatus(absl::StatusCode::kResourceExhausted, "the pipeline needs more memory than its limit of ",
+                          state_->max_memory_bytes, " bytes for one group");
+      }
     }
     held_.Add(bytes);
     return absl::OkStatus();

@@ -10,6 +10,7 @@
 #include "document/builder.h"
 #include "document/search/ranked_filter.h"
 #include "document/validate.h"
+#include "document/work_meter.h"
 #include "query/rewrite.h"
 #include "query/source.h"
 #include "query/step.h"
@@ -181,27 +182,29 @@ Pipeline::Pipeline(std::vector<Step> steps, int64_t now_ms, document::Collation 
     : steps_(std::make_shared<const std::vector<Step>>(std::move(steps))), now_ms_(now_ms), collation_(collation) {}
 
 absl::StatusOr<Pipeline> Pipeline::Parse(std::string_view bson, int64_t now_ms) {
-  if (bson.size() > kMaxPipelineBytes) {
-    return InvalidArgument("pipeline has ", bson.size(), " bytes, the limit is ", kMaxPipelineBytes);
-  }
-  TERRANE_RETURN_IF_ERROR(Annotate(document::ValidateStructure(bson), "pipeline"));
-  PipelineSize size;
-  TERRANE_RETURN_IF_ERROR(size.Add(bson));
-  std::vector<Step> steps;
-  int64_t number = 0;
-  std::optional<document::Collation> collation;
-  for (const Field& stage : Fields(bson)) {
-    if (!steps.empty() && steps.back().As<std::shared_ptr<const Output>>() != nullptr)
-      return InvalidArgument(steps.back().label, ": must be the last stage");
-    if (const std::optional<ValueView> spec = CollationIn(stage.value); spec && !collation) {
-      TERRANE_ASSIGN_OR_RETURN(collation, document::Collation::Parse(*spec));
-      continue;
+  return document::Metered([&]() -> absl::StatusOr<Pipeline> {
+    if (bson.size() > kMaxPipelineBytes) {
+      return InvalidArgument("pipeline has ", bson.size(), " bytes, the limit is ", kMaxPipelineBytes);
     }
-    TERRANE_RETURN_IF_ERROR(ParseStage(++number, stage.value, now_ms, &steps));
-  }
-  TERRANE_RETURN_IF_ERROR(PrepareRanking(bson, now_ms, &steps));
-  TERRANE_RETURN_IF_ERROR(Rewrite(now_ms, &steps));
-  return Pipeline(std::move(steps), now_ms).WithCollation(collation.value_or(document::Collation()));
+    TERRANE_RETURN_IF_ERROR(Annotate(document::ValidateStructure(bson), "pipeline"));
+    PipelineSize size;
+    TERRANE_RETURN_IF_ERROR(size.Add(bson));
+    std::vector<Step> steps;
+    int64_t number = 0;
+    std::optional<document::Collation> collation;
+    for (const Field& stage : Fields(bson)) {
+      if (!steps.empty() && steps.back().As<std::shared_ptr<const Output>>() != nullptr)
+        return InvalidArgument(steps.back().label, ": must be the last stage");
+      if (const std::optional<ValueView> spec = CollationIn(stage.value); spec && !collation) {
+        TERRANE_ASSIGN_OR_RETURN(collation, document::Collation::Parse(*spec));
+        continue;
+      }
+      TERRANE_RETURN_IF_ERROR(ParseStage(++number, stage.value, now_ms, &steps));
+    }
+    TERRANE_RETURN_IF_ERROR(PrepareRanking(bson, now_ms, &steps));
+    TERRANE_RETURN_IF_ERROR(Rewrite(now_ms, &steps));
+    return Pipeline(std::move(steps), now_ms).WithCollation(collation.value_or(document::Collation()));
+  });
 }
 
 absl::StatusOr<Pipeline> Pipeline::WithCollation(document::Collation collation) const {
@@ -320,31 +323,33 @@ std::string Pipeline::ToBson() const {
 }
 
 absl::StatusOr<Pipeline> Pipeline::FromBson(std::string_view bson) {
-  TERRANE_RETURN_IF_ERROR(Annotate(document::ValidateStructure(bson), "part of a pipeline"));
-  const std::optional<ValueView> version = document::FindDirect(bson, "version");
-  const std::optional<int64_t> number = version ? version->ToInt64() : std::nullopt;
-  if (!number) return InvalidArgument("part of a pipeline: it has no version");
-  if (*number > kVersion) {
-    return FailedPrecondition("part of a pipeline has version ", *number, ", this server knows only ", kVersion,
-                              "; upgrade it");
-  }
-  const std::optional<ValueView> now = document::FindDirect(bson, "now");
-  if (!now || now->type() != Type::kDate) return InvalidArgument("part of a pipeline: it has no time");
-  const int64_t now_ms = now->AsDateMs();
-  document::Collation collation;
-  if (const std::optional<ValueView> spec = document::FindDirect(bson, "collation")) {
-    TERRANE_ASSIGN_OR_RETURN(collation, document::Collation::Parse(*spec));
-  }
-  std::vector<Step> steps;
-  for (const Field& field : Fields(bson)) {
-    if (field.name == "version" || field.name == "now" || field.name == "collation") continue;
-    if (field.name != "step" || field.value.type() != Type::kDocument) {
-      return InvalidArgument("part of a pipeline: unknown field '", field.name, "'");
+  return document::Metered([&]() -> absl::StatusOr<Pipeline> {
+    TERRANE_RETURN_IF_ERROR(Annotate(document::ValidateStructure(bson), "part of a pipeline"));
+    const std::optional<ValueView> version = document::FindDirect(bson, "version");
+    const std::optional<int64_t> number = version ? version->ToInt64() : std::nullopt;
+    if (!number) return InvalidArgument("part of a pipeline: it has no version");
+    if (*number > kVersion) {
+      return FailedPrecondition("part of a pipeline has version ", *number, ", this server knows only ", kVersion,
+                                "; upgrade it");
     }
-    TERRANE_ASSIGN_OR_RETURN(Step step, ReadStep(field.value.AsDocument(), now_ms));
-    steps.push_back(std::move(step));
-  }
-  return Pipeline(std::move(steps), now_ms, collation);
+    const std::optional<ValueView> now = document::FindDirect(bson, "now");
+    if (!now || now->type() != Type::kDate) return InvalidArgument("part of a pipeline: it has no time");
+    const int64_t now_ms = now->AsDateMs();
+    document::Collation collation;
+    if (const std::optional<ValueView> spec = document::FindDirect(bson, "collation")) {
+      TERRANE_ASSIGN_OR_RETURN(collation, document::Collation::Parse(*spec));
+    }
+    std::vector<Step> steps;
+    for (const Field& field : Fields(bson)) {
+      if (field.name == "version" || field.name == "now" || field.name == "collation") continue;
+      if (field.name != "step" || field.value.type() != Type::kDocument) {
+        return InvalidArgument("part of a pipeline: unknown field '", field.name, "'");
+      }
+      TERRANE_ASSIGN_OR_RETURN(Step step, ReadStep(field.value.AsDocument(), now_ms));
+      steps.push_back(std::move(step));
+    }
+    return Pipeline(std::move(steps), now_ms, collation);
+  });
 }
 
 std::vector<std::string_view> StageNames() {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "common/status.h"
+#include "document/work_meter.h"
 #include "query/needs.h"
 #include "query/stage.h"
 
@@ -64,7 +65,9 @@ Run::Run(const Pipeline& pipeline, RunSettings settings, Sink sink)
 Run::~Run() = default;
 
 absl::Status Run::Add(std::string_view document) {
-  return parts_->stages.empty() ? parts_->sink.Add(document) : parts_->stages.back()->Add(document);
+  return document::Metered([&]() -> absl::Status {
+    return parts_->stages.empty() ? parts_->sink.Add(document) : parts_->stages.back()->Add(document);
+  });
 }
 
 int64_t Run::memory_bytes() const {
@@ -76,15 +79,17 @@ bool Run::wants_more() const {
 }
 
 absl::StatusOr<bool> Run::Next() {
-  const uint64_t before = parts_->sink.count();
-  while (!parts_->stages.empty()) {
-    TERRANE_ASSIGN_OR_RETURN(const bool more, parts_->stages.back()->Next());
-    // A stage that is done frees its memory before the next one gives its results.
-    if (!more) parts_->stages.pop_back();
-    if (parts_->sink.count() > before) return true;
-    TERRANE_RETURN_IF_ERROR(parts_->state.Continue());
-  }
-  return false;
+  return document::Metered([&]() -> absl::StatusOr<bool> {
+    const uint64_t before = parts_->sink.count();
+    while (!parts_->stages.empty()) {
+      TERRANE_ASSIGN_OR_RETURN(const bool more, parts_->stages.back()->Next());
+      // A stage that is done frees its memory before the next one gives its results.
+      if (!more) parts_->stages.pop_back();
+      if (parts_->sink.count() > before) return true;
+      TERRANE_RETURN_IF_ERROR(parts_->state.Continue());
+    }
+    return false;
+  });
 }
 
 absl::Status Run::Finish() {

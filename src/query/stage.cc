@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/status.h"
+#include "document/work_meter.h"
 
 namespace terrane::query {
 namespace {
@@ -87,6 +88,7 @@ class RefusingStage : public Stage {
 }  // namespace
 
 absl::Status RunState::CheckMemory(std::string_view label) const {
+  document::WorkMeter::Check();
   if (memory_bytes <= max_memory_bytes) return absl::OkStatus();
   return MakeStatus(absl::StatusCode::kResourceExhausted, label, ": the pipeline needs more memory than its limit of ",
                     max_memory_bytes, " bytes; filter or limit the documents before this stage",
@@ -101,6 +103,7 @@ bool RunState::ShouldSpill(int64_t held) const {
 }
 
 absl::Status RunState::Continue() {
+  document::WorkMeter::Check();
   constexpr uint32_t kTurns = 256;
   return ++turns % kTurns == 0 && check ? check() : absl::OkStatus();
 }

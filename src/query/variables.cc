@@ -7,6 +7,7 @@
 #include "document/builder.h"
 #include "document/bytes.h"
 #include "document/limits.h"
+#include "document/work_meter.h"
 
 namespace terrane::query {
 namespace {
@@ -151,10 +152,12 @@ absl::StatusOr<Let> Let::Parse(std::string_view bson) {
 }
 
 absl::StatusOr<std::string> Let::ValuesFor(std::string_view document, document::Evaluation* evaluation) const {
-  evaluation->Begin(document);
-  const absl::StatusOr<std::optional<ValueView>> values = object_.Evaluate(evaluation);
-  if (!values.ok()) return Annotate(values.status(), "let");
-  return std::string((*values)->AsDocument());
+  return document::Metered([&]() -> absl::StatusOr<std::string> {
+    evaluation->Begin(document);
+    const absl::StatusOr<std::optional<ValueView>> values = object_.Evaluate(evaluation);
+    if (!values.ok()) return Annotate(values.status(), "let");
+    return std::string((*values)->AsDocument());
+  });
 }
 
 Variables Let::With(std::optional<std::string_view> values) const {

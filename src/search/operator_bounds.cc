@@ -32,7 +32,7 @@ Condition Tested(const FilterNode& node, Intervals values) {
 // A regular expression also matches a stored one that equals it.
 Intervals RegexValues(const FilterNode& regex, document::Collation collation) {
   std::string prefix = ValuesOfType(Type::kString).min;
-  if (collation.is_simple() && regex.backtracking == nullptr) prefix += document::LiteralPrefix(regex.values[0]);
+  if (collation.is_simple() && regex.regex->is_plain()) prefix += document::LiteralPrefix(regex.values[0]);
   return {{prefix, document::PrefixEnd(prefix).value_or("")}, ValuesOfType(Type::kRegex)};
 }
 
@@ -125,7 +125,7 @@ Condition ConditionOfOperator(const FilterNode& node, document::Collation collat
       return OfTypes(node);
     case kRegex:
       // A test of an entry could not report that the pattern has given up.
-      if (node.backtracking != nullptr) return Always(BoundsOf(RegexValues(node, collation)));
+      if (node.regex->may_give_up()) return Always(BoundsOf(RegexValues(node, collation)));
       return Tested(node, RegexValues(node, collation));
     case kMod:
       return Tested(node, {ValuesOfType(Type::kDouble)});

@@ -5,6 +5,7 @@
 #include "common/status.h"
 #include "document/backtracking_pattern.h"
 #include "document/key_encoding.h"
+#include "document/work_meter.h"
 
 namespace terrane::search {
 
@@ -19,8 +20,9 @@ bool Context::Matches(std::string_view document) {
   const Query& query = plans.query;
   if (document.empty()) return false;
   const document::PatternWatch watch;
+  const auto matches_listed = [&] { return absl::StatusOr<bool>(plans.listed->Matches(document)); };
   const absl::StatusOr<bool> matches =
-      plans.listed ? plans.listed->Matches(document) : query.filter.Selects(document, query.keeps_failures);
+      plans.listed ? document::Metered(matches_listed) : query.filter.Selects(document, query.keeps_failures);
   if (matches.ok() && watch.status().ok()) return *matches;
   status = matches.ok() ? watch.status() : matches.status();
   return false;

@@ -3,6 +3,7 @@
 #include "metadata/server/server.h"
 #include "replication/planned_stop.h"
 #include "server/first_admin.h"
+#include "server/request_memory.h"
 #include "server/server_main.h"
 #include "server/start_again.h"
 
@@ -21,6 +22,7 @@ int main(int argc, char** argv) {
   admin.Define(&line);
   if (std::optional<int> exit = line.Parse(argc, argv)) return *exit;
 
+  server::LimitMemoryOfRequests();
   return server::Serve("terrane-meta", common, [&]() -> absl::StatusOr<server::RunningServer> {
     metadata::MetadataServerOptions options;
     TERRANE_ASSIGN_OR_RETURN(options.members, group.Members());

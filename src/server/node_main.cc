@@ -8,6 +8,7 @@
 #include "server/first_admin.h"
 #include "server/mongo_port.h"
 #include "server/proxy_limits.h"
+#include "server/request_memory.h"
 #include "server/server_main.h"
 #include "server/shard_limits.h"
 #include "server/start_again.h"
@@ -120,5 +121,6 @@ int main(int argc, char** argv) {
     running.before_stop.emplace_back([node](MonotonicTime) { node->HandOn(); });
     return server::WithProxy(node->proxy(), mongo.Serve(node->proxy(), std::move(running)));
   };
+  server::LimitMemoryOfRequests(options.shard_server.store_memory.cache_bytes);
   return server::Serve("terrane-node", common, start, check);
 }

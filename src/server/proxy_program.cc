@@ -3,6 +3,7 @@
 #include "common/version.h"
 #include "server/mongo_port.h"
 #include "server/proxy_limits.h"
+#include "server/request_memory.h"
 #include "server/server_main.h"
 
 namespace terrane::server {
@@ -22,6 +23,7 @@ int RunProxyProgram(int argc, char** argv, mongo::GatewayOptions gateway) {
   if (std::optional<int> exit = line.Parse(argc, argv)) return *exit;
   CompleteProxyOptions(&common, &options);
 
+  LimitMemoryOfRequests();
   return Serve("terrane-proxy", common, [&]() -> absl::StatusOr<RunningServer> {
     TERRANE_RETURN_IF_ERROR(CheckEndpoints("--metadata", options.metadata));
     options.listen = common.listen;

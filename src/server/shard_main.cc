@@ -2,6 +2,7 @@
 #include "common/clock_at_rate.h"
 #include "common/version.h"
 #include "replication/planned_stop.h"
+#include "server/request_memory.h"
 #include "server/server_main.h"
 #include "server/shard_limits.h"
 #include "server/start_again.h"
@@ -34,6 +35,7 @@ int main(int argc, char** argv) {
   if (std::optional<int> exit = line.Parse(argc, argv)) return *exit;
 
   std::optional<ClockAtRate> raft_clock;  // outlives the server
+  server::LimitMemoryOfRequests(options.store_memory.cache_bytes);
   return server::Serve("terrane-shard", common, [&]() -> absl::StatusOr<server::RunningServer> {
     TERRANE_RETURN_IF_ERROR(server::CheckEndpoints("--metadata", options.metadata));
     TERRANE_ASSIGN_OR_RETURN(options.members, group.Members());

@@ -18,6 +18,7 @@
 #include "common/status.h"
 #include "document/expression/expression.h"
 #include "document/value.h"
+#include "document/work_meter.h"
 
 namespace terrane::document {
 
@@ -47,7 +48,10 @@ struct ExpressionNode {
   std::optional<Value> constant;                          // of a constant; nullopt: missing
   std::shared_ptr<const expression::Prepared> prepared;
 
-  expression::Result operator()(Evaluation* evaluation) const { return evaluate(*this, evaluation); }
+  expression::Result operator()(Evaluation* evaluation) const {
+    WorkMeter::Check();
+    return evaluate(*this, evaluation);
+  }
 };
 
 namespace expression {

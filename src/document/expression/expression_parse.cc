@@ -5,6 +5,7 @@
 #include "absl/container/inlined_vector.h"
 #include "common/error_kind.h"
 #include "document/expression/expression_node.h"
+#include "document/work_meter.h"
 
 namespace terrane::document::expression {
 namespace {
@@ -112,6 +113,7 @@ NodePtr NodeParser::Fold(NodePtr node) const {
 }
 
 absl::StatusOr<NodePtr> NodeParser::Parse(ValueView spec) {
+  WorkMeter::Check();
   if (spec.type() == Type::kString && spec.AsString().starts_with('$')) return ParsePath(spec.AsString());
   if (spec.type() == Type::kArray) return ParseArray(spec.AsDocument());
   if (spec.type() != Type::kDocument) return Constant(Value(spec));

@@ -1,7 +1,6 @@
-// $regexMatch $regexFind $regexFindAll. They read regular expressions as filters do (regex_pattern.h).
-#include <re2/re2.h>
-
-#include "document/backtracking_pattern.h"
+// $regexMatch $regexFind $regexFindAll. They read regular expressions as filters do (compiled_regex.h).
+#include "common/error_kind.h"
+#include "document/compiled_regex.h"
 #include "document/expression/expression_functions.h"
 #include "document/expression/expression_text.h"
 #include "document/regex_pattern.h"
@@ -9,110 +8,12 @@
 namespace terrane::document::expression {
 namespace {
 
-struct Match {
-  size_t begin;
-  size_t end;
-  bool before_last_newline;                // found in the text without its last newline
-  std::vector<std::string_view> groups{};  // of a pattern that backtracks
+using RegexPtr = std::shared_ptr<const CompiledRegex>;
+
+struct PreparedRegex : Prepared {
+  explicit PreparedRegex(RegexPtr compiled) : regex(std::move(compiled)) {}
+  RegexPtr regex;
 };
-
-class Regex : public Prepared {
- public:
-  static absl::StatusOr<std::shared_ptr<const Regex>> Compile(const Call& call, std::string_view pattern,
-                                                              std::string_view options) {
-    absl::StatusOr<RegexPattern> translated = TranslateRegex(pattern, options);
-    auto regex = std::make_shared<Regex>();
-    if (translated.ok()) regex->whole_ = Make(translated->text);
-    if (!translated.ok() || !regex->whole_->ok()) return Backtracking(call, pattern, options);
-    if (translated->without_last_newline) regex->cut_ = Make(*translated->without_last_newline);
-    regex->ignore_match_at_end_ = translated->ignore_match_at_end;
-    if (pattern.find('(') == pattern.npos || call.node().op->name == "$regexMatch")
-      return std::shared_ptr<const Regex>(std::move(regex));
-    // The translation has no groups that capture. So the groups are taken from the pattern as RE2 itself reads it.
-    std::string flags;
-    for (const char option : options) {
-      if (option == 'i' || option == 'm' || option == 's') flags += option;
-    }
-    regex->groups_ = Make(flags.empty() ? std::string(pattern) : StrCat("(?", flags, ")", pattern));
-    if (options.find('x') != options.npos || !regex->groups_->ok()) return Backtracking(call, pattern, options);
-    return std::shared_ptr<const Regex>(std::move(regex));
-  }
-
-  // The first match that begins at or after `from`.
-  absl::StatusOr<std::optional<Match>> Find(std::string_view text, size_t from) const {
-    if (backtracking_ != nullptr) {
-      const PatternWatch watch;
-      std::vector<std::string_view> groups = backtracking_->Find(text, from);
-      TERRANE_RETURN_IF_ERROR(watch.status());
-      if (groups.empty()) return std::nullopt;
-      const auto begin = static_cast<size_t>(groups[0].data() - text.data());
-      return Match{begin, begin + groups[0].size(), false, std::move(groups)};
-    }
-    const bool newline = text.ends_with('\n');
-    std::optional<Match> match = FindIn(*whole_, text, from);
-    if (match && newline && ignore_match_at_end_ && match->begin == text.size()) match.reset();
-    if (!newline || !cut_ || from == text.size()) return match;
-    std::optional<Match> earlier = FindIn(*cut_, text.substr(0, text.size() - 1), from);
-    if (!earlier || (match && match->begin <= earlier->begin)) return match;
-    earlier->before_last_newline = true;
-    return earlier;
-  }
-
-  // Adds what the groups of the match have captured; null for those that took no part.
-  absl::Status AddCaptures(const Call& call, std::string_view text, const Match& match, ContainerWriter* out) const {
-    for (size_t i = 1; i < match.groups.size(); ++i)
-      match.groups[i].data() == nullptr ? out->Add(ValueView()) : out->AddString(match.groups[i]);
-    if (groups_ == nullptr) return absl::OkStatus();
-    if (match.before_last_newline) text.remove_suffix(1);
-    std::vector<re2::StringPiece> found(static_cast<size_t>(groups_->NumberOfCapturingGroups()) + 1);
-    if (!groups_->Match(Piece(text), match.begin, match.end, RE2::ANCHOR_BOTH, found.data(),
-                        static_cast<int>(found.size()))) {
-      return call.Wrong("cannot tell what the groups of this regular expression capture; write them (?:..)");
-    }
-    for (size_t i = 1; i < found.size(); ++i) {
-      if (found[i].data() == nullptr) {
-        out->Add(ValueView());
-      } else {
-        out->AddString({found[i].data(), found[i].size()});
-      }
-    }
-    return absl::OkStatus();
-  }
-
- private:
-  static absl::StatusOr<std::shared_ptr<const Regex>> Backtracking(const Call& call, std::string_view pattern,
-                                                                   std::string_view options) {
-    auto compiled = BacktrackingPattern::Compile(pattern, options);
-    if (!compiled.ok())
-      return call.Wrong("cannot use the regular expression /", pattern, "/: ", MessageOf(compiled.status()));
-    auto regex = std::make_shared<Regex>();
-    regex->backtracking_ = *std::move(compiled);
-    return std::shared_ptr<const Regex>(std::move(regex));
-  }
-
-  static re2::StringPiece Piece(std::string_view text) { return {text.data(), text.size()}; }
-
-  static std::unique_ptr<const RE2> Make(const std::string& text) {
-    RE2::Options options;
-    options.set_log_errors(false);
-    return std::make_unique<const RE2>(text, options);
-  }
-
-  static std::optional<Match> FindIn(const RE2& regex, std::string_view text, size_t from) {
-    re2::StringPiece found;
-    if (!regex.Match(Piece(text), from, text.size(), RE2::UNANCHORED, &found, 1)) return std::nullopt;
-    const size_t begin = static_cast<size_t>(found.data() - text.data());
-    return Match{.begin = begin, .end = begin + found.size(), .before_last_newline = false};
-  }
-
-  std::shared_ptr<const BacktrackingPattern> backtracking_;  // set: instead of all others
-  std::unique_ptr<const RE2> whole_;
-  std::unique_ptr<const RE2> cut_;
-  std::unique_ptr<const RE2> groups_;  // null: the pattern has no groups
-  bool ignore_match_at_end_ = false;
-};
-
-using RegexPtr = std::shared_ptr<const Regex>;
 
 // Null: the expression or its options are null.
 absl::StatusOr<RegexPtr> CompileOperands(const Call& call, const Operand& pattern, const Operand& options) {
@@ -131,7 +32,11 @@ absl::StatusOr<RegexPtr> CompileOperands(const Call& call, const Operand& patter
     flags = pattern->RegexOptions();
   }
   if (text.find('\0') != text.npos || flags.find('\0') != flags.npos) return call.Wrong("takes no NUL in its regex");
-  return Regex::Compile(call, text, flags);
+  absl::StatusOr<RegexPtr> regex = CompiledRegex::Of(text, flags);
+  const absl::Status status =
+      regex.ok() && call.node().op->name != "$regexMatch" ? (*regex)->CheckGroups() : regex.status();
+  if (!status.ok()) return call.Wrong("cannot use the regular expression ", QuotedRegex(text), ": ", MessageOf(status));
+  return regex;
 }
 
 // The regular expression of the call. Null: the result is that for null.
@@ -139,33 +44,39 @@ absl::StatusOr<RegexPtr> RegexOf(const Call& call) {
   if (!IsNullish(call[0]) && !IsString(call[0])) {
     return call.Wrong("needs a string as input, not a value of type ", TypeText(call[0]));
   }
-  if (call.node().prepared) return std::static_pointer_cast<const Regex>(call.node().prepared);
+  if (call.node().prepared) return static_cast<const PreparedRegex&>(*call.node().prepared).regex;
   return CompileOperands(call, call[1], call[2]);
 }
 
 // Finds matches one after the other and counts code points on the way.
 class Search {
  public:
-  Search(const Call& call, const Regex& regex, std::string_view text) : call_(call), regex_(regex), text_(text) {}
+  Search(const Call& call, const CompiledRegex& regex, std::string_view text)
+      : call_(call), regex_(regex), text_(text) {}
 
   // The next match as an object; missing after the last one.
   Result Next() {
     // No further search begins at the end of the text.
     if (from_ > 0 && from_ >= text_.size()) return Operand();
-    TERRANE_ASSIGN_OR_RETURN(const std::optional<Match> match, regex_.Find(text_, from_));
-    if (!match) return Operand();
-    points_ += CountCodePoints(text_.substr(counted_, match->begin - counted_));
-    counted_ = match->begin;
+    const PatternWatch watch;
+    const std::vector<std::string_view> groups = regex_.Find(text_, from_);
+    if (const absl::Status& status = watch.status(); !status.ok())
+      return ErrorKindOf(status) == ErrorKind::kNone ? call_.Wrong(MessageOf(status)) : status;
+    if (groups.empty()) return Operand();
+    const auto begin = static_cast<size_t>(groups[0].data() - text_.data());
+    points_ += CountCodePoints(text_.substr(counted_, begin - counted_));
+    counted_ = begin;
     // After an empty match, the next one begins a character later.
-    from_ = match->end;
-    if (match->end == match->begin) {
+    from_ = begin + groups[0].size();
+    if (groups[0].empty()) {
       from_ = from_ == text_.size() ? from_ + 1 : from_ + ByteOfCodePoint(text_.substr(from_), 1);
     }
     ContainerWriter captures(call_, Type::kArray);
-    TERRANE_RETURN_IF_ERROR(regex_.AddCaptures(call_, text_, *match, &captures));
+    for (size_t i = 1; i < groups.size(); ++i)
+      groups[i].data() == nullptr ? captures.Add(ValueView()) : captures.AddString(groups[i]);
     TERRANE_ASSIGN_OR_RETURN(const Operand list, captures.Finish());
     ContainerWriter out(call_, Type::kDocument);
-    out.AddString("match", text_.substr(match->begin, match->end - match->begin));
+    out.AddString("match", groups[0]);
     TERRANE_ASSIGN_OR_RETURN(const Operand index, call_.IntOrLong(static_cast<int64_t>(points_)));
     out.Add("idx", *index);
     out.Add("captures", *list);
@@ -174,7 +85,7 @@ class Search {
 
  private:
   const Call& call_;
-  const Regex& regex_;
+  const CompiledRegex& regex_;
   const std::string_view text_;
   size_t from_ = 0;
   size_t counted_ = 0;
@@ -194,15 +105,18 @@ absl::Status PrepareRegex(ExpressionNode* node) {
   if (options != nullptr) {
     TERRANE_ASSIGN_OR_RETURN(flags, (*options)(&evaluation));
   }
-  TERRANE_ASSIGN_OR_RETURN(node->prepared, CompileOperands(Call(*node, &evaluation), pattern, flags));
+  TERRANE_ASSIGN_OR_RETURN(RegexPtr regex, CompileOperands(Call(*node, &evaluation), pattern, flags));
+  node->prepared = std::make_shared<PreparedRegex>(std::move(regex));
   return absl::OkStatus();
 }
 
 Result RegexMatch(const Call& call) {
   TERRANE_ASSIGN_OR_RETURN(const RegexPtr regex, RegexOf(call));
   if (regex == nullptr || IsNullish(call[0])) return Call::Bool(false);
-  TERRANE_ASSIGN_OR_RETURN(const std::optional<Match> match, regex->Find(call[0]->AsString(), 0));
-  return Call::Bool(match.has_value());
+  const PatternWatch watch;
+  const bool matches = regex->Matches(call[0]->AsString());
+  TERRANE_RETURN_IF_ERROR(watch.status());
+  return Call::Bool(matches);
 }
 
 Result RegexFind(const Call& call) {

@@ -8,17 +8,13 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "document/backtracking_pattern.h"
 #include "document/collation.h"
+#include "document/compiled_regex.h"
 #include "document/expression/expression.h"
 #include "document/filter.h"
 #include "document/search/geo_library.h"
 #include "document/search/text_library.h"
 #include "document/value.h"
-
-namespace re2 {
-class RE2;
-}
 
 namespace terrane::document {
 
@@ -62,12 +58,8 @@ struct FilterNode {
   bool any_number = false;
   int64_t number = 0;
   int64_t divisor = 0;
-  // For kRegex, see RegexPattern (regex_pattern.h). values[0] is the expression itself, because it also matches a
-  // stored expression that equals it.
-  std::shared_ptr<const re2::RE2> regex;
-  std::shared_ptr<const re2::RE2> regex_without_newline;
-  bool ignore_match_at_end = false;
-  std::shared_ptr<const BacktrackingPattern> backtracking;  // set: instead of these three
+  // For kRegex. values[0] is the expression itself, because it also matches a stored expression that equals it.
+  std::shared_ptr<const CompiledRegex> regex;
   ValueTest test;
   std::optional<Expression> expression;
   std::vector<FieldCondition> proven;  // what a true expression says of single fields

@@ -15,6 +15,7 @@
 #include "document/update/update_tree.h"
 #include "document/utf8.h"
 #include "document/validate.h"
+#include "document/work_meter.h"
 
 namespace terrane::document {
 namespace {
@@ -176,6 +177,7 @@ absl::StatusOr<IndexKey> IndexKey::Parse(std::string_view key, bool sparse, std:
   }
   if (!filter.empty()) {
     TERRANE_RETURN_IF_ERROR(Annotate(ValidateStructure(filter), "filter"));
+    const WorkScope stored(WorkKind::kStored);
     TERRANE_ASSIGN_OR_RETURN(index.filter_, Filter::Parse(index.collation_.InFilter(filter)));
     TERRANE_RETURN_IF_ERROR(CheckPartialFilter(filter, &index.format_));
   }

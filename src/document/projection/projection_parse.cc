@@ -9,6 +9,7 @@
 #include "document/limits.h"
 #include "document/projection/projection_tree.h"
 #include "document/reference.h"
+#include "document/work_meter.h"
 
 namespace terrane::document {
 namespace {
@@ -221,6 +222,7 @@ const ProjectionNode* ProjectionNode::Child(std::string_view wanted) const {
 }
 
 ProjectionNode& ProjectionNode::AddChild(std::string_view child_name) {
+  WorkMeter::Check();
   constexpr size_t kFew = 16;
   ProjectionNode& child = children.emplace_back();
   child.name = std::string(child_name);

@@ -7,6 +7,7 @@
 #include "document/limits.h"
 #include "document/projection/projection_tree.h"
 #include "document/search/meta.h"
+#include "document/work_meter.h"
 
 namespace terrane::document {
 
@@ -86,6 +87,7 @@ absl::StatusOr<Transform> Transform::Parse(std::string_view stage, ValueView ope
 }
 
 absl::StatusOr<std::string> Transform::Apply(std::string_view document, Evaluation* evaluation) const {
+  WorkMeter::Check();
   evaluation->Begin(document);
   const auto subject = [this] { return StrCat("stage ", root_->stage); };
   if (!root_->root) {

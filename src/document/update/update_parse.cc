@@ -5,6 +5,7 @@
 #include "common/status.h"
 #include "document/search/meta.h"
 #include "document/update/update_plan.h"
+#include "document/work_meter.h"
 
 namespace terrane::document {
 namespace {
@@ -202,6 +203,7 @@ absl::Status ParseOperator(const Field& op, UpdatePlan* plan) {
     plan->uses_match |= action.path.ends_with(".$") || action.path.find(".$.") != action.path.npos;
     plan->paths.push_back(PathBeforeElements(action.path));
     if (!action.source.empty()) plan->paths.push_back(action.source);
+    WorkMeter::Check();
     plan->actions.push_back(std::move(action));
   }
   return absl::OkStatus();

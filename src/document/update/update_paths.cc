@@ -10,6 +10,7 @@
 #include "document/search/ranked_filter.h"
 #include "document/update/update_plan.h"
 #include "document/update/update_tree.h"
+#include "document/work_meter.h"
 
 namespace terrane::document {
 namespace {
@@ -72,6 +73,7 @@ absl::Status AddPath(const UpdateAction& action, bool is_source, const ArrayFilt
     node->selects_elements = selects;
     node->leads_to_source |= is_source;
     std::unique_ptr<PathNode>& child = node->children[part];
+    WorkMeter::Check();
     if (!child) child = std::make_unique<PathNode>();
     if (selects && part != kAllElements) {
       TERRANE_ASSIGN_OR_RETURN(child->filter, FilterOf(part, action, filters));

@@ -7,6 +7,7 @@
 #include "common/status.h"
 #include "document/bytes.h"
 #include "document/limits.h"
+#include "document/work_meter.h"
 
 namespace terrane::document {
 namespace {
@@ -18,6 +19,17 @@ constexpr size_t kMaxPadding = 100'000;
 size_t NullElementBytes(size_t index) {
   size_t bytes = 3;
   for (; index >= 10; index /= 10) ++bytes;
+  return bytes;
+}
+
+size_t WrittenBytes(const UpdateTree::Node& node) {
+  if (!node.is_taken_apart) return node.value.bytes().size();
+  size_t bytes = 5;  // of an empty document
+  for (size_t i = 0; i < node.children.size(); ++i) {
+    const UpdateTree::Node& child = node.children[i];
+    if (child.is_removed) continue;
+    bytes += (UpdateTree::IsArray(node) ? NullElementBytes(i) : child.name.size() + 2) + WrittenBytes(child);
+  }
   return bytes;
 }
 
@@ -76,6 +88,7 @@ UpdateTree::Node* UpdateTree::Child(Node* parent, std::string_view name) {
 }
 
 std::optional<std::string> UpdateTree::Add(Node* parent, Node child) {
+  WorkMeter::Check();
   if (!parent->value.IsContainer()) return StrCat("is of type ", TypeName(parent->value.type()), ", not an object");
   TakeApart(parent);
   if (IsArray(*parent)) {
@@ -131,8 +144,14 @@ ValueView UpdateTree::Current(const Node& node) {
   return kept_.emplace_back(node.value.type(), std::move(bytes)).view();
 }
 
-std::string UpdateTree::Write() const {
+absl::StatusOr<std::string> UpdateTree::Write() const {
+  const size_t bytes = WrittenBytes(root_);
+  if (bytes > kMaxDocumentBytes) {
+    return Invalid(ErrorKind::kDocumentTooLarge, "after the update: document has ", bytes, " bytes, the limit is ",
+                   kMaxDocumentBytes);
+  }
   std::string out;
+  out.reserve(bytes);
   WriteNode(root_, &out);
   return out;
 }

@@ -52,7 +52,8 @@ class UpdateTree {
   // Returns the current value. The tree keeps its bytes.
   ValueView Current(const Node& node);
 
-  std::string Write() const;
+  // kInvalidArgument: it would be larger than a document may be. Many nodes can share one large value.
+  absl::StatusOr<std::string> Write() const;
 
  private:
   friend class ChildFinder;

@@ -8,6 +8,7 @@
 #include "common/error_kind.h"
 #include "common/status.h"
 #include "document/update/update_plan.h"
+#include "document/work_meter.h"
 
 namespace terrane::document {
 namespace {
@@ -95,6 +96,7 @@ class UpdateWalk {
 
   // Changes a node that is there.
   absl::Status Visit(Steps steps, const Place& place, Node* node) {
+    WorkMeter::Check();
     TERRANE_RETURN_IF_ERROR(CheckOverlap(steps, place));
     const PathNode& path = *steps[0].path;
     if (path.action != nullptr) return Change(path, place, node);

@@ -82,6 +82,9 @@ absl::Status CompleteOptions(const v1::Collection& present, bool creates, v1::Co
   }
   if (!options->validator().empty()) {
     TERRANE_ASSIGN_OR_RETURN(*options->mutable_validator(), ReadObject(options->validator(), "validator"));
+    // Only a filter has the limits of requests.
+    TERRANE_RETURN_IF_ERROR(
+        Annotate(document::Filter::Parse(options->validator(), /*now_ms=*/1).status(), "validator"));
     TERRANE_RETURN_IF_ERROR(document::Validator::Parse(options->validator(), {}).status());
     if (options->validator() == document::Builder().Finish()) options->set_validator("");
   }

@@ -1,7 +1,7 @@
 #include "shard/server/document_service.h"
 
 #include "common/status.h"
-#include "document/backtracking_pattern.h"
+#include "document/work_meter.h"
 #include "frames/methods.h"
 #include "rpc/transaction_errors.h"
 #include "rpc/unary.h"
@@ -163,8 +163,9 @@ void RunHere(const Core& core, Path* path, void (Path::*method)(State, const Req
              const rpc::Call& call, const Request* request, Response* response, DoneCallback done) {
   CallState state = StateOf(call);
   state.may_block = false;
-  const document::NoBacktracking on_this_thread;
+  const document::WorkScope on_loop(document::WorkKind::kOnLoop);
   (path->*method)(state, request, response, [=, &core, &call, done = std::move(done)](absl::Status status) {
+    const document::WorkScope of_caller(document::WorkKind::kRequest);  // nobody would repeat what `done` computes
     if (!absl::IsAborted(status) || rpc::MayRunAgain(status)) return done(std::move(status));
     response->Clear();
     RunLater(core, path, method, call, request, response, done);

@@ -5,6 +5,7 @@
 
 #include "common/logging.h"
 #include "common/status.h"
+#include "document/work_meter.h"
 #include "ownership/convert.h"
 #include "ownership/state_records.h"
 
@@ -72,6 +73,7 @@ Position Applier::AppliedPosition() {
 }
 
 absl::Status Applier::Apply(std::span<const CommittedEntry> batch, std::span<ApplyResult> results) {
+  const document::WorkScope stored(document::WorkKind::kStored);
   if (batch.empty()) return absl::OkStatus();
   std::lock_guard working(work_mutex_);
   batch_ = store_->NewBatch();

@@ -2,6 +2,7 @@
 
 #include "common/logging.h"
 #include "document/builder.h"
+#include "document/work_meter.h"
 #include "rpc/status.h"
 #include "shard/state/write_gate.h"
 #include "shard/transaction/transaction_statement.h"
@@ -18,7 +19,9 @@ DocumentCheck DocumentCheck::Of(const Core& core, const CallState& call, const v
 }
 
 absl::Status DocumentCheck::Check(std::string_view document, std::optional<std::string_view> old) const {
-  TERRANE_RETURN_IF_ERROR(CheckIndexable(schema.get(), document, old, skips_id_index));
+  // A compound index repeats its other fields for each element of an array.
+  TERRANE_RETURN_IF_ERROR(
+      document::Metered([&] { return CheckIndexable(schema.get(), document, old, skips_id_index); }));
   // The commit would be refused, so the index must stay.
   if (skips_id_index && schema != nullptr && schema->write_gate.closed() &&
       !CheckIndexable(schema.get(), document, old).ok())

@@ -15,10 +15,13 @@ absl::Status FindMatchOfWrite(const Write& write, const SearchedRange& range, co
                               std::optional<v1::DocumentId>* match) {
   if (CopyId(write.copy_id()) != range.copy) return absl::OkStatus();
   for (const v1::Change& change : write.changes()) {
-    if (change.document().empty() || !range.keys.Contains(change.shard_key()) || !filter.Matches(change.document()))
-      continue;
+    if (change.document().empty() || !range.keys.Contains(change.shard_key())) continue;
+    TERRANE_ASSIGN_OR_RETURN(const bool matched, filter.Selects(change.document(), /*failure_matches=*/true));
+    if (!matched) continue;
     TERRANE_ASSIGN_OR_RETURN(const auto now, range.view->GetDocument(range.copy, change.shard_key(), change.id()));
-    if (!now || !filter.Matches(*now)) continue;
+    if (!now) continue;
+    TERRANE_ASSIGN_OR_RETURN(const bool matches, filter.Selects(*now));
+    if (!matches) continue;
     v1::DocumentId& key = match->emplace();
     key.set_shard_key(change.shard_key());
     key.set_id(change.id());
