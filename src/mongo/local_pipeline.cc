@@ -62,7 +62,6 @@ absl::Status KeepMatches(std::string_view filter, Documents* documents) {
   if (filter.empty()) return absl::OkStatus();
   TERRANE_ASSIGN_OR_RETURN(const document::Filter parsed, document::Filter::Parse(filter));
   absl::Status status;
-  absl::Status status;
   std::erase_if(*documents, [&](const std::string& one) {
     const absl::StatusOr<bool> matches = status.ok() ? parsed.Selects(one) : status;
     status = matches.status();
