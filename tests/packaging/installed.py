@@ -42,6 +42,9 @@ with tempfile.TemporaryDirectory(prefix="terrane-installed-") as directory:
     expected = {"terrane", "terrane-meta", "terrane-shard", "terrane-proxy", "terrane-node"}
     others = {path.name for path in (work / "usr/bin").iterdir()} - expected
     assert not others, f"usr/bin has programs that no user needs: {others}"
+    # No library brings these files along, and the image has only what the package depends on.
+    depends, = re.findall(r'TERRANE_PACKAGE_DEPENDS "(.*)"', (BUILD / "CPackConfig.cmake").read_text())
+    assert {"ca-certificates", "tzdata"} <= set(depends.split(", ")), depends
 
     application = work / "application"
     shutil.copytree(SOURCE / "tests/packaging/application", application)
