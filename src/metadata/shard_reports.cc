@@ -51,8 +51,9 @@ ShardReports Describe(Node& node, const Questions& questions, MonotonicTime dead
     for (auto& [name, answer] : waiting) {
       const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(until(name) - began);
       answer = {};
-      node.shards().Describe(name, questions.at(name), std::max(left, std::chrono::milliseconds(1)),
-                             [answer](absl::StatusOr<v1::DescribeResponse> report) { answer.Set(std::move(report)); });
+      node.shards().Describe(
+          name, questions.at(name), std::max(left, std::chrono::milliseconds(1)),
+          [answer = answer](absl::StatusOr<v1::DescribeResponse> report) { answer.Set(std::move(report)); });
     }
     std::erase_if(waiting, [&](const auto& asked) {
       absl::StatusOr<v1::DescribeResponse> report =
