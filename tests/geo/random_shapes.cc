@@ -112,7 +112,7 @@ Builder Scene::AnyPolygon() {
   if (rings.size() > 1 && !random_.OneIn(4)) rings[0] = Rectangle(-4, -4, 4, 4);
   for (Positions& ring : rings) {
     if (random_.OneIn(2)) std::ranges::reverse(ring);
-    std::ranges::rotate(ring, ring.begin() + random_.Between(0, std::ssize(ring) - 1));
+    std::rotate(ring.begin(), ring.begin() + random_.Between(0, std::ssize(ring) - 1), ring.end());
   }
   return PolygonOf(rings);
 }
