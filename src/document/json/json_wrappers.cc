@@ -37,7 +37,8 @@ class Wrapper {
   Wrapper(const JsonTokens& json, size_t object, std::string_view name)
       : json_(json), object_(object), members_(MembersOf(json, object)) {
     // Put the member that gives the type first.
-    std::ranges::stable_partition(members_, [&](const JsonMember& member) { return member.name == name; });
+    std::stable_partition(members_.begin(), members_.end(),
+                          [&](const JsonMember& member) { return member.name == name; });
   }
 
   absl::StatusOr<Value> Read() {
