@@ -47,6 +47,7 @@ import searching_writes
 import serve
 import streams
 import text_and_geo
+import unequal_replicas
 import wire_compression
 import writes
 from site_of_test import Site
@@ -57,6 +58,11 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "RolesAllowWhatMongodbAllows": roles.allow_what_mongodb_allows,
     "RolesComeWithADump": roles.come_with_a_dump,
     "FindsSlowQueriesAndTheirIndexes": queries.finds_slow_queries_and_their_indexes,
+    "OtherLibrariesStopAReplica": unequal_replicas.other_libraries_stop_a_replica,
+    "DamagedFounderRepairsItself": unequal_replicas.damaged_founder_repairs_itself,
+    "DamagedLoneNodeKeepsItsData": unequal_replicas.damaged_lone_node_keeps_its_data,
+    "FoundersOfGrownGroupsStartFromTheirPeers": unequal_replicas.founders_of_grown_groups_start_from_their_peers,
+    "UpgradeNamesAnOldLeader": unequal_replicas.upgrade_names_an_old_leader,
     "AdvisesOnShardKeys": queries.advises_on_shard_keys,
     "ProfilesLikeMongodb": queries.answers_the_commands_of_mongodb,
     "RestoresADroppedCollectionWhileOthersAreWritten": partial_restores.restores_a_dropped_collection,
