@@ -102,6 +102,11 @@ class ModifyMany : public std::enable_shared_from_this<ModifyMany> {
     return true;
   }
 
+  // A next step would not meet such an error again, but only an aborted transaction.
+  bool AbortsTransaction(const absl::Status& status) const {
+    return absl::IsInvalidArgument(status) && context_.caller != nullptr && context_.caller->attachment() != nullptr;
+  }
+
   void WalkEnded(const absl::Status& status, std::deque<WalkPiece> left) {
     {
       std::lock_guard lock(mutex_);
@@ -110,6 +115,8 @@ class ModifyMany : public std::enable_shared_from_this<ModifyMany> {
         failed_ = std::move(left.front());
         left.pop_front();
       }
+      // Other walks may already have reported the abort that this error has caused.
+      if (AbortsTransaction(status)) status_ = status;
       std::move(left.begin(), left.end(), std::back_inserter(left_));
     }
     Walk();
@@ -127,7 +134,7 @@ class ModifyMany : public std::enable_shared_from_this<ModifyMany> {
     }
     if (!status_.ok()) {
       const bool in_steps = answer_by_ != MonotonicTime::max();
-      return End(any_page_ && in_steps ? absl::OkStatus() : status_);
+      return End(any_page_ && in_steps && !AbortsTransaction(status_) ? absl::OkStatus() : status_);
     }
     if (!left_.empty() || !m_.upsert || result_.matched > 0) return End(absl::OkStatus());
     ModifyOne(context_, m_, [self = shared_from_this()](absl::Status status, ModifyResult upserted) {
