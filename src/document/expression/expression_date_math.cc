@@ -154,13 +154,15 @@ Result DateDiff(const Call& call) {
     return call.Int64(index(end) - index(start));
   }
   const int64_t length = kMsOfUnit[static_cast<size_t>(unit)];
-  const auto index = [&](int64_t ms) {
-    // Hours begin at another minute where the offset has half an hour.
-    const int64_t offset = ToLocal(ms, *zone).offset * int64_t{1000} % length;
+  // Hours begin at another minute where the offset has half an hour. Of a change of the clock, only whole hours count.
+  const int64_t start_offset = ToLocal(start, *zone).offset * int64_t{1000};
+  const int64_t change = (ToLocal(end, *zone).offset * int64_t{1000} - start_offset) % length;
+  const auto index = [&](int64_t ms, int64_t shift) {
+    const int64_t offset = start_offset % length + shift;
     return FloorDivide(ms, length) + FloorDivide(ms - FloorDivide(ms, length) * length + offset, length);
   };
   int64_t difference = 0;
-  if (__builtin_sub_overflow(index(end), index(start), &difference))
+  if (__builtin_sub_overflow(index(end, change), index(start, 0), &difference))
     return call.Wrong("gives a number that is too large");
   return call.Int64(difference);
 }
