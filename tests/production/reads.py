@@ -189,3 +189,17 @@ def samples_chunks_by_their_sizes(site: Site) -> None:
     assert all(100 < thousands[part] < 300 for part in range(20)), thousands  # seven standard deviations
     plan = str(orders.database.command("explain", {"aggregate": "orders", "pipeline": pipeline, "cursor": {}}))
     assert "SAMPLE" in plan and "COLLSCAN" not in plan, plan
+
+
+def snapshot_sessions_read_many_batches(site: Site) -> None:
+    client = Cluster(site, "--shards", "1", "--replicas", "1", "--metadata", "1", secured=False).mongo()
+    shop = client.shop
+    shop.orders.insert_many({"_id": number} for number in range(300))
+    # Newer drivers send the read concern with every command of such a session.
+    with client.start_session(causal_consistency=False) as session:
+        cursor = shop.command("find", "orders", batchSize=100, readConcern={"level": "snapshot"}, session=session)["cursor"]
+        common = {"readConcern": {"level": "snapshot", "atClusterTime": cursor["atClusterTime"]}, "session": session}
+        shop.orders.delete_many({})
+        more = shop.command("getMore", cursor["id"], collection="orders", batchSize=100, **common)["cursor"]
+        assert [order["_id"] for order in more["nextBatch"]] == list(range(100, 200))
+        assert shop.command("killCursors", "orders", cursors=[cursor["id"]], **common)["cursorsKilled"] == [cursor["id"]]

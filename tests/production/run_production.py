@@ -19,6 +19,7 @@ import archives
 import backups
 import certificates
 import closed_database
+import collated_restores
 import compatibility
 import console
 import dumps
@@ -42,9 +43,11 @@ import resources
 import rights
 import roles
 import schema_moves
+import schema_races
 import schemas
 import searching_writes
 import serve
+import server_timestamps
 import streams
 import text_and_geo
 import unequal_replicas
@@ -129,6 +132,15 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "StreamDeletesBeforeItInsertsUnderANewKey": writes.stream_deletes_before_it_inserts_under_a_new_key,
     "RefusesHarmfulMistakes": writes.refuses_harmful_mistakes,
     "ShortensAnIndexNameBetweenCharacters": writes.shortens_an_index_name_between_characters,
+    "RestoresRespelledKeys": collated_restores.restores_respelled_keys,
+    "ImportsReplaceTheSameSpelling": collated_restores.imports_replace_the_same_spelling,
+    "TimestampsAscendInEveryWrite": server_timestamps.timestamps_ascend_in_every_write,
+    "TimestampsAscendAcrossLeadersAndOwners": server_timestamps.timestamps_ascend_across_leaders_and_owners,
+    "CopiesKeepEmptyTimestamps": server_timestamps.copies_keep_empty_timestamps,
+    "CommitsObeyANewSchema": schema_races.commits_obey_a_new_schema,
+    "WritesUnderWayObeyANewValidator": schema_races.writes_under_way_obey_a_new_validator,
+    "RefusedWritesKeepTheIndexOnId": schema_races.refused_writes_keep_the_index_on_id,
+    "SnapshotSessionsReadManyBatches": reads.snapshot_sessions_read_many_batches,
     "CollatesAndIndexesLikeMongodb": schemas.collates_and_indexes_like_mongodb,
     "HasOptionsLikeMongodb": schemas.has_options_like_mongodb,
     "StreamsOldDocumentsAndSchemas": schemas.streams_old_documents_and_schemas,
