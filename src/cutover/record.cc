@@ -53,9 +53,12 @@ absl::StatusOr<Record> RecordStore::Decode(const absl::StatusOr<std::optional<st
   absl::StatusOr<State> state = DecodeState(stored && stored->IsContainer() ? stored->AsDocument() : "");
   if (!state.ok()) return FailedPrecondition(collection_, ": ", MessageOf(state.status()));
   const std::optional<document::ValueView> trouble = document::FindDirect(**found, "trouble");
-  return Record{NumberIn(**found, "tool"), WishIn(**found), *std::move(state),
+  return Record{NumberIn(**found, "tool"),
+                WishIn(**found),
+                *std::move(state),
                 std::string(trouble && trouble->type() == document::Type::kString ? trouble->AsString() : ""),
-                NumberIn(**found, "trouble_ms")};
+                NumberIn(**found, "trouble_ms"),
+                NumberIn(**found, "gave_up") != 0};
 }
 
 absl::StatusOr<Record> RecordStore::Read() {
@@ -93,9 +96,11 @@ absl::Status RecordStore::SetWish(Wish wish) {
   return terrane_.Update(collection_, filter_, Builder().Append("$set", WishFields(wish)).Finish()).status();
 }
 
-absl::Status RecordStore::SetTrouble(int64_t tool, std::string_view why) {
-  const Builder fields =
-      Builder().Append("trouble", why).Append("trouble_ms", int64_t{Clock::System()->Wall().count()});
+absl::Status RecordStore::SetTrouble(int64_t tool, std::string_view why, bool gives_up) {
+  const Builder fields = Builder()
+                             .Append("trouble", why)
+                             .Append("gave_up", gives_up ? 1 : 0)
+                             .Append("trouble_ms", int64_t{Clock::System()->Wall().count()});
   return terrane_
       .Update(collection_, Builder().Append("_id", name_).Append("tool", tool).Finish(),
               Builder().Append("$set", fields).Finish())

@@ -15,8 +15,9 @@ struct Record {
   int64_t tool = 0;
   Wish wish;
   State state;
-  std::string trouble;  // why a tool that still runs could not go on
+  std::string trouble;  // why a tool could not go on
   int64_t trouble_ms = 0;
+  bool gave_up = false;  // the tool has ended with that trouble
 };
 
 // Positive, with room to count on.
@@ -37,7 +38,7 @@ class RecordStore {
   // Returns the present wish. kAborted: another tool has taken over.
   absl::StatusOr<Wish> Store(int64_t tool, const State& state);
   absl::Status SetWish(Wish wish);
-  absl::Status SetTrouble(int64_t tool, std::string_view why);
+  absl::Status SetTrouble(int64_t tool, std::string_view why, bool gives_up);
   // For a source that has no lock. The count grows while the tool runs, and is 0 when it has ended or there is no record.
   absl::Status SendHeartbeat(int64_t tool, bool ends);
   absl::StatusOr<int64_t> ReadHeartbeat();

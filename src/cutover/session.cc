@@ -3,6 +3,7 @@
 #include <thread>
 
 #include "common/clock.h"
+#include "cutover/forced_back.h"
 #include "cutover/reopen.h"
 
 namespace terrane::cutover {
@@ -36,7 +37,6 @@ class Session {
         state_(std::move(record.state)) {}
 
   absl::Status Run() {
-    TERRANE_RETURN_IF_ERROR(source_.Check(state_));
     absl::Status status = RunRounds();
     if (status.ok() || MayPass(status) || state_.phase != Phase::kSwitching) return status;
     // No later session would get further, so the source opens again. A failed round may have left the state half changed.
@@ -260,6 +260,16 @@ class Session {
   MonotonicTime next_look_at_source_ = Clock::System()->Now() + kBetweenLooksAtSource;
 };
 
+absl::Status EndAfterForcedBack(BothSides sides, const SessionOptions& options, const Record& record) {
+  TERRANE_RETURN_IF_ERROR(CloseAfterForcedBack(sides, record.tool, record.state));
+  const std::string news = StrCat("the cutover was forced back to ", record.state.source,
+                                  ". Terrane is closed to writes, and keeps its documents");
+  if (options.wish.kind != Wish::Kind::kFinish)
+    return FailedPrecondition(news, ". `terrane cutover compare` shows what differs, and `finish` ends the cutover");
+  options.tell(news);
+  return RecordStore(sides.terrane, sides.source.names()).Remove();
+}
+
 }  // namespace
 
 absl::Status RunSession(client::Client& terrane, Source& source, const SessionOptions& options, int64_t* tool) {
@@ -268,6 +278,9 @@ absl::Status RunSession(client::Client& terrane, Source& source, const SessionOp
   TERRANE_ASSIGN_OR_RETURN(Record record,
                            RecordStore(terrane, source.names()).TakeOver(options.may_begin && *tool == 0, least));
   *tool = record.tool;
+  TERRANE_RETURN_IF_ERROR(source.Check(record.state));
+  TERRANE_ASSIGN_OR_RETURN(const bool is_fenced, link->WasForcedBack(record.state));
+  if (is_fenced || record.state.forced_back) return EndAfterForcedBack({terrane, source}, options, record);
   return link->Explain(Session(terrane, source, *link, options, std::move(record)).Run());
 }
 

@@ -33,6 +33,8 @@ class Link {
 
   // The greatest number in a write gate of the cutover's collections. A new tool needs a greater one.
   virtual absl::StatusOr<int64_t> GreatestGateNumber() = 0;
+  // Whether the source has the fence of forced_back.h against this cutover. Then no other call may follow.
+  virtual absl::StatusOr<bool> WasForcedBack(const State& state) = 0;
   // The first of the following calls. Writes no document.
   virtual absl::Status Prepare(SessionParts parts) = 0;
   // From now on the source refuses earlier tools. `wish` is what this session was started for; a missing marker does

@@ -73,6 +73,13 @@ void VisitState(T& state, Visit& visit) {
   visit("refusal", state.refusal);
 }
 
+// A state of version 0.1 may lack these.
+template <typename T, typename Visit>
+void VisitLaterFields(T& state, Visit& visit) {
+  visit("obstacles", state.obstacles);
+  visit("forced_back", state.forced_back);
+}
+
 // A cutover from MySQL lacks these.
 template <typename T, typename Visit>
 void VisitMongodbProgress(T& progress, Visit& visit) {
@@ -87,7 +94,6 @@ void VisitMongodbState(T& state, Visit& visit) {
   visit("source", state.source);
   visit("source_token", state.source_token);
   visit("gate", state.gate);
-  visit("obstacles", state.obstacles);
   visit("users", state.users);
   visit("foreign_writes", state.foreign_writes);
   visit("last_foreign_write", state.last_foreign_write);
@@ -179,6 +185,22 @@ struct StateReader {
   }
 };
 
+document::ArrayBuilder ArrayOfTriggers(const std::vector<SavedTrigger>& triggers) {
+  document::ArrayBuilder array;
+  for (const SavedTrigger& trigger : triggers) {
+    StateWriter writer;
+    VisitTrigger(trigger, writer);
+    array.Add(writer.fields);
+  }
+  return array;
+}
+
+std::vector<SavedTrigger> TriggersIn(const StateReader& reader) {
+  std::vector<SavedTrigger> triggers;
+  for (const StateReader& trigger : reader.List("triggers")) VisitTrigger(triggers.emplace_back(), trigger);
+  return triggers;
+}
+
 }  // namespace
 
 std::string_view NameOf(Phase phase) {
@@ -236,13 +258,23 @@ std::string State::FirstProblem() const {
   return "";
 }
 
+int64_t State::CopiedBackMs() const {
+  return CopiesToTerrane() || HasPasses() || !FirstProblem().empty() ? 0 : equal_ms;
+}
+
+std::string EncodeTriggers(const std::vector<SavedTrigger>& triggers) {
+  return document::Builder().Append("triggers", ArrayOfTriggers(triggers)).Finish();
+}
+
+absl::StatusOr<std::vector<SavedTrigger>> DecodeTriggers(std::string_view bson) {
+  std::string damaged;
+  std::vector<SavedTrigger> triggers = TriggersIn({bson, &damaged});
+  if (!damaged.empty()) return DataLoss("the saved triggers have no valid field \"", damaged, "\"");
+  return triggers;
+}
+
 std::string EncodeState(const State& state) {
-  document::ArrayBuilder triggers, collections;
-  for (const SavedTrigger& trigger : state.triggers) {
-    StateWriter writer;
-    VisitTrigger(trigger, writer);
-    triggers.Add(writer.fields);
-  }
+  document::ArrayBuilder collections;
   for (const auto& [name, progress] : state.collections) {
     document::ArrayBuilder problems;
     for (const auto& [key, problem] : progress.problems) {
@@ -258,8 +290,9 @@ std::string EncodeState(const State& state) {
   }
   StateWriter writer;
   VisitState(state, writer);
+  VisitLaterFields(state, writer);
   if (state.source != kMysql) VisitMongodbState(state, writer);
-  return writer.fields.Append("triggers", triggers).Append("collections", collections).Finish();
+  return writer.fields.Append("triggers", ArrayOfTriggers(state.triggers)).Append("collections", collections).Finish();
 }
 
 absl::StatusOr<State> DecodeState(std::string_view bson) {
@@ -267,9 +300,13 @@ absl::StatusOr<State> DecodeState(std::string_view bson) {
   const StateReader reader{bson, &damaged};
   State state;
   VisitState(state, reader);
+  const auto if_present = [&](std::string_view name, auto& target) {
+    if (document::FindDirect(bson, name)) reader(name, target);
+  };
+  VisitLaterFields(state, if_present);
   if (document::FindDirect(bson, "source")) VisitMongodbState(state, reader);
   if (state.phase < Phase::kFollowing || state.phase > Phase::kGoingBack) damaged = "phase";
-  for (const StateReader& trigger : reader.List("triggers")) VisitTrigger(state.triggers.emplace_back(), trigger);
+  state.triggers = TriggersIn(reader);
   for (const StateReader& collection : reader.List("collections")) {
     std::string name;
     collection("name", name);

@@ -98,13 +98,14 @@ struct State {
   std::string refusal;          // why it was not fulfilled
   std::vector<SavedTrigger> triggers;
   std::map<std::string, Progress> collections;
+  std::vector<std::string> obstacles;  // of a switch or a way back, each with its remedy
+  bool forced_back = false;            // see forced_back.h; the phase then only tells whether Terrane was open
 
   // Only for a MongoDB.
-  std::string source_token;            // of its change stream
-  int64_t gate = 0;                    // the number of the last tool that has set Terrane's gates
-  std::vector<std::string> obstacles;  // of a switch or a way back, each with its remedy
-  std::vector<std::string> users;      // that were copied
-  int64_t foreign_writes = 0;          // that MongoDB has taken after the switch
+  std::string source_token;        // of its change stream
+  int64_t gate = 0;                // the number of the last tool that has set Terrane's gates
+  std::vector<std::string> users;  // that were copied
+  int64_t foreign_writes = 0;      // that MongoDB has taken after the switch
   std::string last_foreign_write;
   bool slowed = false;  // the passes, because the open side answers slowly
 
@@ -117,10 +118,15 @@ struct State {
   void RestartPasses(const std::string& why);
   // Describes an obstacle or a problem. Empty: there is none.
   std::string FirstProblem() const;
+  // After the switch, the source has each write that Terrane took before this time. 0: this state cannot promise that.
+  int64_t CopiedBackMs() const;
 };
 
 std::string EncodeState(const State& state);
 // kDataLoss names the field that is missing or has another type.
 absl::StatusOr<State> DecodeState(std::string_view bson);
+
+std::string EncodeTriggers(const std::vector<SavedTrigger>& triggers);
+absl::StatusOr<std::vector<SavedTrigger>> DecodeTriggers(std::string_view bson);
 
 }  // namespace terrane::cutover

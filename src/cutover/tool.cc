@@ -13,6 +13,7 @@ constexpr std::chrono::milliseconds kBetweenSessions(500), kBetweenLooks(20);
 constexpr int kSecondsForTheLock = 3;
 
 absl::Status RunSessions(client::Client& terrane, Source& source, const SessionOptions& options) {
+  RecordStore store(terrane, source.names());
   int64_t tool = 0;
   for (std::string last;;) {
     absl::Status status = RunSession(terrane, source, options, &tool);
@@ -20,12 +21,17 @@ absl::Status RunSessions(client::Client& terrane, Source& source, const SessionO
       options.tell("giving up the way back; Terrane takes writes again");
     // The server may not have noticed yet that this tool's last connection is gone.
     const bool waits_for_lock = absl::IsAlreadyExists(status) && options.may_begin;
-    if (tool == 0 || !(MayPass(status) || waits_for_lock)) return status;
+    if (tool == 0 || status.ok() || absl::IsCancelled(status)) return status;
+    if (!MayPass(status) && !waits_for_lock) {
+      store.SetTrouble(tool, MessageOf(status), /*gives_up=*/true).IgnoreError();
+      return status;
+    }
     if (options.interrupted()) return absl::CancelledError("interrupted");
     const bool is_new = std::exchange(last, MessageOf(status)) != MessageOf(status);
     if (is_new || absl::IsAborted(status)) options.tell(StrCat("starting again: ", last));
-    if (!absl::IsAborted(status)) RecordStore(terrane, source.names()).SetTrouble(tool, last).IgnoreError();
-    if (!is_new || !absl::IsAborted(status)) std::this_thread::sleep_for(kBetweenSessions);
+    if (is_new && absl::IsAborted(status)) continue;
+    store.SetTrouble(tool, last, /*gives_up=*/false).IgnoreError();
+    std::this_thread::sleep_for(kBetweenSessions);
   }
 }
 
@@ -44,7 +50,7 @@ absl::StatusOr<State> Ask(client::Client& terrane, Source& source, Wish::Kind ki
   RecordStore store(terrane, source.names());
   TERRANE_ASSIGN_OR_RETURN(const Record first, store.Read());
   TERRANE_RETURN_IF_ERROR(source.Check(first.state));
-  if (kind == Wish::Kind::kFinish && !first.state.CopiesToTerrane()) {
+  if (kind == Wish::Kind::kFinish && !first.state.CopiesToTerrane() && !first.state.forced_back) {
     for (const SavedTrigger& trigger : first.state.triggers)
       hooks.tell("this trigger stays dropped: " + trigger.definition);
   }
@@ -55,7 +61,7 @@ absl::StatusOr<State> Ask(client::Client& terrane, Source& source, Wish::Kind ki
     TERRANE_RETURN_IF_ERROR(record.status());
     const State& state = record->state;
     const bool is_taken = state.answered == wish.id;
-    if (is_taken && state.settled)
+    if (is_taken && state.settled && !state.forced_back)
       return state.refusal.empty() ? absl::StatusOr<State>(state) : FailedPrecondition(state.refusal);
     if (hooks.interrupted()) {
       if (record->wish.id == wish.id) TERRANE_RETURN_IF_ERROR(store.SetWish({}));

@@ -1,7 +1,7 @@
 terrane_test(cutover_test DEPS cutover)
 
 # terrane import --from mysql://... and terrane cutover, with a real MariaDB, and with the MySQL that TERRANE_MYSQLD names.
-foreach(test import_test follow_test mishap_test switch_test after_switch_test constraints_test)
+foreach(test import_test follow_test mishap_test switch_test after_switch_test force_test constraints_test)
   set(command /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${test}.py $<TARGET_FILE:terrane>)
   add_test(NAME cutover.${test} COMMAND env -u TERRANE_MYSQLD ${command})
   add_test(NAME cutover.mysql.${test} COMMAND env TERRANE_NEEDS_MYSQL=1 ${command})
@@ -9,7 +9,7 @@ foreach(test import_test follow_test mishap_test switch_test after_switch_test c
 endforeach()
 
 # terrane cutover from the MongoDB that TERRANE_MONGODB names.
-foreach(test follow_test switch_test guide_test)
+foreach(test follow_test switch_test force_test obstacle_test guide_test)
   add_test(NAME cutover.mongodb.${test} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/mongodb/${test}.py $<TARGET_FILE:terrane>)
   set_tests_properties(cutover.mongodb.${test} PROPERTIES TIMEOUT 1200 LABELS cluster SKIP_RETURN_CODE 77)
 endforeach()

@@ -59,6 +59,17 @@ class Constraints(CutoverCase):
         self.await_equal()
         self.assertEqual(repr([one["j"] for one in self.db.t.find().sort("_id")]), repr(values))
 
+    def test_status_names_an_index_that_keeps_failing(self) -> None:
+        self.sql("CREATE TABLE t (id INT PRIMARY KEY)", "CREATE TABLE part (t INT, n INT, PRIMARY KEY (t, n), KEY (n))",
+                 "INSERT INTO t VALUES (7)", f"INSERT INTO part SELECT 7, seq FROM {self.numbers(100_001)}")
+        self.plan({"t": {"embed": {"parts": {"table": "part", "by": "t"}}}})
+        self.start()
+        wait_for(lambda: self.log().count("builds it again") >= 2, "failed builds")
+        self.await_rounds()
+        self.assertRegex(self.cutover("status"), "obstacle: .*_id.* 7.*more than 100000 elements")
+        self.sql("DELETE FROM t")
+        self.await_no_problems()
+
     def follow_through_relay(self) -> Relay:
         relay = Relay(self.mysql.port, self.cleanup)
         self.uri = self.uri.replace(str(self.mysql.port), str(relay.port))

@@ -9,7 +9,7 @@ import subprocess
 import tempfile
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -92,18 +92,40 @@ class Terrane:
         password = directory / "password"
         password.touch(0o600)
         password.write_text(PASSWORD)
-        node = directory / "node"
-        process = cleanup.enter_context(subprocess.Popen(
-            ["timeout", LIFETIME, program, "serve", "--dir", str(node), "--listen", "127.0.0.1:0", "--mongo-listen", "127.0.0.1:0",
-             "--http-listen", "off", "--admin-password-file", str(password)], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
-        cleanup.callback(process.terminate)
-        wait_for(lambda: (node / "endpoint").exists() or process.poll() is not None, "terrane serve")
-        self.endpoint = (node / "endpoint").read_text().strip()
+        self.node, self.cleanup = directory / "node", cleanup
+        self.serve = ["timeout", LIFETIME, program, "serve", "--dir", str(self.node), "--http-listen", "off",
+                      "--admin-password-file", str(password)]
+        self.endpoint = self.address = "127.0.0.1:0"
+        self._start()
         self.command = [program, "--proxy", self.endpoint, "--user", "admin", "--password-file", str(password)]
-        address = (node / "mongo-endpoint").read_text().strip()
-        self.admin = cleanup.enter_context(pymongo.MongoClient(address, username="admin", password=PASSWORD))
+        self.admin = cleanup.enter_context(pymongo.MongoClient(self.address, username="admin", password=PASSWORD))
         self.admin.admin.command("createUser", "app", pwd=PASSWORD, roles=["readWriteAnyDatabase"])
-        self.app = cleanup.enter_context(pymongo.MongoClient(address, username="app", password=PASSWORD))
+        self.app = cleanup.enter_context(pymongo.MongoClient(self.address, username="app", password=PASSWORD))
+
+    def _start(self) -> None:
+        (self.node / "endpoint").unlink(missing_ok=True)
+        self.process = self.cleanup.enter_context(subprocess.Popen(
+            [*self.serve, "--listen", self.endpoint, "--mongo-listen", self.address], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
+        self.cleanup.callback(self.process.terminate)
+        wait_for(lambda: (self.node / "endpoint").exists() or self.process.poll() is not None, "terrane serve")
+        self.endpoint, self.address = ((self.node / name).read_text().strip() for name in ("endpoint", "mongo-endpoint"))
+
+    @contextlib.contextmanager
+    def away(self) -> Iterator[None]:
+        """Afterwards it returns with its data and its addresses."""
+        self.process.terminate()
+        self.process.wait()
+        try:
+            with contextlib.ExitStack() as reservations:
+                for address in (self.endpoint, self.address):
+                    reserved = reservations.enter_context(socket.socket())
+                    reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+                    reserved.bind(("127.0.0.1", int(address.split(":")[1])))
+                yield
+        finally:
+            self._start()
+            for client in (self.admin, self.app):
+                client.list_database_names()  # the driver repeats it, and drops its old connections
 
 
 class Relay:

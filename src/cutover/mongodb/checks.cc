@@ -7,6 +7,7 @@
 #include "common/feature_level.h"
 #include "common/plural.h"
 #include "common/suggest.h"
+#include "cutover/mongodb/changes.h"
 #include "cutover/mongodb/schema_mirror.h"
 #include "cutover/mongodb/terrane_side.h"
 #include "cutover/mongodb/users.h"
@@ -66,10 +67,15 @@ std::string Quoted(std::string_view text) {
   return document::ToRelaxedJson(document::Value::String(text));
 }
 
+struct NeededRole {
+  std::string name;
+  std::string database = "admin";
+};
+
 // `user` is DATABASE.NAME, or empty.
-std::string GrantOf(const std::string& user, const std::vector<std::string>& roles) {
-  const std::string list = absl::StrJoin(roles, ", ", [](std::string* out, const std::string& role) {
-    StrAppend(out, R"({role: ")", role, R"(", db: "admin"})");
+std::string GrantOf(const std::string& user, const std::vector<NeededRole>& roles) {
+  const std::string list = absl::StrJoin(roles, ", ", [](std::string* out, const NeededRole& role) {
+    StrAppend(out, "{role: ", Quoted(role.name), ", db: ", Quoted(role.database), "}");
   });
   if (user.empty())
     return StrCat(R"(db.getSiblingDB("admin").createUser({user: "cutover", pwd: passwordPrompt(), roles: [)", list,
@@ -77,6 +83,16 @@ std::string GrantOf(const std::string& user, const std::vector<std::string>& rol
   const size_t dot = user.find('.');
   return StrCat("db.getSiblingDB(", Quoted(user.substr(0, dot)), ").grantRolesToUser(", Quoted(user.substr(dot + 1)),
                 ", [", list, "])");
+}
+
+// Those for which rights are enough. Empty: the plan needs them for all databases.
+std::vector<std::string> SingleDatabases(const Plan& plan) {
+  std::vector<std::string> names;
+  for (const std::string& name : plan.databases) {
+    if (plan.CoversDatabase(name)) names.push_back(name);
+  }
+  if (names.size() > kMostDatabaseStreams) names.clear();
+  return names;
 }
 
 absl::StatusOr<Findings> CheckRights(const Deployment& mongodb, const Plan& plan) {
@@ -90,37 +106,66 @@ absl::StatusOr<Findings> CheckRights(const Deployment& mongodb, const Plan& plan
     return is_controlled &&
            !std::ranges::all_of(actions, [&](const char* action) { return Allows(privileges, action, database); });
   };
-  std::vector<std::string> for_run;
-  if (lacks({"find", "changeStream", "listCollections", "listIndexes", "listDatabases", "insert", "update", "remove",
-             "createIndex", "dropIndex", "dropCollection"}))
-    for_run.emplace_back("readWriteAnyDatabase");
-  if (lacks({"inprog"}) || lacks({"find"}, "config")) for_run.emplace_back("clusterMonitor");
-  if (mongodb.is_sharded && lacks({"appendOplogNote"})) for_run.emplace_back("backup");
-  const bool lacks_restore = lacks({"bypassDocumentValidation", "collMod", "viewUser"}) ||
-                             (plan.write_block && (lacks({"setUserWriteBlockMode"}) || !Allows(privileges, kBypass)));
-  std::vector<std::string> for_switch;
-  if (lacks_restore) (plan.users && is_controlled ? for_run : for_switch).emplace_back("restore");
-  if (mongodb.is_sharded && plan.write_block && lacks({"killop"})) for_switch.emplace_back("hostManager");
-  std::vector<std::string> all = for_run;
+  const std::vector<std::string> copied = SingleDatabases(plan);
+  std::vector<std::string> written = copied;
+  if (!written.empty()) written.emplace_back(kOwnDatabase);
+  const auto need = [&](const char* role, std::initializer_list<const char*> actions,
+                        const std::vector<std::string>& databases, std::vector<NeededRole>* roles) {
+    if (databases.empty() && (lacks(actions) || lacks({"listDatabases"})))
+      roles->push_back({StrCat(role, "AnyDatabase")});
+    for (const std::string& database : databases) {
+      const auto is_missing = [&](const char* action) { return lacks({action}) && lacks({action}, database); };
+      if (std::ranges::any_of(actions, is_missing)) roles->push_back({role, database});
+    }
+  };
+  std::vector<NeededRole> for_run, for_switch;
+  need("readWrite",
+       {"find", "changeStream", "listCollections", "listIndexes", "insert", "update", "remove", "createIndex",
+        "dropIndex", "dropCollection"},
+       written, &for_run);
+  if ((plan.write_block && lacks({"inprog", "listDatabases"})) ||
+      ((plan.write_block || mongodb.is_sharded) && lacks({"find"}, "config")))
+    for_run.push_back({"clusterMonitor"});
+  // Both `restore` and `backup` may read the users. `restore` also has what the tool needs of `dbAdmin`.
+  const bool lacks_users =
+      plan.users &&
+      absl::IsPermissionDenied(mongodb.FindAll("admin", "system.users", Builder().Append("_id", "")).status());
+  const bool lacks_block = plan.write_block && (lacks({"setUserWriteBlockMode"}) || !Allows(privileges, kBypass));
+  if ((mongodb.is_sharded && lacks({"appendOplogNote"})) || (lacks_users && !lacks_block))
+    for_run.push_back({"backup"});
+  if (lacks_block) {
+    (lacks_users ? for_run : for_switch).push_back({"restore"});
+  } else {
+    need("dbAdmin", {"bypassDocumentValidation", "collMod"}, copied, &for_switch);
+  }
+  if (mongodb.is_sharded && plan.write_block && lacks({"killop"})) for_switch.push_back({"hostManager"});
+  std::vector<NeededRole> all = for_run;
   all.insert(all.end(), for_switch.begin(), for_switch.end());
   if (all.empty()) return Findings();
-  const std::string text = StrCat(user.empty() ? "the tool has not logged in, and" : "user " + user,
-                                  " lacks the rights of ", absl::StrJoin(all, ", "),
-                                  is_controlled ? "" : ". The write block asks for them even without access control");
-  if (user.empty() && !is_controlled) all.emplace_back("readWriteAnyDatabase");
+  const std::string names = absl::StrJoin(all, ", ", [](std::string* out, const NeededRole& role) {
+    StrAppend(out, role.name, role.database == "admin" ? "" : " on " + role.database);
+  });
+  const std::string text =
+      StrCat(user.empty() ? "the tool has not logged in, and" : "user " + user, " lacks the rights of ", names,
+             is_controlled ? "" : ". The write block asks for them even without access control",
+             lacks_block ? R"(. A plan with "write_block": false does not need restore)" : "");
+  if (user.empty() && !is_controlled) all.push_back({"readWriteAnyDatabase"});
   return Findings{{for_run.empty() ? FindingLevel::kBeforeSwitch : FindingLevel::kBeforeRun, text, GrantOf(user, all)}};
 }
 
-absl::StatusOr<bool> ReachesBack(const Deployment& mongodb, int64_t now_seconds, int64_t minutes) {
+// The database "admin" stands for all.
+absl::StatusOr<bool> ReachesBack(const Deployment& mongodb, std::string_view database, int64_t now_seconds,
+                                 int64_t minutes) {
   const auto time = document::Value::Timestamp(static_cast<uint32_t>(now_seconds - 60 * minutes), 1);
-  const Builder stream = Builder().Append("allChangesForCluster", true).Append("startAtOperationTime", time);
+  const Builder stream =
+      Builder().Append("allChangesForCluster", database == "admin").Append("startAtOperationTime", time);
   const auto pipeline = ArrayBuilder()
                             .Add(Builder().Append("$changeStream", stream))
                             .Add(Builder().Append("$project", Builder().Append("_id", 1)));
   const Builder one = Builder().Append("batchSize", 1);
   TERRANE_ASSIGN_OR_RETURN(const std::unique_ptr<MongoSession> session, mongodb.connection.NewSession());
-  absl::StatusOr<MongoBatch> batch =
-      session->OpenCursor("admin", Builder().Append("aggregate", 1).Append("pipeline", pipeline).Append("cursor", one));
+  absl::StatusOr<MongoBatch> batch = session->OpenCursor(
+      database, Builder().Append("aggregate", 1).Append("pipeline", pipeline).Append("cursor", one));
   // A mongos hears from its shards only in later batches.
   for (int more = 0; more < 3 && mongodb.is_sharded && batch.ok() && !batch->is_last && batch->documents.empty();
        ++more)
@@ -134,10 +179,14 @@ absl::StatusOr<Findings> CheckOplog(const Deployment& mongodb, const Plan& plan)
   TERRANE_ASSIGN_OR_RETURN(const std::string pong, mongodb.connection.Command("admin", Builder().Append("ping", 1)));
   const int64_t now_seconds = NumberAt(pong, "$clusterTime.clusterTime") >> 32;
   if (plan.oplog_minutes == 0) return Findings();
+  const std::vector<std::string> databases = SingleDatabases(plan);
   int64_t reached = 0, missed = plan.oplog_minutes + 1;
   for (int64_t minutes = plan.oplog_minutes; missed - reached > 1; minutes = (reached + missed) / 2) {
-    TERRANE_ASSIGN_OR_RETURN(const bool reaches, ReachesBack(mongodb, now_seconds, minutes));
-    (reaches ? reached : missed) = minutes;
+    absl::StatusOr<bool> reaches = ReachesBack(mongodb, "admin", now_seconds, minutes);
+    if (absl::IsPermissionDenied(reaches.status()) && !databases.empty())
+      reaches = ReachesBack(mongodb, databases.front(), now_seconds, minutes);
+    TERRANE_RETURN_IF_ERROR(reaches.status());
+    (*reaches ? reached : missed) = minutes;
   }
   if (reached == plan.oplog_minutes) return Findings();
   return Findings{{FindingLevel::kBeforeRun,
@@ -222,8 +271,13 @@ absl::StatusOr<Findings> CheckTerrane(client::Client& terrane, const Plan& plan,
 absl::StatusOr<Findings> CheckAccess(const Deployment& mongodb, const Plan& plan) {
   TERRANE_ASSIGN_OR_RETURN(Findings findings, CheckRights(mongodb, plan));
   if (!RefuseFindings(kMongodb, findings, FindingLevel::kBeforeRun).ok()) return findings;
-  if (!mongodb.is_sharded &&
-      NumberAt(mongodb.connection.Command("admin", Builder().Append("shardingState", 1)).value_or(""), "enabled") != 0)
+  const absl::StatusOr<std::string> sharding =
+      mongodb.is_sharded ? std::string() : mongodb.connection.Command("admin", Builder().Append("shardingState", 1));
+  if (absl::IsPermissionDenied(sharding.status()))
+    findings.push_back({FindingLevel::kNote,
+                        "without clusterMonitor, the tool cannot see whether this replica set is a shard",
+                        "if it is one, name a mongos in the URI"});
+  if (NumberAt(sharding.value_or(""), "enabled") != 0)
     findings.push_back(
         {FindingLevel::kBeforeRun, "this replica set is a part of a sharded cluster", "name a mongos in the URI"});
   TERRANE_ASSIGN_OR_RETURN(const std::vector<std::string> databases, mongodb.Databases());

@@ -1,11 +1,35 @@
 #include "cutover/mongodb/marker.h"
 
+#include <thread>
+
+#include "common/clock.h"
 #include "common/status.h"
 
 namespace terrane::cutover::mongodb {
 
 using document::ArrayBuilder;
 using document::Builder;
+
+constexpr int64_t kLastTool = INT64_MAX;
+
+Builder Marker::WhileOwn() const {
+  return Builder().Append("_id", name_).Append("cutover", cutover_).Append("tool", tool_);
+}
+
+absl::StatusOr<bool> Marker::Matches(const Builder& filter) {
+  TERRANE_ASSIGN_OR_RETURN(const auto found, mongodb_.FindAll(kOwnDatabase, kMarkers, filter));
+  return !found.empty();
+}
+
+// The open transaction of a tool that was killed would hold the marker for a minute.
+absl::Status Marker::EndSessionsOf(std::string_view marker) {
+  ArrayBuilder earlier;
+  for (const document::Field& id : document::Fields(DocumentAt(marker, "sessions")))
+    earlier.Add(Builder().Append("id", id.value));
+  if (earlier.size() > 0)
+    TERRANE_RETURN_IF_ERROR(session_->Command("admin", Builder().Append("killSessions", earlier)).status());
+  return absl::OkStatus();
+}
 
 absl::Status Marker::Claim(int64_t cutover, int64_t tool, bool creates, bool replaces) {
   constexpr int kRememberedSessions = 100;
@@ -16,19 +40,14 @@ absl::Status Marker::Claim(int64_t cutover, int64_t tool, bool creates, bool rep
   if (found.empty() && !creates)
     return FailedPrecondition("MongoDB lacks the marker of this cutover in ", kOwnDatabase, ".", kMarkers,
                               ". If it is the right deployment, `terrane cutover rerun` makes both sides equal again");
-  if (!found.empty() && !is_own && !replaces)
+  const bool is_free = creates && NumberAt(present, "tool") == kLastTool;
+  if (!found.empty() && !is_own && !replaces && !is_free)
     return FailedPrecondition(
         "MongoDB has the marker of another cutover with the name ", name_,
         R"(. Give this plan another "name", or take the marker over with `terrane cutover rerun`)");
   if (is_own && NumberAt(present, "tool") > tool) return Aborted("another tool has taken over");
 
-  // The open transaction of a tool that was killed would hold the marker for a minute.
-  ArrayBuilder earlier;
-  for (const document::Field& id : document::Fields(DocumentAt(present, "sessions")))
-    earlier.Add(Builder().Append("id", id.value));
-  if (earlier.size() > 0)
-    TERRANE_RETURN_IF_ERROR(session_->Command("admin", Builder().Append("killSessions", earlier)).status());
-
+  TERRANE_RETURN_IF_ERROR(EndSessionsOf(present));
   Builder filter = Builder().Append("_id", name_);
   if (is_own) filter.Append("tool", Builder().Append("$lte", tool));
   const Builder own_session =
@@ -40,13 +59,14 @@ absl::Status Marker::Claim(int64_t cutover, int64_t tool, bool creates, bool rep
   command.Append("upsert", found.empty()).Append("new", true);
   TERRANE_ASSIGN_OR_RETURN(const std::string answer, session_->Command(kOwnDatabase, ByMajority(command)));
   sessions_ = DocumentAt(answer, "value.sessions");
+  cutover_ = cutover;
   tool_ = tool;
   return sessions_.empty() ? Aborted("another tool has taken over") : absl::OkStatus();
 }
 
 absl::StatusOr<std::string> Marker::Change(MongoSession& session, const Builder& update, bool in_transaction) {
   Builder command = Builder().Append("findAndModify", kMarkers);
-  command.Append("query", Builder().Append("_id", name_).Append("tool", tool_)).Append("update", update);
+  command.Append("query", WhileOwn()).Append("update", update);
   command.Append("new", true).Append("fields", Builder().Append("number", 1));
   TERRANE_ASSIGN_OR_RETURN(std::string answer,
                            session.Command(kOwnDatabase, in_transaction ? command : ByMajority(command)));
@@ -64,9 +84,10 @@ absl::Status Marker::AdvanceAllShards() {
   return session_->Command("config", Builder().Append("find", "version").Append("readConcern", concern)).status();
 }
 
-absl::StatusOr<Marker::Written> Marker::Write(bool follows_all_shards) {
+absl::StatusOr<Marker::Written> Marker::Write(bool follows_all_shards, int64_t copied_ms) {
   if (mongodb_.is_sharded && follows_all_shards) TERRANE_RETURN_IF_ERROR(AdvanceAllShards());
-  const Builder update = Builder().Append("$inc", Builder().Append("number", int64_t{1}));
+  Builder update = Builder().Append("$inc", Builder().Append("number", int64_t{1}));
+  if (copied_ms != 0) update.Append("$set", Builder().Append("copied_ms", copied_ms));
   TERRANE_ASSIGN_OR_RETURN(const std::string answer, Change(*session_, update, /*in_transaction=*/false));
   if (mongodb_.is_sharded) TERRANE_RETURN_IF_ERROR(AdvanceAllShards());
   return Written{NumberAt(answer, "value.number"), NumberAt(answer, "operationTime")};
@@ -83,15 +104,62 @@ absl::Status Marker::InTransaction(const std::function<absl::Status(MongoSession
   return status;
 }
 
+absl::Status Marker::AfterCheck(const std::function<absl::Status(MongoSession&)>& body) {
+  constexpr int kLooksAtTheMarker = 5;
+  MonotonicTime asked = Clock::System()->Now();
+  TERRANE_RETURN_IF_ERROR(InTransaction([](MongoSession&) { return absl::OkStatus(); }));
+  const std::lock_guard lock(mutex_);
+  // The tool may have stood still while the answer came.
+  for (int look = 0; Clock::System()->Now() - asked > kTrustInTheMarker; ++look) {
+    if (look == kLooksAtTheMarker) return Unavailable("MongoDB needs more than a second to read the marker");
+    asked = Clock::System()->Now();
+    TERRANE_ASSIGN_OR_RETURN(const bool is_own, Matches(WhileOwn()));
+    if (!is_own) return Aborted("another tool has taken over");
+  }
+  return body(*session_);
+}
+
+absl::StatusOr<int64_t> Marker::ClaimForGood(int64_t cutover) {
+  TERRANE_ASSIGN_OR_RETURN(session_, mongodb_.connection.NewSession());
+  Builder filter = Builder().Append("_id", name_);
+  TERRANE_ASSIGN_OR_RETURN(const auto found, mongodb_.FindAll(kOwnDatabase, kMarkers, filter));
+  if (found.empty())
+    return FailedPrecondition("MongoDB has no cutover with the name ", name_, ". After `finish`, this opens it: ",
+                              "db.adminCommand({setUserWriteBlockMode: 1, global: false})");
+  cutover_ = NumberAt(found.front(), "cutover");
+  tool_ = kLastTool;
+  if (cutover != 0 && cutover != cutover_)
+    return FailedPrecondition("MongoDB's cutover ", name_, " belongs to another Terrane than this one");
+  TERRANE_RETURN_IF_ERROR(EndSessionsOf(found.front()));
+  const Builder update = Builder()
+                             .Append("$set", Builder().Append("tool", tool_))
+                             .Append("$addToSet", Builder().Append("forced_back", cutover_));
+  const Builder command = Builder()
+                              .Append("findAndModify", kMarkers)
+                              .Append("query", filter.Append("cutover", cutover_))
+                              .Append("update", update);
+  TERRANE_ASSIGN_OR_RETURN(const std::string answer, session_->Command(kOwnDatabase, ByMajority(command)));
+  if (DocumentAt(answer, "value").empty()) return Aborted("the cutover ", name_, " has ended just now");
+  std::this_thread::sleep_for(kTrustInTheMarker);
+  TERRANE_RETURN_IF_ERROR(EndSessionsOf(DocumentAt(answer, "value")));
+  return NumberAt(answer, "value.copied_ms");
+}
+
+absl::StatusOr<bool> Marker::IsClaimedForGood() {
+  return Matches(Builder().Append("_id", name_).Append("tool", kLastTool));
+}
+
+absl::StatusOr<bool> Marker::WasForcedBack(int64_t cutover) {
+  return Matches(Builder().Append("_id", name_).Append("forced_back", cutover));
+}
+
 absl::Status Marker::SetBlocking(bool blocking) {
   const Builder update = Builder().Append("$set", Builder().Append("blocking", blocking));
   return Change(*session_, update, /*in_transaction=*/false).status();
 }
 
 absl::StatusOr<bool> Marker::IsBlocking() {
-  const Builder filter = Builder().Append("_id", name_).Append("blocking", true);
-  TERRANE_ASSIGN_OR_RETURN(const auto found, mongodb_.FindAll(kOwnDatabase, kMarkers, filter));
-  return !found.empty();
+  return Matches(Builder().Append("_id", name_).Append("blocking", true));
 }
 
 absl::StatusOr<std::string> Marker::OtherBlocker() {
@@ -101,8 +169,8 @@ absl::StatusOr<std::string> Marker::OtherBlocker() {
 }
 
 absl::Status Marker::Remove() {
-  const Builder filter = Builder().Append("_id", name_).Append("tool", tool_);
-  const Builder command = Builder().Append("findAndModify", kMarkers).Append("query", filter).Append("remove", true);
+  const Builder command =
+      Builder().Append("findAndModify", kMarkers).Append("query", WhileOwn()).Append("remove", true);
   TERRANE_RETURN_IF_ERROR(session_->Command(kOwnDatabase, ByMajority(command)).status());
   TERRANE_ASSIGN_OR_RETURN(const auto others, mongodb_.FindAll(kOwnDatabase, kMarkers));
   if (!others.empty()) return absl::OkStatus();

@@ -43,8 +43,6 @@ class MongodbSide final : public Side {
  private:
   document::Builder Find(const Schema& schema, Content content) const;
   absl::Status WritePart(const Schema& schema, std::span<DocumentWrite* const> part);
-  // For what no transaction can do. It checks the marker just before.
-  absl::Status CheckMarker();
   absl::Status Define(std::string_view database, const document::Builder& command);
 
   const Deployment mongodb_;

@@ -32,6 +32,8 @@ class MongodbLink final : public Link {
     return cutover::GreatestGateNumber(terrane_, [](const std::string&) { return true; });
   }
 
+  absl::StatusOr<bool> WasForcedBack(const State& stored) override { return marker_.WasForcedBack(stored.id); }
+
   absl::Status Prepare(SessionParts parts) override {
     parts_ = std::move(parts);
     lease_.emplace(RecordStore(terrane_, names_), parts_.tool);
@@ -215,7 +217,38 @@ class MongodbSource final : public Source {
   std::map<uint32_t, std::string> confirmed_gates_;  // by the shards; the catalog shows a gate before they have it
 };
 
+class MongodbFence final : public Fence {
+ public:
+  MongodbFence(std::unique_ptr<MongoConnection> connection, Deployment mongodb, const Plan& plan)
+      : connection_(std::move(connection)), marker_(mongodb, plan.name), block_(mongodb, marker_) {
+    if (plan.write_block) block_.Watch();
+  }
+
+  absl::StatusOr<int64_t> Raise(int64_t cutover) override { return marker_.ClaimForGood(cutover); }
+
+  absl::Status OpenSource(const std::vector<SavedTrigger>&, const Tell& tell) override {
+    TERRANE_RETURN_IF_ERROR(block_.Open());
+    // Without the write block in its plan, the user may lack the right to look.
+    if (block_.IsClosed().value_or(false))
+      tell(
+          "warning: MongoDB has a write block that is not this cutover's. To lift it: "
+          "db.adminCommand({setUserWriteBlockMode: 1, global: false})");
+    return absl::OkStatus();
+  }
+
+ private:
+  const std::unique_ptr<MongoConnection> connection_;
+  Marker marker_;
+  WriteBlock block_;
+};
+
 }  // namespace
+
+absl::StatusOr<std::unique_ptr<Fence>> ConnectFence(const Plan& plan, const tools::MongoOptions& options) {
+  TERRANE_ASSIGN_OR_RETURN(std::unique_ptr<MongoConnection> connection, MongoConnection::Open(options));
+  TERRANE_ASSIGN_OR_RETURN(const Deployment mongodb, Deployment::Of(*connection));
+  return std::make_unique<MongodbFence>(std::move(connection), mongodb, plan);
+}
 
 std::unique_ptr<Source> MakeSource(client::Client& terrane, Plan plan, tools::MongoOptions options) {
   return std::make_unique<MongodbSource>(terrane, std::move(plan), std::move(options));

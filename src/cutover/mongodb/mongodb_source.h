@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "cutover/forced_back.h"
 #include "cutover/mongodb/plan.h"
 #include "cutover/source_link.h"
 #include "importer/mongo_connection.h"
@@ -11,5 +12,7 @@ namespace terrane::cutover::mongodb {
 
 // `terrane` must outlive the source. Does not connect yet.
 std::unique_ptr<Source> MakeSource(client::Client& terrane, Plan plan, tools::MongoOptions options);
+
+absl::StatusOr<std::unique_ptr<Fence>> ConnectFence(const Plan& plan, const tools::MongoOptions& options);
 
 }  // namespace terrane::cutover::mongodb

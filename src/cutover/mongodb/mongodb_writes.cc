@@ -89,19 +89,13 @@ absl::Status SendWrites(MongoSession& session, const Schema& schema, std::span<D
 
 }  // namespace
 
-absl::Status MongodbSide::CheckMarker() {
-  return marker_->InTransaction([](MongoSession&) { return absl::OkStatus(); });
-}
-
 // A refusal ends the transaction, so the other writes are sent again.
 absl::Status MongodbSide::WritePart(const Schema& schema, std::span<DocumentWrite* const> part) {
   for (int failures = 0;;) {
     bool refused = false;
     absl::Status status;
     if (schema.is_capped()) {
-      TERRANE_RETURN_IF_ERROR(CheckMarker());
-      TERRANE_ASSIGN_OR_RETURN(const std::unique_ptr<MongoSession> session, mongodb_.connection.NewSession());
-      status = SendWrites(*session, schema, part, &refused);
+      status = marker_->AfterCheck([&](MongoSession& session) { return SendWrites(session, schema, part, &refused); });
       if (!refused) return status;
       continue;
     }
@@ -130,8 +124,8 @@ absl::Status MongodbSide::Write(const Schema& schema, std::vector<DocumentWrite>
 }
 
 absl::Status MongodbSide::Define(std::string_view database, const Builder& command) {
-  TERRANE_RETURN_IF_ERROR(CheckMarker());
-  const absl::Status status = mongodb_.connection.Command(database, ByMajority(command)).status();
+  const absl::Status status = marker_->AfterCheck(
+      [&](MongoSession& session) { return session.Command(database, ByMajority(command)).status(); });
   return absl::IsNotFound(status) ? Aborted(MessageOf(status)) : status;
 }
 
@@ -179,10 +173,11 @@ absl::Status MongodbSide::BuildIndexes(const Schema& schema, const std::vector<v
     if (!index.collation().empty()) index.set_collation(WithoutVersion(index.collation()));
     specs.AddDocument(document::SpecOf(index));
   }
-  TERRANE_RETURN_IF_ERROR(CheckMarker());
   const Builder command = Builder().Append("createIndexes", schema.collection()).Append("indexes", specs);
-  const absl::Status status = impatient_->Command(schema.database(), ByMajority(command)).status();
-  return absl::IsUnavailable(status) ? absl::OkStatus() : status;
+  return marker_->AfterCheck([&](MongoSession&) {
+    const absl::Status status = impatient_->Command(schema.database(), ByMajority(command)).status();
+    return absl::IsUnavailable(status) ? absl::OkStatus() : status;
+  });
 }
 
 absl::Status MongodbSide::ChangeIndex(const Schema& schema, const v1::IndexChange& change) {

@@ -126,7 +126,8 @@ absl::StatusOr<bool> Rounds::ReadMongodb() {
     if (first.token.empty()) return Unavailable("MongoDB has given no position in its changes");
     state_.source_token = first.token;
   }
-  TERRANE_ASSIGN_OR_RETURN(const Marker::Written marker, marker_.Write(/*follows_all_shards=*/state_.IsClosed()));
+  TERRANE_ASSIGN_OR_RETURN(const Marker::Written marker,
+                           marker_.Write(/*follows_all_shards=*/state_.IsClosed(), state_.CopiedBackMs()));
   if (marker.number <= std::exchange(state_.number, marker.number))
     return LosePosition(&state_.source_token, "MongoDB has lost writes of the tool: it was restored");
   mongodb_side_.ReadAfter(marker.time);
@@ -139,7 +140,7 @@ absl::StatusOr<bool> Rounds::ReadMongodb() {
     mongodb_side_.ReadAfter(changes->time);
     TERRANE_RETURN_IF_ERROR(Apply(*changes, /*of_mongodb=*/true));
     state_.source_token = changes->token;
-    if (changes->marker >= marker.number) return true;
+    if (changes->marker >= marker.number || changes->reached >= marker.time) return true;
   }
   return false;
 }

@@ -178,6 +178,15 @@ v1::CollectionOptions ChangedOptions(const Schema& wanted, const Schema& present
   return changed;
 }
 
+std::string EntryOf(const Schema& schema, const v1::Index& index) {
+  return StrCat(schema.name, " index ", index.name());
+}
+
+Finding UnbuiltIndex(const std::string& entry, std::string_view side, std::string_view problem) {
+  const Finding lack = Lack{entry, StrCat(side, " cannot build it: ", problem)}.AsFinding();
+  return {Finding::Level::kBeforeSwitch, lack.text, "correct the document, or " + lack.remedy};
+}
+
 IndexSteps StepsToIndexes(const Schema& wanted, const Schema& present, const std::vector<std::string>& known) {
   IndexSteps steps;
   for (const v1::Index& index : present.indexes) {

@@ -62,6 +62,10 @@ bool HaveSameKind(const Schema& a, const Schema& b);
 // The options of `wanted` that `present` has otherwise.
 v1::CollectionOptions ChangedOptions(const Schema& wanted, const Schema& present);
 
+// Its name in Plan::leave_out.
+std::string EntryOf(const Schema& schema, const v1::Index& index);
+Finding UnbuiltIndex(const std::string& entry, std::string_view side, std::string_view problem);
+
 struct IndexSteps {
   std::vector<v1::Index> drops;  // of the present ones; they go first
   std::vector<v1::IndexChange> changes;

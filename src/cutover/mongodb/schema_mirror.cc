@@ -181,13 +181,45 @@ class Mirror {
     return absl::OkStatus();
   }
 
+  // Takes the builds out of `steps` that have failed and must wait. A lasting failure becomes an obstacle.
+  void HoldFailedBuilds(const Schema& from, const Schema& to, IndexSteps* steps) {
+    FailedBuilds& failed = target_.failed_builds;
+    const MonotonicTime now = Clock::System()->Now();
+    for (const v1::Index& index : from.indexes) {
+      const std::string entry = EntryOf(to, index);
+      const auto is_it = [&](const v1::Index& other) { return other.name() == index.name(); };
+      const auto present = std::ranges::find_if(to.indexes, is_it);
+      if (present == to.indexes.end()) {
+        // MongoDB keeps no failed index, and tells the cause only to a client that has waited.
+        if (target_.begun_builds.erase(entry) > 0)
+          failed.Add(entry, "the build has ended without an index; the server's log says why", /*may_pass=*/true, now);
+      } else if (present->state() == v1::Index::FAILED) {
+        failed.Add(entry, present->problem(), /*may_pass=*/index.unique(), now);
+      } else if (present->state() == v1::Index::READY) {
+        target_.begun_builds.erase(entry);
+        failed.Forget(entry);
+      }
+      if (const std::string problem = failed.LastingProblem(entry); !problem.empty())
+        obstacles_.push_back(
+            StrCat(ObstacleOf(UnbuiltIndex(entry, target_.side.name(), problem)), ". ", kWhenBuiltAgain));
+      if (failed.TakeTurn(entry, now)) continue;
+      std::erase_if(steps->drops, is_it);
+      std::erase_if(steps->builds, is_it);
+    }
+  }
+
   absl::Status MirrorIndexes(const Schema& from, const Schema& to, Progress* progress) {
-    const IndexSteps steps = StepsToIndexes(from, to, progress->indexes);
+    IndexSteps steps = StepsToIndexes(from, to, progress->indexes);
     progress->indexed = steps.empty();
+    HoldFailedBuilds(from, to, &steps);
     for (const v1::Index& index : steps.drops) {
-      // Two documents can have the same unique value for a moment, if only one of them has been written yet.
-      if (index.state() == v1::Index::FAILED)
+      const bool returns = std::ranges::count(steps.builds, index.name(), &v1::Index::name) > 0;
+      if (returns && index.state() == v1::Index::FAILED) {
         parts_.tell(StrCat(to.name, ": index ", index.name(), " has failed, and is built again: ", index.problem()));
+      } else {
+        target_.failed_builds.Forget(EntryOf(to, index));
+      }
+      target_.begun_builds.erase(EntryOf(to, index));
       TERRANE_RETURN_IF_ERROR(Try(to.name, target_.side.DropIndex(to, index.name())).status());
     }
     std::vector<std::string> names;
@@ -199,7 +231,10 @@ class Mirror {
     if (steps.builds.empty() || (progress->step != Progress::Step::kDone && progress->reason == "first copy"))
       return absl::OkStatus();
     if (has_new_names) TERRANE_RETURN_IF_ERROR(parts_.store());
-    return Try(to.name, target_.side.BuildIndexes(to, steps.builds)).status();
+    TERRANE_ASSIGN_OR_RETURN(const bool has_begun, Try(to.name, target_.side.BuildIndexes(to, steps.builds)));
+    if (!has_begun) return absl::OkStatus();
+    for (const v1::Index& index : steps.builds) target_.begun_builds.insert(EntryOf(to, index));
+    return absl::OkStatus();
   }
 
   const Plan& plan_;

@@ -3,9 +3,11 @@
 // The state names a collection before the tool creates it. So the tool drops and overwrites only what is its own.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
+#include "cutover/failed_builds.h"
 #include "cutover/mongodb/side.h"
 #include "cutover/source_link.h"
 
@@ -15,6 +17,9 @@ namespace terrane::cutover::mongodb {
 struct KnownSide {
   Side& side;
   Catalog catalog;
+  // Both name indexes as `leave_out` does.
+  FailedBuilds failed_builds;
+  std::set<std::string> begun_builds;
 
   absl::Status Refresh() {
     TERRANE_ASSIGN_OR_RETURN(catalog, side.ReadCatalog());

@@ -5,6 +5,8 @@
 #include <set>
 #include <thread>
 
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_split.h"
 #include "common/clock.h"
 #include "common/status.h"
 #include "cutover/mysql/server_checks.h"
@@ -104,7 +106,7 @@ absl::Status Gate::SetTriggers(bool wanted) {
   TERRANE_ASSIGN_OR_RETURN(const std::vector<Row> triggers, ListTriggers());
   for (const Row& row : triggers) {
     const std::string name = row[kTriggerName].value_or("");
-    if (!name.starts_with(prefix)) continue;
+    if (!name.starts_with(prefix) || (wanted && name.starts_with(PrefixOfSaved()))) continue;
     // RENAME TABLE takes triggers along.
     if (const auto found = missing.find(name); found != missing.end() && row[kTriggerTable] == found->second.first) {
       missing.erase(found);
@@ -201,6 +203,37 @@ absl::Status Gate::Drop(const std::vector<SavedTrigger>& triggers) {
     if (HasTrigger(existing, trigger.name)) TERRANE_RETURN_IF_ERROR(Define("DROP TRIGGER " + QuoteName(trigger.name)));
   }
   return absl::OkStatus();
+}
+
+absl::Status Gate::Save(const std::vector<SavedTrigger>& triggers) {
+  for (const SavedTrigger& trigger : triggers) TERRANE_RETURN_IF_ERROR(marker_.CheckVouched(trigger));
+  const std::string text = absl::Base64Escape(EncodeTriggers(triggers)), wanted = PrefixOfSaved() + TagOf(text);
+  TERRANE_ASSIGN_OR_RETURN(const std::vector<Row> existing, ListTriggers());
+  for (const Row& row : existing) {
+    const std::string name = row[kTriggerName].value_or("");
+    if (name.starts_with(PrefixOfSaved()) && name != wanted)
+      TERRANE_RETURN_IF_ERROR(Define("DROP TRIGGER " + QuoteName(name)));
+  }
+  if (triggers.empty() || HasTrigger(existing, wanted)) return absl::OkStatus();
+  return Define(StrCat("CREATE TRIGGER ", QuoteName(wanted), " AFTER DELETE ON ",
+                       QuoteName(model_.MappedTables().front()->table.name.table), " FOR EACH ROW IF FALSE THEN DO '",
+                       text, "'; END IF"));
+}
+
+absl::StatusOr<std::vector<SavedTrigger>> Gate::Saved() {
+  TERRANE_ASSIGN_OR_RETURN(const std::string user, mysql_.QueryCell("SELECT CURRENT_USER()"));
+  TERRANE_ASSIGN_OR_RETURN(const std::vector<Row> existing, ListTriggers());
+  for (const Row& row : existing) {
+    const std::string name = row[kTriggerName].value_or("");
+    if (!name.starts_with(PrefixOfSaved()) || row[kTriggerDefiner] != user) continue;
+    TERRANE_ASSIGN_OR_RETURN(const std::vector<Row> shown, mysql_.Query("SHOW CREATE TRIGGER " + QuoteName(name)));
+    const std::string definition = shown.at(0).at(2).value_or("");
+    const std::vector<std::string> parts = absl::StrSplit(definition, '\'');
+    const std::string text = parts.size() < 3 ? "" : parts[parts.size() - 2];
+    std::string bson;
+    if (name.ends_with(TagOf(text)) && absl::Base64Unescape(text, &bson)) return DecodeTriggers(bson);
+  }
+  return std::vector<SavedTrigger>();
 }
 
 absl::Status Gate::Restore(const std::vector<SavedTrigger>& triggers) {

@@ -36,12 +36,18 @@ class Gate {
   absl::Status Drop(const std::vector<SavedTrigger>& triggers);
   // Creates only those for which the marker vouches.
   absl::Status Restore(const std::vector<SavedTrigger>& triggers);
+  // Keeps exactly these in MySQL, for a way back without Terrane. Their text becomes a constant in a further trigger that
+  // does nothing. Unlike a row, that names its author, so the application cannot give the tool other SQL to run.
+  absl::Status Save(const std::vector<SavedTrigger>& triggers);
+  // What this user has saved.
+  absl::StatusOr<std::vector<SavedTrigger>> Saved();
 
  private:
   // Table and event, by the trigger's name.
   using Places = std::map<std::string, std::pair<std::string, const char*>>;
 
   std::string Prefix() const;
+  std::string PrefixOfSaved() const { return Prefix() + "saved_"; }
   Places WantedTriggers() const;
   bool IsOnMappedTable(const relational::Row& trigger) const;
   absl::Status SetTriggers(bool wanted);

@@ -36,6 +36,23 @@ absl::Status Marker::Lock(int wait_seconds) {
                     : absl::AlreadyExistsError(StrCat("another tool is running the cutover ", name_));
 }
 
+absl::Status Marker::SeizeLock() {
+  constexpr int kAttempts = 30;  // the server first rolls the connection's transaction back
+  absl::Status locked = Lock(/*wait_seconds=*/0);
+  for (int attempt = 0; attempt < kAttempts && absl::IsAlreadyExists(locked); ++attempt) {
+    TERRANE_ASSIGN_OR_RETURN(const std::string holder,
+                             mysql_.QueryCell(StrCat("SELECT IS_USED_LOCK('terrane_", tag_, "')")));
+    // It also fails if the connection has just ended.
+    const absl::Status killed = holder.empty() ? absl::OkStatus() : mysql_.Execute(StrCat("KILL ", NumberOf(holder)));
+    locked = Lock(/*wait_seconds=*/1);
+    if (!locked.ok() && !killed.ok() && attempt > 0)
+      return Annotate(killed, "ending the connection of the running tool");
+  }
+  TERRANE_RETURN_IF_ERROR(locked);
+  // The caller may wait for Terrane meanwhile.
+  return mysql_.Execute("SET wait_timeout = 3600");
+}
+
 absl::StatusOr<bool> Marker::IsLocked() {
   TERRANE_ASSIGN_OR_RETURN(const std::string is_free,
                            mysql_.QueryCell(StrCat("SELECT IS_FREE_LOCK('terrane_", tag_, "')")));
@@ -109,9 +126,46 @@ absl::Status Marker::CheckVouched(const SavedTrigger& trigger) {
                             " is not the one that MySQL had. Create the trigger by hand, and try again");
 }
 
+absl::StatusOr<bool> Marker::HasVouched() {
+  TERRANE_ASSIGN_OR_RETURN(
+      const std::string there,
+      mysql_.QueryCell(StrCat("SELECT 1 FROM ", table_.Quoted(), " WHERE name LIKE 'trigger ", tag_, "%' LIMIT 1")));
+  return !there.empty();
+}
+
+absl::Status Marker::ForgetVouched() {
+  return mysql_.Execute(StrCat("DELETE FROM ", table_.Quoted(), " WHERE name LIKE 'trigger ", tag_, "%'"));
+}
+
+absl::Status Marker::WriteCopied(Copied copied) {
+  return mysql_.Execute(StrCat("REPLACE INTO ", table_.Quoted(), " VALUES ('copied ", tag_, "', ", copied.until_ms,
+                               ", ", copied.cutover, ", NOW(3))"));
+}
+
+absl::StatusOr<Marker::Copied> Marker::ReadCopied() {
+  TERRANE_ASSIGN_OR_RETURN(const auto rows, mysql_.Query(StrCat("SELECT tool, number FROM ", table_.Quoted(),
+                                                                " WHERE name = 'copied ", tag_, "'")));
+  return rows.empty() ? Copied() : Copied{NumberOf(rows[0][0]), NumberOf(rows[0][1])};
+}
+
+absl::Status Marker::SetForcedBack(int64_t cutover) {
+  TERRANE_RETURN_IF_ERROR(mysql_.Execute(StrCat("INSERT IGNORE INTO ", table_.Quoted(), " VALUES ('forced back ", tag_,
+                                                " ", cutover, "', 0, 0, NOW(3))")));
+  return SetGate(-1);
+}
+
+absl::StatusOr<bool> Marker::WasForcedBack(int64_t cutover) {
+  const absl::StatusOr<std::string> there = mysql_.QueryCell(
+      StrCat("SELECT 1", FromGate(), " AND number < 0 OR name = 'forced back ", tag_, " ", cutover, "' LIMIT 1"));
+  if (!there.ok() && absl::IsNotFound(LoadTable(mysql_, table_).status())) return false;
+  TERRANE_RETURN_IF_ERROR(there.status());
+  return !there->empty();
+}
+
 absl::Status Marker::Remove(bool keep_gate) {
+  TERRANE_RETURN_IF_ERROR(ForgetVouched());
   TERRANE_RETURN_IF_ERROR(mysql_.Execute(
-      StrCat("DELETE FROM ", table_.Quoted(), WhereRow(/*gate=*/false), " OR name LIKE 'trigger ", tag_, "%'")));
+      StrCat("DELETE FROM ", table_.Quoted(), WhereRow(/*gate=*/false), " OR name = 'copied ", tag_, "'")));
   return keep_gate ? absl::OkStatus() : mysql_.Execute("DELETE" + FromGate());
 }
 

@@ -32,6 +32,10 @@ class MysqlLink final : public Link {
     });
   }
 
+  absl::StatusOr<bool> WasForcedBack(const State& stored) override {
+    return stored.marked ? marker_.WasForcedBack(stored.id) : false;
+  }
+
   absl::Status Prepare(SessionParts parts) override {
     parts_ = std::move(parts);
     const Sides sides{*mysql_, terrane_, model_, static_cast<uint64_t>(parts_.tool)};
@@ -43,9 +47,15 @@ class MysqlLink final : public Link {
     if (!state().marked || wish == Wish::Kind::kRerun || wish == Wish::Kind::kFinish)
       TERRANE_RETURN_IF_ERROR(marker_.Create());
     TERRANE_ASSIGN_OR_RETURN(const Marker::Rows rows, marker_.Read());
-    if (rows.closed_by != 0 && rows.closed_by != state().id)
+    if (rows.closed_by > 0 && rows.closed_by != state().id)
       return FailedPrecondition("another cutover with the name ", mapping_.name,
                                 " has switched these tables, and they are closed");
+    if (rows.closed_by < 0) {  // by an earlier cutover
+      TERRANE_ASSIGN_OR_RETURN(const bool is_closed, gate_.IsInstalled());
+      if (is_closed) return FailedPrecondition("`terrane cutover back --force` has not opened MySQL yet. Repeat it");
+      TERRANE_RETURN_IF_ERROR(marker_.SetGate(0));
+    }
+    if (!state().marked) TERRANE_RETURN_IF_ERROR(marker_.WriteCopied({.cutover = state().id}));
     return marker_.Claim(parts_.tool);
   }
 
@@ -74,6 +84,7 @@ class MysqlLink final : public Link {
     for (const SavedTrigger& trigger : triggers) TERRANE_RETURN_IF_ERROR(marker_.Vouch(trigger));
     TERRANE_RETURN_IF_ERROR(gate_.Install());
     TERRANE_RETURN_IF_ERROR(gate_.TryDefiners());
+    TERRANE_RETURN_IF_ERROR(gate_.Save(triggers));
     state().triggers = std::move(triggers);
     return absl::OkStatus();
   }
@@ -95,6 +106,8 @@ class MysqlLink final : public Link {
   absl::StatusOr<bool> IsStillClosed() override { return gate_.IsInstalled(); }
 
   absl::Status KeepClosed() override {
+    // Version 0.1 has not saved them at its switch.
+    if (!state().triggers.empty()) SaveTriggers();
     TERRANE_ASSIGN_OR_RETURN(const Marker::Rows rows, marker_.Read());
     TERRANE_ASSIGN_OR_RETURN(const bool is_installed, gate_.IsInstalled());
     if (rows.closed_by != 0 && is_installed) return gate_.Drop(state().triggers);
@@ -117,8 +130,9 @@ class MysqlLink final : public Link {
   absl::Status Open() override {
     TERRANE_ASSIGN_OR_RETURN(const Marker::Rows rows, marker_.Read());
     TERRANE_RETURN_IF_ERROR(gate_.Restore(state().triggers));
-    state().triggers.clear();
-    return rows.closed_by != 0 ? marker_.SetGate(0) : absl::OkStatus();
+    if (rows.closed_by != 0) TERRANE_RETURN_IF_ERROR(marker_.SetGate(0));
+    if (!std::exchange(state().triggers, {}).empty()) SaveTriggers();
+    return absl::OkStatus();
   }
 
   absl::Status Finish(bool is_switched) override {
@@ -134,6 +148,12 @@ class MysqlLink final : public Link {
 
  private:
   State& state() { return *parts_.state; }
+
+  // No side stays closed for this.
+  void SaveTriggers() {
+    if (const absl::Status saved = gate_.Save(state().triggers); !saved.ok())
+      parts_.tell(StrCat("warning: the copy of the triggers for `back --force` is out of date: ", MessageOf(saved)));
+  }
 
   absl::Status WriteCounters() {
     using document::Builder;

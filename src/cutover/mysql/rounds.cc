@@ -13,7 +13,7 @@ using Step = Progress::Step;
 constexpr std::chrono::milliseconds kTimeForPasses(250);
 // Of each round after the switch, so that the token is stored now and then.
 constexpr std::chrono::seconds kTimeForFeed(2);
-constexpr std::chrono::seconds kBetweenRetries(1), kAfterFailedIndex(2);
+constexpr std::chrono::seconds kBetweenRetries(1), kBetweenNotesOfCopied(1);
 // A tool that dies may have counted the marker on by this much without storing it.
 constexpr int64_t kMostUnstoredNumbers = 1'000'000;
 
@@ -141,7 +141,9 @@ absl::Status Rounds::CheckMysqlAfterSwitch() {
   if (rows.number < state_.number || rows.number - state_.number > kMostUnstoredNumbers)
     RedoAll("MySQL has lost writes of the tool: it was restored, or is another server");
   state_.number = rows.number;
-  return absl::OkStatus();
+  if (state_.CopiedBackMs() == 0 || Clock::System()->Now() < next_note_) return absl::OkStatus();
+  next_note_ = Clock::System()->Now() + kBetweenNotesOfCopied;
+  return marker_.WriteCopied({state_.id, state_.CopiedBackMs()});
 }
 
 absl::Status Rounds::RetryProblems() {
@@ -186,21 +188,32 @@ absl::Status Rounds::StepPasses() {
 }
 
 absl::Status Rounds::BuildIndexes() {
-  if (state_.phase != Phase::kFollowing || Clock::System()->Now() < next_indexes_) return absl::OkStatus();
+  if (state_.phase != Phase::kFollowing) return absl::OkStatus();
+  state_.obstacles.clear();
   for (size_t i = 0; i < sides_.model.shapes.size(); ++i) {
-    Progress& progress = ProgressOf(i);
-    if (progress.indexed || (progress.step != Step::kDone && progress.reason == "first copy")) continue;
-    const absl::StatusOr<bool> ready =
-        EnsureIndexes(sides_.terrane, sides_.model.shapes[i].collection, sides_.model.TableIndexes(i),
-                      [this](const std::string& text) { TellOnce(text); });
-    // Two documents can have the same unique value for a moment, if only one of them has been written yet.
-    if (absl::IsAlreadyExists(ready.status())) {
-      tell_(StrCat(MessageOf(ready.status()), ". The tool builds it again"));
-      next_indexes_ = Clock::System()->Now() + kAfterFailedIndex;
-      continue;
-    }
-    TERRANE_ASSIGN_OR_RETURN(progress.indexed, ready);
+    TERRANE_RETURN_IF_ERROR(BuildIndexesOf(i));
+    const std::string problem = failed_builds_.LastingProblem(sides_.model.shapes[i].collection);
+    if (!problem.empty())
+      state_.obstacles.push_back(StrCat(problem, ". To mend it: correct the row, or the mapping. ", kWhenBuiltAgain));
   }
+  return absl::OkStatus();
+}
+
+absl::Status Rounds::BuildIndexesOf(size_t collection) {
+  const std::string& name = sides_.model.shapes[collection].collection;
+  Progress& progress = ProgressOf(collection);
+  if (progress.indexed || (progress.step != Step::kDone && progress.reason == "first copy") ||
+      !failed_builds_.TakeTurn(name, Clock::System()->Now()))
+    return absl::OkStatus();
+  const absl::StatusOr<bool> ready = EnsureIndexes(sides_.terrane, name, sides_.model.TableIndexes(collection),
+                                                   [this](const std::string& text) { TellOnce(text); });
+  if (absl::IsAlreadyExists(ready.status())) {
+    tell_(StrCat(MessageOf(ready.status()), ". The tool builds it again"));
+    failed_builds_.Add(name, MessageOf(ready.status()), /*may_pass=*/true, Clock::System()->Now());
+    return absl::OkStatus();
+  }
+  TERRANE_ASSIGN_OR_RETURN(progress.indexed, ready);
+  if (progress.indexed) failed_builds_.Forget(name);
   return absl::OkStatus();
 }
 

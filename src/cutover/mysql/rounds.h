@@ -8,6 +8,7 @@
 #include <string>
 
 #include "common/clock.h"
+#include "cutover/failed_builds.h"
 #include "cutover/mysql/change_feed.h"
 #include "cutover/mysql/collections.h"
 #include "cutover/mysql/log_follower.h"
@@ -37,6 +38,7 @@ class Rounds {
   absl::Status RetryProblems();
   absl::Status StepPasses();
   absl::Status BuildIndexes();
+  absl::Status BuildIndexesOf(size_t collection);
   void TellOnce(const std::string& text);
   void TellOfPasses();
 
@@ -49,8 +51,9 @@ class Rounds {
   ToTerrane to_terrane_;
   ToMysql to_mysql_;
   std::optional<LogFollower> log_;
+  FailedBuilds failed_builds_;  // by collection
   bool forgives_lost_token_;
-  MonotonicTime next_retry_{}, next_indexes_{}, last_passes_ = Clock::System()->Now();
+  MonotonicTime next_retry_{}, next_note_{}, last_passes_ = Clock::System()->Now();
   std::map<std::string, std::string> told_passes_;  // the reason, by collection
   std::set<std::string> told_;
 };

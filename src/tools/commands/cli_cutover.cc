@@ -13,6 +13,7 @@
 #include "importer/mongo_uri.h"
 #include "relational/samples.h"
 #include "tools/commands/cli_cutover_file.h"
+#include "tools/commands/cli_cutover_force.h"
 #include "tools/commands/cli_cutover_status.h"
 #include "tools/commands/cli_mongodb.h"
 #include "tools/commands/cli_mysql.h"
@@ -30,7 +31,7 @@ constexpr int64_t kLongestAttemptMs = 30'000;
 struct CutoverArguments {
   std::string file, rows, database;
   int64_t show = 20;
-  bool relaxed = false, canonical = false, at_once = false;
+  bool relaxed = false, canonical = false, at_once = false, force = false;
   cutover::Wish::Kind wish = cutover::Wish::Kind::kNone;
   ShadowArguments shadow;
   Wait wait;
@@ -165,10 +166,14 @@ absl::StatusOr<int> ShowCutover(Cli& cli, const CutoverArguments& arguments) {
     if (awaits_tool && absl::IsNotFound(record.status())) continue;
     TERRANE_RETURN_IF_ERROR(record.status());
     CutoverView view = ViewNow(record->state, arguments);
-    if (record->trouble_ms > view.state.stored_ms && view.now_ms - record->trouble_ms < kLongestAttemptMs)
-      view.trouble = record->trouble;
+    view.gave_up = record->gave_up && record->trouble_ms >= view.state.stored_ms;
+    // Each new attempt stores the state, so only a whole round shows that the trouble is over.
+    const bool tries_again = !record->gave_up && !view.state.stopped && record->trouble_ms > view.state.equal_ms &&
+                             view.now_ms - record->trouble_ms < kLongestAttemptMs;
+    if (view.gave_up || tries_again) view.trouble = record->trouble;
     const bool is_ready = view.IsReady() && view.SeemsToRun();
-    if (may_wait && !is_ready && (view.SeemsToRun() ? view.state.obstacles.empty() : awaits_tool)) {
+    if (may_wait && !is_ready && !view.state.forced_back &&
+        (view.SeemsToRun() ? view.state.obstacles.empty() : awaits_tool)) {
       line.Update(view.OneLine());
       continue;
     }
@@ -272,6 +277,15 @@ absl::StatusOr<int> AskCutoverTool(Cli& cli, const CutoverArguments& arguments) 
   return kExitOk;
 }
 
+absl::StatusOr<int> GoBackToSource(Cli& cli, const CutoverArguments& arguments) {
+  if (arguments.force) return ForceCutoverBack(cli, arguments.file);
+  absl::StatusOr<int> exit = AskCutoverTool(cli, arguments);
+  if (!cli.json && (absl::IsUnavailable(exit.status()) || absl::IsDeadlineExceeded(exit.status())))
+    cli.err << "note: if Terrane is lost, `back --force` needs only the source, but may lose the last writes"
+            << std::endl;
+  return exit;
+}
+
 }  // namespace
 
 void AddCutoverCommands(Command& root, Cli& cli) {
@@ -318,7 +332,9 @@ void AddCutoverCommands(Command& root, Cli& cli) {
   shadow.Add("--samples", &arguments->shadow.samples, 1, "Replay this many reads of each shape (default 20)");
   add("rerun", "Let the tool read everything again and write what differs", AskCutoverTool, Kind::kRerun);
   add("switch", "Close the source, and open Terrane for writes", AskCutoverTool, Kind::kSwitch);
-  Command& back = add("back", "Close Terrane, and open the source for writes again", AskCutoverTool, Kind::kBack);
+  Command& back = add("back", "Close Terrane, and open the source for writes again", GoBackToSource, Kind::kBack);
+  back.Add("--force", &arguments->force,
+           "Go back even without Terrane, and end the copying. Its last writes may be lost");
   back.Add("--at-once", &arguments->at_once,
            "MySQL: do not check all rows first. Rows that a TRUNCATE has taken are then lost");
   add("finish", "End the copying for good; the side that is open stays open", AskCutoverTool, Kind::kFinish);

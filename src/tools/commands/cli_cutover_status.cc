@@ -50,11 +50,16 @@ std::string PassText(const cutover::State& state, const std::string& name, const
 std::string NextStepOf(const CutoverView& view) {
   const cutover::State& state = view.state;
   const auto command = [&](const char* verb) { return StrCat("terrane cutover ", verb, " ", view.file); };
+  if (state.forced_back && !state.settled) return command("back") + " --force";
+  if (state.forced_back)
+    return StrCat(command("compare"), ", and recover what ", state.source, " lacks; then ", command("finish"));
+  if (view.gave_up) return "remove the cause; then " + command("run");
   if (!view.trouble.empty()) return "remove the cause; the tool keeps trying";
   if (!view.SeemsToRun()) return command("run");
   if (!state.settled) return "wait; the tool is changing sides";
   if (!state.obstacles.empty())
-    return StrCat("remove the obstacles. After a change of the plan, start again: ", command("run"));
+    return StrCat("remove the obstacles. After a change of the ", state.NameOfFile(),
+                  ", start again: ", command("run"));
   if (!state.FirstProblem().empty() && state.source != cutover::kMysql) return "correct the problem documents";
   if (!state.FirstProblem().empty())
     return state.CopiesToTerrane() ? "correct the problem rows, or the mapping"
@@ -67,15 +72,18 @@ std::string NextStepOf(const CutoverView& view) {
 }  // namespace
 
 bool CutoverView::SeemsToRun() const {
-  return !state.stopped && now_ms - state.stored_ms < kSilentToolMs;
+  return !state.stopped && !gave_up && now_ms - state.stored_ms < kSilentToolMs;
 }
 
 bool CutoverView::IsReady() const {
-  return state.settled && state.rounds > 0 && !state.HasPasses() && HasAllIndexes(state) &&
+  return state.settled && !state.forced_back && state.rounds > 0 && !state.HasPasses() && HasAllIndexes(state) &&
          state.FirstProblem().empty();
 }
 
 std::string CutoverView::Headline() const {
+  if (state.forced_back)
+    return StrCat("forced back to ", state.source, ": nothing is copied; Terrane ",
+                  state.settled ? "is closed" : "may still take writes");
   const std::string writer = !state.settled                              ? "no side takes writes"
                              : state.phase == cutover::Phase::kFollowing ? state.source + " takes the writes"
                                                                          : "Terrane takes the writes";
@@ -96,9 +104,10 @@ std::string CutoverView::OneLine() const {
 }
 
 std::vector<std::string> CutoverView::Lines() const {
+  if (state.forced_back) return {Headline(), "next: " + NextStepOf(*this)};
   std::vector<std::string> lines = {Headline()};
   if (!trouble.empty()) {
-    lines.push_back("  the tool cannot go on: " + trouble);
+    lines.push_back((gave_up ? "  the tool has ended: " : "  the tool cannot go on: ") + trouble);
   } else if (state.stored_ms == 0) {
     lines.emplace_back("  no tool has begun");
   } else if (!SeemsToRun()) {
@@ -143,7 +152,7 @@ std::string CutoverView::Json() const {
         object.AddRaw("problems", JsonArray(problems)).Add("more_problems", progress.more_problems).Finish());
   }
   JsonObject object;
-  object.Add("phase", NameOf(state.phase))
+  object.Add("phase", state.forced_back ? "forced back" : NameOf(state.phase))
       .Add("open", state.settled)
       .Add("running", SeemsToRun())
       .Add("ready", IsReady());
@@ -151,8 +160,9 @@ std::string CutoverView::Json() const {
   object.Add("seconds_left", state.rows_per_second > 0 ? rows_left / state.rows_per_second : 0);
   object.Add("last_pause_seconds", static_cast<double>(state.pause_ms) / 1000)
       .AddRaw("collections", JsonArray(collections));
+  object.AddRaw("obstacles", JsonStrings(state.obstacles));
   if (state.source != cutover::kMysql) {
-    object.AddRaw("obstacles", JsonStrings(state.obstacles)).Add("slowed", state.slowed);
+    object.Add("slowed", state.slowed);
     object.Add("foreign_writes", state.foreign_writes).Add("last_foreign_write", state.last_foreign_write);
   }
   if (!trouble.empty()) object.Add("trouble", trouble);

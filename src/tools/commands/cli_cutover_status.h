@@ -12,8 +12,9 @@ namespace terrane::tools {
 struct CutoverView {
   const cutover::State& state;
   int64_t now_ms = 0;
-  std::string file;     // of the mapping
-  std::string trouble;  // why a running tool cannot go on; may be empty
+  std::string file;      // of the mapping
+  std::string trouble;   // why the tool cannot go on; may be empty
+  bool gave_up = false;  // it has ended with that trouble
 
   bool SeemsToRun() const;
   // For `switch` or `back`.

@@ -5,6 +5,7 @@
 #include "common/progress.h"
 #include "cutover/mongodb/checks.h"
 #include "cutover/mongodb/comparison.h"
+#include "cutover/mongodb/index_limits.h"
 #include "cutover/mongodb/mongodb_source.h"
 #include "cutover/record.h"
 #include "importer/mongo_uri.h"
@@ -39,6 +40,11 @@ absl::StatusOr<std::vector<cutover::Finding>> PlanMongodb(Cli& cli, cutover::mon
   TERRANE_ASSIGN_OR_RETURN(
       std::vector<cutover::Finding> findings,
       CheckPlan(mongodb, has_terrane ? terrane->get() : nullptr, plan, record.ok() ? record->state : cutover::State()));
+  if (const auto of_limits = CheckIndexLimits(mongodb, plan); of_limits.ok()) {
+    findings.insert(findings.end(), of_limits->begin(), of_limits->end());
+  } else {
+    notes.push_back({.text = StrCat("the indexed values were not checked: ", MessageOf(of_limits.status()))});
+  }
   if (std::exchange(plan.source, WithoutPassword(plan.source)) != plan.source)
     notes.push_back({.text = "the plan does not have the password", .remedy = "set TERRANE_SOURCE_PASSWORD"});
   cli.Line(PlanText(plan));

@@ -6,6 +6,7 @@ usage: follow_test.py TERRANE [CLASS[.TEST]...]
 import datetime
 import gzip
 import json
+import re
 import unittest
 import uuid
 from typing import Any
@@ -182,8 +183,8 @@ class Follow(MongodbCase):
         done = self.rig.run("cutover", "plan", uri, code=1)
         self.assertEqual(json.loads(done.stdout)["databases"], ["shop"])
         self.assertIn('db.getSiblingDB("shop").grantRolesToUser("weak"', done.stderr)
-        roles = [part.split('"')[0] for part in done.stderr.split('{role: "')[1:]]
-        self.theirs.command("grantRolesToUser", "weak", roles=[{"role": role, "db": "admin"} for role in roles])
+        roles = re.findall(r'role: "(\w+)", db: "(\w+)"', done.stderr)
+        self.theirs.command("grantRolesToUser", "weak", roles=[{"role": role, "db": database} for role, database in roles])
         self.rig.file.write_text(json.dumps(json.loads(done.stdout) | {"oplog_minutes": 0}))
         self.assertIn("before switch: the switch also blocks the writes to the database blog", self.rig.cutover("plan"))
         self.rig.start()

@@ -115,7 +115,7 @@ class Rig:
         self.uri = plain.replace("//", "//cutover@") + (("&" if "?" in plain else "?") + options if options else "")
 
     def _start_node(self) -> None:
-        node = Terrane(self.program, self.cleanup)
+        self.node = node = Terrane(self.program, self.cleanup)
         self.command, self.admin, self.target = node.command, node.admin, node.app
         self.target_uri = "mongodb://{}:{}/".format(*node.admin.address)
 
