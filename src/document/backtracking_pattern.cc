@@ -93,12 +93,13 @@ std::string SkippingHopelessPlaces(std::string_view pattern) {
   static const RE2 has_other_ways(R"(\||\(\*|\(\?[R0]|\\[gGK])");
   static const RE2 options(R"((\(\?[ims]+\)))");
   static const RE2 condition(R"re(\(\?([=!])\.\*\??((?:\\Q[^\\]+\\E|\\[^QEc]|\[\^?[^\[\]\\^]+\]|[^()\\\[])+)\))re");
+  static const RE2 may_repeat(R"(^(?:[*+?{]|\(\?#|\\E|\\Q\\E))");
   re2::StringPiece rest(pattern.data(), pattern.size());
   if (RE2::PartialMatch(rest, has_other_ways)) return std::string(pattern);
   std::string out, sign, wanted;
   RE2::Consume(&rest, options, &out);
   for (re2::StringPiece next = rest; RE2::Consume(&next, condition, &sign, &wanted); rest = next) {
-    if (wanted.find_first_of("*+?{") == 0) break;
+    if (RE2::PartialMatch(wanted, may_repeat) || RE2::PartialMatch(next, may_repeat)) break;
     out += sign == "=" ? StrCat("(?(?=.*?", wanted, ")|.*+(*SKIP)(*F))") : StrCat("(?:.*(?=", wanted, ")(*SKIP)(*F)|)");
   }
   return out.append(rest.data(), rest.size());

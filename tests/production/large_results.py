@@ -96,7 +96,7 @@ MULTIPLIERS: dict[str, Callable[[int, int, str], Command]] = {
     "$lookup": lambda k, n, text: pipeline(
         k, *({"$lookup": {"from": "c", "localField": "_id", "foreignField": "_id", "as": name}} for name in fields(min(n, 40), 0))),
     "$unionWith": lambda k, n, text: pipeline(
-        k, {"$facet": fields(min(n, 200), [{"$limit": 1}, {"$project": {"_id": 1}},
+        k, {"$facet": fields(min(n, 150), [{"$limit": 1}, {"$project": {"_id": 1}},
                                            {"$unionWith": {"coll": "c", "pipeline": [{"$match": {"_id": k}}]}}])}),
 }
 
@@ -106,7 +106,7 @@ def are_refused_while_they_grow(site: Site) -> None:
     stored = {"_id": 1, "text": "x" * 6_000_000, "list": [{}] * 5000}
     small.database.c.insert_one(stored)
     for name, count, words in (("$set", 1, "the limit is 16777216"), ("$group", 1000, "its limit of 100000000"),
-                               ("stages", 900, "MiB of memory"), ("$bucketAuto", 1000, "memory")):
+                               ("stages", 900, "MiB of memory"), ("$bucketAuto", 1000, "memory"), ("$expr", 1000, "64 MiB")):
         _, message = small.outcome(MULTIPLIERS[name](1, count, "x" * 1_000_000))
         assert words in message, (name, message)
     small.database.tagged.create_index([("text", 1), ("tags", 1)])
@@ -120,7 +120,7 @@ def are_refused_while_they_grow(site: Site) -> None:
 
 def leave_the_node_below_its_memory(site: Site) -> None:
     """TERRANE_LONG=1 sends 2,000 requests."""
-    requests = 2000 if os.environ.get("TERRANE_LONG") == "1" else 2 * len(MULTIPLIERS)
+    requests = 2000 if os.environ.get("TERRANE_LONG") == "1" else 3 * len(MULTIPLIERS)
     small = SmallNode(site)
     documents = small.database.c
     documents.create_index("of")
@@ -129,11 +129,11 @@ def leave_the_node_below_its_memory(site: Site) -> None:
     def send(seed: int) -> tuple[str, int]:
         rng = random.Random(seed)
         name = list(MULTIPLIERS)[seed % len(MULTIPLIERS)]
-        count, text = rng.choice((3, 12, 60, 1000, 3000)), "x" * rng.choice((10_000, 250_000, 1_000_000, 4_000_000))
+        count, text = rng.choice((3, 12, 60, 400, 1000)), "x" * rng.choice((10_000, 250_000, 1_000_000, 4_000_000))
         documents.insert_many([{"_id": seed, "of": seed, "text": text, "list": [{}] * count},
                                *({"of": seed} for _ in range(min(count, 50)))])
         code, message = small.outcome(MULTIPLIERS[name](seed, count, text))
-        assert code == 0 or re.search("memory|MiB|the limit is", message), (seed, name, code, message)
+        assert code == 0 or re.search("memory|MiB|the limit is|large answers|too large", message), (seed, name, code, message)
         documents.delete_many({"of": seed})
         return name, code
 

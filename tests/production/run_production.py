@@ -28,12 +28,14 @@ import hot_documents
 import installations
 import keyless
 import large_documents
+import large_results
 import monitoring
 import node_changes
 import node_fixture
 import ordered_inserts
 import outside_servers
 import partial_restores
+import patterns
 import placement
 import queries
 import reads
@@ -108,6 +110,10 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "TakesWritesAgainAfterDeletesOnAFullDisk": resources.takes_writes_again_after_deletes_on_a_full_disk,
     "FailsAnIndexBuildOnAFullDisk": resources.fails_an_index_build_on_a_full_disk,
     "GivesSpaceBackWhileIdle": resources.gives_space_back_while_idle,
+    "LargeResultsAreRefusedWhileTheyGrow": large_results.are_refused_while_they_grow,
+    "LargeResultsLeaveTheNodeBelowItsMemory": large_results.leave_the_node_below_its_memory,
+    "PatternsCompileCheaply": patterns.compile_cheaply,
+    "PatternsLookAroundInLongTexts": patterns.look_around_in_long_texts,
     "BudgetsFollowTheMemoryLimit": resources.budgets_follow_the_memory_limit,
     "SortsOnceWithoutAnIndex": reads.sorts_once_without_an_index,
     "SortsMoreThanFitsIntoMemory": reads.sorts_more_than_fits_into_memory,
