@@ -11,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "document/builder.h"
 #include "formats/csv_types.h"
+#include "formats/document_reader.h"
 
 namespace terrane::formats {
 
@@ -26,9 +27,12 @@ struct CsvColumn {
 
 class CsvColumns {
  public:
-  // `header` is the first row, such as `_id,name,zip:string`. `types` ("zip:string,total:decimal") overrides it.
+  // `header` is the first row, such as `_id,name,zip:string`. The names and types of the options override it.
   // kInvalidArgument: two columns become the same field, a field cannot have this name, or there is no such column.
-  static absl::StatusOr<CsvColumns> Parse(const std::vector<CsvCell>& header, std::string_view types);
+  static absl::StatusOr<CsvColumns> Parse(const std::vector<CsvCell>& header, const CsvOptions& options);
+
+  // About names that may be meant otherwise, each with the option that helps.
+  std::vector<std::string> Doubts() const;
 
   const std::vector<CsvColumn>& columns() const { return columns_; }
   void SetType(size_t column, const ColumnType& type) { columns_[column].type = type; }
@@ -45,15 +49,20 @@ class CsvColumns {
     std::string name;
     size_t column = 0;
     std::vector<Node> fields;
+    bool is_array = false;  // then `fields` are its elements, in their order
   };
 
+  absl::Status Rename(std::string_view rename);
   absl::Status SetTypes(std::string_view types);
   absl::Status AddField(size_t column);
-  static bool Append(const std::vector<Node>& fields, const std::vector<std::optional<document::Value>>& values,
-                     document::Builder* builder);
+  absl::Status FindArrays(Node* node) const;
+  static bool HasValue(const Node& node, const std::vector<std::optional<document::Value>>& values);
+  static void Append(const std::vector<Node>& fields, bool is_array,
+                     const std::vector<std::optional<document::Value>>& values, document::Builder* builder);
 
   std::vector<CsvColumn> columns_;
   std::vector<Node> fields_;
+  bool arrays_ = false;
 };
 
 // The cell of a header for a column, as Parse reads it.

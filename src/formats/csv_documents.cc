@@ -5,6 +5,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "common/status.h"
+#include "document/json/json_dates.h"
 #include "formats/csv_columns.h"
 #include "formats/csv_habits.h"
 #include "formats/csv_rows.h"
@@ -40,16 +41,16 @@ class CsvReader : public DocumentReader {
     splitter_.emplace(separator_, remarks);
     splitter_->Feed(begin);
     if (ended_) splitter_->End();
-    // A file of refused documents has a header, even if the original file had none.
+    // A file of refused documents has a header, even if the original file had none. Its columns are renamed already.
+    if (remarks) options_.renames.clear();
+    Row names{.text = options_.columns};
     if (options_.columns.empty() || remarks) {
       TERRANE_ASSIGN_OR_RETURN(std::optional<CsvRow> header, NextRow());
       if (header && header->text.starts_with(kSeparatorLine)) {
         TERRANE_ASSIGN_OR_RETURN(header, NextRow());
       }
       if (!header) return absl::OkStatus();
-      TERRANE_RETURN_IF_ERROR(ParseHeader(header->text, separator_, header->line));
-    } else {
-      TERRANE_RETURN_IF_ERROR(ParseHeader(options_.columns, ',', 0));
+      names = {std::string(header->text), header->line};
     }
     size_t bytes = 0;
     while (sample_.size() < kSampleRows && bytes < kSampleBytes) {
@@ -58,6 +59,7 @@ class CsvReader : public DocumentReader {
       bytes += row->text.size();
       sample_.push_back({std::string(row->text), row->line, row->too_long});
     }
+    TERRANE_RETURN_IF_ERROR(ParseHeader(names.text, names.line > 0 ? separator_ : ',', names.line));
     GuessTypes();
     return absl::OkStatus();
   }
@@ -142,8 +144,34 @@ class CsvReader : public DocumentReader {
     absl::StatusOr<std::vector<CsvCell>> cells = SplitCells(text, separator);
     if (!cells.ok()) return Annotate(cells.status(), "the header");
     trims_ = line > 0 && HasBlanksAfterSeparators({*cells});
-    TERRANE_ASSIGN_OR_RETURN(columns_, CsvColumns::Parse(*cells, options_.types));
+    if (line > 0) NameIndexColumns(&*cells);
+    TERRANE_ASSIGN_OR_RETURN(columns_, CsvColumns::Parse(*cells, options_));
+    for (std::string& doubt : columns_.Doubts()) doubts_.push_back(std::move(doubt));
     return absl::OkStatus();
+  }
+
+  // pandas and R write the labels of the rows first, without a heading. A value below any other empty heading rather
+  // shows that the cells of its row have shifted.
+  void NameIndexColumns(std::vector<CsvCell>* header) {
+    const auto is_blank = [](const CsvCell& cell) {
+      return cell.quoted ? cell.text.empty() : absl::StripAsciiWhitespace(cell.text).empty();
+    };
+    std::vector<size_t> filled(static_cast<size_t>(std::ranges::find_if_not(*header, is_blank) - header->begin()));
+    if (filled.empty() || header->size() > kMaxColumns) return;
+    for (const Row& row : sample_) {
+      const std::vector<CsvCell> cells = SplitCells(row.text, separator_).value_or(std::vector<CsvCell>());
+      for (size_t i = 0; i < std::min(filled.size(), cells.size()); ++i) filled[i] += is_blank(cells[i]) ? 0 : 1;
+    }
+    for (size_t i = 0; i < filled.size(); ++i) {
+      if (2 * filled[i] <= sample_.size()) continue;
+      std::string name = StrCat("column", i + 1);
+      while (std::ranges::count(*header, name, &CsvCell::text) > 0) name += '_';
+      (*header)[i].text = name;
+      if (std::ranges::any_of(options_.renames, [&](const std::string& one) { return one.starts_with(name + "="); }))
+        continue;
+      doubts_.push_back(StrCat("column ", i + 1, " has no heading, and becomes the field ", name,
+                               ". For another name: --rename ", name, "=NAME"));
+    }
   }
 
   // Gives each column the first type that fits all its cells in the sample. Cells in quotes are text, unless all cells
@@ -165,6 +193,7 @@ class CsvReader : public DocumentReader {
         for (const Kind kind : kGuesses) NoteDoubt(kind, sample, i);
       }
       if (column.type.kind == Kind::kNumber) NoteDoubtfulPoint(sample, i);
+      NoteDoubtfulTimes(sample, i);
       StrAppend(&guessed_, guessed_.empty() ? "" : ", ", Printable(column.name), ":", column.type.ToString());
     }
   }
@@ -236,6 +265,37 @@ class CsvReader : public DocumentReader {
     }
   }
 
+  static bool IsTimeWithZone(const std::string& text) {
+    return text.find(':') != std::string::npos &&
+           document::ParseIsoDate(FromAbsl(absl::StripAsciiWhitespace(text))).ok();
+  }
+
+  // For a column of times that loses their offsets, or that stays text.
+  void NoteDoubtfulTimes(const Sample& sample, size_t column) {
+    bool has_time = false;
+    bool has_offset = false;
+    bool lacks_zone = false;
+    for (const std::vector<CsvCell>& row : sample.rows) {
+      if (column >= row.size() || row[column].text.empty()) continue;
+      if (!ReadCell(row[column], {.kind = ColumnType::Kind::kDate}, false).ok()) return;
+      const std::string& text = row[column].text;
+      has_time = has_time || text.find(':') != std::string::npos;
+      has_offset = has_offset || !text.ends_with('Z');
+      lacks_zone = lacks_zone || !IsTimeWithZone(text);
+    }
+    const std::string name = Printable(columns_.columns()[column].name);
+    const bool is_date = columns_.columns()[column].type.kind == ColumnType::Kind::kDate;
+    if (is_date && has_offset) {
+      doubts_.push_back(StrCat("the times of the column ", name,
+                               " become dates, which have milliseconds and no offset. ", "To keep the text: --types ",
+                               name, ":string"));
+    } else if (!is_date && has_time) {
+      doubts_.push_back(StrCat("the column ", name, " is text, because it has times ",
+                               lacks_zone ? "without a zone. If they are in UTC" : "in quotes. For dates", ": --types ",
+                               name, ":date"));
+    }
+  }
+
   Fit FitOf(ColumnType::Kind kind, const Sample& sample, size_t column, bool decimal_comma) const {
     using Kind = ColumnType::Kind;
     const auto fits = [&](const CsvCell& cell) {
@@ -243,7 +303,7 @@ class CsvReader : public DocumentReader {
       // 24 digits alone may be text, except in the column of ids. So may a day without a time.
       const bool may_be_text = columns_.columns()[column].name != "_id" && !cell.text.starts_with("ObjectId(");
       if (kind == Kind::kObjectId && may_be_text) return false;
-      if (kind == Kind::kDate && !cell.text.ends_with('Z')) return false;
+      if (kind == Kind::kDate && !IsTimeWithZone(cell.text)) return false;
       const auto value = ReadCell(cell, {.kind = kind}, decimal_comma);
       return value.ok() && *value && (*value)->type() != document::Type::kNull;
     };

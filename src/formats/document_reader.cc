@@ -26,7 +26,7 @@ absl::StatusOr<InputFile> OpenInput(const std::string& path, const InputOptions&
     TERRANE_ASSIGN_OR_RETURN(input.documents, ReadCsv(std::move(text), std::move(csv)));
     return input;
   }
-  input.documents = ReadJson(std::move(text));
+  input.documents = ReadJson(std::move(text), options.shell_syntax);
   if (path.ends_with(".rejected")) input.documents = ReadOldRejected(std::move(input.documents));
   return input;
 }

@@ -51,7 +51,14 @@ class DocumentReader {
   virtual std::vector<std::string> Doubts() const { return {}; }
 };
 
-std::unique_ptr<DocumentReader> ReadJson(std::unique_ptr<ByteSource> utf8);
+// What becomes of documents like those of shell_syntax.h.
+enum class ShellSyntax {
+  kRefused,
+  kOffered,  // refused, and the reason names --legacy
+  kRead,
+};
+std::unique_ptr<DocumentReader> ReadJson(std::unique_ptr<ByteSource> utf8,
+                                         ShellSyntax shell_syntax = ShellSyntax::kRefused);
 // `json` is a file of refused documents, perhaps written by version 0.1.
 std::unique_ptr<DocumentReader> ReadOldRejected(std::unique_ptr<DocumentReader> json);
 std::unique_ptr<DocumentReader> ReadBson(std::unique_ptr<ByteSource> source);
@@ -64,6 +71,8 @@ struct CsvOptions {
   std::string types;                     // of columns of the header: "zip:string,total:decimal"
   std::optional<int64_t> skipped_lines;  // before the header; nullopt: guessed
   std::vector<std::string> missing;      // cells that count as empty, such as n/a
+  std::vector<std::string> renames;      // of columns: "No.=number". `types` has the new names
+  bool arrays = false;                   // tags[0] and tags.0 are elements of an array
 };
 // Reads the header and the first rows before it returns. kInvalidArgument: the header is not valid, or does not match
 // the options.
@@ -71,9 +80,10 @@ absl::StatusOr<std::unique_ptr<DocumentReader>> ReadCsv(std::unique_ptr<ByteSour
 
 struct InputOptions {
   FileFormat format = FileFormat::kJson;
-  std::string encoding;               // of text without a byte-order mark; empty: UTF-8
-  CsvOptions csv;                     // for kCsv and kTsv
-  std::function<bool()> interrupted;  // see FileSource::Open
+  std::string encoding;                              // of text without a byte-order mark; empty: UTF-8
+  CsvOptions csv;                                    // for kCsv and kTsv
+  std::function<bool()> interrupted;                 // see FileSource::Open
+  ShellSyntax shell_syntax = ShellSyntax::kRefused;  // for kJson
 };
 
 // A file that is being read.

@@ -7,6 +7,7 @@
 #include "formats/document_reader.h"
 #include "formats/json_splitter.h"
 #include "formats/plain_json.h"
+#include "formats/shell_syntax.h"
 #include "formats/text_encoding.h"
 
 namespace terrane::formats {
@@ -14,7 +15,11 @@ namespace {
 
 class JsonReader : public DocumentReader {
  public:
-  explicit JsonReader(std::unique_ptr<ByteSource> utf8) : source_(std::move(utf8)), buffer_(kReadBytes) {}
+  JsonReader(std::unique_ptr<ByteSource> utf8, ShellSyntax shell_syntax)
+      : source_(std::move(utf8)),
+        shell_syntax_(shell_syntax),
+        buffer_(kReadBytes),
+        splitter_(JsonSplitter::kMaxText, shell_syntax == ShellSyntax::kRead) {}
 
   absl::StatusOr<std::optional<FoundDocument>> Next() override {
     while (true) {
@@ -42,12 +47,17 @@ class JsonReader : public DocumentReader {
     absl::StatusOr<std::string> bson =
         document::DocumentFromJson(text, document::JsonMode::kDocument, place.line, place.column);
     if (bson.ok()) return bson;
-    absl::Status encoding = CheckUtf8(text, place.line, place.column);
-    return encoding.ok() ? bson : encoding;
+    TERRANE_RETURN_IF_ERROR(CheckUtf8(text, place.line, place.column));
+    if (shell_syntax_ == ShellSyntax::kRefused) return bson;
+    absl::StatusOr<std::string> of_shell = DocumentFromShell(text, place);
+    if (shell_syntax_ == ShellSyntax::kRead) return of_shell;
+    if (!of_shell.ok()) return bson;
+    return InvalidArgument(MessageOf(bson.status()), ". --legacy reads this syntax of MongoDB's shell");
   }
 
  private:
   const std::unique_ptr<ByteSource> source_;
+  const ShellSyntax shell_syntax_;
   std::vector<char> buffer_;
   JsonSplitter splitter_;
   bool ended_ = false;
@@ -56,8 +66,8 @@ class JsonReader : public DocumentReader {
 
 }  // namespace
 
-std::unique_ptr<DocumentReader> ReadJson(std::unique_ptr<ByteSource> utf8) {
-  return std::make_unique<JsonReader>(std::move(utf8));
+std::unique_ptr<DocumentReader> ReadJson(std::unique_ptr<ByteSource> utf8, ShellSyntax shell_syntax) {
+  return std::make_unique<JsonReader>(std::move(utf8), shell_syntax);
 }
 
 }  // namespace terrane::formats

@@ -20,6 +20,7 @@ constexpr CharacterSet SetOf(std::string_view characters) {
   return set;
 }
 constexpr CharacterSet kInContainer = SetOf("\"{}[]\n#");
+constexpr CharacterSet kInShellContainer = SetOf("\"{}[]\n#'`/");
 constexpr CharacterSet kInString = SetOf("\"\\\n");
 constexpr CharacterSet kInOther = SetOf("\"\n,]");
 
@@ -115,6 +116,13 @@ JsonSplitter::Kind JsonSplitter::FindBegin() {
       }
       case '/':
         if (rest.size() < 2 && !ended_) return Kind::kNone;
+        if (shell_syntax_ && rest.starts_with("/*")) {
+          const std::optional<ShellLiteral> comment = FindShellLiteral();
+          if (!comment) return Kind::kNone;
+          if (!comment->closed) return Kind::kOther;
+          SkipBytes(comment->bytes);
+          break;
+        }
         if (!rest.starts_with("//")) return Kind::kOther;
         in_comment_ = true;
         break;
@@ -150,7 +158,7 @@ bool JsonSplitter::FindEndOfContainer() {
       escaped_ = false;
       if (text_[at_] != '\n') ++at_;
     }
-    at_ = Skip(text_, at_, in_string_ ? kInString : kInContainer);
+    at_ = Skip(text_, at_, in_string_ ? kInString : shell_syntax_ ? kInShellContainer : kInContainer);
     if (at_ == text_.size()) return false;
     const char c = text_[at_];
     if (c == '\n') {
@@ -164,6 +172,11 @@ bool JsonSplitter::FindEndOfContainer() {
     } else if (c == '\\') {
       escaped_ = true;
       ++at_;
+    } else if (c == '\'' || c == '`' || c == '/') {
+      const std::optional<ShellLiteral> literal = FindShellLiteral();
+      if (!literal) return false;
+      broken_ = broken_ || !literal->closed;
+      SkipBytes(literal->bytes);
     } else if (c == '#') {
       const std::optional<bool> remark = text_[at_ - 1] == '\n' ? StartsWith(kRemark) : false;
       if (!remark) return false;
@@ -243,6 +256,23 @@ bool JsonSplitter::FindEndOfOther() {
     if (c == '"') in_string_ = !in_string_;
     escaped_ = c == '\\';
     ++at_;
+  }
+}
+
+std::optional<ShellLiteral> JsonSplitter::FindShellLiteral() const {
+  // A comment without an end must not swallow the file.
+  constexpr size_t kLongestComment = 64 << 10;
+  const std::string_view rest = std::string_view(text_).substr(at_);
+  const size_t longest = rest.starts_with("/*") ? kLongestComment : max_text_;
+  ShellLiteral literal = ShellLiteralAt(rest.substr(0, longest));
+  if (literal.bytes == rest.size() && !ended_) return std::nullopt;
+  if (!literal.closed) literal.bytes = std::min(literal.bytes, rest.substr(0, literal.bytes).find('\n'));
+  return literal;
+}
+
+void JsonSplitter::SkipBytes(size_t bytes) {
+  for (const size_t end = at_ + bytes; at_ < end;) {
+    if (text_[at_++] == '\n') NextLine();
   }
 }
 

@@ -7,6 +7,8 @@
 #include <string>
 #include <string_view>
 
+#include "formats/shell_syntax.h"
+
 namespace terrane::formats {
 
 // The text of one document, or of something else in the place of a document.
@@ -31,7 +33,9 @@ class JsonSplitter {
   // The text of a document of 16 MiB, with room for escapes, type wrappers and indentation.
   static constexpr size_t kMaxText = 128 << 20;
 
-  explicit JsonSplitter(size_t max_text = kMaxText) : max_text_(max_text) {}
+  // `shell_syntax`: the text may also have the strings, regular expressions and comments of shell_syntax.h.
+  explicit JsonSplitter(size_t max_text = kMaxText, bool shell_syntax = false)
+      : max_text_(max_text), shell_syntax_(shell_syntax) {}
 
   // Adds more of the text, which may be cut anywhere.
   void Feed(std::string_view text);
@@ -68,12 +72,17 @@ class JsonSplitter {
   // Whether JSON allows an object at `begin`, inside of the piece.
   bool AllowsObject(const LineBegin& begin) const;
 
+  // The one at at_; nullopt: more text is needed.
+  std::optional<ShellLiteral> FindShellLiteral() const;
+  void SkipBytes(size_t bytes);
+
   void NextLine();
   int64_t ColumnOf(size_t at);
   void DropBefore(size_t at);
   JsonPiece TakePiece();
 
   const size_t max_text_;
+  const bool shell_syntax_;
   bool ended_ = false;
   std::string text_;      // not needed before begin_, or at_ between two pieces
   size_t at_ = 0;         // the next character to read

@@ -27,9 +27,9 @@ constexpr int kMostWorkers = 64;
 struct ImportArguments {
   std::string collection, file, format, encoding, rejected, mode, resume, shard_key;
   std::string separator, columns, types;
-  std::vector<std::string> missing;
+  std::vector<std::string> missing, renames;
   int64_t skipped_lines = -1;  // not given
-  bool create = false, decimal_comma = false, allow_missing_key = false;
+  bool create = false, decimal_comma = false, allow_missing_key = false, arrays = false, legacy = false;
   int workers = 4;
   std::optional<std::string> from;
   std::string mapping;
@@ -50,6 +50,8 @@ absl::StatusOr<formats::CsvOptions> CsvOptionsOf(const ImportArguments& argument
                                : !arguments.columns.empty()   ? "--columns"
                                : !arguments.types.empty()     ? "--types"
                                : !arguments.missing.empty()   ? "--missing"
+                               : !arguments.renames.empty()   ? "--rename"
+                               : arguments.arrays             ? "--arrays"
                                : arguments.skipped_lines >= 0 ? "--skip-lines"
                                : arguments.decimal_comma      ? "--decimal-comma"
                                                               : nullptr;
@@ -64,6 +66,8 @@ absl::StatusOr<formats::CsvOptions> CsvOptionsOf(const ImportArguments& argument
   options.columns = arguments.columns;
   options.types = arguments.types;
   options.missing = arguments.missing;
+  options.renames = arguments.renames;
+  options.arrays = arguments.arrays;
   if (arguments.skipped_lines >= 0) options.skipped_lines = arguments.skipped_lines;
   return options;
 }
@@ -187,12 +191,19 @@ void PrintResult(const Cli& cli, const ImportProgress& done, double seconds, con
 }
 
 absl::StatusOr<int> RunImportFrom(Cli& cli, const ImportArguments& arguments) {
-  const std::pair<const char*, bool> for_files[] = {
-      {"FILE", !arguments.file.empty()},           {"--format", !arguments.format.empty()},
-      {"--encoding", !arguments.encoding.empty()}, {"--rejected", !arguments.rejected.empty()},
-      {"--types", !arguments.types.empty()},       {"--separator", !arguments.separator.empty()},
-      {"--columns", !arguments.columns.empty()},   {"--decimal-comma", arguments.decimal_comma},
-      {"--missing", !arguments.missing.empty()},   {"--skip-lines", arguments.skipped_lines >= 0}};
+  const std::pair<const char*, bool> for_files[] = {{"FILE", !arguments.file.empty()},
+                                                    {"--format", !arguments.format.empty()},
+                                                    {"--encoding", !arguments.encoding.empty()},
+                                                    {"--rejected", !arguments.rejected.empty()},
+                                                    {"--types", !arguments.types.empty()},
+                                                    {"--separator", !arguments.separator.empty()},
+                                                    {"--columns", !arguments.columns.empty()},
+                                                    {"--decimal-comma", arguments.decimal_comma},
+                                                    {"--missing", !arguments.missing.empty()},
+                                                    {"--skip-lines", arguments.skipped_lines >= 0},
+                                                    {"--rename", !arguments.renames.empty()},
+                                                    {"--arrays", arguments.arrays},
+                                                    {"--legacy", arguments.legacy}};
   for (const auto& [name, given] : for_files) {
     if (given) return InvalidArgument("--from reads a server and takes no ", name);
   }
@@ -229,6 +240,9 @@ absl::StatusOr<int> RunImport(Cli& cli, const ImportArguments& arguments) {
   TERRANE_ASSIGN_OR_RETURN(reading.format, FormatOf(arguments));
   TERRANE_ASSIGN_OR_RETURN(reading.csv, CsvOptionsOf(arguments, reading.format));
   reading.encoding = arguments.encoding;
+  if (arguments.legacy && reading.format != FileFormat::kJson)
+    return InvalidArgument("--legacy is for JSON; add --format json if the file has it");
+  reading.shell_syntax = arguments.legacy ? formats::ShellSyntax::kRead : formats::ShellSyntax::kOffered;
   reading.interrupted = [] { return Interrupted() != 0; };
   TERRANE_ASSIGN_OR_RETURN(ImportOptions options, OptionsOf(cli, arguments));
   const InterruptWatch watch;
@@ -350,6 +364,12 @@ void AddImportCommand(Command& root, Cli& cli) {
   command.Add("--missing", &arguments->missing, "A cell that counts as empty, such as n/a; may be repeated")
       .Type("TEXT");
   command.Add("--decimal-comma", &arguments->decimal_comma, "Numbers of a table are written 1.234,50");
+  command
+      .Add("--rename", &arguments->renames,
+           "Give a column of a table another name, such as No.=number; may be repeated")
+      .Type("COLUMN=NAME");
+  command.Add("--arrays", &arguments->arrays, "Columns such as tags[0] or tags.0 are the elements of an array");
+  command.Add("--legacy", &arguments->legacy, "Also read JSON as MongoDB's shells print it: {_id: ObjectId('..')}");
   command.Add("--workers", &arguments->workers, 1,
               "How many batches are sent at the same time, at most 64 (default 4)");
 }
