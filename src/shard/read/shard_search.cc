@@ -193,7 +193,11 @@ absl::StatusOr<bool> ShardSearch::NextSorted() {
   while (true) {
     // A sort that was not resumed may give up. Its caller then sorts.
     const bool is_over = IsOver() && (reached_ || (!has_order_ && !request_.after));
-    TERRANE_ASSIGN_OR_RETURN(const search::Step step, Take(*merged_));
+    const absl::StatusOr<search::Step> taken = Take(*merged_);
+    // The filter fails for a document behind this page. A limit may end the request before it.
+    if (is_over && reached_ && absl::IsInvalidArgument(taken.status())) return false;
+    TERRANE_RETURN_IF_ERROR(taken.status());
+    const search::Step step = *taken;
     done_ = step == search::Step::kEnd;
     if (done_ || is_over || step == search::Step::kStuck) return false;
     if (step == search::Step::kBusy) continue;
@@ -214,7 +218,9 @@ absl::StatusOr<bool> ShardSearch::NextByKey() {
       reached_range_ = range();
     }
     // One more step often shows that the range has ended.
-    if (!copy.held) TERRANE_RETURN_IF_ERROR(Hold(&copy));
+    const absl::Status held = copy.held ? absl::OkStatus() : Hold(&copy);
+    if (ends_here && absl::IsInvalidArgument(held)) return false;  // as in NextSorted
+    TERRANE_RETURN_IF_ERROR(held);
     const search::Step step = copy.held.value_or(search::Step::kBusy);
     if (step == search::Step::kStuck) return Internal("no plan can continue the search");
     static constexpr search::Row kNoRow;
