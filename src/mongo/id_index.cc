@@ -85,18 +85,6 @@ Task FitIdIndex(Command& command, bool waits) {
   co_return cannot ? absl::OkStatus() : status;
 }
 
-Task NoteMissingIdIndex(Command& command, const v1::Index& listed) {
-  if (listed.id() != 0) co_return absl::OkStatus();
-  std::shared_ptr<const proxy::OpenCollection> collection;
-  const absl::Status opened = co_await Open(command, IfMissing::kFail, &collection);
-  if (opened.ok() && NeedsIdIndex(*collection)) {
-    command.reply.Append("note",
-                         "the index _id_ is not built, so a search by _id may read all documents. "
-                         "createIndex({_id: 1}) builds it, unless an _id has over 16 KiB");
-  }
-  co_return absl::OkStatus();
-}
-
 bool LongIdWrites::Concern(const v1::BulkOperation& statement) const {
   if (!may_have_index_) return false;
   if (const auto& update = statement.update(); update.upsert())

@@ -12,10 +12,6 @@ namespace terrane::mongo {
 // have it. `waits`: until it is built.
 Task FitIdIndex(Command& command, bool waits = true);
 
-// For listIndexes, which names that index in any case, as drivers and tools expect. Adds a note to the reply if the collection
-// needs it, but does not have it. `listed` is the first result of FetchIndexes.
-Task NoteMissingIdIndex(Command& command, const v1::Index& listed);
-
 // An `_id` may be longer than a value of an index. Nobody has asked for this index, so it gives way to such a write. But it
 // stays if the write is refused for another reason. One object serves the writes of one command to command.collection.
 class LongIdWrites {

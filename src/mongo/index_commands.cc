@@ -229,7 +229,6 @@ Task ListIndexes(Command& command) {
   const absl::Status status = co_await FetchIndexes(command, &present);
   if (IsMissingCollection(status)) co_return Error(Code::kNamespaceNotFound, "ns does not exist: ", command.collection);
   TERRANE_CO_RETURN_IF_ERROR(status);
-  TERRANE_CO_RETURN_IF_ERROR(co_await NoteMissingIdIndex(command, present.front()));
   Documents specs;
   for (const v1::Index& index : present) {
     if (!HasFailed(index)) specs.push_back(SpecOf(index));

@@ -73,9 +73,7 @@ def refused_writes_keep_the_index_on_id(site: Site) -> None:
     items.insert_one({"_id": 1, "tenant": 1, "price": 1})
 
     def has_index() -> bool:
-        stored = "_id_" in [info["index"]["name"] for info in cluster.ask("index", "list", "shop.items")["indexes"]]
-        assert stored != ("note" in client.shop.command("listIndexes", "items")), stored
-        return stored
+        return "_id_" in [info["index"]["name"] for info in cluster.ask("index", "list", "shop.items")["indexes"]]
 
     def in_transaction(item: Any) -> None:
         with client.start_session() as session:
