@@ -53,6 +53,13 @@ TEST(FilterExpressionTest, AnErrorIsNoMatchWhateverStandsAroundIt) {
   });
 }
 
+TEST(FilterExpressionTest, SelectsFailsOnlyIfTheFilterAsksForIt) {
+  const auto selects = [](const char* filter) { return Filter::Parse(Doc(filter))->Selects(Doc(R"({"a": 0})")); };
+  EXPECT_FALSE(selects(R"({"$expr": {"$divide": [1, "$a"]}})").value());
+  EXPECT_FALSE(selects(R"({"$expr": {"$divide": [1, "$a"]}, "$exprErrors": "fail"})").ok());
+  EXPECT_FALSE(selects(R"({"$expr": {"$divide": [1, "$a"]}, "a": {"$ne": 0}, "$exprErrors": "fail"})").value());
+}
+
 TEST(FilterExpressionTest, RefusesByName) {
   Check({
       {"{}", R"({"$expr": {"$foo": 1}})", "filter operator $expr: expression operator $foo is not supported"},

@@ -22,7 +22,9 @@ import closed_database
 import collated_restores
 import compatibility
 import console
+import dates
 import dumps
+import expression_errors
 import founding
 import hot_documents
 import installations
@@ -78,6 +80,11 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "OrderedInsertsHaveTheirEventsInOrder": ordered_inserts.have_their_events_in_order,
     "OrderedInsertsObeyWtimeout": ordered_inserts.obey_wtimeout,
     "OrderedInsertsLeaveNoGapWhenKilled": ordered_inserts.leave_no_gap_when_killed,
+    "ErrorsOfExprFailEveryKindOfRequest": expression_errors.fail_every_kind_of_request,
+    "CompatibilitySurvivesUpgradesAndRestores": expression_errors.setting_survives_upgrades_and_restores,
+    "DatesAreReadInUsualSpellings": dates.read_usual_spellings,
+    "DatesFollowChangesOfTheClock": dates.follow_changes_of_the_clock,
+    "DatesKnowOldNamesOfZones": dates.know_old_names_of_zones,
     "AdmitsOnlyFittingPeers": certificates.admits_only_fitting_peers,
     "NamesTheCauseWhenTlsFails": certificates.names_the_cause_when_tls_fails,
     "RenewsCertificatesWithoutRestart": certificates.renews_without_restart,
