@@ -7,7 +7,7 @@ from nodes_of_test import Node, driver
 from site_of_test import SOURCE, Cluster, Site, wait_until
 
 FAILED_CONVERSION = 241
-PRICED = {"$expr": {"$gt": [{"$toDouble": "$price"}, 5]}}
+PRICED: dict[str, Any] = {"$expr": {"$gt": [{"$toDouble": "$price"}, 5]}}
 TOUCH = {"$set": {"seen": True}}
 
 
@@ -24,8 +24,8 @@ def code_of(database: Any, command: dict[str, Any], **options: Any) -> int:
 
 
 def finds_and_writes(name: str, query: dict[str, Any]) -> list[dict[str, Any]]:
-    return [*({"find": name, "filter": query, **more} for more in
-              ({}, {"limit": 1, "singleBatch": True}, {"sort": {"n": -1}}, {"collation": {"locale": "de"}})),
+    options: list[Any] = [{}, {"limit": 1, "singleBatch": True}, {"sort": {"n": -1}}, {"collation": {"locale": "de"}}]
+    return [*({"find": name, "filter": query, **more} for more in options),
             *({"update": name, "updates": [{"q": query, "u": TOUCH, "multi": multi}] * count}
               for multi in (False, True) for count in (1, 2)),
             {"update": name, "updates": [{"q": query, "u": {"n": 9}}]},
