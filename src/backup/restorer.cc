@@ -259,6 +259,8 @@ class Restorer {
       v1::CreateIndexRequest request;
       request.set_collection(collection.name());
       *request.mutable_index() = index;
+      request.mutable_index()->set_max_entries_bytes(
+          index.max_entries_bytes());  // an older index stays without a limit
       if (collection.options().has_collation() && index.collation().empty())
         request.mutable_index()->set_collation(R"({"locale": "simple"})");
       TERRANE_RETURN_IF_ERROR(client_.CreateIndex(request, settings_.call).status());

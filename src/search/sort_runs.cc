@@ -2,6 +2,7 @@
 #include <map>
 
 #include "document/search/ranked_filter.h"
+#include "document/work_meter.h"
 #include "search/operators.h"
 
 namespace terrane::search {
@@ -48,7 +49,11 @@ class RunSorter final : public Operator {
   Step Add(const Row& row) {
     const absl::StatusOr<std::string_view> document = DocumentOf(row);
     if (!document.ok()) return context_.Fail(document.status());
-    const std::string key = document::SortKeyOf(context_.plans.query.filter, context_.plans.order.fields, *document);
+    const auto made = document::Metered([&]() -> absl::StatusOr<std::string> {
+      return document::SortKeyOf(context_.plans.query.filter, context_.plans.order.fields, *document);
+    });
+    if (!made.ok()) return context_.Fail(made.status());
+    const std::string& key = *made;
     const PlaceView view{key, row.place.shard_key, row.place.id};
     const std::optional<Place>& after = context_.source.after;
     const Earlier earlier = run_.key_comp();

@@ -111,7 +111,11 @@ def are_refused_while_they_grow(site: Site) -> None:
         assert words in message, (name, message)
     small.database.tagged.create_index([("text", 1), ("tags", 1)])
     _, message = small.outcome({"insert": "tagged", "documents": [{"text": "x" * 16_000, "tags": list(range(100_000))}]})
-    assert "MiB of memory" in message, message
+    assert "more than 64 MiB" in message, message
+    for tags in 20_000, 100_000:  # a log entry builds the index of the first, and the leader sorts for the second
+        small.database[f"c{tags}"].insert_one({"text": "x" * 16_000, "tags": list(range(tags))})
+        _, message = small.outcome({"createIndexes": f"c{tags}", "indexes": [{"name": "i", "key": {"text": 1, "tags": 1}}]})
+        assert "more than 64 MiB" in message, message
     assert small.database.c.find_one() == stored
     assert small.outcome(update({"_id": 1}, [{"$set": {"copy": "$text"}}])) == (0, "")
     small.check_peak()

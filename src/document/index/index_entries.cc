@@ -224,12 +224,19 @@ class IndexKey::Entry {
     if (out_.values.size() == kMaxIndexEntries) {
       return InvalidArgument("the array of an indexed field has more than ", kMaxIndexEntries, " elements");
     }
+    bytes_ += values.size();
+    if (index_.max_entries_bytes_ != 0 && bytes_ > index_.max_entries_bytes_) {
+      return InvalidArgument("the index entries of the document take more than ", index_.max_entries_bytes_ >> 20,
+                             " MiB, because each element of an array repeats the other fields of ",
+                             index_.default_name_);
+    }
     out_.values.push_back(std::move(values));
     return absl::OkStatus();
   }
 
   const IndexKey& index_;
   Entries& out_;
+  size_t bytes_ = 0;
 };
 
 bool IndexKey::SeesNoChange(std::string_view before, std::string_view after) const {

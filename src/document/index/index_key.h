@@ -48,6 +48,8 @@ inline constexpr uint32_t kNewestIndexFormat = 3;
 // Limits for one document and one index.
 inline constexpr size_t kMaxIndexedBytes = size_t{16} * 1024;  // of one entry's values
 inline constexpr size_t kMaxIndexEntries = 100'000;
+// Of all those entries. An index stores this limit, because older ones have none, and all replicas must agree.
+inline constexpr uint32_t kMaxEntriesBytes = uint32_t{64} << 20;
 inline constexpr size_t kSecondArrayBit = 16;  // see Entries
 
 // The parts that stand for all fields of a text index.
@@ -84,6 +86,9 @@ class IndexKey {
     index->set_key(listed_key_);
     index->set_search_options(listed_options_);
   }
+
+  // Call it before the key is shared. 0: no limit.
+  void LimitEntries(size_t bytes) { max_entries_bytes_ = bytes; }
 
   const std::vector<Part>& parts() const { return parts_; }
   bool sparse() const { return sparse_; }
@@ -139,6 +144,7 @@ class IndexKey {
   uint32_t format_ = kIndexFormat;
   Kind kind_ = Kind::kPlain;
   size_t special_part_ = 0;
+  size_t max_entries_bytes_ = kMaxEntriesBytes;
   WildcardPaths wildcard_;
   TextFields text_;
   Grid grid_;

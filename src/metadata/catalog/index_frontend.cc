@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/feature_level.h"
 #include "common/random.h"
 #include "common/status.h"
 #include "document/extended_json.h"
@@ -163,6 +164,9 @@ absl::StatusOr<v1::CreateIndexResponse> CreateIndex(Node& node, rpc::ChannelPool
   if (!known && counts(index) && std::ranges::count_if(collection->indexes(), counts) >= kMaxIndexes) {
     return FailedPrecondition(request.collection(), " has ", kMaxIndexes, " indexes, which is the limit");
   }
+  if (!index.has_max_entries_bytes()) index.set_max_entries_bytes(document::kMaxEntriesBytes);
+  if (node.Read([](const State& state) { return state.feature_level(); }) < kVersion02Level)
+    index.clear_max_entries_bytes();
   if (!known) TERRANE_RETURN_IF_ERROR(CheckLibrariesOfReplicas(node, pool, index, deadline));
   v1::MetadataCommand command;
   command.set_request_id(request.request_id().empty() ? NewUniqueBytes() : request.request_id());

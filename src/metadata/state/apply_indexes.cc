@@ -22,6 +22,7 @@ bool SameDefinition(v1::Index a, v1::Index b) {
     index->clear_id();
     index->clear_state();
     index->clear_problem();
+    index->clear_max_entries_bytes();
   }
   return a.SerializeAsString() == b.SerializeAsString();
 }

@@ -45,6 +45,7 @@ inline uint32_t LevelOf(const v1::MetadataCommand& command) {
     case Command::kCreateUnsharded:
       return command.create_unsharded().has_options() ? kOptionsLevel : 3;
     case Command::kCreateIndex:
+      if (command.create_index().index().has_max_entries_bytes()) return kVersion02Level;
       return LevelOfIndexFormat(command.create_index().index().format());
     case Command::kConfigureCollection:
       return kOptionsLevel;

@@ -6,6 +6,7 @@
 
 #include "common/status.h"
 #include "document/search/ranked_filter.h"
+#include "document/work_meter.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -21,8 +22,10 @@ absl::StatusOr<bool> OfferNextMatch(ShardSearch& search, const document::SortOrd
     if (!found) return false;
     TERRANE_ASSIGN_OR_RETURN(document, search.Document());
   }
-  std::string place =
-      sort.parts().empty() ? std::string() : document::SortKeyOf(search.plans().query.filter, sort, document);
+  const auto sort_key = [&]() -> absl::StatusOr<std::string> {
+    return sort.parts().empty() ? std::string() : document::SortKeyOf(search.plans().query.filter, sort, document);
+  };
+  TERRANE_ASSIGN_OR_RETURN(std::string place, document::Metered(sort_key));
   if (page->has_first() && place >= page->sort_key()) return true;
   page->mutable_first()->set_shard_key(std::string(search.match().place.shard_key));
   page->mutable_first()->set_id(std::string(search.match().place.id));

@@ -71,6 +71,7 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
       return kSortedIndexesLevel;
     case Entry::kSetIndexes:
       if (const auto& all = entry.set_indexes().indexes(); !all.empty()) {
+        if (std::ranges::any_of(all, &terrane::v1::Index::has_max_entries_bytes)) return kVersion02Level;
         const uint32_t format = std::ranges::max_element(all, {}, &terrane::v1::Index::format)->format();
         if (format > 1) return LevelOfIndexFormat(format);
       }

@@ -36,6 +36,7 @@ absl::StatusOr<CopyIndex> ParseIndex(const v1::CopyIndex& record) {
                               ", which only a newer version knows");
   }
   absl::StatusOr<document::IndexKey> key = document::IndexKey::Of(definition);
+  if (key.ok()) key->LimitEntries(definition.max_entries_bytes());
   if (key.ok() && key->Fingerprint() == definition.fingerprint())
     return CopyIndex{record, std::make_shared<const document::IndexKey>(*std::move(key))};
   const std::string why = key.ok() ? StrCat("was made with a version of ", LibrariesOf(*key),
