@@ -24,9 +24,9 @@ expect() {
 }
 expect raft_test/quick -R raft_test
 expect raft_test/quick -R LogTest.Grows -V
-expect 'cluster_test raft_test/quick' -R Counts
-expect cluster_test/quick -R Old/UpgradeTest
-expect cluster_test/quick -R Counts -E Vote
+expect 'cluster_test raft_test/all' -R Counts
+expect cluster_test/all -R Old/UpgradeTest
+expect cluster_test/all -R Counts -E Vote
 expect 'installed raft_test/quick' -L quick
 expect cluster_test/all -LE quick
 expect /all -R model

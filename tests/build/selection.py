@@ -62,9 +62,7 @@ def main(build: Path, arguments: list[str]) -> None:
     for test in tests:
         if (program := test.name.partition(".")[0]) in programs:
             targets.add(program)
-            continue
-        # A script gets the programs by their paths.
-        if any(word.startswith(str(build)) for word in test.command):
+        elif any(word.startswith(str(build)) for word in test.command):  # a script gets the programs by their paths
             targets.add("installed")
         if "quick" not in test.labels:
             packages = "all"
