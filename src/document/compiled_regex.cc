@@ -74,8 +74,9 @@ absl::StatusOr<std::shared_ptr<const CompiledRegex>> CompiledRegex::Of(std::stri
   if (std::shared_ptr<const CompiledRegex> known = recent.Find(key)) return known;
   const auto regex = std::make_shared<CompiledRegex>(pattern, options);
   TERRANE_RETURN_IF_ERROR(regex->Compile());
-  // Threads that share a pattern also share RE2's lock.
-  if (regex->translated_ && regex->translated_->cost > kTrivialCost) recent.Add(std::move(key), regex);
+  // Threads that share a pattern also share RE2's lock. What was deferred only for this request is of no use to others.
+  const int64_t least_cost = regex->may_give_up() ? kMostCostAtOnce : kTrivialCost;
+  if (regex->translated_ && regex->translated_->cost > least_cost) recent.Add(std::move(key), regex);
   return regex;
 }
 
@@ -102,6 +103,7 @@ const CompiledRegex::Forms<RE2>& CompiledRegex::linear() const {
     const std::optional<std::string>& cut = translated_->without_last_newline;
     linear_.whole = CompileLinear(translated_->text);
     if (linear_.whole != nullptr && cut) linear_.cut = *cut == translated_->text ? linear_.whole : CompileLinear(*cut);
+    linear_is_ready_ = linear_.whole != nullptr;
   });
   return linear_;
 }
@@ -123,10 +125,11 @@ absl::Status CompiledRegex::CheckGroups() const {
 }
 
 bool CompiledRegex::UsesLinear() const {
-  return backtracking_ == nullptr || (translated_ && PatternWatch::AllowsLongSearch() && linear().whole != nullptr);
+  return linear_is_ready_ || (translated_ && PatternWatch::AllowsLongSearch() && linear().whole != nullptr);
 }
 
 std::optional<bool> CompiledRegex::MatchesQuickly(std::string_view text) const {
+  if (linear_is_ready_) return std::nullopt;
   // With option i, RE2's [\w] also has the long s and the Kelvin sign.
   if (quick_.whole == nullptr || text.find("\u017f") != text.npos || text.find("\u212a") != text.npos)
     return std::nullopt;

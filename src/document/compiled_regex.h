@@ -5,6 +5,7 @@
 // suffice, and never on a loop. Patterns that RE2 cannot run always backtrack (backtracking_pattern.h).
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -66,6 +67,7 @@ class CompiledRegex {
   Forms<BacktrackingPattern> quick_;  // of a deferred pattern
   mutable std::once_flag has_linear_, has_groups_;
   mutable Forms<re2::RE2> linear_;
+  mutable std::atomic<bool> linear_is_ready_ = false;
   mutable Groups groups_;
 };
 
