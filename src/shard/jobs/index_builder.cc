@@ -75,7 +75,7 @@ absl::StatusOr<v1::IndexesStatus> IndexBuilder::Set(const v1::SetIndexesStep& st
     if (known == nullptr) return Unavailable("the copy is no longer on this shard");
   }
   // A transaction that has passed the gate or an earlier validator with its Prepare changes its documents later.
-  if (known != nullptr && (known->write_gate.closed() || known->validator != nullptr))
+  if (known != nullptr && (known->write_gate.closed() || known->validator != nullptr || !known->validator_problem.ok()))
     TERRANE_RETURN_IF_ERROR(core_.transactions->BlockUntilUnlocked(core_.transactions->PreparedByNow(copy)));
   v1::IndexesStatus status = StatusOfIndexes(known.get(), entry);
   status.set_documents(SizeOfCopy(*core_.store, *core_.applier->View(), copy).count);

@@ -86,7 +86,8 @@ absl::Status TransactionWrite::CheckParts() const {
 bool TransactionWrite::HasNewValidator(const v1::WriteEntry& part) const {
   if (!part.has_validated_revision()) return false;
   const auto schema = core_.applier->IndexesOf(CopyId(part.copy_id()));
-  return schema != nullptr && schema->validator != nullptr && schema->schema_revision > part.validated_revision();
+  return schema != nullptr && (schema->validator != nullptr || !schema->validator_problem.ok()) &&
+         schema->schema_revision > part.validated_revision();
 }
 
 // A refusal makes the client repeat the transaction. Then the statement itself gets the validator's error.
