@@ -88,8 +88,9 @@ class Writer {
   Task RunWithLongId(const Statement& statement) {
     const absl::Status tried = co_await long_ids_.Before(statement);
     if (!tried.ok()) co_return EndOne(tried);
+    const size_t upserts = tally_.upserts();
     TERRANE_CO_RETURN_IF_ERROR(co_await Run(statement));
-    if (tally_.stopped()) co_return absl::OkStatus();
+    if (tally_.stopped() || (!statement.has_insert() && tally_.upserts() == upserts)) co_return absl::OkStatus();
     co_return co_await long_ids_.AfterSuccess();
   }
 
