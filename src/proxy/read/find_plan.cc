@@ -54,9 +54,11 @@ absl::StatusOr<std::string> PlanSort(v1::DocumentFormat format, const std::strin
   if (sort.empty()) return keys.has_near ? document::NearestFirst() : "";
   TERRANE_ASSIGN_OR_RETURN(std::string bson, ToBson(format, sort, "sort", v1::ErrorDetail::BAD_FILTER));
   absl::Status status = document::SortOrder::Parse(bson).status();
-  if (status.ok() && document::MetaUsedBy(bson).any())
-    status = document::CheckMetaUse(document::MetaUsedBy(bson),
-                                    document::Filter::Parse(filter, keys.now_ms).value_or(document::Filter()));
+  if (status.ok() && document::MetaUsedBy(bson).any()) {
+    const absl::StatusOr<document::Filter> parsed = document::Filter::Parse(filter, keys.now_ms);
+    if (absl::IsResourceExhausted(parsed.status())) return parsed.status();
+    status = document::CheckMetaUse(document::MetaUsedBy(bson), parsed.value_or(document::Filter()));
+  }
   if (!status.ok()) return rpc::WithReason(status, v1::ErrorDetail::BAD_FILTER);
   return bson;
 }
