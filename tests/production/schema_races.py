@@ -88,6 +88,9 @@ def refused_writes_keep_the_index_on_id(site: Site) -> None:
             assert refusal(lambda: write(long | {"price": price})).code == code and has_index()
     assert isinstance(refusal(lambda: items.insert_many([{"tenant": 1, "price": 0}, long])), BulkWriteError) and has_index()
     assert items.update_one({"tenant": 1}, {"$setOnInsert": {"_id": long["_id"]}}, upsert=True).matched_count == 1 and has_index()
+    with client.start_session() as session, session.start_transaction():
+        items.update_one({"tenant": 1}, {"$setOnInsert": {"_id": long["_id"]}}, upsert=True, session=session)
+    assert has_index()
     for write in writes:
         write(long)
         assert not has_index() and items.delete_one(long).deleted_count == 1
