@@ -66,7 +66,7 @@ class Constraints(CutoverCase):
         self.start()
         wait_for(lambda: self.log().count("builds it again") >= 2, "failed builds")
         self.await_rounds()
-        self.assertRegex(self.cutover("status"), "obstacle: .*_id.* 7.*more than 100000 elements")
+        self.assertRegex(self.cutover("status"), "obstacle: .*document 7: .*more than 100000 elements")
         self.sql("DELETE FROM t")
         self.await_no_problems()
 

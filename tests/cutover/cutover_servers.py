@@ -92,7 +92,7 @@ class Terrane:
         password = directory / "password"
         password.touch(0o600)
         password.write_text(PASSWORD)
-        self.node, self.cleanup = directory / "node", cleanup
+        self.node, self.cleanup = directory / "node", cleanup.enter_context(contextlib.ExitStack())  # the clients close first
         self.serve = ["timeout", LIFETIME, program, "serve", "--dir", str(self.node), "--http-listen", "off",
                       "--admin-password-file", str(password)]
         self.endpoint = self.address = "127.0.0.1:0"

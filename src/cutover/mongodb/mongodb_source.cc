@@ -102,8 +102,9 @@ class MongodbLink final : public Link {
   absl::Status KeepClosed() override {
     TERRANE_ASSIGN_OR_RETURN(const bool is_closed, IsStillClosed());
     if (is_closed) return absl::OkStatus();
-    parts_.tell("MongoDB takes writes although Terrane has them. The tool blocks them again");
-    return block_.Close().status();
+    TERRANE_RETURN_IF_ERROR(Annotate(block_.Close().status(), "MongoDB takes writes"));
+    parts_.tell("MongoDB was open although Terrane has the writes. The tool has blocked it again");
+    return absl::OkStatus();
   }
 
   bool MayChangeUnseen() const override { return false; }  // the tool follows MongoDB's changes in each phase
