@@ -12,7 +12,8 @@
 namespace terrane::access {
 namespace {
 
-constexpr size_t kLongestScramMessage = 1024;
+// A name has up to 512 bytes, of which each comma and equals sign takes three here.
+constexpr size_t kLongestScramMessage = 3 * 512 + 256;
 constexpr size_t kNonceBytes = 24;
 constexpr size_t kHeaderOfFirst = 3;  // "n,,"
 constexpr std::chrono::minutes kTimeForLogin(1);

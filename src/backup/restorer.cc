@@ -81,17 +81,30 @@ class Restorer {
  private:
   bool IsWhole() const { return settings_.part.only.empty(); }
 
+  absl::Status KeepLoginsByCertificate() {
+    const auto binds = [](const v1::Catalog& cluster) {
+      const auto setting = cluster.settings().find(kCertificatesSetting);
+      return setting != cluster.settings().end() && setting->second == kBoundCertificates;
+    };
+    const bool bound = binds(catalog());
+    if (bound == binds(present_)) return absl::OkStatus();
+    if (!bound) {
+      plan_.warnings.emplace_back(
+          "security.certificates is now any, as in the backup: each certificate of your authority logs in "
+          "as the user of its CN. To end that: terrane settings set security.certificates bound");
+    }
+    return client_.SetSetting(kCertificatesSetting, bound ? kBoundCertificates : kAnyCertificates, settings_.call);
+  }
+
   absl::Status SetSettingsAndUsers() {
     // The applications of the backup expect the answers of its cluster, not those of a new one.
     if (present_.settings().contains(kCompatibilitySetting) && !catalog().settings().contains(kCompatibilitySetting))
       TERRANE_RETURN_IF_ERROR(client_.SetSetting(kCompatibilitySetting, "", settings_.call));
-    // Likewise, its users keep their logins.
-    if (!catalog().users().empty() && present_.settings().contains(kCertificatesSetting) &&
-        !catalog().settings().contains(kCertificatesSetting))
-      TERRANE_RETURN_IF_ERROR(client_.SetSetting(kCertificatesSetting, "", settings_.call));
+    if (!settings_.without_users && !catalog().users().empty()) TERRANE_RETURN_IF_ERROR(KeepLoginsByCertificate());
     for (const auto& [name, value] : catalog().settings()) {
       // These describe the machines of the other cluster.
-      if (name != kRestoreSetting && name != kSettingOfCopies && !name.starts_with("nodes."))
+      if (name != kRestoreSetting && name != kSettingOfCopies && name != kCertificatesSetting &&
+          !name.starts_with("nodes."))
         TERRANE_RETURN_IF_ERROR(client_.SetSetting(name, value, settings_.call));
     }
     TERRANE_RETURN_IF_ERROR(client_.SetSetting(kRestoreSetting, "", settings_.call));

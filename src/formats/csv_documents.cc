@@ -265,6 +265,11 @@ class CsvReader : public DocumentReader {
     }
   }
 
+  bool IsOfId(size_t column) const {
+    const std::string& name = columns_.columns()[column].name;
+    return name == "_id" || name.starts_with("_id.");
+  }
+
   static bool IsTimeWithZone(const std::string& text) {
     return text.find(':') != std::string::npos &&
            document::ParseIsoDate(FromAbsl(absl::StripAsciiWhitespace(text))).ok();
@@ -291,8 +296,10 @@ class CsvReader : public DocumentReader {
                                name, ":string"));
     } else if (!is_date && has_time) {
       doubts_.push_back(StrCat("the column ", name, " is text, because it has times ",
-                               lacks_zone ? "without a zone. If they are in UTC" : "in quotes. For dates", ": --types ",
-                               name, ":date"));
+                               lacks_zone                     ? "without a zone. If they are in UTC"
+                               : has_offset && IsOfId(column) ? "with an offset, which a date loses. For dates"
+                                                              : "in quotes. For dates",
+                               ": --types ", name, ":date"));
     }
   }
 
@@ -304,6 +311,8 @@ class CsvReader : public DocumentReader {
       const bool may_be_text = columns_.columns()[column].name != "_id" && !cell.text.starts_with("ObjectId(");
       if (kind == Kind::kObjectId && may_be_text) return false;
       if (kind == Kind::kDate && !IsTimeWithZone(cell.text)) return false;
+      // Different ids could become the same date.
+      if (kind == Kind::kDate && IsOfId(column) && !cell.text.ends_with('Z')) return false;
       const auto value = ReadCell(cell, {.kind = kind}, decimal_comma);
       return value.ok() && *value && (*value)->type() != document::Type::kNull;
     };

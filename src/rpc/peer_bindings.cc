@@ -28,8 +28,12 @@ absl::Status PeerBindings::Open(const std::filesystem::path& directory, const fr
     }
     expected_.push_back(subject);
   }
+  own_ = own;
   has_list_ = !expected_.empty();
-  if (own.holder == frames::Holder::kUnnamed) expected_.push_back(has_list_ ? own.subject : own.organization);
+  // Without a unit, the organization is that of the whole company.
+  const bool has_unit = own.organization.starts_with("OU=") || own.organization.find(",OU=") != std::string::npos;
+  if (own.holder == frames::Holder::kUnnamed && !own.subject.empty())
+    expected_.push_back(has_list_ || !has_unit ? own.subject : own.organization);
   note_ = directory / "bound-certificates";
   std::error_code ignored;
   enforces_ = has_list_ || std::filesystem::exists(note_, ignored);
@@ -51,9 +55,10 @@ bool PeerBindings::Expects(const frames::Certificate& certificate) const {
 }
 
 void PeerBindings::NoteCall(const frames::Certificate& certificate, MonotonicTime now) {
-  if (!AwaitsBinding() || Expects(certificate)) return;
+  const bool has_kind = certificate.holder != frames::Holder::kUnnamed;
+  if (!AwaitsBinding() || (has_kind ? own_.holder != frames::Holder::kUnnamed : Expects(certificate))) return;
   std::lock_guard lock(mutex_);
-  unexpected_ = certificate.subject;
+  unexpected_ = has_kind ? own_.subject : certificate.subject;
   unexpected_at_ = now;
 }
 

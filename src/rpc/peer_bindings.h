@@ -38,9 +38,10 @@ class PeerBindings {
 
   bool Admits(const frames::Certificate& certificate) const { return !enforces_ || Expects(certificate); }
 
-  // A peer without a kind was admitted.
+  // A peer was admitted.
   void NoteCall(const frames::Certificate& certificate, MonotonicTime now);
-  // The subject of a peer that has called lately, and that Bind would lock out.
+  // The subject of a peer that has called lately, and that Bind would lock out. Or that of this process, if such a peer
+  // would lock it out.
   std::optional<std::string> UnexpectedPeer(MonotonicTime now) const;
 
  private:
@@ -48,6 +49,7 @@ class PeerBindings {
 
   std::filesystem::path note_;         // empty: the cluster's setting has no effect
   std::vector<std::string> expected_;  // subjects and organizations
+  frames::Certificate own_;
   bool has_list_ = false;
   std::atomic<bool> enforces_{false};
   mutable std::mutex mutex_;  // for the next two

@@ -63,7 +63,7 @@ unsigned CallersOf(std::string_view method, Holder own) {
 }  // namespace
 
 bool PeerGate::IsOneOf(const frames::Origin& origin, unsigned callers) const {
-  if (!origin.certificate) return own_ == Holder::kUnnamed && !bindings_.has_list();
+  if (!origin.certificate) return own_ == Holder::kUnnamed && bindings_.admits_any();
   if (origin.certificate->holder == Holder::kUnnamed) return bindings_.Admits(*origin.certificate);
   return (BitOf(origin.certificate->holder) & (callers | BitOf(Holder::kNode))) != 0;
 }
@@ -83,13 +83,11 @@ absl::Status PeerGate::Enter(const frames::Arrival& arrival, frames::Call* call)
   const frames::Origin& origin = *arrival.origin;
   const bool internal = callers != 0 || !serves_applications_;
   const bool lacks_kind = origin.certificate && origin.certificate->holder == Holder::kUnnamed;
-  if (lacks_kind && (internal || origin.claim != frames::Origin::Claim::kClient)) {
-    if (!bindings_.Admits(*origin.certificate)) {
-      return MakeStatus(absl::StatusCode::kPermissionDenied, "the certificate of ", origin.certificate->subject,
-                        " is not that of a process of this cluster. It needs a kind, such as OU=terrane-node, or the ",
-                        "other processes must name it in --tls-peers");
-    }
-    bindings_.NoteCall(*origin.certificate, Clock::System()->Now());
+  if (lacks_kind && (internal || origin.claim != frames::Origin::Claim::kClient) &&
+      !bindings_.Admits(*origin.certificate)) {
+    return MakeStatus(absl::StatusCode::kPermissionDenied, "the certificate of ", origin.certificate->subject,
+                      " is not that of a process of this cluster. It needs a kind, such as OU=terrane-node, or the ",
+                      "other processes must name it in --tls-peers");
   }
   if (internal && !IsOneOf(origin, callers != 0 ? callers : kProxies)) {
     return MakeStatus(
@@ -102,6 +100,7 @@ absl::Status PeerGate::Enter(const frames::Arrival& arrival, frames::Call* call)
     return NoConnection("a node of another cluster has this address");
   if (!shard_.empty() && !origin.shard.empty() && origin.shard != shard_)
     return NoConnection(StrCat("a replica of shard ", shard_, " has this address"));
+  if (internal && origin.certificate) bindings_.NoteCall(*origin.certificate, Clock::System()->Now());
   return next_ == nullptr ? absl::OkStatus() : next_->Enter(Judged(arrival), call);
 }
 

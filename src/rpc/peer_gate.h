@@ -1,7 +1,7 @@
 // Lets only the fitting kinds of processes call the internal services. Their certificates say what they are.
 //
 // A certificate that names no kind (frames::Holder::kUnnamed) may call everything if the bindings admit it. So may a caller
-// without a certificate, if that of this process names no kind and the bindings have no list.
+// without a certificate, if that of this process names no kind and the bindings admit any.
 #pragma once
 
 #include <string>

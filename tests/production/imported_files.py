@@ -36,6 +36,7 @@ def have_times_with_offsets(site: Site) -> None:
     table = "\n".join(["at", *times])
     imports.check(table, [{"at": TEN}] * 4, says="--types at:string")
     imports.check(table, [{"at": time} for time in times], "--types", "at:string")
+    imports.check(f"_id\n{times[0]}\n{times[1]}", [{}, {}], says="--types _id:date")
     imports.check("at,day\n2024-03-04T10:00:00Z,2024-03-04", [{"at": TEN, "day": "2024-03-04"}])
     imports.check("at\n2024-03-04 10:00:00", [{"at": "2024-03-04 10:00:00"}], says="in UTC: --types at:date")
     imports.check("at\n2024-03-04 10:00:00", [{"at": TEN}], "--types", "at:date")

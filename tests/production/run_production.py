@@ -25,13 +25,17 @@ import console
 import dates
 import dumps
 import expression_errors
+import foreign_certificates
 import founding
+import host_names
 import hot_documents
+import imported_files
 import installations
 import keyless
 import large_documents
 import large_results
 import monitoring
+import new_volumes
 import node_changes
 import node_fixture
 import ordered_inserts
@@ -86,6 +90,21 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "DatesFollowChangesOfTheClock": dates.follow_changes_of_the_clock,
     "DatesKnowOldNamesOfZones": dates.know_old_names_of_zones,
     "AdmitsOnlyFittingPeers": certificates.admits_only_fitting_peers,
+    "ForeignCertificatesOpenNoUserByTheirCommonName": foreign_certificates.open_no_user_by_their_common_name,
+    "ForeignCertificatesLogInByTheirSubject": foreign_certificates.log_in_by_their_subject,
+    "ForeignCertificatesDoNotJoinNodesWithAKind": foreign_certificates.do_not_join_nodes_with_a_kind,
+    "ForeignCertificatesJoinOnlyTheirOwnOrganization": foreign_certificates.join_only_their_own_organization,
+    "ForeignCertificatesReachNoSeparateProcess": foreign_certificates.reach_no_separate_process,
+    "ForeignCertificatesKeepWorkingAfterAnUpgrade": foreign_certificates.keep_working_after_an_upgrade,
+    "ForeignCertificatesNeedAListWithoutAUnit": foreign_certificates.need_a_list_without_a_unit,
+    "ForeignCertificatesAreUnboundOnlyByARestoreOfUsers": foreign_certificates.are_unbound_only_by_a_restore_of_users,
+    "HostNamesGuardTheConsoleOfAContainer": host_names.guard_the_console_of_a_container,
+    "HostNamesLetAReverseProxyReachLoopback": host_names.let_a_reverse_proxy_reach_loopback,
+    "ImportedFilesHaveTimesWithOffsets": imported_files.have_times_with_offsets,
+    "ImportedFilesHaveAnIndexWithoutAHeading": imported_files.have_an_index_without_a_heading,
+    "ImportedFilesHaveDotsAndBracketsInHeadings": imported_files.have_dots_and_brackets_in_headings,
+    "ImportedFilesHaveTheSyntaxOfShells": imported_files.have_the_syntax_of_shells,
+    "NewVolumesCountAsEmpty": new_volumes.count_as_empty,
     "NamesTheCauseWhenTlsFails": certificates.names_the_cause_when_tls_fails,
     "RenewsCertificatesWithoutRestart": certificates.renews_without_restart,
     "ServeStaysOnLoopbackWithoutTlsAndUsers": serve.stays_on_loopback_without_tls_and_users,
