@@ -26,7 +26,6 @@ absl::Status TakeOverAndClose(BothSides sides, ForcedBack* result) {
                            GreatestGateNumber(sides.terrane, [](const std::string&) { return true; }));
   TERRANE_ASSIGN_OR_RETURN(Record record,
                            RecordStore(sides.terrane, sides.source.names()).TakeOver(/*may_begin=*/false, least));
-  result->may_lose = !record.state.CopiesToTerrane();
   result->copied_ms = std::max(result->copied_ms, record.state.CopiedBackMs());
   return CloseAfterForcedBack(sides, record.tool, std::move(record.state));
 }
@@ -49,8 +48,10 @@ absl::Status CloseAfterForcedBack(BothSides sides, int64_t tool, State state) {
 
 absl::StatusOr<ForcedBack> ForceBack(Fence& fence, const absl::StatusOr<BothSides>& sides, const Tell& tell) {
   const absl::StatusOr<State> state = StateOfBegunCutover(sides);
-  if (state.ok() && state->phase == Phase::kFollowing && state->settled && !state->forced_back)
-    return ForcedBack{.was_needed = false, .may_lose = false};
+  if (state.ok() && state->phase == Phase::kFollowing && state->settled && !state->forced_back) {
+    TERRANE_ASSIGN_OR_RETURN(const bool leads, fence.StillLeads(*state));
+    if (leads) return ForcedBack{.was_needed = false};
+  }
   ForcedBack result{.of_terrane = state.ok() ? sides->source.Check(*state) : state.status()};
   TERRANE_ASSIGN_OR_RETURN(result.copied_ms, fence.Raise(state.ok() ? state->id : 0));
   for (int left = result.of_terrane.ok() ? kAttemptsToCloseTerrane : 0; left > 0; --left) {

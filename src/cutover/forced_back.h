@@ -11,11 +11,13 @@
 
 namespace terrane::cutover {
 
-// Not thread-safe. Both calls block, and may be repeated by a later process.
+// Not thread-safe. All calls block, and may be repeated by a later process.
 class Fence {
  public:
   virtual ~Fence() = default;
 
+  // Whether the source is open and knows of no switch after this state. Terrane may have been restored from a backup.
+  virtual absl::StatusOr<bool> StillLeads(const State& following) = 0;
   // From now on the source refuses each tool of this cutover, also one of version 0.1. `cutover` is State::id, or 0 for
   // the one that the source knows. Returns the last State::CopiedBackMs that the source has heard of, or 0.
   // kFailedPrecondition: the source has no such cutover.
@@ -31,7 +33,6 @@ struct BothSides {
 
 struct ForcedBack {
   bool was_needed = true;   // false: the source already took the writes, and the cutover continues
-  bool may_lose = true;     // false: Terrane is known not to have been open
   int64_t copied_ms = 0;    // the source has Terrane's writes before this time; 0: those since the switch are in doubt
   absl::Status of_terrane;  // OK: it is closed
 };

@@ -50,9 +50,10 @@ absl::StatusOr<State> Ask(client::Client& terrane, Source& source, Wish::Kind ki
   RecordStore store(terrane, source.names());
   TERRANE_ASSIGN_OR_RETURN(const Record first, store.Read());
   TERRANE_RETURN_IF_ERROR(source.Check(first.state));
-  if (kind == Wish::Kind::kFinish && !first.state.CopiesToTerrane() && !first.state.forced_back) {
-    for (const SavedTrigger& trigger : first.state.triggers)
-      hooks.tell("this trigger stays dropped: " + trigger.definition);
+  if (kind == Wish::Kind::kFinish && (!first.state.CopiesToTerrane() || first.state.forced_back)) {
+    const char* const label =
+        first.state.forced_back ? "create this trigger if MySQL lacks it: " : "this trigger stays dropped: ";
+    for (const SavedTrigger& trigger : first.state.triggers) hooks.tell(label + trigger.definition);
   }
   const Wish wish{kind, RandomNumber()};
   while (true) {

@@ -23,6 +23,7 @@ class Force(CutoverCase):
         self.plan({"t": {}})
         self.start()
         self.await_equal()
+        self.before_switch = self.db.terrane_cutover.find_one()
         self.cutover("switch")
 
     def triggers(self) -> list[str]:
@@ -43,7 +44,7 @@ class Force(CutoverCase):
         for verb in ("run", "rerun", "switch", "back"):
             self.assertIn("was forced back to MySQL", self.cutover(verb, code=1))
         self.assertIn("1 difference", self.cutover("compare", code=1))
-        self.cutover("finish")
+        self.assertIn("by the trigger", self.cutover("finish"))
         self.assert_mysql_is_as_before()
 
         self.command("collection", "open", f"{self.name}.t")
@@ -54,6 +55,13 @@ class Force(CutoverCase):
         self.kill()
         self.db.terrane_cutover.replace_one({}, backup)
         self.assertIn("was forced back", self.cutover("rerun", code=1))
+
+    def test_opens_mysql_when_terrane_was_restored_from_before_the_switch(self) -> None:
+        self.kill()
+        self.db.terrane_cutover.replace_one({}, self.before_switch)
+        self.assertIn("may be lost", self.cutover("back", "--force", "--deadline", "60s"))
+        self.sql("INSERT INTO t VALUES (2, '')")
+        self.assert_mysql_is_as_before()
 
     def test_refuses_the_commit_of_a_frozen_tool(self) -> None:
         frozen, released = threading.Event(), threading.Event()

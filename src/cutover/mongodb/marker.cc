@@ -149,6 +149,12 @@ absl::StatusOr<bool> Marker::IsClaimedForGood() {
   return Matches(Builder().Append("_id", name_).Append("tool", kLastTool));
 }
 
+absl::StatusOr<bool> Marker::IsUnswitchedSince(int64_t time_ms) {
+  TERRANE_ASSIGN_OR_RETURN(const auto found, mongodb_.FindAll(kOwnDatabase, kMarkers, Builder().Append("_id", name_)));
+  return !found.empty() && NumberAt(found.front(), "blocking") == 0 && NumberAt(found.front(), "tool") != kLastTool &&
+         NumberAt(found.front(), "copied_ms") <= time_ms;
+}
+
 absl::StatusOr<bool> Marker::WasForcedBack(int64_t cutover) {
   return Matches(Builder().Append("_id", name_).Append("forced_back", cutover));
 }

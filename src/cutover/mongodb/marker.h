@@ -40,6 +40,8 @@ class Marker {
   // Claims it with a number that no tool can pass; see Fence::Raise. Only a new cutover can claim it afterwards.
   absl::StatusOr<int64_t> ClaimForGood(int64_t cutover);
   absl::StatusOr<bool> IsClaimedForGood();
+  // Whether it shows no block, no forced way back, and no copying back after this time.
+  absl::StatusOr<bool> IsUnswitchedSince(int64_t time_ms);
   // Stays true when a new cutover has the marker.
   absl::StatusOr<bool> WasForcedBack(int64_t cutover);
 

@@ -221,13 +221,26 @@ class MongodbSource final : public Source {
 class MongodbFence final : public Fence {
  public:
   MongodbFence(std::unique_ptr<MongoConnection> connection, Deployment mongodb, const Plan& plan)
-      : connection_(std::move(connection)), marker_(mongodb, plan.name), block_(mongodb, marker_) {
+      : connection_(std::move(connection)),
+        marker_(mongodb, plan.name),
+        block_(mongodb, marker_),
+        may_block_(plan.write_block) {
     if (plan.write_block) block_.Watch();
+  }
+
+  absl::StatusOr<bool> StillLeads(const State& following) override {
+    return marker_.IsUnswitchedSince(following.stored_ms);
   }
 
   absl::StatusOr<int64_t> Raise(int64_t cutover) override { return marker_.ClaimForGood(cutover); }
 
   absl::Status OpenSource(const std::vector<SavedTrigger>&, const Tell& tell) override {
+    if (may_block_) {
+      // The block of a tool that has died may have arrived after an earlier call.
+      TERRANE_ASSIGN_OR_RETURN(const bool is_closed, block_.IsClosed());
+      TERRANE_ASSIGN_OR_RETURN(const std::string other, marker_.OtherBlocker());
+      if (is_closed && other.empty()) TERRANE_RETURN_IF_ERROR(marker_.SetBlocking(true));
+    }
     TERRANE_RETURN_IF_ERROR(block_.Open());
     // Without the write block in its plan, the user may lack the right to look.
     if (block_.IsClosed().value_or(false))
@@ -241,6 +254,7 @@ class MongodbFence final : public Fence {
   const std::unique_ptr<MongoConnection> connection_;
   Marker marker_;
   WriteBlock block_;
+  const bool may_block_;
 };
 
 }  // namespace

@@ -59,7 +59,7 @@ absl::StatusOr<int64_t> WriteBlock::Close() {
   const absl::StatusOr<std::string> answer =
       mongodb_.connection.Command("admin", BlockCommand(true).Append("maxTimeMS", limit_ms));
   // MongoDB cannot refuse the late block of a tool that has stood still, and no later tool would lift it.
-  if (answer.ok() && marker_.IsClaimedForGood().value_or(false)) {
+  if (marker_.IsClaimedForGood().value_or(false)) {
     TERRANE_RETURN_IF_ERROR(mongodb_.connection.Command("admin", BlockCommand(false)).status());
     return Aborted("the cutover was forced back");
   }

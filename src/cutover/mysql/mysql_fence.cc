@@ -12,6 +12,13 @@ class MysqlFence final : public Fence {
   MysqlFence(std::unique_ptr<Connection> mysql, const relational::Mapping& mapping)
       : mysql_(std::move(mysql)), name_(mapping.name), marker_(*mysql_, mapping) {}
 
+  absl::StatusOr<bool> StillLeads(const State&) override {
+    const absl::StatusOr<Marker::Rows> rows = marker_.Read();
+    if (absl::IsFailedPrecondition(rows.status())) return false;
+    TERRANE_RETURN_IF_ERROR(rows.status());
+    return rows->closed_by == 0;
+  }
+
   absl::StatusOr<int64_t> Raise(int64_t cutover) override {
     TERRANE_RETURN_IF_ERROR(marker_.SeizeLock());
     const absl::StatusOr<Marker::Rows> rows = marker_.Read();

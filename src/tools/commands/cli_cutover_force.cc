@@ -46,8 +46,8 @@ absl::StatusOr<int> ForceCutoverBack(Cli& cli, const std::string& file) {
   if (cli.json) {
     JsonObject object;
     object.Add("phase", std::string_view(forced.was_needed ? "forced back" : "following"))
-        .Add("may_lose_writes", forced.may_lose);
-    if (forced.may_lose && forced.copied_ms != 0) object.Add("copied_until", time);
+        .Add("may_lose_writes", forced.was_needed);
+    if (forced.copied_ms != 0) object.Add("copied_until", time);
     if (!forced.of_terrane.ok()) object.Add("trouble", MessageOf(forced.of_terrane));
     cli.Line(object.Add("terrane_closed", forced.of_terrane.ok()).Finish());
     return kExitOk;
@@ -57,10 +57,8 @@ absl::StatusOr<int> ForceCutoverBack(Cli& cli, const std::string& file) {
     return kExitOk;
   }
   cli.Line(StrCat("forced back: ", source, " takes the writes; nothing is copied any more"));
-  cli.Line(forced.may_lose
-               ? StrCat("  may be lost: what Terrane has taken since ", forced.copied_ms != 0 ? time : "the switch",
-                        ". ", source, " may have parts of it, also of a transaction")
-               : "  nothing is lost, because Terrane was not open");
+  cli.Line(StrCat("  may be lost: what Terrane has taken since ", forced.copied_ms != 0 ? time : "the switch", ". ",
+                  source, " may have parts of it, also of a transaction"));
   if (forced.of_terrane.ok()) {
     cli.Line("  Terrane is closed to writes, and keeps its documents");
     cli.Line(StrCat("next: send the application to ", source, "; then terrane cutover compare ", file));

@@ -75,6 +75,17 @@ class Force(MongodbCase):
         self.assertIn("was forced back", self.rig.cutover("rerun", code=1))
         self.assertEqual(self.orders.distinct("_id"), [1])
 
+    def test_opens_mongodb_when_terrane_was_restored_and_again_after_a_late_block(self) -> None:
+        records = self.rig.admin.terrane_cutover.terrane_cutover
+        before_switch = records.find_one()
+        self.rig.cutover("switch")
+        self.rig.stop()
+        records.replace_one({}, before_switch)
+        for _ in range(2):
+            self.rig.root.admin.command("setUserWriteBlockMode", 1, **{"global": True})
+            self.assertTrue(self.force()["may_lose_writes"])
+            self.orders.insert_one({})
+
     def force_while_frozen(self, step: bytes, cause: Callable[[], Any], holds_command: bool) -> None:
         """The tool stands still from the moment in which it has sent `step`."""
         frozen, released = threading.Event(), threading.Event()
