@@ -22,6 +22,7 @@ class Fence {
   // the one that the source knows. Returns the last State::CopiedBackMs that the source has heard of, or 0.
   // kFailedPrecondition: the source has no such cutover.
   virtual absl::StatusOr<int64_t> Raise(int64_t cutover) = 0;
+  virtual absl::StatusOr<bool> IsRaised(int64_t cutover) = 0;
   // Lets the application write. `triggers` are those of the state, if Terrane has answered.
   virtual absl::Status OpenSource(const std::vector<SavedTrigger>& triggers, const Tell& tell) = 0;
 };

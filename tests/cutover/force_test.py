@@ -56,6 +56,12 @@ class Force(CutoverCase):
         self.db.terrane_cutover.replace_one({}, backup)
         self.assertIn("was forced back", self.cutover("rerun", code=1))
 
+    def test_status_asks_mysql_when_no_tool_runs(self) -> None:
+        self.kill()
+        with self.terrane.away():
+            self.cutover("back", "--force")
+        wait_for(lambda: "may still take writes" in self.cutover("status"), "a status that has asked MySQL")
+
     def test_opens_mysql_when_terrane_was_restored_from_before_the_switch(self) -> None:
         self.kill()
         self.db.terrane_cutover.replace_one({}, self.before_switch)

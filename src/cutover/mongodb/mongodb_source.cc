@@ -234,6 +234,8 @@ class MongodbFence final : public Fence {
 
   absl::StatusOr<int64_t> Raise(int64_t cutover) override { return marker_.ClaimForGood(cutover); }
 
+  absl::StatusOr<bool> IsRaised(int64_t cutover) override { return marker_.WasForcedBack(cutover); }
+
   absl::Status OpenSource(const std::vector<SavedTrigger>&, const Tell& tell) override {
     if (may_block_) {
       // The block of a tool that has died may have arrived after an earlier call.

@@ -36,6 +36,8 @@ class MysqlFence final : public Fence {
     return copied.until_ms;
   }
 
+  absl::StatusOr<bool> IsRaised(int64_t cutover) override { return marker_.WasForcedBack(cutover); }
+
   absl::Status OpenSource(const std::vector<SavedTrigger>& triggers, const Tell& tell) override {
     TERRANE_RETURN_IF_ERROR(ExchangeTriggers(triggers));
     TERRANE_ASSIGN_OR_RETURN(const bool may_lack_triggers, marker_.HasVouched());

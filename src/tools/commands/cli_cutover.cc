@@ -51,7 +51,8 @@ struct OpenCutover : CutoverFile {
       TERRANE_ASSIGN_OR_RETURN(open.mysql, ConnectToMysql(&open.mapping.source));
     }
     // Before other threads start.
-    if (open.plan && needs_source) TERRANE_RETURN_IF_ERROR(LoadMongoLibrary());
+    const absl::Status loaded = open.plan ? LoadMongoLibrary() : absl::OkStatus();
+    if (needs_source) TERRANE_RETURN_IF_ERROR(loaded);
     TERRANE_ASSIGN_OR_RETURN(open.terrane, needs_source ? ConnectForBatches(cli) : cli.Connect());
     open.source = open.plan ? MakeSource(*open.terrane, *open.plan, SourceOptions(cli, *open.plan))
                             : cutover::MakeMysqlSource(*open.terrane, open.mapping);
@@ -162,7 +163,7 @@ absl::StatusOr<int> ShowCutover(Cli& cli, const CutoverArguments& arguments) {
     const MonotonicTime waited = Clock::System()->Now() - start;
     const bool may_wait = arguments.wait.wanted && (!arguments.wait.limit || waited < *arguments.wait.limit);
     const bool awaits_tool = may_wait && waited < kPatienceForATool;
-    const absl::StatusOr<cutover::Record> record = open.Store().Read();
+    absl::StatusOr<cutover::Record> record = open.Store().Read();
     if (awaits_tool && absl::IsNotFound(record.status())) continue;
     TERRANE_RETURN_IF_ERROR(record.status());
     CutoverView view = ViewNow(record->state, arguments);
@@ -178,8 +179,16 @@ absl::StatusOr<int> ShowCutover(Cli& cli, const CutoverArguments& arguments) {
       continue;
     }
     line.Erase();
+    // While no tool runs, only the source may know of a forced way back.
+    constexpr int64_t kFreshStateMs = 2000;
+    if (!view.state.forced_back && view.state.phase != cutover::Phase::kFollowing &&
+        view.now_ms - view.state.stored_ms > kFreshStateMs &&
+        WasCutoverForcedBack(cli, open, view.state.id).value_or(false)) {
+      record->state.forced_back = record->state.stopped = true;
+      record->state.settled = false;
+    }
     for (const std::string& text : cli.json ? std::vector{view.Json()} : view.Lines()) cli.Line(text);
-    return is_ready || !arguments.wait.wanted ? kExitOk : kExitFailure;
+    return (is_ready && !view.state.forced_back) || !arguments.wait.wanted ? kExitOk : kExitFailure;
   }
 }
 
@@ -251,8 +260,12 @@ absl::StatusOr<int> CompareCutover(Cli& cli, const CutoverArguments& arguments) 
   TERRANE_RETURN_IF_ERROR(open.plan ? CompareMongodb(cli, *open.terrane, *open.plan, options, print)
                                     : CompareMysql(cli, open, arguments.database, options, print));
   if (!cli.json) cli.Line(count == 0 ? "no differences" : Plural(count, "difference"));
-  if (!cli.json && count > 0 && arguments.database.empty())
-    cli.Line("To make both sides equal: terrane cutover rerun " + arguments.file);
+  if (!cli.json && count > 0 && arguments.database.empty()) {
+    const absl::StatusOr<cutover::Record> record = open.Store().Read();
+    cli.Line((record.ok() && record->state.forced_back ? "Recover what the source lacks; then: terrane cutover finish "
+                                                       : "To make both sides equal: terrane cutover rerun ") +
+             arguments.file);
+  }
   return count == 0 ? kExitOk : kExitFailure;
 }
 

@@ -37,6 +37,18 @@ absl::StatusOr<cutover::ForcedBack> ConnectAndForce(const Cli& cli, CutoverFile&
 
 }  // namespace
 
+absl::StatusOr<bool> WasCutoverForcedBack(const Cli& cli, const CutoverFile& file, int64_t cutover) {
+  if (file.plan) {
+    MongoOptions options = SourceOptions(cli, *file.plan);
+    options.patience = cli.deadline.value_or(kPatienceBeforeForce);
+    TERRANE_ASSIGN_OR_RETURN(const auto fence, ConnectFence(*file.plan, options));
+    return fence->IsRaised(cutover);
+  }
+  relational::Address address = file.mapping.source;
+  TERRANE_ASSIGN_OR_RETURN(auto mysql, ConnectToMysql(&address, /*may_ask=*/false));
+  return MakeMysqlFence(std::move(mysql), file.mapping)->IsRaised(cutover);
+}
+
 absl::StatusOr<int> ForceCutoverBack(Cli& cli, const std::string& file) {
   TERRANE_ASSIGN_OR_RETURN(CutoverFile read, ReadCutoverFile(file));
   TERRANE_ASSIGN_OR_RETURN(const cutover::ForcedBack forced, ConnectAndForce(cli, read));

@@ -77,13 +77,14 @@ absl::StatusOr<relational::Mapping> MappingOfImport(cutover::Connection& mysql, 
 
 }  // namespace
 
-absl::StatusOr<std::unique_ptr<cutover::Connection>> ConnectToMysql(relational::Address* address) {
+absl::StatusOr<std::unique_ptr<cutover::Connection>> ConnectToMysql(relational::Address* address, bool may_ask) {
   if (address->database.empty()) return InvalidArgument(R"(the mapping lacks "source": "mysql://USER@HOST/DATABASE")");
   const char* const given = std::getenv("TERRANE_SOURCE_PASSWORD");
   if (!address->password && given != nullptr) address->password = given;
   auto mysql = cutover::Connection::Open(*address);
   if (!absl::IsUnauthenticated(mysql.status()) || address->password || !address->option_file.empty()) return mysql;
-  if (isatty(STDIN_FILENO) != 0) address->password = AskSecret(StrCat("Password of ", address->user, " in MySQL: "));
+  if (may_ask && isatty(STDIN_FILENO) != 0)
+    address->password = AskSecret(StrCat("Password of ", address->user, " in MySQL: "));
   if (address->password) return cutover::Connection::Open(*address);
   return MakeStatus(mysql.status().code(), MessageOf(mysql.status()),
                     ". Set TERRANE_SOURCE_PASSWORD, or add ?option_file=FILE to the address");

@@ -13,7 +13,7 @@ namespace terrane::tools {
 
 // Without a password in the address or its option file, takes that of TERRANE_SOURCE_PASSWORD, or asks. The address
 // keeps it for further connections.
-absl::StatusOr<std::unique_ptr<cutover::Connection>> ConnectToMysql(relational::Address* address);
+absl::StatusOr<std::unique_ptr<cutover::Connection>> ConnectToMysql(relational::Address* address, bool may_ask = true);
 // Its calls have the time that large batches need.
 absl::StatusOr<std::unique_ptr<client::Client>> ConnectForBatches(const Cli& cli);
 

@@ -12,7 +12,7 @@ from datetime import UTC, datetime
 from typing import Any
 
 from case import MongodbCase
-from rig import PATIENCE
+from rig import PATIENCE, wait_for
 from switches import BLOCK, COMMIT, Switches
 
 
@@ -61,9 +61,10 @@ class Force(MongodbCase):
         with self.rig.node.away():
             report = json.loads(self.rig.cutover("back", "--force", "--json"))
         self.assertTrue(earliest <= datetime.fromisoformat(report["copied_until"]) <= latest, report)
+        wait_for(lambda: self.rig.status()["phase"] == "forced back", "a status that has asked MongoDB")
         self.assertEqual((report["terrane_closed"], self.force()["terrane_closed"]), (False, True))
         self.assert_closed(self.rig.target.shop.orders)
-        self.assertIn('"lost"', self.rig.cutover("compare", code=1))
+        self.assertRegex(self.rig.cutover("compare", code=1), '(?s)"lost".*terrane cutover finish')
         self.rig.cutover("finish")
 
         self.rig.run("collection", "open", "shop")
