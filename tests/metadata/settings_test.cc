@@ -7,17 +7,17 @@ namespace {
 
 TEST(SettingsTest, ListsAllSettingsWithTheirCurrentValues) {
   const std::vector<v1::SettingInfo> unset = DescribeSettings({});
-  ASSERT_EQ(unset.size(), 27u);
-  EXPECT_EQ(unset[23].name(), "migration.moves_per_shard");
-  EXPECT_EQ(unset[23].value(), "4");
-  EXPECT_EQ(unset[23].default_value(), "4");
-  EXPECT_NE(unset[23].description(), "");
+  ASSERT_EQ(unset.size(), 29u);
+  EXPECT_EQ(unset[24].name(), "migration.moves_per_shard");
+  EXPECT_EQ(unset[24].value(), "4");
+  EXPECT_EQ(unset[24].default_value(), "4");
+  EXPECT_NE(unset[24].description(), "");
   const std::vector<v1::SettingInfo> set =
       DescribeSettings({{"migration.moves_per_shard", "2"}, {"test.pause_at", "copying"}});
-  ASSERT_EQ(set.size(), 28u);
-  EXPECT_EQ(set[23].value(), "2");
-  EXPECT_EQ(set[23].default_value(), "4");
-  EXPECT_EQ(set[27].value(), "copying");
+  ASSERT_EQ(set.size(), 30u);
+  EXPECT_EQ(set[24].value(), "2");
+  EXPECT_EQ(set[24].default_value(), "4");
+  EXPECT_EQ(set[29].value(), "copying");
 }
 
 TEST(SettingsTest, WhatIsWrongIsNamed) {
