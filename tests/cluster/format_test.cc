@@ -344,6 +344,14 @@ TEST_F(FormatTest, OpensAClusterOfLevel19AndMovesItsPatches) {
   EXPECT_EQ(client_->Count(kIndexedCollection, document::Builder().Append("changes", 5).Finish()).value(), 1);
 }
 
+TEST_F(FormatTest, OpensAClusterOfLevel20WithItsSettingsAndLimits) {
+  ASSERT_NO_FATAL_FAILURE(OpenAndContinue(kVersion02Fixture));
+  const v1::ListSettingsResponse list = client_->ListSettings().value();
+  EXPECT_EQ(list.settings().at("compatibility"), "mongodb");
+  EXPECT_EQ(list.settings().at("security.certificates"), "bound");
+  EXPECT_EQ(client_->ListIndexes(kIndexedCollection).value().indexes(0).index().max_entries_bytes(), 64U << 20);
+}
+
 TEST_F(FormatTest, AClusterFileOfANewerFormatIsRefusedByName) {
   const auto unpacked = UnpackFormatFixture();
   ASSERT_TRUE(unpacked.ok()) << unpacked.status();

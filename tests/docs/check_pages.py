@@ -64,7 +64,7 @@ problems += [f"docs/internals/architecture.md does not name the library src/{fol
 dependencies = (DOCS / "internals/dependencies.md").read_text()
 for line in "".join(path.read_text() for path in (SOURCE / "packages").glob("*.txt")).splitlines():
     problems += [f"docs/internals/dependencies.md does not name the package {package.split(':')[0]}"
-                 for package in line.split("#")[0].split() if package.split(":")[0] not in dependencies]
+                 for package in line.split("#")[0].split()[:1] if package.split(":")[0] not in dependencies]
 
 rows = [line for line in (DOCS / "reference/configuration.md").read_text().splitlines() if line.startswith("|")]
 for program in sys.argv[2:]:

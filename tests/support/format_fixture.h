@@ -37,6 +37,8 @@ inline constexpr char kDatabaseGateFixture[] = TERRANE_SOURCE_DIR "/tests/fixtur
 inline constexpr char kRolesFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-18";
 // The same at feature level 19, with ordered inserts that have committed together. The paused move has yet to read patches.
 inline constexpr char kPatchesFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-19";
+// The same at feature level 20, with the settings of a new cluster, and indexes that limit their entries.
+inline constexpr char kVersion02Fixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-20";
 
 // What the fixture holds. It was stopped in an orderly way while one move was held in `catching_up`.
 inline constexpr char kTypesCollection[] = "format.types";     // a document for each type of BSON
