@@ -171,8 +171,8 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& optio
   if (impl->server == nullptr || (listens && impl->port == 0 && !options.address.starts_with("unix:"))) {
     return Unavailable("cannot listen on ", options.address, "; is the port in use?");
   }
-  if (auto* const health = impl->server->GetHealthCheckService(); health != nullptr && options.starting)
-    health->SetServingStatus(false);
+  if (auto* const health = impl->server->GetHealthCheckService(); health != nullptr)
+    health->SetServingStatus(options.serving && !options.starting);
   if (shares) {
     TERRANE_ASSIGN_OR_RETURN(impl->frames,
                              ServeFrames(options, std::move(port), impl->gate.get(), impl->acceptor.get()));

@@ -65,6 +65,8 @@ struct ServerOptions {
   // Another server will take the address. Until then it is not healthy, and callers of unknown methods get the introduction
   // as the reason why they cannot connect.
   bool starting = false;
+  // The answer of the health service until SetServing.
+  bool serving = true;
   // Nodes of another cluster cannot connect. Empty: not known.
   std::string cluster;
   // Of which this node has a replica. Those who want another one cannot connect. Empty: none, or not known.
@@ -88,7 +90,7 @@ class Server {
   const std::string& address() const;
   int port() const;
 
-  // Sets the answer of the standard health service for the whole process. It is true after Start.
+  // Sets the answer of the standard health service for the whole process.
   void SetServing(bool serving);
 
   // A channel without a socket. `hybrid_clock` is as in ChannelOptions. Make no call on it after Shutdown has begun,

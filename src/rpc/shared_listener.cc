@@ -35,8 +35,8 @@ absl::Status SharedListener::Add(const std::vector<grpc::Service*>& services, co
   outside.loops = &loops_;
   outside.gate = gate_;
   outside.serves_applications = gate_ != nullptr;
+  outside.serving = false;
   TERRANE_ASSIGN_OR_RETURN(server_, Server::Start(outside, services_));
-  server_->SetServing(false);
   serves_ = true;
   return absl::OkStatus();
 }

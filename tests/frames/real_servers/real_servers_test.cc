@@ -82,7 +82,8 @@ TEST_F(RealServerTest, IdleConnectionsCostLittleAndDisturbNobody) {
   const auto client = client::Client::Connect({.proxies = {node_.address()}}).value();
   v1::CreateCollectionRequest collection;
   collection.set_name("test.idle");
-  ASSERT_TRUE(client->CreateCollection(collection).ok());
+  const absl::Status created = client->CreateCollection(collection).status();
+  ASSERT_TRUE(created.ok()) << created;
   // Returns how long the slowest of many requests took.
   const auto work = [&] {
     std::chrono::nanoseconds slowest{0};
