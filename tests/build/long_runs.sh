@@ -3,7 +3,7 @@
 # A failure does not stop the later runs. The last lines give the result of each.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
-readonly PARTS=(sanitizers planted seeds forms soak debian)
+readonly PARTS=(sanitizers planted seeds forms soak debian lint)
 (($#)) || set -- "${PARTS[@]}"
 for part in "$@"; do
   [[ " ${PARTS[*]} " == *" $part "* ]] || { echo "--long has no part $part; it has ${PARTS[*]}" >&2; exit 2; }
@@ -47,6 +47,7 @@ for part in "$@"; do
       run ./dev soak --seconds 3600
       run ./dev soak --builds 200
       ;;
+    lint) run ./dev lint --all ;;
     debian)
       run tests/build/fresh_debian.sh bookworm
       run tests/build/fresh_debian.sh trixie
