@@ -5,9 +5,9 @@ find_package(Threads REQUIRED)
 find_package(absl REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(Protobuf REQUIRED)
+include(${CMAKE_CURRENT_LIST_DIR}/Re2.cmake)
 find_package(gRPC CONFIG REQUIRED)
 pkg_check_modules(BSON REQUIRED IMPORTED_TARGET libbson-1.0)
-pkg_check_modules(RE2 REQUIRED IMPORTED_TARGET re2)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 find_path(RAPIDJSON_INCLUDE rapidjson/reader.h REQUIRED)
 include(${CMAKE_CURRENT_LIST_DIR}/ClientParts.cmake)
@@ -35,7 +35,7 @@ target_compile_features(terrane_client PUBLIC cxx_std_20)
 # The application's warnings are not for this code.
 target_compile_options(terrane_client PRIVATE -w)
 target_link_libraries(terrane_client PUBLIC ${TERRANE_CLIENT_LIBRARIES}
-                                     PRIVATE PkgConfig::BSON PkgConfig::RE2 PkgConfig::XXHASH)
+                                     PRIVATE PkgConfig::BSON re2::re2 PkgConfig::XXHASH)
 
 # The application sees only the headers that are for it.
 set(include_dir ${CMAKE_CURRENT_BINARY_DIR}/include)

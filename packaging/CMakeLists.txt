@@ -41,8 +41,8 @@ install(EXPORT TerraneTargets NAMESPACE Terrane:: DESTINATION ${cmake_dir} COMPO
 include(CMakePackageConfigHelpers)
 # Programs that ask for an earlier version keep working.
 write_basic_package_version_file(TerraneConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
-install(FILES TerraneConfig.cmake ${CMAKE_CURRENT_BINARY_DIR}/TerraneConfigVersion.cmake DESTINATION ${cmake_dir}
-        COMPONENT development)
+install(FILES TerraneConfig.cmake ../cmake/Re2.cmake ${CMAKE_CURRENT_BINARY_DIR}/TerraneConfigVersion.cmake
+        DESTINATION ${cmake_dir} COMPONENT development)
 
 foreach(header ${TERRANE_CLIENT_HEADERS})
   cmake_path(GET header PARENT_PATH folder)
