@@ -1,6 +1,7 @@
 // What filters mean. A case is a line: the document, the filter, and whether it matches.
 #include "document/filter.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "document/builder.h"
@@ -352,7 +353,6 @@ TEST(FilterTest, NamesWhatIsWrongWithAPattern) {
   for (const Regex& regex : std::initializer_list<Regex>{
            {"(?P=n)", "", "reference to non-existent subpattern, at byte 4"},
            {"\\p{Nothing}", "", "unknown property after \\P or \\p, at byte 11"},
-           {"[[:nothing:]]", "", "unknown POSIX class name, at byte 3"},
            {"a", "l", "option 'l' is not supported"},
            {"a(b", "", "missing closing parenthesis, at byte 3"},
            {"a)b", "", "unmatched closing parenthesis, at byte 1"},
@@ -364,6 +364,9 @@ TEST(FilterTest, NamesWhatIsWrongWithAPattern) {
     EXPECT_EQ(ErrorOf(Filter::Parse(filter)),
               StrCat("field 'a': regular expression /", regex.pattern, "/: ", regex.message));
   }
+  // PCRE2 10.42 points at the name, and 10.46 behind it.
+  EXPECT_THAT(ErrorOf(Filter::Parse(Builder().Append("a", Value::Regex("[[:nothing:]]", "")).Finish())),
+              ::testing::ContainsRegex("unknown POSIX class name, at byte (3|12)$"));
 }
 
 TEST(FilterTest, ArrayOperators) {

@@ -92,6 +92,7 @@ TEST_F(SegmentTest, ACursorInMemoryDoesNotSkipAFileThatIsNotThere) {
   ASSERT_NO_FATAL_FAILURE(Open());
   ASSERT_OK(store_->Ingest(Build(kCopy, 0, 10, "v").files));
   ASSERT_OK(store_->Ingest(Build(kCopy, 10, 20, "v").files));
+  ASSERT_NO_FATAL_FAILURE(Open());  // RocksDB 9 caches a file's first block when it ingests the file
   ASSERT_TRUE(View(kCopy)->Documents(kCopy, KeyRange())->Valid());  // caches the first file
   const auto cursor = store_->View(kCopy, Reach::kMemory).value()->Documents(kCopy, KeyRange());
   int read = 0;
@@ -124,6 +125,7 @@ TEST_F(SegmentTest, ACursorDoesNotSkipAFileWhoseFirstBlockIsDamaged) {
   std::fstream file(store_->SegmentPath(second.files[0].name));  // the store links it
   ASSERT_OK(store_->Ingest(Build(kCopy, 0, 10, "v").files));
   ASSERT_OK(store_->Ingest(second.files));
+  ASSERT_NO_FATAL_FAILURE(Open());  // empties the cache
   ASSERT_TRUE(file << "damage" << std::flush);
   for (const bool for_scan : {true, false}) {
     const auto cursor = View(kCopy)->Documents(kCopy, KeyRange(), for_scan);
