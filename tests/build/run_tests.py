@@ -49,7 +49,8 @@ def summarize(cases: list[ElementTree.Element]) -> int:
 
 
 def main(build: str, arguments: list[str]) -> int:
-    jobs = max(2, len(os.sched_getaffinity(0)))
+    # Tests with real processes often wait for timers and disks.
+    jobs = max(2, len(os.sched_getaffinity(0)) * 3 // 2)
     tools = tools_among_tests(build)
     with tempfile.TemporaryDirectory() as work:
         if "--output-junit" not in arguments[:-1]:
