@@ -2,7 +2,7 @@
 
 #include "common/status.h"
 #include "cutover/side_by_side.h"
-#include "document/builder.h"
+#include "document/collation.h"
 #include "rpc/status.h"
 
 namespace terrane::cutover {
@@ -44,12 +44,13 @@ absl::Status ChangePart(client::Client& terrane, const std::string& collection, 
                         const WritePart& part) {
   std::vector<v1::BulkOperation> operations;
   for (const DocumentWrite* write : part) {
-    std::string filter = FilterOf(*write);
+    document::Builder filter = FilterOf(*write);
+    if (manner.exact_keys) filter.Append(document::kCollationOperator, document::Collation().Spec());
     v1::BulkOperation& operation = operations.emplace_back();
     if (write->kind == DocumentWrite::Kind::kDelete) {
-      operation.mutable_remove()->set_filter(std::move(filter));
+      operation.mutable_remove()->set_filter(filter.Finish());
     } else {
-      operation.mutable_replace()->set_filter(std::move(filter));
+      operation.mutable_replace()->set_filter(filter.Finish());
       operation.mutable_replace()->set_replacement(write->document);
       operation.mutable_replace()->set_upsert(true);
     }
@@ -86,12 +87,12 @@ std::vector<WritePart> PartsOfWrites(std::vector<DocumentWrite>* writes) {
 
 }  // namespace
 
-std::string FilterOf(const DocumentWrite& write) {
+document::Builder FilterOf(const DocumentWrite& write) {
   using document::Builder;
   Builder filter = Builder().Append("_id", Builder().Append("$eq", write.id));
   for (const document::Field& field : document::Fields(write.key))
     filter.Append(field.name, Builder().Append("$eq", field.value));
-  return filter.Finish();
+  return filter;
 }
 
 absl::Status WriteDocuments(client::Client& terrane, const std::string& collection, WriteManner manner,

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "client/client.h"
+#include "document/builder.h"
 #include "document/value.h"
 
 namespace terrane::cutover {
@@ -23,12 +24,13 @@ struct DocumentWrite {
 
 struct WriteManner {
   uint64_t writer = 0;
-  bool unchecked = false;  // documents may break the validator, and lack the shard key
-  bool in_order = false;   // inserts keep their order
+  bool unchecked = false;   // documents may break the validator, and lack the shard key
+  bool in_order = false;    // inserts keep their order
+  bool exact_keys = false;  // filters ignore the collection's collation
 };
 
 // {_id: {$eq: ...}, ...}
-std::string FilterOf(const DocumentWrite& write);
+document::Builder FilterOf(const DocumentWrite& write);
 
 // Does the writes in any order. An error means that some have an unknown outcome. kAborted: the collection's write gate
 // has another number than `writer`.

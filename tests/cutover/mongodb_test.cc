@@ -65,7 +65,7 @@ std::vector<std::string> Writes(std::string_view wanted, std::string_view stored
   std::vector<std::string> texts;
   for (const DocumentWrite& write : WritesToEqual(ids, Bsons(wanted), Bsons(stored), Bson(shard_key))) {
     constexpr const char* kKinds[] = {"insert ", "replace ", "delete "};
-    texts.push_back(kKinds[static_cast<int>(write.kind)] + document::ToRelaxedJson(FilterOf(write)));
+    texts.push_back(kKinds[static_cast<int>(write.kind)] + document::ToRelaxedJson(FilterOf(write).Finish()));
   }
   return texts;
 }

@@ -40,7 +40,8 @@ Builder CommandOf(const Schema& schema, KindOfWrite kind, const std::vector<Docu
       list.AddDocument(write->document);
       continue;
     }
-    Builder statement = Builder().AppendDocument("q", FilterOf(*write));
+    Builder statement = Builder().Append("q", FilterOf(*write));
+    if (schema.collates_shard_key()) statement.Append("collation", Builder().Append("locale", "simple"));
     list.Add(kind == KindOfWrite::kDelete ? statement.Append("limit", 1)
                                           : statement.AppendDocument("u", write->document));
   }

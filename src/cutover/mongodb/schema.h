@@ -37,6 +37,8 @@ struct Schema {
 
   bool is_view() const { return options.has_view_on(); }
   bool is_capped() const { return options.has_capped_bytes(); }
+  // Filters then take "Ulm" for "ulm", but the shard key does not.
+  bool collates_shard_key() const { return options.has_collation() && !shard_key.empty(); }
   bool expires() const;
   std::string_view database() const;
   std::string_view collection() const;

@@ -82,7 +82,10 @@ class TerraneSide final : public Side {
     std::vector<DocumentWrite> deletes, others;
     for (DocumentWrite& write : *writes)
       (write.kind == DocumentWrite::Kind::kDelete ? deletes : others).push_back(std::move(write));
-    const WriteManner manner{.writer = writer_, .unchecked = true, .in_order = schema.is_capped()};
+    const WriteManner manner{.writer = writer_,
+                             .unchecked = true,
+                             .in_order = schema.is_capped(),
+                             .exact_keys = schema.collates_shard_key()};
     TERRANE_RETURN_IF_ERROR(Checked(schema, WriteDocuments(client_, schema.name, manner, &deletes)));
     TERRANE_RETURN_IF_ERROR(Checked(schema, WriteDocuments(client_, schema.name, manner, &others)));
     *writes = std::move(others);

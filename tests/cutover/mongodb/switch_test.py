@@ -6,6 +6,7 @@ usage: switch_test.py TERRANE [CLASS[.TEST]...]
 import random
 import signal
 import unittest
+from typing import Any
 
 from case import MongodbCase
 from rig import wait_for
@@ -100,6 +101,26 @@ class Switch(MongodbCase):
 
 class Sharded(MongodbCase):
     shape = {"shards": 2}
+
+    def test_tells_spellings_of_a_shard_key_apart(self) -> None:
+        admin, simple = self.rig.root.admin, {"locale": "simple"}
+        self.theirs.create_collection("names", collation={"locale": "en", "strength": 2})
+        admin.command("shardCollection", "shop.names", key={"city": 1}, collation=simple)
+        admin.command("split", "shop.names", middle={"city": "a"})
+        for city, shard in ("Ulm", "s1"), ("ulm", "s2"):
+            admin.command("moveChunk", "shop.names", find={"city": city}, to=shard)
+            self.theirs.names.insert_many([{"_id": number, "city": city} for number in range(4)])
+        self.follow()
+
+        def contents(shop: Any) -> list[tuple[int, str, int]]:
+            return sorted((one["_id"], one["city"], one.get("visits", 0)) for one in shop.names.find())
+
+        for shop, first, verb in (self.theirs, 0, "switch"), (self.ours, 2, "back"):
+            shop.names.update_one({"_id": first, "city": "ulm"}, {"$set": {"visits": 1}}, collation=simple)
+            shop.names.delete_one({"_id": first + 1, "city": "ulm"}, collation=simple)
+            expected = contents(shop)
+            self.rig.cutover(verb)
+            self.assertEqual((contents(self.theirs), contents(self.ours)), (expected, expected))
 
     def test_moves_in_and_back_while_chunks_move(self) -> None:
         admin = self.rig.root.admin
