@@ -95,7 +95,7 @@ class PatchMaker {
     if (skip == 0) return std::nullopt;
     const size_t begin = done_.base - std::min(done_.base, kNearBytes);
     const std::string_view window = base_.substr(begin, std::max(from_begin, from_end) + skip + kNearBytes - begin);
-    if (window.size() > may_search_) return std::nullopt;
+    if (window.size() < probe.size() || window.size() > may_search_) return std::nullopt;
     may_search_ -= window.size();
     const void* const found = memmem(window.data(), window.size(), probe.data(), probe.size());
     if (found == nullptr) return std::nullopt;

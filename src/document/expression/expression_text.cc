@@ -30,7 +30,7 @@ bool IsContinuation(char c) {
 }
 
 size_t FindText(std::string_view text, std::string_view wanted, size_t from) {
-  if (from > text.size()) return std::string_view::npos;
+  if (from > text.size() || text.size() - from < wanted.size()) return std::string_view::npos;
   if (wanted.empty()) return from;
   const void* found = ::memmem(text.data() + from, text.size() - from, wanted.data(), wanted.size());
   return found == nullptr ? std::string_view::npos : static_cast<size_t>(static_cast<const char*>(found) - text.data());
