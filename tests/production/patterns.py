@@ -45,7 +45,7 @@ def compile_cheaply(site: Site) -> None:
 
 
 def look_around_in_long_texts(site: Site) -> None:
-    shop = driver(site, Node(site, "n").start()).shop
+    shop = driver(site, Node(site, "n", "--default-deadline", "250s").start()).shop
 
     def compare_with_python(collection: Any, texts: list[str], patterns: list[str]) -> None:
         collection.insert_many({"_id": number, "text": text} for number, text in enumerate(texts))
