@@ -14,14 +14,13 @@ set(TERRANE_CLIENT_LIBRARIES
     absl::flat_hash_map absl::status absl::statusor absl::str_format absl::strings absl::synchronization absl::time
     gRPC::grpc++ gRPC::grpc++_reflection protobuf::libprotobuf OpenSSL::SSL Threads::Threads)
 
-# Files of src/common that log or read settings. The client uses none of them, so applications need neither spdlog nor
-# toml++ nor CLI11.
+# Files of src/common and src/rpc that log or read settings. The client uses none of them, so applications need neither
+# spdlog nor toml++ nor CLI11.
 set(TERRANE_SERVER_FILES)
-file(GLOB files ${CMAKE_CURRENT_LIST_DIR}/../src/common/*.cc)
+file(GLOB files ${PROJECT_SOURCE_DIR}/src/common/*.cc ${PROJECT_SOURCE_DIR}/src/rpc/*.cc)
 foreach(file ${files})
   file(STRINGS ${file} includes REGEX "^#include \"common/(command_line|logging|settings_file)\\.h\"")
   if(includes)
-    cmake_path(GET file FILENAME name)
-    list(APPEND TERRANE_SERVER_FILES ${name})
+    list(APPEND TERRANE_SERVER_FILES ${file})
   endif()
 endforeach()

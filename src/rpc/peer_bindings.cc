@@ -4,9 +4,6 @@
 
 #include "absl/strings/str_split.h"
 #include "common/certificate_setting.h"
-#include "common/directories.h"
-#include "common/logging.h"
-#include "common/process.h"
 #include "common/status.h"
 #include "rpc/subject_text.h"
 
@@ -38,14 +35,6 @@ absl::Status PeerBindings::Open(const std::filesystem::path& directory, const fr
   std::error_code ignored;
   enforces_ = has_list_ || std::filesystem::exists(note_, ignored);
   return absl::OkStatus();
-}
-
-void PeerBindings::Bind() {
-  if (note_.empty() || enforces_.exchange(true)) return;
-  LogInfo("tls", "certificates without a kind now need a binding to count as peers");
-  absl::Status noted = WriteFileAtomically(note_, "");
-  if (noted.ok()) noted = SyncDirectory(note_.parent_path());
-  if (!noted.ok()) LogWarn("tls", "after a restart, this process must hear that again", {{"status", noted}});
 }
 
 bool PeerBindings::Expects(const frames::Certificate& certificate) const {
