@@ -117,7 +117,7 @@ std::vector<PeerStatus> Core::peers() const {
   if (const LeaderRole* leader = Leader()) {
     for (const Progress& peer : leader->peers) {
       out.push_back({peer.id, configuration().IsVoter(peer.id), peer.match, peer.next, peer.applied, peer.state,
-                     peer.heard_at, peer.heard});
+                     peer.heard_at, peer.heard, peer.has_state});
     }
   }
   return out;

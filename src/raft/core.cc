@@ -27,19 +27,17 @@ Core::Core(const Options& options, RestoredState restored, MonotonicTime now)
   const SnapshotReference& snapshot = restored.snapshot;
   log_.Reset(snapshot.index, snapshot.term);
   configurations_.push_back({snapshot.index, snapshot.configuration});
+  for (const TermRun& run : restored.stored) log_.AppendStored(run);
+  for (const Entry& entry : restored.stored_configurations) NoteConfiguration(entry);
   for (Entry& entry : restored.entries) {
-    if (entry.type == EntryType::kConfiguration) {
-      std::optional<Configuration> configuration = DecodeConfiguration(entry.data.view());
-      TERRANE_RAFT_CHECK(configuration.has_value(), "a configuration in the own log can be read");
-      configurations_.push_back({entry.index, *std::move(configuration)});
-    }
+    if (entry.type == EntryType::kConfiguration) NoteConfiguration(entry);
     log_.Append(std::move(entry));
   }
   TERRANE_RAFT_CHECK(log_.last_term() <= hard_state_.term, "no entry is newer than the own term");
-  TERRANE_RAFT_CHECK(snapshot.index <= restored.applied && restored.applied <= log_.last(),
-                     "the applied position lies within the log");
+  TERRANE_RAFT_CHECK(restored.applied <= log_.last(), "the state is not ahead of the log");
   // Applied entries are committed. The commit index itself need not be stored (3.8).
-  commit_ = applied_ = handed_to_apply_ = restored.applied;
+  applied_ = restored.applied;
+  commit_ = handed_to_apply_ = std::max(restored.applied, snapshot.index);
   synced_ = handed_to_persist_ = log_.last();
   synced_hard_state_ = handed_hard_state_ = hard_state_;
   role_ = FollowerRole{ReplicaId(), now + RandomTimeout()};
@@ -258,7 +256,7 @@ void Core::Compact(Position index) {
 // --- Output ---
 
 bool Core::HasReady() const {
-  return flush_ || !messages_.empty() || !messages_after_persist_.empty() || !reads_.empty() ||
+  return flush_ || !messages_.empty() || !messages_after_persist_.empty() || !reads_.empty() || !loads_.empty() ||
          hard_state_ != handed_hard_state_ || truncate_from_ || snapshot_ || handed_to_persist_ < log_.last() ||
          handed_to_apply_ < std::min(commit_, synced_) || noted_role_ != RoleChange{role(), term(), leader()};
 }
@@ -274,6 +272,7 @@ Ready Core::TakeReady(MonotonicTime now) {
   CollectPersistence(&ready);
   CollectCommitted(&ready);
   ready.reads = std::exchange(reads_, {});
+  ready.loads = std::exchange(loads_, {});
   RoleChange now_role{role(), term(), leader()};
   if (noted_role_ != now_role) ready.role = noted_role_ = now_role;
   return ready;
@@ -303,6 +302,8 @@ void Core::CollectCommitted(Ready* ready) {
   // Apply only what is synced in this replica's log. Otherwise a power cut could leave the state ahead of the log (trap
   // T75).
   Position end = std::min(commit_, synced_);
+  const Position on_disk = std::min(end, log_.first_in_memory() - 1);
+  if (handed_to_apply_ < on_disk) ready->committed_on_disk = handed_to_apply_ = on_disk;
   if (handed_to_apply_ >= end) return;
   ready->committed = log_.Slice(handed_to_apply_ + 1, end, options_.max_apply_bytes);
   handed_to_apply_ = ready->committed.back().index;

@@ -13,7 +13,8 @@
 //       log writer, in this order. When all of it is synced, the writer sends messages_after_persist, and the loop
 //       calls core.Persisted(ready.sequence). Several sequences may be on their way to the disk. A writer may sync
 //       many of them at once and report only the last.
-//     Pass ready.committed to the apply thread, which reports core.Applied(position).
+//     Pass ready.committed_on_disk and ready.committed to the apply thread, which reports core.Applied(position).
+//     Read ready.loads from the disk on another thread, and report each with core.Loaded(...).
 //     Answer ready.reads once their `index` is applied.
 //   }
 //
@@ -63,10 +64,13 @@ struct RestoredState {
   // The log begins after `snapshot.index`. Everything up to there is only in the state machine. Index 0: the log is
   // complete, and the configuration before it is empty.
   SnapshotReference snapshot;
-  // All entries of the log after snapshot.index, without a gap. All are synced.
+  // The entries after snapshot.index that the host has left on its disk, and the configurations among them.
+  std::vector<TermRun> stored;
+  std::vector<Entry> stored_configurations;
+  // All later entries, without a gap. All are synced.
   std::vector<Entry> entries;
-  // The last position that the state machine has applied. REQUIRES: snapshot.index <= applied <= last entry. The host
-  // refuses a disk on which this does not hold.
+  // The last position that the state machine has applied. REQUIRES: applied <= last entry. If it is less than
+  // snapshot.index, the replica has no state (HasState).
   Position applied;
 };
 
@@ -114,6 +118,15 @@ struct RoleChange {
   friend bool operator==(const RoleChange&, const RoleChange&) = default;
 };
 
+// Entries that a peer lacks and that are only on disk: from `from` on, at least one, at most up to `to`, and of about
+// `max_bytes`.
+struct Load {
+  ReplicaId peer;
+  Position from;
+  Position to;
+  size_t max_bytes = 0;
+};
+
 // Work for the host.
 struct Ready {
   // Greater by one than the last, if there is something to persist, or to send after persisting. Otherwise 0; then do
@@ -124,7 +137,7 @@ struct Ready {
   // later ones.
   //
   // (1) Replace state machine and log; the log is then empty after snapshot->index. The host already has the data (see
-  // Step). Make the state machine durable before cutting the log.
+  // Step). Make the state machine durable before cutting the log. Or the host replaces only the log (see Covered).
   std::optional<SnapshotReference> snapshot;
   // (2) Remove this entry and all later ones.
   std::optional<Position> truncate_from;
@@ -137,7 +150,10 @@ struct Ready {
   std::vector<Message> messages_after_persist;  // can be sent when this and all earlier sequences are synced
 
   // To apply, in order, without a gap. All are synced in this replica's log. Apply a `snapshot` of the same Ready first.
+  // First come the entries up to `committed_on_disk` that were not handed out yet; the host reads them from its log.
+  std::optional<Position> committed_on_disk;
   std::vector<Entry> committed;
+  std::vector<Load> loads;
   std::vector<ReadState> reads;
   std::optional<RoleChange> role;  // set if role, term or leader has changed
 
@@ -155,6 +171,7 @@ struct PeerStatus {
   // The time of its last answer in this term. If `heard` is false: when this leader began to wait for one.
   MonotonicTime heard_at{0};
   bool heard = false;  // it has answered in this term
+  bool has_state = true;
 };
 
 // What a leader has said about the group's committed entries. A replica that has applied `committed` has everything
@@ -275,6 +292,15 @@ class Core {
   // The host no longer needs entries up to `index`, because the state machine is durable there. A follower that needs
   // them gets an InstallSnapshot message. Does nothing if they are already forgotten. REQUIRES: index <= applied.
   void Compact(Position index);
+  // Frees the memory of the oldest entries, down to about `keep_bytes`, if they are synced and handed out to be applied.
+  // A peer that lacks them later causes a Load.
+  void Release(size_t keep_bytes) { log_.Release(std::min(synced_, handed_to_apply_), keep_bytes); }
+  // The answer to a Load; each needs one, however late. No entries: they could not be read, and are asked for again.
+  void Loaded(ReplicaId peer, std::vector<Entry> entries, MonotonicTime now);
+  // With false, the state machine cannot apply the log: it is damaged, or waits for a peer's state. True at start.
+  void StateIsSound(bool sound) { sound_ = sound; }
+  // With true, this leader tells its peers what is covered. All their programs must be able to run without a state.
+  void AllowCovering(bool allowed) { may_cover_ = allowed; }
 
   // --- Output ---
 
@@ -303,12 +329,21 @@ class Core {
   // replica leads and no majority has answered a round of its term.
   std::optional<LeaderWord> Word(MonotonicTime now) const;
 
+  // A replica without a state stores and acknowledges entries, and votes. It may lead, to pass its log on.
+  bool HasState() const { return sound_ && applied_ >= log_.base(); }
+  // A majority of the voters has applied up to here and has a sound state, without this replica, as a leader has said
+  // within the last election timeout. So the group does not depend on this replica for those entries: it may delete its
+  // state, or pass a snapshot up to here to Step before it has the data. 0: unknown.
+  Position Covered(MonotonicTime now) const;
+  // A member may lack the entries after this position, so the host should keep them if it can.
+  Position Needed() const;
+
   Position commit() const { return commit_; }
   Position applied() const { return applied_; }
   Position synced() const { return synced_; }
   Position first_index() const { return log_.first(); }
   Position last_index() const { return log_.last(); }
-  // Total size of the entries in memory, from which the host decides when to compact.
+  // Total size of the entries in memory.
   size_t log_bytes() const { return log_.bytes(); }
   const LogView& log() const { return log_; }
   // The current configuration, and the position of its entry (0: from the start).
@@ -393,7 +428,10 @@ class Core {
   Value QuorumValue(Value own, Of of) const;
   void FlushAppends(MonotonicTime now);
   void SendAppends(Progress* peer, MonotonicTime now);
-  void SendOneAppend(Progress* peer, bool with_entries, MonotonicTime now);
+  void SendOneAppend(Progress* peer, std::vector<Entry> entries, MonotonicTime now);
+  // Entries for the peer's next Append; none if they are only on disk.
+  std::vector<Entry> NextEntries(const Progress& peer) const;
+  Position CoveredWithout(ReplicaId id, MonotonicTime now) const;
   void SendSnapshot(Progress* peer, MonotonicTime now);
   Progress* Peer(ReplicaId id);
 
@@ -440,6 +478,11 @@ class Core {
   MonotonicTime silent_until_;                        // answers no vote and no pre-vote before this time
   std::optional<MonotonicTime> last_leader_contact_;  // in any term, because the promise not to vote holds across terms
   std::optional<LeaderWord> word_;
+  Position needed_;   // from the last heartbeat
+  Position covered_;  // the same
+  MonotonicTime covered_at_{0};
+  bool sound_ = true;
+  bool may_cover_ = false;
   bool may_vote_ = true;
   bool stalled_ = false;
   bool flush_ = false;  // a leader may have messages to send
@@ -447,6 +490,7 @@ class Core {
   std::vector<Message> messages_;
   std::vector<Message> messages_after_persist_;
   std::vector<ReadState> reads_;
+  std::vector<Load> loads_;
   RoleChange noted_role_;
 };
 

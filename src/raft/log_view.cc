@@ -10,6 +10,7 @@ namespace terrane::raft {
 void LogView::Reset(Position index, Term term) {
   base_ = index;
   base_term_ = term;
+  runs_.clear();
   entries_.clear();
   bytes_ = 0;
 }
@@ -17,32 +18,55 @@ void LogView::Reset(Position index, Term term) {
 std::optional<Term> LogView::TermAt(Position index) const {
   if (index < base_ || index > last()) return std::nullopt;
   if (index == base_) return base_term_;
-  return At(index).term;
+  return std::partition_point(runs_.begin(), runs_.end(), [&](const TermRun& run) { return run.last < index; })->term;
+}
+
+void LogView::Extend(TermRun run) {
+  TERRANE_RAFT_CHECK(run.term >= last_term(), "terms never fall along a log");
+  if (!runs_.empty() && runs_.back().term == run.term) runs_.pop_back();
+  runs_.push_back(run);
 }
 
 void LogView::Append(Entry entry) {
   TERRANE_RAFT_CHECK(entry.index == last() + 1, "entries follow each other without a gap");
-  TERRANE_RAFT_CHECK(entry.term >= last_term(), "terms never fall along a log");
+  Extend({entry.index, entry.term});
   bytes_ += entry.data.size();
   entries_.push_back(std::move(entry));
 }
 
+void LogView::AppendStored(TermRun run) {
+  TERRANE_RAFT_CHECK(entries_.empty() && run.last > last(), "entries on disk come before those in memory");
+  Extend(run);
+}
+
 void LogView::TruncateFrom(Position from) {
   TERRANE_RAFT_CHECK(from >= first(), "what was cut off cannot be truncated");
-  while (last() >= from) {
+  if (from > last()) return;
+  while (!entries_.empty() && entries_.back().index >= from) {
     bytes_ -= entries_.back().data.size();
     entries_.pop_back();
   }
+  const TermRun kept{from - 1, *TermAt(from - 1)};
+  while (!runs_.empty() && runs_.back().last >= from) runs_.pop_back();
+  if (kept.last > last()) Extend(kept);
+}
+
+void LogView::FreeOldest() {
+  bytes_ -= entries_.front().data.size();
+  entries_.pop_front();
 }
 
 void LogView::Compact(Position index) {
   TERRANE_RAFT_CHECK(index <= last(), "only what exists can be forgotten");
-  while (base_ < index) {
-    base_term_ = entries_.front().term;
-    bytes_ -= entries_.front().data.size();
-    entries_.pop_front();
-    base_ = base_ + 1;
-  }
+  if (index <= base_) return;
+  base_term_ = *TermAt(index);
+  base_ = index;
+  while (!runs_.empty() && runs_.front().last <= index) runs_.pop_front();
+  while (!entries_.empty() && entries_.front().index <= index) FreeOldest();
+}
+
+void LogView::Release(Position limit, size_t keep_bytes) {
+  while (bytes_ + entries_.size() * kEntryOverhead > keep_bytes && entries_.front().index <= limit) FreeOldest();
 }
 
 std::vector<Entry> LogView::Slice(Position from, Position to, size_t max_bytes) const {
@@ -60,16 +84,9 @@ std::vector<Entry> LogView::Slice(Position from, Position to, size_t max_bytes) 
 Position LogView::LastNotNewerThan(Position index, Term term) const {
   index = std::min(index, last());
   // Terms never decrease along a log, so search for the first newer one.
-  while (index > base_ && At(index).term > term) {
-    Position low = base_;  // its term is not newer, or it is the base
-    Position high = index;
-    while (high.value() - low.value() > 1) {
-      Position middle(low.value() + (high.value() - low.value()) / 2);
-      (At(middle).term > term ? high : low) = middle;
-    }
-    index = low;
-  }
-  return index;
+  const auto newer =
+      std::partition_point(runs_.begin(), runs_.end(), [&](const auto& run) { return run.term <= term; });
+  return std::min(index, newer == runs_.begin() ? base_ : std::prev(newer)->last);
 }
 
 }  // namespace terrane::raft

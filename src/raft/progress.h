@@ -36,6 +36,8 @@ struct Progress {
   size_t inflight_bytes = 0;                         // their total size
   Position commit_sent;                              // greatest commit index that was sent with an Append
   Position applied;                                  // as the peer reported
+  bool has_state = true;                             // as the peer reported
+  bool loading = false;                              // the host reads entries for it from the disk
   // When its last answer of this term arrived. If `heard` is false: since when the leader has waited for one.
   MonotonicTime heard_at{0};
   bool heard = false;  // it has answered in this term

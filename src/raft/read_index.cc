@@ -76,6 +76,8 @@ void Core::StartRound(MonotonicTime now) {
     }
     message.context = leader->round;
     message.hint_index = MayBeCommitted();
+    message.needed = Needed();
+    message.covered = CoveredWithout(peer.id, now);
     const std::deque<uint64_t>& clocks = peer.clock_when_sent;
     if (age < clocks.size()) message.echo = clocks[clocks.size() - 1 - age];
     Send(std::move(message));

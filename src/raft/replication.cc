@@ -69,25 +69,51 @@ void Core::SendAppends(Progress* peer, MonotonicTime now) {
   if (peer->state == ProgressState::kSnapshot) return;
   if (peer->next <= log_.base()) return SendSnapshot(peer, now);
   if (peer->state == ProgressState::kProbe) {
-    if (!peer->probe_sent) SendOneAppend(peer, true, now);
+    if (!peer->probe_sent) SendOneAppend(peer, NextEntries(*peer), now);
     return;
   }
   while (peer->next <= log_.last() && (peer->inflight.empty() || peer->inflight_bytes < options_.max_inflight_bytes)) {
-    SendOneAppend(peer, true, now);
+    if (peer->next >= log_.first_in_memory()) {
+      SendOneAppend(peer, NextEntries(*peer), now);
+      continue;
+    }
+    if (!std::exchange(peer->loading, true)) {
+      loads_.push_back({peer->id, peer->next, log_.first_in_memory() - 1, options_.max_message_bytes});
+    }
+    break;
   }
   // Send a new commit index at once, even without entries. Otherwise followers would learn it a heartbeat later.
-  if (peer->commit_sent < std::min(commit_, peer->next - 1)) SendOneAppend(peer, false, now);
+  if (peer->commit_sent < std::min(commit_, peer->next - 1)) SendOneAppend(peer, {}, now);
 }
 
-// Sends an Append that begins at peer->next, with or without entries.
-void Core::SendOneAppend(Progress* peer, bool with_entries, MonotonicTime now) {
+std::vector<Entry> Core::NextEntries(const Progress& peer) const {
+  if (peer.next < log_.first_in_memory()) return {};
+  return log_.Slice(peer.next, log_.last(), options_.max_message_bytes);
+}
+
+void Core::Loaded(ReplicaId id, std::vector<Entry> entries, MonotonicTime now) {
+  Progress* peer = IsLeader() ? Peer(id) : nullptr;
+  if (peer == nullptr) return;
+  peer->loading = false;
+  if (entries.empty()) return;  // the peer's next answer causes another attempt
+  flush_ = true;
+  // The peer may have moved on meanwhile. And the load may be from an earlier term, when this log had other entries.
+  if (peer->state != ProgressState::kReplicate || entries.front().index != peer->next || peer->next <= log_.base())
+    return;
+  if (!std::ranges::all_of(entries, [this](const Entry& entry) { return log_.Matches(entry.index, entry.term); }))
+    return;
+  SendOneAppend(peer, std::move(entries), now);
+}
+
+// Sends an Append that begins at peer->next.
+void Core::SendOneAppend(Progress* peer, std::vector<Entry> entries, MonotonicTime now) {
   Message message;
   message.type = MessageType::kAppend;
   message.to = peer->id;
   message.index = peer->next - 1;
   message.log_term = *log_.TermAt(message.index);
   message.commit = commit_;
-  if (with_entries) message.entries = log_.Slice(peer->next, log_.last(), options_.max_message_bytes);
+  message.entries = std::move(entries);
   Position end = message.index + message.entries.size();
   // The receiver accepts the commit index only up to the last entry of this message.
   peer->commit_sent = std::max(peer->commit_sent, std::min(commit_, end));
@@ -215,10 +241,14 @@ void Core::TruncateFrom(Position index) {
 void Core::StepHeartbeat(const Message& message, MonotonicTime now) {
   HearLeader(message.from, now);
   NoteWord(message, now);
+  needed_ = message.needed;
+  covered_ = message.covered;
+  covered_at_ = now;
   if (log_.Matches(message.index, message.log_term)) TakeCommit(message.commit, message.index);
   Message answer = Answer(message, MessageType::kHeartbeatAnswer);
   answer.context = message.context;
   answer.commit = applied_;
+  answer.reject = !HasState();
   answer.echo = static_cast<uint64_t>(now.count());
   SendAnswer(std::move(answer));
 }
@@ -250,7 +280,8 @@ void Core::StepHeartbeatAnswer(const Message& message, MonotonicTime now) {
   if (peer == nullptr) return;
   peer->heard_at = now;
   peer->heard = true;
-  peer->applied = std::max(peer->applied, message.commit);
+  peer->has_state = !message.reject;
+  peer->applied = peer->has_state ? std::max(peer->applied, message.commit) : Position();
   peer->clock = std::max(peer->clock, message.echo);
   if (message.context <= leader->round) peer->round = std::max(peer->round, message.context);
   ConfirmReads();
@@ -260,15 +291,36 @@ void Core::StepHeartbeatAnswer(const Message& message, MonotonicTime now) {
   flush_ = true;  // this log may no longer have the entries it needs
   switch (peer->state) {
     case ProgressState::kProbe:
-      if (peer->next > log_.base()) SendOneAppend(peer, false, now);
+      if (peer->next > log_.base()) SendOneAppend(peer, {}, now);
       break;
     case ProgressState::kReplicate:
-      if (peer->next > log_.base() && peer->match + 1 < peer->next) SendOneAppend(peer, false, now);
+      if (peer->next > log_.base() && peer->match + 1 < peer->next) SendOneAppend(peer, {}, now);
       break;
     case ProgressState::kSnapshot:
       if (now - peer->snapshot_sent_at >= options_.election_timeout_max) SendSnapshot(peer, now);
       break;
   }
+}
+
+// --- What the group needs ---
+
+Position Core::Needed() const {
+  const LeaderRole* leader = Leader();
+  if (leader == nullptr) return needed_;
+  Position needed = commit_;
+  for (const Progress& peer : leader->peers) needed = std::min(needed, peer.match);
+  return needed;
+}
+
+Position Core::Covered(MonotonicTime now) const {
+  return now - covered_at_ < options_.election_timeout_min ? covered_ : Position();
+}
+
+Position Core::CoveredWithout(ReplicaId id, MonotonicTime now) const {
+  if (!may_cover_) return {};
+  return QuorumValue(HasState() ? applied_ : Position(), [&](const Progress& peer) {
+    return peer.id != id && now - peer.heard_at < options_.election_timeout_min ? peer.applied : Position();
+  });
 }
 
 // --- Snapshots ---

@@ -63,6 +63,14 @@ struct Entry {
   friend bool operator==(const Entry&, const Entry&) = default;
 };
 
+// Entries of one term that follow each other. They begin after the run before.
+struct TermRun {
+  Position last;
+  Term term;
+
+  friend bool operator==(const TermRun&, const TermRun&) = default;
+};
+
 // What a replica must have on disk before it answers.
 struct HardState {
   Term term;       // the latest term that this replica has seen; never decreases
@@ -154,9 +162,13 @@ std::string_view ToString(MessageType type);
 //                      the first entry of the term; never 0, and perhaps not yet in the receiver's log
 //                    echo: a value of the receiver's own clock. It comes from the receiver's last answer before the
 //                      leader sent the newest round that a majority has answered; 0: there was none. See LeaderWord
+//                    needed: all members have the entries up to here in their logs
+//                    covered: a majority of the voters has applied up to here and has a sound state, without the
+//                      receiver; 0: unknown. See Core::Covered
 //   HeartbeatAnswer  context: from the question
 //                    commit: the last position that the receiver has applied
 //                    echo: its clock in nanoseconds; only the receiver itself can interpret it
+//                    reject: it has no sound state, so it only stores entries
 //   InstallSnapshot  snapshot
 //   SnapshotAnswer   index, log_term: the state that is now installed and synced
 //                    reject: the snapshot was not installed
@@ -180,6 +192,8 @@ struct Message {
   Term hint_term;
   uint64_t context = 0;
   uint64_t echo = 0;
+  Position needed;
+  Position covered;
   std::vector<Entry> entries;
   std::shared_ptr<const SnapshotReference> snapshot;  // set in InstallSnapshot only
 
