@@ -1,5 +1,6 @@
 #include "replication/log_writer.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/status.h"
@@ -48,6 +49,19 @@ void LogWriter::Cut(Position durable, uint64_t keep_bytes, std::function<void(ab
   wake_.notify_one();
 }
 
+void LogWriter::Probe() {
+  {
+    std::lock_guard lock(mutex_);
+    probe_ = true;
+  }
+  wake_.notify_one();
+}
+
+MonotonicTime LogWriter::Delay(MonotonicTime now) const {
+  const MonotonicTime began = write_began();
+  return std::max(MonotonicTime(last_sync_.load()), began.count() == 0 ? MonotonicTime(0) : now - began);
+}
+
 std::vector<PersistJob> LogWriter::TakeJobs() {
   std::vector<PersistJob> taken;
   uint64_t bytes = 0;
@@ -67,7 +81,7 @@ void LogWriter::Run() {
   // forever, because each write can cause the next job.
   bool cut_next = false;
   while (true) {
-    wake_.wait(lock, [this] { return stop_ || !jobs_.empty() || !cuts_.empty(); });
+    wake_.wait(lock, [this] { return stop_ || probe_ || !jobs_.empty() || !cuts_.empty(); });
     if (stop_) {
       // Add an empty batch, so that the batch before it can no longer be taken for an interrupted write. An error does
       // no harm.
@@ -75,7 +89,11 @@ void LogWriter::Run() {
       return;
     }
     absl::Status status;
-    if (!jobs_.empty() && !(cut_next && !cuts_.empty())) {
+    if (std::exchange(probe_, false) && jobs_.empty() && cuts_.empty()) {
+      lock.unlock();
+      status = Append(LogBatch());
+      NoteFile();
+    } else if (!jobs_.empty() && !(cut_next && !cuts_.empty())) {
       std::vector<PersistJob> jobs = TakeJobs();
       lock.unlock();
       status = Write(std::move(jobs));
@@ -123,19 +141,24 @@ absl::Status LogWriter::Write(std::vector<PersistJob> jobs) {
   }
   if (any) {
     const size_t count = batch.entries.size();
-    const MonotonicTime began = clock_->Now();
-    write_began_ = began.count();
-    TERRANE_RETURN_IF_ERROR(file_->Append(std::move(batch)));
+    TERRANE_RETURN_IF_ERROR(Append(std::move(batch)));
     // Set this only now: if the batch began a new segment, the segment's header had to name the members before the
     // batch.
     if (configuration) file_->SetConfiguration(*std::move(configuration));
-    write_began_ = 0;
-    last_sync_ = (clock_->Now() - began).count();
     entries_ += count;
     ++batches_;
   }
   NoteFile();
   callbacks_.synced(jobs.back().sequence, std::move(messages));
+  return absl::OkStatus();
+}
+
+absl::Status LogWriter::Append(LogBatch batch) {
+  const MonotonicTime began = clock_->Now();
+  write_began_ = began.count();
+  TERRANE_RETURN_IF_ERROR(file_->Append(std::move(batch)));
+  last_sync_ = (clock_->Now() - began).count();
+  write_began_ = 0;
   return absl::OkStatus();
 }
 

@@ -56,12 +56,16 @@ class LogWriter {
   // Calls LogFile::Cut, at the latest after the next write, however many jobs wait. `done` is called on the writer's
   // thread, or on the thread that calls Stop.
   void Cut(Position durable, uint64_t keep_bytes, std::function<void(absl::StatusOr<LogPoint> base)> done);
+  // Writes an empty batch unless something else is written first, so that Delay() is known without traffic too.
+  void Probe();
   // Ends after the current write. Waiting jobs are dropped, and waiting cuts get kUnavailable. Do not call it from a
   // callback.
   void Stop();
 
   // When the current write began; 0: none is running.
   MonotonicTime write_began() const { return MonotonicTime(write_began_.load()); }
+  // How long the last write took, or the current one has taken if that is longer.
+  MonotonicTime Delay(MonotonicTime now) const;
   uint64_t batches() const { return batches_; }
   uint64_t entries() const { return entries_; }
   uint64_t bytes_written() const { return bytes_written_; }
@@ -80,6 +84,7 @@ class LogWriter {
   // Takes as many jobs as fit into a batch. A snapshot or truncation begins a new batch.
   std::vector<PersistJob> TakeJobs();
   absl::Status Write(std::vector<PersistJob> jobs);
+  absl::Status Append(LogBatch batch);
   void NoteFile();
 
   const std::unique_ptr<LogFile> file_;  // used only on the writer's thread after Start
@@ -91,6 +96,7 @@ class LogWriter {
   std::condition_variable wake_;
   std::deque<PersistJob> jobs_;
   std::deque<CutRequest> cuts_;
+  bool probe_ = false;
   bool stop_ = false;
 
   std::atomic<int64_t> write_began_{0};

@@ -133,6 +133,12 @@ grpc::ServerUnaryReactor* PeerService::Describe(grpc::CallbackServerContext* con
       report->set_has_leader(standing.has_leader);
       report->set_without_leader_ms(standing.without_leader ? standing.without_leader->count() : -1);
       for (const ReplicaId voter : standing.voters) report->add_voters(voter.value());
+      report->set_applied(standing.applied.value());
+      for (const MemberStatus& member : standing.members) {
+        (*report->mutable_members())[member.replica.value()] = member.address;
+        if (member.leads) report->set_leader(member.replica.value());
+      }
+      *report->mutable_condition() = standing.condition;
       return absl::OkStatus();
     });
   });

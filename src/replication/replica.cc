@@ -78,6 +78,7 @@ Replica::Replica(Options options, StateMachine* machine, Recovery recovery)
       directory_(std::move(recovery.directory)),
       file_system_(options_.file_system),
       start_(directory_->start()),
+      disk_(file_system_, options_.directory, options_.disk_reserve_bytes),
       core_(CoreOptions(options_), recovery.state, options_.clock->Now()),
       noted_configuration_(core_.configuration()),
       membership_({.identity = options_.identity,
@@ -227,6 +228,7 @@ void Replica::DriveLocked() {
     FeedProposalsLocked();
   }
   freshness_.Note(core_.Word(now), core_.applied());
+  commit_times_.Note(core_.commit(), now);
   PublishLocked();
 }
 
@@ -573,6 +575,7 @@ void Replica::Stop() {
   if (loop_.joinable()) loop_.join();
   fetcher_.Stop();
   outgoing_.Close();
+  disk_.Stop();
   writer_.Stop();
   {
     std::lock_guard lock(mutex_);

@@ -28,6 +28,8 @@
 #include "raft/core.h"
 #include "replication/apply_thread.h"
 #include "replication/checkpoint_fetcher.h"
+#include "replication/conditions.h"
+#include "replication/disk_gauge.h"
 #include "replication/early_answers.h"
 #include "replication/freshness.h"
 #include "replication/identity.h"
@@ -77,6 +79,7 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   Position ConfigurationPosition() const override;
   std::optional<MonotonicTime> LeaderContact() const override;
   LogStatistics Statistics() const override;
+  v1::ReplicaCondition Condition() const override;
   void Stop() override;
 
  private:
@@ -123,6 +126,10 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   void FailState(const absl::Status& status, std::string_view context);
   void Fatal(absl::Status status);
 
+  // --- replica_condition.cc ---
+  void AskOwnerForCondition();
+  v1::ReplicaCondition ConditionLocked() const;
+
   // --- replica_members.cc ---
   void AdoptConfigurationLocked();
   void RefuseLocked(const PeerBatch& batch, std::string_view why);
@@ -168,6 +175,7 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   void OnNeedsCheckpoint(Position position, const absl::Status& why);
   void OnNeedsNewerProgram(const absl::Status& why);
   void DriveStateLocked(MonotonicTime now);
+  void DescribeCopyLocked(v1::ReplicaCondition* condition) const;
   void TakeStateLocked(absl::StatusOr<Checkpoint> checkpoint);
   void InstallState(const Checkpoint& checkpoint);
   // The state machine has got the state at `position`. Call it on the apply thread.
@@ -178,6 +186,7 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   const std::unique_ptr<ReplicaDirectory> directory_;  // Hear() is called on the loop thread
   FileSystem* const file_system_;
   const StartId start_;
+  DiskGauge disk_;
 
   mutable std::mutex mutex_;
   raft::Core core_;
@@ -194,7 +203,11 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   std::unordered_map<uint64_t, std::vector<std::function<void(absl::Status)>>> reads_;  // by their number in the core
   Membership membership_;
   Freshness freshness_;
-  bool disk_stalled_ = false;  // the core knows it
+  Conditions conditions_;
+  CommitTimes commit_times_;
+  v1::ReplicaCondition described_;     // by Options::describe
+  MonotonicTime next_description_{0};  // loop thread only
+  bool disk_stalled_ = false;          // the core knows it
   MonotonicTime next_greeting_{0};
   uint64_t greetings_ = 0;
   bool closed_ = false;            // Stop has begun: the core is not called any more

@@ -47,14 +47,18 @@ std::vector<MemberStatus> Replica::Members() const {
       if (id == options_.identity.replica) {
         member.match = core_.synced();
         member.applied = core_.applied();
+        member.condition = ConditionLocked();
+      } else {
+        member.condition = conditions_.Of(id);
       }
       for (const raft::PeerStatus& peer : peers) {
         if (peer.id != id) continue;
         member.match = peer.match;
         member.applied = peer.applied;
-        member.fetching = peer.state == raft::ProgressState::kSnapshot;
+        member.fetching = peer.state == raft::ProgressState::kSnapshot || !peer.has_state;
         member.silent = std::chrono::duration_cast<std::chrono::milliseconds>(now - peer.heard_at);
       }
+      if (core_.IsLeader() || id == options_.identity.replica) member.lag = commit_times_.Lag(member.applied, now);
       members.push_back(std::move(member));
     }
   }
@@ -228,11 +232,15 @@ void Replica::MaintainMembersLocked(MonotonicTime now) {
 }
 
 LogStanding Replica::Standing() const {
+  std::vector<MemberStatus> members = Members();
   std::lock_guard lock(mutex_);
   LogStanding standing{.last = {core_.last_index(), core_.log().last_term()},
                        .committed = core_.commit(),
                        .has_data = !membership_.Joining() && core_.last_index() > Position(1),
-                       .voters = core_.configuration().voters};
+                       .voters = core_.configuration().voters,
+                       .applied = core_.applied(),
+                       .members = std::move(members),
+                       .condition = ConditionLocked()};
   if (const std::optional<MonotonicTime> heard = freshness_.as_of())
     standing.without_leader = std::chrono::duration_cast<std::chrono::milliseconds>(Now() - *heard);
   standing.has_leader = core_.leader() != ReplicaId() && standing.without_leader.has_value() &&

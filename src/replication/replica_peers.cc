@@ -43,6 +43,7 @@ void Replica::Loop() {
       if (fetched_) fetched = std::exchange(fetched_, std::nullopt);
     }
     outgoing_.LetExpiredGo();
+    AskOwnerForCondition();
     TakeBatches(std::move(batches));
     early_answers_.Run();
     if (fetched && TakeFetched(&*fetched)) fetched.reset();
@@ -183,6 +184,7 @@ void Replica::TakeBatch(PeerBatch batch) {
     if (closed_ || dead_) return;
     membership_.NoteLevel(batch.from, batch.feature_level);
     membership_.NoteHeldUp(batch.from, batch.held_up);
+    conditions_.Hears(batch.from, std::move(batch.condition));
     switch (membership_.Judge(batch)) {
       case Membership::Sender::kMember:
         break;
@@ -295,6 +297,7 @@ PeerBatch Replica::MakeBatchLocked(ReplicaId to) {
 void Replica::SendBatchLocked(ReplicaId to, bool greeting, bool urgent, std::vector<raft::Message> messages) {
   PeerBatch batch = MakeBatchLocked(to);
   batch.greeting = greeting;
+  if (urgent && conditions_.Calls(to, Now())) batch.condition = ConditionLocked();
   // A joiner's log may end where the configuration names an earlier directory of the peer, which would then ignore it.
   if (greeting && batch.joining) batch.acknowledged = {};
   batch.messages = std::move(messages);

@@ -111,6 +111,10 @@ void Replica::DriveStateLocked(MonotonicTime now) {
   if (!fetching_ && now >= repair_.next_fetch) FetchLocked(std::nullopt, *repair_.needed, core_.leader());
 }
 
+void Replica::DescribeCopyLocked(v1::ReplicaCondition* condition) const {
+  if (fetching_) condition->mutable_copy();
+}
+
 // Called on the loop thread.
 void Replica::TakeStateLocked(absl::StatusOr<Checkpoint> checkpoint) {
   if (!checkpoint.ok() || !repair_.needed || checkpoint->point.position < *repair_.needed) {

@@ -21,6 +21,7 @@
 #include "common/feature_level.h"
 #include "common/ids.h"
 #include "replication/state_machine.h"
+#include "terrane/v1/condition.pb.h"
 
 namespace terrane::replication {
 
@@ -97,6 +98,8 @@ struct MemberStatus {
   uint32_t feature_level = 0;  // of its program, as it last said; 0: not heard of since this replica started
   uint64_t group = 0;          // MemberRecord::group
   std::string held_up;         // LogStatistics::held_up, as it last said
+  std::optional<v1::ReplicaCondition> condition;  // as it last said; followers hear only of their leader's
+  std::chrono::milliseconds lag{0};               // age of the oldest committed entry that it has not applied
 };
 
 struct LogStatistics {
@@ -168,6 +171,8 @@ class ReplicatedLog {
     Clock* clock = Clock::System();
     FileSystem* file_system = nullptr;  // null: this machine's
     Transport* transport = nullptr;     // required if there are several members; must outlive the log
+    // Adds what only the owner knows to this replica's condition. Called a few times a second; must not block.
+    std::function<void(v1::ReplicaCondition*)> describe;
     // Called at most once, on any thread: when a write or sync fails, the state machine fails, or this turns out to be
     // the wrong disk. Nothing is written, sent or acknowledged after that. Null: logs the error and ends the process
     // with exit code 70. If the function returns, as in tests, every later call gets kUnavailable.
@@ -258,6 +263,7 @@ class ReplicatedLog {
   virtual std::optional<MonotonicTime> LeaderContact() const = 0;
 
   virtual LogStatistics Statistics() const = 0;
+  virtual v1::ReplicaCondition Condition() const { return {}; }
 
   // Stops the threads. Waits for the current write and starts no other. Waiting proposals get kUnknown or kNotInLog.
   // Later calls are answered at once, on the calling thread. May be called twice, but not from a callback.

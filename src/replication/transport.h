@@ -37,6 +37,7 @@ struct PeerBatch {
   std::vector<raft::Message> messages;
   std::string address;  // see raft.proto
   std::string held_up;  // see raft.proto
+  std::optional<v1::ReplicaCondition> condition;
 };
 
 class CheckpointSink;
@@ -59,6 +60,9 @@ struct LogStanding {
   bool has_leader = false;
   std::optional<std::chrono::milliseconds> without_leader;
   std::vector<ReplicaId> voters;
+  Position applied;
+  std::vector<MemberStatus> members;
+  v1::ReplicaCondition condition;
 };
 
 // Receives messages; ReplicatedLog implements it. Thread-safe, does not block.

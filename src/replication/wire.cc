@@ -29,6 +29,8 @@ void Put(const raft::Message& message, v1::RaftMessage* proto) {
   proto->set_hint_term(message.hint_term.value());
   proto->set_context(message.context);
   proto->set_echo(message.echo);
+  proto->set_needed(message.needed.value());
+  proto->set_covered(message.covered.value());
   for (const raft::Entry& entry : message.entries) {
     v1::RaftEntry* e = proto->add_entries();
     e->set_term(entry.term.value());
@@ -61,6 +63,8 @@ bool Take(v1::RaftMessage* proto, raft::Message* message) {
   message->hint_term = Term(proto->hint_term());
   message->context = proto->context();
   message->echo = proto->echo();
+  message->needed = Position(proto->needed());
+  message->covered = Position(proto->covered());
   if (proto->type() == 0 || proto->type() > static_cast<uint32_t>(raft::MessageType::kReadIndexAnswer)) return false;
   message->entries.reserve(static_cast<size_t>(proto->entries_size()));
   for (v1::RaftEntry& e : *proto->mutable_entries()) {
@@ -96,6 +100,7 @@ v1::RaftBatch ToProto(PeerBatch batch) {
   proto.set_feature_level(batch.feature_level);
   proto.set_address(std::move(batch.address));
   proto.set_held_up(std::move(batch.held_up));
+  if (batch.condition) *proto.mutable_condition() = *std::move(batch.condition);
   for (const raft::Message& message : batch.messages) Put(message, proto.add_messages());
   return proto;
 }
@@ -113,6 +118,7 @@ PeerBatch FromProto(v1::RaftBatch* proto) {
   batch.replaced_at = Position(proto->replaced_at());
   batch.address = proto->address();
   batch.held_up = proto->held_up();
+  if (proto->has_condition()) batch.condition = proto->condition();
   batch.feature_level = LevelFrom(proto->feature_level());
   for (v1::RaftMessage& m : *proto->mutable_messages()) {
     raft::Message message;

@@ -85,6 +85,8 @@ void StatisticsCollector::AddReplicas(v1::ShardStatistics* statistics) const {
     replica->set_fetching_checkpoint(member.fetching);
     replica->set_feature_level(member.feature_level);
     replica->set_held_up(member.held_up);
+    if (member.condition) *replica->mutable_condition() = *member.condition;
+    replica->set_lag_ms(member.lag.count());
   }
 }
 

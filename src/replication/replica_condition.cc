@@ -1,0 +1,41 @@
+// Replica: tells its peers and its owner how it is doing.
+#include <utility>
+
+#include "common/disk.h"
+#include "replication/replica.h"
+
+namespace terrane::replication {
+
+// Called on the loop thread, without mutex_.
+void Replica::AskOwnerForCondition() {
+  const MonotonicTime now = Now();
+  if (!options_.describe || now < next_description_) return;
+  next_description_ = now + Conditions::kInterval;
+  v1::ReplicaCondition described;
+  options_.describe(&described);
+  const std::lock_guard lock(mutex_);
+  described_ = std::move(described);
+}
+
+v1::ReplicaCondition Replica::ConditionLocked() const {
+  const MonotonicTime now = Now();
+  v1::ReplicaCondition condition = described_;
+  condition.set_version(TERRANE_VERSION);
+  if (const std::optional<DiskSpace> space = disk_.Space()) {
+    condition.set_disk_free_bytes(static_cast<int64_t>(space->free_bytes));
+    condition.set_disk_total_bytes(static_cast<int64_t>(space->total_bytes));
+    condition.set_disk_reserve_bytes(static_cast<int64_t>(disk_.Reserve(*space)));
+  }
+  condition.set_log_bytes(static_cast<int64_t>(writer_.file_bytes()));
+  condition.set_sync_ms(std::chrono::duration_cast<std::chrono::milliseconds>(writer_.Delay(now)).count());
+  conditions_.AddUnheard(now, &condition);
+  DescribeCopyLocked(&condition);
+  return condition;
+}
+
+v1::ReplicaCondition Replica::Condition() const {
+  const std::lock_guard lock(mutex_);
+  return ConditionLocked();
+}
+
+}  // namespace terrane::replication
