@@ -36,4 +36,9 @@ constexpr uint64_t DefaultDiskReserve(uint64_t total_bytes) {
   return std::clamp(total_bytes / 50, std::min(kLeast, total_bytes / 4), kGreatest);
 }
 
+// What is only kept for other replicas, such as old log entries, gives way when less than this is free.
+constexpr uint64_t RoomToKeepFree(uint64_t total_bytes, uint64_t reserve_bytes) {
+  return total_bytes / 20 + reserve_bytes;
+}
+
 }  // namespace terrane

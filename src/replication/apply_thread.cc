@@ -12,6 +12,7 @@ ApplyThread::ApplyThread(StateMachine* machine, Position applied, uint64_t max_b
     : machine_(machine),
       max_batch_bytes_(max_batch_bytes),
       callbacks_(std::move(callbacks)),
+      passed_(applied),
       applied_(applied.value()) {}
 
 ApplyThread::~ApplyThread() {
@@ -23,6 +24,14 @@ void ApplyThread::Start() {
 }
 
 void ApplyThread::PushCommitted(std::vector<raft::Entry> entries, std::vector<PendingProposal> proposals) {
+  if (proposals.empty()) {
+    // Behind a long way through the log's files, these would only fill the memory.
+    std::unique_lock lock(mutex_);
+    if (stored_items_ > 0) {
+      lock.unlock();
+      return PushStored(entries.back().index);
+    }
+  }
   uint64_t bytes = 0;
   for (const raft::Entry& entry : entries) bytes += raft::Cost(entry);
   const uint64_t queued = queued_bytes_ += bytes;
@@ -35,6 +44,19 @@ void ApplyThread::PushCommitted(std::vector<raft::Entry> entries, std::vector<Pe
     items_.push_back({std::move(entries), std::move(proposals), nullptr, bytes});
   }
   if (wake) wake_.notify_one();
+}
+
+void ApplyThread::PushStored(Position last) {
+  {
+    std::lock_guard lock(mutex_);
+    hurry_ = true;
+    if (items_.empty() || !items_.back().stored) {
+      items_.emplace_back();
+      ++stored_items_;
+    }
+    items_.back().stored = last;
+  }
+  wake_.notify_one();
 }
 
 void ApplyThread::Hurry() {
@@ -56,12 +78,24 @@ void ApplyThread::PushTask(std::function<void()> task) {
 
 void ApplyThread::WhenApplied(Position position, std::function<void()> task) {
   PushTask([this, position, task = std::move(task)]() mutable {
-    if (position <= applied()) {
+    if (position <= applied() || held_up_) {
       task();
     } else {
       waiting_.emplace(position, std::move(task));
     }
   });
+}
+
+void ApplyThread::HoldUp() {
+  held_up_ = true;
+  PushTask([this] {
+    too_old_ = false;
+    RunAllWaiting();
+  });
+}
+
+void ApplyThread::RunAllWaiting() {
+  for (auto& [position, task] : std::exchange(waiting_, {})) task();
 }
 
 void ApplyThread::StopApplying() {
@@ -75,12 +109,11 @@ void ApplyThread::Stop() {
   }
   wake_.notify_one();
   if (thread_.joinable()) thread_.join();
-  Drop(std::exchange(held_, {}));
   // Run the tasks that still wait for a position, and everything that was queued while the thread ended. The tasks see
   // that the log has stopped and answer their callers. Some of them add another task for that, so repeat this until
   // none is left.
   while (true) {
-    for (auto& [position, task] : std::exchange(waiting_, {})) task();
+    RunAllWaiting();
     std::unique_lock lock(mutex_);
     if (items_.empty()) break;
     std::vector<Item> rest(std::make_move_iterator(items_.begin()), std::make_move_iterator(items_.end()));
@@ -98,13 +131,26 @@ void ApplyThread::Stop() {
 void ApplyThread::SetApplied(Position position) {
   applied_.store(position.value(), std::memory_order_release);
   held_up_ = too_old_ = false;
-  DropApplied(&held_);
-  {
+  if (const Position skipped = std::exchange(passed_, position); skipped > position) {
     std::lock_guard lock(mutex_);
-    items_.insert(items_.begin(), std::make_move_iterator(held_.begin()), std::make_move_iterator(held_.end()));
+    items_.push_front({.stored = skipped});
+    ++stored_items_;
   }
-  held_.clear();
-  RunDue();
+  PushTask([this] { RunDue(); });
+}
+
+std::vector<ApplyThread::Item> ApplyThread::TakeLocked() {
+  std::vector<Item> items;
+  uint64_t bytes = 0;
+  const auto is_alone = [](const Item& item) { return item.task || item.stored; };
+  while (!items_.empty() && (items.empty() || (!is_alone(items_.front()) && bytes < max_batch_bytes_))) {
+    for (const raft::Entry& entry : items_.front().entries) bytes += entry.data.size();
+    items.push_back(std::move(items_.front()));
+    items_.pop_front();
+    if (items.back().stored) --stored_items_;
+    if (is_alone(items.back())) break;
+  }
+  return items;
 }
 
 void ApplyThread::Run() {
@@ -114,36 +160,59 @@ void ApplyThread::Run() {
     wake_.wait(lock, [this] { return stop_ || !items_.empty(); });
     if (items_.empty()) return;  // stop_
     if (waiting_.empty()) wake_.wait_until(lock, last_batch + kPause, [this] { return stop_ || hurry_; });
-    hurry_ = false;
-    std::vector<Item> items;
-    uint64_t bytes = 0;
-    while (!items_.empty() && (items.empty() || (!items_.front().task && bytes < max_batch_bytes_))) {
-      for (const raft::Entry& entry : items_.front().entries) bytes += entry.data.size();
-      items.push_back(std::move(items_.front()));
-      items_.pop_front();
-      if (items.back().task) break;
-    }
+    std::vector<Item> items = TakeLocked();
     // A task may have been the reason to hurry. It can still be in the queue, after entries or other tasks.
-    if (!items_.empty()) hurry_ = true;
+    hurry_ = !items_.empty();
+    if (stop_ && items.back().stored) no_more_ = true;  // that could take hours
     lock.unlock();
     callbacks_.begin();
-    if (no_more_) Drop(std::exchange(held_, {}));
     if (items.back().task) {
       items.back().task();
-    } else if (no_more_) {
-      Drop(std::move(items));
-    } else if (held_up_) {
-      if (too_old_) {
-        GiveUpProposals(&items);
-        LookAhead(items);
-      }
-      held_.insert(held_.end(), std::make_move_iterator(items.begin()), std::make_move_iterator(items.end()));
     } else {
-      Apply(std::move(items));
+      Handle(std::move(items));
       last_batch = std::chrono::steady_clock::now();
     }
     lock.lock();
   }
+}
+
+void ApplyThread::Handle(std::vector<Item> items) {
+  if (no_more_) return Drop(std::move(items));
+  if (const std::optional<Position> stored = items.back().stored) {
+    if (held_up_ && !too_old_) passed_ = std::max(passed_, *stored);
+    if (passed_ >= *stored) return;
+    items = ReadStored(*stored);
+  }
+  DropApplied(&items);
+  if (items.empty()) return;
+  held_up_ ? Skip(std::move(items)) : Apply(std::move(items));
+}
+
+std::vector<ApplyThread::Item> ApplyThread::ReadStored(Position last) {
+  absl::StatusOr<std::vector<raft::Entry>> entries = callbacks_.read(Position(passed_.value() + 1), last);
+  if (!entries.ok()) {
+    no_more_ = true;
+    callbacks_.failed(entries.status());
+    return {};
+  }
+  if (entries->back().index < last) {
+    std::lock_guard lock(mutex_);
+    hurry_ = true;
+    items_.push_front({.stored = last});
+    ++stored_items_;
+  }
+  std::vector<Item> items(1);
+  items.back().entries = *std::move(entries);
+  for (const raft::Entry& entry : items.back().entries) items.back().bytes += raft::Cost(entry);
+  queued_bytes_ += items.back().bytes;
+  return items;
+}
+
+void ApplyThread::Skip(std::vector<Item> items) {
+  if (items.empty()) return;
+  passed_ = items.back().entries.back().index;
+  if (too_old_) LookAhead(items);
+  Drop(std::move(items));
 }
 
 std::vector<CommittedEntry> ApplyThread::EntriesOf(const std::vector<Item>& items) {
@@ -169,21 +238,21 @@ void ApplyThread::Apply(std::vector<Item> items) {
   const std::vector<CommittedEntry> batch = EntriesOf(items);
   std::vector<ApplyResult> results(batch.size());
   absl::Status status = machine_->Apply(batch, results);
-  const std::optional<Position> needed = callbacks_.needs_checkpoint ? CheckpointNeeded(status) : std::nullopt;
-  const bool too_old = callbacks_.needs_newer_program && IsNewerProgramNeeded(status);
-  if (needed || too_old) {
+  const std::optional<Position> needed = CheckpointNeeded(status);
+  const bool too_old = IsNewerProgramNeeded(status);
+  if (needed || too_old || absl::IsDataLoss(status)) {
     held_up_ = true;
-    applied_.store(machine_->AppliedPosition().value(), std::memory_order_release);
-    DropApplied(&items);
     too_old_ = too_old;
-    if (too_old) GiveUpProposals(&items);
-    held_ = std::move(items);
-    RunDue();
-    needed ? callbacks_.needs_checkpoint(*needed, std::move(status))
-           : callbacks_.needs_newer_program(std::move(status));
-    if (too_old) LookAhead(held_);
-    if (no_more_) Drop(std::exchange(held_, {}));
-    return;
+    applied_.store(machine_->AppliedPosition().value(), std::memory_order_release);
+    passed_ = applied();
+    if (needed) {
+      callbacks_.needs_checkpoint(*needed, std::move(status));
+    } else {
+      too_old ? callbacks_.needs_newer_program(std::move(status)) : callbacks_.damaged(std::move(status));
+    }
+    RunAllWaiting();
+    DropApplied(&items);
+    return Skip(std::move(items));
   }
   if (absl::IsCancelled(status)) {
     no_more_ = true;
@@ -196,7 +265,8 @@ void ApplyThread::Apply(std::vector<Item> items) {
     Drop(std::move(items));
     return;
   }
-  applied_.store(batch.back().position.value(), std::memory_order_release);
+  passed_ = batch.back().position;
+  applied_.store(passed_.value(), std::memory_order_release);
   Answer(&items, batch, &results);
   for (const Item& item : items) queued_bytes_ -= item.bytes;
   RunDue();
@@ -237,17 +307,8 @@ void ApplyThread::Drop(std::vector<Item> items) {
   }
 }
 
-void ApplyThread::GiveUpProposals(std::vector<Item>* items) {
-  for (Item& item : *items) {
-    Item proposals;
-    proposals.proposals.swap(item.proposals);
-    std::vector<Item> given_up;
-    given_up.push_back(std::move(proposals));
-    Drop(std::move(given_up));
-  }
-}
-
 void ApplyThread::DropApplied(std::vector<Item>* items) {
+  if (items->empty() || items->front().entries.front().index > applied()) return;
   for (Item& item : *items) {
     Item gone;
     while (!item.proposals.empty() && item.proposals.front().position <= applied()) {

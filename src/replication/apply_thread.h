@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <thread>
 #include <vector>
 
@@ -29,6 +30,8 @@ struct PendingProposal {
 // To apply many entries together costs much less than to apply them one by one. So if no request waits for them, the thread
 // lets entries collect for kPause after the last batch.
 //
+// While it cannot apply, it forgets the entries that it gets, and reads them from the log's files later.
+//
 // Thread-safe.
 class ApplyThread {
  public:
@@ -40,11 +43,16 @@ class ApplyThread {
     std::function<void()> begin;
     // All entries up to `position` are applied and answered. Called on the apply thread.
     std::function<void(Position position)> applied;
-    // The state machine needs a checkpoint before it can apply the entry at `position`. Entries wait until SetApplied.
+    // Returns committed entries from the log's files: `from` and some more, up to `to` at most.
+    std::function<absl::StatusOr<std::vector<raft::Entry>>(Position from, Position to)> read;
+    // After the next three, entries wait until SetApplied. They are called before the proposals get their answers.
+    // The state machine needs a checkpoint before it can apply the entry at `position`.
     std::function<void(Position position, absl::Status why)> needs_checkpoint;
-    // Only a newer program can apply the next entry. It and all later ones wait until a checkpoint contains them.
+    // Only a newer program can apply the next entry.
     std::function<void(absl::Status why)> needs_newer_program;
-    // The state machine has failed. Nothing more is applied.
+    // The state machine has met damage, perhaps in the middle of an entry.
+    std::function<void(absl::Status why)> damaged;
+    // The state machine has failed otherwise, or the log cannot be read. Nothing more is applied.
     std::function<void(absl::Status)> failed;
   };
 
@@ -55,41 +63,51 @@ class ApplyThread {
   // Adds entries; they must follow those of the last call. `proposals` belong to positions of these entries, in
   // ascending order. If a proposal has another term than the entry at its position, it was overwritten.
   void PushCommitted(std::vector<raft::Entry> entries, std::vector<PendingProposal> proposals);
+  // Adds the entries up to `last`, which follow those of the last call and are in the log's files.
+  void PushStored(Position last);
   // Runs `task` on the apply thread, after the entries that were added before and before those that are added later.
   void PushTask(std::function<void()> task);
   // A request waits for entries that are committed, or will be soon: ends the current pause, or the next one.
   void Hurry();
-  // Runs `task` on the apply thread as soon as `position` is applied.
+  // Runs `task` on the apply thread as soon as `position` is applied, or applying is held up.
   void WhenApplied(Position position, std::function<void()> task);
   // Handles what was added before this call, and ends. Later tasks, and tasks that still wait for a position, run on
   // the thread that calls Stop. Do not call it from a callback.
   void Stop();
+  // After the current batch no entry is applied until SetApplied. Proposals get kUnknown.
+  void HoldUp();
   // From now on no entry is applied, but tasks still run. For a log that has failed.
   void StopApplying();
 
-  // Size of the entries that were added but not applied.
+  // Size of the entries in memory that were added but not applied.
   uint64_t queued_bytes() const { return queued_bytes_; }
   Position applied() const { return Position(applied_.load(std::memory_order_acquire)); }
-  // The state machine was replaced by a state at `position`. Call it from a task only.
+  // The state machine has a state at `position`, and applies the entries after it. Call it from a task only.
   void SetApplied(Position position);
 
  private:
   struct Item {
     std::vector<raft::Entry> entries;
     std::vector<PendingProposal> proposals;
-    std::function<void()> task;  // if set, the item has no entries
-    uint64_t bytes = 0;          // size of the entries, as counted in queued_bytes_
+    std::function<void()> task;      // if set, the item has no entries
+    uint64_t bytes = 0;              // size of the entries, as counted in queued_bytes_
+    std::optional<Position> stored;  // if set, the item stands for the entries up to here in the log's files
   };
 
   void Run();
+  void RunAllWaiting();
+  std::vector<Item> TakeLocked();
+  void Handle(std::vector<Item> items);
+  // Returns the next entries of a stored item, and puts the rest of it back into the queue.
+  std::vector<Item> ReadStored(Position last);
   void Apply(std::vector<Item> items);
+  // Passes over entries that cannot be applied for now.
+  void Skip(std::vector<Item> items);
   static std::vector<CommittedEntry> EntriesOf(const std::vector<Item>& items);
   // Asks for a checkpoint if the state after these items needs no other program.
   void LookAhead(const std::vector<Item>& items);
   void Answer(std::vector<Item>* items, const std::vector<CommittedEntry>& batch, std::vector<ApplyResult>* results);
   void Drop(std::vector<Item> items);
-  // Answers the proposals of entries that this program will never apply. The entries stay.
-  void GiveUpProposals(std::vector<Item>* items);
   // Removes entries that are already applied from the front of the items.
   void DropApplied(std::vector<Item>* items);
   void RunDue();
@@ -101,12 +119,13 @@ class ApplyThread {
   std::mutex mutex_;
   std::condition_variable wake_;
   std::deque<Item> items_;
+  size_t stored_items_ = 0;  // among items_
   bool hurry_ = false;
   bool stop_ = false;
   std::atomic<bool> no_more_{false};
-  bool held_up_ = false;    // used only on the apply thread: a checkpoint or a newer program is needed
-  bool too_old_ = false;    // the same: a newer program
-  std::vector<Item> held_;  // entries that wait for it; apply thread only, and Stop after its end
+  std::atomic<bool> held_up_{false};  // a checkpoint or a newer program is needed
+  bool too_old_ = false;              // used only on the apply thread: a newer program
+  Position passed_;                   // the same: entries up to here were applied or skipped
   std::atomic<uint64_t> applied_;
   std::atomic<uint64_t> queued_bytes_{0};
   std::multimap<Position, std::function<void()>> waiting_;  // apply thread only, and Stop after its end

@@ -1,49 +1,73 @@
 #include "replication/checkpoint_fetch.h"
 
+#include <algorithm>
+#include <utility>
+
 #include "common/disk.h"
 #include "common/logging.h"
 #include "common/status.h"
 
 namespace terrane::replication {
+namespace {
+
+// A silent sender is waited for about as long as another one would need to send the same, at this rate.
+constexpr uint64_t kUsualBytesPerSecond = 32 << 20;
+constexpr std::chrono::minutes kLongestPatience{20};
+
+// Whether the sender has said that this checkpoint cannot be continued.
+bool IsRefusal(const absl::Status& status) {
+  return absl::IsDataLoss(status) || absl::IsNotFound(status) || absl::IsInvalidArgument(status);
+}
+
+}  // namespace
+
+CheckpointFetch::CheckpointFetch(Options options)
+    : options_(std::move(options)),
+      sink_(options_.file_system, options_.directory, [this](uint64_t bytes) { return CheckSpace(bytes); }),
+      heard_(options_.clock->Now()) {
+  sink_.Resume();
+}
 
 absl::StatusOr<Checkpoint> CheckpointFetch::Run(Position at_least, const std::vector<ReplicaId>& peers,
                                                 const std::atomic<bool>* cancelled) {
-  const auto finish = [this]() -> absl::StatusOr<Checkpoint> {
-    absl::StatusOr<Checkpoint> checkpoint = sink_->Finish();
-    sink_.reset();  // the caller owns the directory now
-    return checkpoint;
-  };
-  if (sink_ && !sink_->Place().id.empty() && sink_->position() >= at_least) {
-    absl::Status status = FetchFrom(from_, at_least, cancelled);
-    if (status.ok()) return finish();
-    if (absl::IsCancelled(status) || absl::IsResourceExhausted(status)) return status;
-    if (options_.clock->Now() - progress_ < options_.patience) return status;
-  }
+  if (sink_.position() < at_least) TERRANE_RETURN_IF_ERROR(Discard());
   absl::Status status = Unavailable("there is no peer from which to fetch a checkpoint");
-  for (ReplicaId peer : peers) {
-    TERRANE_RETURN_IF_ERROR(Discard());
-    sink_.emplace(options_.file_system, options_.directory, [this](uint64_t bytes) { return CheckSpace(bytes); });
-    from_ = peer;
+  // Whether to ask no further peer in this call. The next call may resume with the same one.
+  const auto settled = [&](ReplicaId peer) {
     status = Annotate(FetchFrom(peer, at_least, cancelled), StrCat("from replica ", peer.value()));
-    if (status.ok()) return finish();
-    if (absl::IsCancelled(status) || absl::IsResourceExhausted(status)) return status;
-    if (!sink_->Place().id.empty()) return status;  // the next call may resume there
+    if (status.ok() || absl::IsCancelled(status) || absl::IsResourceExhausted(status)) return true;
+    const CheckpointSink::Progress progress = sink_.progress();
+    const MonotonicTime patience = std::clamp<MonotonicTime>(
+        std::chrono::seconds(progress.present / kUsualBytesPerSecond), options_.patience, kLongestPatience);
+    return !sink_.Place().id.empty() && progress.from == peer && options_.clock->Now() - heard_ < patience;
+  };
+  const ReplicaId sender = sink_.Place().id.empty() && !sink_.ended() ? ReplicaId() : sink_.progress().from;
+  if (sender == ReplicaId() || !settled(sender)) {
+    (void)std::ranges::any_of(peers, [&](ReplicaId peer) { return peer != sender && settled(peer); });
   }
-  return status;
+  TERRANE_RETURN_IF_ERROR(status);
+  return sink_.Finish();
 }
 
 absl::Status CheckpointFetch::FetchFrom(ReplicaId peer, Position at_least, const std::atomic<bool>* cancelled) {
-  while (true) {
-    const uint64_t before = sink_->received();
-    sink_->BeginStream();
-    absl::Status status = options_.transport->FetchCheckpoint(peer, at_least, &*sink_, cancelled);
-    const uint64_t brought = sink_->received() - before;
-    received_ += brought;
-    if (brought > 0) progress_ = options_.clock->Now();
-    if (status.ok() || *cancelled || brought == 0 || sink_->Place().id.empty()) return status;
+  while (!sink_.ended()) {
+    const uint64_t before = sink_.progress().received;
+    const std::string id = sink_.Place().id;
+    TERRANE_RETURN_IF_ERROR(sink_.BeginStream(peer));
+    const absl::Status status = options_.transport->FetchCheckpoint(peer, at_least, &sink_, cancelled);
+    const bool brought = sink_.progress().received > before;
+    if (brought || sink_.Place().id != id) heard_ = options_.clock->Now();
+    if (sink_.ended()) break;
+    if (*cancelled) return absl::CancelledError("the checkpoint is no longer wanted");
+    if (!brought && IsRefusal(status) && sink_.progress().from == peer) sink_.GiveUp();
+    if (!brought || sink_.Place().id.empty() || absl::IsResourceExhausted(status)) {
+      return status.ok() ? Unavailable("the checkpoint ended early") : status;
+    }
+    if (status.ok()) continue;
     LogInfo("replication", "continues a broken transfer of a checkpoint",
-            {{"from", peer}, {"file", sink_->Place().file}, {"offset", sink_->Place().offset}, {"status", status}});
+            {{"from", peer}, {"file", sink_.Place().file}, {"offset", sink_.Place().offset}, {"status", status}});
   }
+  return absl::OkStatus();
 }
 
 absl::Status CheckpointFetch::CheckSpace(uint64_t bytes) const {
@@ -54,11 +78,6 @@ absl::Status CheckpointFetch::CheckSpace(uint64_t bytes) const {
   return MakeStatus(absl::StatusCode::kResourceExhausted, "the disk of ", options_.directory.string(), " has ",
                     space.free_bytes, " bytes free; a checkpoint of ", bytes, " bytes needs ", bytes + reserve,
                     ", including the reserve");
-}
-
-absl::Status CheckpointFetch::Discard() {
-  sink_.reset();
-  return options_.file_system->RemoveAll(options_.directory);
 }
 
 }  // namespace terrane::replication

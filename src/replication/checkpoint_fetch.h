@@ -4,18 +4,18 @@
 #include <atomic>
 #include <chrono>
 #include <filesystem>
-#include <optional>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "common/clock.h"
-#include "replication/checkpoint_stream.h"
+#include "replication/checkpoint_sink.h"
 #include "replication/file_system.h"
 #include "replication/transport.h"
 
 namespace terrane::replication {
 
-// Use it from one thread at a time. Data that a call has fetched stays, and the next call continues from there.
+// Use it from one thread at a time. Data that a call has fetched stays, and the next call continues from there, also in
+// a later process.
 class CheckpointFetch {
  public:
   struct Options {
@@ -24,10 +24,12 @@ class CheckpointFetch {
     Clock* clock = Clock::System();
     std::filesystem::path directory;  // created and emptied as needed
     uint64_t disk_reserve_bytes = 0;  // is kept free; 0: DefaultDiskReserve
-    // If a peer that has sent data no longer answers, it is waited for this long before another peer is asked.
+    // If a peer that has sent data no longer answers, it is waited for at least this long before another peer is asked.
+    // The more it has sent, the longer.
     std::chrono::milliseconds patience{10'000};
   };
-  explicit CheckpointFetch(Options options) : options_(std::move(options)) {}
+  // Reads what an earlier process has fetched.
+  explicit CheckpointFetch(Options options);
 
   // Returns a checkpoint at `at_least` or later from the first of `peers` that has one. It is in the directory,
   // complete, checked and synced. A broken stream is continued at once. If that fails, returns the reason; the next
@@ -37,19 +39,18 @@ class CheckpointFetch {
   absl::StatusOr<Checkpoint> Run(Position at_least, const std::vector<ReplicaId>& peers,
                                  const std::atomic<bool>* cancelled);
   // Removes what was fetched.
-  absl::Status Discard();
+  absl::Status Discard() { return sink_.Discard(); }
 
-  uint64_t received() const { return received_; }
+  // Thread-safe.
+  CheckpointSink::Progress progress() const { return sink_.progress(); }
 
  private:
   absl::Status FetchFrom(ReplicaId peer, Position at_least, const std::atomic<bool>* cancelled);
   absl::Status CheckSpace(uint64_t bytes) const;
 
   const Options options_;
-  std::optional<CheckpointSink> sink_;  // set if a part was fetched
-  ReplicaId from_;                      // the peer that sent it
-  MonotonicTime progress_{0};           // when data last arrived
-  std::atomic<uint64_t> received_{0};   // in total
+  CheckpointSink sink_;
+  MonotonicTime heard_;  // when data last arrived, or this object was made
 };
 
 }  // namespace terrane::replication

@@ -25,13 +25,17 @@ class CheckpointFetcher {
   void Start(Position at_least, std::vector<ReplicaId> peers, std::function<void(absl::StatusOr<Checkpoint>)> done);
   // Removes what was fetched, which may be as large as the store. Calls `done` on the fetcher's thread.
   void Discard(std::function<void()> done);
-  // Ends a fetch early. Thread-safe, does not wait.
+  // Ends the current fetch early. Does not wait.
   void Cancel() { cancelled_ = true; }
   // Cancels and waits for the thread. May be called twice.
   void Stop();
 
-  // Logs a failed fetch. Fetches are repeated several times a second, so the same error is logged only once a minute.
-  void LogOutcome(const absl::Status& status);
+  // Notes how a fetch has ended. Fetches are repeated several times a second, so the same error is logged only once a minute.
+  void NoteOutcome(const absl::Status& status);
+  // Call it several times a second while a copy is wanted. Logs each new sender, and measures the rate.
+  void Watch(MonotonicTime now);
+  CheckpointSink::Progress progress() const { return fetch_.progress(); }
+  void Describe(v1::WholeCopy* copy) const;
 
  private:
   struct Complaint {
@@ -42,9 +46,14 @@ class CheckpointFetcher {
 
   const Identity identity_;
   Clock* const clock_;
-  CheckpointFetch fetch_;  // used on the fetcher's thread only
+  CheckpointFetch fetch_;  // used on the fetcher's thread only, except for its progress
   std::atomic<bool> cancelled_{false};
   std::optional<Complaint> complaint_;  // the last logged failure; unset after a success
+  absl::Status outcome_;                // of the last fetch; OK again when data arrives
+  std::pair<ReplicaId, LogPoint> logged_;
+  MonotonicTime measured_at_{0};
+  uint64_t measured_bytes_ = 0;
+  double bytes_per_second_ = 0;
   std::thread thread_;
 };
 

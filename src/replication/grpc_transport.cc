@@ -10,7 +10,7 @@
 
 #include "common/executor.h"
 #include "common/status.h"
-#include "replication/checkpoint_stream.h"
+#include "replication/checkpoint_sink.h"
 #include "replication/peer_lane.h"
 #include "replication/peer_service.h"
 #include "replication/transport_switch.h"
@@ -137,6 +137,7 @@ class GrpcTransportImpl : public GrpcTransport {
     request.set_resume_id(place.id);
     request.set_resume_file(place.file);
     request.set_resume_offset(place.offset);
+    request.set_stores_progress(place.stored);
     request.set_feature_level(options_.feature_level);
     v1::CheckpointChunk chunk;
     absl::Status taken;

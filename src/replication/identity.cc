@@ -34,10 +34,7 @@ std::optional<raft::Configuration> LastConfigurationIn(FileSystem* file_system, 
                                                        uint64_t incarnation) {
   const absl::StatusOr<RecoveredLog> log = RecoverLog(file_system, path, incarnation);
   if (!log.ok()) return std::nullopt;
-  std::string_view last = log->base_configuration;
-  for (const LogEntry& entry : log->entries) {
-    if (static_cast<raft::EntryType>(entry.kind) == raft::EntryType::kConfiguration) last = entry.data;
-  }
+  const std::string_view last = log->LastConfiguration();
   return last.empty() ? raft::Configuration() : raft::DecodeConfiguration(last);
 }
 

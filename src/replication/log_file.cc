@@ -1,6 +1,7 @@
 #include "replication/log_file.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/status.h"
 #include "replication/segment_allocator.h"
@@ -9,6 +10,10 @@ namespace terrane::replication {
 namespace {
 
 namespace fs = std::filesystem;
+
+// The index is written anew when records of removed segments may take most of it.
+constexpr uint64_t kIndexSlackBytes = 64 << 10;
+constexpr uint64_t kIndexBytesPerSegment = 256;
 
 uint64_t WholeSectors(uint64_t bytes) {
   return (bytes + kSectorBytes - 1) / kSectorBytes * kSectorBytes;
@@ -33,7 +38,8 @@ absl::StatusOr<std::unique_ptr<LogFile>> LogFile::Create(FileSystem* file_system
   SegmentHeader header;
   header.first_segment = 1;
   header.next_number = 1;
-  TERRANE_RETURN_IF_ERROR(log->Begin(1, 0, header));
+  TERRANE_ASSIGN_OR_RETURN(LogSegment first, log->Begin(1, 0, header));
+  log->Use(std::move(first));
   LogBatch batch;
   batch.hard_state = hard_state;
   batch.entries = entries;
@@ -43,7 +49,7 @@ absl::StatusOr<std::unique_ptr<LogFile>> LogFile::Create(FileSystem* file_system
 
 absl::StatusOr<std::unique_ptr<LogFile>> LogFile::Open(FileSystem* file_system, fs::path directory, Options options,
                                                        RecoveredLog* recovered) {
-  TERRANE_ASSIGN_OR_RETURN(*recovered, RecoverLog(file_system, directory, options.incarnation));
+  TERRANE_ASSIGN_OR_RETURN(*recovered, RecoverLog(file_system, directory, options.incarnation, options.applied));
   std::unique_ptr<LogFile> log(new LogFile(file_system, directory, options));
   for (const std::string& name : recovered->leftovers) {
     TERRANE_RETURN_IF_ERROR(file_system->Remove(directory / name));
@@ -51,7 +57,8 @@ absl::StatusOr<std::unique_ptr<LogFile>> LogFile::Open(FileSystem* file_system, 
   log->segments_ = recovered->segments;
   log->next_number_ = recovered->next_number;
   log->chain_ = recovered->chain;
-  log->offset_ = recovered->offset;
+  log->offset_ = log->written_ = recovered->offset;
+  for (const LogSegment& segment : log->segments_) log->bytes_ += segment.bytes;
   log->hard_state_ = recovered->hard_state;
   log->last_ = recovered->last();
   if (recovered->unbegun) {
@@ -67,13 +74,9 @@ absl::StatusOr<std::unique_ptr<LogFile>> LogFile::Open(FileSystem* file_system, 
     TERRANE_RETURN_IF_ERROR(log->file_->Sync());
   }
   log->configuration_ = recovered->base_configuration;
+  log->index_bytes_ = recovered->index_bytes.value_or(0);
+  if (!recovered->index_bytes) TERRANE_RETURN_IF_ERROR(log->WriteIndex());
   return log;
-}
-
-uint64_t LogFile::bytes() const {
-  uint64_t bytes = 0;
-  for (const LogSegment& segment : segments_) bytes += segment.bytes;
-  return bytes;
 }
 
 absl::Status LogFile::Guard(absl::Status status) {
@@ -93,11 +96,17 @@ absl::Status LogFile::AppendBatch(LogBatch batch) {
   }
   TERRANE_RETURN_IF_ERROR(WriteBatch(EncodeBatch(batch, next_number_, chain_)));
   if (batch.hard_state) hard_state_ = *batch.hard_state;
-  if (batch.truncate_to) {
-    last_ = *batch.truncate_to;
-    MarkUndercut(&segments_, last_);
+  {
+    std::lock_guard lock(mutex_);
+    LogOutline& outline = segments_.back().outline;
+    if (batch.truncate_to) {
+      outline.Truncate(*batch.truncate_to);
+      MarkUndercut(&segments_, *batch.truncate_to);
+    }
+    for (const LogEntryView& entry : batch.entries) outline.Add(entry);
+    last_ = outline.last();
+    written_ = offset_;
   }
-  if (!batch.entries.empty()) last_ = LogPoint{batch.entries.back().position, batch.entries.back().term};
   if (offset_ > segments_.back().bytes / 2) {
     allocator_->Prepare(segments_.back().id + 1, WholeSectors(options_.segment_bytes));
   }
@@ -131,38 +140,121 @@ absl::Status LogFile::Roll(uint64_t bytes, uint64_t first_segment, LogPoint last
   header.hard_state = hard_state_;
   header.last = last;
   header.configuration = configuration_;
-  TERRANE_RETURN_IF_ERROR(Begin(next, bytes, std::move(header)));
+  TERRANE_ASSIGN_OR_RETURN(LogSegment begun, Begin(next, bytes, std::move(header)));
   TERRANE_RETURN_IF_ERROR(old->Write(old_offset, encoded.bytes));
   TERRANE_RETURN_IF_ERROR(old->Sync());
   chain_ = encoded.chain;
   ++next_number_;
-  return absl::OkStatus();
+  Use(std::move(begun));  // only now is the old segment full for readers
+  return first_segment == next ? absl::OkStatus() : AddToIndex(segments_[segments_.size() - 2]);
 }
 
-absl::Status LogFile::Begin(uint64_t id, uint64_t bytes, SegmentHeader header) {
+// Not synced: a start reads the segments that the index lacks.
+absl::Status LogFile::AddToIndex(const LogSegment& segment) {
+  const fs::path path = directory_ / kLogIndexName;
+  if (index_bytes_ > kIndexSlackBytes + kIndexBytesPerSegment * segments_.size() ||
+      (index_bytes_ > 0 && !file_system_->Exists(path))) {
+    return WriteIndex();
+  }
+  TERRANE_ASSIGN_OR_RETURN(auto file,
+                           file_system_->Open(path, index_bytes_ == 0 ? OpenMode::kCreate : OpenMode::kWrite));
+  const std::string record = EncodeIndexRecord(segment);
+  return file->Write(std::exchange(index_bytes_, index_bytes_ + record.size()), record);
+}
+
+absl::Status LogFile::WriteIndex() {
+  std::string index;
+  for (size_t i = 0; i + 1 < segments_.size(); ++i) index += EncodeIndexRecord(segments_[i]);
+  index_bytes_ = index.size();
+  return WriteFileAtomically(file_system_, directory_ / kLogIndexName, index);
+}
+
+absl::StatusOr<LogSegment> LogFile::Begin(uint64_t id, uint64_t bytes, SegmentHeader header) {
   if (header.configuration.size() > kMaxConfigurationBytes) {
     return Internal("a configuration of ", header.configuration.size(), " bytes does not fit into a segment header");
   }
-  const uint64_t needed = std::max(WholeSectors(options_.segment_bytes), WholeSectors(bytes) + 2 * kSectorBytes);
+  const uint64_t needed = std::max(WholeSectors(options_.segment_bytes),
+                                   WholeSectors(bytes) + EncodeSegmentHeader(header).size() + kSectorBytes);
   TERRANE_ASSIGN_OR_RETURN(header.segment_bytes, allocator_->Take(id, needed));
   header.segment = id;
   header.incarnation = options_.incarnation;
   TERRANE_ASSIGN_OR_RETURN(file_, file_system_->Open(directory_ / SegmentFileName(id), OpenMode::kWrite));
-  TERRANE_RETURN_IF_ERROR(file_->Write(0, EncodeSegmentHeader(header)));
+  const std::string encoded = EncodeSegmentHeader(header);
+  TERRANE_RETURN_IF_ERROR(file_->Write(0, std::string_view(encoded).substr(0, kSectorBytes)));
   TERRANE_RETURN_IF_ERROR(file_->Sync());
-  bytes_written_ += header.segment_bytes + kSectorBytes;
-  segments_.push_back({id, header.last, header.segment_bytes});
-  offset_ = kSectorBytes;
-  return absl::OkStatus();
+  if (encoded.size() > kSectorBytes) {
+    TERRANE_RETURN_IF_ERROR(file_->Write(kSectorBytes, std::string_view(encoded).substr(kSectorBytes)));
+    TERRANE_RETURN_IF_ERROR(file_->Sync());
+  }
+  bytes_written_ += header.segment_bytes + encoded.size();
+  offset_ = encoded.size();
+  return LogSegment{id, header.last, header.segment_bytes, LogOutline(header.last)};
 }
 
-absl::StatusOr<LogPoint> LogFile::Cut(Position durable, uint64_t keep_bytes) {
+void LogFile::Use(LogSegment segment) {
+  bytes_ += segment.bytes;
+  bytes_begun_ += segment.bytes;
+  std::lock_guard lock(mutex_);
+  segments_.push_back(std::move(segment));
+  written_ = offset_;
+}
+
+std::optional<LogPlace> LogFile::Find(Position position) const {
+  std::lock_guard lock(mutex_);
+  // The newest segment with that position has the valid entry.
+  Position last = segments_.back().outline.last().position;
+  for (auto segment = segments_.rbegin(); segment != segments_.rend() && position <= last; ++segment) {
+    const Position after = segment->outline.after().position;
+    if (after < position) return LogPlace{segment->id, segment == segments_.rbegin() ? written_ : 0, last};
+    // After a Reset, older segments do not belong to this log.
+    if (std::next(segment) != segments_.rend() && std::next(segment)->outline.last() != segment->begins_after) break;
+    last = std::min(last, after);
+  }
+  return std::nullopt;
+}
+
+std::optional<LogPlace> LogFile::SegmentAfter(uint64_t id) const {
+  std::lock_guard lock(mutex_);
+  if (id >= segments_.back().id) return std::nullopt;
+  const LogSegment& segment = segments_[id < segments_.front().id ? 0 : id + 1 - segments_.front().id];
+  return LogPlace{segment.id, &segment == &segments_.back() ? written_ : 0, segment.outline.last().position};
+}
+
+absl::StatusOr<std::vector<LogEntry>> LogFile::Read(const LogPlace& place, Position from, Position to) const {
+  auto all = ReadSegmentEntries(file_system_, directory_, place.segment, place.written);
+  if (!all.ok()) {
+    std::lock_guard lock(mutex_);
+    if (place.segment < segments_.front().id) return NotFound(SegmentFileName(place.segment), " was removed");
+    return absl::IsNotFound(all.status()) ? DataLoss("log damaged: ", MessageOf(all.status())) : all.status();
+  }
+  std::vector<LogEntry> entries;
+  for (LogEntry& entry : *all) {
+    if (from <= entry.position && entry.position <= std::min(to, place.last)) entries.push_back(std::move(entry));
+  }
+  return entries;
+}
+
+size_t LogFile::RemovableSegments(const CutWish& wish) const {
+  size_t removable = 0;
+  uint64_t left = bytes_;
+  for (size_t i = 1; i < segments_.size() && (i <= wish.most_segments || removable == 0); ++i) {
+    const LogSegment& last_removed = segments_[i - 1];
+    const Position base = segments_[i].begins_after.position;
+    const bool too_large = left > wish.needed_bytes;
+    left -= last_removed.bytes;
+    if (segments_[i].undercut) continue;
+    if (base > wish.durable) break;
+    const bool has_damaged = segments_[removable].id <= wish.damaged_segment;
+    if (!has_damaged && (left < wish.keep_bytes || (base > wish.needed && !too_large))) break;
+    removable = i;
+  }
+  return removable;
+}
+
+absl::StatusOr<LogPoint> LogFile::Cut(const CutWish& wish) {
   if (!broken_.ok()) return broken_;
-  size_t keep = segments_.size();  // segments from this one on are kept
-  uint64_t kept = 0;
-  while (keep > 0 && kept < keep_bytes) kept += segments_[--keep].bytes;
-  if (keep == segments_.size() && keep > 0) --keep;
-  while (keep > 0 && (segments_[keep].begins_after.position > durable || segments_[keep].undercut)) --keep;
+  if (wish.damaged_segment == segments_.back().id) TERRANE_RETURN_IF_ERROR(Guard(Roll(0, segments_.front().id, last_)));
+  const size_t keep = RemovableSegments(wish);
   if (keep == 0) return base();
   const uint64_t first = segments_[keep].id;
   LogBatch batch;
@@ -173,14 +265,17 @@ absl::StatusOr<LogPoint> LogFile::Cut(Position durable, uint64_t keep_bytes) {
 }
 
 absl::Status LogFile::RemoveBefore(uint64_t first_segment) {
-  auto keep = std::find_if(segments_.begin(), segments_.end(), [&](auto& s) { return s.id >= first_segment; });
+  const uint64_t oldest = segments_.front().id;
+  {
+    std::lock_guard lock(mutex_);
+    for (; segments_.front().id < first_segment; segments_.pop_front()) bytes_ -= segments_.front().bytes;
+  }
   // Remove the newest of them first. If the power fails in between, a gap separates the older ones from the log, and
   // recovery begins after the gap. In the other order, recovery would begin with the oldest segment that is left, and
   // the log may not be readable from there (LogSegment::undercut).
-  for (auto it = keep; it != segments_.begin();) {
-    TERRANE_RETURN_IF_ERROR(file_system_->Remove(directory_ / SegmentFileName((--it)->id)));
+  for (uint64_t id = first_segment; id > oldest;) {
+    TERRANE_RETURN_IF_ERROR(file_system_->Remove(directory_ / SegmentFileName(--id)));
   }
-  segments_.erase(segments_.begin(), keep);
   return file_system_->SyncDirectory(directory_);
 }
 

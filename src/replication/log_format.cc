@@ -24,6 +24,7 @@ constexpr size_t kFirstPayload = kSectorBytes - kFirstHeaderBytes;
 constexpr size_t kNextPayload = kSectorBytes - kNumberBytes;
 
 constexpr std::string_view kSegmentMagic = "\x89TERLOG\n";
+constexpr size_t kConfigurationLengthAt = 88;
 
 enum RecordType : uint8_t { kHardState = 1, kTruncate = 2, kEntry = 3, kFirstSegment = 4, kSeal = 5 };
 constexpr size_t kPairRecordBytes = 1 + 16;
@@ -246,7 +247,8 @@ std::string EncodeSegmentHeader(const SegmentHeader& header) {
   };
   std::memcpy(at, kSegmentMagic.data(), kSegmentMagic.size());
   at += kSegmentMagic.size();
-  put(kLogFormatVersion);
+  const bool fits = header.configuration.size() <= kShortConfigurationBytes;
+  put(fits ? uint32_t{1} : kLogFormatVersion);
   put(header.chain);
   for (uint64_t value :
        {header.segment, header.incarnation, header.first_segment, header.next_number, header.hard_state.term.value(),
@@ -254,12 +256,23 @@ std::string EncodeSegmentHeader(const SegmentHeader& header) {
     put(value);
   }
   put(static_cast<uint32_t>(header.configuration.size()));
-  std::memcpy(at, header.configuration.data(), std::min(header.configuration.size(), kMaxConfigurationBytes));
+  if (fits) {
+    std::memcpy(at, header.configuration.data(), header.configuration.size());
+  } else {
+    put(Crc32c(header.configuration));
+  }
   Put(sector.data() + kSectorBytes - 4, Crc32c(std::string_view(sector).substr(0, kSectorBytes - 4)));
+  if (!fits) sector.append(header.configuration).resize(SegmentHeaderBytes(sector));
   return sector;
 }
 
-absl::StatusOr<SegmentHeader> DecodeSegmentHeader(std::string_view sector) {
+size_t SegmentHeaderBytes(std::string_view sector) {
+  const size_t length = Get<uint32_t>(sector.data() + kConfigurationLengthAt);
+  return kSectorBytes * (length <= kShortConfigurationBytes ? 1 : 1 + (length + kSectorBytes - 1) / kSectorBytes);
+}
+
+absl::StatusOr<SegmentHeader> DecodeSegmentHeader(std::string_view bytes, bool whole) {
+  const std::string_view sector = bytes.substr(0, kSectorBytes);
   if (sector.size() != kSectorBytes || sector.substr(0, kSegmentMagic.size()) != kSegmentMagic) {
     return DataLoss("this is not the header of a log segment");
   }
@@ -291,7 +304,13 @@ absl::StatusOr<SegmentHeader> DecodeSegmentHeader(std::string_view sector) {
   header.segment_bytes = next();
   const uint32_t configuration_bytes = Get<uint32_t>(at);
   if (configuration_bytes > kMaxConfigurationBytes) return DataLoss("the segment header is not valid");
-  header.configuration.assign(at + 4, configuration_bytes);
+  if (configuration_bytes <= kShortConfigurationBytes) {
+    header.configuration.assign(at + 4, configuration_bytes);
+  } else if (whole) {
+    header.configuration = bytes.substr(kSectorBytes, configuration_bytes);
+    if (Crc32c(header.configuration) != Get<uint32_t>(at + 4))
+      return DataLoss("the list of members has a wrong checksum");
+  }
   return header;
 }
 

@@ -26,7 +26,10 @@ struct LogHardState {
   friend bool operator==(const LogHardState&, const LogHardState&) = default;
 };
 
-// An entry. `kind` belongs to the caller and is not read here.
+// The kind of an entry that lists the members. Other kinds belong to the caller.
+inline constexpr uint8_t kMembersKind = 2;
+
+// An entry.
 struct LogEntry {
   Position position;
   Term term;
@@ -51,7 +54,8 @@ struct LogBatch {
 };
 
 inline constexpr size_t kSectorBytes = 512;
-inline constexpr uint32_t kLogFormatVersion = 1;
+// Format 2 is only for segments whose list of members does not fit into their first sector.
+inline constexpr uint32_t kLogFormatVersion = 2;
 
 // A batch as it is in the file.
 struct EncodedBatch {
@@ -94,9 +98,11 @@ struct BatchRecords {
 // kDataLoss: EncodeBatch cannot have written this payload. Its checksum was right, so this is a bug or an attack.
 absl::StatusOr<BatchRecords> DecodeRecords(std::string_view payload);
 
-inline constexpr size_t kMaxConfigurationBytes = 400;
+// Limits for the list of members: in format 1, which older programs need, and in format 2.
+inline constexpr size_t kShortConfigurationBytes = 400;
+inline constexpr size_t kMaxConfigurationBytes = 16 << 10;
 
-// The first sector of a segment. It describes the log up to there, so that any segment can become the oldest one.
+// The beginning of a segment. It describes the log up to there, so that any segment can become the oldest one.
 struct SegmentHeader {
   uint64_t segment = 0;
   uint64_t incarnation = 0;    // of the directory; a segment of another replica is refused
@@ -109,9 +115,14 @@ struct SegmentHeader {
   uint64_t segment_bytes = 0;  // size of the file
   friend bool operator==(const SegmentHeader&, const SegmentHeader&) = default;
 };
-std::string EncodeSegmentHeader(const SegmentHeader& header);  // kSectorBytes
+// Whole sectors. Sync the first one before writing the others, because only it says how many there are.
+std::string EncodeSegmentHeader(const SegmentHeader& header);
+// Size of the header that begins with this sector, which need not be valid.
+size_t SegmentHeaderBytes(std::string_view sector);
+inline constexpr size_t kMaxSegmentHeaderBytes = kSectorBytes + kMaxConfigurationBytes;
+// `bytes` begins with the header. With `whole` false, only its first sector is read, and a long list of members is left out.
 // kDataLoss: damaged. kFailedPrecondition: it has a newer format.
-absl::StatusOr<SegmentHeader> DecodeSegmentHeader(std::string_view sector);
+absl::StatusOr<SegmentHeader> DecodeSegmentHeader(std::string_view bytes, bool whole = true);
 
 bool AllZero(std::string_view bytes);
 

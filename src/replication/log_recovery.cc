@@ -11,6 +11,8 @@ namespace {
 namespace fs = std::filesystem;
 constexpr std::string_view kPrefix = "segment-";
 constexpr std::string_view kSuffix = ".log";
+// A start keeps the entries of at most so many segments in memory.
+constexpr uint64_t kSegmentsInMemory = 8;
 
 std::optional<uint64_t> ParseSegmentFileName(std::string_view name) {
   if (!name.starts_with(kPrefix) || !name.ends_with(kSuffix)) return std::nullopt;
@@ -27,8 +29,18 @@ class Reader {
   Reader(FileSystem* file_system, const fs::path& directory, uint64_t incarnation, uint64_t from, uint64_t to)
       : file_system_(file_system), directory_(directory), incarnation_(incarnation), from_(from), to_(to) {}
 
-  absl::Status Read() {
-    for (uint64_t id = from_; id <= to_ && !log_.unbegun; ++id) TERRANE_RETURN_IF_ERROR(ReadSegment(id));
+  absl::Status Read(const std::map<uint64_t, LogSegment>& index, Position applied) {
+    uint64_t id = from_;
+    for (; id < to_ && index.contains(id); ++id) {
+      const LogSegment& segment = index.at(id);
+      if (segment.outline.last().position > applied && to_ - id < kSegmentsInMemory) break;
+      TERRANE_RETURN_IF_ERROR(Skip(segment));
+    }
+    first_read_ = id;
+    for (; id <= to_ && !log_.unbegun; ++id) {
+      TERRANE_RETURN_IF_ERROR(ReadSegment(id));
+      if (to_ - id >= kSegmentsInMemory) log_.entries.clear();
+    }
     if (log_.segments.empty()) {
       const std::string before =
           from_ > 1 ? StrCat(", and ", (directory_ / SegmentFileName(from_ - 1)).string(), " is missing") : "";
@@ -50,6 +62,43 @@ class Reader {
     return DataLoss("log damaged: ", (directory_ / SegmentFileName(id)).string(), " at offset ", offset, ": ", problem);
   }
 
+  // Takes a full segment from the index. Only the first one's header is read, for the members.
+  absl::Status Skip(const LogSegment& segment) {
+    if (segment.id == from_) {
+      TERRANE_ASSIGN_OR_RETURN(auto file, file_system_->Open(directory_ / SegmentFileName(from_), OpenMode::kRead));
+      TERRANE_ASSIGN_OR_RETURN(const std::string bytes, file->Read(0, kMaxSegmentHeaderBytes));
+      TERRANE_ASSIGN_OR_RETURN(const SegmentHeader header, Header(from_, bytes, segment.bytes, true));
+      Begin(header);
+    }
+    if (segment.begins_after != log_.last() || segment.outline.after().position < log_.base.position ||
+        !log_.outline.Continue(segment.outline)) {
+      return DataLoss("log damaged: ", (directory_ / kLogIndexName).string(), " does not fit segment ", segment.id);
+    }
+    log_.segments.push_back(segment);
+    if (segment.outline.after() != segment.begins_after) MarkUndercut(&log_.segments, segment.outline.after());
+    sealed_ = true;
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<SegmentHeader> Header(uint64_t id, std::string_view bytes, uint64_t size, bool whole) const {
+    absl::StatusOr<SegmentHeader> header = DecodeSegmentHeader(bytes, whole);
+    if (!header.ok()) {
+      if (absl::IsFailedPrecondition(header.status())) {
+        return Annotate(header.status(), (directory_ / SegmentFileName(id)).string());
+      }
+      return Damage(id, 0, MessageOf(header.status()));
+    }
+    TERRANE_RETURN_IF_ERROR(CheckHeader(id, *header, size));
+    return header;
+  }
+
+  void Begin(const SegmentHeader& header) {
+    log_.base = header.last;
+    log_.base_configuration = header.configuration;
+    log_.outline = LogOutline(header.last);
+    log_.entries.clear();
+  }
+
   absl::Status ReadSegment(uint64_t id) {
     TERRANE_ASSIGN_OR_RETURN(std::string bytes, ReadFile(file_system_, directory_ / SegmentFileName(id)));
     const bool first = id == from_;
@@ -65,14 +114,8 @@ class Reader {
       if (!first) log_.unbegun = id;
       return absl::OkStatus();
     }
-    absl::StatusOr<SegmentHeader> header = DecodeSegmentHeader(header_sector);
-    if (!header.ok()) {
-      if (absl::IsFailedPrecondition(header.status())) {
-        return Annotate(header.status(), (directory_ / SegmentFileName(id)).string());
-      }
-      return Damage(id, 0, MessageOf(header.status()));
-    }
-    TERRANE_RETURN_IF_ERROR(CheckHeader(id, *header, bytes.size()));
+    TERRANE_ASSIGN_OR_RETURN(const SegmentHeader header, Header(id, bytes, bytes.size(), first || sealed_));
+    body = std::string_view(bytes).substr(std::min(bytes.size(), SegmentHeaderBytes(bytes)));
     if (!first && !sealed_) {
       // The power failed after the header of this segment was written, but before the previous segment named it. So it
       // is not in use yet.
@@ -80,7 +123,7 @@ class Reader {
       log_.unbegun = id;
       return absl::OkStatus();
     }
-    TERRANE_RETURN_IF_ERROR(Enter(id, *header));
+    TERRANE_RETURN_IF_ERROR(Enter(id, header));
     return ReadBatches(id, bytes);
   }
 
@@ -101,12 +144,8 @@ class Reader {
   // the header agrees with the earlier segments.
   absl::Status Enter(uint64_t id, const SegmentHeader& header) {
     const bool restart = header.first_segment == id && id != from_;  // the log was replaced by a checkpoint
-    if (id == from_ || (restart && header.last != log_.last())) {
-      log_.base = header.last;
-      log_.base_configuration = header.configuration;
-      log_.entries.clear();
-    }
-    if (id == from_) {
+    if (id == from_ || (restart && header.last != log_.last())) Begin(header);
+    if (id == first_read_) {
       log_.hard_state = header.hard_state;
       log_.next_number = header.next_number;
       log_.chain = header.chain;
@@ -116,13 +155,13 @@ class Reader {
       return Damage(id, 0, "its header does not continue the segment before");
     }
     first_segment_ = std::max(first_segment_, header.first_segment);
-    log_.segments.push_back({id, header.last, header.segment_bytes});
+    log_.segments.push_back({id, header.last, header.segment_bytes, LogOutline(header.last)});
     sealed_ = false;
     return absl::OkStatus();
   }
 
   absl::Status ReadBatches(uint64_t id, std::string_view bytes) {
-    uint64_t offset = kSectorBytes;
+    uint64_t offset = std::min(bytes.size(), SegmentHeaderBytes(bytes));
     while (true) {
       DecodedBatch batch = DecodeBatch(bytes.substr(offset), log_.next_number, log_.chain);
       if (batch.state == BatchState::kDamaged) return Damage(id, offset + batch.problem_offset, batch.problem);
@@ -153,6 +192,8 @@ class Reader {
                       StrCat("entry ", entry.position.value(), " of term ", entry.term.value(), " follows entry ",
                              log_.last().position.value(), " of term ", log_.last().term.value()));
       }
+      log_.outline.Add({entry.position, entry.term, entry.kind, entry.data});
+      log_.segments.back().outline.Add({entry.position, entry.term, entry.kind, entry.data});
       log_.entries.push_back(std::move(entry));
     }
     if (records.first_segment) first_segment_ = std::max(first_segment_, *records.first_segment);
@@ -167,7 +208,10 @@ class Reader {
     if (point.position > log_.last().position) return Damage(id, offset, "a record removes entries that do not exist");
     while (!log_.entries.empty() && log_.entries.back().position > point.position) log_.entries.pop_back();
     MarkUndercut(&log_.segments, point);
-    if (log_.last() != point) return Damage(id, offset, "a record removes entries after one of another term");
+    if (point.position < log_.base.position || !log_.outline.Truncate(point)) {
+      return Damage(id, offset, "a record removes entries after one of another term");
+    }
+    log_.segments.back().outline.Truncate(point);
     return absl::OkStatus();
   }
 
@@ -176,25 +220,40 @@ class Reader {
   const uint64_t incarnation_;
   const uint64_t from_;
   const uint64_t to_;
-  bool sealed_ = false;  // the last segment read says that the log continues in the next one
+  uint64_t first_read_ = 0;  // earlier segments come from the index
+  bool sealed_ = false;      // the last segment read says that the log continues in the next one
   uint64_t first_segment_ = 0;
   RecoveredLog log_;
 };
 
+// Whether `index` has each segment but the last, and no later one.
+bool HasFullSegments(const std::map<uint64_t, LogSegment>& index, const std::deque<LogSegment>& segments) {
+  return static_cast<size_t>(std::distance(index.lower_bound(segments.front().id), index.end())) + 1 ==
+             segments.size() &&
+         index.lower_bound(segments.back().id) == index.end();
+}
+
 }  // namespace
+
+std::string_view RecoveredLog::LastConfiguration() const {
+  const auto& marks = outline.marks();
+  const auto found = std::find_if(marks.rbegin(), marks.rend(), [](auto& mark) { return mark.kind == kMembersKind; });
+  return found == marks.rend() ? base_configuration : found->data;
+}
 
 std::string SegmentFileName(uint64_t segment) {
   std::string digits = std::to_string(segment);
   return StrCat(kPrefix, std::string(digits.size() < 10 ? 10 - digits.size() : 0, '0'), digits, kSuffix);
 }
 
-void MarkUndercut(std::vector<LogSegment>* segments, LogPoint point) {
+void MarkUndercut(std::deque<LogSegment>* segments, LogPoint point) {
   for (LogSegment& segment : *segments) {
     if (segment.begins_after.position > point.position) segment.undercut = true;
   }
 }
 
-absl::StatusOr<RecoveredLog> RecoverLog(FileSystem* file_system, const fs::path& directory, uint64_t incarnation) {
+absl::StatusOr<RecoveredLog> RecoverLog(FileSystem* file_system, const fs::path& directory, uint64_t incarnation,
+                                        Position applied) {
   TERRANE_ASSIGN_OR_RETURN(std::vector<std::string> names, file_system->List(directory));
   std::vector<uint64_t> ids;
   std::vector<std::string> leftovers;
@@ -208,10 +267,16 @@ absl::StatusOr<RecoveredLog> RecoverLog(FileSystem* file_system, const fs::path&
   size_t i = ids.size() - 1;
   while (i > 0 && ids[i - 1] + 1 == ids[i]) --i;
 
+  // The index only saves time. Segments that it lacks are read.
+  const absl::StatusOr<std::string> index_file = ReadFile(file_system, directory / kLogIndexName);
+  size_t index_bytes = 0;
+  const std::map<uint64_t, LogSegment> index =
+      DecodeIndex(index_file.ok() ? std::string_view(*index_file) : "", &index_bytes);
+
   // The last segments say where the log begins. Older segments may be left from a removal that was interrupted.
   uint64_t from = ids[i];
   Reader reader(file_system, directory, incarnation, from, last);
-  if (absl::Status status = reader.Read(); !status.ok()) {
+  if (absl::Status status = reader.Read(index, applied); !status.ok()) {
     // The cause may be that the previous segment is missing, so the message names it.
     if (!absl::IsDataLoss(status) || i == 0) return status;
     return DataLoss("log damaged: ", (directory / SegmentFileName(from - 1)).string(),
@@ -225,14 +290,49 @@ absl::StatusOr<RecoveredLog> RecoverLog(FileSystem* file_system, const fs::path&
   RecoveredLog log = std::move(reader.log());
   if (from < first) {
     Reader again(file_system, directory, incarnation, first, last);
-    TERRANE_RETURN_IF_ERROR(again.Read());
+    TERRANE_RETURN_IF_ERROR(again.Read(index, applied));
     log = std::move(again.log());
   }
   for (uint64_t id : ids) {
     if (id < first) leftovers.push_back(SegmentFileName(id));
   }
   log.leftovers = std::move(leftovers);
+  const bool sound = index_file.ok() ? index_bytes == index_file->size() : absl::IsNotFound(index_file.status());
+  if (sound && HasFullSegments(index, log.segments)) log.index_bytes = index_bytes;
   return log;
+}
+
+absl::StatusOr<std::deque<LogEntry>> ReadSegmentEntries(FileSystem* file_system, const fs::path& directory, uint64_t id,
+                                                        uint64_t written) {
+  const fs::path path = directory / SegmentFileName(id);
+  const auto damage = [&](uint64_t offset, std::string_view problem) {
+    return DataLoss("log damaged: ", path.string(), " at offset ", offset, ": ", problem);
+  };
+  TERRANE_ASSIGN_OR_RETURN(auto file, file_system->Open(path, OpenMode::kRead));
+  TERRANE_ASSIGN_OR_RETURN(const uint64_t size, file->Size());
+  TERRANE_ASSIGN_OR_RETURN(const std::string bytes, file->Read(0, written == 0 ? size : written));
+  const absl::StatusOr<SegmentHeader> header = DecodeSegmentHeader(bytes);
+  if (!header.ok()) return damage(0, MessageOf(header.status()));
+  if (header->segment != id || header->segment_bytes != size) return damage(0, "its header is of another file");
+  std::deque<LogEntry> entries;
+  uint64_t number = header->next_number;
+  uint32_t chain = header->chain;
+  for (uint64_t offset = std::min(bytes.size(), SegmentHeaderBytes(bytes)); offset != written;) {
+    const DecodedBatch batch = DecodeBatch(std::string_view(bytes).substr(offset), number++, chain);
+    if (batch.state != BatchState::kComplete) {
+      return damage(offset + batch.problem_offset, batch.problem.empty() ? "a batch is missing" : batch.problem);
+    }
+    absl::StatusOr<BatchRecords> records = DecodeRecords(batch.payload);
+    if (!records.ok()) return damage(offset, MessageOf(records.status()));
+    while (records->truncate_to && !entries.empty() && entries.back().position > records->truncate_to->position) {
+      entries.pop_back();
+    }
+    std::ranges::move(records->entries, std::back_inserter(entries));
+    if (records->sealed_by) break;
+    chain = batch.chain;
+    offset += batch.sectors * kSectorBytes;
+  }
+  return entries;
 }
 
 }  // namespace terrane::replication

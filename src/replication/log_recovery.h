@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <filesystem>
 #include <optional>
 #include <string>
@@ -11,33 +12,29 @@
 #include "absl/status/statusor.h"
 #include "replication/file_system.h"
 #include "replication/log_format.h"
+#include "replication/log_outline.h"
 
 namespace terrane::replication {
 
 // "segment-0000000007.log"
 std::string SegmentFileName(uint64_t segment);
 
-// A segment in use.
-struct LogSegment {
-  uint64_t id = 0;
-  LogPoint begins_after;  // the last entry before it
-  uint64_t bytes = 0;     // size of the file
-  // Entries before this segment were removed after the segment was begun, so its header names an entry that no longer
-  // exists. The log must not be cut so that it begins here.
-  bool undercut = false;
-};
 // Sets `undercut` for the segments that a truncation to `point` affects.
-void MarkUndercut(std::vector<LogSegment>* segments, LogPoint point);
+void MarkUndercut(std::deque<LogSegment>* segments, LogPoint point);
 
 struct RecoveredLog {
   LogHardState hard_state;
-  LogPoint base;                   // the last entry before `entries`; {0, 0} if the log was never cut
+  LogPoint base;                   // the last entry before the log; {0, 0} if the log was never cut
   std::string base_configuration;  // members as of `base`
-  std::vector<LogEntry> entries;   // from base.position + 1 on, without a gap
-  LogPoint last() const { return entries.empty() ? base : LogPoint{entries.back().position, entries.back().term}; }
+  LogOutline outline;              // of all entries after `base`
+  std::deque<LogEntry> entries;    // the newest ones, up to last(), without a gap
+  LogPoint last() const { return outline.last(); }
+  std::string_view LastConfiguration() const;
 
   // Where writing continues:
-  std::vector<LogSegment> segments;  // in use, oldest first; never empty
+  std::deque<LogSegment> segments;  // in use, oldest first; never empty
+  // Size of the index, if it is sound and has exactly the full segments, and perhaps earlier ones. Otherwise write it anew.
+  std::optional<uint64_t> index_bytes;
   uint64_t next_number = 0;
   uint32_t chain = 0;
   uint64_t offset = 0;  // in the last segment
@@ -48,9 +45,15 @@ struct RecoveredLog {
   std::vector<std::string> leftovers;  // remove these files
 };
 
-// kDataLoss: the log is damaged; the message names file and offset. kFailedPrecondition: it has a newer format, or
-// belongs to another directory.
+// Full segments that the index describes are not read if all their entries are at or before `applied`, or if many
+// segments follow. kDataLoss: the log is damaged; the message names file and offset. kFailedPrecondition: it has a newer
+// format, or belongs to another directory.
 absl::StatusOr<RecoveredLog> RecoverLog(FileSystem* file_system, const std::filesystem::path& directory,
-                                        uint64_t incarnation);
+                                        uint64_t incarnation, Position applied = Position(UINT64_MAX));
+
+// Returns the entries that a segment leaves after its own truncations. `written` is where its synced batches end; 0: it
+// is full. Errors as above, and kNotFound.
+absl::StatusOr<std::deque<LogEntry>> ReadSegmentEntries(FileSystem* file_system, const std::filesystem::path& directory,
+                                                        uint64_t id, uint64_t written);
 
 }  // namespace terrane::replication

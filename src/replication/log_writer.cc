@@ -41,10 +41,10 @@ void LogWriter::Push(PersistJob job) {
   wake_.notify_one();
 }
 
-void LogWriter::Cut(Position durable, uint64_t keep_bytes, std::function<void(absl::StatusOr<LogPoint>)> done) {
+void LogWriter::Cut(CutWish wish, std::function<void(absl::StatusOr<LogPoint>)> done) {
   {
     std::lock_guard lock(mutex_);
-    cuts_.push_back({durable, keep_bytes, std::move(done)});
+    cuts_.push_back({wish, std::move(done)});
   }
   wake_.notify_one();
 }
@@ -104,7 +104,7 @@ void LogWriter::Run() {
       cuts_.pop_front();
       lock.unlock();
       write_began_ = clock_->Now().count();
-      absl::StatusOr<LogPoint> base = file_->Cut(cut.durable, cut.keep_bytes);
+      absl::StatusOr<LogPoint> base = file_->Cut(cut.wish);
       write_began_ = 0;
       status = base.status();
       NoteFile();
@@ -165,6 +165,7 @@ absl::Status LogWriter::Append(LogBatch batch) {
 void LogWriter::NoteFile() {
   bytes_written_ = file_->bytes_written();
   file_bytes_ = file_->bytes();
+  bytes_begun_ = file_->bytes_begun();
   segments_ = file_->segments();
 }
 

@@ -24,7 +24,7 @@ namespace terrane::replication {
 // What a Ready of the Raft core wants stored.
 struct PersistJob {
   uint64_t sequence = 0;
-  std::optional<raft::SnapshotReference> snapshot;  // replaces everything; its data is at snapshot->address
+  std::optional<raft::SnapshotReference> snapshot;  // replaces everything; its data is at `address`, if it has one
   std::optional<LogPoint> truncate_to;
   std::vector<raft::Entry> entries;
   std::optional<raft::HardState> hard_state;
@@ -36,7 +36,7 @@ struct PersistJob {
 class LogWriter {
  public:
   struct Callbacks {
-    // Replaces the state machine by the checkpoint. Returns when that is durable.
+    // Replaces the state machine by the checkpoint, or notes that it lacks one. Returns when that is durable.
     std::function<absl::Status(const raft::SnapshotReference&)> install;
     // Called after the log was reset too.
     std::function<absl::Status(const raft::SnapshotReference&)> installed;
@@ -55,13 +55,15 @@ class LogWriter {
   void Push(PersistJob job);
   // Calls LogFile::Cut, at the latest after the next write, however many jobs wait. `done` is called on the writer's
   // thread, or on the thread that calls Stop.
-  void Cut(Position durable, uint64_t keep_bytes, std::function<void(absl::StatusOr<LogPoint> base)> done);
+  void Cut(CutWish wish, std::function<void(absl::StatusOr<LogPoint> base)> done);
   // Writes an empty batch unless something else is written first, so that Delay() is known without traffic too.
   void Probe();
   // Ends after the current write. Waiting jobs are dropped, and waiting cuts get kUnavailable. Do not call it from a
   // callback.
   void Stop();
 
+  // For its thread-safe functions.
+  const LogFile& file() const { return *file_; }
   // When the current write began; 0: none is running.
   MonotonicTime write_began() const { return MonotonicTime(write_began_.load()); }
   // How long the last write took, or the current one has taken if that is longer.
@@ -70,13 +72,13 @@ class LogWriter {
   uint64_t entries() const { return entries_; }
   uint64_t bytes_written() const { return bytes_written_; }
   uint64_t file_bytes() const { return file_bytes_; }
+  uint64_t bytes_begun() const { return bytes_begun_; }
   uint64_t segments() const { return segments_; }
   std::chrono::nanoseconds last_sync() const { return std::chrono::nanoseconds(last_sync_.load()); }
 
  private:
   struct CutRequest {
-    Position durable;
-    uint64_t keep_bytes;
+    CutWish wish;
     std::function<void(absl::StatusOr<LogPoint>)> done;
   };
 
@@ -100,7 +102,7 @@ class LogWriter {
   bool stop_ = false;
 
   std::atomic<int64_t> write_began_{0};
-  std::atomic<uint64_t> batches_{0}, entries_{0}, bytes_written_{0}, file_bytes_{0}, segments_{0};
+  std::atomic<uint64_t> batches_{0}, entries_{0}, bytes_written_{0}, file_bytes_{0}, bytes_begun_{0}, segments_{0};
   std::atomic<int64_t> last_sync_{0};
   std::thread thread_;
 };

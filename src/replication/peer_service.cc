@@ -168,7 +168,8 @@ grpc::ServerWriteReactor<v1::CheckpointChunk>* PeerService::FetchCheckpoint(grpc
                                                    request->group(), " in cluster ", request->cluster()));
         }
         const Position at_least(request->at_least());
-        const CheckpointPlace from{request->resume_id(), request->resume_file(), request->resume_offset()};
+        const CheckpointPlace from{request->resume_id(), request->resume_file(), request->resume_offset(),
+                                   request->stores_progress()};
         auto give = [this, stream, from, level = LevelFrom(request->feature_level())](
                         absl::StatusOr<std::shared_ptr<const Checkpoint>> checkpoint) {
           if (!checkpoint.ok()) return stream->Finish(checkpoint.status());
@@ -186,7 +187,9 @@ grpc::ServerWriteReactor<v1::CheckpointChunk>* PeerService::FetchCheckpoint(grpc
           });
           if (!posted) stream->Finish(Unavailable("this replica is stopping"));
         };
-        if (!gate_.With([&](PeerReceiver* receiver) { receiver->OnCheckpointWanted(at_least, from.id, give); })) {
+        if (!gate_.With([&](PeerReceiver* receiver) {
+              receiver->OnCheckpointWanted(ReplicaId(request->from()), at_least, from.id, give);
+            })) {
           stream->Finish(Unavailable("the log of this replica is not running"));
         }
       });

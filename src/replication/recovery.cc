@@ -8,11 +8,14 @@
 #include "replication/lone_start.h"
 #include "replication/replica.h"
 #include "replication/sealed_lines.h"
+#include "replication/state_mark.h"
 
 namespace terrane::replication {
 namespace {
 
 namespace fs = std::filesystem;
+
+static_assert(kMembersKind == static_cast<uint8_t>(raft::EntryType::kConfiguration));
 
 fs::path MarkerPath(const ReplicaDirectory& directory) {
   return directory.checkpoints() / "install";
@@ -98,8 +101,10 @@ absl::Status FinishInstall(FileSystem* file_system, const ReplicaDirectory& dire
     TERRANE_RETURN_IF_ERROR(file->Reset(marker->point, marker->configuration));
     log->base = marker->point;
     log->base_configuration = marker->configuration;
+    log->outline = LogOutline(marker->point);
     log->entries.clear();
   }
+  TERRANE_RETURN_IF_ERROR(RemoveLackOfState(file_system, directory.checkpoints().parent_path()));
   return RemoveInstallMarker(file_system, directory);
 }
 
@@ -121,6 +126,25 @@ absl::Status StartAlone(const ReplicatedLog::Options& options, LogPoint last, st
   LogWarn("replication", "continues as the only voter, as an operator has ordered",
           {{"group", options.identity.group}, {"replica", options.identity.replica}, {"position", entry.index}});
   return RemoveLoneStartMark(options.file_system, options.directory);
+}
+
+// Entries that are applied stay on the disk.
+void Restore(RecoveredLog log, raft::RestoredState* state) {
+  while (!log.entries.empty() && log.entries.front().position <= state->applied) log.entries.pop_front();
+  const Position stored(log.last().position.value() - log.entries.size());
+  Position before = log.base.position;
+  for (const LogEntry& mark : log.outline.marks()) {
+    if (before >= stored) break;
+    before = std::min(mark.position, stored);
+    state->stored.push_back({before, mark.term});
+    if (mark.kind == kMembersKind && mark.position <= stored) {
+      state->stored_configurations.push_back({mark.term, mark.position, raft::EntryType::kConfiguration, mark.data});
+    }
+  }
+  for (LogEntry& entry : log.entries) {
+    state->entries.push_back(
+        {entry.term, entry.position, static_cast<raft::EntryType>(entry.kind), std::move(entry.data)});
+  }
 }
 
 absl::Status CheckApplied(Position applied, const RecoveredLog& log, const ReplicatedLog::Options& options) {
@@ -163,26 +187,33 @@ absl::StatusOr<Recovery> Recover(const ReplicatedLog::Options& options, StateMac
   LogFile::Options file_options;
   file_options.segment_bytes = options.segment_bytes;
   file_options.incarnation = directory.start().incarnation;
+  file_options.applied = machine->AppliedPosition();
   TERRANE_ASSIGN_OR_RETURN(recovery.file, LogFile::Open(file_system, directory.log(), file_options, &log));
   TERRANE_RETURN_IF_ERROR(FinishInstall(file_system, directory, machine, recovery.file.get(), &log));
   TERRANE_ASSIGN_OR_RETURN(std::vector<std::string> leftovers, file_system->List(directory.checkpoints()));
-  for (const std::string& name : leftovers)
+  for (const std::string& name : leftovers) {
+    // Copies continue from their files.
+    if (name.starts_with("incoming") || name.starts_with("outgoing-")) continue;
     TERRANE_RETURN_IF_ERROR(file_system->RemoveAll(directory.checkpoints() / name));
+  }
 
   const Position applied = machine->AppliedPosition();
-  TERRANE_RETURN_IF_ERROR(CheckApplied(applied, log, options));
+  recovery.lacks_state = LackOfState(file_system, options.directory);
+  if (recovery.lacks_state && IsMarkedForLoneStart(file_system, options.directory)) {
+    // No peer will send a better state.
+    TERRANE_RETURN_IF_ERROR(RemoveLackOfState(file_system, options.directory));
+    recovery.lacks_state.reset();
+  }
+  if (!recovery.lacks_state || applied > log.last().position)
+    TERRANE_RETURN_IF_ERROR(CheckApplied(applied, log, options));
   raft::RestoredState& state = recovery.state;
   state.hard_state = {log.hard_state.term, log.hard_state.vote};
   state.snapshot.index = log.base.position;
   state.snapshot.term = log.base.term;
   TERRANE_ASSIGN_OR_RETURN(state.snapshot.configuration, Decode(log.base_configuration, directory.log()));
   state.applied = applied;
-  std::string configuration = log.base_configuration;
-  for (LogEntry& entry : log.entries) {
-    const auto type = static_cast<raft::EntryType>(entry.kind);
-    if (type == raft::EntryType::kConfiguration) configuration = entry.data;
-    state.entries.push_back({entry.term, entry.position, type, raft::Payload(std::move(entry.data))});
-  }
+  std::string configuration(log.LastConfiguration());
+  Restore(std::move(log), &state);
   recovery.file->SetConfiguration(configuration);
   if (IsMarkedForLoneStart(file_system, options.directory))
     TERRANE_RETURN_IF_ERROR(StartAlone(options, recovery.file->last(), &configuration, &recovery));

@@ -13,6 +13,9 @@ namespace terrane::replication {
 namespace {
 
 constexpr uint64_t kProposalCost = 256;  // of memory, in addition to the data
+// How long a checkpoint waits for its peer: for another attempt, and for a restart of its machine.
+constexpr std::chrono::minutes kKeepCheckpoint{1};
+constexpr std::chrono::minutes kKeepBegunCheckpoint{30};
 
 bool WantsSynced(const PendingProposal& proposal) {
   return proposal.early.when_synced && proposal.early.tell;
@@ -100,22 +103,37 @@ Replica::Replica(Options options, StateMachine* machine, Recovery recovery)
                  .clock = options_.clock,
                  .directory = directory_->checkpoints(),
                  .start = start_,
-                 .keep = options_.keep_checkpoint}),
+                 .keep_begun = kKeepBegunCheckpoint,
+                 .keep = kKeepCheckpoint,
+                 .check_file = options_.check_file}),
       state_level_(machine_->FeatureLevel()),
-      next_cut_bytes_(options_.keep_bytes),
+      handed_to_apply_(core_.commit()),
       apply_(
           machine, recovery.state.applied, options_.max_batch_bytes,
           {.begin = [this] { early_answers_.Run(); },
            .applied = [this](Position position) { OnApplied(position); },
+           .read = [this](Position from, Position to) { return ReadEntries(writer_.file(), from, to); },
            .needs_checkpoint = [this](Position position, const absl::Status& why) { OnNeedsCheckpoint(position, why); },
            .needs_newer_program = [this](const absl::Status& why) { OnNeedsNewerProgram(why); },
-           .failed = [this](absl::Status status) { FailState(status, "the state machine failed"); }}),
+           .damaged = [this](const absl::Status& why) { OnDamaged(why); },
+           .failed = [this](absl::Status status) { FailLog(status, "the state machine failed"); }}),
       writer_(std::move(recovery.file), options_.clock, options_.max_batch_bytes,
               {.install = [this](const raft::SnapshotReference& s) { return Install(s); },
                .installed = [this](const raft::SnapshotReference& s) { return Installed(s); },
                .synced = [this](uint64_t sequence,
                                 std::vector<raft::Message> messages) { OnSynced(sequence, std::move(messages)); },
-               .failed = [this](absl::Status status) { FailState(status, "the log cannot be written"); }}) {
+               .failed = [this](absl::Status status) { FailLog(status, "the log cannot be written"); }}),
+      loader_(&writer_.file(), options_.check_pause,
+              {.loaded = std::bind_front(&Replica::OnLoaded, this),
+               .damaged = std::bind_front(&Replica::OnLogDamaged, this)}) {
+  outgoing_.Resume();
+  if (recovery.lacks_state) {
+    const std::lock_guard lock(mutex_);
+    LackStateLocked(*recovery.lacks_state);
+    repair_.needed = core_.commit();
+    repair_.whole = core_.applied() > Position() && core_.applied() >= core_.log().base();
+    outgoing_.GiveUpAll();
+  }
   for (const Member& member : options_.members) membership_.Hear(member.replica, directory_->Known(member.replica));
 }
 
@@ -126,6 +144,7 @@ Replica::~Replica() {
 void Replica::Start() {
   apply_.Start();
   writer_.Start();
+  loader_.Start();
   if (options_.transport != nullptr) options_.transport->Start(this);
   {
     std::lock_guard lock(mutex_);
@@ -144,6 +163,8 @@ void Replica::Propose(Term term, std::string data, std::function<void(ProposeRes
     std::lock_guard lock(mutex_);
     if (!finished_) {
       if (closed_ || dead_) return RefuseLocked(std::move(done), term, Stopped());
+      if (spoiled_term_ == term)
+        return RefuseLocked(std::move(done), term, Unavailable("this replica has no sound state"));
       if (data.size() > options_.max_entry_bytes) {
         return RefuseLocked(
             std::move(done), term,
@@ -213,7 +234,8 @@ void Replica::DriveLocked() {
   if (!new_reads_.empty()) {
     const uint64_t context = next_read_++;
     std::vector<std::function<void(absl::Status)>> reads = std::exchange(new_reads_, {});
-    const raft::Refusal refusal = core_.IsLeader() ? core_.ReadIndex(context) : raft::Refusal::kNotLeader;
+    const bool serves = core_.IsLeader() && spoiled_term_ != core_.term();
+    const raft::Refusal refusal = serves ? core_.ReadIndex(context) : raft::Refusal::kNotLeader;
     if (refusal == raft::Refusal::kNone) {
       reads_[context] = std::move(reads);
     } else {
@@ -229,6 +251,7 @@ void Replica::DriveLocked() {
   }
   freshness_.Note(core_.Word(now), core_.applied());
   commit_times_.Note(core_.commit(), now);
+  core_.Release(options_.memory_bytes);
   PublishLocked();
 }
 
@@ -242,7 +265,6 @@ void Replica::HandleReadyLocked(raft::Ready ready) {
   if (ready.sequence != 0) {
     PersistJob job;
     job.sequence = ready.sequence;
-    if (ready.snapshot) ++snapshots_taken_;
     job.snapshot = std::move(ready.snapshot);
     if (ready.truncate_from) {
       const Position kept(ready.truncate_from->value() - 1);
@@ -259,6 +281,8 @@ void Replica::HandleReadyLocked(raft::Ready ready) {
     handed_sequence_ = ready.sequence;
     writer_.Push(std::move(job));
   }
+  for (const raft::Load& load : ready.loads) loader_.Push(load);
+  if (ready.committed_on_disk) apply_.PushStored(handed_to_apply_ = *ready.committed_on_disk);
   if (!ready.committed.empty()) {
     const Position last = ready.committed.back().index;
     handed_to_apply_ = last;
@@ -378,11 +402,11 @@ void Replica::OnApplied(Position position) {
     if (closed_ || dead_) return;
     core_.Applied(position);
     DriveLocked();
-    cut = !cutting_ && writer_.file_bytes() >= next_cut_bytes_;
+    cut = FlushIsDueLocked();
   }
   if (holding_ && !MustHold()) WakeLoop();
   AnnounceLeader();
-  if (cut) Cut(options_.keep_bytes / 2, [](absl::Status) {});
+  if (cut) FlushIfDue();
 }
 
 void Replica::AnnounceLeader() {
@@ -419,7 +443,7 @@ void Replica::PublishLocked() {
   published_entry_bytes_ = core_.log().bytes();
   {
     std::lock_guard lock(published_mutex_);
-    state.ready_to_serve = core_.ReadyToServe() && served_term_ == state.term;
+    state.ready_to_serve = core_.ReadyToServe() && served_term_ == state.term && spoiled_term_ != state.term;
     published_ = state;
     lease_until_ = state.ready_to_serve ? core_.LeaseUntil() : std::nullopt;
   }
@@ -476,53 +500,9 @@ absl::Status Replica::TransferLeadership(ReplicaId to) {
                                               : StrCat("replica ", to.value(), " is not a voter that answers"));
 }
 
-// --- Cutting the log ---
-
-void Replica::CutLog(std::function<void(absl::Status)> done) {
-  {
-    std::lock_guard lock(mutex_);
-    if (!finished_) {
-      apply_.PushTask([this, done = std::move(done)]() mutable { Cut(0, std::move(done)); });
-      return;
-    }
-  }
-  done(Stopped());
-}
-
-void Replica::Cut(uint64_t keep_bytes, std::function<void(absl::Status)> done) {
-  {
-    std::lock_guard lock(mutex_);
-    if (closed_ || dead_) return done(Stopped());
-    cutting_ = true;
-  }
-  // To wait for the disk here would hold up all entries. When the log has grown a little more, it is cut at the position
-  // that is durable by then.
-  absl::StatusOr<Position> durable = keep_bytes > 0 ? machine_->MakeDurableSoon() : machine_->MakeDurable();
-  if (!durable.ok()) {
-    FailState(durable.status(), "the state machine failed");
-    return done(durable.status());
-  }
-  Position limit = std::min(*durable, apply_.applied());
-  if (keep_bytes > 0) {
-    std::lock_guard lock(mutex_);
-    if (writer_.file_bytes() < options_.keep_for_fetch_bytes) limit = std::min(limit, NeededByFetchersLocked(limit));
-  }
-  writer_.Cut(limit, keep_bytes, [this, done = std::move(done)](absl::StatusOr<LogPoint> base) mutable {
-    std::lock_guard lock(mutex_);
-    cutting_ = false;
-    next_cut_bytes_ = std::max(options_.keep_bytes, writer_.file_bytes() + options_.keep_bytes / 2);
-    if (base.ok() && !closed_ && !dead_) {
-      core_.Compact(base->position);
-      DiskAnswersLocked(Now());
-      DriveLocked();
-    }
-    apply_.PushTask([done = std::move(done), status = base.status()] { done(status); });
-  });
-}
-
 // --- Failure and stop ---
 
-void Replica::FailState(const absl::Status& status, std::string_view context) {
+void Replica::FailLog(const absl::Status& status, std::string_view context) {
   absl::Status why = Annotate(status, context);
   absl::IsDataLoss(status) ? Rejoin(std::move(why)) : Fatal(std::move(why));
 }
@@ -574,6 +554,7 @@ void Replica::Stop() {
   inbox_wake_.notify_one();
   if (loop_.joinable()) loop_.join();
   fetcher_.Stop();
+  loader_.Stop();
   outgoing_.Close();
   disk_.Stop();
   writer_.Stop();
@@ -606,6 +587,9 @@ LogStatistics Replica::Statistics() const {
   {
     std::lock_guard lock(mutex_);
     statistics.held_up = held_up_;
+    const CheckpointSink::Progress progress = fetcher_.progress();
+    statistics.copy_bytes = progress.bytes;
+    statistics.copy_received_bytes = progress.received;
   }
   statistics.last_sync = std::chrono::duration_cast<std::chrono::microseconds>(writer_.last_sync());
   return statistics;

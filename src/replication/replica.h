@@ -4,6 +4,7 @@
 //   writer (log_writer.h)     does one write and one sync at a time. Then it reports Persisted() to the core and
 //                             passes on the proposals that have waited
 //   apply (apply_thread.h)    runs the state machine and all callbacks
+//   loader (log_loader.h)     reads old entries for peers, and checks the log's files
 //   fetcher                   fetches a checkpoint when one is needed, one at a time
 //
 // These threads and all proposers call the core one at a time, under mutex_. DriveLocked() passes its decisions on, in
@@ -33,6 +34,7 @@
 #include "replication/early_answers.h"
 #include "replication/freshness.h"
 #include "replication/identity.h"
+#include "replication/log_loader.h"
 #include "replication/log_writer.h"
 #include "replication/membership.h"
 #include "replication/outgoing_checkpoints.h"
@@ -46,6 +48,7 @@ struct Recovery {
   std::unique_ptr<ReplicaDirectory> directory;
   std::unique_ptr<LogFile> file;
   raft::RestoredState state;
+  std::optional<std::string> lacks_state;  // why (state_mark.h)
 };
 absl::StatusOr<Recovery> Recover(const ReplicatedLog::Options& options, StateMachine* machine);
 
@@ -71,6 +74,7 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   Position Applied() const override { return apply_.applied(); }
   Position Committed() const override { return Position(published_commit_.load()); }
   void CutLog(std::function<void(absl::Status)> done) override;
+  bool StateIsDamaged(const absl::Status& why) override;
   absl::Status TransferLeadership(ReplicaId to) override;
   void ChangeMember(MemberChange change, ReplicaId replica, const std::string& address,
                     std::function<void(absl::Status)> done) override;
@@ -89,16 +93,23 @@ class Replica : public ReplicatedLog, private PeerReceiver {
     std::function<void(ProposeResult)> done;
     Early early;
   };
-  struct Fetched {
-    std::optional<raft::Message> message;  // the InstallSnapshot that needs it; unset: the state machine needs it
-    absl::StatusOr<Checkpoint> checkpoint;
-  };
-  // Set while the state machine cannot apply an entry and needs a peer's state (replica_state.cc).
-  struct StateRepair {
-    std::optional<Position> needed;     // the checkpoint must be at this position or later; unset: none is needed
-    std::optional<Checkpoint> fetched;  // waits until this replica's log has reached its position; fetching_ is true
-    bool installing = false;            // the apply thread is installing it; fetching_ is true
+  // The checkpoint that this replica fetches (replica_checkpoints.cc).
+  struct Copy {
+    std::optional<raft::Message> offer;  // the leader's last InstallSnapshot, until the log has that position
+    std::optional<Checkpoint> fetched;   // complete
+    bool fetching = false;               // the fetcher's thread is busy
+    bool installing = false;
+    bool no_room = false;  // the last fetch has failed for that
     MonotonicTime next_fetch{0};
+  };
+  // Set while the state cannot continue (replica_state.cc).
+  struct StateRepair {
+    std::string why;                 // empty: the state is sound
+    std::optional<Position> needed;  // the checkpoint must be at this position or later; set soon after `why`
+    bool whole = false;              // the state is damaged, but entries could still be applied to it
+    bool tidied = false;             // what was set aside is deleted
+    bool dropped = false;            // so is the state
+    bool busy = false;               // the apply thread is deleting, or about to continue
   };
 
   MonotonicTime Now() const { return options_.clock->Now(); }
@@ -120,11 +131,21 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   void DiskAnswersLocked(MonotonicTime now);
   void OnApplied(Position position);
   void AnnounceLeader();
-  void Cut(uint64_t keep_bytes, std::function<void(absl::Status)> done);
-  // Handles an error of the state or of a fetched checkpoint. Damage can be repaired from peers; anything else is
-  // fatal.
-  void FailState(const absl::Status& status, std::string_view context);
+  // Handles an error of the log's files. With damage, the replica starts again from its peers; anything else is fatal.
+  void FailLog(const absl::Status& status, std::string_view context);
   void Fatal(absl::Status status);
+
+  // --- replica_log.cc ---
+  CutWish UsualCutLocked() const;
+  bool FlushIsDueLocked() const;
+  void MaintainLogLocked(MonotonicTime now);
+  void FlushIfDue();
+  absl::Status NoteDurable(const absl::StatusOr<Position>& durable);
+  void FlushAndCut(uint64_t damaged_segment, std::function<void(absl::Status)> done);
+  // `done` may be null.
+  void CutLocked(const CutWish& wish, std::function<void(absl::Status)> done);
+  void OnLoaded(const raft::Load& load, std::vector<raft::Entry> entries);
+  void OnLogDamaged(const LogPlace& place, const absl::Status& why);
 
   // --- replica_condition.cc ---
   void AskOwnerForCondition();
@@ -156,30 +177,40 @@ class Replica : public ReplicatedLog, private PeerReceiver {
 
   // --- replica_checkpoints.cc ---
   void StepSnapshotLocked(raft::Message message, MonotonicTime now);
-  std::vector<ReplicaId> FetchPeersLocked(ReplicaId leader) const;
-  void FetchLocked(std::optional<raft::Message> message, Position at_least, ReplicaId leader);
-  // Removes a checkpoint that was fetched but is not needed. It may be as large as the store. fetching_ stays set until
-  // it is gone.
+  void DriveCopyLocked(MonotonicTime now);
+  std::vector<ReplicaId> FetchPeersLocked() const;
+  void OnFetched(absl::StatusOr<Checkpoint> checkpoint);
   void DiscardFetchedLocked();
-  bool TakeFetched(Fetched* fetched);
+  void UseFetchedLocked(MonotonicTime now);
+  bool AcceptOfferLocked(const Checkpoint& checkpoint, MonotonicTime now);
+  void EndCopyLocked(Position position);
+  void DescribeCopyLocked(v1::ReplicaCondition* condition) const;
   absl::Status Install(const raft::SnapshotReference& snapshot);
   absl::Status Installed(const raft::SnapshotReference& snapshot);
-  void OnCheckpointWanted(Position at_least, const std::string& id,
+  void OnCheckpointWanted(ReplicaId by, Position at_least, const std::string& id,
                           std::function<void(absl::StatusOr<std::shared_ptr<const Checkpoint>>)> done) override;
   LogStanding Standing() const override;
   absl::Status PrepareLoneStart(Position last) override;
   absl::Status DescribeCheckpoint(Position applied, Checkpoint* checkpoint) const;
-  Position NeededByFetchersLocked(Position limit) const;
+  void MaintainOutgoing();
 
   // --- replica_state.cc: the state machine needs a checkpoint while the log continues ---
   void OnNeedsCheckpoint(Position position, const absl::Status& why);
   void OnNeedsNewerProgram(const absl::Status& why);
+  void OnDamaged(const absl::Status& why);
+  // Stops applying and serving.
+  void LackStateLocked(std::string_view why);
+  // The same for a damaged state.
+  void GiveUpStateLocked(const std::string& why);
+  bool MayHaveSoundPeerLocked() const;
   void DriveStateLocked(MonotonicTime now);
-  void DescribeCopyLocked(v1::ReplicaCondition* condition) const;
-  void TakeStateLocked(absl::StatusOr<Checkpoint> checkpoint);
+  void LeadWithoutStateLocked(MonotonicTime now);
+  void ContinueWithDamage();
+  bool MakeRoomLocked(MonotonicTime now);
+  absl::Status ReplaceState(const std::filesystem::path& checkpoint, Position position);
+  // The state machine has a state at `position`. Call it on the apply thread.
+  void ResumeApplyingLocked(Position position);
   void InstallState(const Checkpoint& checkpoint);
-  // The state machine has got the state at `position`. Call it on the apply thread.
-  void ResumeApplying(Position position);
 
   const Options options_;
   StateMachine* const machine_;
@@ -228,7 +259,6 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   std::condition_variable inbox_wake_;
   std::deque<PeerBatch> inbox_;
   uint64_t inbox_bytes_ = 0;
-  std::optional<Fetched> fetched_;
   bool wake_loop_ = false;
   bool stop_loop_ = false;
   std::atomic<int64_t> loop_deadline_{0};
@@ -238,21 +268,28 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   std::atomic<uint64_t> held_bytes_{0};
   std::atomic<bool> holding_{false};
 
-  bool fetching_ = false;      // under mutex_; set until the checkpoint is installed or given up
-  CheckpointFetcher fetcher_;  // under mutex_; LogOutcome: loop thread
-  StateRepair repair_;         // under mutex_
-  std::string held_up_;        // why nothing is applied until a start with a newer program; "": it is; under mutex_
+  Copy copy_;                         // under mutex_
+  CheckpointFetcher fetcher_;         // under mutex_
+  StateRepair repair_;                // under mutex_, like the next three
+  std::string tolerated_damage_;      // with which this leader serves; "": none
+  std::optional<Term> spoiled_term_;  // it has lost its state while it served in this term, and serves no more in it
+  MonotonicTime next_rotation_{0};    // of the leadership among replicas without a state
+  std::string held_up_;  // why nothing is applied until a start with a newer program; "": it is; under mutex_
   OutgoingCheckpoints outgoing_;
   std::atomic<uint32_t> state_level_;  // feature level of the state machine
   Position handed_to_apply_;           // the last entry given to the apply thread
 
-  uint64_t snapshots_taken_ = 0;    // number of Readys with a snapshot; under mutex_
-  bool cutting_ = false;            // under mutex_
-  uint64_t next_cut_bytes_;         // under mutex_; the log is cut when it has this size
+  bool cutting_ = false;           // under mutex_, like the next four
+  Position durable_;               // the state is durable at least up to here
+  uint64_t next_flush_bytes_ = 0;  // of LogWriter::bytes_begun
+  MonotonicTime next_flush_{0};
+  MonotonicTime next_cut_{0};
+  std::atomic<bool> removing_damage_{false};
   std::set<ReplicaId> complained_;  // loop thread: peers whose refusal was logged
   EarlyAnswers early_answers_;      // run it without mutex_
   ApplyThread apply_;
   LogWriter writer_;
+  LogLoader loader_;
   std::thread loop_;
 };
 

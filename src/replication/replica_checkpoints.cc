@@ -1,35 +1,72 @@
 // Replica: fetches checkpoints from peers and offers its own.
+//
+// It fetches one if its state cannot continue (replica_state.cc), or if the leader's log no longer has what it lacks. In
+// the second case its log must begin anew at the checkpoint. If the group does not depend on this replica
+// (raft::Core::Covered), that happens as soon as the position is known, and the replica stores entries during the copy.
+// Otherwise log and state are replaced together at the end.
 #include <algorithm>
+#include <future>
 #include <utility>
 
 #include "common/logging.h"
 #include "common/status.h"
 #include "replication/replica.h"
+#include "replication/state_mark.h"
 
 namespace terrane::replication {
-// --- From peers: the data is fetched before the core gets the reference to it ---
+namespace {
+
+constexpr MonotonicTime kFetchAgain = std::chrono::milliseconds(200);
+constexpr std::string_view kBehindTheLog = "the log no longer has the entries that it lacks";
+
+}  // namespace
+
+// --- From peers ---
 
 void Replica::StepSnapshotLocked(raft::Message message, MonotonicTime now) {
-  if (!core_.WantsSnapshot(message, now)) {
-    // This replica has the data, or the message is old. The core must answer, or the leader would only repeat the
-    // offer.
+  if (core_.WantsSnapshot(message, now)) {
+    copy_.offer = std::move(message);
+  } else {
+    // This replica has the data, or the message is old. The core must answer, or the leader would only repeat the offer.
     core_.Step(message, now);
+  }
+}
+
+// Called on the loop thread, in each round.
+void Replica::DriveCopyLocked(MonotonicTime now) {
+  if (copy_.offer && (core_.IsLeader() || copy_.offer->snapshot->index <= core_.commit())) copy_.offer.reset();
+  if (copy_.installing) return;
+  const CheckpointSink::Progress progress = fetcher_.progress();
+  if (!copy_.offer && !repair_.needed) {
+    // What was fetched may be as large as the store. After a start, the leader may still offer a checkpoint.
+    const bool needless = copy_.fetched || (progress.from != ReplicaId() && progress.point.position <= core_.applied());
+    if (needless && !copy_.fetching && repair_.why.empty()) DiscardFetchedLocked();
     return;
   }
-  if (repair_.fetched && !repair_.installing) {
-    // This checkpoint waits for the log to reach its position. But the leader no longer has the entries up to there, so
-    // the snapshot that it offers replaces both log and state.
-    repair_.fetched.reset();
-    fetching_ = false;
+  fetcher_.Watch(now);
+  const Position at_least =
+      std::max(repair_.needed.value_or(Position()), copy_.offer ? copy_.offer->snapshot->index : Position());
+  const bool too_old = progress.from != ReplicaId() && progress.point.position < at_least;
+  if (copy_.fetched) return too_old ? DiscardFetchedLocked() : UseFetchedLocked(now);
+  if (too_old && copy_.fetching) fetcher_.Cancel();
+  if (copy_.offer && progress.from != ReplicaId() && !too_old && progress.point.position <= core_.Covered(now) &&
+      AcceptOfferLocked({.point = progress.point, .configuration = progress.configuration}, now)) {
+    LackStateLocked(kBehindTheLog);
+    repair_.needed = progress.point.position;
+    repair_.whole = false;
   }
-  if (fetching_) return;
-  const Position at_least = message.snapshot->index;
-  const ReplicaId leader = message.from;
-  FetchLocked(std::move(message), at_least, leader);
+  if (copy_.fetching || now < copy_.next_fetch) return;
+  if (std::exchange(copy_.no_room, false) && MakeRoomLocked(now)) return;
+  copy_.fetching = true;
+  fetcher_.Start(at_least, FetchPeersLocked(), [this](absl::StatusOr<Checkpoint> checkpoint) {
+    OnFetched(std::move(checkpoint));
+    WakeLoop();
+  });
 }
 
 // Followers come first and the leader last, because the leader has the most work.
-std::vector<ReplicaId> Replica::FetchPeersLocked(ReplicaId leader) const {
+std::vector<ReplicaId> Replica::FetchPeersLocked() const {
+  const ReplicaId leader = core_.leader();
   std::vector<ReplicaId> peers;
   const auto add = [&](ReplicaId id) {
     if (id != options_.identity.replica && id != leader && std::find(peers.begin(), peers.end(), id) == peers.end()) {
@@ -42,116 +79,127 @@ std::vector<ReplicaId> Replica::FetchPeersLocked(ReplicaId leader) const {
   return peers;
 }
 
-void Replica::FetchLocked(std::optional<raft::Message> message, Position at_least, ReplicaId leader) {
-  fetching_ = true;
-  fetcher_.Start(at_least, FetchPeersLocked(leader),
-                 [this, message = std::move(message)](absl::StatusOr<Checkpoint> checkpoint) {
-                   {
-                     std::lock_guard lock(inbox_mutex_);
-                     fetched_ = {message, std::move(checkpoint)};
-                   }
-                   inbox_wake_.notify_one();
-                 });
+// Called on the fetcher's thread.
+void Replica::OnFetched(absl::StatusOr<Checkpoint> checkpoint) {
+  const std::lock_guard lock(mutex_);
+  copy_.fetching = false;
+  if (closed_ || dead_ || absl::IsCancelled(checkpoint.status())) return;
+  fetcher_.NoteOutcome(checkpoint.status());
+  if (checkpoint.ok()) {
+    copy_.fetched = *std::move(checkpoint);
+    return;
+  }
+  copy_.no_room = absl::IsResourceExhausted(checkpoint.status());
+  copy_.next_fetch = Now() + kFetchAgain;
+  if (copy_.offer) core_.SnapshotFailed(*copy_.offer);
 }
 
 void Replica::DiscardFetchedLocked() {
+  copy_.fetched.reset();
+  copy_.fetching = true;
+  copy_.next_fetch = Now() + kFetchAgain;
   fetcher_.Discard([this] {
-    std::lock_guard lock(mutex_);
-    fetching_ = false;
+    const std::lock_guard lock(mutex_);
+    copy_.fetching = false;
   });
 }
 
-// Called on the loop thread. Returns false while there is no leader: call it again with the same argument. The term may
-// have changed since the fetch began, and the core ignores messages of an older term. But the fetched state was
-// committed, so every later leader has it too. So it is treated as if the present leader had offered it.
-bool Replica::TakeFetched(Fetched* fetched) {
-  std::lock_guard lock(mutex_);
-  if (closed_ || dead_) return true;
-  if (!fetched->message) {
-    TakeStateLocked(std::move(fetched->checkpoint));
-    return true;
+void Replica::UseFetchedLocked(MonotonicTime now) {
+  const LogPoint point = copy_.fetched->point;
+  // All replicas have the same committed entry at a position, and so the same term.
+  const bool in_log = point.position <= handed_to_apply_;
+  if (!raft::DecodeConfiguration(copy_.fetched->configuration) ||
+      (in_log && core_.log().TermAt(point.position).value_or(point.term) != point.term)) {
+    fetcher_.NoteOutcome(DataLoss("the checkpoint names no valid members, or does not match this replica's log"));
+    return DiscardFetchedLocked();
   }
-  if (fetched->checkpoint.ok() && fetched->message->term < core_.term() && !core_.IsLeader()) {
-    if (core_.leader() == ReplicaId()) return false;
-    fetched->message->term = core_.term();
-    fetched->message->from = core_.leader();
+  if (copy_.offer) {
+    copy_.installing = AcceptOfferLocked(*copy_.fetched, now);
+  } else if (in_log && !repair_.busy) {
+    copy_.installing = true;
+    apply_.PushTask([this, checkpoint = *copy_.fetched] { InstallState(checkpoint); });
   }
-  const MonotonicTime now = Now();
-  auto reference = std::make_shared<raft::SnapshotReference>();
-  absl::Status status = fetched->checkpoint.status();
-  if (status.ok()) {
-    std::optional<raft::Configuration> configuration = raft::DecodeConfiguration(fetched->checkpoint->configuration);
-    if (!configuration) status = DataLoss("the checkpoint names no valid members");
-    if (configuration) reference->configuration = *std::move(configuration);
-  }
-  fetcher_.LogOutcome(status);
-  if (!status.ok()) {
-    core_.SnapshotFailed(*fetched->message);
-    fetching_ = false;
-    DriveLocked();
-    return true;
-  }
-  reference->index = fetched->checkpoint->point.position;
-  reference->term = fetched->checkpoint->point.term;
-  reference->address = fetched->checkpoint->directory.string();
-  fetched->message->snapshot = std::move(reference);
-  core_.Step(*fetched->message, now);
-  const uint64_t before = snapshots_taken_;
+}
+
+// Returns true if the log now begins after the checkpoint, which has no directory if it is not here yet. The term may have
+// changed since the offer, and the core ignores messages of an older term. But the checkpoint's state was committed, so
+// every later leader has it too. So it is treated as if the present leader had offered it.
+bool Replica::AcceptOfferLocked(const Checkpoint& checkpoint, MonotonicTime now) {
+  std::optional<raft::Configuration> configuration = raft::DecodeConfiguration(checkpoint.configuration);
+  if (!configuration || core_.leader() == ReplicaId() || checkpoint.point.term > core_.term()) return false;
+  raft::Message message = *std::exchange(copy_.offer, std::nullopt);
+  message.term = core_.term();
+  message.from = core_.leader();
+  message.snapshot = std::make_shared<raft::SnapshotReference>(raft::SnapshotReference{
+      checkpoint.point.position, checkpoint.point.term, *std::move(configuration), checkpoint.directory.string()});
+  const Position base = core_.log().base();
+  core_.Step(message, now);
+  const bool replaced = core_.log().base() != base;
   DriveLocked();
-  if (snapshots_taken_ == before) DiscardFetchedLocked();  // the core did not need it any more
-  return true;
+  return replaced;
 }
 
-// Called on the writer thread. All entries before the snapshot are already in the queue of the apply thread.
+// Called on the writer thread, before the log is replaced. All earlier entries are in the queue of the apply thread.
 absl::Status Replica::Install(const raft::SnapshotReference& snapshot) {
-  TERRANE_RETURN_IF_ERROR(WriteInstallMarker(file_system_, *directory_, snapshot));
-  std::mutex mutex;
-  std::condition_variable wake;
-  std::optional<absl::Status> result;
-  apply_.PushTask([&] {
-    absl::Status status =
-        dead_ ? Unavailable("this replica has failed") : machine_->InstallCheckpoint(snapshot.address);
-    if (status.ok()) ResumeApplying(snapshot.index);
-    std::lock_guard lock(mutex);
-    result = std::move(status);
-    wake.notify_one();
+  const bool with_state = !snapshot.address.empty();
+  if (with_state) TERRANE_RETURN_IF_ERROR(WriteInstallMarker(file_system_, *directory_, snapshot));
+  const auto result = std::make_shared<std::promise<absl::Status>>();
+  std::future<absl::Status> installed = result->get_future();
+  apply_.PushTask([this, result, with_state, &snapshot] {
+    if (dead_) return result->set_value(Unavailable("this replica has failed"));
+    if (!with_state) return result->set_value(MarkLackOfState(file_system_, options_.directory, kBehindTheLog));
+    result->set_value(ReplaceState(snapshot.address, snapshot.index));
   });
-  std::unique_lock lock(mutex);
-  wake.wait(lock, [&] { return result.has_value(); });
-  return Annotate(*result, "while installing a fetched checkpoint");
+  return Annotate(installed.get(), "while installing a fetched checkpoint");
 }
 
 absl::Status Replica::Installed(const raft::SnapshotReference& snapshot) {
-  TERRANE_RETURN_IF_ERROR(RemoveInstallMarker(file_system_, *directory_));
-  ++snapshots_installed_;
-  LogInfo("replication", "installed a checkpoint",
+  const bool with_state = !snapshot.address.empty();
+  if (with_state) TERRANE_RETURN_IF_ERROR(RemoveInstallMarker(file_system_, *directory_));
+  LogInfo("replication",
+          with_state ? "installed a checkpoint" : "stores entries while it fetches the state before them",
           {{"group", options_.identity.group}, {"replica", options_.identity.replica}, {"position", snapshot.index}});
-  std::lock_guard lock(mutex_);
-  fetching_ = false;
-  if (repair_.needed && *repair_.needed <= snapshot.index) repair_.needed.reset();
+  const std::lock_guard lock(mutex_);
   handed_to_apply_ = std::max(handed_to_apply_, snapshot.index);
-  if (!closed_ && !dead_) core_.Applied(snapshot.index);
+  if (with_state) EndCopyLocked(snapshot.index);
   return absl::OkStatus();
+}
+
+void Replica::EndCopyLocked(Position position) {
+  ++snapshots_installed_;
+  copy_.installing = false;
+  if (closed_ || dead_) return;
+  DiscardFetchedLocked();
+  core_.Applied(position);
+}
+
+void Replica::DescribeCopyLocked(v1::ReplicaCondition* condition) const {
+  condition->set_lacks_state(repair_.why.empty() && copy_.offer ? std::string(kBehindTheLog) : repair_.why);
+  if (copy_.offer || repair_.needed) fetcher_.Describe(condition->mutable_copy());
+  if (!tolerated_damage_.empty() && condition->file_check().damage().empty()) {
+    condition->mutable_file_check()->set_damage(StrCat(tolerated_damage_, "; no other replica has a sound state"));
+  }
 }
 
 // --- For peers ---
 
-void Replica::OnCheckpointWanted(Position at_least, const std::string& id,
+void Replica::OnCheckpointWanted(ReplicaId by, Position at_least, const std::string& id,
                                  std::function<void(absl::StatusOr<std::shared_ptr<const Checkpoint>>)> done) {
-  if (!id.empty()) {
-    if (std::shared_ptr<const Checkpoint> kept = outgoing_.Lend(at_least, id)) return done(std::move(kept));
-  }
-  apply_.PushTask([this, at_least, done = std::move(done)] {
+  if (std::shared_ptr<const Checkpoint> kept = outgoing_.Lend(by, at_least, id)) return done(std::move(kept));
+  apply_.PushTask([this, by, at_least, id, done = std::move(done)] {
+    absl::Status refusal;
     {
-      std::lock_guard lock(mutex_);
-      if (closed_ || dead_) return done(Unavailable("this replica is stopping"));
+      const std::lock_guard lock(mutex_);
+      if (!core_.HasState() || !tolerated_damage_.empty()) refusal = DataLoss("this replica has no sound state");
+      if (closed_ || dead_) refusal = Unavailable("this replica is stopping");
     }
-    if (std::shared_ptr<const Checkpoint> kept = outgoing_.Lend(at_least)) return done(std::move(kept));
+    if (!refusal.ok()) return done(refusal);
+    if (std::shared_ptr<const Checkpoint> kept = outgoing_.Lend(by, at_least, id)) return done(std::move(kept));
     const Position applied = apply_.applied();
     if (applied < at_least) {
       return done(Unavailable("this replica has applied ", applied.value(), " of ", at_least.value()));
     }
-    done(outgoing_.Take([&](Checkpoint* checkpoint) { return DescribeCheckpoint(applied, checkpoint); }));
+    done(outgoing_.Take(by, [&](Checkpoint* checkpoint) { return DescribeCheckpoint(applied, checkpoint); }));
   });
 }
 
@@ -165,17 +213,14 @@ absl::Status Replica::DescribeCheckpoint(Position applied, Checkpoint* checkpoin
   return absl::OkStatus();
 }
 
-// While a peer fetches the checkpoint that it was offered, the log after it is kept. Silent peers do not count.
-Position Replica::NeededByFetchersLocked(Position limit) const {
-  if (!core_.IsLeader()) return limit;
-  const MonotonicTime silence = 4 * options_.timeouts.election_max;
-  for (const raft::PeerStatus& peer : core_.peers()) {
-    // The offered checkpoint is at the base of the log.
-    if (peer.state == raft::ProgressState::kSnapshot && Now() - peer.heard_at < silence) {
-      limit = std::min(limit, core_.log().base());
-    }
+// Called on the loop thread, without mutex_.
+void Replica::MaintainOutgoing() {
+  if (const absl::Status damage = outgoing_.Expire(); !damage.ok()) StateIsDamaged(damage);
+  // Writes are refused at the reserve. If the disk still fills, compactions cannot free what the checkpoints hold.
+  const std::optional<DiskSpace> space = disk_.Space();
+  if (space && space->free_bytes < std::min(disk_.Reserve(*space), DefaultDiskReserve(space->total_bytes)) / 2) {
+    outgoing_.GiveUpAll();
   }
-  return limit;
 }
 
 }  // namespace terrane::replication

@@ -79,7 +79,7 @@ Position Replica::ConfigurationPosition() const {
 
 std::optional<MonotonicTime> Replica::LeaderContact() const {
   std::lock_guard lock(mutex_);
-  return freshness_.as_of();
+  return repair_.why.empty() ? freshness_.as_of() : std::nullopt;
 }
 
 // --- Directories and votes ---
@@ -149,9 +149,10 @@ void Replica::Rejoin(absl::Status why) {
 // --- Changes on request ---
 
 absl::Status Replica::ProposeMembersLocked(const raft::Configuration& next, MonotonicTime now, Position* position) {
-  if (const size_t bytes = raft::EncodeConfiguration(next).size(); bytes > kMaxConfigurationBytes) {
-    return FailedPrecondition("the members with their addresses take ", bytes, " bytes; the limit is ",
-                              kMaxConfigurationBytes, ": use shorter addresses");
+  const size_t limit = state_level_ >= kVersion02Level ? kMaxConfigurationBytes : kShortConfigurationBytes;
+  if (const size_t bytes = raft::EncodeConfiguration(next).size(); bytes > limit) {
+    return FailedPrecondition("the members with their addresses take ", bytes, " bytes; the limit is ", limit,
+                              ": use shorter addresses");
   }
   const raft::ProposeResult result = core_.ProposeConfiguration(core_.term(), next, now);
   switch (result.refusal) {
@@ -234,13 +235,14 @@ void Replica::MaintainMembersLocked(MonotonicTime now) {
 LogStanding Replica::Standing() const {
   std::vector<MemberStatus> members = Members();
   std::lock_guard lock(mutex_);
-  LogStanding standing{.last = {core_.last_index(), core_.log().last_term()},
-                       .committed = core_.commit(),
-                       .has_data = !membership_.Joining() && core_.last_index() > Position(1),
-                       .voters = core_.configuration().voters,
-                       .applied = core_.applied(),
-                       .members = std::move(members),
-                       .condition = ConditionLocked()};
+  LogStanding standing{
+      .last = {core_.last_index(), core_.log().last_term()},
+      .committed = core_.commit(),
+      .has_data = !membership_.Joining() && core_.last_index() > Position(1) && (repair_.why.empty() || repair_.whole),
+      .voters = core_.configuration().voters,
+      .applied = core_.applied(),
+      .members = std::move(members),
+      .condition = ConditionLocked()};
   if (const std::optional<MonotonicTime> heard = freshness_.as_of())
     standing.without_leader = std::chrono::duration_cast<std::chrono::milliseconds>(Now() - *heard);
   standing.has_leader = core_.leader() != ReplicaId() && standing.without_leader.has_value() &&

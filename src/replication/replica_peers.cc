@@ -28,25 +28,22 @@ uint64_t InboxCostOf(const PeerBatch& batch) {
 // --- The loop ---
 
 void Replica::Loop() {
-  std::optional<Fetched> fetched;
   while (true) {
     std::deque<PeerBatch> batches;
     {
       std::unique_lock lock(inbox_mutex_);
       const MonotonicTime sleep = MonotonicTime(loop_deadline_.load()) - Now();
       inbox_wake_.wait_for(lock, std::max(sleep, MonotonicTime(0)),
-                           [this] { return stop_loop_ || wake_loop_ || !inbox_.empty() || fetched_; });
+                           [this] { return stop_loop_ || wake_loop_ || !inbox_.empty(); });
       if (stop_loop_) return;
       wake_loop_ = false;
       batches.swap(inbox_);
       inbox_bytes_ = 0;
-      if (fetched_) fetched = std::exchange(fetched_, std::nullopt);
     }
-    outgoing_.LetExpiredGo();
+    MaintainOutgoing();
     AskOwnerForCondition();
     TakeBatches(std::move(batches));
     early_answers_.Run();
-    if (fetched && TakeFetched(&*fetched)) fetched.reset();
     std::lock_guard lock(mutex_);
     if (closed_ || dead_) {
       loop_deadline_ = (Now() + kLongestSleep).count();
@@ -59,6 +56,7 @@ void Replica::Loop() {
     MaintainMembersLocked(now);
     DriveLocked();
     DriveStateLocked(now);
+    MaintainLogLocked(now);
     loop_deadline_ = LoopDeadlineLocked(now).count();
   }
 }
@@ -131,11 +129,13 @@ void Replica::TakeBatches(std::deque<PeerBatch> batches) {
 }
 
 bool Replica::MustHold() {
-  if (apply_.queued_bytes() <= options_.max_unapplied_bytes) return false;
-  // If a fetched state waits, appends must go through: the state is installed only after the log has reached its
-  // position, and the queued entries wait for that.
+  if (apply_.queued_bytes() > options_.max_unapplied_bytes) return true;
+  const std::optional<DiskSpace> space = disk_.Space();
+  if (!space || space->free_bytes >= disk_.Reserve(*space) / 2) return false;
+  // A replica that applies nothing cannot cut its log, which would fill the disk. But a fetched state is installed only
+  // after the log has reached its position.
   std::lock_guard lock(mutex_);
-  return !repair_.fetched;
+  return (!repair_.why.empty() || !held_up_.empty()) && !copy_.fetched;
 }
 
 void Replica::Hold(PeerBatch* batch) {

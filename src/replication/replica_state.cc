@@ -1,26 +1,31 @@
-// Replica: handles an entry that the state machine cannot apply although other replicas have applied it
-// (NeedsCheckpoint in state_machine.h). The log is intact and continues, and this replica still votes. Only the state
-// is replaced: the replica fetches a checkpoint from a peer, installs it when its own log has reached that position,
-// and applies the entries after it.
+// Replica: handles a state that cannot continue while the log is sound. It is damaged, is older than the log, or cannot
+// apply an entry that other replicas have applied (NeedsCheckpoint in state_machine.h). The log continues, and this
+// replica still votes. Only the state is replaced: the replica fetches a checkpoint from a peer (replica_checkpoints.cc),
+// installs it when its own log has reached that position, and applies the entries after it.
 //
 // The other case is an entry that only newer programs know (NeedsNewerProgram). A peer's state does not help then,
 // because it has the new meaning too. So the replica waits for a start with a newer program, unless later entries remove
 // the obstacle (StateMachine::LookAhead).
 //
-// No marker is needed for a crash in between. The state is either the old or the new one, and both fit the log. With
-// the old one, the replica meets the same entry and starts over.
+// A mark on the disk (state_mark.h) says so to the next start. An entry that cannot be applied needs none, because the
+// replica meets it again.
+#include <algorithm>
 #include <utility>
 
 #include "common/logging.h"
 #include "common/status.h"
 #include "replication/replica.h"
+#include "replication/state_mark.h"
 
 namespace terrane::replication {
 namespace {
 
 constexpr absl::string_view kPayload = "terrane.dev/needs-checkpoint";
 constexpr absl::string_view kNewerProgram = "terrane.dev/needs-newer-program";
-constexpr MonotonicTime kFetchAgain = std::chrono::milliseconds(200);
+
+std::string DamageText(const absl::Status& why) {
+  return PrintableText(StrCat("its state is damaged: ", MessageOf(why)));
+}
 
 }  // namespace
 
@@ -59,98 +64,191 @@ void Replica::OnNeedsNewerProgram(const absl::Status& why) {
   WakeLoop();
 }
 
+void Replica::LackStateLocked(std::string_view why) {
+  if (repair_.why.empty()) {
+    repair_.why = PrintableText(why);
+    LogWarn("replication", "this replica needs a peer's state to continue",
+            {{"group", options_.identity.group}, {"replica", options_.identity.replica}, {"why", why}});
+  }
+  // Its proposals are answered although they are not applied. Later ones in this term could overwrite them.
+  if (core_.ReadyToServe()) spoiled_term_ = core_.term();
+  core_.StateIsSound(false);
+  PublishLocked();
+  apply_.HoldUp();
+  WakeLoop();
+}
+
 // Called on the apply thread.
 void Replica::OnNeedsCheckpoint(Position position, const absl::Status& why) {
-  bool alone = false;
-  {
-    std::lock_guard lock(mutex_);
-    alone = membership_.Alone();
-    if (alone && !held_up_.empty()) return;  // it keeps waiting for another program
+  std::unique_lock lock(mutex_);
+  if (closed_ || dead_) return;
+  if (membership_.Alone()) {
+    if (!held_up_.empty()) return;  // it keeps waiting for another program
+    lock.unlock();
+    return Fatal(Annotate(why, "there is no other replica to take the state from"));
   }
-  if (alone) return Fatal(Annotate(why, "there is no other replica to take the state from"));
-  LogWarn("replication", "this replica needs a peer's state to continue",
-          {{"group", options_.identity.group},
-           {"replica", options_.identity.replica},
-           {"position", position},
-           {"why", MessageOf(why)}});
-  {
-    std::lock_guard lock(mutex_);
-    if (closed_ || dead_) return;
-    repair_.needed = position;
-    core_.Applied(apply_.applied());
+  core_.Applied(apply_.applied());
+  LackStateLocked(MessageOf(why));
+  repair_.needed = std::max(repair_.needed.value_or(Position()), position);
+  repair_.whole = false;
+}
+
+// Called on the apply thread.
+void Replica::OnDamaged(const absl::Status& why) {
+  std::unique_lock lock(mutex_);
+  if (closed_ || dead_) return;
+  if (membership_.Alone()) {
+    lock.unlock();
+    return Fatal(Annotate(why, "the state machine failed"));
   }
-  WakeLoop();
+  GiveUpStateLocked(DamageText(why));
+  repair_.whole = false;
+}
+
+bool Replica::StateIsDamaged(const absl::Status& why) {
+  const std::lock_guard lock(mutex_);
+  if (closed_ || dead_ || !repair_.why.empty()) return true;
+  if (membership_.Alone()) return false;
+  if (core_.IsLeader() && !MayHaveSoundPeerLocked()) {
+    tolerated_damage_ = DamageText(why);
+    return false;
+  }
+  GiveUpStateLocked(DamageText(why));
+  return true;
+}
+
+void Replica::GiveUpStateLocked(const std::string& why) {
+  if (!repair_.why.empty()) return;
+  tolerated_damage_.clear();
+  LackStateLocked(why);
+  repair_.whole = true;
+  outgoing_.GiveUpAll();
+  apply_.PushTask([this, why] {
+    {
+      const std::lock_guard lock(mutex_);
+      if (dead_ || repair_.why.empty()) return;  // a checkpoint has come in between
+      repair_.needed = std::max(repair_.needed.value_or(Position()), apply_.applied());
+    }
+    const absl::Status marked = MarkLackOfState(file_system_, options_.directory, why);
+    if (!marked.ok()) Fatal(Annotate(marked, "cannot note that the state is damaged"));
+  });
+}
+
+// For a leader. A voter that has not answered yet counts for a while.
+bool Replica::MayHaveSoundPeerLocked() const {
+  return std::ranges::any_of(core_.peers(), [this](const raft::PeerStatus& peer) {
+    return peer.voter && peer.has_state && Now() - peer.heard_at < 4 * options_.timeouts.election_max;
+  });
 }
 
 // Called on the loop thread, in each round.
 void Replica::DriveStateLocked(MonotonicTime now) {
-  if (!repair_.needed && held_up_.empty()) return;
-  // It cannot serve, so another replica should lead.
-  if (core_.IsLeader()) {
-    core_.TransferLeadership(ReplicaId(), now);
+  core_.AllowCovering(state_level_ >= kVersion02Level && tolerated_damage_.empty());
+  if (!tolerated_damage_.empty() && (!core_.IsLeader() || MayHaveSoundPeerLocked())) {
+    if (core_.leader() != ReplicaId()) GiveUpStateLocked(std::string(tolerated_damage_));
+  }
+  if (core_.IsLeader() && (!repair_.why.empty() || !held_up_.empty() || spoiled_term_ == core_.term())) {
+    LeadWithoutStateLocked(now);
     DriveLocked();
   }
-  if (!repair_.needed) return;
-  if (repair_.fetched) {
-    const Position position = repair_.fetched->point.position;
-    if (repair_.installing || handed_to_apply_ < position) return;
-    // All replicas have the same committed entry at a position, and so the same term.
-    const std::optional<Term> term = core_.log().TermAt(position);
-    if (term && *term != repair_.fetched->point.term) {
-      LogError("replication", "ignores a peer's checkpoint: it does not match this replica's log",
-               {{"group", options_.identity.group}, {"replica", options_.identity.replica}, {"position", position}});
-      repair_.fetched.reset();
-      fetching_ = false;
-      repair_.next_fetch = now + kFetchAgain;
-      return;
+  DriveCopyLocked(now);
+}
+
+// It cannot serve, so another replica should lead. If all are damaged, one of them serves what it can still read.
+void Replica::LeadWithoutStateLocked(MonotonicTime now) {
+  if (MayHaveSoundPeerLocked()) {
+    next_rotation_ = now + options_.timeouts.election_min;
+    core_.TransferLeadership(ReplicaId(), now);
+    return;
+  }
+  if (repair_.busy || copy_.installing) return;
+  if (repair_.whole && repair_.needed && spoiled_term_ != core_.term()) {
+    repair_.busy = true;
+    return apply_.PushTask([this] { ContinueWithDamage(); });
+  }
+  if (now < next_rotation_) return;
+  next_rotation_ = now + 4 * options_.timeouts.election_max;
+  // The next greater id first, so that each one gets its turn.
+  std::vector<raft::PeerStatus> peers = core_.peers();
+  std::stable_partition(peers.begin(), peers.end(),
+                        [this](const raft::PeerStatus& peer) { return peer.id > core_.id(); });
+  for (const raft::PeerStatus& peer : peers) {
+    if (core_.TransferLeadership(peer.id, now) == raft::Refusal::kNone) return;
+  }
+}
+
+// Called on the apply thread.
+void Replica::ContinueWithDamage() {
+  if (const absl::Status removed = RemoveLackOfState(file_system_, options_.directory); !removed.ok())
+    return Fatal(removed);
+  machine_->TolerateDamage();
+  const std::lock_guard lock(mutex_);
+  LogError("replication", "continues with a damaged state, because no other replica has a sound one",
+           {{"group", options_.identity.group}, {"replica", options_.identity.replica}, {"why", repair_.why}});
+  tolerated_damage_ = repair_.why;
+  ResumeApplyingLocked(apply_.applied());
+}
+
+// Deletes what was set aside and, if that is not enough, the state. Returns false if there is nothing that it may delete.
+bool Replica::MakeRoomLocked(MonotonicTime now) {
+  const Position covered = core_.Covered(now);
+  if (!repair_.needed || repair_.busy || repair_.dropped) return false;
+  if (covered == Position() || covered < std::max(core_.log().base(), apply_.applied())) return false;
+  const bool drop = repair_.dropped = std::exchange(repair_.tidied, true);
+  if (drop) repair_.whole = false;
+  repair_.busy = true;
+  outgoing_.GiveUpAll();
+  apply_.PushTask([this, drop, why = repair_.why] {
+    absl::Status status;
+    for (const std::filesystem::path& path : options_.set_aside) status.Update(file_system_->RemoveAll(path));
+    if (drop && status.ok() && !dead_) {
+      LogWarn("replication", "deletes its useless state to make room for a whole copy",
+              {{"group", options_.identity.group}, {"replica", options_.identity.replica}});
+      status = MarkLackOfState(file_system_, options_.directory, why);
+      if (status.ok()) status = machine_->DropState();
     }
-    repair_.installing = true;
-    apply_.PushTask([this, checkpoint = *repair_.fetched] { InstallState(checkpoint); });
-    return;
-  }
-  if (!fetching_ && now >= repair_.next_fetch) FetchLocked(std::nullopt, *repair_.needed, core_.leader());
+    if (!status.ok()) return Fatal(Annotate(status, "cannot make room for a whole copy"));
+    const std::lock_guard lock(mutex_);
+    repair_.busy = false;
+  });
+  return true;
 }
 
-void Replica::DescribeCopyLocked(v1::ReplicaCondition* condition) const {
-  if (fetching_) condition->mutable_copy();
-}
-
-// Called on the loop thread.
-void Replica::TakeStateLocked(absl::StatusOr<Checkpoint> checkpoint) {
-  if (!checkpoint.ok() || !repair_.needed || checkpoint->point.position < *repair_.needed) {
-    fetcher_.LogOutcome(checkpoint.status());
-    repair_.next_fetch = Now() + kFetchAgain;
-    if (checkpoint.ok()) return DiscardFetchedLocked();
-    fetching_ = false;
-    return;
-  }
-  repair_.fetched = *std::move(checkpoint);
-}
-
-void Replica::ResumeApplying(Position position) {
-  apply_.SetApplied(position);
-  std::lock_guard lock(mutex_);
+// Called on the apply thread.
+absl::Status Replica::ReplaceState(const std::filesystem::path& checkpoint, Position position) {
+  TERRANE_RETURN_IF_ERROR(machine_->InstallCheckpoint(checkpoint));
+  TERRANE_RETURN_IF_ERROR(RemoveLackOfState(file_system_, options_.directory));
+  state_level_ = machine_->FeatureLevel();
+  const std::lock_guard lock(mutex_);
   held_up_.clear();
+  tolerated_damage_.clear();
+  ResumeApplyingLocked(position);
+  return absl::OkStatus();
+}
+
+void Replica::ResumeApplyingLocked(Position position) {
+  repair_ = {};
+  core_.StateIsSound(true);
+  apply_.SetApplied(position);
 }
 
 // Called on the apply thread.
 void Replica::InstallState(const Checkpoint& checkpoint) {
   if (dead_) return;
   const Position position = checkpoint.point.position;
-  if (absl::Status status = machine_->InstallCheckpoint(checkpoint.directory); !status.ok()) {
-    return FailState(status, "while installing a fetched checkpoint");
+  const absl::Status status =
+      Annotate(ReplaceState(checkpoint.directory, position), "while installing a fetched checkpoint");
+  if (!status.ok() && !absl::IsDataLoss(status)) return Fatal(status);
+  const std::lock_guard lock(mutex_);
+  if (status.ok()) {
+    LogInfo("replication", "installed a checkpoint and kept the log",
+            {{"group", options_.identity.group}, {"replica", options_.identity.replica}, {"position", position}});
+    return EndCopyLocked(position);
   }
-  ResumeApplying(position);
-  ++snapshots_installed_;
-  LogInfo("replication", "installed a checkpoint and kept the log",
-          {{"group", options_.identity.group}, {"replica", options_.identity.replica}, {"position", position}});
-  if (absl::Status status = file_system_->RemoveAll(checkpoint.directory); !status.ok()) {
-    LogWarn("replication", "could not remove the files of a checkpoint", {{"status", status}});
-  }
-  std::lock_guard lock(mutex_);
-  repair_ = {.next_fetch = repair_.next_fetch};
-  fetching_ = false;
-  if (!closed_ && !dead_) core_.Applied(position);
+  // The checkpoint is damaged. The state machine may have given up a part of the old state for it.
+  repair_.whole = copy_.installing = false;
+  fetcher_.NoteOutcome(status);
+  if (!closed_ && !dead_) DiscardFetchedLocked();
 }
 
 }  // namespace terrane::replication

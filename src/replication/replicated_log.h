@@ -117,10 +117,12 @@ struct LogStatistics {
   Position committed;
   Position applied;
   std::chrono::microseconds last_sync{0};
-  uint64_t entry_bytes = 0;      // size of the log's entries in memory
-  uint64_t pending_bytes = 0;    // size of unanswered proposals
-  uint64_t unapplied_bytes = 0;  // size of entries that wait for the state machine
-  uint64_t held_bytes = 0;       // size of the leader's messages that wait for the state machine
+  uint64_t copy_bytes = 0;           // size of the checkpoint that it fetches; 0: none
+  uint64_t copy_received_bytes = 0;  // of all checkpoints
+  uint64_t entry_bytes = 0;          // size of the log's entries in memory
+  uint64_t pending_bytes = 0;        // size of unanswered proposals
+  uint64_t unapplied_bytes = 0;      // size of entries that wait for the state machine
+  uint64_t held_bytes = 0;           // size of the leader's messages that wait for the state machine
   // Why this replica applies no entries (StateMachine, NeedsNewerProgram). Empty: it does.
   std::string held_up;
 };
@@ -145,6 +147,16 @@ class ReplicatedLog {
     uint64_t segment_bytes = 8 << 20;
     // When the log has this size, the state machine is asked to make its state durable, and old segments are removed.
     uint64_t keep_bytes = 32 << 20;
+    // Entries that a member lacks stay until the log has this size, or the disk fills; from feature level 20 on. 0: a tenth
+    // of the disk.
+    uint64_t keep_for_members_bytes = 0;
+    // Below that level, they stay only while the member fetches a checkpoint, and up to this size. Older programs read the
+    // whole log into memory.
+    uint64_t keep_for_fetch_bytes = 256 << 20;
+    // Between the checks of two segments in the background.
+    std::chrono::milliseconds check_pause{2000};
+    // The newest applied entries stay in memory up to this size. A peer gets older ones from the disk.
+    uint64_t memory_bytes = 32 << 20;
     uint64_t max_entry_bytes = 48 << 20;
     uint64_t max_batch_bytes = 4 << 20;  // a batch takes further proposals until it has this size
     // The next four values limit memory, in bytes. Each can be exceeded by one item.
@@ -156,17 +168,15 @@ class ReplicatedLog {
     uint64_t max_unapplied_bytes = 64 << 20;
     // Waiting messages from peers. Further ones are dropped, and Raft sends them again.
     uint64_t max_inbox_bytes = 64 << 20;
-    // While a peer fetches a checkpoint, the log after it is kept, also in memory, so that the peer can continue from
-    // there. But it does not grow beyond this size.
-    uint64_t keep_for_fetch_bytes = 256 << 20;
 
     // A checkpoint is fetched only if this much of the disk stays free; 0: DefaultDiskReserve.
     uint64_t disk_reserve_bytes = 0;
 
-    // A checkpoint that a peer has fetched, completely or in part, is kept for this time, so that a broken transfer can
-    // continue. It consists of hard links, so until then the disk also keeps files that the state machine no longer
-    // needs.
-    std::chrono::milliseconds keep_checkpoint{60'000};
+    // Old data that may be deleted if a checkpoint has no room otherwise, and the group does not depend on it.
+    std::vector<std::filesystem::path> set_aside;
+    // Compares a file of a checkpoint with its own checksums, before it is sent. kDataLoss: it is damaged. Called on any
+    // thread, also after Stop. Null: InstallCheckpoint checks all.
+    std::function<absl::Status(const std::filesystem::path&)> check_file;
 
     Clock* clock = Clock::System();
     FileSystem* file_system = nullptr;  // null: this machine's
@@ -179,7 +189,7 @@ class ReplicatedLog {
     std::function<void(const absl::Status&)> on_fatal;
     // Called instead of on_fatal, in a group of several members, if this directory is unusable but the group continues.
     // Either it is empty although a peer knows this replica with data (trap T51: it may have forgotten votes), or its
-    // content is damaged. The owner sets it aside and opens an empty one with `join`. Null: on_fatal is called.
+    // log is damaged. The owner sets it aside and opens an empty one with `join`. Null: on_fatal is called.
     std::function<void(const absl::Status&)> on_rejoin;
   };
 
@@ -238,6 +248,10 @@ class ReplicatedLog {
 
   // Makes the state durable now and removes the log before it. `done` is called on the apply thread.
   virtual void CutLog(std::function<void(absl::Status)> done) = 0;
+
+  // The owner has found damage in the state. Returns true if this replica now replaces it by a peer's state; it keeps its
+  // log and its vote, and serves nothing meanwhile. False: no other replica has a sound state, so this one continues.
+  virtual bool StateIsDamaged(const absl::Status& /*why*/) { return false; }
 
   // Transfers the leadership to `to` or, with 0, to the most up-to-date voter. Use it before a planned stop. Does
   // nothing if this replica does not lead. kFailedPrecondition: no voter that could take it answers.

@@ -61,8 +61,9 @@ class StateMachine {
   // Must store the effect and the new applied position in one atomic step. It need not sync: after a crash, the entries
   // after the surviving applied position are passed again.
   //
-  // Return an error if the disk fails, not if an entry is refused. Three errors do not end the process: NeedsCheckpoint,
-  // NeedsNewerProgram, and kCancelled when the process is stopping. After those the state may contain the first entries
+  // Return an error if the disk fails, not if an entry is refused. Four errors do not end the process: NeedsCheckpoint,
+  // NeedsNewerProgram, kDataLoss if a peer can send a state, and kCancelled when the process is stopping.
+  // After those the state may contain the first entries
   // of `batch`; AppliedPosition() is then called to find out how many.
   virtual absl::Status Apply(std::span<const CommittedEntry> batch, std::span<ApplyResult> results) = 0;
 
@@ -85,6 +86,11 @@ class StateMachine {
   // Replaces the whole state by the checkpoint in `directory`. Durable and atomic: after a crash the state is the old
   // or the new one, and this function is called again with the same directory. It may move or link the files.
   virtual absl::Status InstallCheckpoint(const std::filesystem::path& directory) = 0;
+
+  // Deletes the state, to make room for a checkpoint. Nothing is applied until that is installed. A small state may stay.
+  virtual absl::Status DropState() { return absl::OkStatus(); }
+  // The state was reported as damaged, but no replica has a better one. Entries are applied to it again.
+  virtual void TolerateDamage() {}
 
   // The feature level of the state (common/feature_level.h). Programs with a smaller one cannot read it.
   virtual uint32_t FeatureLevel() { return kFirstFeatureLevel; }

@@ -7,7 +7,9 @@
 #include <filesystem>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -42,14 +44,27 @@ struct PeerBatch {
 
 class CheckpointSink;
 
-// A checkpoint that peers can read. The last reference removes its directory.
+// What the streams of a checkpoint have found out. Thread-safe.
+struct CheckpointUse {
+  FileSums sums;
+  std::atomic<size_t> freed{0};      // so many of its first files are delivered and removed
+  std::atomic<bool> ended{false};    // a stream has sent the last file
+  std::atomic<bool> damaged{false};  // set after `damage`
+  std::once_flag damage_once;
+  absl::Status damage;
+};
+
+// The whole state at a position, as files in a directory.
 struct Checkpoint {
   std::string id;  // unique on its replica
   std::filesystem::path directory;
   LogPoint point;                               // the last entry whose effect it contains
   std::string configuration;                    // members as of `point`
   uint32_t feature_level = kFirstFeatureLevel;  // of the state; programs with a smaller one cannot read it
-  std::shared_ptr<FileSums> sums = std::make_shared<FileSums>();
+  // Only on the sender:
+  std::vector<std::pair<std::string, uint64_t>> files;                   // names and sizes, sorted
+  std::function<absl::Status(const std::filesystem::path&)> check_file;  // see ReplicatedLog::Options
+  std::shared_ptr<CheckpointUse> use = std::make_shared<CheckpointUse>();
 };
 
 // How far the log of a replica reaches. LogReport in raft.proto explains the fields.
@@ -70,9 +85,9 @@ class PeerReceiver {
  public:
   virtual ~PeerReceiver() = default;
   virtual void OnBatch(PeerBatch batch) = 0;
-  // A peer needs a state at `at_least` or later; the checkpoint with this id, if there still is one. `done` is called
+  // The peer `by` needs a state at `at_least` or later; the checkpoint with this id, if there still is one. `done` is called
   // once, on any thread, unless the log stops.
-  virtual void OnCheckpointWanted(Position at_least, const std::string& id,
+  virtual void OnCheckpointWanted(ReplicaId by, Position at_least, const std::string& id,
                                   std::function<void(absl::StatusOr<std::shared_ptr<const Checkpoint>>)> done) = 0;
   virtual LogStanding Standing() const { return {}; }
   // Notes on disk that this replica is the only voter from its next start on (lone_start.h). May block.
@@ -97,7 +112,7 @@ class Transport {
   virtual void Send(PeerBatch batch, bool urgent) = 0;
 
   // Reads a stream of a checkpoint at `at_least` or later from `from`, beginning at sink->Place(). Blocks. OK: the
-  // stream is complete. kCancelled: soon after `*cancelled` became true. Other errors come from the sink, or say why
+  // stream has ended in order, perhaps before the checkpoint. kCancelled: soon after `*cancelled` became true. Other errors come from the sink, or say why
   // the peer sent no more.
   virtual absl::Status FetchCheckpoint(ReplicaId from, Position at_least, CheckpointSink* sink,
                                        const std::atomic<bool>* cancelled) = 0;

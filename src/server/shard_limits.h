@@ -1,7 +1,9 @@
 // Settings of a replica that do not depend on whether it has a process of its own.
 #pragma once
 
+#include <algorithm>
 #include <string>
+#include <thread>
 
 #include "common/command_line.h"
 #include "common/status.h"
@@ -16,8 +18,13 @@ inline void DefineShardLimits(CommandLine* line, shard::ShardServerOptions* opti
       "disk-reserve", &options->disk_reserve_bytes,
       "Below this much free space a leader hands leadership on; if no replica has space, it refuses writes. 0: 2 % "
       "of the disk, from 256MiB to 1GiB");
+  line->AddBytes("keep-log-bytes", &options->keep_log_bytes,
+                 "Disk space for log entries that another replica lacks; beyond it, that one needs a whole copy. 0: a "
+                 "tenth of the disk");
   line->AddBytes("checkpoint-rate", &options->checkpoint_bytes_per_second,
-                 "Bytes per second for sending checkpoints to other replicas; 0: no limit");
+                 "Bytes per second for sending whole copies to other replicas; 0: no limit. The default grows by 32MiB "
+                 "for each core beyond two");
+  options->checkpoint_bytes_per_second = int64_t{32 << 20} * std::max(2U, std::thread::hardware_concurrency());
   line->AddBytes("history-bytes", &options->history_bytes,
                  "Memory for old versions of documents, which transactions read");
   options->history_bytes = ScaledBudget(options->history_bytes, int64_t{32} << 20);

@@ -69,6 +69,10 @@ class FatalHandler {
   absl::Status ReadFailed(const rocksdb::Status& status, std::string_view context);
   // Returns an error after the first Report, or if the owner repairs damage. Nothing may be written then.
   absl::Status Refusal() const;
+  // The database is replaced, so its damage concerns the owner no more.
+  void Retire() { damaged_ = true; }
+  // The owner cannot repair the damage after all.
+  void Tolerate() { damaged_ = false; }
 
  private:
   bool TakenOver(const absl::Status& damage);

@@ -94,7 +94,7 @@ absl::Status Layout::SetCurrent(const std::string& name) const {
   return WriteSmallFile(faults_, directory_ / "current", name + "\n");
 }
 
-absl::StatusOr<std::filesystem::path> Layout::Import(const std::filesystem::path& checkpoint) const {
+absl::StatusOr<std::filesystem::path> Layout::BeginNext() const {
   TERRANE_ASSIGN_OR_RETURN(std::filesystem::path current, Current());
   uint64_t number = strtoull(current.filename().c_str() + 3, nullptr, 10);
   std::filesystem::path next = directory_ / StrCat("db-", number + 1);
@@ -102,6 +102,12 @@ absl::StatusOr<std::filesystem::path> Layout::Import(const std::filesystem::path
   std::filesystem::remove_all(next, error);
   if (error) return FileError(error.value(), "cannot remove", next);
   TERRANE_RETURN_IF_ERROR(MakeDirectories(faults_, next));
+  return next;
+}
+
+absl::StatusOr<std::filesystem::path> Layout::Import(const std::filesystem::path& checkpoint) const {
+  TERRANE_ASSIGN_OR_RETURN(std::filesystem::path next, BeginNext());
+  std::error_code error;
   rocksdb::Env* const env = EnvOf(faults_);
   std::filesystem::directory_iterator entry(checkpoint, error);
   for (; !error && entry != std::filesystem::directory_iterator(); entry.increment(error)) {

@@ -31,6 +31,8 @@ class Layout {
   absl::StatusOr<std::filesystem::path> Current() const;
   absl::Status SetCurrent(const std::string& name) const;
 
+  // Makes the empty directory of a new database.
+  absl::StatusOr<std::filesystem::path> BeginNext() const;
   // Links or copies the files of a checkpoint into the directory of a new database. Durable on return.
   absl::StatusOr<std::filesystem::path> Import(const std::filesystem::path& checkpoint) const;
 

@@ -32,11 +32,10 @@ namespace {
 class StoreImpl : public Store {
  public:
   StoreImpl(StoreOptions options, std::unique_ptr<Layout> layout, std::shared_ptr<rocksdb::Cache> cache,
-            std::shared_ptr<FatalHandler> fatal, std::shared_ptr<Database> database)
+            std::shared_ptr<Database> database)
       : options_(std::move(options)),
         layout_(std::move(layout)),
         cache_(std::move(cache)),
-        fatal_(std::move(fatal)),
         database_(std::move(database)),
         references_(std::make_shared<CopyReferenceTable>([this] { janitor_.Wake(); })),
         janitor_(references_, [this] { return Present(); }, {options_.drop_batch_keys, options_.drop_pause}) {}
@@ -155,16 +154,28 @@ class StoreImpl : public Store {
   }
 
   absl::Status InstallCheckpoint(const std::filesystem::path& directory) override {
+    TERRANE_ASSIGN_OR_RETURN(const std::filesystem::path next, layout_->Import(directory));
+    return Replace(next, /*create=*/false);
+  }
+
+  absl::Status Clear() override {
+    TERRANE_ASSIGN_OR_RETURN(const std::filesystem::path next, layout_->BeginNext());
+    return Replace(next, /*create=*/true);
+  }
+
+  void TolerateDamage() override { Present()->fatal().Tolerate(); }
+
+  absl::Status Replace(const std::filesystem::path& next, bool create) {
     janitor_.Forget();
     references_->ReopenAll();
-    TERRANE_ASSIGN_OR_RETURN(std::filesystem::path next, layout_->Import(directory));
-    TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<Database> database,
-                             Database::Open(next, options_, cache_, fatal_, /*create=*/false));
+    const auto fatal = std::make_shared<FatalHandler>(options_.on_fatal, options_.on_damage);
+    TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<Database> database, Database::Open(next, options_, cache_, fatal, create));
     TERRANE_RETURN_IF_ERROR(layout_->SetCurrent(next.filename().string()));
     {
       std::lock_guard lock(mutex_);
       database_.swap(database);
     }
+    database->fatal().Retire();
     database->RemoveWhenClosed();
     database.reset();
     TERRANE_RETURN_IF_ERROR(Recover());
@@ -367,7 +378,6 @@ class StoreImpl : public Store {
   const StoreOptions options_;
   std::unique_ptr<Layout> layout_;
   std::shared_ptr<rocksdb::Cache> cache_;
-  std::shared_ptr<FatalHandler> fatal_;
   RareFlush segments_flush_;
   std::mutex compaction_mutex_;  // each step counts on the free space
 
@@ -409,8 +419,8 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Open(StoreOptions options) {
                            Database::Open(path, options, cache, fatal, /*create=*/false));
   layout->RemoveLeftovers();
   TERRANE_RETURN_IF_ERROR(MakeDirectories(options.faults, layout->segments()));
-  auto store = std::make_unique<StoreImpl>(std::move(options), std::move(layout), std::move(cache), std::move(fatal),
-                                           std::move(database));
+  auto store =
+      std::make_unique<StoreImpl>(std::move(options), std::move(layout), std::move(cache), std::move(database));
   TERRANE_RETURN_IF_ERROR(store->Recover());
   return store;
 }

@@ -71,7 +71,7 @@ struct StoreOptions {
   // process with exit code 70. If the function returns, as in tests, all writes fail.
   std::function<void(const absl::Status&)> on_fatal;
   // Called on any thread when a read, a write or background work finds damage: kDataLoss, but not other I/O errors.
-  // Must not block. Returns true if the owner will close this store and begin again with other data. Until then reads
+  // Must not block. Returns true if the owner will replace the state of this store. Until then reads
   // return kDataLoss, and nothing is written. If it returns false or is null, a damaged read returns kDataLoss, and a
   // failed write or background work calls on_fatal.
   std::function<bool(const absl::Status&)> on_damage;
@@ -160,6 +160,10 @@ class Store {
   // showing the old state. Call it on the apply thread, without an open batch. Waiting drops are forgotten; the new
   // state says which are due.
   virtual absl::Status InstallCheckpoint(const std::filesystem::path& directory) = 0;
+  // The same with an empty state. The old files are deleted when their last reader has gone.
+  virtual absl::Status Clear() { return absl::UnimplementedError("this store has no files"); }
+  // Allows writes again after `on_damage` has returned true, as if it had returned false.
+  virtual void TolerateDamage() {}
 
   // ---- segments ----
   // `label` becomes part of the file names, such as "m7-a1". Thread-safe.

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "common/disk.h"
 #include "common/logging.h"
 #include "common/status.h"
 #include "ownership/convert.h"
@@ -25,6 +26,7 @@ constexpr size_t kCallsPerPeer = 2;
 constexpr int kHolders = 4 * kCallsPerPeer;
 constexpr std::chrono::milliseconds kHoldCallTimeout{30000};
 constexpr std::chrono::milliseconds kLookAgain{50};
+constexpr std::chrono::minutes kGone{10};  // longer than the restart of a machine
 constexpr size_t kChunkBytes = 1 << 20;
 
 // The beginning of a file name, such as "c20-m7-a1-": copy, migration and attempt.
@@ -332,12 +334,14 @@ absl::Status SegmentFiles::Read(CopyId copy, const std::string& name, int64_t of
 
 // ---- removing files ----
 
-Position SegmentFiles::AppliedByAll() {
+Position SegmentFiles::AppliedByAll(Position cut) {
   Position least(UINT64_MAX);
   for (const PeerReplica& peer : options_.peers->Others()) {
     const absl::StatusOr<Position> applied = options_.peers->Applied(peer);
-    if (!applied.ok()) return Position(0);
-    least = std::min(least, *applied);
+    const MonotonicTime now = Clock::System()->Now();
+    if (applied.ok()) applied_[peer.replica] = {*applied, now};
+    const auto known = applied_.find(peer.replica);
+    least = std::min(least, known != applied_.end() && now - known->second.second < kGone ? known->second.first : cut);
   }
   return least;
 }
@@ -355,8 +359,12 @@ void SegmentFiles::Tidy() {
     }
     if (options_.peers) {
       const Position first = options_.log_first();
-      Position needless(first.value() == 0 ? 0 : first.value() - 1);
-      if (greatest > needless) needless = std::max(needless, AppliedByAll());
+      const Position cut(first.value() == 0 ? 0 : first.value() - 1);
+      Position needless = AppliedByAll(cut);
+      // Like the log, the files give way when the disk fills.
+      const absl::StatusOr<storage::DiskUsage> disk = options_.store->Disk();
+      if (disk.ok() && disk->free_bytes < RoomToKeepFree(disk->total_bytes, disk->reserve_bytes))
+        needless = std::max(needless, cut);
       limit = std::min(limit, needless);
     }
     if (absl::Status status = options_.store->ForgetSegmentFiles(limit); !status.ok()) {

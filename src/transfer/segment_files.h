@@ -3,13 +3,15 @@
 // An IngestSegment entry names files. Before the leader proposes it, a majority of the voters has the files synced to
 // disk, so that any later leader can apply the entry (trap T60). A replica that lacks a file when it applies the entry
 // fetches it from a peer. A replica removes a file when every replica has applied the entry, or when its own log no
-// longer contains the entry: a peer that can still send the entry also has its files. If a file is removed too early,
+// longer contains the entry and the replicas that have not applied it are gone. A peer that can still send the entry also has its
+// files, and so a replica that stores entries during a whole copy finds them afterwards. If a file is removed too early,
 // the replica that lacks it needs a checkpoint, but no data is lost.
 #pragma once
 
 #include <chrono>
 #include <condition_variable>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <set>
@@ -91,8 +93,8 @@ class SegmentFiles {
   absl::Status Obtain(CopyId copy, const storage::SegmentFile& file, std::span<const PeerReplica> peers,
                       int64_t* fetched);
   absl::Status FetchFrom(std::span<const PeerReplica> peers, CopyId copy, const storage::SegmentFile& file);
-  // The greatest position that all other replicas have applied; 0 if one does not answer.
-  Position AppliedByAll();
+  // The greatest position that all other replicas have applied. One that is gone counts with `cut`.
+  Position AppliedByAll(Position cut);
   bool Stopped() const;
   // Returns false if Stop was called meanwhile.
   bool Rest(std::chrono::milliseconds time);
@@ -101,9 +103,10 @@ class SegmentFiles {
   mutable std::mutex mutex_;
   std::condition_variable changed_;
   bool stopped_ = false;
-  std::set<std::string> fetching_;            // names of files; one thread fetches each
-  std::multiset<std::string> asked_to_hold_;  // endpoints, once for each running call
-  std::unique_ptr<Executor> holders_;         // runs calls of HoldSegment; declared last, so that it ends first
+  std::set<std::string> fetching_;                                   // names of files; one thread fetches each
+  std::multiset<std::string> asked_to_hold_;                         // endpoints, once for each running call
+  std::map<ReplicaId, std::pair<Position, MonotonicTime>> applied_;  // as peers last answered; used by Tidy only
+  std::unique_ptr<Executor> holders_;  // runs calls of HoldSegment; declared last, so that it ends first
 };
 
 // Whether a segment file that was never added to the store can be removed: its copy is no longer being imported, or its

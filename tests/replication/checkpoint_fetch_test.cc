@@ -5,10 +5,12 @@
 #include <gtest/gtest.h>
 
 #include "common/status.h"
-#include "replication/checkpoint_keeper.h"
+#include "replication/outgoing_checkpoints.h"
 #include "replication/pace.h"
+#include "support/await.h"
 #include "support/clocks.h"
 #include "support/fault_file_system.h"
+#include "support/list_machine.h"
 
 namespace terrane::replication {
 namespace {
@@ -35,8 +37,9 @@ class Peers : public Transport {
     checkpoint.directory = StrCat("/peer", replica, "/", id);
     checkpoint.point = {position, Term(2)};
     checkpoint.configuration = "members";
-    checkpoint.sums = std::make_shared<FileSums>();
+    checkpoint.use = std::make_shared<CheckpointUse>();
     for (const auto& [name, content] : Files(replica)) disk.SetContent(checkpoint.directory / name, content);
+    EXPECT_TRUE(ListFiles(&disk, &checkpoint).ok());
   }
   static std::map<std::string, std::string> Files(uint64_t replica) {
     const char letter = static_cast<char>('a' + replica);
@@ -94,10 +97,12 @@ class CheckpointFetchTest : public ::testing::Test {
     const auto files = Peers::Files(replica);
     EXPECT_EQ(disk_.List(checkpoint->directory)->size(), files.size());
     for (const auto& [name, content] : files) EXPECT_EQ(disk_.Content(checkpoint->directory / name), content) << name;
+    EXPECT_TRUE(disk_.Exists("/replica/incoming.progress"));
     // Synced, too.
     std::mt19937_64 random(1);
     disk_.PowerCut(&random);
     for (const auto& [name, content] : files) EXPECT_EQ(disk_.Content(checkpoint->directory / name), content) << name;
+    ASSERT_TRUE(fetch_.Discard().ok());
   }
   // The n-th chunk from now on does not arrive, and breaks the stream; each: also those after it.
   void BreakAt(int n, bool each = false) {
@@ -199,6 +204,7 @@ TEST_F(CheckpointFetchTest, WaitsForItsPeerForAWhile) {
   ExpectWhole(Run(), 2);
   EXPECT_EQ(peers_.peers[2].sent, Peers::kTotal);
 
+  peers_.Add(2, "e");
   BreakAt(8, /*each=*/true);
   EXPECT_FALSE(Run().ok());
   peers_.hook = nullptr;
@@ -216,6 +222,36 @@ TEST_F(CheckpointFetchTest, WhatIsTooOldByNowIsNotGoneOnWith) {
   EXPECT_FALSE(Run().ok());
   peers_.hook = nullptr;
   ExpectWhole(Run(Position(20)), 3);
+}
+
+TEST_F(CheckpointFetchTest, ContinuesAfterAPowerCutAtAnyChunk) {
+  for (int at = 2; at < 16; ++at) {
+    SCOPED_TRACE(at);
+    peers_.Add(2, StrCat("c", at));
+    const CheckpointFetch::Options options{
+        .transport = &peers_, .file_system = &disk_, .directory = "/replica/incoming"};
+    BreakAt(at, /*each=*/true);
+    ASSERT_FALSE(CheckpointFetch(options).Run(Position(5), {ReplicaId(2)}, &cancelled_).ok());
+    std::mt19937_64 random(at);
+    disk_.PowerCut(&random);
+    peers_.hook = nullptr;
+    peers_.peers[2].sent = 0;
+    ExpectWhole(CheckpointFetch(options).Run(Position(5), {ReplicaId(2)}, &cancelled_), 2);
+    const bool first_file_came = at > 5;  // after the header, its name and three pieces
+    EXPECT_LE(peers_.peers[2].sent, Peers::kTotal - (first_file_came ? 700'000 : 0));
+    EXPECT_EQ(peers_.disk.Exists(peers_.peers[2].checkpoint.directory / "1"), !first_file_came);
+  }
+}
+
+TEST_F(CheckpointFetchTest, LeavesASenderWithADamagedFileAtOnce) {
+  peers_.Add(2, "c");
+  peers_.Add(3, "d");
+  peers_.peers[2].checkpoint.check_file = [](const std::filesystem::path& file) {
+    return file.filename() == "3" ? DataLoss("a block is wrong") : absl::OkStatus();
+  };
+  ExpectWhole(Run(), 3);
+  EXPECT_EQ(peers_.peers[2].sent, 700'000u);
+  EXPECT_TRUE(peers_.peers[2].checkpoint.use->damaged);
 }
 
 TEST_F(CheckpointFetchTest, T39_ADiskWithoutRoomIsNamedBeforeTheFirstByte) {
@@ -281,7 +317,7 @@ TEST_F(CheckpointSinkTest, TakesCheckpointsOfOlderSenders) {
   ASSERT_TRUE(Data("6789").ok());
   ASSERT_TRUE(End(1, 0xe3069283).ok());
   EXPECT_TRUE(sink_.Finish().ok());
-  sink_.BeginStream();
+  ASSERT_TRUE(sink_.BeginStream().ok());
   ASSERT_TRUE(Header("").ok());
   ASSERT_TRUE(File("f", 9).ok());
   ASSERT_TRUE(Data("123456780").ok());
@@ -351,42 +387,46 @@ TEST(PaceTest, BoundsWhatIsSent) {
   EXPECT_EQ(none.Book(1 << 30).count(), 0);
 }
 
-TEST(CheckpointKeeperTest, KeepsItWhileItIsReadAndForAWhile) {
+TEST(OutgoingCheckpointsTest, KeepsABegunOneLongerAndThroughARestart) {
+  using std::chrono::seconds;
   HandClock clock;
-  const auto keeper = std::make_shared<CheckpointKeeper>(&clock, std::chrono::seconds(60));
-  auto checkpoint = std::make_shared<Checkpoint>();
-  checkpoint->id = "c";
-  checkpoint->point.position = Position(5);
-  const std::weak_ptr<Checkpoint> there = checkpoint;
-  EXPECT_EQ(keeper->Lend(Position(1)), nullptr);
-  keeper->Keep(std::move(checkpoint));
-  EXPECT_EQ(keeper->Lend(Position(6)), nullptr);
-  EXPECT_EQ(keeper->Lend(Position(5), "d"), nullptr);
-  std::shared_ptr<const Checkpoint> lent = keeper->Lend(Position(5), "c");
-  ASSERT_NE(lent, nullptr);
-  clock.Advance(std::chrono::seconds(500));
-  EXPECT_EQ(keeper->Expired(), nullptr) << "it is read";
+  FaultFileSystem disk;
+  terrane::testing::ListMachine machine(&disk);
+  const OutgoingCheckpoints::Options options{&machine, &disk, &clock, "/out", {1, 1}, seconds(600), seconds(60)};
+  const ReplicaId peer(2);
+  const auto describe = [](Checkpoint* checkpoint) {
+    checkpoint->point.position = Position(5);
+    return absl::OkStatus();
+  };
+  const auto is_empty = [&] { return terrane::testing::Await([&] { return disk.List("/out")->empty(); }); };
+  std::optional<OutgoingCheckpoints> outgoing(std::in_place, options);
+  std::shared_ptr<const Checkpoint> lent = outgoing->Take(peer, describe).value();
+  EXPECT_EQ(outgoing->Lend(peer, Position(6), ""), nullptr);
+  EXPECT_EQ(outgoing->Lend(ReplicaId(3), Position(5), lent->id), nullptr);
+  clock.Advance(seconds(500));
+  ASSERT_TRUE(outgoing->Expire().ok());
+  EXPECT_EQ(outgoing->Lend(peer, Position(5), ""), lent) << "it is read";
   lent.reset();
-  clock.Advance(std::chrono::seconds(59));
-  EXPECT_EQ(keeper->Expired(), nullptr);
-  lent = keeper->Lend(Position(5), "c");  // a stream that goes on
-  EXPECT_NE(lent, nullptr);
-  lent.reset();
-  clock.Advance(std::chrono::seconds(59));
-  EXPECT_EQ(keeper->Expired(), nullptr);
-  clock.Advance(std::chrono::seconds(1));
-  EXPECT_NE(keeper->Expired(), nullptr);
-  EXPECT_TRUE(there.expired());
+  clock.Advance(seconds(60));
+  ASSERT_TRUE(outgoing->Expire().ok());
+  EXPECT_EQ(outgoing->Lend(peer, Position(5), ""), nullptr);
+  EXPECT_TRUE(is_empty());
 
-  // Who reads it at the end still does.
-  keeper->Keep(std::make_shared<Checkpoint>());
-  lent = keeper->Lend(Position(0));
-  keeper->Close();
-  EXPECT_EQ(keeper->Lend(Position(0)), nullptr);
-  EXPECT_NE(lent, nullptr);
+  lent = outgoing->Take(peer, describe).value();
+  const std::string id = lent->id;
+  const CheckpointPlace second_file{id, lent->files[1].first, 0, true};
+  ASSERT_TRUE(absl::IsCancelled(SendCheckpoint(&disk, *lent, second_file, nullptr, [](auto) { return false; })));
   lent.reset();
-  keeper->Keep(std::make_shared<Checkpoint>());
-  EXPECT_EQ(keeper->Lend(Position(0)), nullptr);
+  outgoing.emplace(options).Resume();
+  clock.Advance(seconds(599));
+  ASSERT_TRUE(outgoing->Expire().ok());
+  EXPECT_EQ(outgoing->Lend(peer, Position(5), ""), nullptr) << "its first file is gone";
+  lent = outgoing->Lend(peer, Position(5), id);
+  ASSERT_NE(lent, nullptr);
+  EXPECT_TRUE(SendCheckpoint(&disk, *lent, second_file, nullptr, [](auto) { return true; }).ok());
+  lent.reset();
+  outgoing.reset();
+  EXPECT_TRUE(is_empty());
 }
 
 }  // namespace

@@ -166,9 +166,11 @@ TEST(FlowTest, TheLogBehindAFetchIsKeptUpToABound) {
     std::condition_variable wake;
     bool asked = false, go = false;
     Position needed;  // the first behind the checkpoint
+    std::set<std::string> checkpoints;
     group.network().SetChunkHook([&](ReplicaId, ReplicaId, v1::CheckpointChunk* chunk) {
       std::unique_lock lock(mutex);
       if (!asked) needed = Position(chunk->checkpoint().position() + 1);
+      if (chunk->has_checkpoint()) checkpoints.insert(chunk->checkpoint().id());
       asked = true;
       wake.notify_all();
       wake.wait(lock, [&] { return go; });
@@ -209,7 +211,8 @@ TEST(FlowTest, TheLogBehindAFetchIsKeptUpToABound) {
         return group[leader].log->Statistics().first > needed;
       }));
     } else {
-      EXPECT_GE(group[away].machine.installs(), 2);
+      std::lock_guard lock(mutex);
+      EXPECT_GE(checkpoints.size(), 2u);
     }
     group.network().SetChunkHook(nullptr);
   }

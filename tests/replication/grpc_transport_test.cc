@@ -3,7 +3,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "replication/checkpoint_stream.h"
+#include "replication/checkpoint_sink.h"
 #include "rpc/server.h"
 #include "support/await.h"
 #include "support/fault_file_system.h"
@@ -145,7 +145,7 @@ class HasCheckpoint : public PeerReceiver {
  public:
   explicit HasCheckpoint(std::shared_ptr<const Checkpoint> checkpoint) : checkpoint_(std::move(checkpoint)) {}
   void OnBatch(PeerBatch) override {}
-  void OnCheckpointWanted(Position at_least, const std::string& id,
+  void OnCheckpointWanted(ReplicaId, Position at_least, const std::string& id,
                           std::function<void(absl::StatusOr<std::shared_ptr<const Checkpoint>>)> done) override {
     asked.push_back(id);
     if (checkpoint_ == nullptr || checkpoint_->point.position < at_least) return done(absl::UnavailableError("none"));
@@ -166,6 +166,7 @@ TEST(GrpcTransportTest, AFetchGoesOnWhereItWas) {
   checkpoint->id = "c";
   checkpoint->directory = "/out";
   checkpoint->point = {Position(7), Term(2)};
+  ASSERT_TRUE(ListFiles(&there, checkpoint.get()).ok());
   HasCheckpoint sender(checkpoint), receiver(nullptr);
   const auto transport_of = [&](uint64_t replica, const std::string& address, FileSystem* disk) {
     GrpcTransportOptions options;
@@ -195,16 +196,16 @@ TEST(GrpcTransportTest, AFetchGoesOnWhereItWas) {
     if (++changes == 6) cancelled = true;
   });
   EXPECT_TRUE(absl::IsCancelled(to->FetchCheckpoint(ReplicaId(2), Position(7), &sink, &cancelled)));
-  const uint64_t before = sink.received();
+  const uint64_t before = sink.progress().received;
   EXPECT_GT(before, 0u);
   EXPECT_LT(before, content.size());
   cancelled = false;
-  sink.BeginStream();
+  ASSERT_TRUE(sink.BeginStream().ok());
   const absl::Status went_on = to->FetchCheckpoint(ReplicaId(2), Position(7), &sink, &cancelled);
   EXPECT_TRUE(went_on.ok()) << went_on;
   EXPECT_TRUE(sink.Finish().ok());
   // Nothing came two times.
-  EXPECT_EQ(sink.received(), content.size() + 1);
+  EXPECT_EQ(sink.progress().received, content.size() + 1);
   EXPECT_EQ(here.Content("/in/a"), content);
   EXPECT_EQ(here.Content("/in/b"), "b");
   EXPECT_EQ(sender.asked, (std::vector<std::string>{"", "c"}));

@@ -116,7 +116,7 @@ TEST_F(LogFileTest, OneWriteAndOneSyncForABatch) {
 TEST_F(LogFileTest, CutRemovesWholeSegmentsBehindTheDurablePosition) {
   AppendMany(200, 500);
   ASSERT_GT(log_->segments(), 5u);
-  auto base = log_->Cut(Position(100), 0);
+  auto base = log_->Cut({.durable = Position(100)});
   ASSERT_TRUE(base.ok()) << base.status();
   EXPECT_GT(base->position, Position(50));
   EXPECT_LE(base->position, Position(100));
@@ -133,7 +133,7 @@ TEST_F(LogFileTest, CutRemovesWholeSegmentsBehindTheDurablePosition) {
 TEST_F(LogFileTest, CutKeepsAsMuchAsAsked) {
   AppendMany(200, 500);
   const uint64_t keep = 3 * options_.segment_bytes;
-  ASSERT_TRUE(log_->Cut(Position(200), keep).ok());
+  ASSERT_TRUE(log_->Cut({.durable = Position(200), .keep_bytes = keep}).ok());
   EXPECT_GE(log_->bytes(), keep);
   EXPECT_LE(log_->bytes(), keep + options_.segment_bytes);
 }
@@ -147,7 +147,7 @@ TEST_F(LogFileTest, CutNeverBeginsBehindWhatWasTakenBack) {
   batch.entries = {{Position(p - 2), Term(2), 0, "new"}};
   ASSERT_TRUE(log_->Append(batch).ok());
   for (int i = 0; i < 5; ++i) ASSERT_TRUE(Append(10, Term(2)).ok());
-  auto base = log_->Cut(log_->last().position, 0);
+  auto base = log_->Cut({.durable = log_->last().position});
   ASSERT_TRUE(base.ok());
 
   auto recovered = Reopen();
@@ -182,7 +182,7 @@ TEST_F(LogFileTest, APowerCutAtAnyPlaceOfACutIsNoObstacle) {
       while (log_->segments() < 5) ASSERT_TRUE(Append(500, Term(2)).ok());
       const LogPoint last = log_->last();
       left = n;
-      whole = log_->Cut(last.position, 0).ok();
+      whole = log_->Cut({.durable = last.position}).ok();
       left = 0;
       log_.reset();
       disk_.PowerOn();
@@ -218,7 +218,7 @@ TEST_F(LogFileTest, T50_AfterAFailedSyncNothingIsTriedAgain) {
   const uint64_t writes = disk_.writes();
 
   EXPECT_FALSE(Append().ok());
-  EXPECT_FALSE(log_->Cut(Position(3), 0).ok());
+  EXPECT_FALSE(log_->Cut({.durable = Position(3)}).ok());
 
   EXPECT_EQ(disk_.syncs(), syncs);
   EXPECT_EQ(disk_.writes(), writes);
@@ -291,7 +291,7 @@ TEST_F(LogFileTest, T72_AMissingSegmentIsRefusedWhicheverItIs) {
     disk_.SetContent(Segment(id), content);
   }
   ASSERT_TRUE(log_ == nullptr && Reopen().ok());
-  ASSERT_TRUE(log_->Cut(log_->last().position, 0).ok());
+  ASSERT_TRUE(log_->Cut({.durable = log_->last().position}).ok());
   const uint64_t last = 4;
   disk_.RemoveFile(Segment(last));
   EXPECT_FALSE(Reopen().ok());
@@ -399,7 +399,7 @@ TEST_F(LogFileTest, T72_PowerCutsAtRandomInstantsLoseNothingAndAreNeverRefused) 
       for (int step = 0; step < 100; ++step) {
         if (random() % 10 == 0 && !acknowledged.empty()) {
           const uint64_t durable = cut_to + random() % (acknowledged.size() - cut_to + 1);
-          if (!log->Cut(Position(durable), 0).ok()) break;
+          if (!log->Cut({.durable = Position(durable)}).ok()) break;
           cut_to = std::max(cut_to, log->base().position.value());
           continue;
         }

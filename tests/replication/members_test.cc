@@ -453,18 +453,5 @@ TEST(MembersTest, T55_AWipedReplicaBehindTheCutTakesACheckpointBeforeItVotes) {
   EXPECT_TRUE(group.AwaitEqual(static_cast<size_t>(proposed) + 2));
 }
 
-TEST(MembersTest, ABrokenStateBeginsAgainFromThePeers) {
-  std::atomic<int> rejoins{0};
-  ReplicaGroup group(3, [&](auto* options) { options->on_rejoin = [&](const absl::Status&) { ++rejoins; }; });
-  ASSERT_TRUE(group.StartAll().ok());
-  ASSERT_TRUE(group.ProposeSomewhere("first"));
-  ASSERT_TRUE(group.AwaitEqual(1));
-  const uint64_t follower = group.Leader() % 3 + 1;
-  group[follower].machine.FailApply(absl::DataLossError("a block is damaged"));
-  ASSERT_TRUE(group.ProposeSomewhere("second"));
-  EXPECT_TRUE(Await([&] { return rejoins == 1; }));
-  EXPECT_TRUE(group[follower].Fatal().ok());
-}
-
 }  // namespace
 }  // namespace terrane::replication

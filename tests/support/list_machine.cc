@@ -112,12 +112,22 @@ absl::Status ListMachine::TakeCheckpoint(const std::filesystem::path& directory)
   for (const Item& item : items_) {
     StrAppend(&content, item.term.value(), " ", item.internal ? 1 : 0, " ", item.data.size(), "\n", item.data);
   }
-  TERRANE_RETURN_IF_ERROR(replication::WriteFileAtomically(file_system_, directory / "items", content));
+  constexpr size_t kFileBytes = 2 << 20;
+  for (size_t i = 0; i * kFileBytes <= content.size(); ++i) {
+    TERRANE_RETURN_IF_ERROR(
+        replication::WriteFileAtomically(file_system_, directory / StrCat("items-", 100 + i),
+                                         std::string_view(content).substr(i * kFileBytes, kFileBytes)));
+  }
   return replication::WriteFileAtomically(file_system_, directory / "count", StrCat(items_.size()));
 }
 
 absl::Status ListMachine::InstallCheckpoint(const std::filesystem::path& directory) {
-  TERRANE_ASSIGN_OR_RETURN(std::string content, replication::ReadFile(file_system_, directory / "items"));
+  std::string content;
+  for (size_t i = 0; file_system_->Exists(directory / StrCat("items-", 100 + i)); ++i) {
+    TERRANE_ASSIGN_OR_RETURN(const std::string part,
+                             replication::ReadFile(file_system_, directory / StrCat("items-", 100 + i)));
+    content += part;
+  }
   TERRANE_ASSIGN_OR_RETURN(std::string count, replication::ReadFile(file_system_, directory / "count"));
   std::vector<Item> items;
   for (size_t at = 0; at < content.size();) {
@@ -137,6 +147,13 @@ absl::Status ListMachine::InstallCheckpoint(const std::filesystem::path& directo
   items_ = std::move(items);
   durable_ = items_.size();
   ++installs_;
+  if (absl::IsDataLoss(fail_)) fail_ = absl::OkStatus();
+  return absl::OkStatus();
+}
+
+absl::Status ListMachine::DropState() {
+  SetApplied(Position());
+  ++drops_;
   return absl::OkStatus();
 }
 

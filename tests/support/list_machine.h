@@ -1,6 +1,7 @@
 // A state machine that remembers the list of all entries, and a disk of its own that loses what was not made durable.
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <mutex>
 #include <optional>
@@ -33,6 +34,8 @@ class ListMachine : public replication::StateMachine {
   void Lack(std::string data);
   // An entry with this data is one that only newer programs know. Empty: all are known.
   void DoNotKnow(std::string data);
+  void SetFeatureLevel(uint32_t level) { level_ = level; }
+  int drops() const { return drops_; }
   // Blocks Apply while true.
   void Hold(bool hold);
   void SetApplied(Position position);  // planted: a disk that does not belong to the log
@@ -43,6 +46,8 @@ class ListMachine : public replication::StateMachine {
   absl::StatusOr<Position> MakeDurable() override;
   absl::Status TakeCheckpoint(const std::filesystem::path& directory) override;
   absl::Status InstallCheckpoint(const std::filesystem::path& directory) override;
+  absl::Status DropState() override;
+  uint32_t FeatureLevel() override { return level_; }
   void OnLeaderStart(Term term) override;
   void OnLeaderStop(Term term) override;
 
@@ -65,6 +70,8 @@ class ListMachine : public replication::StateMachine {
   std::string lacking_;
   std::string unknown_;
   bool hold_ = false;
+  std::atomic<uint32_t> level_{kFirstFeatureLevel};
+  std::atomic<int> drops_{0};
 };
 
 }  // namespace terrane::testing

@@ -3,7 +3,7 @@
 #include <future>
 
 #include "common/status.h"
-#include "replication/checkpoint_stream.h"
+#include "replication/checkpoint_sink.h"
 
 namespace terrane::testing {
 
@@ -40,13 +40,14 @@ class MemoryNetwork::Endpoint {
     }
     wake_.notify_one();
   }
-  std::future<absl::StatusOr<std::shared_ptr<const Checkpoint>>> Want(Position at_least, const std::string& id) {
+  std::future<absl::StatusOr<std::shared_ptr<const Checkpoint>>> Want(ReplicaId by, Position at_least,
+                                                                      const std::string& id) {
     auto promise = std::make_shared<std::promise<absl::StatusOr<std::shared_ptr<const Checkpoint>>>>();
     std::lock_guard lock(mutex_);
     if (receiver_ == nullptr) {
       promise->set_value(Unavailable("the peer is away"));
     } else {
-      receiver_->OnCheckpointWanted(at_least, id,
+      receiver_->OnCheckpointWanted(by, at_least, id,
                                     [promise](auto checkpoint) { promise->set_value(std::move(checkpoint)); });
     }
     return promise->get_future();
@@ -94,7 +95,7 @@ class MemoryTransport : public Transport {
     auto peer = network_->Find(from);
     if (peer == nullptr || !network_->Passes(self_, from)) return Unavailable("the peer is away");
     const replication::CheckpointPlace place = sink->Place();
-    auto wanted = peer->Want(at_least, place.id);
+    auto wanted = peer->Want(self_, at_least, place.id);
     while (wanted.wait_for(std::chrono::milliseconds(5)) != std::future_status::ready) {
       if (*cancelled) return absl::CancelledError("cancelled");
     }

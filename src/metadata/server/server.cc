@@ -21,6 +21,7 @@
 #include "replication/identity.h"
 #include "replication/log_metrics.h"
 #include "replication/planned_stop.h"
+#include "replication/state_mark.h"
 #include "replication/unusable.h"
 #include "rpc/peer_bindings.h"
 #include "rpc/server.h"
@@ -50,8 +51,9 @@ class Server final : public MetadataServer {
     if (members.empty()) {
       members.push_back({options_.replica, options_.advertise.empty() ? options_.listen : options_.advertise});
     }
-    TERRANE_ASSIGN_OR_RETURN(machine_,
-                             MetadataStateMachine::Open(options_.directory / "state", options_.feature_level));
+    auto machine = MetadataStateMachine::Open(options_.directory / "state", options_.feature_level);
+    if (!machine.ok()) return replication::OfTheState(machine.status());
+    machine_ = *std::move(machine);
     Assemble();
     if (rpc::PeerBindings::OfProcess().AwaitsBinding()) binder_ = std::thread([this] { BindPeersWhenTold(); });
     TERRANE_RETURN_IF_ERROR(OpenLog(members));
@@ -235,17 +237,27 @@ absl::StatusOr<std::unique_ptr<MetadataServer>> MetadataServer::Start(MetadataSe
     TERRANE_RETURN_IF_ERROR(SetAside(options.directory));
     options.join = true;
   }
-  auto server = std::make_unique<Server>(options);
-  absl::Status status = server->Open();
-  if (absl::IsDataLoss(status) && replication::HasOtherVoters(replication::FileSystem::System(), options.directory,
-                                                              options.replica, options.members.size(), options.join)) {
+  std::unique_ptr<Server> server;
+  const auto open = [&] {
+    server.reset();
+    server = std::make_unique<Server>(options);
+    return server->Open();
+  };
+  absl::Status status = open();
+  const bool has_peers =
+      absl::IsDataLoss(status) && replication::HasOtherVoters(replication::FileSystem::System(), options.directory,
+                                                              options.replica, options.members.size(), options.join);
+  if (has_peers && replication::IsDamagedState(status)) {
+    status = replication::StartWithoutState(options.directory, options.directory / "state",
+                                            options.directory / "state.damaged", status, open);
+  }
+  if (has_peers && absl::IsDataLoss(status)) {
     LogWarn("metadata", "sets its data aside and starts again from its peers",
             {{"directory", options.directory.native()}, {"why", MessageOf(status)}});
     server.reset();
     TERRANE_RETURN_IF_ERROR(SetAside(options.directory));
     options.join = true;
-    server = std::make_unique<Server>(options);
-    status = server->Open();
+    status = open();
   }
   TERRANE_RETURN_IF_ERROR(status);
   return server;

@@ -14,6 +14,7 @@
 #include "common/status.h"
 #include "replication/file_system.h"
 #include "replication/identity.h"
+#include "replication/state_mark.h"
 #include "replication/unusable.h"
 
 namespace terrane::shard {
@@ -36,8 +37,18 @@ class RejoiningServer final : public ShardServer {
     absl::StatusOr<std::unique_ptr<ShardServer>> server = start_(OptionsOfLife());
     if (absl::IsDataLoss(server.status()) &&
         replication::HasOtherVoters(replication::FileSystem::System(), options_.directory / "raft", options_.replica,
-                                    options_.members.size(), options_.join))
-      server = BeginAgain(server.status());
+                                    options_.members.size(), options_.join)) {
+      if (const absl::Status why = server.status(); replication::IsDamagedState(why)) {
+        const fs::path& data = options_.directory;
+        const absl::Status started =
+            replication::StartWithoutState(data / "raft", data / "store", data / "store.damaged", why, [&] {
+              server = start_(OptionsOfLife());
+              return server.status();
+            });
+        if (!started.ok()) server = started;
+      }
+      if (absl::IsDataLoss(server.status())) server = BeginAgain(server.status());
+    }
     TERRANE_RETURN_IF_ERROR(server.status());
     std::lock_guard lock(mutex_);
     server_ = *std::move(server);

@@ -1,6 +1,6 @@
-// Lets a replica start again from its peers when its directory is lost or damaged and the group continues without it.
-// Damage is found at the start, or later when the store reads, writes or compacts. A failing disk is not damage; it
-// ends the process.
+// Lets a replica start again from its peers when its directory is lost or its log is damaged, and the group continues
+// without it. If only the store cannot be opened, log and vote stay (replication/state_mark.h). A failing disk is not
+// damage; it ends the process.
 //
 // The old data is set aside as data/raft.damaged and data/store.damaged; only the latest is kept. The server then
 // starts again in the same process and on the same address, with an empty directory and without a vote (docs/internals/raft.md,

@@ -28,6 +28,7 @@
 #include "replication/grpc_transport.h"
 #include "replication/log_metrics.h"
 #include "replication/planned_stop.h"
+#include "replication/state_mark.h"
 #include "rpc/channel.h"
 #include "rpc/server.h"
 #include "shard/jobs/compactor.h"
@@ -254,7 +255,9 @@ class ShardServerImpl final : public ShardServer {
     host.provide_files = [this](CopyId copy, std::span<const storage::SegmentFile> files) {
       return files_->Provide(copy, files);
     };
-    TERRANE_ASSIGN_OR_RETURN(host_, ShardHost::Open(std::move(host)));
+    absl::StatusOr<std::unique_ptr<ShardHost>> opened = ShardHost::Open(std::move(host));
+    if (!opened.ok()) return replication::OfTheState(opened.status());
+    host_ = *std::move(opened);
     host_->proposer().SetAdmitted(false);
     host_->mutable_core()->ask_metadata = [this] {
       if (OutcomeWatch* outcomes = running_outcomes_.load()) outcomes->Poke();
@@ -361,6 +364,8 @@ class ShardServerImpl final : public ShardServer {
     if (options_.listener != nullptr) log.address = options_.advertise;  // the settings of a node name only itself
     log.join = options_.join;
     log.on_rejoin = options_.on_rejoin;
+    log.set_aside = {options_.directory / "raft.damaged", options_.directory / "store.damaged"};
+    log.keep_for_members_bytes = static_cast<uint64_t>(options_.keep_log_bytes);
     log.disk_reserve_bytes = static_cast<uint64_t>(options_.disk_reserve_bytes);
     // Each cut of the log flushes the store, and fewer flushes save compactions. But a flush must fit into the buffers, and
     // into the reserve of a full disk.
@@ -394,7 +399,7 @@ class ShardServerImpl final : public ShardServer {
   }
 
   // Handles damage that the store finds while running (storage::StoreOptions::on_damage). If another voter has the
-  // data, this replica starts again from its peers. Returns false if there is none. Called on any thread.
+  // data, this replica fetches it. Returns false if there is none. Called on any thread.
   bool TakeOverDamage(const absl::Status& why) {
     {
       std::lock_guard lock(damage_mutex_);
@@ -404,12 +409,13 @@ class ShardServerImpl final : public ShardServer {
         met_early_.Update(why);
         return true;
       }
-      bool others = false;
-      for (const replication::MemberStatus& member : host_->proposer().log()->Members()) {
-        others = others || (member.voter && member.replica != options_.replica);
-      }
-      if (!others) return false;
     }
+    return host_->proposer().log()->StateIsDamaged(why);
+  }
+
+  // For data that differs from the others' although it is sound. It is set aside, because it may be the right one.
+  bool StartAgainFromPeers(const absl::Status& why) {
+    if (std::ranges::none_of(Others(), &PeerReplica::voter)) return false;
     options_.on_rejoin(why);
     return true;
   }
@@ -439,7 +445,7 @@ class ShardServerImpl final : public ShardServer {
           Attendance* attendance = running_attendance_.load();
           return attendance == nullptr ? std::string() : attendance->Waiting();
         },
-        [this](const absl::Status& why) { return TakeOverDamage(why); }));
+        [this](const absl::Status& why) { return StartAgainFromPeers(why); }));
     services_.push_back(MakeBackupService(&host_->core(), &slow_));
     services_.push_back(MakeChangeService(&host_->core(), &changes_));
     services_.push_back(MakeTransactionService(&host_->core()));

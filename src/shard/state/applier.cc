@@ -247,7 +247,16 @@ absl::Status Applier::TakeCheckpoint(const std::filesystem::path& directory) {
 }
 
 absl::Status Applier::InstallCheckpoint(const std::filesystem::path& directory) {
+  return ReplaceStore([&] { return store_->InstallCheckpoint(directory); });
+}
+
+absl::Status Applier::DropState() {
+  return ReplaceStore([this] { return store_->Clear(); });
+}
+
+absl::Status Applier::ReplaceStore(const std::function<absl::Status()>& replace) {
   std::lock_guard working(work_mutex_);
+  batch_.reset();  // damage may have ended Apply in the middle
   {
     // Requests check the ownership after they have taken their view of the store. Publish an empty ownership until the
     // new one is loaded, so that none is served meanwhile. The old one would allow chunks that have moved away since.
@@ -256,7 +265,7 @@ absl::Status Applier::InstallCheckpoint(const std::filesystem::path& directory) 
     view_.swap(nothing);
   }
   pending_segments_.Forget();
-  TERRANE_RETURN_IF_ERROR(store_->InstallCheckpoint(directory));
+  TERRANE_RETURN_IF_ERROR(replace());
   return Load();
 }
 

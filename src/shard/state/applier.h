@@ -103,6 +103,8 @@ class Applier : public replication::StateMachine {
   absl::StatusOr<Position> MakeDurableSoon() override;
   absl::Status TakeCheckpoint(const std::filesystem::path& directory) override;
   absl::Status InstallCheckpoint(const std::filesystem::path& directory) override;
+  absl::Status DropState() override;
+  void TolerateDamage() override { store_->TolerateDamage(); }
   uint32_t FeatureLevel() override;
   void OnLeaderStart(Term term) override;
   void OnServing(Term term) override;
@@ -111,6 +113,7 @@ class Applier : public replication::StateMachine {
  private:
   Applier(Options options, storage::Store* store, HybridClock* hybrid);
   absl::Status Load();
+  absl::Status ReplaceStore(const std::function<absl::Status()>& replace);
   // Returns why only a newer program, or one with other libraries, can apply the entry, or OK.
   absl::Status CheckKnown(Position position, const terrane::v1::ShardEntry& entry) const;
 
