@@ -47,6 +47,7 @@ struct Member {
   bool leads = false;
   bool answers = true;  // its leader
   bool caught_up = true;
+  bool slow_disk = false;  // or a hanging one
   std::chrono::milliseconds silent{0};
 };
 

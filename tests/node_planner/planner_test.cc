@@ -169,6 +169,24 @@ TEST_F(NodePlannerTest, SpreadsTheLeadersOfSeparateProcesses) {
   EXPECT_THAT(Steps(), IsEmpty());
 }
 
+TEST_F(NodePlannerTest, SpreadsNoLeaderToASlowDisk) {
+  Begin(3, 0);
+  snapshot_.nodes.clear();
+  for (Group& group : snapshot_.groups) {
+    group.leader_rests = false;
+    for (Member& member : group.members) {
+      const Place host = member.host % 3;
+      member = {.replica = host + 1, .host = host, .leads = member.leads, .slow_disk = host == 1};
+    }
+  }
+  EXPECT_THAT(Steps(),
+              ::testing::AllOf(::testing::Not(IsEmpty()), ::testing::Each(HasSubstr("replica 3 takes the lead"))));
+  for (Group& group : snapshot_.groups) {
+    for (Member& member : group.members) member.slow_disk = true;
+  }
+  EXPECT_THAT(Steps(), IsEmpty());
+}
+
 TEST_F(NodePlannerTest, SaysWhyANodeMustNotStop) {
   Begin(2, 1);
   EXPECT_EQ(WhyNotStop(snapshot_, 3), "");

@@ -110,6 +110,8 @@ class NodeSurveyor {
       // A new leader knows no position of a member that it has not heard from.
       member.caught_up = status.match() > 0 && status.match() + kEntriesBehind >= end_of_log &&
                          !status.fetching_checkpoint() && status.held_up().empty();
+      const int64_t disk_delay_ms = std::max(status.condition().sync_ms(), status.condition().store_wait_ms() / 2);
+      member.slow_disk = disk_delay_ms >= replication::Timeouts().slow_disk.count();
       const auto index = indexes_.find(NodeOf(state_, group.shard, status.replica_id(), status.endpoint()));
       if (index == indexes_.end()) continue;
       member.node = index->second;
@@ -173,6 +175,7 @@ NodeSurvey SurveyNodes(Node& node) {
     status.set_silent_ms(member.silent.count());
     status.set_fetching_checkpoint(member.fetching);
     status.set_held_up(member.held_up);
+    if (member.condition) *status.mutable_condition() = *member.condition;
   }
   const uint64_t configuration = node.log().ConfigurationPosition() == before ? before.value() : 0;
   return node.Read([&](const State& state) { return NodeSurveyor(&node, &state).Take(metadata, configuration); });
