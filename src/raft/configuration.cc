@@ -43,17 +43,30 @@ Refusal Core::CheckChange(const Configuration& next) const {
   // If only `about` changes, all majorities stay the same.
   if (changed.empty() && next.about != configuration().about) return Refusal::kNone;
   if (changed.size() != 1) return Refusal::kNotOneChange;
+  if (next.voters != configuration().voters && !KeepsEnoughStates(next)) return Refusal::kTooFewStates;
   ReplicaId id = changed.front();
   if (!next.IsVoter(id)) return Refusal::kNone;
   // A new voter must be a learner whose applied data is nearly up to date. A complete log is not enough, nor is a
   // reference to a checkpoint: the data would count as stored where it is not (trap T55).
   if (!configuration().IsLearner(id)) return Refusal::kLearnerBehind;
   for (const Progress& peer : Leader()->peers) {
-    if (peer.id == id && peer.applied + options_.promotion_lag >= commit_ && peer.match > Position(0)) {
+    if (peer.id == id && peer.has_state && peer.applied + options_.promotion_lag >= commit_ &&
+        peer.match > Position(0)) {
       return Refusal::kNone;
     }
   }
   return Refusal::kLearnerBehind;
+}
+
+// Replicas may have given up their entries up to any position that a leader has called covered. Earlier leaders have not
+// passed this one's first entry. Each majority of the new voters must still contain a state that has these entries.
+bool Core::KeepsEnoughStates(const Configuration& next) const {
+  if (!may_cover_) return true;
+  const LeaderRole* leader = Leader();
+  const Position covered = std::max(leader->covered, leader->no_op);
+  size_t states = next.IsVoter(options_.id) && applied_ >= covered ? 1 : 0;
+  for (const Progress& peer : leader->peers) states += next.IsVoter(peer.id) && peer.applied >= covered ? 1 : 0;
+  return 2 * states >= next.voters.size();
 }
 
 // 4.1: A replica uses the latest configuration in its log, committed or not.
@@ -104,10 +117,7 @@ void Core::AdoptConfiguration(MonotonicTime now) {
 void Core::LeaveIfRemoved(MonotonicTime now) {
   if (IsVoter() || configuration_index() > commit_) return;
   FlushAppends(now);  // tells the followers that the entry is committed
-  const Progress* best = nullptr;
-  for (const Progress& peer : Leader()->peers) {
-    if (configuration().IsVoter(peer.id) && (best == nullptr || peer.match > best->match)) best = &peer;
-  }
+  const Progress* best = BestSuccessor([](const Progress&) { return true; });
   if (best != nullptr) TellTimeoutNow(best->id);
   BecomeFollower(hard_state_.term, ReplicaId(), now);
 }

@@ -1,5 +1,5 @@
-// Dispatch, persistence and output of the core. The rules are in election.cc, replication.cc, configuration.cc and
-// read_index.cc.
+// Dispatch, persistence and output of the core. The rules are in election.cc, transfer.cc, replication.cc,
+// configuration.cc and read_index.cc.
 #include "raft/core.h"
 
 #include <algorithm>
@@ -19,7 +19,11 @@ RestoredState NewGroup(const Configuration& configuration) {
 }
 
 Core::Core(const Options& options, RestoredState restored, MonotonicTime now)
-    : options_(options), random_(options.seed), hard_state_(restored.hard_state), silent_until_(now) {
+    : options_(options),
+      random_(options.seed),
+      disk_(options.slow_disk, options.heartbeat_interval, now),
+      hard_state_(restored.hard_state),
+      silent_until_(now) {
   TERRANE_RAFT_CHECK(options.id != ReplicaId(), "a replica has an id");
   TERRANE_RAFT_CHECK(options.heartbeat_interval < options.election_timeout_min &&
                          options.election_timeout_min <= options.election_timeout_max,
@@ -65,7 +69,7 @@ ReplicaId Core::leader() const {
 
 bool Core::ReadyToServe() const {
   const LeaderRole* leader = Leader();
-  return leader != nullptr && applied_ >= leader->no_op;
+  return leader != nullptr && sound_ && applied_ >= leader->no_op;
 }
 
 std::optional<MonotonicTime> Core::LeaderContact(MonotonicTime now) const {
@@ -196,6 +200,7 @@ Message Core::Answer(const Message& question, MessageType type) const {
   Message answer;
   answer.type = type;
   answer.to = question.from;
+  answer.directory = question.directory;
   return answer;
 }
 
@@ -221,30 +226,28 @@ void Core::SendAnswer(Message message) {
 // --- Persistence ---
 
 void Core::Persisted(uint64_t sequence, MonotonicTime now) {
+  const bool was_synced = HardStateSynced();
   while (!outstanding_.empty() && outstanding_.front().sequence <= sequence) {
     synced_ = std::max(synced_, outstanding_.front().last);
     synced_hard_state_ = outstanding_.front().hard_state;
     outstanding_.pop_front();
   }
   TERRANE_RAFT_CHECK(synced_ <= log_.last(), "only what is in the log is synced");
-  if (auto* candidate = std::get_if<CandidateRole>(&role_)) {
-    // This replica's own vote counts only after it is synced.
-    if (!candidate->pre && HardStateSynced()) CountVote(options_.id, true, now);
-  } else if (IsLeader()) {
-    AdvanceCommit(now);
-  }
+  if (IsLeader()) return AdvanceCommit(now);
+  if (was_synced || !HardStateSynced() || leader() != ReplicaId()) return;
+  election_step_at_ = now;
+  // This replica's own vote counts only after it is synced.
+  CountVote(options_.id, now);
 }
 
 void Core::Applied(Position index) {
   TERRANE_RAFT_CHECK(index <= handed_to_apply_, "only what was handed out is applied");
-  applied_ = std::max(applied_, index);
+  applied_ = sound_ ? std::max(applied_, index) : index;
 }
 
-void Core::PersistStalled(bool stalled, MonotonicTime now) {
-  stalled_ = stalled;
-  if (LeaderRole* leader = Leader(); leader != nullptr && stalled && !leader->transfer) {
-    StartTransfer(ReplicaId(), now);
-  }
+void Core::StateIsSound(bool sound) {
+  if (sound_ && !sound) covered_ = Position();
+  sound_ = sound;
 }
 
 void Core::Compact(Position index) {
@@ -256,9 +259,10 @@ void Core::Compact(Position index) {
 // --- Output ---
 
 bool Core::HasReady() const {
-  return flush_ || !messages_.empty() || !messages_after_persist_.empty() || !reads_.empty() || !loads_.empty() ||
-         hard_state_ != handed_hard_state_ || truncate_from_ || snapshot_ || handed_to_persist_ < log_.last() ||
-         handed_to_apply_ < std::min(commit_, synced_) || noted_role_ != RoleChange{role(), term(), leader()};
+  return flush_ || disk_.WantsProbe() || !messages_.empty() || !messages_after_persist_.empty() || !reads_.empty() ||
+         !loads_.empty() || hard_state_ != handed_hard_state_ || truncate_from_ || snapshot_ ||
+         handed_to_persist_ < log_.last() || handed_to_apply_ < std::min(commit_, synced_) ||
+         noted_role_ != RoleChange{role(), term(), leader()};
 }
 
 Ready Core::TakeReady(MonotonicTime now) {
@@ -273,6 +277,7 @@ Ready Core::TakeReady(MonotonicTime now) {
   CollectCommitted(&ready);
   ready.reads = std::exchange(reads_, {});
   ready.loads = std::exchange(loads_, {});
+  ready.probe_disk = disk_.TakeProbe();
   RoleChange now_role{role(), term(), leader()};
   if (noted_role_ != now_role) ready.role = noted_role_ = now_role;
   return ready;
@@ -337,16 +342,16 @@ std::string_view ToString(Refusal refusal) {
       return "the leader has not yet applied the first entry of its term";
     case Refusal::kTransferring:
       return "the leadership is being transferred";
-    case Refusal::kStalled:
-      return "the log's disk does not answer";
     case Refusal::kChangeUnderWay:
       return "another change of the configuration is not committed yet";
     case Refusal::kNotOneChange:
       return "the configuration must be valid and differ in exactly one replica";
     case Refusal::kLearnerBehind:
       return "the replica must be a learner whose data is nearly up to date";
+    case Refusal::kTooFewStates:
+      return "too few of the voters would have a state";
     case Refusal::kNoSuchTarget:
-      return "the target must be another voter that answers";
+      return "the target must be another voter that answers, has a state, and has no slow disk";
   }
   return "unknown";
 }

@@ -19,7 +19,7 @@
 //   }
 //
 // The core does not wait for its host's disk. A leader sends entries to its followers while its own log is still being
-// written, and counts itself only after Persisted().
+// written, and counts itself only after Persisted(). Heartbeats, pre-votes and their answers wait for no disk.
 #pragma once
 
 #include <algorithm>
@@ -35,6 +35,7 @@
 #include <vector>
 
 #include "common/clock.h"
+#include "raft/disk_watch.h"
 #include "raft/log_view.h"
 #include "raft/progress.h"
 #include "raft/random.h"
@@ -51,6 +52,8 @@ struct Options {
   MonotonicTime election_timeout_max = std::chrono::milliseconds(600);
   // Subtracted from each lease: how much faster than ours a follower's clock may run during one election timeout.
   MonotonicTime lease_drift = std::chrono::milliseconds(30);
+  // A leader whose disk takes this long transfers its leadership if another replica is clearly faster.
+  MonotonicTime slow_disk = std::chrono::milliseconds(300);
   size_t max_message_bytes = 1 << 20;    // of entries in one Append, which always contains at least one
   size_t max_inflight_bytes = 16 << 20;  // of entries sent to a follower and not yet answered; at least one message
   size_t max_apply_bytes = 8 << 20;      // of entries in one Ready::committed, which always contains at least one
@@ -87,13 +90,13 @@ enum class Refusal : uint8_t {
   kNone,
   kNotLeader,       // another replica leads: ask `leader`
   kOtherTerm,       // leads, but in another term than the caller assumed: start over
-  kNotReady,        // has not yet applied the first entry of its term: wait
+  kNotReady,        // has not yet applied the first entry of its term, or has no state: wait
   kTransferring,    // is transferring its leadership: wait, then ask again
-  kStalled,         // its disk does not answer, so it is transferring its leadership
   kChangeUnderWay,  // the last change of the configuration is not committed yet: wait
   kNotOneChange,    // the new configuration is invalid, or changes more than one replica
   kLearnerBehind,   // the learner's data lags too far behind for it to become a voter: wait
-  kNoSuchTarget,    // the target of a transfer is not another voter that answers
+  kTooFewStates,    // too few of the new voters have a state that the others could fetch: wait
+  kNoSuchTarget,    // the target of a transfer is not another voter that answers, has a state and a good enough disk
 };
 std::string_view ToString(Refusal refusal);
 
@@ -151,10 +154,12 @@ struct Ready {
 
   // To apply, in order, without a gap. All are synced in this replica's log. Apply a `snapshot` of the same Ready first.
   // First come the entries up to `committed_on_disk` that were not handed out yet; the host reads them from its log.
+  // They are handed out only once, also while the replica has no state.
   std::optional<Position> committed_on_disk;
   std::vector<Entry> committed;
   std::vector<Load> loads;
   std::vector<ReadState> reads;
+  bool probe_disk = false;         // make an empty write to the log, so that the next DiskSample is current
   std::optional<RoleChange> role;  // set if role, term or leader has changed
 
   bool MustPersist() const { return snapshot || truncate_from || !entries.empty() || hard_state; }
@@ -196,7 +201,7 @@ struct CandidateRole {
   bool pre = true;                     // asks for pre-votes, which change neither term nor vote
   bool transfer = false;               // its leader told it to begin the election
   MonotonicTime election_deadline{0};  // it starts over then
-  std::vector<ReplicaId> granted;      // by voters, itself included once its own vote is synced
+  std::vector<ReplicaId> granted;      // pre-votes of voters, itself included
   std::vector<ReplicaId> refused;
 };
 struct PendingRead {
@@ -211,6 +216,7 @@ struct Transfer {
   ReplicaId target;
   MonotonicTime deadline{0};  // the transfer is given up then
   bool told = false;          // TimeoutNow was sent
+  bool relief = false;        // its reason is the leader's slow disk
 };
 struct LeaderRole {
   Position no_op;               // the first entry of this term
@@ -221,6 +227,7 @@ struct LeaderRole {
   std::deque<PendingRead> reads;         // sorted by `index`
   std::optional<Transfer> transfer;
   bool lease_given_up = false;  // a TimeoutNow was sent in this term and may still arrive
+  Position covered;             // the greatest that it has told a peer
 };
 
 class Core {
@@ -271,17 +278,18 @@ class Core {
 
   // Transfers the leadership to `target`. With 0, the most up-to-date voter is chosen; among equals the one with the
   // next greater id, or the least id after the greatest. From here on there is no lease, and proposals are refused
-  // until the transfer succeeds or is given up, after one election timeout.
+  // until the transfer succeeds or is given up, after one election timeout and the target's syncs. The target must have a
+  // state, and its disk must not be both slow and much slower than this one.
   Refusal TransferLeadership(ReplicaId target, MonotonicTime now);
 
   // Everything up to and including this sequence is synced.
   void Persisted(uint64_t sequence, MonotonicTime now);
-  // The state machine has applied everything up to here.
+  // The state machine has applied everything up to here. The position may go back only while the state is not sound: report
+  // that of a fetched state before StateIsSound(true). REQUIRES: the entries up to there were handed out.
   void Applied(Position index);
-  // Call it with true when a write to the log has taken 300 ms, and with false when it has returned. A stalled leader
-  // sends no heartbeats, accepts no proposals and transfers its leadership, because others could not rely on its disk
-  // (trap T56). A stalled follower begins no election.
-  void PersistStalled(bool stalled, MonotonicTime now);
+  // Call it before Tick and Step, and at least ten times a second. A leader with a slow or hanging disk continues its
+  // heartbeats, and transfers its leadership to a replica that is clearly faster (trap T56).
+  void NoteDisk(const DiskSample& sample, MonotonicTime now) { disk_.Note(sample, now); }
   // The host has heard that this peer was started again. Its clock may have restarted, so the leader no longer returns
   // the clock values of its earlier answers.
   void PeerStarted(ReplicaId peer);
@@ -298,7 +306,7 @@ class Core {
   // The answer to a Load; each needs one, however late. No entries: they could not be read, and are asked for again.
   void Loaded(ReplicaId peer, std::vector<Entry> entries, MonotonicTime now);
   // With false, the state machine cannot apply the log: it is damaged, or waits for a peer's state. True at start.
-  void StateIsSound(bool sound) { sound_ = sound; }
+  void StateIsSound(bool sound);
   // With true, this leader tells its peers what is covered. All their programs must be able to run without a state.
   void AllowCovering(bool allowed) { may_cover_ = allowed; }
 
@@ -329,11 +337,13 @@ class Core {
   // replica leads and no majority has answered a round of its term.
   std::optional<LeaderWord> Word(MonotonicTime now) const;
 
-  // A replica without a state stores and acknowledges entries, and votes. It may lead, to pass its log on.
+  // A replica without a state stores and acknowledges entries, and votes. It may lead, to pass on its log and then the
+  // leadership.
   bool HasState() const { return sound_ && applied_ >= log_.base(); }
   // A majority of the voters has applied up to here and has a sound state, without this replica, as a leader has said
   // within the last election timeout. So the group does not depend on this replica for those entries: it may delete its
-  // state, or pass a snapshot up to here to Step before it has the data. 0: unknown.
+  // state, or pass a snapshot up to here to Step before it has the data. 0: unknown. After StateIsSound(false) it is 0 for a few
+  // heartbeats, until that majority has answered anew. So two damaged replicas never rely on each other.
   Position Covered(MonotonicTime now) const;
   // A member may lack the entries after this position, so the host should keep them if it can.
   Position Needed() const;
@@ -346,6 +356,7 @@ class Core {
   // Total size of the entries in memory.
   size_t log_bytes() const { return log_.bytes(); }
   const LogView& log() const { return log_; }
+  const DiskWatch& disk() const { return disk_; }
   // The current configuration, and the position of its entry (0: from the start).
   const Configuration& configuration() const { return configurations_.back().configuration; }
   Position configuration_index() const { return configurations_.back().index; }
@@ -378,7 +389,7 @@ class Core {
   void CollectPersistence(Ready* ready);
   void CollectCommitted(Ready* ready);
 
-  // election.cc: sections 3.4, 3.6, 4.2.3, 6.2, 9.6, 3.10 of the thesis
+  // election.cc: sections 3.4, 3.6, 4.2.3, 6.2, 9.6 of the thesis
   LeaderRole* Leader() { return std::get_if<LeaderRole>(&role_); }
   const LeaderRole* Leader() const { return std::get_if<LeaderRole>(&role_); }
   bool SoleVoter() const;
@@ -392,19 +403,31 @@ class Core {
   void BecomeFollower(Term term, ReplicaId leader, MonotonicTime now);
   void HearLeader(ReplicaId leader, MonotonicTime now);
   void Campaign(bool pre, bool transfer, MonotonicTime now);
-  void CountVote(ReplicaId from, bool granted, MonotonicTime now);
+  void CountPreVote(ReplicaId from, MonotonicTime now);
+  void CountVote(ReplicaId from, MonotonicTime now);
+  void CountRefusal(ReplicaId from, MonotonicTime now);
+  void EnterTerm(HardState hard_state);
+  void EndElection();
+  void YieldTo(ReplicaId candidate, MonotonicTime now);
   void BecomeLeader(MonotonicTime now);
   void StepVote(const Message& message, MonotonicTime now);
   void StepPreVote(const Message& message, MonotonicTime now);
   void StepVoteAnswer(const Message& message, MonotonicTime now);
-  void StepTimeoutNow(const Message& message, MonotonicTime now);
   void TickElection(MonotonicTime now);
   void TickLeader(MonotonicTime now);
   bool HeardQuorum(MonotonicTime now) const;
   uint64_t QuorumRound() const;
   // For a leader: nothing after this position is committed.
   Position MayBeCommitted() const { return std::max(commit_, Leader()->no_op); }
-  bool StartTransfer(ReplicaId target, MonotonicTime now);
+
+  // transfer.cc: section 3.10
+  bool Answers(const Progress& peer, MonotonicTime now) const;
+  // The best of the wanted voters that are fit to lead; null: none is.
+  const Progress* BestSuccessor(const std::function<bool(const Progress&)>& wanted) const;
+  const Progress* Reliever(MonotonicTime now) const;
+  void TickTransfer(MonotonicTime now);
+  void StartTransfer(const Progress& target, MonotonicTime now);
+  void StepTimeoutNow(const Message& message, MonotonicTime now);
   void TellTransferTarget();
   void TellTimeoutNow(ReplicaId target);
 
@@ -431,12 +454,13 @@ class Core {
   void SendOneAppend(Progress* peer, std::vector<Entry> entries, MonotonicTime now);
   // Entries for the peer's next Append; none if they are only on disk.
   std::vector<Entry> NextEntries(const Progress& peer) const;
-  Position CoveredWithout(ReplicaId id, MonotonicTime now) const;
+  Position CoveredWithout(const Progress& receiver, MonotonicTime now) const;
   void SendSnapshot(Progress* peer, MonotonicTime now);
   Progress* Peer(ReplicaId id);
 
   // configuration.cc: chapter 4
   Refusal CheckChange(const Configuration& next) const;
+  bool KeepsEnoughStates(const Configuration& next) const;
   void NoteConfiguration(const Entry& entry);
   void ForgetConfigurationsFrom(Position index);
   void AdoptConfiguration(MonotonicTime now);
@@ -454,6 +478,7 @@ class Core {
 
   Options options_;
   Random random_;
+  DiskWatch disk_;
 
   HardState hard_state_;         // the term never decreases; the vote is set once in each term
   HardState synced_hard_state_;  // as of the last Persisted()
@@ -477,6 +502,13 @@ class Core {
   std::variant<FollowerRole, CandidateRole, LeaderRole> role_;
   MonotonicTime silent_until_;                        // answers no vote and no pre-vote before this time
   std::optional<MonotonicTime> last_leader_contact_;  // in any term, because the promise not to vote holds across terms
+  // The votes for this replica in the current term, while it may win. They count even after it has begun to ask for pre-votes
+  // again, because a slow disk may delay them for any time.
+  std::optional<std::vector<ReplicaId>> votes_;
+  std::optional<uint64_t> voted_directory_;  // Message::directory of the vote in hard_state_; unknown after a start
+  std::vector<ReplicaId> yielded_to_;  // pre-candidates that this replica has waited for since the last term or leader
+  std::optional<MonotonicTime> election_step_at_;  // when an election last advanced to a step that needs a sync
+  int terms_without_leader_ = 0;
   std::optional<LeaderWord> word_;
   Position needed_;   // from the last heartbeat
   Position covered_;  // the same
@@ -484,7 +516,6 @@ class Core {
   bool sound_ = true;
   bool may_cover_ = false;
   bool may_vote_ = true;
-  bool stalled_ = false;
   bool flush_ = false;  // a leader may have messages to send
 
   std::vector<Message> messages_;

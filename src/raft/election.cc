@@ -1,4 +1,4 @@
-// Elections: terms, votes, pre-votes, promises to a leader, loss of the majority, and transfer of leadership.
+// Elections: terms, votes, pre-votes, promises to a leader, and loss of the majority.
 #include <algorithm>
 #include <utility>
 
@@ -6,6 +6,20 @@
 #include "raft/core.h"
 
 namespace terrane::raft {
+namespace {
+
+// One split vote is common, and says nothing about the machines.
+constexpr int kTermsWithoutBackoff = 2;
+constexpr int kMostDoublings = 3;
+
+// Returns false if it was there.
+bool AddOnce(std::vector<ReplicaId>* list, ReplicaId id) {
+  if (std::ranges::find(*list, id) != list->end()) return false;
+  list->push_back(id);
+  return true;
+}
+
+}  // namespace
 
 bool Core::SoleVoter() const {
   const Configuration& now = configuration();
@@ -33,9 +47,14 @@ bool Core::MayCampaign() const {
   return configuration_index() > commit_ && ConfigurationAt(configuration_index() - 1).IsVoter(options_.id);
 }
 
+// How long this replica waits before it begins an election. Leases and promises not to vote do not depend on it.
 MonotonicTime Core::RandomTimeout() {
   uint64_t spread = static_cast<uint64_t>((options_.election_timeout_max - options_.election_timeout_min).count());
-  return options_.election_timeout_min + MonotonicTime(static_cast<int64_t>(random_.Below(spread + 1)));
+  MonotonicTime timeout =
+      options_.election_timeout_min + MonotonicTime(static_cast<int64_t>(random_.Below(spread + 1)));
+  // Replicas that would be better leaders come first.
+  if (disk_.IsSlow() || !HasState()) timeout += options_.election_timeout_max;
+  return timeout * (1 << std::max(terms_without_leader_ - kTermsWithoutBackoff, 0));
 }
 
 // Whether this replica has promised a leader not to vote. Leases rely on this promise, so it holds in any term and
@@ -50,10 +69,26 @@ bool Core::LogIsUpToDate(const Message& message) const {
   return message.index >= log_.last();
 }
 
+void Core::EnterTerm(HardState hard_state) {
+  hard_state_ = hard_state;
+  votes_.reset();
+  voted_directory_.reset();
+  yielded_to_.clear();
+  terms_without_leader_ = std::min(terms_without_leader_ + 1, kTermsWithoutBackoff + kMostDoublings);
+}
+
+// The current term has a leader.
+void Core::EndElection() {
+  votes_.reset();
+  yielded_to_.clear();
+  election_step_at_.reset();
+  terms_without_leader_ = 0;
+}
+
 void Core::BecomeFollower(Term term, ReplicaId leader, MonotonicTime now) {
   TERRANE_RAFT_CHECK(term >= hard_state_.term, "terms never go back");
   if (LeaderRole* was = Leader()) FailReads(was);
-  if (term > hard_state_.term) hard_state_ = {term, ReplicaId()};
+  if (term > hard_state_.term) EnterTerm({term, ReplicaId()});
   // A follower that only learns a new term does not start its wait again.
   const auto* was = std::get_if<FollowerRole>(&role_);
   MonotonicTime deadline = was != nullptr && leader == ReplicaId() ? was->election_deadline : now + RandomTimeout();
@@ -63,12 +98,16 @@ void Core::BecomeFollower(Term term, ReplicaId leader, MonotonicTime now) {
 // Call it when a message from the leader of the current term has arrived.
 void Core::HearLeader(ReplicaId leader, MonotonicTime now) {
   TERRANE_RAFT_CHECK(!IsLeader(), "election safety: at most one leader in a term");
+  EndElection();
   role_ = FollowerRole{leader, now + RandomTimeout()};
   last_leader_contact_ = now;
 }
 
 void Core::Campaign(bool pre, bool transfer, MonotonicTime now) {
-  if (!pre) hard_state_ = {Term(hard_state_.term.value() + 1), options_.id};
+  if (!pre) {
+    EnterTerm({Term(hard_state_.term.value() + 1), options_.id});
+    votes_.emplace();
+  }
   CandidateRole candidate;
   candidate.pre = pre;
   candidate.transfer = transfer;
@@ -92,23 +131,29 @@ void Core::Campaign(bool pre, bool transfer, MonotonicTime now) {
       SendWhenPersisted(std::move(message));
     }
   }
-  if (pre) CountVote(options_.id, true, now);
+  if (pre) CountPreVote(options_.id, now);
 }
 
-void Core::CountVote(ReplicaId from, bool granted, MonotonicTime now) {
+void Core::CountPreVote(ReplicaId from, MonotonicTime now) {
   auto& candidate = std::get<CandidateRole>(role_);
-  std::vector<ReplicaId>& list = granted ? candidate.granted : candidate.refused;
-  if (!configuration().IsVoter(from) || std::find(list.begin(), list.end(), from) != list.end()) return;
-  list.push_back(from);
-  if (candidate.granted.size() >= Quorum()) {
-    candidate.pre ? Campaign(false, candidate.transfer, now) : BecomeLeader(now);
-  } else if (candidate.refused.size() >= Quorum()) {
-    BecomeFollower(hard_state_.term, ReplicaId(), now);
-  }
+  if (!configuration().IsVoter(from) || !AddOnce(&candidate.granted, from)) return;
+  if (candidate.granted.size() >= Quorum()) Campaign(false, candidate.transfer, now);
+}
+
+void Core::CountVote(ReplicaId from, MonotonicTime now) {
+  if (!votes_ || !configuration().IsVoter(from) || !AddOnce(&*votes_, from)) return;
+  if (votes_->size() >= Quorum()) BecomeLeader(now);
+}
+
+void Core::CountRefusal(ReplicaId from, MonotonicTime now) {
+  auto& candidate = std::get<CandidateRole>(role_);
+  if (!configuration().IsVoter(from) || !AddOnce(&candidate.refused, from)) return;
+  if (candidate.refused.size() >= Quorum()) BecomeFollower(hard_state_.term, ReplicaId(), now);
 }
 
 void Core::BecomeLeader(MonotonicTime now) {
   TERRANE_RAFT_CHECK(HardStateSynced(), "a candidate leads only after its own vote is synced");
+  EndElection();
   LeaderRole leader;
   leader.next_heartbeat = now;
   role_ = std::move(leader);
@@ -121,30 +166,36 @@ void Core::BecomeLeader(MonotonicTime now) {
 void Core::StepPreVote(const Message& message, MonotonicTime now) {
   Message answer = Answer(message, MessageType::kPreVoteAnswer);
   answer.campaign_term = message.campaign_term;
-  answer.reject = message.campaign_term <= hard_state_.term || Sticky(now) || !LogIsUpToDate(message);
-  if (!answer.reject) {
-    // This is no promise. The sender asks for votes as soon as its own is synced, and a campaign of this replica at the
-    // same time would split the votes, which costs another timeout. If two replicas ask at once, the one with the
-    // greater id continues.
-    const MonotonicTime soon = now + 2 * options_.heartbeat_interval;
-    if (auto* follower = std::get_if<FollowerRole>(&role_)) {
-      follower->election_deadline = std::max(follower->election_deadline, soon);
-    } else if (auto* candidate = std::get_if<CandidateRole>(&role_);
-               candidate != nullptr && candidate->pre && options_.id < message.from) {
-      role_ = FollowerRole{ReplicaId(), std::max(candidate->election_deadline, soon)};
-    }
-  }
-  SendAnswer(std::move(answer));
+  // A vote that waits for the disk belongs to an election that may still succeed.
+  const bool is_voting = hard_state_.vote != ReplicaId() && !HardStateSynced();
+  answer.reject = message.campaign_term <= hard_state_.term || Sticky(now) || !LogIsUpToDate(message) || is_voting;
+  if (!answer.reject) YieldTo(message.from, now);
+  Send(std::move(answer));
+}
+
+// This is no promise. The candidate asks for votes as soon as its own is synced, and a campaign of this replica at the same
+// time would split the votes, which costs another timeout. If two replicas ask at once, the one with the greater id continues.
+void Core::YieldTo(ReplicaId candidate, MonotonicTime now) {
+  const auto* own = std::get_if<CandidateRole>(&role_);
+  if (own != nullptr && (!own->pre || candidate < options_.id)) return;
+  // Only once: a replica that hears no answers asks again and again.
+  if (!AddOnce(&yielded_to_, candidate)) return;
+  election_step_at_ = now;
+  const MonotonicTime deadline =
+      own != nullptr ? own->election_deadline : std::get<FollowerRole>(role_).election_deadline;
+  role_ = FollowerRole{leader(), std::max(deadline, now + 2 * options_.heartbeat_interval)};
 }
 
 // A replica also answers candidates that are missing from its configuration, and even if it is no voter in it. The
 // candidate may have a newer configuration, and counts the votes by that one (4.2.3).
 void Core::StepVote(const Message& message, MonotonicTime now) {
-  bool free = hard_state_.vote == ReplicaId() || hard_state_.vote == message.from;
+  const bool is_repeated = hard_state_.vote == message.from && voted_directory_ == message.directory;
+  const bool free = hard_state_.vote == ReplicaId() || is_repeated;
   Message answer = Answer(message, MessageType::kVoteAnswer);
   answer.reject = !free || !LogIsUpToDate(message);
   if (!answer.reject) {
     hard_state_.vote = message.from;
+    voted_directory_ = message.directory;
     role_ = FollowerRole{leader(), now + RandomTimeout()};
   }
   SendWhenPersisted(std::move(answer));
@@ -153,14 +204,10 @@ void Core::StepVote(const Message& message, MonotonicTime now) {
 void Core::StepVoteAnswer(const Message& message, MonotonicTime now) {
   const auto* candidate = std::get_if<CandidateRole>(&role_);
   bool pre = message.type == MessageType::kPreVoteAnswer;
+  if (!pre && !message.reject) return CountVote(message.from, now);
   if (candidate == nullptr || candidate->pre != pre) return;
   if (pre && message.campaign_term.value() != hard_state_.term.value() + 1) return;
-  CountVote(message.from, !message.reject, now);
-}
-
-void Core::StepTimeoutNow(const Message&, MonotonicTime now) {
-  if (IsLeader() || !MayCampaign() || stalled_) return;
-  Campaign(false, true, now);
+  message.reject ? CountRefusal(message.from, now) : CountPreVote(message.from, now);
 }
 
 // --- Time ---
@@ -178,12 +225,14 @@ MonotonicTime Core::NextTick() const {
 
 void Core::TickElection(MonotonicTime now) {
   if (now < NextTick()) return;
-  if (stalled_) {
-    // Its own vote could not be synced now, so it waits for another timeout.
+  // The election that is under way waits for this disk, or for others that are probably as slow.
+  const bool others_sync = election_step_at_ && now - *election_step_at_ < 2 * disk_.log_delay();
+  if (HardStateSynced() && !others_sync) return Campaign(!SoleVoter(), false, now);
+  if (auto* candidate = std::get_if<CandidateRole>(&role_)) {
+    candidate->election_deadline = now + RandomTimeout();
+  } else {
     role_ = FollowerRole{ReplicaId(), now + RandomTimeout()};
-    return;
   }
-  Campaign(!SoleVoter(), false, now);
 }
 
 void Core::TickLeader(MonotonicTime now) {
@@ -194,13 +243,8 @@ void Core::TickLeader(MonotonicTime now) {
     BecomeFollower(hard_state_.term, ReplicaId(), now);
     return;
   }
-  if (leader->transfer && now >= leader->transfer->deadline) leader->transfer.reset();
-  if (stalled_) {
-    leader->next_heartbeat = now + options_.heartbeat_interval;
-    if (!leader->transfer) StartTransfer(ReplicaId(), now);
-    return;
-  }
-  StartRound(now);
+  TickTransfer(now);
+  if (IsLeader()) StartRound(now);
 }
 
 bool Core::HeardQuorum(MonotonicTime now) const {
@@ -219,62 +263,11 @@ uint64_t Core::QuorumRound() const {
 
 std::optional<MonotonicTime> Core::LeaseUntil() const {
   const LeaderRole* leader = Leader();
-  if (leader == nullptr || !ReadyToServe() || leader->transfer || leader->lease_given_up || stalled_) {
-    return std::nullopt;
-  }
+  if (leader == nullptr || !ReadyToServe() || leader->transfer || leader->lease_given_up) return std::nullopt;
   if (SoleVoter()) return MonotonicTime::max();
   const std::optional<MonotonicTime> sent = WhenSent(QuorumRound());
   if (!sent) return std::nullopt;
   return *sent + options_.election_timeout_min - options_.lease_drift;
-}
-
-// --- Transfer (3.10) ---
-
-Refusal Core::TransferLeadership(ReplicaId target, MonotonicTime now) {
-  LeaderRole* leader = Leader();
-  if (leader == nullptr) return Refusal::kNotLeader;
-  if (leader->transfer) return leader->transfer->target == target ? Refusal::kNone : Refusal::kTransferring;
-  return StartTransfer(target, now) ? Refusal::kNone : Refusal::kNoSuchTarget;
-}
-
-bool Core::StartTransfer(ReplicaId target, MonotonicTime now) {
-  LeaderRole* leader = Leader();
-  const Progress* best = nullptr;
-  // Among equally up-to-date peers, prefer the next greater id, or the least one if there is no greater. So repeated
-  // transfers reach every voter.
-  const auto better = [this](const Progress& a, const Progress& b) {
-    if (a.match != b.match) return a.match > b.match;
-    return std::pair(a.id < options_.id, a.id) < std::pair(b.id < options_.id, b.id);
-  };
-  for (const Progress& peer : leader->peers) {
-    bool answers = now - peer.heard_at < options_.election_timeout_min;
-    if (!configuration().IsVoter(peer.id) || !answers) continue;
-    if (target != ReplicaId() ? peer.id == target : best == nullptr || better(peer, *best)) best = &peer;
-  }
-  if (best == nullptr) return false;
-  leader->transfer = Transfer{best->id, now + options_.election_timeout_max, false};
-  TellTransferTarget();
-  return true;
-}
-
-// Tells the target to begin its election when its log is as long as this one. No entry is added meanwhile.
-void Core::TellTransferTarget() {
-  LeaderRole* leader = Leader();
-  if (!leader->transfer || leader->transfer->told) return;
-  const Progress* peer = Peer(leader->transfer->target);
-  if (peer == nullptr || peer->match != log_.last()) return;
-  TellTimeoutNow(peer->id);
-  leader->transfer->told = true;
-}
-
-void Core::TellTimeoutNow(ReplicaId target) {
-  Message message;
-  message.type = MessageType::kTimeoutNow;
-  message.to = target;
-  Send(std::move(message));
-  // The message may arrive at any time, and followers then vote for its receiver despite their promise. So there is no
-  // lease any more.
-  Leader()->lease_given_up = true;
 }
 
 }  // namespace terrane::raft

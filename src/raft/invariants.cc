@@ -14,7 +14,7 @@ void InvariantChecker::Note(const Core& core) {
   seen_.hard_state = core.hard_state_;
   seen_.role = core.role();
   seen_.commit = core.commit_;
-  seen_.applied = core.applied_;
+  seen_.applied = core.sound_ ? core.applied_ : Position();  // a fetched state may replace a damaged one that was ahead
   seen_.handed_to_apply = core.handed_to_apply_;
   seen_.last = core.log_.last();
   seen_.sequence = core.sequence_;

@@ -48,4 +48,8 @@ void Progress::AddInflight(Position last, size_t bytes) {
   inflight_bytes += bytes;
 }
 
+MonotonicTime Progress::AcknowledgementDelay(MonotonicTime now) const {
+  return timed ? std::max(acknowledged_after, now - timed->second) : acknowledged_after;
+}
+
 }  // namespace terrane::raft

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -38,6 +39,12 @@ struct Progress {
   Position applied;                                  // as the peer reported
   bool has_state = true;                             // as the peer reported
   bool loading = false;                              // the host reads entries for it from the disk
+  uint64_t stateless_round = 0;                      // without a state: the leader's round when it learned that
+  std::optional<MonotonicTime> disk_delay;           // as the peer reported; an older program does not
+  bool relieves = false;                             // it has offered to replace this leader, whose disk is slow
+  // One message at a time is timed until it is acknowledged: its last entry, and when it was sent.
+  std::optional<std::pair<Position, MonotonicTime>> timed;
+  MonotonicTime acknowledged_after{0};  // of the last such message
   // When its last answer of this term arrived. If `heard` is false: since when the leader has waited for one.
   MonotonicTime heard_at{0};
   bool heard = false;  // it has answered in this term
@@ -57,6 +64,8 @@ struct Progress {
   // The peer has no matching entry at `rejected`; its log may match up to `hint`. Returns false for an old answer.
   bool Rejected(Position rejected, Position hint);
   void AddInflight(Position last, size_t bytes);
+  // How long the peer needed for the last timed message, or has needed for the current one if that is longer.
+  MonotonicTime AcknowledgementDelay(MonotonicTime now) const;
 };
 
 }  // namespace terrane::raft

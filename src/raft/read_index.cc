@@ -11,7 +11,6 @@ constexpr size_t kRoundsKept = 64;
 Refusal Core::ReadIndex(uint64_t context) {
   if (LeaderRole* leader = Leader()) {
     if (!ReadyToServe()) return Refusal::kNotReady;
-    if (stalled_) return Refusal::kStalled;
     leader->reads.push_back({context, ReplicaId(), commit_, 0});
     flush_ = true;
     return Refusal::kNone;
@@ -27,7 +26,7 @@ Refusal Core::ReadIndex(uint64_t context) {
 
 void Core::StepReadIndex(const Message& message) {
   LeaderRole* leader = Leader();
-  if (leader == nullptr || !ReadyToServe() || stalled_) {
+  if (leader == nullptr || !ReadyToServe()) {
     Message answer = Answer(message, MessageType::kReadIndexAnswer);
     answer.context = message.context;
     answer.reject = true;
@@ -77,7 +76,10 @@ void Core::StartRound(MonotonicTime now) {
     message.context = leader->round;
     message.hint_index = MayBeCommitted();
     message.needed = Needed();
-    message.covered = CoveredWithout(peer.id, now);
+    message.covered = CoveredWithout(peer, now);
+    leader->covered = std::max(leader->covered, message.covered);
+    message.reject = !peer.has_state;
+    message.disk_delay = disk_.delay();
     const std::deque<uint64_t>& clocks = peer.clock_when_sent;
     if (age < clocks.size()) message.echo = clocks[clocks.size() - 1 - age];
     Send(std::move(message));

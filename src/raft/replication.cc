@@ -35,8 +35,6 @@ ProposeResult Core::CheckProposal(Term term) const {
     refusal = Refusal::kNotReady;
   } else if (leader->transfer) {
     refusal = Refusal::kTransferring;
-  } else if (stalled_) {
-    refusal = Refusal::kStalled;
   }
   return {refusal, this->leader(), Position()};
 }
@@ -115,6 +113,7 @@ void Core::SendOneAppend(Progress* peer, std::vector<Entry> entries, MonotonicTi
   message.commit = commit_;
   message.entries = std::move(entries);
   Position end = message.index + message.entries.size();
+  if (!peer->timed && !message.entries.empty()) peer->timed = {end, now};
   // The receiver accepts the commit index only up to the last entry of this message.
   peer->commit_sent = std::max(peer->commit_sent, std::min(commit_, end));
   if (peer->state == ProgressState::kProbe) {
@@ -164,6 +163,10 @@ void Core::StepAppendAnswer(const Message& message, MonotonicTime now) {
 
 void Core::MatchReached(Progress* peer, Position index, MonotonicTime now) {
   bool grew = peer->UpdateMatch(index);
+  if (peer->timed && index >= peer->timed->first) {
+    peer->acknowledged_after = now - peer->timed->second;
+    peer->timed.reset();
+  }
   if (peer->state != ProgressState::kReplicate && index >= peer->match && peer->match >= log_.base()) {
     peer->BecomeReplicate();
   }
@@ -242,15 +245,20 @@ void Core::StepHeartbeat(const Message& message, MonotonicTime now) {
   HearLeader(message.from, now);
   NoteWord(message, now);
   needed_ = message.needed;
-  covered_ = message.covered;
+  covered_ = sound_ || message.reject ? message.covered : Position();
   covered_at_ = now;
   if (log_.Matches(message.index, message.log_term)) TakeCommit(message.commit, message.index);
   Message answer = Answer(message, MessageType::kHeartbeatAnswer);
   answer.context = message.context;
-  answer.commit = applied_;
+  // A state that was just installed counts only when the new log is synced.
+  answer.commit = std::min(applied_, synced_);
   answer.reject = !HasState();
+  answer.disk_delay = disk_.delay();
+  answer.transfer = message.disk_delay && IsVoter() && disk_.CanRelieve(*message.disk_delay, now);
   answer.echo = static_cast<uint64_t>(now.count());
-  SendAnswer(std::move(answer));
+  // The term need not be synced. The answer only says that this replica has not voted in a later term and will not for a
+  // while. A restart keeps that promise by its silence.
+  Send(std::move(answer));
 }
 
 // Within a term the values never decrease, even if messages overtake each other. A later leader may report less than
@@ -280,8 +288,13 @@ void Core::StepHeartbeatAnswer(const Message& message, MonotonicTime now) {
   if (peer == nullptr) return;
   peer->heard_at = now;
   peer->heard = true;
-  peer->has_state = !message.reject;
-  peer->applied = peer->has_state ? std::max(peer->applied, message.commit) : Position();
+  if (message.context >= peer->round) {  // not overtaken by a later answer
+    if (peer->has_state && message.reject) peer->stateless_round = leader->round;
+    peer->has_state = !message.reject;
+    peer->applied = peer->has_state ? std::max(peer->applied, message.commit) : Position();
+    peer->disk_delay = message.disk_delay;
+    peer->relieves = message.transfer;
+  }
   peer->clock = std::max(peer->clock, message.echo);
   if (message.context <= leader->round) peer->round = std::max(peer->round, message.context);
   ConfirmReads();
@@ -316,10 +329,12 @@ Position Core::Covered(MonotonicTime now) const {
   return now - covered_at_ < options_.election_timeout_min ? covered_ : Position();
 }
 
-Position Core::CoveredWithout(ReplicaId id, MonotonicTime now) const {
+Position Core::CoveredWithout(const Progress& receiver, MonotonicTime now) const {
   if (!may_cover_) return {};
   return QuorumValue(HasState() ? applied_ : Position(), [&](const Progress& peer) {
-    return peer.id != id && now - peer.heard_at < options_.election_timeout_min ? peer.applied : Position();
+    // What has damaged one state may have damaged another at the same time.
+    const bool is_current = receiver.has_state || peer.round > receiver.stateless_round;
+    return peer.id != receiver.id && is_current && Answers(peer, now) ? peer.applied : Position();
   });
 }
 

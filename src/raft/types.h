@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/clock.h"
 #include "common/ids.h"
 
 namespace terrane::raft {
@@ -165,14 +166,18 @@ std::string_view ToString(MessageType type);
 //                    needed: all members have the entries up to here in their logs
 //                    covered: a majority of the voters has applied up to here and has a sound state, without the
 //                      receiver; 0: unknown. See Core::Covered
+//                    reject: the leader knows that the receiver has no state, and `covered` rests on later answers
+//                    disk_delay: of the sender (DiskWatch::delay); older programs do not send it
 //   HeartbeatAnswer  context: from the question
 //                    commit: the last position that the receiver has applied
 //                    echo: its clock in nanoseconds; only the receiver itself can interpret it
 //                    reject: it has no sound state, so it only stores entries
+//                    disk_delay
+//                    transfer: its disk has just been clearly faster than the leader's slow one
 //   InstallSnapshot  snapshot
 //   SnapshotAnswer   index, log_term: the state that is now installed and synced
 //                    reject: the snapshot was not installed
-//   TimeoutNow       no fields; tells the receiver to begin an election
+//   TimeoutNow       disk_delay; tells the receiver to begin an election
 //   ReadIndex        context: the host's number of the read
 //   ReadIndexAnswer  context: from the question
 //                    index: the read must wait until this is applied
@@ -194,6 +199,10 @@ struct Message {
   uint64_t echo = 0;
   Position needed;
   Position covered;
+  std::optional<MonotonicTime> disk_delay;
+  // Not sent. The host sets it in a PreVote or Vote that it receives, and finds it in the answer: which of the candidate's
+  // directories asks. Two directories with one id are two candidates.
+  uint64_t directory = 0;
   std::vector<Entry> entries;
   std::shared_ptr<const SnapshotReference> snapshot;  // set in InstallSnapshot only
 

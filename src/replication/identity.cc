@@ -129,12 +129,20 @@ absl::Status ReplicaDirectory::LoadPeers() {
     TERRANE_ASSIGN_OR_RETURN(start.start, LineNumber(std::string_view(value).substr(space + 1), path));
     peers_[ReplicaId(peer)] = start;
   }
+  stored_peers_ = peers_;
   return absl::OkStatus();
 }
 
 StartId ReplicaDirectory::Known(ReplicaId peer) const {
+  const std::lock_guard lock(peers_mutex_);
   auto it = peers_.find(peer);
   return it == peers_.end() ? StartId() : it->second;
+}
+
+StartId ReplicaDirectory::Stored(ReplicaId peer) const {
+  const std::lock_guard lock(peers_mutex_);
+  auto it = stored_peers_.find(peer);
+  return it == stored_peers_.end() ? StartId() : it->second;
 }
 
 absl::Status ReplicaDirectory::Hear(ReplicaId peer, const StartId& start, bool renewed) {
@@ -148,10 +156,22 @@ absl::Status ReplicaDirectory::Hear(ReplicaId peer, const StartId& start, bool r
     return FailedPrecondition("replica ", peer.value(), " has an old copy of its directory (start ",
                               StartCount(start.start), ", but start ", StartCount(known.start), " is known)");
   }
+  const std::lock_guard lock(peers_mutex_);
   peers_[peer] = start;
+  return absl::OkStatus();
+}
+
+absl::Status ReplicaDirectory::StorePeers() {
+  std::unique_lock lock(peers_mutex_);
+  if (peers_ == stored_peers_) return absl::OkStatus();
+  std::map<ReplicaId, StartId> peers = peers_;
+  lock.unlock();
   std::string lines;
-  for (const auto& [id, heard] : peers_) StrAppend(&lines, id.value(), " ", heard.incarnation, " ", heard.start, "\n");
-  return WriteFileAtomically(file_system_, path_ / kPeersFile, SealLines(std::move(lines)));
+  for (const auto& [id, heard] : peers) StrAppend(&lines, id.value(), " ", heard.incarnation, " ", heard.start, "\n");
+  TERRANE_RETURN_IF_ERROR(WriteFileAtomically(file_system_, path_ / kPeersFile, SealLines(std::move(lines))));
+  lock.lock();
+  stored_peers_ = std::move(peers);
+  return absl::OkStatus();
 }
 
 }  // namespace terrane::replication

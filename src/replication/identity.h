@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <string>
 
 #include "absl/status/status.h"
@@ -53,13 +54,17 @@ class ReplicaDirectory {
   std::filesystem::path log() const { return path_ / "log"; }
   std::filesystem::path checkpoints() const { return path_ / "checkpoints"; }
 
-  // --- Peers: the greatest known start of each. Use these functions from one thread. ---
+  // --- Peers: the greatest known start of each. Thread-safe. ---
   // The known start of a peer; zeros: none.
   StartId Known(ReplicaId peer) const;
-  // Stores the start of a peer, if it is new. Durable on return. kFailedPrecondition: the peer uses an old copy of its
+  // Notes the start of a peer, if it is new; in memory only. kFailedPrecondition: the peer uses an old copy of its
   // disk, or another disk; the message says which. `renewed`: the group has accepted the peer with this directory, so
   // it replaces what was known.
   absl::Status Hear(ReplicaId peer, const StartId& start, bool renewed = false);
+  // Makes all that was heard durable. Blocks, but holds up no other function. One call at a time.
+  absl::Status StorePeers();
+  // The start of a peer that is durable; zeros: none.
+  StartId Stored(ReplicaId peer) const;
 
  private:
   ReplicaDirectory(FileSystem* file_system, std::filesystem::path path, Identity identity);
@@ -74,7 +79,9 @@ class ReplicaDirectory {
   StartId start_;
   bool founder_ = true;
   bool log_made_ = false;
+  mutable std::mutex peers_mutex_;
   std::map<ReplicaId, StartId> peers_;
+  std::map<ReplicaId, StartId> stored_peers_;
 };
 
 }  // namespace terrane::replication

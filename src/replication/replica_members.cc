@@ -110,12 +110,19 @@ void Replica::RefuseLocked(const PeerBatch& batch, std::string_view why) {
   options_.transport->Send(std::move(answer), true);
 }
 
-// Handles messages from a directory that the configuration does not name for the sender. Votes and answers from it do
+// Handles messages from a directory that the configuration does not name for the sender. Its votes and answers do
 // not count. But messages that only a leader sends are valid: a majority that knows its directory has elected it, and a
 // term has only one leader. A replica that was away while the leader's directory was replaced learns of the new one
 // only from these messages.
+//
+// This replica also votes for such a directory if its log is newer than this one, since it may hold the configuration that
+// names the directory. The candidate counts by its own configuration, and the core gives one vote in a term to one directory.
 void Replica::FollowOtherDirectoryLocked(PeerBatch batch) {
-  std::erase_if(batch.messages, [](const raft::Message& message) { return !message.IsOfLeader(); });
+  const std::pair own_last(core_.log().last_term(), core_.last_index());
+  std::erase_if(batch.messages, [&](const raft::Message& message) {
+    const bool asks = message.type == raft::MessageType::kVote || message.type == raft::MessageType::kPreVote;
+    return asks ? std::pair(message.log_term, message.index) <= own_last : !message.IsOfLeader();
+  });
   // Answer first: a founder that runs on the wrong directory must stop.
   if (membership_.HeardOf(batch.from) != batch.start) RefuseLocked(batch, "the group knows it with another directory");
   if (batch.messages.empty()) return;
@@ -162,6 +169,8 @@ absl::Status Replica::ProposeMembersLocked(const raft::Configuration& next, Mono
       return FailedPrecondition("another change of the members of ", options_.identity.group, " is under way");
     case raft::Refusal::kLearnerBehind:
       return FailedPrecondition("the learner's data lags too far behind the leader's");
+    case raft::Refusal::kTooFewStates:
+      return Unavailable("too few of the voters are known to have the whole data: try again");
     case raft::Refusal::kNotOneChange:
       return FailedPrecondition("only one member can be changed at a time");
     default:

@@ -13,6 +13,14 @@ namespace {
 constexpr MonotonicTime kLongestSleep = std::chrono::milliseconds(100);
 constexpr MonotonicTime kGreetingInterval = std::chrono::milliseconds(50);
 constexpr uint64_t kGreetingsForAWarning = 400;
+constexpr size_t kMostUnstoredBatches = 1024;
+
+// Whether the receiver would rely on what the sender's directory holds.
+bool IsPromise(const raft::Message& message) {
+  using enum raft::MessageType;
+  return message.type == kVote || message.type == kVoteAnswer || message.type == kAppendAnswer ||
+         message.type == kSnapshotAnswer;
+}
 
 uint64_t InboxCostOf(const PeerBatch& batch) {
   uint64_t cost = 64;
@@ -53,8 +61,8 @@ void Replica::Loop() {
       continue;
     }
     const MonotonicTime now = Now();
+    NoteDiskLocked(now);
     core_.Tick(now);
-    CheckDiskLocked(now);
     GreetLocked(now);
     MaintainMembersLocked(now);
     DriveLocked();
@@ -69,15 +77,19 @@ MonotonicTime Replica::LoopDeadlineLocked(MonotonicTime now) const {
   return deadline;
 }
 
-void Replica::CheckDiskLocked(MonotonicTime now) {
-  const MonotonicTime began = writer_.write_began();
-  if (disk_stalled_ || began.count() == 0 || now - began < options_.timeouts.slow_disk) return;
-  disk_stalled_ = true;
-  LogWarn("replication", "a log write takes too long; a leader transfers its leadership",
+void Replica::NoteDiskLocked(MonotonicTime now) {
+  raft::DiskSample sample;
+  sample.writes = writer_.bytes_written();  // first, so that the delay is at least as new
+  sample.log_delay = writer_.Delay(now);
+  sample.writing = writer_.write_began().count() != 0;
+  sample.store_wait = std::chrono::milliseconds(described_.store_wait_ms());
+  core_.NoteDisk(sample, now);
+  if (std::exchange(disk_slow_, core_.disk().IsSlow()) || !disk_slow_) return;
+  LogWarn("replication", "the disk is slow; a leader transfers its leadership if another replica is faster",
           {{"group", options_.identity.group},
            {"replica", options_.identity.replica},
-           {"ms", std::chrono::duration_cast<std::chrono::milliseconds>(now - began).count()}});
-  core_.PersistStalled(true, now);
+           {"log_ms", std::chrono::duration_cast<std::chrono::milliseconds>(sample.log_delay).count()},
+           {"store_ms", described_.store_wait_ms()}});
 }
 
 void Replica::GreetLocked(MonotonicTime now) {
@@ -170,7 +182,8 @@ void Replica::TakeBatch(PeerBatch batch) {
     std::lock_guard lock(mutex_);
     if (membership_.NoteCaller(batch.from)) options_.transport->SetMember({batch.from, batch.address});
   }
-  if (!CheckAcknowledged(batch)) return;
+  if (!CheckAcknowledged(&batch)) return;
+  for (raft::Message& message : batch.messages) message.directory = batch.start.incarnation;
   if (batch.acknowledged != start_) {
     // `echo` is a clock value from an earlier start of this replica. The machine may have restarted since, and its
     // clock too.
@@ -197,13 +210,14 @@ void Replica::TakeBatch(PeerBatch batch) {
     named = RecordOf(core_.configuration(), batch.from).incarnation == batch.start.incarnation;
   }
   absl::Status heard = directory_->Hear(batch.from, batch.start, named);
-  if (!heard.ok() && !absl::IsFailedPrecondition(heard))
-    return Fatal(Annotate(heard, "cannot store a peer's start number"));
   std::lock_guard lock(mutex_);
   if (closed_ || dead_) return;
   const MemberRecord record = RecordOf(core_.configuration(), batch.from);
-  if (record.incarnation == 0 || heard.ok()) {
-    if (membership_.Hear(batch.from, directory_->Known(batch.from))) core_.PeerStarted(batch.from);
+  const StartId stored = directory_->Stored(batch.from);
+  if (heard.ok() && stored != batch.start) {
+    HoldUntilStoredLocked(&batch);
+  } else if (record.incarnation == 0 || heard.ok()) {
+    if (membership_.Hear(batch.from, stored)) core_.PeerStarted(batch.from);
   }
   if (!heard.ok()) {
     const bool old_copy = directory_->Known(batch.from).incarnation == batch.start.incarnation;
@@ -214,30 +228,61 @@ void Replica::TakeBatch(PeerBatch batch) {
   membership_.ForgetJoiner(batch.from);
   if (batch.greeting) SendBatchLocked(batch.from, false, true, {});
   const MonotonicTime now = Now();
+  NoteDiskLocked(now);
   for (raft::Message& message : batch.messages) StepLocked(std::move(message), now);
   DriveLocked();
 }
 
+// A start is acknowledged, and its votes and acknowledgements count, only when it is stored (trap T51). They are taken out of
+// the batch and arrive again then. Heartbeats and all other messages do not wait.
+void Replica::HoldUntilStoredLocked(PeerBatch* batch) {
+  std::vector<raft::Message> messages = std::exchange(batch->messages, {});
+  PeerBatch held = *batch;
+  held.condition.reset();
+  batch->greeting = false;
+  for (raft::Message& message : messages) (IsPromise(message) ? held : *batch).messages.push_back(std::move(message));
+  // Raft sends lost messages again, and the next batch of the peer asks again for its start to be stored.
+  if (unstored_.size() >= kMostUnstoredBatches) return;
+  if (unstored_.empty() && !peers_writer_.Post([this] { StorePeers(); })) return;
+  unstored_.push_back(std::move(held));
+}
+
+// Called on the thread of peers_writer_. A batch that is still too early afterwards is held again.
+void Replica::StorePeers() {
+  if (absl::Status stored = directory_->StorePeers(); !stored.ok()) {
+    return Fatal(Annotate(stored, "cannot store a peer's start number"));
+  }
+  std::unique_lock lock(mutex_);
+  std::deque<PeerBatch> batches = std::exchange(unstored_, {});
+  lock.unlock();
+  for (PeerBatch& batch : batches) OnBatch(std::move(batch));
+}
+
 // Checks what the peer last heard of this replica. False: ignore the batch. If this disk is an old copy or the wrong
 // one, the replica stops or starts again from its peers.
-bool Replica::CheckAcknowledged(const PeerBatch& batch) {
+bool Replica::CheckAcknowledged(PeerBatch* checked) {
+  const PeerBatch& batch = *checked;
   const StartId& known = batch.acknowledged;
   if (known.incarnation == 0) return true;
   const std::string where = StrCat("directory ", options_.directory.string(), " of replica ",
                                    options_.identity.replica.value(), " of ", options_.identity.group);
   if (known.incarnation != start_.incarnation) {
     if (!directory_->founder()) {
+      bool joining = false;
       bool replaced = false;
       {
         std::lock_guard lock(mutex_);
-        replaced = !membership_.Joining() && batch.replaced_at > core_.configuration_index();
+        joining = membership_.Joining();
+        replaced = !joining && batch.replaced_at > core_.configuration_index();
       }
       if (replaced) {
         Rejoin(FailedPrecondition(where, " is an old one: as of position ", batch.replaced_at.value(),
                                   " the group knows this replica with another"));
       }
-      // Otherwise the batch was meant for an earlier directory of this replica.
-      return false;
+      // Otherwise the batch was meant for an earlier directory of this replica. A greeting is answered all the same, because
+      // its sender may know no living directory, and cannot vote without an answer.
+      checked->messages.clear();
+      return batch.greeting && !joining && !replaced;
     }
     absl::Status why =
         FailedPrecondition(where, " is not the one that replica ", batch.from.value(),
@@ -276,7 +321,19 @@ void Replica::StepLocked(raft::Message message, MonotonicTime now) {
 void Replica::SendLocked(std::vector<raft::Message> messages) {
   if (messages.empty() || options_.transport == nullptr) return;
   std::map<std::pair<ReplicaId, bool>, std::vector<raft::Message>> lanes;
-  for (raft::Message& message : messages) lanes[{message.to, message.IsUrgent()}].push_back(std::move(message));
+  for (raft::Message& message : messages) {
+    const bool is_vote =
+        message.type == raft::MessageType::kVoteAnswer || message.type == raft::MessageType::kPreVoteAnswer;
+    if (is_vote && message.directory != membership_.HeardOf(message.to).incarnation) {
+      // It counts only for the directory that has asked.
+      PeerBatch batch = MakeBatchLocked(message.to);
+      batch.acknowledged = {message.directory, 0};
+      batch.messages.push_back(std::move(message));
+      options_.transport->Send(std::move(batch), true);
+      continue;
+    }
+    lanes[{message.to, message.IsUrgent()}].push_back(std::move(message));
+  }
   for (auto& [lane, batch] : lanes) SendBatchLocked(lane.first, false, lane.second, std::move(batch));
 }
 

@@ -1,5 +1,8 @@
 #include "replication/wire.h"
 
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
 #include <utility>
 
 namespace terrane::replication {
@@ -31,6 +34,10 @@ void Put(const raft::Message& message, v1::RaftMessage* proto) {
   proto->set_echo(message.echo);
   proto->set_needed(message.needed.value());
   proto->set_covered(message.covered.value());
+  if (message.disk_delay) {
+    const int64_t delay = std::chrono::duration_cast<std::chrono::milliseconds>(*message.disk_delay).count();
+    proto->set_disk_delay_ms(static_cast<uint32_t>(std::clamp<int64_t>(delay, 0, UINT32_MAX)));
+  }
   for (const raft::Entry& entry : message.entries) {
     v1::RaftEntry* e = proto->add_entries();
     e->set_term(entry.term.value());
@@ -65,6 +72,7 @@ bool Take(v1::RaftMessage* proto, raft::Message* message) {
   message->echo = proto->echo();
   message->needed = Position(proto->needed());
   message->covered = Position(proto->covered());
+  if (proto->has_disk_delay_ms()) message->disk_delay = std::chrono::milliseconds(proto->disk_delay_ms());
   if (proto->type() == 0 || proto->type() > static_cast<uint32_t>(raft::MessageType::kReadIndexAnswer)) return false;
   message->entries.reserve(static_cast<size_t>(proto->entries_size()));
   for (v1::RaftEntry& e : *proto->mutable_entries()) {

@@ -171,6 +171,27 @@ TEST(ElectionTest, EachServerWillVoteForAtMostOneCandidateInAGivenTermOnAFirstCo
   EXPECT_FALSE(sent[2].reject) << "asked again by the same, the answer is the same";
 }
 
+TEST(ElectionTest, T51_TwoDirectoriesWithOneIdAreTwoCandidates) {
+  LoneCore voter(3, 2, {2});
+  Message vote = LoneCore::Vote(2, 3, 2, 2);
+  for (const uint64_t directory : {71, 72, 71}) {
+    vote.directory = directory;
+    voter.Step(vote);
+    const std::vector<Message> sent = voter.Synced();
+    ASSERT_EQ(sent.size(), 1u);
+    EXPECT_EQ(sent[0].reject, directory == 72);
+    EXPECT_EQ(sent[0].directory, directory);
+  }
+  // The disk does not say which of them has got the vote.
+  RestoredState state = NewGroup(MakeConfiguration({1, 2, 3}));
+  state.hard_state = voter.core->hard_state();
+  voter.core.emplace(Options{.id = ReplicaId(1)}, state, voter.now);
+  voter.now += 300ms;
+  vote.directory = 72;
+  voter.Step(vote);
+  EXPECT_TRUE(voter.Synced().at(0).reject);
+}
+
 TEST(ElectionTest, TheVoterDeniesItsVoteIfItsOwnLogIsMoreUpToDateThanThatOfTheCandidate) {
   struct Case {
     uint64_t last, last_term;

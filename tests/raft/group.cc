@@ -79,14 +79,45 @@ void Group::Collect(uint64_t id) {
       node.reads.push_back(read);
     }
     if (ready.sequence != 0) node.disk.Submit(&ready);
-    if (!node.disk_held) Persist(id);
+    node.probe = node.probe || ready.probe_disk;
+    if (node.sync_time) {
+      BeginTimedWrite(id);
+    } else if (!node.disk_held) {
+      Persist(id);
+    }
     if (!node.apply_held) Apply(id);
   }
 }
 
-void Group::Persist(uint64_t id) {
+void Group::BeginTimedWrite(uint64_t id) {
   Node& node = nodes_.at(id);
-  while (node.disk.HasPending()) {
+  if (node.write_began) return;
+  while (node.disk.HasPending() && node.disk.OldestPending().HasOnlyMessages()) Persist(id, 1);
+  if (!std::exchange(node.probe, false) && !node.disk.HasPending()) return;
+  node.write_began = now_;
+  node.writing = node.disk.pending();
+}
+
+void Group::RunTimedDisk(uint64_t id) {
+  Node& node = nodes_.at(id);
+  if (node.write_began) {
+    const MonotonicTime took = now_ - *node.write_began;
+    node.sample.log_delay = std::max(node.sample.log_delay, took);
+    if (took >= *node.sync_time) {
+      node.sample.log_delay = took;
+      ++node.sample.writes;
+      node.write_began.reset();
+      Persist(id, node.writing);
+      BeginTimedWrite(id);
+    }
+  }
+  node.sample.writing = node.write_began.has_value();
+  node.core->NoteDisk(node.sample, now_);
+}
+
+void Group::Persist(uint64_t id, size_t writes) {
+  Node& node = nodes_.at(id);
+  for (; writes > 0 && node.disk.HasPending(); --writes) {
     SimulatedDisk::Write write = node.disk.SyncOldest();
     std::string what;
     if (write.snapshot) node.durable = write.snapshot->index;
@@ -156,6 +187,7 @@ void Group::Run(MonotonicTime time) {
   for (MonotonicTime end = now_ + time; now_ < end;) {
     Pass(10ms);
     for (auto& [id, node] : nodes_) {
+      if (node.core && node.sync_time) RunTimedDisk(id);
       if (node.core) Tick(id);
     }
     Settle();

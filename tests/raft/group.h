@@ -47,12 +47,17 @@ class Group {
   void Drop(const std::function<bool(const Message&)>& unwanted);
   void Deliver(const Message& message);
   void Cut(uint64_t a, uint64_t b);  // both ways; what is sent is lost
+  void CutOneWay(uint64_t from, uint64_t to) { cut_.insert({from, to}); }
   void Isolate(uint64_t id);
   void Heal() { cut_.clear(); }
 
   // --- Hosts ---
   void HoldDisk(uint64_t id) { nodes_.at(id).disk_held = true; }
   void ReleaseDisk(uint64_t id);
+  // From now on each write of this replica takes so long, also one that is under way, and the core hears of its delay. Only
+  // Run ends such writes.
+  void SetSyncTime(uint64_t id, MonotonicTime time) { nodes_.at(id).sync_time = time; }
+  void SetStoreWait(uint64_t id, MonotonicTime wait) { nodes_.at(id).sample.store_wait = wait; }
   void HoldApply(uint64_t id) { nodes_.at(id).apply_held = true; }
   void ReleaseApply(uint64_t id);
   // Power cut; what the disk holds back is lost. The state machine starts from nothing, or from the last snapshot.
@@ -85,6 +90,11 @@ class Group {
     InvariantChecker checker;
     SimulatedDisk disk;
     bool disk_held = false;
+    std::optional<MonotonicTime> sync_time;
+    std::optional<MonotonicTime> write_began;
+    size_t writing = 0;  // how many of the pending writes that one contains
+    bool probe = false;
+    DiskSample sample;
     bool apply_held = false;
     std::deque<Entry> to_apply;
     std::vector<Entry> applied;
@@ -94,7 +104,9 @@ class Group {
 
   void Start(uint64_t id);
   void Note(const std::string& line) { trace_ += line + "\n"; }
-  void Persist(uint64_t id);
+  void Persist(uint64_t id, size_t writes = SIZE_MAX);
+  void BeginTimedWrite(uint64_t id);
+  void RunTimedDisk(uint64_t id);
   void Apply(uint64_t id);
 
   MonotonicTime now_{1000s};

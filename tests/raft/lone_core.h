@@ -46,6 +46,8 @@ class LoneCore {
       committed.insert(committed.end(), ready.committed.begin(), ready.committed.end());
       if (ready.truncate_from) truncated_from = ready.truncate_from;
       reads.insert(reads.end(), ready.reads.begin(), ready.reads.end());
+      loads.insert(loads.end(), ready.loads.begin(), ready.loads.end());
+      if (ready.committed_on_disk) committed_on_disk = ready.committed_on_disk;
       snapshot = ready.snapshot ? ready.snapshot : snapshot;
     }
     return out;
@@ -127,6 +129,8 @@ class LoneCore {
   std::vector<Message> held;  // wait for a sync
   uint64_t sequence = 0;
   std::vector<Entry> committed;
+  std::optional<Position> committed_on_disk;
+  std::vector<Load> loads;
   std::vector<ReadState> reads;
   std::optional<Position> truncated_from;
   std::optional<SnapshotReference> snapshot;

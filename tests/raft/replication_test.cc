@@ -563,31 +563,5 @@ TEST(ReplicationTest, AStateOfAGroupSurvivesACrashOfAll) {
   for (uint64_t id : {1, 2, 3}) EXPECT_EQ(group.AppliedData(id), "a");
 }
 
-TEST(ReplicationTest, T56_ALeaderWhoseDiskHangsStopsItsHeartbeatsAndHandsOn) {
-  Group group(3);
-  group.Elect(1);
-  group.HoldDisk(1);
-  group.Propose(1, "a");
-  group.Settle();
-  group[1].PersistStalled(true, group.now());
-  group.Collect(1);
-  EXPECT_EQ(group.Propose(1, "b").refusal, Refusal::kTransferring);
-  group.Settle();
-  EXPECT_EQ(group[1].commit() >= Position(3), true) << "it may commit by its followers meanwhile";
-  EXPECT_TRUE(group[2].IsLeader() || group[3].IsLeader()) << group.TakeTrace();
-}
-
-TEST(ReplicationTest, T56_AStalledLeaderThatCannotHandOnIsSucceededBecauseItIsSilent) {
-  Group group(3);
-  group.Elect(1);
-  group.HoldDisk(1);
-  group[1].PersistStalled(true, group.now());
-  group.Collect(1);
-  group.DropAll();  // TimeoutNow is lost
-  group.Run(1500ms);
-  EXPECT_FALSE(group[1].IsLeader());
-  EXPECT_TRUE(group[2].IsLeader() || group[3].IsLeader());
-}
-
 }  // namespace
 }  // namespace terrane::raft

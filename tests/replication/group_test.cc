@@ -263,7 +263,46 @@ TEST(GroupTest, T56_ALeaderWhoseDiskHangsInACutHandsOn) {
   group[first].disk.SetSyncHook(nullptr);
 }
 
-// Nobody can take over, and nothing is written that would say that the disk is well again.
+// A peer's new start must be stored before it is acknowledged.
+TEST(GroupTest, HeartbeatsContinueWhileAllDisksHangAndAPeerStarts) {
+  ReplicaGroup group(3);
+  ASSERT_TRUE(group.StartAll().ok());
+  ASSERT_TRUE(group.ProposeSomewhere("a"));
+  ASSERT_TRUE(group.AwaitEqual(1));
+  const uint64_t leader = group.Leader();
+  const uint64_t restarted = leader % 3 + 1;
+  const uint64_t other = 6 - leader - restarted;
+  group.Stop(restarted);
+  std::atomic<bool> hold{true};
+  std::atomic<int> storing{0};
+  for (const uint64_t id : {leader, other}) {
+    group[id].disk.SetSyncHook([&](const auto& path) {
+      if (path.filename() == "peers.new") ++storing;
+      Await([&] { return !hold; }, std::chrono::seconds(60));
+    });
+  }
+  ASSERT_TRUE(group.Start(restarted).ok());
+  const uint64_t start = group[restarted].log->Statistics().start_number;
+  EXPECT_TRUE(Await([&] { return storing == 2; }));
+  std::atomic<int> answers{0};
+  std::atomic<bool> acknowledged{false};
+  group.network().SetBatchHook([&](const PeerBatch& batch, bool) {
+    if (batch.acknowledged.start == start) acknowledged = true;
+    for (const raft::Message& message : batch.messages) {
+      if (message.type == raft::MessageType::kHeartbeatAnswer && batch.from == ReplicaId(other)) ++answers;
+    }
+    return true;
+  });
+  EXPECT_TRUE(Await([&] { return answers >= 20; }));
+  EXPECT_FALSE(acknowledged) << "the start is on no disk";
+  hold = false;
+  EXPECT_TRUE(Await([&] { return acknowledged.load(); }));
+  EXPECT_TRUE(group.ProposeSomewhere("b"));
+  EXPECT_TRUE(group.AwaitEqual(2));
+  group.StopAll();
+}
+
+// Nobody can take over.
 TEST(GroupTest, T56_ALeaderWhoseDiskComesBackFromACutGoesOn) {
   ReplicaGroup group(1);
   ASSERT_TRUE(group.StartAll().ok());
@@ -275,7 +314,10 @@ TEST(GroupTest, T56_ALeaderWhoseDiskComesBackFromACutGoesOn) {
   group[1].disk.SetSyncHook([&](const auto&) { Await([&] { return !hold; }, std::chrono::seconds(60)); });
   std::atomic<bool> cut{false};
   group[1].log->CutLog([&](const absl::Status& status) { cut = status.ok(); });
-  EXPECT_TRUE(Await([&] { return !group[1].log->HasLease(); })) << "it does not notice that its disk hangs";
+  const auto slow = Timeouts().slow_disk * testing::kSlowness;
+  EXPECT_TRUE(Await([&] { return group[1].log->Condition().sync_ms() > slow.count(); }))
+      << "it does not notice that its disk hangs";
+  EXPECT_TRUE(group[1].log->HasLease()) << "reads need no disk";
   hold = false;
   EXPECT_TRUE(Await([&] { return cut.load(); }));
   EXPECT_TRUE(Await([&] { return group.Propose(1, "y").outcome == ProposeOutcome::kApplied; }));

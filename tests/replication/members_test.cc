@@ -423,6 +423,38 @@ TEST(MembersTest, AReplicaThatWasAwayFollowsALeaderWhoseDirectoryItDoesNotKnow) 
   }
 }
 
+// Only 4 has the last entry, so only 4 can lead. It needs the vote of 5, which knows it by a directory that is gone.
+TEST(MembersTest, AReplicaThatWasAwayVotesForADirectoryThatItDoesNotKnow) {
+  std::atomic<bool> join{false};
+  ReplicaGroup group(5, [&](auto* options) { options->join = options->identity.replica == ReplicaId(4) && join; });
+  ASSERT_TRUE(group.StartAll().ok());
+  // The group's first configuration names no directories.
+  ASSERT_TRUE(Await([&] { return group[5].log->ConfigurationPosition() > Position(1); }));
+  ASSERT_TRUE(group.ProposeSomewhere("x"));
+  ASSERT_TRUE(group.AwaitEqual(1));
+  group.Stop(5);
+  Wipe(&group, 4);
+  join = true;
+  ASSERT_TRUE(group.Start(4).ok());
+  ASSERT_TRUE(Await([&] {
+    const auto member = Find(group[4].log.get(), 4);
+    return group[4].machine.Data().size() == 1 && member && member->voter;
+  }));
+  ASSERT_TRUE(Await([&] {
+    const uint64_t leader = group.Leader();
+    if (leader != 4) (void)group[leader].log->TransferLeadership(ReplicaId(4));
+    return leader == 4;
+  }));
+  group.Stop(3);
+  ASSERT_TRUE(group.ProposeSomewhere("y"));
+  ASSERT_TRUE(group.AwaitEqual(2));
+  group.StopAll();
+  for (const uint64_t id : {3, 4, 5}) ASSERT_TRUE(group.Start(id).ok());
+  ASSERT_EQ(group.Leader(), 4u);
+  ASSERT_TRUE(group.ProposeSomewhere("z"));
+  EXPECT_TRUE(group.AwaitEqual(3));
+}
+
 TEST(MembersTest, T55_AWipedReplicaBehindTheCutTakesACheckpointBeforeItVotes) {
   std::atomic<bool> join{false};
   ReplicaGroup group(3, [&](auto* options) {

@@ -1,6 +1,7 @@
 # The Raft simulation as a library, a program for many seeds (./dev simulate), and seeds in every test run.
 terrane_test_library(raft_simulation_support OPTIMIZED DEPS raft
-                     SOURCES raft_world.cc raft_clients.cc raft_nemesis.cc raft_ledger.cc raft_simulation.cc)
+                     SOURCES raft_world.cc raft_clients.cc raft_nemesis.cc raft_ledger.cc raft_simulation.cc
+                             raft_storage.cc raft_lasting_faults.cc)
 
 add_executable(raft_simulate raft_simulate.cc)
 target_link_libraries(raft_simulate PRIVATE raft_simulation_support)
@@ -9,7 +10,7 @@ set_target_properties(raft_simulate PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_
 terrane_test(raft_simulation_test OPTIMIZED DEPS raft_simulation_support SOURCES raft_simulation_test.cc
              LABELS simulation)
 
-# Ten mistakes put into a copy of src/raft: each must be found.
+# Mistakes put into a copy of src/raft: each must be found.
 if(NOT TERRANE_SANITIZE AND NOT TERRANE_COVERAGE)
   add_test(NAME raft_planted_bugs COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/planted_bugs.sh)
   set_tests_properties(raft_planted_bugs PROPERTIES TIMEOUT 1200 LABELS planted)

@@ -1,5 +1,6 @@
 #include "simulation/raft_ledger.h"
 
+#include <algorithm>
 #include <functional>
 
 namespace terrane::raft {
@@ -47,7 +48,14 @@ const char* RaftLedger::Committed(const Core& core, Position from) {
     }
     if (i == log.base()) return "a snapshot holds more than what was committed";
     if (at > committed_.size()) return "an entry was committed before those in front of it";
-    committed_.push_back({term, HashOf(log.At(i)), core.term()});
+    if (i >= log.first_in_memory()) {
+      committed_.push_back({term, HashOf(log.At(i)), core.term()});
+      continue;
+    }
+    // It is only on disk, so Appended has seen it.
+    const auto version = std::ranges::find(versions_.at(at), term, &Version::term);
+    if (version == versions_[at].end()) return "an entry was committed that no replica appended";
+    committed_.push_back({term, version->hash, core.term()});
   }
   return nullptr;
 }

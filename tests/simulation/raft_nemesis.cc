@@ -11,6 +11,7 @@ void World::NextFault() {
   // Figure 8 takes its time.
   if (figure_eight_ != FigureEight::kNone && Chance(700)) return;
   ++faults_done_;
+  if (covering_ && Chance(120)) return DamageSomeState();
   uint64_t choice = random_.Below(100);
   if (choice < 15) return BeginFigureEight();
   if (choice < 35) return CrashSomeone();
@@ -223,7 +224,13 @@ void World::ChangeMembership() {
 void World::SlowDisk() {
   Replica* leader = SomeLeader();
   Replica* victim = leader != nullptr && Chance(600) ? leader : SomeReplica();
-  victim->disk_slow_until = now_ + Between(100ms, 1000ms);
+  if (Chance(300)) {
+    victim->disk_hangs_until = now_ + Between(300ms, 3000ms);
+  } else if (Chance(300)) {
+    for (Replica& replica : replicas_) replica.disk_slow_until = now_ + Between(500ms, 3000ms);
+  } else {
+    victim->disk_slow_until = now_ + Between(100ms, 1000ms);
+  }
 }
 
 void World::Pause() {
@@ -238,7 +245,15 @@ void World::EndFaults() {
   Heal();
   for (Replica& replica : replicas_) {
     replica.disk_slow_until = Time(0);
+    replica.disk_hangs_until = Time(0);
     if (!replica.core) Start(&replica);
+    // Damage may have hit any number of replicas. So the group may need the states that are not deleted.
+    if (replica.damaged) {
+      replica.damaged = false;
+      replica.core->Applied(replica.state.applied);
+      replica.core->StateIsSound(true);
+      ScheduleApply(&replica);
+    }
   }
 }
 

@@ -4,6 +4,9 @@
 // The clients of the group read a register at a leader, compute the next value from it and propose that, as a shard
 // does with a document under its latch; an entry that was computed from a value which is no longer there when it is
 // applied is a lost update. They also read through read index and lease.
+//
+// After the faults the group must commit again. Some seeds then add one fault that lasts, such as slow disks or a link that
+// works one way, and the group must continue to commit.
 #pragma once
 
 #include <cstdint>
@@ -30,6 +33,15 @@ struct SimulationCounts {
   uint64_t stalls = 0;
   uint64_t truncations = 0;
   uint64_t snapshots_installed = 0;
+  uint64_t entries_loaded = 0;
+  uint64_t loads_failed = 0;
+  uint64_t applied_from_disk = 0;
+  uint64_t logs_without_state = 0;
+  uint64_t states_damaged = 0;
+  uint64_t damaged_states_deleted = 0;
+  uint64_t states_fetched = 0;
+  uint64_t leaders_without_state = 0;
+  uint64_t lasting_faults = 0;
   uint64_t configurations = 0;            // proposed
   uint64_t configurations_undone = 0;     // removed with their entry
   uint64_t stopped_with_no_op_alone = 0;  // leaders, both halves of figure 8

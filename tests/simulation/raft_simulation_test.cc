@@ -46,6 +46,15 @@ TEST_P(RaftSimulation, HoldsItsPropertiesAndCommitsAgain) {
   EXPECT_GT(counts.configurations_undone, 0u);
   EXPECT_GT(counts.stale_proposals_refused, 0u);
   EXPECT_GT(counts.stalls, 0u);
+  EXPECT_GT(counts.entries_loaded, kSeedsEach / 10);
+  EXPECT_GT(counts.loads_failed, kSeedsEach / 10);
+  EXPECT_GT(counts.applied_from_disk, kSeedsEach / 10);
+  EXPECT_GT(counts.logs_without_state, 0u);
+  EXPECT_GT(counts.states_damaged, kSeedsEach / 10);
+  EXPECT_GT(counts.damaged_states_deleted, kSeedsEach / 10);
+  EXPECT_GT(counts.states_fetched, kSeedsEach / 10);
+  EXPECT_GT(counts.leaders_without_state, 0u);
+  EXPECT_GT(counts.lasting_faults, kSeedsEach / 10);
   EXPECT_GT(counts.index_reads, kSeedsEach);
   EXPECT_GT(counts.lease_reads, kSeedsEach);
   EXPECT_GT(counts.follower_reads, kSeedsEach);

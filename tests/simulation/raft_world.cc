@@ -1,4 +1,4 @@
-// Event loop, network, disks, state machines of the Raft simulation.
+// Event loop and network of the Raft simulation.
 #include "simulation/raft_world.h"
 
 #include <cstdio>
@@ -24,9 +24,14 @@ World::World(const SimulationOptions& options) : options_(options), random_(opti
   core_options_.max_inflight_bytes = Chance(500) ? random_.Below(1000) : 1 << 20;
   core_options_.max_apply_bytes = Chance(500) ? random_.Below(300) : 1 << 20;
   core_options_.promotion_lag = 20;
+  keep_bytes_ = Chance(700) ? random_.Below(600) : SIZE_MAX;
+  load_failure_permille_ = Chance(500) ? random_.Below(400) : 0;
+  covering_ = Chance(750);
+  repair_permille_ = 20 + random_.Below(Chance(500) ? 100 : 600);
 
   Configuration founders;
   for (uint64_t id = 1; id <= nodes; ++id) founders.voters.push_back(ReplicaId(id));
+  committed_voters_ = founders.voters;
   replicas_.resize(nodes + spare);
   cut_.assign(replicas_.size(), std::vector<bool>(replicas_.size(), false));
   for (uint64_t i = 0; i < replicas_.size(); ++i) {
@@ -57,6 +62,7 @@ SimulationResult World::Run() {
       RunUntilQuiet();
     }
   }
+  if (failure_.empty() && Chance(400)) EndureLastingFault();
   counts_.seeds = 1;
   counts_.leader_changes = ledger_.leaders() > 0 ? ledger_.leaders() - 1 : 0;
   return {failure_, counts_};
@@ -83,7 +89,7 @@ void World::Handle(const Event& event) {
   bool of_replica = event.type == EventType::kDeliver || event.type == EventType::kTick ||
                     event.type == EventType::kDiskDone || event.type == EventType::kApply ||
                     event.type == EventType::kPropose || event.type == EventType::kFetched ||
-                    event.type == EventType::kDiskStalls;
+                    event.type == EventType::kLoaded;
   if (of_replica && alive && replica.paused_until > now_) {
     // The process is stopped: all that concerns it waits.
     events_.push({replica.paused_until, order_++, event.type, event.replica, event.life, event.slot});
@@ -106,19 +112,22 @@ void World::Handle(const Event& event) {
       }
       replica.tick_at = Time::max();
       ++counts_.steps;
+      NoteDisk(&replica);
       replica.core->Tick(ClockOf(replica));
       AfterStep(&replica);
       break;
     case EventType::kDiskDone:
       if (alive) DiskDone(&replica, event.slot);
       break;
-    case EventType::kDiskStalls:
-      if (!alive || !replica.disk_busy) break;
-      ++counts_.stalls;
+    case EventType::kLoaded: {
+      Message loaded = std::move(messages_[event.slot].message);
+      free_messages_.push_back(event.slot);
+      if (!alive) break;
       ++counts_.steps;
-      replica.core->PersistStalled(true, ClockOf(replica));
+      replica.core->Loaded(loaded.to, std::move(loaded.entries), ClockOf(replica));
       AfterStep(&replica);
       break;
+    }
     case EventType::kApply:
       if (alive) ApplySome(&replica);
       break;
@@ -177,8 +186,10 @@ void World::Start(Replica* replica) {
   replica->checker = InvariantChecker();
   replica->state = replica->durable;
   replica->to_apply.clear();
-  replica->apply_scheduled = replica->disk_busy = replica->fetching = false;
-  replica->disk_slow_until = replica->paused_until = Time(0);
+  replica->apply_scheduled = replica->disk_busy = replica->fetching = replica->probe = false;
+  replica->disk_slow_until = replica->disk_hangs_until = replica->paused_until = replica->last_write = Time(0);
+  replica->writes = 0;
+  replica->spare.reset();
   replica->tick_at = Time::max();
   replica->in_flight.clear();
   replica->latched.fill(false);
@@ -186,7 +197,11 @@ void World::Start(Replica* replica) {
   Options options = core_options_;
   options.id = replica->id;
   options.seed = random_.Next();
-  replica->core.emplace(options, replica->disk.Restore(replica->durable.applied), ClockOf(*replica));
+  const size_t in_memory = keep_bytes_ == SIZE_MAX ? SIZE_MAX : random_.Below(3);
+  replica->core.emplace(options, replica->disk.Restore(replica->durable.applied, in_memory), ClockOf(*replica));
+  replica->core->AllowCovering(covering_);
+  replica->core->StateIsSound(!replica->damaged);
+  replica->handed = replica->core->commit();
   replica->seen_commit = replica->core->commit();
   replica->seen_configuration = replica->core->configuration_index();
   AfterStep(replica);
@@ -198,11 +213,7 @@ void World::Crash(Replica* replica) {
   size_t kept = pending == 0 ? 0 : random_.Below(pending + 1);
   if (kept < pending) ++counts_.crashes_with_loss;
   Trace("crash of " + std::to_string(replica->id.value()) + ", " + std::to_string(pending - kept) + " writes lost");
-  // A snapshot's data is durable before the log is cut behind it.
-  for (size_t i = 0; i < kept; ++i) {
-    if (replica->disk.OldestPending().snapshot) replica->durable = *replica->fetched;
-    replica->disk.SyncOldest();
-  }
+  for (size_t i = 0; i < kept; ++i) SyncOldest(replica);
   replica->disk.Crash(0);
   replica->core.reset();
 }
@@ -213,17 +224,27 @@ void World::AfterStep(Replica* replica) {
   if (core.commit() > replica->seen_commit) {
     Check(ledger_.Committed(core, replica->seen_commit + 1), *replica);
     replica->seen_commit = core.commit();
+    if (core.commit() == ledger_.committed()) committed_voters_ = core.ConfigurationAt(core.commit()).voters;
   }
   if (core.IsLeader() && core.term() != replica->led_term) {
     replica->led_term = core.term();
     Trace(std::to_string(replica->id.value()) + " leads term " + std::to_string(core.term().value()));
     Check(ledger_.BecameLeader(core), *replica);
+    if (!core.HasState()) ++counts_.leaders_without_state;
     replica->no_op = core.last_index();
     replica->inherited = ledger_.committed();
     NewLeaderElected(replica);
   }
   while (failure_.empty() && replica->core && replica->core->HasReady()) TakeReady(replica);
   if (!failure_.empty() || !replica->core) return;
+  core.Release(keep_bytes_);
+  if (replica->damaged && replica->durable.applied > Position(0)) {
+    const Position covered = core.Covered(ClockOf(*replica));
+    if (covered > Position(0) && covered >= core.log().base()) {
+      ++counts_.damaged_states_deleted;
+      DeleteState(replica);
+    }
+  }
   if (replica->edge != Replica::Edge::kNone) {
     MaybeStopNewLeader(replica);
     if (!replica->core) return;
@@ -250,27 +271,29 @@ void World::TakeReady(Replica* replica) {
     Check(ledger_.Appended(*core.log().TermAt(entry.index - 1), entry), *replica);
   }
   for (const Message& message : ready.messages) Post(message);
-  if (ready.snapshot) {
-    ++counts_.snapshots_installed;
-    replica->state = *replica->fetched;
-    replica->to_apply.clear();
-  }
-  bool snapshot = ready.snapshot.has_value();
+  for (const Load& load : ready.loads) StartLoad(replica, load);
+  TakeCommitted(replica, &ready);
   if (ready.sequence != 0) replica->disk.Submit(&ready);
-  for (Entry& entry : ready.committed) replica->to_apply.push_back(std::move(entry));
-  if (snapshot) {
-    ++counts_.steps;
-    core.Applied(replica->state.applied);
-  }
   ReadsAnswered(replica, ready.reads);
-  if (!replica->to_apply.empty() && !replica->apply_scheduled) {
-    replica->apply_scheduled = true;
-    Schedule(EventType::kApply, Between(50us, apply_max_), IndexOf(*replica));
+  if (ready.probe_disk) {
+    replica->probe = true;
+    StartDisk(replica);
   }
   if (ready.sequence != 0) {
     StartDisk(replica);
     MaybeCrashBeforeSync(replica);
   }
+}
+
+uint64_t World::Keep(UnderWay under_way) {
+  if (free_messages_.empty()) {
+    messages_.push_back(std::move(under_way));
+    return messages_.size() - 1;
+  }
+  const uint64_t slot = free_messages_.back();
+  free_messages_.pop_back();
+  messages_[slot] = std::move(under_way);
+  return slot;
 }
 
 void World::Post(const Message& message) {
@@ -281,14 +304,7 @@ void World::Post(const Message& message) {
   const UnderWay under_way{message, from->life, from->heard_life[message.to]};
   int copies = faults_ && Chance(duplicate_permille_) ? 2 : 1;
   for (int i = 0; i < copies; ++i) {
-    uint64_t slot = messages_.size();
-    if (free_messages_.empty()) {
-      messages_.push_back(under_way);
-    } else {
-      slot = free_messages_.back();
-      free_messages_.pop_back();
-      messages_[slot] = under_way;
-    }
+    const uint64_t slot = Keep(under_way);
     Time delay = Between(200us, delay_max_);
     if (faults_ && Chance(late_permille_)) delay = Between(delay_max_, 900ms);
     Schedule(EventType::kDeliver, delay, IndexOf(*to), slot);
@@ -307,8 +323,11 @@ void World::Deliver(Replica* replica, UnderWay under_way) {
   }
   if (known_life != replica->life && message.type == MessageType::kHeartbeat) message.echo = 0;  // as hosts do
   ++counts_.steps;
+  NoteDisk(replica);
   if (message.type == MessageType::kInstallSnapshot && message.term >= replica->core->term()) {
-    if (replica->core->WantsSnapshot(message, ClockOf(*replica))) {
+    // If the snapshot is covered, the log begins there at once, and the state follows later.
+    if (replica->core->WantsSnapshot(message, ClockOf(*replica)) &&
+        replica->core->Covered(ClockOf(*replica)) < message.snapshot->index) {
       if (!replica->fetching) Fetch(replica, message);
       AfterStep(replica);
       return;
@@ -321,15 +340,14 @@ void World::Deliver(Replica* replica, UnderWay under_way) {
 // Fetches the data for a snapshot message, from whoever has enough.
 void World::Fetch(Replica* replica, const Message& message) {
   replica->fetching = true;
-  uint64_t slot = messages_.size();
-  messages_.push_back({.message = message});
-  Schedule(EventType::kFetched, Between(1ms, 200ms), IndexOf(*replica), slot);
+  Schedule(EventType::kFetched, Between(1ms, 200ms), IndexOf(*replica), Keep({.message = message}));
 }
 
 void World::Fetched(Replica* replica, Message message) {
   replica->fetching = false;
   Replica* source = SomeReplica();
-  bool usable = source != replica && source->core && source->state.applied >= message.snapshot->index &&
+  bool usable = source != replica && source->core && !source->damaged &&
+                source->state.applied >= message.snapshot->index &&
                 source->core->log().TermAt(source->state.applied).has_value();
   ++counts_.steps;
   if (!usable) {
@@ -342,81 +360,16 @@ void World::Fetched(Replica* replica, Message message) {
   reference->index = source->state.applied;
   reference->term = *source->core->log().TermAt(reference->index);
   reference->configuration = source->core->ConfigurationAt(reference->index);
+  reference->address = "fetched";
   message.snapshot = reference;
   // A write that bears an earlier snapshot must be through before `fetched` changes.
   while (replica->disk.HasPending() && replica->fetched) {
-    SimulatedDisk::Write write = replica->disk.SyncOldest();
-    if (write.snapshot) replica->durable = *replica->fetched;
+    const SimulatedDisk::Write write = SyncOldest(replica);
     for (const Message& after : write.messages) Post(after);
     replica->core->Persisted(write.sequence, ClockOf(*replica));
   }
   replica->fetched = source->state;
   replica->core->Step(message, ClockOf(*replica));
-  AfterStep(replica);
-}
-
-// One write and one sync for all that waits.
-void World::StartDisk(Replica* replica) {
-  if (replica->disk_busy || !replica->disk.HasPending()) return;
-  replica->disk_busy = true;
-  Time latency = Between(100us, Chance(900) ? 2ms : 15ms);
-  if (replica->disk_slow_until > now_) latency = Between(20ms, 500ms);
-  Schedule(EventType::kDiskDone, latency, IndexOf(*replica), replica->disk.pending());
-  if (latency > 300ms) Schedule(EventType::kDiskStalls, 300ms, IndexOf(*replica));
-}
-
-void World::DiskDone(Replica* replica, uint64_t writes) {
-  uint64_t sequence = 0;
-  for (uint64_t i = 0; i < writes && replica->disk.HasPending(); ++i) {
-    SimulatedDisk::Write write = replica->disk.SyncOldest();
-    if (write.snapshot) replica->durable = *replica->fetched;
-    for (const Message& message : write.messages) Post(message);
-    sequence = write.sequence;
-  }
-  replica->disk_busy = false;
-  counts_.steps += 2;
-  replica->core->PersistStalled(false, ClockOf(*replica));
-  if (sequence != 0) replica->core->Persisted(sequence, ClockOf(*replica));
-  AfterStep(replica);
-  if (replica->core) StartDisk(replica);
-}
-
-void World::ApplySome(Replica* replica) {
-  replica->apply_scheduled = false;
-  size_t count = 1 + random_.Below(20);
-  for (; count > 0 && !replica->to_apply.empty() && failure_.empty(); --count) {
-    Entry entry = std::move(replica->to_apply.front());
-    replica->to_apply.pop_front();
-    if (entry.index != replica->state.applied + 1) Fail("entries are applied without a gap");
-    Check(ledger_.Applied(entry), *replica);
-    ApplyToRegisters(replica, entry);
-    Acknowledge(replica, entry);
-  }
-  ++counts_.steps;
-  replica->core->Applied(replica->state.applied);
-  AfterStep(replica);
-  if (replica->core && !replica->to_apply.empty() && !replica->apply_scheduled) {
-    replica->apply_scheduled = true;
-    Schedule(EventType::kApply, Between(50us, apply_max_), IndexOf(*replica));
-  }
-}
-
-// Makes the state machine durable, then maybe cuts the log.
-void World::SyncData(Replica* replica) {
-  // While a snapshot is on its way to disk the state is ahead of the log.
-  if (replica->state.applied > replica->disk.last()) return;
-  replica->durable = replica->state;
-  if (!Chance(compact_permille_)) return;
-  Core& core = *replica->core;
-  uint64_t slack = Chance(500) ? 0 : random_.Below(30);
-  if (replica->durable.applied.value() <= core.log().base().value() + slack) return;
-  Position index = replica->durable.applied - slack;
-  if (index <= replica->disk.base() || index > core.applied()) return;
-  std::optional<Term> term = core.log().TermAt(index);
-  if (!term) return;
-  replica->disk.Cut({index, *term, core.ConfigurationAt(index), ""});
-  ++counts_.steps;
-  core.Compact(index);
   AfterStep(replica);
 }
 

@@ -40,7 +40,7 @@ struct Update {
 std::string EncodeUpdate(const Update& update);
 Update DecodeUpdate(std::string_view bytes);
 
-// A replica: a core with its host. What a crash leaves is disk and durable.
+// A replica: a core with its host. What a crash leaves is disk, durable and damaged.
 struct Replica {
   ReplicaId id;
   std::optional<Core> core;  // empty while it is down
@@ -50,10 +50,20 @@ struct Replica {
   RegisterState state;
   RegisterState durable;
 
-  std::deque<Entry> to_apply;
+  bool damaged = false;  // its state cannot apply entries
+  Time repaired_at{0};
+
+  Position handed;             // the core has handed out the entries up to here
+  std::deque<Entry> to_apply;  // some of them; the others are read from the disk
   bool apply_scheduled = false;
   bool disk_busy = false;
+  bool probe = false;  // the core waits for an empty write
+  Time write_began{0};
+  Time last_write{0};  // how long it took
+  uint64_t writes = 0;
   Time disk_slow_until{0};
+  Time disk_hangs_until{0};
+  Time sync_time{0};  // of a disk that stays slow
   Time paused_until{0};
   Time tick_at{Time::max()};  // world time of the earliest tick that is scheduled
 
@@ -65,6 +75,7 @@ struct Replica {
   std::array<bool, kRegisters> latched{};
   std::optional<RegisterState> fetched;  // data that came with the snapshot that is being stepped
   bool fetching = false;
+  std::optional<RegisterState> spare;  // fetched by a replica without a state; waits until its log has got there
 
   Position seen_commit;
   Position seen_configuration;
@@ -82,7 +93,7 @@ enum class EventType : uint8_t {
   kDeliver,
   kTick,
   kDiskDone,
-  kDiskStalls,
+  kLoaded,
   kApply,
   kSyncData,
   kUpdate,
@@ -134,13 +145,30 @@ class World {
   void Deliver(Replica* replica, UnderWay under_way);
   void Fetch(Replica* replica, const Message& message);
   void Fetched(Replica* replica, Message message);
-  void StartDisk(Replica* replica);
-  void DiskDone(Replica* replica, uint64_t writes);
-  void ApplySome(Replica* replica);
-  void SyncData(Replica* replica);
+  uint64_t Keep(UnderWay under_way);  // returns its slot
   void Fail(const std::string& sentence);
   void Check(const char* broken, const Replica& replica);
   void Trace(const std::string& line);
+
+  // raft_storage.cc
+  void NoteDisk(Replica* replica);
+  void StartDisk(Replica* replica);
+  void DiskDone(Replica* replica, uint64_t writes);
+  SimulatedDisk::Write SyncOldest(Replica* replica);
+  void StartLoad(Replica* replica, const Load& load);
+  void TakeCommitted(Replica* replica, Ready* ready);
+  void ScheduleApply(Replica* replica);
+  void ApplySome(Replica* replica);
+  void SyncData(Replica* replica);
+  void DamageSomeState();
+  void DeleteState(Replica* replica);
+  void RepairState(Replica* replica);
+  void CheckRecoverable();
+
+  // raft_lasting_faults.cc
+  void EndureLastingFault();
+  void Endure(const std::string& fault, Time sync_time, uint64_t most_new_leaders);
+  void CutOneWay(const Configuration& members, Replica* leader);
 
   // raft_clients.cc
   void ClientUpdates(bool once);
@@ -203,11 +231,16 @@ class World {
   uint64_t edge_permille_ = 0;  // faults aimed at a new leader's first moments
   uint64_t compact_permille_ = 0;
   uint64_t quiet_permille_ = 0;  // updates that are followed by a long pause of all clients
+  uint64_t load_failure_permille_ = 0;
+  uint64_t repair_permille_ = 0;  // how soon a replica without a state gets one
+  size_t keep_bytes_ = 0;         // of entries in memory
+  bool covering_ = false;         // replicas may give up their states
   bool membership_ = false;
   Time delay_max_{0};
   Time apply_max_{0};
   Options core_options_;
 
+  std::vector<ReplicaId> committed_voters_;
   bool faults_ = true;
   uint64_t cuts_ = 0;  // of the network, counted
   // Figure 8 of the paper, as far as the faults have played it.

@@ -37,7 +37,9 @@ void RaftReplica::OnBoot() {
   options.max_inflight_bytes = 64 << 10;
   options.seed = world().random().Next();
   const Position applied = OpenMachine();
-  core_.emplace(options, disk_.Restore(applied), Now());
+  keep_bytes_ = world().random().Below(8 << 10);
+  core_.emplace(options, disk_.Restore(applied, world().random().Below(10)), Now());
+  handed_ = core_->commit();
   seen_commit_ = core_->commit();
   ScheduleUpkeep();
   AfterStep();
@@ -63,7 +65,8 @@ void RaftReplica::OnKill() {
   core_.reset();
   checker_ = {};
   items_.clear();
-  apply_scheduled_ = apply_waits_ = disk_busy_ = installing_ = fetching_ = false;
+  apply_scheduled_ = apply_waits_ = disk_busy_ = installing_ = fetching_ = probe_ = false;
+  last_write_ = {};
   tick_at_ = Time::max();
   pending_.clear();
   waiting_.clear();
@@ -224,6 +227,7 @@ void RaftReplica::AfterStep() {
     Check(group_.ledger.BecameLeader(*core_));
   }
   while (!world().failed() && core_->HasReady()) TakeReady();
+  core_->Release(keep_bytes_);
   freshness_.Note(core_->Word(Now()), core_->applied());
   ScheduleTick();
 }
@@ -237,6 +241,7 @@ void RaftReplica::ScheduleTick() {
   After(at - world().now(), [this, at] {
     if (tick_at_ < at) return;  // overtaken by an earlier one
     tick_at_ = Time::max();
+    NoteDisk();
     core_->Tick(Now());
     AfterStep();
   });
@@ -262,6 +267,9 @@ void RaftReplica::TakeReady() {
       world().Fail(StrCat(name(), " could not install a checkpoint: ", status.ToString()));
     }
   }
+  for (const raft::Load& load : ready.loads) StartLoad(load);
+  ReadCommitted(&ready);
+  probe_ = probe_ || ready.probe_disk;
   if (ready.sequence != 0) disk_.Submit(&ready);
   for (Entry& entry : ready.committed) {
     Item item;
@@ -291,7 +299,7 @@ void RaftReplica::TakeReady() {
   if (ready.role) NoteRole(*ready.role);
   if (snapshot) core_->Applied(machine()->AppliedPosition());
   ScheduleApply();
-  if (ready.sequence != 0) StartDisk();
+  StartDisk();
 }
 
 void RaftReplica::NoteRole(const raft::RoleChange& role) {
@@ -340,6 +348,7 @@ void RaftReplica::Post(const raft::Message& message) {
 
 void RaftReplica::Deliver(const raft::Message& message) {
   if (world().tracing()) world().Trace(StrCat("  ", group_.name, " ", raft::ToString(message)));
+  NoteDisk();
   if (message.type == MessageType::kInstallSnapshot && message.term >= core_->term()) {
     if (core_->WantsSnapshot(message, Now())) {
       if (!fetching_) Fetch(message);
@@ -386,22 +395,42 @@ void RaftReplica::FetchedCheckpoint(raft::Message message, const absl::StatusOr<
 
 // ---- disk -----------------------------------------------------------------------------------------------------------
 
+void RaftReplica::NoteDisk() {
+  raft::DiskSample sample = last_write_;
+  if (disk_busy_) sample.log_delay = std::max(sample.log_delay, Now() - write_began_);
+  sample.writing = disk_busy_;
+  core_->NoteDisk(sample, Now());
+}
+
+void RaftReplica::StartLoad(const raft::Load& load) {
+  world().Probe("entries loaded from the log");
+  After(world().Between(100us, 5ms), [this, peer = load.peer, entries = disk_.Read(load)] {
+    core_->Loaded(peer, entries, Now());
+    AfterStep();
+  });
+}
+
+// Puts the committed entries that are only on disk before the others.
+void RaftReplica::ReadCommitted(Ready* ready) {
+  if (ready->snapshot) handed_ = ready->snapshot->index;
+  if (ready->committed_on_disk) {
+    const std::vector<Entry> read =
+        disk_.Read({.peer = id_, .from = handed_ + 1, .to = *ready->committed_on_disk, .max_bytes = SIZE_MAX});
+    ready->committed.insert(ready->committed.begin(), read.begin(), read.end());
+  }
+  if (!ready->committed.empty()) handed_ = ready->committed.back().index;
+}
+
 // One write and one sync for all that waits.
 void RaftReplica::StartDisk() {
-  if (disk_busy_ || !disk_.HasPending()) return;
+  if (disk_busy_ || (!std::exchange(probe_, false) && !disk_.HasPending())) return;
   disk_busy_ = true;
+  write_began_ = Now();
   World& world = this->world();
   Time latency = world.Between(100us, world.Chance(950) ? 1500us : 15ms);
   if (disk_slow_until_ > world.now()) latency = world.Between(20ms, 500ms);
   After(latency, [this, writes = disk_.pending()] { DiskDone(writes); });
-  if (latency > 300ms) {
-    After(300ms, [this] {
-      if (!disk_busy_) return;
-      this->world().Probe("stalled disk");
-      core_->PersistStalled(true, Now());
-      AfterStep();
-    });
-  }
+  if (latency > 300ms) world.Probe("stalled disk");
 }
 
 void RaftReplica::DiskDone(uint64_t writes) {
@@ -416,7 +445,8 @@ void RaftReplica::DiskDone(uint64_t writes) {
     sequence = write.sequence;
   }
   disk_busy_ = false;
-  core_->PersistStalled(false, Now());
+  last_write_.log_delay = Now() - write_began_;
+  ++last_write_.writes;
   if (sequence != 0) core_->Persisted(sequence, Now());
   AfterStep();
   StartDisk();

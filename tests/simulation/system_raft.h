@@ -142,6 +142,9 @@ class RaftReplica : public Process, public replication::ReplicatedLog {
   void Deliver(const raft::Message& message);
   void Fetch(const raft::Message& message);
   void FetchedCheckpoint(raft::Message message, const absl::StatusOr<Fetched>& fetched);
+  void NoteDisk();
+  void StartLoad(const raft::Load& load);
+  void ReadCommitted(raft::Ready* ready);
   void StartDisk();
   void DiskDone(uint64_t writes);
   void PushTask(std::function<void()> task);
@@ -166,6 +169,11 @@ class RaftReplica : public Process, public replication::ReplicatedLog {
   bool apply_scheduled_ = false;
   bool apply_waits_ = false;  // for a fetch
   bool disk_busy_ = false;
+  bool probe_ = false;  // the core waits for an empty write
+  MonotonicTime write_began_{0};
+  raft::DiskSample last_write_;
+  size_t keep_bytes_ = 0;    // of entries in memory
+  Position handed_;          // the core has handed out the entries up to here
   bool installing_ = false;  // a checkpoint that was installed is not in the log yet
   Time tick_at_{Time::max()};
   std::deque<Waiting> waiting_;  // not in the log yet

@@ -36,6 +36,7 @@ const std::vector<std::string>& Probes::Names() {
       "log truncated",
       "log cut",
       "checkpoint installed",
+      "entries loaded from the log",
       "stalled disk",
       "crash with writes of the log lost",
       "replica killed",
