@@ -25,6 +25,7 @@ raft::Options CoreOptions(const ReplicatedLog::Options& options) {
   core.election_timeout_min = options.timeouts.election_min;
   core.election_timeout_max = options.timeouts.election_max;
   core.lease_drift = options.timeouts.election_min / 10;
+  core.slow_disk = options.timeouts.slow_disk;
   core.seed = std::random_device()();
   return core;
 }
@@ -43,8 +44,6 @@ std::string_view Explain(raft::Refusal refusal) {
       return "this replica has just been elected and is not ready yet";
     case raft::Refusal::kTransferring:
       return "the leadership is being transferred";
-    case raft::Refusal::kStalled:
-      return "the disk of this replica does not answer; the leadership is being transferred";
     default:
       return raft::ToString(refusal);
   }
@@ -239,6 +238,7 @@ void Replica::HandleReadyLocked(raft::Ready ready) {
     lease_until_.reset();
   }
   SendLocked(std::move(ready.messages));
+  if (ready.probe_disk) writer_.Probe();
   if (ready.sequence != 0) {
     PersistJob job;
     job.sequence = ready.sequence;
@@ -356,18 +356,11 @@ void Replica::OnSynced(uint64_t sequence, std::vector<raft::Message> messages) {
     SendLocked(std::move(messages));
     persisted_sequence_ = sequence;
     const MonotonicTime now = Now();
-    DiskAnswersLocked(now);
     core_.Persisted(sequence, now);
     DriveLocked();
     TellSyncedLocked();
   }
   early_answers_.Run();
-}
-
-void Replica::DiskAnswersLocked(MonotonicTime now) {
-  if (!disk_stalled_) return;
-  disk_stalled_ = false;
-  core_.PersistStalled(false, now);
 }
 
 void Replica::OnApplied(Position position) {
@@ -472,8 +465,10 @@ absl::Status Replica::TransferLeadership(ReplicaId to) {
   const raft::Refusal refusal = core_.TransferLeadership(to, Now());
   DriveLocked();
   if (refusal == raft::Refusal::kNone || refusal == raft::Refusal::kTransferring) return absl::OkStatus();
-  return FailedPrecondition(to == ReplicaId() ? std::string("no other voter answers")
-                                              : StrCat("replica ", to.value(), " is not a voter that answers"));
+  return FailedPrecondition(
+      to == ReplicaId()
+          ? std::string("no other voter answers that has a state and no slow disk")
+          : StrCat("replica ", to.value(), " is not a voter that answers, or it has no state or a slow disk"));
 }
 
 // --- Cutting the log ---
@@ -513,7 +508,6 @@ void Replica::Cut(uint64_t keep_bytes, std::function<void(absl::Status)> done) {
     next_cut_bytes_ = std::max(options_.keep_bytes, writer_.file_bytes() + options_.keep_bytes / 2);
     if (base.ok() && !closed_ && !dead_) {
       core_.Compact(base->position);
-      DiskAnswersLocked(Now());
       DriveLocked();
     }
     apply_.PushTask([done = std::move(done), status = base.status()] { done(status); });
@@ -573,6 +567,7 @@ void Replica::Stop() {
   }
   inbox_wake_.notify_one();
   if (loop_.joinable()) loop_.join();
+  peers_writer_.Stop();
   fetcher_.Stop();
   outgoing_.Close();
   disk_.Stop();

@@ -4,6 +4,7 @@
 //   writer (log_writer.h)     does one write and one sync at a time. Then it reports Persisted() to the core and
 //                             passes on the proposals that have waited
 //   apply (apply_thread.h)    runs the state machine and all callbacks
+//   peers                     stores the starts of peers, so that the loop waits for no disk
 //   fetcher                   fetches a checkpoint when one is needed, one at a time
 //
 // These threads and all proposers call the core one at a time, under mutex_. DriveLocked() passes its decisions on, in
@@ -25,6 +26,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "common/executor.h"
 #include "raft/core.h"
 #include "replication/apply_thread.h"
 #include "replication/checkpoint_fetcher.h"
@@ -117,7 +119,6 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   void WakeLoop();
   absl::Status NotLeaderLocked() const;
   void OnSynced(uint64_t sequence, std::vector<raft::Message> messages);
-  void DiskAnswersLocked(MonotonicTime now);
   void OnApplied(Position position);
   void AnnounceLeader();
   void Cut(uint64_t keep_bytes, std::function<void(absl::Status)> done);
@@ -146,13 +147,15 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   bool MustHold();
   void Hold(PeerBatch* batch);
   void TakeBatch(PeerBatch batch);
-  bool CheckAcknowledged(const PeerBatch& batch);
+  bool CheckAcknowledged(PeerBatch* batch);
+  void HoldUntilStoredLocked(PeerBatch* batch);
+  void StorePeers();
   void StepLocked(raft::Message message, MonotonicTime now);
   void SendLocked(std::vector<raft::Message> messages);
   PeerBatch MakeBatchLocked(ReplicaId to);
   void SendBatchLocked(ReplicaId to, bool greeting, bool urgent, std::vector<raft::Message> messages);
   void GreetLocked(MonotonicTime now);
-  void CheckDiskLocked(MonotonicTime now);
+  void NoteDiskLocked(MonotonicTime now);
 
   // --- replica_checkpoints.cc ---
   void StepSnapshotLocked(raft::Message message, MonotonicTime now);
@@ -207,7 +210,7 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   CommitTimes commit_times_;
   v1::ReplicaCondition described_;     // by Options::describe
   MonotonicTime next_description_{0};  // loop thread only
-  bool disk_stalled_ = false;          // the core knows it
+  bool disk_slow_ = false;             // it was logged
   MonotonicTime next_greeting_{0};
   uint64_t greetings_ = 0;
   bool closed_ = false;            // Stop has begun: the core is not called any more
@@ -251,6 +254,8 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   uint64_t next_cut_bytes_;         // under mutex_; the log is cut when it has this size
   std::set<ReplicaId> complained_;  // loop thread: peers whose refusal was logged
   EarlyAnswers early_answers_;      // run it without mutex_
+  std::deque<PeerBatch> unstored_;  // wait until their senders' starts are stored; under mutex_
+  Executor peers_writer_{"peers", 1};
   ApplyThread apply_;
   LogWriter writer_;
   std::thread loop_;

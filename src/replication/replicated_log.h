@@ -44,7 +44,7 @@ struct Timeouts {
   std::chrono::milliseconds heartbeat{50};
   std::chrono::milliseconds election_min{300};
   std::chrono::milliseconds election_max{600};
-  // If a log write takes longer than this, a leader stops its heartbeats and transfers the leadership.
+  // If its disk takes longer than this, a leader transfers the leadership to a replica that is clearly faster.
   std::chrono::milliseconds slow_disk{300};
 };
 
@@ -240,7 +240,7 @@ class ReplicatedLog {
   virtual void CutLog(std::function<void(absl::Status)> done) = 0;
 
   // Transfers the leadership to `to` or, with 0, to the most up-to-date voter. Use it before a planned stop. Does
-  // nothing if this replica does not lead. kFailedPrecondition: no voter that could take it answers.
+  // nothing if this replica does not lead. kFailedPrecondition: no voter answers that has a state and a good enough disk.
   virtual absl::Status TransferLeadership(ReplicaId to = ReplicaId()) = 0;
 
   // Adds, promotes or removes a member, after a change that may still be under way. `done` is called once, on the apply
