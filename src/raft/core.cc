@@ -69,7 +69,7 @@ ReplicaId Core::leader() const {
 
 bool Core::ReadyToServe() const {
   const LeaderRole* leader = Leader();
-  return leader != nullptr && sound_ && applied_ >= leader->no_op;
+  return leader != nullptr && sound_ && applied_ >= std::max(leader->no_op, leader->repaired_at);
 }
 
 std::optional<MonotonicTime> Core::LeaderContact(MonotonicTime now) const {
@@ -247,6 +247,8 @@ void Core::Applied(Position index) {
 
 void Core::StateIsSound(bool sound) {
   if (sound_ && !sound) covered_ = Position();
+  // A fetched state may lack writes that this leader has acknowledged.
+  if (!sound_ && sound && IsLeader()) Leader()->repaired_at = log_.last();
   sound_ = sound;
 }
 

@@ -220,6 +220,7 @@ struct Transfer {
 };
 struct LeaderRole {
   Position no_op;               // the first entry of this term
+  Position repaired_at;         // the end of its log when its state last became sound again
   std::vector<Progress> peers;  // all other members of the configuration, sorted by id
   MonotonicTime next_heartbeat{0};
   uint64_t round = 0;                    // number of the last heartbeat round

@@ -177,7 +177,7 @@ void Core::StepPreVote(const Message& message, MonotonicTime now) {
 // time would split the votes, which costs another timeout. If two replicas ask at once, the one with the greater id continues.
 void Core::YieldTo(ReplicaId candidate, MonotonicTime now) {
   const auto* own = std::get_if<CandidateRole>(&role_);
-  if (own != nullptr && (!own->pre || candidate < options_.id)) return;
+  if (IsLeader() || (own != nullptr && (!own->pre || candidate < options_.id))) return;
   // Only once: a replica that hears no answers asks again and again.
   if (!AddOnce(&yielded_to_, candidate)) return;
   election_step_at_ = now;

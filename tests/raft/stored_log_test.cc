@@ -127,6 +127,17 @@ TEST(StatelessTest, AFetchedStateMayBeOlderThanTheDamagedOne) {
   EXPECT_EQ(follower.core->applied(), Position(2));
 }
 
+TEST(StatelessTest, ALeaderWithAnOlderFetchedStateServesOnlyWhenItHasCaughtUp) {
+  Group group(1);
+  group.Propose(1, "a");
+  group[1].StateIsSound(false);
+  group[1].Applied(Position(2));
+  group[1].StateIsSound(true);
+  EXPECT_FALSE(group[1].LeaseUntil().has_value());
+  group[1].Applied(Position(3));
+  EXPECT_TRUE(group[1].ReadyToServe());
+}
+
 TEST(StatelessTest, ALeaderWithoutAStateServesNothingAndPassesOnItsLogAndThenItsLeadership) {
   Group group(3);
   group.Elect(1);

@@ -194,7 +194,6 @@ void World::DamageSomeState() {
     Trace("the state of " + std::to_string(victim->id.value()) + " is damaged");
     victim->damaged = true;
     victim->to_apply.clear();
-    victim->in_flight.clear();
     victim->core->StateIsSound(false);
     AfterStep(victim);
   }
