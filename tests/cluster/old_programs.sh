@@ -2,7 +2,7 @@
 # Puts the programs of a released commit into DIRECTORY, for the tests of upgrades: from the archive of released programs
 # if it lies beside the checkout, otherwise built from the history.
 #
-# usage: old_programs.sh COMMIT DIRECTORY
+# usage: old_programs.sh COMMIT DIRECTORY [FURTHER_PROGRAM...]
 #
 # Without archive and history, as in a source package, DIRECTORY/missing says why, and those tests are skipped.
 # In CI that is a failure.
@@ -10,7 +10,7 @@ set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 commit=$1
 directory=$(realpath -m "$2")
-programs=(terrane-meta terrane-shard terrane-proxy)
+programs=(terrane-meta terrane-shard terrane-proxy "${@:3}")
 
 missing() {
   echo "$*" | tee "$directory/missing"

@@ -3,6 +3,7 @@ import dataclasses
 import os
 import threading
 import time
+from collections.abc import Callable
 from typing import Any
 
 import pymongo
@@ -28,17 +29,7 @@ class _Worker:
         self.rounds = 0
 
     def ask(self, method: str, *arguments: Any, **options: Any) -> Any:
-        """False after an error."""
-        began = time.monotonic()
-        try:
-            return getattr(self.traffic.orders, method)(*arguments, **options)
-        except PyMongoError as error:
-            self.traffic.period.errors.append(f"{method}: {error}"[:300])
-            return False
-        finally:
-            period = self.traffic.period
-            period.requests += 1
-            period.longest = max(period.longest, time.monotonic() - began)
+        return self.traffic.ask(getattr(self.traffic.orders, method), *arguments, **options)
 
     def round(self) -> None:
         key = f"{self.name}-{self.rounds}"
@@ -76,6 +67,19 @@ class Traffic:
         self.threads = [threading.Thread(target=worker.run, daemon=True) for worker in self.workers]
         for thread in self.threads:
             thread.start()
+
+    def ask(self, method: Callable[..., Any], *arguments: Any, **options: Any) -> Any:
+        """False after an error."""
+        began = time.monotonic()
+        try:
+            return method(*arguments, **options)
+        except PyMongoError as error:
+            self.period.errors.append(f"{method.__name__}: {error}"[:300])
+            return False
+        finally:
+            period = self.period
+            period.requests += 1
+            period.longest = max(period.longest, time.monotonic() - began)
 
     def end_period(self) -> Period:
         """Returns when each worker has ended the requests that it began before."""

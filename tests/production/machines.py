@@ -26,8 +26,8 @@ def probe(address: str, path: str) -> tuple[int, str]:
             return 0, ""
 
 
-class Machines:
-    """The first three found the cluster. The application knows all."""
+class BareMachines:
+    """Their network, and the means to run a node on each."""
 
     def __init__(self, site: Site, count: int) -> None:
         self.site = site
@@ -35,23 +35,11 @@ class Machines:
         self.network = Network(site, *self.names)
         self.network.enter()
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
-        self.start(*self.names[:3])
-        self.run("init", "--deadline", "60s")
-        # Only so that the test needs neither five minutes nor gigabytes.
-        for setting, value in (("nodes.replace_after_seconds", REPLACE_AFTER), ("balancer.least_mb", 1), ("balancer.rest_seconds", 0)):
-            self.run("settings", "set", setting, str(value))
-        self.run("collection", "create", "shop.orders", "--chunks", "8")
-        self.traffic = Traffic(f"mongodb://{','.join(self.names)}")
-        site.ends.callback(self.traffic.stopped.set)
-        self.traffic.orders.create_index("of")
-        self.traffic.orders.insert_many({"pad": os.urandom(5000)} for _ in range(int(os.environ.get("TEST_DOCUMENTS", 2000))))
 
-    def start(self, *names: str) -> None:
-        for name in names:
-            self.processes[name] = self.site.spawn(
-                [*self.network.on(name), str(self.site.terrane), "serve", "--dir", str(self.site.work / name), "--listen", "0.0.0.0:7420",
-                 "--mongo-listen", "0.0.0.0:27017", "--http-listen", "0.0.0.0:7480", "--join", "db1:7420,db2:7420,db3:7420", "--insecure",
-                 "--cache", "64MiB"], f"{name}.log")
+    def serve(self, name: str, *flags: str, **variables: str) -> None:
+        self.processes[name] = self.site.spawn(
+            [*self.network.on(name), str(self.site.terrane), "serve", "--dir", str(self.site.work / name), "--listen", "0.0.0.0:7420",
+             "--mongo-listen", "0.0.0.0:27017", "--http-listen", "0.0.0.0:7480", "--insecure", *flags], f"{name}.log", **variables)
 
     def kill(self, *names: str) -> None:
         for name in names:
@@ -97,6 +85,27 @@ class Machines:
         if not all(len(group) == 3 and all(one["endpoint"] in running and not one["learner"] for one in group) for group in groups):
             return False
         return all(probe(f"{name}:7480", "/ready")[0] == 200 for name in self.processes)
+
+
+class Machines(BareMachines):
+    """The first three found the cluster. The application knows all."""
+
+    def __init__(self, site: Site, count: int) -> None:
+        super().__init__(site, count)
+        self.start(*self.names[:3])
+        self.run("init", "--deadline", "60s")
+        # Only so that the test needs neither five minutes nor gigabytes.
+        for setting, value in (("nodes.replace_after_seconds", REPLACE_AFTER), ("balancer.least_mb", 1), ("balancer.rest_seconds", 0)):
+            self.run("settings", "set", setting, str(value))
+        self.run("collection", "create", "shop.orders", "--chunks", "8")
+        self.traffic = Traffic(f"mongodb://{','.join(self.names)}")
+        site.ends.callback(self.traffic.stopped.set)
+        self.traffic.orders.create_index("of")
+        self.traffic.orders.insert_many({"pad": os.urandom(5000)} for _ in range(int(os.environ.get("TEST_DOCUMENTS", 2000))))
+
+    def start(self, *names: str) -> None:
+        for name in names:
+            self.serve(name, "--join", "db1:7420,db2:7420,db3:7420", "--cache", "64MiB")
 
     @contextlib.contextmanager
     def step(self, what: str, shards: int, nodes: int | None = None, without_errors: bool = True) -> Iterator[None]:

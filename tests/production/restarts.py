@@ -122,4 +122,5 @@ def main() -> None:
             traffic.finish()
 
 
-main()
+if __name__ == "__main__":
+    main()
