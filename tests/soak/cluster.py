@@ -2,7 +2,9 @@
 from __future__ import annotations
 
 import json
+import os
 import subprocess
+import sys
 from pathlib import Path
 from typing import Any
 
@@ -10,7 +12,14 @@ from pymongo import MongoClient
 
 from dataset import Doc, SHARDS, STUCK_SECONDS
 
+sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
+from machine_faults import Disk, Preload, preload_environment  # noqa: E402
+
 CLOCK_FILE = "jump"
+PRELOAD_FILE = Path("faults")  # in the directory of each process
+NEED_NETWORK = {"partition", "one-way"}
+NEED_PRELOAD = {"slow-disk", "hanging-sync", "hanging-read", "wrong-clock"}
+DISK_BYTES = 32 << 30  # the image is sparse
 
 
 def findings_in(output: str) -> list[str]:
@@ -23,13 +32,18 @@ class Cluster:
         """A small one has only what a move needs."""
         self.terrane, self.directory, self.replicas, self.faults = terrane, directory, replicas, faults
         self.shards, self.metadata, self.proxies = (2, 1, 1) if small else (len(SHARDS), replicas, 2)
-        self.uri = ""
+        self.uri = self.namespaces = ""
+        self.environment = dict(os.environ)
+        self.preloads: dict[str, Preload] = {}
+        self.disks: dict[str, Disk] = {}
 
     def __enter__(self) -> Cluster:
         try:
-            self.uri = self.ask("cluster", "start", "--shards", self.shards, "--replicas", self.replicas, "--metadata", self.metadata,
-                                "--proxies", self.proxies, "--mongo", "--wait", "80s",
-                                *["--netns"] * ("partition" in self.faults))["mongo_uri"]
+            started = self.ask("cluster", "start", "--shards", self.shards, "--replicas", self.replicas, "--metadata", self.metadata,
+                               "--proxies", self.proxies, "--mongo", "--wait", "80s", *["--netns"] * bool(NEED_NETWORK & {*self.faults}))
+            self.uri, self.namespaces = started["mongo_uri"], started.get("namespaces", "")
+            if {"power", *NEED_PRELOAD} & {*self.faults}:
+                self.equip_replicas()
             if "clock" in self.faults:
                 self.restart_shards_with([f"--test-clock-jump={CLOCK_FILE}"])
         except BaseException:
@@ -39,11 +53,29 @@ class Cluster:
 
     def __exit__(self, *_: object) -> None:
         self.run("cluster", "stop")
+        for disk in self.disks.values():
+            disk.remove()
+
+    def equip_replicas(self) -> None:
+        """Gives them disks and clocks that can fail."""
+        names = [process["name"] for process in self.processes() if process["role"] != "proxy"]
+        self.ask("cluster", "stop")
+        for name in names:
+            directory = self.directory / name
+            if NEED_PRELOAD & {*self.faults}:
+                self.environment |= preload_environment(self.terrane, PRELOAD_FILE)
+                self.preloads[name] = Preload(self.directory / f"{name}.faults")
+                (directory / PRELOAD_FILE).symlink_to(f"../{name}.faults")
+            if "power" in self.faults:
+                (directory / "log").rename(self.directory / f"{name}.log")  # so that a power cut takes no lines
+                (directory / "log").symlink_to(f"../{name}.log")
+                self.disks[name] = Disk(directory, DISK_BYTES)
+        self.uri = self.ask("cluster", "start", "--mongo", "--wait", "80s")["mongo_uri"]
 
     def run(self, *words: object) -> subprocess.CompletedProcess[str]:
         texts = [json.dumps(word) if isinstance(word, dict) else str(word) for word in words]
         return subprocess.run([self.terrane, *texts, "--json", "--dir", str(self.directory)], capture_output=True,
-                              text=True, input="", timeout=STUCK_SECONDS, check=False)
+                              text=True, input="", timeout=STUCK_SECONDS, check=False, env=self.environment)
 
     def ask(self, *words: object) -> Any:
         done = self.run(*words)
@@ -58,6 +90,10 @@ class Cluster:
 
     def processes(self) -> list[Doc]:
         return list(self.ask("cluster", "status")["processes"])
+
+    def on(self, process: Doc) -> list[str]:
+        """A command that runs another one in the network of this process."""
+        return ["nsenter", f"--net=/var/run/netns/{self.namespaces.replace('*', process['name'])}"]
 
     def connect(self, **options: Any) -> Any:
         client: Any = MongoClient(self.uri, socketTimeoutMS=STUCK_SECONDS * 1000, tz_aware=True,

@@ -25,7 +25,8 @@ DOCUMENTED = [
     ("", "(max-queue-time)"),  # monitoring.md: the machine is too busy
 ]
 CHECKS = ["bank", "ledger", "counter", "many", "unique", "index", "cursor", "ttl", "output", "stream", "backup",
-          "crash", "error", "stuck", "keyless", "missing key", "validator", "special index", "view", "pre-image", "capped"]
+          "crash", "error", "stuck", "keyless", "missing key", "validator", "special index", "view", "pre-image", "capped",
+          "status"]
 
 
 def difference(seen: Iterable[Any], right: Iterable[Any]) -> str:

@@ -22,16 +22,19 @@ from typing import Any
 
 from builds import examine_builds
 from capped import CappedLog
-from cluster import Cluster
+from cluster import NEED_NETWORK, Cluster
 from dataset import (ACCOUNTS, BALANCE, Doc, Dump, GROUP, GROUPS, INDEXES, KEYS, OPTIONS, SHARDED, STILL, STUCK_SECONDS,
                      UNSHARDED, key_of, still_document)
-from faults import FAULTS, Faults
+from faults import FAULTS, NEED_PEERS, Faults
 from members import Members, PreImages
 from operations import Operator
 from products import Products
 from run import CHECKS, Run
 from stream import Stream
 from workloads import Bank, Counters, Items, Unique, read_slowly, write_expiring, write_output
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
+from machine_faults import use_own_mounts  # noqa: E402
 
 
 def fill(run: Run, products: Products, log: CappedLog) -> None:
@@ -177,7 +180,8 @@ def main() -> int:
     parser.add_argument("--terrane", type=Path, required=True, help=argparse.SUPPRESS)
     parser.add_argument("--dir", help="where to make the directory of the run")
     parser.add_argument("--keep", action="store_true", help="keep the directory of a clean run too")
-    parser.add_argument("--faults", nargs="*", choices=FAULTS, help="default: all that the number of replicas allows")
+    parser.add_argument("--faults", nargs="*", choices=FAULTS, metavar="FAULT",
+                        help=f"{', '.join(FAULTS)}; default: all that the number of replicas allows")
     parser.add_argument("--plant", action="store_true", help="plant a mistake for each check, and fail if one is not found")
     parser.add_argument("--builds", type=int, metavar="N", help="instead: N index builds and moves under writes, with a kill in each")
     options = parser.parse_args()
@@ -186,14 +190,16 @@ def main() -> int:
             parser.error("--builds must be greater than 0, needs --replicas 3 or 5, and takes neither --plant nor --faults")
         options.faults = []
     if options.faults is None:
-        options.faults = [] if options.plant else [fault for fault in FAULTS if fault != "wipe" or options.replicas > 1]
-    if "wipe" in options.faults and options.replicas == 1:
-        parser.error("--faults wipe needs --replicas 3 or 5")
+        options.faults = [] if options.plant else [fault for fault in FAULTS if fault not in NEED_PEERS or options.replicas > 1]
+    if options.replicas == 1 and (impossible := NEED_PEERS & {*options.faults}):
+        parser.error(f"--faults {' '.join(sorted(impossible))} needs --replicas 3 or 5")
     if not (options.seconds > 0 and options.cores > 0):
         parser.error("--seconds and --cores must be greater than 0")
-    if "partition" in options.faults and subprocess.run(["unshare", "--net", "true"], check=False).returncode != 0:
-        print("soak: Skipped\npartitions need root; --faults kill wipe clock goes without them")
+    if {"power", *NEED_NETWORK} & {*options.faults} and subprocess.run(["unshare", "--net", "true"], check=False).returncode != 0:
+        print("soak: Skipped\nthe faults partition, one-way and power need root; --faults chooses others")
         return 77
+    if "power" in options.faults:
+        use_own_mounts()
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     directory = Path(tempfile.mkdtemp(prefix=f"terrane-soak-{options.seed}-", dir=options.dir))
     try:

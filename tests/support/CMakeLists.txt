@@ -21,6 +21,10 @@ terrane_test_library(support_cluster DEPS support_faults tools GTest::gtest
                              shard_faults.cc settings.cc)
 target_compile_definitions(support_cluster PRIVATE TERRANE_BINARY_DIR="${CMAKE_BINARY_DIR}")
 
+# Slow disks and wrong clocks for any program. machine_faults.py looks for it beside the programs.
+add_library(fault_preload MODULE EXCLUDE_FROM_ALL fault_preload.c)
+set_target_properties(fault_preload PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+
 # Without the optimizer, all code of a function stays under its symbol.
 add_library(tsan_handoffs OBJECT EXCLUDE_FROM_ALL tsan_handoffs.cc)
 target_compile_options(tsan_handoffs PRIVATE -O0)
