@@ -1,0 +1,152 @@
+"""One row of the fault table: a fault on the leader, on a follower or on all nodes, and what application and operator see."""
+import dataclasses
+import re
+import sys
+import time
+from collections.abc import Callable
+from contextlib import AbstractContextManager
+from functools import partial
+
+from faults_machines import SickMachines
+from site_of_test import SOURCE, Site
+
+sys.path.append(str(SOURCE / "tests/support"))
+from machine_faults import FOREVER_MS, HOUR, SAYS, STATUS_SECONDS  # noqa: E402
+
+LEAST_SECONDS = 3  # of a fault
+SERVE_SECONDS = 45  # for two rounds of each worker
+HEAL_SECONDS = 60
+TARGETS = ["leader", "follower", "all"]
+HEADER = ("| fault | on | lasted | requests | errors | longest wait | line of `status` | after | gone after | lost | verdict |\n"
+          "|---|---|--:|--:|--:|--:|---|--:|--:|--:|---|")
+
+
+@dataclasses.dataclass(frozen=True)
+class Fault:
+    title: str
+    inject: Callable[[SickMachines, list[str]], AbstractContextManager[None]]
+    says: str  # a key of SAYS
+    stops_all: bool = True  # on all nodes, no database could serve
+
+
+def preloaded(field: str, value: int) -> Callable[[SickMachines, list[str]], AbstractContextManager[None]]:
+    return partial(SickMachines.preloaded, field=field, value=value)
+
+
+FAULTS = {
+    "sync-400ms": Fault("syncs of 400 ms", preloaded("sync_ms", 400), "sync", stops_all=False),
+    "sync-2s": Fault("syncs of 2 s", preloaded("sync_ms", 2000), "sync", stops_all=False),
+    "sync-hangs": Fault("hanging syncs", preloaded("sync_ms", FOREVER_MS), "sync"),
+    "read-hangs": Fault("hanging reads", preloaded("read_ms", FOREVER_MS), "read"),
+    "data-bit": Fault("flipped bit in a data file", SickMachines.damaged_data, "damage"),
+    "log-bit": Fault("flipped bit in the log", SickMachines.damaged_log, "damage"),
+    "frozen": Fault("frozen process", SickMachines.frozen, "absent"),
+    "clock-ahead": Fault("clock an hour ahead", preloaded("clock_seconds", HOUR), "clock", stops_all=False),
+    "clock-behind": Fault("clock an hour behind", preloaded("clock_seconds", -HOUR), "clock", stops_all=False),
+    "dns": Fault("silent DNS", SickMachines.silent_names, "names", stops_all=False),
+    "calls-out": Fault("one way: its calls are lost", partial(SickMachines.one_way, outgoing=True), "link"),
+    "calls-in": Fault("one way: calls to it are lost", partial(SickMachines.one_way, outgoing=False), "link"),
+    "kill": Fault("kill -9", SickMachines.killed, "absent"),
+    "power": Fault("power cut", SickMachines.without_power, "absent"),
+}
+
+
+class Row:
+    def __init__(self, site: Site, kind: str, target: str) -> None:
+        self.fault, self.target = FAULTS[kind], target
+        self.machines = machines = SickMachines(site, own_disks=kind == "power")
+        self.traffic = machines.traffic
+        holders = machines.holders("s1")
+        self.victims = {"leader": holders[:1], "follower": holders[1:2], "all": machines.names}[target]
+        # An operator asks a node that works. This one tries the others first.
+        self.asked = sorted(machines.names, key=lambda name: name in self.victims)
+        self.must_serve = target != "all" or not self.fault.stops_all
+        # Clocks that agree are right, as far as the cluster can know.
+        self.must_be_named = target != "all" or self.fault.says != "clock"
+        self.failures: list[str] = []
+        self.line = ""
+        self.named_after: float | None = None
+        self.ended: set[str] = set()
+
+    def names_the_fault(self, line: str) -> bool:
+        if line.startswith("error: "):
+            return self.target == "all" and self.fault.says == "absent"  # no node is there to answer
+        places = [place for name in self.victims for place in (name, self.machines.network.addresses[name])]
+        return bool(re.search(SAYS[self.fault.says], line)) and (self.target == "all" or any(place in line for place in places))
+
+    def is_repaired(self) -> bool:
+        """A repair can be over between two looks at the status."""
+        machines = self.machines
+        return bool(machines.damaged) and all(is_gone() for is_gone in machines.damaged) and machines.has_all_copies(1)
+
+    def await_line(self, began: float) -> None:
+        while time.monotonic() - began < (STATUS_SECONDS if self.must_be_named else 3 * LEAST_SECONDS):
+            lines = self.machines.complaints(self.asked)
+            if named := list(filter(self.names_the_fault, lines)):
+                self.line, self.named_after = named[0], time.monotonic() - began
+                return
+            if self.is_repaired():
+                self.line = "(repaired before `status` showed it)"
+                return
+            self.line = f"(only: {lines[0]})" if lines else self.line
+            time.sleep(0.3)
+        if self.must_be_named:
+            self.failures.append("no line")
+
+    def serves(self) -> bool:
+        """Waits until each worker has finished a round that began after now."""
+        goals = [worker.rounds + 2 for worker in self.traffic.workers]
+        return self.within(SERVE_SECONDS, lambda: all(worker.rounds >= goal for worker, goal in zip(self.traffic.workers, goals)))
+
+    def within(self, seconds: float, condition: Callable[[], bool]) -> bool:
+        end = time.monotonic() + seconds
+        while not condition():
+            if time.monotonic() > end or self.traffic.wrong:
+                return False
+            time.sleep(0.2)
+        return True
+
+    def is_healthy(self) -> bool:
+        self.ended.update(self.machines.start_ended())
+        lines = self.machines.complaints(self.asked)
+        return not any(map(self.names_the_fault, lines)) and self.machines.has_all_copies(1)
+
+    def recount(self) -> str:
+        try:
+            return f"0 of {self.traffic.finish()}"
+        except AssertionError as wrong:
+            self.failures.append(f"LOST OR WRONG: {wrong}")
+            return "some"
+        except Exception as error:
+            self.failures.append(f"no recount: {error}")
+            return "unknown"
+
+    def run(self) -> list[str]:
+        """Returns the cells. The last one is the verdict."""
+        self.traffic.end_period()
+        with self.fault.inject(self.machines, self.victims):
+            began = time.monotonic()
+            self.await_line(began)
+            time.sleep(max(0, began + LEAST_SECONDS - time.monotonic()))
+            if self.must_serve and not self.serves():
+                self.failures.append("does not serve")
+            # The cluster repairs one replica by itself. If all are damaged, the end of the fault restores their files.
+            if self.machines.damaged and self.must_serve and not self.within(HEAL_SECONDS, self.is_repaired):
+                self.failures.append("not repaired")
+            lasted = time.monotonic() - began
+        over = time.monotonic()
+        gone = f"{time.monotonic() - over:.1f} s" if self.within(HEAL_SECONDS, self.is_healthy) else "never"
+        if gone == "never":
+            self.failures.append(f"stays sick: {' '.join(self.machines.complaints(self.asked)[:1])}")
+        if self.ended and self.must_serve:
+            self.failures.append(f"{' and '.join(sorted(self.ended))} ended")
+        if not self.serves():
+            self.failures.append("does not serve afterwards")
+        for reader in self.machines.readers:
+            reader.join()
+        lost, seen = self.recount(), self.traffic.period
+        if seen.errors and self.must_serve:
+            self.failures.append(f"errors: {seen.errors[0].split(', full error')[0]}")
+        return [self.fault.title, self.target, f"{lasted:.0f} s", str(seen.requests), str(len(seen.errors)), f"{seen.longest:.1f} s",
+                self.line or "none", "" if self.named_after is None else f"{self.named_after:.1f} s", gone, lost,
+                "; ".join(f"{failure:.250}" for failure in self.failures) or "ok"]
