@@ -179,7 +179,9 @@ class Faults:
     def lines_about(self, process: Doc) -> list[str] | None:
         """Of `terrane status`. None: it has no answer."""
         status = json.loads(self.cluster.run("status", "--deadline", "5s").stdout or "{}")
-        return [line for line in complaints(status) if process["endpoint"] in line] if "problems" in status else None
+        # If the cluster's time has run ahead, a warning stays until the clocks have caught up.
+        lines = [line for line in complaints(status) if process["endpoint"] in line and "the cluster's time" not in line]
+        return lines if "problems" in status else None
 
     def expect_line(self, process: Doc, says: str, seconds: float = STATUS_SECONDS) -> None:
         def is_named() -> bool:

@@ -25,13 +25,13 @@ HOUR = 3600
 STATUS_SECONDS = 30  # within which `terrane status` must name a fault
 # What the line of `terrane status` says about each kind of fault, besides the machine.
 SAYS = {
-    "sync": r"disk|sync",
-    "read": r"disk|store",
+    "sync": r"the disk of .* (hangs|is slow)",
+    "read": r"the disk of .* of its data",
     "damage": r"damage|whole copy|checksum|does not vote|learner",
-    "clock": r"clock",
+    "clock": r"the clock of",
     "names": r"DNS|name server|resolve|look(s|ed)? ?up",
     "link": r"hear|reach|silent|answer|one way",
-    "absent": r"silent|answer|reach",
+    "absent": r"silent|answer|reach|heard",
 }
 
 
