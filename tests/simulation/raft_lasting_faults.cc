@@ -47,7 +47,7 @@ void World::CutOneWay(const Configuration& members, Replica* leader) {
 // The group may need a failover. Then it must commit at the pace of its disks.
 void World::Endure(const std::string& fault, Time sync_time, uint64_t most_new_leaders) {
   Trace("from now on " + fault);
-  const uint64_t leaders = ledger_.leaders();
+  const Position before = ledger_.committed();
   for (const Time failed_over = now_ + 2s; failure_.empty() && now_ < failed_over;) RunUntilQuiet();
   const uint64_t goal = counts_.acknowledged + 2 * kRegisters;
   const Time deadline = now_ + 5s + 16 * sync_time;
@@ -55,7 +55,12 @@ void World::Endure(const std::string& fault, Time sync_time, uint64_t most_new_l
     if (now_ > deadline) Fail("the group does not commit while " + fault);
     RunUntilQuiet();
   }
-  if (ledger_.leaders() > leaders + most_new_leaders) Fail("the leader changes too often while " + fault);
+  // Two candidates may overtake each other in one failover, so only leaders that have committed count.
+  uint64_t new_leaders = 0;
+  for (Position i = before; i < ledger_.committed(); i = i + 1) {
+    if (ledger_.TermOf(i) != ledger_.TermOf(i + 1)) ++new_leaders;
+  }
+  if (new_leaders > most_new_leaders) Fail("the leader changes too often while " + fault);
 }
 
 }  // namespace terrane::raft
