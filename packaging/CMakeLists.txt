@@ -18,7 +18,8 @@ add_custom_command(OUTPUT ${completion}
 install(FILES ${completion} DESTINATION ${CMAKE_INSTALL_DATAROOTDIR}/bash-completion/completions COMPONENT terrane)
 
 install(FILES ${CMAKE_SOURCE_DIR}/README.md ${CMAKE_SOURCE_DIR}/LICENSE DESTINATION ${doc_dir}/terrane COMPONENT terrane)
-install(FILES compose.yaml grafana-dashboard.json kubernetes.yaml DESTINATION ${CMAKE_INSTALL_DATAROOTDIR}/terrane COMPONENT terrane)
+install(FILES compose.yaml grafana-dashboard.json kubernetes.yaml prometheus-alerts.yml
+        DESTINATION ${CMAKE_INSTALL_DATAROOTDIR}/terrane COMPONENT terrane)
 install(SCRIPT install_services.cmake COMPONENT terrane)
 
 # Component `development`: Terrane::client and the protos.

@@ -1,6 +1,6 @@
 include(Tests)
 add_subdirectory(support)
-foreach(name support_test common document geo query workload routing frames rpc access web raft replication storage search ownership transfer
+foreach(name support_test common document geo query workload routing frames rpc health access web raft replication storage search ownership transfer
              shard migration balancer node_planner metadata proxy mongo client local_cluster node formats relational cutover
              streams backup importer tools)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${name}/CMakeLists.txt)

@@ -9,6 +9,7 @@
 #include "frames/loop.h"
 #include "rpc/status.h"
 #include "terrane/v1/backup.pb.h"
+#include "terrane/v1/diagnostics.pb.h"
 #include "terrane/v1/documents.pb.h"
 #include "terrane/v1/transactions.pb.h"
 
@@ -38,7 +39,9 @@ uint64_t IdOfSteps(const Message& request) {
   return absl::HashOf(retry->session(), retry->statement()) >> 12;
 }
 
+// Also whether it looks for the cause.
 bool RecoversMetadata(const Message& request) {
+  if (request.GetDescriptor()->file() == v1::SurveyReplicasRequest::descriptor()->file()) return true;
   const auto* const inspect = dynamic_cast<const v1::InspectGroupRequest*>(&request);
   const auto* const recover = dynamic_cast<const v1::RecoverGroupRequest*>(&request);
   return (inspect != nullptr && inspect->shard().empty()) || (recover != nullptr && recover->shard().empty());

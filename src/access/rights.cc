@@ -7,6 +7,7 @@
 #include "terrane/v1/backup.pb.h"
 #include "terrane/v1/changes.pb.h"
 #include "terrane/v1/cluster.pb.h"
+#include "terrane/v1/diagnostics.pb.h"
 #include "terrane/v1/nodes.pb.h"
 #include "terrane/v1/placement.pb.h"
 #include "terrane/v1/transactions.pb.h"
@@ -97,7 +98,8 @@ class Rules {
 
   void AddCluster() {
     Add<v1::StatusRequest, v1::ListMigrationsRequest, v1::ShowMigrationRequest, v1::ListSettingsRequest,
-        v1::GetLoadRequest>(kSeesStatus, Kind::kLook, "", Need::Kind::kOne);
+        v1::GetLoadRequest, v1::SurveyReplicasRequest>(kSeesStatus, Kind::kLook, "", Need::Kind::kOne);
+    Add<v1::InspectProcessRequest>(action::kServerStatus | action::kGetCmdLineOpts, Kind::kLook);
     Add<v1::ListShardsRequest>(action::kListShards, Kind::kLook);
     Add<v1::ResetQueriesRequest>(action::kEnableProfiler, Kind::kCommand);
     Add<v1::MoveChunkRequest>(action::kMoveChunk | action::kMoveCollection, Kind::kCommand, "collection",

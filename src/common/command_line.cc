@@ -11,6 +11,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "common/process.h"
+#include "common/process_record.h"
 #include "common/settings_file.h"
 #include "common/status.h"
 #include "common/suggest.h"
@@ -209,6 +210,12 @@ std::optional<int> CommandLine::Parse(int argc, const char* const* argv) {
     std::cerr << "error: " << error.what() << ". See " << rep_->app.get_name() << " --help\n";
     return kExitUsage;
   }
+  std::vector<std::string> given;
+  for (const Rep::Setting& setting : rep_->settings) {
+    const CLI::results_t& values = rep_->app.get_option("--" + setting.name)->results();
+    if (!values.empty()) given.push_back(StrCat(setting.name, "=", values.back()));
+  }
+  ProcessRecord::OfProcess().SetSettings(std::move(given));
   return std::nullopt;
 }
 

@@ -8,6 +8,7 @@
 #include <memory>
 
 #include "absl/strings/str_format.h"
+#include "common/process_record.h"
 #include "common/status.h"
 
 namespace terrane {
@@ -136,6 +137,10 @@ void Log(LogLevel level, std::string_view component, std::string_view message, L
   line.append(" msg=");
   AppendText(message, &line);
   for (const LogField& field : fields) field.AppendTo(&line);
+  if (level >= LogLevel::kInfo) {
+    const spdlog::string_view_t name = spdlog::level::to_string_view(ToSpdlog(level));
+    ProcessRecord::OfProcess().AddLogLine({name.data(), name.size()}, line);
+  }
   Logger()->log(ToSpdlog(level), spdlog::string_view_t(line.data(), line.size()));
 }
 

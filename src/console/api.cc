@@ -15,6 +15,7 @@
 #include "rpc/any_method.h"
 #include "terrane/v1/access.pb.h"
 #include "terrane/v1/cluster.pb.h"
+#include "terrane/v1/diagnostics.pb.h"
 #include "terrane/v1/placement.pb.h"
 #include "terrane/v1/workload.pb.h"
 
@@ -36,10 +37,11 @@ std::unique_ptr<Message> NewOneOf(std::string_view name) {
 // Null: the page has no such call.
 std::unique_ptr<Message> NewRequest(std::string_view name) {
   return NewOneOf<v1::StartLoginRequest, v1::FinishLoginRequest, v1::WhoAmIRequest, v1::StatusRequest,
-                  v1::ListCollectionsRequest, v1::ListChunksRequest, v1::ListMigrationsRequest,
-                  v1::ShowMigrationRequest, v1::MoveChunkRequest, v1::AbortMigrationRequest, v1::ListOperationsRequest,
-                  v1::CancelOperationRequest, v1::FindRequest, v1::ExplainRequest, v1::GetLoadRequest,
-                  v1::ListQueriesRequest, v1::GetPlanRequest, v1::ExplainChunkRequest, v1::ListHistoryRequest>(name);
+                  v1::SurveyReplicasRequest, v1::ListCollectionsRequest, v1::ListChunksRequest,
+                  v1::ListMigrationsRequest, v1::ShowMigrationRequest, v1::MoveChunkRequest, v1::AbortMigrationRequest,
+                  v1::ListOperationsRequest, v1::CancelOperationRequest, v1::FindRequest, v1::ExplainRequest,
+                  v1::GetLoadRequest, v1::ListQueriesRequest, v1::GetPlanRequest, v1::ExplainChunkRequest,
+                  v1::ListHistoryRequest>(name);
 }
 
 absl::Status PassGuard(access::Guard& guard, const frames::Arrival& arrival, frames::Call* call) {

@@ -82,6 +82,7 @@ void AddInitCommand(Command& root, Cli& cli);
 void AddNodeCommands(Command& root, Cli& cli);
 void AddClusterCommands(Command& root, Cli& cli);
 void AddStatusCommands(Command& root, Cli& cli);
+void AddDiagnoseCommand(Command& root, Cli& cli);
 void AddSettingsCommands(Command& root, Cli& cli);
 void AddCollectionCommands(Command& root, Cli& cli);
 void AddReshardCommand(Command& collection, Cli& cli);
@@ -127,6 +128,7 @@ void AddRecoverCommands(Command& root, Cli& cli);
 
 // For Command::ListedAs, so that the main help fits one screen.
 inline constexpr char kNodesListing[] = "Run a node; found a cluster; list and retire nodes";
+inline constexpr char kHealthListing[] = "Show whether it is healthy; write a bug report";
 inline constexpr char kCopiesListing[] = "Copy the cluster, and bring it back";
 inline constexpr char kOtherSystemsListing[] = "Move in from MongoDB or MySQL; send changes to Kafka";
 inline constexpr char kRequestsListing[] = "Requests that run now; costly queries, with advice";

@@ -164,7 +164,7 @@ TEST_F(ServerTest, StatusSaysInSentencesWhatIsWrong) {
   const auto add = [&](uint64_t id, int64_t silent_ms) {
     v1::ReplicaStatus* replica = heartbeat.mutable_statistics()->add_replicas();
     replica->set_replica_id(id);
-    replica->set_endpoint(absl::StrCat("host:", id));
+    replica->set_endpoint(absl::StrCat("127.0.0.1:", id));
     replica->set_silent_ms(silent_ms);
     replica->set_feature_level(kFeatureLevel);
     return replica;
@@ -179,7 +179,9 @@ TEST_F(ServerTest, StatusSaysInSentencesWhatIsWrong) {
   }
   full = status();
   ASSERT_EQ(full.problems_size(), 2) << full.DebugString();
-  EXPECT_EQ(full.problems(0), "replica 3 of shard s1 at host:3 has not been heard of for 12 s");
+  EXPECT_EQ(full.problems(0),
+            "replica 3 of shard s1 at 127.0.0.1:3 has not been heard of for 12 s. Start its process; if it runs, it is "
+            "frozen or cut off. If its machine is gone: terrane shard replica replace");
   EXPECT_EQ(full.problems(1), "no further replica of shard s1 may fail: exactly a majority of its voters answers");
 
   // Nothing more comes from it.
@@ -188,6 +190,7 @@ TEST_F(ServerTest, StatusSaysInSentencesWhatIsWrong) {
     problems = absl::StrJoin(status().problems(), "; ");
     return problems.find("shard s1 has been silent for 3 s") != std::string::npos;
   })) << problems;
+  EXPECT_NE(problems.find("Start the process at " + s1_.address()), std::string::npos) << problems;
 
   heartbeat.set_shard("s9");
   grpc::ClientContext context;

@@ -27,8 +27,7 @@ class SlowMovesTest : public ::testing::Test {
 
 TEST_F(SlowMovesTest, AVerificationIsAProblemOnlyWhenItStandsStill) {
   EXPECT_THAT(StatusAt(1029).problems(), IsEmpty());
-  EXPECT_THAT(StatusAt(1030).problems(),
-              ElementsAre("migration 7 has been in verifying for 30 s (terrane move show 7)"));
+  EXPECT_THAT(StatusAt(1030).problems(), ElementsAre("move 7 has been in verifying for 30 s (terrane move show 7)"));
   EXPECT_THAT(StatusAt(1600, seconds(1571)).problems(), IsEmpty());
   EXPECT_EQ(StatusAt(1600, seconds(1570)).problems_size(), 1);
   EXPECT_THAT(StatusAt(1029, seconds(900)).problems(), IsEmpty()) << "that was in an earlier stage";

@@ -15,6 +15,8 @@ from pymongo.errors import OperationFailure
 from rights import expect_code
 from site_of_test import SOURCE, Cluster, Site, free_address, wait_until
 
+ALERT_RULES = SOURCE / "packaging/prometheus-alerts.yml"
+
 
 def fetch(url: str, context: ssl.SSLContext | None = None) -> str:
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context))
@@ -58,6 +60,9 @@ def prometheus_answers_the_dashboard(site: Site) -> None:
     for query in queries:
         wait_until(lambda: application.shop.orders.find_one({"_id": 1}) and has_data(prometheus, query), f"{query} has data")
     print(f"{len(queries)} queries have data")
+    cluster.run("backup", "create", "saved")
+    for metric in set(re.findall(r"\bterrane_\w+", ALERT_RULES.read_text())):
+        wait_until(lambda: has_data(prometheus, metric), f"{metric} of the alert rules exists")
 
     context = ssl.create_default_context(cafile=site.work / "certs/ca.pem")
     try:

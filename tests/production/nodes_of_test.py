@@ -54,8 +54,9 @@ class Node:
         return json.loads(self.run(*words, "--json"))
 
     def status(self) -> Any:
-        """Empty if the node does not answer."""
-        return json.loads(self.site.attempt("status", "--json", "--proxy", self.address).stdout or "{}")
+        """Empty if the node or the metadata service does not answer."""
+        status = json.loads(self.site.attempt("status", "--json", "--proxy", self.address).stdout or "{}")
+        return {} if status.get("partial") else status
 
     def await_voters(self, *shards: int) -> None:
         """Until the shards have so many voters, the metadata service has three, and all are up to date."""

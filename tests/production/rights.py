@@ -24,7 +24,8 @@ ALLOWED = {
     "read": {"read", "readWrite", "admin"},
     "admin": {"admin"},
 }
-INTERNAL = ("Shard", "Raft", "Metadata/", "ChangeSources/", "Founding/", "NodeHeartbeats/", "NodeAddresses/", "WorkloadReports/")
+INTERNAL = ("Shard", "Raft", "Metadata/", "ChangeSources/", "Founding/", "NodeHeartbeats/", "NodeAddresses/", "WorkloadReports/",
+            "ProcessReports/")
 
 # The arguments name things that do not exist, so a command that is allowed changes little.
 IN_SHOP = {"collection": "shop.none"}
@@ -47,7 +48,8 @@ GRPC: dict[str, list[tuple[str, dict[str, Any]]]] = {
                    ("Cluster/SplitChunk Cluster/Check Cluster/Compact", IN_SHOP)],
     "read": [("Cluster/Status Cluster/ListShards Cluster/ListMigrations Cluster/ShowMigration Cluster/ListSettings "
               "Cluster/ListChunks Placement/GetPlan Placement/ExplainChunk Placement/ListHistory Changes/Read "
-              "Nodes/List Nodes/GetPlan Nodes/ListHistory Workload/ListQueries Workload/GetLoad", {})],
+              "Nodes/List Nodes/GetPlan Nodes/ListHistory Workload/ListQueries Workload/GetLoad "
+              "Diagnostics/SurveyReplicas Diagnostics/InspectProcess", {})],
     "admin": [("Cluster/MoveChunk", IN_SHOP),
               ("Cluster/AbortMigration Cluster/DecideMigration Cluster/Verify Cluster/ChangeReplica Cluster/StepDown "
                "Cluster/ChangeMetadataNode Cluster/FinishUpgrade Cluster/PauseMigration "

@@ -27,6 +27,7 @@ import dumps
 import expression_errors
 import foreign_certificates
 import founding
+import health_reports
 import host_names
 import hot_documents
 import imported_files
@@ -110,6 +111,9 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "ServeStaysOnLoopbackWithoutTlsAndUsers": serve.stays_on_loopback_without_tls_and_users,
     "NodesJoinAndRecoverUnderTlsAndUsers": serve.nodes_join_and_recover,
     "PrometheusAnswersTheDashboard": monitoring.prometheus_answers_the_dashboard,
+    "AlertRulesFireOnlyOnFaults": health_reports.alert_rules_fire_only_on_faults,
+    "StatusNamesFaultsAlsoWithoutAMajority": health_reports.status_names_faults_also_without_a_majority,
+    "DiagnosisHasNoDocumentsOrSecrets": health_reports.diagnosis_has_no_documents_or_secrets,
     "ListsCancelsAndTracesRequests": monitoring.lists_cancels_and_traces_requests,
     "AnswersOverloadByName": monitoring.answers_overload_by_name,
     "RestoresABackupTakenUnderWritesAndMoves": backups.restores_a_backup_taken_under_writes_and_moves,

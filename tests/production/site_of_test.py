@@ -175,7 +175,7 @@ class Cluster:
         """Also of a cluster that has problems."""
         def answer() -> Any:
             report = json.loads(self.site.attempt("status", "--json", "--dir", str(self.directory)).stdout or "{}")
-            return report if "shards" in report else None
+            return report if "shards" in report and not report.get("partial") else None
 
         return wait_until(answer, "the cluster tells its status")
 

@@ -3,12 +3,9 @@ import {byId, bytes, duration, element, moment, plural, show, stored, table} fro
 
 // For problems whose sentence does not say what to do.
 const ADVICE = [
-  [/^metadata node .* does not answer/, 'Start its process. If its machine is gone: terrane metadata replace.'],
   [/^no further/, 'Bring the missing ones back before you stop or upgrade anything.'],
-  [/^replica .* has not been heard of/, 'Start its process. If its machine is gone: terrane shard replica replace.'],
-  [/^shard .* has been silent/, 'Start its replicas. If most of them are lost for good: terrane shard recover.'],
   [/^replica .* waits/, 'The log of that replica says more.'],
-  [/^migration /, 'Wait, or abort the move below; its chunk then stays where it is.'],
+  [/^move /, 'Wait, or abort the move below; its chunk then stays where it is.'],
   [/is not usable yet/, 'Start the shards that do not answer.'],
   [/^no shard has registered/, 'Start a shard with the addresses of this metadata service.'],
 ];
@@ -20,9 +17,11 @@ export function showHealth(status) {
     ? element('strong', {class: 'good'}, 'Healthy')
     : element('strong', {class: 'error'}, plural(status.problems.length, 'problem'));
   const answering = status.metadata.filter((node) => node.reachable).length;
-  show(byId('summary'), state, `: ${plural(status.shards.length, 'shard')}, ${plural(status.chunks, 'chunk')}, ` +
-    `${plural(status.documents, 'document')}, ${bytes(status.bytes)}. ` +
-    `Metadata nodes that answer: ${answering} of ${status.metadata.length}.`);
+  show(byId('summary'), state, status.partial
+    ? ': the metadata service does not answer, so this is the view of one proxy.'
+    : `: ${plural(status.shards.length, 'shard')}, ${plural(status.chunks, 'chunk')}, ` +
+      `${plural(status.documents, 'document')}, ${bytes(status.bytes)}. ` +
+      `Metadata nodes that answer: ${answering} of ${status.metadata.length}.`);
   const problems = status.problems.map((problem) => element('li', {}, element('span', {class: 'error'}, stored(sentence(problem))),
     element('span', {class: 'advice'}, ADVICE.find(([pattern]) => pattern.test(problem))?.[1] ?? '')));
   show(byId('problems'), problems,

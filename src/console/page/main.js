@@ -7,10 +7,12 @@ import {byId, show, stored} from './elements.js';
 import {showBackup, showHealth, showNodes} from './health.js';
 import {askForCollections, hasEnded, onOtherCollections, showCollections, showMoves, showOperations} from './lists.js';
 import {showMap} from './map.js';
+import {showReplicas} from './replicas.js';
 
 const SHOWN_MOVES = 12;
 const SHOWN_QUERIES = 8;
 const BETWEEN_SLOW_PARTS_MS = 5000;
+const PATIENCE_MS = 1500;  // longer than an election
 let timer;
 let refreshing = false;
 let wantedAgain = false;
@@ -50,6 +52,7 @@ async function refreshCluster(me, collections, withSlowParts) {
   showHealth(status);
   showBackup(status);
   showNodes(status);
+  showReplicas(status);
   showMap(status.shards, chunks, mayMove);
   showMoves(await recentMoves(migrations), mayMove);
   if (!withSlowParts) return;
@@ -73,6 +76,35 @@ async function refreshAll() {
   if (withSlowParts) showQueries(await askForQueries(me, list.collections));
 }
 
+const isPartial = () => document.body.classList.contains('partial');
+
+// Shows what the proxy itself sees, if the metadata service has no leader. Returns whether it does.
+async function showSurvivors(isWanted = () => true) {
+  const {status, metadataHasLeader} = await call('SurveyReplicas');
+  if (metadataHasLeader || !isWanted()) return false;
+  document.body.classList.add('partial');
+  setVisible('.with-login, .of-cluster', true);
+  showHealth(status);
+  showReplicas(status);
+  return true;
+}
+
+// Calls to a metadata service without a leader fail only after 10 s, so the page does not wait for that.
+async function refreshOrSurvey() {
+  if (isPartial() && await showSurvivors()) return;
+  let done = false;
+  const survey = setTimeout(() => showSurvivors(() => !done).catch(() => {}), PATIENCE_MS);
+  try {
+    await refreshAll();
+    done = true;
+    document.body.classList.remove('partial');
+  } catch (error) {
+    if (error.code === 'UNAUTHENTICATED' || !await showSurvivors().catch(() => false)) throw error;
+  } finally {
+    clearTimeout(survey);
+  }
+}
+
 function askForLogin(why) {
   show(byId('login-error'), hasToken() ? stored(why) : '');
   logOut();
@@ -89,7 +121,7 @@ async function refresh() {
   refreshing = true;
   clearTimeout(timer);
   try {
-    if (!document.hidden) await refreshAll();
+    if (!document.hidden) await refreshOrSurvey();
     show(byId('silence'));
   } catch (error) {
     if (error.code === 'UNAUTHENTICATED') return askForLogin(error.message);

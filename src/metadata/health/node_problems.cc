@@ -9,11 +9,33 @@
 
 namespace terrane::metadata {
 
+NodeProblems::NodeProblems(NodeSurvey survey, int copies) : survey_(std::move(survey)), copies_(copies) {
+  for (size_t i = 0; i < survey_.snapshot.groups.size(); ++i) groups_[survey_.snapshot.groups[i].shard] = i;
+}
+
+const node_planner::Member* NodeProblems::FindMember(const std::string& shard, uint64_t replica) const {
+  const auto group = groups_.find(shard);
+  if (group == groups_.end()) return nullptr;
+  const std::vector<node_planner::Member>& members = survey_.snapshot.groups[group->second].members;
+  const auto member = std::ranges::find(members, replica, &node_planner::Member::replica);
+  return member == members.end() || member->node == node_planner::kNoNode ? nullptr : &*member;
+}
+
+void NodeProblems::NoteAlive(const std::string& shard, uint64_t replica) {
+  if (const node_planner::Member* const member = FindMember(shard, replica))
+    survey_.infos[member->node].set_answers(true);
+}
+
+// A silence counts from the election of this metadata leader, so a new leader gives up no node.
+bool NodeProblems::MayBeGone(const v1::NodeInfo& info) const {
+  constexpr std::chrono::milliseconds kLongerThanAStall(10'000);
+  const std::chrono::milliseconds replace_after = survey_.policy.replace_after;
+  return !info.answers() && info.silent_ms() >= std::min(kLongerThanAStall, replace_after / 2).count();
+}
+
 bool NodeProblems::TakeSilent(const std::string& shard, uint64_t replica) {
-  const auto group = std::ranges::find(survey_.snapshot.groups, shard, &node_planner::Group::shard);
-  if (group == survey_.snapshot.groups.end()) return false;
-  const auto member = std::ranges::find(group->members, replica, &node_planner::Member::replica);
-  if (member == group->members.end() || member->node == node_planner::kNoNode) return false;
+  const node_planner::Member* const member = FindMember(shard, replica);
+  if (member == nullptr) return false;
   const v1::NodeRecord& record = survey_.records[member->node];
   const bool runs_it = shard.empty() ? record.metadata() : record.shard() == shard;
   // A living node starts again for a new role, as soon as its other group can spare it.
@@ -46,6 +68,7 @@ std::string NodeProblems::Remedy(node_planner::NodeIndex index) const {
   };
   if (std::ranges::any_of(survey_.snapshot.groups, has_no_leader))
     return "Start it again, because a shard without a majority cannot be repaired (terrane node plan)";
+  if (!MayBeGone(info)) return "If it is not just slow, start it again (terrane node list)";
   if (others < copies_)
     return StrCat("Start it again. If it is gone for good, start another node (terrane serve --join), then: ", retire);
   if (!survey_.policy.automatic) return "Start it again. If it is gone for good: " + retire;
@@ -76,10 +99,17 @@ void NodeProblems::AddTo(v1::StatusResponse* response) const {
   google::protobuf::RepeatedPtrField<std::string> problems;
   for (node_planner::NodeIndex index = 0; index < survey_.infos.size(); ++index) {
     const v1::NodeInfo& info = *response->add_nodes() = survey_.infos[index];
-    if (info.answers() && !missing_in_.contains(index)) continue;
+    if (info.answers() && !missing_in_.contains(index)) {
+      constexpr int64_t kLateHeartbeatsMs = 15'000;
+      if (info.silent_ms() < kLateHeartbeatsMs) continue;
+      problems.Add(StrCat("node ", info.number(), " at ", info.address(),
+                          " runs, but its heartbeats have not arrived for ", info.silent_ms() / 1000,
+                          " s. Check its load, its disk, and its network to the metadata leader"));
+      continue;
+    }
     if (!info.roles().empty()) {
       problems.Add(Describe(index));
-    } else if (!info.retiring()) {
+    } else if (!info.retiring() && MayBeGone(info)) {
       response->add_warnings(StrCat("node ", info.number(), " at ", info.address(),
                                     " has no role, and has been silent for ", info.silent_ms() / 1000,
                                     " s. If it is gone for good: terrane node retire ", info.number()));

@@ -12,21 +12,27 @@ namespace terrane::metadata {
 
 class NodeProblems {
  public:
-  NodeProblems(NodeSurvey survey, int copies) : survey_(std::move(survey)), copies_(copies) {}
+  NodeProblems(NodeSurvey survey, int copies);
 
   // This member of a shard or, for "", of the metadata service does not answer. False: it is no node, so the caller reports it.
   bool TakeSilent(const std::string& shard, uint64_t replica);
+  // This member answers, or its leader hears it. So its node is not dead, however late its heartbeats are.
+  void NoteAlive(const std::string& shard, uint64_t replica);
   // No further voter of the group may fail. False: no node is the cause, so the caller reports it.
   bool TakeLastMajority(const std::string& shard);
   // Adds the nodes, and their problems before all others.
   void AddTo(v1::StatusResponse* response) const;
 
  private:
+  // Null: it is no node.
+  const node_planner::Member* FindMember(const std::string& shard, uint64_t replica) const;
+  bool MayBeGone(const v1::NodeInfo& info) const;
   std::string Describe(node_planner::NodeIndex index) const;
   std::string Remedy(node_planner::NodeIndex index) const;
 
-  const NodeSurvey survey_;
+  NodeSurvey survey_;
   const int copies_;
+  std::map<std::string, size_t> groups_;                                 // their indexes in the snapshot
   std::map<node_planner::NodeIndex, std::set<std::string>> missing_in_;  // the groups of each node
   std::set<std::string> at_last_majority_;
 };

@@ -27,8 +27,8 @@ void ReportSlowMove(const v1::Migration& move, WallTime now, std::optional<WallT
   if (move.reverses() != 0 && stage == Stage::kVerifying) return;
   const WallTime still_since = std::max(entered, last_progress.value_or(entered));
   if (now - still_since < kLongestStandstill + std::chrono::milliseconds(move.mirror_ms())) return;
-  status->add_problems(StrCat("migration ", move.id(), " has been in ", migration::NameOf(stage), " for ", seconds,
-                              " s", move.reason().empty() ? "" : ": ", move.reason(), " (terrane move show ", move.id(),
+  status->add_problems(StrCat("move ", move.id(), " has been in ", migration::NameOf(stage), " for ", seconds, " s",
+                              move.reason().empty() ? "" : ": ", move.reason(), " (terrane move show ", move.id(),
                               ")"));
 }
 

@@ -1,8 +1,9 @@
-// `terrane status`: describes the cluster and names each problem in a sentence. Blocks, so call it on a worker.
+// `terrane status`: describes the cluster and names each problem in a sentence.
 #pragma once
 
-#include "absl/status/statusor.h"
-#include "common/clock.h"
+#include <string>
+#include <vector>
+
 #include "rpc/channel.h"
 #include "terrane/v1/cluster.pb.h"
 
@@ -12,11 +13,11 @@ class Coordinator;
 
 namespace terrane::metadata {
 
+class HealthWatch;
 class Node;
 
-absl::StatusOr<v1::StatusResponse> MakeStatusReport(Node& node, const migration::Coordinator& coordinator,
-                                                    rpc::ChannelPool* pool,
-                                                    const std::vector<std::string>& planner_warnings,
-                                                    MonotonicTime deadline);
+// Call it on the leader. With `pool` it asks silent members and blocks, so call it on a worker.
+v1::StatusResponse MakeStatusReport(Node& node, const migration::Coordinator& coordinator, const HealthWatch& watch,
+                                    rpc::ChannelPool* pool, const std::vector<std::string>& planner_warnings);
 
 }  // namespace terrane::metadata

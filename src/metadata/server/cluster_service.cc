@@ -18,6 +18,7 @@
 #include "metadata/catalog/write_gate_frontend.h"
 #include "metadata/compact_frontend.h"
 #include "metadata/health/check.h"
+#include "metadata/health/health_watch.h"
 #include "metadata/health/last_backup.h"
 #include "metadata/health/status_report.h"
 #include "metadata/health/verify_replicas.h"
@@ -174,6 +175,13 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
         executor_(executor),
         slow_(slow) {}
 
+  HealthWatch& health() { return health_; }
+  // `pool`: as for MakeStatusReport.
+  v1::StatusResponse Report(rpc::ChannelPool* pool) {
+    std::vector<std::string> warnings = nodes_.Waits();
+    for (std::string& warning : balancer_.Warnings()) warnings.push_back(std::move(warning));
+    return MakeStatusReport(node_, chunks_.coordinator(), health_, pool, warnings);
+  }
   void Cancel() {
     cancelled_ = true;
     replicas_.Cancel();
@@ -182,10 +190,9 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
   grpc::ServerUnaryReactor* Status(grpc::CallbackServerContext* context, const v1::StatusRequest*,
                                    v1::StatusResponse* response) override {
     return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
-      std::vector<std::string> warnings = nodes_.Waits();
-      for (std::string& warning : balancer_.Warnings()) warnings.push_back(std::move(warning));
-      return Fill(MakeStatusReport(node_, chunks_.coordinator(), pool_, warnings, call.DeadlineOr(kDefaultDeadline)),
-                  response);
+      TERRANE_RETURN_IF_ERROR(node_.Barrier(call.DeadlineOr(kDefaultDeadline)));
+      *response = Report(pool_);
+      return absl::OkStatus();
     });
   }
   grpc::ServerUnaryReactor* ListChunks(grpc::CallbackServerContext* context, const v1::ListChunksRequest* request,
@@ -377,6 +384,7 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
   BalancerLoop& balancer_;
   const NodeLoop& nodes_;
   ReplicaFrontend replicas_;
+  HealthWatch health_{&node_};
   std::mutex repair_mutex_;
   std::atomic<bool> cancelled_ = false;
   Executor* const executor_;
@@ -411,6 +419,12 @@ class ClusterService::Impl {
   void Start() {
     balancer_.Start();
     node_loop_.Start();
+    cluster_.health().Start();
+  }
+  void WriteMetrics(metrics::Page* page) {
+    const v1::StatusResponse status = cluster_.Report(nullptr);
+    page->Gauge("terrane_cluster_problems", "Problems that terrane status reports.", {}, status.problems_size());
+    page->Gauge("terrane_cluster_warnings", "Warnings that terrane status reports.", {}, status.warnings_size());
   }
   void Cancel() {
     node_loop_.BeginStop();
@@ -418,6 +432,7 @@ class ClusterService::Impl {
     cluster_.Cancel();
   }
   void Stop() {
+    cluster_.health().Stop();
     balancer_.Stop();
     node_loop_.Stop();
     beats_.Stop();
@@ -457,6 +472,9 @@ std::vector<grpc::Service*> ClusterService::inner_services() {
 }
 void ClusterService::Start() {
   impl_->Start();
+}
+void ClusterService::WriteMetrics(metrics::Page* page) {
+  impl_->WriteMetrics(page);
 }
 void ClusterService::Cancel() {
   impl_->Cancel();

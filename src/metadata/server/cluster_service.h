@@ -4,6 +4,7 @@
 #include <memory>
 #include <vector>
 
+#include "common/metrics.h"
 #include "rpc/channel.h"
 
 namespace grpc {
@@ -32,6 +33,8 @@ class ClusterService {
   std::vector<grpc::Service*> inner_services();
   // Starts balancer and node planner. Call it once, when the node has its log.
   void Start();
+  // Counts what `terrane status` would report. Call it on the leader. Does not block.
+  void WriteMetrics(metrics::Page* page);
   // Ends running and later calls that wait for shards, soon, with kUnavailable. The reason is OUTCOME_UNKNOWN if a
   // shard may have carried out the request. Calls through the node's ShardGateway are not ended.
   void Cancel();

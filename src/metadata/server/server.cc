@@ -8,6 +8,7 @@
 #include "common/hybrid_clock.h"
 #include "common/logging.h"
 #include "common/status.h"
+#include "health/process_reports.h"
 #include "metadata/node.h"
 #include "metadata/old_disk.h"
 #include "metadata/server/change_source_service.h"
@@ -57,8 +58,9 @@ class Server final : public MetadataServer {
     TERRANE_RETURN_IF_ERROR(OpenLog(members));
     metrics_.emplace([this](metrics::Page* page) {
       replication::WriteLogMetrics(*log_, kGroup, page);
-      if (log_->Leader().is_leader)
-        node_->Read([&](const State& state) { WriteStateMetrics(state, node_->clock()->Wall(), page); });
+      if (!log_->Leader().is_leader) return;
+      node_->Read([&](const State& state) { WriteStateMetrics(state, node_->clock()->Wall(), page); });
+      cluster_service_->WriteMetrics(page);
     });
     TERRANE_RETURN_IF_ERROR(Listen());
     cluster_service_->Start();
@@ -179,6 +181,8 @@ class Server final : public MetadataServer {
     for (grpc::Service* service : cluster_service_->inner_services()) services.push_back(service);
     if (options_.listener == nullptr) {
       for (grpc::Service* service : cluster_service_->services()) services.push_back(service);
+      process_reports_ = health::MakeProcessReportService();
+      services.push_back(process_reports_.get());
     }
     if (transport_->service() != nullptr) services.push_back(transport_->service());
     TERRANE_ASSIGN_OR_RETURN(server_, rpc::Server::Start({.address = options_.listen,
@@ -210,6 +214,7 @@ class Server final : public MetadataServer {
   std::unique_ptr<ClusterService> cluster_service_;
   Executor change_workers_{"changes", 2};
   std::unique_ptr<grpc::Service> change_sources_;
+  std::unique_ptr<grpc::Service> process_reports_;
   std::unique_ptr<LeaderTasks> tasks_;
   std::unique_ptr<replication::GrpcTransport> transport_;
   std::unique_ptr<replication::ReplicatedLog> log_;

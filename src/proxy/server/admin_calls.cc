@@ -4,6 +4,7 @@
 #include <future>
 
 #include "absl/strings/numbers.h"
+#include "proxy/server/diagnostics_service.h"
 #include "proxy/server/visible_parts.h"
 #include "rpc/any_method.h"
 #include "rpc/leader_client.h"
@@ -55,6 +56,7 @@ bool AdminCalls::IsLocal(const Message& request) {
 absl::Status AdminCalls::Run(const frames::Call& call, std::string_view client, const Message& request,
                              Message* response) {
   if (IsLocal(request)) return RunLocal(call, client, request, response);
+  if (Diagnostics::Takes(request)) return diagnostics_.Run(request, response);
   // The caller's own requests are in the figures, and those after a reset are not forgotten with it.
   if (IsOneOf<v1::ListQueriesRequest, v1::ListIndexUsesRequest, v1::ResetQueriesRequest>(request)) workload_.Report();
   TERRANE_RETURN_IF_ERROR(PassOnForUser(call, request, response));

@@ -21,16 +21,19 @@ class StatusResponse;
 
 namespace terrane::proxy {
 
+class Diagnostics;
+
 // Thread-safe.
 class AdminCalls {
  public:
   // `complete_status` adds to each status what only this proxy knows; it may block. All must outlive this object.
   AdminCalls(rpc::LeaderClient* metadata, access::Guard* guard, RouteRefresher* refresher, WorkloadLink* workload,
-             std::function<void(v1::StatusResponse*)> complete_status)
+             const Diagnostics* diagnostics, std::function<void(v1::StatusResponse*)> complete_status)
       : metadata_(*metadata),
         guard_(*guard),
         refresher_(*refresher),
         workload_(*workload),
+        diagnostics_(*diagnostics),
         complete_status_(std::move(complete_status)) {}
 
   // Calls the method that takes this type of request; `response` must have the type that it gives. `client` is the address
@@ -55,6 +58,7 @@ class AdminCalls {
   access::Guard& guard_;
   RouteRefresher& refresher_;
   WorkloadLink& workload_;
+  const Diagnostics& diagnostics_;
   const std::function<void(v1::StatusResponse*)> complete_status_;
 };
 

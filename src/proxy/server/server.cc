@@ -15,10 +15,12 @@
 #include "common/process.h"
 #include "common/status.h"
 #include "common/timer.h"
+#include "health/process_reports.h"
 #include "proxy/changes/change_streams.h"
 #include "proxy/pipeline/temporary_files.h"
 #include "proxy/server/backup_service.h"
 #include "proxy/server/cluster_forwarder.h"
+#include "proxy/server/diagnostics_service.h"
 #include "proxy/server/document_service.h"
 #include "proxy/server/entrance.h"
 #include "proxy/server/metadata_watcher.h"
@@ -199,7 +201,7 @@ class ProxyServerImpl final : public ProxyServer {
  private:
   void MakeAdminServices() {
     workload_ = std::make_unique<WorkloadLink>(&metadata_, &guard_, host_.table());
-    admin_calls_ = std::make_unique<AdminCalls>(&metadata_, &guard_, watcher_.get(), workload_.get(),
+    admin_calls_ = std::make_unique<AdminCalls>(&metadata_, &guard_, watcher_.get(), workload_.get(), &diagnostics_,
                                                 [this](v1::StatusResponse* status) {
                                                   AddTransports(*frames_, status);
                                                   for (std::string& door : OpenDoors(ProtectionOf(*status)))
@@ -209,6 +211,8 @@ class ProxyServerImpl final : public ProxyServer {
     for (auto& service : MakeClusterForwarders(forwarding)) services_.push_back(std::move(service));
     services_.push_back(MakeBackupService(forwarding, host_.table()));
     services_.push_back(MakeRecoveryService(host_.table(), &metadata_endpoints_, &metadata_pool_, &admin_));
+    services_.push_back(MakeDiagnosticsService(forwarding));
+    if (options_.listener != nullptr) services_.push_back(health::MakeProcessReportService());
   }
 
   // The call has its own time limit, so that a pipeline can clean up after its client has gone.
@@ -267,6 +271,7 @@ class ProxyServerImpl final : public ProxyServer {
                           .hybrid = &hybrid_,
                           .timer = &timer_,
                           .default_deadline = options_.default_deadline}};
+  Diagnostics diagnostics_{host_.table(), &metadata_endpoints_, &metadata_pool_};
   std::unique_ptr<MetadataWatcher> watcher_;
   std::unique_ptr<WorkloadLink> workload_;
   std::unique_ptr<AdminCalls> admin_calls_;

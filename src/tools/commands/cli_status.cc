@@ -1,6 +1,7 @@
 // terrane status, terrane check.
 #include <algorithm>
 #include <map>
+#include <utility>
 
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
@@ -11,6 +12,8 @@
 #include "tools/commands/cli_node.h"
 #include "tools/json.h"
 #include "tools/migration_text.h"
+#include "tools/replica_table.h"
+#include "tools/status_query.h"
 
 namespace terrane::tools {
 namespace {
@@ -167,20 +170,36 @@ std::string Moves(const google::protobuf::RepeatedPtrField<v1::Migration>& activ
                 windows == 0 ? "" : StrCat(", ", windows, " can be taken back"));
 }
 
+void ShowProblems(Cli& cli, const v1::StatusResponse& status) {
+  for (const std::string& problem : status.problems()) cli.Line("  problem    " + problem);
+  for (const std::string& warning : status.warnings()) cli.Line("  warning    " + warning);
+}
+
+void ShowReplicaTable(Cli& cli, const v1::StatusResponse& status) {
+  std::string_view label = "  replicas   ";
+  for (const std::string& line : ReplicaTable(status)) cli.Line(StrCat(std::exchange(label, "             "), line));
+}
+
 absl::StatusOr<int> ShowStatus(Cli& cli, const StatusOptions&) {
   TERRANE_ASSIGN_OR_RETURN(std::unique_ptr<client::Client> client, cli.Connect());
-  TERRANE_ASSIGN_OR_RETURN(const v1::StatusResponse status, client->Status(cli.Call()));
+  TERRANE_ASSIGN_OR_RETURN(const v1::StatusResponse status, AskForStatus(*client, cli.Deadline()));
   const int exit = status.problems().empty() ? kExitOk : kExitFailure;
   if (cli.json) {
     cli.Line(ToJson(status));
+    return exit;
+  }
+  if (status.partial()) {
+    cli.Line(Plural(status.problems_size(), "problem") +
+             ": the metadata service does not answer, so this is the view of one proxy");
+    ShowProblems(cli, status);
+    ShowReplicaTable(cli, status);
     return exit;
   }
   cli.Line(StrCat(exit == kExitOk ? "healthy" : Plural(status.problems_size(), "problem"), ": ",
                   Plural(status.shards_size(), "shard"), ", ", Plural(status.chunks(), "chunk"), ", ",
                   Plural(status.documents(), "document"), ", ", FormatBytes(status.bytes()), "; ",
                   Moves(status.active_migrations())));
-  for (const std::string& problem : status.problems()) cli.Line("  problem    " + problem);
-  for (const std::string& warning : status.warnings()) cli.Line("  warning    " + warning);
+  ShowProblems(cli, status);
   cli.Line(MetadataLine(status));
   for (const v1::Shard& shard : status.shards()) {
     cli.Line(ShardLine(shard));
@@ -197,6 +216,7 @@ absl::StatusOr<int> ShowStatus(Cli& cli, const StatusOptions&) {
                     ". See terrane move show ", m.id()));
   }
   ShowNodes(cli, status);
+  ShowReplicaTable(cli, status);
   for (const std::string& door : status.open()) cli.Line("  open       " + door);
   if (status.possible_level() > status.feature_level()) {
     cli.Line("  upgrade    all processes have the new version. To finish: terrane upgrade finish");
@@ -234,7 +254,9 @@ absl::StatusOr<int> CheckCluster(Cli& cli, const CheckOptions& options) {
 void AddStatusCommands(Command& root, Cli& cli) {
   AddCommand(root, cli, "status", "Show whether the cluster is healthy; exit code 1 if not",
              std::make_shared<StatusOptions>(), ShowStatus)
+      .ListedAs(kHealthListing)
       .Example("terrane status");
+  AddDiagnoseCommand(root, cli);
   auto check = std::make_shared<CheckOptions>();
   Command& command =
       AddCommand(root, cli, "check", "Compare stored documents with their checksums", check, CheckCluster);

@@ -1,0 +1,1 @@
+terrane_library(health DEPS rpc)

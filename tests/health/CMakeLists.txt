@@ -1,0 +1,1 @@
+terrane_test(health_test DEPS health)
