@@ -19,7 +19,7 @@ constexpr unsigned kShards = BitOf(Holder::kShard);
 constexpr unsigned kMetadataNodes = BitOf(Holder::kMetadata);
 
 // The first fitting entry counts. A node has all roles, so it may call all of these.
-constexpr std::array<std::pair<std::string_view, unsigned>, 24> kInternalMethods = {{
+constexpr auto kInternalMethods = std::to_array<std::pair<std::string_view, unsigned>>({
     {"ShardDocuments/", kProxies},
     {"ShardBackup/", kProxies},
     {"ShardChanges/", kProxies},
@@ -32,7 +32,8 @@ constexpr std::array<std::pair<std::string_view, unsigned>, 24> kInternalMethods
     {"ShardExport/", kShards},
     {"ShardFiles/", kShards},
     {"ShardTransactions/", kShards},
-    {"RaftTransport/Describe", kProxies},
+    {"ProcessReports/", kProxies},
+    {"RaftTransport/Describe", kProxies | kMetadataNodes},
     {"RaftTransport/ContinueAlone", kProxies},
     {"RaftTransport/", kMetadataNodes | kShards},
     {"Founding/Greet", kMetadataNodes},
@@ -44,7 +45,7 @@ constexpr std::array<std::pair<std::string_view, unsigned>, 24> kInternalMethods
     {"Metadata/FindShard", kShards},
     {"Metadata/ShardHeartbeat", kShards},
     {"Metadata/", kProxies},
-}};
+});
 
 // The kinds of processes that may call an internal method of a process with this certificate. 0: the method is public.
 unsigned CallersOf(std::string_view method, Holder own) {

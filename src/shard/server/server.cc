@@ -24,6 +24,7 @@
 #include "common/status.h"
 #include "frames/loop.h"
 #include "frames/methods.h"
+#include "health/process_reports.h"
 #include "replication/file_system.h"
 #include "replication/grpc_transport.h"
 #include "replication/log_metrics.h"
@@ -444,6 +445,7 @@ class ShardServerImpl final : public ShardServer {
     services_.push_back(MakeChangeService(&host_->core(), &changes_));
     services_.push_back(MakeTransactionService(&host_->core()));
     services_.push_back(MakeFileService(files_.get()));
+    if (options_.listener == nullptr) services_.push_back(health::MakeProcessReportService());
     std::vector<grpc::Service*> services;
     for (const auto& service : services_) services.push_back(service.get());
     services.push_back(exports_->service());
