@@ -5,6 +5,7 @@
 //                             passes on the proposals that have waited
 //   apply (apply_thread.h)    runs the state machine and all callbacks
 //   loader (log_loader.h)     reads old entries for peers, and checks the log's files
+//   peers                     stores the starts of peers, so that the loop waits for no disk
 //   fetcher                   fetches a checkpoint when one is needed, one at a time
 //
 // These threads and all proposers call the core one at a time, under mutex_. DriveLocked() passes its decisions on, in
@@ -26,6 +27,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "common/executor.h"
 #include "raft/core.h"
 #include "replication/apply_thread.h"
 #include "replication/checkpoint_fetcher.h"
@@ -128,7 +130,6 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   void WakeLoop();
   absl::Status NotLeaderLocked() const;
   void OnSynced(uint64_t sequence, std::vector<raft::Message> messages);
-  void DiskAnswersLocked(MonotonicTime now);
   void OnApplied(Position position);
   void AnnounceLeader();
   // Handles an error of the log's files. With damage, the replica starts again from its peers; anything else is fatal.
@@ -167,13 +168,15 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   bool MustHold();
   void Hold(PeerBatch* batch);
   void TakeBatch(PeerBatch batch);
-  bool CheckAcknowledged(const PeerBatch& batch);
+  bool CheckAcknowledged(PeerBatch* batch);
+  void HoldUntilStoredLocked(PeerBatch* batch);
+  void StorePeers();
   void StepLocked(raft::Message message, MonotonicTime now);
   void SendLocked(std::vector<raft::Message> messages);
   PeerBatch MakeBatchLocked(ReplicaId to);
   void SendBatchLocked(ReplicaId to, bool greeting, bool urgent, std::vector<raft::Message> messages);
   void GreetLocked(MonotonicTime now);
-  void CheckDiskLocked(MonotonicTime now);
+  void NoteDiskLocked(MonotonicTime now);
 
   // --- replica_checkpoints.cc ---
   void StepSnapshotLocked(raft::Message message, MonotonicTime now);
@@ -238,7 +241,7 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   CommitTimes commit_times_;
   v1::ReplicaCondition described_;     // by Options::describe
   MonotonicTime next_description_{0};  // loop thread only
-  bool disk_stalled_ = false;          // the core knows it
+  bool disk_slow_ = false;             // it was logged
   MonotonicTime next_greeting_{0};
   uint64_t greetings_ = 0;
   bool closed_ = false;            // Stop has begun: the core is not called any more
@@ -273,7 +276,7 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   StateRepair repair_;                // under mutex_, like the next three
   std::string tolerated_damage_;      // with which this leader serves; "": none
   std::optional<Term> spoiled_term_;  // it has lost its state while it served in this term, and serves no more in it
-  MonotonicTime next_rotation_{0};    // of the leadership among replicas without a state
+  MonotonicTime step_down_at_{0};    // for a leader that can neither serve nor transfer its leadership
   std::string held_up_;  // why nothing is applied until a start with a newer program; "": it is; under mutex_
   OutgoingCheckpoints outgoing_;
   std::atomic<uint32_t> state_level_;  // feature level of the state machine
@@ -287,6 +290,8 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   std::atomic<bool> removing_damage_{false};
   std::set<ReplicaId> complained_;  // loop thread: peers whose refusal was logged
   EarlyAnswers early_answers_;      // run it without mutex_
+  std::deque<PeerBatch> unstored_;  // wait until their senders' starts are stored; under mutex_
+  Executor peers_writer_{"peers", 1};
   ApplyThread apply_;
   LogWriter writer_;
   LogLoader loader_;

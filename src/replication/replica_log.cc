@@ -118,7 +118,6 @@ void Replica::CutLocked(const CutWish& wish, std::function<void(absl::Status)> d
     cutting_ = false;
     if (base.ok() && !closed_ && !dead_) {
       if (base->position > core_.log().base()) core_.Compact(base->position);
-      DiskAnswersLocked(Now());
       DriveLocked();
     }
     if (done) apply_.PushTask([done = std::move(done), status = base.status()] { done(status); });

@@ -157,7 +157,7 @@ void Replica::DriveStateLocked(MonotonicTime now) {
 // It cannot serve, so another replica should lead. If all are damaged, one of them serves what it can still read.
 void Replica::LeadWithoutStateLocked(MonotonicTime now) {
   if (MayHaveSoundPeerLocked()) {
-    next_rotation_ = now + options_.timeouts.election_min;
+    step_down_at_ = now + options_.timeouts.election_min;
     core_.TransferLeadership(ReplicaId(), now);
     return;
   }
@@ -166,15 +166,7 @@ void Replica::LeadWithoutStateLocked(MonotonicTime now) {
     repair_.busy = true;
     return apply_.PushTask([this] { ContinueWithDamage(); });
   }
-  if (now < next_rotation_) return;
-  next_rotation_ = now + 4 * options_.timeouts.election_max;
-  // The next greater id first, so that each one gets its turn.
-  std::vector<raft::PeerStatus> peers = core_.peers();
-  std::stable_partition(peers.begin(), peers.end(),
-                        [this](const raft::PeerStatus& peer) { return peer.id > core_.id(); });
-  for (const raft::PeerStatus& peer : peers) {
-    if (core_.TransferLeadership(peer.id, now) == raft::Refusal::kNone) return;
-  }
+  if (now >= step_down_at_) core_.StepDown(now);  // the next leader may be able to serve
 }
 
 // Called on the apply thread.
@@ -228,6 +220,7 @@ absl::Status Replica::ReplaceState(const std::filesystem::path& checkpoint, Posi
 
 void Replica::ResumeApplyingLocked(Position position) {
   repair_ = {};
+  if (position <= handed_to_apply_) core_.Applied(position);
   core_.StateIsSound(true);
   apply_.SetApplied(position);
 }
