@@ -1,7 +1,7 @@
 // terrane-plant: spoils one document in the data directory of a stopped shard. It bypasses the API and does not update
-// the chunk's digest. The demonstration and tests use it to show that they notice such a document.
+// the chunk's digest, except for `diverged`. The demonstration and tests use it to show that they notice such a document.
 //
-//   terrane-plant lost|duplicated|stale|flipped DATA_DIRECTORY COPY_ID SHARD_KEY_HEX ID_HEX
+//   terrane-plant lost|duplicated|stale|flipped|diverged DATA_DIRECTORY COPY_ID SHARD_KEY_HEX ID_HEX
 #include <cstdio>
 #include <cstdlib>
 #include <string>
@@ -10,6 +10,7 @@
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/update.h"
+#include "ownership/state_records.h"
 #include "storage/store.h"
 
 namespace terrane::demo {
@@ -37,12 +38,22 @@ absl::Status Plant(const std::string& what, const std::string& directory, CopyId
             document::Builder().Append("$inc", document::Builder().Append("v", int64_t{-1})).Finish()));
     TERRANE_ASSIGN_OR_RETURN(const std::string spoilt, older.Apply(*document));
     batch->PutDocument(copy, shard_key, id, spoilt);
-  } else if (what == "flipped") {
+  } else if (what == "flipped" || what == "diverged") {
     std::string spoilt = *document;
     spoilt[spoilt.size() - 3] ^= 1;  // in the last value
     batch->PutDocument(copy, shard_key, id, spoilt);
+    if (what == "diverged") {
+      TERRANE_ASSIGN_OR_RETURN(shard::Ownership ownership, shard::LoadOwnership(*store->View()));
+      ownership.TakeChanges();
+      storage::ChunkDigest removed;
+      storage::ChunkDigest added;
+      removed.AddDocument(shard_key, id, *document);
+      added.AddDocument(shard_key, id, spoilt);
+      ownership.Replace(ownership.At(copy, shard_key), shard_key, removed, added);
+      shard::SaveOwnership(&ownership, batch.get());
+    }
   } else {
-    return InvalidArgument("what to plant is lost, duplicated, stale or flipped, not ", what);
+    return InvalidArgument("what to plant is lost, duplicated, stale, flipped or diverged, not ", what);
   }
   TERRANE_RETURN_IF_ERROR(batch->Commit(store->AppliedPosition()));
   return store->MakeDurable().status();
@@ -53,8 +64,9 @@ absl::Status Plant(const std::string& what, const std::string& directory, CopyId
 
 int main(int argc, char** argv) {
   if (argc != 6) {
-    std::fprintf(stderr,
-                 "usage: terrane-plant lost|duplicated|stale|flipped DATA_DIRECTORY COPY_ID SHARD_KEY_HEX ID_HEX\n");
+    std::fprintf(
+        stderr,
+        "usage: terrane-plant lost|duplicated|stale|flipped|diverged DATA_DIRECTORY COPY_ID SHARD_KEY_HEX ID_HEX\n");
     return 2;
   }
   const absl::Status status =

@@ -57,6 +57,8 @@ struct Core {
   // Called when the disk has no room for a write of this size. Returns true if another replica may have room, so the
   // client should look for a new leader (space_watch.h). Null: there is none. Must not block.
   std::function<bool(uint64_t needed)> hand_on_for_space;
+  // The replicas differ in the chunk with this key, so this one should check its documents. Must not block. May be null.
+  std::function<void(CopyId, const std::string& key)> check_first;
   // How long a retry record is kept.
   std::chrono::milliseconds retry_lifetime{std::chrono::minutes(30)};
 };

@@ -17,6 +17,7 @@
 #include "common/status.h"
 #include "storage/copy_partitioner.h"
 #include "storage/disk_env.h"
+#include "storage/disk_watch.h"
 #include "storage/failed_reads.h"
 #include "storage/read_errors.h"
 
@@ -24,19 +25,6 @@ namespace terrane::storage {
 namespace {
 
 constexpr int kFatalExitCode = 70;
-
-// While this object exists, `began` is the time of its creation; afterwards 0. So others can see how long a write
-// takes.
-class UnderWay {
- public:
-  explicit UnderWay(std::atomic<int64_t>* began) : began_(began) { *began_ = Clock::System()->Now().count(); }
-  ~UnderWay() { *began_ = 0; }
-  UnderWay(const UnderWay&) = delete;
-  UnderWay& operator=(const UnderWay&) = delete;
-
- private:
-  std::atomic<int64_t>* const began_;
-};
 
 // Reports the first background error. RocksDB must not resume after it.
 class ErrorListener : public rocksdb::EventListener {
@@ -284,6 +272,11 @@ absl::StatusOr<std::shared_ptr<Database>> Database::Open(const std::filesystem::
   database->cache_bytes_ = options.block_cache_bytes;
   database->fatal_ = std::move(fatal);
   database->faults_ = options.faults;
+  if (options.watch != nullptr) {
+    database->watch_ = options.watch;
+    database->watched_env_ = rocksdb::NewCompositeEnv(Watched(db_options.env->GetFileSystem(), options.watch));
+    db_options.env = database->watched_env_.get();
+  }
   if (!create) {
     if (std::filesystem::exists(path) && !std::filesystem::exists(path / "CURRENT")) {
       return DataLoss((path / "CURRENT").string(), ": is missing");
@@ -433,7 +426,7 @@ absl::Status Database::Write(rocksdb::WriteBatch* batch, std::string_view contex
   rocksdb::WriteOptions options;
   options.disableWAL = true;
   std::lock_guard lock(write_mutex_);
-  const UnderWay write(&write_began_);
+  const DiskWatch::Operation write(watch_.get(), DiskWatch::Kind::kBatch);
   const auto cut_and_write = [&] {
     GapCutter cutter(this);
     rocksdb::Status status = batch->Iterate(&cutter);

@@ -131,8 +131,6 @@ class Database {
   // The applied position as of the last flush.
   absl::StatusOr<uint64_t> FlushedPosition() const;
   uint32_t format() const { return format_; }
-  // When the current Write began; 0: none is running. It waits for the disk only if memory is full.
-  MonotonicTime write_began() const { return MonotonicTime(write_began_.load()); }
   absl::Status Ingest(const std::vector<rocksdb::IngestExternalFileArg>& arguments) const;
   // Drops the files that contain only keys in [begin, end).
   absl::Status DropFiles(Family family, std::string_view begin, std::string_view end) const;
@@ -165,6 +163,8 @@ class Database {
   std::filesystem::path path_;
   std::shared_ptr<FatalHandler> fatal_;
   std::shared_ptr<StoreDisk> faults_;  // owns the environment
+  std::shared_ptr<DiskWatch> watch_;
+  std::unique_ptr<rocksdb::Env> watched_env_;
   std::shared_ptr<CompactionRoom> compaction_room_;
   std::unique_ptr<rocksdb::DB> db_;
   std::array<rocksdb::ColumnFamilyHandle*, kFamilies.size()> handles_{};
@@ -176,7 +176,6 @@ class Database {
   std::atomic<bool> remove_{false};
   std::unique_ptr<WalChain> wal_chain_;  // must outlive db_, which uses it
   mutable std::mutex write_mutex_;
-  mutable std::atomic<int64_t> write_began_{0};
   OplogBases oplog_bases_;
   uint64_t oplog_deleted_ = 0;  // files with only smaller positions are deleted; for TrimOplog
 };

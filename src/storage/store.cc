@@ -24,7 +24,6 @@
 #include "storage/layout.h"
 #include "storage/range_iterator.h"
 #include "storage/views.h"
-#include "storage/write_watch.h"
 
 namespace terrane::storage {
 namespace {
@@ -273,7 +272,7 @@ class StoreImpl : public Store {
     return EstimateRange(*Present(), Family::kIndexes, IndexRange(copy, index, KeyRange()));
   }
 
-  MonotonicTime WriteBegan() const { return Present()->write_began(); }
+  TableFiles Tables() const override { return TableFiles(Present()); }
 
   absl::StatusOr<DiskUsage> Disk() const override { return AskDisk(options_); }
 
@@ -413,11 +412,6 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Open(StoreOptions options) {
                                            std::move(database));
   TERRANE_RETURN_IF_ERROR(store->Recover());
   return store;
-}
-
-MonotonicTime WriteUnderWaySince(const Store& store) {
-  const auto* on_disk = dynamic_cast<const StoreImpl*>(&store);
-  return on_disk == nullptr ? MonotonicTime(0) : on_disk->WriteBegan();
 }
 
 }  // namespace terrane::storage

@@ -34,9 +34,11 @@
 #include "storage/digest.h"
 #include "storage/read_view.h"
 #include "storage/segment.h"
+#include "storage/table_files.h"
 
 namespace terrane::storage {
 
+class DiskWatch;
 class StoreDisk;
 
 // The newest format that this program knows (docs/internals/data-layout.md). It refuses directories with a newer one.
@@ -79,6 +81,8 @@ struct StoreOptions {
   std::function<DiskUsage()> disk_usage;
   // For tests and benchmarks: a disk with faults (store_disk.h).
   std::shared_ptr<StoreDisk> faults;
+  // Measures how long the store waits for its disk. May be null.
+  std::shared_ptr<DiskWatch> watch;
 };
 
 struct StoreStatistics {
@@ -220,6 +224,8 @@ class Store {
   // the disk, its free space and the space needed. Asks the operating system at most once a second. Thread-safe, cheap.
   virtual absl::Status CheckSpace(uint64_t needed) const = 0;
   virtual StoreStatistics Statistics() const = 0;
+  // Of the present database. Cheap.
+  virtual TableFiles Tables() const { return {}; }
   // All copies that have a key in any family. Blocks on the disk. The time grows with the number of copies, not of
   // documents.
   virtual absl::StatusOr<std::vector<CopyOnDisk>> ListCopies() const = 0;

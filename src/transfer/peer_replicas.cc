@@ -18,6 +18,7 @@ namespace {
 // gRPC's keepalive finds a replica that has gone silent. This timeout only ends calls that nothing else would end.
 constexpr std::chrono::seconds kFetchTimeout{60};
 constexpr std::chrono::seconds kAskTimeout{1};
+constexpr std::chrono::seconds kDigestsTimeout{15};
 
 class GrpcPeerReplicas final : public PeerReplicas {
  public:
@@ -71,6 +72,14 @@ class GrpcPeerReplicas final : public PeerReplicas {
     auto stub = v1::ShardAdmin::NewStub(pool_->Get(peer.endpoint));
     return Call<v1::AuditResponse>(timeout, [&](grpc::ClientContext* context, v1::AuditResponse* response) {
       return stub->Audit(context, request, response);
+    });
+  }
+
+  absl::StatusOr<v1::RunningDigests> RunningDigests(const PeerReplica& peer,
+                                                    const v1::RunningDigestsRequest& request) override {
+    auto stub = v1::ShardAdmin::NewStub(pool_->Get(peer.endpoint));
+    return Call<v1::RunningDigests>(kDigestsTimeout, [&](grpc::ClientContext* context, v1::RunningDigests* response) {
+      return stub->GetRunningDigests(context, request, response);
     });
   }
 

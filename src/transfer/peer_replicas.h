@@ -47,6 +47,10 @@ class PeerReplicas {
   virtual absl::StatusOr<terrane::v1::AuditResponse> Audit(const PeerReplica& peer,
                                                            const terrane::v1::AuditRequest& request,
                                                            std::chrono::milliseconds timeout) = 0;
+  virtual absl::StatusOr<terrane::v1::RunningDigests> RunningDigests(const PeerReplica&,
+                                                                     const terrane::v1::RunningDigestsRequest&) {
+    return absl::UnimplementedError("these peers compare no digests");
+  }
 
   virtual void Stop() = 0;
 };

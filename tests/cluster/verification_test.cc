@@ -32,7 +32,9 @@ class VerificationTest : public ::testing::Test {
  protected:
   virtual int Replicas() const { return 1; }
   void SetUp() override {
-    auto cluster = MiniCluster::Start({.shards = 2, .replicas = Replicas()});
+    // The background checks would repair the damage first.
+    auto cluster = MiniCluster::Start(
+        {.shards = 2, .replicas = Replicas(), .flags = {{local_cluster::Role::kShard, {"--check-rate=0"}}}});
     ASSERT_TRUE(cluster.ok()) << cluster.status();
     cluster_ = *std::move(cluster);
     terrane::v1::CreateCollectionRequest create;

@@ -12,6 +12,7 @@
 #include "rpc/unary.h"
 #include "shard/jobs/compactor.h"
 #include "shard/jobs/index_audit.h"
+#include "shard/jobs/replica_comparison.h"
 #include "shard/server/describe_copies.h"
 #include "shard/server/replica_changes.h"
 #include "terrane/v1/shard.grpc.pb.h"
@@ -105,6 +106,14 @@ class AdminService final : public v1::ShardAdmin::CallbackService {
 
   grpc::ServerUnaryReactor* Describe(grpc::CallbackServerContext* context, const v1::DescribeRequest* request,
                                      v1::DescribeResponse* response) override {
+    // All workers may be waiting for a disk that hangs.
+    if (request->brief() && !request->has_planned_index()) {
+      DescribeWithoutDisk(response);
+      if (!response->leader()) statistics_.AddReplicas(response->mutable_statistics());  // they name the leader
+      grpc::ServerUnaryReactor* const reactor = context->DefaultReactor();
+      reactor->Finish(grpc::Status::OK);
+      return reactor;
+    }
     return rpc::RunBlocking(context, steps_, [this, request, response](const rpc::Call&) -> absl::Status {
       response->set_shard(core_.shard);
       response->set_leader(core_.proposer->ServingTerm().ok());
@@ -112,13 +121,9 @@ class AdminService final : public v1::ShardAdmin::CallbackService {
         response->set_refuses_index(!CheckLibraries(request->planned_index()).ok());
         return absl::OkStatus();
       }
-      if (request->brief() && response->leader()) return absl::OkStatus();
       AwaitAnswered(core_, request->copies().empty() ? kDescribeWait : kSizesWait).IgnoreError();
-      response->set_applied(core_.store->AppliedPosition().value());
+      DescribeWithoutDisk(response);
       if (exported_) *response->mutable_exported() = exported_();
-      response->set_leader(core_.proposer->ServingTerm().ok());
-      if (const auto* log = core_.proposer->log()) response->set_problem(log->Statistics().held_up);
-      if (response->problem().empty() && waiting_) response->set_problem(waiting_());
       TERRANE_RETURN_IF_ERROR(DescribeCopies(core_, *request, response));
       if (!request->copies().empty()) return absl::OkStatus();
       *response->mutable_statistics() = statistics_.Collect();
@@ -205,6 +210,15 @@ class AdminService final : public v1::ShardAdmin::CallbackService {
     });
   }
 
+  grpc::ServerUnaryReactor* GetRunningDigests(grpc::CallbackServerContext* context,
+                                              const v1::RunningDigestsRequest* request,
+                                              v1::RunningDigests* response) override {
+    return rpc::RunBlocking(context, slow_, [this, request, response](const rpc::Call&) -> absl::Status {
+      TERRANE_ASSIGN_OR_RETURN(*response, AnswerComparison(core_, *request));
+      return absl::OkStatus();
+    });
+  }
+
   grpc::ServerUnaryReactor* Compact(grpc::CallbackServerContext* context, const v1::CompactStoreRequest*,
                                     v1::CompactStoreResponse* response) override {
     return rpc::RunBlocking(context, slow_, [this, response](const rpc::Call& call) -> absl::Status {
@@ -242,6 +256,14 @@ class AdminService final : public v1::ShardAdmin::CallbackService {
   }
 
  private:
+  void DescribeWithoutDisk(v1::DescribeResponse* response) const {
+    response->set_shard(core_.shard);
+    response->set_leader(core_.proposer->ServingTerm().ok());
+    response->set_applied(core_.store->AppliedPosition().value());
+    if (const auto* log = core_.proposer->log()) response->set_problem(log->Statistics().held_up);
+    if (response->problem().empty() && waiting_) response->set_problem(waiting_());
+  }
+
   const Core& core_;
   StatisticsCollector& statistics_;
   Executor* const steps_;

@@ -9,10 +9,18 @@ namespace terrane::shard {
 namespace v1 = terrane::v1;
 
 v1::ShardStatistics StatisticsCollector::Sizes() const {
-  v1::ShardStatistics statistics;
+  v1::ShardStatistics statistics = stored_.Get();
   if (const auto* log = core_->proposer->log()) statistics.set_term(log->Leader().term.value());
   statistics.set_applied(core_->store->AppliedPosition().value());
   statistics.set_feature_level(core_->applier->feature_level());
+  if (const auto prepared = core_->applier->locks().All(); !prepared->empty())
+    statistics.set_oldest_lock_ms((core_->proposer->LogWall() - WallOfHybrid(prepared->front()->time())).count());
+  AddReplicas(&statistics);
+  return statistics;
+}
+
+v1::ShardStatistics StatisticsCollector::ReadStore() const {
+  v1::ShardStatistics statistics;
   if (const auto ownership = LoadOwnership(*core_->store->View()); ownership.ok()) {
     for (const OwnedChunk* chunk : ownership->All()) {
       switch (chunk->state) {
@@ -35,9 +43,6 @@ v1::ShardStatistics StatisticsCollector::Sizes() const {
     statistics.set_disk_total_bytes(static_cast<int64_t>(disk->total_bytes));
     statistics.set_disk_reserve_bytes(static_cast<int64_t>(disk->reserve_bytes));
   }
-  if (const auto prepared = core_->applier->locks().All(); !prepared->empty())
-    statistics.set_oldest_lock_ms((core_->proposer->LogWall() - WallOfHybrid(prepared->front()->time())).count());
-  AddReplicas(&statistics);
   AddOplog(&statistics);
   AddCache(&statistics);
   return statistics;

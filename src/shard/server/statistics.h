@@ -7,11 +7,12 @@
 #include "common/metrics.h"
 #include "common/store_memory.h"
 #include "shard/core.h"
+#include "shard/server/stored_figures.h"
 #include "terrane/v1/metadata_state.pb.h"
 
 namespace terrane::shard {
 
-// Thread-safe. Reads a few records from the disk.
+// Thread-safe. Waits for the disk at most a second (stored_figures.h).
 class StatisticsCollector {
  public:
   explicit StatisticsCollector(const Core* core, const StoreMemory& memory = {})
@@ -21,11 +22,14 @@ class StatisticsCollector {
   terrane::v1::ShardStatistics Collect();
   // Does not change what Collect returns.
   void WriteMetrics(metrics::Page* page) const;
+  // Does not block.
+  void AddReplicas(terrane::v1::ShardStatistics* statistics) const;
 
  private:
   // All but the rates.
   terrane::v1::ShardStatistics Sizes() const;
-  void AddReplicas(terrane::v1::ShardStatistics* statistics) const;
+  // What needs the store.
+  terrane::v1::ShardStatistics ReadStore() const;
   void AddOplog(terrane::v1::ShardStatistics* statistics) const;
   void AddCache(terrane::v1::ShardStatistics* statistics) const;
   void AddRates(terrane::v1::ShardStatistics* statistics);
@@ -39,6 +43,7 @@ class StatisticsCollector {
   double reads_per_second_ = 0;
   double writes_per_second_ = 0;
   double p99_ms_ = 0;
+  mutable StoredFigures stored_{[this] { return ReadStore(); }};
 };
 
 }  // namespace terrane::shard

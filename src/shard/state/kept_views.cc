@@ -27,6 +27,12 @@ void KeptViews::Expire() {
   std::erase_if(views_, [](const auto& kept) { return Clock::System()->Now() - kept.second.used > kUnusedViewLasts; });
 }
 
+std::shared_ptr<const storage::ReadView> KeptViews::Take(Position position) {
+  std::lock_guard lock(mutex_);
+  const auto kept = views_.extract(position);
+  return kept.empty() ? nullptr : kept.mapped().view;
+}
+
 KeptViews::Kept KeptViews::Use(Position position) {
   std::lock_guard lock(mutex_);
   const auto found = views_.find(position);

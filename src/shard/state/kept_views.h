@@ -21,6 +21,8 @@ class KeptViews {
   void Keep(CopyId copy, std::shared_ptr<const storage::ReadView> view);
   // A view keeps old data on the disk. So call this now and then; it forgets those that no request has used for a minute.
   void Expire();
+  // Returns and forgets the view of this position; null if there is none.
+  std::shared_ptr<const storage::ReadView> Take(Position position);
   // Blocks on the disk. `continues` returns false to stop.
   absl::StatusOr<terrane::v1::HashViewResponse> Hash(const terrane::v1::HashViewRequest& request,
                                                      const std::function<bool()>& continues);

@@ -1,0 +1,74 @@
+// Measures how long a store waits for its disk, so that a replica with a slow or hanging disk does not lead.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+
+#include "common/clock.h"
+
+namespace rocksdb {
+class FileSystem;
+}
+
+namespace terrane::storage {
+
+// Thread-safe, and never blocks on the disk. A fast operation takes no lock, and writes only a cache line of its own.
+class DiskWatch {
+ public:
+  enum class Kind : uint8_t {
+    kRead,            // a request or the apply thread waits for it
+    kBackgroundRead,  // of a compaction, or of a thread with a low priority, which may also wait for a core
+    kFileWrite,       // a write or sync of a flush or compaction
+    kBatch,           // a write to memory, which waits only if flushes or compactions lag behind
+  };
+  // A healthy disk may be busy with these for a while. They count from these ages on, or while a batch waits.
+  static constexpr std::chrono::seconds kBackgroundReadHangs{5};
+  static constexpr std::chrono::seconds kFileWriteHangs{20};
+  // A slow disk is slow between two reads too.
+  static constexpr std::chrono::milliseconds kSlowRead{200};
+  static constexpr std::chrono::seconds kSlowReadCounts{5};
+
+  // An operation is under way while this object exists. `watch` may be null.
+  class Operation {
+   public:
+    Operation(DiskWatch* watch, Kind kind);
+    ~Operation();
+    Operation(const Operation&) = delete;
+    Operation& operator=(const Operation&) = delete;
+
+   private:
+    DiskWatch* const watch_;
+    const Kind kind_;
+    MonotonicTime began_{0};
+    std::atomic<uint64_t>* slot_ = nullptr;
+  };
+
+  explicit DiskWatch(const Clock* clock = Clock::System()) : clock_(clock) {}
+
+  // The age of the oldest operation that counts, or the duration of a recent slow read.
+  std::chrono::milliseconds Wait() const;
+
+ private:
+  struct alignas(64) Slot {
+    std::atomic<uint64_t> operation{0};  // its beginning in microseconds, and its kind; 0: the slot is free
+    std::atomic<int> thread{0};
+  };
+  void NoteSlowRead(MonotonicTime took, MonotonicTime now);
+
+  const Clock* const clock_;
+  // Further operations are not measured. Those in the slots are older anyway.
+  std::array<Slot, 256> slots_;
+  mutable std::mutex mutex_;
+  MonotonicTime slow_read_{0};
+  MonotonicTime slow_read_until_{0};
+};
+
+// For the store only: `target`, whose reads, writes and syncs of files are reported to `watch`.
+std::shared_ptr<rocksdb::FileSystem> Watched(std::shared_ptr<rocksdb::FileSystem> target,
+                                             std::shared_ptr<DiskWatch> watch);
+
+}  // namespace terrane::storage
