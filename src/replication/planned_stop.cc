@@ -23,6 +23,9 @@ void HandOn(ReplicatedLog& log) {
 
 absl::Status CheckUpToDate(const ReplicatedLog& log) {
   constexpr std::chrono::seconds kLongestLag(5);  // longer than an election
+  constexpr std::chrono::seconds kStoreHangs(2);
+  if (const std::chrono::milliseconds wait(log.Condition().store_wait_ms()); wait >= kStoreHangs)
+    return Unavailable("it has waited ", wait.count() / 1000, " s for its disk");
   const std::optional<MonotonicTime> current = log.LeaderContact();
   if (current && Clock::System()->Now() - *current < kLongestLag) return absl::OkStatus();
   return Unavailable(log.Leader().leader ? "it is catching up with its leader" : "it has no leader");

@@ -15,7 +15,7 @@ std::optional<ReplicaId> AwaitOtherLeader(const ReplicatedLog& log, std::chrono:
 // Transfers the leadership, if another voter can lead. Blocks until that is done, for at most half a second.
 void HandOn(ReplicatedLog& log);
 
-// kUnavailable: within the last seconds, this replica has not had all that its leader has committed.
+// kUnavailable: within the last seconds, this replica has not had all that its leader has committed, or its disk hangs.
 absl::Status CheckUpToDate(const ReplicatedLog& log);
 
 }  // namespace terrane::replication

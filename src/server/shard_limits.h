@@ -18,6 +18,10 @@ inline void DefineShardLimits(CommandLine* line, shard::ShardServerOptions* opti
       "of the disk, from 256MiB to 1GiB");
   line->AddBytes("checkpoint-rate", &options->checkpoint_bytes_per_second,
                  "Bytes per second for sending checkpoints to other replicas; 0: no limit");
+  line->AddBytes("check-rate", &options->checks.bytes_per_second,
+                 "Bytes per second for checking files and documents in the background; 0: no checks");
+  line->Add("check-interval", &options->checks.interval,
+            "Shortest rest between two rounds of these checks, and time between two comparisons of the replicas");
   line->AddBytes("history-bytes", &options->history_bytes,
                  "Memory for old versions of documents, which transactions read");
   options->history_bytes = ScaledBudget(options->history_bytes, int64_t{32} << 20);

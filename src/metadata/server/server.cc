@@ -15,6 +15,7 @@
 #include "metadata/server/leader_tasks.h"
 #include "metadata/server/metadata_service.h"
 #include "metadata/server/state_metrics.h"
+#include "metadata/state/snapshot_check.h"
 #include "migration/coordinator.h"
 #include "migration/rpc_shard_gateway.h"
 #include "replication/grpc_transport.h"
@@ -81,6 +82,7 @@ class Server final : public MetadataServer {
     if (stopped_) return;
     stopped_ = true;
     metrics_.reset();
+    snapshot_check_ = {};
     if (log_) replication::HandOn(*log_);
     if (machine_) machine_->Interrupt();
     if (binder_.joinable()) binder_.join();
@@ -171,6 +173,9 @@ class Server final : public MetadataServer {
     }
     TERRANE_ASSIGN_OR_RETURN(log_, replication::ReplicatedLog::Open(std::move(log), machine_.get()));
     node_->SetLog(log_.get());
+    // A cut writes the snapshot first.
+    snapshot_check_ =
+        CheckSnapshotInBackground(options_.directory / "state", [this] { log_->CutLog([](const absl::Status&) {}); });
     return absl::OkStatus();
   }
 
@@ -213,6 +218,7 @@ class Server final : public MetadataServer {
   std::unique_ptr<LeaderTasks> tasks_;
   std::unique_ptr<replication::GrpcTransport> transport_;
   std::unique_ptr<replication::ReplicatedLog> log_;
+  std::jthread snapshot_check_;
   std::unique_ptr<rpc::Server> server_;
   std::optional<metrics::Source> metrics_;
 };

@@ -30,6 +30,7 @@
 #include "replication/planned_stop.h"
 #include "rpc/channel.h"
 #include "rpc/server.h"
+#include "shard/jobs/background_checks.h"
 #include "shard/jobs/compactor.h"
 #include "shard/jobs/expiry.h"
 #include "shard/jobs/imports.h"
@@ -53,8 +54,8 @@
 #include "shard/server/statistics.h"
 #include "shard/server/transaction_service.h"
 #include "shard/transaction/doubt_watch.h"
+#include "storage/disk_watch.h"
 #include "storage/store_disk.h"
-#include "storage/write_watch.h"
 #include "transfer/export_service.h"
 #include "transfer/file_service.h"
 #include "transfer/import_manager.h"
@@ -69,7 +70,6 @@ constexpr int kSlowWorkers = 8;  // splits and audits, which read whole chunks, 
 constexpr std::chrono::seconds kGrace{1};
 constexpr std::chrono::seconds kExpiryPerRound{2};
 constexpr std::chrono::seconds kRetentionInterval{5};
-constexpr std::chrono::milliseconds kStoreWatchInterval{100};
 constexpr std::chrono::seconds kCutOff{2};  // without contact to its leader for this long, a follower serves no targets
 
 absl::Status Check(const ShardServerOptions& options) {
@@ -147,6 +147,10 @@ class ShardServerImpl final : public ShardServer {
            if (space_peers_) space_peers_->Stop();
            if (space_) space_->Stop();
          }},
+        {[this] { return StartChecks(); },
+         [this] {
+           if (checks_) checks_->Stop();
+         }},
         {[this] { return FindGroup(); }, nullptr},
         // A replica without peers that knows its cluster opens its log before it listens, because others learn its
         // address only later. So a directory that belongs to another replica is refused before anything is served.
@@ -174,7 +178,6 @@ class ShardServerImpl final : public ShardServer {
            metrics_.reset();
            retention_loop_->Stop();
            compaction_loop_->Stop();
-           store_watch_->Stop();
          }},
     };
   }
@@ -236,6 +239,7 @@ class ShardServerImpl final : public ShardServer {
     host.store.write_buffer_bytes = options_.store_memory.write_buffer_bytes;
     host.store.disk_reserve_bytes = static_cast<uint64_t>(options_.disk_reserve_bytes);
     if (options_.disk_faults) host.store.faults = storage::MakeDiskFaultStoreDisk(options_.disk_faults);
+    host.store.watch = disk_watch_;
     host.store.on_damage = [this](const absl::Status& why) { return TakeOverDamage(why); };
     host.clock = &clock_;
     host.hybrid = hybrid_;
@@ -353,6 +357,14 @@ class ShardServerImpl final : public ShardServer {
     return absl::OkStatus();
   }
 
+  absl::Status StartChecks() {
+    if (options_.checks.bytes_per_second == 0) return absl::OkStatus();
+    checks_ = std::make_unique<BackgroundChecks>(host_->mutable_core(), options_.replica, options_.checks,
+                                                 MakeGrpcPeerReplicas(&peer_pool_, [this] { return Others(); }),
+                                                 [this](const absl::Status& why) { return TakeOverDamage(why); });
+    return absl::OkStatus();
+  }
+
   absl::Status OpenLog(const std::string& cluster) {
     replication::ReplicatedLog::Options log;
     log.directory = options_.directory / "raft";
@@ -373,6 +385,10 @@ class ShardServerImpl final : public ShardServer {
     log.timeouts = options_.timeouts;
     log.clock = options_.raft_clock;
     log.transport = transport_.get();
+    log.describe = [this](v1::ReplicaCondition* condition) {
+      condition->set_store_wait_ms(disk_watch_->Wait().count());
+      if (checks_) *condition->mutable_file_check() = checks_->Describe();
+    };
     if (options_.disk_faults) {
       faulty_files_ = replication::MakeDiskFaultFileSystem(replication::FileSystem::System(), options_.disk_faults);
       log.file_system = faulty_files_.get();
@@ -513,7 +529,6 @@ class ShardServerImpl final : public ShardServer {
         &host_->core(), RetentionOptions{.oplog_age = options_.keep_changes,
                                          .oplog_bytes = static_cast<uint64_t>(options_.keep_changes_bytes)});
     expiry_ = std::make_unique<Expiry>(&host_->core(), &host_->writes());
-    store_watch_ = std::make_unique<Periodic>(kStoreWatchInterval, [this] { HandOnIfTheStoreHangs(); });
     const auto compactor = std::make_shared<Compactor>(&host_->core(), [this] { return Ending(); });
     compaction_loop_ = std::make_unique<Periodic>(Compactor::kInterval, [compactor] { compactor->Run(); });
     retention_loop_ = std::make_unique<Periodic>(kRetentionInterval, [this] {
@@ -548,21 +563,6 @@ class ShardServerImpl final : public ShardServer {
     return ending_;
   }
 
-  // Transfers the leadership if a write to the store hangs. The log does not notice this, because it watches only its
-  // own writes. While the apply thread hangs, nothing is acknowledged, so clients soon send no more writes, and the log
-  // has none to watch. Without this function the replica would lead as long as its heartbeats continue (trap T56).
-  void HandOnIfTheStoreHangs() {
-    replication::ReplicatedLog* log = host_->proposer().log();
-    const MonotonicTime began = storage::WriteUnderWaySince(host_->store());
-    if (log == nullptr || began.count() == 0) return;
-    // Wait twice as long as the log does, because RocksDB may delay a write for a moment.
-    const MonotonicTime under_way = Clock::System()->Now() - began;
-    if (under_way < 2 * options_.timeouts.slow_disk || !log->Leader().is_leader) return;
-    LogWarn("shard", "transfers leadership: a write to the store takes too long",
-            {{"ms", std::chrono::duration_cast<std::chrono::milliseconds>(under_way).count()}});
-    log->TransferLeadership().IgnoreError();  // the next round tries again
-  }
-
   static void AddReplica(ReplicaId replica, const std::string& endpoint, Attendance::Options* options) {
     v1::ShardReplica* added = options->registration.add_replicas();
     added->set_replica_id(replica.value());
@@ -594,7 +594,9 @@ class ShardServerImpl final : public ShardServer {
   std::unique_ptr<Pacer> pacer_;
   std::unique_ptr<ImportManager> imports_;
   std::unique_ptr<replication::FileSystem> faulty_files_;  // for the log, if there are disk_faults
+  const std::shared_ptr<storage::DiskWatch> disk_watch_ = std::make_shared<storage::DiskWatch>();
   std::unique_ptr<ShardHost> host_;
+  std::unique_ptr<BackgroundChecks> checks_;  // null: they are switched off
   std::unique_ptr<PeerReplicas> space_peers_;
   std::unique_ptr<SpaceWatch> space_;  // uses host_
   std::unique_ptr<StatisticsCollector> statistics_;
@@ -618,7 +620,6 @@ class ShardServerImpl final : public ShardServer {
   std::unique_ptr<Expiry> expiry_;
   std::unique_ptr<Periodic> retention_loop_;
   std::unique_ptr<Periodic> compaction_loop_;
-  std::unique_ptr<Periodic> store_watch_;
   std::optional<metrics::Source> metrics_;
   std::string cluster_;   // "" if it was not known at this start
   bool grouped_ = false;  // the options name other replicas; only for the order of the start

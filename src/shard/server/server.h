@@ -15,6 +15,7 @@
 #include "common/store_memory.h"
 #include "replication/replicated_log.h"
 #include "rpc/credentials.h"
+#include "shard/jobs/check_pace.h"
 
 namespace terrane {
 class DiskFaults;
@@ -52,6 +53,7 @@ struct ShardServerOptions {
   StoreMemory store_memory;
   // Limit for all checkpoints that this replica sends to others, per second. 0: no limit.
   int64_t checkpoint_bytes_per_second = 64 << 20;
+  CheckSettings checks;
   int64_t history_bytes = 64 << 20;  // for old versions of documents, which transactions read
   // The oplog keeps changes for this time, unless they need more bytes.
   std::chrono::milliseconds keep_changes{std::chrono::hours(1)};
