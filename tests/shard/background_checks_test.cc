@@ -39,7 +39,7 @@ TEST(CheckPaceTest, RestsLongerForALargerStoreButNotBeyondAWeek) {
 TEST(RunningDigestsTest, NamesTheChunkAndTheSides) {
   Ownership same;
   terrane::v1::CreateChunk create = Create({"", std::nullopt}, CopyId(1));
-  create.set_collection_name("shop.orders");
+  create.set_collection("shop.orders");
   same.ApplyCreateChunk(create, Position(1));
   Ownership other = same;
   ChunkDigest added;
