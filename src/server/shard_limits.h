@@ -25,6 +25,10 @@ inline void DefineShardLimits(CommandLine* line, shard::ShardServerOptions* opti
                  "Bytes per second for sending whole copies to other replicas; 0: no limit. The default grows by 32MiB "
                  "for each core beyond two");
   options->checkpoint_bytes_per_second = int64_t{32 << 20} * std::max(2U, std::thread::hardware_concurrency());
+  line->AddBytes("check-rate", &options->checks.bytes_per_second,
+                 "Bytes per second for checking files and documents in the background; 0: no checks");
+  line->Add("check-interval", &options->checks.interval,
+            "Shortest rest between two rounds of these checks, and time between two comparisons of the replicas");
   line->AddBytes("history-bytes", &options->history_bytes,
                  "Memory for old versions of documents, which transactions read");
   options->history_bytes = ScaledBudget(options->history_bytes, int64_t{32} << 20);
