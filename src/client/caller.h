@@ -146,8 +146,9 @@ class Caller {
   const std::optional<std::chrono::milliseconds> absent_patience_;
   const rpc::TlsFiles tls_;
   const std::shared_ptr<Login> login_;  // null: the client has no user
-  // Of the answers so far. With it a write gets a later time than all that this client has seen, at any proxy.
-  HybridClock hybrid_{Clock::System()};
+  // Of the answers so far. With it a write gets a later time than all that this client has seen, at any proxy. It
+  // takes any time: the cluster's may be ahead of this machine's, and proxies check what they get.
+  HybridClock hybrid_{Clock::System(), std::chrono::years(1000)};
   std::vector<std::unique_ptr<Proxy>> proxies_;
   std::mutex mutex_;  // guards the changing fields of proxies_
   std::once_flag timer_made_;

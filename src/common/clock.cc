@@ -2,10 +2,12 @@
 
 #include <time.h>
 
+#include <atomic>
+
 namespace terrane {
 namespace {
 
-class SystemClock : public Clock {
+class MachineClock : public Clock {
  public:
   MonotonicTime Now() const override {
     timespec ts;
@@ -17,7 +19,26 @@ class SystemClock : public Clock {
   }
 };
 
+std::atomic<const Clock*> source_of_system_wall{nullptr};
+
+class SystemClock final : public MachineClock {
+ public:
+  WallTime Wall() const override {
+    const Clock* const source = source_of_system_wall.load(std::memory_order_acquire);
+    return source != nullptr ? source->Wall() : MachineClock::Wall();
+  }
+};
+
 }  // namespace
+
+Clock* Clock::Machine() {
+  static Clock* const clock = new MachineClock;
+  return clock;
+}
+
+void Clock::TakeSystemWallFrom(const Clock* source) {
+  source_of_system_wall.store(source, std::memory_order_release);
+}
 
 Clock* Clock::System() {
   static SystemClock clock;

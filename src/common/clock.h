@@ -17,8 +17,14 @@ class Clock {
   virtual ~Clock() = default;
   virtual MonotonicTime Now() const = 0;
   virtual WallTime Wall() const = 0;
-  // The clock of this machine. Never destroyed.
+  // The clock of this process. In a server, its wall time is the cluster's (cluster_clock.h). Never destroyed.
   static Clock* System();
+  // The clock of this machine, however wrong. Never destroyed.
+  static Clock* Machine();
+
+ protected:
+  // `source` must never be destroyed.
+  static void TakeSystemWallFrom(const Clock* source);
 };
 
 }  // namespace terrane

@@ -16,9 +16,9 @@ class ClockWithOffset final : public Clock {
   ClockWithOffset(std::chrono::milliseconds offset, std::shared_ptr<const ClockJump> jump)
       : offset_(offset), jump_(std::move(jump)) {}
 
-  MonotonicTime Now() const override { return Clock::System()->Now(); }
+  MonotonicTime Now() const override { return Clock::Machine()->Now(); }
   WallTime Wall() const override {
-    return Clock::System()->Wall() + offset_ + std::chrono::milliseconds(jump_ ? jump_->load() : 0);
+    return Clock::Machine()->Wall() + offset_ + std::chrono::milliseconds(jump_ ? jump_->load() : 0);
   }
 
  private:

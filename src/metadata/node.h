@@ -12,6 +12,7 @@
 
 #include "common/clock.h"
 #include "common/feature_level.h"
+#include "metadata/clock_judge.h"
 #include "metadata/nodes/node_registry.h"
 #include "metadata/proxy_registry.h"
 #include "metadata/shard_registry.h"
@@ -38,6 +39,8 @@ class Node : public migration::MetadataGateway {
     std::optional<v1::User> first_admin = {};  // of a new cluster
     bool balances_new_cluster = false;
     HybridClock* hybrid_clock = nullptr;  // that calls carry; null: its own
+    // Called on the apply thread; the node serves as the leader when it returns. May be null.
+    std::function<void()> before_leading = nullptr;
   };
 
   // `machine` must outlive this object.
@@ -64,6 +67,7 @@ class Node : public migration::MetadataGateway {
   ProxyRegistry& proxies() { return proxies_; }
   const ProxyRegistry& proxies() const { return proxies_; }
   CommandTimes& command_times() { return command_times_; }
+  ClockJudge& clock_judge() { return clock_judge_; }
   StreamReaders& stream_readers() { return stream_readers_; }
   migration::ShardGateway& shards() { return *shards_; }
   replication::ReplicatedLog& log() const {
@@ -118,6 +122,7 @@ class Node : public migration::MetadataGateway {
   ProxyRegistry proxies_;
   HybridClock own_hybrid_{options_.clock};
   CommandTimes command_times_{options_.hybrid_clock != nullptr ? options_.hybrid_clock : &own_hybrid_};
+  ClockJudge clock_judge_{this};
   StreamReaders stream_readers_;
   mutable std::mutex address_mutex_;
   std::string address_;  // empty: use the address in the list of members

@@ -258,8 +258,9 @@ void AppendBatch(Command& command, std::string_view name, const Documents& docum
 Value SnapshotTimeOf(const Command& command) {
   const uint64_t time = command.transaction->time();
   // Without a collection, no shard has chosen a time.
-  return TimestampOf(
-      time != 0 ? time : std::max(command.shared.proxy.hybrid_clock->Latest(), HybridSpan(Clock::System()->Wall())));
+  return TimestampOf(time != 0 ? time
+                               : std::max(command.shared.proxy.hybrid_clock->Latest(),
+                                          HybridSpan(command.shared.proxy.hybrid_clock->Present())));
 }
 
 CursorOptions ReadCursorOptions(Command& command, int64_t usual_batch_size) {

@@ -11,6 +11,7 @@
 #include "common/clock.h"
 #include "common/executor.h"
 #include "common/feature_level.h"
+#include "common/hybrid_clock.h"
 #include "proxy/route/catalog.h"
 #include "proxy/route/name_changes.h"
 #include "proxy/route/routed_call.h"
@@ -66,6 +67,7 @@ struct StatementEnvironment {
   query::SpillSpace* spill = nullptr;  // for pipelines that may use the disk; null: none may
   AdminHook administer = nullptr;      // for pipelines that write; null: they are refused
   Transactions* transactions = nullptr;
+  HybridClock* hybrid = nullptr;  // null: hybrid time never runs ahead
 };
 
 // Belongs to one request.
@@ -100,6 +102,10 @@ struct StatementContext {
   const Clock& clock() const { return *environment->calls->clock; }
   // $$NOW for a statement that begins now.
   int64_t NowMs() const { return clock().Wall().count(); }
+  // The present, for comparisons with hybrid times.
+  WallTime HybridPresent() const {
+    return environment->hybrid != nullptr ? environment->hybrid->Present() : clock().Wall();
+  }
 };
 
 // After CollectionReplaced(): calls `then` with a context for the collection that has the name now. Never blocks.

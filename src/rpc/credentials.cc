@@ -100,7 +100,7 @@ absl::Status CheckCa(const std::string& path, std::string_view pem) {
 std::string NotValidNow(const X509* certificate) {
   const ASN1_TIME* const begin = X509_get0_notBefore(certificate);
   const ASN1_TIME* const end = X509_get0_notAfter(certificate);
-  const std::string now = ", and the clock of this machine says " + UtcText(Clock::System()->Wall());
+  const std::string now = ", and the clock of this machine says " + UtcText(Clock::Machine()->Wall());
   if (X509_cmp_current_time(end) < 0) return "expired on " + UtcText(WallTimeOf(end)) + now;
   if (X509_cmp_current_time(begin) > 0) return "is not valid before " + UtcText(WallTimeOf(begin)) + now;
   return "";

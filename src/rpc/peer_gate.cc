@@ -19,7 +19,7 @@ constexpr unsigned kShards = BitOf(Holder::kShard);
 constexpr unsigned kMetadataNodes = BitOf(Holder::kMetadata);
 
 // The first fitting entry counts. A node has all roles, so it may call all of these.
-constexpr std::array<std::pair<std::string_view, unsigned>, 24> kInternalMethods = {{
+constexpr std::array<std::pair<std::string_view, unsigned>, 25> kInternalMethods = {{
     {"ShardDocuments/", kProxies},
     {"ShardBackup/", kProxies},
     {"ShardChanges/", kProxies},
@@ -43,6 +43,7 @@ constexpr std::array<std::pair<std::string_view, unsigned>, 24> kInternalMethods
     {"Metadata/RegisterShard", kShards},
     {"Metadata/FindShard", kShards},
     {"Metadata/ShardHeartbeat", kShards},
+    {"Metadata/CompareClocks", kProxies | kMetadataNodes | kShards},
     {"Metadata/", kProxies},
 }};
 

@@ -14,6 +14,8 @@
 #include "absl/strings/numbers.h"
 #include "absl/synchronization/mutex.h"
 #include "common/certificate_setting.h"
+#include "common/clock_with_offset.h"
+#include "common/cluster_clock.h"
 #include "common/directories.h"
 #include "common/endpoint.h"
 #include "common/logging.h"
@@ -81,6 +83,17 @@ absl::Status OpenPeerBindings(const CommonSettings& settings) {
   return Annotate(rpc::PeerBindings::OfProcess().Open(settings.directory, own, settings.tls_peers), "--tls-peers");
 }
 
+// Call it before anything uses the ClusterClock.
+absl::Status ShiftClockForTests(const CommonSettings& settings) {
+  std::shared_ptr<const ClockJump> jump;
+  if (!settings.test_clock_jump.empty()) {
+    TERRANE_ASSIGN_OR_RETURN(jump, MapClockJump(fs::path(settings.directory) / settings.test_clock_jump));
+  }
+  if (jump || settings.test_clock_offset.count() != 0)
+    ClusterClock::OfProcess(new ClockWithOffset(settings.test_clock_offset, jump));
+  return absl::OkStatus();
+}
+
 void StopRunning(const RunningServer& server, std::chrono::milliseconds grace, HttpPort* http) {
   http->BeginStop();
   const MonotonicTime until = Clock::System()->Now() + grace;
@@ -146,6 +159,9 @@ void CommonSettings::Define(CommandLine* line) {
             "Further host names at which browsers reach a console without TLS: db.example.com,*.example.org");
   line->Add("stop-grace", &stop_grace, "After SIGTERM, how long running requests of clients may take to end");
   line->Add("address-map", &address_map, "Connect to the second address instead of the first: host:port=host:port,...");
+  line->Add("test-clock-offset", &test_clock_offset, "For tests: how far the wall clock of this process is ahead");
+  line->Add("test-clock-jump", &test_clock_jump,
+            "For tests: file, relative to DIR, by which a test makes the wall clock jump");
 }
 
 void CommonSettings::AllowLoginsWithoutCertificate() {
@@ -274,6 +290,7 @@ int Serve(const std::string& program, const CommonSettings& settings,
   const CertificateWatch certificate(settings.tls);
   HttpPort http;
   absl::Status prepared = CheckOwnCertificate(program, settings.tls);
+  if (prepared.ok()) prepared = ShiftClockForTests(settings);
   if (prepared.ok() && check) prepared = check();
   if (prepared.ok()) prepared = OpenPeerBindings(settings);
   if (prepared.ok()) prepared = http.Listen(settings);

@@ -35,6 +35,8 @@ struct CommonSettings {
   std::string http_usual = "off";
   std::vector<std::string> http_names;
   std::chrono::milliseconds stop_grace{5000};
+  std::chrono::milliseconds test_clock_offset{0};
+  std::string test_clock_jump;              // a file in `directory` (common/clock_jump.h); empty: none
   bool names_client_certificates = false;   // tls-auth-clients is given
   bool needs_certificate_or_login = false;  // see ProxyServerOptions
 

@@ -27,10 +27,6 @@ int main(int argc, char** argv) {
   server::TestDisk disk;
   disk.Define(&line);
   line.Add("slow-request", &options.slow_request, "Requests that take longer are logged; 0ms: none");
-  line.Add("test-clock-offset", &options.clock_offset, "For tests: how far this shard's wall clock is ahead");
-  std::string clock_jump;
-  line.Add("test-clock-jump", &clock_jump,
-           "For tests: file, relative to DIR, by which a test makes the wall clock jump");
   line.Add("test-clock-rate", &clock_rate, "For tests: speed of the clock of leases and elections, from 0.5 to 2");
   if (std::optional<int> exit = line.Parse(argc, argv)) return *exit;
 
@@ -45,9 +41,6 @@ int main(int argc, char** argv) {
       return InvalidArgument("--test-clock-rate is ", clock_rate, ", not from 0.5 to 2");
     }
     if (clock_rate != 1) options.raft_clock = &raft_clock.emplace(clock_rate);
-    if (!clock_jump.empty()) {
-      TERRANE_ASSIGN_OR_RETURN(options.clock_jump, MapClockJump(std::filesystem::path(common.directory) / clock_jump));
-    }
     options.directory = std::filesystem::path(common.directory) / "data";
     options.listen = common.listen;
     options.advertise = group.advertise;

@@ -170,13 +170,12 @@ TEST_F(ChangeStreamTest, PrintsEventsAndTheWayToContinue) {
   EXPECT_EQ(Run({"watch", "a", "--since", "2999-01-01T00:00:00Z", "--until-now"}), "");
 }
 
-TEST_F(ChangeStreamTest, NamesTheShardWhoseClockIsWrong) {
+TEST_F(ChangeStreamTest, ReadsAShardWhoseClockIsWrong) {
   ASSERT_NO_FATAL_FAILURE(StartWith({.process_flags = {{"s2-a", {"--test-clock-offset=5s"}}}}));
   Run({"collection", "create", "a.b"});
-  const absl::Status status = Read({}).status();
-  EXPECT_EQ(rpc::ReasonOf(status), v1::ErrorDetail::CLOCK_AHEAD) << status;
-  EXPECT_THAT(status.ToString(), HasSubstr("the clock of shard s2"));
+  const absl::StatusOr<v1::ReadChangesResponse> page = Read({});
+  ASSERT_EQ(page.status(), absl::OkStatus());
+  EXPECT_LT(WallOfHybrid(page->complete_time()), Clock::System()->Wall() + std::chrono::seconds(1));
 }
-
 }  // namespace
 }  // namespace terrane::testing

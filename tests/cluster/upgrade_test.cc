@@ -235,8 +235,8 @@ TEST(VersionsTest, AReplicaOfAnOlderVersionIsNamedAndWaits) {
   })) << (*cluster)->Terrane({"status"}).out;
 }
 
-// A new owner must never write an earlier time than the old one did.
-TEST(VersionsTest, AChunkDoesNotLeaveAShardWhoseClockIsAhead) {
+// The shard uses the time of the other processes, so the new owner can continue from its times.
+TEST(VersionsTest, AChunkLeavesAShardWhoseClockIsAhead) {
   auto cluster = MiniCluster::Start({.process_flags = {{"s1-a", {"--test-clock-offset=20s"}}}});
   ASSERT_TRUE(cluster.ok()) << cluster.status();
   ASSERT_EQ((*cluster)->Terrane({"collection", "create", "a.b", "--shard-key", R"({"k": 1})"}).exit, 0);
@@ -249,9 +249,7 @@ TEST(VersionsTest, AChunkDoesNotLeaveAShardWhoseClockIsAhead) {
     ASSERT_EQ(there.exit, 0) << there.out << there.err;
   }
   const CliResult moved = (*cluster)->Terrane({"chunk", "move", "a.b", "--key", R"({"k": 1})", "--to", "s2", "--wait"});
-  EXPECT_EQ(moved.exit, 1);
-  EXPECT_THAT(moved.out + moved.err, HasSubstr("ms ahead of the target's"));
-  // The chunk serves where it was.
+  EXPECT_EQ(moved.exit, 0) << moved.out << moved.err;
   EXPECT_EQ((*cluster)->Terrane({"insert", "a.b", R"({"k": 2})"}).exit, 0);
 }
 

@@ -6,6 +6,7 @@ import json
 import shutil
 import signal
 import threading
+import time
 from typing import Any
 
 import bson
@@ -101,9 +102,7 @@ def restores_consistent_moments_into_other_shapes(site: Site) -> None:
     print(site.run("backup", "list", "backup"), site.run("backup", "verify", "backup"))
 
     source.restart_one_with("s2-a", "--test-clock-offset=5s")
-    for place in ("backup", "refused"):
-        site.refused("shard s2", "backup", "create", place, "--dir", "cluster")
-    assert not (site.work / "refused").exists()
+    assert source.ask("backup", "create", "despite-the-clock")["until_ms"] < 1000 * (time.time() + 1)
     ballast = contents(source)["chain.ballast"]
 
     # The second moment is the end of no backup.

@@ -18,6 +18,7 @@ from pathlib import Path
 import archives
 import backups
 import certificates
+import clocks
 import closed_database
 import collated_restores
 import compatibility
@@ -168,6 +169,8 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "ImportsReplaceTheSameSpelling": collated_restores.imports_replace_the_same_spelling,
     "TimestampsAscendInEveryWrite": server_timestamps.timestamps_ascend_in_every_write,
     "TimestampsAscendAcrossLeadersAndOwners": server_timestamps.timestamps_ascend_across_leaders_and_owners,
+    "WrongClocksAreOutvoted": clocks.wrong_clocks_are_outvoted,
+    "WorksWhileHybridTimeIsAhead": clocks.works_while_hybrid_time_is_ahead,
     "CopiesKeepEmptyTimestamps": server_timestamps.copies_keep_empty_timestamps,
     "CommitsObeyANewSchema": schema_races.commits_obey_a_new_schema,
     "WritesUnderWayObeyANewValidator": schema_races.writes_under_way_obey_a_new_validator,

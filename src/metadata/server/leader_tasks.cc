@@ -65,6 +65,13 @@ void LeaderTasks::NameCluster(Term term) {
 
 void LeaderTasks::OnLeaderStart(Term term) {
   LogInfo("metadata", "became the leader", {{"term", term}});
+  if (node_.options().before_leading) node_.options().before_leading();
+  HybridClock& hybrid = node_.command_times().clock();
+  node_.Read([&](const State& state) {
+    if (!state.name_changes().empty()) hybrid.ObserveOwn(state.name_changes().back().hybrid_time());
+    if (!state.schema_changes().empty()) hybrid.ObserveOwn(state.schema_changes().back().hybrid_time());
+  });
+  hybrid.RunOnFromLog();
   // Shards send heartbeats only to the leader, so this node begins to listen now.
   node_.registry().Clear();
   node_.node_registry().Clear();

@@ -182,6 +182,13 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
     });
   }
 
+  // Not on executor_, whose threads may all wait for a slow disk.
+  grpc::ServerUnaryReactor* CompareClocks(grpc::CallbackServerContext* context, const v1::CompareClocksRequest* request,
+                                          v1::CompareClocksResponse* response) override {
+    return rpc::RunBlocking(context, &clock_executor_,
+                            [=, this](const rpc::Call&) { return node_.clock_judge().Answer(*request, response); });
+  }
+
   grpc::ServerUnaryReactor* GetRoutes(grpc::CallbackServerContext* context, const v1::GetRoutesRequest* request,
                                       v1::WatchEvent* response) override {
     return rpc::RunBlocking(context, &executor_, [=, this](const rpc::Call& call) -> absl::Status {
@@ -338,6 +345,7 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
     CutOffWatchers();
     executor_.Stop();
     watch_executor_.Stop();
+    clock_executor_.Stop();
   }
 
  private:
@@ -381,6 +389,7 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
   std::set<std::shared_ptr<Watcher>> watchers_;
   Executor executor_;
   Executor watch_executor_;
+  Executor clock_executor_{"meta-clocks", 1};
 };
 
 MetadataService::MetadataService(Node* node, MustWait must_wait)

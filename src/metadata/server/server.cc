@@ -3,6 +3,7 @@
 #include <thread>
 
 #include "common/certificate_setting.h"
+#include "common/cluster_clock.h"
 #include "common/directories.h"
 #include "common/end_refused.h"
 #include "common/hybrid_clock.h"
@@ -22,6 +23,7 @@
 #include "replication/log_metrics.h"
 #include "replication/planned_stop.h"
 #include "replication/unusable.h"
+#include "rpc/clock_link.h"
 #include "rpc/peer_bindings.h"
 #include "rpc/server.h"
 
@@ -61,6 +63,7 @@ class Server final : public MetadataServer {
         node_->Read([&](const State& state) { WriteStateMetrics(state, node_->clock()->Wall(), page); });
     });
     TERRANE_RETURN_IF_ERROR(Listen());
+    if (options_.listener == nullptr) LinkClock();  // in a node, the proxy has the link
     cluster_service_->Start();
     return absl::OkStatus();
   }
@@ -81,6 +84,7 @@ class Server final : public MetadataServer {
     if (stopped_) return;
     stopped_ = true;
     metrics_.reset();
+    clock_link_.reset();
     if (log_) replication::HandOn(*log_);
     if (machine_) machine_->Interrupt();
     if (binder_.joinable()) binder_.join();
@@ -119,7 +123,8 @@ class Server final : public MetadataServer {
                                                  .feature_level = options_.feature_level,
                                                  .first_admin = options_.first_admin,
                                                  .balances_new_cluster = options_.balances_new_cluster,
-                                                 .hybrid_clock = &hybrid_},
+                                                 .hybrid_clock = &hybrid_,
+                                                 .before_leading = [this] { clock_.AwaitFirstAnswer(); }},
                                    machine_.get());
     shards_ = migration::MakeRpcShardGateway(
         &pool_, [this](const std::string& shard) { return node_->Endpoints(shard); },
@@ -154,6 +159,7 @@ class Server final : public MetadataServer {
     log.join = options_.join;
     log.feature_level = options_.feature_level;
     log.timeouts = options_.timeouts;
+    log.describe = [this](v1::ReplicaCondition* condition) { rpc::DescribeClock(&hybrid_, condition); };
     transport_ = replication::MakeGrpcTransport({.identity = log.identity,
                                                  .members = members,
                                                  .tls = options_.tls,
@@ -192,8 +198,25 @@ class Server final : public MetadataServer {
     return absl::OkStatus();
   }
 
+  void LinkClock() {
+    const auto members = [this] {
+      std::vector<std::string> addresses;
+      for (replication::MemberStatus& member : node_->Members()) addresses.push_back(std::move(member.address));
+      return addresses;
+    };
+    const auto answer = [this](const v1::CompareClocksRequest& request, v1::CompareClocksResponse* response) {
+      return node_->clock_judge().Answer(request, response).ok();
+    };
+    clock_link_.emplace(rpc::ClockLink::Options{.endpoint = server_->address(),
+                                                .hybrid = &hybrid_,
+                                                .pool = &pool_,
+                                                .metadata = members,
+                                                .answer_here = answer});
+  }
+
   const MetadataServerOptions options_;
   bool stopped_ = false;
+  ClusterClock& clock_ = ClusterClock::OfProcess();
   HybridClock own_hybrid_{Clock::System()};
   // The greatest time that any caller or shard has named.
   HybridClock& hybrid_ = options_.hybrid_clock != nullptr ? *options_.hybrid_clock : own_hybrid_;
@@ -214,6 +237,7 @@ class Server final : public MetadataServer {
   std::unique_ptr<replication::GrpcTransport> transport_;
   std::unique_ptr<replication::ReplicatedLog> log_;
   std::unique_ptr<rpc::Server> server_;
+  std::optional<rpc::ClockLink> clock_link_;
   std::optional<metrics::Source> metrics_;
 };
 

@@ -5,6 +5,7 @@
 #include <future>
 
 #include "access/operations.h"
+#include "common/cluster_clock.h"
 #include "document/extended_json.h"
 #include "document/utf8.h"
 #include "proxy/changes/change_merge.h"
@@ -109,6 +110,9 @@ class ChangeStreams::Reading : public std::enable_shared_from_this<Reading> {
       deadline_ = call_.DeadlineOr(milliseconds(request_.max_wait_ms()) + parts_.default_deadline);
       wait_until_ = std::min<MonotonicTime>(wait_until_, deadline_ - (deadline_ - began_) / 4);
     }
+    // Hybrid time would keep what a wrong clock says.
+    if (!ClusterClock::OfProcess().Look().HasAnswer())
+      return Failed(Unavailable("the metadata service has not answered this proxy yet"));
     const absl::Status status = opens_ ? Open() : ReadPage();
     if (!status.ok()) return Failed(status);
     first_failure_.reset();

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/certificate_setting.h"
+#include "common/cluster_clock.h"
 #include "common/logging.h"
 #include "common/random.h"
 #include "common/status.h"
@@ -148,6 +149,7 @@ absl::Status MetadataWatcher::WatchOnce(const std::string& endpoint) {
     }
     if (event.metadata_size() > 0) on_nodes_({event.metadata().begin(), event.metadata().end()});
     if (event.certificates() == kBoundCertificates) rpc::PeerBindings::OfProcess().Bind();
+    ClusterClock::OfProcess().AwaitFirstAnswer();  // with routes, the proxy begins to serve
     users_->Apply(event);
     table_->Apply(event);
     if (event.collections_size() > 0 || !event.compatibility().empty() || !event.certificates().empty())
@@ -196,6 +198,7 @@ absl::Status MetadataWatcher::RefreshOnce() {
       });
   if (!status.ok()) return status;
   if (!event.on_stream()) {
+    ClusterClock::OfProcess().AwaitFirstAnswer();
     if (event.certificates() == kBoundCertificates) rpc::PeerBindings::OfProcess().Bind();
     users_->Apply(event);
     table_->Apply(event);

@@ -19,7 +19,7 @@ void ProxyHost::Start(RouteRefresher* refresher, frames::PeerFinder* frames) {
       });
     }
     holds_.OnRoutes(*map);
-    name_changes_.OnRoutes(map, options_.clock->Wall());
+    name_changes_.OnRoutes(map, options_.hybrid != nullptr ? options_.hybrid->Present() : options_.clock->Wall());
   });
   holds_.OnLongHold([refresher] { refresher->RefreshIfIdle(); });
   catalog_ = std::make_unique<Catalog>(&table_, refresher);
@@ -33,7 +33,8 @@ void ProxyHost::Start(RouteRefresher* refresher, frames::PeerFinder* frames) {
             .frames = frames,
             .retries = {.random = options_.random}};
   statements_ = {&calls_,           catalog_.get(), &session_,      options_.default_deadline, options_.executor,
-                 &pipeline_memory_, &name_changes_, options_.spill, options_.administer,       &transactions_};
+                 &pipeline_memory_, &name_changes_, options_.spill, options_.administer,       &transactions_,
+                 options_.hybrid};
 }
 
 void ProxyHost::Interrupt() {

@@ -29,7 +29,8 @@ class ProxyHost {
     rpc::ChannelOptions channels;                        // to the shards
     int connections = 1;                                 // to each replica of a shard
     Clock* clock = Clock::System();
-    Executor* executor = nullptr;  // resumes held requests, and merges the results of pipelines
+    HybridClock* hybrid = nullptr;  // as in StatementEnvironment
+    Executor* executor = nullptr;   // resumes held requests, and merges the results of pipelines
     Timer* timer = nullptr;
     query::SpillSpace* spill = nullptr;  // this one and the next: as in StatementEnvironment
     AdminHook administer = nullptr;

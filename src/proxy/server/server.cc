@@ -27,6 +27,7 @@
 #include "proxy/server/recovery_service.h"
 #include "proxy/server/transport_report.h"
 #include "rpc/address_map.h"
+#include "rpc/clock_link.h"
 #include "rpc/peer_bindings.h"
 #include "rpc/server.h"
 #include "rpc/shared_listener.h"
@@ -82,6 +83,7 @@ class ProxyServerImpl final : public ProxyServer {
                .max_transaction_bytes = options_.max_transaction_bytes,
                .channels = Channels(),
                .connections = kConnectionsPerShard,
+               .hybrid = &hybrid_,
                .executor = &workers_,
                .timer = &timer_,
                .spill = options_.directory.empty() || options_.max_spill_bytes == 0 ? nullptr : &temporary_files_,
@@ -134,6 +136,10 @@ class ProxyServerImpl final : public ProxyServer {
                                      .serves_applications = true},
                                     services));
     if (options_.limits.max_request_time.count() > 0) CancelOverdueRequests();
+    clock_link_.emplace(rpc::ClockLink::Options{
+        .endpoint = server_->address(), .hybrid = &hybrid_, .pool = &metadata_pool_, .metadata = [this] {
+          return metadata_endpoints_.All();
+        }});
     watcher_->Start(server_->address(), options_.feature_level);
     return absl::OkStatus();
   }
@@ -189,6 +195,7 @@ class ProxyServerImpl final : public ProxyServer {
     if (frames_ != nullptr) frames_->Stop();
     if (watcher_ != nullptr) watcher_->Stop();
     if (workload_ != nullptr) workload_->Stop();
+    clock_link_.reset();
     timer_.Stop();
     changes_.Stop();
     workers_.Stop();
@@ -275,6 +282,7 @@ class ProxyServerImpl final : public ProxyServer {
   std::unique_ptr<frames::Clients> frames_;
   std::vector<std::unique_ptr<grpc::Service>> services_;
   std::unique_ptr<rpc::Server> server_;
+  std::optional<rpc::ClockLink> clock_link_;
   std::mutex stop_mutex_;
   std::atomic<bool> stopped_{false};
 };

@@ -172,7 +172,7 @@ class KeylessChange : public std::enable_shared_from_this<KeylessChange> {
     v1::RetryRecord record = counts;
     *record.mutable_id() = m_.retry;
     record.set_inserted(counts.upserted_id().empty() ? 0 : 1);
-    record.set_expires_ms((context_.clock().Wall() + rpc::kRetryIdProtects * 3 / 2).count());
+    record.set_expires_ms((context_.HybridPresent() + rpc::kRetryIdProtects * 3 / 2).count());
     transaction_->StandForWrite(record, m_.kind == v1::ShardModifyRequest::REPLACE);
     transaction_->SendCommit(own_call_, counts, [self = shared_from_this()](const auto& outcome, bool) {
       if (!outcome.ok()) return self->Failed(outcome.status());

@@ -41,7 +41,7 @@ void CommitInserts(const StatementContext& context, const std::string& session, 
   const StatementEnvironment& environment = *context.environment;
   v1::RecoveryToken token;
   const v1::RetryId& id = *token.mutable_transaction() = environment.session->Take(1);
-  token.set_time(HybridSpan(context.clock().Wall()));
+  token.set_time(HybridSpan(context.HybridPresent()));
   token.set_collection_id(context.collection->id.value());
   *token.mutable_primary() = parts.front().operation.key();
 

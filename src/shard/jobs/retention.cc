@@ -36,8 +36,8 @@ void Retention::TrimOplog() {
   const Position applied = core_->store->AppliedPosition();
   const bool idle = std::exchange(applied_, applied) == applied;
   // The last old entry stays. It tells change streams that no change after it is missing.
-  const auto last_older_than = [&](std::chrono::milliseconds age) {
-    const WallTime old = std::max(core_->clock->Wall() - age, WallTime(0));
+  const auto last_before = [&](WallTime time) {
+    const WallTime old = std::max(time, WallTime(0));
     return Position(PositionOfTime(*core_->store->View(), HybridSpan(old)).value_or(first).value() - 1);
   };
   const uint64_t bytes = core_->store->Statistics().oplog_bytes;
@@ -47,12 +47,16 @@ void Retention::TrimOplog() {
     return Position(first.value() +
                     static_cast<uint64_t>(static_cast<double>(applied.value() - first.value()) * share));
   };
-  Position keep =
-      std::max(last_older_than(options_.oplog_age), after_removing(bytes - std::min(bytes, options_.oplog_bytes)));
+  Position keep = after_removing(bytes - std::min(bytes, options_.oplog_bytes));
+  if (!options_.clock_is_sure || options_.clock_is_sure()) {
+    const WallTime now = oplog_time_.At(core_->clock->Now(), core_->clock->Wall(), core_->proposer->LogWall());
+    keep = std::max(keep, last_before(now - options_.oplog_age));
+  }
   const storage::DiskUsage disk = core_->store->Disk().value_or(storage::DiskUsage());
   if (disk.IsFull()) {
     const uint64_t missing = disk.reserve_bytes + disk.reserve_bytes / 2 - disk.free_bytes;
-    keep = std::max(keep, std::min(after_removing(missing), last_older_than(kKeptOnAFullDisk)));
+    const WallTime now = std::max(core_->clock->Wall(), core_->proposer->LogWall());
+    keep = std::max(keep, std::min(after_removing(missing), last_before(now - kKeptOnAFullDisk)));
   }
   const uint64_t positions = keep.value() - first.value();
   // An oplog may have few but large entries, so the size counts too.
@@ -74,7 +78,7 @@ size_t Retention::ExpireRetries(WallTime now) {
     walks_.clear();
     return 0;
   }
-  const int64_t now_ms = now.count();
+  const int64_t now_ms = retry_time_.At(core_->clock->Now(), now, core_->proposer->LogWall()).count();
   const auto ownership = core_->applier->View();
   size_t removed = 0;
   std::map<std::pair<CopyId, std::string>, Walk> walks;

@@ -3,9 +3,12 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <map>
+#include <utility>
 
 #include "shard/core.h"
+#include "shard/jobs/aging_time.h"
 #include "shard/transaction/doubts.h"
 
 namespace terrane::shard {
@@ -19,12 +22,14 @@ struct RetentionOptions {
   // How many retry records of a chunk are read in one step, and how many bytes of them.
   size_t retries_per_step = 20000;
   size_t retry_bytes_per_step = 64 << 20;
+  // Whether the wall time may decide which oplog entries are too old. Null: always.
+  std::function<bool()> clock_is_sure = nullptr;
 };
 
 // Use it from one thread. It reads from the disk and, for retry records, waits for the log.
 class Retention {
  public:
-  Retention(const Core* core, RetentionOptions options) : core_(core), options_(options) {}
+  Retention(const Core* core, RetentionOptions options) : core_(core), options_(std::move(options)) {}
 
   // Lets the applier remove oplog entries that are too old, exceed the allowed size or fill the disk. Entries that a
   // pin needs stay.
@@ -53,6 +58,8 @@ class Retention {
 
   const Core* const core_;
   const RetentionOptions options_;
+  AgingTime oplog_time_{options_.oplog_age};
+  AgingTime retry_time_{core_->retry_lifetime};
   Position applied_;                                      // at the last TrimOplog
   std::map<std::pair<CopyId, std::string>, Walk> walks_;  // by copy and range.min
 };

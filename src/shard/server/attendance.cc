@@ -31,6 +31,7 @@ Attendance::Attendance(const Core* core, MetadataLink* metadata, StatisticsColle
       loop_(std::make_unique<Periodic>(options_.interval, [this] { Run(); })) {}
 
 std::optional<WallTime> Attendance::TrustedWall() const {
+  if (options_.cluster_clock != nullptr && !options_.cluster_clock->Look().IsSure()) return std::nullopt;
   const WallTime wall = core_->clock->Wall();
   const MonotonicTime now = core_->clock->Now();
   const int64_t compared = wall_at_zero_ms_.load(std::memory_order_relaxed);
@@ -174,7 +175,9 @@ void Attendance::Beat() {
   const bool agrees = std::abs(ahead_ms) <= HybridClock::kMaxAhead.count() + round_trip.count() / 2;
   wall_at_zero_ms_ = agrees ? WallAtZero(wall, now) : kUnknown;
   const WallTime log_ahead = core_->proposer->LogWall() - WallTime(answer->wall_ms()) - round_trip;
-  core_->proposer->SetClockIsAhead(log_ahead > 2 * HybridClock::kMaxAhead);
+  // A metadata service that compares clocks lets all shards run ahead together.
+  const bool has_judge = options_.cluster_clock != nullptr && options_.cluster_clock->Look().HasJudge();
+  core_->proposer->SetClockIsAhead(!has_judge && log_ahead > 2 * HybridClock::kMaxAhead);
   if (std::exchange(clock_was_off_, !agrees) == agrees) {
     LogWarn("shard",
             agrees ? "the wall clock agrees with the metadata service's again"

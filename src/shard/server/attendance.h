@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "common/cluster_clock.h"
 #include "shard/core.h"
 #include "shard/metadata_link.h"
 #include "shard/periodic.h"
@@ -38,14 +39,15 @@ class Attendance {
     // The metadata service has named the addresses of its nodes. Called with each answered heartbeat.
     std::function<void(std::vector<std::string>)> on_metadata;
     std::chrono::milliseconds interval{1000};
+    ClusterClock* cluster_clock = nullptr;  // null: as if the metadata service compared no clocks
   };
 
   // All arguments must outlive this object.
   Attendance(const Core* core, MetadataLink* metadata, StatisticsCollector* statistics, Options options);
   ~Attendance() { Stop(); }
 
-  // This machine's wall clock, if it can be trusted to decide what has expired. It can if it agreed with the metadata
-  // service's clock at the last answered heartbeat and has not jumped since, compared with the monotonic clock.
+  // The wall time of this process, if it can be trusted to decide what has expired. It can if the majority of clocks
+  // confirms it, and if it agreed with the metadata leader's at the last answered heartbeat and has not jumped since.
   // Otherwise returns nothing until the next answered heartbeat; the same after the start and after each Poke. Use the
   // returned time, and do not read the clock again.
   std::optional<WallTime> TrustedWall() const;

@@ -12,7 +12,7 @@
 #include <thread>
 #include <utility>
 
-#include "common/clock_with_offset.h"
+#include "common/cluster_clock.h"
 #include "common/directories.h"
 #include "common/end_refused.h"
 #include "common/executor.h"
@@ -29,6 +29,7 @@
 #include "replication/log_metrics.h"
 #include "replication/planned_stop.h"
 #include "rpc/channel.h"
+#include "rpc/clock_link.h"
 #include "rpc/server.h"
 #include "shard/jobs/compactor.h"
 #include "shard/jobs/expiry.h"
@@ -87,7 +88,6 @@ class ShardServerImpl final : public ShardServer {
  public:
   explicit ShardServerImpl(ShardServerOptions options)
       : options_(std::move(options)),
-        clock_(options_.clock_offset, options_.clock_jump),
         own_hybrid_(&clock_),
         hybrid_(options_.hybrid_clock != nullptr ? options_.hybrid_clock : &own_hybrid_),
         metadata_endpoints_(options_.metadata, options_.directory / "metadata-nodes"),
@@ -160,6 +160,7 @@ class ShardServerImpl final : public ShardServer {
            files_->Stop();  // the builder may wait for a file that no peer sends
            if (indexes_) indexes_->Stop();
          }},
+        {[this] { return LinkClock(); }, [this] { clock_link_.reset(); }},
         {[this] { return grouped_ ? OpenLog(cluster_) : absl::OkStatus(); }, nullptr},
         {[this] { return WatchMetadata(); },
          [this] {
@@ -239,6 +240,7 @@ class ShardServerImpl final : public ShardServer {
     host.store.on_damage = [this](const absl::Status& why) { return TakeOverDamage(why); };
     host.clock = &clock_;
     host.hybrid = hybrid_;
+    host.before_leading = [this] { clock_.AwaitFirstAnswer(); };
     host.history_bytes = static_cast<size_t>(options_.history_bytes);
     host.want_history = [this] {
       if (Periodic* inheritance = running_inheritance_.load()) inheritance->Poke();
@@ -372,6 +374,7 @@ class ShardServerImpl final : public ShardServer {
     log.feature_level = options_.feature_level;
     log.timeouts = options_.timeouts;
     log.clock = options_.raft_clock;
+    log.describe = [this](v1::ReplicaCondition* condition) { rpc::DescribeClock(hybrid_, condition); };
     log.transport = transport_.get();
     if (options_.disk_faults) {
       faulty_files_ = replication::MakeDiskFaultFileSystem(replication::FileSystem::System(), options_.disk_faults);
@@ -462,6 +465,16 @@ class ShardServerImpl final : public ShardServer {
     return absl::OkStatus();
   }
 
+  // In a node, the proxy has the link.
+  absl::Status LinkClock() {
+    if (options_.listener != nullptr) return absl::OkStatus();
+    clock_link_.emplace(
+        rpc::ClockLink::Options{.endpoint = server_->address(), .hybrid = hybrid_, .pool = &pool_, .metadata = [this] {
+                                  return metadata_endpoints_.All();
+                                }});
+    return absl::OkStatus();
+  }
+
   // Starts to register with the metadata service, and to ask it how switches have ended.
   absl::Status WatchMetadata() {
     Attendance::Options options;
@@ -471,6 +484,7 @@ class ShardServerImpl final : public ShardServer {
     options.registration.set_replica_id(options_.replica.value());
     options.registration.set_failure_domain(options_.failure_domain);
     options.replica = options_.replica;
+    options.cluster_clock = &clock_;
     if (options_.join) {
       // The group's leader reports the new replica once it has added it.
     } else if (options_.members.size() > 1) {
@@ -511,7 +525,8 @@ class ShardServerImpl final : public ShardServer {
   absl::Status StartUpkeep() {
     retention_ = std::make_unique<Retention>(
         &host_->core(), RetentionOptions{.oplog_age = options_.keep_changes,
-                                         .oplog_bytes = static_cast<uint64_t>(options_.keep_changes_bytes)});
+                                         .oplog_bytes = static_cast<uint64_t>(options_.keep_changes_bytes),
+                                         .clock_is_sure = [this] { return clock_.Look().IsSure(); }});
     expiry_ = std::make_unique<Expiry>(&host_->core(), &host_->writes());
     store_watch_ = std::make_unique<Periodic>(kStoreWatchInterval, [this] { HandOnIfTheStoreHangs(); });
     const auto compactor = std::make_shared<Compactor>(&host_->core(), [this] { return Ending(); });
@@ -577,7 +592,7 @@ class ShardServerImpl final : public ShardServer {
   }
 
   const ShardServerOptions options_;
-  ClockWithOffset clock_;
+  ClusterClock& clock_ = ClusterClock::OfProcess();
   HybridClock own_hybrid_;
   HybridClock* const hybrid_;
   KnownEndpoints metadata_endpoints_;
@@ -606,6 +621,7 @@ class ShardServerImpl final : public ShardServer {
   SlowRequests slow_requests_{options_.slow_request};
   std::unique_ptr<frames::Loops> loops_;  // null: those of the common server
   std::unique_ptr<rpc::Server> server_;
+  std::optional<rpc::ClockLink> clock_link_;
   std::unique_ptr<OutcomeWatch> outcomes_;
   std::unique_ptr<DoubtWatch> doubts_;
   std::unique_ptr<Periodic> inheritance_;  // runs when a transaction needs the history of a chunk's former owner

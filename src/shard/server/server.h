@@ -10,7 +10,6 @@
 
 #include "absl/status/statusor.h"
 #include "common/clock.h"
-#include "common/clock_jump.h"
 #include "common/hybrid_clock.h"
 #include "common/store_memory.h"
 #include "replication/replicated_log.h"
@@ -41,9 +40,6 @@ struct ShardServerOptions {
   bool join = false;
   std::vector<std::string> metadata;       // endpoints of terrane-meta; at least one. The shard learns of others
   uint32_t feature_level = kFeatureLevel;  // of this program; other values are for tests
-  // For tests: how far the wall clock of this shard is ahead of the machine's.
-  std::chrono::milliseconds clock_offset{0};
-  std::shared_ptr<const ClockJump> clock_jump;  // added to it; null: none
   rpc::TlsFiles tls;
   bool insecure = false;  // allows listening on other than loopback addresses without TLS
   replication::Timeouts timeouts;

@@ -22,6 +22,10 @@ absl::StatusOr<std::unique_ptr<ShardHost>> ShardHost::Open(Options options) {
   }
   Applier::Options applier;
   applier.shard = host->options_.shard;
+  applier.on_leader_start = [host = host.get()](Term) {
+    if (host->options_.before_leading) host->options_.before_leading();
+    host->hybrid_->RunOnFromLog();
+  };
   applier.on_serving = host->options_.on_serving;
   applier.on_leader_stop = host->options_.on_leader_stop;
   applier.provide_files = host->options_.provide_files;

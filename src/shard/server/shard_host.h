@@ -30,6 +30,7 @@ class ShardHost {
     std::function<std::string()> leader_endpoint;  // for NOT_LEADER; may be null
     std::function<void(Term)> on_serving;          // called on the apply thread; may be null
     std::function<void(Term)> on_leader_stop;      // the same
+    std::function<void()> before_leading;          // the same; the replica serves when it returns
     // See Applier::Options; may be null. Must not block after Stop was called.
     std::function<absl::Status(CopyId, std::span<const storage::SegmentFile>)> provide_files;
     HybridClock* hybrid = nullptr;  // shared with the server's calls, which bring times; null: its own

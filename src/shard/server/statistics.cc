@@ -99,7 +99,7 @@ void StatisticsCollector::AddOplog(v1::ShardStatistics* statistics) const {
   v1::OplogEntry entry;
   const std::string_view bytes = (*cursor)->entry();
   if (!entry.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return;
-  const int64_t age_ms = core_->clock->Wall().count() - static_cast<int64_t>(entry.hybrid_time() >> 16);
+  const int64_t age_ms = core_->proposer->LogWall().count() - static_cast<int64_t>(entry.hybrid_time() >> 16);
   statistics->set_oplog_seconds(std::max<int64_t>(age_ms, 0) / 1000);
 }
 

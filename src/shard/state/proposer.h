@@ -58,7 +58,7 @@ class Proposer {
   absl::Status TakeOverTime(uint64_t time);
   // The same before the commit of a transaction that other shards have prepared. It also fails after SetClockIsAhead(true).
   absl::Status TakeOverPrepareTime(uint64_t time);
-  // Whether LogWall() is more than a second ahead of the metadata service's clock.
+  // Whether LogWall() is more than a second ahead of the metadata service's clock, and other shards cannot learn that.
   void SetClockIsAhead(bool is_ahead) { clock_is_ahead_ = is_ahead; }
 
   // Returns the time at which a transaction reads: `asked`, or the present for 0. All entries that are proposed from now on
@@ -72,6 +72,8 @@ class Proposer {
 
   // The wall clock, but never earlier than the times in the log (HybridClock::Wall).
   WallTime LogWall() { return hybrid_->Wall(); }
+  // See HybridClock::Present.
+  WallTime Present() { return hybrid_->Present(); }
 
   // A time for a document. Its entry gets a later one, so later leaders and owners go on from there.
   uint64_t NextTime() { return hybrid_->Next(); }

@@ -13,7 +13,7 @@ namespace terrane::shard {
 // Thread-safe; does not block.
 class TimeReservation {
  public:
-  TimeReservation(Proposer* proposer, const Clock* clock) : proposer_(*proposer), clock_(*clock) {}
+  explicit TimeReservation(Proposer* proposer) : proposer_(*proposer) {}
 
   // Whether an applied entry of this term reserves `time`. Renews a reservation that ends soon.
   bool Covers(Term term, uint64_t time) {
@@ -38,8 +38,8 @@ class TimeReservation {
   void Renew(std::unique_lock<std::mutex> lock, Term term, uint64_t time) {
     if (std::exchange(renewing_, true)) return;
     lock.unlock();
-    // From the wall clock, or the reservations of several leaders in a row would add up.
-    const uint64_t until = std::max(HybridSpan(clock_.Wall() + kLength), time + HybridSpan(2 * kRenewBefore));
+    // Not from the time of the log, or the reservations of several leaders in a row would add up.
+    const uint64_t until = std::max(HybridSpan(proposer_.Present() + kLength), time + HybridSpan(2 * kRenewBefore));
     terrane::v1::ShardEntry entry;
     entry.mutable_reserve_time()->set_until(until);
     proposer_.Propose(term, std::move(entry), [this, term, until](const replication::ProposeResult& result) {
@@ -60,7 +60,6 @@ class TimeReservation {
   }
 
   Proposer& proposer_;
-  const Clock& clock_;
   std::mutex mutex_;
   Term term_;
   uint64_t until_ = 0;

@@ -19,7 +19,7 @@ class TransactionPath {
         writes_(writes),
         timer_(timer),
         claims_(core->latches, core->clock, timer),
-        reservation_(core->proposer, core->clock) {}
+        reservation_(core->proposer) {}
 
   // evaluate.cc
   void Evaluate(CallState call, const terrane::v1::ShardEvaluateRequest* request,
