@@ -44,6 +44,7 @@ constexpr auto kInternalMethods = std::to_array<std::pair<std::string_view, unsi
     {"Metadata/RegisterShard", kShards},
     {"Metadata/FindShard", kShards},
     {"Metadata/ShardHeartbeat", kShards},
+    {"Metadata/CompareClocks", kProxies | kMetadataNodes | kShards},
     {"Metadata/", kProxies},
 });
 
