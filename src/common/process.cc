@@ -19,7 +19,6 @@ sigset_t StopSignals() {
   sigaddset(&set, SIGTERM);
   sigaddset(&set, SIGINT);
   sigaddset(&set, SIGHUP);
-  sigaddset(&set, StopSignal::kRestart);
   return set;
 }
 
@@ -72,12 +71,6 @@ bool StopSignal::Arrived() {
   const sigset_t set = StopSignals();
   sigset_t pending, both;
   return sigpending(&pending) == 0 && sigandset(&both, &set, &pending) == 0 && sigisemptyset(&both) == 0;
-}
-
-const int StopSignal::kRestart = SIGUSR1;
-
-void StopSignal::RequestRestart() {
-  kill(getpid(), kRestart);
 }
 
 void StopSignal::RequestStop() {

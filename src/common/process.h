@@ -38,9 +38,6 @@ class StopSignal {
   static bool Arrived();
   // From any thread. May be called before Wait.
   static void RequestStop();
-  // The same, but Wait returns kRestart, which asks the process to start again after it has stopped.
-  static void RequestRestart();
-  static const int kRestart;
 };
 
 // Writes `text` to a temporary file and renames it to `path`, so readers see all of it or nothing. Not synced: the

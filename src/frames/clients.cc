@@ -55,7 +55,12 @@ std::shared_ptr<Peer> Clients::Find(const std::string& endpoint) {
     if (of->loop != here) continue;
     if (of->stopped) return nullptr;
     Server& server = of->servers[endpoint];
-    if (server.peer != nullptr && !server.peer->gone()) return server.peer;
+    if (server.peer != nullptr && !server.peer->gone()) {
+      if (!HostHasMoved(&server)) return server.peer;
+      // Later, because the calls that end with it may come back here.
+      of->loop->Post(std::exchange(server.leave, nullptr));
+      server.peer.reset();
+    }
     if (const Methods* const own = options_.inside ? options_.inside(endpoint) : nullptr; own != nullptr) {
       auto inner = std::make_shared<InnerPeer>(of->loop, own);
       server.leave = [inner] { inner->Leave(); };
@@ -66,6 +71,14 @@ std::shared_ptr<Peer> Clients::Find(const std::string& endpoint) {
     return nullptr;
   }
   return nullptr;
+}
+
+bool Clients::HostHasMoved(Server* server) {
+  if (server->host.empty()) return false;
+  const MonotonicTime now = Clock::System()->Now();
+  if (now < server->check_host) return false;
+  server->check_host = now + HostAddresses::kWhileUnconnected;
+  return HasMoved(*server->addresses, *HostAddresses::OfProcess().Known(server->host, HostAddresses::kWhileConnected));
 }
 
 Travel Clients::TravelTo(const Server& server) {
@@ -109,9 +122,13 @@ std::map<std::string, Travel> Clients::Travels(MonotonicTime until) const {
 void Clients::Connect(OfLoop* of, const std::string& endpoint) {
   const auto connect = [this, of, endpoint] {
     const std::string address = options_.address_of ? options_.address_of(endpoint) : endpoint;
-    auto stream = std::make_shared<absl::StatusOr<Stream>>(
-        OpenStream(address, options_.tls.get(), HostOf(endpoint), Clock::System()->Now() + kConnectsInBackground));
-    of->loop->Post([this, of, endpoint, stream] {
+    const MonotonicTime until = Clock::System()->Now() + kConnectsInBackground;
+    // Before it connects, so that a change meanwhile counts as a move.
+    const auto addresses =
+        HasHostName(address) ? HostAddresses::OfProcess().Await(HostOf(address), until).value_or(nullptr) : nullptr;
+    auto stream =
+        std::make_shared<absl::StatusOr<Stream>>(OpenStream(address, options_.tls.get(), HostOf(endpoint), until));
+    of->loop->Post([this, of, endpoint, address, addresses, stream] {
       if (of->stopped) return;
       Server& server = of->servers[endpoint];
       server.connecting = false;
@@ -125,6 +142,8 @@ void Clients::Connect(OfLoop* of, const std::string& endpoint) {
       if (!options_.cluster.empty()) connection->NameCluster(options_.cluster);
       server.leave = [connection] { connection->Close(); };
       server.peer = std::move(connection);
+      server.host = addresses == nullptr ? "" : HostOf(address);
+      server.addresses = addresses;
     });
   };
   of->servers[endpoint].connecting = connecting_.Post(connect);

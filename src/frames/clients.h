@@ -12,6 +12,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "common/executor.h"
 #include "common/hybrid_clock.h"
+#include "frames/host_addresses.h"
 #include "frames/loop.h"
 #include "frames/methods.h"
 #include "frames/peer.h"
@@ -69,7 +70,10 @@ class Clients final : public PeerFinder {
     bool within_process = false;
     bool connecting = false;
     MonotonicTime try_again{0};
-    absl::Status failure;  // of the last attempt to connect
+    absl::Status failure;                                  // of the last attempt to connect
+    std::string host;                                      // empty: the connection was made without a name
+    std::shared_ptr<const HostAddresses::List> addresses;  // of the host, when the connection was made
+    MonotonicTime check_host{0};
   };
   // Used by one loop only.
   struct OfLoop {
@@ -78,6 +82,7 @@ class Clients final : public PeerFinder {
     bool stopped = false;
   };
   void Connect(OfLoop* of, const std::string& endpoint);
+  static bool HostHasMoved(Server* server);
   static Travel TravelTo(const Server& server);
 
   const Options options_;

@@ -3,6 +3,7 @@
 
 #include <google/protobuf/message_lite.h>
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -143,13 +144,29 @@ class Methods {
     }
   }
 
+  // Adds all methods of `others`. Their calls go to around(run, call, request, response, done).
+  template <typename Around>
+  void AddWrapped(const Methods& others, const Around& around) {
+    Add(others);
+    for (size_t number = 0; number < others.methods_.size(); ++number) {
+      if (others.methods_[number].run) At(number).run = std::bind_front(around, others.methods_[number].run);
+    }
+  }
+  // For a node: Find also looks among the methods of its shard, which may change at any time. Null: there are none yet.
+  // Former ones must outlive their calls.
+  void FollowShard(const std::atomic<const Methods*>* of_shard) { of_shard_ = of_shard; }
+
   // Null: there is no such method here.
   const Method* Find(uint16_t number) const {
-    return number < methods_.size() && methods_[number].run ? &methods_[number] : nullptr;
+    if (number < methods_.size() && methods_[number].run) return &methods_[number];
+    const Methods* const of_shard = of_shard_ == nullptr ? nullptr : of_shard_->load();
+    return of_shard == nullptr ? nullptr : of_shard->Find(number);
   }
   // The answer to a method that Find does not have.
   absl::Status Missing(uint16_t number) const {
-    const bool needs_shard = number < kMethodOf<v1::FindOneRequest> && Find(kMethodOf<v1::ShardGetRequest>) == nullptr;
+    // The shard may have come since Find.
+    const bool needs_shard = number < kMethodOf<v1::FindOneRequest> &&
+                             (Find(kMethodOf<v1::ShardGetRequest>) == nullptr || Find(number) != nullptr);
     return needs_shard && !without_shard_.ok() ? without_shard_
                                                : absl::UnimplementedError("this server does not know the method");
   }
@@ -164,6 +181,7 @@ class Methods {
   }
 
   std::vector<Method> methods_;
+  const std::atomic<const Methods*>* of_shard_ = nullptr;
   absl::Status without_shard_;
 };
 

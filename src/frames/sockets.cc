@@ -15,6 +15,7 @@
 #include "common/endpoint.h"
 #include "common/status.h"
 #include "frames/frame.h"
+#include "frames/host_addresses.h"
 
 namespace terrane::frames {
 namespace {
@@ -91,6 +92,22 @@ absl::StatusOr<int> ConnectSocket(const addrinfo& to, MonotonicTime until) {
   return Unavailable(strerror(error));
 }
 
+absl::StatusOr<int> ConnectToAny(const std::string& address, MonotonicTime until) {
+  std::vector<std::string> choices = {address};
+  if (HasHostName(address)) {
+    TERRANE_ASSIGN_OR_RETURN(const auto known, HostAddresses::OfProcess().Await(HostOf(address), until));
+    choices.clear();
+    for (const std::string& ip : *known) choices.push_back(StrCat("[", ip, "]", address.substr(address.rfind(':'))));
+  }
+  absl::StatusOr<int> fd = Unavailable("no address");
+  for (const std::string& choice : choices) {
+    TERRANE_ASSIGN_OR_RETURN(const Addresses to, Resolve(choice, AI_NUMERICHOST));
+    fd = ConnectSocket(*to, until);
+    if (fd.ok()) return fd;
+  }
+  return Annotate(fd.status(), address);
+}
+
 // 0.0.0.0 stands for IPv6 too, as in gRPC.
 bool IsWildcard(const std::string& address) {
   const std::string host = HostOf(address);
@@ -150,12 +167,8 @@ absl::StatusOr<OpenPort> ListenOnAll(const std::string& address) {
 absl::StatusOr<Stream> OpenStream(const std::string& address, const Tls* tls, const std::string& host,
                                   MonotonicTime until) {
   if (address.starts_with("unix:")) return absl::UnimplementedError("frames need TCP");
-  TERRANE_ASSIGN_OR_RETURN(const Addresses addresses, Resolve(address, 0));
-  absl::StatusOr<int> fd = Unavailable("no address");
-  for (const addrinfo* to = addresses.get(); to != nullptr && !fd.ok(); to = to->ai_next)
-    fd = ConnectSocket(*to, until);
-  if (!fd.ok()) return Annotate(fd.status(), address);
-  Stream plain(*fd);
+  TERRANE_ASSIGN_OR_RETURN(const int fd, ConnectToAny(address, until));
+  Stream plain(fd);
   if (!Send(&plain, tls == nullptr ? kPreamble : kTlsPreamble, until)) return absl::UnimplementedError(address);
   if (tls == nullptr) {
     if (!Receive(&plain, kGreeting, until)) return absl::UnimplementedError(address + " does not know frames");

@@ -21,6 +21,7 @@ std::string HostOfPeer(const std::string& peer) {
 }  // namespace
 
 void ProxyRegistry::Confirm(const std::string& watcher, uint64_t revision) {
+  if (watcher.empty()) return;  // only a ping
   std::lock_guard lock(mutex_);
   for (auto& [stream, proxy] : proxies_) {
     if (proxy.watcher == watcher) proxy.revision = std::max(proxy.revision, revision);

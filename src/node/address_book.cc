@@ -8,6 +8,11 @@ namespace terrane::node {
 
 AddressBook::AddressBook(std::vector<v1::MemberAddress> own) : own_(std::move(own)) {}
 
+void AddressBook::SetOwn(std::vector<v1::MemberAddress> own) {
+  own_ = std::move(own);
+  for (const v1::MemberAddress& member : own_) others_.erase(KeyOf(member));
+}
+
 void AddressBook::Merge(const std::vector<v1::MemberAddress>& members) {
   for (const v1::MemberAddress& member : members) {
     const Key key = KeyOf(member);

@@ -15,6 +15,9 @@ class AddressBook {
   // `own` are those of this node, which nothing replaces.
   explicit AddressBook(std::vector<v1::MemberAddress> own);
 
+  const std::vector<v1::MemberAddress>& own() const { return own_; }
+  void SetOwn(std::vector<v1::MemberAddress> own);
+
   // Keeps the greater version of each address.
   void Merge(const std::vector<v1::MemberAddress>& members);
   // The metadata service has named the members of this node's groups. Merges them, and forgets all others.
@@ -25,7 +28,7 @@ class AddressBook {
   using Key = std::pair<std::string, uint64_t>;
   static Key KeyOf(const v1::MemberAddress& member) { return {member.shard(), member.replica_id()}; }
 
-  const std::vector<v1::MemberAddress> own_;
+  std::vector<v1::MemberAddress> own_;
   std::map<Key, v1::MemberAddress> others_;
 };
 

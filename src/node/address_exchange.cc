@@ -33,6 +33,11 @@ class AddressExchangeImpl final : public AddressExchange, public v1::NodeAddress
     if (loop_) loop_->Stop();
   }
 
+  void SetOwn(std::vector<v1::MemberAddress> own) override {
+    std::lock_guard lock(mutex_);
+    book_.SetOwn(std::move(own));
+  }
+
   void Confirm(const v1::NodeHeartbeatResponse& answer) override {
     std::vector<v1::MemberAddress> members(answer.metadata().members().begin(), answer.metadata().members().end());
     std::lock_guard applying(applying_);
@@ -70,7 +75,7 @@ class AddressExchangeImpl final : public AddressExchange, public v1::NodeAddress
     std::lock_guard lock(mutex_);
     for (v1::MemberAddress& member : book_.All()) {
       if (all || member.shard().empty() ||
-          std::ranges::count(options_.own, member.shard(), &v1::MemberAddress::shard) > 0)
+          std::ranges::count(book_.own(), member.shard(), &v1::MemberAddress::shard) > 0)
         *list.add_members() = std::move(member);
     }
     return list;

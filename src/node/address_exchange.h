@@ -36,6 +36,8 @@ class AddressExchange {
 
   virtual grpc::Service* service() = 0;
   virtual void Start() = 0;
+  // The node has other roles now.
+  virtual void SetOwn(std::vector<v1::MemberAddress> own) = 0;
   // The metadata service has answered a heartbeat.
   virtual void Confirm(const v1::NodeHeartbeatResponse& answer) = 0;
   // May be called twice.

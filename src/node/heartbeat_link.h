@@ -40,7 +40,7 @@ class HeartbeatLink {
 };
 
 // For a node with an empty directory: gets its number. If `file` has no shard, it waits a moment for the node planner, so that
-// the node need not start again for its first roles. kAborted: the node that it was to replace may be alive.
+// the node starts with its first roles. kAborted: the node that it was to replace may be alive.
 absl::StatusOr<NodeFile> RegisterNewNode(const NodeOptions& options, NodeFile file);
 
 }  // namespace terrane::node

@@ -8,7 +8,6 @@
 #include <thread>
 
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
 #include "common/known_endpoints.h"
 #include "common/logging.h"
 #include "common/process.h"
@@ -192,19 +191,10 @@ absl::Status CheckFounder(const NodeOptions& options, const NodeFile& file) {
   return has_grown || (options.has_peer_list() && promised == file.cluster) ? absl::OkStatus() : HasOwnCluster(options);
 }
 
-absl::Status RemoveFrom(const std::filesystem::path& directory, const std::vector<std::string>& names) {
-  for (const std::string& name : names) {
-    std::error_code error;
-    if (!name.empty()) std::filesystem::remove_all(directory / name, error);
-    if (error) return Internal("cannot remove ", (directory / name).native(), ": ", error.message());
-  }
-  return absl::OkStatus();
-}
-
 absl::StatusOr<NodeFile> Continue(const NodeOptions& options, const std::string& address, NodeFile file) {
   if (file.IsFounder()) TERRANE_RETURN_IF_ERROR(CheckFounder(options, file));
-  TERRANE_RETURN_IF_ERROR(
-      RemoveFrom(options.directory, absl::StrSplit(std::string(std::exchange(file.discarded, "")), ',')));
+  TERRANE_RETURN_IF_ERROR(RemoveFrom(options.directory, file.DiscardedFolders()));
+  file.discarded.clear();
   if (std::exchange(file.claim, NodeFile::Claim::kNone) == NodeFile::Claim::kNone) return file;
   if (address != file.address) return file;
   return FailedPrecondition(
@@ -216,6 +206,15 @@ absl::StatusOr<NodeFile> Continue(const NodeOptions& options, const std::string&
 }
 
 }  // namespace
+
+absl::Status RemoveFrom(const std::filesystem::path& directory, const std::vector<std::string>& names) {
+  for (const std::string& name : names) {
+    std::error_code error;
+    if (!name.empty()) std::filesystem::remove_all(directory / name, error);
+    if (error) return Internal("cannot remove ", (directory / name).native(), ": ", error.message());
+  }
+  return absl::OkStatus();
+}
 
 client::Options Access(const std::string& endpoints, const rpc::TlsFiles& tls) {
   client::Options options;

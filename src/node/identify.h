@@ -22,4 +22,7 @@ absl::StatusOr<NodeFile> AskCluster(const std::string& contact, const NodeOption
 // has to stop.
 absl::StatusOr<NodeFile> Identify(const NodeOptions& options, const std::string& address);
 
+// Removes files and folders of a node, with their contents.
+absl::Status RemoveFrom(const std::filesystem::path& directory, const std::vector<std::string>& names);
+
 }  // namespace terrane::node

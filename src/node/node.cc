@@ -3,10 +3,13 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <future>
+#include <shared_mutex>
 #include <thread>
 
 #include "absl/strings/str_join.h"
 #include "common/call_counter.h"
+#include "common/end_refused.h"
 #include "common/endpoint.h"
 #include "common/executor.h"
 #include "common/hybrid_clock.h"
@@ -23,6 +26,8 @@
 #include "node/node_agent.h"
 #include "node/node_file.h"
 #include "node/replacement_task.h"
+#include "node/role_services.h"
+#include "node/roles.h"
 #include "replication/planned_stop.h"
 #include "replication/transport_switch.h"
 #include "rpc/shared_listener.h"
@@ -59,12 +64,10 @@ class NodeImpl final : public Node {
     if (!file_.member && joins) TERRANE_RETURN_IF_ERROR(EnterCluster());
     stored_ = std::make_unique<StoredNodeFile>(options_.directory, file_);
     begins_shard_ = !file_.member && !file_.IsFounder() && !file_.shard.empty() && file_.shard_members.empty();
-    TERRANE_RETURN_IF_ERROR(Listen());
-    if (!file_.metadata_folder.empty()) TERRANE_RETURN_IF_ERROR(StartMetadata());
-    TERRANE_RETURN_IF_ERROR(StartProxy());
-    if (!file_.shard.empty()) TERRANE_RETURN_IF_ERROR(StartShard());
+    TERRANE_RETURN_IF_ERROR(StartRoles());
     addresses_->Start();
-    agent_ = std::make_unique<NodeAgent>(file_, stored_.get(), heartbeats_.get(), addresses_.get());
+    agent_ = std::make_unique<NodeAgent>(file_, stored_.get(), heartbeats_.get(), addresses_.get(),
+                                         [this] { return Later([this] { ChangeRoles(); }); });
     TERRANE_RETURN_IF_ERROR(AwaitCluster());
     begins_shard_ = false;
     listener_->SetServing(true);
@@ -90,7 +93,8 @@ class NodeImpl final : public Node {
     std::string text = StrCat("node ", file_.number, " of cluster ", file_.cluster, " serves at ", file_.address,
                               "\n  data    ", options_.directory.native(), "\n  try     terrane status",
                               file_.address == kUsualAddress ? "" : " --proxy " + file_.address, "\n");
-    if (file_.shard.empty()) text += "  spare   it serves clients, and gets a shard when the cluster needs it\n";
+    if (stored_->Get().shard.empty())
+      text += "  spare   it serves clients, and gets a shard when the cluster needs it\n";
     if (everywhere)
       StrAppend(&text, "  grow    terrane serve --dir DIR --listen HOST:PORT --join ", file_.address, "\n");
     return text;
@@ -112,9 +116,9 @@ class NodeImpl final : public Node {
   }
 
   void Stop() override {
-    std::lock_guard lock(mutex_);
-    if (stopped_) return;
-    stopped_ = true;
+    std::lock_guard lock(stop_mutex_);
+    if (std::lock_guard changing(change_mutex_); std::exchange(stopped_, true)) return;
+    changes_.Stop();
     replacing_.reset();
     agent_.reset();
     if (addresses_) addresses_->Stop();
@@ -131,6 +135,7 @@ class NodeImpl final : public Node {
     if (listener_) listener_->ShutdownInside();
     // Only now no handler uses them any more.
     proxy_.reset();
+    const std::lock_guard roles(roles_mutex_);
     shard_.reset();
     metadata_.reset();
   }
@@ -138,16 +143,68 @@ class NodeImpl final : public Node {
  private:
   // `shard` is empty for the metadata service.
   void ForEachLog(const std::function<void(const std::string& shard, replication::ReplicatedLog&)>& use) {
-    if (shard_) shard_->WithLog([&](replication::ReplicatedLog& log) { use(file_.shard, log); });
+    const std::shared_lock lock(roles_mutex_);
+    if (shard_) shard_->WithLog([&](replication::ReplicatedLog& log) { use(shard_name_, log); });
     if (metadata_) use("", metadata_->log());
   }
 
-  // The server starts when each role has added its services.
-  absl::Status Listen() {
-    const bool has_metadata = !file_.metadata_folder.empty();
-    std::vector<std::string> absent;
-    if (!has_metadata) absent = {"/terrane.v1.Metadata/", "/terrane.v1.ChangeSources/", "/terrane.v1.NodeHeartbeats/"};
-    if (file_.shard.empty()) absent.emplace_back("/terrane.v1.Shard");
+  // The node listens only when its first roles have opened their directories.
+  absl::Status StartRoles() {
+    const std::lock_guard lock(change_mutex_);
+    MakeListener();
+    if (!file_.metadata_folder.empty()) TERRANE_RETURN_IF_ERROR(StartMetadata(file_));
+    TERRANE_RETURN_IF_ERROR(StartProxy());
+    if (!file_.shard.empty()) TERRANE_RETURN_IF_ERROR(StartShard(file_));
+    return listener_->Start();
+  }
+
+  // Runs one change of the roles after the other, and none once the node stops.
+  std::future<void> Later(std::function<void()> change) {
+    const auto task = std::make_shared<std::packaged_task<void()>>([this, change = std::move(change)] {
+      const std::lock_guard lock(change_mutex_);
+      if (!stopped_) change();
+    });
+    std::future<void> done = task->get_future();
+    (void)changes_.Post([task] { (*task)(); });
+    return done;
+  }
+
+  template <typename Role>
+  void StopRole(std::unique_ptr<Role>* role) {
+    std::unique_lock lock(roles_mutex_);
+    const std::unique_ptr<Role> leaving = std::move(*role);
+    lock.unlock();
+    if (leaving) leaving->Stop();
+  }
+
+  // The stored file already has the new roles, so a start after a crash completes the change.
+  void ChangeRoles() {
+    const NodeFile file = stored_->Get();
+    LogInfo("node", "takes other roles",
+            {{"shard", file.shard}, {"metadata", file.metadata_folder.empty() ? "no" : "yes"}});
+    const std::vector<std::string> discarded = file.DiscardedFolders();
+    if (std::ranges::count(discarded, shard_folder_) > 0) StopRole(&shard_);
+    if (file.metadata_folder.empty()) StopRole(&metadata_);
+    absl::Status status = RemoveFrom(options_.directory, discarded);
+    // Before a new role uses a folder of the same name.
+    if (status.ok()) status = stored_->Change([](NodeFile* stored) { stored->discarded.clear(); });
+    if (status.ok() && !file.metadata_folder.empty() && !metadata_) status = StartMetadata(file);
+    if (status.ok() && !file.shard.empty() && !shard_) status = StartShard(file);
+    if (!status.ok()) EndRefused("node", "cannot take its roles", status);
+    addresses_->SetOwn(OwnAddresses(file));
+  }
+
+  // The metadata node has marked its directory as unusable. Its next start begins again from the peers.
+  void ReplaceMetadata(uint64_t life) {
+    if (life != metadata_lives_ || !metadata_) return;
+    StopRole(&metadata_);
+    const NodeFile file = stored_->Get();
+    if (file.metadata_folder.empty()) return;
+    if (const absl::Status status = StartMetadata(file); !status.ok())
+      EndRefused("node", "cannot start its metadata node again", status);
+  }
+
+  void MakeListener() {
     listener_ = std::make_unique<rpc::SharedListener>(
         rpc::ServerOptions{.address = options_.listen,
                            .tls = options_.tls,
@@ -155,33 +212,37 @@ class NodeImpl final : public Node {
                            .introduction = "this node may be of an older version than its client",
                            .hybrid_clock = &hybrid_,
                            .counter = &requests_,
-                           .cluster = file_.cluster,
-                           .shard = file_.shard,
-                           .absent_methods = std::move(absent)},
-        file_.address, (has_metadata ? 1 : 0) + (file_.shard.empty() ? 0 : 1) + 2);
+                           .cluster = file_.cluster},
+        file_.address, ServicesOfRoles());
     peers_.Expect(file_.cluster, [this](const replication::ForeignCall& call) {
-      if (started_ && !claimed_.exchange(true)) claimed_ = claims_.Post([this, call] { YieldTo(call); });
+      if (started_ && !claimed_.exchange(true)) Later([this, call] { YieldTo(call); });
     });
     MakeAddressExchange();
-    return listener_->Add({peers_.service(), addresses_->service()});
+    listener_->Add({peers_.service(), addresses_->service()});
+  }
+
+  static std::vector<v1::MemberAddress> OwnAddresses(const NodeFile& file) {
+    std::vector<v1::MemberAddress> all;
+    const auto add_role = [&](const std::string& shard) {
+      v1::MemberAddress& own = all.emplace_back();
+      own.set_shard(shard);
+      own.set_replica_id(file.number);
+      own.set_address(file.address);
+      own.set_version(file.address_version);
+    };
+    if (!file.metadata_folder.empty()) add_role("");
+    if (!file.shard.empty()) add_role(file.shard);
+    return all;
   }
 
   void MakeAddressExchange() {
     AddressExchange::Options options{
         .cluster = file_.cluster,
         .address = file_.address,
+        .own = OwnAddresses(file_),
         .seeds = options_.join,
-        .metadata = KnownEndpoints(MetadataEndpoints(), options_.directory / "metadata-nodes").All(),
+        .metadata = KnownEndpoints(MetadataEndpoints(file_), options_.directory / "metadata-nodes").All(),
         .channels = {.tls = options_.tls, .listener = listener_.get()}};
-    const auto add_role = [&](const std::string& shard) {
-      v1::MemberAddress& own = options.own.emplace_back();
-      own.set_shard(shard);
-      own.set_replica_id(file_.number);
-      own.set_address(file_.address);
-      own.set_version(file_.address_version);
-    };
-    if (!file_.metadata_folder.empty()) add_role("");
-    if (!file_.shard.empty()) add_role(file_.shard);
     options.peers = [this] {
       std::vector<std::string> peers;
       ForEachLog([&](const std::string&, const replication::ReplicatedLog& log) {
@@ -197,6 +258,7 @@ class NodeImpl final : public Node {
     options.on_metadata = [this](const std::vector<std::string>& endpoints) {
       heartbeats_->SetMetadata(endpoints);
       proxy_->SetMetadata(endpoints);
+      const std::shared_lock lock(roles_mutex_);
       if (shard_) shard_->SetMetadata(endpoints);
     };
     heartbeats_ = std::make_unique<HeartbeatLink>(options_, options.metadata, options.channels);
@@ -205,19 +267,19 @@ class NodeImpl final : public Node {
 
   // Members for the options of a group: all that are known before this node is one of them, then only itself, because
   // the group knows its members better.
-  std::vector<replication::Member> MembersWith(std::vector<replication::Member> others) const {
-    if (file_.member) others.clear();
-    others.push_back({ReplicaId(file_.number), file_.address});
+  static std::vector<replication::Member> MembersWith(const NodeFile& file, std::vector<replication::Member> others) {
+    if (file.member) others.clear();
+    others.push_back({ReplicaId(file.number), file.address});
     return others;
   }
 
-  std::vector<std::string> MetadataEndpoints() const {
+  std::vector<std::string> MetadataEndpoints(const NodeFile& file) const {
     std::vector<std::string> endpoints;
-    if (!file_.metadata_folder.empty()) endpoints.push_back(file_.address);
-    for (const replication::Member& member : file_.metadata_members) endpoints.push_back(member.address);
-    for (const replication::Member& member : file_.metadata_contacts) endpoints.push_back(member.address);
+    if (!file.metadata_folder.empty()) endpoints.push_back(file.address);
+    for (const replication::Member& member : file.metadata_members) endpoints.push_back(member.address);
+    for (const replication::Member& member : file.metadata_contacts) endpoints.push_back(member.address);
     if (endpoints.empty()) endpoints = options_.join;
-    if (endpoints.empty()) endpoints.push_back(file_.address);
+    if (endpoints.empty()) endpoints.push_back(file.address);
     return endpoints;
   }
 
@@ -235,10 +297,9 @@ class NodeImpl final : public Node {
   // A founder without other nodes may have lost its directory while its cluster could not reach it. Applications would
   // write into both clusters, so it stops serving. The next start decides what follows.
   void YieldTo(const replication::ForeignCall& call) {
-    std::lock_guard lock(mutex_);
     LogWarn("node", "another cluster has a member at the address of this node",
             {{"cluster", call.cluster}, {"node", call.to}, {"caller", call.address}});
-    if (stopped_ || !file_.IsFounder() || !metadata_->IsAlone()) return;
+    if (!file_.IsFounder() || !metadata_ || !metadata_->IsAlone()) return;
     const bool used = metadata_->StopAndAskIfUsed();
     const absl::Status saved = stored_->Change([used](NodeFile* file) {
       file->member = true;
@@ -248,60 +309,65 @@ class NodeImpl final : public Node {
     options_.start_again();
   }
 
-  absl::Status StartMetadata() {
+  absl::Status StartMetadata(const NodeFile& file) {
     metadata::MetadataServerOptions options = options_.metadata;
-    options.directory = options_.directory / file_.metadata_folder / "data";
+    options.directory = options_.directory / file.metadata_folder / "data";
     options.listen = options_.listen;
-    options.advertise = file_.address;
-    options.cluster = file_.cluster;
-    options.replica = ReplicaId(file_.number);
-    options.members = MembersWith(file_.metadata_members);
-    options.join = file_.member || !file_.metadata_members.empty();
+    options.advertise = file.address;
+    options.cluster = file.cluster;
+    options.replica = ReplicaId(file.number);
+    options.members = MembersWith(file, file.metadata_members);
+    options.join = file.member || !file.metadata_members.empty();
     options.tls = options_.tls;
     options.listener = listener_.get();
     options.hybrid_clock = &hybrid_;
     options.peers = &peers_;
     options.shares_disk = true;
-    options.start_again = options_.start_again;
-    TERRANE_ASSIGN_OR_RETURN(metadata_, metadata::MetadataServer::Start(std::move(options)));
+    options.start_again = [this, life = ++metadata_lives_] { Later([this, life] { ReplaceMetadata(life); }); };
+    options.start_alone = options_.start_again;
+    TERRANE_ASSIGN_OR_RETURN(auto started, metadata::MetadataServer::Start(std::move(options)));
+    const std::lock_guard lock(roles_mutex_);
+    metadata_ = std::move(started);
     return absl::OkStatus();
   }
 
-  absl::Status StartShard() {
+  absl::Status StartShard(const NodeFile& file) {
     shard::ShardServerOptions options = options_.shard_server;
-    options.directory = options_.directory / file_.shard_folder / "data";
+    options.directory = options_.directory / file.shard_folder / "data";
     options.listen = options_.listen;
-    options.advertise = file_.address;
-    options.cluster = file_.cluster;
-    options.shard = file_.shard;
-    options.replica = ReplicaId(file_.number);
-    options.members = MembersWith(file_.shard_members);
-    options.join = !file_.begins_shard && (file_.member || !file_.shard_members.empty());
-    options.metadata = MetadataEndpoints();
+    options.advertise = file.address;
+    options.cluster = file.cluster;
+    options.shard = file.shard;
+    options.replica = ReplicaId(file.number);
+    options.members = MembersWith(file, file.shard_members);
+    options.join = !file.begins_shard && (file.member || !file.shard_members.empty());
+    options.metadata = MetadataEndpoints(file);
     options.tls = options_.tls;
     options.listener = listener_.get();
     options.hybrid_clock = &hybrid_;
     options.peers = &peers_;
-    options.start_again = options_.start_again;
-    options.on_refused = [this](const absl::Status& why) {
+    options.on_refused = [this, planned = file.begins_shard](const absl::Status& why) {
       JoinShardInstead();
       // Its next heartbeat tells the node what follows.
-      return file_.begins_shard || (stored_->Get().registered && rpc::ReasonOf(why) == v1::ErrorDetail::SHARD_REMOVED);
+      return planned || (stored_->Get().registered && rpc::ReasonOf(why) == v1::ErrorDetail::SHARD_REMOVED);
     };
     options.start_alone = options_.start_again;
-    TERRANE_ASSIGN_OR_RETURN(shard_, shard::ShardServer::Start(std::move(options)));
+    TERRANE_ASSIGN_OR_RETURN(auto started, shard::ShardServer::Start(std::move(options)));
+    const std::lock_guard lock(roles_mutex_);
+    shard_ = std::move(started);
+    shard_name_ = file.shard;
+    shard_folder_ = file.shard_folder;
     return absl::OkStatus();
   }
 
   absl::Status StartProxy() {
     proxy::ProxyServerOptions options = options_.proxy;
     options.listen = options_.listen;
-    options.metadata = MetadataEndpoints();
+    options.metadata = MetadataEndpoints(file_);
     options.directory = options_.directory;
     options.tls = options_.tls;
     options.listener = listener_.get();
     options.hybrid_clock = &hybrid_;
-    if (metadata_) options.local_admin = metadata_->admin_services();
     TERRANE_ASSIGN_OR_RETURN(proxy_, proxy::ProxyServer::Start(std::move(options)));
     return absl::OkStatus();
   }
@@ -377,7 +443,7 @@ class NodeImpl final : public Node {
     for (; client.ok() && std::chrono::steady_clock::now() < limit && !StopSignal::Arrived();
          std::this_thread::sleep_for(kBetweenLooks)) {
       if (!agent_->HasAnswer()) continue;
-      if (file_.shard.empty() || !agent_->Refusal().ok()) break;
+      if (file_.shard.empty() || !agent_->Refusal().ok() || stored_->Get().shard != file_.shard) break;
       const absl::StatusOr<v1::StatusResponse> cluster = (*client)->Status({.deadline = kShardStarts});
       if (!cluster.ok()) continue;
       // A node that the metadata service has known as a member follows its heartbeats instead.
@@ -407,18 +473,24 @@ class NodeImpl final : public Node {
   std::unique_ptr<AddressExchange> addresses_;
   std::unique_ptr<rpc::SharedListener> listener_;
   std::unique_ptr<HeartbeatLink> heartbeats_;
-  std::unique_ptr<metadata::MetadataServer> metadata_;
   std::unique_ptr<proxy::ProxyServer> proxy_;
+  std::mutex change_mutex_;  // held while roles start or stop; guards the next two
+  bool stopped_ = false;
+  uint64_t metadata_lives_ = 0;
+  // Changing the next four takes both mutexes, and reading them either.
+  std::shared_mutex roles_mutex_;
+  std::unique_ptr<metadata::MetadataServer> metadata_;
   std::unique_ptr<shard::ShardServer> shard_;
+  std::string shard_name_;
+  std::string shard_folder_;
   std::unique_ptr<NodeAgent> agent_;
   std::unique_ptr<ReplacementTask> replacing_;
-  std::mutex mutex_;
-  bool stopped_ = false;
+  std::mutex stop_mutex_;
   // While this node of an existing cluster starts for the first time and begins a shard.
   std::atomic<bool> begins_shard_{false};
   std::atomic<bool> started_{false};
   std::atomic<bool> claimed_{false};  // by another cluster
-  Executor claims_{"claims", 1};
+  Executor changes_{"roles", 1};
 };
 
 }  // namespace

@@ -31,7 +31,7 @@ struct NodeOptions {
   proxy::ProxyServerOptions proxy;
   rpc::TlsFiles tls;
   bool insecure = false;
-  // Starts the process again, after a role has found its data unusable and its group continues (replication/unusable.h).
+  // Starts the process again: for the recovery of a group, and when the node finds that its first start was mistaken.
   std::function<void()> start_again;
   absl::Status may_found;  // an error is the answer to `terrane init`
   // Gets a text for people, once, when the node has to wait for a cluster.

@@ -14,10 +14,14 @@ constexpr std::chrono::milliseconds kTimeForHeartbeat(1500);
 
 }  // namespace
 
-NodeAgent::NodeAgent(NodeFile running, StoredNodeFile* stored, HeartbeatLink* link, AddressExchange* addresses)
-    : running_(std::move(running)), stored_(*stored), link_(*link), addresses_(*addresses), thread_([this] {
-        Run();
-      }) {}
+NodeAgent::NodeAgent(NodeFile running, StoredNodeFile* stored, HeartbeatLink* link, AddressExchange* addresses,
+                     ChangeRoles change_roles)
+    : running_(std::move(running)),
+      stored_(*stored),
+      link_(*link),
+      addresses_(*addresses),
+      change_roles_(std::move(change_roles)),
+      thread_([this] { Run(); }) {}
 
 bool NodeAgent::HasAnswer() const {
   std::lock_guard lock(mutex_);
@@ -62,11 +66,15 @@ bool NodeAgent::Beat() {
   std::unique_lock lock(mutex_);
   request.set_stops(stops_);
   lock.unlock();
-  request.set_wants_restart(wants_restart_);
+  if (change_.valid() && change_.wait_for(std::chrono::seconds(0)) == std::future_status::ready) {
+    change_ = {};
+    running_ = stored_.Get();
+  }
   const absl::StatusOr<v1::NodeHeartbeatResponse> answer = link_.Beat(running_, request, kTimeForHeartbeat);
   absl::Status status = answer.status();
   if (answer.ok()) addresses_.Confirm(*answer);
-  if (answer.ok() && !restarts_ && !request.stops()) status = Follow(*answer);
+  // During a change, the answer is about roles that the node has left.
+  if (answer.ok() && !change_.valid() && !request.stops()) status = Follow(*answer);
   const bool is_too_old = absl::IsUnimplemented(status);
   lock.lock();
   has_answer_ = has_answer_ || answer.ok() || is_too_old;
@@ -78,22 +86,14 @@ bool NodeAgent::Beat() {
   } else if (!std::exchange(has_failed_, !status.ok()) && !status.ok() && !is_too_old && !ended_) {
     LogWarn("node", "the heartbeat has failed; trying again", {{"status", status}});
   }
-  return (wants_restart_ && !restarts_) || (!answer.ok() && !is_too_old);
+  return change_.valid() || (!answer.ok() && !is_too_old);
 }
 
 absl::Status NodeAgent::Follow(const v1::NodeHeartbeatResponse& answer) {
   NodeFile next;
-  TERRANE_RETURN_IF_ERROR(stored_.Change([&](NodeFile* file) {
-    next = FollowGroups(*file, answer);
-    if (HaveSameRoles(next, running_) || answer.may_restart()) *file = next;
-  }));
+  TERRANE_RETURN_IF_ERROR(stored_.Change([&](NodeFile* file) { next = *file = FollowGroups(*file, answer); }));
   running_.registered = true;
-  wants_restart_ = !HaveSameRoles(next, running_);
-  if (!wants_restart_ || !answer.may_restart()) return absl::OkStatus();
-  LogInfo("node", "starts again with other roles",
-          {{"shard", next.shard}, {"metadata", next.metadata_folder.empty() ? "no" : "yes"}});
-  restarts_ = true;
-  StopSignal::RequestRestart();
+  if (!HaveSameRoles(next, running_)) change_ = change_roles_();
   return absl::OkStatus();
 }
 

@@ -1,8 +1,9 @@
-// Sends the heartbeats of a running node, and lets it follow their answers: it starts again with other roles, or ends.
+// Sends the heartbeats of a running node, and lets it follow their answers: it takes other roles, or ends.
 #pragma once
 
 #include <condition_variable>
 #include <functional>
+#include <future>
 #include <mutex>
 #include <thread>
 
@@ -15,8 +16,12 @@ namespace terrane::node {
 // Thread-safe.
 class NodeAgent {
  public:
+  // Begins to stop and start roles until they are those of the stored file. Must not block, so that heartbeats continue.
+  using ChangeRoles = std::function<std::future<void>()>;
+
   // All must outlive this object. `running` has the roles of this process.
-  NodeAgent(NodeFile running, StoredNodeFile* stored, HeartbeatLink* link, AddressExchange* addresses);
+  NodeAgent(NodeFile running, StoredNodeFile* stored, HeartbeatLink* link, AddressExchange* addresses,
+            ChangeRoles change_roles);
   ~NodeAgent() { Stop(); }
 
   // Whether the metadata service has answered, also with a refusal.
@@ -39,9 +44,9 @@ class NodeAgent {
   StoredNodeFile& stored_;
   HeartbeatLink& link_;
   AddressExchange& addresses_;
-  bool wants_restart_ = false;
-  bool restarts_ = false;
-  bool has_failed_ = false;  // the last heartbeat; it was logged
+  const ChangeRoles change_roles_;
+  std::future<void> change_;  // valid while the roles change
+  bool has_failed_ = false;   // the last heartbeat; it was logged
 
   mutable std::mutex mutex_;
   std::condition_variable wake_;

@@ -104,6 +104,10 @@ void NodeFile::SetAddress(const std::string& now_at) {
   address = now_at;
 }
 
+std::vector<std::string> NodeFile::DiscardedFolders() const {
+  return absl::StrSplit(discarded, ',', absl::SkipEmpty());
+}
+
 NodeFile StoredNodeFile::Get() const {
   std::lock_guard lock(mutex_);
   return file_;

@@ -36,7 +36,7 @@ struct NodeFile {
   // Another cluster has called this founder as its member, after or before clients had stored something here.
   enum class Claim { kNone, kUsed, kUnused };
   Claim claim = Claim::kNone;
-  // Folders in D that are removed at the next start, with commas between them.
+  // Folders in D that are still to be removed, with commas between them.
   std::string discarded;
   // The node whose place it takes, until that is removed. 0: none.
   uint64_t replaces = 0;
@@ -55,6 +55,8 @@ struct NodeFile {
 
   // The cluster began with this node.
   bool IsFounder() const { return !metadata_folder.empty() && metadata_members.empty() && shard_members.empty(); }
+
+  std::vector<std::string> DiscardedFolders() const;
 
   // kNotFound: there is none. kDataLoss: it is damaged. kFailedPrecondition: a newer version has written it.
   static absl::StatusOr<NodeFile> Load(const std::filesystem::path& directory);

@@ -80,7 +80,7 @@ NodeFile NoteMemberships(NodeFile file, const v1::NodeHeartbeatResponse& answer)
 
 NodeFile FollowGroups(NodeFile file, const v1::NodeHeartbeatResponse& answer) {
   file = NoteMemberships(std::move(file), answer);
-  if (answer.node().stage() != v1::NodeRecord::ACTIVE) return file;  // it ends soon, and need not start again before
+  if (answer.node().stage() != v1::NodeRecord::ACTIVE) return file;  // it ends soon, and needs no other roles before
   NodeFile next = file;
   FollowMetadata(answer.metadata(), &next);
   FollowShards(answer, &next);

@@ -13,7 +13,7 @@ NodeFile NoteMemberships(NodeFile file, const v1::NodeHeartbeatResponse& answer)
 // only if the group has had it as a member, and a later committed change has removed it.
 NodeFile FollowGroups(NodeFile file, const v1::NodeHeartbeatResponse& answer);
 
-// Whether a process that runs the one file can continue with the other.
+// Whether a node that runs the one file has nothing to stop, remove or start for the other.
 bool HaveSameRoles(const NodeFile& a, const NodeFile& b);
 
 }  // namespace terrane::node

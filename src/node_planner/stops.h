@@ -24,7 +24,7 @@ std::string WhyNotStop(const Snapshot& snapshot, NodeIndex node);
 // have moved, and its data is then refused, so its groups must not need it.
 std::string WhyNotTakeOver(const Snapshot& snapshot, NodeIndex node);
 
-// Those of the nodes that want to start again that may do so now. Few do at a time, because each is a proxy too.
+// A node of version 0.1 changes its roles by starting again. Returns those that may do so now. Few do at a time, because each is a proxy too.
 std::vector<NodeIndex> ChooseRestarts(const Snapshot& snapshot);
 
 }  // namespace terrane::node_planner

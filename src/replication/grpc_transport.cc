@@ -124,7 +124,7 @@ class GrpcTransportImpl : public GrpcTransport {
       if (stopped_) return absl::CancelledError("the log of this replica is stopping");
       auto it = peers_.find(from);
       if (it == peers_.end()) return Unavailable("the address of replica ", from.value(), " is not known");
-      stub = it->second.checkpoints;
+      stub = v1::RaftTransport::NewStub(it->second.checkpoints->Get());
       fetch_ = &context;
     }
     const CheckpointPlace place = sink->Place();
@@ -172,7 +172,7 @@ class GrpcTransportImpl : public GrpcTransport {
     std::string address;
     std::unique_ptr<PeerLane> urgent;
     std::unique_ptr<PeerLane> bulk;
-    std::shared_ptr<v1::RaftTransport::Stub> checkpoints;
+    std::shared_ptr<rpc::PeerChannel> checkpoints;
   };
 
   // Requires mutex_.
@@ -184,14 +184,14 @@ class GrpcTransportImpl : public GrpcTransport {
     peer.address = member.address;
     peer.urgent = std::make_unique<PeerLane>(Channel(member.address), options_.max_urgent_bytes, own_address);
     peer.bulk = std::make_unique<PeerLane>(Channel(member.address), options_.max_bulk_bytes, own_address);
-    peer.checkpoints = v1::RaftTransport::NewStub(Channel(member.address));
+    peer.checkpoints = Channel(member.address);
   }
 
-  std::shared_ptr<grpc::Channel> Channel(const std::string& address) const {
+  std::shared_ptr<rpc::PeerChannel> Channel(const std::string& address) const {
     rpc::ChannelOptions channel;
     channel.tls = options_.tls;
     channel.own_connection = true;
-    return rpc::MakeChannel(address, channel);
+    return std::make_shared<rpc::PeerChannel>(address, channel);
   }
 
   const GrpcTransportOptions options_;

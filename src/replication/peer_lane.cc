@@ -26,9 +26,8 @@ uint64_t CostOf(const PeerBatch& batch) {
 
 }  // namespace
 
-PeerLane::PeerLane(std::shared_ptr<grpc::Channel> channel, uint64_t max_queued_bytes, std::string own_address)
+PeerLane::PeerLane(std::shared_ptr<rpc::PeerChannel> channel, uint64_t max_queued_bytes, std::string own_address)
     : channel_(std::move(channel)),
-      stub_(v1::RaftTransport::NewStub(channel_)),
       max_queued_bytes_(max_queued_bytes),
       own_address_(std::move(own_address)),
       thread_([this] { Run(); }) {}
@@ -75,7 +74,8 @@ void PeerLane::Run() {
 }
 
 void PeerLane::Stream() {
-  if (!rpc::AwaitConnection(channel_.get(), Clock::System()->Now() + kConnectPatience)) return;
+  const std::shared_ptr<grpc::Channel> channel = channel_->Get();
+  if (!rpc::AwaitConnection(channel.get(), Clock::System()->Now() + kConnectPatience)) return;
   grpc::ClientContext context;
   {
     std::lock_guard lock(mutex_);
@@ -83,7 +83,8 @@ void PeerLane::Stream() {
     context_ = &context;
   }
   v1::RaftBatchSummary summary;
-  std::unique_ptr<grpc::ClientWriter<v1::RaftBatch>> writer = stub_->Send(&context, &summary);
+  const auto stub = v1::RaftTransport::NewStub(channel);
+  std::unique_ptr<grpc::ClientWriter<v1::RaftBatch>> writer = stub->Send(&context, &summary);
   for (bool first = true;; first = false) {
     PeerBatch batch;
     {
@@ -95,7 +96,7 @@ void PeerLane::Stream() {
       queue_.pop_front();
     }
     if (first) batch.address = own_address_;
-    if (!writer->Write(ToProto(std::move(batch)))) break;
+    if (channel_->Get() != channel || !writer->Write(ToProto(std::move(batch)))) break;
   }
   {
     std::lock_guard lock(mutex_);

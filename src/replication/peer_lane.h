@@ -11,6 +11,7 @@
 #include <thread>
 
 #include "replication/transport.h"
+#include "rpc/peer_channel.h"
 #include "terrane/v1/raft.grpc.pb.h"
 
 namespace terrane::replication {
@@ -18,7 +19,7 @@ namespace terrane::replication {
 // Thread-safe.
 class PeerLane {
  public:
-  PeerLane(std::shared_ptr<grpc::Channel> channel, uint64_t max_queued_bytes, std::string own_address);
+  PeerLane(std::shared_ptr<rpc::PeerChannel> channel, uint64_t max_queued_bytes, std::string own_address);
   ~PeerLane();
   // Does not block. Drops the batch if the queue is full.
   void Send(PeerBatch batch);
@@ -31,11 +32,10 @@ class PeerLane {
     uint64_t bytes;
   };
   void Run();
-  // Writes batches until the stream breaks or Stop is called.
+  // Writes batches until the stream breaks, the peer moves, or Stop is called.
   void Stream();
 
-  const std::shared_ptr<grpc::Channel> channel_;
-  const std::unique_ptr<v1::RaftTransport::Stub> stub_;
+  const std::shared_ptr<rpc::PeerChannel> channel_;
   const uint64_t max_queued_bytes_;
   const std::string own_address_;
   std::mutex mutex_;

@@ -5,6 +5,7 @@
 
 #include "common/status.h"
 #include "replication/peer_service.h"
+#include "rpc/role_calls.h"
 
 namespace terrane::replication {
 
@@ -17,32 +18,39 @@ class TransportSwitch::Impl final : public v1::RaftTransport::CallbackService {
 
   void Add(const std::string& group, PeerService* service) {
     std::lock_guard lock(mutex_);
-    groups_[group] = service;
+    groups_[group] = {service, std::make_shared<rpc::RoleCalls>()};
+  }
+
+  void Remove(const std::string& group) {
+    std::unique_lock lock(mutex_);
+    const auto removed = groups_.extract(group);
+    lock.unlock();
+    if (removed) removed.mapped().calls->Close(std::chrono::milliseconds(0));
   }
 
   grpc::ServerReadReactor<v1::RaftBatch>* Send(grpc::CallbackServerContext* context, v1::RaftBatchSummary*) override {
     if (auto* const refusal = RefuseStranger(context)) return refusal;
-    return new IncomingStream([this](const v1::RaftBatch& first) -> PeerService* {
-      if (!on_foreign_ || first.cluster() == cluster_) return Find(first.group());
+    return new IncomingStream([this, context](const v1::RaftBatch& first) -> PeerService* {
+      if (!on_foreign_ || first.cluster() == cluster_) return Find(first.group(), context);
       on_foreign_({first.cluster(), first.to(), first.address()});
       return nullptr;
     });
   }
   grpc::ServerWriteReactor<v1::CheckpointChunk>* FetchCheckpoint(grpc::CallbackServerContext* context,
                                                                  const v1::FetchCheckpointRequest* request) override {
-    if (PeerService* service = Find(request->group())) return service->FetchCheckpoint(context, request);
+    if (PeerService* service = Find(request->group(), context)) return service->FetchCheckpoint(context, request);
     return rpc::RunStream<v1::CheckpointChunk>(context, nullptr, [group = request->group()](auto stream) {
       stream->Finish(FailedPrecondition("there is no replica of ", group, " here"));
     });
   }
   grpc::ServerUnaryReactor* Describe(grpc::CallbackServerContext* context, const v1::DescribeLogRequest* request,
                                      v1::LogReport* report) override {
-    PeerService* const service = Find(request->group());
+    PeerService* const service = Find(request->group(), context);
     return service != nullptr ? service->Describe(context, request, report) : Missing(context, request->group());
   }
   grpc::ServerUnaryReactor* ContinueAlone(grpc::CallbackServerContext* context, const v1::ContinueAloneRequest* request,
                                           v1::ContinueAloneResponse* response) override {
-    PeerService* const service = Find(request->group());
+    PeerService* const service = Find(request->group(), context);
     return service != nullptr ? service->ContinueAlone(context, request, response) : Missing(context, request->group());
   }
 
@@ -53,16 +61,24 @@ class TransportSwitch::Impl final : public v1::RaftTransport::CallbackService {
     });
   }
 
-  PeerService* Find(const std::string& group) {
+  // The result lives until the call has ended.
+  PeerService* Find(const std::string& group, grpc::CallbackServerContext* context) {
     std::lock_guard lock(mutex_);
     const auto found = groups_.find(group);
-    return found == groups_.end() ? nullptr : found->second;
+    if (found == groups_.end() || !found->second.calls->Begin()) return nullptr;
+    found->second.calls->EndWith(context);
+    return found->second.service;
   }
+
+  struct Group {
+    PeerService* service = nullptr;
+    std::shared_ptr<rpc::RoleCalls> calls;
+  };
 
   std::string cluster_;
   std::function<void(const ForeignCall&)> on_foreign_;
   std::mutex mutex_;
-  std::map<std::string, PeerService*> groups_;
+  std::map<std::string, Group> groups_;
 };
 
 TransportSwitch::TransportSwitch() : impl_(std::make_unique<Impl>()) {}
@@ -78,6 +94,10 @@ void TransportSwitch::Expect(std::string cluster, std::function<void(const Forei
 
 void TransportSwitch::Add(const std::string& group, PeerService* service) {
   impl_->Add(group, service);
+}
+
+void TransportSwitch::Remove(const std::string& group) {
+  impl_->Remove(group);
 }
 
 }  // namespace terrane::replication

@@ -22,7 +22,7 @@ struct ForeignCall {
   std::string address;  // of the caller; empty: its version does not say it
 };
 
-// Thread-safe. Must outlive the server; the groups' transports must live as long as the server runs.
+// Thread-safe. Must outlive the server. A group's transport must live until Remove, or as long as the server runs.
 class TransportSwitch {
  public:
   TransportSwitch();
@@ -34,6 +34,8 @@ class TransportSwitch {
   void Expect(std::string cluster, std::function<void(const ForeignCall&)> on_foreign);
   // Called by a transport that has this object in its options.
   void Add(const std::string& group, PeerService* service);
+  // Cancels the calls for the group, and returns when they have ended. Stop its log first.
+  void Remove(const std::string& group);
 
  private:
   class Impl;

@@ -1,5 +1,4 @@
-// Marks the data of a replica as unusable, so that the next start sets it aside and begins again from the peers. For
-// processes that cannot replace a single role while they run.
+// Marks the data of a replica as unusable, so that the next start sets it aside and begins again from the peers.
 #pragma once
 
 #include <filesystem>

@@ -3,6 +3,7 @@
 #include <map>
 
 #include "common/status.h"
+#include "frames/host_addresses.h"
 
 namespace terrane::rpc {
 namespace {
@@ -32,6 +33,11 @@ absl::Status SetAddressMap(const std::vector<std::string>& entries) {
 std::string MappedAddress(std::string_view address) {
   const auto found = Map().find(address);
   return found == Map().end() ? std::string(address) : found->second;
+}
+
+void PrepareAddresses(std::vector<std::string> endpoints) {
+  for (std::string& endpoint : endpoints) endpoint = MappedAddress(endpoint);
+  frames::HostAddresses::OfProcess().Prepare(endpoints);
 }
 
 }  // namespace terrane::rpc

@@ -18,4 +18,7 @@ absl::Status SetAddressMap(const std::vector<std::string>& entries);
 // Returns TO for FROM, and any other address unchanged.
 std::string MappedAddress(std::string_view address);
 
+// Looks up the names of peers that this process may need later (frames/host_addresses.h). Does not block.
+void PrepareAddresses(std::vector<std::string> endpoints);
+
 }  // namespace terrane::rpc

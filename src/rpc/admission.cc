@@ -7,6 +7,7 @@
 #include <map>
 #include <mutex>
 #include <string>
+#include <vector>
 
 #include "absl/strings/str_replace.h"
 #include "rpc/credentials.h"
@@ -15,8 +16,12 @@ namespace terrane::rpc {
 namespace {
 
 struct GuardedContext final : grpc::CallbackServerContext {
-  explicit GuardedContext(frames::Gate* its_gate) : gate(*its_gate) {}
-  frames::Gate& gate;
+  explicit GuardedContext(frames::Gate* its_gate) : gate(its_gate) {}
+  ~GuardedContext() override {
+    for (const auto& then : at_end) then();
+  }
+  frames::Gate* const gate;
+  std::vector<std::function<void()>> at_end;
   frames::Origin origin;
   frames::Arrival arrival{.origin = &origin};
 };
@@ -101,12 +106,17 @@ std::unique_ptr<grpc::experimental::ServerInterceptorFactoryInterface> GuardCall
 
 void Admit(grpc::CallbackServerContext* context, frames::Call* call, const frames::Done& then) {
   auto* const guarded = dynamic_cast<GuardedContext*>(context);
-  if (guarded == nullptr) return then(absl::OkStatus());  // the call comes from within this process
+  if (guarded == nullptr || guarded->gate == nullptr)
+    return then(absl::OkStatus());  // the call comes from within this process
   ReadOrigin(guarded);
-  if (guarded->gate.Ready(guarded->arrival)) return then(guarded->gate.Enter(guarded->arrival, call));
-  guarded->gate.AwaitReady(*call, [guarded, call, then](const absl::Status& ready) {
-    then(ready.ok() ? guarded->gate.Enter(guarded->arrival, call) : ready);
+  if (guarded->gate->Ready(guarded->arrival)) return then(guarded->gate->Enter(guarded->arrival, call));
+  guarded->gate->AwaitReady(*call, [guarded, call, then](const absl::Status& ready) {
+    then(ready.ok() ? guarded->gate->Enter(guarded->arrival, call) : ready);
   });
+}
+
+void AtEndOfCall(grpc::CallbackServerContext* context, std::function<void()> then) {
+  dynamic_cast<GuardedContext&>(*context).at_end.push_back(std::move(then));
 }
 
 std::string AddressOfCaller(const grpc::CallbackServerContext& context) {
@@ -115,10 +125,10 @@ std::string AddressOfCaller(const grpc::CallbackServerContext& context) {
 
 absl::Status AdmitPeer(grpc::CallbackServerContext* context) {
   auto* const guarded = dynamic_cast<GuardedContext*>(context);
-  if (guarded == nullptr) return absl::OkStatus();
+  if (guarded == nullptr || guarded->gate == nullptr) return absl::OkStatus();
   ReadOrigin(guarded);
   frames::Call call(std::nullopt);
-  return call.End(guarded->gate.Enter(guarded->arrival, &call));
+  return call.End(guarded->gate->Enter(guarded->arrival, &call));
 }
 
 }  // namespace terrane::rpc

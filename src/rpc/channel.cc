@@ -3,10 +3,14 @@
 #include <grpc/grpc.h>
 #include <grpcpp/grpcpp.h>
 
+#include <algorithm>
+
+#include "absl/strings/str_replace.h"
 #include "common/status.h"
 #include "rpc/address_map.h"
 #include "rpc/grpc_tls.h"
 #include "rpc/hybrid_time.h"
+#include "rpc/peer_channel.h"
 #include "rpc/server.h"
 #include "rpc/shared_listener.h"
 #include "rpc/unary.h"
@@ -73,19 +77,36 @@ std::shared_ptr<grpc::Channel> Broken(const std::string& endpoint, const std::st
   return channel;
 }
 
+// "ipv4:10.0.0.1:7420,10.0.0.2:7420". A list has one family, so a mixed one has IPv4 addresses in the form of IPv6.
+std::string TargetOf(const std::vector<std::string>& ip_addresses, std::string_view port) {
+  const auto is_v6 = [](const std::string& ip) { return ip.find(':') != std::string::npos; };
+  const bool v6 = std::ranges::any_of(ip_addresses, is_v6);
+  std::string target;
+  for (const std::string& ip : ip_addresses) {
+    const std::string host =
+        !v6 ? ip : StrCat(is_v6(ip) ? "[" : "[::ffff:", absl::StrReplaceAll(ip, {{"%", "%25"}}), "]");
+    StrAppend(&target, target.empty() ? "" : ",", host, ":", port);
+  }
+  return StrCat(v6 ? "ipv6:" : "ipv4:", target);
+}
+
 }  // namespace
 
-std::shared_ptr<grpc::Channel> MakeChannel(const std::string& endpoint, const ChannelOptions& options) {
+std::shared_ptr<grpc::Channel> MakeChannel(const std::string& endpoint, const ChannelOptions& options,
+                                           const std::vector<std::string>& ip_addresses) {
   if (options.listener != nullptr && endpoint == options.listener->address()) {
-    if (!options.shard.empty() && options.shard != options.listener->shard())
-      return Broken(endpoint, std::string(MessageOf(NoConnection("the node at this address has another role"))));
-    auto channel = options.listener->Channel(options.hybrid_clock);
-    return channel != nullptr ? channel : Broken(endpoint, "this process is starting");
+    if (options.listener->Serves(options.shard)) return options.listener->Channel(options.hybrid_clock);
+    return Broken(endpoint,
+                  options.listener->Serves("") ? std::string(MessageOf(RoleIsAbsent())) : "this process is starting");
   }
   auto credentials = CredentialsOfChannel(options.tls);
   if (!credentials.ok()) return Broken(endpoint, std::string(MessageOf(credentials.status())));
   grpc::ChannelArguments arguments = Arguments(options);
-  const std::string address = MappedAddress(endpoint);
+  std::string address = MappedAddress(endpoint);
+  if (!ip_addresses.empty()) {
+    address = TargetOf(ip_addresses, address.substr(address.rfind(':') + 1));
+    arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, endpoint);
+  }
   if (address != endpoint && !options.tls.empty()) {
     arguments.SetSslTargetNameOverride(endpoint.substr(0, endpoint.rfind(':')));
   }
@@ -120,18 +141,14 @@ std::shared_ptr<grpc::Channel> ChannelPool::Get(std::string_view endpoint, std::
   if (it == of_shard->second.end()) {
     ChannelOptions one = options_;
     if (!shard.empty()) one.shard = shard;
-    // Before the common server has started, there is nothing to keep.
-    const bool starting = options_.listener != nullptr && endpoint == options_.listener->address() &&
-                          options_.listener->Channel(nullptr) == nullptr;
-    if (starting) return MakeChannel(std::string(endpoint), one);
     it = of_shard->second.emplace(std::string(endpoint), Entry()).first;
     one.own_connection |= options_.connections > 1;
     for (int i = 0; i < std::max(1, options_.connections); ++i) {
-      it->second.channels.push_back(MakeChannel(it->first, one));
+      it->second.channels.push_back(std::make_shared<PeerChannel>(it->first, one));
     }
   }
   Entry& entry = it->second;
-  return entry.channels[entry.next++ % entry.channels.size()];
+  return entry.channels[entry.next++ % entry.channels.size()]->Get();
 }
 
 }  // namespace terrane::rpc

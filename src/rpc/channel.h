@@ -20,6 +20,7 @@ class Channel;
 
 namespace terrane::rpc {
 
+class PeerChannel;
 class SharedListener;
 
 struct ChannelOptions {
@@ -45,8 +46,10 @@ struct ChannelOptions {
 };
 
 // Connects on first use. Never blocks. If the credentials cannot be read, every call on the channel fails with
-// UNAVAILABLE and the reason.
-std::shared_ptr<grpc::Channel> MakeChannel(const std::string& endpoint, const ChannelOptions& options = {});
+// UNAVAILABLE and the reason. It connects to `ip_addresses` if there are any, and TLS still checks the endpoint's name.
+// Otherwise each connection needs the name server, so servers use a ChannelPool or a PeerChannel.
+std::shared_ptr<grpc::Channel> MakeChannel(const std::string& endpoint, const ChannelOptions& options = {},
+                                           const std::vector<std::string>& ip_addresses = {});
 
 // How long a call waits for a connection if it could go to another process instead. A slower connection is still made
 // in the background, for the next attempt.
@@ -56,17 +59,17 @@ inline constexpr std::chrono::milliseconds kConnectPatience{300};
 // call will return the reason at once.
 bool AwaitConnection(grpc::Channel* channel, MonotonicTime until);
 
-// Keeps one channel per endpoint, or `connections` channels that take turns. Makes them when the endpoint is first
+// Keeps one PeerChannel per endpoint, or `connections` of them that take turns. Makes them when the endpoint is first
 // used. Thread-safe.
 class ChannelPool {
  public:
   explicit ChannelPool(ChannelOptions options = {}) : options_(std::move(options)) {}
-  // `shard`, if it is given, replaces that of the options.
+  // `shard`, if it is given, replaces that of the options. Ask again for each call, because addresses change.
   std::shared_ptr<grpc::Channel> Get(std::string_view endpoint, std::string_view shard = "");
 
  private:
   struct Entry {
-    std::vector<std::shared_ptr<grpc::Channel>> channels;
+    std::vector<std::shared_ptr<PeerChannel>> channels;
     size_t next = 0;
   };
   const ChannelOptions options_;

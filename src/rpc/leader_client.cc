@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "frames/errors.h"
+
 namespace terrane::rpc {
 namespace {
 
@@ -45,7 +47,7 @@ absl::Status LeaderClient::Call(MonotonicTime deadline, const Attempt& attempt,
     bool hurry = false;
     if (!endpoint.empty()) {
       bool cancelled = false;
-      last = Try(attempt, endpoint, std::min<MonotonicTime>(deadline, now + attempt_timeout), &cancelled);
+      last = Try(attempt, endpoint, std::min<MonotonicTime>(deadline, now + attempt_timeout), repeatable, &cancelled);
       if (last.ok()) {
         tracker_.Learn(endpoint);
         return last;
@@ -71,28 +73,39 @@ absl::Status LeaderClient::Call(MonotonicTime deadline, const Attempt& attempt,
 }
 
 absl::Status LeaderClient::Try(const Attempt& attempt, const std::string& endpoint, MonotonicTime deadline,
-                               bool* cancelled) {
+                               bool repeatable, bool* cancelled) {
   const std::shared_ptr<grpc::Channel> channel = pool_->Get(endpoint, shard_);
   const bool connected = AwaitConnection(channel.get(), std::min(deadline, Clock::System()->Now() + kConnectPatience));
-  grpc::ClientContext context;
-  context.set_deadline(SystemDeadline(deadline));
+  Running running;
+  running.endpoint = endpoint;
+  running.repeatable = repeatable;
+  running.context.set_deadline(SystemDeadline(deadline));
   {
     std::lock_guard lock(mutex_);
     *cancelled = cancelled_;
     if (cancelled_ || !connected) return NoConnection();
-    running_.push_back(&context);
+    running_.push_back(&running);
   }
-  const absl::Status status = FromGrpc(attempt(channel, &context));
+  const absl::Status status = FromGrpc(attempt(channel, &running.context));
   std::lock_guard lock(mutex_);
-  std::erase(running_, &context);
+  std::erase(running_, &running);
   *cancelled = cancelled_;
-  return status;
+  return running.given_up && absl::IsCancelled(status) ? frames::NoAnswer() : status;
+}
+
+void LeaderClient::GiveUpOn(std::string_view endpoint) {
+  std::lock_guard lock(mutex_);
+  for (Running* running : running_) {
+    if (!running->repeatable || running->endpoint != endpoint) continue;
+    running->given_up = true;
+    running->context.TryCancel();
+  }
 }
 
 void LeaderClient::Cancel() {
   std::lock_guard lock(mutex_);
   cancelled_ = true;
-  for (grpc::ClientContext* context : running_) context->TryCancel();
+  for (Running* running : running_) running->context.TryCancel();
   wake_.notify_all();
 }
 

@@ -43,12 +43,16 @@ class LeaderClient {
   // The reason is OUTCOME_UNKNOWN if a request that may have an effect was sent.
   void Cancel();
 
+  // Another endpoint leads. The repeatable calls that wait for this one are sent there.
+  void GiveUpOn(std::string_view endpoint);
+
   LeaderTracker& tracker() { return tracker_; }
   ChannelPool* pool() { return pool_; }
 
  private:
   // One attempt. kUnavailable also if there is no connection soon. It may be ready for the next attempt.
-  absl::Status Try(const Attempt& attempt, const std::string& endpoint, MonotonicTime deadline, bool* cancelled);
+  absl::Status Try(const Attempt& attempt, const std::string& endpoint, MonotonicTime deadline, bool repeatable,
+                   bool* cancelled);
   // Returns false if cancelled.
   bool Pause(std::chrono::nanoseconds pause);
 
@@ -59,7 +63,13 @@ class LeaderClient {
   std::mutex mutex_;
   std::condition_variable wake_;
   bool cancelled_ = false;
-  std::vector<grpc::ClientContext*> running_;
+  struct Running {
+    grpc::ClientContext context;
+    std::string_view endpoint;
+    bool repeatable = false;
+    bool given_up = false;
+  };
+  std::vector<Running*> running_;
 };
 
 }  // namespace terrane::rpc

@@ -99,8 +99,9 @@ absl::Status PeerGate::Enter(const frames::Arrival& arrival, frames::Call* call)
   }
   if (!cluster_.empty() && !origin.cluster.empty() && origin.cluster != cluster_)
     return NoConnection("a node of another cluster has this address");
-  if (!shard_.empty() && !origin.shard.empty() && origin.shard != shard_)
-    return NoConnection(StrCat("a replica of shard ", shard_, " has this address"));
+  if (const std::string shard = shard_ && !origin.shard.empty() ? shard_() : "";
+      !shard.empty() && origin.shard != shard)
+    return NoConnection(StrCat("a replica of shard ", shard, " has this address"));
   if (internal && origin.certificate) bindings_.NoteCall(*origin.certificate, Clock::System()->Now());
   return next_ == nullptr ? absl::OkStatus() : next_->Enter(Judged(arrival), call);
 }

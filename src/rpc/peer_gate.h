@@ -4,6 +4,7 @@
 // without a certificate, if that of this process names no kind and the bindings admit any.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <utility>
 
@@ -16,7 +17,7 @@ class PeerGate final : public frames::Gate {
  public:
   // `own`: what the certificate of this process is for. The others are those of ServerOptions.
   PeerGate(frames::Holder own, frames::Gate* next, bool serves_applications, std::string cluster = "",
-           std::string shard = "", PeerBindings* bindings = &PeerBindings::OfProcess())
+           std::function<std::string()> shard = nullptr, PeerBindings* bindings = &PeerBindings::OfProcess())
       : own_(own),
         next_(next),
         serves_applications_(serves_applications),
@@ -41,7 +42,7 @@ class PeerGate final : public frames::Gate {
   frames::Gate* const next_;
   const bool serves_applications_;
   const std::string cluster_;
-  const std::string shard_;
+  const std::function<std::string()> shard_;
   PeerBindings& bindings_;
 };
 

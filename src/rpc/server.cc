@@ -36,7 +36,7 @@ void EnablePlugins() {
 class UnknownMethods final : public grpc::CallbackGenericService {
  public:
   explicit UnknownMethods(const ServerOptions& options)
-      : introduction_(options.introduction), starting_(options.starting), absent_(options.absent_methods) {}
+      : introduction_(options.introduction), starting_(options.starting) {}
   grpc::ServerGenericBidiReactor* CreateReactor(grpc::GenericCallbackServerContext* context) override {
     class Refusal final : public grpc::ServerGenericBidiReactor {
      public:
@@ -44,15 +44,12 @@ class UnknownMethods final : public grpc::CallbackGenericService {
       void OnDone() override { delete this; }
     };
     if (starting_) return new Refusal(NoConnection(introduction_));
-    if (std::ranges::any_of(absent_, [&](const std::string& prefix) { return context->method().starts_with(prefix); }))
-      return new Refusal(NoConnection("the node at this address has another role"));
     return new Refusal(absl::UnimplementedError(StrCat(introduction_, " (there is no ", context->method(), " here)")));
   }
 
  private:
   const std::string introduction_;
   const bool starting_;
-  const std::vector<std::string> absent_;
 };
 
 class CountedCall final : public grpc::experimental::Interceptor {
@@ -123,6 +120,8 @@ struct Server::Impl {
   std::string address;
   int port = 0;
   std::unique_ptr<grpc::Server> server;  // null: this server is a part of a SharedListener
+  SharedListener* listener = nullptr;
+  std::shared_ptr<RoleCalls> role;  // set if this part can leave the listener
   std::mutex shutdown_mutex;
   bool shut_down = false;
 };
@@ -132,8 +131,14 @@ Server::Server(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& options,
                                                       const std::vector<grpc::Service*>& services) {
   if (options.listener != nullptr) {
-    TERRANE_RETURN_IF_ERROR(options.listener->Add(services, options.methods, options.gate));
     auto part = std::make_unique<Impl>(options);
+    part->listener = options.listener;
+    if (options.serves_applications) {
+      options.listener->Add(services, options.methods, options.gate);
+    } else {
+      TERRANE_ASSIGN_OR_RETURN(
+          part->role, options.listener->AddRole(services, options.methods, options.shard ? options.shard() : ""));
+    }
     part->address = options.listener->listens();
     return std::unique_ptr<Server>(new Server(std::move(part)));
   }
@@ -150,9 +155,9 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& optio
   if (listens) {
     impl->gate = std::make_unique<PeerGate>(HolderOf(options.tls), options.gate, options.serves_applications,
                                             options.cluster, options.shard);
-    interceptors.push_back(GuardCalls(impl->gate.get(), &builder));
   }
-  if (!interceptors.empty()) builder.experimental().SetInterceptorCreators(std::move(interceptors));
+  interceptors.push_back(GuardCalls(impl->gate.get(), &builder));
+  builder.experimental().SetInterceptorCreators(std::move(interceptors));
   const bool shares = listens && options.methods != nullptr && !options.address.starts_with("unix:");
   frames::OpenPort port;
   if (shares) {
@@ -209,6 +214,7 @@ void Server::Shutdown(std::chrono::milliseconds grace) {
   std::lock_guard lock(impl_->shutdown_mutex);
   if (impl_->shut_down) return;
   impl_->shut_down = true;
+  if (impl_->role != nullptr) impl_->listener->RemoveRole(*impl_->role, grace);
   if (impl_->server == nullptr) return;
   SetServing(false);
   const MonotonicTime until = Clock::System()->Now() + grace;

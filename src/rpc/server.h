@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <string>
 #include <thread>
@@ -55,8 +56,7 @@ struct ServerOptions {
   // Answers these methods in frames too, at the same address. Both must outlive the server. Null: only gRPC.
   const frames::Methods* methods = nullptr;
   frames::Loops* loops = nullptr;
-  // The services become a part of this process's common server; the other options are then not used. Null: this server
-  // has its own address.
+  // The services become a part of this process's common server, which uses only `methods`, `gate`, `serves_applications` and `shard`. Null: this server has its own address.
   SharedListener* listener = nullptr;
   // Sees each request that rpc::PeerGate has let through. Must outlive the server. Null: they all run.
   frames::Gate* gate = nullptr;
@@ -69,11 +69,9 @@ struct ServerOptions {
   bool serving = true;
   // Nodes of another cluster cannot connect. Empty: not known.
   std::string cluster;
-  // Of which this node has a replica. Those who want another one cannot connect. Empty: none, or not known.
-  std::string shard;
-  // Beginnings of the names of methods, such as "/terrane.v1.Shard", whose role this node does not have at present. Their
-  // callers cannot connect, so they try another address.
-  std::vector<std::string> absent_methods;
+  // Names the shard of which this process has a replica now. Those who want another one cannot connect. Null or empty:
+  // none, or not known.
+  std::function<std::string()> shard;
 };
 
 // Thread-safe.
@@ -98,8 +96,8 @@ class Server {
   std::shared_ptr<grpc::Channel> InProcessChannel(HybridClock* hybrid_clock = nullptr);
 
   // Refuses new calls, lets running ones end, and cancels them after `grace`. Returns when all handlers have ended, so
-  // handlers that wait must react to cancellation. May be called twice. With a SharedListener it does nothing: the owner
-  // of the listener shuts it down.
+  // handlers that wait must react to cancellation. May be called twice. With a SharedListener it affects only the calls
+  // of this role, and for a proxy it does nothing: the owner of the listener shuts that down.
   void Shutdown(std::chrono::milliseconds grace);
 
  private:

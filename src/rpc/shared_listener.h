@@ -1,11 +1,13 @@
-// One gRPC server for several roles of a process, such as a metadata node, a shard replica and a proxy, at one address.
+// One server for several roles of a process, such as a metadata node, a shard replica and a proxy, at one address.
 //
-// Each role starts its own rpc::Server with `ServerOptions::listener`. Nothing is served until the last role has done
-// so, because gRPC must know all services when it starts. Calls to this address from within the process use no socket.
+// Each role starts its own rpc::Server with `ServerOptions::listener`. The proxy does so before Start, and stays. The others
+// may start and shut down at any time; connections are not affected. Calls to this address from within the process use no
+// socket.
 #pragma once
 
 #include <atomic>
 #include <chrono>
+#include <list>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -16,36 +18,48 @@
 #include "common/call_counter.h"
 #include "frames/loop.h"
 #include "frames/methods.h"
+#include "rpc/role_switch.h"
 #include "rpc/server.h"
 
 namespace terrane::rpc {
 
-// Thread-safe. Must outlive the roles, and the roles must live until Shutdown has returned.
+// Thread-safe. Must outlive the roles.
 class SharedListener {
  public:
-  // `address` is what others connect to; it is also the one to which calls stay within the process. `roles`: how many
-  // will call Add.
-  SharedListener(ServerOptions options, std::string address, int roles);
+  // `address` is what others connect to; it is also the one to which calls stay within the process. `of_roles`: all
+  // services that AddRole may get.
+  SharedListener(ServerOptions options, std::string address, const std::vector<RoleService>& of_roles);
   ~SharedListener();
 
   // host:port on which the server listens, or will listen.
   const std::string& listens() const { return options_.address; }
   const std::string& address() const { return address_; }
   const std::string& cluster() const { return options_.cluster; }
-  const std::string& shard() const { return options_.shard; }
 
   // For what the roles do on the threads of its frames.
   frames::Loops* loops() { return &loops_; }
+  RoleSwitch& roles() { return roles_; }
 
+  // Whether it has started and, unless `shard` is empty, has a replica of that shard.
+  bool Serves(std::string_view shard) const { return serves_ && (shard.empty() || shard == Shard()); }
   // The methods that the roles have in frames, if `endpoint` is this process and it serves already. Else null.
   const frames::Methods* MethodsAt(std::string_view endpoint) const {
     return serves_ && endpoint == address_ ? &methods_ : nullptr;
   }
 
-  // Adds the services of a role, and the methods that it has in frames; null: none. The proxy also adds its gate. The
-  // last role's call starts the server, and returns the errors of Server::Start.
-  absl::Status Add(const std::vector<grpc::Service*>& services, const frames::Methods* methods = nullptr,
-                   frames::Gate* gate = nullptr);
+  // Before Start: adds services and methods in frames (null: none) that live until ShutdownInside. The proxy also adds its
+  // gate.
+  void Add(const std::vector<grpc::Service*>& services, const frames::Methods* methods = nullptr,
+           frames::Gate* gate = nullptr);
+  // Returns the errors of Server::Start.
+  absl::Status Start();
+
+  // At any time: adds a role that lives until RemoveRole. A replica of a shard also has methods in frames, and names its
+  // shard; there is one at a time.
+  absl::StatusOr<std::shared_ptr<RoleCalls>> AddRole(const std::vector<grpc::Service*>& services,
+                                                     const frames::Methods* methods, const std::string& shard);
+  // As Server::Shutdown, for the calls of one role.
+  void RemoveRole(RoleCalls& role, std::chrono::milliseconds grace);
 
   // What the server answers to health checks. "Not serving" until this is called.
   void SetServing(bool serving);
@@ -59,12 +73,19 @@ class SharedListener {
   void ShutdownInside();
 
  private:
+  std::string Shard() const;
+
   const ServerOptions options_;
   const std::string address_;
+  RoleSwitch roles_;
+  mutable std::mutex shard_mutex_;
+  std::string shard_;  // of the latest replica
+  // Of all replicas so far, because requests refer to them. Those of former ones only refuse.
+  std::list<frames::Methods> shard_methods_;
+  std::atomic<const frames::Methods*> latest_methods_{nullptr};
   std::mutex mutex_;
-  int missing_;
   std::vector<grpc::Service*> services_;
-  frames::Methods methods_;  // const once `serves_`
+  frames::Methods methods_;
   frames::Gate* gate_ = nullptr;
   std::atomic<bool> serves_{false};
   frames::Loops loops_;

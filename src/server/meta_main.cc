@@ -38,7 +38,7 @@ int main(int argc, char** argv) {
     options.timeouts = group.timeouts;
     options.join = join;
     options.balances_new_cluster = balances;
-    options.start_again = [] { server::StartAgain(); };
+    options.start_again = options.start_alone = [] { server::StartAgain(); };
     options.feature_level = static_cast<uint32_t>(group.feature_level);
     TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<metadata::MetadataServer> server,
                              metadata::MetadataServer::Start(std::move(options)));

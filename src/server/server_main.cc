@@ -30,7 +30,6 @@
 #include "server/process_metrics.h"
 #include "server/protobuf_log.h"
 #include "server/service_manager.h"
-#include "server/start_again.h"
 #include "text/library.h"
 
 namespace terrane::server {
@@ -293,7 +292,6 @@ int Serve(const std::string& program, const CommonSettings& settings,
   const int signal = stop.Wait();
   LogInfo(program, "stopping", {{"signal", signal}});
   StopRunning(*server, settings.stop_grace, &http);
-  if (signal == StopSignal::kRestart && !StopSignal::Arrived()) StartAgain();
   std::error_code ignored;
   fs::remove(directory / "endpoint", ignored);
   fs::remove(directory / "pid", ignored);

@@ -3,6 +3,7 @@
 #include <atomic>
 #include <utility>
 
+#include "rpc/address_map.h"
 #include "rpc/leader_client.h"
 #include "terrane/v1/metadata.grpc.pb.h"
 
@@ -14,7 +15,9 @@ namespace {
 class GrpcMetadataLink final : public MetadataLink {
  public:
   GrpcMetadataLink(std::vector<std::string> endpoints, const rpc::ChannelOptions& options)
-      : pool_(options), client_(&pool_, std::move(endpoints)) {}
+      : pool_(options), client_(&pool_, endpoints) {
+    rpc::PrepareAddresses(std::move(endpoints));
+  }
 
   absl::StatusOr<v1::GetMigrationResponse> GetMigration(MigrationId id, std::chrono::milliseconds timeout) override {
     v1::GetMigrationRequest request;
@@ -34,6 +37,7 @@ class GrpcMetadataLink final : public MetadataLink {
     return Call<v1::FindShardResponse>(request, &v1::Metadata::Stub::FindShard, timeout);
   }
   void SetEndpoints(std::vector<std::string> endpoints) override {
+    rpc::PrepareAddresses(endpoints);
     client_.tracker().SetEndpoints(std::move(endpoints));
   }
   void Cancel() override {

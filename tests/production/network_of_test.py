@@ -1,4 +1,5 @@
 """Machines with names and addresses on one switch. Each is a network namespace."""
+import concurrent.futures
 import ctypes
 import os
 import socket
@@ -45,6 +46,16 @@ class Network:
         for file in files:
             assert ctypes.CDLL(None, use_errno=True).setns(file, 0) == 0, os.strerror(ctypes.get_errno())
             os.close(file)
+
+    def socket_on(self, machine: str, kind: socket.SocketKind) -> socket.socket:
+        def make() -> socket.socket:
+            with open(f"/proc/{self.pids[machine]}/ns/net", "rb") as file:
+                assert ctypes.CDLL(None, use_errno=True).setns(file.fileno(), 0) == 0, os.strerror(ctypes.get_errno())
+            return socket.socket(socket.AF_INET, kind)
+
+        # Only this thread changes its namespace.
+        with concurrent.futures.ThreadPoolExecutor(1) as thread:
+            return thread.submit(make).result()
 
     def move(self, addresses: dict[str, str]) -> None:
         """The machines get these addresses, and their names follow."""

@@ -35,6 +35,7 @@ import installations
 import keyless
 import large_documents
 import large_results
+import links
 import monitoring
 import new_volumes
 import node_changes
@@ -205,6 +206,9 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "NodesOfLevel16OpenAtOtherAddresses": node_fixture.opens_at_other_addresses,
     "ASingleNodeMovesToAnotherMachine": node_changes.single_node_moves_to_another_machine,
     "AStoppingNodeEndsItsRequests": node_changes.stopping_node_ends_its_requests,
+    "CursorsAndTransactionsOutliveChangesOfRoles": links.sessions_outlive_changes_of_roles,
+    "FrozenNodesAndLostPacketsCostAFailover": links.frozen_nodes_and_lost_packets_cost_a_failover,
+    "NodesOutlastASilentNameServer": links.nodes_outlast_a_silent_name_server,
     "LeadersSpreadOverHosts": node_changes.leaders_spread_over_hosts,
     "ClosesADatabaseToAllButItsWriter": closed_database.admits_only_its_writer,
     "TakesTheCredentialsOfMongodb": closed_database.takes_credentials,

@@ -206,10 +206,9 @@ TEST(ChannelTest, UnreadableCredentialsFailEveryCallByName) {
   EXPECT_NE(status.error_message().find("/nonexistent/ca.pem"), std::string::npos);
 }
 
-TEST(ServerOfANodeTest, SendsCallersAwayThatWantAnotherShardOrAnAbsentRole) {
+TEST(ServerOfANodeTest, SendsCallersAwayThatWantAnotherShard) {
   FakeMetadata service(nullptr);
-  const auto server =
-      Server::Start({.shard = "s\xc3\xa4", .absent_methods = {"/terrane.v1.Documents/"}}, {&service}).value();
+  const auto server = Server::Start({.shard = [] { return "s\xc3\xa4"; }}, {&service}).value();
   ChannelPool pool;
   const auto routes_from = [&](std::string_view shard) {
     grpc::ClientContext context;
@@ -219,10 +218,6 @@ TEST(ServerOfANodeTest, SendsCallersAwayThatWantAnotherShardOrAnAbsentRole) {
   EXPECT_EQ(routes_from(""), absl::OkStatus());
   EXPECT_EQ(routes_from("s\xc3\xa4"), absl::OkStatus());
   EXPECT_TRUE(NothingWasSent(routes_from("s2")));
-  grpc::ClientContext context;
-  v1::CountResponse count;
-  EXPECT_TRUE(
-      NothingWasSent(FromGrpc(v1::Documents::NewStub(pool.Get(server->address()))->Count(&context, {}, &count))));
 }
 
 }  // namespace

@@ -22,6 +22,7 @@
 #include "replication/identity.h"
 #include "replication/log_metrics.h"
 #include "replication/planned_stop.h"
+#include "replication/transport_switch.h"
 #include "replication/unusable.h"
 #include "rpc/peer_bindings.h"
 #include "rpc/server.h"
@@ -68,7 +69,6 @@ class Server final : public MetadataServer {
   }
 
   std::string address() const override { return server_->address(); }
-  std::vector<grpc::Service*> admin_services() override { return cluster_service_->services(); }
   replication::ReplicatedLog& log() override { return *log_; }
   bool IsAlone() const override { return log_->Members().size() == 1; }
   bool StopAndAskIfUsed() override {
@@ -102,6 +102,7 @@ class Server final : public MetadataServer {
     if (cluster_service_) cluster_service_->Cancel();
     if (shards_) shards_->Cancel();
     refuse.join();
+    if (options_.peers != nullptr) options_.peers->Remove(std::string(kGroup));
     change_workers_.Stop();
     if (metadata_service_) metadata_service_->Stop();
     if (cluster_service_) cluster_service_->Stop();
@@ -161,7 +162,7 @@ class Server final : public MetadataServer {
                                                  .tls = options_.tls,
                                                  .feature_level = options_.feature_level,
                                                  .peers = options_.peers,
-                                                 .start_again = options_.start_again});
+                                                 .start_again = options_.start_alone});
     log.transport = transport_.get();
     if (options_.start_again) {
       log.on_rejoin = [this](const absl::Status& why) {
@@ -179,8 +180,8 @@ class Server final : public MetadataServer {
   absl::Status Listen() {
     std::vector<grpc::Service*> services = {metadata_service_->service(), change_sources_.get()};
     for (grpc::Service* service : cluster_service_->inner_services()) services.push_back(service);
+    for (grpc::Service* service : cluster_service_->services()) services.push_back(service);
     if (options_.listener == nullptr) {
-      for (grpc::Service* service : cluster_service_->services()) services.push_back(service);
       process_reports_ = health::MakeProcessReportService();
       services.push_back(process_reports_.get());
     }

@@ -14,9 +14,6 @@
 #include "rpc/credentials.h"
 #include "terrane/v1/metadata_state.pb.h"
 
-namespace grpc {
-class Service;
-}
 namespace terrane::replication {
 class TransportSwitch;
 }
@@ -50,8 +47,10 @@ struct MetadataServerOptions {
   // then serves only after all others have confirmed that this disk is no old copy (old_disk.h).
   bool shares_disk = false;
   // The directory is unusable, but the group continues. It was marked (replication/unusable.h), so the next start begins
-  // again from the peers. The function must start the process again. Null: the process ends.
+  // again from the peers. The function must have this server stopped and started again, on another thread or with the process. Null: the process ends.
   std::function<void()> start_again;
+  // Starts the process again, for a group that an operator lets continue from this node. Null: that is refused.
+  std::function<void()> start_alone;
 };
 
 // Thread-safe.
@@ -69,9 +68,6 @@ class MetadataServer {
 
   // The host:port on which it listens.
   virtual std::string address() const = 0;
-  // The admin services, if there is a common server: its proxy answers those calls, and passes on to
-  // them what is meant for this node.
-  virtual std::vector<grpc::Service*> admin_services() = 0;
   virtual replication::ReplicatedLog& log() = 0;
   // Whether the service has no other node.
   virtual bool IsAlone() const = 0;

@@ -22,6 +22,7 @@ constexpr milliseconds kLongestWaitForEvents(60'000);
 constexpr milliseconds kFirstPauseOfStream(5);
 constexpr milliseconds kLongestPauseOfStream(100);
 constexpr milliseconds kTimeForChangePage(3000);
+constexpr milliseconds kBetweenLooksAtLeader(100);
 // A new leader's clock may be ahead by the time that the old one has reserved.
 constexpr milliseconds kPatienceWithClocks(1000);
 constexpr size_t kLongestScope = 255;
@@ -241,8 +242,14 @@ class ChangeStreams::Reading : public std::enable_shared_from_this<Reading> {
     absl::Status first;
     for (size_t i = 0; i < questions.size(); ++i) {
       const std::string& shard = shards[static_cast<int>(i)];
-      const absl::Status status = questions[i].answer.get();
       ShardLink& link = *parts_.links->For(shard);
+      // A frozen leader does not answer, but the routes soon name its successor.
+      bool replaced = false;
+      while (!replaced && questions[i].answer.wait_for(kBetweenLooksAtLeader) != std::future_status::ready)
+        replaced = link.Leader() != questions[i].endpoint;
+      if (replaced) questions[i].context.TryCancel();
+      absl::Status status = questions[i].answer.get();
+      if (replaced && absl::IsCancelled(status)) status = Unavailable("no answer in time");
       if (status.ok()) {
         link.Answered(questions[i].endpoint);
         first.Update(TakeTime(pages[i].now(), "shard " + shard));

@@ -25,6 +25,22 @@ constexpr int kBrokenTogether = 2;
 // A shard gives up at most this long before the deadline (frames::AnswerTime).
 constexpr std::chrono::milliseconds kLastMoment{50};
 
+constexpr std::chrono::seconds kTimeForAProbe(1);
+
+// What the end of a read says about its replica.
+ReplicaChoice::Outcome OutcomeOfRead(const absl::Status& status, std::chrono::milliseconds max_staleness) {
+  using Outcome = ReplicaChoice::Outcome;
+  constexpr std::chrono::seconds kUsualStaleness(10);
+  if (status.ok()) return Outcome::kAnswered;
+  if (absl::IsDeadlineExceeded(status)) return Outcome::kTimedOut;
+  // A replica that is too stale for a strict read may be fresh enough for others.
+  const bool is_strict = max_staleness.count() > 0 && max_staleness < kUsualStaleness;
+  if (absl::IsCancelled(status) || (is_strict && rpc::ReasonOf(status) == v1::ErrorDetail::TOO_STALE))
+    return Outcome::kUnknown;
+  const NextMove move = Decide(status, rpc::DetailOf(status), /*repeatable=*/true, /*replicated=*/true);
+  return move == NextMove::kOtherReplica ? Outcome::kRefused : Outcome::kAnswered;
+}
+
 }  // namespace
 
 void CallsInFlight::Add(Transmission* transmission, const ShardLink* link, std::string leader) {
@@ -120,7 +136,12 @@ void RoutedCall::Attempt() {
 
 void RoutedCall::Send(MonotonicTime now) {
   link_ = environment_->links->For(route_.shard);
-  endpoint_ = AnyReplica() ? link_->Any(replicas_tried_) : link_->Leader();
+  endpoint_ = link_->Leader();
+  sent_ = now;
+  if (AnyReplica()) {
+    if (replicas_tried_.empty()) Probe(now);
+    endpoint_ = link_->WithChoice([&](ReplicaChoice& choice) { return choice.Choose(endpoint_, replicas_tried_); });
+  }
   if (endpoint_.empty()) {
     last_error_ = Unavailable("no endpoint of shard ", route_.shard, " is known");
     return Refresh();
@@ -136,6 +157,34 @@ void RoutedCall::Send(MonotonicTime now) {
   environment_->in_flight->Add(&*transmission_, link_, AnyReplica() ? "" : endpoint_);
   Transmit(&*transmission_, route_,
            [self = shared_from_this()](absl::Status status) { self->Answered(std::move(status)); });
+}
+
+void RoutedCall::Probe(MonotonicTime now) {
+  const std::string endpoint = link_->WithChoice([&](ReplicaChoice& choice) { return choice.TakeProbe(now); });
+  if (endpoint.empty()) return;
+  const auto probe =
+      std::make_shared<Transmission>(environment_->frames, link_, endpoint, nullptr, now + kTimeForAProbe);
+  environment_->in_flight->abandoned().Begin();
+  environment_->in_flight->Add(probe.get(), link_, "");
+  const auto ended = [probe, environment = environment_, link = link_, endpoint, now,
+                      max_staleness = MaxStaleness()](const absl::Status& status) {
+    link->WithChoice([&](ReplicaChoice& choice) {
+      choice.Note(endpoint, OutcomeOfRead(status, max_staleness), now, environment->clock->Now());
+    });
+    environment->in_flight->Remove(probe.get());
+    environment->in_flight->abandoned().End();
+  };
+  TransmitCopy(probe.get(), route_, ended);
+}
+
+void RoutedCall::NoteRead(const absl::Status& status) {
+  const MonotonicTime now = environment_->clock->Now();
+  const ReplicaChoice::Outcome outcome = OutcomeOfRead(status, MaxStaleness());
+  link_->WithChoice([&](ReplicaChoice& choice) {
+    choice.Note(endpoint_, outcome, sent_, now);
+    if (!status.ok() || now - sent_ < kFirstAttempt / 2) return;
+    for (const std::string& earlier : replicas_tried_) choice.Excuse(earlier);
+  });
 }
 
 void RoutedCall::AttemptAgain() {
@@ -156,6 +205,7 @@ void RoutedCall::End(CallEnd end, absl::Status status) {
 
 void RoutedCall::Answered(absl::Status status) {
   environment_->in_flight->Remove(&*transmission_);
+  if (AnyReplica()) NoteRead(status);
   if (frames::IsBroken(status)) ++broken_connections_;
   if (status.ok()) {
     if (!AnyReplica()) link_->Answered(endpoint_);
@@ -224,8 +274,9 @@ void RoutedCall::Answered(absl::Status status) {
       // The replica may be paused, or the request may need more time.
       if (absl::IsDeadlineExceeded(status)) attempt_timeout_ *= 2;
       if (AnyReplica()) {
-        if (++replicas_tried_ < link_->replicas()) return AttemptAgain();
-        replicas_tried_ = 0;
+        replicas_tried_.push_back(endpoint_);
+        if (replicas_tried_.size() < link_->replicas()) return AttemptAgain();
+        replicas_tried_.clear();
         (void)link_->Failed(endpoint_, status);
         return Pause();
       }

@@ -11,6 +11,7 @@
 #include <string>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
 #include "common/call_counter.h"
 #include "common/clock.h"
@@ -124,6 +125,11 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
                         std::function<void(absl::Status)> then) = 0;
   // Whether any replica may answer the request, which is then a read.
   virtual bool AnyReplica() const = 0;
+  // For such a read: as Transmit, but sends a copy, whose answer is dropped. The copy may outlive this call.
+  virtual void TransmitCopy(Transmission* transmission, const routing::ChunkRoute& route,
+                            std::function<void(absl::Status)> then) = 0;
+  // For such a read: how old the data may be. 0: as the shard chooses.
+  virtual std::chrono::milliseconds MaxStaleness() const = 0;
   // Whether all keys of the request lie in the route's range. The key given to the constructor does.
   virtual bool Fits(const routing::ChunkRoute& route) const = 0;
   virtual int64_t Bytes() const = 0;
@@ -141,9 +147,14 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
                 google::protobuf::MessageLite* response, std::function<void(absl::Status)> then);
 
  private:
+  static constexpr std::chrono::milliseconds kFirstAttempt{1000};
+
   bool IsUnwanted();
   void Attempt();
   void Send(MonotonicTime now);
+  // Sends a copy of the read to a replica that is skipped, if that is due.
+  void Probe(MonotonicTime now);
+  void NoteRead(const absl::Status& status);
   void AttemptAgain();
   void Answered(absl::Status status);
   void Hold(const absl::Status& status, const std::optional<v1::ErrorDetail>& detail);
@@ -173,10 +184,11 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   bool waits_for_moves_ = true;
   bool frozen_ = false;  // route_ is one of a frozen collection
   int quick_retries_ = 0;
-  size_t replicas_tried_ = 0;  // replicas already tried for a read that any of them may answer
+  std::vector<std::string> replicas_tried_;  // for a read that any of them may answer
+  MonotonicTime sent_{};                     // the current attempt
   // Limit for one try, if the shard has several replicas. Longer after each try that timed out; otherwise slow requests
   // would never end.
-  std::chrono::nanoseconds attempt_timeout_ = std::chrono::seconds(1);
+  std::chrono::nanoseconds attempt_timeout_ = kFirstAttempt;
   bool probing_ = false;  // sent from a hold as a test, so it does not join the hold again
   routing::ChunkRoute route_;
   ShardLink* link_ = nullptr;
@@ -250,15 +262,7 @@ class ShardCall final : public RoutedCall {
  protected:
   void Transmit(Transmission* transmission, const routing::ChunkRoute& route,
                 std::function<void(absl::Status)> done) override {
-    ToProto(scope().collection, route, request.mutable_route());
-    if (frozen()) request.mutable_route()->set_frozen(true);
-    request.mutable_route()->set_writer(scope().writer);
-    if (const rpc::Call* const caller = scope().caller) {
-      if (caller->waivers().validator) request.mutable_route()->set_skips_validator(true);
-      request.mutable_route()->set_allows_missing_key(caller->waivers().shard_key);
-      request.mutable_route()->set_fills_timestamps(caller->waivers().empty_timestamps);
-    }
-    request.mutable_route()->set_request(request_id());
+    SetRoute(route);
     response.Clear();
     if (in_transaction()) {
       return Evaluate(frames::kMethodOf<Request>, request, routing::NamedDocuments(request), &response,
@@ -270,6 +274,19 @@ class ShardCall final : public RoutedCall {
     if constexpr (requires { request.read(); }) return request.read().mode() == v1::FOLLOWER && !in_transaction();
     return false;
   }
+  void TransmitCopy(Transmission* transmission, const routing::ChunkRoute& route,
+                    std::function<void(absl::Status)> done) override {
+    if constexpr (requires { request.read(); }) {
+      SetRoute(route);
+      const auto copy = std::make_shared<std::pair<Request, Response>>(request, Response());
+      transmission->Send(method_, copy->first, &copy->second,
+                         [copy, done = std::move(done)](absl::Status status) { done(std::move(status)); });
+    }
+  }
+  std::chrono::milliseconds MaxStaleness() const override {
+    if constexpr (requires { request.read(); }) return std::chrono::milliseconds(request.read().max_staleness_ms());
+    return {};
+  }
   bool Fits(const routing::ChunkRoute& route) const override { return !fits || fits(route); }
   int64_t Bytes() const override { return request.ByteSizeLong(); }
   SearchWork Work() const override { return WorkFor(scope().collection, response); }
@@ -280,6 +297,18 @@ class ShardCall final : public RoutedCall {
   }
 
  private:
+  void SetRoute(const routing::ChunkRoute& route) {
+    ToProto(scope().collection, route, request.mutable_route());
+    if (frozen()) request.mutable_route()->set_frozen(true);
+    request.mutable_route()->set_writer(scope().writer);
+    if (const rpc::Call* const caller = scope().caller) {
+      if (caller->waivers().validator) request.mutable_route()->set_skips_validator(true);
+      request.mutable_route()->set_allows_missing_key(caller->waivers().shard_key);
+      request.mutable_route()->set_fills_timestamps(caller->waivers().empty_timestamps);
+    }
+    request.mutable_route()->set_request(request_id());
+  }
+
   const Method method_;
 };
 

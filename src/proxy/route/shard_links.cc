@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <mutex>
 
+#include "rpc/peer_channel.h"
+
 namespace terrane::proxy {
 namespace {
 
@@ -18,16 +20,6 @@ rpc::ChannelOptions WithConnections(rpc::ChannelOptions options, int connections
 
 }  // namespace
 
-std::string ShardLink::Any(size_t attempt) {
-  std::string leader = tracker_.Current();
-  std::shared_lock lock(mutex_);
-  std::vector<std::string> others;
-  for (const std::string& replica : replicas_) {
-    if (replica != leader) others.push_back(replica);
-  }
-  return attempt < others.size() ? others[next_any_.fetch_add(1) % others.size()] : leader;
-}
-
 size_t ShardLink::replicas() const {
   std::shared_lock lock(mutex_);
   return replicas_.size();
@@ -36,6 +28,7 @@ size_t ShardLink::replicas() const {
 std::string ShardLink::Update(const routing::ShardEndpoints& endpoints) {
   tracker_.SetEndpoints(endpoints.replicas);
   replicated_ = endpoints.replicas.size() > 1;
+  WithChoice([&](ReplicaChoice& choice) { choice.SetReplicas(endpoints.replicas); });
   std::unique_lock lock(mutex_);
   replicas_ = endpoints.replicas;
   // Use the announced leader only if it has changed. An old heartbeat must not replace what the replicas themselves
@@ -51,22 +44,15 @@ void ShardLink::Answered(std::string_view endpoint) {
   if (replicated()) tracker_.Learn(endpoint);
 }
 
-ShardStub* ShardLink::StubOf(const std::string& endpoint) {
-  const auto pick = [](Stubs& stubs) {
-    return stubs.stubs[stubs.next.fetch_add(1, std::memory_order_relaxed) % stubs.stubs.size()].get();
-  };
-  {
-    std::shared_lock lock(mutex_);
-    auto it = stubs_.find(endpoint);
-    if (it != stubs_.end()) return pick(*it->second);
-  }
+std::shared_ptr<ShardStub> ShardLink::StubOf(const std::string& endpoint) {
+  const std::shared_ptr<grpc::Channel> channel = pool_->Get(endpoint);
   std::unique_lock lock(mutex_);
-  std::unique_ptr<Stubs>& stubs = stubs_[endpoint];
-  if (stubs == nullptr) {
-    stubs = std::make_unique<Stubs>();
-    for (int i = 0; i < connections_; ++i) stubs->stubs.push_back(v1::ShardDocuments::NewStub(pool_->Get(endpoint)));
-  }
-  return pick(*stubs);
+  std::vector<Stub>& stubs = stubs_[endpoint];
+  if (const auto known = std::ranges::find(stubs, channel.get(), &Stub::channel); known != stubs.end())
+    return known->stub;
+  if (std::ssize(stubs) >= connections_) stubs.erase(stubs.begin());
+  stubs.push_back({channel.get(), v1::ShardDocuments::NewStub(channel)});
+  return stubs.back().stub;
 }
 
 ShardLinks::ShardLinks(rpc::ChannelOptions options, int connections)
@@ -79,7 +65,8 @@ std::shared_ptr<ShardStub> ShardLinks::OwnConnection(const std::string& endpoint
   }
   rpc::ChannelOptions options = channels_;
   options.own_connection = true;
-  return {v1::ShardDocuments::NewStub(rpc::MakeChannel(endpoint, options)).release(), [this](const ShardStub* stub) {
+  return {v1::ShardDocuments::NewStub(rpc::PeerChannel(endpoint, options).Get()).release(),
+          [this](const ShardStub* stub) {
             delete stub;
             --own_connections_;
           }};

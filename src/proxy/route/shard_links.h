@@ -5,11 +5,13 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <shared_mutex>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "proxy/route/replica_choice.h"
 #include "routing/chunk_map.h"
 #include "rpc/channel.h"
 #include "rpc/leader_tracker.h"
@@ -25,10 +27,14 @@ class ShardLink {
   ShardLink(rpc::ChannelPool* pool, int connections) : pool_(pool), connections_(connections) {}
   // The endpoint of the replica that is believed to lead. Empty: no replica is known.
   std::string Leader() const { return tracker_.Current(); }
-  // For a read that any replica may answer: another replica for each `attempt`, the leader last.
-  std::string Any(size_t attempt);
+  // For reads that any replica may answer: runs `use` with the choice among the replicas, under a lock.
+  template <typename Use>
+  auto WithChoice(Use use) {
+    const std::lock_guard lock(choice_mutex_);
+    return use(choice_);
+  }
   // One of the connections to the endpoint. Makes them at the first call.
-  ShardStub* StubOf(const std::string& endpoint);
+  std::shared_ptr<ShardStub> StubOf(const std::string& endpoint);
   // How many replicas can be asked.
   size_t replicas() const;
   // Stores the replicas and the announced leader. Returns the leader's endpoint if it has changed, otherwise "".
@@ -47,12 +53,13 @@ class ShardLink {
   mutable std::shared_mutex mutex_;
   std::string announced_leader_;
   std::vector<std::string> replicas_;
-  std::atomic<size_t> next_any_{0};  // distributes reads over the followers
-  struct Stubs {
-    std::vector<std::unique_ptr<ShardStub>> stubs;
-    std::atomic<size_t> next{0};
+  struct Stub {
+    const grpc::Channel* channel;  // which the stub keeps alive
+    std::shared_ptr<ShardStub> stub;
   };
-  std::map<std::string, std::unique_ptr<Stubs>, std::less<>> stubs_;
+  std::map<std::string, std::vector<Stub>, std::less<>> stubs_;  // the oldest first
+  std::mutex choice_mutex_;
+  ReplicaChoice choice_;
 };
 
 // Thread-safe.

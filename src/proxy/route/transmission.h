@@ -66,7 +66,8 @@ class Transmission {
     context_->set_deadline(rpc::SystemDeadline(deadline_));
     by_grpc_ = &*context_;
     if (cancelled_) context_->TryCancel();  // before it was there
-    ShardStub* const stub = own_ != nullptr ? own_ : link_->StubOf(endpoint_);
+    const std::shared_ptr<ShardStub> shared = own_ != nullptr ? nullptr : link_->StubOf(endpoint_);
+    ShardStub* const stub = own_ != nullptr ? own_ : shared.get();
     (stub->async()->*method)(&*context_, &request, response,
                              [then = std::move(then)](const grpc::Status& s) { then(rpc::FromGrpc(s)); });
   }

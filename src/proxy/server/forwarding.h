@@ -1,11 +1,10 @@
 // What the admin services of a proxy share. Includes gRPC.
 #pragma once
 
-#include <vector>
-
 #include "common/executor.h"
 #include "proxy/server/admin_calls.h"
 #include "rpc/leader_client.h"
+#include "rpc/role_switch.h"
 #include "rpc/unary.h"
 
 namespace terrane::proxy {
@@ -16,20 +15,16 @@ struct Forwarding {
   rpc::LeaderClient* metadata = nullptr;
   Executor* workers = nullptr;
   Executor* slow = nullptr;  // for calls that read whole chunks, so that others do not wait for them
-  // The admin services of a metadata node at the same address, if there is one. They get the calls that a proxy has passed
-  // on, which are meant for that node.
-  std::vector<grpc::Service*> local;
+  // Has the admin services of a metadata node at the same address, while there is one. They get the calls that a proxy has
+  // passed on, which are meant for that node. Null: this proxy has its own address.
+  rpc::RoleSwitch* roles = nullptr;
 };
 
 // The base of a service whose calls go to the metadata service.
 template <typename Service>
 class Forwarder : public Service::CallbackService {
  public:
-  explicit Forwarder(const Forwarding& forwarding) : forwarding_(forwarding) {
-    for (grpc::Service* service : forwarding.local) {
-      if (auto* const found = dynamic_cast<Base*>(service)) local_ = found;
-    }
-  }
+  explicit Forwarder(const Forwarding& forwarding) : forwarding_(forwarding) {}
 
  protected:
   using Base = typename Service::CallbackService;
@@ -37,8 +32,9 @@ class Forwarder : public Service::CallbackService {
   using Reactor = grpc::ServerUnaryReactor;
 
   // The service of the metadata node here, if the call is meant for it. Otherwise null.
-  Base* LocalFor(const Context& context) const {
-    return context.client_metadata().contains(rpc::kPassedOnKey) ? local_ : nullptr;
+  Base* LocalFor(Context& context) const {
+    if (forwarding_.roles == nullptr || !context.client_metadata().contains(rpc::kPassedOnKey)) return nullptr;
+    return dynamic_cast<Base*>(forwarding_.roles->Enter(Service::service_full_name(), &context));
   }
   template <typename Request, typename Response>
   Reactor* Pass(Reactor* (Base::*method)(Context*, const Request*, Response*), Context* context, const Request* request,
@@ -60,7 +56,6 @@ class Forwarder : public Service::CallbackService {
 
  private:
   const Forwarding forwarding_;
-  Base* local_ = nullptr;
 };
 
 }  // namespace terrane::proxy

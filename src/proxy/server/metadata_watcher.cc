@@ -18,17 +18,18 @@ namespace {
 constexpr std::chrono::seconds kRefreshTimeout{2};
 constexpr rpc::RetryPolicy kReconnect{.first = std::chrono::milliseconds(20),
                                       .greatest = std::chrono::milliseconds(200)};
+constexpr std::chrono::milliseconds kBetweenPings{500};
 constexpr MonotonicTime kForEver = std::chrono::hours(24 * 365 * 100);
 
 // If this fails, a rename takes longer. An older metadata service does not know it.
-void Confirm(v1::Metadata::Stub& stub, const std::string& watcher, uint64_t revision) {
+absl::Status Confirm(v1::Metadata::Stub& stub, const std::string& watcher, uint64_t revision) {
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + std::chrono::milliseconds(500));
   v1::ConfirmRoutesRequest request;
   v1::ConfirmRoutesResponse response;
   request.set_watcher(watcher);
   request.set_revision(revision);
-  stub.ConfirmRoutes(&context, request, &response).IgnoreError();
+  return rpc::FromGrpc(stub.ConfirmRoutes(&context, request, &response));
 }
 
 }  // namespace
@@ -151,7 +152,7 @@ absl::Status MetadataWatcher::WatchOnce(const std::string& endpoint) {
     users_->Apply(event);
     table_->Apply(event);
     if (event.collections_size() > 0 || !event.compatibility().empty() || !event.certificates().empty())
-      Confirm(*stub, request.watcher(), event.revision());
+      Confirm(*stub, request.watcher(), event.revision()).IgnoreError();
     if (!earlier_parts.chunks().empty()) {
       // Clear() would keep the memory.
       v1::WatchEvent().Swap(&earlier_parts);
@@ -170,7 +171,12 @@ absl::Status MetadataWatcher::WatchOnce(const std::string& endpoint) {
 void MetadataWatcher::RefreshLoop() {
   std::unique_lock lock(mutex_);
   for (;;) {
-    wake_.wait(lock, [this] { return stopping_ || !waiting_.empty(); });
+    if (!wake_.wait_for(lock, kBetweenPings, [this] { return stopping_ || !waiting_.empty(); })) {
+      lock.unlock();
+      const bool is_silent = StreamIsSilent();
+      lock.lock();
+      if (!is_silent) continue;
+    }
     auto waiting = std::exchange(waiting_, {});
     refreshing_ = !stopping_;
     const bool stopping = stopping_;
@@ -182,6 +188,17 @@ void MetadataWatcher::RefreshLoop() {
     refreshing_ = false;
     if (stopping_ && waiting_.empty()) return;
   }
+}
+
+bool MetadataWatcher::StreamIsSilent() {
+  std::unique_lock lock(mutex_);
+  const std::string endpoint = watched_;
+  lock.unlock();
+  if (endpoint.empty()) return false;
+  const absl::Status answer = Confirm(*v1::Metadata::NewStub(client_->pool()->Get(endpoint)), "", 0);
+  if (!rpc::NobodyAnswered(answer)) return false;
+  client_->tracker().Failed(endpoint, answer);
+  return true;
 }
 
 absl::Status MetadataWatcher::RefreshOnce() {
@@ -203,7 +220,10 @@ absl::Status MetadataWatcher::RefreshOnce() {
   // The answer came from the leader, so a stream from another node is outdated. End it.
   const std::string leader = client_->tracker().Current();
   std::unique_lock lock(mutex_);
-  if (watch_context_ != nullptr && watched_ != leader) watch_context_->TryCancel();
+  if (watch_context_ != nullptr && watched_ != leader) {
+    watch_context_->TryCancel();
+    client_->GiveUpOn(watched_);
+  }
   const auto has_arrived = [&] { return table_->Get()->revision().value() >= event.revision(); };
   wake_.wait_for(lock, kRefreshTimeout, [&] { return stopping_ || has_arrived(); });
   return has_arrived() ? absl::OkStatus() : Unavailable("the proxy is still reading the routes");

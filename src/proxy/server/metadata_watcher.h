@@ -1,5 +1,7 @@
 // Keeps a RouteTable up to date. It reads a Watch stream from the metadata leader, opens a new one when it breaks, and
 // fetches all routes on request. While the metadata service is away, the proxy continues with the routes that it has.
+//
+// A frozen leader breaks no stream. So the watcher pings it, and looks for another leader if it does not answer.
 #pragma once
 
 #include <condition_variable>
@@ -47,6 +49,8 @@ class MetadataWatcher final : public RouteRefresher {
   // Reads a stream until it breaks.
   absl::Status WatchOnce(const std::string& endpoint);
   void RefreshLoop();
+  // Whether the node that sends the stream leaves a ping unanswered.
+  bool StreamIsSilent();
   absl::Status RefreshOnce();
   bool Pause(std::chrono::nanoseconds pause);
 

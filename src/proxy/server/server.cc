@@ -115,6 +115,7 @@ class ProxyServerImpl final : public ProxyServer {
     }
     frames_ = std::make_unique<frames::Clients>(std::move(clients));
     host_.Start(watcher_.get(), frames_.get());
+    PrepareAddresses();
     host_.documents()->AddTo(&methods_);
     services_.push_back(MakeDocumentService(host_.documents()));
     host_.transaction_handlers()->AddTo(&methods_);
@@ -163,7 +164,9 @@ class ProxyServerImpl final : public ProxyServer {
   }
 
   void SetMetadata(std::vector<std::string> endpoints) override {
-    if (metadata_endpoints_.Learn(std::move(endpoints))) metadata_.tracker().SetEndpoints(metadata_endpoints_.All());
+    if (!metadata_endpoints_.Learn(std::move(endpoints))) return;
+    rpc::PrepareAddresses(metadata_endpoints_.All());
+    metadata_.tracker().SetEndpoints(metadata_endpoints_.All());
   }
 
   void AwaitRequests(MonotonicTime until) override {
@@ -199,6 +202,16 @@ class ProxyServerImpl final : public ProxyServer {
   }
 
  private:
+  // A replica may become the leader while the name server is silent.
+  void PrepareAddresses() {
+    rpc::PrepareAddresses(metadata_endpoints_.All());
+    host_.table()->AddListener(
+        [last = host_.table()->Get()](const std::shared_ptr<const routing::ChunkMap>& map) mutable {
+          if (&std::exchange(last, map)->shards() == &map->shards()) return;
+          for (const auto& [name, shard] : map->shards()) rpc::PrepareAddresses(shard.replicas);
+        });
+  }
+
   void MakeAdminServices() {
     workload_ = std::make_unique<WorkloadLink>(&metadata_, &guard_, host_.table());
     admin_calls_ = std::make_unique<AdminCalls>(&metadata_, &guard_, watcher_.get(), workload_.get(), &diagnostics_,
@@ -207,7 +220,8 @@ class ProxyServerImpl final : public ProxyServer {
                                                   for (std::string& door : OpenDoors(ProtectionOf(*status)))
                                                     status->add_open(std::move(door));
                                                 });
-    const Forwarding forwarding{admin_calls_.get(), &metadata_, &admin_, &slow_, options_.local_admin};
+    const Forwarding forwarding{admin_calls_.get(), &metadata_, &admin_, &slow_,
+                                options_.listener == nullptr ? nullptr : &options_.listener->roles()};
     for (auto& service : MakeClusterForwarders(forwarding)) services_.push_back(std::move(service));
     services_.push_back(MakeBackupService(forwarding, host_.table()));
     services_.push_back(MakeRecoveryService(host_.table(), &metadata_endpoints_, &metadata_pool_, &admin_));

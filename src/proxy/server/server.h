@@ -14,9 +14,6 @@
 #include "common/hybrid_clock.h"
 #include "rpc/credentials.h"
 
-namespace grpc {
-class Service;
-}
 namespace terrane::rpc {
 class SharedListener;
 }
@@ -46,11 +43,9 @@ struct ProxyServerOptions {
   std::filesystem::path audit_log;  // empty: none
   // The handshake of TLS lets clients without a certificate in, but only so that they can log in with a password.
   bool needs_certificate_or_login = false;
-  // In a process with several roles: its common server, and the admin services of its metadata node, if it has one. Null:
-  // this proxy has its own address.
+  // In a process with several roles: its common server. Null: this proxy has its own address.
   rpc::SharedListener* listener = nullptr;
   HybridClock* hybrid_clock = nullptr;  // of the process, whose shard gets calls without frames; null: its own
-  std::vector<grpc::Service*> local_admin;
 };
 
 // Thread-safe.

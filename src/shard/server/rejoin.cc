@@ -87,10 +87,6 @@ class RejoiningServer final : public ShardServer {
   absl::StatusOr<std::unique_ptr<ShardServer>> BeginAgain(const absl::Status& why) {
     LogWarn("shard", "sets its data aside and starts again from its peers",
             {{"directory", options_.directory.native()}, {"why", MessageOf(why)}});
-    if (options_.start_again) {
-      TERRANE_RETURN_IF_ERROR(replication::MarkUnusable(options_.directory));
-      options_.start_again();
-    }
     TERRANE_RETURN_IF_ERROR(SetAside(options_.directory));
     options_.join = true;
     return start_(OptionsOfLife());
@@ -106,7 +102,7 @@ class RejoiningServer final : public ShardServer {
         why = *why_;
       }
       const std::lock_guard replacing(replacing_);
-      if (!options_.start_again) server_.reset();
+      server_.reset();
       // Listen on the same address, because the others know it.
       options_.listen = address_;
       absl::StatusOr<std::unique_ptr<ShardServer>> server = BeginAgain(why);

@@ -29,6 +29,7 @@
 #include "replication/grpc_transport.h"
 #include "replication/log_metrics.h"
 #include "replication/planned_stop.h"
+#include "replication/transport_switch.h"
 #include "rpc/channel.h"
 #include "rpc/server.h"
 #include "shard/jobs/compactor.h"
@@ -124,6 +125,7 @@ class ShardServerImpl final : public ShardServer {
     }
     WithLog(replication::HandOn);
     parts_.Stop();
+    if (options_.peers != nullptr) options_.peers->Remove(options_.shard);
   }
 
  private:
@@ -459,7 +461,8 @@ class ShardServerImpl final : public ShardServer {
                                      .methods = &methods_,
                                      .loops = loops_.get(),
                                      .listener = options_.listener,
-                                     .gate = options_.listener == nullptr ? &slow_requests_ : nullptr},
+                                     .gate = options_.listener == nullptr ? &slow_requests_ : nullptr,
+                                     .shard = [this] { return options_.shard; }},
                                     services));
     return absl::OkStatus();
   }

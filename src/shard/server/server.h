@@ -67,10 +67,7 @@ struct ShardServerOptions {
   rpc::SharedListener* listener = nullptr;
   HybridClock* hybrid_clock = nullptr;
   replication::TransportSwitch* peers = nullptr;
-  // Starts the whole process again, because a common server cannot replace a single role. Null: a replica that begins
-  // again from its peers replaces itself (rejoin.h).
-  std::function<void()> start_again;
-  // The same, for a group that an operator lets continue from this replica. Null: that is refused.
+  // Starts the process again, for a group that an operator lets continue from this replica. Null: that is refused.
   std::function<void()> start_alone;
   std::chrono::milliseconds slow_request{100};  // requests that take longer are logged; 0: none
   // Called when the metadata service has refused this replica, or its shard is removed. The replica serves no more. The
