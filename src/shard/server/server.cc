@@ -30,6 +30,7 @@
 #include "replication/log_metrics.h"
 #include "replication/planned_stop.h"
 #include "replication/state_mark.h"
+#include "replication/transport_switch.h"
 #include "rpc/channel.h"
 #include "rpc/clock_link.h"
 #include "rpc/server.h"
@@ -125,6 +126,7 @@ class ShardServerImpl final : public ShardServer {
     }
     WithLog(replication::HandOn);
     parts_.Stop();
+    if (options_.peers != nullptr) options_.peers->Remove(options_.shard);
   }
 
  private:
@@ -484,7 +486,8 @@ class ShardServerImpl final : public ShardServer {
                                      .methods = &methods_,
                                      .loops = loops_.get(),
                                      .listener = options_.listener,
-                                     .gate = options_.listener == nullptr ? &slow_requests_ : nullptr},
+                                     .gate = options_.listener == nullptr ? &slow_requests_ : nullptr,
+                                     .shard = [this] { return options_.shard; }},
                                     services));
     return absl::OkStatus();
   }
