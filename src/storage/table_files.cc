@@ -51,10 +51,10 @@ class PacedFileSystem : public rocksdb::FileSystemWrapper {
   const TableFiles::Pace* const pace_;
 };
 
-rocksdb::Status VerifyBlocks(const Database& database, const std::string& path, bool direct,
+rocksdb::Status VerifyBlocks(rocksdb::Env* disk, const std::string& path, bool direct,
                              const TableFiles::Pace& pace) {
   const std::unique_ptr<rocksdb::Env> env =
-      rocksdb::NewCompositeEnv(std::make_shared<PacedFileSystem>(database.db()->GetEnv()->GetFileSystem(), &pace));
+      rocksdb::NewCompositeEnv(std::make_shared<PacedFileSystem>(disk->GetFileSystem(), &pace));
   rocksdb::BlockBasedTableOptions table;
   table.no_block_cache = true;
   rocksdb::Options options;
@@ -107,7 +107,7 @@ absl::Status TableFiles::Check(const LiveFile& file, const Pace& pace) const {
   bool direct = true;
   // A repair copies the whole store, so a single bad read is not enough.
   for (int failures = 0; failures < 2 && !cancelled;) {
-    status = VerifyBlocks(*database, file.path, direct, while_linked);
+    status = VerifyBlocks(database->db()->GetEnv(), file.path, direct, while_linked);
     if (status.ok() && !cancelled) return absl::OkStatus();
     if (IsUnlinked(file.path)) return NotFound(file.path, " is missing");
     if (direct && RefusesDirectReads(status)) {
@@ -121,6 +121,12 @@ absl::Status TableFiles::Check(const LiveFile& file, const Pace& pace) const {
   if (!std::ranges::binary_search(List(), file.number, {}, &LiveFile::number))
     return NotFound(file.path, " is no longer in use");
   return DataLoss(file.path, " is damaged: ", status.ToString());
+}
+
+absl::Status CheckFileOfCheckpoint(const std::filesystem::path& path) {
+  if (path.extension() != ".sst") return absl::OkStatus();
+  const rocksdb::Status status = VerifyBlocks(rocksdb::Env::Default(), path, /*direct=*/false, [](uint64_t) { return true; });
+  return FromRocks(status, "checking a file before it is sent");
 }
 
 }  // namespace terrane::storage

@@ -51,4 +51,7 @@ class TableFiles {
   std::filesystem::path directory_;
 };
 
+// Reads all blocks of a table file; other files pass. kDataLoss: it is damaged.
+absl::Status CheckFileOfCheckpoint(const std::filesystem::path& path);
+
 }  // namespace terrane::storage

@@ -60,6 +60,7 @@
 #include "shard/transaction/doubt_watch.h"
 #include "storage/disk_watch.h"
 #include "storage/store_disk.h"
+#include "storage/table_files.h"
 #include "transfer/export_service.h"
 #include "transfer/file_service.h"
 #include "transfer/import_manager.h"
@@ -394,9 +395,10 @@ class ShardServerImpl final : public ShardServer {
     log.feature_level = options_.feature_level;
     log.timeouts = options_.timeouts;
     log.clock = options_.raft_clock;
-    log.describe = [this](v1::ReplicaCondition* condition) { rpc::DescribeClock(hybrid_, condition); };
+    log.check_file = storage::CheckFileOfCheckpoint;
     log.transport = transport_.get();
     log.describe = [this](v1::ReplicaCondition* condition) {
+      rpc::DescribeClock(hybrid_, condition);
       condition->set_store_wait_ms(disk_watch_->Wait().count());
       if (checks_) *condition->mutable_file_check() = checks_->Describe();
     };
