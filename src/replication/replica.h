@@ -276,7 +276,7 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   StateRepair repair_;                // under mutex_, like the next three
   std::string tolerated_damage_;      // with which this leader serves; "": none
   std::optional<Term> spoiled_term_;  // it has lost its state while it served in this term, and serves no more in it
-  MonotonicTime step_down_at_{0};    // for a leader that can neither serve nor transfer its leadership
+  MonotonicTime step_down_at_{0};     // for a leader that can neither serve nor transfer its leadership
   std::string held_up_;  // why nothing is applied until a start with a newer program; "": it is; under mutex_
   OutgoingCheckpoints outgoing_;
   std::atomic<uint32_t> state_level_;  // feature level of the state machine

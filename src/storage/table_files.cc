@@ -51,8 +51,7 @@ class PacedFileSystem : public rocksdb::FileSystemWrapper {
   const TableFiles::Pace* const pace_;
 };
 
-rocksdb::Status VerifyBlocks(rocksdb::Env* disk, const std::string& path, bool direct,
-                             const TableFiles::Pace& pace) {
+rocksdb::Status VerifyBlocks(rocksdb::Env* disk, const std::string& path, bool direct, const TableFiles::Pace& pace) {
   const std::unique_ptr<rocksdb::Env> env =
       rocksdb::NewCompositeEnv(std::make_shared<PacedFileSystem>(disk->GetFileSystem(), &pace));
   rocksdb::BlockBasedTableOptions table;
@@ -125,7 +124,8 @@ absl::Status TableFiles::Check(const LiveFile& file, const Pace& pace) const {
 
 absl::Status CheckFileOfCheckpoint(const std::filesystem::path& path) {
   if (path.extension() != ".sst") return absl::OkStatus();
-  const rocksdb::Status status = VerifyBlocks(rocksdb::Env::Default(), path, /*direct=*/false, [](uint64_t) { return true; });
+  const rocksdb::Status status =
+      VerifyBlocks(rocksdb::Env::Default(), path, /*direct=*/false, [](uint64_t) { return true; });
   return FromRocks(status, "checking a file before it is sent");
 }
 

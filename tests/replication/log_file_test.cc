@@ -43,6 +43,14 @@ class LogFileTest : public ::testing::Test {
     auto log = LogFile::Open(&disk_, kDirectory, options_, &recovered);
     if (!log.ok()) return log.status();
     log_ = *std::move(log);
+    // A start keeps only the newest entries in memory.
+    const Position stored(recovered.last().position.value() - recovered.entries.size());
+    std::vector<LogEntry> older;
+    for (Position next(recovered.base.position.value() + 1); next <= stored;) {
+      std::ranges::move(log_->Read(log_->Find(next).value(), next, stored).value(), std::back_inserter(older));
+      next = Position(older.back().position.value() + 1);
+    }
+    recovered.entries.insert(recovered.entries.begin(), older.begin(), older.end());
     return recovered;
   }
   // The log is refused with a message that names the file and contains `what`.

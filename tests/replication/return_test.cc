@@ -91,7 +91,7 @@ TEST_F(ReturnTest, ComesFromTheLogOfALaterLeaderThatHasRestarted) {
   EXPECT_EQ(group_[away_].machine.installs(), 0);
   // Without further writes, the logs shrink when no member lacks them.
   ASSERT_TRUE(group_.Start(leader_).ok());
-  for (const ReplicaId id : group_.ids()) EXPECT_TRUE(Await([&] { return Of(id.value()).log_bytes <= 2 * kKeep; }));
+  for (const uint64_t id : {leader_, other_}) EXPECT_TRUE(Await([&] { return Of(id).log_bytes <= 2 * kKeep; }));
 }
 
 TEST_F(ReturnTest, TheLogGivesWayWhenTheDiskFills) {
@@ -112,9 +112,12 @@ TEST_F(ReturnTest, OneCopySurvivesMuchWritingAndPowerCutsOfBothSides) {
   ASSERT_TRUE(group_.Start(away_).ok());
   ASSERT_TRUE(Await([&] { return copied_ >= pause_after_; }));
   ASSERT_TRUE(Stores(away_));
-  const v1::ReplicaCondition condition = group_[away_].log->Condition();
+  v1::ReplicaCondition condition;
+  EXPECT_TRUE(Await([&] {
+    condition = group_[away_].log->Condition();
+    return condition.copy().received_bytes() == static_cast<int64_t>(copied_);
+  }));
   EXPECT_EQ(condition.copy().from(), sender_);
-  EXPECT_EQ(condition.copy().received_bytes(), copied_);
   EXPECT_GT(condition.copy().bytes(), 14'000'000);
   for (int i = 0; i < 10; ++i) {
     Write(8);

@@ -49,7 +49,7 @@ struct ShardServerOptions {
   StoreMemory store_memory;
   // Limit for all checkpoints that this replica sends to others, per second. 0: no limit.
   int64_t checkpoint_bytes_per_second = 64 << 20;
-  int64_t keep_log_bytes = 0;        // for a member that lacks entries; 0: a tenth of the disk
+  int64_t keep_log_bytes = 0;  // for a member that lacks entries; 0: a tenth of the disk
   CheckSettings checks;
   int64_t history_bytes = 64 << 20;  // for old versions of documents, which transactions read
   // The oplog keeps changes for this time, unless they need more bytes.
