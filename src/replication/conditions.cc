@@ -6,6 +6,8 @@ namespace terrane::replication {
 namespace {
 
 constexpr std::chrono::seconds kStillCalling{3};
+constexpr std::chrono::seconds kBrokenLink{3};
+constexpr int64_t kSoundLinkMs = 1'500;
 constexpr std::chrono::milliseconds kCommitTimeStep{100};
 constexpr size_t kCommitTimesKept = 1024;
 
@@ -36,6 +38,23 @@ void Conditions::AddUnheard(MonotonicTime now, v1::ReplicaCondition* own) const 
     const MonotonicTime unheard = now - peer.unheard_since.value_or(now);
     (*own->mutable_unheard_ms())[id.value()] = std::chrono::duration_cast<std::chrono::milliseconds>(unheard).count();
   }
+}
+
+std::vector<ReplicaId> Conditions::BetterConnected(MonotonicTime now) const {
+  const auto is_unheard = [&](const Peer& peer) {
+    return peer.told_at && now - *peer.told_at <= kStillCalling && now - peer.unheard_since.value_or(now) > kBrokenLink;
+  };
+  std::vector<ReplicaId> better;
+  for (const auto& [lost, silent] : peers_) {
+    if (!is_unheard(silent)) continue;
+    for (const auto& [id, peer] : peers_) {
+      if (!peer.condition || is_unheard(peer)) continue;
+      // That member asks all voters for pre-votes, so each of them calls it.
+      const auto link = peer.condition->unheard_ms().find(lost.value());
+      if (link != peer.condition->unheard_ms().end() && link->second < kSoundLinkMs) better.push_back(id);
+    }
+  }
+  return better;
 }
 
 void CommitTimes::Note(Position committed, MonotonicTime now) {

@@ -25,6 +25,9 @@ class Conditions {
   std::optional<v1::ReplicaCondition> Of(ReplicaId peer) const;
   // Fills in `unheard_ms`.
   void AddUnheard(MonotonicTime now, v1::ReplicaCondition* own) const;
+  // The peers that hear a member which this replica has called in vain for seconds. Such a one is the better leader: the
+  // proxy beside that member reaches it too.
+  std::vector<ReplicaId> BetterConnected(MonotonicTime now) const;
 
  private:
   struct Peer {

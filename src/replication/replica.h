@@ -150,6 +150,7 @@ class Replica : public ReplicatedLog, private PeerReceiver {
 
   // --- replica_condition.cc ---
   void AskOwnerForCondition();
+  void AvoidBrokenLinksLocked(MonotonicTime now);
   v1::ReplicaCondition ConditionLocked() const;
 
   // --- replica_members.cc ---

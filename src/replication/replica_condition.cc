@@ -17,6 +17,14 @@ void Replica::AskOwnerForCondition() {
   described_ = std::move(described);
 }
 
+// Called on the loop thread, in each round.
+void Replica::AvoidBrokenLinksLocked(MonotonicTime now) {
+  if (!core_.IsLeader()) return;
+  for (const ReplicaId better : conditions_.BetterConnected(now)) {
+    if (core_.TransferLeadership(better, now) == raft::Refusal::kNone) return;
+  }
+}
+
 v1::ReplicaCondition Replica::ConditionLocked() const {
   const MonotonicTime now = Now();
   v1::ReplicaCondition condition = described_;

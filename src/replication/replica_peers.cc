@@ -62,6 +62,7 @@ void Replica::Loop() {
     core_.Tick(now);
     GreetLocked(now);
     MaintainMembersLocked(now);
+    AvoidBrokenLinksLocked(now);
     DriveLocked();
     DriveStateLocked(now);
     MaintainLogLocked(now);

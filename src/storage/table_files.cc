@@ -98,7 +98,10 @@ absl::Status TableFiles::Check(const LiveFile& file, const Pace& pace) const {
   const std::shared_ptr<Database> database = database_.lock();
   bool cancelled = database == nullptr;
   // An open file keeps its space, so the check leaves one that a compaction has removed.
+  uint64_t unread = 0;
   const Pace while_linked = [&](uint64_t bytes) {
+    bytes = std::min(bytes, unread);  // RocksDB reads ahead beyond the end of a file
+    unread -= bytes;
     cancelled = cancelled || !pace(bytes);
     return !cancelled && !IsUnlinked(file.path);
   };
@@ -106,6 +109,7 @@ absl::Status TableFiles::Check(const LiveFile& file, const Pace& pace) const {
   bool direct = true;
   // A repair copies the whole store, so a single bad read is not enough.
   for (int failures = 0; failures < 2 && !cancelled;) {
+    unread = file.bytes;
     status = VerifyBlocks(database->db()->GetEnv(), file.path, direct, while_linked);
     if (status.ok() && !cancelled) return absl::OkStatus();
     if (IsUnlinked(file.path)) return NotFound(file.path, " is missing");

@@ -59,6 +59,10 @@ def sessions_outlive_changes_of_roles(site: Site) -> None:
     applications.append(_Application(site, spares[-1]))
     proceed()
 
+    # A transaction does not outlive the shard on which it began, so the next ones begin on s2.
+    first.run("shard", "drain", "s1", "--wait")
+    proceed()
+
     # Without spares, s1 drains and the first node gives it up. Two others join the metadata service.
     first.run("node", "retire", "2", "3", "--wait")
     wait_until(lambda: not (first.directory / "s1").exists(), "the first node has removed its copy")

@@ -88,9 +88,9 @@ def damaged_founder_repairs_itself(site: Site) -> None:
 
     def is_repaired() -> bool:
         site.attempt("verify", "shop.files", "--proxy", second.address)  # each replica reads the document
-        return any(founder.directory.rglob("store.damaged"))
+        return "installed a checkpoint and kept the log" in founder.log()
 
-    wait_until(is_repaired, "the founder sets its data aside")
+    wait_until(is_repaired, "the founder replaces its state")
     second.await_voters(3)
     make_leader(founder, 1)
     assert files.find_one(1)["content"] == content

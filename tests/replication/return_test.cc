@@ -209,6 +209,14 @@ TEST_F(ReturnTest, IfAllAreDamagedOneServesAndNoneIsOverwritten) {
   EXPECT_FALSE(Await([&] { return copied_ > 0; }, std::chrono::seconds(1)));
 }
 
+TEST_F(ReturnTest, AReplicaThatOnlyTheLeaderCannotReachGetsAnotherLeader) {
+  ASSERT_NO_FATAL_FAILURE(Begin());
+  group_.network().Cut(ReplicaId(leader_), ReplicaId(away_));
+  Write(1);
+  EXPECT_TRUE(group_.AwaitEqual(count_));
+  EXPECT_EQ(group_.Leader(), other_);
+}
+
 TEST_F(ReturnTest, ADamagedSegmentIsFoundAndRemoved) {
   check_pause_ = std::chrono::milliseconds(5);
   ASSERT_NO_FATAL_FAILURE(Begin());

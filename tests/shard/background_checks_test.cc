@@ -133,7 +133,6 @@ TEST_F(ScrubberTest, ContinuesItsRoundAfterARestart) {
   for (const storage::LiveFile& file : host_->store().Tables().List()) file_bytes += static_cast<int64_t>(file.bytes);
   const std::string first = host_->store().Tables().List().front().path;
   auto scrubber = Scrub({.bytes_per_second = 50'000, .interval = 10ms});
-  // A read may be longer than its file.
   ASSERT_TRUE(terrane::testing::Await([&] { return scrubber->Progress().checked_bytes() > file_bytes + 60'000; }));
   scrubber.reset();
   std::filesystem::remove(first);

@@ -192,9 +192,16 @@ class DamagedReplicaTest : public ::testing::Test {
     file.seekp(static_cast<std::streamoff>(at));
     file.put(byte);
   }
-  void ExpectBegunAgain(uint64_t id) {
-    ASSERT_TRUE(Await([&] { return fs::exists(Data(id) / "store.damaged"); }, std::chrono::seconds(20)));
-    EXPECT_TRUE(fs::exists(Data(id) / "raft.damaged"));
+  bool HasFetchedAState(uint64_t id) {
+    uint64_t installed = 0;
+    servers_[id - 1]->WithLog(
+        [&](replication::ReplicatedLog& log) { installed = log.Statistics().snapshots_installed; });
+    return installed > 0;
+  }
+  void ExpectRepaired(uint64_t id, bool keeps_log = true) {
+    ASSERT_TRUE(
+        Await([&] { return HasFetchedAState(id) || fs::exists(Data(id) / "raft.damaged"); }, std::chrono::seconds(20)));
+    EXPECT_EQ(fs::exists(Data(id) / "raft.damaged"), !keeps_log);
     // All of it, and what is written from now on.
     EXPECT_TRUE(Await([&] { return HoldsAll(id); }, std::chrono::seconds(20)));
     ASSERT_NO_FATAL_FAILURE(Insert(1));
@@ -228,15 +235,15 @@ TEST_F(DamagedReplicaTest, ADamagedBlockThatAReadMeetsComesFromThePeers) {
   ASSERT_FALSE(tables.empty());
   for (const fs::path& table : tables) FlipBit(table, 20);
   ASSERT_NO_FATAL_FAILURE(Start(victim));
-  ASSERT_FALSE(fs::exists(Data(victim) / "store.damaged")) << "the start has not met it";
+  ASSERT_FALSE(HasFetchedAState(victim)) << "the start has not met it";
   // The read that meets it says so.
   absl::Status read;
   ASSERT_TRUE(Await([&] {
     int64_t count = 0;
     read = Count(victim, v1::FOLLOWER, &count);
-    return absl::IsDataLoss(read) || fs::exists(Data(victim) / "store.damaged");
+    return absl::IsDataLoss(read) || HasFetchedAState(victim);
   })) << read;
-  ExpectBegunAgain(victim);
+  ExpectRepaired(victim);
 }
 
 // Whichever file it is in.
@@ -248,7 +255,8 @@ TEST_F(DamagedReplicaTest, RestoresAnUnreadableSectorFromPeersAtStart) {
     servers_[victim - 1].reset();
     for (const char* aside : {"raft.damaged", "store.damaged"}) fs::remove_all(Data(victim) / aside);
     ASSERT_NO_FATAL_FAILURE(Start(victim, StrCat("read ", files, " times 1 fail")));
-    ASSERT_NO_FATAL_FAILURE(ExpectBegunAgain(victim));
+    ASSERT_NO_FATAL_FAILURE(ExpectRepaired(victim, /*keeps_log=*/std::string_view(files) != "log"));
+    EXPECT_TRUE(fs::exists(Data(victim) / "store.damaged"));
   }
 }
 
@@ -269,12 +277,10 @@ TEST_F(DamagedReplicaTest, ADamagedBlockThatACompactionMeetsComesFromThePeers) {
   FlipBit(*tables.begin(), 20);
   ASSERT_NO_FATAL_FAILURE(Start(victim));
   ASSERT_NO_FATAL_FAILURE(Insert(2));
-  ASSERT_FALSE(fs::exists(Data(victim) / "store.damaged")) << "neither the start nor a write has met it";
+  ASSERT_FALSE(HasFetchedAState(victim)) << "neither the start nor a write has met it";
   ASSERT_NO_FATAL_FAILURE(Restart(victim));
-  // The job has met it; now there are others to begin again from.
-  ASSERT_TRUE(Await([&] { return fs::exists(Data(victim) / "store.damaged"); }, std::chrono::seconds(20)));
-  ASSERT_NO_FATAL_FAILURE(Start(third));
-  ExpectBegunAgain(victim);
+  // The job meets it. The third replica is not needed, because the victim keeps its vote.
+  ExpectRepaired(victim);
 }
 
 }  // namespace

@@ -56,7 +56,13 @@ class DamagedShardTest : public ::testing::Test {
   std::vector<std::filesystem::path> segments_;
 };
 
+TEST_F(DamagedShardTest, StartsWithoutReadingAppliedSegments) {
+  shard_->log_disk().FlipBit(segments_[0], 2 * 512 + 100);
+  EXPECT_EQ(Start(), "it starts");
+}
+
 TEST_F(DamagedShardTest, T49_AFlippedBitInTheLogIsRefusedByName) {
+  shard_->log_disk().RemoveFile("/s1/log/index");  // so that the start reads all segments
   shard_->log_disk().FlipBit(segments_[0], 2 * 512 + 100);
   EXPECT_THAT(Start(), AllOf(HasSubstr("DATA_LOSS: "), HasSubstr(segments_[0].string()), HasSubstr("offset")));
   shard_->log_disk().FlipBit(segments_[0], 2 * 512 + 100);
@@ -64,6 +70,7 @@ TEST_F(DamagedShardTest, T49_AFlippedBitInTheLogIsRefusedByName) {
 }
 
 TEST_F(DamagedShardTest, T72_AZeroedSyncedSectorOfTheLogIsRefusedByName) {
+  shard_->log_disk().RemoveFile("/s1/log/index");
   shard_->log_disk().ZeroSector(segments_[0], 3);
   EXPECT_THAT(Start(), AllOf(HasSubstr("DATA_LOSS: "), HasSubstr(segments_[0].string()), HasSubstr("offset")));
 }
