@@ -583,9 +583,7 @@ LogStatistics Replica::Statistics() const {
   {
     std::lock_guard lock(mutex_);
     statistics.held_up = held_up_;
-    const CheckpointSink::Progress progress = fetcher_.progress();
-    statistics.copy_bytes = progress.bytes;
-    statistics.copy_received_bytes = progress.received;
+    statistics.copy_received_bytes = fetcher_.progress().received;
   }
   statistics.last_sync = std::chrono::duration_cast<std::chrono::microseconds>(writer_.last_sync());
   return statistics;

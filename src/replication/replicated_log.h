@@ -117,8 +117,7 @@ struct LogStatistics {
   Position committed;
   Position applied;
   std::chrono::microseconds last_sync{0};
-  uint64_t copy_bytes = 0;           // size of the checkpoint that it fetches; 0: none
-  uint64_t copy_received_bytes = 0;  // of all checkpoints
+  uint64_t copy_received_bytes = 0;  // of all checkpoints that it has fetched
   uint64_t entry_bytes = 0;          // size of the log's entries in memory
   uint64_t pending_bytes = 0;        // size of unanswered proposals
   uint64_t unapplied_bytes = 0;      // size of entries that wait for the state machine
