@@ -19,6 +19,7 @@ import tempfile
 import traceback
 from collections.abc import Callable, Iterator
 from functools import partial
+from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import Any
 
@@ -38,27 +39,41 @@ def give_up(number: int, _: object) -> None:
     sys.exit(f"stopped by {signal.Signals(number).name}")
 
 
-def attempt(trial: Trial) -> tuple[Any, Path]:
-    """Returns the trial's result, or the text of its exception, and its directory."""
-    for number in (signal.SIGTERM, signal.SIGALRM):
-        signal.signal(number, give_up)
+def attempt(trial: Trial, work: Path, results: Connection) -> None:
+    """Sends the trial's result, or the text of its exception."""
+    signal.signal(signal.SIGALRM, give_up)
     signal.alarm(TRIAL_SECONDS)
-    work = Path(tempfile.mkdtemp(prefix="terrane-faults-"))
     try:
         with contextlib.ExitStack() as ends:
             result = trial[1](Site(trial[0], work, work, ends))
-        return result, work
     except (Exception, SystemExit) as error:
         (work / "trial.log").write_text(traceback.format_exc())
-        return f"{type(error).__name__}: {error}"[:300], work
-    finally:
-        signal.signal(signal.SIGTERM, signal.SIG_DFL)
+        result = f"{type(error).__name__}: {error}"[:300]
+    results.send(result)
 
 
 def results_of(trials: list[Trial], jobs: int = 1) -> Iterator[tuple[Any, Path]]:
-    """Each trial has a new process, because it may enter namespaces."""
-    with multiprocessing.get_context("fork").Pool(jobs, maxtasksperchild=1) as pool:
-        yield from pool.imap(attempt, trials)
+    """Yields result and directory of each, in order. Each trial has a new process, because it may enter namespaces."""
+    context = multiprocessing.get_context("fork")
+    running: list[tuple[Connection, Path]] = []
+
+    def oldest() -> tuple[Any, Path]:
+        results, work = running.pop(0)
+        try:
+            return results.recv(), work
+        except EOFError:
+            return "its process has died", work
+
+    for trial in trials:
+        if len(running) == jobs:
+            yield oldest()
+        work = Path(tempfile.mkdtemp(prefix="terrane-faults-"))
+        receiver, sender = context.Pipe(duplex=False)
+        context.Process(target=attempt, args=(trial, work, sender), daemon=True).start()
+        sender.close()
+        running.append((receiver, work))
+    while running:
+        yield oldest()
 
 
 def report(cells: list[str], *directories: Path) -> bool:

@@ -17,6 +17,7 @@ sys.path.append(str(SOURCE / "tests/support"))
 from machine_faults import Preload, preload_environment  # noqa: E402
 
 WRITERS = 4
+WARM_SECONDS = 5  # a new replica set of MongoDB first creates collections, with many syncs
 
 
 class Writers:
@@ -58,10 +59,12 @@ def writes_on_slow_disks(site: Site, kind: Callable[[Site], Side], sync_ms: int,
     side = kind(site)
     writers = Writers(side.uri)
     site.ends.callback(writers.stopped.set)
+    for thread in writers.threads:
+        thread.start()
+    writers.count_for(WARM_SECONDS)
     leader = side.leader()
     with preload.fault("sync_ms", sync_ms):
-        for thread in writers.threads:
-            thread.start()
+        writers.count_for(sync_ms / 1000)  # these writes may have had quick syncs
         counts = [writers.count_for(seconds)]
         try:
             leader = side.leader()

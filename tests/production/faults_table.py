@@ -6,6 +6,9 @@ import time
 from collections.abc import Callable
 from contextlib import AbstractContextManager
 from functools import partial
+from typing import Any
+
+import pymongo
 
 from faults_machines import SickMachines
 from site_of_test import SOURCE, Site
@@ -27,6 +30,7 @@ class Fault:
     inject: Callable[[SickMachines, list[str]], AbstractContextManager[None]]
     says: str  # a key of SAYS
     stops_all: bool = True  # on all nodes, no database could serve
+    holds_requests: bool = False  # a driver without a timeout waits for the victim's answer until the fault ends
 
 
 def preloaded(field: str, value: int) -> Callable[[SickMachines, list[str]], AbstractContextManager[None]]:
@@ -40,7 +44,7 @@ FAULTS = {
     "read-hangs": Fault("hanging reads", preloaded("read_ms", FOREVER_MS), "read"),
     "data-bit": Fault("flipped bit in a data file", SickMachines.damaged_data, "damage"),
     "log-bit": Fault("flipped bit in the log", SickMachines.damaged_log, "damage"),
-    "frozen": Fault("frozen process", SickMachines.frozen, "absent"),
+    "frozen": Fault("frozen process", SickMachines.frozen, "absent", holds_requests=True),
     "clock-ahead": Fault("clock an hour ahead", preloaded("clock_seconds", HOUR), "clock", stops_all=False),
     "clock-behind": Fault("clock an hour behind", preloaded("clock_seconds", -HOUR), "clock", stops_all=False),
     "dns": Fault("silent DNS", SickMachines.silent_names, "names", stops_all=False),
@@ -98,6 +102,13 @@ class Row:
         goals = [worker.rounds + 2 for worker in self.traffic.workers]
         return self.within(SERVE_SECONDS, lambda: all(worker.rounds >= goal for worker, goal in zip(self.traffic.workers, goals)))
 
+    def others_serve(self) -> bool:
+        client: Any = pymongo.MongoClient([name for name in self.asked if name not in self.victims])
+        with client:
+            orders, ask = client.shop.orders, self.traffic.ask
+            followers = orders.with_options(read_preference=pymongo.ReadPreference.SECONDARY_PREFERRED)
+            return all(ask(orders.insert_one, {}) and ask(followers.find_one) for _ in range(10))
+
     def within(self, seconds: float, condition: Callable[[], bool]) -> bool:
         end = time.monotonic() + seconds
         while not condition():
@@ -128,7 +139,7 @@ class Row:
             began = time.monotonic()
             self.await_line(began)
             time.sleep(max(0, began + LEAST_SECONDS - time.monotonic()))
-            if self.must_serve and not self.serves():
+            if self.must_serve and not (self.others_serve() if self.fault.holds_requests else self.serves()):
                 self.failures.append("does not serve")
             # The cluster repairs one replica by itself. If all are damaged, the end of the fault restores their files.
             if self.machines.damaged and self.must_serve and not self.within(HEAL_SECONDS, self.is_repaired):
