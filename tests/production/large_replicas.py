@@ -269,16 +269,16 @@ class Trial:
             away.start()
             self.await_return(away)
 
-    def sender_to(self, node: Replica) -> Replica:
-        senders = re.findall(r"fetches a whole copy.* from=(\d+)", node.log())
-        assert senders, f"the log of {node.directory.name} names no sender"
-        replicas = self.wait(lambda: [one for shard in self.roles()[0].status().get("shards", []) if shard["shard"]["name"] == "s1"
-                                      for one in shard["replicas"]], "the status lists the replicas")
-        address = next(one["endpoint"] for one in replicas if str(one["replica_id"]) == senders[-1])
-        return next(one for one in self.nodes if one.address == address)
-
     def wipe(self) -> None:
         leader, wiped, _ = self.roles()
+        shard = next(one for one in self.wait(leader.status, "the status answers")["shards"] if one["name"] == "s1")
+        by_id = {str(one["replica_id"]): node for one in shard["replicas"] for node in self.nodes if node.address == one["endpoint"]}
+
+        def sender() -> Replica:
+            senders = re.findall(r"fetches a whole copy.* from=(\d+)", wiped.log())
+            assert senders, f"the log of {wiped.directory.name} names no sender"
+            return by_id[senders[-1]]
+
         wiped.kill()
         shutil.rmtree(wiped.data)
         copies, store = wiped.log().count(INSTALLED), size_of(leader.data / "store")
@@ -300,7 +300,7 @@ class Trial:
         with self.churn(self.options.meanwhile) as load:
             began = time.monotonic()
             wiped.start()
-            kill_at(0.45, "sender", lambda: self.sender_to(wiped)).start()
+            kill_at(0.45, "sender", sender).start()
             kill_at(0.55, "receiver", lambda: wiped)
             earlier = received
             self.finish(load)  # however fast the copy is, all of it is written meanwhile
