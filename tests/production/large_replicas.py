@@ -287,8 +287,8 @@ class Trial:
         def share() -> float:
             nonlocal received
             metrics = wiped.metrics()
-            received = max(received, earlier + metrics.get("copy_received_bytes_total", 0))
-            return 1 if wiped.log().count(INSTALLED) > copies else received / (metrics.get("copy_bytes") or float("inf"))
+            received = max(received, earlier + metrics.get("raft_fetched_bytes_total", 0))
+            return 1 if wiped.log().count(INSTALLED) > copies else received / (metrics.get("replica_copy_size_bytes") or float("inf"))
 
         def kill_at(goal: float, what: str, victim: Callable[[], Replica]) -> Replica:
             self.wait(lambda: share() >= goal, f"{goal:.0%} of the copy have arrived")
