@@ -41,7 +41,7 @@ uint64_t IdOfSteps(const Message& request) {
 
 // Also whether it looks for the cause.
 bool RecoversMetadata(const Message& request) {
-  if (request.GetDescriptor()->file() == v1::SurveyReplicasRequest::descriptor()->file()) return true;
+  if (request.GetDescriptor() == v1::SurveyReplicasRequest::descriptor()) return true;
   const auto* const inspect = dynamic_cast<const v1::InspectGroupRequest*>(&request);
   const auto* const recover = dynamic_cast<const v1::RecoverGroupRequest*>(&request);
   return (inspect != nullptr && inspect->shard().empty()) || (recover != nullptr && recover->shard().empty());

@@ -86,7 +86,7 @@ std::shared_ptr<const Checkpoint> OutgoingCheckpoints::Lend(ReplicaId peer, Posi
   if (found == kept_.end()) return nullptr;
   const Checkpoint& checkpoint = found->second->checkpoint;
   if (checkpoint.point.position < at_least || checkpoint.use->damaged) return nullptr;
-  if (checkpoint.id != id && checkpoint.use->freed > 0) return nullptr;
+  if (checkpoint.id != id && (checkpoint.use->freed > 0 || checkpoint.use->ended)) return nullptr;
   found->second->used = options_.clock->Now();
   return {found->second, &checkpoint};
 }

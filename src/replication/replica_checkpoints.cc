@@ -143,6 +143,7 @@ bool Replica::AcceptOfferLocked(const Checkpoint& checkpoint, MonotonicTime now)
 absl::Status Replica::Install(const raft::SnapshotReference& snapshot) {
   const bool with_state = !snapshot.address.empty();
   if (with_state) TERRANE_RETURN_IF_ERROR(WriteInstallMarker(file_system_, *directory_, snapshot));
+  apply_.HoldUp();  // they may be many, and the checkpoint contains them
   const auto result = std::make_shared<std::promise<absl::Status>>();
   std::future<absl::Status> installed = result->get_future();
   apply_.PushTask([this, result, with_state, &snapshot] {

@@ -134,10 +134,11 @@ void Replica::GiveUpStateLocked(const std::string& why) {
   });
 }
 
-// For a leader. A voter that has not answered yet counts for a while.
+// For a leader. A voter that has not answered yet counts for a while. One that needs a checkpoint does not.
 bool Replica::MayHaveSoundPeerLocked() const {
   return std::ranges::any_of(core_.peers(), [this](const raft::PeerStatus& peer) {
-    return peer.voter && peer.has_state && Now() - peer.heard_at < 4 * options_.timeouts.election_max;
+    return peer.voter && peer.has_state && peer.state != raft::ProgressState::kSnapshot &&
+           Now() - peer.heard_at < 4 * options_.timeouts.election_max;
   });
 }
 
@@ -173,12 +174,13 @@ void Replica::LeadWithoutStateLocked(MonotonicTime now) {
 void Replica::ContinueWithDamage() {
   if (const absl::Status removed = RemoveLackOfState(file_system_, options_.directory); !removed.ok())
     return Fatal(removed);
-  machine_->TolerateDamage();
-  const std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   LogError("replication", "continues with a damaged state, because no other replica has a sound one",
            {{"group", options_.identity.group}, {"replica", options_.identity.replica}, {"why", repair_.why}});
   tolerated_damage_ = repair_.why;
   ResumeApplyingLocked(apply_.applied());
+  lock.unlock();
+  machine_->TolerateDamage();  // only now, or a read could report the damage again
 }
 
 // Deletes what was set aside and, if that is not enough, the state. Returns false if there is nothing that it may delete.
@@ -223,6 +225,7 @@ void Replica::ResumeApplyingLocked(Position position) {
   if (position <= handed_to_apply_) core_.Applied(position);
   core_.StateIsSound(true);
   apply_.SetApplied(position);
+  apply_.PushTask([this] { AnnounceLeader(); });  // there may be nothing left to apply
 }
 
 // Called on the apply thread.

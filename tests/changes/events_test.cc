@@ -175,7 +175,7 @@ TEST_F(ChangeStreamTest, ReadsAShardWhoseClockIsWrong) {
   Run({"collection", "create", "a.b"});
   const absl::StatusOr<v1::ReadChangesResponse> page = Read({});
   ASSERT_EQ(page.status(), absl::OkStatus());
-  EXPECT_LT(WallOfHybrid(page->complete_time()), Clock::System()->Wall() + std::chrono::seconds(1));
+  EXPECT_LT(WallTime(page->complete_time() >> 16), Clock::System()->Wall() + std::chrono::seconds(1));
 }
 }  // namespace
 }  // namespace terrane::testing

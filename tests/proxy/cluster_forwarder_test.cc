@@ -7,6 +7,7 @@
 #include <atomic>
 
 #include "common/status.h"
+#include "proxy/server/diagnostics_service.h"
 #include "rpc/channel.h"
 #include "rpc/server.h"
 #include "rpc/status.h"
@@ -56,7 +57,7 @@ class ClusterForwarderTest : public ::testing::Test {
     metadata_server_ = *rpc::Server::Start({}, {&cluster_});
     metadata_ = std::make_unique<rpc::LeaderClient>(&pool_, std::vector<std::string>{metadata_server_->address()});
     workload_.emplace(metadata_.get(), &guard_, &routes_);
-    admin_.emplace(metadata_.get(), &guard_, &refresher_, &*workload_, [](v1::StatusResponse*) {});
+    admin_.emplace(metadata_.get(), &guard_, &refresher_, &*workload_, &diagnostics_, [](v1::StatusResponse*) {});
     forwarders_ = MakeClusterForwarders({&*admin_, metadata_.get(), &executor_, &slow_, {}});
     std::vector<grpc::Service*> services;
     for (const auto& service : forwarders_) services.push_back(service.get());
@@ -87,6 +88,8 @@ class ClusterForwarderTest : public ::testing::Test {
   access::Guard guard_{{}};
   RoutesAreFresh refresher_;
   routing::RouteTable routes_;
+  KnownEndpoints no_endpoints_{{}, {}};
+  Diagnostics diagnostics_{&routes_, &no_endpoints_, &pool_};
   std::optional<WorkloadLink> workload_;
   std::optional<AdminCalls> admin_;
   std::vector<std::unique_ptr<grpc::Service>> forwarders_;

@@ -108,11 +108,11 @@ class AdminService final : public v1::ShardAdmin::CallbackService {
                                      v1::DescribeResponse* response) override {
     // All workers may be waiting for a disk that hangs.
     if (request->brief() && !request->has_planned_index()) {
-      DescribeWithoutDisk(response);
-      if (!response->leader()) statistics_.AddReplicas(response->mutable_statistics());  // they name the leader
-      grpc::ServerUnaryReactor* const reactor = context->DefaultReactor();
-      reactor->Finish(grpc::Status::OK);
-      return reactor;
+      return rpc::RunBlocking(context, nullptr, [this, response](const rpc::Call&) {
+        DescribeWithoutDisk(response);
+        if (!response->leader()) statistics_.AddReplicas(response->mutable_statistics());  // they name the leader
+        return absl::OkStatus();
+      });
     }
     return rpc::RunBlocking(context, steps_, [this, request, response](const rpc::Call&) -> absl::Status {
       response->set_shard(core_.shard);
