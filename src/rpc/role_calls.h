@@ -1,13 +1,14 @@
 // Counts the calls that use one role of a process, so that the role can end while the process's server continues.
 #pragma once
 
+#include <grpc/grpc.h>
+
 #include <atomic>
 #include <chrono>
 #include <memory>
 #include <mutex>
 #include <set>
 
-struct grpc_call;
 namespace grpc {
 class CallbackServerContext;
 }

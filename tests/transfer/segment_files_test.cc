@@ -318,9 +318,9 @@ TEST_F(SegmentFilesTest, T60_FilesAreKeptUntilAllHaveAppliedTheirEntry) {
   for (const auto* segment : {&built, &next}) ASSERT_TRUE(Hold(a_(), *segment).ok());
   ASSERT_TRUE(Await([&] { return b_().Has(next) && c_().Has(next) && b_().Has(built) && c_().Has(built); }));
   a_().Ingest(built, Position(5));
-  b_().Ingest(built, Position(5));
   a_().files().Tidy();
-  EXPECT_TRUE(a_().Has(built)) << "c has not applied it";
+  EXPECT_TRUE(a_().Has(built)) << "the others have not applied it";
+  b_().Ingest(built, Position(5));
   c_().Ingest(built, Position(5));
   b_().up = false;
   a_().files().Tidy();
@@ -334,8 +334,25 @@ TEST_F(SegmentFilesTest, T60_FilesAreKeptUntilAllHaveAppliedTheirEntry) {
   EXPECT_TRUE(a_().Has(next));
   a_().log_first = Position(7);
   a_().files().Tidy();
-  EXPECT_FALSE(a_().Has(next)) << "nobody can be sent the entry by this replica";
+  EXPECT_TRUE(a_().Has(next)) << "the others may have the entry in their own logs";
+  b_().Ingest(next, Position(6));
+  c_().Ingest(next, Position(6));
+  a_().files().Tidy();
   EXPECT_EQ(a_().FileCount(), 0u);
+}
+
+TEST_F(SegmentFilesTest, KeepsFilesForAnAbsentReplicaAsLongAsTheirEntry) {
+  const auto built = Build(a_());
+  ASSERT_TRUE(Hold(a_(), built).ok());
+  ASSERT_TRUE(Await([&] { return b_().Has(built) && c_().Has(built); }));
+  a_().Ingest(built, Position(5));
+  c_().Ingest(built, Position(5));
+  b_().up = false;
+  a_().files().Tidy();
+  EXPECT_TRUE(a_().Has(built));
+  a_().log_first = Position(6);
+  a_().files().Tidy();
+  EXPECT_FALSE(a_().Has(built));
 }
 
 // What an import left behind goes when its copy is no import any more, and not before.

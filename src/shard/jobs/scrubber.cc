@@ -194,7 +194,7 @@ absl::Status Scrubber::Judge(const OwnedChunk& chunk, int attempt) {
   ChunkCheckOptions options;
   options.pace = std::bind_front(&Scrubber::Pace, this);
   options.part_bytes = std::min(options.part_bytes, options_.settings.bytes_per_second);
-  options.view_lasts /= attempt * attempt;  // the oplog may have been too short
+  options.view_lasts /= int64_t{attempt} * attempt;  // the oplog may have been too short
   TERRANE_ASSIGN_OR_RETURN(const ChunkDigest difference, CheckChunk(core_, chunk.copy, chunk.range, options));
   if (difference == ChunkDigest()) return absl::OkStatus();
   // Writes do not change the difference, and a repair copies the whole store. So it must be seen twice.
