@@ -78,7 +78,7 @@ class BackgroundChecksTest : public ReplicaSetTest {
         << StateOfGroup();
   }
   void AwaitRepairOf(const std::string& damage) {
-    const auto found = ::testing::Matches(::testing::ContainsRegex("background check has found damage .*" + damage));
+    const auto found = ::testing::Matches(::testing::ContainsRegex("background check has found damage.*" + damage));
     ASSERT_TRUE(Await([&] { return found(LogOf(follower_)); })) << LogOf(follower_);
     AwaitRoundOfFollower();
     EXPECT_EQ(ConditionOf(follower_).file_check().damage(), "");
