@@ -53,7 +53,8 @@ COMMANDS: list[tuple[str, Any]] = [
                                          {"renameCollection": "shop.secrets", "to": "shop.few"})),
     ("empty", {"dropDatabase": 1})]
 
-LOOKS_AT_CLUSTER = """Cluster/ListChunks Cluster/ListMigrations Cluster/ListSettings Cluster/ListShards Cluster/ShowMigration Cluster/Status
+LOOKS_AT_CLUSTER = """Diagnostics/SurveyReplicas
+    Cluster/ListChunks Cluster/ListMigrations Cluster/ListSettings Cluster/ListShards Cluster/ShowMigration Cluster/Status
     Collections/ShowResharding Nodes/GetPlan Nodes/List Nodes/ListHistory Placement/ExplainChunk Placement/GetPlan Placement/ListHistory
     Workload/GetLoad balancerStatus listShards """
 DB_ADMIN = """Cluster/Check Cluster/Compact Cluster/ListChunks Collections/Configure Collections/Create Collections/CreateIndex
@@ -64,7 +65,7 @@ USER_ADMIN = """Users/List createRole createUser dropAllRolesFromDatabase dropRo
     revokePrivilegesFromRole revokeRolesFromRole revokeRolesFromUser updateRole """
 ALL_USERS = USER_ADMIN + "Backups/RestoreUsers Users/ChangeRole Users/Create Users/Drop Users/Update _mergeAuthzCollections dropUser "
 MONITOR = LOOKS_AT_CLUSTER + """Collections/ListIndexes Workload/ListIndexUses Workload/ListQueries collStats dbStats getCmdLineOpts
-    getMore hostInfo profile replSetGetStatus serverStatus """
+    Diagnostics/InspectProcess getMore hostInfo profile replSetGetStatus serverStatus """
 MANAGER = LOOKS_AT_CLUSTER + """Cluster/AbortMigration Cluster/ChangeMetadataNode Cluster/ChangeReplica Cluster/DecideMigration
     Cluster/FinishUpgrade Cluster/MoveChunk Cluster/PauseMigration Cluster/SetSetting Cluster/SplitChunk Cluster/StepDown Cluster/Verify
     Collections/Reshard Collections/Shard Collections/SteerResharding Nodes/Maintain Nodes/Retire Placement/ConsolidateShards
