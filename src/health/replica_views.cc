@@ -85,7 +85,7 @@ std::string NextStepFor(std::span<const v1::ReplicaView> group) {
   if (MajorityAnswers(group))
     return "Most of its members run, but have elected no leader. Check their disks, and the network between them";
   std::string start = StrCat(missing.size() == 1 ? "Start the process at " : "Start the processes at ",
-                                   absl::StrJoin(missing, " and "), ", or check the network");
+                             absl::StrJoin(missing, " and "), ", or check the network");
   if (std::ranges::none_of(group, &v1::ReplicaView::answers)) return start;
   return StrCat(start, ". If they are lost for good: ",
                 shard.empty() ? "terrane metadata recover" : "terrane shard recover " + shard);
