@@ -84,6 +84,13 @@ absl::Status Node::Barrier(MonotonicTime deadline) {
   return *status;
 }
 
+void Node::AwaitFirstShard(MonotonicTime deadline) const {
+  constexpr std::chrono::seconds kFirstShardRegisters(10);
+  if (!options_.expects_shard) return;
+  machine_->WaitUntil(std::min(deadline, started_ + kFirstShardRegisters),
+                      [](const State& state) { return !state.shards().empty(); });
+}
+
 void Node::Propose(Term term, v1::MetadataCommand command,
                    std::function<void(absl::StatusOr<v1::CommandResult>)> done) {
   if (absl::Status known = CheckLevel(LevelOf(command)); !known.ok()) return done(std::move(known));

@@ -38,6 +38,7 @@ class Node : public migration::MetadataGateway {
     uint32_t feature_level = kFeatureLevel;    // of this program; other values are for tests
     std::optional<v1::User> first_admin = {};  // of a new cluster
     bool balances_new_cluster = false;
+    bool expects_shard = false;           // one of this process is about to register
     HybridClock* hybrid_clock = nullptr;  // that calls carry; null: its own
     // Called on the apply thread; the node serves as the leader when it returns. May be null.
     std::function<void()> before_leading = nullptr;
@@ -86,6 +87,8 @@ class Node : public migration::MetadataGateway {
   // Returns OK when this node has applied everything that was acknowledged before the call. kUnavailable with
   // NOT_LEADER: another node leads; the error names it if it is known.
   absl::Status Barrier(MonotonicTime deadline);
+  // If this process founds the cluster, waits a moment for its shard. Early clients would find a cluster without any.
+  void AwaitFirstShard(MonotonicTime deadline) const;
   // Proposes a command and waits until it is applied. If the command is refused, returns the refusal. Other errors:
   //   kUnavailable with NOT_LEADER       nothing has happened
   //   kUnavailable with OUTCOME_UNKNOWN  the command may still be applied. Repeating it with the same request_id
@@ -114,6 +117,7 @@ class Node : public migration::MetadataGateway {
  private:
   std::shared_mutex sharding_mutex_;
   const Options options_;
+  const MonotonicTime started_ = options_.clock->Now();
   MetadataStateMachine* const machine_;
   std::atomic<replication::ReplicatedLog*> log_ = nullptr;
   migration::ShardGateway* shards_ = nullptr;

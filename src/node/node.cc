@@ -323,6 +323,7 @@ class NodeImpl final : public Node {
     options.hybrid_clock = &hybrid_;
     options.peers = &peers_;
     options.shares_disk = true;
+    options.expects_shard = !options.join && !file.shard.empty();
     options.start_again = [this, life = ++metadata_lives_] { Later([this, life] { ReplaceMetadata(life); }); };
     options.start_alone = options_.start_again;
     TERRANE_ASSIGN_OR_RETURN(auto started, metadata::MetadataServer::Start(std::move(options)));

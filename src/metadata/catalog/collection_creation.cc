@@ -67,6 +67,7 @@ absl::StatusOr<std::vector<std::string>> ShardsForChunks(Node& node, MonotonicTi
                                                          const std::string& without) {
   std::set<std::string> known;
   std::map<std::string, int64_t> chunks;
+  node.AwaitFirstShard(deadline);
   node.Read([&](const State& state) {
     for (std::string& name : ShardsThatTakeChunks(state, without)) known.insert(std::move(name));
     chunks = state.ChunksOfShards();

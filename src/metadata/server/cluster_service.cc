@@ -191,6 +191,7 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
                                    v1::StatusResponse* response) override {
     return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
       TERRANE_RETURN_IF_ERROR(node_.Barrier(call.DeadlineOr(kDefaultDeadline)));
+      node_.AwaitFirstShard(call.DeadlineOr(kDefaultDeadline));
       *response = Report(pool_);
       return absl::OkStatus();
     });

@@ -130,6 +130,7 @@ class Server final : public MetadataServer {
                                                  .feature_level = options_.feature_level,
                                                  .first_admin = options_.first_admin,
                                                  .balances_new_cluster = options_.balances_new_cluster,
+                                                 .expects_shard = options_.expects_shard,
                                                  .hybrid_clock = &hybrid_,
                                                  .before_leading = [this] { clock_.AwaitFirstAnswer(); }},
                                    machine_.get());
