@@ -101,12 +101,15 @@ class NodeImpl final : public Node {
   }
 
   absl::Status Ready() override {
+    const NodeFile file = stored_->Get();
+    int missing = (file.shard.empty() ? 0 : 1) + (file.metadata_folder.empty() ? 0 : 1);
     absl::Status status;
     ForEachLog([&](const std::string& shard, const replication::ReplicatedLog& log) {
+      --missing;
       status.Update(
           Annotate(replication::CheckUpToDate(log), shard.empty() ? "the metadata service" : "shard " + shard));
     });
-    return status;
+    return status.ok() && missing > 0 ? Unavailable("one of its roles is starting") : status;
   }
 
   void HandOn() override {
