@@ -198,9 +198,23 @@ void Replica::RefuseLocked(std::function<void(ProposeResult)> done, Term term, a
   apply_.PushTask([done = std::move(done), result = std::move(result)]() mutable { done(std::move(result)); });
 }
 
+// The clients of a batch write again a moment after its sync. On a slow disk, a short pause lets them join the next batch.
+// Otherwise each write would wait for two syncs.
+void Replica::GatherProposalsLocked(MonotonicTime now) {
+  constexpr int kPausesInASync = 32;
+  constexpr MonotonicTime kShortestPause = std::chrono::milliseconds(2);
+  constexpr MonotonicTime kLongestPause = std::chrono::milliseconds(50);
+  const uint64_t entries = writer_.entries();
+  const MonotonicTime pause = writer_.last_sync() / kPausesInASync;
+  if (std::exchange(gathered_after_, entries) == entries || pause < kShortestPause || !core_.IsLeader()) return;
+  gather_until_ = now + std::min(pause, kLongestPause);
+  WakeLoop();
+}
+
 void Replica::FeedProposalsLocked() {
   while (!waiting_.empty()) {
     if (core_.IsLeader() && handed_sequence_ != persisted_sequence_) return;  // the next write includes them
+    if (core_.IsLeader() && Now() < gather_until_) return;
     const Term term = waiting_.front().term;
     std::vector<std::string> entries;
     std::vector<PendingProposal> proposals;
@@ -381,6 +395,7 @@ void Replica::OnSynced(uint64_t sequence, std::vector<raft::Message> messages) {
     persisted_sequence_ = sequence;
     const MonotonicTime now = Now();
     core_.Persisted(sequence, now);
+    GatherProposalsLocked(now);
     DriveLocked();
     TellSyncedLocked();
   }

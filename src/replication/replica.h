@@ -118,6 +118,7 @@ class Replica : public ReplicatedLog, private PeerReceiver {
 
   // --- replica.cc; functions named "Locked" require mutex_ ---
   void DriveLocked();
+  void GatherProposalsLocked(MonotonicTime now);
   void FeedProposalsLocked();
   void HandleReadyLocked(raft::Ready ready);
   void NoteRoleLocked(const raft::RoleChange& role);
@@ -232,6 +233,8 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   size_t want_synced_ = 0;                   // how many of pending_ wait for that (Early::when_synced)
   uint64_t handed_sequence_ = 0;             // last sequence given to the writer
   uint64_t persisted_sequence_ = 0;          // last sequence that the writer has finished; <= handed_sequence_
+  MonotonicTime gather_until_{0};            // a leader takes no proposals into its log before this time
+  uint64_t gathered_after_ = 0;              // how many entries the writer had written then
   raft::Configuration noted_configuration_;  // last one that was given to the writer and adopted
   uint64_t next_read_ = 1;
   std::vector<std::function<void(absl::Status)>> new_reads_;  // since the last DriveLocked(); one round serves all

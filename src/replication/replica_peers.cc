@@ -73,7 +73,7 @@ void Replica::Loop() {
 MonotonicTime Replica::LoopDeadlineLocked(MonotonicTime now) const {
   MonotonicTime deadline = std::min(core_.NextTick(), now + kLongestSleep);
   if (membership_.MustGreet()) deadline = std::min(deadline, next_greeting_);
-  return deadline;
+  return gather_until_ > now ? std::min(deadline, gather_until_) : deadline;
 }
 
 void Replica::NoteDiskLocked(MonotonicTime now) {
