@@ -294,6 +294,15 @@ void Operations::CancelOverdue() {
   }
 }
 
+void Operations::CancelRepeatable(const absl::Status& why) {
+  for (Part& part : parts_) {
+    std::lock_guard lock(part.mutex);
+    for (Running* running : part.running) {
+      if (running->operation.repeatable) running->Cancel(why);
+    }
+  }
+}
+
 bool Operations::AnyRunsSince(MonotonicTime time) const {
   return std::ranges::any_of(parts_, [time](const Part& part) {
     std::lock_guard lock(part.mutex);

@@ -35,8 +35,9 @@ struct Operation {
   std::string_view application;
   std::string_view comment;
   bool writes = false;
-  bool limited = true;  // counts against the limits and in the statistics, and is logged if it is slow
-  uint64_t id = 0;      // of a statement that has several calls; 0: a new one
+  bool limited = true;      // counts against the limits and in the statistics, and is logged if it is slow
+  bool repeatable = false;  // its client sends it again after an error of the proxy, perhaps to another one
+  uint64_t id = 0;          // of a statement that has several calls; 0: a new one
   // Makes a cancelled call notice that sooner; may be null. Called under a lock, on any thread, so it must only post a task.
   std::function<void()> interrupt;
   // Gets the result; may be null.
@@ -72,6 +73,8 @@ class Operations {
   absl::Status Cancel(const Account& asking, uint64_t id);
   // Cancels the requests that have run for max_request_time. Call it a few times a second.
   void CancelOverdue();
+  // The repeatable requests end with this error.
+  void CancelRepeatable(const absl::Status& why);
   // Whether a limited request that began by this time is still running.
   bool AnyRunsSince(MonotonicTime time) const;
 

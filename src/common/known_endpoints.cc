@@ -27,6 +27,11 @@ std::vector<std::string> KnownEndpoints::All() const {
   return all;
 }
 
+std::vector<std::string> KnownEndpoints::Present() const {
+  std::lock_guard lock(mutex_);
+  return learned_.empty() ? configured_ : learned_;
+}
+
 bool KnownEndpoints::Learn(std::vector<std::string> endpoints) {
   std::lock_guard lock(mutex_);
   if (endpoints.empty() || endpoints == learned_) return false;

@@ -17,6 +17,8 @@ class KnownEndpoints {
 
   // The learned addresses, then the configured ones that are not among them.
   std::vector<std::string> All() const;
+  // The learned addresses, or else the configured ones.
+  std::vector<std::string> Present() const;
   // The service has named its present addresses. Returns true if they are new. An error of the file is logged.
   bool Learn(std::vector<std::string> endpoints);
 

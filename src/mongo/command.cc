@@ -138,6 +138,7 @@ absl::Status Command::Enter(std::string_view known_name, const access::Need& nee
                               .application = peer.application,
                               .writes = writes,
                               .limited = limited,
+                              .repeatable = repeatable,
                               .interrupt = interrupt};
   if (limited) {
     ReadQuery(request, &operation);

@@ -123,6 +123,7 @@ class Command {
   v1::Durability durable = v1::MAJORITY;
 
   std::function<void()> interrupt;    // calls Cancel soon; for any thread
+  bool repeatable = false;            // drivers send it again after an error of the proxy. Set it before Enter
   bool only_reads = false;            // so it is cancelled when its client goes away
   std::shared_ptr<Results> awaited;   // Cancel abandons these
   Builder reply;                      // without `ok`

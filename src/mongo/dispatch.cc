@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "document/pipeline_target.h"
 #include "mongo/commands.h"
 #include "mongo/rights.h"
 #include "mongo/variables.h"
@@ -203,12 +204,20 @@ Task RunAsStatement(Command& command, const KnownCommand* known, absl::Status ad
   co_return co_await RunInTransaction(command, statement);
 }
 
+bool DriversRepeat(Command& command, const KnownCommand& known) {
+  if (command.awaits_changes || command.work() != Work::kOther) return true;
+  if (known.run != Aggregate) return known.run == Find || known.run == Count || known.run == Distinct;
+  const ValueView stages = command.arguments.Any("pipeline").value_or(ValueView());
+  return stages.IsContainer() && !document::WritingStage(stages.AsDocument());
+}
+
 Task EnterAndRun(Command& command, const KnownCommand* known, const std::optional<access::Need>& need) {
   absl::Status admitted;
   if (need) {
     // A command with a problem may not be valid BSON. One that waits for changes is neither slow nor a sign of overload.
     const bool limited =
         known != nullptr && known->right.limited && command.request.problem.ok() && !command.awaits_changes;
+    command.repeatable = known != nullptr && command.request.problem.ok() && DriversRepeat(command, *known);
     admitted =
         command.Enter(known == nullptr ? "unknown" : known->name, *need, limited, limited && known->right.writes);
     if (absl::IsUnauthenticated(admitted)) return Ended(std::move(admitted));

@@ -11,6 +11,7 @@
 #include "frames/sockets.h"
 #include "mongo/connection.h"
 #include "mongo/dispatch.h"
+#include "proxy/server/isolation_watch.h"
 
 namespace terrane::mongo {
 namespace {
@@ -64,6 +65,7 @@ class GatewayImpl final : public Gateway {
     if (!options_.replica_set.empty())
       shared_.topology.Join(shared_.proxy.admin, options_.replica_set,
                             options_.advertise.empty() ? address() : options_.advertise);
+    shared_.proxy.isolation->SetListener([this](bool is_cut_off) { shared_.topology.SetCutOff(is_cut_off); });
     shared_.proxy.loops->Next().Post([sweeper = sweeper_] { sweeper->OnTime(); });
     frames::ServerOptions server{
         .loops = shared_.proxy.loops, .tls = tls_, .serve = std::bind_front(ServeConnection, &shared_)};
@@ -90,6 +92,7 @@ class GatewayImpl final : public Gateway {
   void Stop() override {
     for (const int fd : std::exchange(port_.sockets, {})) close(fd);
     if (server_ == nullptr) return;
+    shared_.proxy.isolation->SetListener(nullptr);
     shared_.topology.Stop();
     const Timer::Id interrupt = shared_.timer.After(kGraceForCommands, shared_.proxy.interrupt);
     server_->Shutdown(Clock::System()->Now() + kGraceForCommands);

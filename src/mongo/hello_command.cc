@@ -105,9 +105,19 @@ Task Hello(Command& command) {
   const std::optional<int64_t> most_ms = counter ? command.arguments.Count("maxAwaitTimeMS") : std::nullopt;
   const bool is_of_this_process = known.Any("processId").value_or(ValueView()).bytes() == command.shared.service_id;
   const std::optional<int64_t> streamed = std::exchange(command.peer.streamed, std::nullopt);
-  if (most_ms && (streamed || is_of_this_process))
-    TERRANE_CO_RETURN_IF_ERROR(co_await AwaitOtherTopology(command, streamed.value_or(counter.value_or(0)), *most_ms));
-  const Topology::State topology = command.shared.topology.Get();
+  const bool awaits = most_ms && (streamed || is_of_this_process);
+  const int64_t seen = streamed.value_or(counter.value_or(0));
+  if (awaits) TERRANE_CO_RETURN_IF_ERROR(co_await AwaitOtherTopology(command, seen, *most_ms));
+  Topology::State topology = command.shared.topology.Get();
+  // After an error, a driver measures its round trips anew. It then prefers a quicker proxy, but uses this one if it has no
+  // other.
+  if (topology.is_cut_off && awaits && topology.counter != seen)
+    co_return Error(Code::kShutdownInProgress, "this proxy cannot reach the cluster");
+  if (topology.is_cut_off && !awaits) {
+    constexpr int64_t kDelayMs = 500;
+    TERRANE_CO_RETURN_IF_ERROR(co_await AwaitOtherTopology(command, topology.counter, kDelayMs));
+    topology = command.shared.topology.Get();
+  }
   if (topology.stops) co_return Error(Code::kShutdownInProgress, "this proxy is shutting down");
   TERRANE_CO_RETURN_IF_ERROR(AnswerHello(command, topology));
   command.repeats = most_ms && command.request.allows_more_answers && command.request.wants_answer;

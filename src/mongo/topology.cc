@@ -28,6 +28,12 @@ void Topology::SendHeartbeats(proxy::AdminCalls* admin, const std::string& addre
   }
 }
 
+void Topology::SetCutOff(bool is_cut_off) {
+  std::unique_lock lock(mutex_);
+  state_.is_cut_off = is_cut_off;
+  Changed(std::move(lock));
+}
+
 void Topology::Stop() {
   std::unique_lock lock(mutex_);
   state_.stops = true;

@@ -20,10 +20,12 @@ class Topology {
     int64_t counter = 0;     // grows with each change
     v1::ReplicaSetView set;  // without hosts: the proxy poses as a mongos
     bool stops = false;
+    bool is_cut_off = false;  // from the cluster
   };
 
   // From now on, the proxy poses as a member of this replica set. Call it before the first request, and Stop later.
   void Join(proxy::AdminCalls* admin, const std::string& name, const std::string& address);
+  void SetCutOff(bool is_cut_off);
   // Blocks.
   void Stop();
 

@@ -67,6 +67,10 @@ void CallsInFlight::CancelAtOtherLeaders(const ShardLink* link, std::string_view
 
 void CallsInFlight::CancelAll() {
   cancelled_ = true;
+  CancelRunning();
+}
+
+void CallsInFlight::CancelRunning() {
   for (Part& part : parts_) {
     std::lock_guard lock(part.mutex);
     for (const auto& [transmission, place] : part.transmissions) transmission->TryCancel();
@@ -280,6 +284,8 @@ void RoutedCall::Answered(absl::Status status) {
         (void)link_->Failed(endpoint_, status);
         return Pause();
       }
+      const bool is_silent = absl::IsDeadlineExceeded(status) || rpc::NobodyAnswered(status);
+      if (is_silent && environment_->on_silence) environment_->on_silence();
       // kUnavailable makes the link look for another leader. The application still gets the original error.
       if (absl::IsDataLoss(status)) status = Unavailable("a damaged replica");
       if (link_->Failed(endpoint_, status) && quick_retries_++ < kQuickRetries) return AttemptAgain();

@@ -40,6 +40,8 @@ class CallsInFlight {
   // Another replica leads the shard now. Cancels the calls that were sent to earlier leaders, which may be paused or
   // cut off. They are then sent again to the new leader.
   void CancelAtOtherLeaders(const ShardLink* link, std::string_view leader);
+  // Cancels the running calls. Each is sent again, unless its request has ended.
+  void CancelRunning();
   // Cancels all running and all later calls, because the proxy is shutting down.
   void CancelAll();
   bool ended() const { return cancelled_.load(std::memory_order_relaxed); }
@@ -73,6 +75,7 @@ struct CallEnvironment {
   CallsInFlight* in_flight;
   frames::PeerFinder* frames = nullptr;  // null: all requests travel by gRPC
   rpc::RetryPolicy retries;
+  std::function<void()> on_silence = nullptr;  // a shard's presumed leader has not answered; may be null
 };
 
 // The request that a call belongs to.

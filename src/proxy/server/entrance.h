@@ -17,6 +17,7 @@
 namespace terrane::proxy {
 
 class ChangeStreams;
+class IsolationWatch;
 
 struct Entrance {
   frames::Loops* loops = nullptr;  // requests that begin on these change no threads
@@ -29,6 +30,7 @@ struct Entrance {
   RouteRefresher* refresher = nullptr;
   AdminCalls* admin = nullptr;
   access::Guard* guard = nullptr;  // each request must pass it
+  IsolationWatch* isolation = nullptr;
   std::chrono::milliseconds default_deadline{};
   std::function<void()> interrupt;  // ProxyServer::Interrupt
 };

@@ -31,7 +31,8 @@ void ProxyHost::Start(RouteRefresher* refresher, frames::PeerFinder* frames) {
             .timer = options_.timer,
             .in_flight = &in_flight_,
             .frames = frames,
-            .retries = {.random = options_.random}};
+            .retries = {.random = options_.random},
+            .on_silence = options_.on_silence};
   statements_ = {&calls_,           catalog_.get(), &session_,      options_.default_deadline, options_.executor,
                  &pipeline_memory_, &name_changes_, options_.spill, options_.administer,       &transactions_,
                  options_.hybrid};

@@ -34,7 +34,8 @@ class ProxyHost {
     Timer* timer = nullptr;
     query::SpillSpace* spill = nullptr;  // this one and the next: as in StatementEnvironment
     AdminHook administer = nullptr;
-    Random* random = nullptr;  // for simulations with one thread; null: the system's randomness
+    Random* random = nullptr;                    // for simulations with one thread; null: the system's randomness
+    std::function<void()> on_silence = nullptr;  // as in CallEnvironment
   };
   explicit ProxyHost(Options options);
 
@@ -49,6 +50,7 @@ class ProxyHost {
   routing::RouteTable* table() { return &table_; }
   Catalog* catalog() { return catalog_.get(); }
   ShardLinks* links() { return &links_; }
+  CallsInFlight* in_flight() { return &in_flight_; }
   Holds* holds() { return &holds_; }
   const DocumentHandlers* documents() const { return &documents_; }
   Transactions* transactions() { return &transactions_; }

@@ -23,6 +23,7 @@
 #include "proxy/server/diagnostics_service.h"
 #include "proxy/server/document_service.h"
 #include "proxy/server/entrance.h"
+#include "proxy/server/isolation_watch.h"
 #include "proxy/server/metadata_watcher.h"
 #include "proxy/server/open_doors.h"
 #include "proxy/server/proxy_host.h"
@@ -89,7 +90,8 @@ class ProxyServerImpl final : public ProxyServer {
                .executor = &workers_,
                .timer = &timer_,
                .spill = options_.directory.empty() || options_.max_spill_bytes == 0 ? nullptr : &temporary_files_,
-               .administer = std::bind_front(&ProxyServerImpl::Administer, this)}),
+               .administer = std::bind_front(&ProxyServerImpl::Administer, this),
+               .on_silence = [this] { isolation_.NoteSilence(); }}),
         guard_({.limits = options_.limits,
                 .audit_log = options_.audit_log,
                 .needs_certificate = options_.needs_certificate_or_login,
@@ -160,6 +162,7 @@ class ProxyServerImpl final : public ProxyServer {
             .refresher = watcher_.get(),
             .admin = admin_calls_.get(),
             .guard = &guard_,
+            .isolation = &isolation_,
             .default_deadline = options_.default_deadline,
             .interrupt = [this] { Interrupt(); }};
   }
@@ -192,6 +195,7 @@ class ProxyServerImpl final : public ProxyServer {
     std::lock_guard lock(stop_mutex_);
     if (stopped_) return;
     stopped_ = true;
+    isolation_.Stop();
     host_.holds()->Stop();
     changes_.Interrupt();
     timer_.After(kLastAnswers, [this] { Interrupt(); });
@@ -262,6 +266,13 @@ class ProxyServerImpl final : public ProxyServer {
             .lists_peers = rpc::PeerBindings::OfProcess().has_list()};
   }
 
+  // Drivers repeat a request after this error, and choose their proxy anew.
+  void SendRequestsAway() {
+    guard_.operations().CancelRepeatable(
+        absl::CancelledError("this proxy cannot reach the cluster; send the request to another one"));
+    host_.in_flight()->CancelRunning();
+  }
+
   void CancelOverdueRequests() {
     if (stopped_) return;  // a stopped timer runs its functions at once
     guard_.operations().CancelOverdue();
@@ -293,6 +304,7 @@ class ProxyServerImpl final : public ProxyServer {
                           .timer = &timer_,
                           .default_deadline = options_.default_deadline}};
   Diagnostics diagnostics_{host_.table(), &metadata_endpoints_, &metadata_pool_};
+  IsolationWatch isolation_{&metadata_endpoints_, &metadata_pool_, [this] { SendRequestsAway(); }};
   std::unique_ptr<MetadataWatcher> watcher_;
   std::unique_ptr<WorkloadLink> workload_;
   std::unique_ptr<AdminCalls> admin_calls_;

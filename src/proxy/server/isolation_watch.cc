@@ -1,0 +1,84 @@
+#include "proxy/server/isolation_watch.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "common/logging.h"
+#include "health/ask_members.h"
+
+namespace terrane::proxy {
+namespace {
+
+constexpr std::chrono::milliseconds kTimeForMetadataPing(700);
+constexpr std::chrono::milliseconds kBetweenMetadataPings(250);
+constexpr std::chrono::seconds kSilenceOfIsolation(2);
+constexpr std::chrono::hours kLongestIsolation(24 * 365);
+// Requests that drivers have sent before they knew arrive in this time.
+constexpr std::chrono::milliseconds kUntilDriversKnow(250);
+
+}  // namespace
+
+IsolationWatch::IsolationWatch(const KnownEndpoints* metadata, rpc::ChannelPool* pool, std::function<void()> send_away)
+    : metadata_(*metadata), pool_(*pool), send_away_(std::move(send_away)), thread_([this] { Run(); }) {}
+
+void IsolationWatch::NoteSilence() {
+  const std::lock_guard lock(mutex_);
+  if (!std::exchange(has_silence_, true)) wake_.notify_all();
+}
+
+void IsolationWatch::SetListener(std::function<void(bool)> listener) {
+  const std::lock_guard lock(listener_mutex_);
+  listener_ = std::move(listener);
+}
+
+void IsolationWatch::Stop() {
+  {
+    const std::lock_guard lock(mutex_);
+    stopping_ = true;
+  }
+  wake_.notify_all();
+  if (thread_.joinable()) thread_.join();
+}
+
+void IsolationWatch::Run() {
+  do {
+    {
+      std::unique_lock lock(mutex_);
+      wake_.wait(lock, [this] { return stopping_ || std::exchange(has_silence_, false); });
+    }
+    if (AwaitMajority(kSilenceOfIsolation) || !Pause({})) continue;
+    LogWarn("proxy", "reaches neither a shard nor most metadata nodes; asks drivers to prefer another proxy");
+    Announce(true);
+    if (Pause(kUntilDriversKnow)) send_away_();
+    if (AwaitMajority(kLongestIsolation)) LogInfo("proxy", "reaches most metadata nodes again");
+    Announce(false);
+  } while (Pause(kBetweenMetadataPings));
+}
+
+bool IsolationWatch::ReachesMajority() const {
+  std::vector<health::AskedMember> nodes;
+  for (std::string& endpoint : metadata_.Present()) nodes.push_back({"", std::move(endpoint), std::nullopt});
+  health::AskMembers(&pool_, kTimeForMetadataPing, &nodes);
+  return 2 * std::ranges::count_if(nodes, [](const auto& node) { return node.report.has_value(); }) > std::ssize(nodes);
+}
+
+bool IsolationWatch::AwaitMajority(std::chrono::nanoseconds most) {
+  const MonotonicTime end = Clock::System()->Now() + most;
+  for (std::chrono::nanoseconds pause{0}; Clock::System()->Now() < end && Pause(pause); pause = kBetweenMetadataPings) {
+    if (ReachesMajority()) return true;
+  }
+  return false;
+}
+
+void IsolationWatch::Announce(bool cut_off) {
+  const std::lock_guard lock(listener_mutex_);
+  if (listener_) listener_(cut_off);
+}
+
+bool IsolationWatch::Pause(std::chrono::nanoseconds pause) {
+  std::unique_lock lock(mutex_);
+  return !wake_.wait_for(lock, pause, [this] { return stopping_; });
+}
+
+}  // namespace terrane::proxy

@@ -1,0 +1,56 @@
+// Finds out whether this proxy is cut off from the cluster, so that its drivers can move to another one.
+//
+// A silent replica alone says little, because it may be dead. So the watch then pings the metadata nodes. The proxy is cut
+// off if most of them stay silent too, and until most of them answer again.
+#pragma once
+
+#include <condition_variable>
+#include <functional>
+#include <mutex>
+#include <thread>
+
+#include "common/known_endpoints.h"
+
+namespace terrane::rpc {
+class ChannelPool;
+}
+
+namespace terrane::proxy {
+
+// Thread-safe.
+class IsolationWatch {
+ public:
+  // The pointers must outlive this object. `send_away` ends the requests that may try another proxy. It is called a moment
+  // after the listener has heard that the proxy is cut off.
+  IsolationWatch(const KnownEndpoints* metadata, rpc::ChannelPool* pool, std::function<void()> send_away);
+  ~IsolationWatch() { Stop(); }
+
+  // A replica has not answered a request. Does not block.
+  void NoteSilence();
+  // Replaces the listener, which is called on the watch's thread and must not block. May be null.
+  void SetListener(std::function<void(bool cut_off)> listener);
+  // May be called twice.
+  void Stop();
+
+ private:
+  void Run();
+  bool ReachesMajority() const;
+  // Returns false if the time is over, or the watch stops, before a majority answers.
+  bool AwaitMajority(std::chrono::nanoseconds most);
+  void Announce(bool cut_off);
+  // Returns false if the watch stops.
+  bool Pause(std::chrono::nanoseconds pause);
+
+  const KnownEndpoints& metadata_;
+  rpc::ChannelPool& pool_;
+  const std::function<void()> send_away_;
+  std::mutex mutex_;
+  std::condition_variable wake_;
+  bool has_silence_ = false;
+  bool stopping_ = false;
+  std::mutex listener_mutex_;
+  std::function<void(bool)> listener_;
+  std::thread thread_;
+};
+
+}  // namespace terrane::proxy
