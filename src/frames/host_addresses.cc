@@ -28,8 +28,10 @@ absl::StatusOr<HostAddresses::List> AskResolver(const std::string& host) {
   wanted.ai_family = AF_UNSPEC;
   wanted.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
-  if (const int error = getaddrinfo(host.c_str(), nullptr, &wanted, &found); error != 0)
-    return Unavailable(gai_strerror(error));
+  if (const int error = getaddrinfo(host.c_str(), nullptr, &wanted, &found); error != 0) {
+    return error == EAI_NONAME || error == EAI_NODATA ? NotFound(gai_strerror(error))
+                                                      : Unavailable(gai_strerror(error));
+  }
   HostAddresses::List list;
   for (const addrinfo* one = found; one != nullptr; one = one->ai_next) {
     std::array<char, NI_MAXHOST> text{};
@@ -38,7 +40,7 @@ absl::StatusOr<HostAddresses::List> AskResolver(const std::string& host) {
     if (is_readable && std::ranges::count(list, text.data()) == 0) list.emplace_back(text.data());
   }
   freeaddrinfo(found);
-  if (list.empty()) return Unavailable("it has no address");
+  if (list.empty()) return NotFound("it has no address");
   return list;
 }
 
@@ -62,11 +64,26 @@ class HostAddresses::State : public std::enable_shared_from_this<State> {
                        known.is_asked ? "the name server is silent" : MessageOf(known.failure));
   }
 
+  std::string Trouble() {
+    constexpr std::chrono::seconds kSilent(3);
+    constexpr std::chrono::seconds kLately(10);
+    const std::lock_guard lock(mutex_);
+    const MonotonicTime now = clock_.Now();
+    for (const auto& [name, host] : hosts_) {
+      if (host.addresses == nullptr) continue;
+      if (host.is_asked && now > host.asked + kSilent) return StrCat("no answer for ", name);
+      if (absl::IsUnavailable(host.failure) && now < host.answered + kLately)
+        return StrCat(name, ": ", MessageOf(host.failure));
+    }
+    return "";
+  }
+
  private:
   struct Host {
     std::shared_ptr<const List> addresses;
     absl::Status failure;  // of the last look-up
     MonotonicTime answered = MonotonicTime::min();
+    MonotonicTime asked{0};
     bool is_asked = false;
   };
 
@@ -75,6 +92,7 @@ class HostAddresses::State : public std::enable_shared_from_this<State> {
     Host& host = hosts_[name];
     if (host.is_asked || clock_.Now() < host.answered + max_age) return host;
     host.is_asked = true;
+    host.asked = clock_.Now();
     max_age < kWhileConnected ? waiting_.push_front(name) : waiting_.push_back(name);
     if (threads_ < kLookUpsAtOnce) {
       ++threads_;
@@ -142,6 +160,10 @@ void HostAddresses::Prepare(const std::vector<std::string>& endpoints) {
   for (const std::string& endpoint : endpoints) {
     if (HasHostName(endpoint)) Known(HostOf(endpoint), kWhileUnused);
   }
+}
+
+std::string HostAddresses::Trouble() const {
+  return state_->Trouble();
 }
 
 bool HasMoved(const HostAddresses::List& former, const HostAddresses::List& present) {

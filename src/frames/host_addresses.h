@@ -24,7 +24,7 @@ class HostAddresses {
  public:
   // IP addresses as text, the preferred one first.
   using List = std::vector<std::string>;
-  // May block for long.
+  // May block for long. kNotFound: the name server knows no address.
   using LookUp = std::function<absl::StatusOr<List>(const std::string& host)>;
 
   // How old a look-up may be: for a host with a working connection, and for one without.
@@ -41,6 +41,8 @@ class HostAddresses {
   absl::StatusOr<std::shared_ptr<const List>> Await(const std::string& host, MonotonicTime until);
   // Looks up the names of endpoints that may be needed later, when the name server may be silent.
   void Prepare(const std::vector<std::string>& endpoints);
+  // Why the name server has not answered lately for a name that it once knew, for people. Empty: no such trouble.
+  std::string Trouble() const;
 
  private:
   class State;

@@ -41,6 +41,8 @@ class Examination {
     if (!hangs) CheckDiskSpeed();
     CheckDiskSpace();
     CheckFiles();
+    if (!lacks_state) CheckRepair();
+    CheckNames();
     CheckClock();
   }
 
@@ -147,6 +149,20 @@ class Examination {
     Add(Kind::kDamage, NameOf(view_), " has a damaged file that it cannot repair. ",
         group_.size() > 1 ? "Check its disk, and replace the replica" : "Check its disk, and restore a backup",
         ". The damage: ", condition_.file_check().damage());
+  }
+
+  void CheckRepair() {
+    if (condition_.repaired_damage().empty()) return;
+    Add(Kind::kRepaired, NameOf(view_),
+        " has just replaced damaged data. Check its disk. The damage: ", condition_.repaired_damage())
+        .warning = true;
+  }
+
+  void CheckNames() {
+    if (condition_.name_server().empty()) return;
+    Add(Kind::kNames, NameOf(view_), " cannot look up host names (", condition_.name_server(),
+        "). It uses their last addresses; repair DNS before a process starts or moves")
+        .warning = true;
   }
 
   void CheckClock() {

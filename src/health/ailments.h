@@ -26,6 +26,8 @@ struct Ailment {
     kLag,
     kFullDisk,
     kDamage,
+    kRepaired,
+    kNames,
     kClock,
     kTimeAhead
   };

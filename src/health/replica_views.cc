@@ -77,18 +77,27 @@ std::string NextStepFor(std::span<const v1::ReplicaView> group) {
   if (group.empty()) return "Start its replicas";
   const std::string& shard = group.front().shard();
   std::vector<std::string> missing;
+  std::vector<std::string> empty;
   for (const v1::ReplicaView& view : group) {
     if (view.answers() && view.leader())
       return StrCat("Its leader at ", view.endpoint(), " runs. Check its disk, its load and its network");
     if (!view.answers() && !view.learner()) missing.push_back(view.endpoint());
+    if (view.answers() && !view.learner() && view.has_condition() && view.last() == 0) empty.push_back(view.endpoint());
+  }
+  const std::string recover = shard.empty() ? "terrane metadata recover" : "terrane shard recover " + shard;
+  const auto voters = static_cast<size_t>(std::ranges::count(group, false, &v1::ReplicaView::learner));
+  if (!empty.empty() && 2 * empty.size() >= voters) {
+    return StrCat("No log is left at ", absl::StrJoin(empty, " and "),
+                  ": the directories are new, or damaged data was set aside (*.damaged). Stop those processes and put "
+                  "their data back. If it is lost for good: ",
+                  empty.size() == voters ? "restore a backup" : recover);
   }
   if (MajorityAnswers(group))
     return "Most of its members run, but have elected no leader. Check their disks, and the network between them";
   std::string start = StrCat(missing.size() == 1 ? "Start the process at " : "Start the processes at ",
                              absl::StrJoin(missing, " and "), ", or check the network");
   if (std::ranges::none_of(group, &v1::ReplicaView::answers)) return start;
-  return StrCat(start, ". If they are lost for good: ",
-                shard.empty() ? "terrane metadata recover" : "terrane shard recover " + shard);
+  return StrCat(start, ". If they are lost for good: ", recover);
 }
 
 }  // namespace terrane::health

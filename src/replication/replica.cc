@@ -129,6 +129,7 @@ Replica::Replica(Options options, StateMachine* machine, Recovery recovery)
   if (recovery.lacks_state) {
     const std::lock_guard lock(mutex_);
     LackStateLocked(*recovery.lacks_state);
+    if (repair_.why.find("damaged") != std::string::npos) last_damage_ = repair_.why;
     repair_.needed = std::max(core_.commit(), Position(1));  // an earlier state has no members
     repair_.whole = core_.applied() > Position() && core_.applied() >= core_.log().base();
     outgoing_.GiveUpAll();

@@ -77,6 +77,8 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   Position Committed() const override { return Position(published_commit_.load()); }
   void CutLog(std::function<void(absl::Status)> done) override;
   bool StateIsDamaged(const absl::Status& why) override;
+  std::string ToleratedDamage() const override;
+  void DamageIsGone(const std::string& damage) override;
   absl::Status TransferLeadership(ReplicaId to) override;
   void ChangeMember(MemberChange change, ReplicaId replica, const std::string& address,
                     std::function<void(absl::Status)> done) override;
@@ -275,9 +277,11 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   std::atomic<uint64_t> held_bytes_{0};
   std::atomic<bool> holding_{false};
 
-  Copy copy_;                         // under mutex_
-  CheckpointFetcher fetcher_;         // under mutex_
-  StateRepair repair_;                // under mutex_, like the next three
+  Copy copy_;                                         // under mutex_
+  CheckpointFetcher fetcher_;                         // under mutex_
+  StateRepair repair_;                                // under mutex_, like the next three
+  std::string last_damage_ = options_.why_set_aside;  // this one and the next: for the condition
+  MonotonicTime repaired_at_ = Now();
   std::string tolerated_damage_;      // with which this leader serves; "": none
   std::optional<Term> spoiled_term_;  // it has lost its state while it served in this term, and serves no more in it
   MonotonicTime step_down_at_{0};     // for a leader that can neither serve nor transfer its leadership

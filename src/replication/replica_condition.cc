@@ -3,6 +3,7 @@
 
 #include "common/disk.h"
 #include "replication/replica.h"
+#include "replication/state_mark.h"
 
 namespace terrane::replication {
 
@@ -38,6 +39,10 @@ v1::ReplicaCondition Replica::ConditionLocked() const {
   condition.set_sync_ms(std::chrono::duration_cast<std::chrono::milliseconds>(writer_.Delay(now)).count());
   conditions_.AddUnheard(now, &condition);
   DescribeCopyLocked(&condition);
+  // A small store is repaired before an operator looks.
+  constexpr std::chrono::seconds kRepairStaysVisible(15);
+  if (now < repaired_at_ + kRepairStaysVisible && tolerated_damage_.empty())
+    condition.set_repaired_damage(PrintableText(last_damage_));
   return condition;
 }
 

@@ -146,6 +146,11 @@ void Replica::OnLogDamaged(const LogPlace& place, const absl::Status& why) {
   if (removing_damage_.exchange(true)) return;
   LogWarn("replication", "removes a damaged part of its log",
           {{"group", options_.identity.group}, {"replica", options_.identity.replica}, {"why", MessageOf(why)}});
+  {
+    const std::lock_guard lock(mutex_);
+    last_damage_ = MessageOf(why);
+    repaired_at_ = Now();
+  }
   apply_.WhenApplied(place.last, [this, segment = place.segment] {
     // The core hears of the applied position only after this task.
     apply_.PushTask(

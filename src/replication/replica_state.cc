@@ -117,9 +117,24 @@ bool Replica::StateIsDamaged(const absl::Status& why) {
   return true;
 }
 
+std::string Replica::ToleratedDamage() const {
+  const std::lock_guard lock(mutex_);
+  return tolerated_damage_;
+}
+
+void Replica::DamageIsGone(const std::string& damage) {
+  const std::lock_guard lock(mutex_);
+  if (tolerated_damage_ != damage) return;
+  LogInfo("replication", "the damage of its state is gone",
+          {{"group", options_.identity.group}, {"replica", options_.identity.replica}});
+  last_damage_ = std::exchange(tolerated_damage_, "");
+  repaired_at_ = Now();
+}
+
 void Replica::GiveUpStateLocked(const std::string& why) {
   if (!repair_.why.empty()) return;
   tolerated_damage_.clear();
+  last_damage_ = why;
   LackStateLocked(why);
   repair_.whole = true;
   outgoing_.GiveUpAll();
@@ -216,6 +231,7 @@ absl::Status Replica::ReplaceState(const std::filesystem::path& checkpoint, Posi
   const std::lock_guard lock(mutex_);
   held_up_.clear();
   tolerated_damage_.clear();
+  if (repair_.why == last_damage_) repaired_at_ = Now();
   ResumeApplyingLocked(position);
   return absl::OkStatus();
 }

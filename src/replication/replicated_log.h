@@ -173,6 +173,7 @@ class ReplicatedLog {
 
     // Old data that may be deleted if a checkpoint has no room otherwise, and the group does not depend on it.
     std::vector<std::filesystem::path> set_aside;
+    std::string why_set_aside;  // if that happened just before this start
     // Compares a file of a checkpoint with its own checksums, before it is sent. kDataLoss: it is damaged. Called on any
     // thread, also after Stop. Null: InstallCheckpoint checks all.
     std::function<absl::Status(const std::filesystem::path&)> check_file;
@@ -251,6 +252,10 @@ class ReplicatedLog {
   // The owner has found damage in the state. Returns true if this replica now replaces it by a peer's state; it keeps its
   // log and its vote, and serves nothing meanwhile. False: no other replica has a sound state, so this one continues.
   virtual bool StateIsDamaged(const absl::Status& /*why*/) { return false; }
+  // The damage with which this leader continues. Empty: there is none.
+  virtual std::string ToleratedDamage() const { return ""; }
+  // The owner has read that part of the state again, and found it sound. So peers may fetch the state.
+  virtual void DamageIsGone(const std::string& /*damage*/) {}
 
   // Transfers the leadership to `to` or, with 0, to the most up-to-date voter. Use it before a planned stop. Does
   // nothing if this replica does not lead. kFailedPrecondition: no voter answers that has a state and a good enough disk.

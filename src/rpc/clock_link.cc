@@ -6,6 +6,7 @@
 
 #include "common/logging.h"
 #include "common/status.h"
+#include "rpc/machine_condition.h"
 #include "terrane/v1/metadata.grpc.pb.h"
 
 namespace terrane::rpc {
@@ -25,22 +26,7 @@ std::string KernelWord(const std::string& name) {
   return word;
 }
 
-milliseconds HybridAhead(HybridClock* hybrid) {
-  const WallTime time = hybrid->Wall();
-  return std::max(time - ClusterClock::OfProcess().Wall(), milliseconds(0));
-}
-
 }  // namespace
-
-void DescribeClock(HybridClock* hybrid, v1::ReplicaCondition* condition) {
-  const ClockTrust trust = ClusterClock::OfProcess().Look();
-  const milliseconds ahead = HybridAhead(hybrid);
-  if (!trust.HasJudge() && !trust.IsSuspect() && ahead <= HybridClock::kMaxAhead) return;
-  v1::ClockCondition& clock = *condition->mutable_clock();
-  clock.set_offset_ms(trust.Offset().count());
-  clock.set_suspect(trust.IsSuspect());
-  clock.set_hybrid_ahead_ms(ahead.count());
-}
 
 ClockLink::ClockLink(Options options)
     : options_(std::move(options)),

@@ -15,13 +15,9 @@
 #include "common/hybrid_clock.h"
 #include "common/metrics.h"
 #include "rpc/leader_client.h"
-#include "terrane/v1/condition.pb.h"
 #include "terrane/v1/metadata.pb.h"
 
 namespace terrane::rpc {
-
-// Does not block.
-void DescribeClock(HybridClock* hybrid, v1::ReplicaCondition* condition);
 
 class ClockLink {
  public:

@@ -155,6 +155,14 @@ TEST_F(AilmentsTest, NamesAWrongClockAndWarnsOnceOfTimeThatIsAhead) {
   EXPECT_THAT(After(0).warnings(), ElementsAre(HasSubstr("10 min ahead of the clocks")));
 }
 
+TEST_F(AilmentsTest, WarnsOfASilentNameServerAndOfRepairedDamage) {
+  Condition(1).set_name_server("no answer for db2");
+  Condition(2).set_repaired_damage("000012.sst: wrong checksum");
+  EXPECT_THAT(After(0).problems(), IsEmpty());
+  EXPECT_THAT(After(0).warnings(), ElementsAre(AllOf(HasSubstr("db1:7420"), HasSubstr("DNS")),
+                                               AllOf(HasSubstr("db2:7420"), HasSubstr("000012.sst"))));
+}
+
 TEST_F(AilmentsTest, NamesDamageThatStays) {
   Condition(1).mutable_file_check()->set_damage("000012.sst: wrong checksum");
   EXPECT_THAT(After(0).problems(), ElementsAre(AllOf(HasSubstr("db1:7420"), HasSubstr("000012.sst"))));

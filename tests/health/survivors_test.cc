@@ -57,6 +57,19 @@ TEST(SurvivorsTest, AdvisesNoRecoveryWhileAnyMemberHasALeader) {
   EXPECT_THAT(survey.status().problems(), ElementsAre(HasSubstr("Check the network from this proxy to its leader")));
 }
 
+TEST(SurvivorsTest, NamesMembersWithoutALog) {
+  std::vector asked = {AnsweringMember("", 1), AnsweringMember("", 2), AnsweringMember("", 3)};
+  const auto problems_without_log = [&](size_t member) {
+    asked[member].report->set_last(0);
+    asked[member].report->mutable_condition();
+    return ViewOfSurvivors(asked, 0).status().problems();
+  };
+  EXPECT_THAT(problems_without_log(0), ElementsAre(HasSubstr("have elected no leader")));
+  EXPECT_THAT(problems_without_log(1),
+              ElementsAre(::testing::ContainsRegex("db1:7420 and db2:7420.*metadata recover")));
+  EXPECT_THAT(problems_without_log(2), ElementsAre(HasSubstr("restore a backup")));
+}
+
 TEST(SurvivorsTest, CountsAMemberWithTwoAddressesOnce) {
   std::vector asked = {AnsweringMember("", 3), AnsweringMember("", 3)};
   asked[1].endpoint = "10.0.0.3:7420";

@@ -302,7 +302,7 @@ TEST(GroupTest, HeartbeatsContinueWhileAllDisksHangAndAPeerStarts) {
   group.StopAll();
 }
 
-// Nobody can take over.
+// No other replica can take over.
 TEST(GroupTest, T56_ALeaderWhoseDiskComesBackFromACutGoesOn) {
   ReplicaGroup group(1);
   ASSERT_TRUE(group.StartAll().ok());

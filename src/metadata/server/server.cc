@@ -28,6 +28,7 @@
 #include "replication/transport_switch.h"
 #include "replication/unusable.h"
 #include "rpc/clock_link.h"
+#include "rpc/machine_condition.h"
 #include "rpc/peer_bindings.h"
 #include "rpc/server.h"
 
@@ -167,7 +168,8 @@ class Server final : public MetadataServer {
     log.join = options_.join;
     log.feature_level = options_.feature_level;
     log.timeouts = options_.timeouts;
-    log.describe = [this](v1::ReplicaCondition* condition) { rpc::DescribeClock(&hybrid_, condition); };
+    log.why_set_aside = options_.damage;
+    log.describe = [this](v1::ReplicaCondition* condition) { rpc::DescribeMachine(&hybrid_, condition); };
     transport_ = replication::MakeGrpcTransport({.identity = log.identity,
                                                  .members = members,
                                                  .tls = options_.tls,
@@ -294,6 +296,7 @@ absl::StatusOr<std::unique_ptr<MetadataServer>> MetadataServer::Start(MetadataSe
     server.reset();
     TERRANE_RETURN_IF_ERROR(SetAside(options.directory));
     options.join = true;
+    options.damage = MessageOf(status);
     status = open();
   }
   TERRANE_RETURN_IF_ERROR(status);

@@ -100,6 +100,7 @@ class RejoiningServer final : public ShardServer {
             {{"directory", options_.directory.native()}, {"why", MessageOf(why)}});
     TERRANE_RETURN_IF_ERROR(SetAside(options_.directory));
     options_.join = true;
+    options_.damage = absl::IsDataLoss(why) ? MessageOf(why) : "";
     return start_(OptionsOfLife());
   }
 

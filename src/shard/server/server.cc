@@ -33,9 +33,11 @@
 #include "replication/transport_switch.h"
 #include "rpc/channel.h"
 #include "rpc/clock_link.h"
+#include "rpc/machine_condition.h"
 #include "rpc/server.h"
 #include "shard/jobs/background_checks.h"
 #include "shard/jobs/compactor.h"
+#include "shard/jobs/damage_recheck.h"
 #include "shard/jobs/expiry.h"
 #include "shard/jobs/imports.h"
 #include "shard/jobs/index_builder.h"
@@ -184,6 +186,7 @@ class ShardServerImpl final : public ShardServer {
            metrics_.reset();
            retention_loop_->Stop();
            compaction_loop_->Stop();
+           recheck_->Stop();
          }},
     };
   }
@@ -382,6 +385,7 @@ class ShardServerImpl final : public ShardServer {
     if (options_.listener != nullptr) log.address = options_.advertise;  // the settings of a node name only itself
     log.join = options_.join;
     log.on_rejoin = options_.on_rejoin;
+    log.why_set_aside = options_.damage;
     log.set_aside = {options_.directory / "raft.damaged", options_.directory / "store.damaged"};
     log.keep_for_members_bytes = static_cast<uint64_t>(options_.keep_log_bytes);
     log.disk_reserve_bytes = static_cast<uint64_t>(options_.disk_reserve_bytes);
@@ -398,7 +402,7 @@ class ShardServerImpl final : public ShardServer {
     log.check_file = storage::CheckFileOfCheckpoint;
     log.transport = transport_.get();
     log.describe = [this](v1::ReplicaCondition* condition) {
-      rpc::DescribeClock(hybrid_, condition);
+      rpc::DescribeMachine(hybrid_, condition);
       condition->set_store_wait_ms(disk_watch_->Wait().count());
       if (checks_) *condition->mutable_file_check() = checks_->Describe();
     };
@@ -566,6 +570,7 @@ class ShardServerImpl final : public ShardServer {
       files_->Tidy();
       host_->applier().kept_views().Expire();
     });
+    recheck_ = std::make_unique<DamageRecheck>(host_->core().store, [this] { return host_->proposer().log(); });
     metrics_.emplace([this](metrics::Page* page) {
       statistics_->WriteMetrics(page);
       if (const auto* log = host_->proposer().log()) replication::WriteLogMetrics(*log, options_.shard, page);
@@ -625,6 +630,7 @@ class ShardServerImpl final : public ShardServer {
   const std::shared_ptr<storage::DiskWatch> disk_watch_ = std::make_shared<storage::DiskWatch>();
   std::unique_ptr<ShardHost> host_;
   std::unique_ptr<BackgroundChecks> checks_;  // null: they are switched off
+  std::unique_ptr<DamageRecheck> recheck_;
   std::unique_ptr<PeerReplicas> space_peers_;
   std::unique_ptr<SpaceWatch> space_;  // uses host_
   std::unique_ptr<StatisticsCollector> statistics_;

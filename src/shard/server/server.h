@@ -74,6 +74,7 @@ struct ShardServerOptions {
   std::function<bool(const absl::Status&)> on_refused;
   // Called in a group of several replicas when this directory is unusable but the group continues (set by rejoin.h).
   std::function<void(const absl::Status&)> on_rejoin;
+  std::string damage;  // for which the data was set aside just now (set by rejoin.h)
   // While running, a failing disk ends the process with exit code 70 (replication/replicated_log.h). So does damage
   // that a write or compaction finds, if there is no other voter.
 };
