@@ -1,11 +1,13 @@
 """Three nodes with default settings under checked traffic, on machines that can fall sick. They know each other by DNS names."""
 import contextlib
+import itertools
 import json
 import os
+import shutil
 import signal
 import sys
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
 import pymongo
@@ -34,14 +36,14 @@ def place_of(content: bytes, files: list[Path]) -> tuple[Path, int] | None:
 class SickMachines(BareMachines):
     """Each method that takes `victims` is a fault, which lasts for a `with` block."""
 
-    def __init__(self, site: Site, own_disks: bool) -> None:
+    def __init__(self, site: Site, own_disks: bool, preloads: bool) -> None:
         super().__init__(site, 3)
         addresses = self.network.addresses
         self.name_server = NameServer(addresses["app"], {f"{name}.shop.test": addresses[name] for name in self.names})
         (site.work / "resolv.conf").write_text(self.name_server.resolv_conf)
         for name in addresses:
             self.network.shell(name, f"mount --bind {site.work}/resolv.conf /etc/resolv.conf")
-        self.preloads = {name: Preload(site.work / f"{name}.faults") for name in self.names}
+        self.preloads = {name: Preload(site.work / f"{name}.faults") for name in self.names if preloads}
         self.disks = {name: Disk(site.work / name, 8 << 30, self.network.pids[name]) for name in self.names if own_disks}
         self.damaged: list[Callable[[], bool]] = []  # each tells whether its file is gone
         self.readers: list[threading.Thread] = []
@@ -56,8 +58,8 @@ class SickMachines(BareMachines):
 
     def start(self, *names: str) -> None:
         for name in names:
-            self.serve(name, "--advertise", self.address_of(name), "--join", ",".join(map(self.address_of, self.names)),
-                       **preload_environment(self.site.terrane, self.preloads[name].file))
+            variables = preload_environment(self.site.terrane, self.preloads[name].file) if self.preloads else {}
+            self.serve(name, "--advertise", self.address_of(name), "--join", ",".join(map(self.address_of, self.names)), **variables)
 
     def start_ended(self) -> list[str]:
         """As systemd would. Returns the nodes that had ended by themselves."""
@@ -150,6 +152,16 @@ class SickMachines(BareMachines):
             self.flip(faults, victims, contents, log_files)
             self.start(*victims)
             yield
+        if victims == self.names:
+            self.put_data_back()
+
+    def put_data_back(self) -> None:
+        """What `terrane status` advises if all have set their data aside."""
+        self.kill(*self.names)
+        for aside in (path for name in self.names for path in self.data_of(name).glob("*.damaged")):
+            shutil.rmtree(aside.with_suffix(""))
+            aside.rename(aside.with_suffix(""))
+        self.start(*self.names)
 
     @contextlib.contextmanager
     def frozen(self, victims: list[str]) -> Iterator[None]:
@@ -174,8 +186,17 @@ class SickMachines(BareMachines):
             links = list(zip(victims, victims[1:] + victims[:1]))
         else:
             links = [(victim, other) for victim in victims for other in self.names if other != victim]
+        with self.lost_links([link if outgoing else link[::-1] for link in links]):
+            yield
+
+    def apart(self, victims: list[str]) -> contextlib.AbstractContextManager[None]:
+        """Only the application reaches the victims."""
+        return self.lost_links([link for link in itertools.permutations(self.names, 2) if set(link) & set(victims)])
+
+    @contextlib.contextmanager
+    def lost_links(self, links: Sequence[tuple[str, ...]]) -> Iterator[None]:
         lost: dict[str, list[str]] = {}
-        for caller, called in (link if outgoing else link[::-1] for link in links):
+        for caller, called in links:
             lost.setdefault(caller, []).append(f"{self.network.addresses[called]}:7420")
         with contextlib.ExitStack() as faults:
             for caller, endpoints in lost.items():

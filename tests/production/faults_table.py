@@ -11,7 +11,7 @@ from typing import Any
 import pymongo
 
 from faults_machines import SickMachines
-from site_of_test import SOURCE, Site
+from site_of_test import SOURCE, Site, need_namespaces
 
 sys.path.append(str(SOURCE / "tests/support"))
 from machine_faults import FOREVER_MS, HOUR, SAYS, STATUS_SECONDS  # noqa: E402
@@ -50,6 +50,7 @@ FAULTS = {
     "dns": Fault("silent DNS", SickMachines.silent_names, "names", stops_all=False),
     "calls-out": Fault("one way: its calls are lost", partial(SickMachines.one_way, outgoing=True), "link"),
     "calls-in": Fault("one way: calls to it are lost", partial(SickMachines.one_way, outgoing=False), "link"),
+    "apart": Fault("cut off from the other nodes", SickMachines.apart, "absent"),
     "kill": Fault("kill -9", SickMachines.killed, "absent"),
     "power": Fault("power cut", SickMachines.without_power, "absent"),
 }
@@ -58,7 +59,7 @@ FAULTS = {
 class Row:
     def __init__(self, site: Site, kind: str, target: str) -> None:
         self.fault, self.target = FAULTS[kind], target
-        self.machines = machines = SickMachines(site, own_disks=kind == "power")
+        self.machines = machines = SickMachines(site, own_disks=kind == "power", preloads=self.fault.says in ("sync", "read", "clock"))
         self.traffic = machines.traffic
         holders = machines.holders("s1")
         self.victims = {"leader": holders[:1], "follower": holders[1:2], "all": machines.names}[target]
@@ -79,7 +80,6 @@ class Row:
         return bool(re.search(SAYS[self.fault.says], line)) and (self.target == "all" or any(place in line for place in places))
 
     def is_repaired(self) -> bool:
-        """A repair can be over between two looks at the status."""
         machines = self.machines
         return bool(machines.damaged) and all(is_gone() for is_gone in machines.damaged) and machines.has_all_copies(1)
 
@@ -88,9 +88,6 @@ class Row:
             lines = self.machines.complaints(self.asked)
             if named := list(filter(self.names_the_fault, lines)):
                 self.line, self.named_after = named[0], time.monotonic() - began
-                return
-            if self.is_repaired():
-                self.line = "(repaired before `status` showed it)"
                 return
             self.line = f"(only: {lines[0]})" if lines else self.line
             time.sleep(0.3)
@@ -161,3 +158,11 @@ class Row:
         return [self.fault.title, self.target, f"{lasted:.0f} s", str(seen.requests), str(len(seen.errors)), f"{seen.longest:.1f} s",
                 self.line or "none", "" if self.named_after is None else f"{self.named_after:.1f} s", gone, lost,
                 "; ".join(f"{failure:.250}" for failure in self.failures) or "ok"]
+
+
+def check_row(site: Site, kind: str, target: str) -> None:
+    """A row as a test."""
+    need_namespaces()
+    cells = Row(site, kind, target).run()
+    print(*cells, sep=" | ")
+    assert cells[-1] == "ok", cells[-1]

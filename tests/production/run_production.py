@@ -24,8 +24,10 @@ import collated_restores
 import compatibility
 import console
 import dates
+import downgrade
 import dumps
 import expression_errors
+import faults_table
 import foreign_certificates
 import founding
 import health_reports
@@ -212,6 +214,10 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "CursorsAndTransactionsOutliveChangesOfRoles": links.sessions_outlive_changes_of_roles,
     "FrozenNodesAndLostPacketsCostAFailover": links.frozen_nodes_and_lost_packets_cost_a_failover,
     "NodesOutlastASilentNameServer": links.nodes_outlast_a_silent_name_server,
+    "StatusNamesASilentNameServer": lambda site: faults_table.check_row(site, "dns", "follower"),
+    "DriversLeaveANodeThatCannotCallOthers": lambda site: faults_table.check_row(site, "calls-out", "leader"),
+    "ReplicasRecoverWhenDamageOnAllIsGone": lambda site: faults_table.check_row(site, "data-bit", "all"),
+    "OldReleaseRunsAgainAfterAKillDuringACopy": downgrade.old_release_runs_again_after_a_kill_during_a_copy,
     "LeadersSpreadOverHosts": node_changes.leaders_spread_over_hosts,
     "ClosesADatabaseToAllButItsWriter": closed_database.admits_only_its_writer,
     "TakesTheCredentialsOfMongodb": closed_database.takes_credentials,
