@@ -52,6 +52,8 @@ class Mongodb:
         self.processes: dict[int, subprocess.Popen[bytes]] = {}
         for index in range(3):
             self.start(index)
+        for index in range(3):
+            self.ask(index, "ping")
         members = [{"_id": index, "host": address} for index, address in enumerate(self.addresses)]
         self.ask(0, "replSetInitiate", {"_id": "rs", "members": members})
         self.await_health()
