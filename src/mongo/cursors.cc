@@ -53,6 +53,12 @@ bool Cursors::AwaitsChanges(int64_t id) {
   return found != entries_.end() && (found->second.cursor->changes != nullptr || found->second.cursor->tail != nullptr);
 }
 
+bool Cursors::IsChangeStream(int64_t id) {
+  std::lock_guard lock(mutex_);
+  const auto found = entries_.find(id);
+  return found != entries_.end() && found->second.cursor->changes != nullptr;
+}
+
 bool Cursors::Kill(int64_t id, std::optional<std::string_view> user) {
   std::unique_lock lock(mutex_);
   if (const auto found = entries_.find(id); user && found != entries_.end() && found->second.cursor->user != *user)

@@ -65,6 +65,7 @@ class Cursors {
   void GiveBack(int64_t id, MonotonicTime now);
   // Whether it is a change stream or a tailable cursor.
   bool AwaitsChanges(int64_t id);
+  bool IsChangeStream(int64_t id);
   // A borrowed cursor ends after its batch. False: there is no such cursor of this user. nullopt: of any user.
   bool Kill(int64_t id, std::optional<std::string_view> user = std::nullopt);
   void KillIf(const std::function<bool(const Cursor&)>& condition);

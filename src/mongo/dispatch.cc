@@ -205,7 +205,10 @@ Task RunAsStatement(Command& command, const KnownCommand* known, absl::Status ad
 }
 
 bool DriversRepeat(Command& command, const KnownCommand& known) {
-  if (command.awaits_changes || command.work() != Work::kOther) return true;
+  if (command.awaits_changes) return command.shared.cursors.IsChangeStream(command.value.AsInt64());
+  // In a replica set, drivers send no recovery token. So another proxy could not find the outcome of a commit.
+  if (command.work() == Work::kEndOfTransaction) return command.shared.topology.set_name().empty();
+  if (command.work() != Work::kOther) return true;
   if (known.run != Aggregate) return known.run == Find || known.run == Count || known.run == Distinct;
   const ValueView stages = command.arguments.Any("pipeline").value_or(ValueView());
   return stages.IsContainer() && !document::WritingStage(stages.AsDocument());

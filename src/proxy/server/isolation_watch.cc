@@ -1,6 +1,8 @@
 #include "proxy/server/isolation_watch.h"
 
 #include <algorithm>
+#include <map>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -10,8 +12,9 @@
 namespace terrane::proxy {
 namespace {
 
-constexpr std::chrono::milliseconds kTimeForMetadataPing(700);
-constexpr std::chrono::milliseconds kBetweenMetadataPings(250);
+constexpr size_t kMostPingedShards = 4;
+constexpr std::chrono::milliseconds kTimeForAPing(700);
+constexpr std::chrono::milliseconds kBetweenGroupPings(250);
 constexpr std::chrono::seconds kSilenceOfIsolation(2);
 constexpr std::chrono::hours kLongestIsolation(24 * 365);
 // Requests that drivers have sent before they knew arrive in this time.
@@ -19,8 +22,11 @@ constexpr std::chrono::milliseconds kUntilDriversKnow(250);
 
 }  // namespace
 
-IsolationWatch::IsolationWatch(const KnownEndpoints* metadata, rpc::ChannelPool* pool, std::function<void()> send_away)
-    : metadata_(*metadata), pool_(*pool), send_away_(std::move(send_away)), thread_([this] { Run(); }) {}
+IsolationWatch::IsolationWatch(const KnownEndpoints* metadata, const routing::RouteTable* routes,
+                               rpc::ChannelPool* pool, std::function<void()> send_away)
+    : metadata_(*metadata), routes_(*routes), pool_(*pool), send_away_(std::move(send_away)), thread_([this] {
+        Run();
+      }) {}
 
 void IsolationWatch::NoteSilence() {
   const std::lock_guard lock(mutex_);
@@ -48,24 +54,32 @@ void IsolationWatch::Run() {
       wake_.wait(lock, [this] { return stopping_ || std::exchange(has_silence_, false); });
     }
     if (AwaitMajority(kSilenceOfIsolation) || !Pause({})) continue;
-    LogWarn("proxy", "reaches neither a shard nor most metadata nodes; asks drivers to prefer another proxy");
+    LogWarn("proxy", "reaches no majority of a shard or of the metadata service; asks drivers to prefer another proxy");
     Announce(true);
     if (Pause(kUntilDriversKnow)) send_away_();
-    if (AwaitMajority(kLongestIsolation)) LogInfo("proxy", "reaches most metadata nodes again");
+    if (AwaitMajority(kLongestIsolation)) LogInfo("proxy", "reaches the cluster again");
     Announce(false);
-  } while (Pause(kBetweenMetadataPings));
+  } while (Pause(kBetweenGroupPings));
 }
 
 bool IsolationWatch::ReachesMajority() const {
-  std::vector<health::AskedMember> nodes;
-  for (std::string& endpoint : metadata_.Present()) nodes.push_back({"", std::move(endpoint), std::nullopt});
-  health::AskMembers(&pool_, kTimeForMetadataPing, &nodes);
-  return 2 * std::ranges::count_if(nodes, [](const auto& node) { return node.report.has_value(); }) > std::ssize(nodes);
+  std::vector<health::AskedMember> members;
+  for (std::string& endpoint : metadata_.Present()) members.push_back({"", std::move(endpoint), std::nullopt});
+  const auto routes = routes_.Get();
+  size_t shards = 0;
+  for (const auto& [name, shard] : routes->shards()) {
+    if (++shards > kMostPingedShards) break;
+    for (const std::string& endpoint : shard.replicas) members.push_back({name, endpoint, std::nullopt});
+  }
+  health::AskMembers(&pool_, kTimeForAPing, &members);
+  std::map<std::string, int> margins;  // answers less silences, by group
+  for (const health::AskedMember& member : members) margins[member.shard] += member.report ? 1 : -1;
+  return std::ranges::any_of(margins, [](const auto& group) { return group.second > 0; });
 }
 
 bool IsolationWatch::AwaitMajority(std::chrono::nanoseconds most) {
   const MonotonicTime end = Clock::System()->Now() + most;
-  for (std::chrono::nanoseconds pause{0}; Clock::System()->Now() < end && Pause(pause); pause = kBetweenMetadataPings) {
+  for (std::chrono::nanoseconds pause{0}; Clock::System()->Now() < end && Pause(pause); pause = kBetweenGroupPings) {
     if (ReachesMajority()) return true;
   }
   return false;

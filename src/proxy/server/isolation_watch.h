@@ -1,7 +1,7 @@
 // Finds out whether this proxy is cut off from the cluster, so that its drivers can move to another one.
 //
-// A silent replica alone says little, because it may be dead. So the watch then pings the metadata nodes. The proxy is cut
-// off if most of them stay silent too, and until most of them answer again.
+// A silent replica alone says little, because it may be dead. So the watch then pings the members of the metadata service
+// and of some shards. The proxy is cut off while no majority of any of these groups answers.
 #pragma once
 
 #include <condition_variable>
@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "common/known_endpoints.h"
+#include "routing/route_table.h"
 
 namespace terrane::rpc {
 class ChannelPool;
@@ -22,7 +23,8 @@ class IsolationWatch {
  public:
   // The pointers must outlive this object. `send_away` ends the requests that may try another proxy. It is called a moment
   // after the listener has heard that the proxy is cut off.
-  IsolationWatch(const KnownEndpoints* metadata, rpc::ChannelPool* pool, std::function<void()> send_away);
+  IsolationWatch(const KnownEndpoints* metadata, const routing::RouteTable* routes, rpc::ChannelPool* pool,
+                 std::function<void()> send_away);
   ~IsolationWatch() { Stop(); }
 
   // A replica has not answered a request. Does not block.
@@ -34,7 +36,7 @@ class IsolationWatch {
 
  private:
   void Run();
-  bool ReachesMajority() const;
+  bool ReachesMajority() const;  // of any group
   // Returns false if the time is over, or the watch stops, before a majority answers.
   bool AwaitMajority(std::chrono::nanoseconds most);
   void Announce(bool cut_off);
@@ -42,6 +44,7 @@ class IsolationWatch {
   bool Pause(std::chrono::nanoseconds pause);
 
   const KnownEndpoints& metadata_;
+  const routing::RouteTable& routes_;
   rpc::ChannelPool& pool_;
   const std::function<void()> send_away_;
   std::mutex mutex_;

@@ -304,7 +304,7 @@ class ProxyServerImpl final : public ProxyServer {
                           .timer = &timer_,
                           .default_deadline = options_.default_deadline}};
   Diagnostics diagnostics_{host_.table(), &metadata_endpoints_, &metadata_pool_};
-  IsolationWatch isolation_{&metadata_endpoints_, &metadata_pool_, [this] { SendRequestsAway(); }};
+  IsolationWatch isolation_{&metadata_endpoints_, host_.table(), &metadata_pool_, [this] { SendRequestsAway(); }};
   std::unique_ptr<MetadataWatcher> watcher_;
   std::unique_ptr<WorkloadLink> workload_;
   std::unique_ptr<AdminCalls> admin_calls_;
