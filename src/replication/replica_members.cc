@@ -106,6 +106,9 @@ void Replica::RefuseLocked(const PeerBatch& batch, std::string_view why) {
   if (replaced && core_.configuration_index() <= core_.commit()) {
     answer.acknowledged = {record.incarnation, 0};
     answer.replaced_at = core_.configuration_index();
+  } else if (const StartId known = directory_->Stored(batch.from); known.incarnation == batch.start.incarnation) {
+    // This replica may have restarted since it heard that start.
+    if (IsOldCopy(batch.start.start, known.start)) answer.acknowledged = known;
   }
   options_.transport->Send(std::move(answer), true);
 }

@@ -389,6 +389,25 @@ TEST(GroupTest, T51_LastWeeksDiskIsRefused) {
   EXPECT_THAT(group[2].Fatal().ToString(), HasSubstr("is an old copy"));
 }
 
+TEST(GroupTest, T51_AnOldCopyIsRefusedAfterItsPeersHaveRestarted) {
+  ReplicaGroup group(3);
+  ASSERT_TRUE(group.StartAll().ok());
+  ASSERT_TRUE(group.ProposeSomewhere("x"));
+  ASSERT_TRUE(group.AwaitEqual(1));
+  group.Stop(2);
+  const auto copy = group[2].disk.Image();
+  const Position applied = group[2].machine.Applied();
+  ASSERT_TRUE(group.Start(2).ok());
+  ASSERT_TRUE(group.ProposeSomewhere("y"));
+  ASSERT_TRUE(group.AwaitEqual(2));
+  for (const int replica : {2, 1, 3}) group.Stop(replica);
+  group[2].disk.Restore(copy);
+  group[2].machine.SetApplied(applied);
+  for (const int replica : {1, 3, 2}) ASSERT_TRUE(group.Start(replica).ok());
+  EXPECT_TRUE(Await([&] { return !group[2].Fatal().ok(); }));
+  EXPECT_THAT(group[2].Fatal().ToString(), HasSubstr("is an old copy"));
+}
+
 TEST(GroupTest, T51_AnEmptyDirectoryUnderAnOldIdIsRefused) {
   ReplicaGroup group(3);
   ASSERT_TRUE(group.StartAll().ok());
