@@ -82,7 +82,7 @@ absl::StatusOr<v1::StatusResponse> StatusFrom(const std::string& contact, const 
 absl::StatusOr<NodeFile> PlaceIn(v1::StatusResponse cluster, const std::string& contact, const NodeOptions& options,
                                  const std::string& address) {
   absl::Status told;
-  for (const MonotonicTime end = Clock::System()->Now() + kJoinTime;;) {
+  for (MonotonicTime end = Clock::System()->Now() + kJoinTime;;) {
     TERRANE_ASSIGN_OR_RETURN(
         NodeFile file, PlanJoin(cluster, {.address = address, .shard = options.shard, .replaces = options.replaces}));
     file.cluster = cluster.cluster();
@@ -93,10 +93,12 @@ absl::StatusOr<NodeFile> PlaceIn(v1::StatusResponse cluster, const std::string& 
     file.member = file.shard.empty() && file.metadata_members.empty();  // it has no group to enter
     absl::StatusOr<NodeFile> registered = RegisterNewNode(options, std::move(file));
     if (registered.ok()) return registered;
+    if (absl::IsAborted(registered.status()) && std::exchange(told, registered.status()) != registered.status()) {
+      LogInfo("node", "waits for its cluster", {{"why", MessageOf(told)}});
+      end = Clock::System()->Now() + kJoinTime;  // each obstacle gets that time
+    }
     if (!absl::IsAborted(registered.status()) || Clock::System()->Now() > end || StopSignal::Arrived())
       return absl::AbortedError(Annotate(registered.status(), "cannot join the cluster").message());
-    if (std::exchange(told, registered.status()) != registered.status())
-      LogInfo("node", "waits for its cluster", {{"why", MessageOf(told)}});
     // The node that had this address may report a new one.
     std::this_thread::sleep_for(kBetweenLooksAtPeers);
     if (auto newer = StatusFrom(contact, options, kTimeForStatus); newer.ok()) cluster = *std::move(newer);

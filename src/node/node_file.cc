@@ -76,7 +76,11 @@ absl::StatusOr<NodeFile> NodeFile::Load(const std::filesystem::path& directory) 
       ReadMembers(values["metadata-members"], &file.metadata_members) &&
       ReadMembers(values["metadata-contacts"], &file.metadata_contacts) &&
       ReadMembers(values["shard-members"], &file.shard_members);
-  if (!good) return DataLoss(path.native(), " is damaged");
+  if (!good) {
+    return DataLoss(
+        path.native(),
+        " is damaged. If the other nodes have a majority, move the directory away and start with an empty one");
+  }
   return file;
 }
 
