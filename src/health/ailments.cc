@@ -146,8 +146,11 @@ class Examination {
 
   void CheckFiles() {
     if (condition_.file_check().damage().empty()) return;
+    const bool has_sound_peer = std::ranges::any_of(group_, [](const v1::ReplicaView& view) {
+      return view.condition().lacks_state().empty() && view.condition().file_check().damage().empty();
+    });
     Add(Kind::kDamage, NameOf(view_), " has a damaged file that it cannot repair. ",
-        group_.size() > 1 ? "Check its disk, and replace the replica" : "Check its disk, and restore a backup",
+        has_sound_peer ? "Check its disk, and replace the replica" : "Check its disk, and restore a backup",
         ". The damage: ", condition_.file_check().damage());
   }
 

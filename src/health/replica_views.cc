@@ -92,11 +92,12 @@ std::string NextStepFor(std::span<const v1::ReplicaView> group) {
                   "their data back. If it is lost for good: ",
                   empty.size() == voters ? "restore a backup" : recover);
   }
-  if (MajorityAnswers(group))
+  if (2 * (voters - missing.size() - empty.size()) > voters)
     return "Most of its members run, but have elected no leader. Check their disks, and the network between them";
   std::string start = StrCat(missing.size() == 1 ? "Start the process at " : "Start the processes at ",
                              absl::StrJoin(missing, " and "), ", or check the network");
   if (std::ranges::none_of(group, &v1::ReplicaView::answers)) return start;
+  if (!empty.empty()) StrAppend(&start, ". Without a log, ", absl::StrJoin(empty, " and "), " cannot vote");
   return StrCat(start, ". If they are lost for good: ", recover);
 }
 

@@ -41,8 +41,11 @@ v1::ReplicaCondition Replica::ConditionLocked() const {
   DescribeCopyLocked(&condition);
   // A small store is repaired before an operator looks.
   constexpr std::chrono::seconds kRepairStaysVisible(15);
-  if (now < repaired_at_ + kRepairStaysVisible && tolerated_damage_.empty())
+  if (!options_.why_set_aside.empty() && core_.applied() == Position()) {
+    if (condition.lacks_state().empty()) condition.set_lacks_state(PrintableText(options_.why_set_aside));
+  } else if (now < repaired_at_ + kRepairStaysVisible && tolerated_damage_.empty()) {
     condition.set_repaired_damage(PrintableText(last_damage_));
+  }
   return condition;
 }
 

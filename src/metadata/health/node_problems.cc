@@ -73,7 +73,12 @@ std::string NodeProblems::Remedy(node_planner::NodeIndex index) const {
     return StrCat("Start it again. If it is gone for good, start another node (terrane serve --join), then: ", retire);
   if (!survey_.policy.automatic) return "Start it again. If it is gone for good: " + retire;
   const auto left = survey_.policy.replace_after - survey_.snapshot.nodes[index].silent;
-  if (left.count() <= 0) return "Start it again, or see whether the cluster can replace it: terrane node plan";
+  const auto has_roles = [](const v1::NodeInfo& one) { return one.roles_size() > 0; };
+  const auto silent = std::ranges::count_if(
+      survey_.infos, [&](const v1::NodeInfo& one) { return has_roles(one) && !one.answers() && !one.retiring(); });
+  const bool is_paused = 3 * silent > std::ranges::count_if(survey_.infos, has_roles);
+  if (left.count() <= 0 || is_paused)
+    return "Start it again, or see whether the cluster can replace it: terrane node plan";
   return StrCat("Start it again, or the cluster replaces it in ", (left.count() + 999) / 1000,
                 " s. To do that now: ", retire);
 }
