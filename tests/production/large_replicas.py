@@ -210,7 +210,7 @@ class Trial:
         self.await_return(node)
 
     def log(self) -> None:
-        # Its shard has one replica, so it gets only what is moved by hand, and the node replaces no other.
+        # Its shard has one replica, so it gets only what is moved by hand.
         giver = Node(self.site, "n4", "--join", self.nodes[0].address, "--shard", "s2", *self.options.setting).start()
         self.run("collection", "create", "shop.moved")
         self.wait(lambda: len(giver.status().get("shards", [])) == 2, "the second shard is there")
@@ -222,11 +222,12 @@ class Trial:
         copies = away.log().count(INSTALLED)
         away.kill()
         with self.churn(10 * self.options.missed) as load:
-            for share in (0.5, 1):
+            for share in (0.25, 1):
                 self.wait(lambda: len(load.written) >= share * self.options.missed, "it has missed enough",
                           self.options.missed / (self.rate or 1))
                 if share < 1:
                     self.run(*move, "s1")
+                    giver.kill()  # or it would replace the follower after five minutes
             missed, began = len(load.written), time.monotonic()
             away.start()
             self.await_return(away)
@@ -234,6 +235,8 @@ class Trial:
             copies = away.log().count(INSTALLED) - copies
             self.show("its whole copies", str(copies), "0", copies == 0)
             self.show_memory("meanwhile")
+        giver.start()
+        self.run("node", "retire", giver.address, "--wait")
         moved.recount()
         self.await_health()
         self.run("verify", "shop.moved")
