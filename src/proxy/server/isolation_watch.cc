@@ -19,6 +19,8 @@ constexpr std::chrono::seconds kSilenceOfIsolation(2);
 constexpr std::chrono::hours kLongestIsolation(24 * 365);
 // Requests that drivers have sent before they knew arrive in this time.
 constexpr std::chrono::milliseconds kUntilDriversKnow(250);
+// Drivers repeat a request only once, and one without another proxy repeats it here.
+constexpr std::chrono::seconds kTimeForRetries(30);
 
 }  // namespace
 
@@ -48,6 +50,7 @@ void IsolationWatch::Stop() {
 }
 
 void IsolationWatch::Run() {
+  MonotonicTime spare_until = MonotonicTime::min();
   do {
     {
       std::unique_lock lock(mutex_);
@@ -56,7 +59,10 @@ void IsolationWatch::Run() {
     if (AwaitMajority(kSilenceOfIsolation) || !Pause({})) continue;
     LogWarn("proxy", "reaches no majority of a shard or of the metadata service; asks drivers to prefer another proxy");
     Announce(true);
-    if (Pause(kUntilDriversKnow)) send_away_();
+    if (Pause(kUntilDriversKnow) && Clock::System()->Now() > spare_until) {
+      send_away_();
+      spare_until = Clock::System()->Now() + kTimeForRetries;
+    }
     if (AwaitMajority(kLongestIsolation)) LogInfo("proxy", "reaches the cluster again");
     Announce(false);
   } while (Pause(kBetweenGroupPings));

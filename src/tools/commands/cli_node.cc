@@ -107,10 +107,23 @@ absl::StatusOr<v1::ListNodesResponse> AwaitRetirement(Cli& cli, const NodeComman
   const auto began = std::chrono::steady_clock::now();
   ProgressLine progress(cli.err, cli.err_is_terminal, !cli.json);
   const InterruptWatch watch;
+  const auto is_late = [&] {
+    return options.wait.limit && std::chrono::steady_clock::now() - began >= *options.wait.limit;
+  };
+  // Overloaded nodes may be without a metadata leader for a while.
+  const auto ask = [&](const auto& request, auto* answer) {
+    const auto end = std::chrono::steady_clock::now() + std::chrono::minutes(2);
+    for (;; std::this_thread::sleep_for(kBetweenLooksAtThePlan)) {
+      const absl::Status status = client->Administer(request, answer, cli.Call());
+      const bool may_pass = absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
+      if (!may_pass || is_late() || Interrupted() != 0 || std::chrono::steady_clock::now() > end)
+        return Annotate(status, continues);
+    }
+  };
   for (; Interrupted() == 0; std::this_thread::sleep_for(kBetweenLooksAtThePlan)) {
     v1::ListNodesResponse list;
     v1::NodePlan plan;
-    TERRANE_RETURN_IF_ERROR(Annotate(client->Administer(v1::ListNodesRequest(), &list, cli.Call()), continues));
+    TERRANE_RETURN_IF_ERROR(ask(v1::ListNodesRequest(), &list));
     const auto left =
         std::ranges::find_if(list.nodes(), [&](const v1::NodeInfo& node) { return IsNamed(node, options.nodes); });
     if (left == list.nodes().end()) {
@@ -118,11 +131,10 @@ absl::StatusOr<v1::ListNodesResponse> AwaitRetirement(Cli& cli, const NodeComman
       return list;
     }
     if (!left->retiring()) return Aborted("the retirement of node ", left->number(), " was cancelled");
-    TERRANE_RETURN_IF_ERROR(Annotate(client->Administer(v1::GetNodePlanRequest(), &plan, cli.Call()), continues));
+    TERRANE_RETURN_IF_ERROR(ask(v1::GetNodePlanRequest(), &plan));
     const std::string text =
         plan.waits().empty() ? StrCat("node ", left->number(), " still has the roles ", RolesOf(*left)) : plan.waits(0);
-    if (options.wait.limit && std::chrono::steady_clock::now() - began >= *options.wait.limit)
-      return absl::DeadlineExceededError(StrCat(text, "; ", continues));
+    if (is_late()) return absl::DeadlineExceededError(StrCat(text, "; ", continues));
     progress.Update(text);
   }
   return absl::CancelledError("interrupted; " + continues);
