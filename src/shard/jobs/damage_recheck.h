@@ -4,12 +4,18 @@
 
 #include <atomic>
 #include <functional>
+#include <string>
 
 #include "replication/replicated_log.h"
 #include "shard/periodic.h"
 #include "storage/store.h"
+#include "storage/table_files.h"
 
 namespace terrane::shard {
+
+// Reads the table file that the text names. False if it names none: checksums cannot show that a wrong digest is gone.
+bool FileDamageIsGone(const storage::TableFiles& tables, const std::string& damage,
+                      const storage::TableFiles::Pace& pace);
 
 // Has a thread of its own.
 class DamageRecheck {

@@ -11,6 +11,7 @@
 #include "ownership/convert.h"
 #include "ownership/state_records.h"
 #include "shard/jobs/chunk_check.h"
+#include "shard/jobs/damage_recheck.h"
 #include "shard/jobs/running_digests.h"
 #include "transfer/background.h"
 
@@ -20,6 +21,7 @@ namespace {
 
 constexpr std::string_view kCheckProgressFile = "check-progress";
 constexpr std::chrono::seconds kBetweenSaves(10);
+constexpr std::chrono::seconds kFirstRecheck(2);
 constexpr std::chrono::milliseconds kScrubberLooks(250);  // whether the database was replaced
 constexpr int64_t kCostOfAChunk = 64 << 10;               // besides its bytes
 constexpr int kAttemptsForAChunk = 4;
@@ -90,7 +92,15 @@ void Scrubber::CheckDatabase() {
 
 bool Scrubber::Rest(MonotonicTime time) {
   const MonotonicTime end = Clock::System()->Now() + time;
+  // If a damaged file is sound again, the next round begins early. It can then withdraw the report.
+  MonotonicTime pause = kFirstRecheck;
+  MonotonicTime recheck = Clock::System()->Now() + pause;
   while (Clock::System()->Now() < end) {
+    if (Clock::System()->Now() > recheck) {
+      if (FileDamageIsGone(tables_, progress_.check().damage(), [this](uint64_t) { return Continues(); })) break;
+      pause = std::min<MonotonicTime>(2 * pause, std::chrono::hours(1));
+      recheck = Clock::System()->Now() + pause;
+    }
     if (!CheckSuspects() || !WaitUntil(std::min(end, Clock::System()->Now() + kScrubberLooks))) return false;
   }
   return true;
