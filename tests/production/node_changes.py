@@ -15,7 +15,8 @@ from site_of_test import Site, free_address, wait_until
 def grow(machines: Machines, nodes: int) -> None:
     with machines.step(f"3 nodes become {nodes}", shards=2, nodes=nodes):
         machines.start(*machines.names[3:nodes])
-    wait_until(lambda: all(int(shard["statistics"]["chunks"]) > 0 for shard in machines.status()["shards"]), "the new shard has chunks")
+    wait_until(lambda: min((int(shard["statistics"]["chunks"]) for shard in machines.status().get("shards", [])), default=0) > 0,
+               "the new shard has chunks")
 
 
 def grow_repair_move_and_retire(site: Site) -> None:
