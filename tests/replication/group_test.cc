@@ -390,7 +390,12 @@ TEST(GroupTest, T51_LastWeeksDiskIsRefused) {
 }
 
 TEST(GroupTest, T51_AnOldCopyIsRefusedAfterItsPeersHaveRestarted) {
-  ReplicaGroup group(3);
+  bool lists_only_itself = false;  // as a node of `terrane serve` does
+  ReplicaGroup group(3, [&](ReplicatedLog::Options* options) {
+    if (!lists_only_itself) return;
+    options->members = {{options->identity.replica, ""}};
+    options->join = true;
+  });
   ASSERT_TRUE(group.StartAll().ok());
   ASSERT_TRUE(group.ProposeSomewhere("x"));
   ASSERT_TRUE(group.AwaitEqual(1));
@@ -403,6 +408,7 @@ TEST(GroupTest, T51_AnOldCopyIsRefusedAfterItsPeersHaveRestarted) {
   for (const int replica : {2, 1, 3}) group.Stop(replica);
   group[2].disk.Restore(copy);
   group[2].machine.SetApplied(applied);
+  lists_only_itself = true;
   for (const int replica : {1, 3, 2}) ASSERT_TRUE(group.Start(replica).ok());
   EXPECT_TRUE(Await([&] { return !group[2].Fatal().ok(); }));
   EXPECT_THAT(group[2].Fatal().ToString(), HasSubstr("is an old copy"));
