@@ -58,7 +58,9 @@ TEST_F(DetachedCluster, StartIsQuickStopLeavesNothingAndStartAgainFindsTheData) 
   EXPECT_EQ(Terrane("find shop.orders '{\"_id\": 1}'").out, "{\"_id\": 1, \"n\": 7}\n");
   EXPECT_EQ(Terrane("count shop.orders").out, "3\n");
   EXPECT_EQ(Terrane("check").exit, 0);
-  EXPECT_THAT(Terrane("status").out, StartsWith("healthy: 3 shards, 12 chunks, 3 documents"));
+  // The figures come with the shards' heartbeats.
+  EXPECT_TRUE(Await([&] { return Terrane("status").out.starts_with("healthy: 3 shards, 12 chunks, 3 documents"); }))
+      << Terrane("status").out;
 }
 
 TEST_F(DetachedCluster, KilledProcessesComeBackWithEverythingAcknowledged) {

@@ -9,6 +9,7 @@ import unittest
 from typing import Any
 
 from case import MongodbCase
+from pymongo.errors import OperationFailure
 from rig import wait_for
 from switches import BLOCK, MARK, STEPS_OF_BACK, STEPS_OF_SWITCH, Switches
 from writers import Churn, Counters, Transfers, fill_orders
@@ -99,6 +100,17 @@ class Switch(MongodbCase):
         self.assertEqual(self.theirs.orders.find_one()["by"], "mongodb")
 
 
+def move_chunk(admin: Any, shard: str) -> None:
+    """MongoDB gives a move up if it meets the end of the one before, or a change of the collection."""
+    for attempts_left in reversed(range(5)):
+        try:
+            admin.command("moveChunk", "shop.orders", find={"customer": 9950}, to=shard)
+            return
+        except OperationFailure as error:
+            if attempts_left == 0 or "migrate failed" not in str(error):
+                raise
+
+
 class Sharded(MongodbCase):
     shape = {"shards": 2}
 
@@ -134,7 +146,7 @@ class Sharded(MongodbCase):
         self.addCleanup(churn.end)
         self.rig.start()
         for shard in ("s1", "s2", "s1"):
-            admin.command("moveChunk", "shop.orders", find={"customer": 9950}, to=shard)
+            move_chunk(admin, shard)
         admin.command("shardCollection", "shop.counts", key={"_id": 1})
         churn.end()
         self.rig.assert_equal()
@@ -154,7 +166,7 @@ class Sharded(MongodbCase):
         writers.await_writes("terrane")
         churn = Churn(self.rig.target, 12_000, rate=100)
         self.addCleanup(churn.end)
-        admin.command("moveChunk", "shop.orders", find={"customer": 9950}, to="s2")
+        move_chunk(admin, "s2")
         wait_for(lambda: churn.done["swap"] > 5 and churn.done["rekey"] > 2, "changes in Terrane")
         churn.end()
         self.assertEqual(churn.errors, [])
