@@ -46,6 +46,7 @@ std::optional<Bounds> AnyOf(const Conjunction& alternatives, std::optional<Bound
     all.values.insert(all.values.end(), one->values.begin(), one->values.end());
     all.exact = all.exact && one->exact && one->tests.empty();
     all.present = all.present && one->present;
+    all.negated = all.negated || one->negated;
   }
   all.values = Union(std::move(all.values));
   return all;
@@ -79,7 +80,9 @@ void AddAlternatives(std::vector<Conjunction> alternatives, Conjunction* out) {
 // Each document has an entry. If none of its entries lies in exact bounds, one lies outside.
 std::optional<Bounds> Outside(const std::optional<Bounds>& bounds, bool exact) {
   if (!bounds || !bounds->exact || !bounds->tests.empty()) return std::nullopt;
-  return BoundsOf(Complement(bounds->values), exact);
+  Bounds outside = BoundsOf(Complement(bounds->values), exact);
+  outside.negated = true;
+  return outside;
 }
 
 void AddNegations(const FilterNode& node, const Within& within, Conjunction* out) {
@@ -189,6 +192,7 @@ Bounds SingleBounds(const Conditions& conditions, std::string_view path) {
     all.tests.insert(all.tests.end(), bounds.tests.begin(), bounds.tests.end());
     all.exact = all.exact && (bounds.exact || one->implied);
     all.present = all.present || bounds.present;
+    all.negated = all.negated || bounds.negated;
   }
   if (!outside.empty()) all.values = Intersection(all.values, Complement(Union(std::move(outside))));
   return all;

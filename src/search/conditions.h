@@ -18,6 +18,7 @@ struct Bounds {
   std::vector<const document::FilterNode*> tests;  // which that value passes too
   bool exact = false;                              // and each document with such an entry meets the condition
   bool present = false;                            // the entry is not that of a missing field
+  bool negated = false;                            // they are what another condition leaves out
 
   bool narrows() const { return !tests.empty() || values != AllValues(); }
 };

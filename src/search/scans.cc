@@ -206,6 +206,8 @@ void AddWildcardScans(const Index& index, const Conditions& conditions, document
   for (const Condition* one : conditions) {
     if (!one->single || !one->single->present || document::HasNumber(one->path) || !key.wildcard().Covers(one->path))
       continue;
+    // In {a: []}, the path a.b is not null, but it has no entry either.
+    if (one->single->negated && one->path.find('.') != one->path.npos) continue;
     if (paths.size() == kMostPaths || !paths.insert(one->path).second) continue;
     Scan empty{.index = &index, .parts = key.parts(), .unordered = 3U << part};
     empty.parts[part].path = one->path;

@@ -54,6 +54,10 @@ TEST(ScansTest, AnIndexThatLacksMatchesIsNotUsed) {
   const Index sparse = IndexOf(R"({"a": 1})", /*sparse=*/true);
   EXPECT_FALSE(Serves(sparse, R"({"a": null})"));
   EXPECT_TRUE(Serves(sparse, R"({"a": 1})"));
+  const Index wildcard = IndexOf(R"({"$**": 1})");
+  EXPECT_TRUE(Serves(wildcard, R"({"a": {"$ne": null}})"));
+  EXPECT_FALSE(Serves(wildcard, R"({"a.b": {"$ne": null}})"));  // {a: []} matches
+  EXPECT_FALSE(Serves(wildcard, R"({"$or": [{"a.b": {"$ne": null}}, {"a.b": 1}]})"));
 }
 
 TEST(ScansTest, ServesConditionsThatOtherOperatorsImply) {
