@@ -64,6 +64,7 @@ constexpr auto kActionNames = std::to_array<std::pair<std::string_view, Actions>
     {"setClusterParameter", action::kSetSetting},
     {"setFeatureCompatibilityVersion", action::kFinishUpgrade},
     {"readBackupFile", action::kBackUp},
+    {"querySettings", action::kBlockQueries},
     {"anyAction", action::kAll},
 });
 
@@ -78,7 +79,7 @@ constexpr std::string_view kIdleActions =
     "getDatabaseVersion getDefaultRWConcern getParameter getShardMap getShardVersion impersonate importCollection "
     "internal invalidateUserCache issueDirectShardOperations killCursors listCachedAndActiveUsers "
     "listClusterCatalog listSampledQueries listSearchIndexes listSessions logRotate netstat oidReset oidcListKeys "
-    "oidcRefreshKeys operationMetrics planCacheIndexFilter planCacheRead planCacheWrite querySettings "
+    "oidcRefreshKeys operationMetrics planCacheIndexFilter planCacheRead planCacheWrite "
     "queryStatsRead queryStatsReadTransformed reIndex refineCollectionShardKey replSetGetConfig replSetResizeOplog "
     "resync rotateCertificates runTenantMigration setAuthenticationRestriction setChangeStreamState "
     "setDefaultRWConcern setFreeMonitoring setParameter shardedDataDistribution shardingState shutdown splitVector "

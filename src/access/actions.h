@@ -69,6 +69,7 @@ inline constexpr Actions kStepDown = 1ULL << 50U;
 inline constexpr Actions kSetSetting = 1ULL << 51U;
 inline constexpr Actions kFinishUpgrade = 1ULL << 52U;
 inline constexpr Actions kBackUp = 1ULL << 53U;
+inline constexpr Actions kBlockQueries = 1ULL << 54U;
 
 inline constexpr Actions kAll = ~Actions{0};
 inline constexpr Actions kOnDatabases = kServerStatus - 1;

@@ -20,7 +20,7 @@ constexpr Actions kSeesCluster =
 constexpr Actions kMonitorsData = kCollStats | kDbStats | kIndexStats;
 constexpr Actions kPlacesData = kShards | kMoveChunk | kMoveCollection;
 constexpr Actions kManagesCluster = kListShards | kReplSetGetStatus | kAddShard | kRemoveShard | kConfigureReplicas |
-                                    kStepDown | kSetSetting | kFinishUpgrade;
+                                    kStepDown | kSetSetting | kFinishUpgrade | kBlockQueries;
 constexpr Actions kManagesHosts = kKillOp | kKillAnyCursor | kKillAnySession | kCompact;
 constexpr Actions kRestores = kInsert | kBypassValidation | kCreateCollection | kDropCollection | kCollMod |
                               kCreateIndex | kListCollections | kManagesUsers;

@@ -39,6 +39,11 @@ uint64_t IdOfSteps(const Message& request) {
   return absl::HashOf(retry->session(), retry->statement()) >> 12;
 }
 
+// A block lets such a request pass, like the getMore of a driver. Otherwise it could leave a change of many documents half done.
+bool ResumesStatement(const Message& request) {
+  return !TextOfField(request, request.GetDescriptor()->FindFieldByName("resume_token")).empty();
+}
+
 // Also whether it looks for the cause.
 bool RecoversMetadata(const Message& request) {
   if (request.GetDescriptor() == v1::SurveyReplicasRequest::descriptor()) return true;
@@ -117,6 +122,8 @@ absl::Status Guard::Enter(const frames::Arrival& arrival, frames::Call* call) {
     return Refuse({user, client}, rule.name, std::move(right));
 
   Operation operation = OperationOf(statement, rule);
+  if (operation.limited && blocks_.any() && !ResumesStatement(statement))
+    TERRANE_RETURN_IF_ERROR(blocks_.Check(operation.query));
   operation.account = *std::move(account);
   operation.origin = arrival.origin;
   if (rule.kind != Rule::Kind::kCommand) return Begin(std::move(operation), call);
@@ -134,6 +141,8 @@ absl::Status Guard::Enter(Operation operation, const Need& need, frames::Origin*
   if (!account.ok()) return Refuse({"", origin->address}, operation.query.operation, account.status());
   if (absl::Status right = (*account)->Check(need, operation.query.operation); !right.ok())
     return Refuse({(*account)->user.name(), origin->address}, operation.query.operation, std::move(right));
+  if (operation.limited && blocks_.any() && !operation.explains)
+    TERRANE_RETURN_IF_ERROR(blocks_.Check(operation.query));
   operation.account = *std::move(account);
   operation.origin = origin;
   return Begin(std::move(operation), call);
@@ -195,10 +204,11 @@ void Guard::WriteMetrics(metrics::Page* page) const {
     page->Counter("terrane_proxy_request_errors_total", "Requests that have ended with an error.", labels,
                   figures.errors);
   }
-  for (const auto& [reason, count] :
-       {std::pair("login", &unauthenticated_), std::pair("role", &denied_), std::pair("overload", &overloaded_)}) {
+  for (const auto& [reason, count] : {std::pair("login", unauthenticated_.load(std::memory_order_relaxed)),
+                                      std::pair("role", denied_.load(std::memory_order_relaxed)),
+                                      std::pair("overload", overloaded()), std::pair("blocked", blocks_.refused())}) {
     page->Counter("terrane_proxy_refused_requests_total", "Requests that the proxy has not begun.",
-                  {{"reason", reason}}, count->load(std::memory_order_relaxed));
+                  {{"reason", reason}}, count);
   }
   page->Gauge("terrane_proxy_running_requests", "Requests for documents that are running now.", {},
               operations_.running());

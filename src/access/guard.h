@@ -1,5 +1,5 @@
 // The gate of a proxy. Each request of a client passes it: by gRPC, in a frame, from a MongoDB driver or from the console.
-// It finds the user, checks the roles and the limits, and writes the audit log.
+// It finds the user, checks the roles, the blocked shapes and the limits, and writes the audit log.
 #pragma once
 
 #include <atomic>
@@ -11,6 +11,7 @@
 #include "access/audit_log.h"
 #include "access/login.h"
 #include "access/operations.h"
+#include "access/query_blocks.h"
 #include "access/roles.h"
 #include "access/user_directory.h"
 #include "frames/gate.h"
@@ -48,6 +49,7 @@ class Guard final : public frames::Gate {
   absl::Status Refuse(const Actor& actor, std::string_view what, absl::Status why);
 
   UserDirectory& users() { return users_; }
+  QueryBlocks& blocks() { return blocks_; }
   const Logins& logins() const { return logins_; }
   Operations& operations() { return operations_; }
   AuditLog& audit() { return audit_; }
@@ -61,6 +63,7 @@ class Guard final : public frames::Gate {
   void WriteMetrics(metrics::Page* page) const;
 
   const Options options_;
+  QueryBlocks blocks_;
   UserDirectory users_;
   const Logins logins_{&users_};
   Operations operations_;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "access/roles.h"
+#include "common/crc32c.h"
 #include "common/logging.h"
 #include "common/random.h"
 #include "common/status.h"
@@ -147,6 +148,9 @@ absl::Status Operations::Begin(Operation operation, frames::Call* call) {
   }
   if (operation.limited) TERRANE_RETURN_IF_ERROR(TakeRoom(*operation.account));
   call->SetId(operation.id != 0 ? operation.id : next_id_.fetch_add(1, std::memory_order_relaxed));
+  // In a cluster without users, applications take turns.
+  const std::string& user = operation.account->user.name();
+  call->SetUser(Crc32c(user.empty() ? operation.application : user));
   Part& part = parts_[IndexOfThisThread() % parts_.size()];
   auto running = std::make_unique<Running>(this, &part, std::move(operation), call);
   {

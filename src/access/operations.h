@@ -37,6 +37,7 @@ struct Operation {
   bool writes = false;
   bool limited = true;      // counts against the limits and in the statistics, and is logged if it is slow
   bool repeatable = false;  // its client sends it again after an error of the proxy, perhaps to another one
+  bool explains = false;    // an option asks for the plan instead of the results, so no block refuses it
   uint64_t id = 0;          // of a statement that has several calls; 0: a new one
   // Makes a cancelled call notice that sooner; may be null. Called under a lock, on any thread, so it must only post a task.
   std::function<void()> interrupt;

@@ -78,6 +78,7 @@ class Rules {
     Add<v1::ListIndexUsesRequest>(action::kIndexStats, Kind::kLook, "collection");
     Add<v1::ListChunksRequest>(action::kCollStats | action::kMoveChunk, Kind::kLook, "collection", kOne);
     Add<v1::ListQueriesRequest>(action::kCollStats, Kind::kLook, "scope");
+    Add<v1::ListQueryBlocksRequest>(action::kCollStats | action::kBlockQueries, Kind::kLook, "scope", kOne);
     Add<v1::CreateCollectionRequest>(action::kCreateCollection, Kind::kCommand, "name");
     // The first document or index creates its collection.
     Add<v1::CreateUnshardedRequest>(action::kCreateCollection | action::kInsert | action::kCreateIndex, Kind::kCommand,
@@ -102,6 +103,7 @@ class Rules {
     Add<v1::InspectProcessRequest>(action::kServerStatus | action::kGetCmdLineOpts, Kind::kLook);
     Add<v1::ListShardsRequest>(action::kListShards, Kind::kLook);
     Add<v1::ResetQueriesRequest>(action::kEnableProfiler, Kind::kCommand);
+    Add<v1::BlockQueryRequest, v1::UnblockQueryRequest>(action::kBlockQueries, Kind::kCommand);
     Add<v1::MoveChunkRequest>(action::kMoveChunk | action::kMoveCollection, Kind::kCommand, "collection",
                               Need::Kind::kOne);
     Add<v1::DecideMigrationRequest, v1::AbortMigrationRequest, v1::PauseMigrationRequest>(action::kMoveChunk,

@@ -133,6 +133,7 @@ std::vector<std::string> Explain(const Snapshot& snapshot, const Policy& policy,
   }
   if (chunk.indivisible)
     sentences.emplace_back("A split has failed. Perhaps all its documents have the same shard key.");
+  if (chunk.folding) sentences.emplace_back("Its shard is folding its copy together with others.");
   const auto step = std::ranges::find_if(plan.steps, [&](const Step& each) {
     return each.chunk == index || (each.kind == Step::Kind::kMerge && each.chunk + 1 == index);
   });

@@ -67,6 +67,9 @@ Policy ReadPolicy(const std::function<std::string(const std::string&)>& setting)
   policy.rest = std::chrono::seconds(number(kRestSetting, policy.rest.count()));
   policy.merge_after = std::chrono::seconds(number(kMergeAfterSetting, policy.merge_after.count()));
   policy.chunk_bytes = number(kChunkSizeSetting, policy.chunk_bytes, kMegabyte);
+  policy.folds = setting(kFoldSetting) != "off";
+  policy.fold_after = std::chrono::seconds(number(kFoldAfterSetting, policy.fold_after.count()));
+  policy.fold_bytes = number(kFoldSizeSetting, 0, kMegabyte);
   policy.disk_size = number(kDiskSizeSetting, 0, kMegabyte);
   policy.disk_limit_percent = number(kDiskLimitSetting, policy.disk_limit_percent);
   policy.disk_warn_percent = std::min(policy.disk_limit_percent, number(kDiskWarningSetting, policy.disk_warn_percent));

@@ -24,6 +24,9 @@ inline constexpr char kLeastLoadSetting[] = "balancer.least_requests_per_s";
 inline constexpr char kRestSetting[] = "balancer.rest_seconds";
 inline constexpr char kMergeAfterSetting[] = "balancer.merge_after_seconds";
 inline constexpr char kChunkSizeSetting[] = "balancer.chunk_mb";
+inline constexpr char kFoldSetting[] = "balancer.fold";
+inline constexpr char kFoldAfterSetting[] = "balancer.fold_after_seconds";
+inline constexpr char kFoldSizeSetting[] = "balancer.fold_mb";
 inline constexpr char kDiskSizeSetting[] = "disk.size_mb";
 inline constexpr char kDiskLimitSetting[] = "disk.limit_percent";
 inline constexpr char kDiskWarningSetting[] = "disk.warn_percent";
@@ -56,7 +59,10 @@ struct Policy {
   std::chrono::seconds rest{600};
   std::chrono::seconds merge_after{3600};
   int64_t chunk_bytes = 1000 * kMegabyte;
-  int64_t disk_size = 0;  // 0: the real disk counts, with all its files
+  bool folds = true;
+  std::chrono::seconds fold_after{600};
+  int64_t fold_bytes = 0;  // 0: a share of the disk
+  int64_t disk_size = 0;   // 0: the real disk counts, with all its files
   int64_t disk_limit_percent = 85;
   int64_t disk_warn_percent = 70;
   bool moves_at_warning = false;
@@ -65,6 +71,8 @@ struct Policy {
   bool Works(std::chrono::milliseconds wall) const {
     return enabled && !restores && (!window || window->Contains(wall));
   }
+  // Folds change no owner, so they do not depend on `enabled`.
+  bool Folds(std::chrono::milliseconds wall) const { return folds && !restores && (!window || window->Contains(wall)); }
   // "on", "off", "on, waits for its window 22:00-06:00 UTC"
   std::string Describe(std::chrono::milliseconds wall) const;
 };

@@ -22,6 +22,7 @@ struct Shard {
   int64_t disk_bytes = 0;     // 0: unknown, so there is room
   int64_t used_bytes = 0;     // of disk_bytes
   int64_t freeing_bytes = 0;  // of chunks that have just left, and may still be among used_bytes
+  bool fold_failed = false;   // a short time ago
 };
 
 struct Zone {
@@ -53,6 +54,8 @@ struct Chunk {
   bool resting = false;      // it has moved a short time ago
   bool young = false;        // it was created or split a short time ago, so it is not merged
   bool indivisible = false;  // a split has found only one shard key
+  bool folding = false;      // in a fold, which does not make it busy: the fold yields to a step
+  float still_seconds = 0;   // since it was created, split or moved to its shard
 };
 
 struct Snapshot {

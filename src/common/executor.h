@@ -1,14 +1,19 @@
-// A pool of threads with a bounded queue, for work that must not run in a callback.
+// A queue for work that must not run in a callback. Its threads start on demand, and end when they have been idle.
 //
-//   Executor executor("proxy", 4);
+//   Executor executor("admin", ThreadsForBackground());
 //   if (!executor.Post([..] { .. })) { /* overloaded or stopping */ }
+//
+// One further thread is called at a time, and calls the next one if tasks are still waiting. So the number of threads
+// grows while they wait for something, but hardly while all cores are busy.
 //
 // Thread-safe, except that workers must not call Stop. Tasks start in the order in which they were posted.
 //
 // Post and Stop are virtual, so that a simulation can run the tasks on its only thread.
 #pragma once
 
+#include <chrono>
 #include <condition_variable>
+#include <csignal>
 #include <cstddef>
 #include <deque>
 #include <functional>
@@ -22,9 +27,13 @@ namespace terrane {
 class Executor {
  public:
   using Task = std::function<void()>;
+  static constexpr std::chrono::milliseconds kUsualIdleTime{10'000};
+  static constexpr std::chrono::milliseconds kForEver = std::chrono::years(100);
 
-  // The threads are named after `name` (its first 10 characters).
-  explicit Executor(std::string name, int threads, size_t max_queued = 65536);
+  // At most `threads` tasks run at once. The threads are named after `name` (its first 10 characters), and block the same
+  // signals as the caller.
+  explicit Executor(std::string name, int threads, size_t max_queued = 65536,
+                    std::chrono::milliseconds idle_time = kUsualIdleTime);
   // Stops.
   virtual ~Executor();
   Executor(const Executor&) = delete;
@@ -37,20 +46,50 @@ class Executor {
   virtual void Stop();
 
   size_t queued() const;
+  int threads() const;
 
  protected:
   // Without threads.
-  Executor() : max_queued_(0) {}
+  Executor() = default;
+
+  // Returns false if it has called LeavePlace.
+  virtual bool Run(const Task& task);
+  // For a running task: it no longer counts against `threads`, so that another one can start. False: there are too many
+  // such tasks, and nothing has changed.
+  bool LeavePlace();
 
  private:
-  void Work();
+  struct Worker {
+    size_t number = 0;
+    std::thread thread;
+    std::condition_variable wake;
+    bool is_called = false;
+  };
 
-  const size_t max_queued_;
+  // Returns an idle worker that the caller must wake, or null. REQUIRES: mutex_
+  Worker* CallWorker();
+  // These two run on the starter's thread.
+  void Start(Worker* worker);
+  void Join(Worker* worker);
+  void Work(Worker* worker);
+  // False: the thread must end.
+  bool AwaitCall(Worker* worker, std::unique_lock<std::mutex>* lock);
+
+  const std::string name_;
+  const int places_ = 0;
+  const size_t max_queued_ = 0;
+  const std::chrono::milliseconds idle_time_{0};
+  sigset_t blocked_{};
+
   mutable std::mutex mutex_;
-  std::condition_variable wake_;
+  std::condition_variable all_joined_;
   std::deque<Task> queue_;
+  std::deque<Worker> workers_;
+  std::vector<Worker*> unused_;  // without a thread
+  std::vector<Worker*> idle_;    // the last one is called first, so that the others can end
+  int taken_places_ = 0;
+  bool has_called_ = false;  // a worker that has not looked at the queue yet
   bool stopping_ = false;
-  std::vector<std::thread> threads_;
 };
 
 }  // namespace terrane

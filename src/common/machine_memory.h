@@ -16,11 +16,6 @@ struct MachineMemory {
 // The smaller of both. nullopt: no cgroup has a limit.
 MachineMemory SmallerMemory(uint64_t machine, std::optional<uint64_t> cgroup);
 
-// The smallest memory limit of a process's cgroup and its parents, in version 1 or 2. Reads files only.
-//   membership  the text of /proc/PID/cgroup
-//   tree        where the kernel shows the cgroups, /sys/fs/cgroup. A container may see only its own part of it
-std::optional<uint64_t> CgroupMemoryLimit(std::string_view membership, const std::filesystem::path& tree);
-
 MachineMemory MemoryForThisProcess();
 
 // The default of a budget: `usual` with 8 GiB of memory or more, and in proportion below that, down to `least`.

@@ -4,6 +4,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_format.h"
+#include "common/machine_cores.h"
 #include "common/status.h"
 #include "common/units.h"
 
@@ -24,7 +25,9 @@ double PercentOf(uint64_t bytes, const MachineMemory& memory) {
 
 StoreMemory WithCache(uint64_t cache, const MachineMemory& share_of) {
   const uint64_t small = std::clamp(cache / 2, 4 * kMiB, 32 * kMiB);
-  return {cache, std::clamp(cache / 16, small, std::max(small, 64 * kMiB)), share_of};
+  // More cores fill a buffer faster. But a start applies about one buffer of the log again.
+  const uint64_t large = std::clamp(16 * kMiB * static_cast<uint64_t>(CoresForThisProcess()), 64 * kMiB, 256 * kMiB);
+  return {cache, std::clamp(cache / 16, small, large), share_of};
 }
 
 }  // namespace

@@ -1,5 +1,5 @@
 // How much memory the store of a replica gets: a cache for blocks of data files, and buffers for what is not in data
-// files yet. Pure.
+// files yet. The sizes follow the memory and the cores.
 //
 // The rest is for the kernel's cache of files, which holds the same data compressed, for the Raft log, and for requests.
 #pragma once

@@ -104,6 +104,10 @@ class Call {
   // Names the request in logs, also in those of the shards. 0: it has no id. Set it before the work begins.
   uint64_t id() const { return id_; }
   void SetId(uint64_t id) const { id_ = id; }
+
+  // A hash that tells users apart, so that their long requests take turns. Set it before the work begins.
+  uint32_t user() const { return user_; }
+  void SetUser(uint32_t user) const { user_ = user; }
   // For the gate.
   void Begin(std::unique_ptr<Visit> visit) { visit_ = std::move(visit); }
   // Null: no gate watches this call.
@@ -126,6 +130,7 @@ class Call {
   mutable std::shared_ptr<WriteWatch> write_watch_;
   mutable Waivers waivers_;
   mutable uint64_t id_ = 0;
+  mutable uint32_t user_ = 0;
   std::unique_ptr<Visit> visit_;
 };
 

@@ -194,7 +194,7 @@ absl::Status NoSuchProcess(const ClusterFile& file, std::string_view name) {
 // cluster.
 class LocalCluster::Spawner {
  public:
-  explicit Spawner(bool tied) : tied_(tied), thread_("spawn", 1) {}
+  explicit Spawner(bool tied) : tied_(tied), thread_("spawn", 1, kMostWaiting, Executor::kForEver) {}
 
   absl::StatusOr<ProcessId> Start(SpawnOptions options) {
     options.tied_to_thread = tied_;
@@ -205,6 +205,7 @@ class LocalCluster::Spawner {
   }
 
  private:
+  static constexpr size_t kMostWaiting = 1024;
   const bool tied_;
   Executor thread_;
 };

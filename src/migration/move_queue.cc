@@ -12,8 +12,10 @@ void MoveQueue::Note(const v1::Migration& record, bool proposing) {
   if (record.reverses() != 0 || !BeforeCommit(stage)) return;
   const Line line(record.source(), record.target());
   if (stage != Stage::kPlanned || proposing) {
-    under_way_[record.id()] = {.line = line, .copies = stage == Stage::kCopying && !record.paused()};
-  } else if (!record.paused()) {
+    if (record.fold() != 0 && stage != Stage::kCopying) return;
+    under_way_[record.id()] = {
+        .line = line, .copies = stage == Stage::kCopying && !record.paused(), .folds = record.fold() != 0};
+  } else if (!record.paused() && record.fold() == 0) {
     lines_[line].insert(record.id());
   }
 }
@@ -27,9 +29,11 @@ void MoveQueue::Remove(const v1::Migration& record) {
 }
 
 std::string MoveQueue::WhyWaits(const Limits& limits, const v1::Migration& record) const {
+  // The balancer begins a fold only on a quiet shard, and no other move waits for it.
+  if (record.fold() != 0) return "";
   MoveCounts running;
   for (const auto& [id, move] : under_way_) {
-    if (id != record.id()) running.Add(move.line.first, move.line.second);
+    if (id != record.id() && !move.folds) running.Add(move.line.first, move.line.second);
   }
   MoveCounts earlier;
   for (const auto& [line, ids] : lines_) {

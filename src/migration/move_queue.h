@@ -31,6 +31,7 @@ class MoveQueue {
   struct UnderWay {
     Line line;
     bool copies = false;
+    bool folds = false;
   };
 
   std::map<uint64_t, UnderWay> under_way_;

@@ -306,6 +306,7 @@ v1::ImportStep StageContext::ImportRequest() const {
   for (const std::string& endpoint : seen.context.source_endpoints) step.add_source_endpoints(endpoint);
   *step.mutable_pace() = Pace();
   // Until then the verification may still find a difference, and repair it.
+  step.set_waits(record.fold() != 0 && (!record.fold_copied() || seen.context.waits_in_fold));
   step.set_standby(WaitsForWish(record) && seen.verify && seen.verify->equal());
   return step;
 }
@@ -337,7 +338,7 @@ v1::PrepareStep StageContext::PrepareRequest(uint64_t pin) const {
   entry->set_shard_key(seen.context.shard_key);
   entry->set_pin(pin);
   entry->set_standby(record.reverses() != 0);
-  entry->set_shared(record.partner() != 0);
+  entry->set_shared(record.partner() != 0 || record.fold() != 0);
   return step;
 }
 

@@ -58,6 +58,7 @@ struct MoveContext {
   std::optional<v1::WriteGate> write_gate{};
   bool may_have_locks = false;  // the feature level has transactions over several shards
   std::optional<v1::CollectionOptions> options{};
+  bool waits_in_fold = false;  // see folds.h
 };
 
 struct Observations {

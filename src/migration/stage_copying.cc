@@ -18,6 +18,7 @@ constexpr int64_t kCloseEntries = 200;
 }  // namespace
 
 void PlanPlanned(StageContext& context) {
+  if (context.seen.context.waits_in_fold) return context.Wait("waits until earlier moves of its fold have copied");
   // The two moves of a merge wait for each other, so they take one turn together.
   const std::optional<Stage> partner = context.seen.context.partner;
   if (!context.seen.admitted && partner.value_or(Stage::kPlanned) == Stage::kPlanned)
@@ -82,6 +83,10 @@ void PlanCatchingUp(StageContext& context) {
   const Observations& seen = context.seen;
   std::string why;
   if (context.RefusedForGood(StepKind::kImport, &why)) return context.EndAttempt(/*abort=*/true, why);
+  if (seen.context.waits_in_fold) {
+    return context.Wait(record.fold_copied() ? "waits until earlier moves of its fold have switched"
+                                             : "waits until all moves of its fold have copied");
+  }
   context.Wait("the target applies what was written since it copied");
   const bool told = HasEndedLastAttempt(context);
   context.Poll(StepKind::kImport, record.target(), context.ImportRequest(),

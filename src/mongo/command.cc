@@ -49,7 +49,7 @@ Command::Command(Shared* shared, Peer* peer, Request request)
       arguments(name, this->request.command) {}
 
 std::string_view Command::user() const {
-  const access::Account* const entered = access::AccountOf(*call_);
+  const access::Account* const entered = refused_ != nullptr ? refused_.get() : access::AccountOf(*call_);
   return entered == nullptr ? std::string_view() : entered->user.name();
 }
 
@@ -139,13 +139,31 @@ absl::Status Command::Enter(std::string_view known_name, const access::Need& nee
                               .writes = writes,
                               .limited = limited,
                               .repeatable = repeatable,
+                              .explains = known_name == "aggregate" && arguments.Flag("explain"),
                               .interrupt = interrupt};
   if (limited) {
     ReadQuery(request, &operation);
     query_ = operation.query;
   }
   entered_with_ = need.actions;
-  return shared.proxy.guard->Enter(std::move(operation), need, &peer.origin, &*call_);
+  absl::Status status = shared.proxy.guard->Enter(std::move(operation), need, &peer.origin, &*call_);
+  // Sessions belong to their users. Without the user, the statement would miss its transaction, and the driver would run
+  // that again instead of reporting the refusal.
+  if (!status.ok() && arguments.Any("autocommit"))
+    refused_ = shared.proxy.guard->users().Identify(&peer.origin).value_or(access::SharedAccount());
+  return status;
+}
+
+absl::Status Command::CheckBlocks(const std::vector<std::string_view>& statements) const {
+  access::QueryBlocks& blocks = shared.proxy.guard->blocks();
+  if (statements.size() < 2 || name == "insert" || !query_ || !blocks.any()) return absl::OkStatus();
+  for (size_t i = 1; i < statements.size(); ++i) {
+    access::Operation operation{
+        .query = {.operation = query_->operation, .database = query_->database, .collection = query_->collection}};
+    ReadQuery(statements[i], &operation);
+    TERRANE_RETURN_IF_ERROR(blocks.Check(operation.query));
+  }
+  return absl::OkStatus();
 }
 
 absl::Status Command::RequireForContent(const google::protobuf::Message& content) const {

@@ -34,6 +34,8 @@ class Command {
   absl::Status RequireForContent(const google::protobuf::Message& content) const;
   // For a write to this collection, with the command's bypassDocumentValidation.
   absl::Status RequireWrite(std::string_view target, access::Actions actions) const;
+  // For all statements of a write. Enter has compared only the first one with the blocked shapes.
+  absl::Status CheckBlocks(const std::vector<std::string_view>& statements) const;
   // One of these has let the command in.
   access::Actions entered_with() const { return entered_with_; }
   // Empty: the cluster has no users, or the command needs no login.
@@ -141,7 +143,8 @@ class Command {
   void ReadTimes();
 
   access::Actions entered_with_ = 0;
-  std::optional<workload::Query> query_;                           // set: the profiler may want the command
+  access::SharedAccount refused_;         // the user of a statement of a transaction that Enter has refused
+  std::optional<workload::Query> query_;  // set: the profiler may want the command
   std::optional<frames::Call> call_{std::in_place, std::nullopt};  // always set
 };
 

@@ -35,7 +35,7 @@ Task ReadEndedMoves(Command& command, const routing::ChunkMap& map, Documents* d
   for (const v1::Migration& move : response.migrations()) {
     const routing::CollectionRoutes* collection = map.FindCollection(CollectionId(move.collection_id()));
     const bool done = move.stage() == v1::Migration::DONE;
-    if (collection == nullptr || (!done && move.stage() != v1::Migration::ABORTED)) continue;
+    if (collection == nullptr || move.fold() != 0 || (!done && move.stage() != v1::Migration::ABORTED)) continue;
     Builder details =
         Object("from", move.source()).Append("to", move.target()).Append("note", done ? "success" : "aborted");
     if (!done) details.Append("errmsg", move.reason());

@@ -94,6 +94,7 @@ constexpr std::pair<int32_t, std::string_view> kCodeNames[] = {{1, "InternalErro
                                                                {334, "MechanismUnavailable"},
                                                                {352, "UnsupportedOpQueryCommand"},
                                                                {371, "UserWritesBlocked"},
+                                                               {411, "QueryRejectedByQuerySettings"},
                                                                {462, "IngressRequestRateLimitExceeded"},
                                                                {10334, "BSONObjectTooLarge"},
                                                                {11000, "DuplicateKey"},
@@ -247,6 +248,8 @@ Code CodeOf(const absl::Status& error) {
       return Code::kInterrupted;
     case Detail::WRITES_CLOSED:
       return Code::kUserWritesBlocked;
+    case Detail::QUERY_BLOCKED:
+      return Code::kQueryRejected;
     case Detail::INVALID_DOCUMENT:
       return Code::kDocumentValidationFailure;
     case Detail::IS_A_VIEW:

@@ -88,6 +88,7 @@ enum class Code : int32_t {
   kMechanismUnavailable = 334,
   kUnsupportedOpQueryCommand = 352,
   kUserWritesBlocked = 371,
+  kQueryRejected = 411,
   kOverloaded = 462,
   kBsonObjectTooLarge = 10334,
   kDuplicateKey = 11000,

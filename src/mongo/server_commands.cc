@@ -4,8 +4,8 @@
 #include <unistd.h>
 
 #include <fstream>
-#include <thread>
 
+#include "common/machine_cores.h"
 #include "common/machine_memory.h"
 #include "document/limits.h"
 #include "mongo/commands.h"
@@ -58,8 +58,7 @@ absl::Status HostInfo(Command& command) {
   Builder system =
       Object("currentTime", Value::Date(Clock::System()->Wall().count())).Append("hostname", machine.nodename);
   system.Append("cpuAddrSize", kBits).Append("memSizeMB", static_cast<int64_t>(MemoryForThisProcess().bytes >> 20));
-  system.Append("numCores", static_cast<int32_t>(std::thread::hardware_concurrency()))
-      .Append("cpuArch", machine.machine);
+  system.Append("numCores", int32_t{CoresForThisProcess()}).Append("cpuArch", machine.machine);
   command.reply.Append("system", system);
   command.reply.Append(
       "os", Object("type", machine.sysname).Append("name", machine.sysname).Append("version", machine.release));

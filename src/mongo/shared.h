@@ -10,6 +10,7 @@
 
 #include "common/budget.h"
 #include "common/executor.h"
+#include "common/machine_cores.h"
 #include "common/machine_memory.h"
 #include "common/timer.h"
 #include "document/object_id.h"
@@ -66,7 +67,7 @@ struct Shared {
   Profiler profiler;
   Topology topology;
   Timer timer;
-  Executor workers{"mongo", 8};  // for calls to the metadata service
+  Executor workers{"mongo", ThreadsForBackground()};  // for calls to the metadata service
 
   std::mutex peers_mutex;
   std::set<const Peer*> peers;

@@ -47,6 +47,7 @@ Task WriteStatements(Command& command, std::string_view field,
   command.ReadBypass();
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   TERRANE_CO_RETURN_IF_ERROR(command.RequireWrite(command.collection, ActionsOf(writes)));
+  TERRANE_CO_RETURN_IF_ERROR(command.CheckBlocks(given));
   TERRANE_CO_RETURN_IF_ERROR(co_await RunWrites(command, writes, &tally));
   if (command.transaction != nullptr && tally.stopped()) command.transaction->Fail(tally.first_error());
   tally.AppendTo(command.name == "update", &command.reply);

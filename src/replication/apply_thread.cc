@@ -1,5 +1,7 @@
 #include "replication/apply_thread.h"
 
+#include <pthread.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -153,7 +155,15 @@ std::vector<ApplyThread::Item> ApplyThread::TakeLocked() {
   return items;
 }
 
+bool ApplyThread::IsFarBehind() const {
+  constexpr std::chrono::milliseconds kHarmlessWait(500);
+  constexpr double kMostSeconds = 1;
+  return static_cast<double>(queued_bytes_) * seconds_per_byte_ > kMostSeconds &&
+         std::chrono::steady_clock::now() - batch_pushed_.load() > kHarmlessWait;
+}
+
 void ApplyThread::Run() {
+  pthread_setname_np(pthread_self(), "apply");
   std::unique_lock lock(mutex_);
   std::chrono::steady_clock::time_point last_batch;
   while (true) {
@@ -237,7 +247,13 @@ void ApplyThread::LookAhead(const std::vector<Item>& items) {
 void ApplyThread::Apply(std::vector<Item> items) {
   const std::vector<CommittedEntry> batch = EntriesOf(items);
   std::vector<ApplyResult> results(batch.size());
+  const auto began = std::chrono::steady_clock::now();
+  batch_pushed_ = items.front().pushed;
   absl::Status status = machine_->Apply(batch, results);
+  uint64_t bytes = 1;
+  for (const Item& item : items) bytes += item.bytes;
+  seconds_per_byte_ =
+      std::chrono::duration<double>(std::chrono::steady_clock::now() - began).count() / static_cast<double>(bytes);
   const std::optional<Position> needed = CheckpointNeeded(status);
   const bool too_old = IsNewerProgramNeeded(status);
   if (needed || too_old || absl::IsDataLoss(status)) {

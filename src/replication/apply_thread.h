@@ -81,6 +81,9 @@ class ApplyThread {
 
   // Size of the entries in memory that were added but not applied.
   uint64_t queued_bytes() const { return queued_bytes_; }
+  // Whether those entries have waited for a while, and need over a second more at the speed of the last batch. A new
+  // leader could not serve until then.
+  bool IsFarBehind() const;
   Position applied() const { return Position(applied_.load(std::memory_order_acquire)); }
   // The state machine has a state at `position`, and applies the entries after it. Call it from a task only.
   void SetApplied(Position position);
@@ -92,6 +95,7 @@ class ApplyThread {
     std::function<void()> task;      // if set, the item has no entries
     uint64_t bytes = 0;              // size of the entries, as counted in queued_bytes_
     std::optional<Position> stored;  // if set, the item stands for the entries up to here in the log's files
+    std::chrono::steady_clock::time_point pushed = std::chrono::steady_clock::now();
   };
 
   void Run();
@@ -128,6 +132,9 @@ class ApplyThread {
   Position passed_;                   // the same: entries up to here were applied or skipped
   std::atomic<uint64_t> applied_;
   std::atomic<uint64_t> queued_bytes_{0};
+  std::atomic<std::chrono::steady_clock::time_point>
+      batch_pushed_{};                                      // of the first entry of the running or last batch
+  std::atomic<double> seconds_per_byte_{0};                 // in the last batch
   std::multimap<Position, std::function<void()>> waiting_;  // apply thread only, and Stop after its end
   std::thread thread_;
 };

@@ -273,7 +273,7 @@ void Replica::HandleReadyLocked(raft::Ready ready) {
   if (!core_.LeaseUntil()) {
     // The lease must end before the TimeoutNow message of a transfer is sent.
     std::lock_guard lock(published_mutex_);
-    lease_until_.reset();
+    lease_until_ = kNoLease;
   }
   SendLocked(std::move(ready.messages));
   if (ready.probe_disk) writer_.Probe();
@@ -344,7 +344,9 @@ void Replica::NoteRoleLocked(const raft::RoleChange& role) {
         std::lock_guard lock(published_mutex_);
         if (served_term_ != term) return;
         served_term_.reset();
-        published_.ready_to_serve = false;  // before OnLeaderStop, which could miss requests that start now
+        LeaderState state = published_;
+        state.ready_to_serve = false;  // before OnLeaderStop, which could miss requests that start now
+        Publish(state, std::nullopt);
       }
       machine_->OnLeaderStop(term);
     });
@@ -453,12 +455,19 @@ void Replica::PublishLocked() {
   {
     std::lock_guard lock(published_mutex_);
     state.ready_to_serve = core_.ReadyToServe() && served_term_ == state.term && spoiled_term_ != state.term;
-    published_ = state;
-    lease_until_ = state.ready_to_serve ? core_.LeaseUntil() : std::nullopt;
+    Publish(state, state.ready_to_serve ? core_.LeaseUntil() : std::nullopt);
   }
   if (core_.NextTick().count() < loop_deadline_) {
     WakeLoop();
   }
+}
+
+void Replica::Publish(const LeaderState& state, std::optional<MonotonicTime> lease_until) {
+  if (std::exchange(published_, state) != state) {
+    lease_until_ = kNoLease;  // no reader may take one state's lease for the other's
+    leader_.ChangeAll([&state](size_t, LeaderState& shown) { shown = state; });
+  }
+  lease_until_ = lease_until.value_or(kNoLease);
 }
 
 void Replica::WakeLoop() {
@@ -470,17 +479,14 @@ void Replica::WakeLoop() {
 }
 
 LeaderState Replica::Leader() const {
-  std::lock_guard lock(published_mutex_);
-  return published_;
+  auto& stripe = leader_[CoreStripes<LeaderState>::OfThisCore()];
+  std::lock_guard lock(stripe.mutex);
+  return stripe.value;
 }
 
 bool Replica::HasLease() const {
-  std::optional<MonotonicTime> until;
-  {
-    std::lock_guard lock(published_mutex_);
-    until = lease_until_;
-  }
-  return until && !dead_ && Now() < *until;
+  const MonotonicTime until = lease_until_;
+  return !dead_ && Now() < until;
 }
 
 void Replica::ReadIndex(std::function<void(absl::Status)> done) {
@@ -543,9 +549,7 @@ void Replica::FailEverythingLocked(const absl::Status& why) {
   }
   for (auto& done : std::exchange(new_reads_, {})) apply_.PushTask([done = std::move(done), why] { done(why); });
   std::lock_guard lock(published_mutex_);
-  published_.is_leader = false;
-  published_.ready_to_serve = false;
-  lease_until_.reset();
+  Publish({.term = published_.term, .leader = published_.leader}, std::nullopt);
 }
 
 void Replica::Stop() {

@@ -27,6 +27,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "common/core_stripes.h"
 #include "common/executor.h"
 #include "raft/core.h"
 #include "replication/apply_thread.h"
@@ -130,6 +131,8 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   void RefuseLocked(std::function<void(ProposeResult)> done, Term term, absl::Status status);
   void FailEverythingLocked(const absl::Status& why);
   void PublishLocked();
+  // Requires published_mutex_.
+  void Publish(const LeaderState& state, std::optional<MonotonicTime> lease_until);
   void WakeLoop();
   absl::Status NotLeaderLocked() const;
   void OnSynced(uint64_t sequence, std::vector<raft::Message> messages);
@@ -257,8 +260,10 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   // What other threads read without mutex_:
   mutable std::mutex published_mutex_;
   LeaderState published_;
-  std::optional<Term> served_term_;           // OnLeaderStart was called for this term; guarded by published_mutex_
-  std::optional<MonotonicTime> lease_until_;  // guarded by published_mutex_
+  std::optional<Term> served_term_;  // OnLeaderStart was called for this term; guarded by published_mutex_
+  CoreStripes<LeaderState> leader_;  // like published_, for requests
+  static constexpr MonotonicTime kNoLease = MonotonicTime::min();
+  std::atomic<MonotonicTime> lease_until_{kNoLease};  // written under published_mutex_
   std::atomic<uint64_t> published_commit_{0};
   std::atomic<uint64_t> published_first_{0}, published_last_{0}, published_entry_bytes_{0};
   std::atomic<uint64_t> leader_changes_{0}, snapshots_installed_{0};

@@ -142,7 +142,7 @@ void Replica::TakeBatches(std::deque<PeerBatch> batches) {
 }
 
 bool Replica::MustHold() {
-  if (apply_.queued_bytes() > options_.max_unapplied_bytes) return true;
+  if (apply_.queued_bytes() > options_.max_unapplied_bytes || apply_.IsFarBehind()) return true;
   const std::optional<DiskSpace> space = disk_.Space();
   if (!space || space->free_bytes >= disk_.Reserve(*space) / 2) return false;
   // A replica that applies nothing cannot cut its log, which would fill the disk. But a fetched state is installed only

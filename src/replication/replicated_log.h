@@ -73,6 +73,8 @@ struct LeaderState {
   bool ready_to_serve = false;
   Term term;                        // the current term
   std::optional<ReplicaId> leader;  // last known leader of `term`; may be this replica
+
+  bool operator==(const LeaderState&) const = default;
 };
 
 // A change of the group's members. Changes are made one at a time (chapter 4 of Ongaro's thesis).

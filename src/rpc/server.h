@@ -11,11 +11,11 @@
 #include <functional>
 #include <memory>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "common/hybrid_clock.h"
+#include "common/machine_cores.h"
 #include "rpc/credentials.h"
 
 namespace grpc {
@@ -39,7 +39,7 @@ class SharedListener;
 inline constexpr int kMaxMessageBytes = 64 * 1024 * 1024;
 // How many threads of a process serve frames.
 inline int LoopsOfServer() {
-  return std::clamp(static_cast<int>(std::thread::hardware_concurrency()), 2, 16);
+  return std::clamp(CoresForThisProcess(), 2, 64);
 }
 
 struct ServerOptions {

@@ -34,6 +34,10 @@ class NamedDocuments final : public Operator {
     return Step::kEnd;
   }
 
+  void Foresee(size_t most, const Foreseen& add) override {
+    for (const auto& [shard_key, id] : rest_.first(std::min(most, rest_.size()))) add({"", shard_key, id});
+  }
+
   void Explain(v1::PlanStage* stage) const override {
     ExplainScan(stream_, stage);
     stage->set_returned(returned_);

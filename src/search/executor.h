@@ -71,6 +71,9 @@ class Operator {
   // Valid until the next step.
   const Row& row() const { return row_; }
   virtual void Explain(v1::PlanStage* stage) const = 0;
+  // Names up to about `most` of the next rows whose documents will be fetched. Only a hint; it changes no result.
+  using Foreseen = std::function<void(const PlaceView&)>;
+  virtual void Foresee(size_t /*most*/, const Foreseen& /*add*/) {}
 
  protected:
   Row row_;

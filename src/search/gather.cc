@@ -34,6 +34,10 @@ class GatherKeys final : public Operator {
     return Step::kBusy;
   }
 
+  void Foresee(size_t most, const Foreseen& add) override {
+    if (branch_ == plan_.branches.size()) keys_.Peek(most, add);
+  }
+
   void Explain(v1::PlanStage* stage) const override {
     stage->set_name("OR");
     stage->set_returned(returned_);

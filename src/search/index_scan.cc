@@ -21,6 +21,37 @@ class IndexScan final : public EntryReader {
     } else if (!Open()) {
       return Step::kEnd;
     }
+    return Look();
+  }
+
+  std::string_view values() const override { return cursor_->values(); }
+  void SkipEqual(size_t bytes) override { Leave(values().substr(0, bytes)); }
+
+  // A second scan runs ahead, so that this one keeps its place and its counts.
+  void Foresee(size_t most, const Foreseen& add) override {
+    constexpr size_t kStepsForARow = 4;
+    if (cursor_ == nullptr || !cursor_->Valid()) return;
+    Context uncounted(&context_.plans, &context_.source);
+    IndexScan scout(&uncounted, stream_);
+    if (!scout.Open()) return;
+    scout.cursor_->SeekAfter(values(), cursor_->shard_key(), cursor_->id());
+    Step step = scout.Look();
+    for (size_t steps = kStepsForARow * most; steps > 0 && step != Step::kEnd && step != Step::kFailed; --steps) {
+      if (step == Step::kRow) add(scout.row_.place);
+      if (step == Step::kRow && --most == 0) return;
+      step = scout.Next();
+    }
+  }
+
+  void Explain(v1::PlanStage* stage) const override {
+    ExplainScan(stream_, stage);
+    stage->set_entries(entries_);
+    stage->set_returned(returned_);
+  }
+
+ private:
+  // The step for the entry at the cursor.
+  Step Look() {
     if (!cursor_->Valid()) return context_.EndWith(std::exchange(cursor_, nullptr)->status());
     CountEntry();
     row_.place.shard_key = cursor_->shard_key();
@@ -39,16 +70,6 @@ class IndexScan final : public EntryReader {
     return Step::kRow;
   }
 
-  std::string_view values() const override { return cursor_->values(); }
-  void SkipEqual(size_t bytes) override { Leave(values().substr(0, bytes)); }
-
-  void Explain(v1::PlanStage* stage) const override {
-    ExplainScan(stream_, stage);
-    stage->set_entries(entries_);
-    stage->set_returned(returned_);
-  }
-
- private:
   bool in_key_order() const { return stream_.fixed_parts == scan_.parts.size(); }
 
   void CountEntry() {

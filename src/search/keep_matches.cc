@@ -42,6 +42,8 @@ class MatchFilter final : public Operator {
     return step;
   }
 
+  void Foresee(size_t most, const Foreseen& add) override { input_->Foresee(most, add); }
+
   void Explain(v1::PlanStage* stage) const override {
     if (fetches_) {
       stage->set_name("FETCH");

@@ -41,6 +41,13 @@ class KeySet {
     }
     return false;
   }
+  // Names the keys that Take will give next.
+  void Peek(size_t most, const Operator::Foreseen& add) {
+    for (size_t i = taken_; i < std::min(keys_.size(), taken_ + most); ++i) {
+      if (i == sorted_) SortMore();
+      add(PlaceOf(keys_[i]));
+    }
+  }
 
  private:
   static constexpr size_t kMostBytes = size_t{16} << 20;

@@ -41,6 +41,14 @@ class Merge final : public Operator {
     return first.step;
   }
 
+  void Foresee(size_t most, const Foreseen& add) override {
+    if (inputs_.size() > most) return;  // most rows would be read in vain
+    for (const Head& head : heap_) {
+      if (head.step == Step::kRow && head.input->row().document.empty()) add(head.input->row().place);
+    }
+    for (const auto& input : inputs_) input->Foresee(most / inputs_.size(), add);
+  }
+
   void Explain(v1::PlanStage* stage) const override {
     stage->set_name(inputs_.empty() ? "EOF" : "SORT_MERGE");
     stage->set_returned(returned_);

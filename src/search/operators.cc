@@ -9,8 +9,22 @@
 
 namespace terrane::search {
 
+absl::Status Fetcher::ReadAhead(const PlaceView& place) {
+  constexpr int64_t kMostAhead = 127;
+  int64_t more = std::exchange(ahead_, std::min(4 * ahead_ + 7, kMostAhead));
+  if (fetched_ <= limit_) more = std::min(more, limit_ - fetched_);
+  if (more == 0) return absl::OkStatus();
+  storage::PrefetchList list;
+  const auto add = [&](const PlaceView& next) { list.AddDocument(source_.copy, next.shard_key, next.id); };
+  add(place);
+  foresee_(static_cast<size_t>(more), add);
+  return source_.view->Prefetch(list);
+}
+
 absl::StatusOr<std::string_view> Fetcher::Fetch(const PlaceView& place) {
   ++fetched_;
+  if (foresee_ && source_.view->WouldWaitFor(source_.copy, place.shard_key, place.id))
+    TERRANE_RETURN_IF_ERROR(ReadAhead(place));
   TERRANE_ASSIGN_OR_RETURN(auto found, source_.view->GetDocument(source_.copy, place.shard_key, place.id));
   document_ = std::move(found).value_or("");
   return document_;

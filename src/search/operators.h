@@ -10,16 +10,27 @@ inline constexpr int64_t kEntryCost = 1;
 inline constexpr int64_t kScanCost = 2;
 inline constexpr int64_t kFetchCost = 4;
 
-// Reads the documents of a copy by their keys.
+// Reads the documents of a copy by their keys. When it must wait for a slow disk, it reads the next ones at the same time:
+// more and more of them, because a long run is likely to continue.
 class Fetcher {
  public:
   explicit Fetcher(const Source* source) : source_(*source) {}
   // Valid until the next call. Empty: there is none.
   absl::StatusOr<std::string_view> Fetch(const PlaceView& place);
   int64_t fetched() const { return fetched_; }
+  // `foresee` is like Operator::Foresee. `limit`: how many matches the query wants; 0: all.
+  void ReadAheadWith(std::function<void(size_t, const Operator::Foreseen&)> foresee, int64_t limit) {
+    foresee_ = std::move(foresee);
+    limit_ = limit;
+  }
 
  private:
+  absl::Status ReadAhead(const PlaceView& place);
+
   const Source& source_;
+  std::function<void(size_t, const Operator::Foreseen&)> foresee_;
+  int64_t limit_ = 0;
+  int64_t ahead_ = 0;  // how many more documents it reads at the next wait
   std::string document_;
   int64_t fetched_ = 0;
 };

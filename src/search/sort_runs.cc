@@ -25,6 +25,8 @@ class RunSorter final : public Operator {
     return step_ == Step::kEnd ? step_ : Step::kBusy;
   }
 
+  void Foresee(size_t most, const Foreseen& add) override { input_->Foresee(most, add); }
+
   void Explain(v1::PlanStage* stage) const override {
     stage->set_name("SORT");
     stage->set_key(context_.plans.query.sort.ToBson());

@@ -56,7 +56,18 @@ Operator& Trial::Root() {
   if (root_ != nullptr) return *root_;
   root_ = KeepMatches(&context_, plan_, AccessOf(&context_, plan_));
   if (plan_.sorts) root_ = SortRuns(&context_, std::move(root_));
+  context_.fetcher.ReadAheadWith([this](size_t most, const Operator::Foreseen& add) { Foresee(most, add); },
+                                 sorts_all() ? 0 : context_.plans.query.limit);
   return *root_;
+}
+
+void Trial::Foresee(size_t most, const Operator::Foreseen& add) {
+  for (size_t i = given_; i < kept_.size() && most > 0; ++i) {
+    if (!kept_[i].document.empty()) break;  // then none lacks its document
+    add(kept_[i].place.view());
+    --most;
+  }
+  if (most > 0 && !last_step_) root_->Foresee(most, add);
 }
 
 bool Trial::reads_all_documents() const {

@@ -54,6 +54,7 @@ class Trial {
   bool reads_all_documents() const;
   bool sorts_all() const { return plan_.sorts && plan_.sorted_parts == 0; }
   void Keep(const Row& row);
+  void Foresee(size_t most, const Operator::Foreseen& add);
 
   const Plan& plan_;
   int64_t wanted_ = 0;  // matches; 0: all

@@ -3,9 +3,9 @@
 
 #include <algorithm>
 #include <string>
-#include <thread>
 
 #include "common/command_line.h"
+#include "common/machine_cores.h"
 #include "common/status.h"
 #include "common/store_memory.h"
 #include "shard/server/server.h"
@@ -24,7 +24,7 @@ inline void DefineShardLimits(CommandLine* line, shard::ShardServerOptions* opti
   line->AddBytes("checkpoint-rate", &options->checkpoint_bytes_per_second,
                  "Bytes per second for sending whole copies to other replicas; 0: no limit. The default grows by 32MiB "
                  "for each core beyond two");
-  options->checkpoint_bytes_per_second = int64_t{32 << 20} * std::max(2U, std::thread::hardware_concurrency());
+  options->checkpoint_bytes_per_second = int64_t{32 << 20} * std::max(2, CoresForThisProcess());
   line->AddBytes("check-rate", &options->checks.bytes_per_second,
                  "Bytes per second for checking files and documents in the background; 0: no checks");
   line->Add("check-interval", &options->checks.interval,

@@ -11,6 +11,8 @@
 #include "common/clock.h"
 #include "common/executor.h"
 #include "common/histogram.h"
+#include "common/scheduler.h"
+#include "common/timer.h"
 #include "shard/load_meter.h"
 #include "shard/state/applier.h"
 #include "shard/state/early_writes.h"
@@ -24,6 +26,7 @@ namespace terrane::shard {
 class Pacer;
 class TransactionPath;
 class TransactionStatement;
+class WriteBrake;
 
 // What this replica has served since it started; for statistics.
 struct OperationCounts {
@@ -44,6 +47,8 @@ struct Core {
   Latches* latches = nullptr;
   EarlyWrites* early_writes = nullptr;
   Executor* executor = nullptr;  // runs requests
+  Timer* timer = nullptr;
+  WriteBrake* brake = nullptr;
   OperationCounts* counts = nullptr;
   Pacer* pacer = nullptr;  // null: nothing slows long scans down
   TransactionPath* transactions = nullptr;
@@ -74,10 +79,13 @@ struct CallState {
   // changed nothing. Repeat it on a worker.
   bool may_block = true;
   TransactionStatement* statement = nullptr;  // set: the operation is a part of a transaction
+  uint32_t user = 0;                          // as in v1::Route
   storage::Reach reach() const { return may_block ? storage::Reach::kDisk : storage::Reach::kMemory; }
 
   // Returns kDeadlineExceeded or kCancelled if the client no longer waits. Call it before work and during long work.
+  // A long request waits here for its turn (common/scheduler.h).
   absl::Status Check(const Clock& clock) const {
+    Scheduler::TakeTurn(user, deadline, cancelled);
     if (cancelled && cancelled()) return absl::CancelledError("the call was cancelled");
     if (deadline && clock.Now() >= *deadline) return absl::DeadlineExceededError("the deadline has passed");
     return absl::OkStatus();

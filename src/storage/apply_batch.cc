@@ -4,6 +4,7 @@
 
 #include "absl/container/btree_map.h"
 #include "common/status.h"
+#include "storage/prefetch.h"
 #include "storage/range_iterator.h"
 #include "storage/views.h"
 #include "storage/written_values.h"
@@ -68,6 +69,12 @@ class ApplyBatchImpl : public ApplyBatch {
     for (auto own = entries_.lower_bound(range.min); own != entries_.end() && own->first < *range.max; ++own) {
       if (own->second) add(own->first);
     }
+    if (MayPrefetch()) {
+      PrefetchList list;
+      list.AddIndexed(copy, index, values);
+      while (!IsInMemory(*Present(), list) && PrefetchMore()) {
+      }
+    }
     RangeIterator stored(*Present(), Family::kIndexes, range);
     for (; stored.Valid(); stored.Next()) {
       // What this batch has written counts more, and was added above.
@@ -97,6 +104,8 @@ class ApplyBatchImpl : public ApplyBatch {
   void MarkIngested(std::span<const std::string> names) override {
     ingested_.insert(ingested_.end(), names.begin(), names.end());
   }
+
+  void BeforeDiskReads(const std::function<bool()>& prefetch) override { prefetch_ = prefetch; }
 
   size_t SizeBytes() const override { return batch_.GetDataSize() + entry_bytes_; }
 
@@ -147,7 +156,21 @@ class ApplyBatchImpl : public ApplyBatch {
     if (const WrittenValues::Found found = written_.Find(family, key); found.written) {
       return found.value ? std::optional<std::string>(*found.value) : std::nullopt;
     }
+    if (family != Family::kState && MayPrefetch()) {
+      do {
+        auto found = Present()->Get(family, key, nullptr, Reach::kMemory);
+        if (!absl::IsAborted(found.status())) return found;
+      } while (PrefetchMore());
+    }
     return Present()->Get(family, key);
+  }
+
+  bool MayPrefetch() { return prefetch_ && !is_prefetching_ && Present()->IsDiskSlow(); }
+  bool PrefetchMore() {
+    is_prefetching_ = true;
+    const bool has_read = prefetch_();
+    is_prefetching_ = false;
+    return has_read;
   }
 
   BatchHooks hooks_;
@@ -158,6 +181,8 @@ class ApplyBatchImpl : public ApplyBatch {
   absl::btree_map<std::string, bool> entries_;
   size_t entry_bytes_ = 0;
   std::vector<std::string> ingested_;
+  std::function<bool()> prefetch_;
+  bool is_prefetching_ = false;
 };
 
 }  // namespace

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -65,6 +66,11 @@ class ApplyBatch {
   // position of the commit. From then on the files are kept until they are forgotten, also after restarts
   // (Store::KeptSegmentFiles).
   virtual void MarkIngested(std::span<const std::string> names) = 0;
+
+  // On a slow disk, a read that is not in memory calls `prefetch` first, which should bring this read and the next ones
+  // into the cache (Store::PrefetchForApply). It is called again until the read is there, or it returns false. It may read
+  // from this batch.
+  virtual void BeforeDiskReads(const std::function<bool()>& /*prefetch*/) {}
 
   // Size of the collected changes. Commit before it exceeds some tens of MB.
   virtual size_t SizeBytes() const = 0;

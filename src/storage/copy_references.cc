@@ -6,11 +6,11 @@
 
 namespace terrane::storage {
 
-CopyReferences::CopyReferences(std::shared_ptr<CopyReferenceTable> table, std::span<const CopyId> copies)
-    : table_(std::move(table)), copies_(copies.begin(), copies.end()) {}
+CopyReferences::CopyReferences(std::shared_ptr<CopyReferenceTable> table, size_t stripe, std::span<const CopyId> copies)
+    : table_(std::move(table)), stripe_(stripe), copies_(copies.begin(), copies.end()) {}
 
 CopyReferences::CopyReferences(CopyReferences&& other) noexcept
-    : table_(std::move(other.table_)), copies_(std::move(other.copies_)) {
+    : table_(std::move(other.table_)), stripe_(other.stripe_), copies_(std::move(other.copies_)) {
   other.copies_.clear();
 }
 
@@ -18,6 +18,7 @@ CopyReferences& CopyReferences::operator=(CopyReferences&& other) noexcept {
   if (this != &other) {
     Release();
     table_ = std::move(other.table_);
+    stripe_ = other.stripe_;
     copies_ = std::move(other.copies_);
     other.copies_.clear();
   }
@@ -29,7 +30,7 @@ CopyReferences::~CopyReferences() {
 }
 
 void CopyReferences::Release() {
-  if (table_ != nullptr && !copies_.empty()) table_->Release(copies_);
+  if (table_ != nullptr && !copies_.empty()) table_->Release(stripe_, copies_);
   copies_.clear();
   table_.reset();
 }
@@ -39,23 +40,26 @@ bool CopyReferences::Holds(CopyId copy) const {
 }
 
 absl::StatusOr<CopyReferences> CopyReferenceTable::Take(std::span<const CopyId> copies) {
-  std::lock_guard lock(mutex_);
+  const size_t stripe = CoreStripes<Readers>::OfThisCore();
+  std::lock_guard lock(stripes_[stripe].mutex);
+  Readers& readers = stripes_[stripe].value;
   for (CopyId copy : copies) {
-    if (closed_.contains(copy)) return NotFound("copy ", copy.value(), " is being dropped");
+    if (readers.closed.contains(copy)) return NotFound("copy ", copy.value(), " is being dropped");
   }
-  for (CopyId copy : copies) ++counts_[copy];
-  return CopyReferences(shared_from_this(), copies);
+  for (CopyId copy : copies) ++readers.counts[copy];
+  return CopyReferences(shared_from_this(), stripe, copies);
 }
 
-void CopyReferenceTable::Release(std::span<const CopyId> copies) {
+void CopyReferenceTable::Release(size_t stripe, std::span<const CopyId> copies) {
   bool freed = false;
   {
-    std::lock_guard lock(mutex_);
+    std::lock_guard lock(stripes_[stripe].mutex);
+    Readers& readers = stripes_[stripe].value;
     for (CopyId copy : copies) {
-      auto it = counts_.find(copy);
+      auto it = readers.counts.find(copy);
       if (--it->second > 0) continue;
-      counts_.erase(it);
-      freed = freed || closed_.contains(copy);
+      readers.counts.erase(it);
+      freed = freed || readers.closed.contains(copy);
     }
   }
   if (!freed) return;
@@ -64,23 +68,21 @@ void CopyReferenceTable::Release(std::span<const CopyId> copies) {
 }
 
 void CopyReferenceTable::Close(CopyId copy) {
-  std::lock_guard lock(mutex_);
-  closed_.insert(copy);
+  stripes_.ChangeAll([copy](size_t, Readers& readers) { readers.closed.insert(copy); });
 }
 
 void CopyReferenceTable::Reopen(CopyId copy) {
-  std::lock_guard lock(mutex_);
-  closed_.erase(copy);
+  stripes_.ChangeAll([copy](size_t, Readers& readers) { readers.closed.erase(copy); });
 }
 
 void CopyReferenceTable::ReopenAll() {
-  std::lock_guard lock(mutex_);
-  closed_.clear();
+  stripes_.ChangeAll([](size_t, Readers& readers) { readers.closed.clear(); });
 }
 
 bool CopyReferenceTable::Free(CopyId copy) const {
-  std::lock_guard lock(mutex_);
-  return !counts_.contains(copy);
+  bool is_free = true;
+  stripes_.ChangeAll([&](size_t, const Readers& readers) { is_free = is_free && !readers.counts.contains(copy); });
+  return is_free;
 }
 
 void CopyReferenceTable::Detach() {

@@ -9,6 +9,7 @@
 #include <unordered_set>
 
 #include "absl/status/statusor.h"
+#include "common/core_stripes.h"
 #include "common/ids.h"
 #include "storage/read_view.h"
 
@@ -17,11 +18,11 @@ namespace terrane::storage {
 // Thread-safe.
 class CopyReferenceTable : public std::enable_shared_from_this<CopyReferenceTable> {
  public:
-  // `on_free` is called without a lock when the last reference to a closed copy is released.
+  // `on_free` is called without a lock when the last reference to a closed copy may have been released.
   explicit CopyReferenceTable(std::function<void()> on_free) : on_free_(std::move(on_free)) {}
 
   absl::StatusOr<CopyReferences> Take(std::span<const CopyId> copies);
-  void Release(std::span<const CopyId> copies);
+  void Release(size_t stripe, std::span<const CopyId> copies);
 
   // From now on there are no new references to the copy.
   void Close(CopyId copy);
@@ -32,13 +33,15 @@ class CopyReferenceTable : public std::enable_shared_from_this<CopyReferenceTabl
   void Detach();
 
  private:
-  // Held during a call of on_free. Taken before mutex_.
+  // Held during a call of on_free. Taken before the locks of the stripes.
   std::mutex notify_mutex_;
   std::function<void()> on_free_;
 
-  mutable std::mutex mutex_;
-  std::unordered_map<CopyId, size_t> counts_;
-  std::unordered_set<CopyId> closed_;
+  struct Readers {
+    std::unordered_map<CopyId, size_t> counts;
+    std::unordered_set<CopyId> closed;  // the same in all stripes
+  };
+  CoreStripes<Readers> stripes_;
 };
 
 }  // namespace terrane::storage

@@ -92,7 +92,8 @@ rocksdb::DBOptions DatabaseOptions(const StoreOptions& options, const std::share
   db.listeners.push_back(std::make_shared<ErrorListener>(fatal));
   db.max_bgerror_resume_count = 0;
   db.max_open_files = MaxOpenFiles();
-  db.max_background_jobs = options.background_threads;
+  db.max_background_jobs = std::clamp(options.cores / 2, 2, 16);
+  db.max_subcompactions = static_cast<uint32_t>(std::clamp(options.cores / 8, 1, 4));
   db.db_write_buffer_size = 3 * options.write_buffer_bytes;
   db.atomic_flush = true;  // there is no log that would make the families fit together
   db.bytes_per_sync = 1 << 20;
@@ -222,12 +223,16 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
   }
   table.format_version = 5;
   if (kIteratorsHideErrors) table.read_amp_bytes_per_bit = 1 << 20;
-  table.cache_index_and_filter_blocks = false;
+  // They take a few GB for each TB of data. The cache keeps them longer than other blocks.
+  table.cache_index_and_filter_blocks = true;
+  table.pin_l0_filter_and_index_blocks_in_cache = true;
   cf.compression = options.format >= 2 ? rocksdb::kZSTD : Compression();
   if (options.format >= 2) cf.compression_opts.level = 1;
   cf.level_compaction_dynamic_level_bytes = true;
   // All families are flushed together, so most get tiny files. These should meet a small level first, not all the data.
-  cf.max_bytes_for_level_base = 32 << 20;
+  cf.max_bytes_for_level_base = std::max<uint64_t>(32 << 20, options.write_buffer_bytes / 2);
+  cf.level0_slowdown_writes_trigger = kStallingLevel0Files;
+  cf.soft_pending_compaction_bytes_limit = kStallingDebtBytes;
   cf.write_buffer_size = options.write_buffer_bytes;
   cf.max_write_buffer_number = 4;
   cf.target_file_size_base = 64 << 20;
@@ -272,11 +277,9 @@ absl::StatusOr<std::shared_ptr<Database>> Database::Open(const std::filesystem::
   database->cache_bytes_ = options.block_cache_bytes;
   database->fatal_ = std::move(fatal);
   database->faults_ = options.faults;
-  if (options.watch != nullptr) {
-    database->watch_ = options.watch;
-    database->watched_env_ = rocksdb::NewCompositeEnv(Watched(db_options.env->GetFileSystem(), options.watch));
-    db_options.env = database->watched_env_.get();
-  }
+  database->watch_ = options.watch != nullptr ? options.watch : std::make_shared<DiskWatch>();
+  database->watched_env_ = rocksdb::NewCompositeEnv(Watched(db_options.env->GetFileSystem(), database->watch_));
+  db_options.env = database->watched_env_.get();
   if (!create) {
     if (std::filesystem::exists(path) && !std::filesystem::exists(path / "CURRENT")) {
       return DataLoss((path / "CURRENT").string(), ": is missing");
@@ -361,6 +364,10 @@ Database::~Database() {
     std::error_code ignored;
     std::filesystem::remove_all(path_, ignored);
   }
+}
+
+bool Database::IsDiskSlow() const {
+  return watch_->ReadsAreSlow();
 }
 
 void StopCounting() {

@@ -20,7 +20,9 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "common/clock.h"
+#include "common/executor.h"
 #include "common/ids.h"
+#include "common/machine_cores.h"
 #include "storage/compaction_room.h"
 #include "storage/gaps.h"
 #include "storage/keys.h"
@@ -85,6 +87,10 @@ class FatalHandler {
   std::atomic<bool> damaged_{false};   // the owner repairs it
 };
 
+// RocksDB stalls writes from this many files in level 0 of a family on, and from so much compaction debt.
+inline constexpr int kStallingLevel0Files = 20;
+inline constexpr uint64_t kStallingDebtBytes = uint64_t{64} << 30;
+
 // Options of a family. Segment files for the family are built with the same options.
 rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& options,
                                            const std::shared_ptr<rocksdb::Cache>& cache);
@@ -106,6 +112,10 @@ class Database {
   const std::filesystem::path& path() const { return path_; }
   FatalHandler& fatal() const { return *fatal_; }
   uint64_t cache_bytes() const { return cache_bytes_; }
+  bool IsDiskSlow() const;
+  // For prefetch.h.
+  Executor* query_readers() const { return &query_readers_; }
+  Executor* apply_readers() const { return &apply_readers_; }
   // Null unless the family is `documents` or `indexes`.
   Gaps* gaps(Family family) const {
     if (family == Family::kDocuments) return &document_gaps_;
@@ -175,6 +185,8 @@ class Database {
   rocksdb::ColumnFamilyHandle* default_handle_ = nullptr;
   uint32_t format_ = 1;
   uint64_t cache_bytes_ = 0;
+  mutable Executor query_readers_{"query-read", ThreadsForTheDisk()};
+  mutable Executor apply_readers_{"apply-read", ThreadsForTheDisk()};
   mutable Gaps document_gaps_;
   mutable Gaps index_gaps_;
   std::atomic<bool> remove_{false};

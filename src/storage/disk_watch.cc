@@ -17,7 +17,8 @@ bool HasLowPriority(int thread) {
 
 }  // namespace
 
-DiskWatch::Operation::Operation(DiskWatch* watch, Kind kind) : watch_(watch), kind_(kind) {
+DiskWatch::Operation::Operation(DiskWatch* watch, Kind kind, bool is_block)
+    : watch_(watch), kind_(kind), is_block_(is_block) {
   if (watch_ == nullptr) return;
   thread_local const int thread = gettid();
   began_ = watch_->clock_->Now();
@@ -37,9 +38,19 @@ DiskWatch::Operation::~Operation() {
   if (slot_ == nullptr) return;
   if (kind_ == Kind::kRead) {
     const MonotonicTime now = watch_->clock_->Now();
+    if (is_block_) watch_->NoteBlockRead(now - began_);
     if (now - began_ >= kSlowRead && !HasLowPriority(0)) watch_->NoteSlowRead(now - began_, now);
   }
   slot_->store(0, std::memory_order_relaxed);
+}
+
+void DiskWatch::NoteBlockRead(MonotonicTime took) {
+  constexpr std::chrono::microseconds kFromTheDisk(70);
+  constexpr int kRememberedReads = 16;
+  // Threads may overwrite each other here. But while nothing changes, none writes.
+  const int before = slow_for_reads_.load(std::memory_order_relaxed);
+  const int now = took >= kFromTheDisk ? kRememberedReads : std::max(before - 1, 0);
+  if (now != before) slow_for_reads_.store(now, std::memory_order_relaxed);
 }
 
 void DiskWatch::NoteSlowRead(MonotonicTime took, MonotonicTime now) {

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <utility>
 
 #include "common/clock.h"
 
@@ -35,7 +36,8 @@ class DiskWatch {
   // An operation is under way while this object exists. `watch` may be null.
   class Operation {
    public:
-    Operation(DiskWatch* watch, Kind kind);
+    // `is_block`: it reads a single block, so its duration says how slow the disk is.
+    Operation(DiskWatch* watch, Kind kind, bool is_block = false);
     ~Operation();
     Operation(const Operation&) = delete;
     Operation& operator=(const Operation&) = delete;
@@ -43,6 +45,7 @@ class DiskWatch {
    private:
     DiskWatch* const watch_;
     const Kind kind_;
+    const bool is_block_;
     MonotonicTime began_{0};
     std::atomic<uint64_t>* slot_ = nullptr;
   };
@@ -51,20 +54,39 @@ class DiskWatch {
 
   // The age of the oldest operation that counts, or the duration of a recent slow read.
   std::chrono::milliseconds Wait() const;
+  // Whether one of the last reads of a block took much longer than a copy from the kernel's cache.
+  bool ReadsAreSlow() const { return slow_for_reads_.load(std::memory_order_relaxed) > 0; }
 
  private:
   struct alignas(64) Slot {
     std::atomic<uint64_t> operation{0};  // its beginning in microseconds, and its kind; 0: the slot is free
     std::atomic<int> thread{0};
   };
+  void NoteBlockRead(MonotonicTime took);
   void NoteSlowRead(MonotonicTime took, MonotonicTime now);
 
   const Clock* const clock_;
+  std::atomic<int> slow_for_reads_{0};
   // Further operations are not measured. Those in the slots are older anyway.
   std::array<Slot, 256> slots_;
   mutable std::mutex mutex_;
   MonotonicTime slow_read_{0};
   MonotonicTime slow_read_until_{0};
+};
+
+// While `is_on`, the reads of this thread fail at once in each file system that Watched returns.
+class RefusedReads {
+ public:
+  explicit RefusedReads(bool is_on) : were_on_(std::exchange(are_on, is_on)) {}
+  ~RefusedReads() { are_on = were_on_; }
+  RefusedReads(const RefusedReads&) = delete;
+  RefusedReads& operator=(const RefusedReads&) = delete;
+
+  static bool AreOn() { return are_on; }
+
+ private:
+  static inline thread_local bool are_on = false;
+  const bool were_on_;
 };
 
 // For the store only: `target`, whose reads, writes and syncs of files are reported to `watch`.

@@ -28,9 +28,10 @@ class FailedReads : public rocksdb::Statistics {
   void recordTick(uint32_t type, uint64_t) override {
     if (type == rocksdb::NO_FILE_ERRORS) {
       state = State::kFailed;
-    } else if (type == rocksdb::BLOCK_CACHE_DATA_MISS) {
+    } else if (type == rocksdb::BLOCK_CACHE_DATA_MISS || type == rocksdb::BLOCK_CACHE_INDEX_MISS) {
       state = state == State::kFine ? State::kReading : State::kFailed;
-    } else if (type == rocksdb::BLOCK_CACHE_DATA_ADD || type == rocksdb::READ_AMP_TOTAL_READ_BYTES) {
+    } else if (type == rocksdb::BLOCK_CACHE_DATA_ADD || type == rocksdb::BLOCK_CACHE_INDEX_ADD ||
+               type == rocksdb::READ_AMP_TOTAL_READ_BYTES) {
       if (state == State::kReading) state = State::kFine;
     }
   }

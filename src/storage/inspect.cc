@@ -47,6 +47,15 @@ void FillStatistics(const Database& database, StoreStatistics* statistics) {
     database.db()->GetProperty(database.handle(family), rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0", &files);
     statistics->level0_files = std::max<uint64_t>(statistics->level0_files, strtoull(files.c_str(), nullptr, 10));
   }
+  const auto lag = [](uint64_t value, uint64_t harmless, uint64_t stalling) {
+    return static_cast<double>(std::clamp(value, harmless, stalling) - harmless) /
+           static_cast<double>(stalling - harmless);
+  };
+  statistics->compaction_lag =
+      std::max(lag(statistics->level0_files, kStallingLevel0Files / 2, kStallingLevel0Files),
+               lag(statistics->compaction_debt_bytes, kStallingDebtBytes / 4, kStallingDebtBytes));
+  statistics->is_stalled = Property(database, Family::kState, rocksdb::DB::Properties::kIsWriteStopped) != 0 ||
+                           Property(database, Family::kState, rocksdb::DB::Properties::kActualDelayedWriteRate) != 0;
   statistics->first_oplog_position = Position(std::max<uint64_t>(1, database.oplog_first.load()));
   // Without the trimmed entries that wait for a compaction, or the shard would trim for the same excess again.
   statistics->oplog_bytes =

@@ -1,7 +1,10 @@
 #include "storage/janitor.h"
 
+#include <algorithm>
+
 #include "common/status.h"
 #include "storage/copy_partitioner.h"
+#include "storage/inspect.h"
 #include "storage/range_iterator.h"
 
 namespace terrane::storage {
@@ -59,7 +62,10 @@ absl::StatusOr<bool> DeleteIfTiny(Database& database, const RawRange& range, con
 
 Janitor::Janitor(std::shared_ptr<CopyReferenceTable> references, std::function<std::shared_ptr<Database>()> database,
                  Pace pace)
-    : references_(std::move(references)), database_(std::move(database)), pace_(pace), thread_([this] { Run(); }) {}
+    : references_(std::move(references)),
+      database_(std::move(database)),
+      pace_(std::move(pace)),
+      thread_([this] { Run(); }) {}
 
 Janitor::~Janitor() {
   {
@@ -75,7 +81,7 @@ void Janitor::Schedule(CopyId copy, std::optional<KeyRange> range, std::function
   if (!range) references_->Close(copy);
   {
     std::lock_guard lock(mutex_);
-    waiting_.push_back({copy, std::move(range), std::move(done), ++scheduled_});
+    waiting_.push_back({copy, std::move(range), std::move(done), ++scheduled_, Clock::System()->Now()});
   }
   changed_.notify_all();
 }
@@ -106,38 +112,96 @@ bool Janitor::Interrupted() const {
   return stop_ || forget_;
 }
 
-bool Janitor::Pause() {
+bool Janitor::Pause(CopyId copy) {
   std::unique_lock lock(mutex_);
-  return !changed_.wait_for(lock, pace_.pause, [this] { return stop_ || forget_; });
+  if (changed_.wait_for(lock, pace_.pause, [this] { return stop_ || forget_; })) return false;
+  return std::ranges::none_of(waiting_, [copy](const Drop& drop) { return drop.copy == copy && !drop.range; });
 }
 
-// Requires mutex_.
-std::optional<Janitor::Drop> Janitor::TakeRunnable() {
-  for (auto it = waiting_.begin(); it != waiting_.end(); ++it) {
+bool Janitor::MeasureParts(std::unique_lock<std::mutex>* lock) {
+  constexpr uint64_t kSmallCopyBytes = 16 << 20;
+  constexpr uint64_t kBytesForASecond = 4 << 20;
+  constexpr std::chrono::seconds kLongestPatience(600);
+  const auto fresh = std::ranges::find_if(waiting_, [](const Drop& drop) { return drop.range && !drop.patience; });
+  if (fresh == waiting_.end()) return false;
+  const uint64_t number = fresh->number;
+  const RawRange whole = CopyRange(fresh->copy);
+  const RawRange part = DocumentRange(fresh->copy, fresh->range.value_or(KeyRange()));
+  lock->unlock();
+  const uint64_t copy_bytes = EstimateRange(*database_(), Family::kDocuments, whole);
+  const bool waits =
+      copy_bytes > kSmallCopyBytes && EstimateRange(*database_(), Family::kDocuments, part) < copy_bytes / 4;
+  lock->lock();
+  if (const auto drop = std::ranges::find(waiting_, number, &Drop::number); drop != waiting_.end())
+    drop->patience = std::min(std::chrono::seconds(waits ? copy_bytes / kBytesForASecond : 0), kLongestPatience);
+  return true;
+}
+
+bool Janitor::IsDue(const Drop& drop, bool is_short_of_space) const {
+  constexpr std::chrono::hours kLongestWait(1);
+  MonotonicTime last = drop.scheduled;
+  for (const Drop& other : waiting_) {
+    if (other.copy != drop.copy) continue;
     // Do not drop a whole copy while it is in use: deleting its files ignores snapshots, so cursors would skip
     // documents (trap T34). A part of a copy is deleted key by key, which respects snapshots.
-    if (!it->range && !references_->Free(it->copy)) continue;
-    Drop drop = std::move(*it);
-    waiting_.erase(it);
-    return drop;
+    if (!other.range) return references_->Free(drop.copy);
+    last = std::max(last, other.scheduled);
   }
-  return std::nullopt;
+  const MonotonicTime now = Clock::System()->Now();
+  return is_short_of_space || now - last >= drop.patience.value_or(kLongestWait) ||
+         now - drop.scheduled >= kLongestWait;
+}
+
+std::vector<Janitor::Drop> Janitor::TakeRunnable(bool is_short_of_space) {
+  const auto due = std::ranges::find_if(waiting_, [&](const Drop& drop) { return IsDue(drop, is_short_of_space); });
+  if (due == waiting_.end()) return {};
+  const CopyId copy = due->copy;
+  const auto taken =
+      std::stable_partition(waiting_.begin(), waiting_.end(), [copy](const Drop& drop) { return drop.copy != copy; });
+  std::vector<Drop> drops(std::make_move_iterator(taken), std::make_move_iterator(waiting_.end()));
+  waiting_.erase(taken, waiting_.end());
+  std::stable_partition(drops.begin(), drops.end(), [](const Drop& drop) { return !drop.range; });
+  return drops;
+}
+
+void Janitor::Remove(std::vector<Drop> drops) {
+  std::vector<KeyRange> ranges;
+  for (const Drop& drop : drops) {
+    if (drop.range) ranges.push_back(*drop.range);
+  }
+  const Drop& first = drops.front();
+  const absl::Status status =
+      first.range ? DropParts(*database_(), first.copy, std::move(ranges)) : DropWhole(*database_(), first);
+  if (Interrupted()) return;
+  if (first.range && absl::IsCancelled(status)) {  // the rest of the copy has followed
+    std::lock_guard lock(mutex_);
+    if (!forget_) std::ranges::move(drops, std::back_inserter(waiting_));
+    return;
+  }
+  for (const Drop& drop : drops) {
+    if (drop.done) drop.done(status);
+  }
 }
 
 void Janitor::Run() {
+  constexpr std::chrono::seconds kBetweenLooksAtParts(1);
   std::unique_lock lock(mutex_);
   while (!stop_) {
-    std::optional<Drop> drop = TakeRunnable();
-    if (!drop) {
-      changed_.wait(lock);
+    if (MeasureParts(&lock)) continue;
+    std::vector<Drop> drops = TakeRunnable(/*is_short_of_space=*/false);
+    if (drops.empty() && !waiting_.empty()) {
+      lock.unlock();
+      const bool is_short_of_space = pace_.is_short_of_space();
+      lock.lock();
+      drops = TakeRunnable(is_short_of_space);
+    }
+    if (drops.empty()) {
+      if (!stop_) waiting_.empty() ? changed_.wait(lock) : void(changed_.wait_for(lock, kBetweenLooksAtParts));
       continue;
     }
     busy_ = true;
     lock.unlock();
-    std::shared_ptr<Database> database = database_();
-    absl::Status status = drop->range ? DropPart(*database, drop->copy, *drop->range) : DropWhole(*database, *drop);
-    database.reset();
-    if (drop->done && !Interrupted()) drop->done(status);
+    Remove(std::move(drops));
     lock.lock();
     busy_ = false;
     changed_.notify_all();
@@ -188,41 +252,52 @@ absl::Status Janitor::DropWhole(Database& database, const Drop& drop) {
   return database.Write(&rest, StrCat("dropping copy ", copy.value()));
 }
 
-absl::Status Janitor::DropPart(Database& database, CopyId copy, const KeyRange& range) {
-  Deleter deleter(database, pace_.batch_keys, [this] { return Pause(); });
+absl::Status Janitor::DropParts(Database& database, CopyId copy, std::vector<KeyRange> ranges) {
+  Deleter deleter(database, pace_.batch_keys, [this, copy] { return Pause(copy); });
+  std::ranges::sort(ranges, {}, &KeyRange::min);
+  const auto is_dropped = [&ranges](std::string_view shard_key) {
+    const auto next = std::ranges::partition_point(ranges, [&](const KeyRange& one) { return one.min <= shard_key; });
+    return next != ranges.begin() && std::prev(next)->Contains(shard_key);
+  };
   auto iterate = [&](Family family, RawRange raw) {
     rocksdb::ReadOptions options;
     options.fill_cache = false;
     return RangeIterator(database, family, std::move(raw), options);
   };
 
-  // The index entries of this range are spread over the whole index, so look at all entries of the copy (trap T62:
+  // The index entries of these ranges are spread over the whole index, so look at all entries of the copy (trap T62:
   // otherwise they would stay). Delete them first, so that no entry ever points to a missing document.
   RangeIterator entries = iterate(Family::kIndexes, CopyRange(copy));
-  for (; entries.Valid(); entries.Next()) {
+  for (size_t visited = 1; entries.Valid(); entries.Next(), ++visited) {
+    constexpr size_t kEntriesBetweenPauses = 100'000;
+    if (visited % kEntriesBetweenPauses == 0 && !Pause(copy))
+      return absl::CancelledError("the removal was interrupted");
     std::optional<IndexKeyParts> parts = ParseIndexKey(entries.key());
-    if (!parts || !range.Contains(parts->shard_key)) continue;
+    if (!parts || !is_dropped(parts->shard_key)) continue;
     deleter.Add(Family::kIndexes, entries.key());
     TERRANE_RETURN_IF_ERROR(deleter.WriteIfFull());
   }
   TERRANE_RETURN_IF_ERROR(entries.status());
 
-  RangeIterator retries = iterate(Family::kRetries, RetryRange(copy, range));
-  for (; retries.Valid(); retries.Next()) {
-    std::optional<RetryKeyParts> parts = ParseRetryKey(retries.key());
-    if (!parts) return DataLoss("retries: a key cannot be decoded");
-    deleter.Add(Family::kRetries, retries.key());
-    deleter.Add(Family::kRetries, RetrySecondKey(copy, parts->shard_key, parts->id, parts->session, parts->statement));
-    TERRANE_RETURN_IF_ERROR(deleter.WriteIfFull());
-  }
-  TERRANE_RETURN_IF_ERROR(retries.status());
+  for (const KeyRange& range : ranges) {
+    RangeIterator retries = iterate(Family::kRetries, RetryRange(copy, range));
+    for (; retries.Valid(); retries.Next()) {
+      std::optional<RetryKeyParts> parts = ParseRetryKey(retries.key());
+      if (!parts) return DataLoss("retries: a key cannot be decoded");
+      deleter.Add(Family::kRetries, retries.key());
+      deleter.Add(Family::kRetries,
+                  RetrySecondKey(copy, parts->shard_key, parts->id, parts->session, parts->statement));
+      TERRANE_RETURN_IF_ERROR(deleter.WriteIfFull());
+    }
+    TERRANE_RETURN_IF_ERROR(retries.status());
 
-  RangeIterator documents = iterate(Family::kDocuments, DocumentRange(copy, range));
-  for (; documents.Valid(); documents.Next()) {
-    deleter.Add(Family::kDocuments, documents.key());
-    TERRANE_RETURN_IF_ERROR(deleter.WriteIfFull());
+    RangeIterator documents = iterate(Family::kDocuments, DocumentRange(copy, range));
+    for (; documents.Valid(); documents.Next()) {
+      deleter.Add(Family::kDocuments, documents.key());
+      TERRANE_RETURN_IF_ERROR(deleter.WriteIfFull());
+    }
+    TERRANE_RETURN_IF_ERROR(documents.status());
   }
-  TERRANE_RETURN_IF_ERROR(documents.status());
   return deleter.Write();
 }
 

@@ -1,4 +1,7 @@
 // Internal: removes copies, and parts of copies, that no reader may use any more, on a thread of its own.
+//
+// The index entries of a part lie all over its copy's indexes, so its removal reads them all. A small part of a large copy
+// therefore waits for a while, and shares that pass with the parts that follow. If the last part follows, no pass is needed.
 #pragma once
 
 #include <chrono>
@@ -9,8 +12,10 @@
 #include <mutex>
 #include <optional>
 #include <thread>
+#include <vector>
 
 #include "absl/status/status.h"
+#include "common/clock.h"
 #include "common/ids.h"
 #include "common/key_range.h"
 #include "storage/copy_references.h"
@@ -24,6 +29,7 @@ class Janitor {
   struct Pace {
     size_t batch_keys;
     std::chrono::milliseconds pause;
+    std::function<bool()> is_short_of_space;  // then no part waits
   };
   // `database` returns the current database.
   Janitor(std::shared_ptr<CopyReferenceTable> references, std::function<std::shared_ptr<Database>()> database,
@@ -43,17 +49,25 @@ class Janitor {
     std::optional<KeyRange> range;
     std::function<void(absl::Status)> done;
     uint64_t number = 0;
+    MonotonicTime scheduled{0};
+    std::optional<MonotonicTime> patience =
+        std::nullopt;  // how long it waits for the next part; nullopt: not known yet
   };
 
   void Run();
-  std::optional<Drop> TakeRunnable();
+  // These three require mutex_. The first may release it for a while, and returns true if it has.
+  bool MeasureParts(std::unique_lock<std::mutex>* lock);
+  bool IsDue(const Drop& drop, bool is_short_of_space) const;
+  // All drops of one copy; a drop of the whole copy comes first.
+  std::vector<Drop> TakeRunnable(bool is_short_of_space);
+  void Remove(std::vector<Drop> drops);
   // Returns when all is durable that was written before this drop was scheduled.
   absl::Status FlushFor(const Database& database, const Drop& drop);
   absl::Status DropWhole(Database& database, const Drop& drop);
-  absl::Status DropPart(Database& database, CopyId copy, const KeyRange& range);
+  absl::Status DropParts(Database& database, CopyId copy, std::vector<KeyRange> ranges);
   bool Interrupted() const;
-  // Returns false if the work should end.
-  bool Pause();
+  // Returns false if the removal of parts of this copy should end.
+  bool Pause(CopyId copy);
 
   std::shared_ptr<CopyReferenceTable> references_;
   std::function<std::shared_ptr<Database>()> database_;

@@ -4,6 +4,7 @@
 #include <bit>
 
 #include "common/status.h"
+#include "storage/disk_watch.h"
 #include "storage/failed_reads.h"
 #include "storage/inspect.h"
 
@@ -25,6 +26,7 @@ void BypassCache(rocksdb::ReadOptions* options) {
 
 template <typename Step>
 void RangeIterator::Take(const Step& step) {
+  const RefusedReads refused(only_memory_);  // the reads of index and filter blocks ignore the deadline
   if (FailedReads::During(step) && hidden_.ok()) hidden_ = CauseOfFailedRead();
   valid_ = hidden_.ok() && iterator_->Valid();
   if (valid_) key_ = iterator_->key().ToStringView();

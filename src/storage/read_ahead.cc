@@ -6,6 +6,7 @@
 #include <mutex>
 #include <thread>
 
+#include "common/machine_cores.h"
 #include "storage/database.h"
 
 namespace terrane::storage {
@@ -97,7 +98,7 @@ class alignas(64) AheadCursor final : public DocumentCursor {
     if (thread_ != nullptr) return ShowNextOfBatch();
     run_bytes_ += std::min(document_.size(), kAheadBatchBytes / 8);
     cursor_->Next();
-    static const unsigned most_threads = std::thread::hardware_concurrency() / 2;
+    static const unsigned most_threads = static_cast<unsigned>(CoresForThisProcess()) / 2;
     if (run_bytes_ < kBytesBeforeReadingAhead || threads_reading_ahead >= most_threads) return Show();
     thread_ = std::make_unique<BatchThread>(cursor_.get());
     ShowNextOfBatch();

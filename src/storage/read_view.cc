@@ -2,6 +2,7 @@
 
 #include "common/status.h"
 #include "storage/database.h"
+#include "storage/prefetch.h"
 #include "storage/range_iterator.h"
 #include "storage/read_ahead.h"
 #include "storage/sampler.h"
@@ -12,14 +13,16 @@ namespace {
 
 class ReadViewImpl : public ReadView, public std::enable_shared_from_this<ReadViewImpl> {
  public:
-  ReadViewImpl(std::shared_ptr<Database> database, CopyReferences references, Reach reach)
+  ReadViewImpl(std::shared_ptr<Database> database, CopyReferences references, Reach reach, bool has_snapshot)
       : references_(std::move(references)),
         database_(std::move(database)),
         documents_moment_(database_->gaps(Family::kDocuments)->Now()),
         indexes_moment_(database_->gaps(Family::kIndexes)->Now()),
-        snapshot_(database_->db()->GetSnapshot()),
+        snapshot_(has_snapshot ? database_->db()->GetSnapshot() : nullptr),
         reach_(reach) {}
-  ~ReadViewImpl() override { database_->db()->ReleaseSnapshot(snapshot_); }
+  ~ReadViewImpl() override {
+    if (snapshot_ != nullptr) database_->db()->ReleaseSnapshot(snapshot_);
+  }
 
   Reach reach() const override { return reach_; }
 
@@ -38,9 +41,25 @@ class ReadViewImpl : public ReadView, public std::enable_shared_from_this<ReadVi
     return database_->Get(Family::kDocuments, DocumentKey(copy, shard_key, id), snapshot_, reach_);
   }
 
+  bool WouldWaitFor(CopyId copy, std::string_view shard_key, std::string_view id) const override {
+    return reach_ == Reach::kDisk && database_->IsDiskSlow() &&
+           !database_->Get(Family::kDocuments, DocumentKey(copy, shard_key, id), snapshot_, Reach::kMemory).ok();
+  }
+
+  absl::Status Prefetch(const PrefetchList& list) const override {
+    if (reach_ == Reach::kMemory) return IsInMemory(*database_, list) ? absl::OkStatus() : Aborted("not in memory");
+    storage::Prefetch(*database_, list, database_->query_readers());
+    return absl::OkStatus();
+  }
+
   absl::StatusOr<std::vector<bool>> HaveDocuments(CopyId copy, std::span<const DocumentName> documents) const override {
     Check(copy);
     if (documents.size() == 1) return ReadView::HaveDocuments(copy, documents);
+    if (reach_ == Reach::kDisk && database_->IsDiskSlow()) {
+      PrefetchList list;
+      for (const DocumentName& document : documents) list.AddDocument(copy, document.shard_key, document.id);
+      TERRANE_RETURN_IF_ERROR(Prefetch(list));
+    }
     std::vector<std::string> keys;
     keys.reserve(documents.size());
     for (const DocumentName& document : documents) {
@@ -160,6 +179,7 @@ class ReadViewImpl : public ReadView, public std::enable_shared_from_this<ReadVi
   void Check(CopyId copy) const { Require(references_.Holds(copy), "a copy is read without a reference"); }
 
   std::unique_ptr<RangeIterator> Iterate(Family family, RawRange range, bool for_scan, bool backward = false) const {
+    Require(snapshot_ != nullptr, "a view for one read opens a cursor");
     rocksdb::ReadOptions options;
     options.snapshot = snapshot_;
     if (reach_ == Reach::kMemory) options.read_tier = rocksdb::kBlockCacheTier;
@@ -206,9 +226,9 @@ absl::StatusOr<std::vector<bool>> ReadView::HaveRetries(CopyId copy, std::span<c
   return have;
 }
 
-std::shared_ptr<const ReadView> MakeReadView(std::shared_ptr<Database> database, CopyReferences references,
-                                             Reach reach) {
-  return std::make_shared<ReadViewImpl>(std::move(database), std::move(references), reach);
+std::shared_ptr<const ReadView> MakeReadView(std::shared_ptr<Database> database, CopyReferences references, Reach reach,
+                                             bool has_snapshot) {
+  return std::make_shared<ReadViewImpl>(std::move(database), std::move(references), reach, has_snapshot);
 }
 
 absl::StatusOr<ChunkDigest> ScanDigest(const ReadView& view, CopyId copy, const KeyRange& range,

@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "common/ids.h"
 #include "common/key_range.h"
+#include "storage/prefetch_list.h"
 
 namespace terrane::storage {
 
@@ -36,10 +37,11 @@ class CopyReferences {
 
  private:
   friend class CopyReferenceTable;
-  CopyReferences(std::shared_ptr<CopyReferenceTable> table, std::span<const CopyId> copies);
+  CopyReferences(std::shared_ptr<CopyReferenceTable> table, size_t stripe, std::span<const CopyId> copies);
   void Release();
 
   std::shared_ptr<CopyReferenceTable> table_;
+  size_t stripe_ = 0;
   std::vector<CopyId> copies_;
 };
 
@@ -144,6 +146,12 @@ class ReadView {
                                                         std::span<const int64_t> statements) const;
   virtual absl::StatusOr<std::optional<std::string>> GetDocument(CopyId copy, std::string_view shard_key,
                                                                  std::string_view id) const = 0;
+  // Whether the disk is slow, and GetDocument would wait for it. Then it is worth a Prefetch of the next documents.
+  virtual bool WouldWaitFor(CopyId /*copy*/, std::string_view /*shard_key*/, std::string_view /*id*/) const {
+    return false;
+  }
+  // Brings these reads into the cache, side by side. With Reach::kMemory, kAborted: one of them needs the disk.
+  virtual absl::Status Prefetch(const PrefetchList& /*list*/) const { return absl::OkStatus(); }
   // Returns the serialized RetryRecord.
   virtual absl::StatusOr<std::optional<std::string>> GetRetry(CopyId copy, std::string_view shard_key,
                                                               std::string_view id, std::string_view session,

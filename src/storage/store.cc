@@ -8,20 +8,24 @@
 #endif
 
 #include <algorithm>
+#include <bit>
 #include <condition_variable>
 #include <map>
 #include <mutex>
 
 #include "common/clock.h"
+#include "common/published.h"
 #include "common/status.h"
 #include "common/units.h"
 #include "storage/compaction.h"
 #include "storage/copy_references.h"
 #include "storage/database.h"
 #include "storage/disk_env.h"
+#include "storage/disk_watch.h"
 #include "storage/inspect.h"
 #include "storage/janitor.h"
 #include "storage/layout.h"
+#include "storage/prefetch.h"
 #include "storage/range_iterator.h"
 #include "storage/views.h"
 
@@ -31,13 +35,14 @@ namespace {
 class StoreImpl : public Store {
  public:
   StoreImpl(StoreOptions options, std::unique_ptr<Layout> layout, std::shared_ptr<rocksdb::Cache> cache,
-            std::shared_ptr<Database> database)
+            const std::shared_ptr<Database>& database)
       : options_(std::move(options)),
         layout_(std::move(layout)),
         cache_(std::move(cache)),
-        database_(std::move(database)),
+        database_(database),
         references_(std::make_shared<CopyReferenceTable>([this] { janitor_.Wake(); })),
-        janitor_(references_, [this] { return Present(); }, {options_.drop_batch_keys, options_.drop_pause}) {}
+        janitor_(references_, [this] { return Present(); },
+                 {options_.drop_batch_keys, options_.drop_pause, [this] { return IsShortOfSpace(); }}) {}
 
   ~StoreImpl() override {
     Interrupt();
@@ -96,15 +101,26 @@ class StoreImpl : public Store {
   }
 
   std::shared_ptr<const ReadView> View(CopyReferences references, Reach reach) override {
-    return MakeReadView(Present(), std::move(references), reach);
+    return MakeReadView(Present(), std::move(references), reach, /*has_snapshot=*/true);
   }
+
+  std::shared_ptr<const ReadView> ViewForOneRead(CopyReferences references, Reach reach) override {
+    return MakeReadView(Present(), std::move(references), reach, /*has_snapshot=*/false);
+  }
+
+  void PrefetchForApply(const PrefetchList& list) override {
+    const std::shared_ptr<Database> database = Present();
+    Prefetch(*database, list, database->apply_readers());
+  }
+
+  bool IsDiskSlow() const override { return options_.watch->ReadsAreSlow(); }
 
   absl::StatusOr<Position> MakeDurable() override {
     std::shared_ptr<Database> database;
     uint64_t applied = 0;
     {
       std::lock_guard lock(mutex_);
-      database = database_;
+      database = Present();
       applied = applied_;
     }
     TERRANE_RETURN_IF_ERROR(database->Flush("making the state durable"));
@@ -116,7 +132,7 @@ class StoreImpl : public Store {
     uint64_t applied = 0;
     {
       std::lock_guard lock(mutex_);
-      database = database_;
+      database = Present();
       applied = applied_;
     }
     TERRANE_ASSIGN_OR_RETURN(const uint64_t durable, database->FlushedPosition());
@@ -172,7 +188,7 @@ class StoreImpl : public Store {
     TERRANE_RETURN_IF_ERROR(layout_->SetCurrent(next.filename().string()));
     {
       std::lock_guard lock(mutex_);
-      database_.swap(database);
+      database_.Set(std::exchange(database, Present()));
     }
     database->fatal().Retire();
     database->RemoveWhenClosed();
@@ -215,7 +231,7 @@ class StoreImpl : public Store {
     std::vector<std::string> names;
     {
       std::lock_guard lock(mutex_);
-      database = database_;
+      database = Present();
       for (const auto& [name, kept] : kept_) {
         if (kept <= position.value()) names.push_back(name);
       }
@@ -233,7 +249,7 @@ class StoreImpl : public Store {
     }
     TERRANE_RETURN_IF_ERROR(database->Write(&forget, "forgetting segments"));
     std::lock_guard lock(mutex_);
-    if (database_ != database) return absl::OkStatus();  // a checkpoint has replaced the state and its records
+    if (Present() != database) return absl::OkStatus();  // a checkpoint has replaced the state and its records
     for (const std::string& name : names) kept_.erase(name);
     return absl::OkStatus();
   }
@@ -332,9 +348,11 @@ class StoreImpl : public Store {
   }
 
  private:
-  std::shared_ptr<Database> Present() const {
-    std::lock_guard lock(mutex_);
-    return database_;
+  std::shared_ptr<Database> Present() const { return database_.Get(); }
+
+  bool IsShortOfSpace() const {
+    const DiskUsage disk = Disk().value_or(DiskUsage());
+    return disk.free_bytes < std::max(disk.total_bytes / 10, 4 * disk.reserve_bytes);
   }
 
   absl::Status PrepareIngest(std::span<const SegmentFile> files, const Database& database,
@@ -382,7 +400,7 @@ class StoreImpl : public Store {
 
   mutable std::mutex mutex_;
   mutable std::condition_variable applied_changed_;
-  std::shared_ptr<Database> database_;
+  Published<Database> database_;  // replaced under mutex_
   uint64_t applied_ = 0;
   bool interrupted_ = false;
   std::map<std::string, uint64_t> kept_;  // ingested segment files -> position of the log entry
@@ -404,7 +422,12 @@ absl::StatusOr<std::shared_ptr<const ReadView>> Store::View(CopyId copy, Reach r
 
 absl::StatusOr<std::unique_ptr<Store>> Store::Open(StoreOptions options) {
   auto fatal = std::make_shared<FatalHandler>(options.on_fatal, options.on_damage);
-  std::shared_ptr<rocksdb::Cache> cache = rocksdb::NewLRUCache(options.block_cache_bytes);
+  if (options.watch == nullptr) options.watch = std::make_shared<DiskWatch>();
+  // The filter of one file may have a MiB or two, and must fit into a part of the cache many times.
+  constexpr uint64_t kLeastPartBytes = 16 << 20;
+  const auto parts = std::clamp<uint64_t>(options.block_cache_bytes / kLeastPartBytes, 1, 256);
+  std::shared_ptr<rocksdb::Cache> cache =
+      rocksdb::NewLRUCache(options.block_cache_bytes, static_cast<int>(std::bit_width(parts)) - 1);
   auto layout = std::make_unique<Layout>(options.directory, options.faults);
   TERRANE_ASSIGN_OR_RETURN(bool exists, layout->Exists());
   if (!exists) {
@@ -418,8 +441,7 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Open(StoreOptions options) {
                            Database::Open(path, options, cache, fatal, /*create=*/false));
   layout->RemoveLeftovers();
   TERRANE_RETURN_IF_ERROR(MakeDirectories(options.faults, layout->segments()));
-  auto store =
-      std::make_unique<StoreImpl>(std::move(options), std::move(layout), std::move(cache), std::move(database));
+  auto store = std::make_unique<StoreImpl>(std::move(options), std::move(layout), std::move(cache), database);
   TERRANE_RETURN_IF_ERROR(store->Recover());
   return store;
 }

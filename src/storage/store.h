@@ -60,7 +60,7 @@ struct StoreOptions {
   uint32_t format = 1;  // of a new store; an existing one keeps its own
   uint64_t block_cache_bytes = 64 << 20;
   uint64_t write_buffer_bytes = 32 << 20;  // for each memtable of each family
-  int background_threads = 2;
+  int cores = 2;                           // of the process; flushes and compactions take up to half of them
   // Writes are refused if there is less free space than this. 0: 2 % of the disk, at least 256 MiB (or a quarter of a
   // smaller disk) and at most 1 GiB.
   uint64_t disk_reserve_bytes = 0;
@@ -89,6 +89,8 @@ struct StoreStatistics {
   uint64_t bytes_on_disk = 0;  // size of the files in use
   uint64_t level0_files = 0;   // the greatest number in a family that segments are added to
   uint64_t compaction_debt_bytes = 0;
+  double compaction_lag = 0;  // from 0, compactions keep up, to 1, where RocksDB begins to stall writes
+  bool is_stalled = false;
   uint64_t memtable_bytes = 0;
   uint64_t oplog_bytes = 0;  // an estimate
   Position first_oplog_position;
@@ -138,6 +140,10 @@ class Store {
   virtual void Interrupt() = 0;
 
   virtual std::unique_ptr<ApplyBatch> NewBatch() = 0;
+  // Like ReadView::Prefetch, on threads that queries cannot occupy.
+  virtual void PrefetchForApply(const PrefetchList& /*list*/) {}
+  // Whether recent reads have waited for the disk, and not only for the kernel's cache. Thread-safe, cheap.
+  virtual bool IsDiskSlow() const { return false; }
 
   // kNotFound: a copy is being dropped. Copies without data are allowed.
   virtual absl::StatusOr<CopyReferences> Reference(std::span<const CopyId> copies) = 0;
@@ -146,6 +152,10 @@ class Store {
   virtual std::shared_ptr<const ReadView> View(CopyReferences references, Reach reach) = 0;
   std::shared_ptr<const ReadView> View(CopyReferences references) { return View(std::move(references), Reach::kDisk); }
   std::shared_ptr<const ReadView> View() { return View(CopyReferences()); }
+  // The same without a snapshot, which would take RocksDB's central lock. Use it for one GetDocument.
+  virtual std::shared_ptr<const ReadView> ViewForOneRead(CopyReferences references, Reach reach) {
+    return View(std::move(references), reach);
+  }
   // Takes the reference and the view.
   absl::StatusOr<std::shared_ptr<const ReadView>> View(CopyId copy, Reach reach = Reach::kDisk);
 
@@ -208,9 +218,10 @@ class Store {
   // remembered after a restart: call it again for everything that the state names. May be repeated. Thread-safe.
   //
   // For a whole copy there are no new references from now on. Its files are removed when the last reference is
-  // released, in much less than a second whatever their size. A part of a copy is removed at once, but key by key with
+  // released, in much less than a second whatever their size. A part of a copy is removed key by key with
   // pauses, together with its index entries and the second index of its retry records (trap T62: otherwise they would
-  // return to life if the data came back). Open views do not see the removal.
+  // return to life if the data came back). Open views do not see the removal. A small part of a large copy first waits
+  // for further parts, so that they share the pass over its indexes (janitor.h).
   virtual void ScheduleDrop(CopyId copy, std::optional<KeyRange> range, std::function<void(absl::Status)> done) = 0;
 
   // Removes oplog entries before `position`. Reading them is refused from then on. The disk space is free after the next

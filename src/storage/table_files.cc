@@ -80,7 +80,8 @@ bool IsUnlinked(const std::string& path) {
 TableFiles::TableFiles(const std::shared_ptr<Database>& database) : database_(database), directory_(database->path()) {}
 
 bool TableFiles::IsSameDatabase(const TableFiles& other) const {
-  return !database_.owner_before(other.database_) && !other.database_.owner_before(database_);
+  const std::shared_ptr<Database> database = database_.lock();
+  return database != nullptr && database == other.database_.lock();
 }
 
 std::vector<LiveFile> TableFiles::List() const {

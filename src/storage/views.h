@@ -18,8 +18,8 @@
 
 namespace terrane::storage {
 
-std::shared_ptr<const ReadView> MakeReadView(std::shared_ptr<Database> database, CopyReferences references,
-                                             Reach reach);
+std::shared_ptr<const ReadView> MakeReadView(std::shared_ptr<Database> database, CopyReferences references, Reach reach,
+                                             bool has_snapshot);
 
 // What a batch needs from its store.
 struct BatchHooks {

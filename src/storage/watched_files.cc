@@ -35,7 +35,9 @@ class WatchedReader : public rocksdb::FSRandomAccessFileOwnerWrapper {
 
   IOStatus Read(uint64_t offset, size_t n, const IOOptions& options, Slice* result, char* scratch,
                 IODebugContext* debug) const override {
-    const DiskWatch::Operation read(watch_, ReadOfThisThread());
+    constexpr size_t kLargestUsualBlock = 32 << 10;
+    if (RefusedReads::AreOn()) return IOStatus::TimedOut("this thread must not wait for the disk");
+    const DiskWatch::Operation read(watch_, ReadOfThisThread(), n <= kLargestUsualBlock);
     return FSRandomAccessFileOwnerWrapper::Read(offset, n, options, result, scratch, debug);
   }
   IOStatus MultiRead(rocksdb::FSReadRequest* requests, size_t count, const IOOptions& options,
@@ -44,6 +46,7 @@ class WatchedReader : public rocksdb::FSRandomAccessFileOwnerWrapper {
     return FSRandomAccessFileOwnerWrapper::MultiRead(requests, count, options, debug);
   }
   IOStatus Prefetch(uint64_t offset, size_t n, const IOOptions& options, IODebugContext* debug) override {
+    if (RefusedReads::AreOn()) return IOStatus::OK();
     const DiskWatch::Operation read(watch_, ReadOfThisThread());
     return FSRandomAccessFileOwnerWrapper::Prefetch(offset, n, options, debug);
   }

@@ -199,6 +199,8 @@ std::vector<std::string> ShowLines(const v1::ShowMigrationResponse& response, co
                          ended || m.stage_since_ms() == 0 ? "" : " for " + FormatMillis(since)));
   if (m.reverses() != 0) lines.push_back(StrCat(Label("way back"), "of move ", m.reverses()));
   if (m.partner() != 0) lines.push_back(StrCat(Label("merge"), "with the chunk of move ", m.partner()));
+  if (m.fold() != 0)
+    lines.push_back(StrCat(Label("fold"), "moves ", m.fold(), " to ", m.fold() + m.fold_moves() - 1, " fill one copy"));
   if (!m.cause().empty()) lines.push_back(Label("balancer") + m.cause());
   if (ended || HasOpenWindow(m)) {
     for (std::string& line : ResultLines(response)) lines.push_back(std::move(line));

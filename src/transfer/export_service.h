@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "common/clock.h"
+#include "common/machine_cores.h"
 #include "ownership/ownership.h"
 #include "storage/store.h"
 #include "terrane/v1/shard.pb.h"
@@ -33,8 +34,8 @@ struct ExportOptions {
   Pacer* pacer = nullptr;          // null: nothing slows exports down
   ReadSamples* samples = nullptr;  // null: no reads are mirrored
   ReplayRead replay;
-  int bulk_threads = 16;  // they wait for the pace, so each move needs one
-  int oplog_threads = 16;
+  int bulk_threads = 2 * ThreadsForBackground();  // they wait for the pace, so each move needs one
+  int oplog_threads = 2 * ThreadsForBackground();
   // A ReadOplog call ends after reading this much of the oplog, of any chunk, or after this much time on a slow disk.
   // Otherwise a quiet chunk on a busy shard would never get an answer, and a caller that gives up would lose all
   // progress.

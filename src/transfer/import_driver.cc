@@ -87,7 +87,7 @@ void ImportDriver::Renew(const MoveRef& move, std::vector<std::string> endpoints
 
 void ImportDriver::Adjust(const v1::ImportStep& step) {
   std::lock_guard lock(mutex_);
-  if (step_.pace().paused() != step.pace().paused()) changed_.notify_all();
+  if (step_.pace().paused() != step.pace().paused() || step_.waits() != step.waits()) changed_.notify_all();
   step_ = step;
 }
 
@@ -204,6 +204,14 @@ bool ImportDriver::AwaitOther(const MoveRef& move) {
   return !stopping_;
 }
 
+bool ImportDriver::AwaitTurn() {
+  std::unique_lock lock(mutex_);
+  const auto may_follow = [this] { return stopping_ || !step_.waits() || !tasks_.empty(); };
+  if (may_follow()) return false;
+  changed_.wait(lock, may_follow);
+  return true;
+}
+
 bool ImportDriver::RunTasks() {
   bool any = false;
   while (true) {
@@ -300,6 +308,7 @@ absl::Status ImportDriver::Step(const MoveRef& move) {
     FailTasks(Unavailable("copy ", copy_.value(), " is still being copied"));
     return Copy(chunk);
   }
+  if (AwaitTurn()) return absl::OkStatus();
   if (host_.await_segments) TERRANE_RETURN_IF_ERROR(host_.await_segments(copy_));
   if (chunk.import->open_position.value() != 0) {
     tail_valid_ = false;

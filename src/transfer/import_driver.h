@@ -109,6 +109,8 @@ class ImportDriver {
   void SetError(const absl::Status& status);
   // Waits for a task, or an attempt other than `move`. Returns false when stopping.
   bool AwaitOther(const MoveRef& move);
+  // Returns false if the move did not have to wait for the others of its fold.
+  bool AwaitTurn();
   // Whether the shard's record still asks for this import by this attempt.
   absl::Status Wanted(const MoveRef& move) const;
   MoveRef Move() const;

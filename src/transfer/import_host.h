@@ -43,6 +43,8 @@ struct ImportHost {
   std::function<absl::Status(CopyId)> await_segments;
   // Whether the shard adds segments in the background now. Null: never.
   std::function<bool()> adds_in_background;
+  // Replaces the large documents of a batch by patches of those in the view. Null: they stay whole.
+  std::function<void(const storage::ReadView&, terrane::v1::ImportBatch*)> shorten;
   Pacer* pacer = nullptr;  // null: nothing slows imports down
   ReplayRead replay;       // null: no reads are mirrored
 };

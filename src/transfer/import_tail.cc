@@ -92,27 +92,30 @@ v1::ShardEntry ImportTail::TakeBatch() {
   batch->set_from_position(cursor_.value());
   batch->set_to_position(read_to_.value());
   cursor_ = read_to_;
+  Prepare(batch);
   return entry;
 }
 
-void ImportTail::Prefetch() const {
-  if (host_->store == nullptr) return;
+void ImportTail::Prepare(v1::ImportBatch* batch) const {
+  if (host_->store == nullptr || batch->changes().empty()) return;
   const auto view = host_->store->View(copy_);
   if (!view.ok()) return;
-  for (const v1::Change& change : pending_.changes())
-    (*view)->GetDocument(copy_, change.shard_key(), change.id()).IgnoreError();
+  if (host_->store->IsDiskSlow()) {
+    storage::PrefetchList list;
+    for (const v1::Change& change : batch->changes()) list.AddDocument(copy_, change.shard_key(), change.id());
+    (*view)->Prefetch(list).IgnoreError();
+  }
+  // A range that is being copied again may change without the cursor.
+  if (host_->shorten && import_->open_position.value() == 0) host_->shorten(**view, batch);
 }
 
 absl::Status ImportTail::Apply() {
   const uint64_t entries = read_to_.value() - cursor_.value();
+  const size_t bytes = pending_bytes_;
   const MonotonicTime start = applied_at_ = host_->clock->Now();
-  Prefetch();
   TERRANE_RETURN_IF_ERROR(host_->take_over_time(pending_.hybrid_time()));
   TERRANE_RETURN_IF_ERROR(ProposeImportEntry(*host_, TakeBatch(), move_).status());
-  const double seconds = std::chrono::duration<double>(host_->clock->Now() - start).count();
-  // Measure what the target can do, not how much there was to do. Small batches say little, so the rate falls slowly.
-  const double rate = static_cast<double>(entries) / std::max(seconds, 1e-6);
-  entries_per_s_ = std::max(rate, 0.9 * entries_per_s_ + 0.1 * rate);
+  speed_.Note(entries, bytes, std::chrono::duration<double>(host_->clock->Now() - start).count());
   return absl::OkStatus();
 }
 

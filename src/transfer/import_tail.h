@@ -14,6 +14,7 @@
 #include "transfer/import_host.h"
 #include "transfer/import_source.h"
 #include "transfer/tail_pace.h"
+#include "transfer/tail_speed.h"
 
 namespace terrane::shard {
 
@@ -43,14 +44,15 @@ class ImportTail {
   Position source_applied() const { return source_applied_; }
   const TailPace& pace() const { return pace_; }
   // How fast the target applies the source's log, measured while there is something to apply.
-  double entries_per_s() const { return entries_per_s_; }
+  double entries_per_s() const { return speed_.EntriesPerSecond(); }
 
  private:
   // For which public function the oplog is read.
   enum class Purpose { kPoll, kCompare, kTo, kComplete };
   absl::Status Read(std::chrono::milliseconds wait, Position up_to, Purpose purpose);
-  // Brings the documents that the pending changes replace into the cache, so that the apply thread need not read the disk.
-  void Prefetch() const;
+  // Brings the documents that the batch replaces into the cache, so that the apply thread need not read the disk. Makes
+  // patches of large ones. If another batch changes them first, it also moves the cursor, and this one is refused.
+  void Prepare(terrane::v1::ImportBatch* batch) const;
   // The entry that advances the cursor of the shard's record to read_to_.
   terrane::v1::ShardEntry TakeBatch();
   absl::Status Apply();
@@ -73,7 +75,7 @@ class ImportTail {
   TailPace pace_;
   Position fence_position_;  // position of the last fence that was read; its hybrid time follows
   uint64_t fence_time_ = 0;
-  double entries_per_s_ = 0;
+  TailSpeed speed_;
 };
 
 }  // namespace terrane::shard

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/disk.h"
+#include "common/fold_limits.h"
 #include "common/logging.h"
 #include "common/status.h"
 #include "ownership/convert.h"
@@ -78,11 +79,11 @@ bool IsGarbage(const Ownership& ownership, std::string_view file_name) {
   if (!owner) return false;
   if (const OwnedChunk* const own = ownership.FindImport(owner->copy, owner->move.id))
     return own->state != ChunkState::kImporting;
-  // The two moves of a merge have successive ids. This replica may know only one of them so far.
+  // The moves of a merge or fold have successive ids. This replica may know only some of them so far.
   const auto is_partner = [&](const OwnedChunk* other) {
     const uint64_t id = other->move.id.value();
-    return other->state == ChunkState::kImporting &&
-           (id + 1 == owner->move.id.value() || id == owner->move.id.value() + 1);
+    const uint64_t own = owner->move.id.value();
+    return other->state == ChunkState::kImporting && std::max(id, own) - std::min(id, own) < kMostMovesOfAFold;
   };
   return !std::ranges::all_of(ownership.OfCopy(owner->copy), is_partner) || ownership.IsDead(owner->move);
 }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "common/status.h"
+#include "workload/blocks.h"
 #include "workload/durations.h"
 #include "workload/index_advice.h"
 
@@ -43,6 +44,7 @@ absl::StatusOr<v1::ListQueriesResponse> ListQueries(const ClusterTally& sum, con
   for (const auto& [rank, key, query] : ranked) {
     if (list.queries_size() == request.limit() && request.limit() > 0) break;
     v1::QueryStatistics& shown = *list.add_queries() = *query;
+    shown.set_id(IdOfShapeKey(key));
     // A bucket may reach beyond all that the calls have taken together.
     shown.set_p99_ms(std::min(PercentileMs(query->figures().durations(), kP99),
                               static_cast<double>(query->figures().microseconds()) / 1000));

@@ -24,6 +24,7 @@ std::string CollectionOf(const Query& query);
 // Equal for queries of one shape, and quicker than ShapeOf.
 void AppendKey(const Query& query, std::string* key);
 v1::QueryShape ShapeOf(const Query& query);
+// Stored blocks have the texts of a shape (blocks.h). If a version writes one otherwise, its blocks no longer match.
 std::string KeyOf(const v1::QueryShape& shape);
 
 }  // namespace terrane::workload

@@ -1,11 +1,16 @@
 #include "common/executor.h"
 
 #include <gtest/gtest.h>
+#include <sys/resource.h>
+#include <unistd.h>
 
 #include <atomic>
 #include <future>
+#include <latch>
+#include <thread>
 
 #include "common/timer.h"
+#include "support/await.h"
 
 namespace terrane {
 namespace {
@@ -31,6 +36,30 @@ TEST(ExecutorTest, AFullQueueRefuses) {
   EXPECT_TRUE(executor.Post([] {}));
   EXPECT_FALSE(executor.Post([] {}));
   release.set_value();
+}
+
+TEST(ExecutorTest, HasThreadsOnlyWhileTasksNeedThem) {
+  std::latch all_run(50);
+  Executor executor("test", 50, 100, /*idle_time=*/std::chrono::milliseconds(5));
+  EXPECT_EQ(executor.threads(), 0);
+  for (int i = 0; i < 50; ++i) ASSERT_TRUE(executor.Post([&] { all_run.arrive_and_wait(); }));
+  all_run.wait();
+  EXPECT_TRUE(testing::Await([&] { return executor.threads() == 0; }));
+  std::promise<void> again;
+  ASSERT_TRUE(executor.Post([&] { again.set_value(); }));
+  again.get_future().wait();
+  executor.Stop();
+}
+
+TEST(ExecutorTest, AWorkerDoesNotInheritALowPriority) {
+  const auto nice = [] { return getpriority(PRIO_PROCESS, static_cast<id_t>(gettid())); };
+  std::promise<int> of_worker;
+  Executor executor("test", 1);
+  std::thread([&] {
+    ASSERT_EQ(setpriority(PRIO_PROCESS, static_cast<id_t>(gettid()), 19), 0);
+    ASSERT_TRUE(executor.Post([&] { of_worker.set_value(nice()); }));
+  }).join();
+  EXPECT_EQ(of_worker.get_future().get(), nice());
 }
 
 TEST(TimerTest, RunsInTheOrderOfTimesAndCancels) {

@@ -12,7 +12,7 @@
 namespace terrane {
 namespace {
 
-using testing::HasSubstr;
+using ::testing::HasSubstr;
 
 std::string Line(const LogField& field) {
   std::string line;

@@ -8,7 +8,7 @@
 namespace terrane {
 namespace {
 
-using testing::ElementsAre;
+using ::testing::ElementsAre;
 
 class PartsTest : public ::testing::Test {
  protected:

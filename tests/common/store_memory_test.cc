@@ -6,6 +6,7 @@
 
 #include <fstream>
 
+#include "common/cgroup_limits.h"
 #include "common/status.h"
 #include "support/temp_directory.h"
 
@@ -55,6 +56,25 @@ TEST_F(CgroupTest, FindsTheLimitOfAContainerAtTheRoot) {
   EXPECT_EQ(Limit("0::/docker/4f0c\n"), 2 * kGiB);
   Write("other/memory.max", "4096");
   EXPECT_EQ(Limit("0::/../other\n"), 2 * kGiB);
+}
+
+TEST_F(CgroupTest, CountsTheLimitFromWhichTheKernelSlowsDown) {
+  Write("app/memory.max", "max");
+  Write("app/memory.high", "1073741824");
+  EXPECT_EQ(Limit("0::/app\n"), kGiB);
+}
+
+TEST_F(CgroupTest, RoundsAQuotaUpToCores) {
+  Write("pods/cpu.max", "250000 100000");
+  Write("pods/one/cpu.max", "max 100000");
+  EXPECT_EQ(CgroupCoreLimit("0::/pods/one\n", tree_.path()), 3U);
+  EXPECT_EQ(CgroupCoreLimit("0::/other\n", tree_.path()), std::nullopt);
+  Write("cpu/docker/cpu.cfs_quota_us", "50000");
+  Write("cpu/docker/cpu.cfs_period_us", "100000");
+  Write("cpu/cpu.cfs_quota_us", "-1");
+  Write("cpu/cpu.cfs_period_us", "100000");
+  EXPECT_EQ(CgroupCoreLimit("3:cpu,cpuacct:/docker\n", tree_.path()), 1U);
+  EXPECT_EQ(CgroupCoreLimit("3:cpu,cpuacct:/\n", tree_.path()), std::nullopt);
 }
 
 TEST_F(CgroupTest, ReadsVersion1) {

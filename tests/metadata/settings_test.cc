@@ -7,7 +7,7 @@ namespace {
 
 TEST(SettingsTest, ListsAllSettingsWithTheirCurrentValues) {
   const std::vector<v1::SettingInfo> unset = DescribeSettings({});
-  ASSERT_EQ(unset.size(), 29u);
+  ASSERT_EQ(unset.size(), 32u);
   EXPECT_EQ(unset[24].name(), "migration.moves_per_shard");
   EXPECT_EQ(unset[24].value(), "4");
   EXPECT_EQ(unset[24].default_value(), "4");

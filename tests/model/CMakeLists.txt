@@ -28,3 +28,8 @@ foreach(mistake EARLY_COMMIT_TIME OWN_TIME NO_OBSERVE READ_PASSES VOLATILE_LOCK 
   model_test(CommitFinds_${mistake} commit unsafe TIMES M_${mistake})
 endforeach()
 model_test(CommitFinds_NO_ASK commit endless M_NO_ASK)
+
+model_test(FoldIsSafe fold safe)
+foreach(mistake EARLY LONE_ABORT LONE_DROP)
+  model_test(FoldFinds_${mistake} fold unsafe M_${mistake})
+endforeach()

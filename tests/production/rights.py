@@ -37,7 +37,7 @@ GRPC: dict[str, list[tuple[str, dict[str, Any]]]] = {
     "read:shop": [("Documents/Find Documents/FindSorted Documents/FindOne Documents/Count Documents/Aggregate Documents/Explain "
                    "Documents/Distinct Collections/ListIndexes Cluster/ListChunks Workload/ListIndexUses", IN_SHOP),
                   ("Transactions/Run", {"find": IN_SHOP}), ("Changes/Read Workload/ListQueries", {"scope": "shop"}),
-                  ("Collections/ShowResharding", NAMED)],
+                  ("Workload/ListQueryBlocks", {"scope": "shop"}), ("Collections/ShowResharding", NAMED)],
     "readWrite:shop": [("Documents/Insert Documents/Update Documents/Replace Documents/Delete Documents/UpdateMany "
                         "Documents/DeleteMany Documents/FindAndModify Documents/BulkWrite Collections/CreateIndex "
                         "Collections/DropIndex", IN_SHOP),
@@ -48,7 +48,7 @@ GRPC: dict[str, list[tuple[str, dict[str, Any]]]] = {
                    ("Cluster/SplitChunk Cluster/Check Cluster/Compact", IN_SHOP)],
     "read": [("Cluster/Status Cluster/ListShards Cluster/ListMigrations Cluster/ShowMigration Cluster/ListSettings "
               "Cluster/ListChunks Placement/GetPlan Placement/ExplainChunk Placement/ListHistory Changes/Read "
-              "Nodes/List Nodes/GetPlan Nodes/ListHistory Workload/ListQueries Workload/GetLoad "
+              "Nodes/List Nodes/GetPlan Nodes/ListHistory Workload/ListQueries Workload/ListQueryBlocks Workload/GetLoad "
               "Diagnostics/SurveyReplicas Diagnostics/InspectProcess", {})],
     "admin": [("Cluster/MoveChunk", IN_SHOP),
               ("Cluster/AbortMigration Cluster/DecideMigration Cluster/Verify Cluster/ChangeReplica Cluster/StepDown "
@@ -56,7 +56,7 @@ GRPC: dict[str, list[tuple[str, dict[str, Any]]]] = {
                "Placement/MergeChunks Placement/PinChunk Placement/SetZone Placement/TagShard Placement/DrainShards "
                "Placement/ConsolidateShards Placement/RemoveShard Nodes/Retire Nodes/Maintain "
                "Cluster/SetSetting Cluster/Check Users/Create Users/Update Users/Drop Users/List Backups/GetCatalog "
-               "Users/ChangeRole Backups/NoteBackup Workload/ResetQueries "
+               "Users/ChangeRole Backups/NoteBackup Workload/ResetQueries Workload/BlockQuery Workload/UnblockQuery "
                "Backups/ReadChunks Backups/RestoreCollection Backups/RestoreUsers Recovery/Inspect Recovery/Recover", {})],
 }
 # Names, and the value of their first field. They run in the database shop.

@@ -56,11 +56,11 @@ COMMANDS: list[tuple[str, Any]] = [
 LOOKS_AT_CLUSTER = """Diagnostics/SurveyReplicas
     Cluster/ListChunks Cluster/ListMigrations Cluster/ListSettings Cluster/ListShards Cluster/ShowMigration Cluster/Status
     Collections/ShowResharding Nodes/GetPlan Nodes/List Nodes/ListHistory Placement/ExplainChunk Placement/GetPlan Placement/ListHistory
-    Workload/GetLoad balancerStatus listShards """
+    Workload/GetLoad Workload/ListQueryBlocks balancerStatus listShards """
 DB_ADMIN = """Cluster/Check Cluster/Compact Cluster/ListChunks Collections/Configure Collections/Create Collections/CreateIndex
     Collections/CreateUnsharded Collections/Drop Collections/DropIndex Collections/ListIndexes Collections/Rename Collections/ShowResharding
     Workload/ListQueries collMod collStats compact create createIndexes dbStats drop dropDatabase dropIndexes getMore listCollections
-    listIndexes profile renameCollection validate """
+    listIndexes profile renameCollection validate Workload/ListQueryBlocks """
 USER_ADMIN = """Users/List createRole createUser dropAllRolesFromDatabase dropRole grantPrivilegesToRole grantRolesToRole grantRolesToUser
     revokePrivilegesFromRole revokeRolesFromRole revokeRolesFromUser updateRole """
 ALL_USERS = USER_ADMIN + "Backups/RestoreUsers Users/ChangeRole Users/Create Users/Drop Users/Update _mergeAuthzCollections dropUser "
@@ -71,7 +71,7 @@ MANAGER = LOOKS_AT_CLUSTER + """Cluster/AbortMigration Cluster/ChangeMetadataNod
     Collections/Reshard Collections/Shard Collections/SteerResharding Nodes/Maintain Nodes/Retire Placement/ConsolidateShards
     Placement/DrainShards Placement/MergeChunks Placement/PinChunk Placement/RemoveShard Placement/SetZone Placement/TagShard
     abortReshardCollection balancerStart balancerStop enableSharding moveChunk moveCollection replSetGetStatus reshardCollection
-    shardCollection split """
+    shardCollection split Workload/BlockQuery Workload/UnblockQuery """
 HOST_MANAGER = "Cluster/Compact compact killAllSessions "
 REACH = {
     "dbAdmin": DB_ADMIN, "dbAdminAnyDatabase": DB_ADMIN + "Workload/ResetQueries",

@@ -17,6 +17,7 @@ from pathlib import Path
 
 import archives
 import backups
+import blocked_queries
 import certificates
 import clocks
 import closed_database
@@ -29,6 +30,7 @@ import dumps
 import expression_errors
 import faults_table
 import foreign_certificates
+import folds
 import founding
 import health_reports
 import host_names
@@ -79,7 +81,11 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "DamagedLoneNodeKeepsItsData": unequal_replicas.damaged_lone_node_keeps_its_data,
     "FoundersOfGrownGroupsStartFromTheirPeers": unequal_replicas.founders_of_grown_groups_start_from_their_peers,
     "UpgradeNamesAnOldLeader": unequal_replicas.upgrade_names_an_old_leader,
+    "FoldsOutlastKills": folds.outlast_kills,
+    "FoldsYieldToMovesAndRollbacks": folds.yield_to_moves_and_rollbacks,
+    "FoldsKeepOpenTransactions": folds.keep_open_transactions,
     "AdvisesOnShardKeys": queries.advises_on_shard_keys,
+    "BlockedShapesAreRefusedByEveryProxy": blocked_queries.are_refused_by_every_proxy,
     "ProfilesLikeMongodb": queries.answers_the_commands_of_mongodb,
     "RestoresADroppedCollectionWhileOthersAreWritten": partial_restores.restores_a_dropped_collection,
     "PrunesAnArchiveWithoutAGap": partial_restores.prunes_without_a_gap,

@@ -45,6 +45,24 @@ TEST(HistoryTest, GivesTheRightVersionOrAnErrorWithinItsMemory) {
   EXPECT_GT(errors, 300);
 }
 
+TEST(HistoryTest, ATransactionOutlivesTheFoldOfItsChunk) {
+  constexpr CopyId kFolded{2};
+  History history;
+  history.TurnOn(1);
+  history.Record(kHistoryCopy, {"a", "1"}, 10, "first");
+  history.Record(kHistoryCopy, {"x", "1"}, 11, "of another chunk");
+  history.NoteLocalArrival(kFolded, {"a", "b"}, 20, kHistoryCopy);
+  history.Record(kFolded, {"a", "1"}, 30, "second");
+  EXPECT_EQ(***history.At(kFolded, {"a", "1"}, 5), "first");
+  EXPECT_EQ(***history.At(kFolded, {"a", "1"}, 15), "second");
+  EXPECT_FALSE(*history.ChangedAfter(kFolded, {"a", "2"}, 5));
+  EXPECT_FALSE(*history.ChangedAfter(kFolded, {"x", "1"}, 5));
+  std::string visited;
+  const auto visit = [&](const DocumentPlace&, const History::Version& old) { visited += *old + " "; };
+  ASSERT_TRUE(history.VisitAfter(kFolded, 5, visit).ok());
+  EXPECT_EQ(visited, "first second ");
+}
+
 TEST(HistoryTest, KnowsWhatHasChangedAfterItHasDroppedTheVersions) {
   History history(10'000);
   history.TurnOn(1);

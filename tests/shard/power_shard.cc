@@ -39,7 +39,6 @@ absl::Status PowerShard::Start() {
 absl::Status PowerShard::Open() {
   ShardHost::Options options;
   options.shard = name_;
-  options.workers = 2;
   options.store.directory = directory_;
   options.store.faults = store_disk_;
   options.store.on_fatal = [this](const absl::Status& status) { Fatal(status); };

@@ -42,7 +42,7 @@ def fill(run: Run, products: Products, log: CappedLog) -> None:
     for name in SHARDED:
         key = KEYS[1] if name == "seats" else random.choice([KEYS[1], KEYS[3]])
         run.cluster.ask("collection", "create", f"t.{name}", "--shard-key", key, "--chunks", 3, *OPTIONS.get(name, []))
-    for setting, value in ("rest_seconds", 10), ("merge_after_seconds", 30), ("least_mb", 1):
+    for setting, value in ("rest_seconds", 10), ("merge_after_seconds", 30), ("least_mb", 1), ("fold_after_seconds", 2):
         run.cluster.ask("settings", "set", f"balancer.{setting}", value)
     db.accounts.insert_many([key_of(n) | {"balance": BALANCE} for n in range(ACCOUNTS)], ordered=False)
     # The changes of the large ones are logged as patches.

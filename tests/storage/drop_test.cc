@@ -1,4 +1,5 @@
 // Removal of copies and of parts of copies.
+#include "common/random.h"
 #include "storage/keys.h"
 #include "support.h"
 
@@ -40,6 +41,28 @@ TEST_F(DropTest, AWholeCopyGoesAndItsNeighboursStay) {
   ASSERT_OK(Drop(kCopy));  // again
   ASSERT_NO_FATAL_FAILURE(Open());
   EXPECT_THAT(Copies(), ::testing::ElementsAre(CopyId(6), kNeighbour));
+}
+
+TEST_F(DropTest, SmallPartsOfALargeCopyWaitForEachOther) {
+  options_.disk_usage = [] { return DiskUsage{.total_bytes = 1000, .free_bytes = 900}; };
+  options_.disk_reserve_bytes = 1;
+  ASSERT_NO_FATAL_FAILURE(Open());
+  Random random(1);
+  std::string noise(100'000, ' ');
+  for (char& byte : noise) byte = static_cast<char>(random.Next());
+  ASSERT_OK(store_->Ingest(Build(kCopy, 0, 600, noise).files));
+  Fill(kCopy, 600, 700);
+  std::atomic<int> done = 0;
+  for (const uint64_t from : {650, 10, 630})
+    store_->ScheduleDrop(kCopy, KeyRange{Key(from), Key(from + 10)}, [&done](const absl::Status&) { ++done; });
+  EXPECT_EQ(Count(kCopy), 700);
+  // A large part does not wait, and takes them along.
+  ASSERT_OK(Drop(kCopy, KeyRange{Key(100), Key(500)}));
+  EXPECT_EQ(done, 3);
+  EXPECT_EQ(Count(kCopy), 270);
+  int entries = 0;
+  for (const auto entry = View(kCopy)->IndexEntries(kCopy, 1, KeyRange()); entry->Valid(); entry->Next()) ++entries;
+  EXPECT_EQ(entries, 80);
 }
 
 TEST_F(DropTest, ATinyCopyGoesWithoutAFlush) {

@@ -117,6 +117,9 @@ TEST_F(CliTest, ErrorsSayWhatToDo) {
            {{"chunk", "move", "a.b", "--key", "{}", "--to", "s2", "--max-pause", "1h"},
             "error: --max-pause: from 1ms to 2s"},
            {{"chunk", "move", "a.b", "--to", "s2"}, "error: --key is missing"},
+           {{"queries", "--block", ""}, "error: --block: \"\" is not the id of a shape"},
+           {{"queries", "--block", "6832e751c618", "--reset"}, "error: give only one of --reset, --block"},
+           {{"queries", "--reason", "slow"}, "error: --reason needs --block"},
            {{"chunk", "split", "a.b"}, "error: give --at KEY"}}) {
     const Result result = Terrane(c.arguments);
     EXPECT_EQ(result.exit, 2) << c.message;

@@ -33,7 +33,8 @@ class NodeSurveyor {
     }
     AddGroup({.busy = configuration == 0}, metadata, configuration);
     for (const auto& [id, move] : state_.migrations()) {
-      if (!migration::IsEnded(migration::StageOf(move))) with_moves_.insert({move.source(), move.target()});
+      if (!migration::IsEnded(migration::StageOf(move)) && move.fold() == 0)
+        with_moves_.insert({move.source(), move.target()});
     }
     for (const auto& [name, shard] : state_.shards()) AddShard(shard);
     for (const auto& [name, shard] : state_.removed_shards()) survey_.snapshot.removed_shards.insert(name);

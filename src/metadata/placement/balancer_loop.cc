@@ -4,11 +4,13 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "balancer/explanation.h"
+#include "balancer/folds.h"
 #include "balancer/turns.h"
 #include "common/logging.h"
 #include "common/random.h"
 #include "common/status.h"
 #include "metadata/node.h"
+#include "metadata/placement/fold_steps.h"
 #include "metadata/placement/lost_chunks.h"
 #include "migration/ranges.h"
 #include "rpc/status.h"
@@ -111,14 +113,35 @@ bool BalancerLoop::Round() {
       return shard.second.has_drain() && state.ChunksOfShards().contains(shard.first);
     });
   });
-  if (!works && !drains) return replaces;
+  const bool looks_for_folds = MustLookForFolds();
+  if (!works && !drains && !looks_for_folds) return replaces;
   absl::StatusOr<Survey> survey = surveyor_.Take(node_.clock()->Now() + kTimeForAStep);
   if (!survey.ok()) return false;
   WaitForNewShards(&*survey);
   balancer::Plan plan = balancer::MakePlan(survey->snapshot, survey->policy,
                                            works ? balancer::Scope::kEverything : balancer::Scope::kDrains);
-  warnings = survey->Warnings(plan);
-  return FollowPlan(*survey, std::move(plan.steps), settings) || replaces;
+  if (works || drains) warnings = survey->Warnings(plan);
+  if (looks_for_folds && survey->policy.Folds(survey->wall)) BeginFolds(node_, chunks_, *survey, plan.steps);
+  const bool yields = LetFoldsYield(node_, *survey, &plan.steps);
+  if (!works && !drains) return replaces;
+  return FollowPlan(*survey, std::move(plan.steps), settings) || replaces || yields;
+}
+
+bool BalancerLoop::MustLookForFolds() {
+  constexpr std::chrono::seconds kBetweenLooksForFolds(5);
+  const MonotonicTime now = node_.clock()->Now();
+  if (now < next_fold_look_) return false;
+  next_fold_look_ = now + kBetweenLooksForFolds;
+  const bool may_begin = PolicyOf(node_).Folds(node_.clock()->Wall());
+  return node_.Read([&](const State& state) {
+    const auto has_enough = [](const auto& shard) { return shard.second >= balancer::kLeastCopiesOfAFold; };
+    const auto is_folding = [](const auto& move) {
+      return move.second.fold() != 0 && migration::BeforeCommit(migration::StageOf(move.second));
+    };
+    return state.feature_level() >= kVersion02Level &&
+           ((may_begin && std::ranges::any_of(state.ChunksOfShards(), has_enough)) ||
+            std::ranges::any_of(state.migrations(), is_folding));
+  });
 }
 
 void BalancerLoop::WaitForNewShards(Survey* survey) {

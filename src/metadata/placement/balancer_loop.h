@@ -43,6 +43,8 @@ class BalancerLoop {
   void Run();
   // Returns whether moves or splits are under way.
   bool Round();
+  // Whether a survey is due for the sake of folds alone.
+  bool MustLookForFolds();
   // Makes a note in the snapshot while the set of shards is new.
   void WaitForNewShards(Survey* survey);
   // Begins the steps that have their turn. Those of tiny chunks follow as moves end, without a new survey. That stops when
@@ -64,6 +66,7 @@ class BalancerLoop {
   Term term_;
   std::set<std::string> known_shards_;
   MonotonicTime settled_at_{0};
+  MonotonicTime next_fold_look_{0};
 
   mutable std::mutex mutex_;
   std::condition_variable wake_;

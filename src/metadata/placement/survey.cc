@@ -92,6 +92,9 @@ class Surveyor::Reader {
     }
     for (const auto& [id, record] : state.migrations()) {
       if (!migration::IsEnded(migration::StageOf(record))) survey_.open_moves.push_back(record);
+      if (record.fold() != 0 && record.stage() == v1::Migration::ABORTED && numbers_.contains(record.source()) &&
+          survey_.wall - WallTime(record.finished_ms()) < survey_.policy.fold_after)
+        snapshot_.shards[numbers_[record.source()]].fold_failed = true;
       const bool has_left = record.complete() != 0 && record.way_back() == 0 && numbers_.contains(record.source());
       if (has_left && survey_.policy.disk_size == 0 &&
           survey_.wall - WallTime(record.stage_since_ms()) < kTimeToFreeSpace)
@@ -159,19 +162,27 @@ class Surveyor::Reader {
     const auto index = static_cast<balancer::ChunkIndex>(snapshot_.chunks.size());
     const ChunkFrontend::ChunkName name(record.collection_id(), record.range().min());
     const std::chrono::milliseconds since_move = survey_.wall - WallTime(record.moved_ms());
+    const v1::Migration* const move = state.FindMigration(record.migration_id());
+    const bool is_undecided = move != nullptr && migration::BeforeCommit(migration::StageOf(*move));
+    const bool is_in_fold = move != nullptr && move->fold() != 0;
+    const bool yields = is_in_fold && is_undecided && !move->abort_requested();
+    const WallTime still_since(std::max(record.moved_ms(), record.cut_ms()));
     balancer::Chunk chunk{
         .min = name.second,
         .collection = collection,
         .copy = record.copy_id(),
         .shard = NumberOf(record.shard()),
-        .busy = record.migration_id() != 0 || busy_.contains(name) || IsBeingResharded(survey_.collections[collection]),
+        .busy = (record.migration_id() != 0 && !yields) || busy_.contains(name) ||
+                IsBeingResharded(survey_.collections[collection]),
         .pinned = record.pinned(),
         .resting = since_move < survey_.policy.rest,
         .young = survey_.wall - WallTime(record.cut_ms()) < survey_.policy.merge_after,
-        .indivisible = surveyor_.indivisible_until_.contains(name)};
+        .indivisible = surveyor_.indivisible_until_.contains(name),
+        .folding = is_in_fold,
+        .still_seconds = std::chrono::duration<float>(std::max(survey_.wall - still_since, WallTime(0))).count()};
+    if (yields) survey_.folding[index] = move->id();
     if (since_move < kBetweenRequiredMoves) survey_.just_moved.insert(index);
-    const v1::Migration* const move = state.FindMigration(record.migration_id());
-    if (move != nullptr && migration::BeforeCommit(migration::StageOf(*move)) && move->reverses() == 0) {
+    if (is_undecided && !is_in_fold && move->reverses() == 0) {
       chunk.moving_to = NumberOf(move->target());
       if (!move->paused() || move->stage() != v1::Migration::PLANNED) survey_.moving[move->id()] = index;
     }

@@ -25,6 +25,7 @@ struct Survey {
   std::vector<v1::Shard> shards;                          // the same
   std::vector<v1::Migration> open_moves;                  // that have not ended
   std::map<uint64_t, balancer::ChunkIndex> moving;        // by id: the moves that count against the limits
+  std::map<balancer::ChunkIndex, uint64_t> folding;       // the moves of folds that can still be aborted
   std::map<balancer::ChunkIndex, std::string> load_keys;  // ChunkMeasure.key
   std::set<balancer::ChunkIndex> just_moved;              // within kBetweenRequiredMoves
 

@@ -36,6 +36,7 @@ class EventParts {
     *part->mutable_removed_shards() = event_->removed_shards();
     *part->mutable_metadata() = event_->metadata();
     if (event_->has_users()) *part->mutable_users() = event_->users();
+    if (event_->has_query_blocks()) *part->mutable_query_blocks() = event_->query_blocks();
     event_ = nullptr;
     return part;
   }

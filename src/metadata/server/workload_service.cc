@@ -4,11 +4,13 @@
 #include <mutex>
 #include <optional>
 
+#include "common/random.h"
 #include "common/status.h"
 #include "metadata/catalog/collection_frontend.h"
 #include "metadata/node.h"
 #include "rpc/unary.h"
 #include "terrane/v1/workload.grpc.pb.h"
+#include "workload/blocks.h"
 #include "workload/listing.h"
 #include "workload/reports.h"
 
@@ -17,6 +19,9 @@ namespace {
 
 using workload::ClusterTally;
 
+constexpr std::chrono::seconds kTimeForBlocks(30);
+constexpr std::chrono::seconds kTimeToSpreadBlocks(2);
+
 // The tally of this node's present term as the leader.
 class TallyOfLeader {
  public:
@@ -24,16 +29,19 @@ class TallyOfLeader {
   TallyOfLeader(Node* node, Executor* executor) : node_(*node), executor_(executor) {}
 
   grpc::ServerUnaryReactor* Run(grpc::CallbackServerContext* context, Use use) {
-    return rpc::RunBlocking(context, executor_, [this, use = std::move(use)](const rpc::Call&) -> absl::Status {
-      TERRANE_RETURN_IF_ERROR(node_.CheckLeader());
-      const Term term = node_.log().Leader().term;
-      std::lock_guard lock(mutex_);
-      if (!tally_ || term != term_) tally_.emplace(node_.clock()->Wall());
-      term_ = term;
-      return use(*tally_);
-    });
+    return rpc::RunBlocking(context, executor_, [this, use = std::move(use)](const rpc::Call&) { return With(use); });
+  }
+  // All reports wait for `use`, so it must not block.
+  absl::Status With(const Use& use) {
+    TERRANE_RETURN_IF_ERROR(node_.CheckLeader());
+    const Term term = node_.log().Leader().term;
+    std::lock_guard lock(mutex_);
+    if (!tally_ || term != term_) tally_.emplace(node_.clock()->Wall());
+    term_ = term;
+    return use(*tally_);
   }
   Node& node() { return node_; }
+  Executor* executor() { return executor_; }
 
  private:
   Node& node_;
@@ -81,7 +89,11 @@ class WorkloadRpc final : public v1::Workload::CallbackService {
                                         v1::ListQueriesResponse* response) override {
     return leader_.Run(context, [=, this](ClusterTally& sum) -> absl::Status {
       TERRANE_ASSIGN_OR_RETURN(*response, workload::ListQueries(sum, *request));
-      node_.Read([&](const State& state) { AddAdvice(state, sum, request->scope(), response); });
+      node_.Read([&](const State& state) {
+        AddAdvice(state, sum, request->scope(), response);
+        for (v1::QueryStatistics& query : *response->mutable_queries())
+          query.set_blocked(state.query_blocks().contains(query.id()));
+      });
       return absl::OkStatus();
     });
   }
@@ -111,8 +123,73 @@ class WorkloadRpc final : public v1::Workload::CallbackService {
       return absl::OkStatus();
     });
   }
+  grpc::ServerUnaryReactor* BlockQuery(Context* context, const v1::BlockQueryRequest* request,
+                                       v1::BlockQueryResponse* response) override {
+    return rpc::RunBlocking(context, leader_.executor(), [=, this](const rpc::Call& call) -> absl::Status {
+      TERRANE_RETURN_IF_ERROR(workload::CheckShapeId(request->id()));
+      TERRANE_RETURN_IF_ERROR(workload::CheckBlockReason(request->reason()));
+      TERRANE_RETURN_IF_ERROR(node_.CheckLeader());
+      TERRANE_RETURN_IF_ERROR(node_.CheckLevel(kVersion02Level));
+      TERRANE_ASSIGN_OR_RETURN(v1::QueryBlock block, BlockFor(request->id()));
+      block.set_reason(request->reason());
+      block.clear_since_ms();
+      v1::MetadataCommand command;
+      *command.mutable_block_query()->mutable_block() = block;
+      TERRANE_RETURN_IF_ERROR(ChangeBlocks(std::move(command), request->request_id(), call));
+      // Another operator may have unblocked it meanwhile.
+      *response->mutable_block() = StoredBlock(request->id()).value_or(block);
+      return absl::OkStatus();
+    });
+  }
+  grpc::ServerUnaryReactor* UnblockQuery(Context* context, const v1::UnblockQueryRequest* request,
+                                         v1::UnblockQueryResponse*) override {
+    return rpc::RunBlocking(context, leader_.executor(), [=, this](const rpc::Call& call) -> absl::Status {
+      TERRANE_RETURN_IF_ERROR(workload::CheckShapeId(request->id()));
+      v1::MetadataCommand command;
+      command.mutable_unblock_query()->set_id(request->id());
+      return ChangeBlocks(std::move(command), request->request_id(), call);
+    });
+  }
+  grpc::ServerUnaryReactor* ListQueryBlocks(Context* context, const v1::ListQueryBlocksRequest* request,
+                                            v1::ListQueryBlocksResponse* response) override {
+    return rpc::RunBlocking(context, leader_.executor(), [=, this](const rpc::Call& call) -> absl::Status {
+      TERRANE_RETURN_IF_ERROR(node_.Barrier(call.DeadlineOr(kTimeForBlocks)));
+      node_.Read([&](const State& state) {
+        for (const auto& [id, block] : state.query_blocks()) {
+          if (workload::IsInScope(block.collection(), request->scope())) *response->add_blocks() = block;
+        }
+      });
+      return absl::OkStatus();
+    });
+  }
 
  private:
+  std::optional<v1::QueryBlock> StoredBlock(const std::string& id) const {
+    return node_.Read([&id](const State& state) -> std::optional<v1::QueryBlock> {
+      const auto found = state.query_blocks().find(id);
+      if (found == state.query_blocks().end()) return std::nullopt;
+      return found->second;
+    });
+  }
+  // The tally may have forgotten a shape that is blocked.
+  absl::StatusOr<v1::QueryBlock> BlockFor(const std::string& id) {
+    if (std::optional<v1::QueryBlock> stored = StoredBlock(id)) return *std::move(stored);
+    v1::QueryBlock block;
+    const TallyOfLeader::Use find = [&](ClusterTally& sum) -> absl::Status {
+      TERRANE_ASSIGN_OR_RETURN(block, workload::BlockOfShape(sum.tally(), id));
+      return absl::OkStatus();
+    };
+    TERRANE_RETURN_IF_ERROR(leader_.With(find));
+    return block;
+  }
+  absl::Status ChangeBlocks(v1::MetadataCommand command, const std::string& request_id, const rpc::Call& call) {
+    command.set_request_id(request_id.empty() ? NewUniqueBytes() : request_id);
+    TERRANE_ASSIGN_OR_RETURN(const v1::CommandResult result,
+                             node_.Commit(std::move(command), call.DeadlineOr(kTimeForBlocks)));
+    node_.proxies().AwaitConfirmations(result.revision(), kTimeToSpreadBlocks);
+    return absl::OkStatus();
+  }
+
   TallyOfLeader& leader_;
   Node& node_;
 };

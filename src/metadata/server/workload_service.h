@@ -1,4 +1,5 @@
 // The gRPC services Workload and WorkloadReports. The leader keeps the sum of the proxies' reports in memory.
+// Blocks of shapes are in the replicated state.
 #pragma once
 
 #include <memory>

@@ -42,6 +42,7 @@ void Transition::Join(v1::Chunk* left) {
 }
 
 void Transition::FollowPartner(const v1::Migration& record) {
+  if (record.fold() != 0) return FollowFold(record);
   v1::Migration* const partner = FindMigration(record.partner());
   if (partner == nullptr) return;
   Tell(*partner);
@@ -109,7 +110,8 @@ absl::Status Transition::Apply(const v1::MetadataCommand::PinChunk& command) {
     Change();
     chunk.set_pinned(command.pinned());
     if (will_move && !command.pinned()) move->clear_pins();
-    if (will_move && command.pinned() && !move->cause().empty()) Abort(move, "the chunk was pinned");
+    if (will_move && command.pinned() && !move->cause().empty() && move->fold() == 0)
+      Abort(move, "the chunk was pinned");
   }
   *out_.result.add_chunks() = chunk;
   return absl::OkStatus();

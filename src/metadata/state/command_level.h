@@ -61,6 +61,9 @@ inline uint32_t LevelOf(const v1::MetadataCommand& command) {
       return kUsersLevel;
     case Command::kChangeRole:
       return kRolesLevel;
+    case Command::kBlockQuery:
+    case Command::kUnblockQuery:
+      return kVersion02Level;
     case Command::kStartMigration: {
       const Command::StartMigration& start = command.start_migration();
       if (start.pins() || !start.cause().empty()) return kPlacementLevel;
@@ -85,6 +88,8 @@ inline uint32_t LevelOf(const v1::MetadataCommand& command) {
       return kReshardingLevel;
     case Command::kSetWriteGate:
       return kWriteGateLevel;
+    case Command::kFoldChunks:
+      return kVersion02Level;
     case Command::kPauseMigration:
       return kPausedMovesLevel;
     case Command::kAnnounceNode:

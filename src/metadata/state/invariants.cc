@@ -64,13 +64,14 @@ void CheckCopies(const v1::MetadataState& state, std::vector<std::string>* broke
   std::set<uint32_t> targets;
   for (const auto& record : state.migrations()) {
     if (record.reverses() != 0) continue;  // it returns to the copy from which the chunk came
-    const bool second_half = record.partner() != 0 && record.partner() < record.id();
-    if ((!targets.insert(record.target_copy()).second && !second_half) ||
-        record.target_copy() >= state.next_copy_id()) {
+    const bool shares = record.partner() != 0 || record.fold() != 0;
+    const bool follows = shares && std::max(record.partner(), record.fold()) < record.id();
+    if ((!targets.insert(record.target_copy()).second && !follows) || record.target_copy() >= state.next_copy_id()) {
       broken->push_back(
           StrCat("M3: copy ", record.target_copy(), " of migration ", record.id(), " was issued twice or never"));
     }
-    if (record.partner() == 0 && migration::BeforeCommit(StageOf(record)) && owner.contains(record.target_copy())) {
+    if (record.partner() == 0 && !record.fold_copied() && migration::BeforeCommit(StageOf(record)) &&
+        owner.contains(record.target_copy())) {
       broken->push_back(
           StrCat("M3: copy ", record.target_copy(), " is an owner before migration ", record.id(), " is committed"));
     }

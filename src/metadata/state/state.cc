@@ -111,6 +111,12 @@ absl::Status Transition::Run(const v1::MetadataCommand& command) {
       return Apply(command.drop_user());
     case v1::MetadataCommand::kChangeRole:
       return Apply(command.change_role());
+    case v1::MetadataCommand::kBlockQuery:
+      return Apply(command.block_query());
+    case v1::MetadataCommand::kUnblockQuery:
+      return Apply(command.unblock_query());
+    case v1::MetadataCommand::kFoldChunks:
+      return Apply(command.fold_chunks());
     case v1::MetadataCommand::kMergeChunks:
       return Apply(command.merge_chunks());
     case v1::MetadataCommand::kPinChunk:
@@ -243,6 +249,10 @@ void State::WriteUsers(v1::UserList* list) const {
   for (const auto& [name, role] : roles_) *list->add_roles() = role;
 }
 
+void State::WriteQueryBlocks(v1::QueryBlockList* list) const {
+  for (const auto& [id, block] : query_blocks_) *list->add_blocks() = block;
+}
+
 const v1::Chunk* State::FindChunk(CollectionId collection, std::string_view key) const {
   const CollectionEntry* entry = FindCollection(collection);
   return entry == nullptr ? nullptr : entry->chunks.Containing(key);
@@ -289,6 +299,7 @@ v1::WatchEvent State::Routes() const {
   }
   for (const auto& [name, shard] : shards_) *event.add_shards() = shard;
   if (!users_.empty() || !roles_.empty()) WriteUsers(event.mutable_users());
+  if (!query_blocks_.empty()) WriteQueryBlocks(event.mutable_query_blocks());
   return event;
 }
 
@@ -359,6 +370,7 @@ v1::MetadataState State::ToProto() const {
   for (const auto& [name, value] : settings_) (*proto.mutable_settings())[name] = value;
   for (const auto& [name, user] : users_) *proto.add_users() = user;
   for (const auto& [name, role] : roles_) *proto.add_roles() = role;
+  for (const auto& [id, block] : query_blocks_) *proto.add_query_blocks() = block;
   // Request ids may contain any bytes, so they are written in hex. Protobuf would write a string that is not UTF-8, but
   // refuse to read it again.
   for (const auto& id : request_order_) {
@@ -405,6 +417,7 @@ absl::StatusOr<State> State::FromProto(const v1::MetadataState& proto) {
   for (const auto& [name, value] : proto.settings()) state.settings_[name] = value;
   for (const auto& user : proto.users()) state.users_[user.name()] = user;
   for (const auto& role : proto.roles()) state.roles_[{role.database(), role.name()}] = role;
+  for (const auto& block : proto.query_blocks()) state.query_blocks_[block.id()] = block;
   for (const auto& text : proto.recent_order()) {
     auto known = proto.recent_requests().find(text);
     if (known == proto.recent_requests().end()) continue;

@@ -9,7 +9,7 @@
 //   M2  The token of a key never decreases; otherwise an old owner could return (trap T06). One token of one key
 //       never names two owners.
 //   M3  A copy id is issued once. Only CreateCollection, the commit of its move, or the replacement of a lost chunk
-//       makes a copy an owner. The two moves of a merge fill different ranges of one copy.
+//       makes a copy an owner. The moves of a merge or fold fill different ranges of one copy.
 //   M4  A chunk is in at most one move. Until the commit, the move's record names the chunk's range, owner, copy and
 //       token.
 //   M5  Ids of collections, copies and moves only grow. All issued ids are below the next one.
@@ -65,7 +65,7 @@ struct Applied {
     return delta.collections_size() + delta.dropped_collections_size() + delta.chunks_size() + delta.shards_size() >
                0 ||
            !delta.removed_shards().empty() || delta.has_users() || delta.feature_level() != 0 ||
-           !delta.compatibility().empty() || !delta.certificates().empty();
+           !delta.compatibility().empty() || !delta.certificates().empty() || delta.has_query_blocks();
   }
 };
 
@@ -119,6 +119,8 @@ class State {
   uint64_t schemas_known_after() const { return schemas_known_after_; }
   uint64_t names_known_after() const { return names_known_after_; }
   const v1::Migration* FindMigration(uint64_t id) const;
+  // Whether the move waits for its turn among those of a fold.
+  bool WaitsInFold(const v1::Migration& record) const;
   const std::map<uint64_t, v1::Migration>& migrations() const { return migrations_; }
   std::string Setting(std::string_view name) const;
   // Of a recent command with this request id that has succeeded.
@@ -126,6 +128,8 @@ class State {
   const std::map<std::string, std::string, std::less<>>& settings() const { return settings_; }
   const std::map<std::string, v1::User, std::less<>>& users() const { return users_; }
   const access::CustomRoles& roles() const { return roles_; }
+  // By the id of the shape.
+  const std::map<std::string, v1::QueryBlock, std::less<>>& query_blocks() const { return query_blocks_; }
   // All routes that proxies may see, as one event.
   v1::WatchEvent Routes() const;
   size_t chunk_count() const;
@@ -146,6 +150,7 @@ class State {
   // Call it after the collection has changed.
   void SortOut(uint32_t collection);
   void WriteUsers(v1::UserList* list) const;
+  void WriteQueryBlocks(v1::QueryBlockList* list) const;
 
   uint64_t revision_ = 0;
   uint32_t next_collection_id_ = 1;
@@ -170,6 +175,7 @@ class State {
   uint64_t names_known_after_ = 0;
   std::map<uint64_t, v1::Migration> migrations_;
   std::map<std::string, std::string, std::less<>> settings_;
+  std::map<std::string, v1::QueryBlock, std::less<>> query_blocks_;
   std::map<std::string, v1::User, std::less<>> users_;     // none, or at least one who administers users
   access::CustomRoles roles_;                              // each custom role of a user or role is here
   std::unordered_map<std::string, std::string> requests_;  // id -> serialized CommandResult

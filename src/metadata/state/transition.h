@@ -84,6 +84,9 @@ class Transition {
   absl::Status Apply(const v1::RoleChange& change);
   absl::Status CheckRolesExist(const access::Roles& roles);
   absl::Status CheckCustomRole(const v1::CustomRole& role);
+  // apply_query_blocks.cc
+  absl::Status Apply(const v1::MetadataCommand::BlockQuery& command);
+  absl::Status Apply(const v1::MetadataCommand::UnblockQuery& command);
   // apply_migrations.cc
   absl::Status Apply(const v1::MetadataCommand::StartMigration& command);
   absl::Status Apply(const v1::MetadataCommand::AdvanceMigration& command);
@@ -109,6 +112,13 @@ class Transition {
   void Join(v1::Chunk* left);
   // Call it after a move has changed its stage. If it is a half of a merge, the other half follows.
   void FollowPartner(const v1::Migration& record);
+
+  // apply_folds.cc
+  absl::Status Apply(const v1::MetadataCommand::FoldChunks& command);
+  // The part of FollowPartner for a move of a fold.
+  void FollowFold(const v1::Migration& record);
+  // With this one. None if it is in no fold.
+  std::vector<v1::Migration*> MovesOfFold(const v1::Migration& record);
   // apply_shards.cc
   absl::Status Apply(const v1::MetadataCommand::TagShard& command);
   absl::Status Apply(const v1::MetadataCommand::DrainShards& command);

@@ -15,6 +15,7 @@
 #include "access/user_directory.h"
 #include "common/executor.h"
 #include "common/hybrid_clock.h"
+#include "common/machine_cores.h"
 #include "common/timer.h"
 #include "frames/call.h"
 #include "terrane/v1/changes.pb.h"
@@ -57,11 +58,10 @@ class ChangeStreams {
 
  private:
   class Reading;
-  static constexpr int kWorkers = 8;
 
   const Parts parts_;
   std::atomic<bool> interrupted_{false};
-  Executor workers_{"changes", kWorkers};  // they wait for the metadata service and the shards
+  Executor workers_{"changes", ThreadsForBackground()};  // they wait for the metadata service and the shards
 };
 
 }  // namespace terrane::proxy

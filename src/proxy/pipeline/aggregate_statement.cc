@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/scheduler.h"
 #include "common/status.h"
 #include "document/expression/expression.h"
 #include "document/extended_json.h"
@@ -179,7 +180,10 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
 
   absl::Status MayContinue() {
     const frames::Call* const caller = context_.statement.caller;
-    if (caller != nullptr && caller->cancelled()) return absl::CancelledError("the caller went away");
+    if (caller != nullptr) {
+      Scheduler::TakeTurn(caller->user(), caller->deadline(), [caller] { return caller->cancelled(); });
+      if (caller->cancelled()) return absl::CancelledError("the caller went away");
+    }
     if (memory_.Resize(flow_->memory_bytes())) return absl::OkStatus();
     return absl::ResourceExhaustedError(
         "all pipelines and sorts of this proxy together need more memory than max-pipeline-bytes allows; "

@@ -308,6 +308,7 @@ class ShardCall final : public RoutedCall {
       if (caller->waivers().validator) request.mutable_route()->set_skips_validator(true);
       request.mutable_route()->set_allows_missing_key(caller->waivers().shard_key);
       request.mutable_route()->set_fills_timestamps(caller->waivers().empty_timestamps);
+      request.mutable_route()->set_user(caller->user());
     }
     request.mutable_route()->set_request(request_id());
   }

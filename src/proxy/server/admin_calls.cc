@@ -58,7 +58,9 @@ absl::Status AdminCalls::Run(const frames::Call& call, std::string_view client, 
   if (IsLocal(request)) return RunLocal(call, client, request, response);
   if (Diagnostics::Takes(request)) return diagnostics_.Run(request, response);
   // The caller's own requests are in the figures, and those after a reset are not forgotten with it.
-  if (IsOneOf<v1::ListQueriesRequest, v1::ListIndexUsesRequest, v1::ResetQueriesRequest>(request)) workload_.Report();
+  if (IsOneOf<v1::ListQueriesRequest, v1::ListIndexUsesRequest, v1::ResetQueriesRequest, v1::BlockQueryRequest>(
+          request))
+    workload_.Report();
   TERRANE_RETURN_IF_ERROR(PassOnForUser(call, request, response));
   if (IsOneOf<v1::ResetQueriesRequest>(request)) workload_.Report();
   if (auto* const status = dynamic_cast<v1::StatusResponse*>(response)) complete_status_(status);

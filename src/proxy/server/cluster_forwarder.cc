@@ -259,6 +259,16 @@ class WorkloadForwarder final : public Forwarder<v1::Workload> {
   Reactor* GetLoad(Context* context, const v1::GetLoadRequest* in, v1::GetLoadResponse* out) override {
     return Pass(&Base::GetLoad, context, in, out);
   }
+  Reactor* BlockQuery(Context* context, const v1::BlockQueryRequest* in, v1::BlockQueryResponse* out) override {
+    return Pass(&Base::BlockQuery, context, in, out);
+  }
+  Reactor* UnblockQuery(Context* context, const v1::UnblockQueryRequest* in, v1::UnblockQueryResponse* out) override {
+    return Pass(&Base::UnblockQuery, context, in, out);
+  }
+  Reactor* ListQueryBlocks(Context* context, const v1::ListQueryBlocksRequest* in,
+                           v1::ListQueryBlocksResponse* out) override {
+    return Pass(&Base::ListQueryBlocks, context, in, out);
+  }
 };
 
 // This service and the next need no worker, so they answer also while the metadata service does not.

@@ -151,9 +151,11 @@ absl::Status MetadataWatcher::WatchOnce(const std::string& endpoint) {
     if (event.metadata_size() > 0) on_nodes_({event.metadata().begin(), event.metadata().end()});
     if (event.certificates() == kBoundCertificates) rpc::PeerBindings::OfProcess().Bind();
     ClusterClock::OfProcess().AwaitFirstAnswer();  // with routes, the proxy begins to serve
+    blocks_->Apply(event);
     users_->Apply(event);
     table_->Apply(event);
-    if (event.collections_size() > 0 || !event.compatibility().empty() || !event.certificates().empty())
+    if (event.collections_size() > 0 || !event.compatibility().empty() || !event.certificates().empty() ||
+        event.has_query_blocks())
       Confirm(*stub, request.watcher(), event.revision()).IgnoreError();
     if (!earlier_parts.chunks().empty()) {
       // Clear() would keep the memory.
@@ -217,6 +219,7 @@ absl::Status MetadataWatcher::RefreshOnce() {
   if (!event.on_stream()) {
     ClusterClock::OfProcess().AwaitFirstAnswer();
     if (event.certificates() == kBoundCertificates) rpc::PeerBindings::OfProcess().Bind();
+    blocks_->Apply(event);
     users_->Apply(event);
     table_->Apply(event);
   }

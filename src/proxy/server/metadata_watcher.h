@@ -11,6 +11,7 @@
 #include <thread>
 #include <vector>
 
+#include "access/query_blocks.h"
 #include "access/user_directory.h"
 #include "common/clock.h"
 #include "common/timer.h"
@@ -25,9 +26,9 @@ class MetadataWatcher final : public RouteRefresher {
  public:
   // `client`, `table` and `timer` must outlive this object. `on_nodes` gets the addresses of the metadata nodes when the
   // service names them, on the watcher's thread.
-  MetadataWatcher(rpc::LeaderClient* client, routing::RouteTable* table, access::UserDirectory* users, Timer* timer,
-                  std::function<void(std::vector<std::string>)> on_nodes)
-      : client_(client), table_(table), users_(users), timer_(timer), on_nodes_(std::move(on_nodes)) {}
+  MetadataWatcher(rpc::LeaderClient* client, routing::RouteTable* table, access::UserDirectory* users,
+                  access::QueryBlocks* blocks, Timer* timer, std::function<void(std::vector<std::string>)> on_nodes)
+      : client_(client), table_(table), users_(users), blocks_(blocks), timer_(timer), on_nodes_(std::move(on_nodes)) {}
   // Calls Stop().
   ~MetadataWatcher() override;
 
@@ -57,6 +58,7 @@ class MetadataWatcher final : public RouteRefresher {
   rpc::LeaderClient* const client_;
   routing::RouteTable* const table_;
   access::UserDirectory* const users_;  // gets each event before the table, so there are never routes without users
+  access::QueryBlocks* const blocks_;   // gets each event before the users, because they let the first request in
   Timer* const timer_;
   const std::function<void(std::vector<std::string>)> on_nodes_;
   std::string endpoint_;  // const after Start, like the next one

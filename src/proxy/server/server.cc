@@ -12,7 +12,9 @@
 #include "common/hybrid_clock.h"
 #include "common/known_endpoints.h"
 #include "common/logging.h"
+#include "common/machine_cores.h"
 #include "common/process.h"
+#include "common/scheduler.h"
 #include "common/status.h"
 #include "common/timer.h"
 #include "health/process_reports.h"
@@ -39,9 +41,6 @@
 namespace terrane::proxy {
 namespace {
 
-constexpr int kAdminWorkers = 8;
-constexpr int kSlowWorkers = 8;          // for calls that read whole chunks
-constexpr int kWorkers = 2;              // resume held requests
 constexpr int kConnectionsPerShard = 2;  // one HTTP/2 connection is served by one thread at a time
 constexpr std::chrono::milliseconds kGrace{1000};
 // After this time of the grace, calls that still wait are answered with UNAVAILABLE. At its end gRPC would cancel them,
@@ -70,9 +69,9 @@ class ProxyServerImpl final : public ProxyServer {
  public:
   explicit ProxyServerImpl(ProxyServerOptions options)
       : options_(std::move(options)),
-        workers_("proxy", kWorkers),
-        admin_("admin", kAdminWorkers, 1024),
-        slow_("admin-slow", kSlowWorkers, 1024),
+        workers_("proxy"),
+        admin_("admin", ThreadsForBackground(), 1024),
+        slow_("admin-slow", ThreadsForBackground(), 1024),
         metadata_endpoints_(options_.metadata,
                             options_.directory.empty() ? options_.directory : options_.directory / "metadata-nodes"),
         metadata_pool_(Channels()),
@@ -104,7 +103,7 @@ class ProxyServerImpl final : public ProxyServer {
   absl::Status Start() {
     TERRANE_RETURN_IF_ERROR(guard_.audit().Check());
     watcher_ =
-        std::make_unique<MetadataWatcher>(&metadata_, host_.table(), &guard_.users(), &timer_,
+        std::make_unique<MetadataWatcher>(&metadata_, host_.table(), &guard_.users(), &guard_.blocks(), &timer_,
                                           [this](std::vector<std::string> nodes) { SetMetadata(std::move(nodes)); });
     if (options_.listener == nullptr) own_loops_ = std::make_unique<frames::Loops>("proxy-loop", rpc::LoopsOfServer());
     frames::Loops* const loops = own_loops_ ? own_loops_.get() : options_.listener->loops();
@@ -288,9 +287,9 @@ class ProxyServerImpl final : public ProxyServer {
   // The greatest time that a client or shard has named.
   HybridClock& hybrid_ = options_.hybrid_clock != nullptr ? *options_.hybrid_clock : own_hybrid_;
   Timer timer_;
-  Executor workers_;
+  Scheduler workers_;
   Executor admin_;
-  Executor slow_;
+  Executor slow_;  // for calls that read whole chunks
   KnownEndpoints metadata_endpoints_;
   rpc::ChannelPool metadata_pool_;
   rpc::LeaderClient metadata_;

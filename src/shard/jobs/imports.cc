@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "shard/write/patches.h"
+
 namespace terrane::shard {
 namespace v1 = terrane::v1;
 
@@ -16,6 +18,9 @@ ImportManager::Options ImportOptions(const Core* core, rpc::ChannelPool* pool) {
     core->proposer->Propose(std::move(entry), std::move(done));
   };
   options.host.take_over_time = [core](uint64_t time) { return core->proposer->TakeOverTime(time); };
+  options.host.shorten = [core](const storage::ReadView& view, v1::ImportBatch* batch) {
+    if (core->proposer->Knows(kVersion02Level)) UsePatches(view, CopyId(batch->copy_id()), batch->mutable_changes());
+  };
   options.make_source = [pool](std::vector<std::string> endpoints) {
     return MakeGrpcImportSource(pool, std::move(endpoints));
   };
@@ -35,7 +40,8 @@ Pacer::Health HealthOf(const Core& core) {
         health.replicas_lag = true;
     }
   }
-  health.compaction_lags = core.store->Statistics().compaction_debt_bytes > kCompactionDebt;
+  const storage::StoreStatistics store = core.store->Statistics();
+  health.compaction_lags = store.compaction_debt_bytes > kCompactionDebt || store.compaction_lag > 0;
   const absl::StatusOr<storage::DiskUsage> disk = core.store->Disk();
   health.space_is_low = disk.ok() && disk->free_bytes < 3 * disk->reserve_bytes;
   return health;

@@ -92,8 +92,8 @@ std::optional<v1::ShardEntry> EntryForOutcome(const OwnedChunk& chunk, const v1:
   if (IsCommitted(record.stage())) {
     if (attempt != chunk.move.attempt) return std::nullopt;
     if (chunk.state == ChunkState::kComplete) return Own(chunk, record);
-    // In a merge on one shard, Release must follow Own (stage_ending.cc). The coordinator sends both.
-    if (record.partner() != 0 && record.source() == record.target()) return std::nullopt;
+    // In a move within one shard, Release must follow Own (stage_ending.cc). The coordinator sends both.
+    if (record.source() == record.target()) return std::nullopt;
     return Release(chunk, record);
   }
   // The attempt has ended if a later one has begun or the move is aborted.

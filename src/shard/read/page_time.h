@@ -12,18 +12,19 @@ namespace terrane::shard {
 // Use it on one thread at a time.
 class PageTime {
  public:
-  // The page gets a second, or half of the time that the caller waits.
+  // The page gets a second without its waits for turns, and at most half of the time that the caller waits.
   PageTime(const CallState& call, const Clock* clock) : clock_(clock) {
     const MonotonicTime now = clock->Now();
-    end_ = now + std::chrono::seconds(1);
-    if (call.deadline) end_ = std::min(end_, now + (*call.deadline - now) / 2);
+    end_ = now - Scheduler::Waited() + std::chrono::seconds(1);
+    if (call.deadline) latest_ = now + (*call.deadline - now) / 2;
   }
 
   // Call it for each document. Returns the error of CallState::Check.
   absl::Status Visit(const CallState& call) {
     if (++visited_ % kCheckEvery != 0) return absl::OkStatus();
     absl::Status status = call.Check(*clock_);
-    over_ = clock_->Now() >= end_;
+    const MonotonicTime now = clock_->Now();
+    over_ = now - Scheduler::Waited() >= end_ || now >= latest_;
     return status;
   }
   int64_t visited() const { return visited_; }
@@ -33,6 +34,7 @@ class PageTime {
  private:
   const Clock* clock_;
   MonotonicTime end_;
+  MonotonicTime latest_ = MonotonicTime::max();
   int64_t visited_ = 0;
   bool over_ = false;
 };

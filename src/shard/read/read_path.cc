@@ -87,14 +87,15 @@ void ReadPath::LookInTransaction(const CallState& call, const v1::Route* route, 
 // A reference only keeps a whole copy from being removed. A part that has moved away may be removed at once. So check
 // the ownership again after taking the view.
 absl::StatusOr<ReadPath::View> ReadPath::ViewOf(const CallState& call, const v1::Route& route, const KeyRange& range,
-                                                storage::CopyReferences held) const {
+                                                storage::CopyReferences held, Use use) const {
+  if (use == Use::kOneRead) return core_->store->ViewForOneRead(std::move(held), call.reach());
   View view = core_->store->View(std::move(held), call.reach());
   TERRANE_RETURN_IF_ERROR(CheckRange(*core_, route, range, false));
   return view;
 }
 
 void ReadPath::Look(const CallState& call, const v1::Route* route, KeyRange range, const v1::ReadOptions& read,
-                    std::span<const CopyId> copies, OnView then) {
+                    std::span<const CopyId> copies, OnView then, Use use) {
   if (absl::Status status = call.Check(*core_->clock); !status.ok()) return then(status);
   if (absl::Status status = MayRead(read); !status.ok()) return then(status);
   core_->counts->reads.fetch_add(1, std::memory_order_relaxed);
@@ -102,18 +103,19 @@ void ReadPath::Look(const CallState& call, const v1::Route* route, KeyRange rang
       copies.empty() ? core_->store->Reference(CopyId(route->copy_id())) : core_->store->Reference(copies);
   if (absl::Status status = CheckRange(*core_, *route, range, false); !status.ok()) return then(status);
   if (!references.ok()) return then(Unavailable("the copy is being removed"));
-  if (read.mode() != v1::LINEARIZABLE) return then(ViewOf(call, *route, range, *std::move(references)));
+  if (read.mode() != v1::LINEARIZABLE) return then(ViewOf(call, *route, range, *std::move(references), use));
   const auto term = core_->proposer->ServingTerm();
   if (!term.ok()) return then(term.status());
   replication::ReplicatedLog* log = core_->proposer->log();
-  if (log->HasLease() && log->Leader().term == *term) return then(ViewOf(call, *route, range, *std::move(references)));
+  if (log->HasLease() && log->Leader().term == *term)
+    return then(ViewOf(call, *route, range, *std::move(references), use));
   auto held = std::make_shared<storage::CopyReferences>(*std::move(references));
-  log->ReadIndex([this, call, held, route, range, then](absl::Status status) {
+  log->ReadIndex([this, call, held, route, range, then, use](absl::Status status) {
     if (!status.ok()) return then(status);
-    auto go_on = [this, call, held, route, range, then] {
+    auto go_on = [this, call, held, route, range, then, use] {
       if (absl::Status status = call.Check(*core_->clock); !status.ok()) return then(status);
       // ReadIndex may have waited for a fence that this replica had not applied, so ViewOf checks the ownership again.
-      then(ViewOf(call, *route, range, std::move(*held)));
+      then(ViewOf(call, *route, range, std::move(*held), use));
     };
     if (!core_->executor->Post(go_on)) then(Unavailable("the server is overloaded or stopping"));
   });
@@ -131,13 +133,22 @@ void ReadPath::Get(const CallState& call, const v1::ShardGetRequest* request, v1
   const CopyId copy(request->route().copy_id());
   const bool current =
       !core_->early_writes->Any() || !core_->latches->Holds(DocumentLatch(copy, key, request->key().id()));
+  if (current && call.statement == nullptr && !core_->applier->locks().Any()) {
+    OnView read = [this, request, response, key, done = std::move(done)](const absl::StatusOr<View>& view) {
+      if (!view.ok()) return done(view.status());
+      const absl::Status status = ReadOne(*view, *request, response);
+      // As in ViewOf: the chunk may have left, and its documents with it.
+      const absl::Status owned = CheckKeys(*core_, request->route(), {&key, 1}, false);
+      if (!owned.ok()) response->Clear();
+      done(owned.ok() ? status : owned);
+    };
+    return Look(call, &request->route(), RangeOfKey(key), request->read(), {}, std::move(read), Use::kOneRead);
+  }
   OnView then = [this, request, response, copy, statement = call.statement,
                  done = std::move(done)](absl::StatusOr<View> view) {
     if (view.ok()) view = AsSeenBy(statement, copy, *std::move(view));
     done(view.ok() ? ReadOne(*view, *request, response) : view.status());
   };
-  if (current && call.statement == nullptr && !core_->applier->locks().Any())
-    return Look(call, &request->route(), RangeOfKey(key), request->read(), {}, std::move(then));
   Begin(call, &request->route(), RangeOfKey(key), nullptr, request->read(), {}, std::move(then));
 }
 

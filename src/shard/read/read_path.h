@@ -53,6 +53,9 @@ class ReadPath {
   using Page = std::function<absl::Status(SearchRequest)>;
   using OnView = std::function<void(absl::StatusOr<View>)>;
 
+  // With kOneRead, the view has no snapshot. The caller must check the ownership after its read.
+  enum class Use : uint8_t { kSnapshot, kOneRead };
+
   absl::Status MayRead(const terrane::v1::ReadOptions& read) const;
   // Passes on a view of the copy in which this shard owns `range` and the read is as fresh as requested. The view also has
   // `copies`, which must live until then, for the ranges of `others`. `then` is called here or on a worker.
@@ -63,9 +66,10 @@ class ReadPath {
   void LookInTransaction(const CallState& call, const terrane::v1::Route* route, const KeyRange& range,
                          std::span<const CopyId> copies, OnView then);
   absl::StatusOr<View> ViewOf(const CallState& call, const terrane::v1::Route& route, const KeyRange& range,
-                              storage::CopyReferences held) const;
+                              storage::CopyReferences held, Use use) const;
   void Look(const CallState& call, const terrane::v1::Route* route, KeyRange range,
-            const terrane::v1::ReadOptions& read, std::span<const CopyId> copies, OnView then);
+            const terrane::v1::ReadOptions& read, std::span<const CopyId> copies, OnView then,
+            Use use = Use::kSnapshot);
 
   // Calls `page` with the ranges of the request, their views, where to resume, and the options.
   template <typename Request>

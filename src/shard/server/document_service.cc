@@ -6,6 +6,7 @@
 #include "rpc/transaction_errors.h"
 #include "rpc/unary.h"
 #include "shard/transaction/transaction_path.h"
+#include "shard/write/write_brake.h"
 #include "terrane/v1/shard.grpc.pb.h"
 
 namespace terrane::shard {
@@ -18,8 +19,33 @@ constexpr int kFewRanges = 100;  // for a search on the thread that has read its
 using grpc::CallbackServerContext;
 using grpc::ServerUnaryReactor;
 
-CallState StateOf(const rpc::Call& call) {
-  return {call.deadline(), [&call] { return call.cancelled(); }};
+template <typename Request>
+CallState StateOf(const rpc::Call& call, const Request& request) {
+  CallState state{call.deadline(), [&call] { return call.cancelled(); }};
+  if constexpr (requires { request.route(); }) state.user = request.route().user();
+  return state;
+}
+
+// Runs the method on a worker.
+template <typename Path, typename Method, typename Request, typename Response>
+void RunLater(const Core& core, Path* path, Method method, const rpc::Call& call, const Request* request,
+              Response* response, DoneCallback done) {
+  const auto run = [=, &call] { (path->*method)(StateOf(call, *request), request, response, done); };
+  if (!core.executor->Post(run)) done(Unavailable("too many requests are waiting here; try again"));
+}
+
+// Returns true if the request is a write that must wait for compactions. It then runs later.
+template <typename Path, typename Method, typename Request, typename Response>
+bool IsDelayed(const Core& core, Path* path, Method method, const rpc::Call& call, const Request* request,
+               Response* response, const DoneCallback& done) {
+  constexpr bool kWrites = std::is_same_v<Path, WritePath> || std::is_same_v<Request, v1::ShardCommitRequest>;
+  // What a write stores beyond its request, roughly.
+  constexpr size_t kFurtherBytes = std::is_same_v<Request, v1::ShardModifyManyRequest> ? 256 << 10 : 512;
+  if (!kWrites || !core.brake->IsOn()) return false;
+  const std::chrono::nanoseconds delay = core.brake->Admit(request->ByteSizeLong() + kFurtherBytes, core.clock->Now());
+  if (delay.count() == 0) return false;
+  core.timer->After(delay, [=, &core, &call] { RunLater(core, path, method, call, request, response, done); });
+  return true;
 }
 
 // Records how long the request took since `begin`.
@@ -127,7 +153,9 @@ class DocumentService final : public v1::ShardDocuments::CallbackService {
     return rpc::RunUnary(
         context, core_.executor,
         [this, request, response, &path, method, begin = core_.clock->Now()](const rpc::Call& call, rpc::Done done) {
-          (path.*method)(StateOf(call), request, response, Measured(core_, begin, std::move(done)));
+          DoneCallback measured = Measured(core_, begin, std::move(done));
+          if (IsDelayed(core_, &path, method, call, request, response, measured)) return;
+          (path.*method)(StateOf(call, *request), request, response, std::move(measured));
         });
   }
 
@@ -135,14 +163,6 @@ class DocumentService final : public v1::ShardDocuments::CallbackService {
   ReadPath& reads_;
   WritePath& writes_;
 };
-
-// Runs the method on a worker.
-template <typename Path, typename State, typename Request, typename Response>
-void RunLater(const Core& core, Path* path, void (Path::*method)(State, const Request*, Response*, DoneCallback),
-              const rpc::Call& call, const Request* request, Response* response, DoneCallback done) {
-  const auto run = [=, &call] { (path->*method)(StateOf(call), request, response, done); };
-  if (!core.executor->Post(run)) done(Unavailable("too many requests are waiting here; try again"));
-}
 
 // A larger request takes so much time that others should not wait for it.
 constexpr size_t kSmallBytes = 16 << 10;
@@ -161,7 +181,7 @@ bool MayBeShort(const Request& request) {
 template <typename Path, typename State, typename Request, typename Response>
 void RunHere(const Core& core, Path* path, void (Path::*method)(State, const Request*, Response*, DoneCallback),
              const rpc::Call& call, const Request* request, Response* response, DoneCallback done) {
-  CallState state = StateOf(call);
+  CallState state = StateOf(call, *request);
   state.may_block = false;
   const document::WorkScope on_loop(document::WorkKind::kOnLoop);
   (path->*method)(state, request, response, [=, &core, &call, done = std::move(done)](absl::Status status) {
@@ -186,9 +206,9 @@ void AddDocumentMethods(const Core* core, ReadPath* reads, WritePath* writes, fr
     methods->Add<Request, Response>(
         [=](const rpc::Call& call, const Request* request, Response* response, rpc::Done done) {
           DoneCallback measured = Measured(*core, core->clock->Now(), std::move(done));
-          const auto run =
-              here(*request) ? &RunHere<Path, State, Request, Response> : &RunLater<Path, State, Request, Response>;
-          run(*core, path, method, call, request, response, std::move(measured));
+          if (IsDelayed(*core, path, method, call, request, response, measured)) return;
+          if (here(*request)) return RunHere(*core, path, method, call, request, response, std::move(measured));
+          RunLater(*core, path, method, call, request, response, std::move(measured));
         });
   };
   add(

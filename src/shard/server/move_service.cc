@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/logging.h"
+#include "common/machine_cores.h"
 #include "ownership/convert.h"
 #include "rpc/unary.h"
 #include "shard/jobs/collection_drop.h"
@@ -19,8 +20,6 @@ namespace {
 
 using grpc::CallbackServerContext;
 using grpc::ServerUnaryReactor;
-
-constexpr int kReshardWorkers = 8;  // one sends, and the others store
 
 class MoveService final : public v1::ShardMove::CallbackService {
  public:
@@ -235,7 +234,7 @@ class MoveService final : public v1::ShardMove::CallbackService {
   IndexBuilder* const indexes_;
   rpc::ChannelPool* const pool_;
   // All other shards may send at once, and a fenced move must not wait behind them.
-  Executor resharding_{"reshard", kReshardWorkers};
+  Executor resharding_{"reshard", ThreadsForBackground()};  // one sends, and the others store
 };
 
 }  // namespace

@@ -19,6 +19,7 @@
 #include "common/hybrid_clock.h"
 #include "common/known_endpoints.h"
 #include "common/logging.h"
+#include "common/machine_cores.h"
 #include "common/parts.h"
 #include "common/process.h"
 #include "common/status.h"
@@ -60,6 +61,7 @@
 #include "shard/server/statistics.h"
 #include "shard/server/transaction_service.h"
 #include "shard/transaction/doubt_watch.h"
+#include "shard/write/write_brake.h"
 #include "storage/disk_watch.h"
 #include "storage/store_disk.h"
 #include "storage/table_files.h"
@@ -71,9 +73,6 @@
 namespace terrane::shard {
 namespace {
 
-constexpr int kStepWorkers = 8;  // short requests, and steps of moves that wait for a log entry
-constexpr int kChangeWorkers = 4;
-constexpr int kSlowWorkers = 8;  // splits and audits, which read whole chunks, and changes of replicas
 constexpr std::chrono::seconds kGrace{1};
 constexpr std::chrono::seconds kExpiryPerRound{2};
 constexpr std::chrono::seconds kRetentionInterval{5};
@@ -97,8 +96,6 @@ class ShardServerImpl final : public ShardServer {
         own_hybrid_(&clock_),
         hybrid_(options_.hybrid_clock != nullptr ? options_.hybrid_clock : &own_hybrid_),
         metadata_endpoints_(options_.metadata, options_.directory / "metadata-nodes"),
-        steps_("shard-step", kStepWorkers),
-        slow_("shard-slow", kSlowWorkers),
         pool_(Channels()),
         peer_pool_(Channels(options_.shard)),
         metadata_(MetadataLink::Connect(metadata_endpoints_.All(), Channels())),
@@ -186,6 +183,7 @@ class ShardServerImpl final : public ShardServer {
            metrics_.reset();
            retention_loop_->Stop();
            compaction_loop_->Stop();
+           brake_loop_->Stop();
            recheck_->Stop();
          }},
     };
@@ -246,6 +244,7 @@ class ShardServerImpl final : public ShardServer {
     host.store.format = static_cast<uint32_t>(options_.storage_format);
     host.store.block_cache_bytes = options_.store_memory.cache_bytes;
     host.store.write_buffer_bytes = options_.store_memory.write_buffer_bytes;
+    host.store.cores = CoresForThisProcess();
     host.store.disk_reserve_bytes = static_cast<uint64_t>(options_.disk_reserve_bytes);
     if (options_.disk_faults) host.store.faults = storage::MakeDiskFaultStoreDisk(options_.disk_faults);
     host.store.watch = disk_watch_;
@@ -563,6 +562,9 @@ class ShardServerImpl final : public ShardServer {
     expiry_ = std::make_unique<Expiry>(&host_->core(), &host_->writes());
     const auto compactor = std::make_shared<Compactor>(&host_->core(), [this] { return Ending(); });
     compaction_loop_ = std::make_unique<Periodic>(Compactor::kInterval, [compactor] { compactor->Run(); });
+    brake_loop_ = std::make_unique<Periodic>(WriteBrake::kInterval, [this] {
+      host_->core().brake->Update(host_->store().Statistics(), Clock::System()->Now());
+    });
     retention_loop_ = std::make_unique<Periodic>(kRetentionInterval, [this] {
       retention_->TrimOplog();
       ExpireRetries();
@@ -614,9 +616,9 @@ class ShardServerImpl final : public ShardServer {
   HybridClock own_hybrid_;
   HybridClock* const hybrid_;
   KnownEndpoints metadata_endpoints_;
-  Executor steps_;
-  Executor slow_;
-  Executor changes_{"changes", kChangeWorkers};
+  Executor steps_{"shard-step", ThreadsForBackground()};  // short calls, and steps of moves that wait for a log entry
+  Executor slow_{"shard-slow", ThreadsForBackground()};   // splits and audits of whole chunks, and changes of replicas
+  Executor changes_{"changes", ThreadsForBackground()};
   rpc::ChannelPool pool_;
   rpc::ChannelPool peer_pool_;  // for the other replicas of this shard
   std::unique_ptr<MetadataLink> metadata_;
@@ -655,6 +657,7 @@ class ShardServerImpl final : public ShardServer {
   std::unique_ptr<Expiry> expiry_;
   std::unique_ptr<Periodic> retention_loop_;
   std::unique_ptr<Periodic> compaction_loop_;
+  std::unique_ptr<Periodic> brake_loop_;
   std::optional<metrics::Source> metrics_;
   std::string cluster_;   // "" if it was not known at this start
   bool grouped_ = false;  // the options name other replicas; only for the order of the start

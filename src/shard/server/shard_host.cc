@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/scheduler.h"
 #include "common/status.h"
 #include "shard/transaction/transaction_path.h"
 
@@ -37,7 +38,7 @@ absl::StatusOr<std::unique_ptr<ShardHost>> ShardHost::Open(Options options) {
   host->proposer_ = std::make_unique<Proposer>(host->hybrid_, host->applier_.get(), host->options_.leader_endpoint);
   core.executor = host->options_.given_executor;
   if (core.executor == nullptr) {
-    host->executor_ = std::make_unique<Executor>("shard", host->options_.workers);
+    host->executor_ = std::make_unique<Scheduler>("shard");
     core.executor = host->executor_.get();
   }
   host->latches_ = std::make_unique<Latches>(core.executor, [host = host.get()] { host->HurryLog(); });
@@ -56,6 +57,8 @@ absl::StatusOr<std::unique_ptr<ShardHost>> ShardHost::Open(Options options) {
     host->timer_ = std::make_unique<Timer>();
     timer = host->timer_.get();
   }
+  core.timer = timer;
+  core.brake = &host->brake_;
   host->transactions_ = std::make_unique<TransactionPath>(&core, host->reads_.get(), host->writes_.get(), timer);
   core.transactions = host->transactions_.get();
   return host;

@@ -13,6 +13,7 @@
 #include "replication/replicated_log.h"
 #include "shard/core.h"
 #include "shard/read/read_path.h"
+#include "shard/write/write_brake.h"
 #include "shard/write/write_path.h"
 #include "storage/store.h"
 
@@ -25,7 +26,6 @@ class ShardHost {
     std::string shard;
     storage::StoreOptions store;
     Clock* clock = Clock::System();
-    int workers = 4;
     std::chrono::milliseconds retry_lifetime{std::chrono::minutes(30)};
     std::function<std::string()> leader_endpoint;  // for NOT_LEADER; may be null
     std::function<void(Term)> on_serving;          // called on the apply thread; may be null
@@ -34,8 +34,8 @@ class ShardHost {
     // See Applier::Options; may be null. Must not block after Stop was called.
     std::function<absl::Status(CopyId, std::span<const storage::SegmentFile>)> provide_files;
     HybridClock* hybrid = nullptr;  // shared with the server's calls, which bring times; null: its own
-    // Simulations give a store and an executor, which must outlive this object. Null: it opens `store` and has
-    // `workers` threads.
+    // Simulations give a store and an executor, which must outlive this object. Null: it opens `store` and has a
+    // Scheduler.
     storage::Store* given_store = nullptr;
     Executor* given_executor = nullptr;
     uint32_t feature_level = kFeatureLevel;
@@ -74,6 +74,7 @@ class ShardHost {
   HybridClock own_hybrid_;
   HybridClock* const hybrid_;
   OperationCounts counts_;
+  WriteBrake brake_;
   std::unique_ptr<storage::Store> store_;  // null: a given one
   std::unique_ptr<Applier> applier_;
   std::unique_ptr<Proposer> proposer_;

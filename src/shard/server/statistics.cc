@@ -4,6 +4,7 @@
 
 #include "common/hybrid_clock.h"
 #include "ownership/state_records.h"
+#include "shard/write/write_brake.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -73,6 +74,21 @@ void StatisticsCollector::WriteMetrics(metrics::Page* page) const {
               shard, prepared->size());
   page->Gauge("terrane_shard_oldest_lock_seconds", "Age of the oldest of these locks.", shard,
               static_cast<double>(sizes.oldest_lock_ms()) / 1000);
+  const auto seconds = [](std::chrono::nanoseconds time) { return std::chrono::duration<double>(time).count(); };
+  page->Gauge("terrane_shard_compaction_debt_bytes", "What compactions must still rewrite.", shard,
+              sizes.compaction_debt_bytes());
+  page->Gauge("terrane_shard_compaction_lag_ratio", "Above 0, writes are delayed; at 1, the store stalls.", shard,
+              sizes.compaction_lag());
+  const WriteBrake::Totals brake = core_->brake->totals();
+  page->Counter("terrane_shard_write_delay_seconds_total", "How long writes have waited for compactions.", shard,
+                seconds(brake.delayed));
+  page->Counter("terrane_shard_stall_seconds_total", "How long the store has stalled the apply thread.", shard,
+                seconds(brake.stalled));
+  const Scheduler::Figures turns = Scheduler::Count();
+  page->Gauge("terrane_shard_long_requests", "Requests of this process that take turns on the cores.", shard,
+              turns.long_requests);
+  page->Counter("terrane_shard_turn_wait_seconds_total", "How long such requests have waited for their turns.", shard,
+                seconds(turns.waited));
 }
 
 void StatisticsCollector::AddReplicas(v1::ShardStatistics* statistics) const {
@@ -111,6 +127,8 @@ void StatisticsCollector::AddOplog(v1::ShardStatistics* statistics) const {
 void StatisticsCollector::AddCache(v1::ShardStatistics* statistics) const {
   const storage::StoreStatistics store = core_->store->Statistics();
   statistics->set_storage_format(store.format);
+  statistics->set_compaction_debt_bytes(static_cast<int64_t>(store.compaction_debt_bytes));
+  statistics->set_compaction_lag(store.compaction_lag);
   v1::CacheStatus* cache = statistics->mutable_cache();
   cache->set_bytes(static_cast<int64_t>(memory_.cache_bytes));
   cache->set_used_bytes(static_cast<int64_t>(store.block_cache_bytes));

@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <optional>
 
+#include "absl/cleanup/cleanup.h"
 #include "common/logging.h"
 #include "common/status.h"
 #include "document/work_meter.h"
 #include "ownership/convert.h"
 #include "ownership/state_records.h"
+#include "shard/state/apply_prefetch.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -58,14 +60,11 @@ absl::Status Applier::Load() {
 }
 
 std::shared_ptr<const Ownership> Applier::View() const {
-  std::lock_guard lock(view_mutex_);
-  return view_;
+  return view_.Get();
 }
 
 void Applier::Publish() {
-  auto view = std::make_shared<const Ownership>(ownership_);
-  std::lock_guard lock(view_mutex_);
-  view_.swap(view);
+  view_.Set(std::make_shared<const Ownership>(ownership_));
 }
 
 Position Applier::AppliedPosition() {
@@ -77,19 +76,18 @@ absl::Status Applier::Apply(std::span<const CommittedEntry> batch, std::span<App
   if (batch.empty()) return absl::OkStatus();
   std::lock_guard working(work_mutex_);
   batch_ = store_->NewBatch();
-  {
-    std::lock_guard lock(finished_drops_->mutex);
-    for (const auto& [copy, range] : finished_drops_->done) ownership_.ForgetDropping(copy, range);
-    finished_drops_->done.clear();
-  }
+  ApplyPrefetch prefetch(store_, batch_.get(), &indexes_, batch);
+  batch_->BeforeDiskReads([&prefetch] { return prefetch.ReadMore(); });
+  const absl::Cleanup end_batch = [this] { batch_.reset(); };
+  ForgetFinishedDrops();
   for (size_t i = 0; i < batch.size(); ++i) {
     if (batch[i].internal) continue;
+    prefetch.Reach(i);
     v1::ShardEntry entry;
     const bool parsed = entry.ParseFromArray(batch[i].data.data(), static_cast<int>(batch[i].data.size()));
     if (!parsed) entry.Clear();
     if (absl::Status newer = CheckKnown(batch[i].position, entry); !newer.ok()) {
       TERRANE_RETURN_IF_ERROR(Commit(Position(batch[i].position.value() - 1)));
-      batch_.reset();
       return newer;
     }
     // An entry that adds segment files gets a batch of its own. The changes before it are committed first, and the
@@ -112,7 +110,6 @@ absl::Status Applier::Apply(std::span<const CommittedEntry> batch, std::span<App
     if (batch_->SizeBytes() > options_.max_batch_bytes) TERRANE_RETURN_IF_ERROR(Commit(batch[i].position));
   }
   TERRANE_RETURN_IF_ERROR(Commit(batch.back().position));
-  batch_.reset();
   ScheduleDrops();
   history_.Expire(entry_time_);
   const Position keep = TrimPosition();
@@ -167,16 +164,20 @@ absl::Status Applier::Commit(Position applied) {
   return absl::OkStatus();
 }
 
+void Applier::ForgetFinishedDrops() {
+  std::lock_guard lock(finished_drops_->mutex);
+  for (const auto& drop : std::exchange(finished_drops_->done, {})) {
+    ownership_.ForgetDropping(drop.first, drop.second);
+    std::erase(scheduled_drops_, drop);
+  }
+}
+
 void Applier::ScheduleDrops() {
-  std::erase_if(scheduled_drops_, [this](const auto& scheduled) {
-    return std::none_of(ownership_.dropping().begin(), ownership_.dropping().end(), [&](const v1::DropCopy& dropping) {
-      return CopyId(dropping.copy_id()) == scheduled.first && FromProto(dropping.range()) == scheduled.second;
-    });
-  });
+  if (scheduled_drops_.size() == ownership_.dropping().size()) return;
   for (const v1::DropCopy& dropping : ownership_.dropping()) {
     const CopyId copy(dropping.copy_id());
     const KeyRange range = FromProto(dropping.range());
-    const bool whole = ownership_.OfCopy(copy).empty();
+    const bool whole = !ownership_.copies().contains(copy);
     if (std::find(scheduled_drops_.begin(), scheduled_drops_.end(), std::pair(copy, range)) != scheduled_drops_.end()) {
       continue;
     }
@@ -256,14 +257,10 @@ absl::Status Applier::DropState() {
 
 absl::Status Applier::ReplaceStore(const std::function<absl::Status()>& replace) {
   std::lock_guard working(work_mutex_);
-  batch_.reset();  // damage may have ended Apply in the middle
-  {
-    // Requests check the ownership after they have taken their view of the store. Publish an empty ownership until the
-    // new one is loaded, so that none is served meanwhile. The old one would allow chunks that have moved away since.
-    auto nothing = std::make_shared<const Ownership>();
-    std::lock_guard lock(view_mutex_);
-    view_.swap(nothing);
-  }
+  batch_.reset();  // damage may have ended MakeDurable in the middle
+  // Requests check the ownership after they have taken their view of the store. Publish an empty ownership until the
+  // new one is loaded, so that none is served meanwhile. The old one would allow chunks that have moved away since.
+  view_.Set(std::make_shared<const Ownership>());
   pending_segments_.Forget();
   TERRANE_RETURN_IF_ERROR(replace());
   return Load();

@@ -26,6 +26,7 @@
 #include "absl/status/statusor.h"
 #include "common/feature_level.h"
 #include "common/hybrid_clock.h"
+#include "common/published.h"
 #include "document/shard_key.h"
 #include "ownership/ownership.h"
 #include "ownership/state_records.h"
@@ -131,6 +132,7 @@ class Applier : public replication::StateMachine {
   void ApplyRaiseLevel(Position position, const terrane::v1::RaiseLevel& entry, replication::ApplyResult* result);
   void ApplyRelease(Position position, const terrane::v1::ShardEntry& entry, replication::ApplyResult* result);
   std::optional<History::Source> FormerOwner(const terrane::v1::CompleteEntry& entry) const;
+  void NoteArrival(const terrane::v1::CompleteEntry& entry);
   void ApplyComplete(Position position, const terrane::v1::CompleteEntry& entry, replication::ApplyResult* result);
 
   // apply_indexes.cc
@@ -154,6 +156,8 @@ class Applier : public replication::StateMachine {
   void ApplyEndIndexCheck(Position position, const terrane::v1::EndIndexCheck& entry, replication::ApplyResult* result);
   // Sets `duplicate` if the write would give two documents the same values in a unique index.
   absl::Status FindDuplicates(CopyId copy, const terrane::v1::WriteEntry& write, absl::Status* duplicate);
+  // Whether the stored document has the same entries in this index, so that it can duplicate no other one.
+  absl::StatusOr<bool> KeepsEntries(CopyId copy, const CopyIndex& index, const terrane::v1::Change& change);
   void PublishIndexes();
 
   // apply_reshard.cc
@@ -181,7 +185,8 @@ class Applier : public replication::StateMachine {
   // Sets the result's status if the chunk does not take the write.
   void AdmitKeys(const terrane::v1::WriteEntry& write, replication::ApplyResult* result);
   // Gives each change with a patch its document.
-  absl::Status ExpandPatches(Position position, terrane::v1::WriteEntry* write);
+  absl::Status ExpandPatches(Position position, CopyId copy,
+                             google::protobuf::RepeatedPtrField<terrane::v1::Change>* changes);
   // Sets the result's status if the gate, a lock or a unique index refuses the write.
   absl::Status AdmitWrite(const terrane::v1::WriteEntry* write, replication::ApplyResult* result);
   absl::Status AdmitParts(const google::protobuf::RepeatedPtrField<terrane::v1::WriteEntry>& parts,
@@ -199,6 +204,7 @@ class Applier : public replication::StateMachine {
   // Stores the collected changes. All entries up to `applied` are then done.
   absl::Status Commit(Position applied);
   void Publish();
+  void ForgetFinishedDrops();
   // Tells the store to remove dropped copies, if it was not told before.
   void ScheduleDrops();
   Position TrimPosition() const;
@@ -227,9 +233,8 @@ class Applier : public replication::StateMachine {
   document::ShardKeyPattern other_pattern_;  // the last one of OtherKeyOf
 
   std::atomic<uint64_t> index_changes_{0};  // written by the apply thread
-  mutable std::mutex view_mutex_;
-  std::shared_ptr<const Ownership> view_;
-  std::shared_ptr<const Indexes::Map> index_view_ = std::make_shared<const Indexes::Map>();
+  Published<const Ownership> view_{std::make_shared<const Ownership>()};
+  Published<const Indexes::Map> index_view_{std::make_shared<const Indexes::Map>()};
 
   // Drops that the store has finished. The next batch removes them from the ownership. Shared, because the store's
   // janitor may still use it after the applier is gone.

@@ -40,15 +40,16 @@ void Applier::AdmitKeys(const v1::WriteEntry& write, ApplyResult* result) {
 }
 
 // The leader has read the documents under their latches, so each replica must have the same ones.
-absl::Status Applier::ExpandPatches(Position position, v1::WriteEntry* write) {
+absl::Status Applier::ExpandPatches(Position position, CopyId copy,
+                                    google::protobuf::RepeatedPtrField<v1::Change>* changes) {
   std::map<DocumentPlace, std::string_view> changed;  // by this entry
-  for (v1::Change& change : *write->mutable_changes()) {
+  for (v1::Change& change : *changes) {
     const DocumentPlace place(change.shard_key(), change.id());
     if (!change.patch().empty()) {
       std::optional<std::string> stored;
       const auto earlier = changed.find(place);
       if (earlier == changed.end()) {
-        TERRANE_ASSIGN_OR_RETURN(stored, batch_->GetDocument(CopyId(write->copy_id()), place.first, place.second));
+        TERRANE_ASSIGN_OR_RETURN(stored, batch_->GetDocument(copy, place.first, place.second));
       }
       const std::string_view old = stored ? *stored : earlier != changed.end() ? earlier->second : std::string_view();
       std::optional<std::string> document = storage::ApplyPatch(old, change.patch());
@@ -122,7 +123,7 @@ absl::Status Applier::ApplyWrite(Position position, v1::ShardEntry* entry, Apply
   if (HasPatches(*write)) {
     AdmitKeys(*write, result);
     if (!result->status.ok()) return absl::OkStatus();
-    TERRANE_RETURN_IF_ERROR(ExpandPatches(position, write));
+    TERRANE_RETURN_IF_ERROR(ExpandPatches(position, CopyId(write->copy_id()), write->mutable_changes()));
     if (write->changes_size() == 1)
       subject = DocumentLatch(CopyId(write->copy_id()), write->changes(0).shard_key(), write->changes(0).id());
   }
@@ -148,6 +149,8 @@ absl::Status Applier::ApplyImportBatch(Position position, v1::ShardEntry* entry,
   EntryResult outcome = ownership_.CheckImportBatch(*import);
   outcome.position = position;
   if (outcome.outcome == Outcome::kApplied) {
+    if (HasPatches(*import))
+      TERRANE_RETURN_IF_ERROR(ExpandPatches(position, CopyId(import->copy_id()), import->mutable_changes()));
     OwnedChunk* chunk = nullptr;
     v1::OplogEntry oplog;
     for (v1::Change& change : *import->mutable_changes()) {
@@ -162,7 +165,8 @@ absl::Status Applier::ApplyImportBatch(Position position, v1::ShardEntry* entry,
       TERRANE_RETURN_IF_ERROR(WriteChange(chunk, change));
       oplog.add_changes()->Swap(&change);
     }
-    if (chunk != nullptr && oplog.changes_size() > 0) {
+    // No reader of the oplog needs these changes: change streams leave them out, and a later move begins after them.
+    if (chunk != nullptr && oplog.changes_size() > 0 && feature_level() < kVersion02Level) {
       oplog.set_hybrid_time(entry->hybrid_time());
       oplog.set_collection_id(chunk->collection.value());
       oplog.set_copy_id(import->copy_id());

@@ -200,10 +200,19 @@ std::optional<History::Source> Applier::FormerOwner(const v1::CompleteEntry& ent
   return History::Source{import.source, import.source_copy, chunks[0]->range, Position(entry.fence())};
 }
 
+void Applier::NoteArrival(const v1::CompleteEntry& entry) {
+  const CopyId copy(entry.copy_id());
+  const OwnedChunk& chunk = *ownership_.FindImport(copy, MigrationId(entry.move().migration_id()));
+  if (chunk.import && chunk.import->source == options_.shard) {
+    history_.NoteLocalArrival(copy, chunk.range, entry_time_, chunk.import->source_copy);
+  } else {
+    history_.NoteArrival(copy, entry_time_, FormerOwner(entry));
+  }
+}
+
 void Applier::ApplyComplete(Position position, const v1::CompleteEntry& entry, ApplyResult* result) {
   EntryResult outcome = ownership_.ApplyComplete(entry, position);
-  if (outcome.outcome == Outcome::kApplied)
-    history_.NoteArrival(CopyId(entry.copy_id()), entry_time_, FormerOwner(entry));
+  if (outcome.outcome == Outcome::kApplied) NoteArrival(entry);
   // The leader has taken over the source's time before it proposed K (ImportTail), so the entry's own time is later. An
   // older leader has not.
   if (outcome.outcome == Outcome::kApplied) hybrid_->ObserveForeign(entry.source_hybrid_time());

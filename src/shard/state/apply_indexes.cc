@@ -133,20 +133,27 @@ void Applier::ApplyEndIndexCheck(Position position, const v1::EndIndexCheck& ent
   result->value = std::move(outcome);
 }
 
+absl::StatusOr<bool> Applier::KeepsEntries(CopyId copy, const CopyIndex& index, const v1::Change& change) {
+  if (change.added()) return false;
+  TERRANE_ASSIGN_OR_RETURN(const auto old, batch_->GetDocument(copy, change.shard_key(), change.id()));
+  return index.Keeps(old, change.document());
+}
+
 absl::Status Applier::FindDuplicates(CopyId copy, const v1::WriteEntry& write, absl::Status* duplicate) {
   const IndexesOfCopy* indexes = indexes_.Find(copy);
   if (indexes == nullptr || !indexes->ChecksUnique()) return absl::OkStatus();
   // All changes take effect at once, so the other documents of this entry count as they will be.
-  std::map<DocumentPlace, std::string_view> documents;
+  std::map<DocumentPlace, const v1::Change*> documents;
   for (const v1::Change& change : write.changes()) {
     if (change.deleted() || !change.document().empty()) {
-      documents[{change.shard_key(), change.id()}] = change.document();
+      documents[{change.shard_key(), change.id()}] = &change;
     }
   }
   for (const CopyIndex& index : indexes->indexes) {
     if (!index.ChecksUnique()) continue;
     std::map<std::string, DocumentPlace, std::less<>> taken;
-    for (const auto& [place, document] : documents) {
+    for (const auto& [place, change] : documents) {
+      const std::string_view document = change->document();
       if (document.empty()) continue;
       const auto entries = index.key->EntriesOf(document);
       // The leader has checked the document before it knew the index.
@@ -155,11 +162,13 @@ absl::Status Applier::FindDuplicates(CopyId copy, const v1::WriteEntry& write, a
         return absl::OkStatus();
       }
       if (!entries.ok()) continue;  // then the index fails
+      TERRANE_ASSIGN_OR_RETURN(const bool keeps, KeepsEntries(copy, index, *change));
       for (const std::string& values : entries->values) {
         if (!taken.emplace(values, place).second) {
           *duplicate = DuplicateValues(index, values);
           return absl::OkStatus();
         }
+        if (keeps) continue;
         TERRANE_ASSIGN_OR_RETURN(const auto others, batch_->FindIndexed(copy, index.prefix(), values));
         for (const auto& [shard_key, id] : others) {
           if (documents.contains({shard_key, id}) || ownership_.At(copy, shard_key) == nullptr) continue;
@@ -183,14 +192,11 @@ std::shared_ptr<const IndexesOfCopy> Applier::IndexesOf(CopyId copy) const {
 }
 
 std::shared_ptr<const Indexes::Map> Applier::AllIndexes() const {
-  std::lock_guard lock(view_mutex_);
-  return index_view_;
+  return index_view_.Get();
 }
 
 void Applier::PublishIndexes() {
-  auto view = std::make_shared<const Indexes::Map>(indexes_.View());
-  std::lock_guard lock(view_mutex_);
-  index_view_.swap(view);
+  index_view_.Set(std::make_shared<const Indexes::Map>(indexes_.View()));
   index_changes_ = (index_changes_ | 1) + 1;
 }
 

@@ -9,7 +9,9 @@
 
 namespace terrane::shard {
 
-inline bool HasPatches(const terrane::v1::WriteEntry& write) {
+// For a WriteEntry or an ImportBatch.
+template <typename Write>
+bool HasPatches(const Write& write) {
   return std::ranges::any_of(write.changes(), [](const auto& change) { return !change.patch().empty(); });
 }
 
@@ -30,7 +32,6 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
     case Entry::kEndAttempt:
     case Entry::kReleaseCopy:
     case Entry::kIngestSegment:
-    case Entry::kImportBatch:
     case Entry::kBeginRangeRepair:
     case Entry::kComplete:
     case Entry::kOwnCopy:
@@ -78,6 +79,8 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
       if (entry.set_indexes().has_options()) return kOptionsLevel;
       if (entry.set_indexes().at_once()) return kSortedIndexesLevel;
       return entry.set_indexes().has_write_gate() ? kWriteGateLevel : 3;
+    case Entry::kImportBatch:
+      return HasPatches(entry.import_batch()) ? kVersion02Level : kFirstFeatureLevel;
     case Entry::kKeepView:
       return kWayBackLevel;
     case Entry::kReshard:

@@ -86,8 +86,30 @@ void History::NoteArrival(CopyId copy, uint64_t time, std::optional<Source> sour
   arrivals_[copy] = {.time = time, .source = on_wanted_ ? std::move(source) : std::nullopt};
 }
 
+void History::NoteLocalArrival(CopyId copy, const KeyRange& range, uint64_t time, CopyId from) {
+  std::lock_guard lock(mutex_);
+  // An earlier attempt of the move may have come this far too.
+  std::erase_if(local_arrivals_, [&](const auto& old) { return old.first == copy && old.second.range == range; });
+  local_arrivals_.emplace(copy, LocalArrival{range, time, from});
+}
+
+std::vector<History::LocalArrival> History::ArrivedAfter(CopyId copy, uint64_t time,
+                                                         std::optional<std::string_view> shard_key) const {
+  std::vector<LocalArrival> found;
+  std::lock_guard lock(mutex_);
+  for (auto [one, end] = local_arrivals_.equal_range(copy); one != end; ++one) {
+    if (time < one->second.time && (!shard_key || one->second.range.Contains(*shard_key))) found.push_back(one->second);
+  }
+  return found;
+}
+
 void History::Expire(uint64_t time) {
   std::lock_guard lock(mutex_);
+  std::erase_if(local_arrivals_, [&](const auto& old) {
+    if (old.second.time + HybridSpan(kTransactionLifetime) >= time) return false;
+    horizon_ = std::max(horizon_, old.second.time);
+    return true;
+  });
   while (!changes_.empty() && changes_.front().time + HybridSpan(kTransactionLifetime) < time) ForgetOldest();
   while (!inherited_.empty() && inherited_.front().arrival + HybridSpan(kTransactionLifetime) < time)
     ForgetOldestInherited();
@@ -123,6 +145,9 @@ const History::Change* History::FirstAfter(CopyId copy, const DocumentPlace& pla
 }
 
 absl::StatusOr<bool> History::ChangedAfter(CopyId copy, const DocumentPlace& place, uint64_t time) const {
+  for (const LocalArrival& arrival : ArrivedAfter(copy, time, place.first)) {
+    if (absl::StatusOr<bool> changed = ChangedAfter(arrival.from, place, time); changed.value_or(true)) return changed;
+  }
   std::lock_guard lock(mutex_);
   TERRANE_ASSIGN_OR_RETURN(const auto inherited, CheckReaches(copy, time));
   if (inherited != nullptr) {
@@ -134,6 +159,9 @@ absl::StatusOr<bool> History::ChangedAfter(CopyId copy, const DocumentPlace& pla
 
 absl::StatusOr<std::optional<History::Version>> History::At(CopyId copy, const DocumentPlace& place,
                                                             uint64_t time) const {
+  for (const LocalArrival& arrival : ArrivedAfter(copy, time, place.first)) {
+    if (auto old = At(arrival.from, place, time); !old.ok() || *old) return old;
+  }
   std::lock_guard lock(mutex_);
   TERRANE_ASSIGN_OR_RETURN(const auto inherited, CheckReaches(copy, time));
   if (inherited != nullptr) {
@@ -147,6 +175,11 @@ absl::StatusOr<std::optional<History::Version>> History::At(CopyId copy, const D
 
 absl::Status History::VisitAfter(CopyId copy, uint64_t time,
                                  const std::function<void(const DocumentPlace&, const Version&)>& visit) const {
+  for (const LocalArrival& arrival : ArrivedAfter(copy, time, std::nullopt)) {
+    TERRANE_RETURN_IF_ERROR(VisitAfter(arrival.from, time, [&](const DocumentPlace& place, const Version& version) {
+      if (arrival.range.Contains(place.first)) visit(place, version);
+    }));
+  }
   std::unique_lock lock(mutex_);
   TERRANE_ASSIGN_OR_RETURN(const auto inherited, CheckReaches(copy, time));
   if (inherited != nullptr) {

@@ -60,6 +60,8 @@ class History {
               uint64_t commit_time = 0);
   // A move has brought this copy, so its changes before `time` happened on another shard.
   void NoteArrival(CopyId copy, uint64_t time, std::optional<Source> source = std::nullopt);
+  // A merge or fold has brought this range from another copy on this shard, under which its earlier changes stand.
+  void NoteLocalArrival(CopyId copy, const KeyRange& range, uint64_t time, CopyId from);
   // Frees what no transaction can need at `time` or later.
   void Expire(uint64_t time);
 
@@ -110,6 +112,15 @@ class History {
     mutable bool wanted = false;
     std::shared_ptr<const History> inherited;
   };
+  struct LocalArrival {
+    KeyRange range;
+    uint64_t time = 0;
+    CopyId from;
+  };
+
+  // Takes mutex_. The arrivals in this copy after `time`; with a key, only the one that has it.
+  std::vector<LocalArrival> ArrivedAfter(CopyId copy, uint64_t time, std::optional<std::string_view> shard_key) const;
+
   static constexpr Number kAtOnce = 256;  // changes that a reader visits while the applier waits
 
   // Returns the inherited history if `time` needs it, otherwise null. REQUIRES: mutex_, as do the next ones.
@@ -124,8 +135,9 @@ class History {
   const std::function<void()> on_wanted_;
   mutable std::mutex mutex_;
   uint64_t on_until_ = 0;
-  uint64_t horizon_ = 0;                          // changes_ has all changes after this time
-  std::map<CopyId, Arrival> arrivals_;            // later horizons of single copies
+  uint64_t horizon_ = 0;                // changes_ has all changes after this time
+  std::map<CopyId, Arrival> arrivals_;  // later horizons of single copies
+  std::multimap<CopyId, LocalArrival> local_arrivals_;
   std::deque<Change> changes_;                    // in the order of their entries
   Number first_ = 1;                              // of changes_.front()
   Number first_whole_ = 1;                        // no change from here on has lost its version

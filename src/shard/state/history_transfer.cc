@@ -50,6 +50,9 @@ v1::ChunkHistory History::Export(const v1::ReadHistoryRequest& request) const {
   // What this history has inherited itself is not passed on.
   const auto arrival = arrivals_.find(copy);
   answer.set_horizon(std::max({answer.horizon(), horizon_, arrival == arrivals_.end() ? 0 : arrival->second.time}));
+  for (auto [local, end] = local_arrivals_.equal_range(copy); local != end; ++local) {
+    if (local->second.range.Overlaps(range)) answer.set_horizon(std::max(answer.horizon(), local->second.time));
+  }
   return answer;
 }
 

@@ -395,7 +395,7 @@ void Indexes::StartAgain(CopyId copy, storage::ApplyBatch* batch) {
 bool Indexes::Save(const Ownership& ownership, storage::ApplyBatch* batch) {
   for (const v1::DropCopy& dropped : ownership.dropping()) {
     const CopyId copy(dropped.copy_id());
-    if (!copies_.contains(copy) || !ownership.OfCopy(copy).empty()) continue;
+    if (!copies_.contains(copy) || ownership.copies().contains(copy)) continue;
     // The data of the copy is removed together with the entries.
     changed_.insert(copy);
     files_ended_.insert(copy);

@@ -87,7 +87,7 @@ class Latches {
   };
 
   // Names that follow each other are in one stripe.
-  Stripe& StripeOf(LatchName name) { return stripes_[name >> 60]; }
+  Stripe& StripeOf(LatchName name) { return stripes_[name >> 58]; }
   void Advance(const std::shared_ptr<Request>& request);
   void Release(const std::vector<LatchName>& names);
   // Continues a request that had to wait, on this thread.
@@ -95,7 +95,7 @@ class Latches {
 
   Executor* const executor_;
   const std::function<void()> on_wait_;
-  std::array<Stripe, 16> stripes_;
+  std::array<Stripe, 64> stripes_;
 };
 
 }  // namespace terrane::shard

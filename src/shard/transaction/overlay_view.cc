@@ -99,6 +99,10 @@ class ViewAtTime final : public storage::ReadView {
     if (*old == nullptr) return std::nullopt;
     return **old;
   }
+  bool WouldWaitFor(CopyId copy, std::string_view shard_key, std::string_view id) const override {
+    return stored_->WouldWaitFor(copy, shard_key, id);
+  }
+  absl::Status Prefetch(const storage::PrefetchList& list) const override { return stored_->Prefetch(list); }
 
   std::unique_ptr<storage::DocumentCursor> Documents(CopyId copy, const KeyRange& range, bool for_scan) const override {
     return Merge(stored_->Documents(copy, range, for_scan), range, /*backward=*/false);

@@ -95,9 +95,16 @@ class BulkOperation : public WriteOperation {
   void Latched() {
     const auto ground = Stand();
     if (!ground.ok()) return Finish(ground.status());
+    if (core_.store->IsDiskSlow()) {
+      storage::PrefetchList list;
+      for (const BulkPart& part : request_.operations())
+        list.AddDocument(copy(), part.key().shard_key(), part.key().id());
+      if (absl::Status status = ground->view->Prefetch(list); !status.ok()) return Finish(status);
+    }
     std::vector<v1::ShardEntry> entries;
     if (absl::Status status = Decide(*ground->view, &entries); !status.ok()) return Finish(status);
     if (entries.empty()) return Finish(any_repeated_ ? absl::OkStatus() : CheckOpen());
+    if (absl::Status status = PrefetchUniqueValues(*ground->view, entries); !status.ok()) return Finish(status);
     auto then = [self = Self()](const std::vector<ProposeResult>& results) { self->Applied(results); };
     Shorten(*ground->view, &entries);
     Propose(ground->term, std::move(entries), std::move(then), request_.durable());

@@ -63,6 +63,7 @@ class InsertOperation : public WriteOperation {
     std::vector<v1::ShardEntry> entries;
     if (absl::Status status = Decide(*ground->view, &entries); !status.ok()) return Finish(status);
     if (entries.empty()) return Finish(any_repeated_ ? absl::OkStatus() : CheckOpen());
+    if (absl::Status status = PrefetchUniqueValues(*ground->view, entries); !status.ok()) return Finish(status);
     term_ = ground->term;
     Send(std::move(entries));
   }

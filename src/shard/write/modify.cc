@@ -232,6 +232,7 @@ class ModifyOperation : public WriteOperation {
     entries.push_back(NewEntry());
     v1::WriteEntry& write = *entries.back().mutable_write();
     *write.add_changes() = **std::move(change);
+    if (absl::Status status = PrefetchUniqueValues(*ground->view, entries); !status.ok()) return End(status);
     Operations sharing = others == nullptr ? Operations() : AddChangesOf(others, *ground->view, *old, &write);
     // Only this write could be answered early.
     const auto durable = sharing.empty() ? std::optional(request_.durable()) : std::nullopt;

@@ -182,6 +182,11 @@ class ModifyManyOperation : public WriteOperation {
 
   absl::Status Decide(const storage::ReadView& view) {
     if (request_.has_retry() && counted_.empty()) TERRANE_RETURN_IF_ERROR(CountRecords(view));
+    if (core_.store->IsDiskSlow()) {
+      storage::PrefetchList list;
+      for (const Key& key : candidates_) list.AddDocument(copy(), key.first, key.second);
+      TERRANE_RETURN_IF_ERROR(view.Prefetch(list));
+    }
     const bool each_alone = EachAlone();
     size_t bytes = 0;
     size_t changed_bytes = 0;

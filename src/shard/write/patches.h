@@ -8,6 +8,7 @@ namespace terrane::shard {
 
 // Replaces large documents by patches where those are much shorter. `view` must show the documents as the entry will find
 // them when it is applied.
-void UsePatches(const storage::ReadView& view, terrane::v1::WriteEntry* write);
+void UsePatches(const storage::ReadView& view, CopyId copy,
+                google::protobuf::RepeatedPtrField<terrane::v1::Change>* changes);
 
 }  // namespace terrane::shard

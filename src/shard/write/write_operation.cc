@@ -12,6 +12,7 @@
 #include "rpc/transaction_errors.h"
 #include "shard/read/copy_schema.h"
 #include "shard/read/request_query.h"
+#include "shard/state/apply_prefetch.h"
 #include "shard/state/write_gate.h"
 #include "shard/transaction/transaction_path.h"
 #include "shard/transaction/transaction_statement.h"
@@ -103,7 +104,23 @@ void WriteOperation::Shorten(const storage::ReadView& view, std::vector<v1::Shar
   // A capped collection removes documents without their latches.
   const std::shared_ptr<const IndexesOfCopy> schema = core_.applier->IndexesOf(copy());
   if (schema != nullptr && schema->options.has_capped_bytes()) return;
-  for (v1::ShardEntry& entry : *entries) UsePatches(view, entry.mutable_write());
+  for (v1::ShardEntry& entry : *entries) UsePatches(view, copy(), entry.mutable_write()->mutable_changes());
+}
+
+absl::Status WriteOperation::PrefetchUniqueValues(const storage::ReadView& view,
+                                                  const std::vector<v1::ShardEntry>& entries) const {
+  if (call_.statement != nullptr || !core_.store->IsDiskSlow()) return absl::OkStatus();
+  const std::shared_ptr<const IndexesOfCopy> indexes = core_.applier->IndexesOf(copy());
+  if (indexes == nullptr || !indexes->ChecksUnique()) return absl::OkStatus();
+  storage::PrefetchList list;
+  for (const v1::ShardEntry& entry : entries) {
+    for (const v1::Change& change : entry.write().changes()) {
+      std::optional<std::string> old;
+      if (!change.added()) old = view.GetDocument(copy(), change.shard_key(), change.id()).value_or(std::nullopt);
+      AddUniqueReads(copy(), *indexes, old, change.document(), &list);
+    }
+  }
+  return view.Prefetch(list);
 }
 
 void WriteOperation::Propose(Term term, std::vector<v1::ShardEntry> entries,

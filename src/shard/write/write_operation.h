@@ -81,6 +81,10 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
     const std::shared_ptr<const IndexesOfCopy> indexes = core_.applier->IndexesOf(copy());
     return indexes != nullptr && indexes->ChecksUnique();
   }
+  // On a slow disk, reads what the unique indexes will need, so that the apply thread and the writes behind this one do not
+  // wait for it. kAborted: as for any read of the view.
+  absl::Status PrefetchUniqueValues(const storage::ReadView& view,
+                                    const std::vector<terrane::v1::ShardEntry>& entries) const;
   // Call it before Propose, with the view from which the changes were made. No two entries may change the same document.
   void Shorten(const storage::ReadView& view, std::vector<terrane::v1::ShardEntry>* entries) const;
   // Proposes the entries in order. `then` gets their results in order, on the apply thread.

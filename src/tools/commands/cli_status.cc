@@ -212,8 +212,9 @@ absl::StatusOr<int> ShowStatus(Cli& cli, const StatusOptions&) {
   }
   ShowTransports(cli, status);
   for (const v1::Migration& m : status.active_migrations()) {
-    cli.Line(StrCat("  move ", m.id(), "     ", m.source(), " -> ", m.target(), ", ", StateText(m),
-                    ". See terrane move show ", m.id()));
+    cli.Line(StrCat("  move ", m.id(), "     ", m.source(), " -> ", m.target(), ", ",
+                    m.fold() == 0 ? "" : StrCat(m.id() - m.fold() + 1, " of ", m.fold_moves(), " in a fold, "),
+                    StateText(m), ". See terrane move show ", m.id()));
   }
   ShowNodes(cli, status);
   ShowReplicaTable(cli, status);

@@ -1,0 +1,87 @@
+// Reads of data that is not in the cache.
+#include "common/directories.h"
+#include "common/disk_faults.h"
+#include "common/random.h"
+#include "storage/store_disk.h"
+#include "support.h"
+
+namespace terrane::storage {
+namespace {
+
+class ColdReadsTest : public StoreTest {
+ protected:
+  static constexpr uint64_t kDocuments = 4000;
+
+  // Each copy has many files in one level, and each file has its own index and filter.
+  void FillAndForget() {
+    ASSERT_NO_FATAL_FAILURE(Open());
+    for (uint64_t from = 0; from < kDocuments; from += 200)
+      ASSERT_OK(store_->Ingest(Build(kCopy, from, from + 200, std::string(1000, 'x')).files));
+    ASSERT_NO_FATAL_FAILURE(Open());
+  }
+  void UseSlowDisk() {
+    options_.faults = MakeDiskFaultStoreDisk(*DiskFaults::Create(*ParseDiskRules("read sst delay 1ms"), {}));
+  }
+  bool IsInMemory(uint64_t n) { return (*store_->View(kCopy, Reach::kMemory))->GetDocument(kCopy, Key(n), "id").ok(); }
+};
+
+TEST_F(ColdReadsTest, AViewOfTheMemoryIsRightOrGivesUpWhenIndexBlocksAreMissing) {
+  options_.block_cache_bytes = 100 << 10;
+  ASSERT_NO_FATAL_FAILURE(FillAndForget());
+  Random random(1);
+  int answered = 0;
+  int given_up = 0;
+  for (int round = 0; round < 2000; ++round) {
+    // Near the border between two files.
+    const uint64_t from = 200 * (1 + random.Below(19)) - 2;
+    ASSERT_NE(Get(kCopy, from + random.Below(4)), "none");
+    const auto view = *store_->View(kCopy, Reach::kMemory);
+    uint64_t found = 0;
+    const auto cursor = view->Documents(kCopy, {Key(from), Key(from + 4)});
+    for (; cursor->Valid(); cursor->Next()) ++found;
+    ASSERT_TRUE(cursor->status().ok() ? found == 4 : absl::IsAborted(cursor->status())) << round << " " << found;
+    ++(cursor->status().ok() ? answered : given_up);
+    const auto one = view->GetDocument(kCopy, Key(from + 3), "id");
+    ASSERT_TRUE(one.ok() ? one->has_value() : absl::IsAborted(one.status()));
+    const std::string first = Key(from), last = Key(from + 3);
+    const std::vector<ReadView::DocumentName> names = {{first, "id"}, {last, "id"}};
+    const auto both = view->HaveDocuments(kCopy, names);
+    ASSERT_TRUE(both.ok() ? (*both)[0] && (*both)[1] : absl::IsAborted(both.status()));
+  }
+  EXPECT_GT(answered, 10);
+  EXPECT_GT(given_up, 10);
+  EXPECT_TRUE(fatal_.ok());
+}
+
+TEST_F(ColdReadsTest, AQueryBringsAListIntoTheCache) {
+  UseSlowDisk();
+  ASSERT_NO_FATAL_FAILURE(FillAndForget());
+  PrefetchList list;
+  for (uint64_t n = 0; n < kDocuments; n += 100) list.AddDocument(kCopy, Key(n), "id");
+  EXPECT_TRUE(View(kCopy)->WouldWaitFor(kCopy, Key(100), "id"));
+  EXPECT_TRUE(absl::IsAborted((*store_->View(kCopy, Reach::kMemory))->Prefetch(list)));
+  ASSERT_OK(View(kCopy)->Prefetch(list));
+  for (uint64_t n = 0; n < kDocuments; n += 100) EXPECT_TRUE(IsInMemory(n)) << n;
+  EXPECT_FALSE(IsInMemory(50));
+}
+
+TEST_F(ColdReadsTest, ABatchAsksForMoreOnlyWhenItWouldWait) {
+  UseSlowDisk();
+  ASSERT_NO_FATAL_FAILURE(FillAndForget());
+  const auto batch = store_->NewBatch();
+  uint64_t listed = 0;
+  int rounds = 0;
+  batch->BeforeDiskReads([&] {
+    PrefetchList list;
+    for (const uint64_t end = listed + 1000; listed < end; listed += 100) list.AddDocument(kCopy, Key(listed), "id");
+    store_->PrefetchForApply(list);
+    return ++rounds <= 4;
+  });
+  for (uint64_t n = 0; n < kDocuments; n += 100) EXPECT_TRUE(batch->GetDocument(kCopy, Key(n), "id")->has_value());
+  EXPECT_EQ(rounds, 4);
+  EXPECT_TRUE(batch->GetDocument(kCopy, Key(50), "id")->has_value());
+  EXPECT_EQ(rounds, 5);
+}
+
+}  // namespace
+}  // namespace terrane::storage
