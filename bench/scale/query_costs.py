@@ -10,6 +10,7 @@ from process import Process
 from terrane_database import Terrane
 
 LOOKUPS = 20
+ROUNDS = 3  # other work on the machine only ever adds CPU time, so the least counts
 COUNTING_DELAY_MS = 0.001  # the shim counts only the reads that it delays
 
 
@@ -60,4 +61,4 @@ def query_costs(terrane: Terrane, shard: Process, seconds: float) -> dict[str, C
 
     queries = _queries(terrane.db.orders, terrane.orders.count)
     cold_reads = {name: reads(name) for name in queries}
-    return {name: Cost(cpu_us(name), cold_reads[name]) for name in queries}
+    return {name: Cost(min(cpu_us(name) for _ in range(ROUNDS)), cold_reads[name]) for name in queries}

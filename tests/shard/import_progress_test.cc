@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "shard/shard_fixture.h"
+#include "transfer/long_scan.h"
 
 namespace terrane::shard {
 namespace {
@@ -48,6 +49,20 @@ class ImportProgressTest : public ShardFixture {
     return seen;
   }
 };
+
+TEST_F(ImportProgressTest, AVerificationFollowsWhatIsImportedBetweenItsParts) {
+  v1::ShardEntry raise;
+  raise.mutable_raise_level()->set_level(kVersion02Level);
+  ASSERT_TRUE(Propose(std::move(raise)).ok());
+  LongScan scan(kTargetCopy, Range());
+  const auto wanted = [] { return absl::OkStatus(); };
+  ASSERT_TRUE(scan.Continue(host_->store().View(kTargetCopy).value(), wanted).ok());
+  scan.Add({Range().min, "d"}, ChunkDigest());
+  ASSERT_EQ(Propose(BatchAt(kBegin + 1)).outcome, Outcome::kApplied);
+  ASSERT_TRUE(scan.Continue(host_->store().View(kTargetCopy).value(), wanted).ok());
+  EXPECT_EQ(scan.total().documents.count, 1);
+  EXPECT_EQ(scan.total(), storage::ScanDigest(*scan.view(), kTargetCopy, Range()).value());
+}
 
 TEST_F(ImportProgressTest, T26_EveryViewHasTheDataOfItsCursorAndNoMore) {
   constexpr uint64_t kBatches = 300;

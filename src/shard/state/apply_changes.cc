@@ -11,6 +11,7 @@
 #include "shard/state/latches.h"
 #include "shard/state/write_gate.h"
 #include "storage/byte_patch.h"
+#include "document/builder.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -163,10 +164,13 @@ absl::Status Applier::ApplyImportBatch(Position position, v1::ShardEntry* entry,
       if (in_open_range) continue;
       change.clear_added();  // sources of newer versions do not send it
       TERRANE_RETURN_IF_ERROR(WriteChange(chunk, change));
+      // Change streams leave these changes out, and a later move begins after them. Only a LongScan reads them, for the
+      // names of the records.
+      if (!change.document().empty() && feature_level() >= kVersion02Level)
+        change.set_document(document::Builder().Finish());
       oplog.add_changes()->Swap(&change);
     }
-    // No reader of the oplog needs these changes: change streams leave them out, and a later move begins after them.
-    if (chunk != nullptr && oplog.changes_size() > 0 && feature_level() < kVersion02Level) {
+    if (chunk != nullptr && oplog.changes_size() > 0) {
       oplog.set_hybrid_time(entry->hybrid_time());
       oplog.set_collection_id(chunk->collection.value());
       oplog.set_copy_id(import->copy_id());
