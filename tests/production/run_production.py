@@ -29,8 +29,9 @@ import downgrade
 import dumps
 import expression_errors
 import faults_table
-import foreign_certificates
 import folds
+import followed_patches
+import foreign_certificates
 import founding
 import health_reports
 import host_names
@@ -85,6 +86,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "FoldsYieldToMovesAndRollbacks": folds.yield_to_moves_and_rollbacks,
     "FoldsKeepOpenTransactions": folds.keep_open_transactions,
     "AdvisesOnShardKeys": queries.advises_on_shard_keys,
+    "LargeDocumentsFollowByPatches": followed_patches.follow_by_patches,
     "BlockedShapesAreRefusedByEveryProxy": blocked_queries.are_refused_by_every_proxy,
     "ProfilesLikeMongodb": queries.answers_the_commands_of_mongodb,
     "RestoresADroppedCollectionWhileOthersAreWritten": partial_restores.restores_a_dropped_collection,
