@@ -19,6 +19,7 @@
 #include "common/directories.h"
 #include "common/endpoint.h"
 #include "common/logging.h"
+#include "common/machine_cores.h"
 #include "common/version.h"
 #include "geo/library.h"
 #include "rpc/address_map.h"
@@ -103,6 +104,12 @@ void StopRunning(const RunningServer& server, std::chrono::milliseconds grace, H
   timer.Cancel(interrupt);
   timer.Stop();
   server.stop();
+}
+
+absl::Status CheckGivenCores() {
+  const char* const given = std::getenv("TERRANE_CORES");  // NOLINT(concurrency-mt-unsafe): no thread runs yet
+  if (given == nullptr || *given == '\0' || StrCat(CoresForThisProcess()) == given) return absl::OkStatus();
+  return InvalidArgument("TERRANE_CORES is '", given, "', but must be a whole number from 1 to 1024");
 }
 
 // If the port is in use, the process ends with a special exit code.
@@ -268,6 +275,7 @@ int Serve(const std::string& program, const CommonSettings& settings,
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   absl::StatusOr<LogLevel> level = ParseLogLevel(settings.log_level);
   if (!level.ok()) return Fail(program, Annotate(level.status(), "--log-level"));
+  if (absl::Status status = CheckGivenCores(); !status.ok()) return Fail(program, status);
   if (absl::Status status = rpc::SetAddressMap(settings.address_map); !status.ok()) {
     return Fail(program, Annotate(status, "--address-map"));
   }
@@ -278,7 +286,11 @@ int Serve(const std::string& program, const CommonSettings& settings,
 
   LogForProtobuf();
   RaiseOpenFileLimit(program);
-  LogInfo(program, "starting", {{"version", VersionNumber()}, {"commit", GitCommit()}, {"dir", directory.native()}});
+  LogInfo(program, "starting",
+          {{"version", VersionNumber()},
+           {"commit", GitCommit()},
+           {"dir", directory.native()},
+           {"cores", CoresForThisProcess()}});
   if (absl::Status status = WriteFileAtomically(directory / "pid", StrCat(getpid(), "\n")); !status.ok()) {
     return Fail(program, status);
   }

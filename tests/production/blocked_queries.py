@@ -13,7 +13,7 @@ from monitoring import fetch
 from site_of_test import Cluster, Site, wait_until
 
 REASON = "scans all orders"
-PAID = {"status": "paid"}
+PAID: dict[str, Any] = {"status": "paid"}
 PIPELINE = [{"$match": PAID}]
 
 

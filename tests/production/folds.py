@@ -34,6 +34,10 @@ def pause_at(cluster: Cluster, stage: str | None) -> None:
     cluster.run("settings", *(("set", "test.pause_at", stage) if stage else ("reset", "test.pause_at")))
 
 
+def owner_of(cluster: Cluster, chunk: int) -> str:
+    return str(chunks_of(cluster)[chunk]["shard"])
+
+
 def moved_shard(site: Site, *shape: str) -> Cluster:
     """s2 has got all chunks by moves, and does not fold yet."""
     cluster = Cluster(site, "--shards", "2", *shape, secured=False)
@@ -43,7 +47,7 @@ def moved_shard(site: Site, *shape: str) -> Cluster:
     client = cluster.mongo()
     client.shop.orders.insert_many({"_id": n, "customer": n % 50, "visits": 0, "pad": "x" * 100} for n in range(DOCUMENTS))
     client.shop.orders.create_index([("customer", 1), ("visits", 1)])
-    if chunks_of(cluster)[0]["shard"] == "s2":
+    if owner_of(cluster, 0) == "s2":
         cluster.move("shop.orders")
     for number in range(STEP, DOCUMENTS, STEP):
         client.admin.command("split", "shop.orders", middle={"_id": number})
@@ -119,17 +123,22 @@ def yield_to_moves_and_rollbacks(site: Site) -> None:
     cluster = moved_shard(site)
     client = cluster.mongo()
     window = cluster.ask("chunk", "move", "shop.orders", "--key", key(0), "--to", "s1", "--reversible", "1h")
-    wait_until(lambda: chunks_of(cluster)[0]["shard"] == "s1", "the first chunk has moved")
+    wait_until(lambda: owner_of(cluster, 0) == "s1", "the first chunk has moved")
     with traffic(cluster):
         # A move by hand ends a fold that still copies, and the next fold begins without that chunk.
         pause_at(cluster, "copying")
         cluster.run("settings", "set", "balancer.fold", "on")
         wait_until(lambda: fold_moves(cluster, "COPYING"), "the fold copies")
+        place = "--dir", str(cluster.directory)
+        site.refused("is on s2 already", "chunk", "move", "shop.orders", "--key", key(STEP), "--to", "s2", *place)
+        site.refused("already begins", "chunk", "split", "shop.orders", "--at", key(STEP), *place)
+        site.refused("last chunk", "chunk", "merge", "shop.orders", "--key", key(DOCUMENTS), *place)
+        assert not fold_moves(cluster, "ABORTING") and not fold_moves(cluster, "ABORTED")
         cluster.run("chunk", "move", "shop.orders", "--key", key(STEP), "--to", "s1")
         wait_until(lambda: len(fold_moves(cluster, "ABORTED")) == CHUNKS - 1, "the fold is aborted")
         cluster.run("settings", "set", "balancer.fold", "off")
         pause_at(cluster, None)
-        wait_until(lambda: chunks_of(cluster)[1]["shard"] == "s1", "the chunk has moved")
+        wait_until(lambda: owner_of(cluster, 1) == "s1", "the chunk has moved")
         pause_at(cluster, "catching_up")
         cluster.run("settings", "set", "balancer.fold", "on")
         wait_until(lambda: len(fold_moves(cluster, "CATCHING_UP")) == CHUNKS - 2, "the next fold has copied")
@@ -137,9 +146,9 @@ def yield_to_moves_and_rollbacks(site: Site) -> None:
         cluster.run("chunk", "split", "shop.orders", "--at", key(2 * STEP + 1))
         pause_at(cluster, None)
         cluster.run("move", "rollback", str(window["migration"]["id"]))
-        wait_until(lambda: chunks_of(cluster)[0]["shard"] == "s2", "the first chunk is back")
+        wait_until(lambda: owner_of(cluster, 0) == "s2", "the first chunk is back")
         await_settled(cluster, 3)
-    assert len(fold_moves(cluster, "DONE")) == CHUNKS - 3
+    assert f"1 aborted, {CHUNKS - 3} done" in cluster.run("balancer", "history")
     cluster.run("check")
     assert not list(client.config.changelog.find({"details.from": "s2", "details.to": "s2"}))
 

@@ -27,7 +27,7 @@ def follow_by_patches(site: Site) -> None:
     started = cluster.ask("chunk", "move", "shop.pages", "--key", '{"_id": 0}', "--to", "s2" if first == "s1" else "s1",
                           "--reversible", "1h")
     move = str(started["migration"]["id"])
-    wait_until(lambda: cluster.ask("move", "show", move)["migration"]["stage"] == "REVERSIBLE", "the window is open")
+    wait_until(lambda: str(cluster.ask("move", "show", move)["migration"]["stage"]) == "REVERSIBLE", "the window is open")
     before = logged_bytes(cluster, f"{first}-a")
     for number in range(UPDATES):
         pages.update_one({"_id": number % DOCUMENTS}, {"$inc": {"views": 1}})

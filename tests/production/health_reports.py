@@ -135,7 +135,7 @@ def diagnosis_has_no_documents_or_secrets(site: Site) -> None:
     # The places from which the archive is made do have the values.
     assert planted in cluster.log("p1") and planted.encode().hex() in json.dumps(cluster.status())
 
-    wait_until(lambda: cluster.status().get("documents"), "a heartbeat has counted the documents")
+    wait_until(lambda: bool(cluster.status().get("documents")), "a heartbeat has counted the documents")
     site.refused("may not run", "diagnose", "refused.tar.gz", *cluster.login(f"{planted}User"))
     assert not (site.work / "refused.tar.gz").exists()
     print(site.run("diagnose", "report.tar.gz", *cluster.login("admin")))

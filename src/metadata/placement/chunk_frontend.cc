@@ -67,6 +67,11 @@ absl::Status KeepWantedCopies(Node& node, const std::string& target, MonotonicTi
   return node.Commit(std::move(command), deadline).status();
 }
 
+absl::Status CheckDivides(const v1::Chunk& chunk, const v1::SplitChunkRequest& request) {
+  if (request.at().empty() || request.at() != chunk.range().min()) return absl::OkStatus();
+  return InvalidArgument("chunk ", migration::FromProto(chunk.range()).ToString(), " already begins at this key");
+}
+
 }  // namespace
 
 absl::StatusOr<ChunkFrontend::RunningSplit> ChunkFrontend::BeginSplit(const v1::Chunk& chunk, const std::string& at,
@@ -168,6 +173,9 @@ absl::StatusOr<v1::SplitChunkResponse> ChunkFrontend::Split(const v1::SplitChunk
       return FailedPrecondition(request.collection(), " is not sharded, so its chunk is not split");
     return absl::OkStatus();
   }));
+  // A request that is refused must not abort the balancer's move.
+  TERRANE_ASSIGN_OR_RETURN(const v1::Chunk before, FindChunk(request.collection(), key));
+  if (absl::Status status = CheckDivides(before, request); !status.ok()) return Explain(status, before);
 
   std::shared_ptr<void> claim;
   TERRANE_ASSIGN_OR_RETURN(const v1::Chunk chunk, TakeFromBalancer(request.collection(), key, &claim, deadline));
@@ -179,9 +187,7 @@ absl::StatusOr<v1::SplitChunkResponse> ChunkFrontend::Split(const v1::SplitChunk
 ChunkFrontend::SplitAnswer ChunkFrontend::SplitInTurn(const v1::Chunk& chunk, const v1::SplitChunkRequest& request,
                                                       const std::string& note, MonotonicTime deadline) {
   const std::string range = migration::FromProto(chunk.range()).ToString();
-  if (!request.at().empty() && request.at() == chunk.range().min()) {
-    return InvalidArgument("chunk ", range, " already begins at this key");
-  }
+  TERRANE_RETURN_IF_ERROR(CheckDivides(chunk, request));
   for (;;) {
     bool joined = false;
     TERRANE_ASSIGN_OR_RETURN(const RunningSplit running, BeginSplit(chunk, request.at(), !note.empty(), &joined));
@@ -282,6 +288,12 @@ absl::StatusOr<v1::MoveChunkResponse> ChunkFrontend::Move(const v1::MoveChunkReq
   TERRANE_ASSIGN_OR_RETURN(const v1::Chunk before, FindChunk(request.collection(), request.key()));
   TERRANE_RETURN_IF_ERROR(CheckShardExists(*node_, request.target()));
   TERRANE_RETURN_IF_ERROR(CheckAnswers(*node_, before.shard(), request.target(), deadline));
+  const auto running = node_->FindMigration(MigrationId(before.migration_id()));
+  if (running && running->fold() != 0 && before.shard() == request.target()) {
+    // A fold leaves the chunk there, so the answer is the same as without one.
+    const std::string range = migration::FromProto(before.range()).ToString();
+    return Explain(FailedPrecondition("chunk ", range, " is on ", request.target(), " already"), before);
+  }
   std::shared_ptr<void> claim;
   TERRANE_ASSIGN_OR_RETURN(const v1::Chunk chunk,
                            TakeFromBalancer(request.collection(), request.key(), &claim, deadline));

@@ -130,14 +130,18 @@ absl::StatusOr<v1::MergeChunksResponse> ChunkFrontend::Merge(const v1::MergeChun
   std::optional<v1::CommandResult> result =
       node_->Read([&](const State& state) { return state.ResultOf(request.request_id()); });
   if (!result) {
+    const auto is_last = [&] {
+      return InvalidArgument("this is the last chunk of ", request.collection(),
+                             ". A merge takes a chunk and the next one, so name a key of the first");
+    };
+    // A request that is refused must not abort the balancer's move.
+    TERRANE_ASSIGN_OR_RETURN(const v1::Chunk before, FindChunk(request.collection(), request.key()));
+    if (before.range().unbounded()) return is_last();
     std::shared_ptr<void> left_claim;
     std::shared_ptr<void> right_claim;
     TERRANE_ASSIGN_OR_RETURN(const v1::Chunk left,
                              TakeFromBalancer(request.collection(), request.key(), &left_claim, deadline));
-    if (left.range().unbounded()) {
-      return InvalidArgument("this is the last chunk of ", request.collection(),
-                             ". A merge takes a chunk and the next one, so name a key of the first");
-    }
+    if (left.range().unbounded()) return is_last();
     TERRANE_ASSIGN_OR_RETURN(const v1::Chunk right,
                              TakeFromBalancer(request.collection(), left.range().max(), &right_claim, deadline));
     TERRANE_RETURN_IF_ERROR(CheckMayShareAShard(*node_, left, right));

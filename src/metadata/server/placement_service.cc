@@ -148,6 +148,18 @@ class PlacementService final : public v1::Placement::CallbackService {
     return response;
   }
 
+  static std::string OutcomeOf(const State& state, const v1::Migration& first) {
+    if (first.fold() == 0) return std::string(migration::NameOf(migration::StageOf(first)));
+    std::map<std::string_view, int> stages;
+    for (uint64_t id = first.fold(); id < first.fold() + first.fold_moves(); ++id) {
+      if (const v1::Migration* const move = state.FindMigration(id))
+        ++stages[migration::NameOf(migration::StageOf(*move))];
+    }
+    std::string text;
+    for (const auto& [stage, moves] : stages) StrAppend(&text, text.empty() ? "" : ", ", moves, " ", stage);
+    return text;
+  }
+
   absl::StatusOr<v1::ListHistoryResponse> History(MonotonicTime deadline) {
     TERRANE_RETURN_IF_ERROR(node_.Barrier(deadline));
     return node_.Read([](const State& state) {
@@ -156,7 +168,7 @@ class PlacementService final : public v1::Placement::CallbackService {
         v1::HistoryEntry& entry = *response.add_entries();
         *entry.mutable_event() = event;
         if (const v1::Migration* const move = state.FindMigration(event.migration_id()))
-          entry.set_outcome(std::string(migration::NameOf(migration::StageOf(*move))));
+          entry.set_outcome(OutcomeOf(state, *move));
       }
       return response;
     });

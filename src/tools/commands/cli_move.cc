@@ -69,7 +69,8 @@ absl::StatusOr<int> ListMoves(Cli& cli, const MoveListOptions& options) {
             ? PauseText("writes held", m.figures().write_pause_ms(), m.figures().pauses_are_bounds())
             : m.reason();
     rows.push_back({StrCat("move ", m.id()), collection != by_id.end() ? collection->second->name() : kDropped,
-                    DescribeRange(m.range(), pattern), StrCat(m.source(), " -> ", m.target()), StageInList(m),
+                    DescribeRange(m.range(), pattern),
+                    m.fold() != 0 ? "fold on " + m.source() : StrCat(m.source(), " -> ", m.target()), StageInList(m),
                     FormatBytes(m.figures().bytes()), m.attempt() > 1 ? StrCat("attempt ", m.attempt()) : "", pause});
   }
   for (const std::string& line : Table({{}, {}, {}, {}, {}, {.right = true}, {}, {}}, rows)) cli.Line(line);
@@ -195,6 +196,7 @@ absl::StatusOr<int> PauseMove(Cli& cli, const OneMoveOptions& options) {
     cli.Line(StrCat("move ", m.id(), " continues. To watch it: terrane move watch ", m.id()));
   } else {
     cli.Line(StrCat("move ", m.id(), " is ", StateText(m), ". To continue: terrane move resume ", m.id()));
+    if (m.fold() != 0) cli.Line("the other moves of its fold are paused too");
     if (m.stage() != v1::Migration::PLANNED) cli.Line(m.source() + " keeps all its changes on disk meanwhile");
   }
   return kExitOk;

@@ -1,6 +1,7 @@
 // terrane status, terrane check.
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_format.h"
@@ -159,10 +160,15 @@ void ShowNodes(Cli& cli, const v1::StatusResponse& status) {
 }
 
 std::string Moves(const google::protobuf::RepeatedPtrField<v1::Migration>& active) {
-  const auto windows = std::ranges::count_if(active, HasOpenWindow);
-  const auto paused = std::ranges::count_if(active, &v1::Migration::paused);
-  // Its way back is a part of a reversible move.
-  const auto n = std::ranges::count(active, uint64_t{0}, &v1::Migration::reverses) - windows - paused;
+  std::set<uint64_t> folds;
+  int windows = 0;
+  int paused = 0;
+  int n = 0;
+  for (const v1::Migration& m : active) {
+    // Its way back is a part of a reversible move, and a fold counts as one move.
+    if (m.reverses() != 0 || (m.fold() != 0 && !folds.insert(m.fold()).second)) continue;
+    ++(HasOpenWindow(m) ? windows : m.paused() ? paused : n);
+  }
   return StrCat(n == 0   ? "no move is running"
                 : n == 1 ? "1 move is running"
                          : StrCat(n, " moves are running"),
