@@ -65,7 +65,8 @@ Fold FoldOf(const StoredCopies& copies, const Shard& shard, const Policy& policy
   for (const auto& [id, copy] : copies.by_id) {
     if (!copy.busy && 2 * copy.bytes <= largest && 2 * copy.chunks.size() <= kMostMovesOfAFold) small.push_back(&copy);
   }
-  const auto wait = static_cast<float>(policy.fold_after.count()) / (small.size() >= kManyCopies ? kManyCopies : 1);
+  auto wait = static_cast<float>(policy.fold_after.count());
+  if (small.size() >= kManyCopies) wait /= static_cast<float>(kManyCopies);
   if (copies.still_seconds < wait) return {};
   Fold fold;
   for (const StoredCopy* copy : ChooseCopies(std::move(small), std::min(largest, RoomForAFold(shard, policy)))) {

@@ -77,7 +77,7 @@ TEST_F(FoldChoiceTest, ATerabyteAndAHalfEndsInFewCopiesAfterFewRewrites) {
   std::set<uint32_t> copies;
   for (const Chunk& chunk : cluster_.snapshot.chunks) copies.insert(chunk.copy);
   EXPECT_LE(copies.size(), 64U);
-  EXPECT_LE(rewritten, 3 * 1'500'000 * kMegabyte);
+  EXPECT_LE(rewritten, 3 * (1'500'000 * kMegabyte));
 }
 
 }  // namespace

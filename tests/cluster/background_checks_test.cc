@@ -90,6 +90,8 @@ class BackgroundChecksTest : public ReplicaSetTest {
 
 TEST_F(BackgroundChecksTest, AFollowerRepairsAColdFileAndALostDocument) {
   ASSERT_NO_FATAL_FAILURE(StartWith("--check-interval=600ms"));
+  // Otherwise a compaction after the start may meet the damage first.
+  ASSERT_EQ(cluster_->Terrane({"collection", "compact", "test.cold"}).exit, 0);
   ASSERT_NO_FATAL_FAILURE(WhileStopped([this] { FlipABitOfTheDocuments(); }));
   ASSERT_NO_FATAL_FAILURE(AwaitRepairOf("sst is damaged"));
   ASSERT_NO_FATAL_FAILURE(Plant("lost"));
