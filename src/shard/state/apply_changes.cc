@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/status.h"
+#include "document/builder.h"
 #include "ownership/convert.h"
 #include "shard/state/applier.h"
 #include "shard/state/change_notes.h"
@@ -11,7 +12,6 @@
 #include "shard/state/latches.h"
 #include "shard/state/write_gate.h"
 #include "storage/byte_patch.h"
-#include "document/builder.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
