@@ -42,7 +42,7 @@ absl::StatusOr<std::unique_ptr<OpenLoad>> OpenLoad::Connect(const std::string& a
   std::unique_ptr<OpenLoad> load(new OpenLoad(std::move(options)));
   for (size_t i = 0; i < load->options_.connections; ++i) {
     TERRANE_ASSIGN_OR_RETURN(frames::Stream stream,
-                             frames::OpenStream(address, nullptr, "", Clock::System()->Now() + kDeadline));
+                             frames::OpenStream(address, nullptr, "", {Clock::System()->Now() + kDeadline}));
     epoll_event event{EPOLLIN, {.u64 = i}};
     epoll_ctl(load->epoll_, EPOLL_CTL_ADD, stream.fd(), &event);
     load->links_.push_back(std::make_unique<Link>(load.get(), std::move(stream)));

@@ -90,7 +90,7 @@ std::optional<BlockingClient::Idle> BlockingClient::Connection(MonotonicTime dea
     if (now < try_again_) return std::nullopt;
   }
   absl::StatusOr<Stream> made =
-      OpenStream(options_.address, options_.tls.get(), options_.host, std::min(deadline, now + kConnects));
+      OpenStream(options_.address, options_.tls.get(), options_.host, {std::min(deadline, now + kConnects)});
   if (made.ok()) return Idle{std::move(made.value()), now, nullptr};
   std::lock_guard lock(mutex_);
   try_again_ = Clock::System()->Now() + PauseAfter(made.status());

@@ -127,7 +127,7 @@ void Clients::Connect(OfLoop* of, const std::string& endpoint) {
     const auto addresses =
         HasHostName(address) ? HostAddresses::OfProcess().Await(HostOf(address), until).value_or(nullptr) : nullptr;
     auto stream =
-        std::make_shared<absl::StatusOr<Stream>>(OpenStream(address, options_.tls.get(), HostOf(endpoint), until));
+        std::make_shared<absl::StatusOr<Stream>>(OpenStream(address, options_.tls.get(), HostOf(endpoint), {until}));
     of->loop->Post([this, of, endpoint, address, addresses, stream] {
       if (of->stopped) return;
       Server& server = of->servers[endpoint];

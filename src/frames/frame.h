@@ -16,9 +16,11 @@ namespace terrane::frames {
 
 // The last byte is the version of the format. An HTTP/2 connection begins with "PRI ", one with TLS with 0x16, so a
 // server can tell them apart.
-inline constexpr std::string_view kPreamble("TERRANE\1", 8);     // frames follow
-inline constexpr std::string_view kTlsPreamble("TERRANT\1", 8);  // a TLS handshake follows, then frames
-inline constexpr std::string_view kGreeting("terrane\1", 8);     // encrypted if the client asked for TLS
+inline constexpr std::string_view kPreamble("TERRANE\1", 8);      // frames follow
+inline constexpr std::string_view kTlsPreamble("TERRANT\1", 8);   // a TLS handshake follows, then frames
+inline constexpr std::string_view kFeedPreamble("TERRAFE\1", 8);  // this one and the next: for a feed (feed.h)
+inline constexpr std::string_view kTlsFeedPreamble("TERRAFT\1", 8);
+inline constexpr std::string_view kGreeting("terrane\1", 8);  // encrypted if the client asked for TLS
 
 inline constexpr size_t kHeaderBytes = 24;
 inline constexpr size_t kPieceBytes = size_t{64} * 1024;           // of a payload

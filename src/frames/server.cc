@@ -41,8 +41,12 @@ class Newcomer final : public Loop::Watcher, public Guest {
     const ssize_t got = recv(fd_, bytes, sizeof bytes, MSG_PEEK);
     if (got < 0 && (errno == EAGAIN || errno == EINTR)) return;
     const std::string_view begin(bytes, got > 0 ? static_cast<size_t>(got) : 0);
-    const bool plain = kPreamble.starts_with(begin);
-    const bool encrypted = kTlsPreamble.starts_with(begin);
+    const ServerOptions& options = server_.options();
+    const auto is = [begin](std::string_view preamble, const void* served) {
+      return served != nullptr && preamble.starts_with(begin);
+    };
+    const bool plain = is(kPreamble, options.methods) || is(kFeedPreamble, options.feeds);
+    const bool encrypted = is(kTlsPreamble, options.methods) || is(kTlsFeedPreamble, options.feeds);
     if (!begin.empty() && begin.size() < sizeof bytes && (plain || encrypted)) return;  // more will come
     const int fd = std::exchange(fd_, -1);
     loop_.Forget(fd);
@@ -53,7 +57,7 @@ class Newcomer final : public Loop::Watcher, public Guest {
       close(fd);
     } else {
       (void)!recv(fd, bytes, sizeof bytes, 0);
-      server_.Serve(fd, encrypted);
+      (begin == kFeedPreamble || begin == kTlsFeedPreamble ? *options.feeds : server_).Serve(fd, encrypted);
     }
   }
 

@@ -42,6 +42,8 @@ struct ServerOptions {
   // Takes a connection of another protocol: the listening socket and the connected one, from which nothing was read. Runs
   // on a loop, so it must not block.
   std::function<void(int listener, int connection)> pass_on;
+  // Takes the connections of feeds, with Serve. Must outlive this server. Null: they are passed on, as are calls without `methods`.
+  Server* feeds = nullptr;
   // Set: the port belongs to another protocol alone. Gets each connection on its loop, and must call Welcome for it.
   std::function<void(Server*, Loop*, Stream)> serve;
 };

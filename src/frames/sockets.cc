@@ -38,29 +38,29 @@ absl::StatusOr<Addresses> Resolve(const std::string& address, int flags) {
 }
 
 // False: it is too late.
-bool Await(const Stream& stream, short events, MonotonicTime until) {
+bool Await(int fd, short events, Patience patience) {
   while (true) {
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - Clock::System()->Now());
-    if (left.count() <= 0) return false;
-    pollfd socket{stream.fd(), events, 0};
-    const int ready = poll(&socket, 1, static_cast<int>(std::min<int64_t>(left.count(), 1000)));
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(patience.until - Clock::System()->Now());
+    if (left.count() <= 0 || (patience.stop != nullptr && *patience.stop)) return false;
+    pollfd socket{fd, events, 0};
+    const int ready = poll(&socket, 1, static_cast<int>(std::min<int64_t>(left.count(), 50)));
     if (ready > 0) return true;
     if (ready < 0 && errno != EINTR) return false;
   }
 }
 
-bool Send(Stream* stream, std::string_view bytes, MonotonicTime until) {
+bool Send(Stream* stream, std::string_view bytes, Patience patience) {
   while (!bytes.empty()) {
     const int sent = stream->Write(bytes);
     if (sent < 0) return false;
     bytes.remove_prefix(static_cast<size_t>(sent));
-    if (sent == 0 && !Await(*stream, stream->wants_write() ? POLLOUT : POLLIN, until)) return false;
+    if (sent == 0 && !Await(stream->fd(), stream->wants_write() ? POLLOUT : POLLIN, patience)) return false;
   }
   return true;
 }
 
 // Reads as many bytes as `expected` has, and compares them.
-bool Receive(Stream* stream, std::string_view expected, MonotonicTime until) {
+bool Receive(Stream* stream, std::string_view expected, Patience patience) {
   char bytes[16];
   size_t got = 0;
   while (got < expected.size()) {
@@ -68,21 +68,19 @@ bool Receive(Stream* stream, std::string_view expected, MonotonicTime until) {
     if (read < 0) return false;
     got += static_cast<size_t>(read);
     if (std::memcmp(bytes, expected.data(), got) != 0) return false;
-    if (read == 0 && !Await(*stream, stream->wants_write() ? POLLOUT : POLLIN, until)) return false;
+    if (read == 0 && !Await(stream->fd(), stream->wants_write() ? POLLOUT : POLLIN, patience)) return false;
   }
   return true;
 }
 
-absl::StatusOr<int> ConnectSocket(const addrinfo& to, MonotonicTime until) {
+absl::StatusOr<int> ConnectSocket(const addrinfo& to, Patience patience) {
   const int fd = socket(to.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (fd < 0) return Unavailable("no socket: ", strerror(errno));
   if (connect(fd, to.ai_addr, to.ai_addrlen) == 0) return fd;
   int error = errno;
   if (error == EINPROGRESS) {
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(until - Clock::System()->Now());
-    pollfd socket{fd, POLLOUT, 0};
     error = ETIMEDOUT;
-    if (poll(&socket, 1, static_cast<int>(std::max<int64_t>(left.count(), 0))) > 0) {
+    if (Await(fd, POLLOUT, patience)) {
       socklen_t size = sizeof error;
       getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size);
       if (error == 0) return fd;
@@ -92,17 +90,17 @@ absl::StatusOr<int> ConnectSocket(const addrinfo& to, MonotonicTime until) {
   return Unavailable(strerror(error));
 }
 
-absl::StatusOr<int> ConnectToAny(const std::string& address, MonotonicTime until) {
+absl::StatusOr<int> ConnectToAny(const std::string& address, Patience patience) {
   std::vector<std::string> choices = {address};
   if (HasHostName(address)) {
-    TERRANE_ASSIGN_OR_RETURN(const auto known, HostAddresses::OfProcess().Await(HostOf(address), until));
+    TERRANE_ASSIGN_OR_RETURN(const auto known, HostAddresses::OfProcess().Await(HostOf(address), patience.until));
     choices.clear();
     for (const std::string& ip : *known) choices.push_back(StrCat("[", ip, "]", address.substr(address.rfind(':'))));
   }
   absl::StatusOr<int> fd = Unavailable("no address");
   for (const std::string& choice : choices) {
     TERRANE_ASSIGN_OR_RETURN(const Addresses to, Resolve(choice, AI_NUMERICHOST));
-    fd = ConnectSocket(*to, until);
+    fd = ConnectSocket(*to, patience);
     if (fd.ok()) return fd;
   }
   return Annotate(fd.status(), address);
@@ -165,17 +163,19 @@ absl::StatusOr<OpenPort> ListenOnAll(const std::string& address) {
 }  // namespace
 
 absl::StatusOr<Stream> OpenStream(const std::string& address, const Tls* tls, const std::string& host,
-                                  MonotonicTime until) {
+                                  Patience patience, Use use) {
   if (address.starts_with("unix:")) return absl::UnimplementedError("frames need TCP");
-  TERRANE_ASSIGN_OR_RETURN(const int fd, ConnectToAny(address, until));
+  TERRANE_ASSIGN_OR_RETURN(const int fd, ConnectToAny(address, patience));
   Stream plain(fd);
-  if (!Send(&plain, tls == nullptr ? kPreamble : kTlsPreamble, until)) return absl::UnimplementedError(address);
+  const std::string_view preamble = tls == nullptr ? (use == Use::kFeed ? kFeedPreamble : kPreamble)
+                                                   : (use == Use::kFeed ? kTlsFeedPreamble : kTlsPreamble);
+  if (!Send(&plain, preamble, patience)) return absl::UnimplementedError(address);
   if (tls == nullptr) {
-    if (!Receive(&plain, kGreeting, until)) return absl::UnimplementedError(address + " does not know frames");
+    if (!Receive(&plain, kGreeting, patience)) return absl::UnimplementedError(address + " does not know frames");
     return plain;
   }
   Stream encrypted(dup(plain.fd()), tls->Connect(host));
-  if (!Receive(&encrypted, kGreeting, until)) return absl::UnimplementedError(address + " does not know frames");
+  if (!Receive(&encrypted, kGreeting, patience)) return absl::UnimplementedError(address + " does not know frames");
   return encrypted;
 }
 

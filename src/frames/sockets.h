@@ -1,6 +1,8 @@
 // Connects to servers of frames, and opens the port of a server.
 #pragma once
 
+#include <atomic>
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -11,11 +13,17 @@
 
 namespace terrane::frames {
 
-// Connects to host:port and exchanges preamble and greeting. Blocks, until `until` at the latest. `tls`: null for a
-// server without TLS; `host` is then not used. kUnavailable: no answer. kUnimplemented: the server does not know
-// frames.
+// How long to wait.
+struct Patience {
+  MonotonicTime until;
+  const std::atomic<bool>* stop = nullptr;  // ends the wait earlier
+};
+enum class Use : uint8_t { kCalls, kFeed };
+
+// Connects to host:port and exchanges preamble and greeting. Blocks. `tls`: null for a server without TLS; `host` is then
+// not used. kUnavailable: no answer. kUnimplemented: the server does not know frames, or not for this use.
 absl::StatusOr<Stream> OpenStream(const std::string& address, const Tls* tls, const std::string& host,
-                                  MonotonicTime until);
+                                  Patience patience, Use use = Use::kCalls);
 
 // How long to use gRPC after this error of OpenStream. A server of an older version is restarted with a newer one some
 // day.

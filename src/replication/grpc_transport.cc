@@ -183,8 +183,8 @@ class GrpcTransportImpl : public GrpcTransport {
     const std::string own_address = own == options_.members.end() ? "" : own->address;
     Peer& peer = peers_[member.replica];
     peer.address = member.address;
-    peer.urgent = std::make_unique<PeerLane>(Channel(member.address), options_.max_urgent_bytes, own_address);
-    peer.bulk = std::make_unique<PeerLane>(Channel(member.address), options_.max_bulk_bytes, own_address);
+    peer.urgent = std::make_unique<PeerLane>(member.address, options_.tls, options_.max_urgent_bytes, own_address);
+    peer.bulk = std::make_unique<PeerLane>(member.address, options_.tls, options_.max_bulk_bytes, own_address);
     peer.checkpoints = Channel(member.address);
   }
 

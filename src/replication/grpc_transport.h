@@ -1,4 +1,4 @@
-// Connects the members of a group over gRPC. Each peer has two streams, on connections of their own: one for votes,
+// Connects the members of a group. Batches travel in frames, and checkpoints by gRPC. Each peer has two connections: one for votes,
 // heartbeats and answers, the other for entries. So a heartbeat never waits for a 16 MiB document, which could start an
 // election.
 //

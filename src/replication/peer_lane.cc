@@ -1,10 +1,18 @@
 #include "replication/peer_lane.h"
 
-#include <chrono>
+#include <pthread.h>
 
+#include <chrono>
+#include <utility>
+
+#include "common/endpoint.h"
+#include "common/status.h"
+#include "frames/feed_sender.h"
 #include "raft/log_view.h"
 #include "replication/wire.h"
+#include "rpc/address_map.h"
 #include "rpc/channel.h"
+#include "rpc/credentials.h"
 
 namespace terrane::replication {
 namespace {
@@ -14,6 +22,8 @@ namespace {
 constexpr auto kPause = std::chrono::milliseconds(50);
 // How long the first batch waits for a connection. If connecting takes longer, it continues during the next attempts.
 constexpr auto kConnectPatience = std::chrono::milliseconds(200);
+
+constexpr std::chrono::seconds kFirstTimeByGrpc{10};
 
 uint64_t CostOf(const PeerBatch& batch) {
   uint64_t cost = 128;
@@ -26,8 +36,9 @@ uint64_t CostOf(const PeerBatch& batch) {
 
 }  // namespace
 
-PeerLane::PeerLane(std::shared_ptr<rpc::PeerChannel> channel, uint64_t max_queued_bytes, std::string own_address)
-    : channel_(std::move(channel)),
+PeerLane::PeerLane(std::string endpoint, rpc::TlsFiles tls, uint64_t max_queued_bytes, std::string own_address)
+    : endpoint_(std::move(endpoint)),
+      tls_files_(std::move(tls)),
       max_queued_bytes_(max_queued_bytes),
       own_address_(std::move(own_address)),
       thread_([this] { Run(); }) {}
@@ -42,7 +53,7 @@ void PeerLane::Send(PeerBatch batch) {
     std::lock_guard lock(mutex_);
     if (stop_ || (queued_bytes_ + bytes > max_queued_bytes_ && !queue_.empty())) return;
     queued_bytes_ += bytes;
-    queue_.push_back({std::move(batch), bytes});
+    queue_.push_back(std::move(batch));
   }
   wake_.notify_one();
 }
@@ -57,23 +68,64 @@ void PeerLane::Stop() {
   if (thread_.joinable()) thread_.join();
 }
 
-void PeerLane::Run() {
+bool PeerLane::AwaitBatches() {
   std::unique_lock lock(mutex_);
-  while (true) {
-    wake_.wait(lock, [this] { return stop_ || !queue_.empty(); });
-    if (stop_) return;
-    lock.unlock();
-    Stream();
-    lock.lock();
-    queue_.clear();
-    queued_bytes_ = 0;
-    wake_.wait_for(lock, kPause, [this] { return stop_; });
+  wake_.wait(lock, [this] { return stop_ || !queue_.empty(); });
+  return !stop_;
+}
+
+std::deque<PeerBatch> PeerLane::TakeBatches() {
+  std::lock_guard lock(mutex_);
+  queued_bytes_ = 0;
+  return std::exchange(queue_, {});
+}
+
+void PeerLane::Run() {
+  pthread_setname_np(pthread_self(), "peer-lane");
+  // A peer that starts or stops just now also seems not to know frames. So they are tried again, less and less often.
+  std::chrono::seconds by_grpc = kFirstTimeByGrpc;
+  while (AwaitBatches()) {
+    const absl::StatusOr<bool> fed = Feed();
+    if (fed.ok()) by_grpc = kFirstTimeByGrpc;
+    if (fed.value_or(false)) continue;
+    if (absl::IsUnimplemented(fed.status())) {
+      const MonotonicTime until = Clock::System()->Now() + by_grpc;
+      Stream(until);
+      if (Clock::System()->Now() >= until) {
+        by_grpc *= 2;
+        continue;
+      }
+    }
+    std::unique_lock lock(mutex_);
+    wake_.wait_for(lock, kPause, [this] { return stop_.load(); });
     queue_.clear();
     queued_bytes_ = 0;
   }
 }
 
-void PeerLane::Stream() {
+absl::StatusOr<bool> PeerLane::Feed() {
+  if (tls_ == nullptr) {
+    TERRANE_ASSIGN_OR_RETURN(tls_, rpc::TlsOfClient(tls_files_));
+  }
+  TERRANE_ASSIGN_OR_RETURN(frames::FeedSender feed, frames::FeedSender::Open({rpc::MappedAddress(endpoint_),
+                                                                              HostOf(endpoint_), tls_.get(), &stop_}));
+  channel_.reset();
+  for (bool first = true; AwaitBatches();) {
+    // The peer may have restarted while this lane was idle, and the batches may be votes.
+    if (!feed.IsAlive()) return !first;
+    for (PeerBatch& batch : TakeBatches()) {
+      if (std::exchange(first, false)) batch.address = own_address_;
+      if (!feed.Add(ToProto(std::move(batch)))) return false;
+    }
+    if (!feed.Flush()) return false;
+  }
+  return false;
+}
+
+void PeerLane::Stream(MonotonicTime until) {
+  if (channel_ == nullptr)
+    channel_ =
+        std::make_unique<rpc::PeerChannel>(endpoint_, rpc::ChannelOptions{.tls = tls_files_, .own_connection = true});
   const std::shared_ptr<grpc::Channel> channel = channel_->Get();
   if (!rpc::AwaitConnection(channel.get(), Clock::System()->Now() + kConnectPatience)) return;
   grpc::ClientContext context;
@@ -85,18 +137,11 @@ void PeerLane::Stream() {
   v1::RaftBatchSummary summary;
   const auto stub = v1::RaftTransport::NewStub(channel);
   std::unique_ptr<grpc::ClientWriter<v1::RaftBatch>> writer = stub->Send(&context, &summary);
-  for (bool first = true;; first = false) {
-    PeerBatch batch;
-    {
-      std::unique_lock lock(mutex_);
-      wake_.wait(lock, [this] { return stop_ || !queue_.empty(); });
-      if (stop_) break;
-      batch = std::move(queue_.front().batch);
-      queued_bytes_ -= queue_.front().bytes;
-      queue_.pop_front();
+  for (bool first = true, is_open = true; is_open && AwaitBatches() && Clock::System()->Now() < until;) {
+    for (PeerBatch& batch : TakeBatches()) {
+      if (std::exchange(first, false)) batch.address = own_address_;
+      is_open = is_open && channel_->Get() == channel && writer->Write(ToProto(std::move(batch)));
     }
-    if (first) batch.address = own_address_;
-    if (channel_->Get() != channel || !writer->Write(ToProto(std::move(batch)))) break;
   }
   {
     std::lock_guard lock(mutex_);

@@ -1,8 +1,10 @@
-// A stream to a peer, with a bounded queue and a thread. Includes gRPC, so only grpc_transport.cc uses this header.
+// A connection to a peer, with a bounded queue and a thread. Batches travel in frames, or by gRPC to an older version.
+// Includes gRPC, so only grpc_transport.cc uses this header.
 #pragma once
 
 #include <grpcpp/grpcpp.h>
 
+#include <atomic>
 #include <condition_variable>
 #include <deque>
 #include <memory>
@@ -10,6 +12,7 @@
 #include <string>
 #include <thread>
 
+#include "frames/tls.h"
 #include "replication/transport.h"
 #include "rpc/peer_channel.h"
 #include "terrane/v1/raft.grpc.pb.h"
@@ -19,7 +22,7 @@ namespace terrane::replication {
 // Thread-safe.
 class PeerLane {
  public:
-  PeerLane(std::shared_ptr<rpc::PeerChannel> channel, uint64_t max_queued_bytes, std::string own_address);
+  PeerLane(std::string endpoint, rpc::TlsFiles tls, uint64_t max_queued_bytes, std::string own_address);
   ~PeerLane();
   // Does not block. Drops the batch if the queue is full.
   void Send(PeerBatch batch);
@@ -27,22 +30,26 @@ class PeerLane {
   void Stop();
 
  private:
-  struct Queued {
-    PeerBatch batch;
-    uint64_t bytes;
-  };
   void Run();
-  // Writes batches until the stream breaks, the peer moves, or Stop is called.
-  void Stream();
+  // These two send batches until the connection ends, the peer moves, or Stop is called. This one returns whether the
+  // waiting batches should get a new connection at once, or the error of FeedSender::Open.
+  absl::StatusOr<bool> Feed();
+  void Stream(MonotonicTime until);
+  // Waits for batches. False: Stop was called.
+  bool AwaitBatches();
+  std::deque<PeerBatch> TakeBatches();
 
-  const std::shared_ptr<rpc::PeerChannel> channel_;
+  const std::string endpoint_;
+  const rpc::TlsFiles tls_files_;
+  std::shared_ptr<const frames::Tls> tls_;  // this field and the next: made by the thread, when it needs them
+  std::unique_ptr<rpc::PeerChannel> channel_;
   const uint64_t max_queued_bytes_;
   const std::string own_address_;
   std::mutex mutex_;
   std::condition_variable wake_;
-  std::deque<Queued> queue_;
+  std::deque<PeerBatch> queue_;
   uint64_t queued_bytes_ = 0;
-  bool stop_ = false;
+  std::atomic<bool> stop_ = false;          // set under mutex_
   grpc::ClientContext* context_ = nullptr;  // of the current stream
   std::thread thread_;
 };

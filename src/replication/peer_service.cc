@@ -73,6 +73,12 @@ void IncomingStream::End() {
   }
 }
 
+bool IncomingFeed::Parse(std::string_view message) {
+  if (!batch_.ParseFromArray(message.data(), static_cast<int>(message.size()))) return false;
+  if (!batch_.address().empty()) address_ = batch_.address();
+  return true;
+}
+
 // --- The service ---
 
 PeerService::PeerService(Identity identity, FileSystem* file_system, uint64_t checkpoint_bytes_per_second, Clock* clock,
@@ -84,6 +90,8 @@ PeerService::PeerService(Identity identity, FileSystem* file_system, uint64_t ch
       executor_("ckpt", kCheckpointStreams) {}
 
 void PeerService::Open(PeerReceiver* receiver) {
+  static std::atomic<uint64_t> openings{0};
+  opening_ = ++openings;
   gate_.Open(receiver);
   streams_.Open();
   std::lock_guard lock(wait_mutex_);
@@ -96,6 +104,22 @@ void PeerService::Close() {
   std::lock_guard lock(wait_mutex_);
   open_ = false;
   closed_.notify_all();
+}
+
+frames::FeedReceiver::Take PeerService::OpenFeed() {
+  return [this, feed = IncomingFeed()](std::string_view message) mutable {
+    if (!feed.Parse(message)) return false;
+    TakeBatch(&feed);
+    return true;
+  };
+}
+
+void PeerService::TakeBatch(IncomingFeed* feed) {
+  gate_.With([&](PeerReceiver* receiver) {
+    // Only the first batch of a connection has the address, and this log may have started since.
+    if (std::exchange(feed->opening_, opening_.load()) != opening_) feed->batch_.set_address(feed->address_);
+    receiver->OnBatch(FromProto(&feed->batch_));
+  });
 }
 
 grpc::ServerReadReactor<v1::RaftBatch>* RefuseStranger(grpc::CallbackServerContext* context) {

@@ -11,6 +11,7 @@
 
 #include "common/clock.h"
 #include "common/executor.h"
+#include "frames/feed.h"
 #include "replication/file_system.h"
 #include "replication/pace.h"
 #include "replication/replicated_log.h"
@@ -59,13 +60,37 @@ class IncomingStreams {
   std::set<IncomingStream*> streams_;
 };
 
-class PeerService final : public v1::RaftTransport::CallbackService {
+// Reads the batches that one peer sends in frames.
+class IncomingFeed {
+ public:
+  static constexpr std::string_view kMethod = "/terrane.v1.RaftTransport/Send";
+
+  // False: it is no batch.
+  bool Parse(std::string_view message);
+  const v1::RaftBatch& batch() const { return batch_; }
+  const std::string& address() const { return address_; }  // of the peer
+
+ private:
+  friend class PeerService;
+
+  v1::RaftBatch batch_;
+  std::string address_;
+  uint64_t opening_ = 0;  // of the log that has got the address
+};
+
+// Batches come in frames, or by gRPC from peers of older versions.
+class PeerService final : public v1::RaftTransport::CallbackService, public frames::FeedReceiver {
  public:
   PeerService(Identity identity, FileSystem* file_system, uint64_t checkpoint_bytes_per_second, Clock* clock,
               std::function<void()> start_again);
 
   void Open(PeerReceiver* receiver);
   void Close();
+
+  std::string_view feed_method() const override { return IncomingFeed::kMethod; }
+  Take OpenFeed() override;
+  // Passes on the feed's batch, or drops it if the log does not run.
+  void TakeBatch(IncomingFeed* feed);
 
   grpc::ServerReadReactor<v1::RaftBatch>* Send(grpc::CallbackServerContext* context,
                                                v1::RaftBatchSummary* summary) override;
@@ -86,6 +111,7 @@ class PeerService final : public v1::RaftTransport::CallbackService {
   FileSystem* const file_system_;
   const std::function<void()> start_again_;
   Gate gate_;
+  std::atomic<uint64_t> opening_{0};  // differs for each log of this process
   IncomingStreams streams_;
   Pace pace_;
   std::mutex wait_mutex_;

@@ -2,6 +2,7 @@
 
 #include <map>
 #include <mutex>
+#include <optional>
 
 #include "common/status.h"
 #include "replication/peer_service.h"
@@ -9,7 +10,7 @@
 
 namespace terrane::replication {
 
-class TransportSwitch::Impl final : public v1::RaftTransport::CallbackService {
+class TransportSwitch::Impl final : public v1::RaftTransport::CallbackService, public frames::FeedReceiver {
  public:
   void Expect(std::string cluster, std::function<void(const ForeignCall&)> on_foreign) {
     cluster_ = std::move(cluster);
@@ -26,6 +27,21 @@ class TransportSwitch::Impl final : public v1::RaftTransport::CallbackService {
     const auto removed = groups_.extract(group);
     lock.unlock();
     if (removed) removed.mapped().calls->Close(std::chrono::milliseconds(0));
+  }
+
+  std::string_view feed_method() const override { return IncomingFeed::kMethod; }
+
+  Take OpenFeed() override {
+    return [this, feed = IncomingFeed()](std::string_view message) mutable {
+      if (!feed.Parse(message)) return false;
+      if (on_foreign_ && feed.batch().cluster() != cluster_) {
+        on_foreign_({feed.batch().cluster(), feed.batch().to(), feed.address()});
+      } else if (const std::optional<Group> group = Enter(feed.batch().group())) {
+        group->service->TakeBatch(&feed);
+        group->calls->End();
+      }
+      return true;
+    };
   }
 
   grpc::ServerReadReactor<v1::RaftBatch>* Send(grpc::CallbackServerContext* context, v1::RaftBatchSummary*) override {
@@ -61,19 +77,26 @@ class TransportSwitch::Impl final : public v1::RaftTransport::CallbackService {
     });
   }
 
-  // The result lives until the call has ended.
-  PeerService* Find(const std::string& group, grpc::CallbackServerContext* context) {
-    std::lock_guard lock(mutex_);
-    const auto found = groups_.find(group);
-    if (found == groups_.end() || !found->second.calls->Begin()) return nullptr;
-    found->second.calls->EndWith(context);
-    return found->second.service;
-  }
-
   struct Group {
     PeerService* service = nullptr;
     std::shared_ptr<rpc::RoleCalls> calls;
   };
+
+  // The service lives until the call is ended.
+  std::optional<Group> Enter(const std::string& group) {
+    std::lock_guard lock(mutex_);
+    const auto found = groups_.find(group);
+    if (found == groups_.end() || !found->second.calls->Begin()) return std::nullopt;
+    return found->second;
+  }
+
+  // The result lives until the call has ended.
+  PeerService* Find(const std::string& name, grpc::CallbackServerContext* context) {
+    const std::optional<Group> group = Enter(name);
+    if (!group) return nullptr;
+    group->calls->EndWith(context);
+    return group->service;
+  }
 
   std::string cluster_;
   std::function<void(const ForeignCall&)> on_foreign_;

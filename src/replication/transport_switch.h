@@ -30,7 +30,7 @@ class TransportSwitch {
 
   // The service RaftTransport for all groups.
   grpc::Service* service();
-  // Ends the streams of all other clusters, and reports each. `on_foreign` must not block. Call it before the server starts.
+  // Refuses what other clusters send, and reports it. `on_foreign` must not block. Call it before the server starts.
   void Expect(std::string cluster, std::function<void(const ForeignCall&)> on_foreign);
   // Called by a transport that has this object in its options.
   void Add(const std::string& group, PeerService* service);

@@ -10,6 +10,7 @@
 
 #include "common/call_counter.h"
 #include "common/status.h"
+#include "frames/feed.h"
 #include "frames/server.h"
 #include "frames/sockets.h"
 #include "rpc/admission.h"
@@ -92,7 +93,7 @@ void SetArguments(grpc::ServerBuilder& builder) {
 
 // Opens the port itself, and gives gRPC the connections that do not begin with frames.
 absl::StatusOr<std::unique_ptr<frames::Server>> ServeFrames(const ServerOptions& options, frames::OpenPort port,
-                                                            frames::Gate* gate,
+                                                            frames::Gate* gate, frames::Server* feeds,
                                                             grpc::experimental::ExternalConnectionAcceptor* others) {
   frames::ServerOptions server{.loops = options.loops,
                                .methods = options.methods,
@@ -100,14 +101,23 @@ absl::StatusOr<std::unique_ptr<frames::Server>> ServeFrames(const ServerOptions&
                                .hybrid_clock = options.hybrid_clock,
                                .counter = options.counter,
                                .tls = nullptr,
-                               .pass_on = [others](int listener, int connection) {
-                                 grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters parameters;
-                                 parameters.listener_fd = listener;
-                                 parameters.fd = connection;
-                                 others->HandleNewConnection(&parameters);
-                               }};
+                               .pass_on =
+                                   [others](int listener, int connection) {
+                                     grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters parameters;
+                                     parameters.listener_fd = listener;
+                                     parameters.fd = connection;
+                                     others->HandleNewConnection(&parameters);
+                                   },
+                               .feeds = feeds};
   TERRANE_ASSIGN_OR_RETURN(server.tls, TlsOfServer(options.tls));
   return std::make_unique<frames::Server>(std::move(server), std::move(port.sockets));
+}
+
+frames::FeedReceiver* FeedReceiverAmong(const std::vector<grpc::Service*>& services) {
+  for (grpc::Service* const service : services) {
+    if (auto* const receiver = dynamic_cast<frames::FeedReceiver*>(service)) return receiver;
+  }
+  return nullptr;
 }
 
 struct Server::Impl {
@@ -116,7 +126,10 @@ struct Server::Impl {
   std::unique_ptr<PeerGate> gate;  // null: only this process reaches the server
   std::shared_ptr<grpc::ServerCredentials> credentials;
   std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor;  // null: gRPC has the port
-  std::unique_ptr<frames::Server> frames;                                    // uses acceptor
+  // Feeds have a loop to themselves, so that requests cannot delay a heartbeat.
+  std::unique_ptr<frames::Loops> loop_of_feeds;
+  std::unique_ptr<frames::Server> feeds;
+  std::unique_ptr<frames::Server> frames;  // uses acceptor and feeds
   std::string address;
   int port = 0;
   std::unique_ptr<grpc::Server> server;  // null: this server is a part of a SharedListener
@@ -158,7 +171,9 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& optio
   }
   interceptors.push_back(GuardCalls(impl->gate.get(), &builder));
   builder.experimental().SetInterceptorCreators(std::move(interceptors));
-  const bool shares = listens && options.methods != nullptr && !options.address.starts_with("unix:");
+  frames::FeedReceiver* const receiver = FeedReceiverAmong(services);
+  const bool shares =
+      listens && (options.methods != nullptr || receiver != nullptr) && !options.address.starts_with("unix:");
   frames::OpenPort port;
   if (shares) {
     absl::StatusOr<frames::OpenPort> opened = frames::Listen(options.address);
@@ -178,9 +193,19 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& optio
   }
   if (auto* const health = impl->server->GetHealthCheckService(); health != nullptr)
     health->SetServingStatus(options.serving && !options.starting);
+  if (shares && receiver != nullptr) {
+    impl->loop_of_feeds = std::make_unique<frames::Loops>("feeds", 1);
+    frames::ServerOptions feeds{.loops = impl->loop_of_feeds.get(),
+                                .gate = impl->gate.get(),
+                                .serve = std::bind_front(frames::ServeFeed, receiver)};
+    TERRANE_ASSIGN_OR_RETURN(feeds.tls, TlsOfServer(options.tls));
+    impl->feeds = std::make_unique<frames::Server>(std::move(feeds), std::vector<int>());
+  }
   if (shares) {
-    TERRANE_ASSIGN_OR_RETURN(impl->frames,
-                             ServeFrames(options, std::move(port), impl->gate.get(), impl->acceptor.get()));
+    ServerOptions of_frames = options;
+    if (options.methods == nullptr) of_frames.loops = impl->loop_of_feeds.get();
+    TERRANE_ASSIGN_OR_RETURN(impl->frames, ServeFrames(of_frames, std::move(port), impl->gate.get(), impl->feeds.get(),
+                                                       impl->acceptor.get()));
   }
   impl->address = impl->port == 0 ? options.address
                                   : StrCat(options.address.substr(0, options.address.rfind(':')), ":", impl->port);
@@ -224,6 +249,8 @@ void Server::Shutdown(std::chrono::milliseconds grace) {
   impl_->server->Shutdown(SystemDeadline(until));
   impl_->server->Wait();
   frames.join();
+  // Last, because running writes need the answers of other replicas.
+  if (impl_->feeds != nullptr) impl_->feeds->Shutdown(until);
 }
 
 }  // namespace terrane::rpc

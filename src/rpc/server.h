@@ -77,7 +77,8 @@ struct ServerOptions {
 // Thread-safe.
 class Server {
  public:
-  // Returns a server that is listening. The services must outlive it. kInvalidArgument: the address or the credentials
+  // Returns a server that is listening. The services must outlive it. One of them may also be a
+  // frames::FeedReceiver. kInvalidArgument: the address or the credentials
   // are wrong. kUnavailable: it cannot listen, mostly because the port is in use.
   static absl::StatusOr<std::unique_ptr<Server>> Start(const ServerOptions& options,
                                                        const std::vector<grpc::Service*>& services);

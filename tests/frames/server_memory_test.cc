@@ -17,7 +17,7 @@ constexpr size_t kMiB = size_t{1} << 20;
 class PipeliningClient {
  public:
   explicit PipeliningClient(const std::string& address)
-      : stream_(OpenStream(address, nullptr, "", Clock::System()->Now() + std::chrono::seconds(30)).value()) {}
+      : stream_(OpenStream(address, nullptr, "", {Clock::System()->Now() + std::chrono::seconds(30)}).value()) {}
 
   // False: the server has closed the connection.
   bool Send(std::string_view bytes) {

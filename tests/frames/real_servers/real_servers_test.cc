@@ -46,7 +46,7 @@ class RealServerTest : public ::testing::Test {
     return StrCat("127.0.0.1:", local_cluster::ChooseFreePorts(1, random).value().front());
   }
   Stream Connect() const {
-    auto stream = OpenStream(node_.address(), nullptr, "", Clock::System()->Now() + std::chrono::seconds(10));
+    auto stream = OpenStream(node_.address(), nullptr, "", {Clock::System()->Now() + std::chrono::seconds(10)});
     EXPECT_TRUE(stream.ok()) << stream.status();
     return *std::move(stream);
   }

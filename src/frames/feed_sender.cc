@@ -1,0 +1,67 @@
+#include "frames/feed_sender.h"
+
+#include <poll.h>
+
+#include <array>
+#include <utility>
+
+#include "common/status.h"
+#include "frames/sockets.h"
+
+namespace terrane::frames {
+namespace {
+
+constexpr std::chrono::seconds kTimeToOpenFeed{2};
+constexpr std::chrono::milliseconds kBetweenChecks{20};
+
+}  // namespace
+
+absl::StatusOr<FeedSender> FeedSender::Open(const Options& options) {
+  // Before it connects, so that a change meanwhile counts as a move.
+  std::shared_ptr<const HostAddresses::List> addresses;
+  if (HasHostName(options.address)) {
+    TERRANE_ASSIGN_OR_RETURN(addresses, HostAddresses::OfProcess().Await(HostOf(options.address),
+                                                                         Clock::System()->Now() + 10 * kBetweenChecks));
+  }
+  TERRANE_ASSIGN_OR_RETURN(Stream stream,
+                           OpenStream(options.address, options.tls, options.host,
+                                      {Clock::System()->Now() + kTimeToOpenFeed, options.stop}, Use::kFeed));
+  return FeedSender(options, std::move(stream), std::move(addresses));
+}
+
+bool FeedSender::IsAlive() {
+  const MonotonicTime now = Clock::System()->Now();
+  if (now - checked_ < kBetweenChecks) return true;
+  checked_ = now;
+  std::array<char, 1024> receipts;
+  for (int got = 1; got != 0;) {
+    got = stream_.Read(receipts.data(), receipts.size());
+    if (got < 0) return false;
+    if (got > 0) unanswered_since_.reset();
+  }
+  if (now - unanswered_since_.value_or(now) > options_.silence) return false;
+  return addresses_ == nullptr || !HasMoved(*addresses_, *HostAddresses::OfProcess().Known(
+                                                             HostOf(options_.address), HostAddresses::kWhileConnected));
+}
+
+bool FeedSender::Add(const google::protobuf::MessageLite& message) {
+  outbox_.Add({.kind = Kind::kRequest, .call = 1}, message);
+  // The outbox would let later messages pass a long one.
+  return outbox_.bytes() <= kPieceBytes || Flush();
+}
+
+bool FeedSender::Flush() {
+  for (std::string_view next = outbox_.Next(); !next.empty(); next = outbox_.Next()) {
+    if (!unanswered_since_) unanswered_since_ = Clock::System()->Now();
+    const int sent = stream_.Write(next);
+    if (sent < 0) return false;
+    outbox_.Written(static_cast<size_t>(sent));
+    if (sent > 0) continue;
+    pollfd socket{stream_.fd(), static_cast<short>(stream_.wants_write() ? POLLOUT : POLLIN), 0};
+    poll(&socket, 1, static_cast<int>(kBetweenChecks.count()));
+    if ((options_.stop != nullptr && *options_.stop) || !IsAlive()) return false;
+  }
+  return true;
+}
+
+}  // namespace terrane::frames
