@@ -239,13 +239,23 @@ class IndexKey::Entry {
   size_t bytes_ = 0;
 };
 
+bool IndexKey::MayRead(const Field& field) const {
+  const std::string_view name = field.name.substr(0, field.name.find('.'));
+  if (std::ranges::find(read_names_, name) != read_names_.end()) return true;
+  if (kind_ == Kind::kWildcard) return wildcard_.MayCoverWithin(name);
+  return kind_ == Kind::kText && text_.weights.contains("$**") && !field.value.IsNumber() &&
+         field.value.type() != Type::kDate && field.value.type() != Type::kBool;
+}
+
 bool IndexKey::SeesNoChange(std::string_view before, std::string_view after) const {
-  if (filter_ || (kind_ != Kind::kPlain && kind_ != Kind::kHashed)) return false;
-  return std::ranges::all_of(parts_, [&](const Part& part) {
-    const std::string_view name = std::string_view(part.path).substr(0, part.path.find('.'));
-    const std::optional<ValueView> old = FindDirect(before, name), now = FindDirect(after, name);
-    return old && now ? old->type() == now->type() && old->bytes() == now->bytes() : !old && !now;
-  });
+  Fields::Iterator old = Fields(before).begin(), now = Fields(after).begin();
+  for (;; ++old, ++now) {
+    while (old != std::default_sentinel && !MayRead(*old)) ++old;
+    while (now != std::default_sentinel && !MayRead(*now)) ++now;
+    if (old == std::default_sentinel || now == std::default_sentinel)
+      return old == std::default_sentinel && now == std::default_sentinel;
+    if (old->element != now->element) return false;
+  }
 }
 
 absl::StatusOr<IndexKey::Entries> IndexKey::EntriesOf(std::string_view document) const {

@@ -183,7 +183,24 @@ absl::StatusOr<IndexKey> IndexKey::Parse(std::string_view key, bool sparse, std:
   }
   index.listed_key_ = key;
   TERRANE_RETURN_IF_ERROR(index.SetSearchOptions(search_options));
+  for (const Part& part : index.parts_) index.NoteRead(part.path);
+  for (const auto& [path, weight] : index.text_.weights) index.NoteRead(path);
+  if (index.kind_ == Kind::kText) index.NoteRead(index.text_.language_field);
+  if (!filter.empty()) index.NoteReadsOfFilter(filter);
   return index;
+}
+
+void IndexKey::NoteRead(std::string_view path) {
+  const std::string_view name = path.substr(0, path.find('.'));
+  if (std::ranges::find(read_names_, name) == read_names_.end()) read_names_.emplace_back(name);
+}
+
+void IndexKey::NoteReadsOfFilter(std::string_view filter) {
+  for (const Field& field : Fields(filter)) {
+    NoteRead(field.name);
+    if (field.name != "$and" && field.name != "$or") continue;
+    for (const Field& part : Fields(field.value.AsDocument())) NoteReadsOfFilter(part.value.AsDocument());
+  }
 }
 
 Value IndexKey::Hashed(ValueView value) {

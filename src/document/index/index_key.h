@@ -132,6 +132,10 @@ class IndexKey {
  private:
   class Entry;
   absl::Status AddPart(const Field& field, std::string_view wildcard_projection);
+  void NoteRead(std::string_view path);
+  void NoteReadsOfFilter(std::string_view filter);
+  // Whether the entries may depend on this field of a document's top level.
+  bool MayRead(const Field& field) const;
   // search_parts.cc
   absl::Status AddSearchPart(const Field& field);
   absl::Status AddTextPart(std::string_view path);
@@ -149,6 +153,7 @@ class IndexKey {
   TextFields text_;
   Grid grid_;
   uint32_t derived_parts_ = 0;
+  std::vector<std::string> read_names_;  // the first components of all paths without a wildcard
   std::string default_name_;
   std::string listed_key_;
   std::string listed_options_;

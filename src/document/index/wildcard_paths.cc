@@ -41,6 +41,7 @@ class WildcardPaths::Walk {
   absl::Status AddFields(std::string_view document, const std::string& prefix) {
     for (const Field& field : Fields(document)) {
       if (field.name.empty() || field.name.find('.') != field.name.npos) continue;  // no covered path names it
+      if (prefix.empty() && !paths_.MayCoverWithin(field.name)) continue;
       const std::string path = StrCat(prefix, field.name);
       TERRANE_RETURN_IF_ERROR(field.value.type() == Type::kArray ? AddElements(path, field.value.AsDocument())
                                                                  : AddValue(path, field.value));
@@ -119,6 +120,11 @@ bool WildcardPaths::Covers(std::string_view path) const {
   if (HasEmptyComponent(path) || path.size() > kWildcardValueBytes) return false;
   if (!included_.empty()) return std::ranges::any_of(included_, contains);
   return (has_id_ || !IsAtOrBelow(path, "_id")) && std::ranges::none_of(excluded_, contains);
+}
+
+bool WildcardPaths::MayCoverWithin(std::string_view name) const {
+  const auto is_within = [name](const std::string& path) { return IsAtOrBelow(path, name); };
+  return included_.empty() ? std::ranges::count(excluded_, name) == 0 : std::ranges::any_of(included_, is_within);
 }
 
 uint32_t WildcardPaths::ArrayBits(std::string_view path) {

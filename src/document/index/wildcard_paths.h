@@ -22,6 +22,8 @@ class WildcardPaths {
   static absl::StatusOr<WildcardPaths> Parse(std::string_view wildcard, std::string_view projection);
 
   bool Covers(std::string_view path) const;
+  // Whether a covered path may begin with this field of the top level.
+  bool MayCoverWithin(std::string_view name) const;
   // For IndexKey::Entries::array_fields: if none of these bits is set, no document has an array on the path.
   static uint32_t ArrayBits(std::string_view path);
 
