@@ -12,8 +12,8 @@ namespace terrane::shard {
 namespace v1 = terrane::v1;
 
 void UsePatches(const storage::ReadView& view, CopyId copy, google::protobuf::RepeatedPtrField<v1::Change>* changes) {
-  // Below this size, a document and its patch need the same page of the log.
-  constexpr size_t kLeastPatchedBytes = 4096;
+  // Below this size, a patch costs more time than it saves bytes.
+  constexpr size_t kLeastPatchedBytes = 1024;
   constexpr size_t kDocumentPerPatch = 4;
   const auto is_worth = [](const v1::Change& change) {
     return change.document().size() >= kLeastPatchedBytes && !change.added();
