@@ -8,9 +8,11 @@ AskedCollation AskedCollation::OfFilter(std::string_view filter) {
 }
 
 std::string AskedCollation::InFilter(std::string_view filter) const {
-  if (!named || FindDirect(filter, document::kCollationOperator)) return std::string(filter);
+  if (!named) return std::string(filter);
   Builder collated;
-  for (const Field& field : Fields(filter)) collated.AppendElement(field.element);
+  for (const Field& field : Fields(filter)) {
+    if (field.name != document::kCollationOperator) collated.AppendElement(field.element);
+  }
   return collated.Append(document::kCollationOperator, named->Spec()).Finish();
 }
 

@@ -268,6 +268,9 @@ TEST_F(PipelinesTest, FollowsACollationWhateverShardKeyAndIndexesSay) {
       NumberAt(client_->Call("{'count': 'c', 'query': {'k': 'Ulm'}, 'collation': {'locale': 'de', 'strength': 1}}"),
                "n"),
       3);
+  const std::string with_own_collation = "{'k': 'Ulm', '$collation': {'locale': 'de', 'strength': 1}}";
+  EXPECT_EQ(NumberAt(client_->Call("{'count': 'c', 'query': " + with_own_collation + "}"), "n"), 3);
+  EXPECT_EQ(NumberAt(client_->Call("{'count': 'c', 'query': " + with_own_collation + any_case + "}"), "n"), 2);
   EXPECT_THAT(Run("{'distinct': 'c', 'key': 'v'" + any_case + "}"), HasSubstr("['a', 'b', 'C']"));
   EXPECT_EQ(Results("c", "{'$group': {'_id': '$k'}}, {'$count': 'n'}", any_case), "{'n': 2}");
   EXPECT_EQ(
