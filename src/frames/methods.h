@@ -41,6 +41,7 @@ class ShardPrepareRequest;
 class ShardResolveRequest;
 class ShardScanRequest;
 class ShardSortedRequest;
+class ShardWriteRequest;
 class StatementRequest;
 class UpdateManyRequest;
 class UpdateRequest;
@@ -87,6 +88,8 @@ template <>
 inline constexpr uint16_t kMethodOf<v1::ShardPrepareRequest> = 16;
 template <>
 inline constexpr uint16_t kMethodOf<v1::ShardResolveRequest> = 17;
+template <>
+inline constexpr uint16_t kMethodOf<v1::ShardWriteRequest> = 18;
 template <>
 inline constexpr uint16_t kMethodOf<v1::FindOneRequest> = 32;
 template <>

@@ -61,12 +61,13 @@ class Command {
   std::vector<std::string_view> Statements(std::string_view field,
                                            std::optional<std::string_view> other = std::nullopt);
 
-  // Gives a write the RetryId of the statement with this index, if the client may send the command again.
-  template <typename Write>
-  void SetRetry(size_t index, Write* write) const {
-    if (!transaction_number) return;
-    write->mutable_retry()->set_session(session.data(), session.size());
-    write->mutable_retry()->set_statement((*transaction_number << kIndexBits) + static_cast<int64_t>(index));
+  // That of the statement with this index, if the client may send the command again.
+  std::optional<v1::RetryId> RetryOf(size_t index) const {
+    if (!transaction_number) return std::nullopt;
+    v1::RetryId retry;
+    retry.set_session(session.data(), session.size());
+    retry.set_statement((*transaction_number << kIndexBits) + static_cast<int64_t>(index));
+    return retry;
   }
 
   // Awaits one of the proxy's handlers.

@@ -1,68 +1,21 @@
-// Commands are coroutines. They run on the loop of their connection, and wait without blocking it.
-//
-// GCC 12 destroys some temporaries of a co_await expression twice. So lambdas in such an expression capture only
-// references, and aggregates get a name before it.
+// Commands are coroutines (common/task.h). They run on the loop of their connection, and wait without blocking it.
 #pragma once
 
 #include <coroutine>
-#include <cstdlib>
 #include <utility>
 
 #include "absl/status/status.h"
+#include "common/task.h"
 #include "frames/call.h"
 #include "frames/loop.h"
 
 namespace terrane::mongo {
 
-// Begins at once, and ends with a status. Its caller must await it.
-class [[nodiscard]] Task {
- public:
-  struct Promise;
-  using promise_type = Promise;
-  using Handle = std::coroutine_handle<Promise>;
-  struct ResumeCaller : std::suspend_always {
-    std::coroutine_handle<> await_suspend(Handle ended) noexcept { return ended.promise().caller; }
-  };
-  struct Promise {
-    Task get_return_object() { return Task(Handle::from_promise(*this)); }
-    std::suspend_never initial_suspend() { return {}; }
-    ResumeCaller final_suspend() noexcept { return {}; }
-    void return_value(absl::Status value) { status = std::move(value); }
-    void unhandled_exception() { std::abort(); }
-
-    absl::Status status;
-    std::coroutine_handle<> caller = std::noop_coroutine();
-  };
-
-  Task(Task&& other) noexcept : handle_(std::exchange(other.handle_, nullptr)) {}
-  ~Task() {
-    if (handle_) handle_.destroy();
-  }
-
-  bool await_ready() const { return handle_.done(); }
-  void await_suspend(std::coroutine_handle<> caller) { handle_.promise().caller = caller; }
-  absl::Status await_resume() { return std::move(handle_.promise().status); }
-
- private:
-  explicit Task(Handle handle) : handle_(handle) {}
-  Handle handle_;
-};
+using Task = terrane::Task<>;
 
 inline Task Ended(absl::Status status) {
   co_return status;
 }
-
-// A coroutine that no caller awaits. It frees itself.
-struct Detached {
-  struct Promise {
-    Detached get_return_object() { return {}; }
-    std::suspend_never initial_suspend() { return {}; }
-    std::suspend_never final_suspend() noexcept { return {}; }
-    void return_void() {}
-    void unhandled_exception() { std::abort(); }
-  };
-  using promise_type = Promise;
-};
 
 // Awaits a function with a callback: `co_await UntilDone([&](frames::Done done) { ... })` yields the status that `done`
 // gets, on any thread.
@@ -95,11 +48,5 @@ class UntilDone {
   std::coroutine_handle<> waiting_;  // null while start_ runs
   bool done_ = false;
 };
-
-#define TERRANE_CO_RETURN_IF_ERROR(expr)                \
-  do {                                                  \
-    absl::Status terrane_status = (expr);               \
-    if (!terrane_status.ok()) co_return terrane_status; \
-  } while (false)
 
 }  // namespace terrane::mongo

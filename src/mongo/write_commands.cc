@@ -66,7 +66,7 @@ absl::Status ReadFindAndModify(Command& command, v1::FindAndModifyRequest* reque
   request->set_return_new(arguments.Flag("new"));
   request->set_upsert(arguments.Flag("upsert"));
   request->set_durable(command.durable);
-  command.SetRetry(0, request);
+  if (std::optional<v1::RetryId> retry = command.RetryOf(0)) *request->mutable_retry() = *std::move(retry);
   const bool removes = arguments.Flag("remove");
   if (removes == arguments.Any("update").has_value() || (removes && (request->upsert() || request->return_new()))) {
     return Error(Code::kFailedToParse, "findAndModify needs either update, or remove: true without new and upsert");

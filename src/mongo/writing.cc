@@ -1,6 +1,7 @@
 #include "mongo/writing.h"
 
 #include <algorithm>
+#include <map>
 #include <span>
 
 #include "document/reference.h"
@@ -8,12 +9,11 @@
 #include "mongo/admin.h"
 #include "mongo/find_options.h"
 #include "mongo/id_index.h"
-#include "rpc/part_status.h"
+#include "proxy/write/write_list.h"
 
 namespace terrane::mongo {
 namespace {
 
-using Handlers = proxy::DocumentHandlers;
 using Statement = v1::BulkOperation;
 
 // The statements of one call. Preparing more would delay the other connections of the loop.
@@ -43,13 +43,6 @@ absl::Status CheckId(const Statement& statement) {
   return absl::OkStatus();
 }
 
-// A collection that is gone may have been renamed, with a part of the changes. So the client must not hear that nothing
-// has matched.
-absl::Status AfterChanges(const absl::Status& status) {
-  if (!IsMissingCollection(status)) return status;
-  return Error(Code::kQueryPlanKilled, "the collection was dropped or renamed after a part of the changes");
-}
-
 class Writer {
  public:
   Writer(Command* command, const Writes& writes, WriteTally* tally)
@@ -62,7 +55,7 @@ class Writer {
     const Statement& first = statements_[next_];
 
     if (absl::Status wrong = CheckId(first); !wrong.ok()) return Ended(EndOne(wrong));
-    return long_ids_.Concern(first) ? RunWithLongId(first) : Run(first);
+    return long_ids_.Concern(first) ? RunWithLongId(first) : Run(NextPart());
   }
 
   // Nothing matches, because the collection does not exist.
@@ -74,22 +67,43 @@ class Writer {
   }
 
  private:
-  Task Run(const Statement& first) {
-    if (ChangesMany(first)) return first.has_update() ? UpdateMany(first.update()) : DeleteMany(first.remove());
-    if (writes_.sorts.contains(next_)) return ChangeFirst(first);
-    const std::span<const Statement> part = NextPart();
-    if (first.has_insert() && (part.size() == 1 || !tally_.ordered())) return InsertInAnyOrder(part);
-    if (part.size() > 1) return Bulk(part);
-    return first.has_update()    ? UpdateOne(first.update())
-           : first.has_replace() ? ReplaceOne(first.replace())
-                                 : DeleteOne(first.remove());
+  Task Run(std::span<const Statement> part) {
+    const std::string only_id = Object("_id", 1).Finish();
+    std::map<size_t, std::string> sorts(writes_.sorts.lower_bound(next_),
+                                        writes_.sorts.lower_bound(next_ + part.size()));
+    proxy::WriteList list{.collection = command_.collection,
+                          .retry = command_.RetryOf(writes_.first_index + next_),
+                          .durable = command_.durable,
+                          .ordered = tally_.ordered(),
+                          .keeps_misses = part.size() > 1 && !part[0].has_insert(),
+                          .is_timed = true};
+    list.statements.reserve(part.size());
+    for (const Statement& statement : part) list.statements.push_back(proxy::StatementOf(statement));
+    for (auto& [index, sort] : sorts) {
+      FitNaturalOrder(command_, &sort);
+      proxy::ListedStatement& sorted = list.statements[index - next_];
+      sorted.returns = true;
+      sorted.projection = only_id;
+      sorted.sort = sort;
+    }
+    proxy::WriteAnswer answer;
+    const absl::Status status = co_await command_.Call(&proxy::DocumentHandlers::Write, list, &answer);
+    // A view refuses each statement, not the command.
+    const bool is_of_first =
+        (part.size() == 1 && !part[0].has_insert()) || CodeOf(status) == Code::kCommandNotSupportedOnView;
+    if (!status.ok()) co_return is_of_first ? EndOne(status) : status;
+    for (const proxy::WriteOutcome& outcome : answer.outcomes) {
+      TERRANE_CO_RETURN_IF_ERROR(Count(outcome));
+      ++next_;
+    }
+    co_return absl::OkStatus();
   }
 
   Task RunWithLongId(const Statement& statement) {
     const absl::Status tried = co_await long_ids_.Before(statement);
     if (!tried.ok()) co_return EndOne(tried);
     const size_t upserts = tally_.upserts();
-    TERRANE_CO_RETURN_IF_ERROR(co_await Run(statement));
+    TERRANE_CO_RETURN_IF_ERROR(co_await Run(statements_.subspan(next_, 1)));
     if (tally_.stopped() || (!statement.has_insert() && tally_.upserts() == upserts)) co_return absl::OkStatus();
     co_return co_await long_ids_.AfterSuccess();
   }
@@ -98,21 +112,9 @@ class Writer {
     size_t end = next_ + 1;
     for (size_t bytes = 0; end < statements_.size() && end - next_ < kMostInOneCall; ++end) {
       bytes += statements_[end - 1].ByteSizeLong();
-      if (bytes >= kBytesInOneCall || writes_.sorts.contains(end) || ChangesMany(statements_[end]) ||
-          !CheckId(statements_[end]).ok() || long_ids_.Concern(statements_[end]))
-        break;
+      if (bytes >= kBytesInOneCall || !CheckId(statements_[end]).ok() || long_ids_.Concern(statements_[end])) break;
     }
     return statements_.subspan(next_, end - next_);
-  }
-
-  template <typename Write>
-  Write NewRequest() const {
-    Write request;
-    request.set_collection(command_.collection);
-    request.set_durable(command_.durable);
-    command_.SetRetry(writes_.first_index + next_, &request);
-    if constexpr (requires { request.search(); }) *request.mutable_search() = statements_[next_].search();
-    return request;
   }
 
   // Ends a statement that had a call of its own. Returns the error if it concerns the whole command.
@@ -124,136 +126,26 @@ class Writer {
     ++next_;
     return absl::OkStatus();
   }
-  template <typename Response>
-  absl::Status EndUpdate(const absl::Status& status, const Response& response) {
-    if (status.ok()) tally_.CountUpdate(next_, response.matched(), response.modified(), response.upserted_id());
-    return EndOne(status);
-  }
-  // A view refuses each statement, not the command.
-  absl::Status EndRefusedPart(const absl::Status& error) {
-    return CodeOf(error) == Code::kCommandNotSupportedOnView ? EndOne(error) : error;
-  }
-
-  // As EndOne(), for a statement that has failed in a call with others.
-  absl::Status FailInPart(int place, const absl::Status& error) {
-    if ((command_.transaction_number || command_.cancelled()) && IsRetryable(CodeOf(error))) return error;
-    const size_t index = next_ + static_cast<size_t>(place);
-    tally_.Fail(index, error, statements_[index].insert());
-    return absl::OkStatus();
-  }
-
-  Task InsertInAnyOrder(std::span<const Statement> part) {
-    auto request = NewRequest<v1::InsertRequest>();
-    request.set_without_ids(true);
-    for (const Statement& statement : part) request.add_documents(statement.insert());
-    v1::InsertResponse response;
-    const absl::Status status = co_await command_.Call(&Handlers::Insert, request, &response);
-    if (!status.ok()) co_return EndRefusedPart(status);
-    tally_.CountInserts(response.inserted());
-    for (const v1::WriteError& error : response.errors())
-      TERRANE_CO_RETURN_IF_ERROR(FailInPart(error.index(), rpc::StatusOfPart(error)));
-    next_ += part.size();
-    co_return absl::OkStatus();
-  }
-
-  Task Bulk(std::span<const Statement> part) {
-    auto request = NewRequest<v1::BulkWriteRequest>();
-    request.set_unordered(!tally_.ordered());
-    for (const Statement& statement : part) *request.add_operations() = statement;
-    v1::BulkWriteResponse response;
-    const absl::Status status = co_await command_.Call(&Handlers::BulkWrite, request, &response);
-    if (!status.ok()) co_return EndRefusedPart(status);
-    for (const v1::BulkResult& result : response.results()) {
-      const size_t index = next_ + static_cast<size_t>(result.index());
-      if (result.code() != 0) {
-        TERRANE_CO_RETURN_IF_ERROR(FailInPart(result.index(), rpc::StatusOfPart(result)));
-      } else if (statements_[index].has_insert()) {
-        tally_.CountInserts(1);
-      } else if (statements_[index].has_remove()) {
-        tally_.CountDelete(index, result.deleted());
-      } else {
-        tally_.CountUpdate(index, result.matched(), result.modified(), result.upserted_id());
-      }
+  // Returns the error of the next statement if it concerns the whole command.
+  absl::Status Count(const proxy::WriteOutcome& outcome) {
+    const Statement& statement = statements_[next_];
+    const v1::RetryRecord& counts = outcome.counts;
+    if (outcome.has_begun && IsMissingCollection(outcome.status)) {
+      // It may have been renamed, with a part of the changes. So the client must not hear that nothing has matched.
+      tally_.Fail(next_,
+                  Error(Code::kQueryPlanKilled, "the collection was dropped or renamed after a part of the changes"));
+    } else if (!outcome.status.ok()) {
+      if ((command_.transaction_number || command_.cancelled()) && IsRetryable(CodeOf(outcome.status)))
+        return outcome.status;
+      tally_.Fail(next_, outcome.status, statement.insert());
+    } else if (statement.has_insert()) {
+      tally_.CountInserts(1);
+    } else if (statement.has_remove()) {
+      tally_.CountDelete(next_, counts.deleted());
+    } else {
+      tally_.CountUpdate(next_, counts.matched(), counts.modified(), counts.upserted_id());
     }
-    next_ += static_cast<size_t>(response.results_size());
-    co_return absl::OkStatus();
-  }
-
-  Task UpdateOne(const Statement::Update& statement) {
-    auto request = NewRequest<v1::UpdateRequest>();
-    request.set_filter(statement.filter());
-    request.set_update(statement.update());
-    request.set_upsert(statement.upsert());
-    v1::UpdateResponse response;
-    const absl::Status status = co_await command_.Call(&Handlers::Update, request, &response);
-    co_return EndUpdate(status, response);
-  }
-
-  Task ReplaceOne(const Statement::Replace& statement) {
-    auto request = NewRequest<v1::ReplaceRequest>();
-    request.set_filter(statement.filter());
-    request.set_replacement(statement.replacement());
-    request.set_upsert(statement.upsert());
-    v1::UpdateResponse response;
-    const absl::Status status = co_await command_.Call(&Handlers::Replace, request, &response);
-    co_return EndUpdate(status, response);
-  }
-
-  Task ChangeFirst(const Statement& statement) {
-    auto request = NewRequest<v1::FindAndModifyRequest>();
-    request.set_filter(FilterOf(statement));
-    request.set_sort(writes_.sorts.at(next_));
-    FitNaturalOrder(command_, request.mutable_sort());
-    request.set_projection(Object("_id", 1).Finish());
-    request.set_upsert(MayInsert(statement));
-    statement.has_update() ? request.set_update(statement.update().update())
-                           : request.set_replacement(statement.replace().replacement());
-    if (statement.has_remove()) request.set_remove(true);
-    v1::FindAndModifyResponse response;
-    const absl::Status status = co_await command_.Call(&Handlers::FindAndModify, request, &response);
-    if (!statement.has_remove()) co_return EndUpdate(status, response);
-    if (status.ok()) tally_.CountDelete(next_, response.deleted());
-    co_return EndOne(status);
-  }
-
-  Task DeleteOne(const Statement::Delete& statement) {
-    auto request = NewRequest<v1::DeleteRequest>();
-    request.set_filter(statement.filter());
-    v1::DeleteResponse response;
-    const absl::Status status = co_await command_.Call(&Handlers::Delete, request, &response);
-    if (status.ok()) tally_.CountDelete(next_, response.deleted());
-    co_return EndOne(status);
-  }
-
-  template <typename Handler, typename Write, typename Response>
-  Task InSteps(Handler handler, Write& request, Response* response) {
-    request.set_collection(command_.collection);
-    *request.mutable_search() = statements_[next_].search();
-    do {
-      request.set_resume_token(response->resume_token());
-      const absl::Status status = co_await command_.Call(handler, request, response);
-      if (!status.ok()) co_return request.resume_token().empty() ? status : AfterChanges(status);
-    } while (!response->resume_token().empty());
-    co_return absl::OkStatus();
-  }
-
-  Task UpdateMany(const Statement::Update& statement) {
-    v1::UpdateManyRequest request;
-    request.set_filter(statement.filter());
-    request.set_update(statement.update());
-    request.set_upsert(statement.upsert());
-    v1::UpdateManyResponse response;
-    const absl::Status status = co_await InSteps(&Handlers::UpdateMany, request, &response);
-    co_return EndUpdate(status, response);
-  }
-
-  Task DeleteMany(const Statement::Delete& statement) {
-    v1::DeleteManyRequest request;
-    request.set_filter(statement.filter());
-    v1::DeleteManyResponse response;
-    const absl::Status status = co_await InSteps(&Handlers::DeleteMany, request, &response);
-    if (status.ok()) tally_.CountDelete(next_, response.deleted());
-    co_return EndOne(status);
+    return absl::OkStatus();
   }
 
   Command& command_;

@@ -1,4 +1,4 @@
-// Runs the statements of a write command on command.collection, each kind with the proxy's cheapest method for it.
+// Runs the statements of a write command on command.collection.
 #pragma once
 
 #include <string_view>

@@ -4,71 +4,19 @@
 #include <utility>
 
 #include "common/status.h"
-#include "document/extended_json.h"
+#include "proxy/adapters/api_writes.h"
 #include "proxy/pipeline/distinct_pipeline.h"
 #include "proxy/read/find_plan.h"
 #include "proxy/read/read_statements.h"
 #include "proxy/read/view_reads.h"
 #include "proxy/route/replaced.h"
-#include "proxy/write/bulk_statement.h"
-#include "proxy/write/find_and_modify_statement.h"
-#include "proxy/write/insert_statement.h"
-#include "proxy/write/modify_many_statement.h"
-#include "proxy/write/modify_statement.h"
+#include "proxy/write/list_run.h"
 
 namespace terrane::proxy {
 namespace {
 
 using frames::Call;
 using frames::Done;
-
-template <typename Request>
-absl::Status AddRetryAndSearch(StatementContext& statement, const Request& request, Modification* modification) {
-  statement.SetPatience(request.search());
-  modification->search = request.search();
-  if (request.has_retry()) {
-    TERRANE_RETURN_IF_ERROR(CheckRetryId(request.retry()));
-    modification->retry = request.retry();
-  } else {
-    modification->retry = statement.environment->session->IdOf(statement.own_number);
-  }
-  return absl::OkStatus();
-}
-
-template <typename Request>
-absl::Status AddOptions(StatementContext& statement, const Request& request, absl::StatusOr<Modification>* plan) {
-  TERRANE_RETURN_IF_ERROR(plan->status());
-  TERRANE_RETURN_IF_ERROR(CheckDurable(request.durable()));
-  (*plan)->durable = request.durable();
-  return AddRetryAndSearch(statement, request, &**plan);
-}
-
-// A call of UpdateMany or DeleteMany.
-template <typename Request>
-void Step(StatementContext statement, absl::StatusOr<Modification> plan, const Request& request,
-          std::function<void(absl::Status, StepAnswer)> done) {
-  if (!plan.ok()) return done(plan.status(), {});
-  if (absl::Status bad = AddRetryAndSearch(statement, request, &*plan); !bad.ok()) return done(std::move(bad), {});
-  RunStep(std::move(statement), *std::move(plan), {request.resume_token(), request.first_use()}, std::move(done));
-}
-
-std::string IdInFormat(v1::DocumentFormat format, std::string id) {
-  return format == v1::EXTENDED_JSON && !id.empty() ? document::ToRelaxedJson(id) : std::move(id);
-}
-
-template <typename Request>
-void Modify(StatementContext statement, absl::StatusOr<Modification> plan, const Request& request,
-            v1::UpdateResponse* response, Done done) {
-  if (absl::Status bad = AddOptions(statement, request, &plan); !bad.ok()) return done(bad);
-  RunModification(
-      std::move(statement), *std::move(plan),
-      [response, format = request.format(), done = std::move(done)](absl::Status status, ModifyResult result) {
-        response->set_matched(result.matched);
-        response->set_modified(result.modified);
-        response->set_upserted_id(IdInFormat(format, std::move(result.upserted_id)));
-        done(std::move(status));
-      });
-}
 
 // Takes all pages of a stream for one answer, up to a limit.
 class Gathering final : public FindStream {
@@ -108,7 +56,7 @@ class Gathering final : public FindStream {
   size_t bytes_ = 0;
 };
 
-// Runs a statement, and runs it again if a resharding replaces its collection. The statement keeps its RetryId.
+// Runs a statement, and runs it again if a resharding replaces its collection. Writes do that by themselves.
 template <typename Fn>
 void RunWhereverItIs(StatementContext statement, std::string_view collection, Done done, Fn fn) {
   Done ended = [statement, collection, done = std::move(done), fn](absl::Status status) {
@@ -143,7 +91,6 @@ class EndingStream final : public FindStream {
 template <typename Fn>
 void DocumentHandlers::Open(const Call& call, std::string_view collection, Done done, Fn fn) const {
   StatementContext statement{environment_, nullptr, call.DeadlineOr(environment_->default_deadline), &call};
-  statement.own_number = environment_->session->TakeNumbers(1);
   const MonotonicTime deadline = statement.deadline;
   environment_->catalog->Open(
       collection, deadline,
@@ -155,6 +102,19 @@ void DocumentHandlers::Open(const Call& call, std::string_view collection, Done 
         statement.SetCollection(*std::move(opened));
         RunWhereverItIs(std::move(statement), collection, std::move(done), std::move(fn));
       });
+}
+
+template <typename Request, typename Response>
+void DocumentHandlers::WriteBy(const Call& call, const Request* request, Response* response, Done done) const {
+  Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
+    WhenEnded(RunRequest(std::move(statement), *request, response), std::move(done));
+  });
+}
+
+void DocumentHandlers::Write(const Call& call, const WriteList* list, WriteAnswer* answer, Done done) const {
+  Open(call, list->collection, std::move(done), [=](StatementContext statement, Done done) {
+    WhenEnded(RunWriteList(std::move(statement), *list, answer), std::move(done));
+  });
 }
 
 void DocumentHandlers::Find(const v1::FindRequest* request, std::shared_ptr<FindStream> stream) const {
@@ -208,9 +168,7 @@ void DocumentHandlers::Insert(const Call& call, const v1::InsertRequest* request
                               Done done) const {
   if (request->allow_missing_key()) call.waivers().shard_key = true;
   if (request->bypass_validator()) call.waivers().validator = true;
-  Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
-    RunInsert(std::move(statement), *request, response, std::move(done));
-  });
+  WriteBy(call, request, response, std::move(done));
 }
 
 void DocumentHandlers::FindOne(const Call& call, const v1::FindOneRequest* request, v1::FindOneResponse* response,
@@ -223,84 +181,39 @@ void DocumentHandlers::FindOne(const Call& call, const v1::FindOneRequest* reque
 
 void DocumentHandlers::Update(const Call& call, const v1::UpdateRequest* request, v1::UpdateResponse* response,
                               Done done) const {
-  Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
-    auto plan =
-        PlanModification(*statement.collection, v1::ShardModifyRequest::UPDATE, request->format(), request->filter(),
-                         request->update(), request->multi(), request->upsert(), statement.NowMs());
-    Modify(std::move(statement), std::move(plan), *request, response, std::move(done));
-  });
+  WriteBy(call, request, response, std::move(done));
 }
 
 void DocumentHandlers::Replace(const Call& call, const v1::ReplaceRequest* request, v1::UpdateResponse* response,
                                Done done) const {
-  Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
-    auto plan =
-        PlanModification(*statement.collection, v1::ShardModifyRequest::REPLACE, request->format(), request->filter(),
-                         request->replacement(), false, request->upsert(), statement.NowMs());
-    Modify(std::move(statement), std::move(plan), *request, response, std::move(done));
-  });
+  WriteBy(call, request, response, std::move(done));
 }
 
 void DocumentHandlers::Delete(const Call& call, const v1::DeleteRequest* request, v1::DeleteResponse* response,
                               Done done) const {
-  Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
-    auto plan = PlanModification(*statement.collection, v1::ShardModifyRequest::DELETE, request->format(),
-                                 request->filter(), "", request->multi(), false, statement.NowMs());
-    if (absl::Status bad = AddOptions(statement, *request, &plan); !bad.ok()) return done(bad);
-    RunModification(std::move(statement), *std::move(plan),
-                    [response, done = std::move(done)](absl::Status status, const ModifyResult& result) {
-                      response->set_deleted(result.deleted);
-                      done(std::move(status));
-                    });
-  });
+  WriteBy(call, request, response, std::move(done));
 }
 
 void DocumentHandlers::UpdateMany(const Call& call, const v1::UpdateManyRequest* request,
                                   v1::UpdateManyResponse* response, Done done) const {
-  Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
-    auto plan = PlanModification(*statement.collection, v1::ShardModifyRequest::UPDATE, request->format(),
-                                 request->filter(), request->update(), true, request->upsert(), statement.NowMs());
-    Step(std::move(statement), std::move(plan), *request,
-         [request, response, done = std::move(done)](absl::Status status, StepAnswer answer) {
-           response->set_matched(answer.result.matched);
-           response->set_modified(answer.result.modified);
-           response->set_upserted_id(IdInFormat(request->format(), std::move(answer.result.upserted_id)));
-           response->set_resume_token(std::move(answer.resume_token));
-           done(std::move(status));
-         });
-  });
+  WriteBy(call, request, response, std::move(done));
 }
 
 void DocumentHandlers::DeleteMany(const Call& call, const v1::DeleteManyRequest* request,
                                   v1::DeleteManyResponse* response, Done done) const {
-  Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
-    auto plan = PlanModification(*statement.collection, v1::ShardModifyRequest::DELETE, request->format(),
-                                 request->filter(), "", true, false, statement.NowMs());
-    Step(std::move(statement), std::move(plan), *request,
-         [response, done = std::move(done)](absl::Status status, StepAnswer answer) {
-           response->set_deleted(answer.result.deleted);
-           response->set_resume_token(std::move(answer.resume_token));
-           done(std::move(status));
-         });
-  });
+  WriteBy(call, request, response, std::move(done));
 }
 
 void DocumentHandlers::FindAndModify(const Call& call, const v1::FindAndModifyRequest* request,
                                      v1::FindAndModifyResponse* response, Done done) const {
-  Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
-    auto plan = PlanFindAndModify(*statement.collection, *request, statement.NowMs());
-    if (absl::Status bad = AddOptions(statement, *request, &plan); !bad.ok()) return done(std::move(bad));
-    RunFindAndModify(std::move(statement), *std::move(plan), *request, response, std::move(done));
-  });
+  WriteBy(call, request, response, std::move(done));
 }
 
 void DocumentHandlers::BulkWrite(const Call& call, const v1::BulkWriteRequest* request, v1::BulkWriteResponse* response,
                                  Done done) const {
   if (request->writer() != 0) call.waivers().shard_key = true;
   if (request->bypass_validator()) call.waivers().validator = true;
-  Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
-    RunBulk(std::move(statement), *request, response, std::move(done));
-  });
+  WriteBy(call, request, response, std::move(done));
 }
 
 void DocumentHandlers::Count(const Call& call, const v1::CountRequest* request, v1::CountResponse* response,

@@ -12,6 +12,8 @@
 namespace terrane::proxy {
 
 struct StatementEnvironment;
+struct WriteAnswer;
+struct WriteList;
 
 // After the name of a database, it stands for no collection. A pipeline over it must begin with $documents.
 inline constexpr std::string_view kWithoutCollection = ".$cmd.aggregate";
@@ -29,6 +31,8 @@ class DocumentHandlers {
                frames::Done done) const;
   void Distinct(const frames::Call& call, const v1::DistinctRequest* request, v1::DistinctResponse* response,
                 frames::Done done) const;
+  // Any write (write/list_run.h). The writes below are its forms in the API.
+  void Write(const frames::Call& call, const WriteList* list, WriteAnswer* answer, frames::Done done) const;
   void Insert(const frames::Call& call, const v1::InsertRequest* request, v1::InsertResponse* response,
               frames::Done done) const;
   void FindOne(const frames::Call& call, const v1::FindOneRequest* request, v1::FindOneResponse* response,
@@ -61,6 +65,8 @@ class DocumentHandlers {
   // Opens the collection, then calls fn(StatementContext, Done).
   template <typename Fn>
   void Open(const frames::Call& call, std::string_view collection, frames::Done done, Fn fn) const;
+  template <typename Request, typename Response>
+  void WriteBy(const frames::Call& call, const Request* request, Response* response, frames::Done done) const;
 
   const StatementEnvironment* const environment_;
 };

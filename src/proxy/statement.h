@@ -35,13 +35,11 @@ class ProxySession {
  public:
   // `session`: 16 random bytes.
   explicit ProxySession(std::string session) : session_(std::move(session)) {}
-  v1::RetryId Take(int64_t statements) { return IdOf(TakeNumbers(statements)); }
   // Returns the first one.
-  int64_t TakeNumbers(int64_t statements) { return next_.fetch_add(statements, std::memory_order_relaxed); }
-  v1::RetryId IdOf(int64_t number) const {
+  v1::RetryId Take(int64_t statements) {
     v1::RetryId retry;
     retry.set_session(session_);
-    retry.set_statement(number);
+    retry.set_statement(next_.fetch_add(statements, std::memory_order_relaxed));
     return retry;
   }
 
@@ -77,7 +75,6 @@ struct StatementContext {
   MonotonicTime deadline;
   const rpc::Call* caller;  // valid until the request is answered
   MonotonicTime began = clock().Now();
-  int64_t own_number = 0;                          // in the proxy's session, for a change that has no RetryId
   uint64_t writer = 0;                             // see v1::WriteGate
   bool patient = false;                            // there is a deadline only for each request to a shard
   std::shared_ptr<PlanCollector> plans = nullptr;  // set: the statement is explained

@@ -1,1 +1,1 @@
-terrane_library(routing DEPS common proto)
+terrane_library(routing DEPS common document proto)

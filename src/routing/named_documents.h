@@ -17,7 +17,12 @@ using DocumentNames = std::vector<std::pair<std::string_view, std::string_view>>
 template <typename Request>
 DocumentNames NamedDocuments([[maybe_unused]] const Request& request) {
   DocumentNames names;
-  if constexpr (std::is_same_v<Request, v1::ShardInsertRequest>) {
+  if constexpr (std::is_same_v<Request, v1::ShardWriteRequest>) {
+    for (const v1::WriteStatement& one : request.statements()) {
+      if (one.scope() != v1::WriteStatement::NAMED) return {};
+      names.emplace_back(one.shard_key(), one.id());
+    }
+  } else if constexpr (std::is_same_v<Request, v1::ShardInsertRequest>) {
     for (const v1::Change& one : request.documents()) names.emplace_back(one.shard_key(), one.id());
   } else if constexpr (std::is_same_v<Request, v1::ShardBulkRequest>) {
     for (const auto& one : request.operations()) names.emplace_back(one.key().shard_key(), one.key().id());

@@ -178,6 +178,22 @@ TEST_F(BulkWriteTest, AnswersInTimeWithWhatIsDone) {
   }
 }
 
+// In the caller's next request they would get other RetryIds, and take effect twice.
+TEST_F(BulkWriteTest, FinishesOperationsThatALostRequestMayHaveDone) {
+  ASSERT_TRUE(Insert({"a"}).ok());
+  {
+    std::lock_guard lock(world_.mutex);
+    a_.lose_answers = 1;
+    a_.after_bulk = [this] {
+      const bool is_first = std::exchange(a_.bulk_operations, 1) > 1;
+      if (is_first) std::promise<void>().get_future().wait_for(1100ms);  // longer than a call works
+    };
+  }
+  auto request = BulkOf({UpdateOf(Id("a")), UpdateOf(Id("a")), UpdateOf(Id("a"))});
+  request.clear_retry();
+  EXPECT_EQ(Text(Run(request, 30s)), "0:0,1,1,0 1:0,1,1,0 2:0,1,1,0");
+}
+
 // Each ends without a call to a shard. The stack must not grow with their number.
 TEST_F(BulkWriteTest, TakesManyOperationsThatCannotMatch) {
   const std::string nothing = Builder().Append("_id", Builder().Append("$in", document::ArrayBuilder())).Finish();

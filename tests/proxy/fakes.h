@@ -178,6 +178,7 @@ class FakeShard final : public v1::ShardDocuments::CallbackService {
   int bulk_requests = 0;
   int bulk_operations = 1000;  // done by one request
   std::function<void()> after_page;
+  std::function<void()> after_bulk;
 
   grpc::ServerUnaryReactor* Insert(grpc::CallbackServerContext* context, const v1::ShardInsertRequest* request,
                                    v1::ShardInsertResponse* response) override {
@@ -348,6 +349,7 @@ class FakeShard final : public v1::ShardDocuments::CallbackService {
         world_->bulk.erase(before);
         if (request->ordered()) break;
       }
+      if (after_bulk) after_bulk();
       return absl::OkStatus();
     });
   }

@@ -13,20 +13,21 @@ constexpr CollectionId kCollection{7};
 constexpr WallTime kNow(1'700'000'000'000);
 const std::vector<KeyRange> kEverything = {{"", std::nullopt}};
 
-Modification Update() {
-  Modification m;
-  m.filter = "filter";
-  m.update = "update";
-  m.multi = true;
-  m.plan.ranges = kEverything;
-  m.retry.set_session("0123456789abcdef");
-  m.retry.set_statement(3);
-  return m;
+Write Update() {
+  Write write;
+  write.statement.set_filter("filter");
+  write.statement.set_update("update");
+  write.plan.ranges = kEverything;
+  return write;
 }
 
 StatementProgress HalfDone() {
   StatementProgress progress;
-  progress.result = {.matched = 30, .modified = 20};
+  progress.retry.set_session("0123456789abcdef");
+  progress.retry.set_statement(3);
+  progress.now_ms = 1000;
+  progress.counts.set_matched(30);
+  progress.counts.set_modified(20);
   progress.left = {{{"g", "m"}, routing::EncodeResume("g", "id"), {}}, {{"t", std::nullopt}, {}, {}}};
   progress.failed = true;
   return progress;
@@ -63,7 +64,7 @@ TEST(JoinedTest, JoinsPiecesIfTheFilterHasNoKeysBetweenThem) {
 }
 
 TEST(StatementTokenTest, RestoresTheFiltersOfLongLists) {
-  Modification m = Update();
+  Write m = Update();
   m.plan.ranges = {{"a", "b"}, {"e", "f"}, {"k", "l"}, {"p", "q"}};
   const auto first = std::make_shared<const std::string>("first");
   const auto second = std::make_shared<const std::string>("second");
@@ -71,7 +72,7 @@ TEST(StatementTokenTest, RestoresTheFiltersOfLongLists) {
   StatementProgress progress;
   progress.left = {
       {{"e", "f"}, routing::EncodeResume("e", "id"), first}, {{"k", "l"}, {}, second}, {{"p", "q"}, {}, second}};
-  const auto resumed = ResumeStatement(TokenOf(kCollection, m, progress, kNow), kCollection, false, kNow, &m);
+  const auto resumed = ResumeStatement(TokenOf(kCollection, m, progress, kNow), kCollection, m, false, kNow);
   ASSERT_TRUE(resumed.ok()) << resumed.status();
   ASSERT_EQ(resumed->left.size(), 3u);
   for (size_t i = 0; i < 3; ++i) {
@@ -83,18 +84,13 @@ TEST(StatementTokenTest, RestoresTheFiltersOfLongLists) {
 
 TEST(StatementTokenTest, RestoresTheProgressAtAnotherProxy) {
   const StatementProgress before = HalfDone();
-  Modification first = Update();
-  first.plan.now_ms = 1000;
-  const std::string token = TokenOf(kCollection, first, before, kNow);
-  Modification resumed = Update();
-  resumed.retry.set_statement(99);
-  resumed.plan.now_ms = 2000;
-  const auto progress = ResumeStatement(token, kCollection, false, kNow + std::chrono::minutes(1), &resumed);
+  const std::string token = TokenOf(kCollection, Update(), before, kNow);
+  const auto progress = ResumeStatement(token, kCollection, Update(), false, kNow + std::chrono::minutes(1));
   ASSERT_TRUE(progress.ok()) << progress.status();
-  EXPECT_EQ(resumed.retry.SerializeAsString(), Update().retry.SerializeAsString());
-  EXPECT_EQ(resumed.plan.now_ms, 1000) << "$$NOW of the whole statement";
-  EXPECT_EQ(progress->result.matched, 30);
-  EXPECT_EQ(progress->result.modified, 20);
+  EXPECT_EQ(progress->retry.SerializeAsString(), before.retry.SerializeAsString());
+  EXPECT_EQ(progress->now_ms, 1000) << "$$NOW of the whole statement";
+  EXPECT_EQ(progress->counts.matched(), 30);
+  EXPECT_EQ(progress->counts.modified(), 20);
   EXPECT_TRUE(progress->failed);
   ASSERT_EQ(progress->left.size(), 2u);
   for (size_t i = 0; i < 2; ++i) {
@@ -105,26 +101,26 @@ TEST(StatementTokenTest, RestoresTheProgressAtAnotherProxy) {
 
 TEST(StatementTokenTest, RefusesTokensOfOtherStatements) {
   const std::string token = TokenOf(kCollection, Update(), HalfDone(), kNow);
-  Modification other = Update();
-  other.update = "another one";
-  EXPECT_EQ(CodeOf(ResumeStatement(token, kCollection, false, kNow, &other)), absl::StatusCode::kInvalidArgument);
+  Write other = Update();
+  other.statement.set_update("another one");
+  EXPECT_EQ(CodeOf(ResumeStatement(token, kCollection, other, false, kNow)), absl::StatusCode::kInvalidArgument);
   other = Update();
-  other.kind = v1::ShardModifyRequest::DELETE;
-  EXPECT_EQ(CodeOf(ResumeStatement(token, kCollection, false, kNow, &other)), absl::StatusCode::kInvalidArgument);
-  Modification same = Update();
-  EXPECT_EQ(CodeOf(ResumeStatement(token, CollectionId(8), false, kNow, &same)), absl::StatusCode::kInvalidArgument);
+  other.statement.set_kind(v1::WriteStatement::DELETE);
+  EXPECT_EQ(CodeOf(ResumeStatement(token, kCollection, other, false, kNow)), absl::StatusCode::kInvalidArgument);
+  Write same = Update();
+  EXPECT_EQ(CodeOf(ResumeStatement(token, CollectionId(8), same, false, kNow)), absl::StatusCode::kInvalidArgument);
   for (const std::string& wrong : {std::string("x"), token.substr(0, token.size() - 1)}) {
-    EXPECT_EQ(CodeOf(ResumeStatement(wrong, kCollection, false, kNow, &same)), absl::StatusCode::kInvalidArgument);
+    EXPECT_EQ(CodeOf(ResumeStatement(wrong, kCollection, same, false, kNow)), absl::StatusCode::kInvalidArgument);
   }
 }
 
 // The shards would have forgotten which documents a lost step has changed.
 TEST(StatementTokenTest, AcceptsOldTokensForTheirFirstUseOnly) {
   const std::string token = TokenOf(kCollection, Update(), HalfDone(), kNow);
-  Modification m = Update();
+  Write m = Update();
   const WallTime later = kNow + rpc::kRetryIdProtects + std::chrono::seconds(1);
-  EXPECT_EQ(CodeOf(ResumeStatement(token, kCollection, false, later, &m)), absl::StatusCode::kFailedPrecondition);
-  EXPECT_TRUE(ResumeStatement(token, kCollection, true, later, &m).ok());
+  EXPECT_EQ(CodeOf(ResumeStatement(token, kCollection, m, false, later)), absl::StatusCode::kFailedPrecondition);
+  EXPECT_TRUE(ResumeStatement(token, kCollection, m, true, later).ok());
 }
 
 }  // namespace

@@ -118,8 +118,13 @@ TEST_F(IndexesTest, ABulkLosesOnlyTheDuplicateWhenAUniqueIndexIsBuiltMeanwhile) 
   RaiseLevel();
   EXPECT_TRUE(Insert(R"({"_id": 1, "k": "a", "mail": "x"})").ok());
   v1::ShardBulkResponse response;
-  const absl::Status status = WriteWhileAnIndexIsBuilt(&WritePath::Bulk, BulkOfThree(/*ordered=*/false), &response);
+  v1::ShardBulkRequest request = BulkOfThree(/*ordered=*/false);
+  const absl::Status status = WriteWhileAnIndexIsBuilt(&WritePath::Bulk, request, &response);
   ASSERT_TRUE(status.ok()) << status;
+  // The shard ends the request with the duplicate, so the proxy sends the rest again.
+  ASSERT_EQ(response.outcomes_size(), 2);
+  request.mutable_operations()->DeleteSubrange(0, 2);
+  ASSERT_TRUE(Write(&WritePath::Bulk, request, &response).ok());
   ASSERT_EQ(response.outcomes_size(), 3);
   EXPECT_EQ(response.outcomes(0).inserted(), 1);
   EXPECT_EQ(response.outcomes(1).code(), static_cast<int>(absl::StatusCode::kAlreadyExists));

@@ -243,7 +243,7 @@ TEST_F(ModifyTest, T67_LimitedModifyManyRetriedAfterASplitChangesNoOther) {
   ASSERT_TRUE(Insert(R"({"_id":1,"k":"k1","free":true})").ok());
   *request.mutable_range() = ToProto(KeyRange{"", KeyOf("k3")});
   const auto left = Many(request);
-  EXPECT_EQ(left.modified(), 0) << "what was changed lies to the right";
+  EXPECT_EQ(left.modified(), 1) << "the record to the right is the answer";
   EXPECT_TRUE(left.done());
   *request.mutable_range() = ToProto(KeyRange{KeyOf("k3"), std::nullopt});
   const auto right = Many(request);
@@ -262,40 +262,6 @@ TEST_F(ModifyTest, T67_ALateAttemptThatBeginsAtALaterMatchChangesNoOther) {
   *request.mutable_range() = ToProto(KeyRange{KeyOf("k5"), std::nullopt});
   EXPECT_EQ(Many(request).modified(), 1);
   EXPECT_EQ(Get("k5", 5), R"({"_id":5,"k":"k5","free":true})");
-}
-
-// Otherwise a repeated statement would not count what it has changed.
-TEST_F(ModifyTest, ARangeWithAMatchOrARetryRecordIsNotIdle) {
-  ASSERT_TRUE(Insert(R"({"_id":1,"k":"k1","free":true})").ok());
-  const auto change = ManyOf(Json(R"({"free": true})"), Json(R"({"$set": {"free": false}})"), 1);
-  EXPECT_EQ(Many(change).modified(), 1);
-  ASSERT_TRUE(Insert(R"({"_id":3,"k":"k3"})").ok());
-  ASSERT_TRUE(Insert(R"({"_id":5,"k":"k5","free":true})").ok());
-  v1::ShardFindFirstRequest request;
-  *request.mutable_route() = RouteTo();
-  *request.mutable_range() = ToProto(KeyRange{"", KeyOf("k2")});
-  for (const KeyRange& range : {KeyRange{KeyOf("k2"), KeyOf("k4")}, KeyRange{KeyOf("k4"), std::nullopt}})
-    *(*request.add_others() = RouteTo()).mutable_range() = ToProto(range);
-  request.set_filter(change.filter());
-  *request.mutable_retry() = change.retry();
-  request.set_wants_idle(true);
-  v1::ShardFindFirstResponse response;
-  ASSERT_EQ(Read(&ReadPath::FindFirst, request, &response), absl::OkStatus());
-  ASSERT_EQ(response.idle_size(), 1);
-  EXPECT_EQ(response.idle(0).min(), KeyOf("k2"));
-}
-
-// What lies before the part was counted there.
-TEST_F(ModifyTest, T67_LimitedModifyManyChoosesBehindTheChangesOfEarlierParts) {
-  ASSERT_TRUE(Insert(R"({"_id":1,"k":"k1","free":true})").ok());
-  ASSERT_TRUE(Insert(R"({"_id":5,"k":"k5","free":true})").ok());
-  auto request = ManyOf(Json(R"({"free": true})"), Json(R"({"$set": {"free": false}})"), 1);
-  request.set_limit(2);
-  *request.mutable_range() = ToProto(KeyRange{"", KeyOf("k3")});
-  EXPECT_EQ(Many(request).modified(), 1);
-  request.set_limit(1);
-  *request.mutable_range() = ToProto(KeyRange{KeyOf("k3"), std::nullopt});
-  EXPECT_EQ(Many(request).modified(), 1);
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/feature_level.h"
 #include "frames/errors.h"
 #include "rpc/status.h"
 #include "simulation/system.h"
@@ -239,7 +240,9 @@ void Proxy::OnWatchEvent(uint64_t stream, uint64_t number, const v1::WatchEvent&
   Apply(event);
 }
 
-void Proxy::Apply(const v1::WatchEvent& event) {
+void Proxy::Apply(v1::WatchEvent event) {
+  // Proxies learn of an upgrade at different times, so a write may be repeated by the other method.
+  if (world().Chance(300)) event.set_feature_level(kVersion02Level);
   const size_t held = host_->holds()->held_requests();
   const auto before = host_->table()->Get();
   host_->table()->Apply(event);

@@ -45,7 +45,7 @@ class Proxy final : public Process, public proxy::RouteRefresher, public frames:
   class Pages;
 
   void Subscribe();
-  void Apply(const v1::WatchEvent& event);
+  void Apply(v1::WatchEvent event);
   void BeginRefresh();
   void AskForRoutes(MonotonicTime deadline, std::function<void(absl::Status)> then);
   void Cancel(uint64_t attempt, std::function<void()> task);

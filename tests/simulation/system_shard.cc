@@ -86,9 +86,12 @@ void ShardReplica::CloseMachine(bool power) {
 
 void ShardReplica::Serve(uint16_t method, const google::protobuf::MessageLite& request, Time timeout,
                          Reply<Message> reply) {
-  if (const auto* modify = dynamic_cast<const v1::ShardModifyRequest*>(&request)) {
-    const shard::Verdict verdict =
-        applier()->View()->CheckKey(shard::RouteOf(modify->route()), modify->key().shard_key(), /*write=*/true);
+  const auto* const modify = dynamic_cast<const v1::ShardModifyRequest*>(&request);
+  const auto* const write = dynamic_cast<const v1::ShardWriteRequest*>(&request);
+  if (modify != nullptr || write != nullptr) {
+    const shard::Verdict verdict = applier()->View()->CheckKey(
+        shard::RouteOf(write != nullptr ? write->route() : modify->route()),
+        write != nullptr ? write->statements(0).shard_key() : modify->key().shard_key(), /*write=*/true);
     if (verdict.kind == shard::Verdict::Kind::kServeByProof) world().Probe("served by proof");
   }
   if (const auto* statement = dynamic_cast<const v1::ShardEvaluateRequest*>(&request)) {
@@ -105,7 +108,9 @@ void ShardReplica::Serve(uint16_t method, const google::protobuf::MessageLite& r
 
 void ShardReplica::CountAnswer(const absl::StatusOr<Message>& answer) {
   if (answer.ok()) {
-    if (const auto* modified = dynamic_cast<const v1::ShardModifyResponse*>(answer->get())) {
+    if (const auto* written = dynamic_cast<const v1::ShardWriteResponse*>(answer->get())) {
+      if (written->results(0).repeated()) world().Probe("a retry found its record");
+    } else if (const auto* modified = dynamic_cast<const v1::ShardModifyResponse*>(answer->get())) {
       if (modified->repeated()) world().Probe("a retry found its record");
     } else if (const auto* inserted = dynamic_cast<const v1::ShardInsertResponse*>(answer->get())) {
       if (inserted->outcomes(0).repeated()) world().Probe("a retry found its record");

@@ -1,6 +1,6 @@
 #include "proxy/pipeline/pipeline_writer.h"
 
-#include "proxy/write/bulk_statement.h"
+#include "proxy/adapters/api_writes.h"
 #include "terrane/v1/cluster.pb.h"
 
 namespace terrane::proxy {
@@ -55,7 +55,7 @@ void PipelineWriter::ContinueBulk(const std::shared_ptr<Bulk>& bulk) {
     bulk->response.Clear();
     ContinueBulk(bulk);
   };
-  RunBulk(std::move(statement), bulk->request, &bulk->response, context_.strand->Await(answered));
+  WhenEnded(RunRequest(std::move(statement), bulk->request, &bulk->response), context_.strand->Await(answered));
 }
 
 }  // namespace terrane::proxy

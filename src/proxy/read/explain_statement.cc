@@ -5,14 +5,13 @@
 #include "common/status.h"
 #include "proxy/read/plan_collector.h"
 #include "proxy/read/read_statements.h"
-#include "proxy/route/page_walk.h"
+#include "proxy/route/routed_call.h"
 #include "proxy/route/router.h"
+#include "proxy/route/walk_piece.h"
 #include "routing/range_proto.h"
 
 namespace terrane::proxy {
 namespace {
-
-using ExplainWalk = PageWalk<v1::ShardExplainRequest, v1::ShardExplainResponse>;
 
 // Adds a page to the plan of the pages before it.
 void AddPage(const v1::SearchPlan& page, v1::SearchPlan* plan) {
@@ -64,6 +63,40 @@ void ExplainStatement(StatementContext context, const v1::ExplainRequest& reques
                      : RunAggregate(context, explained(request.aggregate()), stream);
 }
 
+// Visits the pieces one after the other. `request` lacks route, range and resume.
+Task<> ExplainChunks(StatementContext context, v1::ShardExplainRequest request, std::deque<WalkPiece> pieces,
+                     v1::ExplainResponse* response) {
+  const CallEnvironment* const calls = context.environment->calls;
+  const CollectionId collection = context.collection->id;
+  pieces = FitToChunks(*calls->table->Get(), collection, std::move(pieces));
+  while (!pieces.empty()) {
+    WalkPiece& piece = pieces.front();
+    const auto call = std::make_shared<ShardCall<v1::ShardExplainRequest, v1::ShardExplainResponse>>(
+        calls, context.Scope(), piece.range.min, /*write=*/false, kExplain);
+    call->request = request;
+    routing::ToProto(piece.range, call->request.mutable_range());
+    call->request.set_resume(piece.resume);
+    if (piece.filter != nullptr) call->request.set_filter(*piece.filter);
+    call->fits = [&piece](const routing::ChunkRoute& route) { return route.range.Contains(piece.range); };
+    TERRANE_CO_ASSIGN_OR_RETURN(const bool was_sent, co_await call->Await());
+    if (!was_sent) {
+      pieces = FitToChunks(*calls->table->Get(), collection, std::move(pieces));
+      continue;
+    }
+    if (piece.resume.empty()) *response->add_searched()->mutable_range() = call->request.range();
+    v1::ExplainedChunk& chunk = *response->mutable_searched()->rbegin();
+    chunk.set_shard(call->request.route().shard());
+    AddPage(call->response.plan(), chunk.mutable_plan());
+    response->set_matches(response->matches() + call->response.plan().matches());
+    if (call->response.done()) {
+      pieces.pop_front();
+    } else if (!ResumeAfter(call->response.resume(), &piece)) {
+      co_return Internal("the shard's resume key is outside the requested range");
+    }
+  }
+  co_return absl::OkStatus();
+}
+
 }  // namespace
 
 void RunExplain(StatementContext context, const v1::ExplainRequest& request, v1::ExplainResponse* response,
@@ -82,40 +115,16 @@ void RunExplain(StatementContext context, const v1::ExplainRequest& request, v1:
   if (!sort.ok()) return done(sort.status());
   const auto plan = PlanFilter(context.collection->pattern, *filter, context.NowMs());
   if (!plan.ok()) return done(plan.status());
-  const CollectionId collection = context.collection->id;
-  const routing::RouteTable* const table = context.environment->calls->table;
-  if (const auto* routes = table->Get()->FindCollection(collection)) {
+  const auto map = context.environment->calls->table->Get();
+  if (const auto* routes = map->FindCollection(context.collection->id))
     response->set_chunks(static_cast<int64_t>(routes->chunks.size()));
-  }
-  auto walk = std::make_shared<ExplainWalk>(
-      context.environment->calls, collection, [deadline = context.deadline] { return deadline; }, context.caller,
-      /*write=*/false, kExplain);
-  walk->pieces = PiecesOf(*plan);
-  // The part of the last request; its answer belongs to it.
-  auto asked = std::make_shared<v1::KeyRange>();
-  walk->prepare = [filter = *std::move(filter), sort = *std::move(sort), hint = request.hint(), read = request.read(),
-                   now_ms = plan->now_ms, asked](v1::ShardExplainRequest& page) {
-    page.set_filter(filter);
-    page.set_sort(sort);
-    page.set_hint(hint);
-    *page.mutable_read() = read;
-    page.set_now_ms(now_ms);
-    *asked = page.range();
-  };
-  walk->page = [response, asked, collection, table](v1::ShardExplainResponse& page, const ExplainWalk::GoOn& go_on) {
-    const routing::ChunkRoute* route = table->Get()->Find(collection, asked->min());
-    const bool same = response->searched_size() > 0 && response->searched().rbegin()->range().max() == asked->max() &&
-                      response->searched().rbegin()->range().unbounded() == asked->unbounded();
-    v1::ExplainedChunk* chunk =
-        same ? response->mutable_searched(response->searched_size() - 1) : response->add_searched();
-    if (!same) *chunk->mutable_range() = *asked;
-    if (route != nullptr) chunk->set_shard(route->shard);
-    AddPage(page.plan(), chunk->mutable_plan());
-    response->set_matches(response->matches() + page.plan().matches());
-    go_on(true);
-  };
-  walk->end = std::move(done);
-  walk->Start();
+  v1::ShardExplainRequest page;
+  page.set_filter(*std::move(filter));
+  page.set_sort(*std::move(sort));
+  page.set_hint(request.hint());
+  *page.mutable_read() = request.read();
+  page.set_now_ms(plan->now_ms);
+  WhenEnded(ExplainChunks(std::move(context), std::move(page), PiecesOf(*plan), response), std::move(done));
 }
 
 }  // namespace terrane::proxy

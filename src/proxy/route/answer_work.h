@@ -26,6 +26,11 @@ SearchWork WorkFor(CollectionId collection, const Response& response) {
       return work;
     }
   }
+  if constexpr (std::is_same_v<Response, v1::ShardWriteResponse>) {
+    int64_t matched = 0;
+    for (const v1::WriteResult& result : response.results()) matched += result.counts().matched();
+    if (!response.results().empty() && response.results(0).has_counts()) return WorkByKey(collection, matched);
+  }
   if constexpr (requires { response.matched() + response.deleted(); })
     return WorkByKey(collection, std::max(response.matched(), response.deleted()));
   return {};

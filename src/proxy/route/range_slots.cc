@@ -23,14 +23,6 @@ struct ShardTurn {
   int64_t bytes = 0;
 };
 
-bool ResumeAfter(std::string_view resume, WalkPiece* piece) {
-  const auto key = routing::DecodeResume(resume);
-  if (!key || !piece->range.Contains(key->shard_key)) return false;
-  piece->range.min = key->shard_key;
-  piece->resume = resume;
-  return true;
-}
-
 void AddOtherRange(CollectionId collection, const routing::ChunkRoute& route, const KeyRange& range,
                    RangeBatch* batch) {
   v1::Route& other = *batch->others.Add();

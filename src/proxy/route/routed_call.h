@@ -16,6 +16,7 @@
 #include "common/call_counter.h"
 #include "common/clock.h"
 #include "common/ids.h"
+#include "common/task.h"
 #include "common/timer.h"
 #include "proxy/route/answer_work.h"
 #include "proxy/route/holds.h"
@@ -205,19 +206,9 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
 };
 
 // The methods of a shard. The types select the right overload of each.
-inline constexpr ShardMethod<v1::ShardInsertRequest, v1::ShardInsertResponse> kInsert =
-    &ShardStub::async_interface::Insert;
-inline constexpr ShardMethod<v1::ShardModifyRequest, v1::ShardModifyResponse> kModify =
-    &ShardStub::async_interface::Modify;
-inline constexpr ShardMethod<v1::ShardModifyUnshardedRequest, v1::ShardModifyResponse> kModifyUnsharded =
-    &ShardStub::async_interface::ModifyUnsharded;
-inline constexpr ShardMethod<v1::ShardModifyManyRequest, v1::ShardModifyManyResponse> kModifyMany =
-    &ShardStub::async_interface::ModifyMany;
-inline constexpr ShardMethod<v1::ShardFindAndModifyRequest, v1::ShardFindAndModifyResponse> kFindAndModify =
-    &ShardStub::async_interface::FindAndModify;
+inline constexpr ShardMethod<v1::ShardWriteRequest, v1::ShardWriteResponse> kWrite = &ShardStub::async_interface::Write;
 inline constexpr ShardMethod<v1::ShardFindFirstRequest, v1::ShardFindFirstResponse> kFindFirst =
     &ShardStub::async_interface::FindFirst;
-inline constexpr ShardMethod<v1::ShardBulkRequest, v1::ShardBulkResponse> kBulk = &ShardStub::async_interface::Bulk;
 inline constexpr ShardMethod<v1::ShardGetRequest, v1::ShardGetResponse> kGet = &ShardStub::async_interface::Get;
 inline constexpr ShardMethod<v1::ShardScanRequest, v1::ShardScanResponse> kScan = &ShardStub::async_interface::Scan;
 inline constexpr ShardMethod<v1::ShardSortedRequest, v1::ShardSortedResponse> kSorted =
@@ -261,6 +252,16 @@ class ShardCall final : public RoutedCall {
   Response response;
   FitsFn fits;  // null: always true
   Then then;    // required
+
+  // In the place of `then` and Start, for a coroutine that owns the call. False: CallEnd::kReplan.
+  auto Await() {
+    return Callback<absl::StatusOr<bool>>([this](auto resume) {
+      then = [resume](CallEnd end, absl::Status status, ShardCall&) {
+        resume(status.ok() ? absl::StatusOr<bool>(end == CallEnd::kAnswered) : std::move(status));
+      };
+      Start();
+    });
+  }
 
  protected:
   void Transmit(Transmission* transmission, const routing::ChunkRoute& route,

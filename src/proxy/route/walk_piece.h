@@ -4,8 +4,10 @@
 #include <deque>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "proxy/route/router.h"
+#include "routing/chunk_map.h"
 
 namespace terrane::proxy {
 
@@ -28,5 +30,12 @@ inline std::deque<WalkPiece> PiecesOf(const FilterPlan& plan) {
   }
   return pieces;
 }
+
+// Divides the pieces at the borders of chunks, and joins those that are requested together. A piece whose owner is not known
+// stays whole.
+std::deque<WalkPiece> FitToChunks(const routing::ChunkMap& map, CollectionId collection, std::deque<WalkPiece> pieces);
+
+// Lets the piece begin after this resume key. False: the key is not in it.
+bool ResumeAfter(std::string_view resume, WalkPiece* piece);
 
 }  // namespace terrane::proxy

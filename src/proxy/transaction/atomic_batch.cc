@@ -5,8 +5,9 @@
 // commits. That key follows from the request alone, because the attempts may change different documents.
 #include "common/transaction_limits.h"
 #include "proxy/document_handlers.h"
+#include "proxy/statement.h"
 #include "proxy/transaction/transaction_handlers.h"
-#include "proxy/write/bulk_parts.h"
+#include "proxy/write/write.h"
 #include "rpc/part_status.h"
 #include "rpc/transaction_errors.h"
 
@@ -61,11 +62,14 @@ class AtomicBatch : public std::enable_shared_from_this<AtomicBatch> {
           document::EncodeId(document::Value::Binary(StrCat(id.session(), id.statement()), 0)));
     };
     for (int i = 0; i < bulk_.operations_size(); ++i) {
-      const BulkPart part = PrepareBulkPart(collection, bulk_, i, bulk_.retry(), /*now_ms=*/1);
-      if (!part.bad.ok())
-        return met_frozen_ ? ChooseAgain(/*asks_frozen=*/false) : done_(OfOperation(first + i, part.bad));
-      if (part.statement && !part.statement->plan.shard_key) continue;
-      choose(part.statement ? *part.statement->plan.shard_key : part.operation.key().shard_key());
+      v1::RetryId retry = bulk_.retry();
+      retry.set_statement(retry.statement() + i);
+      Write write;
+      const absl::Status bad =
+          PlanWrite({collection, bulk_.format(), /*now_ms=*/1}, StatementOf(bulk_.operations(i)), retry, &write);
+      if (!bad.ok()) return met_frozen_ ? ChooseAgain(/*asks_frozen=*/false) : done_(OfOperation(first + i, bad));
+      if (!write.inserts() && !write.plan.shard_key) continue;
+      choose(write.plan.shard_key.value_or(write.statement.shard_key()));
       return Begin();
     }
     if (first == 0) {

@@ -7,8 +7,7 @@
 #include "proxy/route/replaced.h"
 #include "proxy/route/too_old.h"
 #include "proxy/statement.h"
-#include "proxy/write/new_document.h"
-#include "rpc/part_status.h"
+#include "proxy/write/shard_write.h"
 #include "rpc/transaction_errors.h"
 
 namespace terrane::proxy {
@@ -84,21 +83,15 @@ absl::Status EvaluatedCall::AddChanges() {
 }
 
 void EvaluatedCall::InsertUnderNewKey(const CallScope& scope, frames::Done done) {
-  using InsertCall = ShardCall<v1::ShardInsertRequest, v1::ShardInsertResponse>;
-  const auto insert = std::make_shared<InsertCall>(transaction_.environment_.calls, scope, moved_->shard_key(),
-                                                   /*write=*/true, kInsert);
-  *insert->request.add_documents() = *std::exchange(moved_, std::nullopt);
+  v1::Change moved = *std::exchange(moved_, std::nullopt);
+  NewDocument made{moved.shard_key(), moved.id(), std::move(*moved.mutable_document())};
   // The update has asked the validator, and only it has seen the old document.
-  insert->request.mutable_route()->set_skips_validator(true);
-  insert->request.set_made_by_update(true);
-  insert->then = [this, done = std::move(done)](CallEnd, absl::Status status, InsertCall& call) {
-    if (status.ok() && call.response.outcomes(0).code() != 0)
-      status = NameDuplicateId(rpc::StatusOfPart(call.response.outcomes(0)), call.request.documents(0).document());
-    // Otherwise a commit would store the deletion alone.
-    if (!status.ok()) transaction_.Fail(status);
-    done(std::move(status));
-  };
-  insert->Start();
+  WhenEnded(InsertForUpdate(transaction_.environment_.calls, scope, std::move(made), /*skips_validator=*/true),
+            [this, done = std::move(done)](absl::Status status) {
+              // Otherwise a commit would store the deletion alone.
+              if (!status.ok()) transaction_.Fail(status);
+              done(std::move(status));
+            });
 }
 
 absl::Status EvaluatedCall::End(absl::Status status) {

@@ -55,6 +55,13 @@ absl::StatusOr<NewDocument> MakeNewDocument(const OpenCollection& collection, v1
   return NewDocument{.shard_key = *std::move(shard_key), .id = std::move(id), .document = std::move(bson)};
 }
 
+void SetInsert(NewDocument made, v1::WriteStatement* statement) {
+  statement->set_kind(v1::WriteStatement::INSERT);
+  statement->set_shard_key(std::move(made.shard_key));
+  statement->set_id(std::move(made.id));
+  statement->set_update(std::move(made.document));
+}
+
 std::string IdOf(std::string_view document) {
   return document::Builder().Append("_id", document::Fields(document).begin()->value).Finish();
 }

@@ -9,6 +9,7 @@
 #include "document/shard_key.h"
 #include "proxy/route/catalog.h"
 #include "terrane/v1/common.pb.h"
+#include "terrane/v1/shard.pb.h"
 
 namespace terrane::proxy {
 
@@ -23,6 +24,8 @@ struct NewDocument {
 // BAD_DOCUMENT, DOCUMENT_TOO_LARGE or SHARD_KEY_MISSING.
 absl::StatusOr<NewDocument> MakeNewDocument(const OpenCollection& collection, v1::DocumentFormat format,
                                             std::string_view document, const std::optional<v1::RetryId>& retry);
+
+void SetInsert(NewDocument made, v1::WriteStatement* statement);
 
 // {_id: ..} of a BSON document whose first field is _id.
 std::string IdOf(std::string_view document);

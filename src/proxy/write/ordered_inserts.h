@@ -6,20 +6,16 @@
 // if the commit is refused, the bulk can send them one after the other.
 #pragma once
 
-#include <deque>
-#include <functional>
+#include <span>
 
-#include "proxy/statement.h"
-#include "proxy/write/bulk_parts.h"
+#include "proxy/write/shard_write.h"
 
 namespace terrane::proxy {
 
-// How many of the first parts should be committed together. 0: it is not possible, or not faster.
-size_t CountInsertsToCommit(const StatementContext& context, const std::deque<BulkPart>& parts);
+// How many of the first statements should be committed together. 0: it is not possible, or not faster.
+size_t CountInsertsToCommit(const WriteContext& context, const Lane& lane);
 
-// Never blocks. `session` is that of the parts' statements. `done` gets whether this commit has inserted them, or an
-// error if that is unknown.
-void CommitInserts(const StatementContext& context, const std::string& session, const std::deque<BulkPart>& parts,
-                   size_t count, std::function<void(absl::StatusOr<bool>)> done);
+// Returns whether this commit has inserted them, or an error if that is unknown.
+Task<absl::StatusOr<bool>> CommitInserts(const WriteContext& context, std::span<Write* const> inserts);
 
 }  // namespace terrane::proxy

@@ -7,6 +7,8 @@
 #include "common/status.h"
 #include "common/units.h"
 #include "proxy/route/replaced.h"
+#include "routing/range_proto.h"
+#include "routing/resume_key.h"
 #include "rpc/retry_id_lifetime.h"
 #include "terrane/v1/statement_token.pb.h"
 
@@ -14,9 +16,10 @@ namespace terrane::proxy {
 namespace {
 
 // Covers what must be the same in all calls of a statement.
-uint32_t ChecksumOf(const Modification& m) {
-  const std::string options = StrCat(static_cast<int>(m.kind), m.upsert ? "u" : "-", m.filter.size(), ":");
-  return Crc32c(m.update, Crc32c(m.filter, Crc32c(options)));
+uint32_t ChecksumOf(const v1::WriteStatement& statement) {
+  const std::string options =
+      StrCat(static_cast<int>(statement.kind()), statement.upsert() ? "u" : "-", statement.filter().size(), ":");
+  return Crc32c(statement.update(), Crc32c(statement.filter(), Crc32c(options)));
 }
 
 // Returns the first range that contains `key` or a greater key. `ranges` are in key order.
@@ -67,19 +70,18 @@ std::deque<WalkPiece> Joined(std::deque<WalkPiece> pieces, const std::vector<Key
   return joined;
 }
 
-std::string TokenOf(CollectionId collection, const Modification& modification, const StatementProgress& progress,
-                    WallTime now) {
+std::string TokenOf(CollectionId collection, const Write& write, const StatementProgress& progress, WallTime now) {
   v1::StatementToken token;
   token.set_collection_id(collection.value());
-  token.set_statement(ChecksumOf(modification));
-  *token.mutable_retry() = modification.retry;
+  token.set_statement(ChecksumOf(write.statement));
+  *token.mutable_retry() = progress.retry;
   token.set_made_ms(now.count());
   token.set_began_ms(progress.began.count());
-  token.set_matched(progress.result.matched);
-  token.set_modified(progress.result.modified);
-  token.set_deleted(progress.result.deleted);
+  token.set_matched(progress.counts.matched());
+  token.set_modified(progress.counts.modified());
+  token.set_deleted(progress.counts.deleted());
   token.set_failed(progress.failed);
-  token.set_now_ms(modification.plan.now_ms);
+  token.set_now_ms(progress.now_ms);
   const auto add = [&token](const WalkPiece& piece) {
     v1::StatementRange* left = token.add_left();
     routing::ToProto(piece.range, left->mutable_range());
@@ -91,12 +93,12 @@ std::string TokenOf(CollectionId collection, const Modification& modification, c
     add(pieces.front());
     pieces.pop_front();
   }
-  for (const WalkPiece& piece : Joined(std::move(pieces), modification.plan.ranges)) add(piece);
+  for (const WalkPiece& piece : Joined(std::move(pieces), write.plan.ranges)) add(piece);
   return token.SerializeAsString();
 }
 
 absl::StatusOr<StatementProgress> ResumeStatement(const std::string& token_bytes, CollectionId collection,
-                                                  bool first_use, WallTime now, Modification* modification) {
+                                                  const Write& write, bool first_use, WallTime now) {
   v1::StatementToken token;
   if (!token.ParseFromString(token_bytes) || token.left().empty()) {
     return InvalidArgument("resume_token: it is not from UpdateMany or DeleteMany");
@@ -104,7 +106,7 @@ absl::StatusOr<StatementProgress> ResumeStatement(const std::string& token_bytes
   if (token.collection_id() != collection.value()) {
     return InvalidArgument("resume_token: it belongs to another collection");
   }
-  if (token.statement() != ChecksumOf(*modification)) {
+  if (token.statement() != ChecksumOf(write.statement)) {
     return InvalidArgument("resume_token: it belongs to a statement with another filter or update");
   }
   const WallTime age = now - WallTime(token.made_ms());
@@ -114,18 +116,17 @@ absl::StatusOr<StatementProgress> ResumeStatement(const std::string& token_bytes
                               " minutes it is valid only if it was never used before, and the request says so "
                               "(first_use)");
   }
-  StatementProgress progress;
+  StatementProgress progress{token.retry(), token.now_ms(), WallTime(token.began_ms())};
   for (const v1::StatementRange& left : token.left()) {
     absl::StatusOr<WalkPiece> piece = PieceOf(left);
     if (!piece.ok()) return Annotate(piece.status(), "resume_token: it is damaged");
-    AddPieces(*piece, modification->plan, &progress.left);
+    AddPieces(*piece, write.plan, &progress.left);
   }
   if (progress.left.empty()) return InvalidArgument("resume_token: it is damaged");
-  progress.result = {.matched = token.matched(), .modified = token.modified(), .deleted = token.deleted()};
+  progress.counts.set_matched(token.matched());
+  progress.counts.set_modified(token.modified());
+  progress.counts.set_deleted(token.deleted());
   progress.failed = token.failed();
-  progress.began = WallTime(token.began_ms());
-  modification->retry = token.retry();
-  modification->plan.now_ms = token.now_ms();
   return progress;
 }
 
@@ -134,17 +135,13 @@ bool IsTokenOf(const std::string& token_bytes, CollectionId collection) {
   return collection.value() != 0 && token.ParseFromString(token_bytes) && token.collection_id() == collection.value();
 }
 
-absl::StatusOr<StatementProgress> RestartStatement(const std::string& token_bytes, WallTime now,
-                                                   Modification* modification) {
+absl::StatusOr<StatementProgress> RestartStatement(const std::string& token_bytes, const Write& write, WallTime now) {
   v1::StatementToken token;
-  if (!token.ParseFromString(token_bytes) || token.statement() != ChecksumOf(*modification))
+  if (!token.ParseFromString(token_bytes) || token.statement() != ChecksumOf(write.statement))
     return InvalidArgument("resume_token: it belongs to a statement with another filter or update");
-  StatementProgress progress;
-  progress.began = WallTime(token.began_ms());
+  StatementProgress progress{token.retry(), token.now_ms(), WallTime(token.began_ms())};
   if (now - progress.began > rpc::kRetryIdProtects) return TooOldToBeginAgain();
-  progress.left = PiecesOf(modification->plan);
-  modification->retry = token.retry();
-  modification->plan.now_ms = token.now_ms();
+  progress.left = PiecesOf(write.plan);
   return progress;
 }
 

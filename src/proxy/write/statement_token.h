@@ -1,5 +1,4 @@
-// The progress of an update or delete of many documents, and the tokens with which any proxy can continue it. Pure,
-// except for what page_walk.h includes.
+// The progress of an update or delete of many documents, and the tokens with which any proxy can continue it. Pure.
 //
 // Each document is changed once, even if requests are repeated:
 // - All calls of a statement carry the same RetryId. When a call is repeated, the first one may still be running in a
@@ -10,7 +9,7 @@
 // - The records are only needed for changes that were made after the token: by calls whose answers were lost, or by
 //   someone who repeats the statement from an older token. So a token is refused when it is older than
 //   rpc::kRetryIdProtects. If a repeated run is slower than the first one, the shard stops it before it reaches
-//   documents whose records have expired (shard/write/modify_many.cc).
+//   documents whose records have expired (shard/write/page_run.cc).
 //
 // Versions can be mixed. An older proxy answers UNIMPLEMENTED instead of ignoring a token. The changes need only
 // requests and fields that all shards know.
@@ -24,16 +23,18 @@
 #include "absl/status/statusor.h"
 #include "common/clock.h"
 #include "common/ids.h"
-#include "proxy/route/page_walk.h"
-#include "proxy/write/modify_statement.h"
+#include "proxy/route/walk_piece.h"
+#include "proxy/write/write.h"
 
 namespace terrane::proxy {
 
 struct StatementProgress {
-  ModifyResult result;         // of the whole statement so far
-  std::deque<WalkPiece> left;  // do not overlap; done in this order
-  bool failed = false;         // the last call ended with an error in the first piece
+  v1::RetryId retry;
+  int64_t now_ms = 0;          // $$NOW
   WallTime began{};            // of the first call
+  std::deque<WalkPiece> left;  // do not overlap
+  bool failed = false;         // the last call ended with an error in the first piece
+  v1::RetryRecord counts;      // of the whole statement so far
 };
 
 // Joins pieces if no key of `ranges`, the ranges of the statement's plan, lies between them. So a token stays short
@@ -41,19 +42,18 @@ struct StatementProgress {
 std::deque<WalkPiece> Joined(std::deque<WalkPiece> pieces, const std::vector<KeyRange>& ranges);
 
 // REQUIRES: `progress` has something left. `now` is the wall clock.
-std::string TokenOf(CollectionId collection, const Modification& modification, const StatementProgress& progress,
-                    WallTime now);
+std::string TokenOf(CollectionId collection, const Write& write, const StatementProgress& progress, WallTime now);
 
-// Also gives `modification` the token's RetryId and time.
 //   kInvalidArgument     it is not a token, or belongs to another collection or statement
 //   kFailedPrecondition  it is too old, and `first_use` is not set
-absl::StatusOr<StatementProgress> ResumeStatement(const std::string& token, CollectionId collection, bool first_use,
-                                                  WallTime now, Modification* modification);
+absl::StatusOr<StatementProgress> ResumeStatement(const std::string& token, CollectionId collection, const Write& write,
+                                                  bool first_use, WallTime now);
 
 // Whether the token names this collection.
 bool IsTokenOf(const std::string& token, CollectionId collection);
+
 // For a token of a collection that a resharding has replaced. Its ranges mean nothing now, so the statement begins again
 // with the same RetryId. kAborted: it is too old for that.
-absl::StatusOr<StatementProgress> RestartStatement(const std::string& token, WallTime now, Modification* modification);
+absl::StatusOr<StatementProgress> RestartStatement(const std::string& token, const Write& write, WallTime now);
 
 }  // namespace terrane::proxy

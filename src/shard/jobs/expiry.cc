@@ -52,8 +52,8 @@ void Expiry::Run(WallTime now, const std::function<bool()>& stopping) {
 
 absl::Status Expiry::Expire(const OwnedChunk& chunk, const std::string& filter, const std::function<bool()>& stopping) {
   struct Call {
-    v1::ShardModifyManyRequest request;
-    v1::ShardModifyManyResponse response;
+    v1::ShardWriteRequest request;
+    v1::ShardWriteResponse response;
     std::promise<absl::Status> done;
   };
   std::string resume;
@@ -64,14 +64,18 @@ absl::Status Expiry::Expire(const OwnedChunk& chunk, const std::string& filter, 
     route->set_copy_id(chunk.copy.value());
     route->set_token(chunk.token.value());
     *route->mutable_range() = ToProto(chunk.range);
-    call->request.set_kind(v1::ShardModifyRequest::DELETE);
-    call->request.set_filter(filter);
-    call->request.set_resume(resume);
-    writes_.ModifyMany({}, &call->request, &call->response,
-                       [call](absl::Status status) { call->done.set_value(std::move(status)); });
+    v1::WriteStatement& statement = *call->request.add_statements();
+    statement.set_kind(v1::WriteStatement::DELETE);
+    statement.set_scope(v1::WriteStatement::ALL);
+    *statement.mutable_range() = route->range();
+    statement.set_filter(filter);
+    statement.mutable_progress()->set_resume(resume);
+    writes_.Write({}, &call->request, &call->response,
+                  [call](absl::Status status) { call->done.set_value(std::move(status)); });
     TERRANE_RETURN_IF_ERROR(call->done.get_future().get());
-    if (call->response.done()) return absl::OkStatus();
-    resume = call->response.resume();
+    const v1::RangeProgress& progress = call->response.results(0).ranges(0);
+    if (progress.done()) return absl::OkStatus();
+    resume = progress.resume();
   }
   return absl::OkStatus();
 }

@@ -35,38 +35,9 @@ absl::Status FindChangedBefore(const SearchedRanges& ranges, const v1::RetryId& 
   return absl::OkStatus();
 }
 
-absl::Status FindIdleRanges(const Core& core, const CallState& call, SearchRequest wanted, const v1::RetryId& retry,
-                            v1::ShardFindFirstResponse* response) {
-  // To change more documents costs more than the requests that could be saved.
-  constexpr int64_t kMostMatches = 1000;
-  const SearchedRanges ranges = wanted.ranges;
-  wanted.query.limit = kMostMatches;
-  TERRANE_ASSIGN_OR_RETURN(const auto matches, ShardSearch::Open(core, call, std::move(wanted)));
-  std::set<size_t> busy;
-  for (int64_t count = 1;; ++count) {
-    TERRANE_ASSIGN_OR_RETURN(const bool found, matches->Next());
-    if (!found) break;
-    busy.insert(matches->range());
-    if (count == kMostMatches) matches->EndPage();
-  }
-  matches->ReportWork(response->mutable_work());
-  response->mutable_work()->clear_matches();  // the writes find them again
-  RangesProgress progress;
-  matches->ReportRanges(&progress);
-  for (size_t i = 0; i < ranges.size(); ++i) {
-    if (!progress[static_cast<int>(i)].done() || busy.contains(i)) continue;
-    const auto records = ranges[i].view->RetriesOf(ranges[i].copy, retry.session(), retry.statement(), ranges[i].keys);
-    TERRANE_RETURN_IF_ERROR(records->status());
-    if (!records->Valid()) routing::ToProto(ranges[i].keys, response->add_idle());
-  }
-  ReportAllDone(ranges, response);
-  return absl::OkStatus();
-}
-
 absl::Status FindFirstInPage(const Core& core, const CallState& call, SearchRequest wanted,
                              const v1::ShardFindFirstRequest& request, v1::ShardFindFirstResponse* response) {
   TERRANE_ASSIGN_OR_RETURN(wanted.query.filter, ParseFilter(request.filter(), request.now_ms()));
-  if (request.wants_idle()) return FindIdleRanges(core, call, std::move(wanted), request.retry(), response);
   if (request.has_retry()) TERRANE_RETURN_IF_ERROR(FindChangedBefore(wanted.ranges, request.retry(), response));
   if (response->changed()) return absl::OkStatus();
   if (request.sort() != document::Builder().Finish()) {

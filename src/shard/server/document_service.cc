@@ -34,15 +34,22 @@ void RunLater(const Core& core, Path* path, Method method, const rpc::Call& call
   if (!core.executor->Post(run)) done(Unavailable("too many requests are waiting here; try again"));
 }
 
+template <typename Request>
+bool ChangesPage(const Request& request) {
+  if constexpr (std::is_same_v<Request, v1::ShardWriteRequest>)
+    return request.statements_size() == 1 && request.statements(0).scope() == v1::WriteStatement::ALL;
+  return std::is_same_v<Request, v1::ShardModifyManyRequest>;
+}
+
 // Returns true if the request is a write that must wait for compactions. It then runs later.
 template <typename Path, typename Method, typename Request, typename Response>
 bool IsDelayed(const Core& core, Path* path, Method method, const rpc::Call& call, const Request* request,
                Response* response, const DoneCallback& done) {
   constexpr bool kWrites = std::is_same_v<Path, WritePath> || std::is_same_v<Request, v1::ShardCommitRequest>;
-  // What a write stores beyond its request, roughly.
-  constexpr size_t kFurtherBytes = std::is_same_v<Request, v1::ShardModifyManyRequest> ? 256 << 10 : 512;
   if (!kWrites || !core.brake->IsOn()) return false;
-  const std::chrono::nanoseconds delay = core.brake->Admit(request->ByteSizeLong() + kFurtherBytes, core.clock->Now());
+  // With what a write stores beyond its request, roughly.
+  const size_t bytes = request->ByteSizeLong() + (ChangesPage(*request) ? 256 << 10 : 512);
+  const std::chrono::nanoseconds delay = core.brake->Admit(bytes, core.clock->Now());
   if (delay.count() == 0) return false;
   core.timer->After(delay, [=, &core, &call] { RunLater(core, path, method, call, request, response, done); });
   return true;
@@ -63,6 +70,10 @@ class DocumentService final : public v1::ShardDocuments::CallbackService {
   DocumentService(const Core* core, ReadPath* reads, WritePath* writes)
       : core_(*core), reads_(*reads), writes_(*writes) {}
 
+  ServerUnaryReactor* Write(CallbackServerContext* context, const v1::ShardWriteRequest* request,
+                            v1::ShardWriteResponse* response) override {
+    return Run(context, request, response, writes_, &WritePath::Write);
+  }
   ServerUnaryReactor* Insert(CallbackServerContext* context, const v1::ShardInsertRequest* request,
                              v1::ShardInsertResponse* response) override {
     return Run(context, request, response, writes_, &WritePath::Insert);
@@ -229,6 +240,11 @@ void AddDocumentMethods(const Core* core, ReadPath* reads, WritePath* writes, fr
       reads, &ReadPath::Aggregate, +[](const v1::ShardAggregateRequest& request) {
         return request.pipeline().size() <= kSmallBytes && request.others_size() < kFewRanges &&
                request.resume().empty();
+      });
+  add(
+      writes, &WritePath::Write, +[](const v1::ShardWriteRequest& request) {
+        return request.statements_size() == 1 && request.statements(0).scope() == v1::WriteStatement::NAMED &&
+               request.statements(0).update().size() <= kSmallBytes;
       });
   add(
       writes, &WritePath::Insert, +[](const v1::ShardInsertRequest& request) {

@@ -11,6 +11,7 @@
 #include "frames/methods.h"
 #include "ownership/convert.h"
 #include "routing/named_documents.h"
+#include "routing/statement_keys.h"
 #include "rpc/transaction_errors.h"
 #include "shard/request_gate.h"
 #include "shard/transaction/transaction_path.h"
@@ -34,6 +35,11 @@ bool MayMeet(const Request& request, const Prepared& prepared) {
     if (std::any_of(request.others().begin(), request.others().end(), in_chunk)) return true;
   }
   const CopyId copy(request.route().copy_id());
+  if constexpr (std::is_same_v<Request, v1::ShardWriteRequest>) {
+    return std::ranges::any_of(request.statements(), [&](const v1::WriteStatement& statement) {
+      return prepared.LocksIn(copy, routing::KeysOf(statement));
+    });
+  }
   if constexpr (requires { request.key(); }) {
     if (request.has_key()) return prepared.LocksIn(copy, RangeOfKey(request.key().shard_key()));
   }
@@ -174,8 +180,8 @@ void TransactionPath::Evaluate(CallState call, const v1::ShardEvaluateRequest* r
   const auto bind = [&run](auto* path, auto... methods) { return (run->Bind(path, methods) || ...); };
   bind(reads_, &ReadPath::Get, &ReadPath::Scan, &ReadPath::Sorted, &ReadPath::Count, &ReadPath::FindFirst,
        &ReadPath::Aggregate);
-  bind(writes_, &WritePath::Modify, &WritePath::Insert, &WritePath::ModifyUnsharded, &WritePath::ModifyMany,
-       &WritePath::FindAndModify, &WritePath::Bulk);
+  bind(writes_, &WritePath::Write, &WritePath::Modify, &WritePath::Insert, &WritePath::ModifyUnsharded,
+       &WritePath::ModifyMany, &WritePath::FindAndModify, &WritePath::Bulk);
   run->Start();
 }
 

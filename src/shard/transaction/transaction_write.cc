@@ -6,6 +6,7 @@
 #include "common/transaction_limits.h"
 #include "rpc/transaction_errors.h"
 #include "shard/state/entry_level.h"
+#include "shard/write/document_check.h"
 
 namespace terrane::shard {
 
@@ -27,6 +28,7 @@ absl::Status TransactionWrite::AdmitChanges() {
     }
   }
   TERRANE_RETURN_IF_ERROR(Admit(bytes));
+  core_.counts->writes.fetch_add(1, std::memory_order_relaxed);
   if (!changes_.of_several_shards) return core_.proposer->CheckKnows(kTransactionsLevel, "transactions");
   if (absl::Status old = core_.proposer->CheckKnows(kPrepareLevel, "changes on several shards"); !old.ok())
     return absl::IsUnavailable(old) ? old : rpc::WithReason(old, v1::ErrorDetail::NOT_IN_TRANSACTION);

@@ -2,29 +2,43 @@
 // and its sync.
 #pragma once
 
-#include <memory>
+#include <cstdint>
+#include <functional>
 #include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/status/statusor.h"
 
 namespace terrane::shard {
 
-class WriteOperation;
+class ChangeRun;
+struct Target;
 
 // Thread-safe.
 class WaitingGroups {
  public:
-  using Group = std::vector<std::shared_ptr<WriteOperation>>;
+  enum class Turn : uint8_t {
+    kFirst,   // it must acquire the latch, and then call Close
+    kAlone,   // it must acquire the latch for itself
+    kShared,  // its change is made
+  };
+  struct Waiter {
+    const ChangeRun* run;
+    Target* target;
+    std::function<void(absl::StatusOr<Turn>)> resume;  // an error is that of the shared entry
+  };
+  using Group = std::vector<Waiter>;
 
-  // False: the write is the first one. It must acquire the latch, and then call Close.
-  bool Join(const std::string& name, std::shared_ptr<WriteOperation> write) {
-    std::lock_guard lock(mutex_);
+  // Resumes the first one at once.
+  void Join(const std::string& name, Waiter waiter) {
+    std::unique_lock lock(mutex_);
     const auto [group, is_first] = groups_.try_emplace(name);
-    if (!is_first) group->second.push_back(std::move(write));
-    return !is_first;
+    if (!is_first) return group->second.push_back(std::move(waiter));
+    lock.unlock();
+    waiter.resume(Turn::kFirst);
   }
   // Returns those that have joined, in their order. Later ones begin another group.
   Group Close(const std::string& name) {

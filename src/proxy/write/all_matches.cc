@@ -1,0 +1,192 @@
+#include "proxy/write/all_matches.h"
+
+#include <algorithm>
+#include <atomic>
+#include <map>
+#include <utility>
+
+#include "proxy/write/one_document.h"
+#include "proxy/write/statement_token.h"
+#include "rpc/part_status.h"
+
+namespace terrane::proxy {
+namespace {
+
+constexpr size_t kFewestRangesOfWrite = 16;
+constexpr size_t kMostRangesOfWrite = 1024;
+
+void AddCountsOfPage(const v1::RetryRecord& counts, v1::RetryRecord* sum) {
+  sum->set_matched(sum->matched() + counts.matched());
+  sum->set_modified(sum->modified() + counts.modified());
+  sum->set_deleted(sum->deleted() + counts.deleted());
+}
+
+class Sweep {
+ public:
+  Sweep(const WriteContext& context, const Write& write, MonotonicTime answer_by)
+      : context_(context), write_(write), answer_by_(answer_by) {}
+
+  // Takes what it has done out of `progress`. After an error, the piece that has met it is the first one.
+  Task<> Run(StatementProgress* progress) {
+    if (std::exchange(progress->failed, false)) {
+      Walk alone;
+      alone.left.push_back(std::move(progress->left.front()));
+      progress->left.pop_front();
+      co_await WalkOn(&alone, /*one_page=*/true);
+      TERRANE_CO_RETURN_IF_ERROR(Collect(&alone, progress));
+    }
+    std::map<ShardName, Walk> walks = Divide(std::exchange(progress->left, {}));
+    std::vector<Task<bool>> running;
+    for (auto& [shard, walk] : walks) {
+      // The requests of a transaction take turns anyway, and its first error is the one to report.
+      if (context_.in_transaction()) {
+        co_await WalkOn(&walk, /*one_page=*/false);
+      } else {
+        running.push_back(WalkOn(&walk, /*one_page=*/false));
+      }
+    }
+    for (const Task<bool>& one : running) co_await one;
+    absl::Status status;
+    for (auto& [shard, walk] : walks) status.Update(Collect(&walk, progress));
+    if (!status.ok() || !progress->left.empty() || !write_.statement.upsert() || progress->counts.matched() > 0)
+      co_return status;
+    Write upsert = write_;
+    upsert.AimAtFirstMatch();
+    TERRANE_CO_ASSIGN_OR_RETURN(progress->counts, co_await ChangeOne(context_, upsert));
+    co_return absl::OkStatus();
+  }
+
+  bool has_begun() const { return has_begun_; }
+
+ private:
+  struct Walk {
+    std::deque<WalkPiece> left;  // in key order
+    v1::RetryRecord counts;
+    absl::Status status;
+  };
+
+  std::map<ShardName, Walk> Divide(std::deque<WalkPiece> pieces) const {
+    std::ranges::sort(pieces, {}, [](const WalkPiece& piece) { return std::string_view(piece.range.min); });
+    const auto map = context_.Map();
+    std::map<ShardName, Walk> walks;
+    for (WalkPiece& piece : FitToChunks(*map, context_.collection->id, std::move(pieces))) {
+      const routing::ChunkRoute* const chunk = map->Find(context_.collection->id, piece.range.min);
+      walks[chunk != nullptr ? chunk->shard : ShardName()].left.push_back(std::move(piece));
+    }
+    return walks;
+  }
+
+  static absl::Status Collect(Walk* walk, StatementProgress* progress) {
+    AddCountsOfPage(walk->counts, &progress->counts);
+    const bool fails = !walk->status.ok() && !std::exchange(progress->failed, true);
+    std::ranges::move(walk->left, std::inserter(progress->left, fails ? progress->left.begin() : progress->left.end()));
+    return walk->status;
+  }
+
+  // Returns whether it has got to its end.
+  Task<bool> WalkOn(Walk* walk, bool one_page) {
+    size_t most = kMostRangesOfWrite;
+    while (!walk->left.empty() && !has_failed_ && !(has_begun_ && context_.clock().Now() >= answer_by_)) {
+      ShardWrite page(context_);
+      FillPage(walk->left, most, &page);
+      const absl::StatusOr<bool> was_sent = co_await page.Send();
+      if (was_sent.ok() && !*was_sent) {
+        walk->left = FitToChunks(*context_.Map(), context_.collection->id, std::move(walk->left));
+        continue;
+      }
+      const size_t before = walk->left.size();
+      walk->status = was_sent.ok() ? TakePage(page.response.results(0), walk) : was_sent.status();
+      if (!walk->status.ok()) has_failed_ = true;
+      if (one_page) break;
+      // The shard looks at each range of a request, also if the page ends before it.
+      most = std::clamp(4 * (before - walk->left.size()), kFewestRangesOfWrite, kMostRangesOfWrite);
+    }
+    co_return walk->left.empty();
+  }
+
+  void FillPage(const std::deque<WalkPiece>& pieces, size_t most, ShardWrite* page) const {
+    const WalkPiece& first = pieces.front();
+    page->request.set_durable(v1::MAJORITY);
+    v1::WriteStatement& statement = *page->request.add_statements() = write_.statement;
+    statement.set_upsert(false);
+    routing::ToProto(first.range, statement.mutable_range());
+    statement.mutable_progress()->set_resume(first.resume);
+    if (first.filter != nullptr) statement.set_filter(*first.filter);
+    // The shard checks a transaction's unique values range by range. Only in such a collection can two ranges have the same.
+    if (context_.in_transaction() && context_.collection->unsharded) return;
+    const auto map = context_.Map();
+    const routing::ChunkRoute* const owner = map->Find(context_.collection->id, first.range.min);
+    for (size_t i = 1; owner != nullptr && i < std::min(most, pieces.size()); ++i) {
+      const WalkPiece& piece = pieces[i];
+      const routing::ChunkRoute* const chunk = map->Find(context_.collection->id, piece.range.min);
+      if (chunk == nullptr || chunk->shard != owner->shard || !chunk->range.Contains(piece.range) ||
+          piece.filter != first.filter || !piece.resume.empty())
+        break;
+      page->AddOther(*chunk, piece.range);
+    }
+  }
+
+  absl::Status TakePage(const v1::WriteResult& result, Walk* walk) {
+    AddCountsOfPage(result.counts(), &walk->counts);
+    for (int i = std::min<int>(result.ranges_size(), std::ssize(walk->left)) - 1; i >= 0; --i) {
+      const v1::RangeProgress& progress = result.ranges(i);
+      if (!progress.done() && progress.resume().empty()) continue;
+      has_begun_ = true;
+      if (progress.done()) {
+        walk->left.erase(walk->left.begin() + i);
+      } else if (!ResumeAfter(progress.resume(), &walk->left[static_cast<size_t>(i)])) {
+        return Internal("the shard's resume key is outside the requested range");
+      }
+    }
+    return rpc::StatusOfPart(result);
+  }
+
+  const WriteContext& context_;
+  const Write& write_;
+  const MonotonicTime answer_by_;
+  std::atomic<bool> has_begun_ = false;
+  std::atomic<bool> has_failed_ = false;
+};
+
+}  // namespace
+
+Task<WriteOutcome> ChangeAllMatches(const WriteContext& context, const Write& write) {
+  Sweep sweep(context, write, MonotonicTime::max());
+  StatementProgress progress;
+  progress.left = PiecesOf(write.plan);
+  WriteOutcome outcome;
+  outcome.status = co_await sweep.Run(&progress);
+  outcome.counts = std::move(progress.counts);
+  outcome.has_begun = sweep.has_begun();
+  co_return outcome;
+}
+
+Task<WriteOutcome> ChangeSomeMatches(WriteContext context, Write write, const WriteList::Step& step,
+                                     MonotonicTime answer_by, std::string* resume_token) {
+  const OpenCollection& collection = *context.collection;
+  const WallTime now = context.clock().Wall();
+  absl::StatusOr<StatementProgress> progress =
+      StatementProgress{context.RetryOf(write.statement), write.statement.now_ms(), now, PiecesOf(write.plan)};
+  if (!step.resume_token.empty()) {
+    progress = IsTokenOf(step.resume_token, collection.replaces)
+                   ? RestartStatement(step.resume_token, write, now)
+                   : ResumeStatement(step.resume_token, collection.id, write, step.first_use, now);
+  }
+  WriteOutcome outcome{progress.status()};
+  if (!progress.ok()) co_return outcome;
+  context.session = progress->retry.session();
+  write.statement.set_number(progress->retry.statement());
+  write.statement.set_now_ms(progress->now_ms);
+
+  Sweep sweep(context, write, answer_by);
+  outcome.status = co_await sweep.Run(&*progress);
+  // In a transaction, the next step would meet only an aborted one.
+  const bool aborts = absl::IsInvalidArgument(outcome.status) && context.in_transaction();
+  if (progress->failed && sweep.has_begun() && !aborts) outcome.status = absl::OkStatus();
+  if (outcome.status.ok() && !progress->left.empty())
+    *resume_token = TokenOf(collection.id, write, *progress, context.clock().Wall());
+  outcome.counts = std::move(progress->counts);
+  co_return outcome;
+}
+
+}  // namespace terrane::proxy

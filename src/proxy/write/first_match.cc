@@ -1,0 +1,132 @@
+#include "proxy/write/first_match.h"
+
+#include <mutex>
+#include <tuple>
+#include <utility>
+
+#include "document/builder.h"
+#include "document/key_encoding.h"
+#include "proxy/route/range_walk.h"
+#include "proxy/route/too_old.h"
+
+namespace terrane::proxy {
+namespace {
+
+using FirstMatch = v1::ShardFindFirstResponse;
+
+bool Precedes(const FirstMatch& a, const FirstMatch& b) {
+  if (!a.has_first() || !b.has_first()) return a.has_first();
+  if (a.changed() || b.changed()) return a.changed();
+  return std::tie(a.sort_key(), a.first().shard_key(), a.first().id()) <
+         std::tie(b.sort_key(), b.first().shard_key(), b.first().id());
+}
+
+// Returns the first match of all pieces, or what an earlier attempt has changed. Without a sort, the shards of later keys are
+// not waited for, and older shards answer kInvalidArgument.
+Task<absl::StatusOr<FirstMatch>> FindFirst(const WriteContext& context, const v1::WriteStatement& statement,
+                                           std::deque<WalkPiece> pieces) {
+  v1::ShardFindFirstRequest request;
+  request.set_filter(statement.filter());
+  request.set_sort(statement.sort().empty() ? document::Builder().Finish() : statement.sort());
+  *request.mutable_retry() = context.RetryOf(statement);
+  request.set_now_ms(statement.now_ms());
+  *request.mutable_search() = statement.search();
+  std::mutex mutex;
+  FirstMatch first;
+  const auto walk = RangeWalk::Make(
+      {context.environment->calls, context.Scope(), [&context] { return context.NextDeadline(); }, std::move(pieces)},
+      kFindFirst, std::move(request), [&](FirstMatch& page) {
+        const std::lock_guard lock(mutex);
+        if (Precedes(page, first)) first.Swap(&page);
+      });
+  for (bool goes_on = true; goes_on;) {
+    TERRANE_CO_ASSIGN_OR_RETURN(const RangePage page,
+                                co_await Callback<absl::StatusOr<RangePage>>([&](auto then) { walk->Next(then); }));
+    const std::lock_guard lock(mutex);
+    const bool is_known = page.rest && statement.sort().empty() && first.has_first() &&
+                          (first.changed() || first.first().shard_key() < page.rest->range.min);
+    goes_on = !page.is_last && !is_known;
+  }
+  walk->Stop();
+  co_return std::move(first);
+}
+
+KeyRange KeysOfOne(const std::string& shard_key) {
+  return {shard_key, document::PrefixEnd(shard_key)};
+}
+
+// Tries the pieces one after the other, until one has a match.
+Task<Counts> ChangeFirstOf(const WriteContext& context, v1::WriteStatement statement, std::deque<WalkPiece> pieces) {
+  pieces = FitToChunks(*context.Map(), context.collection->id, std::move(pieces));
+  while (!pieces.empty()) {
+    routing::ToProto(pieces.front().range, statement.mutable_range());
+    if (pieces.front().filter != nullptr) statement.set_filter(*pieces.front().filter);
+    std::optional<Counts> counts = co_await SendAlone(context, statement);
+    if (!counts) {
+      pieces = FitToChunks(*context.Map(), context.collection->id, std::move(pieces));
+      continue;
+    }
+    if (!counts->ok() || (*counts)->matched() + (*counts)->deleted() > 0) co_return *std::move(counts);
+    pieces.pop_front();
+  }
+  co_return v1::RetryRecord();
+}
+
+// Changes what FindFirst has found, or nothing if another write has changed it since.
+Task<Counts> ChangeFound(const WriteContext& context, Write write, const FirstMatch& found) {
+  const std::string& key = found.first().shard_key();
+  if (!write.statement.sort().empty()) {
+    write.plan.id = found.first().id();
+    write.statement.set_sort_key(found.sort_key());
+    write.statement.clear_progress();
+    write.AimAt(key);
+    std::optional<Counts> counts = co_await SendAlone(context, write.statement);
+    co_return *std::move(counts);
+  }
+  // Up to the end of its chunk, so that a write that comes too late takes the next match.
+  std::deque<WalkPiece> rest = {{KeysOfOne(key), "", nullptr}};
+  const auto map = context.Map();
+  if (const auto* const chunk = map->Find(context.collection->id, key); chunk != nullptr && !found.changed())
+    rest[0].range = KeyRange{key, chunk->range.max}.Intersect({key, write.plan.ranges.back().max});
+  co_return co_await ChangeFirstOf(context, std::move(write.statement), std::move(rest));
+}
+
+}  // namespace
+
+Task<Counts> ChangeFirstMatch(const WriteContext& context, Write write) {
+  write.statement.mutable_progress()->Clear();  // of a search in a chunk that has been split since
+  std::deque<WalkPiece> pieces = PiecesOf(write.plan);
+  // In the new order of the keys, it could meet another match before the record of its earlier attempt.
+  if (!write.plan.id && !context.in_transaction() &&
+      context.environment->catalog->Frozen(*context.collection) != nullptr) {
+    TERRANE_CO_ASSIGN_OR_RETURN(const std::string key, co_await FindRetryRecord(context, write.statement));
+    if (!key.empty()) pieces = {{KeysOfOne(key), "", nullptr}};
+  }
+  const bool sorts = !write.statement.sort().empty();
+  while (true) {
+    const absl::StatusOr<FirstMatch> found = co_await FindFirst(context, write.statement, pieces);
+    // An older shard does not know the order of the keys.
+    if (!sorts && (absl::IsInvalidArgument(found.status()) || absl::IsUnimplemented(found.status())))
+      co_return co_await ChangeFirstOf(context, write.statement, pieces);
+    if (!found.ok()) co_return NameTooOldShard(found.status(), "find-and-modify with a sort order");
+    if (!found->has_first()) co_return v1::RetryRecord();
+    Counts counts = co_await ChangeFound(context, write, *found);
+    if (!counts.ok() || counts->matched() + counts->deleted() > 0 || found->changed()) co_return counts;
+  }
+}
+
+Task<absl::StatusOr<std::string>> FindRetryRecord(const WriteContext& context, const v1::WriteStatement& statement) {
+  using document::Builder;
+  v1::WriteStatement nothing;
+  nothing.set_number(statement.number());
+  nothing.set_filter(
+      Builder()
+          .Append(context.collection->pattern.paths().front(), Builder().Append("$in", document::ArrayBuilder()))
+          .Finish());
+  nothing.set_sort(Builder().Append("_id", 1).Finish());
+  const std::deque<WalkPiece> everywhere(1);
+  TERRANE_CO_ASSIGN_OR_RETURN(const FirstMatch found, co_await FindFirst(context, nothing, everywhere));
+  co_return found.first().shard_key();
+}
+
+}  // namespace terrane::proxy

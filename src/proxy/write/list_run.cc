@@ -1,0 +1,304 @@
+#include "proxy/write/list_run.h"
+
+#include <algorithm>
+#include <atomic>
+#include <mutex>
+#include <utility>
+
+#include "proxy/route/replaced.h"
+#include "proxy/write/all_matches.h"
+#include "proxy/write/one_document.h"
+#include "proxy/write/ordered_inserts.h"
+#include "rpc/part_status.h"
+
+namespace terrane::proxy {
+namespace {
+
+constexpr std::chrono::seconds kTimeOfAList{1};
+// A window is the part of a list that is planned at once. It ends with one of these, so that a timed list can end in time.
+constexpr size_t kWindowStatements = 1000;
+constexpr size_t kWindowSearches = 64;
+constexpr size_t kWindowBytes = 64 << 20;
+
+class ListRun {
+ public:
+  ListRun(StatementContext context, const WriteList& list, WriteAnswer* answer)
+      : context_{std::move(context)}, list_(list), answer_(*answer), outcomes_(answer->outcomes) {
+    const MonotonicTime now = context_.clock().Now();
+    // If the client waits only a short time, the half of it.
+    answer_by_ = now + std::min<MonotonicTime>(kTimeOfAList, (context_.deadline - now) / 2);
+    retry_ = list.retry ? *list.retry : context_.environment->session->Take(std::ssize(list.statements));
+    if (list.keeps_records) context_.session = retry_.session();
+    context_.durable = list.durable;
+    context_.writer = list.writer;
+    context_.is_repeatable = list.retry.has_value();
+  }
+
+  Task<> Run() {
+    while (GoesOn() && first_ + window_.size() < list_.statements.size()) {
+      PlanWindow();
+      while (true) {
+        co_await RunWindow();
+        if (!is_replaced_.exchange(false)) break;
+        TERRANE_CO_RETURN_IF_ERROR(co_await PlanForSuccessor());
+      }
+      is_repeating_ = false;
+    }
+    const auto ended = static_cast<size_t>(std::ranges::find(has_ended_, 0) - has_ended_.begin());
+    outcomes_.resize(std::min(first_ + ended, end_));
+    answer_.is_out_of_time = outcomes_.size() < list_.statements.size() && !has_stopped_;
+    answer_.was_sent_again = was_sent_again_;
+    const auto has_effect = [](const WriteOutcome& outcome) {
+      return outcome.status.ok() || (outcome.has_begun && absl::IsNotFound(outcome.status));
+    };
+    co_return MayPassAgain(refusal_) || std::ranges::none_of(outcomes_, has_effect) ? refusal_ : absl::OkStatus();
+  }
+
+ private:
+  // Whether the client should send the whole write again.
+  bool MayPassAgain(const absl::Status& error) const {
+    return list_.retry && (absl::IsUnavailable(error) || absl::IsDeadlineExceeded(error));
+  }
+
+  // Whether another statement may begin. The first one always may; otherwise a list might never end.
+  bool GoesOn() {
+    const std::lock_guard lock(mutex_);
+    if (has_stopped_ || (list_.is_timed && MayPassAgain(refusal_))) return false;
+    return !list_.is_timed || !has_ended_any_ || is_repeating_ || context_.clock().Now() < answer_by_;
+  }
+
+  size_t PlaceOf(const Write& write) const { return static_cast<size_t>(&write - window_.data()); }
+
+  void PlanWindow() {
+    first_ += window_.size();
+    window_.clear();
+    const size_t most =
+        std::min(list_.statements.size() - first_, list_.is_timed ? kWindowStatements : 64 * kWindowStatements);
+    window_.reserve(most);
+    has_ended_.assign(most, 0);
+    outcomes_.resize(first_ + most);
+    for (size_t searches = 0, bytes = 0; window_.size() < most && searches < kWindowSearches && bytes < kWindowBytes;) {
+      Write& write = window_.emplace_back();
+      Plan(list_.statements[first_ + PlaceOf(write)], list_.format, &write);
+      if (write.statement.scope() != v1::WriteStatement::NAMED) ++searches;
+      bytes += write.statement.update().size() + write.statement.filter().size();
+    }
+    has_ended_.resize(window_.size());
+  }
+
+  // A wrong statement gets its error now, but ends only in its turn.
+  void Plan(const ListedStatement& listed, v1::DocumentFormat format, Write* write) {
+    const size_t index = first_ + PlaceOf(*write);
+    const int64_t number = retry_.statement() + static_cast<int64_t>(index);
+    std::optional<v1::RetryId> retry;
+    write->statement.set_number(number);
+    if (list_.retry && listed.kind == v1::WriteStatement::INSERT) {
+      retry = retry_;
+      retry->set_statement(number);
+    }
+    outcomes_[index].status = PlanWrite({*context_.collection, format, now_ms_}, listed, retry, write);
+  }
+
+  // A resharding has replaced the collection. Statements that have ended do not run again: one that has found nothing might
+  // find what a later one has inserted.
+  Task<> PlanForSuccessor() {
+    TERRANE_CO_ASSIGN_OR_RETURN(static_cast<StatementContext&>(context_),
+                                co_await Callback<absl::StatusOr<StatementContext>>(
+                                    [&](auto then) { Reopen(context_, list_.collection, then); }));
+    is_repeating_ = true;
+    for (Write& write : window_) {
+      if (has_ended_[PlaceOf(write)] != 0) continue;
+      // A new document keeps the _id that it has got.
+      const Write former = std::exchange(write, {});
+      ListedStatement listed = list_.statements[first_ + PlaceOf(write)];
+      const bool is_made = former.inserts() && !former.statement.update().empty();
+      if (is_made) listed.update = former.statement.update();
+      Plan(listed, is_made ? v1::BSON : list_.format, &write);
+    }
+    co_return absl::OkStatus();
+  }
+
+  // Returns whether all statements of the window have ended.
+  Task<bool> RunWindow() {
+    std::vector<Write*> left;
+    for (Write& write : window_) {
+      if (has_ended_[PlaceOf(write)] != 0) continue;
+      WriteOutcome& outcome = outcomes_[first_ + PlaceOf(write)];
+      if (outcome.status.ok()) {
+        left.push_back(&write);
+      } else if (list_.ordered) {
+        break;
+      } else {
+        End(write, std::move(outcome));
+      }
+    }
+    if (list_.ordered || left.size() == 1) {
+      co_await RunLane(std::move(left));
+      const auto next = std::ranges::find(has_ended_, 0);
+      if (next == has_ended_.end()) co_return true;
+      const auto place = static_cast<size_t>(next - has_ended_.begin());
+      if (!has_stopped_ && !outcomes_[first_ + place].status.ok()) End(window_[place], outcomes_[first_ + place]);
+      co_return false;
+    }
+    for (std::span<Write* const> rest = left; !rest.empty() && !is_replaced_;) {
+      if (rest.size() < left.size() && !GoesOn()) co_return false;
+      std::vector<Task<bool>> running;
+      for (Lane& lane : TakeLanes(context_.RoutingBy(*context_.Map()), &rest))
+        running.push_back(RunLane(std::move(lane)));
+      for (const Task<bool>& one : running) co_await one;
+    }
+    co_return !is_replaced_;
+  }
+
+  // Returns whether all its statements have ended.
+  Task<bool> RunLane(Lane lane) {
+    size_t most = kWindowStatements * 4;
+    bool may_commit = list_.ordered;
+    while (!lane.empty() && !is_replaced_ && (!list_.ordered || GoesOn())) {
+      const WriteContext context = ContextFor(*lane[0]);
+      const Way way = WayOf(context.RoutingBy(*context.Map()), *lane[0]);
+      const std::span inserts = std::span(lane).first(may_commit ? CountInsertsToCommit(context, lane) : 0);
+      if (!inserts.empty()) {
+        const absl::StatusOr<bool> has_committed = co_await CommitInserts(context, inserts);
+        may_commit = has_committed.value_or(false);
+        for (Write* const insert : may_commit ? inserts : inserts.first(0)) End(*insert, {});
+        if (!has_committed.ok()) Refuse(*lane[0], has_committed.status());
+      } else if (way == Way::kOneChunk) {
+        most = co_await SendBatch(context, lane, most);
+      } else {
+        WriteOutcome outcome = co_await RunAlone(context, *lane[0], way);
+        End(*lane[0], std::move(outcome));
+      }
+      std::erase_if(lane, [this](const Write* write) { return has_ended_[PlaceOf(*write)] != 0; });
+    }
+    co_return lane.empty();
+  }
+
+  WriteContext ContextFor(const Write& write) {
+    WriteContext context = context_;
+    const std::lock_guard lock(mutex_);
+    // Otherwise one statement after the other would wait for a dead shard.
+    if (refusal_.ok()) context.SetPatience(*list_.statements[first_ + PlaceOf(write)].search);
+    return context;
+  }
+
+  Task<WriteOutcome> RunAlone(const WriteContext& context, const Write& write, Way way) {
+    if (way == Way::kAllMatches && list_.step)
+      co_return co_await ChangeSomeMatches(context, write, *list_.step, answer_by_, &answer_.resume_token);
+    if (way == Way::kAllMatches) co_return co_await ChangeAllMatches(context, write);
+    Counts counts = co_await ChangeOne(context, write);
+    co_return OutcomeOf(std::move(counts));
+  }
+
+  static WriteOutcome OutcomeOf(Counts counts) {
+    if (!counts.ok()) return {counts.status()};
+    return {absl::OkStatus(), *std::move(counts)};
+  }
+
+  // Sends the first statements of the lane. Returns how many the next request should have at most.
+  Task<size_t> SendBatch(const WriteContext& context, const Lane& lane, size_t most) {
+    ShardWrite sent(context);
+    const std::vector<Write*> batch = FillRequest(context, lane, most, &sent);
+    const absl::StatusOr<bool> was_sent = co_await sent.Send();
+    if (sent.maybe_applied) was_sent_again_ = true;
+    if (sent.maybe_applied && !list_.retry) is_repeating_ = true;
+    size_t done = 0;
+    for (size_t i = 0; i < batch.size(); ++i)
+      batch[i]->statement.Swap(sent.request.mutable_statements(static_cast<int>(i)));
+    for (size_t i = 0; i < batch.size(); ++i) {
+      Write& write = *batch[i];
+      if (write.statement.has_progress()) write.statement.mutable_progress()->Clear();
+      // The error may be that of the first chunk alone, for example because it is switched.
+      if (!was_sent.ok() && (sent.maybe_applied || write.statement.chunk() == 0)) Refuse(write, was_sent.status());
+      if (!was_sent.value_or(false)) continue;
+      v1::WriteResult& result = *sent.response.mutable_results(static_cast<int>(i));
+      if (result.has_progress()) write.statement.mutable_progress()->Swap(result.mutable_progress());
+      if (!result.done()) continue;
+      ++done;
+      WriteOutcome outcome{rpc::StatusOfPart(result)};
+      if (result.has_counts()) outcome.counts.Swap(result.mutable_counts());
+      if (NeedsTransaction(context, write, outcome.status)) {
+        Counts counts = co_await ChangeKey(context, write, outcome.status);
+        outcome = OutcomeOf(std::move(counts));
+      }
+      End(write, std::move(outcome));
+    }
+    // A shard that ends its requests early should not get all statements each time.
+    co_return !was_sent.value_or(false) ? most : done == batch.size() ? std::max(most, 2 * done) : 2 * done + 2;
+  }
+
+  // Lends the statements to the request.
+  std::vector<Write*> FillRequest(const WriteContext& context, const Lane& lane, size_t most, ShardWrite* sent) const {
+    const auto map = context.Map();
+    WriteBatch batch = NextBatch(context.RoutingBy(*map), lane, list_.ordered, most);
+    sent->request.set_ordered(list_.ordered);
+    sent->request.set_keeps_misses(list_.keeps_misses);
+    for (const routing::ChunkRoute* const other : batch.others) sent->AddOther(*other, other->range);
+    sent->request.mutable_statements()->Reserve(static_cast<int>(batch.writes.size()));
+    for (size_t i = 0; i < batch.writes.size(); ++i) {
+      batch.writes[i]->statement.set_chunk(batch.chunk_of[i]);
+      sent->request.add_statements()->Swap(&batch.writes[i]->statement);
+    }
+    return std::move(batch.writes);
+  }
+
+  // A request has failed as a whole.
+  void Refuse(const Write& write, const absl::Status& error) {
+    End(write, {error}, /*is_refused=*/write.statement.scope() == v1::WriteStatement::NAMED);
+  }
+
+  void End(const Write& write, WriteOutcome outcome, bool is_refused = false) {
+    const absl::Status& status = outcome.status;
+    if (!status.ok() && IsCollectionReplaced(status)) {
+      is_replaced_ = true;
+      return;
+    }
+    const size_t index = first_ + PlaceOf(write);
+    if (status.ok() && list_.wants_ids && write.inserts()) outcome.inserted_id = IdOf(write.statement.update());
+    has_ended_[PlaceOf(write)] = 1;
+    const std::lock_guard lock(mutex_);
+    has_ended_any_ = true;
+    if (!status.ok() && list_.ordered) {
+      has_stopped_ = true;
+      end_ = std::min(end_, index + 1);
+    }
+    is_refused = is_refused || absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
+                 absl::IsCancelled(status) || (absl::IsNotFound(status) && !outcome.has_begun);
+    if (is_refused && (refusal_.ok() || (MayPassAgain(status) && !MayPassAgain(refusal_)))) refusal_ = status;
+    outcomes_[index] = std::move(outcome);
+  }
+
+  WriteContext context_;  // this field and the next ones change only while no lane runs
+  const WriteList& list_;
+  WriteAnswer& answer_;
+  const int64_t now_ms_ = context_.NowMs();
+  MonotonicTime answer_by_;
+  v1::RetryId retry_;  // of the first statement
+  size_t first_ = 0;   // the index of the window's first statement
+  std::vector<Write> window_;
+
+  // Each lane writes the elements of its own statements.
+  std::vector<WriteOutcome>& outcomes_;
+  std::vector<uint8_t> has_ended_;  // by place in the window
+  std::atomic<bool> is_replaced_ = false;
+  std::atomic<bool> was_sent_again_ = false;
+  // The window repeats statements that may have been applied. A later call might give them other RetryIds.
+  std::atomic<bool> is_repeating_ = false;
+
+  std::mutex mutex_;  // guards the fields below while several lanes run
+  bool has_ended_any_ = false;
+  bool has_stopped_ = false;  // an ordered statement has failed
+  size_t end_ = SIZE_MAX;     // after that one
+  absl::Status refusal_;      // preferably one that may pass again
+};
+
+}  // namespace
+
+Task<> RunWriteList(StatementContext context, const WriteList& list, WriteAnswer* answer) {
+  TERRANE_CO_RETURN_IF_ERROR(CheckDurable(list.durable));
+  if (list.retry) TERRANE_CO_RETURN_IF_ERROR(CheckRetryId(*list.retry));
+  ListRun run(std::move(context), list, answer);
+  co_return co_await run.Run();
+}
+
+}  // namespace terrane::proxy

@@ -1,0 +1,17 @@
+// Runs the statements of a write (docs/internals/writes.md). This header includes gRPC.
+#pragma once
+
+#include "common/task.h"
+#include "proxy/statement.h"
+#include "proxy/write/write_list.h"
+
+namespace terrane::proxy {
+
+// Errors of statements are in the answer. The whole write fails if a shard has refused a request for another reason than its
+// content, and:
+//   - no statement has succeeded, and none has lost its collection between two changes, or
+//   - the write has a RetryId, and a repetition may succeed (UNAVAILABLE, DEADLINE_EXCEEDED).
+// List and answer must live until it ends.
+Task<> RunWriteList(StatementContext context, const WriteList& list, WriteAnswer* answer);
+
+}  // namespace terrane::proxy

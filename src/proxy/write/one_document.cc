@@ -1,0 +1,292 @@
+#include "proxy/write/one_document.h"
+
+#include <utility>
+
+#include "common/hybrid_clock.h"
+#include "document/builder.h"
+#include "document/object_id.h"
+#include "document/server_timestamps.h"
+#include "document/update/update_request.h"
+#include "proxy/read/find_plan.h"
+#include "proxy/route/replaced.h"
+#include "proxy/transaction/transactions.h"
+#include "proxy/write/first_match.h"
+#include "routing/statement_keys.h"
+#include "rpc/retry_id_lifetime.h"
+#include "rpc/transaction_errors.h"
+
+namespace terrane::proxy {
+namespace {
+
+// The attempts of a transaction that stands for one statement.
+class OwnTransaction {
+ public:
+  OwnTransaction(const WriteContext& context, v1::RecoveryToken place)
+      : environment_(*context.environment),
+        call_(context.patient ? std::nullopt : std::optional(context.deadline), std::nullopt, &context.clock()),
+        inside_(context),
+        place_(std::move(place)),
+        backoff_(environment_.calls->retries) {
+    call_.WatchWrites(context.caller->write_watch());
+    call_.SetId(context.caller->id());
+    call_.SetUser(context.caller->user());
+    call_.waivers() = context.caller->waivers();
+    inside_.caller = &call_;
+  }
+
+  // Returns the context for the statement.
+  const WriteContext& Begin(std::vector<uint64_t> claims) {
+    attempt_ = environment_.transactions->Unlisted({.id = place_.transaction(), .claims = std::move(claims)});
+    attempt_->SetPrimary(CollectionId(place_.collection_id()), place_.primary());
+    call_.Attach(attempt_->ForCall());
+    return inside_;
+  }
+  // Returns the stored outcome. After an error, the attempt is over.
+  Task<Counts> Commit(Counts counts) {
+    call_.Attach(nullptr);
+    if (counts.ok()) {
+      counts = co_await Callback<Counts>([&](auto then) {
+        attempt_->SendCommit(call_, *counts, [then](const Counts& outcome, bool) { then(outcome); });
+      });
+    }
+    if (!counts.ok()) attempt_->Fail(counts.status());
+    co_return counts;
+  }
+  // As SettleOutcome.
+  Task<Counts> Settle(const v1::RecoveryToken& place) {
+    co_return co_await Callback<Counts>([&](auto then) { SettleOutcome(environment_, call_, place, then); });
+  }
+  // False: the next attempt would begin too late. `pause`: nullopt for a growing one.
+  Task<bool> Pause(MonotonicTime give_up, std::optional<std::chrono::nanoseconds> pause = std::nullopt) {
+    if (!pause) pause = backoff_.Next(inside_.clock().Now(), give_up);
+    if (!pause) co_return false;
+    co_return co_await Callback<bool>(
+        [&](auto then) { environment_.calls->timer->After(*pause, [then] { then(true); }); });
+  }
+
+  Transaction& attempt() const { return *attempt_; }
+  const v1::RecoveryToken& place() const { return place_; }
+  SearchWork TakeWork() const { return call_.TakeWork(); }
+
+ private:
+  const StatementEnvironment& environment_;
+  const frames::Call call_;  // other statements of a list use the client's call meanwhile
+  WriteContext inside_;
+  const v1::RecoveryToken place_;
+  rpc::Backoff backoff_;
+  std::shared_ptr<Transaction> attempt_;
+};
+
+absl::Status NotEndedInTime(std::string_view what, const absl::Status& last) {
+  return rpc::WithReason(Unavailable(what, " has not ended in time: ", MessageOf(last)),
+                         v1::ErrorDetail::OUTCOME_UNKNOWN);
+}
+
+// It must follow from the request alone, because two attempts may choose different documents. So it is what the statement
+// names, or else what no document has. With a hashed key, the outcomes spread over all shards.
+v1::RecoveryToken PlaceOfOutcome(const WriteContext& context, const OpenCollection& collection,
+                                 const v1::WriteStatement& statement) {
+  const auto name = document::Value::Binary(StrCat(context.session, statement.number()));
+  v1::RecoveryToken token;
+  *token.mutable_transaction() = context.RetryOf(statement);
+  token.set_collection_id(collection.id.value());
+  v1::DocumentId& primary = *token.mutable_primary();
+  primary.set_id(statement.id().empty() ? document::EncodeId(name) : statement.id());
+  primary.set_shard_key(statement.shard_key());
+  for (size_t i = 0; !routing::NamesShardKey(statement) && i < collection.pattern.paths().size(); ++i)
+    primary.mutable_shard_key()->append(collection.pattern.EncodeField(i, name));
+  return token;
+}
+
+// What an upsert without the shard key inserts.
+struct Upserted {
+  NewDocument made;
+  v1::RetryRecord counts;
+  bool has_new_id = false;
+  bool needs_timestamps = false;  // which only a shard can give
+};
+
+absl::StatusOr<Upserted> MakeUpserted(const WriteContext& context, const v1::WriteStatement& statement) {
+  const int64_t now_ms = context.NowMs();
+  const auto collation = document::Collation::OfFilter(statement.filter());
+  TERRANE_ASSIGN_OR_RETURN(const document::Filter filter,
+                           document::Filter::Parse(document::Collation::RemovedFrom(statement.filter())));
+  TERRANE_ASSIGN_OR_RETURN(const document::Update update,
+                           statement.kind() == v1::WriteStatement::UPDATE
+                               ? document::ParseUpdateRequest(statement.update(), collation)
+                               : document::Update::Parse(statement.update()));
+  const std::vector<std::string>& key_paths = context.collection->pattern.paths();
+  Upserted upserted;
+  upserted.needs_timestamps = update.is_replacement() && context.caller->waivers().empty_timestamps &&
+                              document::HasEmptyTimestamps(statement.update(), key_paths);
+  const auto stand_in = [&] {
+    upserted.needs_timestamps = true;
+    return document::TimestampOf(HybridSpan(WallTime(now_ms)));
+  };
+  TERRANE_ASSIGN_OR_RETURN(const std::string bson, update.ApplyAsUpsert(filter, now_ms, key_paths, stand_in));
+  TERRANE_ASSIGN_OR_RETURN(upserted.made, MakeNewDocument(*context.collection, v1::BSON, bson, std::nullopt));
+  upserted.has_new_id = !document::FindDirect(bson, "_id");
+  upserted.counts.set_upserted_id(IdOf(upserted.made.document));
+  if (statement.has_returned()) upserted.counts.mutable_answer()->set_found(statement.returned().after());
+  if (!statement.returned().after()) return upserted;
+  TERRANE_ASSIGN_OR_RETURN(const PlannedProjection projection,
+                           PlanProjection(v1::BSON, statement.returned().projection(), statement.filter(), now_ms));
+  document::Evaluation evaluation(now_ms, static_cast<uint64_t>(now_ms), collation);
+  TERRANE_ASSIGN_OR_RETURN(*upserted.counts.mutable_answer()->mutable_document(),
+                           projection.parsed.Apply(upserted.made.document, filter, &evaluation));
+  return upserted;
+}
+
+// Lets the shard of the new document make it once more. Nothing matches there, as the snapshot is the same.
+void AimAtUpserted(const Upserted& upserted, Write* write) {
+  if (upserted.has_new_id) {  // the shard key may depend on it
+    document::Builder filter;
+    filter.Append("_id", *document::FindDirect(upserted.made.document, "_id"));
+    for (const document::Field& field : document::Fields(write->statement.filter())) {
+      if (field.name != "_id") filter.AppendElement(field.element);
+    }
+    write->statement.set_filter(filter.Finish());
+    write->plan.id = upserted.made.id;
+  }
+  write->AimAt(upserted.made.shard_key);
+}
+
+// A keyless statement within a transaction.
+Task<Counts> ChangeOrInsert(const WriteContext& inside, Write write) {
+  const bool upserts = write.statement.upsert();
+  write.statement.set_upsert(false);
+  Counts counts = co_await ChangeOne(inside, write);
+  if (!counts.ok() || counts->matched() > 0 || !upserts) co_return counts;
+  write.statement.set_upsert(true);
+  TERRANE_CO_ASSIGN_OR_RETURN(Upserted upserted, MakeUpserted(inside, write.statement));
+  if (upserted.needs_timestamps) {
+    AimAtUpserted(upserted, &write);
+    co_return co_await ChangeOne(inside, write);
+  }
+  const CallScope scope = inside.Scope();
+  TERRANE_CO_RETURN_IF_ERROR(
+      co_await InsertForUpdate(inside.environment->calls, scope, std::move(upserted.made), /*skips_validator=*/false));
+  co_return std::move(upserted.counts);
+}
+
+Counts CountsOfOutcome(Counts outcome, const absl::Status& if_aborted) {
+  return outcome.ok() && outcome->decision() != v1::RetryRecord::COMMITTED ? if_aborted : std::move(outcome);
+}
+
+Task<Counts> AttemptKeyless(const WriteContext& context, const Write& write, MonotonicTime give_up,
+                            OwnTransaction* own) {
+  std::vector<uint64_t> claims;
+  std::vector<uint64_t> lost;  // the claims of the attempt before
+  while (true) {
+    if (context.caller->cancelled()) co_return absl::CancelledError("the caller went away");
+    if (context.clock().Now() >= give_up)
+      co_return NotEndedInTime("the write", Unavailable("other writes want the same documents"));
+    Counts counts = co_await ChangeOrInsert(own->Begin(claims), write);
+    if (counts.ok()) {
+      v1::RetryRecord record = *counts;
+      *record.mutable_id() = own->place().transaction();
+      record.set_inserted(record.upserted_id().empty() ? 0 : 1);
+      record.set_expires_ms((context.HybridPresent() + rpc::kRetryIdProtects * 3 / 2).count());
+      own->attempt().StandForWrite(record, write.statement.kind() == v1::WriteStatement::REPLACE);
+    }
+    counts = co_await own->Commit(counts);
+    if (counts.ok())
+      co_return CountsOfOutcome(counts, FailedPrecondition("this write was refused before, and has changed nothing"));
+    const absl::Status error = counts.status();
+    if (context.Map()->IsReplaced(context.collection->id)) co_return CollectionReplaced();
+    if (absl::IsNotFound(error)) co_return error;
+    if (rpc::IsUnanswered(error)) co_return NotEndedInTime("the write", error);
+    if (!rpc::MayRunAgain(error)) {
+      // An earlier attempt may have committed, and so caused this error. Or it may still be running.
+      counts = co_await own->Settle(own->place());
+      co_return CountsOfOutcome(counts, error);
+    }
+    // In a queue, the next attempt chooses another document. Claims help only if it is always the same one.
+    claims = own->attempt().ClaimsForRepeat();
+    if (std::exchange(lost, claims) != claims) claims.clear();
+    std::optional<std::chrono::nanoseconds> pause;
+    if (rpc::ReasonOf(error) == v1::ErrorDetail::WRITE_CONFLICT) pause = std::chrono::milliseconds(1);
+    const bool is_in_time = co_await own->Pause(give_up, pause);
+    if (!is_in_time) co_return NotEndedInTime("the write", error);
+  }
+}
+
+Task<Counts> ChangeKeyless(const WriteContext& context, Write write) {
+  if (context.in_transaction()) co_return co_await ChangeOrInsert(context, write);
+  // The answers also bring the times of all shards, so the snapshot has each write that was acknowledged before.
+  TERRANE_CO_ASSIGN_OR_RETURN(const std::string key, co_await FindRetryRecord(context, write.statement));
+  if (!key.empty()) {
+    write.AimAt(key);
+    co_return co_await ChangeOne(context, write);
+  }
+  OwnTransaction own(context, PlaceOfOutcome(context, *context.collection, write.statement));
+  // A resharding does not copy the retry records of deleted documents.
+  if (const auto frozen = context.environment->catalog->Frozen(*context.collection); frozen != nullptr) {
+    const v1::RecoveryToken former = PlaceOfOutcome(context, *frozen, write.statement);
+    Counts outcome = co_await own.Settle(former);
+    const bool is_forgotten = rpc::ReasonOf(outcome.status()) == v1::ErrorDetail::OUTCOME_FORGOTTEN;
+    if (outcome.ok() ? outcome->decision() == v1::RetryRecord::COMMITTED : !is_forgotten) co_return outcome;
+  }
+  const MonotonicTime give_up = context.NextDeadline();
+  const auto turns = context.environment->transactions->TurnsOf(context.collection->id, write.statement.filter());
+  co_await Callback<bool>([&](auto then) { turns->Take([then] { then(true); }); });
+  Counts counts = co_await AttemptKeyless(context, write, give_up, &own);
+  turns->Pass();
+  context.caller->AddWork(own.TakeWork());
+  co_return counts;
+}
+
+}  // namespace
+
+Task<Counts> ChangeOne(const WriteContext& context, const Write& write) {
+  std::optional<Counts> counts;
+  while (!counts) {
+    const Way way = WayOf(context.RoutingBy(*context.Map()), write);
+    if (way == Way::kKeyless) co_return co_await ChangeKeyless(context, write);
+    if (way == Way::kNowhere && !context.collection->unsharded) co_return UpsertLacksKey(*context.collection);
+    if (way == Way::kNowhere) co_return Unavailable("the collection was sharded meanwhile; send the request again");
+    if (way == Way::kFirstMatch) {
+      counts = co_await ChangeFirstMatch(context, write);
+    } else {
+      counts = co_await SendAlone(context, write.statement);
+    }
+  }
+  if (!NeedsTransaction(context, write, counts->status())) co_return *std::move(counts);
+  co_return co_await ChangeKey(context, write, counts->status());
+}
+
+bool NeedsTransaction(const WriteContext& context, const Write& write, const absl::Status& refusal) {
+  // The commit of a transaction names no writer.
+  if (refusal.ok() || context.writer != 0 || context.caller == nullptr || context.in_transaction()) return false;
+  const OpenCollection& collection = *context.collection;
+  return rpc::ReasonOf(refusal) == v1::ErrorDetail::SHARD_KEY_CHANGED &&
+         (routing::NamesShardKey(write.statement) || (!collection.unsharded && !collection.needs_key));
+}
+
+Task<Counts> ChangeKey(const WriteContext& context, const Write& write, absl::Status refusal) {
+  if (!routing::NamesShardKey(write.statement)) co_return co_await ChangeKeyless(context, write);
+  const MonotonicTime give_up = context.NextDeadline();
+  OwnTransaction own(context, PlaceOfOutcome(context, *context.collection, write.statement));
+  std::vector<uint64_t> claims;
+  // Otherwise the shard says that an earlier attempt has committed.
+  while (!absl::IsAlreadyExists(refusal)) {
+    std::optional<Counts> counts = co_await SendAlone(own.Begin(claims), write.statement);
+    if (counts->ok()) (*counts)->set_of_key_change(true);
+    Counts outcome = co_await own.Commit(*counts);
+    if (outcome.ok()) co_return outcome;
+    claims = own.attempt().ClaimsForRepeat();
+    const absl::Status& error = outcome.status();
+    const bool is_in_time = co_await own.Pause(give_up);
+    if (!is_in_time) co_return NotEndedInTime("the change of the shard key", error);
+    // The plain update finds out whether this attempt or another one has committed after all.
+    counts = co_await SendAlone(context, write.statement);
+    refusal = counts->status();
+    if (!NeedsTransaction(context, write, refusal)) co_return *std::move(counts);
+    if (absl::IsAlreadyExists(refusal) || rpc::MayRunAgain(error) || rpc::IsUnanswered(error)) continue;
+    const bool is_too_old = rpc::ReasonOf(error) == v1::ErrorDetail::NOT_IN_TRANSACTION || absl::IsUnimplemented(error);
+    co_return is_too_old ? refusal : error;
+  }
+  co_return co_await own.Settle(own.place());
+}
+
+}  // namespace terrane::proxy

@@ -1,0 +1,22 @@
+// Runs a statement that changes at most one document. This header includes gRPC.
+//
+// In two cases the proxy runs it as a transaction of its own:
+// - An update changes the shard key. It then deletes its document and inserts it again, perhaps on another shard. The
+//   outcome lies under the old key and the update's RetryId, so a repeated update finds it.
+// - Way::kKeyless. Two attempts could choose two documents. So all store their outcome under a key that follows from the
+//   RetryId alone. The first outcome wins, also "nothing matches", and the others return it. The changed document gets an
+//   ordinary retry record too, which follows it to other shard keys.
+#pragma once
+
+#include "proxy/write/shard_write.h"
+
+namespace terrane::proxy {
+
+Task<Counts> ChangeOne(const WriteContext& context, const Write& write);
+
+// Whether a shard has refused the statement only because it needs a transaction.
+bool NeedsTransaction(const WriteContext& context, const Write& write, const absl::Status& refusal);
+// After such a refusal.
+Task<Counts> ChangeKey(const WriteContext& context, const Write& write, absl::Status refusal);
+
+}  // namespace terrane::proxy

@@ -1,0 +1,79 @@
+#include "proxy/write/shard_write.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/feature_level.h"
+#include "proxy/adapters/older_shards.h"
+#include "routing/statement_keys.h"
+#include "rpc/part_status.h"
+
+namespace terrane::proxy {
+
+v1::RetryId WriteContext::RetryOf(const v1::WriteStatement& statement) const {
+  v1::RetryId retry;
+  retry.mutable_session()->assign(session);
+  retry.set_statement(statement.number());
+  return retry;
+}
+
+ShardWrite::ShardWrite(const WriteContext& context) : ShardWrite(context.environment->calls, context.Scope()) {
+  request.mutable_session()->assign(context.session);
+  request.set_durable(context.durable);
+}
+
+void ShardWrite::AddOther(const routing::ChunkRoute& chunk, const KeyRange& range) {
+  v1::Route& other = *request.add_others();
+  other.set_copy_id(chunk.copy.value());
+  other.set_token(chunk.token.value());
+  routing::ToProto(range, other.mutable_range());
+}
+
+bool FitsFirstRoute(const v1::ShardWriteRequest& request, const routing::ChunkRoute& route) {
+  return std::ranges::all_of(request.statements(), [&route](const v1::WriteStatement& statement) {
+    return statement.chunk() != 0 || routing::LiesIn(statement, route.range);
+  });
+}
+
+Task<absl::StatusOr<bool>> ShardWrite::Send() {
+  if (calls->table->Get()->feature_level() < kVersion02Level) co_return co_await SendToOlderShard(this);
+  const auto call = std::make_shared<ShardCall<v1::ShardWriteRequest, v1::ShardWriteResponse>>(
+      calls, scope, routing::FirstKeyOf(request.statements(0)), /*write=*/true, kWrite);
+  call->request.Swap(&request);
+  call->fits = [sent = &call->request](const routing::ChunkRoute& route) { return FitsFirstRoute(*sent, route); };
+  absl::StatusOr<bool> was_sent = co_await call->Await();
+  call->request.Swap(&request);
+  call->response.Swap(&response);
+  maybe_applied = call->maybe_applied();
+  if (was_sent.value_or(false) && response.results_size() != request.statements_size())
+    co_return Internal("the shard has returned a wrong number of results");
+  co_return was_sent;
+}
+
+Task<std::optional<Counts>> SendAlone(const WriteContext& context, const v1::WriteStatement& statement) {
+  ShardWrite write(context);
+  *write.request.add_statements() = statement;
+  write.request.mutable_statements(0)->clear_chunk();
+  while (true) {
+    write.scope.deadline = context.NextDeadline();
+    const absl::StatusOr<bool> was_sent = co_await write.Send();
+    if (!was_sent.ok()) co_return Counts(was_sent.status());
+    if (!*was_sent) co_return std::nullopt;
+    v1::WriteResult& result = *write.response.mutable_results(0);
+    if (result.done())
+      co_return result.code() != 0 ? Counts(rpc::StatusOfPart(result)) : std::move(*result.mutable_counts());
+    if (statement.has_progress()) *write.request.mutable_statements(0)->mutable_progress() = result.progress();
+  }
+}
+
+Task<> InsertForUpdate(const CallEnvironment* calls, CallScope scope, NewDocument made, bool skips_validator) {
+  ShardWrite write(calls, scope);
+  write.request.mutable_route()->set_skips_validator(skips_validator);
+  SetInsert(std::move(made), write.request.add_statements());
+  write.request.mutable_statements(0)->set_made_by_update(true);
+  const absl::StatusOr<bool> was_sent = co_await write.Send();
+  if (!was_sent.ok()) co_return was_sent.status();
+  co_return NameDuplicateId(rpc::StatusOfPart(write.response.results(0)), write.request.statements(0).update());
+}
+
+}  // namespace terrane::proxy

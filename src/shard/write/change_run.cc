@@ -1,0 +1,385 @@
+#include "shard/write/change_run.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/feature_level.h"
+#include "common/status.h"
+#include "routing/statement_keys.h"
+#include "rpc/status.h"
+#include "shard/state/apply_prefetch.h"
+#include "shard/write/patches.h"
+
+namespace terrane::shard {
+namespace v1 = terrane::v1;
+using replication::ProposeResult;
+namespace {
+
+constexpr size_t kMostSharedBytes = 4 << 20;
+
+bool IsInsert(const Target& target) {
+  return target.statement->kind() == v1::WriteStatement::INSERT;
+}
+
+// Whether the applier has refused an entry for what one of its documents holds.
+bool BlamesDocument(const absl::Status& refusal) {
+  return absl::IsAlreadyExists(refusal) || absl::IsInvalidArgument(refusal);
+}
+
+// Whether the search of this statement could find the document.
+bool MayFind(const Target& search, std::string_view shard_key, std::optional<std::string_view> document) {
+  return routing::KeysOf(*search.statement).Contains(shard_key) &&
+         search.modification->Matches(document).value_or(true);
+}
+
+absl::Status CheckKind(const v1::RetryRecord& record, const v1::WriteStatement& statement) {
+  const bool inserts = statement.kind() == v1::WriteStatement::INSERT;
+  const bool deletes = statement.kind() == v1::WriteStatement::DELETE;
+  // The write has run as a transaction, which its proxy must finish.
+  if (record.of_key_change() && !inserts && !deletes) {
+    return rpc::WithReason(absl::AlreadyExistsError("an update with this retry id has changed the shard key"),
+                           v1::ErrorDetail::SHARD_KEY_CHANGED);
+  }
+  if (statement.has_returned() && record.answer_dropped())
+    return FailedPrecondition(
+        "this write has taken effect before, but the document that it returned is no longer known");
+  const bool found_nothing = record.matched() + record.deleted() + record.inserted() == 0;
+  const bool has_inserted = record.inserted() > 0 && record.upserted_id().empty();
+  const bool is_alike = has_inserted == inserts && (found_nothing || (record.deleted() > 0) == deletes);
+  const bool answers_alike = found_nothing || record.has_answer() == statement.has_returned();
+  if (is_alike && answers_alike && record.decision() == v1::RetryRecord::NO_TRANSACTION) return absl::OkStatus();
+  return InvalidArgument("this retry id was used for another write. Take a new one for each write");
+}
+
+}  // namespace
+
+void Target::ClearResult() {
+  is_done = false;
+  entry.reset();
+  if (is_settled) return;
+  is_repeated = false;
+  error = absl::OkStatus();
+  counts.Clear();
+}
+
+void Target::Repeat(v1::RetryRecord record) {
+  is_repeated = true;
+  error = CheckKind(record, *statement);
+  if (!error.ok()) return;
+  counts.set_matched(record.matched());
+  counts.set_modified(record.modified());
+  counts.set_deleted(record.deleted());
+  counts.set_inserted(record.inserted());
+  counts.set_upserted_id(std::move(*record.mutable_upserted_id()));
+  if (record.has_answer()) counts.mutable_answer()->Swap(record.mutable_answer());
+}
+
+bool ConcernsRequest(const absl::Status& error) {
+  return absl::IsUnavailable(error) || absl::IsAborted(error) || absl::IsDeadlineExceeded(error) ||
+         absl::IsCancelled(error) || absl::IsDataLoss(error) || absl::IsInternal(error);
+}
+
+Task<> ChangeRun::Change(std::span<Target> targets) {
+  const std::string group = GroupOf(targets);
+  Turn turn = Turn::kAlone;
+  if (!group.empty()) {
+    TERRANE_CO_ASSIGN_OR_RETURN(turn, co_await Callback<absl::StatusOr<Turn>>([&](auto then) {
+                                  groups_.Join(group, {this, targets.data(), then});
+                                }));
+    if (turn == Turn::kShared) co_return absl::OkStatus();
+    targets[0].ClearResult();
+  }
+  std::vector<LatchName> latches;
+  latches.reserve(targets.size());
+  for (const Target& target : targets) {
+    if (!target.place.second.empty()) latches.push_back(DocumentLatch(copy(), target.place.first, target.place.second));
+  }
+  hold_ = co_await Callback<Latches::Hold>([&](auto then) { Acquire(std::move(latches), then); });
+  WaitingGroups::Group waiting;
+  if (turn == Turn::kFirst) waiting = groups_.Close(group);
+
+  while (true) {
+    WaitingGroups::Group sharing;
+    absl::StatusOr<Proposal> proposal = Draft(targets, &waiting, &sharing);
+    if (!proposal.ok()) waiting.insert(waiting.end(), sharing.begin(), sharing.end());
+    for (const WaitingGroups::Waiter& other : std::exchange(waiting, {})) other.resume(Turn::kAlone);
+    if (!proposal.ok()) co_return proposal.status();
+    if (proposal->entries.empty()) {
+      const bool is_page = request_.statements(0).scope() == v1::WriteStatement::ALL;
+      co_return is_page || std::ranges::any_of(targets, &Target::is_repeated) ? absl::OkStatus() : CheckOpen();
+    }
+
+    const bool has_several = proposal->entries[0].write().changes_size() > 1;
+    const std::vector<ProposeResult> results = co_await Callback<std::vector<ProposeResult>>([&](auto then) {
+      // The others may want another durability.
+      const auto durable = sharing.empty() ? std::optional(request_.durable()) : std::nullopt;
+      Propose(proposal->term, std::move(proposal->entries), then, durable);
+    });
+    const absl::Status first = core_.proposer->StatusOf(results[0]);
+    absl::StatusOr<Turn> of_others = first.ok() ? Turn::kShared : Turn::kAlone;
+    if (!first.ok() && !BlamesDocument(first)) of_others = first;
+    for (const WaitingGroups::Waiter& other : sharing) other.resume(of_others);
+    if (results.size() > 1 || !has_several || !BlamesDocument(first)) co_return TakeResults(targets, results);
+
+    // Nothing is changed, and the culprit is not known. So the first half tries alone.
+    const auto done = static_cast<size_t>(std::ranges::count_if(targets, &Target::is_done));
+    for (Target& target : targets) target.ClearResult();
+    targets = targets.first((done + 1) / 2);
+    TERRANE_CO_RETURN_IF_ERROR(co_await OnWorker());
+  }
+}
+
+std::string ChangeRun::GroupOf(std::span<const Target> targets) const {
+  if (targets.size() != 1 || call_.statement != nullptr) return "";
+  const Target& only = targets[0];
+  const auto [shard_key, id] = only.place;
+  if (only.statement->scope() != v1::WriteStatement::NAMED || only.modification == nullptr ||
+      only.modification->pattern().by_insertion() || !core_.latches->Holds(DocumentLatch(copy(), shard_key, id)))
+    return "";
+  // All that an entry and its proposal say about its changes.
+  return StrCat(route_.collection_id(), " ", route_.copy_id(), " ", route_.token(), " ", route_.writer(), " ",
+                validator_epoch_, " ", shard_key.size(), " ", shard_key, id);
+}
+
+absl::StatusOr<ChangeRun::Proposal> ChangeRun::Draft(std::span<Target> targets, WaitingGroups::Group* waiting,
+                                                     WaitingGroups::Group* sharing) {
+  TERRANE_ASSIGN_OR_RETURN(const Ground ground, Stand());
+  const storage::ReadView& view = *ground.view;
+  TERRANE_RETURN_IF_ERROR(Look(view, targets));
+  TERRANE_RETURN_IF_ERROR(Prefetch(view, targets));
+  Drafting drafting{
+      ChangeDraft({NewEntry(), core_.applier->IndexesOf(copy()), request_.ordered(), call_.statement != nullptr}), {}};
+  for (Target& target : targets) {
+    if (drafting.draft.IsFull()) break;
+    if (&target != targets.data() && !IsInsert(target)) TERRANE_RETURN_IF_ERROR(call_.Check(*core_.clock));
+    TERRANE_ASSIGN_OR_RETURN(target.is_done, Decide(view, &target, &drafting));
+    if (!target.is_done) target.ClearResult();
+    if (!target.is_done || EndsWith(target)) break;
+  }
+  if (!waiting->empty() && targets[0].entry) AddChangesOf(view, targets[0], &drafting, waiting, sharing);
+  Proposal proposal{ground.term, drafting.draft.TakeEntries()};
+  TERRANE_RETURN_IF_ERROR(PrepareEntries(view, &proposal.entries));
+  return proposal;
+}
+
+absl::Status ChangeRun::Prefetch(const storage::ReadView& view, std::span<Target> targets) const {
+  if (targets.size() < 2) return absl::OkStatus();
+  if (!std::ranges::all_of(targets, IsInsert)) {
+    if (!core_.store->IsDiskSlow()) return absl::OkStatus();
+    storage::PrefetchList list;
+    for (const Target& target : targets) {
+      if (!target.place.second.empty()) list.AddDocument(copy(), target.place.first, target.place.second);
+    }
+    return view.Prefetch(list);
+  }
+  // Inserts expect to find nothing, which the store shows much faster for all at once.
+  std::vector<storage::ReadView::DocumentName> names;
+  std::vector<int64_t> numbers;
+  for (const Target& target : targets) {
+    names.push_back({target.place.first, target.place.second});
+    numbers.push_back(target.statement->number());
+  }
+  TERRANE_ASSIGN_OR_RETURN(const std::vector<bool> exist, view.HaveDocuments(copy(), names));
+  for (size_t i = 0; i < targets.size(); ++i) targets[i].may_exist = exist[i];
+  if (request_.session().empty()) return absl::OkStatus();
+  TERRANE_ASSIGN_OR_RETURN(const std::vector<bool> recorded,
+                           view.HaveRetries(copy(), names, request_.session(), numbers));
+  for (size_t i = 0; i < targets.size(); ++i) targets[i].may_have_record = recorded[i];
+  return absl::OkStatus();
+}
+
+absl::StatusOr<bool> ChangeRun::Decide(const storage::ReadView& view, Target* target, Drafting* drafting) const {
+  if (target->is_settled) return true;
+  const ChangeDraft& draft = drafting->draft;
+  const auto [shard_key, id] = target->place;
+  if (target->choice != nullptr) {
+    // The search has not seen these changes.
+    for (const auto& [place, version] : draft.versions()) {
+      if (place != target->place && MayFind(*target, place.first, version.document)) return false;
+    }
+    if (id.empty()) {
+      drafting->misses.push_back(target);
+      return true;
+    }
+  }
+  if (!draft.MayBuildOn(target->place)) return false;
+  if (target->may_have_record && !request_.session().empty()) {
+    v1::RetryId retry;
+    retry.set_session(request_.session());
+    retry.set_statement(target->statement->number());
+    TERRANE_ASSIGN_OR_RETURN(auto record, FindRecord(view, copy(), shard_key, id, retry));
+    if (record) {
+      target->Repeat(*std::move(record));
+      return true;
+    }
+  }
+
+  std::optional<std::string> stored;
+  const ChangeDraft::Version* const version = draft.Find(target->place);
+  if (version == nullptr && target->may_exist) {
+    TERRANE_ASSIGN_OR_RETURN(stored, view.GetDocument(copy(), shard_key, id));
+  }
+  const std::optional<std::string_view> old = version != nullptr ? version->document : stored;
+  v1::Change change;
+  target->has_vanished = false;
+  target->error = IsInsert(*target) ? MakeInsert(target, old.has_value(), &change) : MakeChange(target, old, &change);
+  if (ConcernsRequest(target->error)) return target->error;
+  if (target->has_vanished) return false;
+  if (!target->error.ok()) {
+    if (target->choice != nullptr) drafting->misses.push_back(target);
+    return true;
+  }
+  change.set_added(IsInsert(*target) && version == nullptr);
+  return AddChange(target, std::move(change), old, drafting);
+}
+
+absl::Status ChangeRun::MakeInsert(Target* target, bool exists, v1::Change* change) const {
+  const v1::WriteStatement& statement = *target->statement;
+  if (exists) {
+    return rpc::WithReason(absl::AlreadyExistsError("a document with this _id under this shard key is there already"),
+                           v1::ErrorDetail::DUPLICATE_KEY);
+  }
+  std::optional<std::string> filled;
+  if (!statement.made_by_update()) {
+    TERRANE_ASSIGN_OR_RETURN(filled, WithTimestamps(core_, route_, statement.update()));
+  }
+  const std::string& bson = filled ? *filled : statement.update();
+  if (!check_of_inserts_) check_of_inserts_ = DocumentCheck::Of(core_, call_, route_);
+  TERRANE_RETURN_IF_ERROR(check_of_inserts_->Check(bson));
+  change->set_document(bson);
+  target->counts.set_inserted(1);
+  return absl::OkStatus();
+}
+
+absl::Status ChangeRun::MakeChange(Target* target, std::optional<std::string_view> old, v1::Change* change) const {
+  const v1::WriteStatement& statement = *target->statement;
+  const Modification& modification = *target->modification;
+  const Choice* const choice = target->choice;
+  const auto [shard_key, id] = target->place;
+  const int64_t wall_ms = core_.clock->Wall().count();
+  TERRANE_ASSIGN_OR_RETURN(const bool matches, modification.Matches(old));
+  if (choice != nullptr && choice->upsert) {
+    target->has_vanished = matches;  // another write has inserted it
+    if (matches) return absl::OkStatus();
+    return modification.Insert(*choice->upsert, shard_key, id, old.has_value(), change, &target->counts);
+  }
+  if (matches && modification.HasPlace(*old, choice != nullptr ? choice->place : statement.sort_key()))
+    return modification.Change(*old, shard_key, wall_ms, change, &target->counts);
+  target->has_vanished = choice != nullptr;
+  if (statement.scope() != v1::WriteStatement::NAMED || !statement.upsert() || modification.deletes())
+    return absl::OkStatus();
+  TERRANE_ASSIGN_OR_RETURN(std::string upsert, modification.Upsert(shard_key, wall_ms));
+  return modification.Insert(std::move(upsert), shard_key, id, old.has_value(), change, &target->counts);
+}
+
+bool ChangeRun::AddChange(Target* target, v1::Change change, std::optional<std::string_view> old,
+                          Drafting* drafting) const {
+  const v1::WriteStatement& statement = *target->statement;
+  const bool is_named = statement.scope() == v1::WriteStatement::NAMED && statement.sort_key().empty();
+  const bool has_found = target->counts.matched() + target->counts.inserted() > 0;
+  // A repeated request must not let a statement find what a later one has written. So it needs a record of its miss, or
+  // the later one waits for the next request.
+  const bool records = !request_.session().empty() && (has_found || (is_named && request_.keeps_misses()));
+  const auto may_find = [&](const Target* miss) { return MayFind(*miss, target->place.first, change.document()); };
+  if (!change.document().empty() && std::ranges::any_of(drafting->misses, may_find)) return false;
+  if (!records && change.document().empty() && !change.deleted()) return true;
+
+  change.mutable_shard_key()->assign(target->place.first);
+  change.mutable_id()->assign(target->place.second);
+  change.set_named(is_named);
+  if (records && call_.statement != nullptr) {
+    change.set_retry(NewRetry({}, target->counts));
+  } else if (records) {
+    if (!record_head_.has_id()) {
+      record_head_.mutable_id()->set_session(request_.session());
+      record_head_.set_expires_ms(ExpiryOfRetries());
+    }
+    record_head_.mutable_id()->set_statement(statement.number());
+    record_head_.SerializeToString(change.mutable_retry());
+    target->counts.AppendToString(change.mutable_retry());
+  }
+  target->changes_key = change.deleted() && !change.document().empty();
+  target->entry = drafting->draft.Add(std::move(change), old);
+  return target->entry.has_value();
+}
+
+bool ChangeRun::EndsWith(const Target& target) const {
+  // The next statement must see the document under its new key. Outside of transactions, the proxy puts it there.
+  if (target.error.ok()) return target.changes_key;
+  return request_.ordered() || target.statement->scope() == v1::WriteStatement::ALL ||
+         rpc::ReasonOf(target.error) == v1::ErrorDetail::SHARD_KEY_CHANGED;
+}
+
+// A write without a change of its own keeps waiting, because its answer would rest on changes that may yet be lost.
+void ChangeRun::AddChangesOf(const storage::ReadView& view, const Target& own, Drafting* drafting,
+                             WaitingGroups::Group* waiting, WaitingGroups::Group* sharing) const {
+  using RetryId = std::pair<std::string_view, int64_t>;
+  std::vector<RetryId> added = {{request_.session(), own.statement->number()}};
+  drafting->draft.ShareLastEntry();
+  std::erase_if(*waiting, [&](const WaitingGroups::Waiter& other) {
+    const RetryId id(other.run->request_.session(), other.target->statement->number());
+    if (drafting->draft.bytes() > kMostSharedBytes || !other.run->call_.Check(*core_.clock).ok() ||
+        (!id.first.empty() && std::ranges::count(added, id) > 0))
+      return false;
+    other.target->is_done = other.run->Decide(view, other.target, drafting).value_or(false) && other.target->entry;
+    if (!other.target->is_done) return false;
+    added.push_back(id);
+    sharing->push_back(other);
+    return true;
+  });
+}
+
+absl::Status ChangeRun::PrepareEntries(const storage::ReadView& view, std::vector<v1::ShardEntry>* entries) const {
+  if (call_.statement != nullptr) return absl::OkStatus();
+  const std::shared_ptr<const IndexesOfCopy> schema = core_.applier->IndexesOf(copy());
+  // Otherwise the apply thread, and all writes behind this one, would wait for these reads.
+  if (schema != nullptr && schema->ChecksUnique() && core_.store->IsDiskSlow()) {
+    storage::PrefetchList list;
+    for (const v1::ShardEntry& entry : *entries) {
+      for (const v1::Change& change : entry.write().changes()) {
+        std::optional<std::string> old;
+        if (!change.added()) old = view.GetDocument(copy(), change.shard_key(), change.id()).value_or(std::nullopt);
+        AddUniqueReads(copy(), *schema, old, change.document(), &list);
+      }
+    }
+    TERRANE_RETURN_IF_ERROR(view.Prefetch(list));
+  }
+  // A capped collection removes documents without their latches.
+  if (!core_.proposer->Knows(kPatchesLevel) || (schema != nullptr && schema->options.has_capped_bytes()))
+    return absl::OkStatus();
+  for (v1::ShardEntry& entry : *entries) UsePatches(view, copy(), entry.mutable_write()->mutable_changes());
+  return absl::OkStatus();
+}
+
+absl::Status ChangeRun::TakeResults(std::span<Target> targets, const std::vector<ProposeResult>& results) const {
+  const auto is_closed = [](const absl::Status& refusal) {
+    return rpc::ReasonOf(refusal) == v1::ErrorDetail::WRITES_CLOSED;
+  };
+  std::vector<absl::Status> statuses;
+  for (const ProposeResult& result : results) {
+    statuses.push_back(core_.proposer->StatusOf(result));
+    if (result.outcome == replication::ProposeOutcome::kUnknown) return statuses.back();
+  }
+  if (std::ranges::all_of(statuses, &absl::Status::ok)) return absl::OkStatus();
+  const bool has_answer = std::ranges::any_of(statuses, &absl::Status::ok) ||
+                          std::ranges::any_of(statuses, BlamesDocument) ||
+                          (is_closed(statuses[0]) && std::ranges::any_of(targets, &Target::is_repeated));
+  if (!has_answer) return statuses[0];
+
+  std::vector<int> changes(results.size());
+  for (const Target& target : targets) {
+    if (target.entry) ++changes[*target.entry];
+  }
+  bool is_unsure = false;  // later answers may rest on a refused change
+  for (Target& target : targets) {
+    if (is_unsure && (request_.ordered() || (!target.entry && !target.is_repeated))) target.ClearResult();
+    if (!target.entry || statuses[*target.entry].ok()) continue;
+    target.error = statuses[*target.entry];
+    const bool is_culprit = BlamesDocument(target.error) && changes[*target.entry] == 1;
+    target.is_done = is_culprit || is_closed(target.error);
+    is_unsure = is_unsure || !is_culprit || request_.ordered();
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace terrane::shard

@@ -1,0 +1,106 @@
+// The second half of every write. It latches documents of one chunk, applies the statements to them in their order, and
+// proposes the changes. Private to the write path.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "shard/write/change_draft.h"
+#include "shard/write/modification.h"
+#include "shard/write/waiting_groups.h"
+#include "shard/write/write_operation.h"
+
+namespace terrane::shard {
+
+// What the search for a first match has found, before the document was latched.
+struct Choice {
+  std::string shard_key;
+  std::string id;                     // empty: there is nothing to change
+  std::string place;                  // in the order of the statement
+  std::optional<std::string> upsert;  // set: nothing has matched, so this is to be inserted
+};
+
+// One statement, and one document that it is to change.
+struct Target {
+  const terrane::v1::WriteStatement* statement = nullptr;
+  const Modification* modification = nullptr;  // null for an insert
+  DocumentPlace place;
+  const Choice* choice = nullptr;
+  bool may_have_record = true;
+  bool may_exist = true;
+  bool is_settled = false;  // its result is known without the document
+
+  // The result:
+  bool is_done = false;  // otherwise the statement must run again
+  bool is_repeated = false;
+  bool has_vanished = false;  // its choice no longer holds
+  bool changes_key = false;
+  std::optional<size_t> entry;  // that has its change
+  absl::Status error;
+  terrane::v1::RetryRecord counts;
+
+  void ClearResult();
+  // Takes the result from the retry record of an earlier attempt.
+  void Repeat(terrane::v1::RetryRecord record);
+};
+
+// Whether an error says something about this replica or the call, and not about a statement.
+bool ConcernsRequest(const absl::Status& error);
+
+class ChangeRun : public WriteOperation {
+ protected:
+  // Request and route must outlive the operation's answer.
+  ChangeRun(const Core* core, WaitingGroups* groups, CallState call, const terrane::v1::ShardWriteRequest* request,
+            const terrane::v1::Route* route)
+      : WriteOperation(core, std::move(call), route), request_(*request), groups_(*groups) {}
+
+  // Sets the results. It may end before any target but the first, and before that one if its choice has vanished. After an
+  // error, nothing is changed or the outcome is unknown.
+  Task<> Change(std::span<Target> targets);
+  // Called when the documents are latched. May settle targets.
+  virtual absl::Status Look(const storage::ReadView& /*view*/, std::span<Target> /*targets*/) {
+    return absl::OkStatus();
+  }
+
+  const terrane::v1::ShardWriteRequest& request_;
+
+ private:
+  using Turn = WaitingGroups::Turn;
+  struct Proposal {
+    Term term;
+    std::vector<terrane::v1::ShardEntry> entries;
+  };
+  // What the statements so far mean for the next one.
+  struct Drafting {
+    ChangeDraft draft;
+    std::vector<const Target*> misses;  // searches that leave no retry record
+  };
+
+  // Empty: the write joins no group.
+  std::string GroupOf(std::span<const Target> targets) const;
+  // Moves those from `waiting` to `sharing` whose changes it adds.
+  absl::StatusOr<Proposal> Draft(std::span<Target> targets, WaitingGroups::Group* waiting,
+                                 WaitingGroups::Group* sharing);
+  absl::Status Prefetch(const storage::ReadView& view, std::span<Target> targets) const;
+  // False: the target must wait until this draft is applied.
+  absl::StatusOr<bool> Decide(const storage::ReadView& view, Target* target, Drafting* drafting) const;
+  absl::Status MakeChange(Target* target, std::optional<std::string_view> old, terrane::v1::Change* change) const;
+  absl::Status MakeInsert(Target* target, bool exists, terrane::v1::Change* change) const;
+  bool AddChange(Target* target, terrane::v1::Change change, std::optional<std::string_view> old,
+                 Drafting* drafting) const;
+  bool EndsWith(const Target& target) const;
+  void AddChangesOf(const storage::ReadView& view, const Target& own, Drafting* drafting, WaitingGroups::Group* waiting,
+                    WaitingGroups::Group* sharing) const;
+  absl::Status PrepareEntries(const storage::ReadView& view, std::vector<terrane::v1::ShardEntry>* entries) const;
+  absl::Status TakeResults(std::span<Target> targets, const std::vector<replication::ProposeResult>& results) const;
+
+  WaitingGroups& groups_;
+  // This field and the next: made when a statement first needs them.
+  mutable std::optional<DocumentCheck> check_of_inserts_;
+  mutable terrane::v1::RetryRecord record_head_;  // id and expiry
+};
+
+}  // namespace terrane::shard
