@@ -17,6 +17,7 @@ import known
 import recordings
 import searches
 import work
+import write_forms
 from cases import LAYOUTS, Case
 from comparison import compare
 from connection import ServerFailure
@@ -32,7 +33,7 @@ RECORDED_COMMANDS = 2500
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--terrane", required=True, type=Path, metavar="PROGRAM", help="the terrane program; ./dev compare gives it")
-    parser.add_argument("--commands", type=int, metavar="N", help="how many to generate (default 5000, with --work 20000)")
+    parser.add_argument("--commands", type=int, metavar="N", help="how many to generate (default 5000; 20000 with --work, --writes)")
     parser.add_argument("--seed", type=int, default=1, help="the same seed gives the same commands (default 1)")
     parser.add_argument("--layouts", nargs="+", choices=LAYOUTS, default=USUAL_LAYOUTS, help="shard keys to use in turn (default all)")
     parser.add_argument("--replay", type=Path, metavar="FILE", help="run the cases of this file instead, one on each line")
@@ -44,13 +45,14 @@ def parse_arguments() -> argparse.Namespace:
     ending.add_argument("--work", action="store_true", help="send ordinary queries to larger collections instead, and also compare "
                         "how many keys and documents they read; --save gets those that read too much")
     ending.add_argument("--searches", action="store_true", help="send so many text searches and so many geo searches instead")
+    ending.add_argument("--writes", action="store_true", help="send the same writes alone, in bulks and in transactions instead")
     arguments = parser.parse_args()
-    if arguments.searches and (arguments.replay or arguments.save or arguments.layouts is not USUAL_LAYOUTS):
-        parser.error("--searches takes only --commands and --seed")
+    if (arguments.searches or arguments.writes) and (arguments.replay or arguments.save or arguments.layouts is not USUAL_LAYOUTS):
+        parser.error("--searches and --writes take only --commands and --seed")
     if arguments.work and (arguments.replay or arguments.layouts is not USUAL_LAYOUTS):
         parser.error("--work takes neither --replay nor --layouts")
     if arguments.commands is None:
-        arguments.commands = 20000 if arguments.work else 5000
+        arguments.commands = 20000 if arguments.work or arguments.writes else 5000
     if arguments.commands < 1:
         parser.error(f"--commands is {arguments.commands}, but must be at least 1")
     if not arguments.terrane.is_file() or not os.access(arguments.terrane, os.X_OK):
@@ -128,6 +130,8 @@ def main() -> int:
     try:
         if arguments.searches:
             return searches.run(arguments.terrane, arguments.seed, arguments.commands)
+        if arguments.writes:
+            return write_forms.run(arguments.terrane, arguments.seed, arguments.commands)
         if arguments.work:
             return work.run(arguments.terrane, arguments.seed, arguments.commands, arguments.save)
         cases = enumerate(cases_in(arguments.replay)) if arguments.replay else generated_cases(arguments)

@@ -48,9 +48,9 @@ def terrane_cluster(program: Path) -> Iterator[Database]:
 
 
 @contextlib.contextmanager
-def mongodb_uri(shards: int = 0) -> Iterator[str]:
+def mongodb_uri(shards: int = 0, replicas: int | None = None) -> Iterator[str]:
     try:
-        with mongodb_servers(shards=shards, directory=_scratch(), cache_gb=0.25) as servers:
+        with mongodb_servers(shards=shards, replicas=replicas, directory=_scratch(), cache_gb=0.25) as servers:
             yield servers.uri
     except ServerError as error:
         raise ServerFailure(str(error)) from error

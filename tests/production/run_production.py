@@ -18,6 +18,7 @@ from pathlib import Path
 import archives
 import backups
 import blocked_queries
+import bulk_writes
 import certificates
 import clocks
 import closed_database
@@ -168,6 +169,9 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "WritesLikeMongodb": compatibility.writes_like_mongodb,
     "BulkWritesRepeatAndRollBack": compatibility.bulk_writes_repeat_and_roll_back,
     "CompressesMessages": wire_compression.compresses_messages,
+    "WritesAgreeWithMongodbInEveryForm": bulk_writes.agree_with_mongodb_in_every_form,
+    "WritesNeedFewRequestsForManyChunks": bulk_writes.need_few_requests_for_many_chunks,
+    "WritesFindADuplicateBetweenRangesInATransaction": bulk_writes.find_a_duplicate_between_ranges_in_a_transaction,
     "WritesFollowHints": searching_writes.writes_follow_hints,
     "ChangesEachMatchOnceWithoutTheShardKey": searching_writes.changes_each_match_once_without_the_shard_key,
     "UpdatesADocumentWhoseKeyChanges": searching_writes.updates_a_document_whose_key_changes,
