@@ -133,9 +133,11 @@ CallbackAwaiter<T, Start> Callback(Start start) {
 
 #define TERRANE_CO_ASSIGN_OR_RETURN(lhs, expr) \
   TERRANE_CO_ASSIGN_OR_RETURN_IMPL(TERRANE_STATUS_CONCAT(terrane_or_, __LINE__), lhs, expr)
+// NOLINTBEGIN(bugprone-macro-parentheses): these arguments are declared here
 #define TERRANE_CO_ASSIGN_OR_RETURN_IMPL(var, lhs, expr) \
   auto var = (expr);                                     \
   if (!var.ok()) co_return std::move(var).status();      \
-  lhs = *std::move(var)  // NOLINT(bugprone-macro-parentheses)
+  lhs = *std::move(var)
+// NOLINTEND(bugprone-macro-parentheses)
 
 }  // namespace terrane

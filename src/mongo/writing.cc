@@ -76,6 +76,7 @@ class Writer {
                           .durable = command_.durable,
                           .ordered = tally_.ordered(),
                           .keeps_misses = part.size() > 1 && !part[0].has_insert(),
+                          .ends_at_rename = true,
                           .is_timed = true};
     list.statements.reserve(part.size());
     for (const Statement& statement : part) list.statements.push_back(proxy::StatementOf(statement));

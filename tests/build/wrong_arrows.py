@@ -18,7 +18,7 @@ ARROWS = {
     "geo": ["document"],
     "query": ["document"],
     "workload": ["document"],
-    "routing": ["common"],
+    "routing": ["document"],
     "frames": ["common"],
     "rpc": ["frames"],
     "health": ["rpc"],

@@ -220,6 +220,7 @@ TEST_F(CompletenessTest, RefusesATokenThatIsOlderThanTheKeptChanges) {
   absl::Status lost;
   ASSERT_TRUE(Eventually([&] { return !(lost = Read(old).status()).ok(); }));
   EXPECT_TRUE(absl::IsOutOfRange(lost)) << lost;
+  lost = Read(old).status();  // the changes may have gone in the middle of the other read
   EXPECT_THAT(lost.ToString(), ::testing::HasSubstr("history is lost: shard s1: its oldest change is from"));
   v1::ReadChangesRequest fresh = Open(kWatched);
   Run({"insert", kWatched, "{}"});

@@ -46,6 +46,9 @@ class Collection:
             return {"errors": errors}
         return {"errors": errors, **{part: reply.get(part) for part in ("n", "nModified", "upserted", "value", "lastErrorObject")}}
 
+    def document(self, number: int) -> Any:
+        return self.handle.find_one({"_id": number})
+
     def documents(self) -> list[Document]:
         return list(self.handle.find(batch_size=10_000).sort("_id"))
 
@@ -98,7 +101,7 @@ FORMS: list[Callable[[Collection, Writes], list[Document]]] = [alone, ordered_bu
 def generate(random: Random, count: int, model: Collection) -> Iterator[Writes]:
     """Applies each statement to `model`, because the next one must know the shard key of its document."""
     while count > 0:
-        source = Statements(random, lambda number: model.handle.find_one({"_id": number}))
+        source = Statements(random, model.document)
         makers = {"insert": source.insert, "update": source.update, "delete": source.delete, "findAndModify": source.find_and_modify}
         writes = Writes(random.choices(list(makers), [3, 10, 1, 2])[0], [])
         for _ in range(min(count, random.choice([1, 2, 3, 6, 12, 20]))):

@@ -4,6 +4,7 @@ import re
 import subprocess
 import sys
 from collections.abc import Callable
+from typing import Any
 
 from monitoring import fetch
 from pymongo import UpdateOne
@@ -26,7 +27,7 @@ def need_few_requests_for_many_chunks(site: Site) -> None:
         page = fetch(f"http://{shard['http_endpoint']}/metrics")
         return int(re.findall(r"^terrane_shard_writes_total\S* (\d+)", page, re.M)[0])
 
-    writes: dict[str, Callable[[], int]] = {
+    writes: dict[str, Callable[[], Any]] = {
         "insertMany": lambda: len(orders.insert_many(({"_id": n, "k": n} for n in range(1000)), ordered=False).inserted_ids),
         "updateMany": lambda: orders.update_many({}, {"$inc": {"n": 1}}).modified_count,
         "bulkWrite": lambda: orders.bulk_write([UpdateOne({"k": n, "_id": n}, {"$inc": {"n": 1}}) for n in range(1000)],

@@ -53,7 +53,7 @@ class WriteRouterTest : public ::testing::Test {
 
   Write* Planned(const ListedStatement& statement) {
     Write& write = writes_.emplace_back();
-    const absl::Status planned = PlanWrite({collection_, v1::JSON, 1}, statement, std::nullopt, &write);
+    const absl::Status planned = PlanWrite({collection_, v1::EXTENDED_JSON, 1}, statement, std::nullopt, &write);
     EXPECT_TRUE(planned.ok()) << planned;
     return &write;
   }

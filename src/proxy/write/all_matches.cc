@@ -96,12 +96,21 @@ class Sweep {
       }
       const size_t before = walk->left.size();
       walk->status = was_sent.ok() ? TakePage(page.response.results(0), walk) : was_sent.status();
+      if (walk->status.ok() && !walk->left.empty()) walk->status = CheckName();
       if (!walk->status.ok()) has_failed_ = true;
       if (one_page) break;
       // The shard looks at each range of a request, also if the page ends before it.
       most = std::clamp(4 * (before - walk->left.size()), kFewestRangesOfWrite, kMostRangesOfWrite);
     }
     co_return walk->left.empty();
+  }
+
+  absl::Status CheckName() const {
+    const auto map = context_.Map();
+    const routing::CollectionRoutes* const routes = map->FindCollection(context_.collection->id);
+    if (context_.needed_name.empty() || routes == nullptr || routes->name == context_.needed_name)
+      return absl::OkStatus();
+    return rpc::WithReason(NotFound("the collection was renamed"), v1::ErrorDetail::NO_SUCH_COLLECTION);
   }
 
   void FillPage(const std::deque<WalkPiece>& pieces, size_t most, ShardWrite* page) const {
@@ -128,7 +137,7 @@ class Sweep {
 
   absl::Status TakePage(const v1::WriteResult& result, Walk* walk) {
     AddCountsOfPage(result.counts(), &walk->counts);
-    for (int i = std::min<int>(result.ranges_size(), std::ssize(walk->left)) - 1; i >= 0; --i) {
+    for (int i = std::min(result.ranges_size(), static_cast<int>(walk->left.size())) - 1; i >= 0; --i) {
       const v1::RangeProgress& progress = result.ranges(i);
       if (!progress.done() && progress.resume().empty()) continue;
       has_begun_ = true;

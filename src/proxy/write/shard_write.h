@@ -19,7 +19,8 @@ using Counts = absl::StatusOr<v1::RetryRecord>;
 struct WriteContext : StatementContext {
   std::string_view session;  // of their RetryIds; empty: they have none
   v1::Durability durable = v1::MAJORITY;
-  bool is_repeatable = false;  // as in WriteRouting
+  bool is_repeatable = false;    // as in WriteRouting
+  std::string_view needed_name;  // set: a change of all matches ends when the collection gets another one
 
   bool in_transaction() const { return caller != nullptr && caller->attachment() != nullptr; }
   std::shared_ptr<const routing::ChunkMap> Map() const { return environment->calls->table->Get(); }

@@ -36,12 +36,13 @@ struct WriteList {
   std::vector<ListedStatement> statements;
   std::optional<v1::RetryId> retry;  // of the first statement; nullopt: the client does not repeat the write
   v1::Durability durable = v1::MAJORITY;
-  uint64_t writer = 0;        // see v1::WriteGate
-  bool ordered = true;        // nothing is done after an error
-  bool keeps_records = true;  // false: the shards do not recognize a repeated statement
-  bool keeps_misses = false;  // as in ShardWriteRequest
-  bool wants_ids = false;     // of inserts
-  bool is_timed = false;      // no statement begins after about a second
+  uint64_t writer = 0;          // see v1::WriteGate
+  bool ordered = true;          // nothing is done after an error
+  bool keeps_records = true;    // false: the shards do not recognize a repeated statement
+  bool keeps_misses = false;    // as in ShardWriteRequest
+  bool wants_ids = false;       // of inserts
+  bool ends_at_rename = false;  // a statement with `multi` then fails as if the collection was dropped
+  bool is_timed = false;        // no statement begins after about a second
 
   // For a single statement with `multi`, which then ends after about a second too.
   struct Step {

@@ -24,7 +24,9 @@ bool ChangeDraft::TakesUniqueValue(std::optional<std::string_view> old, std::str
 }
 
 std::optional<size_t> ChangeDraft::Add(v1::Change change, std::optional<std::string_view> old) {
-  const size_t bytes = change.document().size() + change.retry().size();
+  // A transaction also keeps a document that has matched and stays as it is.
+  const bool is_kept = options_.checks_each && old && change.document().empty() && !change.deleted();
+  const size_t bytes = (is_kept ? old->size() : change.document().size()) + change.retry().size();
   const bool takes = TakesUniqueValue(old, change.document());
   const bool needs_entry = !options_.ordered && (takes || last_takes_ || last_bytes_ + bytes > kMaxEntryBytes);
   if (shares_ && (takes || last_takes_ || needs_entry)) return std::nullopt;

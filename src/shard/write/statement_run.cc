@@ -75,7 +75,18 @@ class ChunkStatements : public ChangeRun {
     return CheckKeys(core_, route_, keys_, true);
   }
 
+  // A capped collection places new documents and removes old ones only when an entry is applied. So inserts share a request
+  // with nothing else.
+  void LeaveOutForCapped() {
+    if (indexes_.size() < 2) return;
+    const std::shared_ptr<const IndexesOfCopy> schema = core_.applier->IndexesOf(copy());
+    if (schema == nullptr || !schema->options.has_capped_bytes()) return;
+    const auto inserts = [this](int index) { return request_.statements(index).kind() == v1::WriteStatement::INSERT; };
+    indexes_.erase(std::max(std::ranges::find_if_not(indexes_, inserts), indexes_.begin() + 1), indexes_.end());
+  }
+
   absl::Status Prepare() {
+    LeaveOutForCapped();
     size_t bytes = 0;
     size_t inserts = 0;
     for (const int index : indexes_) {
@@ -100,8 +111,8 @@ class ChunkStatements : public ChangeRun {
       if (!Searches(*target.statement)) target.place = {target.statement->shard_key(), target.statement->id()};
       if (target.statement->kind() == v1::WriteStatement::INSERT) continue;
       absl::StatusOr<Modification> parsed = Modification::Parse(core_, call_, route_, *target.statement);
-      if (parsed.ok()) target.modification = &modifications_.emplace_back(*std::move(parsed));
       TERRANE_RETURN_IF_ERROR(SettleIfWrong(parsed.status(), &target));
+      if (parsed.ok()) target.modification = &modifications_.emplace_back(*std::move(parsed));
     }
     return absl::OkStatus();
   }
