@@ -31,7 +31,11 @@ absl::StatusOr<FeedSender> FeedSender::Open(const Options& options) {
 
 bool FeedSender::IsAlive() {
   const MonotonicTime now = Clock::System()->Now();
-  if (now - checked_ < kBetweenChecks) return true;
+  if (!is_over_ && now - checked_ >= kBetweenChecks) is_over_ = !CheckAlive(now);
+  return !is_over_;
+}
+
+bool FeedSender::CheckAlive(MonotonicTime now) {
   checked_ = now;
   std::array<char, 1024> receipts;
   for (int got = 1; got != 0;) {
@@ -50,12 +54,23 @@ bool FeedSender::Add(const google::protobuf::MessageLite& message) {
   return outbox_.bytes() <= kPieceBytes || Flush();
 }
 
+int FeedSender::WriteSome() {
+  if (!unanswered_since_) unanswered_since_ = Clock::System()->Now();
+  const int sent = is_over_ ? -1 : stream_.Write(outbox_.Next());
+  is_over_ = sent < 0;
+  if (sent > 0) outbox_.Written(static_cast<size_t>(sent));
+  return sent;
+}
+
+bool FeedSender::SendAtOnce(const google::protobuf::MessageLite& message) {
+  outbox_.Add({.kind = Kind::kRequest, .call = 1}, message);
+  return WriteSome() > 0 && outbox_.bytes() == 0;
+}
+
 bool FeedSender::Flush() {
-  for (std::string_view next = outbox_.Next(); !next.empty(); next = outbox_.Next()) {
-    if (!unanswered_since_) unanswered_since_ = Clock::System()->Now();
-    const int sent = stream_.Write(next);
+  while (!outbox_.Next().empty()) {
+    const int sent = WriteSome();
     if (sent < 0) return false;
-    outbox_.Written(static_cast<size_t>(sent));
     if (sent > 0) continue;
     pollfd socket{stream_.fd(), static_cast<short>(stream_.wants_write() ? POLLOUT : POLLIN), 0};
     poll(&socket, 1, static_cast<int>(kBetweenChecks.count()));

@@ -15,7 +15,7 @@
 
 namespace terrane::frames {
 
-// Use it on one thread. After a function has returned false, the connection is over, and messages may be lost.
+// Use it on one thread at a time. After a function has returned false, the connection is over, and messages may be lost.
 class FeedSender {
  public:
   struct Options {
@@ -33,16 +33,23 @@ class FeedSender {
   // The message leaves with the next Flush at the latest.
   bool Add(const google::protobuf::MessageLite& message);
   bool Flush();
+  // Sends a short message without waiting. False: call Flush, which sends the rest or finds that the connection is over.
+  bool SendAtOnce(const google::protobuf::MessageLite& message);
 
  private:
   FeedSender(Options options, Stream stream, std::shared_ptr<const HostAddresses::List> addresses)
       : options_(std::move(options)), stream_(std::move(stream)), addresses_(std::move(addresses)) {}
+
+  bool CheckAlive(MonotonicTime now);
+  // Returns what Stream::Write does.
+  int WriteSome();
 
   Options options_;
   Stream stream_;
   std::shared_ptr<const HostAddresses::List> addresses_;  // when it connected; null: the address has no name
   Outbox outbox_;
   MonotonicTime checked_{0};
+  bool is_over_ = false;
   std::optional<MonotonicTime> unanswered_since_;
 };
 

@@ -294,6 +294,11 @@ class Core {
   // Call it before Tick and Step, and at least ten times a second. A leader with a slow or hanging disk continues its
   // heartbeats, and transfers its leadership to a replica that is clearly faster (trap T56).
   void NoteDisk(const DiskSample& sample, MonotonicTime now) { disk_.Note(sample, now); }
+  // While the host has further proposals, their messages will tell the followers of a new commit index.
+  void ExpectProposals(bool has_more) {
+    flush_ = flush_ || (expects_proposals_ && !has_more);
+    expects_proposals_ = has_more;
+  }
   // The host has heard that this peer was started again. Its clock may have restarted, so the leader no longer returns
   // the clock values of its earlier answers.
   void PeerStarted(ReplicaId peer);
@@ -521,6 +526,7 @@ class Core {
   bool may_cover_ = false;
   bool may_vote_ = true;
   bool flush_ = false;  // a leader may have messages to send
+  bool expects_proposals_ = false;
 
   std::vector<Message> messages_;
   std::vector<Message> messages_after_persist_;

@@ -81,7 +81,7 @@ void Core::SendAppends(Progress* peer, MonotonicTime now) {
     break;
   }
   // Send a new commit index at once, even without entries. Otherwise followers would learn it a heartbeat later.
-  if (peer->commit_sent < std::min(commit_, peer->next - 1)) SendOneAppend(peer, {}, now);
+  if (!expects_proposals_ && peer->commit_sent < std::min(commit_, peer->next - 1)) SendOneAppend(peer, {}, now);
 }
 
 std::vector<Entry> Core::NextEntries(const Progress& peer) const {

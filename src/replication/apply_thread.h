@@ -35,7 +35,7 @@ struct PendingProposal {
 // Thread-safe.
 class ApplyThread {
  public:
-  static constexpr std::chrono::milliseconds kPause{2};
+  static constexpr std::chrono::milliseconds kPause{4};
   static constexpr uint64_t kCollectedBytes = 256 << 10;  // the thread does not wait for more than this
 
   struct Callbacks {

@@ -1,5 +1,7 @@
 #include "replication/log_writer.h"
 
+#include <pthread.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -76,12 +78,21 @@ std::vector<PersistJob> LogWriter::TakeJobs() {
 }
 
 void LogWriter::Run() {
+  pthread_setname_np(pthread_self(), "log-writer");
   std::unique_lock lock(mutex_);
   // Set if a write has ended since the last cut. A waiting cut then comes before further jobs. Otherwise it could wait
   // forever, because each write can cause the next job.
   bool cut_next = false;
   while (true) {
-    wake_.wait(lock, [this] { return stop_ || probe_ || !jobs_.empty() || !cuts_.empty(); });
+    const auto has_work = [this] { return stop_ || probe_ || !jobs_.empty() || !cuts_.empty(); };
+    if (pause_ends_) wake_.wait_until(lock, *pause_ends_, has_work);
+    if (pause_ends_ && !stop_ && std::chrono::steady_clock::now() >= *pause_ends_) {
+      pause_ends_.reset();
+      lock.unlock();
+      callbacks_.pause_ended();
+      lock.lock();
+    }
+    wake_.wait(lock, has_work);
     if (stop_) {
       // Add an empty batch, so that the batch before it can no longer be taken for an interrupted write. An error does
       // no harm.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <condition_variable>
 #include <cstdint>
 #include <deque>
@@ -44,6 +45,8 @@ class LogWriter {
     std::function<void(uint64_t sequence, std::vector<raft::Message> messages)> synced;
     // Called for the first error. Nothing is written after it.
     std::function<void(absl::Status)> failed;
+    // See CallAfter.
+    std::function<void()> pause_ended = nullptr;
   };
 
   LogWriter(std::unique_ptr<LogFile> file, Clock* clock, uint64_t max_batch_bytes, Callbacks callbacks);
@@ -58,6 +61,9 @@ class LogWriter {
   void Cut(CutWish wish, std::function<void(absl::StatusOr<LogPoint> base)> done);
   // Writes an empty batch unless something else is written first, so that Delay() is known without traffic too.
   void Probe();
+  // Calls `pause_ended` after this time, or after the write that is running then. A later call replaces this one. Call it
+  // from a callback.
+  void CallAfter(std::chrono::nanoseconds pause) { pause_ends_ = std::chrono::steady_clock::now() + pause; }
   // Ends after the current write. Waiting jobs are dropped, and waiting cuts get kUnavailable. Do not call it from a
   // callback.
   void Stop();
@@ -100,6 +106,7 @@ class LogWriter {
   std::deque<CutRequest> cuts_;
   bool probe_ = false;
   bool stop_ = false;
+  std::optional<std::chrono::steady_clock::time_point> pause_ends_;  // only for the thread
 
   std::atomic<int64_t> write_began_{0};
   std::atomic<uint64_t> batches_{0}, entries_{0}, bytes_written_{0}, file_bytes_{0}, bytes_begun_{0}, segments_{0};

@@ -23,6 +23,9 @@ constexpr auto kPause = std::chrono::milliseconds(50);
 // How long the first batch waits for a connection. If connecting takes longer, it continues during the next attempts.
 constexpr auto kConnectPatience = std::chrono::milliseconds(200);
 
+// The caller of Send holds the lock of its log, so the thread sends what is larger.
+constexpr uint64_t kMostBytesAtOnce = 32 << 10;
+
 constexpr std::chrono::seconds kFirstTimeByGrpc{10};
 
 uint64_t CostOf(const PeerBatch& batch) {
@@ -52,8 +55,13 @@ void PeerLane::Send(PeerBatch batch) {
   {
     std::lock_guard lock(mutex_);
     if (stop_ || (queued_bytes_ + bytes > max_queued_bytes_ && !queue_.empty())) return;
-    queued_bytes_ += bytes;
-    queue_.push_back(std::move(batch));
+    if (lent_feed_ != nullptr && queue_.empty() && bytes <= kMostBytesAtOnce && lent_feed_->IsAlive()) {
+      if (lent_feed_->SendAtOnce(ToProto(std::move(batch)))) return;
+      lent_feed_ = nullptr;
+    } else {
+      queued_bytes_ += bytes;
+      queue_.push_back(std::move(batch));
+    }
   }
   wake_.notify_one();
 }
@@ -68,9 +76,11 @@ void PeerLane::Stop() {
   if (thread_.joinable()) thread_.join();
 }
 
-bool PeerLane::AwaitBatches() {
+bool PeerLane::AwaitBatches(frames::FeedSender* feed) {
   std::unique_lock lock(mutex_);
-  wake_.wait(lock, [this] { return stop_ || !queue_.empty(); });
+  lent_feed_ = feed;
+  wake_.wait(lock, [&] { return stop_ || !queue_.empty() || lent_feed_ != feed; });
+  lent_feed_ = nullptr;
   return !stop_;
 }
 
@@ -110,9 +120,10 @@ absl::StatusOr<bool> PeerLane::Feed() {
   TERRANE_ASSIGN_OR_RETURN(frames::FeedSender feed, frames::FeedSender::Open({rpc::MappedAddress(endpoint_),
                                                                               HostOf(endpoint_), tls_.get(), &stop_}));
   channel_.reset();
-  for (bool first = true; AwaitBatches();) {
+  for (bool first = true; AwaitBatches(first ? nullptr : &feed);) {
     // The peer may have restarted while this lane was idle, and the batches may be votes.
     if (!feed.IsAlive()) return !first;
+    if (!feed.Flush()) return false;
     for (PeerBatch& batch : TakeBatches()) {
       if (std::exchange(first, false)) batch.address = own_address_;
       if (!feed.Add(ToProto(std::move(batch)))) return false;

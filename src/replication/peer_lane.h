@@ -12,6 +12,7 @@
 #include <string>
 #include <thread>
 
+#include "frames/feed_sender.h"
 #include "frames/tls.h"
 #include "replication/transport.h"
 #include "rpc/peer_channel.h"
@@ -24,7 +25,7 @@ class PeerLane {
  public:
   PeerLane(std::string endpoint, rpc::TlsFiles tls, uint64_t max_queued_bytes, std::string own_address);
   ~PeerLane();
-  // Does not block. Drops the batch if the queue is full.
+  // Does not block. Sends a small batch itself if the connection is idle. Drops the batch if the queue is full.
   void Send(PeerBatch batch);
   // Ends the stream, drops waiting batches and waits for the thread. May be called twice.
   void Stop();
@@ -35,8 +36,8 @@ class PeerLane {
   // waiting batches should get a new connection at once, or the error of FeedSender::Open.
   absl::StatusOr<bool> Feed();
   void Stream(MonotonicTime until);
-  // Waits for batches. False: Stop was called.
-  bool AwaitBatches();
+  // Waits for batches, and lends `feed` to Send meanwhile, unless it is null. False: Stop was called.
+  bool AwaitBatches(frames::FeedSender* feed = nullptr);
   std::deque<PeerBatch> TakeBatches();
 
   const std::string endpoint_;
@@ -49,8 +50,9 @@ class PeerLane {
   std::condition_variable wake_;
   std::deque<PeerBatch> queue_;
   uint64_t queued_bytes_ = 0;
-  std::atomic<bool> stop_ = false;          // set under mutex_
-  grpc::ClientContext* context_ = nullptr;  // of the current stream
+  frames::FeedSender* lent_feed_ = nullptr;  // Send gives it back if it could not send all
+  std::atomic<bool> stop_ = false;           // set under mutex_
+  grpc::ClientContext* context_ = nullptr;   // of the current stream
   std::thread thread_;
 };
 

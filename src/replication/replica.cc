@@ -1,5 +1,6 @@
 #include "replication/replica.h"
 
+#include <pthread.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -121,7 +122,8 @@ Replica::Replica(Options options, StateMachine* machine, Recovery recovery)
                .installed = [this](const raft::SnapshotReference& s) { return Installed(s); },
                .synced = [this](uint64_t sequence,
                                 std::vector<raft::Message> messages) { OnSynced(sequence, std::move(messages)); },
-               .failed = [this](absl::Status status) { FailLog(status, "the log cannot be written"); }}),
+               .failed = [this](absl::Status status) { FailLog(status, "the log cannot be written"); },
+               .pause_ended = [this] { OnPauseEnded(); }}),
       loader_(&writer_.file(), options_.check_pause,
               {.loaded = std::bind_front(&Replica::OnLoaded, this),
                .damaged = std::bind_front(&Replica::OnLogDamaged, this)}) {
@@ -152,6 +154,7 @@ void Replica::Start() {
     DriveLocked();
   }
   loop_ = std::thread([this] { Loop(); });
+  pthread_setname_np(loop_.native_handle(), "raft");
 }
 
 // --- Proposals ---
@@ -181,8 +184,10 @@ void Replica::Propose(Term term, std::string data, std::function<void(ProposeRes
         pending_bytes_ -= cost;
         done(std::move(answer));
       };
+      gathering_.NoteWaiting(data.size());
       waiting_.push_back({term, std::move(data), std::move(answered), std::move(early)});
-      if (handed_sequence_ == persisted_sequence_ || !core_.IsLeader()) DriveLocked();
+      const bool is_due = handed_sequence_ == persisted_sequence_ && !gathering_.Holds(waiting_.size());
+      if (is_due || !core_.IsLeader()) DriveLocked();
       return;
     }
   }
@@ -199,23 +204,30 @@ void Replica::RefuseLocked(std::function<void(ProposeResult)> done, Term term, a
   apply_.PushTask([done = std::move(done), result = std::move(result)]() mutable { done(std::move(result)); });
 }
 
-// The clients of a batch write again a moment after its sync. On a slow disk, a short pause lets them join the next batch.
-// Otherwise each write would wait for two syncs.
-void Replica::GatherProposalsLocked(MonotonicTime now) {
-  constexpr int kPausesInASync = 32;
-  constexpr MonotonicTime kShortestPause = std::chrono::milliseconds(2);
-  constexpr MonotonicTime kLongestPause = std::chrono::milliseconds(50);
+void Replica::GatherProposalsLocked(size_t open) {
   const uint64_t entries = writer_.entries();
-  const MonotonicTime pause = writer_.last_sync() / kPausesInASync;
-  if (std::exchange(gathered_after_, entries) == entries || pause < kShortestPause || !core_.IsLeader()) return;
-  gather_until_ = now + std::min(pause, kLongestPause);
-  WakeLoop();
+  if (std::exchange(gathered_after_, entries) == entries || !core_.IsLeader()) return;
+  const MonotonicTime pause = gathering_.Begin(open, writer_.last_sync());
+  if (gathering_.Holds(std::max<size_t>(waiting_.size(), 1))) {
+    for (const WaitingProposal& proposal : waiting_) gathering_.NoteWaiting(proposal.data.size());
+    writer_.CallAfter(pause);
+  }
+}
+
+void Replica::OnPauseEnded() {
+  {
+    std::lock_guard lock(mutex_);
+    gathering_.End();
+    if (!waiting_.empty()) DriveLocked();
+  }
+  early_answers_.Run();
 }
 
 void Replica::FeedProposalsLocked() {
   while (!waiting_.empty()) {
     if (core_.IsLeader() && handed_sequence_ != persisted_sequence_) return;  // the next write includes them
-    if (core_.IsLeader() && Now() < gather_until_) return;
+    if (core_.IsLeader() && gathering_.Holds(waiting_.size())) return;
+    gathering_.End();  // also if the core refuses them, because no timer may be running
     const Term term = waiting_.front().term;
     std::vector<std::string> entries;
     std::vector<PendingProposal> proposals;
@@ -236,7 +248,7 @@ void Replica::FeedProposalsLocked() {
         RefuseLocked(std::move(proposals[i].done), term, Unavailable(Explain(proposed.refusal)));
       }
     }
-    if (proposed.ok()) return;
+    if (proposed.ok()) return gathering_.NoteProposed(core_.last_index(), Now());
   }
 }
 
@@ -258,13 +270,15 @@ void Replica::DriveLocked() {
       }
     }
   }
-  FeedProposalsLocked();
-  while (core_.HasReady()) {
-    HandleReadyLocked(core_.TakeReady(now));
+  while (true) {
     FeedProposalsLocked();
+    core_.ExpectProposals(!waiting_.empty());
+    if (!core_.HasReady()) break;
+    HandleReadyLocked(core_.TakeReady(now));
   }
   freshness_.Note(core_.Word(now), core_.applied());
   commit_times_.Note(core_.commit(), now);
+  gathering_.NoteCommitted(core_.commit(), now);
   core_.Release(options_.memory_bytes);
   PublishLocked();
 }
@@ -398,7 +412,7 @@ void Replica::OnSynced(uint64_t sequence, std::vector<raft::Message> messages) {
     persisted_sequence_ = sequence;
     const MonotonicTime now = Now();
     core_.Persisted(sequence, now);
-    GatherProposalsLocked(now);
+    GatherProposalsLocked(waiting_.size() + pending_.size());
     DriveLocked();
     TellSyncedLocked();
   }

@@ -36,6 +36,7 @@
 #include "replication/disk_gauge.h"
 #include "replication/early_answers.h"
 #include "replication/freshness.h"
+#include "replication/gathering.h"
 #include "replication/identity.h"
 #include "replication/log_loader.h"
 #include "replication/log_writer.h"
@@ -121,7 +122,8 @@ class Replica : public ReplicatedLog, private PeerReceiver {
 
   // --- replica.cc; functions named "Locked" require mutex_ ---
   void DriveLocked();
-  void GatherProposalsLocked(MonotonicTime now);
+  void GatherProposalsLocked(size_t open);
+  void OnPauseEnded();
   void FeedProposalsLocked();
   void HandleReadyLocked(raft::Ready ready);
   void NoteRoleLocked(const raft::RoleChange& role);
@@ -171,6 +173,8 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   void OnBatch(PeerBatch batch) override;
   void Loop();
   MonotonicTime LoopDeadlineLocked(MonotonicTime now) const;
+  // False: the loop must take it.
+  bool TakeAtOnce(PeerBatch* batch);
   void TakeBatches(std::deque<PeerBatch> batches);
   bool MustHold();
   void Hold(PeerBatch* batch);
@@ -224,22 +228,22 @@ class Replica : public ReplicatedLog, private PeerReceiver {
 
   const Options options_;
   StateMachine* const machine_;
-  const std::unique_ptr<ReplicaDirectory> directory_;  // Hear() is called on the loop thread
+  const std::unique_ptr<ReplicaDirectory> directory_;  // Hear() is called under intake_
   FileSystem* const file_system_;
   const StartId start_;
   DiskGauge disk_;
 
   mutable std::mutex mutex_;
   raft::Core core_;
-  std::deque<WaitingProposal> waiting_;      // not yet given to the core, because a write is running
-  std::atomic<uint64_t> pending_bytes_{0};   // of unanswered proposals, including those with apply_
-  std::deque<PendingProposal> pending_;      // in this leader's log, by position; all have leading_term_
-  std::optional<Term> leading_term_;         // set while the core leads
-  size_t want_synced_ = 0;                   // how many of pending_ wait for that (Early::when_synced)
-  uint64_t handed_sequence_ = 0;             // last sequence given to the writer
-  uint64_t persisted_sequence_ = 0;          // last sequence that the writer has finished; <= handed_sequence_
-  MonotonicTime gather_until_{0};            // a leader takes no proposals into its log before this time
-  uint64_t gathered_after_ = 0;              // how many entries the writer had written then
+  std::deque<WaitingProposal> waiting_;     // not yet given to the core, because a write is running
+  std::atomic<uint64_t> pending_bytes_{0};  // of unanswered proposals, including those with apply_
+  std::deque<PendingProposal> pending_;     // in this leader's log, by position; all have leading_term_
+  std::optional<Term> leading_term_;        // set while the core leads
+  size_t want_synced_ = 0;                  // how many of pending_ wait for that (Early::when_synced)
+  uint64_t handed_sequence_ = 0;            // last sequence given to the writer
+  uint64_t persisted_sequence_ = 0;         // last sequence that the writer has finished; <= handed_sequence_
+  Gathering gathering_;
+  uint64_t gathered_after_ = 0;              // how many entries the writer had written when it last began
   raft::Configuration noted_configuration_;  // last one that was given to the writer and adopted
   uint64_t next_read_ = 1;
   std::vector<std::function<void(absl::Status)>> new_reads_;  // since the last DriveLocked(); one round serves all
@@ -269,6 +273,7 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   std::atomic<uint64_t> leader_changes_{0}, snapshots_installed_{0};
 
   // Input for the loop:
+  std::mutex intake_;  // held while batches are taken, so that they keep their order
   std::mutex inbox_mutex_;
   std::condition_variable inbox_wake_;
   std::deque<PeerBatch> inbox_;
@@ -277,7 +282,7 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   bool stop_loop_ = false;
   std::atomic<int64_t> loop_deadline_{0};
   // Appends that wait because too many entries are not applied yet, in order, together with those that have arrived
-  // since. Used only on the loop thread.
+  // since. Under intake_.
   std::deque<PeerBatch> held_;
   std::atomic<uint64_t> held_bytes_{0};
   std::atomic<bool> holding_{false};
@@ -301,7 +306,7 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   MonotonicTime next_flush_{0};
   MonotonicTime next_cut_{0};
   std::atomic<bool> removing_damage_{false};
-  std::set<ReplicaId> complained_;  // loop thread: peers whose refusal was logged
+  std::set<ReplicaId> complained_;  // under intake_: peers whose refusal was logged
   EarlyAnswers early_answers_;      // run it without mutex_
   std::deque<PeerBatch> unstored_;  // wait until their senders' starts are stored; under mutex_
   Executor peers_writer_{"peers", 1};

@@ -37,7 +37,6 @@ uint64_t InboxCostOf(const PeerBatch& batch) {
 
 void Replica::Loop() {
   while (true) {
-    std::deque<PeerBatch> batches;
     {
       std::unique_lock lock(inbox_mutex_);
       const MonotonicTime sleep = MonotonicTime(loop_deadline_.load()) - Now();
@@ -45,12 +44,17 @@ void Replica::Loop() {
                            [this] { return stop_loop_ || wake_loop_ || !inbox_.empty(); });
       if (stop_loop_) return;
       wake_loop_ = false;
-      batches.swap(inbox_);
-      inbox_bytes_ = 0;
     }
     MaintainOutgoing();
     AskOwnerForCondition();
-    TakeBatches(std::move(batches));
+    {
+      const std::lock_guard intake(intake_);
+      std::unique_lock lock(inbox_mutex_);
+      std::deque<PeerBatch> batches = std::exchange(inbox_, {});
+      inbox_bytes_ = 0;
+      lock.unlock();
+      TakeBatches(std::move(batches));
+    }
     early_answers_.Run();
     std::lock_guard lock(mutex_);
     if (closed_ || dead_) {
@@ -73,7 +77,7 @@ void Replica::Loop() {
 MonotonicTime Replica::LoopDeadlineLocked(MonotonicTime now) const {
   MonotonicTime deadline = std::min(core_.NextTick(), now + kLongestSleep);
   if (membership_.MustGreet()) deadline = std::min(deadline, next_greeting_);
-  return gather_until_ > now ? std::min(deadline, gather_until_) : deadline;
+  return deadline;
 }
 
 void Replica::NoteDiskLocked(MonotonicTime now) {
@@ -112,7 +116,24 @@ void Replica::GreetLocked(MonotonicTime now) {
 
 // --- Messages from peers ---
 
+// Nearly all batches are appends and their answers, between replicas that know each other. Waking the loop would cost more
+// than they do.
+bool Replica::TakeAtOnce(PeerBatch* batch) {
+  const auto replicates = [](const raft::Message& message) {
+    return message.type == raft::MessageType::kAppend || message.type == raft::MessageType::kAppendAnswer;
+  };
+  if (batch->acknowledged != start_ || batch->greeting || !batch->address.empty() || batch->messages.empty() ||
+      !std::ranges::all_of(batch->messages, replicates))
+    return false;
+  const std::unique_lock intake(intake_, std::try_to_lock);
+  if (!intake.owns_lock() || !held_.empty() || MustHold()) return false;
+  if (const std::lock_guard lock(inbox_mutex_); !inbox_.empty()) return false;
+  TakeBatch(std::move(*batch));
+  return true;
+}
+
 void Replica::OnBatch(PeerBatch batch) {
+  if (TakeAtOnce(&batch)) return early_answers_.Run();
   const uint64_t cost = InboxCostOf(batch);
   {
     std::lock_guard lock(inbox_mutex_);

@@ -7,6 +7,11 @@
 #include "replication/log_recovery.h"
 
 namespace terrane::replication {
+namespace {
+
+constexpr uint64_t kBytesInASync = 1 << 20;
+
+}  // namespace
 
 SegmentAllocator::SegmentAllocator(FileSystem* file_system, std::filesystem::path directory)
     : file_system_(file_system), directory_(std::move(directory)), thread_([this] { Run(); }) {}
@@ -60,6 +65,8 @@ absl::Status SegmentAllocator::Make(uint64_t id, uint64_t bytes) {
       const uint64_t n = std::min<uint64_t>(zeros.size(), bytes - at);
       TERRANE_RETURN_IF_ERROR(file->Write(at, std::string_view(zeros).substr(0, n)));
       at += n;
+      // A sync of the log would wait for all that the disk has got at once.
+      if (at % kBytesInASync == 0 && at < bytes) TERRANE_RETURN_IF_ERROR(file->Sync());
     }
     TERRANE_RETURN_IF_ERROR(file->Sync());
   }
