@@ -40,6 +40,7 @@ enum class ErrorKind : uint8_t {
   kBadLanguage = 26,  // likewise
   kMissingMeta = 27,
   kUnknownTimeZone = 28,
+  kIndexEntryTooLarge = 29,  // or a document has too many
 };
 
 // OK stays OK, and kNone changes nothing.

@@ -94,14 +94,6 @@ std::string Collation::KeyOf(const SortOrder& order, std::string_view document) 
   return order.KeyOf(folded.Finish());
 }
 
-std::string Collation::RemovedFrom(std::string_view filter) {
-  Builder rest;
-  for (const Field& field : Fields(filter)) {
-    if (field.name != kCollationOperator) rest.AppendElement(field.element);
-  }
-  return rest.Finish();
-}
-
 std::string Collation::InFilter(std::string_view filter) const {
   if (is_simple() || FindDirect(filter, kCollationOperator)) return std::string(filter);
   Builder collated;

@@ -55,7 +55,6 @@ class Collation {
 
   // The filter with this collation, unless it names one itself. An empty filter matches all documents.
   std::string InFilter(std::string_view filter) const;
-  static std::string RemovedFrom(std::string_view filter);
 
  private:
   void AppendFolded(ValueView value, std::string* out) const;

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "common/call_counter.h"
 #include "common/clock.h"
 #include "common/executor.h"
 #include "common/histogram.h"
@@ -46,7 +47,8 @@ struct Core {
   Proposer* proposer = nullptr;
   Latches* latches = nullptr;
   EarlyWrites* early_writes = nullptr;
-  Executor* executor = nullptr;  // runs requests
+  Executor* executor = nullptr;            // runs requests
+  CallCounter* writes_on_loops = nullptr;  // those that the log has answered, until their loop has continued them
   Timer* timer = nullptr;
   WriteBrake* brake = nullptr;
   OperationCounts* counts = nullptr;

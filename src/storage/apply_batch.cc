@@ -2,9 +2,10 @@
 
 #include <rocksdb/write_batch.h>
 
-#include "absl/container/btree_map.h"
+#include <algorithm>
+
+#include "absl/container/flat_hash_map.h"
 #include "common/status.h"
-#include "storage/prefetch.h"
 #include "storage/range_iterator.h"
 #include "storage/views.h"
 #include "storage/written_values.h"
@@ -37,26 +38,28 @@ class ApplyBatchImpl : public ApplyBatch {
   void PutRetry(CopyId copy, std::string_view shard_key, std::string_view id, std::string_view session,
                 int64_t statement, std::string_view record, bool by_statement) override {
     PutReadable(Family::kRetries, RetryKey(copy, shard_key, id, session, statement), record);
+    has_put_second_key_ = has_put_second_key_ || by_statement;
     if (by_statement) Put(Family::kRetries, RetrySecondKey(copy, shard_key, id, session, statement), {});
   }
   void DeleteRetry(CopyId copy, std::string_view shard_key, std::string_view id, std::string_view session,
                    int64_t statement) override {
     Delete(Family::kRetries, RetryKey(copy, shard_key, id, session, statement));
-    Delete(Family::kRetries, RetrySecondKey(copy, shard_key, id, session, statement));
+    if (MayHaveSecondKeys(copy, session))
+      Delete(Family::kRetries, RetrySecondKey(copy, shard_key, id, session, statement));
   }
   void PutIndexEntry(CopyId copy, uint32_t index, std::string_view values, std::string_view shard_key,
                      std::string_view id) override {
-    SetEntry(IndexKey(copy, index, values, shard_key, id), true);
+    PutReadable(Family::kIndexes, IndexKey(copy, index, values, shard_key, id), {});
   }
   void DeleteIndexEntry(CopyId copy, uint32_t index, std::string_view values, std::string_view shard_key,
                         std::string_view id) override {
-    SetEntry(IndexKey(copy, index, values, shard_key, id), false);
+    Delete(Family::kIndexes, IndexKey(copy, index, values, shard_key, id));
   }
 
   void DeleteIndex(CopyId copy, uint32_t index) override {
     const RawRange range = IndexRange(copy, index, KeyRange());
     batch_.DeleteRange(Present()->handle(Family::kIndexes), range.min, *range.max).PermitUncheckedError();
-    entries_.erase(entries_.lower_bound(range.min), entries_.lower_bound(*range.max));
+    written_.ForgetEntries(range);
   }
   absl::StatusOr<std::vector<std::pair<std::string, std::string>>> FindIndexed(CopyId copy, uint32_t index,
                                                                                std::string_view values) override {
@@ -66,19 +69,16 @@ class ApplyBatchImpl : public ApplyBatch {
       if (parts && parts->values == values) found.emplace_back(parts->shard_key, parts->id);
     };
     const RawRange range = IndexPoint(copy, index, values);
-    for (auto own = entries_.lower_bound(range.min); own != entries_.end() && own->first < *range.max; ++own) {
-      if (own->second) add(own->first);
+    const std::vector<std::pair<std::string, bool>> own = written_.Entries(range);
+    for (const auto& [key, is_present] : own) {
+      if (is_present) add(key);
     }
-    if (MayPrefetch()) {
-      PrefetchList list;
-      list.AddIndexed(copy, index, values);
-      while (!IsInMemory(*Present(), list) && PrefetchMore()) {
-      }
-    }
-    RangeIterator stored(*Present(), Family::kIndexes, range);
+    const std::shared_ptr<Database> database = hooks_.database();
+    RangeIterator stored(*database, Family::kIndexes, range);
+    const auto key_of = [](const auto& entry) { return std::string_view(entry.first); };
     for (; stored.Valid(); stored.Next()) {
       // What this batch has written counts more, and was added above.
-      if (!entries_.contains(ToAbsl(stored.key()))) add(stored.key());
+      if (!std::ranges::binary_search(own, stored.key(), {}, key_of)) add(stored.key());
     }
     TERRANE_RETURN_IF_ERROR(stored.status());
     return found;
@@ -105,23 +105,18 @@ class ApplyBatchImpl : public ApplyBatch {
     ingested_.insert(ingested_.end(), names.begin(), names.end());
   }
 
-  void BeforeDiskReads(const std::function<bool()>& prefetch) override { prefetch_ = prefetch; }
-
-  size_t SizeBytes() const override { return batch_.GetDataSize() + entry_bytes_; }
+  size_t SizeBytes() const override { return batch_.GetDataSize(); }
 
   absl::Status Commit(Position applied) override {
     Put(Family::kState, std::string(kAppliedName), EncodeNumber(applied.value()));
     for (const std::string& name : ingested_) {
       Put(Family::kState, StrCat(kIngestedPrefix, name), EncodeNumber(applied.value()));
     }
-    rocksdb::ColumnFamilyHandle* const indexes = database_->handle(Family::kIndexes);
-    for (const auto& [key, is_present] : entries_)
-      (is_present ? batch_.Put(indexes, key, {}) : batch_.Delete(indexes, key)).PermitUncheckedError();
     absl::Status status = database_->Write(&batch_, "writing a batch");
     batch_.Clear();
     written_.Clear();
-    entries_.clear();
-    entry_bytes_ = 0;
+    sessions_.clear();
+    has_put_second_key_ = false;
     database_.reset();
     std::vector<std::string> ingested = std::exchange(ingested_, {});
     TERRANE_RETURN_IF_ERROR(status);
@@ -136,53 +131,49 @@ class ApplyBatchImpl : public ApplyBatch {
     return database_;
   }
 
-  void SetEntry(std::string key, bool is_present) {
-    entry_bytes_ += key.size();
-    entries_.insert_or_assign(std::move(key), is_present);
+  // The records of a bulk usually have none, and one search costs less than deleting a few keys.
+  bool MayHaveSecondKeys(CopyId copy, std::string_view session) {
+    constexpr int kDeletesForASearch = 4;
+    if (has_put_second_key_) return true;
+    const RawRange range = RetrySecondRange(copy, session);
+    Session& known = sessions_[range.min];
+    if (++known.deletes == kDeletesForASearch && !Present()->IsDiskSlow()) {
+      const RangeIterator stored(*Present(), Family::kRetries, range);
+      known.has_second_keys = stored.Valid() || !stored.status().ok();
+    }
+    return known.has_second_keys;
   }
+
   void Put(Family family, const std::string& key, std::string_view value) {
     batch_.Put(Present()->handle(family), key, ToSlice(value)).PermitUncheckedError();
   }
   // The batch can read this value, until the commit.
   void PutReadable(Family family, const std::string& key, std::string_view value) {
     Put(family, key, value);
-    written_.NotePut(family, key, value.size());
+    written_.NotePut(family, key.size(), value.size());
   }
   void Delete(Family family, const std::string& key) {
     batch_.Delete(Present()->handle(family), key).PermitUncheckedError();
-    written_.NoteDelete(family, key);
+    written_.NoteDelete(family, key.size());
   }
   absl::StatusOr<std::optional<std::string>> Get(Family family, const std::string& key) {
     if (const WrittenValues::Found found = written_.Find(family, key); found.written) {
       return found.value ? std::optional<std::string>(*found.value) : std::nullopt;
     }
-    if (family != Family::kState && MayPrefetch()) {
-      do {
-        auto found = Present()->Get(family, key, nullptr, Reach::kMemory);
-        if (!absl::IsAborted(found.status())) return found;
-      } while (PrefetchMore());
-    }
-    return Present()->Get(family, key);
-  }
-
-  bool MayPrefetch() { return prefetch_ && !is_prefetching_ && Present()->IsDiskSlow(); }
-  bool PrefetchMore() {
-    is_prefetching_ = true;
-    const bool has_read = prefetch_();
-    is_prefetching_ = false;
-    return has_read;
+    return hooks_.database()->Get(family, key);
   }
 
   BatchHooks hooks_;
   std::shared_ptr<Database> database_;
   rocksdb::WriteBatch batch_;
   WrittenValues written_;
-  // Of indexes, each with whether it is present. RocksDB gets them at the commit, because it takes sorted keys faster.
-  absl::btree_map<std::string, bool> entries_;
-  size_t entry_bytes_ = 0;
   std::vector<std::string> ingested_;
-  std::function<bool()> prefetch_;
-  bool is_prefetching_ = false;
+  struct Session {
+    int deletes = 0;
+    bool has_second_keys = true;
+  };
+  absl::flat_hash_map<std::string, Session> sessions_;  // whose retry records this batch deletes
+  bool has_put_second_key_ = false;
 };
 
 }  // namespace

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -22,6 +21,8 @@ namespace terrane::storage {
 // Reads look first in the batch and then on disk, so an entry sees what the entries before it have written. Otherwise
 // digests and indexes would be wrong (trap T70). A store has one batch at a time, on the apply thread. It must not
 // outlive the store. If a read fails, the disk has failed, and the process should end.
+//
+// While no thread changes the batch, several may read from it.
 class ApplyBatch {
  public:
   virtual ~ApplyBatch() = default;
@@ -66,11 +67,6 @@ class ApplyBatch {
   // position of the commit. From then on the files are kept until they are forgotten, also after restarts
   // (Store::KeptSegmentFiles).
   virtual void MarkIngested(std::span<const std::string> names) = 0;
-
-  // On a slow disk, a read that is not in memory calls `prefetch` first, which should bring this read and the next ones
-  // into the cache (Store::PrefetchForApply). It is called again until the read is there, or it returns false. It may read
-  // from this batch.
-  virtual void BeforeDiskReads(const std::function<bool()>& /*prefetch*/) {}
 
   // Size of the collected changes. Commit before it exceeds some tens of MB.
   virtual size_t SizeBytes() const = 0;

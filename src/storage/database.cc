@@ -19,6 +19,7 @@
 #include "storage/disk_env.h"
 #include "storage/disk_watch.h"
 #include "storage/failed_reads.h"
+#include "storage/memtable_filler.h"
 #include "storage/read_errors.h"
 
 namespace terrane::storage {
@@ -43,17 +44,22 @@ class ErrorListener : public rocksdb::EventListener {
   std::shared_ptr<FatalHandler> fatal_;
 };
 
-// Tells the gaps which keys a batch puts.
+// Tells the gaps which keys a batch puts, and counts its keys.
 class GapCutter : public rocksdb::WriteBatch::Handler {
  public:
   explicit GapCutter(const Database* database) : database_(*database) {}
 
+  size_t keys() const { return keys_; }
   rocksdb::Status PutCF(uint32_t family, const rocksdb::Slice& key, const rocksdb::Slice&) override {
     if (family == documents_) database_.gaps(Family::kDocuments)->BeginPut(key.ToStringView());
     if (family == indexes_) database_.gaps(Family::kIndexes)->BeginPut(key.ToStringView());
+    ++keys_;
     return rocksdb::Status::OK();
   }
-  rocksdb::Status DeleteCF(uint32_t, const rocksdb::Slice&) override { return rocksdb::Status::OK(); }
+  rocksdb::Status DeleteCF(uint32_t, const rocksdb::Slice&) override {
+    ++keys_;
+    return rocksdb::Status::OK();
+  }
   rocksdb::Status DeleteRangeCF(uint32_t, const rocksdb::Slice&, const rocksdb::Slice&) override {
     return rocksdb::Status::OK();
   }
@@ -62,6 +68,7 @@ class GapCutter : public rocksdb::WriteBatch::Handler {
   const Database& database_;
   const uint32_t documents_ = database_.handle(Family::kDocuments)->GetID();
   const uint32_t indexes_ = database_.handle(Family::kIndexes)->GetID();
+  size_t keys_ = 0;
 };
 
 rocksdb::CompressionType Compression() {
@@ -247,9 +254,8 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
       cf.sst_partitioner_factory = std::make_shared<CopyPartitionerFactory>();
       // Each insert asks several times for a key that is not there. The filter saves a search in memory each time.
       cf.memtable_prefix_bloom_size_ratio = 0.05;
-      cf.memtable_whole_key_filtering = true;
       // Only cursors read indexes. A filter of their whole keys would stay in memory for nothing.
-      table.whole_key_filtering = family != Family::kIndexes;
+      cf.memtable_whole_key_filtering = table.whole_key_filtering = family != Family::kIndexes;
       break;
     case Family::kOplog:
     case Family::kState:
@@ -273,6 +279,8 @@ absl::StatusOr<std::shared_ptr<Database>> Database::Open(const std::filesystem::
   for (Family family : kFamilies) descriptors.emplace_back(FamilyName(family), FamilyOptions(family, options, cache));
 
   std::shared_ptr<Database> database(new Database);
+  database->filler_ = std::make_shared<MemtableFiller>(&database->apply_helpers_, std::max(options.cores, 1));
+  for (rocksdb::ColumnFamilyDescriptor& family : descriptors) family.options.memtable_factory = database->filler_;
   database->path_ = path;
   database->cache_bytes_ = options.block_cache_bytes;
   database->fatal_ = std::move(fatal);
@@ -437,7 +445,9 @@ absl::Status Database::Write(rocksdb::WriteBatch* batch, std::string_view contex
   const auto cut_and_write = [&] {
     GapCutter cutter(this);
     rocksdb::Status status = batch->Iterate(&cutter);
+    filler_->BeginWrite(cutter.keys());
     if (status.ok()) status = db_->Write(options, batch);
+    filler_->EndWrite(status.ok());
     for (Gaps* gaps : {&document_gaps_, &index_gaps_}) gaps->EndPuts();
     return status;
   };

@@ -32,6 +32,8 @@
 
 namespace terrane::storage {
 
+class MemtableFiller;
+
 enum class Family { kDocuments, kIndexes, kRetries, kOplog, kState };
 inline constexpr std::array<Family, 5> kFamilies = {Family::kDocuments, Family::kIndexes, Family::kRetries,
                                                     Family::kOplog, Family::kState};
@@ -115,7 +117,8 @@ class Database {
   bool IsDiskSlow() const;
   // For prefetch.h.
   Executor* query_readers() const { return &query_readers_; }
-  Executor* apply_readers() const { return &apply_readers_; }
+  // See Store::ApplyHelpers.
+  Executor* apply_helpers() const { return &apply_helpers_; }
   // Null unless the family is `documents` or `indexes`.
   Gaps* gaps(Family family) const {
     if (family == Family::kDocuments) return &document_gaps_;
@@ -186,7 +189,8 @@ class Database {
   uint32_t format_ = 1;
   uint64_t cache_bytes_ = 0;
   mutable Executor query_readers_{"query-read", ThreadsForTheDisk()};
-  mutable Executor apply_readers_{"apply-read", ThreadsForTheDisk()};
+  mutable Executor apply_helpers_{"apply-help", ThreadsForTheDisk()};
+  std::shared_ptr<MemtableFiller> filler_;
   mutable Gaps document_gaps_;
   mutable Gaps index_gaps_;
   std::atomic<bool> remove_{false};

@@ -129,6 +129,11 @@ RawRange RetrySecondRange(CopyId copy) {
   return Within(copy, {&kSecondOrder, 1}, KeyRange{});
 }
 
+RawRange RetrySecondRange(CopyId copy, std::string_view session) {
+  const std::string prefix = RetrySecondRange(copy).min.append(session);
+  return {prefix, AfterPrefix(prefix)};
+}
+
 RawRange RetrySecondRange(CopyId copy, std::string_view session, int64_t statement, const KeyRange& range) {
   RawRange raw;
   raw.min = Joined(Big32(copy.value()), std::array{kSecondOrder}, session, Big64(static_cast<uint64_t>(statement)));

@@ -43,6 +43,7 @@ RawRange IndexRange(CopyId copy, uint32_t index, const KeyRange& values);
 RawRange IndexPoint(CopyId copy, uint32_t index, std::string_view values);
 RawRange RetryRange(CopyId copy, const KeyRange& range);
 RawRange RetrySecondRange(CopyId copy);
+RawRange RetrySecondRange(CopyId copy, std::string_view session);
 RawRange RetrySecondRange(CopyId copy, std::string_view session, int64_t statement, const KeyRange& range = {});
 
 std::string DocumentKey(CopyId copy, std::string_view shard_key, std::string_view id);

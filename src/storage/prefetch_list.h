@@ -13,14 +13,12 @@ namespace terrane::storage {
 class PrefetchList {
  public:
   void AddDocument(CopyId copy, std::string_view shard_key, std::string_view id);
-  void AddRetry(CopyId copy, std::string_view shard_key, std::string_view id, std::string_view session,
-                int64_t statement);
   // The entries with exactly these values.
   void AddIndexed(CopyId copy, uint32_t index, std::string_view values);
 
   // For the store.
   struct Read {
-    enum class Kind : uint8_t { kDocument, kRetry, kIndexed };
+    enum class Kind : uint8_t { kDocument, kIndexed };
     Kind kind = Kind::kDocument;
     std::string key;
     std::string end;  // only for kIndexed

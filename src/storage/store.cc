@@ -25,7 +25,6 @@
 #include "storage/inspect.h"
 #include "storage/janitor.h"
 #include "storage/layout.h"
-#include "storage/prefetch.h"
 #include "storage/range_iterator.h"
 #include "storage/views.h"
 
@@ -108,10 +107,7 @@ class StoreImpl : public Store {
     return MakeReadView(Present(), std::move(references), reach, /*has_snapshot=*/false);
   }
 
-  void PrefetchForApply(const PrefetchList& list) override {
-    const std::shared_ptr<Database> database = Present();
-    Prefetch(*database, list, database->apply_readers());
-  }
+  Executor* ApplyHelpers() override { return Present()->apply_helpers(); }
 
   bool IsDiskSlow() const override { return options_.watch->ReadsAreSlow(); }
 

@@ -28,6 +28,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "common/executor.h"
 #include "common/ids.h"
 #include "common/key_range.h"
 #include "storage/apply_batch.h"
@@ -140,8 +141,9 @@ class Store {
   virtual void Interrupt() = 0;
 
   virtual std::unique_ptr<ApplyBatch> NewBatch() = 0;
-  // Like ReadView::Prefetch, on threads that queries cannot occupy.
-  virtual void PrefetchForApply(const PrefetchList& /*list*/) {}
+  // For the apply thread: a pool that queries cannot occupy, with enough threads to keep a disk busy. Valid until the state
+  // is replaced. Null: there is none.
+  virtual Executor* ApplyHelpers() { return nullptr; }
   // Whether recent reads have waited for the disk, and not only for the kernel's cache. Thread-safe, cheap.
   virtual bool IsDiskSlow() const { return false; }
 

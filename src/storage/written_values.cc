@@ -14,39 +14,71 @@ size_t SizeOfSize(size_t size) {
 
 }  // namespace
 
-size_t WrittenValues::HashOf(std::string_view key) {
-  return XXH3_64bits(key.data(), key.size());
+size_t WrittenValues::Hash::operator()(const Key& key) const {
+  return XXH3_64bits(key.bytes.data(), key.bytes.size());
 }
 
-void WrittenValues::NotePut(Family family, std::string_view key, size_t value_bytes) {
+void WrittenValues::NotePut(Family family, size_t key_bytes, size_t value_bytes) {
   const size_t value_at = batch_.GetDataSize() - value_bytes;
-  Note({.hash = HashOf(key),
-        .key_at = value_at - SizeOfSize(value_bytes) - key.size(),
+  Note({.key_at = value_at - SizeOfSize(value_bytes) - key_bytes,
         .value_at = value_at,
-        .key_bytes = static_cast<uint32_t>(key.size()),
+        .key_bytes = static_cast<uint32_t>(key_bytes),
         .value_bytes = static_cast<uint32_t>(value_bytes),
         .family = family,
         .deleted = false});
 }
 
-void WrittenValues::NoteDelete(Family family, std::string_view key) {
-  Note({.hash = HashOf(key),
-        .key_at = batch_.GetDataSize() - key.size(),
+void WrittenValues::NoteDelete(Family family, size_t key_bytes) {
+  Note({.key_at = batch_.GetDataSize() - key_bytes,
         .value_at = 0,
-        .key_bytes = static_cast<uint32_t>(key.size()),
+        .key_bytes = static_cast<uint32_t>(key_bytes),
         .value_bytes = 0,
         .family = family,
         .deleted = true});
 }
 
 void WrittenValues::Note(const Place& place) {
-  const auto [found, added] = values_.insert(place);
-  if (added) return;
-  values_.erase(found);
-  values_.insert(place);
+  Backlog& backlog = place.family == Family::kIndexes ? new_entries_ : new_values_;
+  backlog.places.push_back(place);
+  backlog.is_empty.store(false, std::memory_order_relaxed);
 }
 
-WrittenValues::Found WrittenValues::Find(Family family, std::string_view key) const {
+void WrittenValues::CatchUp(Backlog* backlog) {
+  if (backlog->is_empty) return;
+  const std::lock_guard lock(mutex_);
+  for (const Place& place : backlog->places) {
+    if (place.family == Family::kIndexes) {
+      entries_.insert_or_assign(std::string(KeyAt(batch_, place).bytes), !place.deleted);
+    } else if (const auto [found, is_new] = values_.insert(place); !is_new) {
+      values_.erase(found);
+      values_.insert(place);
+    }
+  }
+  backlog->places.clear();
+  backlog->is_empty = true;
+}
+
+void WrittenValues::ForgetEntries(const RawRange& range) {
+  CatchUp(&new_entries_);
+  entries_.erase(entries_.lower_bound(range.min), range.max ? entries_.lower_bound(*range.max) : entries_.end());
+}
+
+void WrittenValues::Clear() {
+  for (Backlog* const backlog : {&new_values_, &new_entries_}) {
+    backlog->places.clear();
+    backlog->is_empty = true;
+  }
+  values_.clear();
+  entries_.clear();
+}
+
+std::vector<std::pair<std::string, bool>> WrittenValues::Entries(const RawRange& range) {
+  CatchUp(&new_entries_);
+  return {entries_.lower_bound(range.min), range.max ? entries_.lower_bound(*range.max) : entries_.end()};
+}
+
+WrittenValues::Found WrittenValues::Find(Family family, std::string_view key) {
+  CatchUp(&new_values_);
   if (values_.empty()) return {};
   const auto found = values_.find(Key{family, key});
   if (found == values_.end()) return {};

@@ -5,6 +5,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "common/status.h"
 #include "ownership/oplog_parts.h"
+#include "ownership/retry_buckets.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -110,6 +111,17 @@ absl::Status LongScan::VisitChanges(const storage::ReadView& later, const Wanted
     for (const v1::Change& change : entry.changes()) {
       if (read.Contains(change.shard_key())) TERRANE_RETURN_IF_ERROR(visit(change));
     }
+    // A record that came after the old view has a change of its own.
+    const auto visit_expired = [&](const storage::RetryCursor& expired, const v1::RetryRecord& record) {
+      if (!read.Contains(expired.shard_key())) return absl::OkStatus();
+      v1::Change change;
+      change.mutable_shard_key()->assign(expired.shard_key());
+      change.mutable_id()->assign(expired.id());
+      change.set_retry(NameOfRetry(record));
+      return visit(change);
+    };
+    for (const v1::KeyRange& bucket : entry.expired().buckets())
+      TERRANE_RETURN_IF_ERROR(VisitBucket(*view_, copy_, bucket, entry.expired().before_ms(), visit_expired));
   }
   return cursor->status();
 }

@@ -33,8 +33,8 @@ std::vector<IndexKey> IndexesOfEachKind() {
 
 TEST(IndexChangesTest, NoKindOfIndexLooksAtAChangeOfAnotherField) {
   for (const IndexKey& index : IndexesOfEachKind()) {
-    EXPECT_TRUE(index.SeesNoChange(Doc(R"({"a": [1, 2], "n": 1, "b": {"c": "cats"}})"),
-                                   Doc(R"({"a": [1, 2], "n": 2, "b": {"c": "cats"}})")))
+    EXPECT_TRUE(index.SeesNoChange(
+        {Doc(R"({"a": [1, 2], "n": 1, "b": {"c": "cats"}})"), Doc(R"({"a": [1, 2], "n": 2, "b": {"c": "cats"}})")}))
         << index.DefaultName();
   }
 }
@@ -61,7 +61,7 @@ TEST(IndexChangesTest, TheEntriesAreTheSameWheneverAnIndexSeesNoChange) {
     const std::string after = document_of(choices);
     for (const IndexKey& index : indexes) {
       const auto old = index.EntriesOf(before);
-      if (!old.ok() || !index.SeesNoChange(before, after)) continue;
+      if (!old.ok() || !index.SeesNoChange({before, after})) continue;
       const auto now = index.EntriesOf(after);
       ASSERT_TRUE(now.ok() && now->values == old->values && now->array_fields == old->array_fields)
           << index.DefaultName() << ": " << ToRelaxedJson(before) << " to " << ToRelaxedJson(after);

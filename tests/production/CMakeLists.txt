@@ -14,7 +14,8 @@ set_tests_properties(production.ServeStaysOnLoopbackWithoutTlsAndUsers productio
 set(with_node production.ConsoleShowsAndMovesChunks production.ResumesABackupIntoS3
               production.BackupOutlastsABusyStoreAndItsKeys production.PrunesAnArchiveWithoutAGap)
 set_tests_properties(${with_node} PROPERTIES FIXTURES_REQUIRED driver_packages)
-set_tests_properties(production.OldReleaseRunsAgainAfterAKillDuringACopy PROPERTIES FIXTURES_REQUIRED old_programs)
+set_tests_properties(production.OldReleaseRunsAgainAfterAKillDuringACopy production.AllKindsOfWritesOutlastARollingUpgrade
+                     PROPERTIES FIXTURES_REQUIRED old_programs)
 # The locked Node.js runs only on x86-64.
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   set_tests_properties(${with_node} PROPERTIES DISABLED TRUE)

@@ -47,6 +47,7 @@ import monitoring
 import new_volumes
 import node_changes
 import node_fixture
+import ordered_changes
 import ordered_inserts
 import outside_servers
 import partial_restores
@@ -68,6 +69,7 @@ import server_timestamps
 import streams
 import text_and_geo
 import unequal_replicas
+import upgraded_writes
 import wire_compression
 import writes
 from site_of_test import Site
@@ -96,6 +98,9 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "LargeDocumentsKeepEachVersionThroughMovesAndKills": large_documents.keep_each_version_through_moves_and_kills,
     "OrderedInsertsStopAtTheFirstError": ordered_inserts.stop_at_the_first_error,
     "OrderedInsertsHaveTheirEventsInOrder": ordered_inserts.have_their_events_in_order,
+    "OrderedChangesGiveTheResultsOfSingleOnes": ordered_changes.give_the_results_of_single_ones,
+    "OrderedChangesCountOnceBesideRivalsAndKills": ordered_changes.count_once_beside_rivals_and_kills,
+    "AllKindsOfWritesOutlastARollingUpgrade": upgraded_writes.outlast_a_rolling_upgrade,
     "OrderedInsertsObeyWtimeout": ordered_inserts.obey_wtimeout,
     "OrderedInsertsLeaveNoGapWhenKilled": ordered_inserts.leave_no_gap_when_killed,
     "ErrorsOfExprFailEveryKindOfRequest": expression_errors.fail_every_kind_of_request,

@@ -18,6 +18,7 @@ Write Update() {
   write.statement.set_filter("filter");
   write.statement.set_update("update");
   write.plan.ranges = kEverything;
+  write.checksum = ChecksumOf(write.statement);
   return write;
 }
 
@@ -103,9 +104,11 @@ TEST(StatementTokenTest, RefusesTokensOfOtherStatements) {
   const std::string token = TokenOf(kCollection, Update(), HalfDone(), kNow);
   Write other = Update();
   other.statement.set_update("another one");
+  other.checksum = ChecksumOf(other.statement);
   EXPECT_EQ(CodeOf(ResumeStatement(token, kCollection, other, false, kNow)), absl::StatusCode::kInvalidArgument);
   other = Update();
   other.statement.set_kind(v1::WriteStatement::DELETE);
+  other.checksum = ChecksumOf(other.statement);
   EXPECT_EQ(CodeOf(ResumeStatement(token, kCollection, other, false, kNow)), absl::StatusCode::kInvalidArgument);
   Write same = Update();
   EXPECT_EQ(CodeOf(ResumeStatement(token, CollectionId(8), same, false, kNow)), absl::StatusCode::kInvalidArgument);

@@ -65,23 +65,5 @@ TEST_F(ColdReadsTest, AQueryBringsAListIntoTheCache) {
   EXPECT_FALSE(IsInMemory(50));
 }
 
-TEST_F(ColdReadsTest, ABatchAsksForMoreOnlyWhenItWouldWait) {
-  UseSlowDisk();
-  ASSERT_NO_FATAL_FAILURE(FillAndForget());
-  const auto batch = store_->NewBatch();
-  uint64_t listed = 0;
-  int rounds = 0;
-  batch->BeforeDiskReads([&] {
-    PrefetchList list;
-    for (const uint64_t end = listed + 1000; listed < end; listed += 100) list.AddDocument(kCopy, Key(listed), "id");
-    store_->PrefetchForApply(list);
-    return ++rounds <= 4;
-  });
-  for (uint64_t n = 0; n < kDocuments; n += 100) EXPECT_TRUE(batch->GetDocument(kCopy, Key(n), "id")->has_value());
-  EXPECT_EQ(rounds, 4);
-  EXPECT_TRUE(batch->GetDocument(kCopy, Key(50), "id")->has_value());
-  EXPECT_EQ(rounds, 5);
-}
-
 }  // namespace
 }  // namespace terrane::storage

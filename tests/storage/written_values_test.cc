@@ -20,13 +20,16 @@ TEST(WrittenValuesTest, FindsTheLastValueOfEachKey) {
       const std::string key = std::string(random() % 4 == 0 ? 200 : 3, 'k') + Key(random() % 500);
       if (random() % 5 == 0) {
         ASSERT_TRUE(batch.Delete(key).ok());
-        written.NoteDelete(family, key);
+        written.NoteDelete(family, key.size());
         expected[{family, key}] = std::nullopt;
       } else {
         const std::string value((random() % 8 == 0 ? 17'000 : 0) + random() % 300, static_cast<char>('a' + i % 26));
         ASSERT_TRUE(batch.Put(key, value).ok());
-        written.NotePut(family, key, value.size());
+        written.NotePut(family, key.size(), value.size());
         expected[{family, key}] = value;
+      }
+      if (random() % 50 == 0) {
+        ASSERT_EQ(written.Find(family, key).value, (expected[{family, key}]));
       }
     }
     for (const auto& [key, value] : expected) {

@@ -129,7 +129,8 @@ class IndexKey::Entry {
     TERRANE_RETURN_IF_ERROR(WalkWithoutArrays(places));
     TERRANE_ASSIGN_OR_RETURN(const std::vector<ScoredTerm> terms, text_library->terms_of(index_.text_, document));
     if (terms.size() > kMaxIndexEntries)
-      return InvalidArgument("the text fields have more than ", kMaxIndexEntries, " different words");
+      return Invalid(ErrorKind::kIndexEntryTooLarge, "the text fields have more than ", kMaxIndexEntries,
+                     " different words");
     out_.values.reserve(terms.size());
     for (const ScoredTerm& one : terms) {
       const Value text = Value::String(one.term), number = Value::Double(one.score);
@@ -214,21 +215,22 @@ class IndexKey::Entry {
         (kind == Kind::kPlain ? index_.collation_ : Collation()).AppendKey(value, &values);
       }
       if (values.size() > kMaxIndexedBytes) {
-        return InvalidArgument("the value of field '", index_.parts_[i].path,
-                               "' is too long for an index: with it, an entry ", "has ", values.size(),
-                               " bytes, and the limit is ", kMaxIndexedBytes);
+        return Invalid(ErrorKind::kIndexEntryTooLarge, "the value of field '", index_.parts_[i].path,
+                       "' is too long for an index: with it, an entry ", "has ", values.size(),
+                       " bytes, and the limit is ", kMaxIndexedBytes);
       }
       if (!index_.parts_[i].descending) continue;
       for (char& byte : std::span(values).subspan(begin)) byte = static_cast<char>(~byte);
     }
     if (out_.values.size() == kMaxIndexEntries) {
-      return InvalidArgument("the array of an indexed field has more than ", kMaxIndexEntries, " elements");
+      return Invalid(ErrorKind::kIndexEntryTooLarge, "the array of an indexed field has more than ", kMaxIndexEntries,
+                     " elements");
     }
     bytes_ += values.size();
     if (index_.max_entries_bytes_ != 0 && bytes_ > index_.max_entries_bytes_) {
-      return InvalidArgument("the index entries of the document take more than ", index_.max_entries_bytes_ >> 20,
-                             " MiB, because each element of an array repeats the other fields of ",
-                             index_.default_name_);
+      return Invalid(ErrorKind::kIndexEntryTooLarge, "the index entries of the document take more than ",
+                     index_.max_entries_bytes_ >> 20,
+                     " MiB, because each element of an array repeats the other fields of ", index_.default_name_);
     }
     out_.values.push_back(std::move(values));
     return absl::OkStatus();
@@ -247,13 +249,13 @@ bool IndexKey::MayRead(const Field& field) const {
          field.value.type() != Type::kDate && field.value.type() != Type::kBool;
 }
 
-bool IndexKey::SeesNoChange(std::string_view before, std::string_view after) const {
-  Fields::Iterator old = Fields(before).begin(), now = Fields(after).begin();
-  for (;; ++old, ++now) {
-    while (old != std::default_sentinel && !MayRead(*old)) ++old;
-    while (now != std::default_sentinel && !MayRead(*now)) ++now;
-    if (old == std::default_sentinel || now == std::default_sentinel)
-      return old == std::default_sentinel && now == std::default_sentinel;
+bool IndexKey::SeesNoChange(const ChangedFields& changed) const {
+  const auto is_read = [this](const Field& field) { return MayRead(field); };
+  for (auto old = changed.before.begin(), now = changed.after.begin();; ++old, ++now) {
+    old = std::find_if(old, changed.before.end(), is_read);
+    now = std::find_if(now, changed.after.end(), is_read);
+    if (old == changed.before.end() || now == changed.after.end())
+      return old == changed.before.end() && now == changed.after.end();
     if (old->element != now->element) return false;
   }
 }

@@ -33,6 +33,7 @@
 
 #include "absl/status/statusor.h"
 #include "common/key_range.h"
+#include "document/changed_fields.h"
 #include "document/collation.h"
 #include "document/filter.h"
 #include "document/index/wildcard_paths.h"
@@ -126,8 +127,8 @@ class IndexKey {
   };
   // kInvalidArgument: the document cannot be indexed; the message names the field.
   absl::StatusOr<Entries> EntriesOf(std::string_view document) const;
-  // True if EntriesOf is certain to be the same for both. Much cheaper than that.
-  bool SeesNoChange(std::string_view before, std::string_view after) const;
+  // True if EntriesOf is certain to be the same for both versions. Much cheaper than that.
+  bool SeesNoChange(const ChangedFields& changed) const;
 
  private:
   class Entry;

@@ -9,11 +9,19 @@
 #include "document/validate.h"
 
 namespace terrane::document {
-namespace {
 
-constexpr std::string_view kArrayFilters = "arrayFilters";
-
-}  // namespace
+absl::StatusOr<Update> ParseOperators(std::string_view operators, std::string_view array_filters, Collation collation) {
+  TERRANE_RETURN_IF_ERROR(Annotate(ValidateStructure(array_filters), kArrayFilters));
+  std::vector<std::string> filters;
+  for (const Field& filter : Fields(array_filters)) {
+    if (filter.value.type() != Type::kDocument) {
+      return Invalid(ErrorKind::kWrongType, kArrayFilters, ": element ", filter.name,
+                     " is not a filter such as {\"x\": 1}");
+    }
+    filters.emplace_back(filter.value.AsDocument());
+  }
+  return Update::Parse(operators, filters, &collation);
+}
 
 absl::StatusOr<Update> ParseUpdateRequest(std::string_view bson, Collation collation) {
   TERRANE_RETURN_IF_ERROR(Annotate(ValidateStructure(bson), "update"));
@@ -26,19 +34,11 @@ absl::StatusOr<Update> ParseUpdateRequest(std::string_view bson, Collation colla
   if (!given) return Update::Parse(bson, {}, &collation);
   if (given->type() != Type::kArray)
     return Invalid(ErrorKind::kWrongType, kArrayFilters, " must be an array of filters");
-  std::vector<std::string> filters;
-  for (const Field& filter : Fields(given->AsDocument())) {
-    if (filter.value.type() != Type::kDocument) {
-      return Invalid(ErrorKind::kWrongType, kArrayFilters, ": element ", filter.name,
-                     " is not a filter such as {\"x\": 1}");
-    }
-    filters.emplace_back(filter.value.AsDocument());
-  }
   Builder operators;
   for (const Field& field : Fields(bson)) {
     if (field.name != kArrayFilters) operators.Append(field.name, field.value);
   }
-  return Update::Parse(operators.Finish(), filters, &collation);
+  return ParseOperators(operators.Finish(), given->AsDocument(), collation);
 }
 
 absl::StatusOr<std::string> UpdateFromJson(std::string_view json) {

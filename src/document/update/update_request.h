@@ -17,8 +17,12 @@
 
 namespace terrane::document {
 
+inline constexpr std::string_view kArrayFilters = "arrayFilters";
+
 // kInvalidArgument as from Update::Parse and Update::ParsePipeline.
 absl::StatusOr<Update> ParseUpdateRequest(std::string_view bson, Collation collation = {});
+// The second form, in its two parts.
+absl::StatusOr<Update> ParseOperators(std::string_view operators, std::string_view array_filters, Collation collation);
 
 // The BSON of an update that is written as extended JSON.
 absl::StatusOr<std::string> UpdateFromJson(std::string_view json);

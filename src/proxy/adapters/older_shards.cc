@@ -7,6 +7,7 @@
 #include "proxy/route/too_old.h"
 #include "proxy/write/shard_write.h"
 #include "routing/statement_keys.h"
+#include "routing/write_options.h"
 #include "rpc/part_status.h"
 
 namespace terrane::proxy {
@@ -84,8 +85,8 @@ Task<OlderAnswer> SendOlderBulk(ShardWrite* write) {
     operation.set_kind(kind);
     operation.mutable_key()->set_shard_key(statement.shard_key());
     operation.mutable_key()->set_id(statement.id());
-    operation.set_filter(statement.filter());
-    operation.set_update(statement.update());
+    operation.set_filter(routing::FilterWithOptions(statement));
+    operation.set_update(routing::UpdateWithOptions(statement));
     operation.set_upsert(statement.upsert());
     operation.set_statement(statement.number());
     operation.set_now_ms(statement.now_ms());
@@ -109,8 +110,8 @@ template <typename Request>
 void FillOlderChange(const v1::ShardWriteRequest& request, Request* older) {
   const v1::WriteStatement& statement = request.statements(0);
   older->set_kind(static_cast<v1::ShardModifyRequest::Kind>(statement.kind()));
-  older->set_filter(statement.filter());
-  older->set_update(statement.update());
+  older->set_filter(routing::FilterWithOptions(statement));
+  older->set_update(routing::UpdateWithOptions(statement));
   older->mutable_retry()->set_session(request.session());
   older->mutable_retry()->set_statement(statement.number());
   older->set_durable(request.durable());
@@ -170,7 +171,15 @@ Task<OlderAnswer> SendOlderChange(ShardWrite* write, ShardMethod<Request, Respon
   }
   Response answer;
   OlderAnswer was_sent = co_await CallOlder(write, method, &older, &answer, what);
-  if (was_sent.value_or(false)) TakeOlderResult(statement, answer, write->response.mutable_results(0));
+  v1::WriteResult* const result = write->response.mutable_results(0);
+  // It is the statement's answer, after which the proxy runs it as a transaction.
+  if (rpc::ReasonOf(was_sent.status()) == v1::ErrorDetail::SHARD_KEY_CHANGED &&
+      statement.scope() != v1::WriteStatement::ALL) {
+    result->set_done(true);
+    rpc::SetStatusOfPart(was_sent.status(), result);
+    co_return true;
+  }
+  if (was_sent.value_or(false)) TakeOlderResult(statement, answer, result);
   co_return was_sent;
 }
 

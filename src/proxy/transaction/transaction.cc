@@ -89,9 +89,10 @@ void Transaction::StandForWrite(const v1::RetryRecord& record, bool replaces) {
   if (replaces) changes_.MarkAsReplaced();
 }
 
-void Transaction::SetChanges(WriteSet changes) {
+bool Transaction::StandForOrderedWrites(CollectionId collection, uint64_t batch,
+                                        std::vector<WriteSet::OrderedWrite> writes) {
   std::lock_guard lock(mutex_);
-  changes_ = std::move(changes);
+  return changes_.SetOrder(collection, batch, std::move(writes));
 }
 
 void Transaction::NoteClaim(uint64_t claim) {

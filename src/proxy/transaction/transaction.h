@@ -102,8 +102,8 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   void SetPrimary(CollectionId collection, const v1::DocumentId& key);
   // The transaction stands for one retryable write. See WriteSet::AddRetry and MarkAsReplaced.
   void StandForWrite(const v1::RetryRecord& record, bool replaces);
-  // Instead of statements.
-  void SetChanges(WriteSet changes);
+  // It stands for statements of an ordered bulk. See WriteSet::SetOrder.
+  bool StandForOrderedWrites(CollectionId collection, uint64_t batch, std::vector<WriteSet::OrderedWrite> writes);
   // Returns the stored outcome. `in_doubt`: a commit may be stored despite an error.
   using Decided = std::function<void(absl::StatusOr<v1::RetryRecord>, bool in_doubt)>;
   // Sends the changes once, with `counts` for the outcome (commit_run.cc).

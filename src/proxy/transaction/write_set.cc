@@ -16,14 +16,22 @@ void WriteSet::Put(CollectionId collection, v1::EvaluatedChange* change) {
   for (const uint64_t value : change->unique_values()) unique_values_[value] = &key;
 }
 
-bool WriteSet::PutInsert(CollectionId collection, uint64_t batch, const v1::DocumentId& key, std::string document,
-                         std::string retry) {
-  const auto [added, is_new] = documents_.try_emplace({collection, key.shard_key(), key.id()});
-  if (!is_new) return false;
+bool WriteSet::SetOrder(CollectionId collection, uint64_t batch, std::vector<OrderedWrite> writes) {
   batch_ = batch;
-  bytes_ += key.shard_key().size() + key.id().size() + document.size() + retry.size();
-  added->second.push_back({++step_, std::move(document), std::move(retry)});
-  return true;
+  for (OrderedWrite& write : writes) {
+    const auto [document, is_new] =
+        documents_.try_emplace({collection, std::string(write.shard_key), std::string(write.id)});
+    if (is_new) {
+      document->second.push_back({0, std::string(write.inserted)});
+      bytes_ += write.shard_key.size() + write.id.size() + write.inserted.size();
+    }
+    Version& version = document->second.back();
+    if (is_new == write.inserted.empty() || !version.retry.empty()) return false;
+    bytes_ += write.retry.size();
+    version.step = ++step_;
+    version.retry = std::move(write.retry);
+  }
+  return documents_.size() == writes.size();
 }
 
 void WriteSet::PassOnRetries(CollectionId collection, const v1::EvaluatedChange& change) {

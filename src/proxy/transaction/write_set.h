@@ -28,10 +28,15 @@ class WriteSet {
 
   // Takes the document out of `change`.
   void Put(CollectionId collection, v1::EvaluatedChange* change);
-  // Adds the next insert of an ordered bulk (v1::Change::batch), to a set that has only those. False: its document is here
-  // already.
-  bool PutInsert(CollectionId collection, uint64_t batch, const v1::DocumentId& key, std::string document,
-                 std::string retry);
+  // A statement of an ordered bulk (v1::Change::batch).
+  struct OrderedWrite {
+    std::string_view shard_key;
+    std::string_view id;
+    std::string_view inserted;  // empty: this set has the change already
+    std::string retry;
+  };
+  // The set then has exactly these. False: two of them have the same document, or the set has other changes.
+  bool SetOrder(CollectionId collection, uint64_t batch, std::vector<OrderedWrite> writes);
   // For a change of the shard key. The commit will store the document's retry records under the new key too.
   void PassOnRetries(CollectionId collection, const v1::EvaluatedChange& change);
   // The commit will store this retry record with each changed document.
@@ -79,7 +84,7 @@ class WriteSet {
   struct Version {
     Step step = 0;
     std::string document;  // empty: deleted
-    std::string retry{};   // of an insert of batch_
+    std::string retry{};   // of a statement of batch_
   };
 
   static void Describe(const Key& key, const Version& version, v1::Change* change);

@@ -120,7 +120,7 @@ class Sweep {
     statement.set_upsert(false);
     routing::ToProto(first.range, statement.mutable_range());
     statement.mutable_progress()->set_resume(first.resume);
-    if (first.filter != nullptr) statement.set_filter(*first.filter);
+    if (first.filter != nullptr) SetFilter(*first.filter, &statement);
     // The shard checks a transaction's unique values range by range. Only in such a collection can two ranges have the same.
     if (context_.in_transaction() && context_.collection->unsharded) return;
     const auto map = context_.Map();

@@ -8,6 +8,7 @@
 #include "document/key_encoding.h"
 #include "proxy/route/range_walk.h"
 #include "proxy/route/too_old.h"
+#include "routing/write_options.h"
 
 namespace terrane::proxy {
 namespace {
@@ -26,7 +27,7 @@ bool Precedes(const FirstMatch& a, const FirstMatch& b) {
 Task<absl::StatusOr<FirstMatch>> FindFirst(const WriteContext& context, const v1::WriteStatement& statement,
                                            std::deque<WalkPiece> pieces) {
   v1::ShardFindFirstRequest request;
-  request.set_filter(statement.filter());
+  request.set_filter(routing::FilterWithOptions(statement));
   request.set_sort(statement.sort().empty() ? document::Builder().Finish() : statement.sort());
   *request.mutable_retry() = context.RetryOf(statement);
   request.set_now_ms(statement.now_ms());
@@ -60,7 +61,7 @@ Task<Counts> ChangeFirstOf(const WriteContext& context, v1::WriteStatement state
   pieces = FitToChunks(*context.Map(), context.collection->id, std::move(pieces));
   while (!pieces.empty()) {
     routing::ToProto(pieces.front().range, statement.mutable_range());
-    if (pieces.front().filter != nullptr) statement.set_filter(*pieces.front().filter);
+    if (pieces.front().filter != nullptr) SetFilter(*pieces.front().filter, &statement);
     std::optional<Counts> counts = co_await SendAlone(context, statement);
     if (!counts) {
       pieces = FitToChunks(*context.Map(), context.collection->id, std::move(pieces));

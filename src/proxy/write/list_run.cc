@@ -8,7 +8,7 @@
 #include "proxy/route/replaced.h"
 #include "proxy/write/all_matches.h"
 #include "proxy/write/one_document.h"
-#include "proxy/write/ordered_inserts.h"
+#include "proxy/write/ordered_commit.h"
 #include "rpc/part_status.h"
 
 namespace terrane::proxy {
@@ -158,12 +158,13 @@ class ListRun {
     while (!lane.empty() && !is_replaced_ && (!list_.ordered || GoesOn())) {
       const WriteContext context = ContextFor(*lane[0]);
       const Way way = WayOf(context.RoutingBy(*context.Map()), *lane[0]);
-      const std::span inserts = std::span(lane).first(may_commit ? CountInsertsToCommit(context, lane) : 0);
-      if (!inserts.empty()) {
-        const absl::StatusOr<bool> has_committed = co_await CommitInserts(context, inserts);
-        may_commit = has_committed.value_or(false);
-        for (Write* const insert : may_commit ? inserts : inserts.first(0)) End(*insert, {});
-        if (!has_committed.ok()) Refuse(*lane[0], has_committed.status());
+      const std::span together = std::span(lane).first(may_commit ? CountWritesToCommit(context, lane) : 0);
+      if (!together.empty()) {
+        absl::StatusOr<std::vector<v1::RetryRecord>> counts = co_await CommitInOrder(context, together);
+        may_commit = counts.ok() && !counts->empty();
+        for (size_t i = 0; may_commit && i < together.size(); ++i)
+          End(*together[i], OutcomeOf(std::move((*counts)[i])));
+        if (!counts.ok()) Refuse(*lane[0], counts.status());
       } else if (way == Way::kOneChunk) {
         most = co_await SendBatch(context, lane, most);
       } else {

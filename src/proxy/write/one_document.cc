@@ -6,76 +6,18 @@
 #include "document/builder.h"
 #include "document/object_id.h"
 #include "document/server_timestamps.h"
-#include "document/update/update_request.h"
 #include "proxy/read/find_plan.h"
 #include "proxy/route/replaced.h"
 #include "proxy/transaction/transactions.h"
 #include "proxy/write/first_match.h"
+#include "proxy/write/own_transaction.h"
 #include "routing/statement_keys.h"
+#include "routing/write_options.h"
 #include "rpc/retry_id_lifetime.h"
 #include "rpc/transaction_errors.h"
 
 namespace terrane::proxy {
 namespace {
-
-// The attempts of a transaction that stands for one statement.
-class OwnTransaction {
- public:
-  OwnTransaction(const WriteContext& context, v1::RecoveryToken place)
-      : environment_(*context.environment),
-        call_(context.patient ? std::nullopt : std::optional(context.deadline), std::nullopt, &context.clock()),
-        inside_(context),
-        place_(std::move(place)),
-        backoff_(environment_.calls->retries) {
-    call_.WatchWrites(context.caller->write_watch());
-    call_.SetId(context.caller->id());
-    call_.SetUser(context.caller->user());
-    call_.waivers() = context.caller->waivers();
-    inside_.caller = &call_;
-  }
-
-  // Returns the context for the statement.
-  const WriteContext& Begin(std::vector<uint64_t> claims) {
-    attempt_ = environment_.transactions->Unlisted({.id = place_.transaction(), .claims = std::move(claims)});
-    attempt_->SetPrimary(CollectionId(place_.collection_id()), place_.primary());
-    call_.Attach(attempt_->ForCall());
-    return inside_;
-  }
-  // Returns the stored outcome. After an error, the attempt is over.
-  Task<Counts> Commit(Counts counts) {
-    call_.Attach(nullptr);
-    if (counts.ok()) {
-      counts = co_await Callback<Counts>([&](auto then) {
-        attempt_->SendCommit(call_, *counts, [then](const Counts& outcome, bool) { then(outcome); });
-      });
-    }
-    if (!counts.ok()) attempt_->Fail(counts.status());
-    co_return counts;
-  }
-  // As SettleOutcome.
-  Task<Counts> Settle(const v1::RecoveryToken& place) {
-    co_return co_await Callback<Counts>([&](auto then) { SettleOutcome(environment_, call_, place, then); });
-  }
-  // False: the next attempt would begin too late. `pause`: nullopt for a growing one.
-  Task<bool> Pause(MonotonicTime give_up, std::optional<std::chrono::nanoseconds> pause = std::nullopt) {
-    if (!pause) pause = backoff_.Next(inside_.clock().Now(), give_up);
-    if (!pause) co_return false;
-    co_return co_await Callback<bool>(
-        [&](auto then) { environment_.calls->timer->After(*pause, [then] { then(true); }); });
-  }
-
-  Transaction& attempt() const { return *attempt_; }
-  const v1::RecoveryToken& place() const { return place_; }
-  SearchWork TakeWork() const { return call_.TakeWork(); }
-
- private:
-  const StatementEnvironment& environment_;
-  const frames::Call call_;  // other statements of a list use the client's call meanwhile
-  WriteContext inside_;
-  const v1::RecoveryToken place_;
-  rpc::Backoff backoff_;
-  std::shared_ptr<Transaction> attempt_;
-};
 
 absl::Status NotEndedInTime(std::string_view what, const absl::Status& last) {
   return rpc::WithReason(Unavailable(what, " has not ended in time: ", MessageOf(last)),
@@ -108,13 +50,11 @@ struct Upserted {
 
 absl::StatusOr<Upserted> MakeUpserted(const WriteContext& context, const v1::WriteStatement& statement) {
   const int64_t now_ms = context.NowMs();
-  const auto collation = document::Collation::OfFilter(statement.filter());
+  TERRANE_ASSIGN_OR_RETURN(const document::Collation collation, routing::CollationOf(statement));
+  const std::string all = document::Builder().Finish();
   TERRANE_ASSIGN_OR_RETURN(const document::Filter filter,
-                           document::Filter::Parse(document::Collation::RemovedFrom(statement.filter())));
-  TERRANE_ASSIGN_OR_RETURN(const document::Update update,
-                           statement.kind() == v1::WriteStatement::UPDATE
-                               ? document::ParseUpdateRequest(statement.update(), collation)
-                               : document::Update::Parse(statement.update()));
+                           document::Filter::Parse(statement.filter().empty() ? all : statement.filter()));
+  TERRANE_ASSIGN_OR_RETURN(const document::Update update, routing::UpdateOf(statement, collation));
   const std::vector<std::string>& key_paths = context.collection->pattern.paths();
   Upserted upserted;
   upserted.needs_timestamps = update.is_replacement() && context.caller->waivers().empty_timestamps &&
@@ -129,8 +69,9 @@ absl::StatusOr<Upserted> MakeUpserted(const WriteContext& context, const v1::Wri
   upserted.counts.set_upserted_id(IdOf(upserted.made.document));
   if (statement.has_returned()) upserted.counts.mutable_answer()->set_found(statement.returned().after());
   if (!statement.returned().after()) return upserted;
-  TERRANE_ASSIGN_OR_RETURN(const PlannedProjection projection,
-                           PlanProjection(v1::BSON, statement.returned().projection(), statement.filter(), now_ms));
+  TERRANE_ASSIGN_OR_RETURN(
+      const PlannedProjection projection,
+      PlanProjection(v1::BSON, statement.returned().projection(), routing::FilterWithOptions(statement), now_ms));
   document::Evaluation evaluation(now_ms, static_cast<uint64_t>(now_ms), collation);
   TERRANE_ASSIGN_OR_RETURN(*upserted.counts.mutable_answer()->mutable_document(),
                            projection.parsed.Apply(upserted.made.document, filter, &evaluation));

@@ -15,13 +15,6 @@
 namespace terrane::proxy {
 namespace {
 
-// Covers what must be the same in all calls of a statement.
-uint32_t ChecksumOf(const v1::WriteStatement& statement) {
-  const std::string options =
-      StrCat(static_cast<int>(statement.kind()), statement.upsert() ? "u" : "-", statement.filter().size(), ":");
-  return Crc32c(statement.update(), Crc32c(statement.filter(), Crc32c(options)));
-}
-
 // Returns the first range that contains `key` or a greater key. `ranges` are in key order.
 std::vector<KeyRange>::const_iterator FirstFrom(const std::vector<KeyRange>& ranges, std::string_view key) {
   return std::partition_point(ranges.begin(), ranges.end(),
@@ -52,6 +45,12 @@ absl::StatusOr<WalkPiece> PieceOf(const v1::StatementRange& left) {
 
 }  // namespace
 
+uint32_t ChecksumOf(const v1::WriteStatement& statement) {
+  const std::string options =
+      StrCat(static_cast<int>(statement.kind()), statement.upsert() ? "u" : "-", statement.filter().size(), ":");
+  return Crc32c(statement.update(), Crc32c(statement.filter(), Crc32c(options)));
+}
+
 std::deque<WalkPiece> Joined(std::deque<WalkPiece> pieces, const std::vector<KeyRange>& ranges) {
   std::sort(pieces.begin(), pieces.end(),
             [](const WalkPiece& a, const WalkPiece& b) { return a.range.min < b.range.min; });
@@ -73,7 +72,7 @@ std::deque<WalkPiece> Joined(std::deque<WalkPiece> pieces, const std::vector<Key
 std::string TokenOf(CollectionId collection, const Write& write, const StatementProgress& progress, WallTime now) {
   v1::StatementToken token;
   token.set_collection_id(collection.value());
-  token.set_statement(ChecksumOf(write.statement));
+  token.set_statement(write.checksum);
   *token.mutable_retry() = progress.retry;
   token.set_made_ms(now.count());
   token.set_began_ms(progress.began.count());
@@ -106,7 +105,7 @@ absl::StatusOr<StatementProgress> ResumeStatement(const std::string& token_bytes
   if (token.collection_id() != collection.value()) {
     return InvalidArgument("resume_token: it belongs to another collection");
   }
-  if (token.statement() != ChecksumOf(write.statement)) {
+  if (token.statement() != write.checksum) {
     return InvalidArgument("resume_token: it belongs to a statement with another filter or update");
   }
   const WallTime age = now - WallTime(token.made_ms());
@@ -137,7 +136,7 @@ bool IsTokenOf(const std::string& token_bytes, CollectionId collection) {
 
 absl::StatusOr<StatementProgress> RestartStatement(const std::string& token_bytes, const Write& write, WallTime now) {
   v1::StatementToken token;
-  if (!token.ParseFromString(token_bytes) || token.statement() != ChecksumOf(write.statement))
+  if (!token.ParseFromString(token_bytes) || token.statement() != write.checksum)
     return InvalidArgument("resume_token: it belongs to a statement with another filter or update");
   StatementProgress progress{token.retry(), token.now_ms(), WallTime(token.began_ms())};
   if (now - progress.began > rpc::kRetryIdProtects) return TooOldToBeginAgain();

@@ -37,6 +37,9 @@ struct StatementProgress {
   v1::RetryRecord counts;      // of the whole statement so far
 };
 
+// Covers what must be the same in all calls of a statement.
+uint32_t ChecksumOf(const v1::WriteStatement& statement);
+
 // Joins pieces if no key of `ranges`, the ranges of the statement's plan, lies between them. So a token stays short
 // even if the filter names many keys. Returns the pieces in key order and without filters.
 std::deque<WalkPiece> Joined(std::deque<WalkPiece> pieces, const std::vector<KeyRange>& ranges);

@@ -8,7 +8,9 @@
 #include "document/validate.h"
 #include "proxy/read/find_plan.h"
 #include "proxy/write/new_document.h"
+#include "proxy/write/statement_token.h"
 #include "routing/range_proto.h"
+#include "routing/write_options.h"
 #include "rpc/status.h"
 
 namespace terrane::proxy {
@@ -118,6 +120,8 @@ absl::Status PlanWrite(const Planning& planning, const ListedStatement& listed, 
   statement.set_now_ms(write->plan.now_ms);
   if (listed.returns) TERRANE_RETURN_IF_ERROR(PlanReturned(planning, listed, write));
   if (listed.multi || !write->plan.full_key()) *statement.mutable_search() = *listed.search;
+  if (listed.multi) write->checksum = ChecksumOf(statement);
+  routing::MoveOptionsToFields(&statement);
   if (listed.multi) {
     statement.set_scope(v1::WriteStatement::ALL);
     return absl::OkStatus();
@@ -126,6 +130,11 @@ absl::Status PlanWrite(const Planning& planning, const ListedStatement& listed, 
   if (write->plan.full_key() && write->plan.filter.empty() && !listed.upsert) statement.clear_filter();
   write->AimAtFirstMatch();
   return absl::OkStatus();
+}
+
+void SetFilter(const std::string& planned, v1::WriteStatement* statement) {
+  statement->set_filter(planned);
+  routing::MoveOptionsToFields(statement);
 }
 
 absl::Status UpsertLacksKey(const OpenCollection& collection) {

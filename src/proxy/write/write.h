@@ -13,7 +13,8 @@ namespace terrane::proxy {
 struct Write {
   // As a shard gets it, if all its keys lie in one chunk.
   v1::WriteStatement statement;
-  FilterPlan plan;  // empty for an insert
+  FilterPlan plan;        // empty for an insert
+  uint32_t checksum = 0;  // of a change of all matches, as the client has sent it
 
   bool inserts() const { return statement.kind() == v1::WriteStatement::INSERT; }
   // Lets it change at most one document: that with this key and `plan.id`, or else the first match with this key.
@@ -32,6 +33,9 @@ struct Planning {
 // wrong, or the filter of an upsert contains $expr or lacks a shard key that it needs.
 absl::Status PlanWrite(const Planning& planning, const ListedStatement& listed, const std::optional<v1::RetryId>& retry,
                        Write* write);
+
+// `planned`: a part of the statement's filter, from its plan.
+void SetFilter(const std::string& planned, v1::WriteStatement* statement);
 
 absl::Status UpsertLacksKey(const OpenCollection& collection);
 

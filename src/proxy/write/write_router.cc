@@ -6,9 +6,9 @@
 #include <set>
 
 #include "common/feature_level.h"
-#include "document/update/update_request.h"
 #include "proxy/adapters/older_shards.h"
 #include "routing/statement_keys.h"
+#include "routing/write_options.h"
 
 namespace terrane::proxy {
 namespace {
@@ -19,28 +19,6 @@ constexpr size_t kMostLoneLanes = 64;
 
 const routing::ChunkRoute* ChunkOf(const WriteRouting& routing, const Write& write) {
   return routing.map.Find(routing.collection.id, routing::FirstKeyOf(write.statement));
-}
-
-// Whether the statement may put its document into another chunk.
-bool MayChangeKey(const OpenCollection& collection, const Write& write) {
-  const v1::WriteStatement& statement = write.statement;
-  const document::ShardKeyPattern& pattern = collection.pattern;
-  if (collection.unsharded || write.inserts() || statement.kind() == v1::WriteStatement::DELETE ||
-      (pattern.paths().size() == 1 && pattern.paths()[0] == "_id"))
-    return false;
-  const bool replaces = statement.kind() == v1::WriteStatement::REPLACE;
-  const auto update =
-      replaces ? document::Update::Parse(statement.update()) : document::ParseUpdateRequest(statement.update());
-  if (!update.ok() || (!replaces && update->may_change_every_path())) return true;
-  if (!replaces && std::ranges::none_of(update->paths(), [&](const auto& path) { return pattern.DependsOn(path); }))
-    return false;
-  // Many applications set the key to the value that it has.
-  if (!write.plan.shard_key || document::FindDirect(statement.update(), "$rename")) return true;
-  if (statement.filter().empty())
-    return !replaces || collection.KeyOf(statement.update()).value_or("") != write.plan.shard_key;
-  const auto filter = document::Filter::Parse(document::Collation::RemovedFrom(statement.filter()), /*now_ms=*/1);
-  const auto changed = filter.ok() ? update->ApplyAsUpsert(*filter, /*wall_ms=*/0, pattern.paths()) : filter.status();
-  return !changed.ok() || collection.KeyOf(*changed).value_or("") != write.plan.shard_key;
 }
 
 std::optional<std::string_view> NamedId(const Write& write) {
@@ -88,6 +66,26 @@ class LaneDivision {
 };
 
 }  // namespace
+
+bool MayChangeKey(const OpenCollection& collection, const Write& write) {
+  const v1::WriteStatement& statement = write.statement;
+  const document::ShardKeyPattern& pattern = collection.pattern;
+  if (collection.unsharded || write.inserts() || statement.kind() == v1::WriteStatement::DELETE ||
+      (pattern.paths().size() == 1 && pattern.paths()[0] == "_id"))
+    return false;
+  const bool replaces = statement.kind() == v1::WriteStatement::REPLACE;
+  const auto update = routing::UpdateOf(statement, document::Collation());
+  if (!update.ok() || (!replaces && update->may_change_every_path())) return true;
+  if (!replaces && std::ranges::none_of(update->paths(), [&](const auto& path) { return pattern.DependsOn(path); }))
+    return false;
+  // Many applications set the key to the value that it has.
+  if (!write.plan.shard_key || document::FindDirect(statement.update(), "$rename")) return true;
+  if (statement.filter().empty())
+    return !replaces || collection.KeyOf(statement.update()).value_or("") != write.plan.shard_key;
+  const auto filter = document::Filter::Parse(statement.filter(), /*now_ms=*/1);
+  const auto changed = filter.ok() ? update->ApplyAsUpsert(*filter, /*wall_ms=*/0, pattern.paths()) : filter.status();
+  return !changed.ok() || collection.KeyOf(*changed).value_or("") != write.plan.shard_key;
+}
 
 Way WayOf(const WriteRouting& routing, const Write& write) {
   const v1::WriteStatement& statement = write.statement;

@@ -27,6 +27,8 @@ enum class Way : uint8_t {
 };
 
 Way WayOf(const WriteRouting& routing, const Write& write);
+// Whether the statement may put its document into another chunk.
+bool MayChangeKey(const OpenCollection& collection, const Write& write);
 
 // Statements that run one after the other.
 using Lane = std::vector<Write*>;

@@ -4,6 +4,7 @@
 
 #include "common/feature_level.h"
 #include "common/status.h"
+#include "routing/write_options.h"
 #include "rpc/part_status.h"
 #include "shard/write/write_path.h"
 
@@ -31,6 +32,7 @@ v1::ShardWriteRequest RequestOfOne(const v1::Route& route, const Request& older)
   statement.set_update(older.update());
   statement.set_now_ms(older.now_ms());
   *statement.mutable_search() = older.search();
+  routing::MoveOptionsToFields(&statement);
   return request;
 }
 
@@ -156,6 +158,7 @@ Task<> RunOperations(WritePath* path, CallState call, const v1::ShardBulkRequest
     statement.set_update(operation.update());
     statement.set_upsert(operation.upsert());
     statement.set_now_ms(operation.now_ms());
+    routing::MoveOptionsToFields(&statement);
   }
   v1::ShardWriteResponse response;
   TERRANE_CO_RETURN_IF_ERROR(co_await AwaitWrite(path, call, request, &response));

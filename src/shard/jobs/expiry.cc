@@ -8,6 +8,7 @@
 #include "common/status.h"
 #include "document/builder.h"
 #include "ownership/convert.h"
+#include "routing/write_options.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -69,6 +70,7 @@ absl::Status Expiry::Expire(const OwnedChunk& chunk, const std::string& filter, 
     statement.set_scope(v1::WriteStatement::ALL);
     *statement.mutable_range() = route->range();
     statement.set_filter(filter);
+    routing::MoveOptionsToFields(&statement);
     statement.mutable_progress()->set_resume(resume);
     writes_.Write({}, &call->request, &call->response,
                   [call](absl::Status status) { call->done.set_value(std::move(status)); });

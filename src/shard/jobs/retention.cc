@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/feature_level.h"
 #include "common/logging.h"
 #include "common/strings.h"
 #include "ownership/convert.h"
+#include "ownership/retry_buckets.h"
 #include "shard/oplog_times.h"
 
 namespace terrane::shard {
@@ -15,7 +17,11 @@ namespace {
 
 constexpr std::chrono::seconds kEntryTimeout(10);
 constexpr std::chrono::milliseconds kBetweenQuestionsForOutcome(60'000);
-// An entry that removes retry records ends with either of these.
+// A chunk's records are read this often in their lifetime. So they live up to a quarter longer.
+constexpr int kRoundsInALifetime = 4;
+// A thread of each replica reads so many records at once.
+constexpr size_t kRecordsInABucket = 2048;
+// An entry that names retry records ends with either of these.
 constexpr int kRemovedPerEntry = 1000;
 constexpr size_t kRemovedBytes = 4 << 20;
 
@@ -97,20 +103,32 @@ size_t Retention::ExpireIn(const OwnedChunk& chunk, int64_t now_ms, NeededOutcom
   Walk& walk = walks_[{chunk.copy, chunk.range.min}];
   KeyRange range = chunk.range;
   // Records that are written from now on do not expire before this time.
-  if (walk.resume.empty()) walk.earliest_ms = now_ms + core_->retry_lifetime.count();
+  if (walk.resume.empty()) walk = {.began_ms = now_ms, .earliest_ms = now_ms + core_->retry_lifetime.count()};
   if (walk.resume > range.min && range.Contains(walk.resume)) range.min = walk.resume;
   const auto view = core_->store->View(chunk.copy);
-  if (!view.ok()) return 0;
+  if (!view.ok()) {
+    walk = {};
+    return 0;
+  }
   outcomes->ForgetAnswers();
   v1::ExpireRetries found;
   size_t removed = 0;
   size_t visited = 0;
   size_t visited_bytes = 0;
   size_t found_bytes = 0;
+  const bool has_buckets = core_->proposer->Knows(kVersion02Level);
+  size_t count = 0;         // of the records that `found` removes
+  size_t bucket_until = 0;  // the last bucket takes records until so many are visited; 0: it is closed
+  v1::RetryRecord record;
   auto cursor = (*view)->Retries(chunk.copy, range);
+  const auto close_bucket = [&] {
+    if (std::exchange(bucket_until, 0) == 0) return;
+    v1::KeyRange& bucket = *found.mutable_buckets()->rbegin();
+    bucket = ToProto(KeyRange{bucket.min(), cursor->Valid() ? PlaceOfRetry(*cursor) : chunk.range.max});
+  };
   for (; cursor->Valid() && ++visited <= options_.retries_per_step && visited_bytes < options_.retry_bytes_per_step;
        cursor->Next()) {
-    v1::RetryRecord record;
+    if (visited >= bucket_until) close_bucket();
     const std::string_view bytes = cursor->record();
     visited_bytes += bytes.size();
     if (!record.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) continue;
@@ -122,29 +140,40 @@ size_t Retention::ExpireIn(const OwnedChunk& chunk, int64_t now_ms, NeededOutcom
       walk.earliest_ms = std::min(walk.earliest_ms, now_ms + kBetweenQuestionsForOutcome.count());
       continue;
     }
+    ++count;
+    if (has_buckets && !record.has_prepared()) {
+      if (bucket_until != 0) continue;
+      found.add_buckets()->set_min(PlaceOfRetry(*cursor));
+      bucket_until = visited + kRecordsInABucket;
+      continue;
+    }
     v1::Change* change = found.add_removed();
     change->set_shard_key(std::string(cursor->shard_key()));
     change->set_id(std::string(cursor->id()));
-    // Only what names the record. The record itself may contain a document that a find-and-modify has returned.
-    v1::RetryRecord name;
-    *name.mutable_id() = std::move(*record.mutable_id());
-    change->set_retry(name.SerializeAsString());
+    change->set_retry(NameOfRetry(record));
     change->set_retry_removed(true);
     found_bytes += change->ByteSizeLong();
     if (found.removed_size() < kRemovedPerEntry && found_bytes < kRemovedBytes) continue;
-    removed += Remove(chunk, now_ms, &found);
+    close_bucket();
+    removed += Remove(chunk, now_ms, &found, std::exchange(count, 0));
     found_bytes = 0;
   }
-  removed += Remove(chunk, now_ms, &found);
+  if (!cursor->status().ok()) {  // the store has reported it
+    walk = {.next_ms = now_ms + core_->retry_lifetime.count() / kRoundsInALifetime};
+    return removed;
+  }
+  close_bucket();
+  removed += Remove(chunk, now_ms, &found, count);
+  walk.has_removed = walk.has_removed || removed > 0;
   // The next step begins with the first record that this one has not read. After the last record, a new round begins
-  // when the next record can expire.
+  // when the next record can expire. Under steady writes that is at once, so it also lets a bucket fill.
   walk.resume = cursor->Valid() ? PlaceOfRetry(*cursor) : std::string();
-  walk.next_ms = walk.resume.empty() ? walk.earliest_ms : now_ms;
+  const int64_t filled_ms = walk.has_removed ? walk.began_ms + core_->retry_lifetime.count() / kRoundsInALifetime : 0;
+  walk.next_ms = walk.resume.empty() ? std::max(walk.earliest_ms, filled_ms) : now_ms;
   return removed;
 }
 
-size_t Retention::Remove(const OwnedChunk& chunk, int64_t now_ms, v1::ExpireRetries* found) {
-  const auto count = static_cast<size_t>(found->removed_size());
+size_t Retention::Remove(const OwnedChunk& chunk, int64_t now_ms, v1::ExpireRetries* found, size_t count) {
   if (count == 0) return 0;
   found->set_copy_id(chunk.copy.value());
   *found->mutable_range() = ToProto(chunk.range);

@@ -48,13 +48,15 @@ class Retention {
  private:
   // Where the search in a chunk's records stands. It goes through them again and again.
   struct Walk {
-    std::string resume;       // position of the next record to read (PlaceOf); "": from the beginning
-    int64_t next_ms = 0;      // wall clock: nothing expires before this time
-    int64_t earliest_ms = 0;  // when the first of the records expires that this round has kept
+    std::string resume;        // position of the next record to read (PlaceOf); "": from the beginning
+    int64_t next_ms = 0;       // wall clock: nothing expires before this time
+    int64_t began_ms = 0;      // this round
+    int64_t earliest_ms = 0;   // when the first of the records expires that this round has kept
+    bool has_removed = false;  // in this round
   };
 
   size_t ExpireIn(const OwnedChunk& chunk, int64_t now_ms, NeededOutcomes* outcomes);
-  size_t Remove(const OwnedChunk& chunk, int64_t now_ms, terrane::v1::ExpireRetries* found);
+  size_t Remove(const OwnedChunk& chunk, int64_t now_ms, terrane::v1::ExpireRetries* found, size_t count);
 
   const Core* const core_;
   const RetentionOptions options_;

@@ -57,7 +57,7 @@ void ReadPath::Begin(const CallState& call, const v1::Route* route, KeyRange ran
     const auto later = [=, this](const absl::Status& status) {
       status.ok() ? LookAfterEarlyWrites(call, route, range, read, copies, then) : then(status);
     };
-    if (core_->transactions->AwaitOrderedInserts(std::move(ranges), later)) return;
+    if (core_->transactions->AwaitOrderedWrites(std::move(ranges), later)) return;
   }
   LookAfterEarlyWrites(call, route, std::move(range), read, copies, std::move(then));
 }

@@ -566,11 +566,13 @@ class ShardServerImpl final : public ShardServer {
       host_->core().brake->Update(host_->store().Statistics(), Clock::System()->Now());
     });
     retention_loop_ = std::make_unique<Periodic>(kRetentionInterval, [this] {
-      retention_->TrimOplog();
-      ExpireRetries();
-      ExpireDocuments();
-      files_->Tidy();
-      host_->applier().kept_views().Expire();
+      for (bool has_more = true; has_more && !Ending();) {
+        retention_->TrimOplog();
+        has_more = ExpireRetries();
+        ExpireDocuments();
+        files_->Tidy();
+        host_->applier().kept_views().Expire();
+      }
     });
     recheck_ = std::make_unique<DamageRecheck>(host_->core().store, [this] { return host_->proposer().log(); });
     metrics_.emplace([this](metrics::Page* page) {
@@ -580,15 +582,15 @@ class ShardServerImpl final : public ShardServer {
     return absl::OkStatus();
   }
 
-  // Takes several steps, to keep up with any rate of writes. The time is limited, because each step reads from the
-  // disk.
-  void ExpireRetries() {
+  // Takes several steps, but not so many that the other work of its thread waits long. True: there is more to do.
+  bool ExpireRetries() {
     const MonotonicTime end = Clock::System()->Now() + kExpiryPerRound;
     do {
       const std::optional<WallTime> now = attendance_->TrustedWall();
-      if (!now) return;
+      if (!now) return false;
       retention_->ExpireRetries(*now);
     } while (retention_->HasMoreToExpire() && Clock::System()->Now() < end && !Ending());
+    return retention_->HasMoreToExpire();
   }
   void ExpireDocuments() {
     if (const std::optional<WallTime> now = attendance_->TrustedWall()) expiry_->Run(*now, [this] { return Ending(); });

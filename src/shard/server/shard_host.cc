@@ -48,6 +48,7 @@ absl::StatusOr<std::unique_ptr<ShardHost>> ShardHost::Open(Options options) {
   core.proposer = host->proposer_.get();
   core.latches = host->latches_.get();
   core.early_writes = &host->early_writes_;
+  core.writes_on_loops = &host->writes_on_loops_;
   core.counts = &host->counts_;
   core.retry_lifetime = host->options_.retry_lifetime;
   host->reads_ = std::make_unique<ReadPath>(&core);
@@ -87,6 +88,7 @@ void ShardHost::Stop() {
   // First the queued requests run until they end or propose an entry. Then the log answers the proposals.
   core_.executor->Stop();
   if (used_log_ != nullptr) used_log_->Stop();
+  (void)writes_on_loops_.AwaitNone(std::chrono::minutes(1));                // a loop that has stopped runs none
   if (applier_->AddsInBackground()) applier_->MakeDurable().IgnoreError();  // waits for the segments
 }
 

@@ -75,6 +75,7 @@ class ShardHost {
   HybridClock* const hybrid_;
   OperationCounts counts_;
   WriteBrake brake_;
+  CallCounter writes_on_loops_{};
   std::unique_ptr<storage::Store> store_;  // null: a given one
   std::unique_ptr<Applier> applier_;
   std::unique_ptr<Proposer> proposer_;

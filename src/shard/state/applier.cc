@@ -9,7 +9,6 @@
 #include "document/work_meter.h"
 #include "ownership/convert.h"
 #include "ownership/state_records.h"
-#include "shard/state/apply_prefetch.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -76,44 +75,70 @@ absl::Status Applier::Apply(std::span<const CommittedEntry> batch, std::span<App
   if (batch.empty()) return absl::OkStatus();
   std::lock_guard working(work_mutex_);
   batch_ = store_->NewBatch();
-  ApplyPrefetch prefetch(store_, batch_.get(), &indexes_, batch);
-  batch_->BeforeDiskReads([&prefetch] { return prefetch.ReadMore(); });
   const absl::Cleanup end_batch = [this] { batch_.reset(); };
   ForgetFinishedDrops();
-  for (size_t i = 0; i < batch.size(); ++i) {
-    if (batch[i].internal) continue;
-    prefetch.Reach(i);
-    v1::ShardEntry entry;
-    const bool parsed = entry.ParseFromArray(batch[i].data.data(), static_cast<int>(batch[i].data.size()));
-    if (!parsed) entry.Clear();
-    if (absl::Status newer = CheckKnown(batch[i].position, entry); !newer.ok()) {
-      TERRANE_RETURN_IF_ERROR(Commit(Position(batch[i].position.value() - 1)));
-      return newer;
-    }
-    // An entry that adds segment files gets a batch of its own. The changes before it are committed first, and the
-    // ingest makes them durable, so that they are not applied again on top of the new data after a crash (trap T61).
-    const bool ingests = entry.has_ingest_segment();
-    // The other kinds read from the store, or add files too.
-    if (ingests || entry.has_index_range() || entry.has_index_build_step() || entry.set_indexes().at_once() ||
-        (entry.has_write() && IsCapped(entry.write()))) {
-      TERRANE_RETURN_IF_ERROR(Commit(Position(batch[i].position.value() - 1)));
-    }
-    hybrid_time_ = std::max(hybrid_time_, entry.hybrid_time());
-    entry_time_ = std::max(entry_time_, entry.hybrid_time());
-    hybrid_->ObserveOwn(entry_time_);
-    if (ingests) {
-      TERRANE_RETURN_IF_ERROR(ApplyIngest(batch[i].position, entry, &results[i]));
-      TERRANE_RETURN_IF_ERROR(Commit(batch[i].position));
-      continue;
-    }
-    TERRANE_RETURN_IF_ERROR(ApplyEntry(batch[i].position, &entry, &results[i]));
-    if (batch_->SizeBytes() > options_.max_batch_bytes) TERRANE_RETURN_IF_ERROR(Commit(batch[i].position));
+  for (size_t done = 0; done < batch.size();) {
+    TERRANE_ASSIGN_OR_RETURN(const size_t count, ApplySome(batch.subspan(done), results.subspan(done)));
+    done += count;
   }
   TERRANE_RETURN_IF_ERROR(Commit(batch.back().position));
   ScheduleDrops();
   history_.Expire(entry_time_);
   const Position keep = TrimPosition();
   return keep > store_->FirstOplogPosition() ? store_->TrimOplog(keep) : absl::OkStatus();
+}
+
+EffectSource Applier::Source() const {
+  const bool is_disk_slow = store_->IsDiskSlow();
+  return {.batch = batch_.get(),
+          .ownership = &ownership_,
+          .indexes = &indexes_,
+          .feature_level = feature_level(),
+          .keeps_old_versions = history_.IsOn(entry_time_),
+          .helpers = store_->ApplyHelpers(),
+          .threads = is_disk_slow ? disk_threads_ : cores_,
+          .is_disk_slow = is_disk_slow};
+}
+
+absl::StatusOr<size_t> Applier::ApplySome(std::span<const CommittedEntry> entries, std::span<ApplyResult> results) {
+  EffectsAhead ahead(Source(), entries);
+  for (size_t i = 0; i < ahead.size(); ++i) {
+    if (entries[i].internal) continue;
+    EntryEffects& effects = ahead[i];
+    if (effects.is_computed && !ahead.AreCurrent(effects, indexes_)) {
+      ParseEntry(entries[i].data, &effects.entry);
+      ComputeEffects(Source(), &effects);
+    }
+    TERRANE_RETURN_IF_ERROR(ApplyInTurn(entries[i].position, &effects, &results[i]));
+    ahead.NoteApplied(effects);
+  }
+  return ahead.size();
+}
+
+absl::Status Applier::ApplyInTurn(Position position, EntryEffects* effects, ApplyResult* result) {
+  const v1::ShardEntry& entry = effects->entry;
+  const Position before(position.value() - 1);
+  if (absl::Status newer = CheckKnown(position, entry); !newer.ok()) {
+    TERRANE_RETURN_IF_ERROR(Commit(before));
+    return newer;
+  }
+  // An entry that adds segment files gets a batch of its own. The changes before it are committed first, and the
+  // ingest makes them durable, so that they are not applied again on top of the new data after a crash (trap T61).
+  const bool ingests = entry.has_ingest_segment();
+  // The other kinds read from the store, or add files too.
+  if (ingests || entry.has_index_range() || entry.has_index_build_step() || entry.set_indexes().at_once() ||
+      !entry.expire_retries().buckets().empty() || (entry.has_write() && !effects->is_computed)) {
+    TERRANE_RETURN_IF_ERROR(Commit(before));
+  }
+  hybrid_time_ = std::max(hybrid_time_, entry.hybrid_time());
+  entry_time_ = std::max(entry_time_, entry.hybrid_time());
+  hybrid_->ObserveOwn(entry_time_);
+  if (ingests) {
+    TERRANE_RETURN_IF_ERROR(ApplyIngest(position, entry, result));
+    return Commit(position);
+  }
+  TERRANE_RETURN_IF_ERROR(ApplyEntry(position, effects, result));
+  return batch_->SizeBytes() > options_.max_batch_bytes ? Commit(position) : absl::OkStatus();
 }
 
 absl::Status Applier::CheckKnown(Position position, const v1::ShardEntry& entry) const {
@@ -141,7 +166,7 @@ bool Applier::LookAhead(std::span<const CommittedEntry> batch) {
   for (const CommittedEntry& committed : batch) {
     if (committed.internal) continue;
     v1::ShardEntry entry;
-    if (!entry.ParseFromArray(committed.data.data(), static_cast<int>(committed.data.size()))) entry.Clear();
+    ParseEntry(committed.data, &entry);
     obstacles_.Note(entry, CheckKnown(committed.position, entry).ok(), ownership_);
   }
   return obstacles_.AreGone();

@@ -3,6 +3,7 @@
 // Several entries are stored as one batch: documents, retry records, oplog, ownership, digests and applied position,
 // all or nothing.
 //
+// - Helpers compute the effects of writes side by side (entry_effects.h). The apply thread admits them in order.
 // - Within a batch, reads see what earlier entries of the batch have written; otherwise digests would be wrong (trap
 //   T70).
 // - Each entry is checked again here, in log order, because a fence may have been logged since it was proposed (trap
@@ -26,11 +27,13 @@
 #include "absl/status/statusor.h"
 #include "common/feature_level.h"
 #include "common/hybrid_clock.h"
+#include "common/machine_cores.h"
 #include "common/published.h"
 #include "document/shard_key.h"
 #include "ownership/ownership.h"
 #include "ownership/state_records.h"
 #include "replication/state_machine.h"
+#include "shard/state/entry_effects.h"
 #include "shard/state/history.h"
 #include "shard/state/indexes.h"
 #include "shard/state/kept_views.h"
@@ -118,8 +121,14 @@ class Applier : public replication::StateMachine {
   // Returns why only a newer program, or one with other libraries, can apply the entry, or OK.
   absl::Status CheckKnown(Position position, const terrane::v1::ShardEntry& entry) const;
 
+  // Applies the first of these entries and perhaps more. Returns how many.
+  absl::StatusOr<size_t> ApplySome(std::span<const replication::CommittedEntry> entries,
+                                   std::span<replication::ApplyResult> results);
+  absl::Status ApplyInTurn(Position position, EntryEffects* effects, replication::ApplyResult* result);
+  EffectSource Source() const;
+
   // apply_entries.cc
-  absl::Status ApplyEntry(Position position, terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
+  absl::Status ApplyEntry(Position position, EntryEffects* effects, replication::ApplyResult* result);
   absl::Status IngestFiles(Position position, CopyId copy, std::span<const storage::SegmentFile> files);
   // Waits for the pending segments of a copy; nullopt: of all.
   absl::Status SettleSegments(Position position, std::optional<CopyId> copy, bool only_documents = false);
@@ -142,7 +151,7 @@ class Applier : public replication::StateMachine {
   // For a copy that has just been created.
   absl::Status SetFirstSchema(Position position, const terrane::v1::SetIndexes& schema);
   // These three are in apply_capped.cc.
-  bool IsCapped(const terrane::v1::WriteEntry& write) const;
+  absl::Status ApplyCappedWrite(Position position, EntryEffects* effects, replication::ApplyResult* result);
   absl::Status PlaceInCapped(Position position, terrane::v1::WriteEntry* write);
   absl::Status MakeRoomInCapped(terrane::v1::WriteEntry* write);
   // Calls `visit` for the documents of the range that the store has.
@@ -154,52 +163,49 @@ class Applier : public replication::StateMachine {
   absl::Status ApplyIndexRange(Position position, const terrane::v1::IndexRange& entry,
                                replication::ApplyResult* result);
   void ApplyEndIndexCheck(Position position, const terrane::v1::EndIndexCheck& entry, replication::ApplyResult* result);
-  // Sets `duplicate` if the write would give two documents the same values in a unique index.
-  absl::Status FindDuplicates(CopyId copy, const terrane::v1::WriteEntry& write, absl::Status* duplicate);
-  // Whether the stored document has the same entries in this index, so that it can duplicate no other one.
-  absl::StatusOr<bool> KeepsEntries(CopyId copy, const CopyIndex& index, const terrane::v1::Change& change);
   void PublishIndexes();
 
   // apply_reshard.cc
   absl::Status ApplyReshard(Position position, terrane::v1::ReshardEntry* entry, replication::ApplyResult* result);
-  absl::Status FillChange(CopyId copy, terrane::v1::Change* change, Filling* filling);
+  absl::Status FillChange(Position position, CopyId copy, terrane::v1::Change* change, Filling* filling);
   // The key of a document under the other pattern of a resharding; empty: it can have none.
   std::string OtherKeyOf(const std::string& pattern, std::string_view document);
-  void NoteLeftKey(const OwnedChunk& chunk, const terrane::v1::Change& change, std::string_view old,
-                   terrane::v1::ChangeNote* note);
 
   // apply_prepared.cc
-  absl::Status ApplyPrepare(terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
-  absl::Status ApplyResolve(Position position, const terrane::v1::ShardEntry& entry);
+  absl::Status ApplyPrepare(Position position, EntryEffects* effects, replication::ApplyResult* result);
+  absl::Status ApplyResolve(Position position, EntryEffects* effects);
   // For OplogEntry.prepared_since.
   uint64_t PreparedSince(uint64_t entry_time) const;
   absl::Status CheckNotLocked(const terrane::v1::WriteEntry& write) const;
-  // Whether a prepared transaction has taken these values.
-  bool IsTaken(CopyId copy, const CopyIndex& index, std::string_view values) const;
+  absl::Status CheckNotTaken(const UniqueCheck& check) const;
   // Returns true, and sets the result, if the entry would close a chunk that has a lock.
   bool RefuseIfLocked(const terrane::v1::ShardEntry& entry, replication::ApplyResult* result) const;
 
   // apply_changes.cc
-  absl::Status ApplyWrite(Position position, terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
-  absl::Status ApplyTransaction(Position position, terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
-  // Sets the result's status if the chunk does not take the write.
-  void AdmitKeys(const terrane::v1::WriteEntry& write, replication::ApplyResult* result);
-  // Gives each change with a patch its document.
-  absl::Status ExpandPatches(Position position, CopyId copy,
-                             google::protobuf::RepeatedPtrField<terrane::v1::Change>* changes);
-  // Sets the result's status if the gate, a lock or a unique index refuses the write.
-  absl::Status AdmitWrite(const terrane::v1::WriteEntry* write, replication::ApplyResult* result);
-  absl::Status AdmitParts(const google::protobuf::RepeatedPtrField<terrane::v1::WriteEntry>& parts,
-                          replication::ApplyResult* result);
-  absl::Status WriteChanges(terrane::v1::WriteEntry* write, terrane::v1::OplogEntry* oplog);
+  absl::Status ApplyWrite(Position position, EntryEffects* effects, replication::ApplyResult* result);
+  absl::Status ApplyTransaction(Position position, EntryEffects* effects, replication::ApplyResult* result);
+  // Sets the result's status if the chunk, a lock or a unique index refuses this part of an entry.
+  absl::Status AdmitPart(Position position, const terrane::v1::WriteEntry& write, const EntryEffects& effects,
+                         size_t part, replication::ApplyResult* result);
+  // These two ask the write gate as well.
+  absl::Status AdmitWrite(Position position, const EntryEffects& effects, replication::ApplyResult* result);
+  absl::Status AdmitParts(Position position, const google::protobuf::RepeatedPtrField<terrane::v1::WriteEntry>& parts,
+                          const EntryEffects& effects, replication::ApplyResult* result);
+  // Writes all that an admitted entry does.
+  absl::Status WriteEntryEffects(Position position, EntryEffects* effects);
   absl::Status ApplyImportBatch(Position position, terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
+  // For entries whose effects are not computed ahead.
+  absl::Status ComputeNow(Position position, std::span<ChangeEffect> changes);
+  // Turns a problem of ComputeEffects into an error of Apply.
+  absl::Status ErrorOfEffects(Position position, const absl::Status& problem) const;
+  // Keeps the documents that the changes of clients replace. Call it before WriteChanges. `commit_time`: of prepared changes.
+  absl::Status RecordHistory(std::span<ChangeEffect> changes, uint64_t commit_time = 0);
+  void WriteChanges(std::span<const ChangeEffect> changes);
+  void WriteOplog(Position position, const terrane::v1::OplogEntry& entry);
+  void WriteOplog(Position position, uint64_t hybrid_time, std::string* entry, uint64_t subject);
+
+  // apply_expiry.cc
   absl::Status ApplyExpireRetries(Position position, terrane::v1::ShardEntry* entry, replication::ApplyResult* result);
-  // Writes one change and updates the chunk's digest. `note` is for the writes of clients, `commit_time` for prepared
-  // changes.
-  absl::Status WriteChange(OwnedChunk* chunk, const terrane::v1::Change& change,
-                           terrane::v1::ChangeNote* note = nullptr, uint64_t commit_time = 0);
-  absl::Status WriteRetry(CopyId copy, const terrane::v1::Change& change, ChunkDigest* removed, ChunkDigest* added);
-  void WriteOplog(Position position, const terrane::v1::OplogEntry& entry, uint64_t subject = 0);
 
   // Stores the collected changes. All entries up to `applied` are then done.
   absl::Status Commit(Position applied);
@@ -212,6 +218,8 @@ class Applier : public replication::StateMachine {
   const Options options_;
   storage::Store* const store_;
   HybridClock* const hybrid_;
+  const size_t cores_ = static_cast<size_t>(CoresForThisProcess());
+  const size_t disk_threads_ = static_cast<size_t>(ThreadsForTheDisk());
   std::atomic<uint32_t> store_format_{1};
   History history_{options_.history_bytes, options_.want_history};
   Locks locks_;

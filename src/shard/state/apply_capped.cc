@@ -2,6 +2,7 @@
 // who follows it misses nothing. The oplog has the resulting changes, with the deletions.
 #include <algorithm>
 
+#include "common/status.h"
 #include "document/bytes.h"
 #include "document/key_encoding.h"
 #include "shard/state/applier.h"
@@ -10,9 +11,21 @@ namespace terrane::shard {
 
 namespace v1 = terrane::v1;
 
-bool Applier::IsCapped(const v1::WriteEntry& write) const {
-  const IndexesOfCopy* const schema = indexes_.Find(CopyId(write.copy_id()));
-  return schema != nullptr && schema->options.has_capped_bytes();
+absl::Status Applier::ApplyCappedWrite(Position position, EntryEffects* effects, replication::ApplyResult* result) {
+  v1::WriteEntry* const write = effects->entry.mutable_write();
+  const bool is_here = !ownership_.OfCopy(CopyId(write->copy_id())).empty();
+  if (is_here) TERRANE_RETURN_IF_ERROR(PlaceInCapped(position, write));
+  v1::WriteEntry with_deletes = *write;
+  ComputeEffects(Source(), effects);
+  TERRANE_RETURN_IF_ERROR(AdmitWrite(position, *effects, result));
+  if (!result->status.ok()) return absl::OkStatus();
+  if (is_here) TERRANE_RETURN_IF_ERROR(MakeRoomInCapped(&with_deletes));
+  if (with_deletes.changes_size() > write->changes_size()) {
+    write->Swap(&with_deletes);
+    ComputeEffects(Source(), effects);
+    TERRANE_RETURN_IF_ERROR(ErrorOfEffects(position, effects->problem));
+  }
+  return WriteEntryEffects(position, effects);
 }
 
 absl::Status Applier::PlaceInCapped(Position position, v1::WriteEntry* write) {

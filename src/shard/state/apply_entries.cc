@@ -39,19 +39,20 @@ std::optional<CopyId> CopyUsedBy(const v1::ShardEntry& entry) {
 
 }  // namespace
 
-absl::Status Applier::ApplyEntry(Position position, v1::ShardEntry* entry, ApplyResult* result) {
+absl::Status Applier::ApplyEntry(Position position, EntryEffects* effects, ApplyResult* result) {
+  v1::ShardEntry* const entry = &effects->entry;
   if (const std::optional<CopyId> copy = entry->has_write() ? std::nullopt : CopyUsedBy(*entry))
     TERRANE_RETURN_IF_ERROR(SettleSegments(position, copy, /*only_documents=*/true));
   if (RefuseIfLocked(*entry, result)) return absl::OkStatus();
   switch (entry->entry_case()) {
     case v1::ShardEntry::kWrite:
-      return ApplyWrite(position, entry, result);
+      return effects->is_computed ? ApplyWrite(position, effects, result) : ApplyCappedWrite(position, effects, result);
     case v1::ShardEntry::kTransaction:
-      return ApplyTransaction(position, entry, result);
+      return ApplyTransaction(position, effects, result);
     case v1::ShardEntry::kPrepare:
-      return ApplyPrepare(entry, result);
+      return ApplyPrepare(position, effects, result);
     case v1::ShardEntry::kResolve:
-      return ApplyResolve(position, *entry);
+      return ApplyResolve(position, effects);
     case v1::ShardEntry::kReserveTime:
       ApplyReserveTime(position, *entry);
       break;
@@ -289,16 +290,6 @@ void Applier::ApplyReserveTime(Position position, const v1::ShardEntry& entry) {
   v1::OplogEntry mark;
   mark.set_hybrid_time(entry.hybrid_time());
   WriteOplog(position, mark);
-}
-
-void Applier::WriteOplog(Position position, const v1::OplogEntry& entry, uint64_t subject) {
-  std::string bytes = entry.SerializeAsString();
-  if (const uint64_t since = PreparedSince(entry.hybrid_time()); since != 0) {
-    v1::OplogEntry rest;
-    rest.set_prepared_since(since);
-    rest.AppendToString(&bytes);
-  }
-  batch_->PutOplog(position, bytes, subject);
 }
 
 }  // namespace terrane::shard

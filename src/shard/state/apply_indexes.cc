@@ -1,12 +1,10 @@
-// Applies the entries that concern indexes, and keeps values unique.
+// Applies the entries that concern indexes.
 #include <algorithm>
-#include <map>
 #include <set>
 #include <utility>
 
 #include "common/status.h"
 #include "ownership/ownership_result.h"
-#include "rpc/transaction_errors.h"
 #include "shard/state/applier.h"
 
 namespace terrane::shard {
@@ -131,58 +129,6 @@ void Applier::ApplyEndIndexCheck(Position position, const v1::EndIndexCheck& ent
   EntryResult outcome = indexes_.ApplyEndCheck(entry, position, batch_.get());
   result->status = ToStatus(outcome, MoveRef());
   result->value = std::move(outcome);
-}
-
-absl::StatusOr<bool> Applier::KeepsEntries(CopyId copy, const CopyIndex& index, const v1::Change& change) {
-  if (change.added()) return false;
-  TERRANE_ASSIGN_OR_RETURN(const auto old, batch_->GetDocument(copy, change.shard_key(), change.id()));
-  return index.Keeps(old, change.document());
-}
-
-absl::Status Applier::FindDuplicates(CopyId copy, const v1::WriteEntry& write, absl::Status* duplicate) {
-  const IndexesOfCopy* indexes = indexes_.Find(copy);
-  if (indexes == nullptr || !indexes->ChecksUnique()) return absl::OkStatus();
-  // All changes take effect at once, so the other documents of this entry count as they will be.
-  std::map<DocumentPlace, const v1::Change*> documents;
-  for (const v1::Change& change : write.changes()) {
-    if (change.deleted() || !change.document().empty()) {
-      documents[{change.shard_key(), change.id()}] = &change;
-    }
-  }
-  for (const CopyIndex& index : indexes->indexes) {
-    if (!index.ChecksUnique()) continue;
-    std::map<std::string, DocumentPlace, std::less<>> taken;
-    for (const auto& [place, change] : documents) {
-      const std::string_view document = change->document();
-      if (document.empty()) continue;
-      const auto entries = index.key->EntriesOf(document);
-      // The leader has checked the document before it knew the index.
-      if (!entries.ok() && feature_level() >= kSortedIndexesLevel) {
-        *duplicate = CheckIndexable(indexes, document);
-        return absl::OkStatus();
-      }
-      if (!entries.ok()) continue;  // then the index fails
-      TERRANE_ASSIGN_OR_RETURN(const bool keeps, KeepsEntries(copy, index, *change));
-      for (const std::string& values : entries->values) {
-        if (!taken.emplace(values, place).second) {
-          *duplicate = DuplicateValues(index, values);
-          return absl::OkStatus();
-        }
-        if (keeps) continue;
-        TERRANE_ASSIGN_OR_RETURN(const auto others, batch_->FindIndexed(copy, index.prefix(), values));
-        for (const auto& [shard_key, id] : others) {
-          if (documents.contains({shard_key, id}) || ownership_.At(copy, shard_key) == nullptr) continue;
-          *duplicate = DuplicateValues(index, values);
-          return absl::OkStatus();
-        }
-        if (IsTaken(copy, index, values)) {
-          *duplicate = rpc::DocumentLocked();
-          return absl::OkStatus();
-        }
-      }
-    }
-  }
-  return absl::OkStatus();
 }
 
 std::shared_ptr<const IndexesOfCopy> Applier::IndexesOf(CopyId copy) const {

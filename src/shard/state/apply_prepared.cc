@@ -33,14 +33,15 @@ void AddUniqueValues(const IndexesOfCopy& indexes, const v1::WriteEntry& part, v
 
 }  // namespace
 
-absl::Status Applier::ApplyPrepare(v1::ShardEntry* entry, ApplyResult* result) {
+absl::Status Applier::ApplyPrepare(Position position, EntryEffects* effects, ApplyResult* result) {
+  v1::ShardEntry* const entry = &effects->entry;
   const v1::PrepareEntry& prepare = entry->prepare();
   if (const auto before =
           FindPrepared(prepared_.list(), [&](const Prepared& one) { return one.Is(prepare.attempt()); })) {
     result->value = before->time();
     return absl::OkStatus();
   }
-  TERRANE_RETURN_IF_ERROR(AdmitParts(prepare.parts(), result));
+  TERRANE_RETURN_IF_ERROR(AdmitParts(position, prepare.parts(), *effects, result));
   if (!result->status.ok()) return absl::OkStatus();
   v1::PreparedRecord record;
   for (const v1::WriteEntry& part : prepare.parts()) {
@@ -54,20 +55,31 @@ absl::Status Applier::ApplyPrepare(v1::ShardEntry* entry, ApplyResult* result) {
   return absl::OkStatus();
 }
 
-absl::Status Applier::ApplyResolve(Position position, const v1::ShardEntry& entry) {
+absl::Status Applier::ApplyResolve(Position position, EntryEffects* effects) {
+  const v1::ShardEntry& entry = effects->entry;
   const SharedPrepared prepared = prepared_.Remove(entry.resolve().attempt(), batch_.get());
   if (prepared == nullptr || entry.resolve().commit_time() == 0) return absl::OkStatus();
   v1::OplogEntry oplog;
   oplog.set_hybrid_time(entry.hybrid_time());
   oplog.set_commit_time(entry.resolve().commit_time());
   *oplog.mutable_parts() = prepared->entry().parts();
+  std::vector<ChangeEffect> all;
   for (v1::WriteEntry& part : *oplog.mutable_parts()) {
     const auto is_dropped = [&](const v1::Change& change) {
       return ownership_.At(CopyId(part.copy_id()), change.shard_key()) == nullptr;
     };
     auto& changes = *part.mutable_changes();
     changes.erase(std::remove_if(changes.begin(), changes.end(), is_dropped), changes.end());
-    TERRANE_RETURN_IF_ERROR(WriteChanges(&part, &oplog));
+    for (v1::Change& change : changes)
+      all.push_back({.copy = CopyId(part.copy_id()), .change = &change, .note = oplog.add_notes()});
+  }
+  TERRANE_RETURN_IF_ERROR(ComputeNow(position, all));
+  AddUniqueNames(indexes_, all, &effects->names);
+  TERRANE_RETURN_IF_ERROR(RecordHistory(all, oplog.commit_time()));
+  WriteChanges(all);
+  for (const ChangeEffect& effect : all) {
+    effects->names.push_back(effect.name);
+    ClearHints(effect.change);
   }
   WriteOplog(position, oplog);
   if (!IsLate(prepared->time(), entry.hybrid_time())) return absl::OkStatus();
@@ -95,7 +107,7 @@ uint64_t Applier::PreparedSince(uint64_t entry_time) const {
 absl::Status Applier::CheckNotLocked(const v1::WriteEntry& write) const {
   if (prepared_.list().empty()) return absl::OkStatus();
   for (const v1::Change& change : write.changes()) {
-    if (!change.deleted() && change.document().empty()) continue;
+    if (!WritesDocument(change)) continue;
     const LatchName document = DocumentLatch(CopyId(write.copy_id()), change.shard_key(), change.id());
     if (FindPrepared(prepared_.list(), [document](const Prepared& one) { return one.Locks(document); }))
       return rpc::DocumentLocked();
@@ -103,10 +115,13 @@ absl::Status Applier::CheckNotLocked(const v1::WriteEntry& write) const {
   return absl::OkStatus();
 }
 
-bool Applier::IsTaken(CopyId copy, const CopyIndex& index, std::string_view values) const {
-  if (prepared_.list().empty()) return false;
-  const std::string name = UniqueValueName(copy, index.id(), values);
-  return FindPrepared(prepared_.list(), [&name](const Prepared& one) { return one.Takes(name); }) != nullptr;
+absl::Status Applier::CheckNotTaken(const UniqueCheck& check) const {
+  if (prepared_.list().empty()) return absl::OkStatus();
+  for (const std::string& name : check.values) {
+    if (FindPrepared(prepared_.list(), [&name](const Prepared& one) { return one.Takes(name); }))
+      return rpc::DocumentLocked();
+  }
+  return absl::OkStatus();
 }
 
 bool Applier::RefuseIfLocked(const v1::ShardEntry& entry, ApplyResult* result) const {

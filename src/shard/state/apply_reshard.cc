@@ -19,13 +19,6 @@ std::string Applier::OtherKeyOf(const std::string& pattern, std::string_view doc
   return other_pattern_.EncodeWithNulls(document).value_or("");
 }
 
-void Applier::NoteLeftKey(const OwnedChunk& chunk, const v1::Change& change, std::string_view old,
-                          v1::ChangeNote* note) {
-  std::string key = OtherKeyOf(chunk.next_shard_key, old);
-  if (change.deleted() || key != OtherKeyOf(chunk.next_shard_key, change.document()))
-    note->set_left_key(std::move(key));
-}
-
 absl::Status Applier::ApplyReshard(Position position, v1::ReshardEntry* entry, replication::ApplyResult* result) {
   const CollectionId collection(entry->collection_id());
   EntryResult outcome = ownership_.ApplyReshard(*entry, position);
@@ -33,7 +26,7 @@ absl::Status Applier::ApplyReshard(Position position, v1::ReshardEntry* entry, r
     Filling* const filling = ownership_.MutableFilling(collection);
     for (v1::WriteEntry& part : *entry->mutable_parts()) {
       for (v1::Change& change : *part.mutable_changes())
-        TERRANE_RETURN_IF_ERROR(FillChange(CopyId(part.copy_id()), &change, filling));
+        TERRANE_RETURN_IF_ERROR(FillChange(position, CopyId(part.copy_id()), &change, filling));
     }
   }
   if (outcome.outcome == Outcome::kApplied && entry->kind() == v1::ReshardEntry::SEAL) {
@@ -47,7 +40,7 @@ absl::Status Applier::ApplyReshard(Position position, v1::ReshardEntry* entry, r
 }
 
 // Writes no oplog entry, so change streams do not show the copy.
-absl::Status Applier::FillChange(CopyId copy, v1::Change* change, Filling* filling) {
+absl::Status Applier::FillChange(Position position, CopyId copy, v1::Change* change, Filling* filling) {
   const std::string& document = change->document();
   if (change->deleted() || !document.empty()) {
     TERRANE_ASSIGN_OR_RETURN(const auto old, batch_->GetDocument(copy, change->shard_key(), change->id()));
@@ -62,7 +55,10 @@ absl::Status Applier::FillChange(CopyId copy, v1::Change* change, Filling* filli
     if (!change->deleted()) filling->digest.Add(storage::HashDocument(key, change->id(), document), document.size());
     change->set_added(!old && change->retry().empty());
   }
-  return WriteChange(ownership_.At(copy, change->shard_key()), *change);
+  ChangeEffect effect{.copy = copy, .change = change};
+  TERRANE_RETURN_IF_ERROR(ErrorOfEffects(position, ComputeEffects(Source(), {&effect, 1})));
+  WriteChanges({&effect, 1});
+  return absl::OkStatus();
 }
 
 }  // namespace terrane::shard

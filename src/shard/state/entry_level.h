@@ -16,7 +16,7 @@ bool HasPatches(const Write& write) {
 }
 
 // A transaction has only such changes, or none.
-inline bool AreOrderedInserts(const google::protobuf::RepeatedPtrField<terrane::v1::WriteEntry>& parts) {
+inline bool AreOrderedWrites(const google::protobuf::RepeatedPtrField<terrane::v1::WriteEntry>& parts) {
   return !parts.empty() && !parts[0].changes().empty() && parts[0].changes(0).batch() != 0;
 }
 
@@ -37,7 +37,6 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
     case Entry::kOwnCopy:
     case Entry::kDropCopy:
     case Entry::kRecertify:
-    case Entry::kExpireRetries:
     case Entry::kForgetMoves:
     case Entry::ENTRY_NOT_SET:
     case Entry::kRaiseLevel:  // proposed only when all replicas know the level to which it raises the log
@@ -49,10 +48,10 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
     case Entry::kReserveTime:
       return kTransactionsLevel;
     case Entry::kTransaction:
-      if (AreOrderedInserts(entry.transaction().parts())) return kOrderedInsertsLevel;
+      if (AreOrderedWrites(entry.transaction().parts())) return kOrderedInsertsLevel;
       return entry.transaction().has_prepared() ? kPrepareLevel : kTransactionsLevel;
     case Entry::kPrepare:
-      return AreOrderedInserts(entry.prepare().parts()) ? kOrderedInsertsLevel : kPrepareLevel;
+      return AreOrderedWrites(entry.prepare().parts()) ? kOrderedInsertsLevel : kPrepareLevel;
     case Entry::kResolve:
       return kPrepareLevel;
     case Entry::kPin:
@@ -79,6 +78,8 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
       if (entry.set_indexes().has_options()) return kOptionsLevel;
       if (entry.set_indexes().at_once()) return kSortedIndexesLevel;
       return entry.set_indexes().has_write_gate() ? kWriteGateLevel : 3;
+    case Entry::kExpireRetries:
+      return entry.expire_retries().buckets().empty() ? kFirstFeatureLevel : kVersion02Level;
     case Entry::kImportBatch:
       return HasPatches(entry.import_batch()) ? kVersion02Level : kFirstFeatureLevel;
     case Entry::kKeepView:

@@ -55,6 +55,11 @@ class History {
   void Reset(uint64_t time);
   // A transaction reads at `time`. Changes are kept for the next ten minutes.
   void TurnOn(uint64_t time);
+  // Whether Record keeps a change of this time.
+  bool IsOn(uint64_t time) const {
+    const std::lock_guard lock(mutex_);
+    return time <= on_until_;
+  }
   // A prepared change counts at its `commit_time`, which is earlier than the time of its entry.
   void Record(CopyId copy, const DocumentPlace& place, uint64_t time, std::optional<std::string> before,
               uint64_t commit_time = 0);

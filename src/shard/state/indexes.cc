@@ -90,6 +90,29 @@ bool CopyIndex::Covers(const DocumentPlace& place) const {
   return record.state() == v1::CopyIndex::ADDING && record.has_reached() && place <= PlaceOf(record.reached());
 }
 
+void CopyIndex::AddEdits(const DocumentPlace& place, const DocumentVersions& versions,
+                         std::vector<IndexEdit>* edits) const {
+  using enum IndexEdit::Kind;
+  document::IndexKey::Entries before;
+  document::IndexKey::Entries after;
+  if (versions.old) {
+    // If this fails, the document has no entries.
+    if (auto entries = key->EntriesOf(*versions.old); entries.ok()) before = *std::move(entries);
+  }
+  if (versions.now) {
+    auto entries = key->EntriesOf(*versions.now);
+    if (!entries.ok()) return edits->push_back({kFail, id(), 0, WhyNotIndexable(place, entries.status())});
+    after = *std::move(entries);
+  }
+  for (const std::string& values : before.values) {
+    if (!std::ranges::binary_search(after.values, values)) edits->push_back({kRemove, id(), 0, values});
+  }
+  for (std::string& values : after.values) {
+    if (!std::ranges::binary_search(before.values, values)) edits->push_back({kAdd, id(), 0, std::move(values)});
+  }
+  if (!KnowsArrays(after.array_fields)) edits->push_back({kNoteArrays, id(), after.array_fields, ""});
+}
+
 void CopyIndex::AddArrays(uint32_t fields) {
   if (KnowsArrays(fields)) return;
   fields |= array_fields();
@@ -118,6 +141,16 @@ bool IndexesOfCopy::Settled() const {
   return std::ranges::all_of(indexes, [](const CopyIndex& index) {
     return index.record.state() == v1::CopyIndex::COMPLETE || index.record.state() == v1::CopyIndex::FAILED;
   });
+}
+
+std::vector<IndexEdit> IndexesOfCopy::EditsFor(const DocumentPlace& place, const DocumentVersions& versions) const {
+  std::vector<IndexEdit> edits;
+  if (!versions.changed) edits.reserve(indexes.size());
+  for (const CopyIndex& index : indexes) {
+    if (index.Keeps(versions)) continue;
+    if (index.Covers(place) || index.HasSideRecords()) index.AddEdits(place, versions, &edits);
+  }
+  return edits;
 }
 
 void IndexesOfCopy::SetOptions(const v1::CollectionOptions& given) {
@@ -226,6 +259,7 @@ IndexesOfCopy& Indexes::Mutable(CopyId copy) {
   IndexesOfCopy& result = *next;
   present = std::move(next);
   changed_.insert(copy);
+  ++version_;
   return result;
 }
 
@@ -323,9 +357,11 @@ void Indexes::Finish(const v1::IndexRange& entry, const std::vector<uint32_t>& i
 
 void Indexes::Add(CopyId copy, uint32_t index, const DocumentPlace& place, std::string_view document,
                   storage::ApplyBatch* batch) {
-  const std::shared_ptr<const IndexesOfCopy> present = *copies_.Find(copy);
-  const auto found = std::ranges::find(present->indexes, index, &CopyIndex::id);
-  if (!found->Is(v1::CopyIndex::FAILED)) Exchange(copy, *found, place, std::nullopt, document, batch);
+  const CopyIndex& known = *Find(copy, index);
+  if (known.Is(v1::CopyIndex::FAILED)) return;
+  std::vector<IndexEdit> edits;
+  known.AddEdits(place, {std::nullopt, document}, &edits);
+  Edit(copy, place, edits, batch);
 }
 
 void Indexes::Repair(CopyId copy, uint32_t index, const EntryPlace& place, std::optional<std::string_view> document,
@@ -338,42 +374,22 @@ void Indexes::Repair(CopyId copy, uint32_t index, const EntryPlace& place, std::
   NoteArrays(copy, index, entries.array_fields);
 }
 
-void Indexes::Exchange(CopyId copy, const CopyIndex& index, const DocumentPlace& place,
-                       std::optional<std::string_view> old, std::optional<std::string_view> now,
-                       storage::ApplyBatch* batch) {
-  document::IndexKey::Entries before;
-  document::IndexKey::Entries after;
-  if (old) {
-    // If this fails, the document has no entries.
-    if (auto entries = index.key->EntriesOf(*old); entries.ok()) before = *std::move(entries);
-  }
-  if (now) {
-    auto entries = index.key->EntriesOf(*now);
-    if (!entries.ok()) {
-      return Fail(copy, index.id(), WhyNotIndexable(place, entries.status()), batch);
+void Indexes::Edit(CopyId copy, const DocumentPlace& place, std::span<const IndexEdit> edits,
+                   storage::ApplyBatch* batch) {
+  const IndexesOfCopy* indexes = edits.empty() ? nullptr : Find(copy);
+  for (const IndexEdit& edit : edits) {
+    const CopyIndex& index = *indexes->Find(edit.index);
+    if (index.Is(v1::CopyIndex::FAILED)) continue;
+    if (edit.kind == IndexEdit::Kind::kAdd || edit.kind == IndexEdit::Kind::kRemove) {
+      SetIndexEntry(copy, index, {edit.text, place.first, place.second}, edit.kind == IndexEdit::Kind::kAdd, batch);
+      continue;
     }
-    after = *std::move(entries);
-  }
-  const auto has = [](const document::IndexKey::Entries& entries, const std::string& values) {
-    return std::ranges::binary_search(entries.values, values);
-  };
-  for (const std::string& values : before.values) {
-    if (!has(after, values)) SetIndexEntry(copy, index, {values, place.first, place.second}, false, batch);
-  }
-  for (const std::string& values : after.values) {
-    if (!has(before, values)) SetIndexEntry(copy, index, {values, place.first, place.second}, true, batch);
-  }
-  NoteArrays(copy, index.id(), after.array_fields);
-}
-
-void Indexes::Replace(CopyId copy, const DocumentPlace& place, std::optional<std::string_view> old,
-                      std::optional<std::string_view> now, storage::ApplyBatch* batch) {
-  const auto* const found = copies_.Find(copy);
-  if (found == nullptr) return;
-  const std::shared_ptr<const IndexesOfCopy> present = *found;  // a change makes a new version
-  for (const CopyIndex& index : present->indexes) {
-    if (index.Keeps(old, now)) continue;
-    if (index.Covers(place) || index.HasSideRecords()) Exchange(copy, index, place, old, now, batch);
+    if (edit.kind == IndexEdit::Kind::kFail) {
+      Fail(copy, edit.index, edit.text, batch);
+    } else {
+      NoteArrays(copy, edit.index, edit.array_fields);
+    }
+    indexes = Find(copy);  // a change makes a new version
   }
 }
 
@@ -418,10 +434,11 @@ bool Indexes::Save(const Ownership& ownership, storage::ApplyBatch* batch) {
 
 absl::Status CheckIndexable(const IndexesOfCopy* indexes, std::string_view document,
                             std::optional<std::string_view> old, bool skips_id_index) {
-  if (indexes == nullptr) return absl::OkStatus();
+  if (indexes == nullptr || indexes->indexes.empty()) return absl::OkStatus();
+  const DocumentVersions versions(old, document);
   for (const CopyIndex& index : indexes->indexes) {
     if (skips_id_index && index.record.definition().name() == "_id_" && !index.record.definition().unique()) continue;
-    if (index.record.state() == v1::CopyIndex::FAILED || index.Keeps(old, document)) continue;
+    if (index.record.state() == v1::CopyIndex::FAILED || index.Keeps(versions)) continue;
     const auto entries = index.key->EntriesOf(document);
     if (!entries.ok()) {
       return rpc::WithReason(Annotate(entries.status(), index.Name()), v1::ErrorDetail::NOT_INDEXABLE);

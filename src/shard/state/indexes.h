@@ -22,6 +22,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -65,6 +66,27 @@ uint32_t ArrayFieldsOf(const Message& message) {
   return message.array_fields() != 0 ? message.array_fields() : kAllIndexFields;
 }
 
+// A document before and after a write. nullopt: there was or is none.
+struct DocumentVersions {
+  DocumentVersions(std::optional<std::string_view> before, std::optional<std::string_view> after)
+      : old(before), now(after) {
+    if (old && now) changed.emplace(*old, *now);
+  }
+
+  std::optional<std::string_view> old;
+  std::optional<std::string_view> now;
+  std::optional<document::ChangedFields> changed;
+};
+
+// One thing that a write to a document does to an index.
+struct IndexEdit {
+  enum class Kind : uint8_t { kRemove, kAdd, kNoteArrays, kFail };
+  Kind kind = Kind::kAdd;
+  uint32_t index = 0;
+  uint32_t array_fields = 0;
+  std::string text;  // the values of the entry, or why the index fails
+};
+
 struct CopyIndex {
   terrane::v1::CopyIndex record;
   std::shared_ptr<const document::IndexKey> key;
@@ -86,10 +108,12 @@ struct CopyIndex {
   uint32_t array_fields() const { return ArrayFieldsOf(record); }
   bool KnowsArrays(uint32_t fields) const { return (fields & ~array_fields()) == 0; }
   void AddArrays(uint32_t fields);
-  // Whether the index has the right entries for `now` already, because it has those of `old`.
-  bool Keeps(std::optional<std::string_view> old, std::optional<std::string_view> now) const {
-    return old && now && Is(terrane::v1::CopyIndex::COMPLETE) && key->SeesNoChange(*old, *now);
+  // Whether the index has the right entries for the new version already, because it has those of the old one.
+  bool Keeps(const DocumentVersions& versions) const {
+    return versions.changed && Is(terrane::v1::CopyIndex::COMPLETE) && key->SeesNoChange(*versions.changed);
   }
+  // Adds what replaces the entries of a document.
+  void AddEdits(const DocumentPlace& place, const DocumentVersions& versions, std::vector<IndexEdit>* edits) const;
   // Whether the index has the entries of the document at this place.
   bool Covers(const DocumentPlace& place) const;
   // "unique index email_1", for messages.
@@ -114,6 +138,8 @@ struct IndexesOfCopy {
   bool ChecksUnique() const;
   // Whether nothing is left to be built or checked.
   bool Settled() const;
+  // What a write to a document does to all indexes.
+  std::vector<IndexEdit> EditsFor(const DocumentPlace& place, const DocumentVersions& versions) const;
   void SetOptions(const terrane::v1::CollectionOptions& given);
   terrane::v1::CopyIndexes Save() const;
 };
@@ -146,6 +172,8 @@ class Indexes {
   void SetFeatureLevel(uint32_t level) { feature_level_ = level; }
 
   const Map& View() const { return copies_; }
+  // Grows with each change of a definition or state.
+  uint64_t version() const { return version_; }
   // Null: the copy has no indexes.
   const IndexesOfCopy* Find(CopyId copy) const;
   const CopyIndex* Find(CopyId copy, uint32_t id) const;
@@ -176,9 +204,8 @@ class Indexes {
   // Adds the entries of a document to an index. If that is not possible, the index fails.
   void Add(CopyId copy, uint32_t index, const DocumentPlace& place, std::string_view document,
            storage::ApplyBatch* batch);
-  // Updates the entries after a document has changed. nullopt: there was or is none.
-  void Replace(CopyId copy, const DocumentPlace& place, std::optional<std::string_view> old,
-               std::optional<std::string_view> now, storage::ApplyBatch* batch);
+  // Carries out the edits for one document. It leaves out an index that has failed since they were computed.
+  void Edit(CopyId copy, const DocumentPlace& place, std::span<const IndexEdit> edits, storage::ApplyBatch* batch);
   // The copy has got documents without entries, so its indexes are built again.
   void StartAgain(CopyId copy, storage::ApplyBatch* batch);
 
@@ -192,11 +219,9 @@ class Indexes {
   void NoteArrays(CopyId copy, uint32_t index, uint32_t fields);
   // Removes entries, side records and progress.
   void Clear(CopyId copy, CopyIndex* index, storage::ApplyBatch* batch);
-  // Replaces the entries of one document in one index.
-  void Exchange(CopyId copy, const CopyIndex& index, const DocumentPlace& place, std::optional<std::string_view> old,
-                std::optional<std::string_view> now, storage::ApplyBatch* batch);
 
   uint32_t feature_level_ = 0;
+  uint64_t version_ = 0;
   Map copies_;
   std::set<CopyId> changed_;
   std::set<CopyId> files_ended_;

@@ -29,11 +29,11 @@ absl::Status TransactionPath::BlockUntilUnlocked(Locks::Condition blocks) {
   return unlocked.get() ? absl::OkStatus() : rpc::DocumentLocked();
 }
 
-bool TransactionPath::AwaitOrderedInserts(std::vector<CopyRange> ranges, DoneCallback then) {
+bool TransactionPath::AwaitOrderedWrites(std::vector<CopyRange> ranges, DoneCallback then) {
   const std::shared_ptr<const PreparedList> all = core_->applier->locks().All();
   if (all->empty() || !core_->proposer->ServingTerm().ok()) return false;
   auto blocks = [ranges = std::move(ranges), newest = all->back()->time()](const Prepared& prepared) {
-    return prepared.time() <= newest && AreOrderedInserts(prepared.entry().parts()) && prepared.LocksIn(ranges);
+    return prepared.time() <= newest && AreOrderedWrites(prepared.entry().parts()) && prepared.LocksIn(ranges);
   };
   return AwaitUnlocked(std::move(blocks), [this, then = std::move(then)](bool unlocked) {
     if (!unlocked) return then(rpc::DocumentLocked());

@@ -49,7 +49,7 @@ class TransactionPath {
   absl::Status BlockUntilUnlocked(Locks::Condition blocks);
   // Returns false if no ordered inserts are prepared in these ranges. Otherwise calls `then` on a worker when they have
   // ended, or with an error. Another shard may show later inserts of their batch already.
-  bool AwaitOrderedInserts(std::vector<CopyRange> ranges, DoneCallback then);
+  bool AwaitOrderedWrites(std::vector<CopyRange> ranges, DoneCallback then);
   // The transactions that have a lock in this copy now.
   Locks::Condition PreparedByNow(CopyId copy) const;
   // How long the oldest lock of the chunk has stood; 0: there is none.

@@ -13,7 +13,7 @@ namespace terrane::shard {
 namespace v1 = terrane::v1;
 
 void TransactionWrite::Begin(std::vector<LatchName> more) {
-  if (!call_.may_block && AreOrderedInserts(changes_.parts)) return End(NeedsWorker());
+  if (!call_.may_block && AreOrderedWrites(changes_.parts)) return End(NeedsWorker());
   latches_ = std::move(more);
   if (absl::Status status = AdmitChanges(); !status.ok()) return End(status);
   Latch();
@@ -69,17 +69,21 @@ absl::Status TransactionWrite::CheckYoung() const {
 
 absl::Status TransactionWrite::CheckParts() const {
   const auto ownership = core_.applier->View();
+  const bool are_ordered = AreOrderedWrites(changes_.parts);
+  v1::RetryRecord first;
+  const bool are_inserts =
+      are_ordered && first.ParseFromString(changes_.parts[0].changes(0).retry()) && first.matched() == 0;
   for (const v1::WriteEntry& part : changes_.parts) {
     const RequestRoute route{CollectionId(part.collection_id()), CopyId(part.copy_id()), Token(part.token())};
     const auto indexes = core_.applier->IndexesOf(route.copy);
     for (const v1::Change& change : part.changes()) {
       const Verdict verdict = ownership->CheckKey(route, change.shard_key(), /*write=*/true);
       if (!verdict.serves()) return ForTransaction(ToStatus(verdict, core_.shard));
-      if (change.batch() != 0) continue;
+      if (are_inserts) continue;
       TERRANE_RETURN_IF_ERROR(CheckUnchanged(core_, route.copy, {change.shard_key(), change.id()}, changes_.time));
       if (!change.document().empty()) TERRANE_RETURN_IF_ERROR(CheckIndexable(indexes.get(), change.document()));
     }
-    if (AreOrderedInserts(changes_.parts)) TERRANE_RETURN_IF_ERROR(CheckInserts(part));
+    if (are_ordered) TERRANE_RETURN_IF_ERROR(CheckOrderedWrites(part, are_inserts));
     if (HasNewValidator(part)) TERRANE_RETURN_IF_ERROR(ValidateAgain(part));
   }
   return absl::OkStatus();
@@ -108,8 +112,8 @@ absl::Status TransactionWrite::ValidateAgain(const v1::WriteEntry& part) const {
   return absl::OkStatus();
 }
 
-// After any refusal the proxy sends the inserts one after the other, which gives each its own answer.
-absl::Status TransactionWrite::CheckInserts(const v1::WriteEntry& part) const {
+// After any refusal the proxy sends the statements one after the other, which gives each its own answer.
+absl::Status TransactionWrite::CheckOrderedWrites(const v1::WriteEntry& part, bool are_inserts) const {
   if (WallOfHybrid(changes_.time) > std::max(core_.clock->Wall(), core_.proposer->LogWall()) + HybridClock::kMaxAhead)
     return rpc::SnapshotUnavailable("the clock of the proxy is ahead");
   const CopyId copy(part.copy_id());
@@ -124,10 +128,12 @@ absl::Status TransactionWrite::CheckInserts(const v1::WriteEntry& part) const {
   const DocumentCheck check{core_.applier->IndexesOf(copy), /*skips_validator=*/false, core_.clock};
   v1::RetryRecord record;
   for (const v1::Change& change : part.changes()) {
-    if (!record.ParseFromString(change.retry())) return InvalidArgument("the retry record of an insert is damaged");
-    TERRANE_ASSIGN_OR_RETURN(const auto stored, (*view)->GetDocument(copy, change.shard_key(), change.id()));
+    if (!record.ParseFromString(change.retry())) return InvalidArgument("the retry record of a statement is damaged");
     TERRANE_ASSIGN_OR_RETURN(const auto done, FindRecord(**view, copy, change.shard_key(), change.id(), record.id()));
-    if (stored || done) return rpc::WriteConflict("a document has been inserted before");
+    if (done) return rpc::WriteConflict("a statement has run before");
+    if (!are_inserts) continue;
+    TERRANE_ASSIGN_OR_RETURN(const auto stored, (*view)->GetDocument(copy, change.shard_key(), change.id()));
+    if (stored) return rpc::WriteConflict("a document has been inserted before");
     TERRANE_RETURN_IF_ERROR(check.Check(change.document()));
   }
   return absl::OkStatus();
@@ -136,7 +142,7 @@ absl::Status TransactionWrite::CheckInserts(const v1::WriteEntry& part) const {
 TransactionWrite::Parts TransactionWrite::LoggedParts() const {
   Parts parts = changes_.parts;
   for (v1::WriteEntry& part : parts) part.clear_validated_revision();
-  if (!AreOrderedInserts(parts)) return parts;
+  if (!AreOrderedWrites(parts)) return parts;
   v1::RetryRecord expiry;
   expiry.set_expires_ms(ExpiryOfRetries());
   for (v1::WriteEntry& part : parts) {

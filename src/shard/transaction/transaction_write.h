@@ -47,7 +47,7 @@ class TransactionWrite : public WriteOperation {
   void Latch();
   bool HasNewValidator(const terrane::v1::WriteEntry& part) const;
   absl::Status ValidateAgain(const terrane::v1::WriteEntry& part) const;
-  absl::Status CheckInserts(const terrane::v1::WriteEntry& part) const;
+  absl::Status CheckOrderedWrites(const terrane::v1::WriteEntry& part, bool are_inserts) const;
 
   const Changes changes_;
   Claims& claims_;

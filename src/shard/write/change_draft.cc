@@ -18,8 +18,9 @@ bool ChangeDraft::MayBuildOn(const DocumentPlace& place) const {
 }
 
 bool ChangeDraft::TakesUniqueValue(std::optional<std::string_view> old, std::string_view document) const {
-  if (document.empty() || options_.schema == nullptr) return false;
-  const auto takes = [&](const CopyIndex& index) { return index.ChecksUnique() && !index.Keeps(old, document); };
+  if (document.empty() || options_.schema == nullptr || !options_.schema->ChecksUnique()) return false;
+  const DocumentVersions versions(old, document);
+  const auto takes = [&](const CopyIndex& index) { return index.ChecksUnique() && !index.Keeps(versions); };
   return std::ranges::any_of(options_.schema->indexes, takes);
 }
 

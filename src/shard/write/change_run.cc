@@ -7,7 +7,7 @@
 #include "common/status.h"
 #include "routing/statement_keys.h"
 #include "rpc/status.h"
-#include "shard/state/apply_prefetch.h"
+#include "shard/state/unique_check.h"
 #include "shard/write/patches.h"
 
 namespace terrane::shard {

@@ -9,7 +9,7 @@
 #include "document/object_id.h"
 #include "document/search/ranked_filter.h"
 #include "document/server_timestamps.h"
-#include "document/update/update_request.h"
+#include "routing/write_options.h"
 #include "rpc/status.h"
 #include "shard/read/copy_schema.h"
 #include "shard/read/request_query.h"
@@ -46,16 +46,19 @@ absl::StatusOr<Modification> Modification::Parse(const Core& core, const CallSta
   result.fills_timestamps_ = route.fills_timestamps() && result.kind_ == v1::WriteStatement::REPLACE;
   result.allows_missing_key_ = route.allows_missing_key() && core.proposer->Knows(kOptionsLevel);
   result.replaces_exactly_ = result.allows_missing_key_ && route.writer() != 0;
-  if (!filter.empty()) {
+  const absl::StatusOr<document::Collation> collation = routing::CollationOf(statement);
+  if (!collation.ok()) return rpc::WithReason(collation.status(), v1::ErrorDetail::BAD_FILTER);
+  result.collation_ = *collation;
+  if (!filter.empty() || !collation->is_simple()) {
     TERRANE_ASSIGN_OR_RETURN(result.filter_, ParseFilter(filter, now_ms));
+    if (!collation->is_simple()) {
+      result.plain_filter_ = std::move(result.filter_);
+      TERRANE_ASSIGN_OR_RETURN(result.filter_, ParseFilter(routing::FilterWithOptions(statement), now_ms));
+    }
     TERRANE_RETURN_IF_ERROR(BindFilter(result.check_.schema.get(), &result.filter_));
     result.matches_everything_ = false;
-    result.collation_ = document::Collation::OfFilter(filter);
   }
-  if (!result.collation_.is_simple()) {
-    TERRANE_ASSIGN_OR_RETURN(result.plain_filter_, ParseFilter(document::Collation::RemovedFrom(filter), now_ms));
-  }
-  if (!result.deletes()) TERRANE_RETURN_IF_ERROR(result.ParseUpdate(statement.update()));
+  if (!result.deletes()) TERRANE_RETURN_IF_ERROR(result.ParseUpdate(statement));
   if (statement.scope() != v1::WriteStatement::ALL) result.AllowKeyChange(core, call, copy);
   if (statement.has_returned()) TERRANE_RETURN_IF_ERROR(result.ParseReturned(statement.returned()));
   if (!statement.sort().empty()) {
@@ -64,9 +67,9 @@ absl::StatusOr<Modification> Modification::Parse(const Core& core, const CallSta
   return result;
 }
 
-absl::Status Modification::ParseUpdate(std::string_view update) {
+absl::Status Modification::ParseUpdate(const v1::WriteStatement& statement) {
   const bool replaces = kind_ == v1::WriteStatement::REPLACE;
-  auto parsed = replaces ? document::Update::Parse(update) : document::ParseUpdateRequest(update, collation_);
+  auto parsed = routing::UpdateOf(statement, collation_);
   if (!parsed.ok()) return rpc::WithReason(parsed.status(), v1::ErrorDetail::BAD_UPDATE);
   update_ = *std::move(parsed);
   if (update_.is_replacement() != replaces) {

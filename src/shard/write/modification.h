@@ -57,7 +57,7 @@ class Modification {
                       terrane::v1::Change* change, terrane::v1::RetryRecord* counts) const;
 
  private:
-  absl::Status ParseUpdate(std::string_view update);
+  absl::Status ParseUpdate(const terrane::v1::WriteStatement& statement);
   absl::Status ParseReturned(const terrane::v1::ReturnedDocument& returned);
   void AllowKeyChange(const Core& core, const CallState& call, CopyId copy);
   absl::StatusOr<std::string> Apply(std::string_view document, std::string_view shard_key, int64_t wall_ms) const;

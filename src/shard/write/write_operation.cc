@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/status.h"
+#include "frames/loop.h"
 #include "rpc/status.h"
 #include "rpc/transaction_errors.h"
 #include "shard/state/write_gate.h"
@@ -80,6 +81,17 @@ void WriteOperation::Propose(Term term, std::vector<v1::ShardEntry> entries,
                              std::function<void(std::vector<ProposeResult>)> then,
                              std::optional<v1::Durability> durable) {
   if (call_.statement != nullptr) return then(call_.statement->Collect(std::move(entries)));
+  // The answer must go to that loop anyway, and the threads of the log serve the whole shard.
+  if (frames::Loop* const loop = frames::Loop::Current()) {
+    then = [loop, &on_loops = *core_.writes_on_loops,
+            then = std::move(then)](std::vector<ProposeResult> results) mutable {
+      on_loops.Begin();
+      loop->Post([&on_loops, then = std::move(then), results = std::move(results)]() mutable {
+        std::exchange(then, nullptr)(std::move(results));
+        on_loops.End();
+      });
+    };
+  }
   struct Answers {
     std::vector<ProposeResult> results;
     size_t missing;
@@ -124,7 +136,7 @@ Task<> WriteOperation::AfterEarlyWrites(std::vector<CopyRange> ranges, std::stri
   if (call_.statement != nullptr) co_return absl::OkStatus();
   if (core_.applier->locks().Any()) {
     TERRANE_CO_RETURN_IF_ERROR(co_await Callback([&](auto then) {
-      if (!core_.transactions->AwaitOrderedInserts(std::move(ranges), then)) then(absl::OkStatus());
+      if (!core_.transactions->AwaitOrderedWrites(std::move(ranges), then)) then(absl::OkStatus());
     }));
   }
   if (!core_.early_writes->Any()) co_return absl::OkStatus();

@@ -61,7 +61,8 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
   virtual bool WaitsForLocks() const { return true; }
 
   terrane::v1::ShardEntry NewEntry() const;
-  // Proposes the entries in order. `then` gets their results in order, on the apply thread.
+  // Proposes the entries in order. `then` gets their results in order: on this thread if it is a loop, otherwise on a thread
+  // of the log.
   //
   // With `durable`, it may get them as soon as all entries are that durable and cannot be refused. The latches are then
   // released when all entries are applied, and reads of these documents wait until then.
@@ -69,7 +70,7 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
                std::function<void(std::vector<replication::ProposeResult>)> then,
                std::optional<terrane::v1::Durability> durable = std::nullopt);
 
-  // Ends when the writes that clients may know of are applied: those that were answered early, and ordered inserts in
+  // Ends when the writes that clients may know of are applied: those that were answered early, and ordered writes in
   // `ranges`. Needed before taking a view in which to search for documents that are not latched. `except`: see EarlyWrites.
   Task<> AfterEarlyWrites(std::vector<CopyRange> ranges, std::string except = "");
   // Continues the coroutine on a worker.

@@ -1,0 +1,142 @@
+#include "proxy/write/ordered_commit.h"
+
+#include <xxhash.h>
+
+#include <map>
+#include <set>
+#include <utility>
+
+#include "common/hybrid_clock.h"
+#include "document/server_timestamps.h"
+#include "proxy/write/own_transaction.h"
+
+namespace terrane::proxy {
+namespace {
+
+using AllCounts = std::vector<v1::RetryRecord>;
+
+// Timestamps ascend in the order of the statements only if one shard follows the other.
+bool MayTakeTimestamps(const WriteContext& context, const v1::WriteStatement& statement) {
+  if (statement.kind() == v1::WriteStatement::INSERT) {
+    return context.caller->waivers().empty_timestamps &&
+           document::HasEmptyTimestamps(statement.update(), context.collection->pattern.paths());
+  }
+  if (statement.kind() == v1::WriteStatement::DELETE) return false;
+  const auto first = document::Fields(statement.update()).begin();
+  const bool has_operators = first != std::default_sentinel && first->name.starts_with('$');
+  return !has_operators || document::FindDirect(statement.update(), "$currentDate");
+}
+
+bool MayJoin(const WriteContext& context, const Write& first, const Write& write) {
+  const v1::WriteStatement& statement = write.statement;
+  if (write.inserts() != first.inserts() || MayTakeTimestamps(context, statement)) return false;
+  return write.inserts() || (statement.scope() == v1::WriteStatement::NAMED && !statement.upsert() &&
+                             !statement.has_returned() && !MayChangeKey(*context.collection, write));
+}
+
+// The last bit is set, because 0 means no batch.
+uint64_t BatchOf(const v1::RetryId& id) {
+  return XXH3_64bits_withSeed(id.session().data(), id.session().size(), id.statement()) | 1U;
+}
+
+// Lets the shards compute the changes, chunk by chunk. False: a statement has failed, or has found nothing.
+Task<bool> Evaluate(const WriteContext& inside, std::span<Write* const> writes, AllCounts* counts) {
+  std::map<const Write*, size_t> left;
+  for (size_t i = 0; i < writes.size(); ++i) left.emplace(writes[i], i);
+  for (Lane lane(writes.begin(), writes.end()); !lane.empty();) {
+    const WriteBatch batch = NextBatch(inside.RoutingBy(*inside.Map()), lane, /*ordered=*/false, lane.size());
+    ShardWrite sent(inside);
+    sent.request.set_ordered(true);
+    for (const Write* const write : batch.writes) {
+      v1::WriteStatement& statement = *sent.request.add_statements() = write->statement;
+      statement.clear_chunk();
+    }
+    const absl::StatusOr<bool> was_sent = co_await sent.Send();
+    if (!was_sent.value_or(false) || !sent.response.results(0).done()) co_return false;
+    for (size_t i = 0; i < batch.writes.size(); ++i) {
+      v1::WriteResult& result = *sent.response.mutable_results(static_cast<int>(i));
+      if (!result.done()) break;
+      if (result.code() != 0 || result.counts().matched() != 1) co_return false;
+      (*counts)[left.extract(batch.writes[i]).mapped()].Swap(result.mutable_counts());
+    }
+    std::erase_if(lane, [&left](const Write* write) { return !left.contains(write); });
+  }
+  co_return true;
+}
+
+}  // namespace
+
+size_t CountWritesToCommit(const WriteContext& context, const Lane& lane) {
+  constexpr size_t kSyncsOfACommit = 3;
+  constexpr size_t kCommittedBytes = 4 << 20;
+  // The changed documents wait in the proxy, and their size is not known yet.
+  constexpr size_t kMostChanges = 256;
+  // A commit names no writer, and transactions do not nest.
+  if (lane.size() <= kSyncsOfACommit || context.writer != 0 || context.caller == nullptr || context.in_transaction() ||
+      context.collection->unsharded)
+    return 0;
+  const bool inserts = lane[0]->inserts();
+  const auto map = context.Map();
+  if (map->feature_level() < (inserts ? kOrderedInsertsLevel : kVersion02Level)) return 0;
+  size_t count = 0;
+  size_t bytes = 0;
+  size_t runs = 0;
+  std::set<const routing::ChunkRoute*> chunks;
+  std::set<std::pair<std::string_view, std::string_view>> changed;
+  for (const routing::ChunkRoute* route = nullptr; count < lane.size() && (inserts || count < kMostChanges); ++count) {
+    const v1::WriteStatement& statement = lane[count]->statement;
+    bytes += statement.update().size() + statement.shard_key().size() + statement.id().size();
+    if (bytes > kCommittedBytes || !MayJoin(context, *lane[0], *lane[count])) break;
+    // A commit has one event for a document.
+    if (!inserts && !changed.emplace(statement.shard_key(), statement.id()).second) break;
+    if (route != nullptr && route->range.Contains(statement.shard_key())) continue;
+    route = map->Find(context.collection->id, statement.shard_key());
+    if (route == nullptr) break;
+    if (!inserts) chunks.insert(route);
+    ++runs;
+  }
+  // To ask a chunk for its changes costs less than half a sync.
+  return runs > kSyncsOfACommit + chunks.size() / 2 ? count : 0;
+}
+
+Task<absl::StatusOr<AllCounts>> CommitInOrder(const WriteContext& context, std::span<Write* const> writes) {
+  v1::RecoveryToken token;
+  *token.mutable_transaction() = context.environment->session->Take(1);
+  token.set_time(HybridSpan(context.HybridPresent()));
+  token.set_collection_id(context.collection->id.value());
+  token.mutable_primary()->set_shard_key(writes[0]->statement.shard_key());
+  token.mutable_primary()->set_id(writes[0]->statement.id());
+  const bool inserts = writes[0]->inserts();
+  OwnTransaction own(context, token);
+  // Inserts read nothing, so they need no snapshot.
+  const WriteContext& inside = own.Begin({}, inserts ? token.time() : 0);
+  AllCounts counts(writes.size());
+  if (!inserts) {
+    const bool has_all = co_await Evaluate(inside, writes, &counts);
+    if (!has_all) {
+      own.GiveUp(Aborted("the statements run one after the other"));
+      co_return AllCounts();
+    }
+  }
+  std::vector<WriteSet::OrderedWrite> ordered;
+  for (size_t i = 0; i < writes.size(); ++i) {
+    const v1::WriteStatement& statement = writes[i]->statement;
+    v1::RetryRecord record = counts[i];
+    *record.mutable_id() = context.RetryOf(statement);
+    if (inserts) record.set_inserted(1);
+    ordered.push_back({statement.shard_key(), statement.id(), inserts ? statement.update() : std::string_view(),
+                       record.SerializeAsString()});
+  }
+  if (!own.attempt().StandForOrderedWrites(context.collection->id, BatchOf(token.transaction()), std::move(ordered))) {
+    own.GiveUp(Aborted("two statements have the same document"));
+    co_return AllCounts();
+  }
+  Counts outcome = co_await own.Commit(v1::RetryRecord());
+  if (own.is_in_doubt()) {
+    outcome = co_await own.Settle(token);
+    if (!outcome.ok()) co_return outcome.status();
+  }
+  co_return StatusOfOutcome(outcome).ok() ? std::move(counts) : AllCounts();
+}
+
+}  // namespace terrane::proxy

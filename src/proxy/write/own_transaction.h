@@ -1,0 +1,85 @@
+// A transaction that the proxy runs for plain writes. This header includes gRPC.
+#pragma once
+
+#include <chrono>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "proxy/transaction/transactions.h"
+#include "proxy/write/shard_write.h"
+
+namespace terrane::proxy {
+
+// All its attempts store their outcome in the same place.
+class OwnTransaction {
+ public:
+  OwnTransaction(const WriteContext& context, v1::RecoveryToken place)
+      : environment_(*context.environment),
+        call_(context.patient ? std::nullopt : std::optional(context.deadline), std::nullopt, &context.clock()),
+        inside_(context),
+        place_(std::move(place)),
+        backoff_(environment_.calls->retries) {
+    call_.WatchWrites(context.caller->write_watch());
+    call_.SetId(context.caller->id());
+    call_.SetUser(context.caller->user());
+    call_.waivers() = context.caller->waivers();
+    inside_.caller = &call_;
+  }
+
+  // Returns the context for the statements. `time`: as in Transaction::Options.
+  const WriteContext& Begin(std::vector<uint64_t> claims, uint64_t time = 0) {
+    attempt_ =
+        environment_.transactions->Unlisted({.id = place_.transaction(), .time = time, .claims = std::move(claims)});
+    attempt_->SetPrimary(CollectionId(place_.collection_id()), place_.primary());
+    call_.Attach(attempt_->ForCall());
+    return inside_;
+  }
+  // Returns the stored outcome. After an error, the attempt is over.
+  Task<Counts> Commit(Counts counts) {
+    call_.Attach(nullptr);
+    if (counts.ok()) {
+      counts = co_await Callback<Counts>([&](auto then) {
+        attempt_->SendCommit(call_, *counts, [this, then](const Counts& outcome, bool is_in_doubt) {
+          is_in_doubt_ = is_in_doubt;
+          then(outcome);
+        });
+      });
+    }
+    if (!counts.ok()) attempt_->Fail(counts.status());
+    co_return counts;
+  }
+  void GiveUp(const absl::Status& why) {
+    call_.Attach(nullptr);
+    attempt_->Fail(why);
+  }
+  // Whether the last commit may be stored despite its error.
+  bool is_in_doubt() const { return is_in_doubt_; }
+  // As SettleOutcome.
+  Task<Counts> Settle(const v1::RecoveryToken& place) {
+    co_return co_await Callback<Counts>([&](auto then) { SettleOutcome(environment_, call_, place, then); });
+  }
+  // False: the next attempt would begin too late. `pause`: nullopt for a growing one.
+  Task<bool> Pause(MonotonicTime give_up, std::optional<std::chrono::nanoseconds> pause = std::nullopt) {
+    if (!pause) pause = backoff_.Next(inside_.clock().Now(), give_up);
+    if (!pause) co_return false;
+    co_return co_await Callback<bool>(
+        [&](auto then) { environment_.calls->timer->After(*pause, [then] { then(true); }); });
+  }
+
+  Transaction& attempt() const { return *attempt_; }
+  const v1::RecoveryToken& place() const { return place_; }
+  SearchWork TakeWork() const { return call_.TakeWork(); }
+
+ private:
+  const StatementEnvironment& environment_;
+  const frames::Call call_;  // other statements of a list use the client's call meanwhile
+  WriteContext inside_;
+  const v1::RecoveryToken place_;
+  rpc::Backoff backoff_;
+  std::shared_ptr<Transaction> attempt_;
+  bool is_in_doubt_ = false;
+};
+
+}  // namespace terrane::proxy
