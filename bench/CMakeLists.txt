@@ -43,7 +43,7 @@ add_dependencies(terrane-bench terrane-bench-load)
 add_dependencies(terrane-bench-peers terrane-bench-load)
 
 # `./dev bench --scale` compiles these itself. This target gives ./dev lint their flags.
-add_library(bench_scale OBJECT EXCLUDE_FROM_ALL scale/disk_shim.cc scale/load.cc)
+add_library(bench_scale OBJECT EXCLUDE_FROM_ALL scale/disk_shim.cc scale/load.cc scale/lock_shim.cc)
 target_include_directories(bench_scale SYSTEM PRIVATE ${MONGOC_INCLUDE_DIRS})
 
 set_target_properties(terrane-bench terrane-bench-peers terrane-bench-load PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)

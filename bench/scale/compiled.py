@@ -1,4 +1,4 @@
-"""Compiles the two C++ files of this folder into build/scale, so that the bench needs no build of the project."""
+"""Compiles the C++ files of this folder into build/scale, so that the bench needs no build of the project."""
 import functools
 import hashlib
 import os
@@ -24,6 +24,11 @@ def _compile(sources: list[Path], flags: list[str]) -> Path:
 @functools.cache
 def disk_shim() -> Path:
     return _compile([HERE / "disk_shim.cc"], ["-shared", "-fPIC", "-ldl"])
+
+
+@functools.cache
+def lock_shim() -> Path:
+    return _compile([HERE / "lock_shim.cc"], ["-shared", "-fPIC", "-ldl"])
 
 
 @functools.cache

@@ -24,6 +24,7 @@ class Layout:
     tickets: int = 0  # MongoDB's limit of concurrent operations; 0: it adapts that, beginning by the number of cores
     refuses_overload: bool = False  # Terrane's default, which would refuse a load that is meant to use all cores
     shard_flags: tuple[str, ...] = ()  # only for Terrane
+    samples_locks: bool = False
 
 
 class Database(abc.ABC):
@@ -130,7 +131,7 @@ class Database(abc.ABC):
     def _run(self, name: str, address: str, command: Callable[[Path], list[object]]) -> Process:
         """`command` takes the server's directory."""
         directory = self._directory / name
-        process = Process(directory, address, command(directory))
+        process = Process(directory, address, command(directory), self.layout.samples_locks)
         self._stack.callback(process.kill)
         self.processes.append(process)
         return process

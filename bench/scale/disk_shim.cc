@@ -57,7 +57,7 @@ SharedPage& Page() {
   return *page;
 }
 
-// Notes that a thread has this name, and returns its kind or null. "apply-read-7" is an "apply-read", and no "apply".
+// Notes that a thread has this name, and returns its kind or null. "apply-help-7" is an "apply-help", and no "apply".
 ThreadKind* NoteThread(std::string_view name) {
   name = name.substr(0, name.find_last_not_of("-0123456789") + 1);
   for (ThreadKind& kind : Page().kinds) {

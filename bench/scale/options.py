@@ -16,3 +16,4 @@ class Options:
     seconds: float
     delay_ms: float
     tickets: int
+    earlier: Path | None = None  # the programs of the release to compare with

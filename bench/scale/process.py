@@ -9,6 +9,7 @@ import subprocess
 import time
 from pathlib import Path
 
+from lock_samples import LockSamples
 from mongodb_servers import ServerError, dying_with_parent
 from slow_disk import SlowDisk
 
@@ -32,9 +33,14 @@ class Usage:
 
 
 class Process:
-    def __init__(self, directory: Path, address: str, command: list[object]) -> None:
+    def __init__(self, directory: Path, address: str, command: list[object], samples_locks: bool = False) -> None:
         self.directory, self.address = directory, address
         self.disk = SlowDisk(directory.with_suffix(".shim"))
+        self.locks = LockSamples(directory.with_suffix(".locks")) if samples_locks else None
+        self._environment = os.environ | self.disk.environment
+        if self.locks:
+            self._environment |= self.locks.environment | {"LD_PRELOAD": f"{self._environment['LD_PRELOAD']} {self.locks.library}"}
+        self.more_flags: list[str] = []  # for the next start
         self._log = directory.with_suffix(".log")
         self._command = dying_with_parent(*command)
         self._written_by_earlier_runs = 0
@@ -45,7 +51,7 @@ class Process:
     def _start(self) -> None:
         # In its own session, as a service runs: the kernel shares the cores among sessions first.
         with self._log.open("ab") as log:
-            self._child = subprocess.Popen(self._command, env=os.environ | self.disk.environment, stdin=subprocess.DEVNULL,
+            self._child = subprocess.Popen([*self._command, *self.more_flags], env=self._environment, stdin=subprocess.DEVNULL,
                                            stdout=log, stderr=log, start_new_session=True)
         self._proc = Path(f"/proc/{self._child.pid}")
 

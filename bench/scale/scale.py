@@ -26,6 +26,7 @@ from report import Report  # noqa: E402
 from section_copies import CHUNKS_IN_A_COPY, copies  # noqa: E402
 from section_cpu import cpu, ranges, replicas  # noqa: E402
 from section_disk import disk  # noqa: E402
+from section_expiry import expiry  # noqa: E402
 from section_failover import failover  # noqa: E402
 from section_idle import idle, streams  # noqa: E402
 from section_large import large  # noqa: E402
@@ -34,9 +35,9 @@ from section_move import LARGEST_MB, move  # noqa: E402
 from section_scans import scans  # noqa: E402
 from section_written import written  # noqa: E402
 
-WITH_BARS = (scans, disk, failover, copies, large, memory, move)
-WITHOUT_BARS = (cpu, ranges, replicas, written, idle, streams)
-ONLY_TERRANE = (copies, large, memory, replicas, streams)
+WITH_BARS = (scans, disk, failover, copies, large, memory, move, cpu, replicas, written, expiry)
+WITHOUT_BARS = (ranges, idle, streams)
+ONLY_TERRANE = (copies, large, memory, replicas, expiry, streams)
 SECTIONS = {section.__name__: section for section in WITH_BARS + WITHOUT_BARS}
 
 
@@ -46,6 +47,7 @@ def make_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(description=__doc__, epilog=epilog, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("sections", nargs="*", metavar="SECTION", default=[section.__name__ for section in WITH_BARS])
     parser.add_argument("--programs", type=Path, required=True, help="directory with terrane and its servers")
+    parser.add_argument("--earlier", type=Path, help="for cpu and replicas: directory with the programs of release 0913757")
     parser.add_argument("--dir", type=Path, help="where data goes (default: a new directory under /tmp)")
     parser.add_argument("--port", type=int, default=23000, help="the servers take free loopback ports from here on; default: 23000")
     parser.add_argument("--only", choices=["Terrane", "MongoDB"], help="run one side, and judge no ratio")
@@ -72,6 +74,8 @@ def argument_problem(args: argparse.Namespace) -> str | None:
         return f"--port is {args.port}, but must be from 1024 to 65535"
     if args.megabytes > LARGEST_MB and "move" in args.sections and args.only != "Terrane":
         return f"MongoDB moves no chunk above {LARGEST_MB} MB under writes; lower --megabytes, or add --only Terrane"
+    if args.earlier and not (args.earlier / "terrane-shard").is_file():
+        return f"--earlier: {args.earlier} has no terrane-shard"
     if args.dir and not args.dir.is_dir():
         return f"--dir: {args.dir} is not a directory"
     return None
@@ -95,7 +99,7 @@ def main() -> int:
         parser.exit(2, f"error: {problem}\n")
     options = Options(programs=args.programs.absolute(), directory=args.dir, ports=iter(range(args.port, 65536)), only=args.only,
                       orders=args.orders, megabytes=args.megabytes, chunks=args.chunks, seconds=args.seconds, delay_ms=args.delay,
-                      tickets=args.tickets)
+                      tickets=args.tickets, earlier=args.earlier and args.earlier.absolute())
     signal.signal(signal.SIGTERM, lambda number, frame: sys.exit(128 + number))
     report = Report()
     for name in args.sections:

@@ -6,7 +6,7 @@ from database import Database, Layout
 from options import Options
 from report import Report
 from sides import on_both
-from slow_disk import APPLY, APPLY_READERS, KNOWN_THREADS, SlowDisk
+from slow_disk import APPLY, APPLY_HELPERS, KNOWN_THREADS, SlowDisk
 from terrane_database import Terrane
 
 CLIENTS = 64
@@ -72,7 +72,7 @@ def _measure_rate(side: Database, report: Report, name: str, kind: str, delay_ms
 def _await_backlog(slow_disk: SlowDisk, delay_ms: float) -> None:
     """Terrane answers a write before it applies it. The reads for that count too."""
     deadline, before = time.monotonic() + BACKLOG_SECONDS, 0
-    while (now := sum(slow_disk.reads_by_thread()[thread] for thread in (APPLY, APPLY_READERS))) > before and time.monotonic() < deadline:
+    while (now := sum(slow_disk.reads_by_thread()[thread] for thread in (APPLY, APPLY_HELPERS))) > before and time.monotonic() < deadline:
         before = now
         time.sleep(3 * delay_ms / 1000)
 

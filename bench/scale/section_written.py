@@ -6,6 +6,8 @@ from report import Report
 from shop_orders import create_indexes
 from sides import on_both
 
+MOST_OF_MONGODBS = 1.5
+
 
 def written(options: Options, report: Report) -> None:
     """The bytes that are written and stored for loaded orders with four indexes, and for small updates of 3 KB documents."""
@@ -25,6 +27,7 @@ def written(options: Options, report: Report) -> None:
         before = node.written_bytes()
         updates = larger.send("update", 32, count // 20).requests
         side.flush()
-        report.versus(side, "written for an $inc in a 3 KB document", (node.written_bytes() - before) / updates, "bytes")
+        report.versus(side, "written for an $inc in a 3 KB document", (node.written_bytes() - before) / updates, "bytes",
+                      least=1 / MOST_OF_MONGODBS)
 
     on_both(options, Layout(tickets=options.tickets), work)

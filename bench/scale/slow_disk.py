@@ -9,9 +9,10 @@ from compiled import disk_shim
 # Terrane's names of threads, without the number that a member of a pool has.
 APPLY = "apply"
 WORKERS = "shard"
-APPLY_READERS = "apply-read"
+APPLY_HELPERS = "apply-help"
+LOG_WRITER = "log-writer"
 QUERY_READERS = "query-read"
-KNOWN_THREADS = (APPLY, WORKERS, APPLY_READERS, QUERY_READERS)
+KNOWN_THREADS = (APPLY, WORKERS, APPLY_HELPERS, QUERY_READERS)
 OTHER_THREADS = "other"
 
 
