@@ -105,7 +105,8 @@ TEST_F(TransmissionTest, ARequestThatKillsConnectionsTakesOthersAlongTwiceOnly) 
     ASSERT_TRUE(Await([&] { return arrivals(ids[static_cast<size_t>(i) + 1]) > 0; }));
   }
   auto fatal = std::async(std::launch::async, [&] { return FindOne(FindOneRequest(Id("fatal"))); });
-  EXPECT_TRUE(Await([&] { return relay.killed() >= 20; }, 20s));
+  // Many more would take so long that the proxy takes itself for isolated, and sends all requests again.
+  EXPECT_TRUE(Await([&] { return relay.killed() >= 10; }, 20s));
   shard.Release();
   for (int i = 0; i < kOthers; ++i) {
     const std::string& id = ids[static_cast<size_t>(i) + 1];

@@ -27,6 +27,9 @@ class MemoryNetwork::Endpoint {
     {
       std::lock_guard lock(mutex_);
       stop_ = true;
+    }
+    {
+      std::lock_guard lock(receiver_mutex_);
       receiver_ = nullptr;
     }
     wake_.notify_one();
@@ -43,7 +46,7 @@ class MemoryNetwork::Endpoint {
   std::future<absl::StatusOr<std::shared_ptr<const Checkpoint>>> Want(ReplicaId by, Position at_least,
                                                                       const std::string& id) {
     auto promise = std::make_shared<std::promise<absl::StatusOr<std::shared_ptr<const Checkpoint>>>>();
-    std::lock_guard lock(mutex_);
+    std::lock_guard lock(receiver_mutex_);
     if (receiver_ == nullptr) {
       promise->set_value(Unavailable("the peer is away"));
     } else {
@@ -56,13 +59,15 @@ class MemoryNetwork::Endpoint {
 
  private:
   void Run() {
-    std::unique_lock lock(mutex_);
     while (true) {
+      std::unique_lock lock(mutex_);
       wake_.wait(lock, [this] { return stop_ || !queue_.empty(); });
       if (stop_) return;
       PeerBatch batch = std::move(queue_.front());
       queue_.pop_front();
-      receiver_->OnBatch(std::move(batch));
+      lock.unlock();
+      std::lock_guard receiving(receiver_mutex_);
+      if (receiver_ != nullptr) receiver_->OnBatch(std::move(batch));
     }
   }
 
@@ -70,8 +75,9 @@ class MemoryNetwork::Endpoint {
   std::mutex mutex_;
   std::condition_variable wake_;
   std::deque<PeerBatch> queue_;
-  PeerReceiver* receiver_ = nullptr;
   bool stop_ = false;
+  std::mutex receiver_mutex_;  // not mutex_, because a receiver may send to a member that is sending to it
+  PeerReceiver* receiver_ = nullptr;
   std::thread thread_;
 };
 
