@@ -2,6 +2,13 @@
 
 namespace terrane::mongo {
 
+absl::StatusOr<AskedCollation> AskedCollation::Parse(std::string_view spec) {
+  AskedCollation asked;
+  if (spec.empty()) return asked;
+  TERRANE_ASSIGN_OR_RETURN(asked.named, document::Collation::Parse(ValueView(Type::kDocument, spec)));
+  return asked;
+}
+
 AskedCollation AskedCollation::OfFilter(std::string_view filter) {
   if (!FindDirect(filter, document::kCollationOperator)) return {};
   return {document::Collation::OfFilter(filter)};
@@ -17,11 +24,9 @@ std::string AskedCollation::InFilter(std::string_view filter) const {
 }
 
 AskedCollation ReadCollation(Arguments& arguments) {
-  const std::string_view spec = arguments.Document("collation");
-  if (spec.empty()) return {};
-  const absl::StatusOr<document::Collation> collation = document::Collation::Parse(ValueView(Type::kDocument, spec));
+  const absl::StatusOr<AskedCollation> collation = AskedCollation::Parse(arguments.Document("collation"));
   arguments.Fail(collation.status());
-  return {collation.value_or(document::Collation())};
+  return collation.value_or(AskedCollation());
 }
 
 std::string WithCollation(AskedCollation collation, std::string_view stages) {

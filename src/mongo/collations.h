@@ -11,6 +11,8 @@
 namespace terrane::mongo {
 
 struct AskedCollation {
+  // An empty `spec` names none.
+  static absl::StatusOr<AskedCollation> Parse(std::string_view spec);
   // The one that a valid filter names.
   static AskedCollation OfFilter(std::string_view filter);
   std::string InFilter(std::string_view filter) const;

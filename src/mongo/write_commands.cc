@@ -75,6 +75,7 @@ absl::Status ReadFindAndModify(Command& command, v1::FindAndModifyRequest* reque
     request->set_remove(true);
   } else {
     Change change = ReadChange(arguments, "update", variables);
+    arguments.Fail(change.mistake);
     *(change.replaces ? request->mutable_replacement() : request->mutable_update()) = std::move(change.bson);
   }
   *request->mutable_search() = ReadSearchOptions(arguments);

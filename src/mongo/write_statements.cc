@@ -9,11 +9,17 @@
 namespace terrane::mongo {
 namespace {
 
-// Reads what the statements of updates and deletes have in common. Returns the filter.
-std::string ReadSelection(Arguments& statement, std::string_view field, Variables& variables, v1::BulkOperation* out) {
+void FailLast(const absl::Status& mistake, Writes* writes) {
+  if (!mistake.ok()) writes->mistakes.emplace(writes->statements.size() - 1, mistake);
+}
+
+// Reads what updates and deletes have in common into the last statement. Returns the filter.
+std::string ReadSelection(Arguments& statement, std::string_view field, Variables& variables, Writes* writes) {
   statement.Require(field);
-  *out->mutable_search() = ReadSearchOptions(statement);
-  return ReadCollation(statement).InFilter(variables.InFilter(statement.Document(field)));
+  *writes->statements.back().mutable_search() = ReadSearchOptions(statement);
+  const absl::StatusOr<AskedCollation> collation = AskedCollation::Parse(statement.Document("collation"));
+  FailLast(collation.status(), writes);
+  return collation.value_or(AskedCollation()).InFilter(variables.InFilter(statement.Document(field)));
 }
 
 Change ReadChangeWithConstants(Arguments& statement, const UpdateFields& fields, Variables& variables) {
@@ -23,7 +29,9 @@ Change ReadChangeWithConstants(Arguments& statement, const UpdateFields& fields,
     return {};
   }
   Variables own(statement.Document(fields.constants), &statement);
-  return {.bson = variables.InPipeline(ReadChange(statement, fields.change, own).bson)};
+  Change change = ReadChange(statement, fields.change, own);
+  change.bson = variables.InPipeline(change.bson);
+  return change;
 }
 
 }  // namespace
@@ -41,13 +49,14 @@ Change ReadChange(Arguments& arguments, std::string_view name, Variables& variab
   const bool has_stages = arguments.Any(name).value_or(ValueView()).type() == Type::kArray;
   const std::string_view given = has_stages ? arguments.Array(name) : arguments.Document(name);
   const bool has_operators = FirstField(given).name.starts_with('$');
-  if (has_filters && !has_operators) {
-    arguments.Fail(
-        Error(Code::kFailedToParse, "arrayFilters are for update operators, not for stages or a replacement"));
+  if (has_stages) {
+    Change change{.bson = given == kEmptyDocument ? Object("$set", Builder()).Finish() : variables.InPipeline(given)};
+    if (has_filters)
+      change.mistake = Error(Code::kFailedToParse, "arrayFilters are for update operators, not for stages");
+    return change;
   }
-  if (has_stages)
-    return {.bson = given == kEmptyDocument ? Object("$set", Builder()).Finish() : variables.InPipeline(given)};
-  if (!has_filters) return {.replaces = !has_operators, .bson = std::string(given.empty() ? kEmptyDocument : given)};
+  if (!has_filters || !has_operators)
+    return {.replaces = !has_operators, .bson = std::string(given.empty() ? kEmptyDocument : given)};
   Builder operators;
   for (const Field& field : Fields(given)) operators.AppendElement(field.element);
   return {.bson = operators.AppendArray("arrayFilters", filters).Finish()};
@@ -55,8 +64,9 @@ Change ReadChange(Arguments& arguments, std::string_view name, Variables& variab
 
 absl::Status AddUpdate(Arguments& statement, const UpdateFields& fields, Variables& variables, Writes* writes) {
   v1::BulkOperation* const out = &writes->statements.emplace_back();
-  std::string filter = ReadSelection(statement, fields.filter, variables, out);
+  std::string filter = ReadSelection(statement, fields.filter, variables, writes);
   Change change = ReadChangeWithConstants(statement, fields, variables);
+  FailLast(change.mistake, writes);
   const bool multi = statement.Flag("multi");
   const bool upsert = statement.Flag("upsert");
   if (!multi && SortsByDistance(filter)) writes->sorts[writes->statements.size() - 1] = "";
@@ -66,7 +76,8 @@ absl::Status AddUpdate(Arguments& statement, const UpdateFields& fields, Variabl
   }
   TERRANE_RETURN_IF_ERROR(statement.Finish());
   if (change.replaces) {
-    if (multi) return Error(Code::kFailedToParse, "multi update is not supported for replacement-style update");
+    if (multi)
+      FailLast(Error(Code::kFailedToParse, "multi update is not supported for replacement-style update"), writes);
     out->mutable_replace()->set_filter(std::move(filter));
     out->mutable_replace()->set_replacement(std::move(change.bson));
     out->mutable_replace()->set_upsert(upsert);
@@ -82,7 +93,7 @@ absl::Status AddUpdate(Arguments& statement, const UpdateFields& fields, Variabl
 absl::Status AddDelete(Arguments& statement, std::string_view filter_field, bool multi, Variables& variables,
                        Writes* writes) {
   v1::BulkOperation& out = writes->statements.emplace_back();
-  out.mutable_remove()->set_filter(ReadSelection(statement, filter_field, variables, &out));
+  out.mutable_remove()->set_filter(ReadSelection(statement, filter_field, variables, writes));
   out.mutable_remove()->set_multi(multi);
   if (!multi && SortsByDistance(out.remove().filter())) writes->sorts[writes->statements.size() - 1] = "";
   return statement.Finish();

@@ -14,8 +14,9 @@ namespace terrane::mongo {
 // Statements for one collection: only inserts, or none.
 struct Writes {
   std::vector<v1::BulkOperation> statements;
-  std::map<size_t, std::string> sorts;  // by the place of an update that has one
-  size_t first_index = 0;               // in the command
+  std::map<size_t, std::string> sorts;      // by the place of an update that has one
+  std::map<size_t, absl::Status> mistakes;  // by the place of a statement that fails alone, when its turn comes
+  size_t first_index = 0;                   // in the command
 };
 
 access::Actions ActionsOf(const Writes& writes);
@@ -23,6 +24,7 @@ access::Actions ActionsOf(const Writes& writes);
 struct Change {
   bool replaces = false;
   std::string bson;  // as the gRPC API takes it
+  absl::Status mistake;
 };
 
 // Reads operators, stages or a replacement from the field `name`, together with `arrayFilters`.

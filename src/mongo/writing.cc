@@ -53,20 +53,25 @@ class Writer {
   // Runs one or more statements.
   Task Step() {
     const Statement& first = statements_[next_];
-
-    if (absl::Status wrong = CheckId(first); !wrong.ok()) return Ended(EndOne(wrong));
+    if (absl::Status wrong = MistakeOf(next_); !wrong.ok()) return Ended(EndOne(wrong));
     return long_ids_.Concern(first) ? RunWithLongId(first) : Run(NextPart());
   }
 
   // Nothing matches, because the collection does not exist.
   void CheckTheRest() {
     for (; !finished(); ++next_) {
-      const absl::Status wrong = CheckChange(FilterOf(statements_[next_]), statements_[next_].update().update());
+      absl::Status wrong = MistakeOf(next_);
+      wrong.Update(CheckChange(FilterOf(statements_[next_]), statements_[next_].update().update()));
       if (!wrong.ok()) tally_.Fail(next_, wrong);
     }
   }
 
  private:
+  absl::Status MistakeOf(size_t place) const {
+    const auto found = writes_.mistakes.find(place);
+    return found != writes_.mistakes.end() ? found->second : CheckId(statements_[place]);
+  }
+
   Task Run(std::span<const Statement> part) {
     const std::string only_id = Object("_id", 1).Finish();
     std::map<size_t, std::string> sorts(writes_.sorts.lower_bound(next_),
@@ -113,7 +118,7 @@ class Writer {
     size_t end = next_ + 1;
     for (size_t bytes = 0; end < statements_.size() && end - next_ < kMostInOneCall; ++end) {
       bytes += statements_[end - 1].ByteSizeLong();
-      if (bytes >= kBytesInOneCall || !CheckId(statements_[end]).ok() || long_ids_.Concern(statements_[end])) break;
+      if (bytes >= kBytesInOneCall || !MistakeOf(end).ok() || long_ids_.Concern(statements_[end])) break;
     }
     return statements_.subspan(next_, end - next_);
   }

@@ -6,7 +6,6 @@ from typing import Any
 
 import bson
 from pymongo import DeleteOne, UpdateOne
-from pymongo.errors import BulkWriteError
 
 from ordered_inserts import hashed, ids_in, numbered
 from site_of_test import Cluster, Site, wait_until
@@ -25,16 +24,21 @@ def _counters(orders: Any) -> list[int]:
 def give_the_results_of_single_ones(site: Site) -> None:
     cluster = Cluster(site, secured=False)
     orders = hashed(cluster, "orders", "--validator", '{"email": {"$type": "string"}}')
-    wrong_ones = [({"$inc": {"email": 1}}, 14), ({"$set": {"email": 1}}, 121), ({"$set": {"_id": -1}}, 66)]
-    for (wrong, code), place in itertools.product(wrong_ones, (1, 37)):
+    wrong_ones: list[tuple[dict[str, Any], int]] = [
+        ({"u": {"$inc": {"email": 1}}}, 14), ({"u": {"$set": {"email": 1}}}, 121), ({"u": {"$set": {"_id": -1}}}, 66),
+        ({"collation": {"locale": "nowhere"}}, 2), ({"u": [{"$set": {"n": 1}}], "arrayFilters": [{"x": 1}]}, 9),
+        ({"u": {"email": "new"}, "multi": True}, 9)]
+    for (wrong, code), place, ordered in itertools.product(wrong_ones, (1, 37), (True, False)):
         orders.delete_many({})
         orders.insert_many(numbered(range(COUNT)))
-        try:
-            orders.bulk_write([_change(number, wrong if number == place else {"$inc": {"n": 1}}) for number in range(COUNT)])
-            raise AssertionError(f"{wrong} was taken")
-        except BulkWriteError as error:
-            assert [(one["index"], one["code"]) for one in error.details["writeErrors"]] == [(place, code)], error.details
-        assert _counters(orders) == [1] * place + [0] * (COUNT - place), (wrong, place)
+        updates = [{"q": {"_id": number, "a": number}, "u": {"$inc": {"n": 1}}} for number in range(COUNT)]
+        updates[place].update(wrong)
+        answer = orders.database.command("update", "orders", updates=updates, ordered=ordered)
+        assert [(one["index"], one["code"]) for one in answer["writeErrors"]] == [(place, code)], answer
+        assert _counters(orders) == [1] * place + [0] + [0 if ordered else 1] * (COUNT - place - 1), (wrong, place, ordered)
+    orders.update_many({"_id": {"$gt": 9}}, {"$unset": {"n": 1}})
+    replacement = {"q": {"_id": 59, "a": 59}, "u": {"a": 59, "email": "new"}, "arrayFilters": [{"x": 1}]}
+    assert orders.database.command("update", "orders", updates=[replacement])["nModified"] == 1
 
     with orders.watch() as stream:
         # The first ten are as wanted already.
