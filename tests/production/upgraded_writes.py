@@ -37,7 +37,8 @@ def _change_in_bulks(orders: Any, n: int) -> None:
         keys = [{"_id": f"b{i}", "k": i} for i in range(8)]
         orders.insert_many(keys, ordered=ordered)
         more = {"_id": "more", "k": 1}
-        done = orders.bulk_write([InsertOne(more), ReplaceOne(keys[0], keys[0] | {"x": 1}), *map(DeleteOne, [*keys, more])], ordered=ordered)
+        done = orders.bulk_write([InsertOne(more), ReplaceOne(keys[0], keys[0] | {"x": 1}), *map(DeleteOne, [*keys, more])],
+                                 ordered=ordered)
         assert (done.modified_count, done.deleted_count, done.inserted_count) == (1, 9, 1), done.bulk_api_result
 
 
@@ -69,7 +70,7 @@ def outlast_a_rolling_upgrade(site: Site) -> None:
     orders = driver(site, *nodes, heartbeatFrequencyMS=500, localThresholdMS=1000).shop.orders
     orders.insert_many({"_id": i, "k": i, "n": 0} for i in COUNTERS)
     retryable = (_change_one_document, _change_in_bulks, _change_in_a_transaction)
-    rounds = dict.fromkeys((*retryable, _change_many), 0)
+    rounds: dict[Callable[[Any, int], None], int] = dict.fromkeys((*retryable, _change_many), 0)
     stop = threading.Event()
 
     def run(write: Callable[[Any, int], None]) -> None:
