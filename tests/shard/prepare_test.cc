@@ -164,6 +164,39 @@ TEST_F(PrepareTest, NobodyMissesAnOrderedInsertThatMayBeCommitted) {
   ExpectSoundCopy();
 }
 
+TEST_F(PrepareTest, TheSearchOfAWriteWaitsForAPreparedDocumentThatMatches) {
+  const uint64_t time = Prepare(1, R"({"_id": 2, "k": "b", "order": 7})").value();
+  // For a change of all matches, of the first one, and the search that finds its shard: the matches, or the error's reason.
+  const auto search = [this](std::string_view filter) {
+    std::vector<std::string> results;
+    const auto add = [&](const absl::Status& status, int64_t matches) {
+      results.push_back(status.ok() ? StrCat(matches) : Reason::Reason_Name(rpc::ReasonOf(status)));
+    };
+    for (const int64_t limit : {0, 1}) {
+      v1::ShardModifyManyRequest request;
+      *request.mutable_route() = RouteTo();
+      request.set_filter(Json(filter));
+      request.set_update(Json(R"({"$inc": {"packed": 1}})"));
+      request.set_limit(limit);
+      v1::ShardModifyManyResponse response;
+      const absl::Status status = Write(&WritePath::ModifyMany, request, &response);
+      add(status, response.matched());
+    }
+    v1::ShardFindFirstRequest request;
+    *request.mutable_route() = RouteTo();
+    request.set_filter(Json(filter));
+    request.set_sort(Json("{}"));
+    v1::ShardFindFirstResponse response;
+    const absl::Status status = Read(&ReadPath::FindFirst, request, &response);
+    add(status, response.has_first() ? 1 : 0);
+    return results;
+  };
+  EXPECT_THAT(search(R"({"order": 7})"), ::testing::Each("DOCUMENT_LOCKED"));
+  EXPECT_THAT(search(R"({"order": 8})"), ::testing::Each("0"));
+  Resolve(1, time + 1);
+  EXPECT_THAT(search(R"({"order": 7})"), ::testing::Each("1"));
+}
+
 TEST_F(PrepareTest, ShowsALockInTheMetricsUntilItEnds) {
   const auto scrape = [this] {
     metrics::Page page;

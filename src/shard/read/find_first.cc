@@ -10,6 +10,7 @@
 #include "shard/read/read_path.h"
 #include "shard/read/request_query.h"
 #include "shard/retry_records.h"
+#include "shard/transaction/transaction_path.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -50,10 +51,20 @@ absl::Status FindFirstInPage(const Core& core, const CallState& call, SearchRequ
 
 void ReadPath::FindFirst(const CallState& call, const v1::ShardFindFirstRequest* request,
                          v1::ShardFindFirstResponse* response, DoneCallback done) {
-  BeginSearch(call, request, v1::ReadOptions::default_instance(), std::move(done),
-              [this, call, request, response](SearchRequest wanted) {
-                return FindFirstInPage(*core_, call, std::move(wanted), *request, response);
-              });
+  const auto search = [this, call, request, response, done = std::move(done)](const absl::Status& awaited) {
+    if (!awaited.ok()) return done(awaited);
+    BeginSearch(call, request, v1::ReadOptions::default_instance(), done,
+                [this, call, request, response](SearchRequest wanted) {
+                  return FindFirstInPage(*core_, call, std::move(wanted), *request, response);
+                });
+  };
+  if (call.statement == nullptr && core_->applier->locks().Any()) {
+    const absl::StatusOr<document::Filter> filter = ParseFilter(request->filter(), request->now_ms());
+    if (!filter.ok()) return search(filter.status());
+    const document::Filter* const filters[] = {&*filter};
+    if (core_->transactions->AwaitMatches(CollectionId(request->route().collection_id()), filters, search)) return;
+  }
+  search(absl::OkStatus());
 }
 
 }  // namespace terrane::shard

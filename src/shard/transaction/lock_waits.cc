@@ -1,4 +1,5 @@
 // How requests and fences wait for the locks of prepared transactions.
+#include <algorithm>
 #include <future>
 
 #include "rpc/transaction_errors.h"
@@ -14,6 +15,23 @@ namespace {
 constexpr std::chrono::milliseconds kFenceWaitsForLocks{100};
 // The coordinator repeats a refused fence well within this time.
 constexpr std::chrono::milliseconds kClosedForFence{300};
+// After so many tests of a filter on a document, it is cheaper to wait.
+constexpr int kMostTestsOfPrepared = 10'000;
+
+bool MayMatch(const Prepared& prepared, CollectionId collection, std::span<const document::Filter* const> filters,
+              int* tests) {
+  for (const v1::WriteEntry& part : prepared.entry().parts()) {
+    if (CollectionId(part.collection_id()) != collection) continue;
+    for (const v1::Change& change : part.changes()) {
+      // Check fails for a filter that needs an index, such as $text.
+      const auto matches = [&](const document::Filter* filter) {
+        return ++*tests > kMostTestsOfPrepared || filter->Check(change.document()).value_or(true);
+      };
+      if (!change.document().empty() && std::ranges::any_of(filters, matches)) return true;
+    }
+  }
+  return false;
+}
 
 }  // namespace
 
@@ -35,6 +53,26 @@ bool TransactionPath::AwaitOrderedWrites(std::vector<CopyRange> ranges, DoneCall
   auto blocks = [ranges = std::move(ranges), newest = all->back()->time()](const Prepared& prepared) {
     return prepared.time() <= newest && AreOrderedWrites(prepared.entry().parts()) && prepared.LocksIn(ranges);
   };
+  return AwaitOnWorker(std::move(blocks), std::move(then));
+}
+
+bool TransactionPath::AwaitMatches(CollectionId collection, std::span<const document::Filter* const> filters,
+                                   DoneCallback then) {
+  const std::shared_ptr<const PreparedList> all = core_->applier->locks().All();
+  if (all->empty() || !core_->proposer->ServingTerm().ok()) return false;
+  PreparedList matching;
+  int tests = 0;
+  for (const SharedPrepared& prepared : *all) {
+    if (MayMatch(*prepared, collection, filters, &tests)) matching.push_back(prepared);
+  }
+  if (matching.empty()) return false;
+  auto blocks = [matching = std::move(matching)](const Prepared& prepared) {
+    return std::ranges::any_of(matching, [&](const SharedPrepared& one) { return one.get() == &prepared; });
+  };
+  return AwaitOnWorker(std::move(blocks), std::move(then));
+}
+
+bool TransactionPath::AwaitOnWorker(Locks::Condition blocks, DoneCallback then) {
   return AwaitUnlocked(std::move(blocks), [this, then = std::move(then)](bool unlocked) {
     if (!unlocked) return then(rpc::DocumentLocked());
     if (!core_->executor->Post([then] { then(absl::OkStatus()); }))

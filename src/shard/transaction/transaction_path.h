@@ -1,6 +1,9 @@
 // Transactions. The proxy keeps an open transaction; the shard evaluates its statements and checks its commit.
 #pragma once
 
+#include <span>
+
+#include "document/filter.h"
 #include "shard/core.h"
 #include "shard/read/read_path.h"
 #include "shard/transaction/claims.h"
@@ -50,6 +53,9 @@ class TransactionPath {
   // Returns false if no ordered inserts are prepared in these ranges. Otherwise calls `then` on a worker when they have
   // ended, or with an error. Another shard may show later inserts of their batch already.
   bool AwaitOrderedWrites(std::vector<CopyRange> ranges, DoneCallback then);
+  // The same for prepared transactions with a new document that one of the filters matches. Another shard may show its part
+  // already, and the search of a write would miss this one.
+  bool AwaitMatches(CollectionId collection, std::span<const document::Filter* const> filters, DoneCallback then);
   // The transactions that have a lock in this copy now.
   Locks::Condition PreparedByNow(CopyId copy) const;
   // How long the oldest lock of the chunk has stood; 0: there is none.
@@ -63,6 +69,9 @@ class TransactionPath {
   TimeReservation& reservation() { return reservation_; }
 
  private:
+  // As AwaitOrderedWrites.
+  bool AwaitOnWorker(Locks::Condition blocks, DoneCallback then);
+
   const Core* const core_;
   ReadPath* const reads_;
   WritePath* const writes_;

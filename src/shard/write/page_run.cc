@@ -166,8 +166,10 @@ class PageSearch : public WriteOperation {
     std::vector<CopyRange> ranges;
     for (const PageOfRange& page : pages_) ranges.emplace_back(CopyId(page.route.copy_id()), page.keys);
     const std::string page_before = NameOfPageBefore(route_, statement_.progress().resume());
-    TERRANE_CO_RETURN_IF_ERROR(co_await AfterEarlyWrites(std::move(ranges), page_before));
-    TERRANE_CO_ASSIGN_OR_RETURN(const RangesProgress searched, Search());
+    TERRANE_CO_ASSIGN_OR_RETURN(const Modification modification, Modification::Parse(core_, call_, route_, statement_));
+    std::vector<const document::Filter*> filters = {&modification.filter()};
+    TERRANE_CO_RETURN_IF_ERROR(co_await AfterEarlyWrites(std::move(ranges), std::move(filters), page_before));
+    TERRANE_CO_ASSIGN_OR_RETURN(const RangesProgress searched, Search(modification.filter()));
 
     std::string name;
     std::vector<int> reached;
@@ -214,10 +216,9 @@ class PageSearch : public WriteOperation {
   }
 
   // Fills in the matches.
-  absl::StatusOr<RangesProgress> Search() {
-    TERRANE_ASSIGN_OR_RETURN(const Modification modification, Modification::Parse(core_, call_, route_, statement_));
+  absl::StatusOr<RangesProgress> Search(const document::Filter& filter) {
     SearchRequest wanted;
-    wanted.query.filter = modification.filter();
+    wanted.query.filter = filter;
     wanted.query.limit = kPageDocuments;
     wanted.query.page_bytes = kPageBytes;
     wanted.options = &statement_.search();

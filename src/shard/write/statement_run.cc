@@ -137,14 +137,16 @@ class ChunkStatements : public ChangeRun {
   Task<> SearchAndChange() {
     std::vector<LatchName> names;
     std::vector<CopyRange> searched;
+    std::vector<const document::Filter*> filters;
     for (const Target& target : targets_) {
       if (!Searches(*target.statement)) continue;
       if (const std::optional<LatchName> name = LatchOfSearch(*target.statement)) names.push_back(*name);
       searched.emplace_back(copy(), routing::KeysOf(*target.statement));
+      if (target.modification != nullptr) filters.push_back(&target.modification->filter());
     }
     const Latches::Hold selection =
         co_await Callback<Latches::Hold>([&](auto then) { Acquire(std::move(names), then); });
-    TERRANE_CO_RETURN_IF_ERROR(co_await AfterEarlyWrites(std::move(searched)));
+    TERRANE_CO_RETURN_IF_ERROR(co_await AfterEarlyWrites(std::move(searched), std::move(filters)));
     for (int selections = 0; selections < kMaxSelections; ++selections) {
       TERRANE_CO_ASSIGN_OR_RETURN(const std::span<Target> chosen, Select(/*resumes=*/selections == 0));
       if (chosen.empty()) break;

@@ -132,11 +132,16 @@ void WriteOperation::Propose(Term term, std::vector<v1::ShardEntry> entries,
   }
 }
 
-Task<> WriteOperation::AfterEarlyWrites(std::vector<CopyRange> ranges, std::string except) {
+Task<> WriteOperation::AfterEarlyWrites(std::vector<CopyRange> ranges, std::vector<const document::Filter*> filters,
+                                        std::string except) {
   if (call_.statement != nullptr) co_return absl::OkStatus();
   if (core_.applier->locks().Any()) {
     TERRANE_CO_RETURN_IF_ERROR(co_await Callback([&](auto then) {
       if (!core_.transactions->AwaitOrderedWrites(std::move(ranges), then)) then(absl::OkStatus());
+    }));
+    TERRANE_CO_RETURN_IF_ERROR(co_await Callback([&](auto then) {
+      if (!core_.transactions->AwaitMatches(CollectionId(route_.collection_id()), filters, then))
+        then(absl::OkStatus());
     }));
   }
   if (!core_.early_writes->Any()) co_return absl::OkStatus();

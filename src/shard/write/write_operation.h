@@ -12,6 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "common/task.h"
+#include "document/filter.h"
 #include "shard/core.h"
 #include "shard/request_gate.h"
 #include "storage/read_view.h"
@@ -70,9 +71,11 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
                std::function<void(std::vector<replication::ProposeResult>)> then,
                std::optional<terrane::v1::Durability> durable = std::nullopt);
 
-  // Ends when the writes that clients may know of are applied: those that were answered early, and ordered writes in
-  // `ranges`. Needed before taking a view in which to search for documents that are not latched. `except`: see EarlyWrites.
-  Task<> AfterEarlyWrites(std::vector<CopyRange> ranges, std::string except = "");
+  // Ends when the writes that clients may know of are applied: those that were answered early, ordered writes in `ranges`, and
+  // prepared documents that match. Needed before taking a view in which to search for documents that are not latched.
+  // `except`: see EarlyWrites.
+  Task<> AfterEarlyWrites(std::vector<CopyRange> ranges, std::vector<const document::Filter*> filters,
+                          std::string except = "");
   // Continues the coroutine on a worker.
   struct WorkerAwaiter : std::suspend_always {
     bool await_suspend(std::coroutine_handle<> waiting);
