@@ -8,6 +8,7 @@
 #include "mongo/collations.h"
 #include "proxy/changes/change_position.h"
 #include "proxy/changes/change_streams.h"
+#include "proxy/changes/event_fragments.h"
 #include "query/pipeline.h"
 #include "rpc/status.h"
 
@@ -88,7 +89,7 @@ absl::StatusOr<v1::ReadChangesRequest> RequestOfStream(const Command& command, s
     stages.Add(element.value);
     const std::string_view name =
         element.value.type() == Type::kDocument ? FirstField(element.value.AsDocument()).name : "";
-    if (!name.empty() && std::ranges::count(query::StageNames(), name) == 0)
+    if (!name.empty() && name != proxy::kSplitStage && std::ranges::count(query::StageNames(), name) == 0)
       return Error(Code::kUnrecognizedStage, "Unrecognized pipeline stage name: '", name, "'");
     if (static_cast<size_t>(stages.size()) > query::kMaxStages) break;  // the engine refuses them
   }
@@ -113,7 +114,8 @@ absl::Status CutToBatch(int64_t batch_size, v1::ReadChangesResponse* page) {
   if (fitting == page->events_size()) return absl::OkStatus();
   if (fitting == 0) {
     return Error(Code::kBsonObjectTooLarge, "an event has ", bytes,
-                 " bytes, more than a document may have; remove large fields with $project");
+                 " bytes, more than a document may have; remove large fields with $project, or end the pipeline with ",
+                 proxy::kSplitStage);
   }
   page->mutable_events()->DeleteSubrange(fitting, page->events_size() - fitting);
   page->set_resume_token(page->events(fitting - 1).resume_token());

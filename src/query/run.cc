@@ -14,12 +14,11 @@ namespace {
 
 class SinkStage : public Stage {
  public:
-  SinkStage(Run::Sink sink, const std::vector<Step>& steps)
+  SinkStage(Run::Sink sink, const std::vector<Step>& steps, size_t max_bytes)
       : Stage(nullptr),
         sink_(std::move(sink)),
         label_(steps.empty() ? "pipeline" : steps.back().label),
-        max_bytes_(!steps.empty() && steps.back().mode == Step::Mode::kPartial ? kMaxPartialBytes
-                                                                               : document::kMaxDocumentBytes) {}
+        max_bytes_(!steps.empty() && steps.back().mode == Step::Mode::kPartial ? kMaxPartialBytes : max_bytes) {}
 
   absl::Status Add(std::string_view document) override {
     if (document.size() > max_bytes_) {
@@ -51,7 +50,7 @@ struct Run::Parts {
 Run::Run(const Pipeline& pipeline, RunSettings settings, Sink sink)
     : parts_(new Parts{.pipeline = pipeline,
                        .state = RunState(pipeline, settings),
-                       .sink = SinkStage(std::move(sink), pipeline.steps()),
+                       .sink = SinkStage(std::move(sink), pipeline.steps(), settings.max_result_bytes),
                        .stages = {}}) {
   const std::vector<Step>& steps = parts_->pipeline.steps();
   size_t decided = settings.is_filtered && !steps.empty() && steps.front().IsPlainMatch() ? 1 : 0;

@@ -51,6 +51,8 @@ struct RunSettings {
   std::function<absl::Status()> check;
   // Where stages that sort or group put what does not fit into memory. Null: nowhere.
   SpillSpace* spill = nullptr;
+  // Of a result that is not partial.
+  size_t max_result_bytes = document::kMaxDocumentBytes;
 };
 
 class Run {

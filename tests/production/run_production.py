@@ -66,10 +66,12 @@ import schemas
 import searching_writes
 import serve
 import server_timestamps
+import split_events
 import streams
 import text_and_geo
 import unequal_replicas
 import upgraded_writes
+import waiting_streams
 import wire_compression
 import writes
 from site_of_test import Site
@@ -98,6 +100,10 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "LargeDocumentsKeepEachVersionThroughMovesAndKills": large_documents.keep_each_version_through_moves_and_kills,
     "OrderedInsertsStopAtTheFirstError": ordered_inserts.stop_at_the_first_error,
     "OrderedInsertsHaveTheirEventsInOrder": ordered_inserts.have_their_events_in_order,
+    "WaitingStreamsNeedOnlyTheirShards": waiting_streams.need_only_their_shards,
+    "WaitingStreamsFollowACollectionToOtherShards": waiting_streams.follow_a_collection_to_other_shards,
+    "WaitingStreamsAreToldOfChangesAlsoByNewLeaders": waiting_streams.are_told_of_changes_also_by_new_leaders,
+    "SplitEventsComeInFragmentsAndResumeBetweenThem": split_events.come_in_fragments_and_resume_between_them,
     "OrderedChangesGiveTheResultsOfSingleOnes": ordered_changes.give_the_results_of_single_ones,
     "OrderedChangesCountOnceBesideRivalsAndKills": ordered_changes.count_once_beside_rivals_and_kills,
     "AllKindsOfWritesOutlastARollingUpgrade": upgraded_writes.outlast_a_rolling_upgrade,

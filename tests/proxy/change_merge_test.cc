@@ -27,6 +27,19 @@ TEST(ChangeTokenTest, BeginsWithATimestampAsMongoDbDoes) {
   EXPECT_FALSE(ParseChangeToken("82000000080001000001000000001b59000073310000000002").ok());
 }
 
+TEST(ChangeTokenTest, PutsFragmentsBetweenTheirEventAndTheNext) {
+  const std::vector<ChangePosition> positions = {{9, "s1", 0}, {9, "s1", 0, 1}, {9, "s1", 0, 256}, {9, "s1", 1}};
+  std::string before;
+  for (const ChangePosition& position : positions) {
+    const std::string token = TokenOf(position);
+    EXPECT_LT(before, token);
+    before = token;
+    for (const char* zeros : {"", "00", "0000000000"})
+      EXPECT_EQ(TokenOf(ParseChangeToken(token + zeros).value()), token);
+    EXPECT_FALSE(ParseChangeToken(token + "01").ok());
+  }
+}
+
 bool IsDeleteOfTransaction(const ChangePosition& change) {
   return change.time % 3 == 0 && change.number % 2 == 1;
 }

@@ -137,7 +137,7 @@ class Selection {
 // Adds computed fields. A field that is there already keeps its place.
 class Addition {
  public:
-  explicit Addition(Evaluation* evaluation) : evaluation_(evaluation) {}
+  Addition(Evaluation* evaluation, size_t most_bytes) : evaluation_(evaluation), most_bytes_(most_bytes) {}
 
   absl::Status Document(const ProjectionNode& node, std::string_view bson, std::string* out) {
     const size_t start = OpenDocument(out);
@@ -177,9 +177,8 @@ class Addition {
     AppendHead(*value, node.name, out);
     out->append(value->bytes());
     // The same value can be added to each element of an array.
-    if (out->size() <= kMaxDocumentBytes) return absl::OkStatus();
-    return InvalidArgument("field '", node.name, "' would make the document larger than ", kMaxDocumentBytes >> 20,
-                           " MiB");
+    if (out->size() <= most_bytes_) return absl::OkStatus();
+    return InvalidArgument("field '", node.name, "' would make the document larger than ", most_bytes_ >> 20, " MiB");
   }
 
   // Adds the fields below the node to a value, or to each element of an array. They replace other values.
@@ -216,6 +215,7 @@ class Addition {
   }
 
   Evaluation* const evaluation_;
+  const size_t most_bytes_;
   bool nests_ = false;
 };
 
@@ -223,6 +223,7 @@ class Addition {
 
 absl::StatusOr<std::string> ApplyProjectionTree(const ProjectionTree& tree, std::string_view doc,
                                                 Evaluation* evaluation, std::optional<size_t> matched_index) {
+  const size_t most_bytes = MostBytesAfterStage(doc);
   std::string selected;
   if (tree.mode != Mode::kAdd) {
     TERRANE_RETURN_IF_ERROR(Selection(tree.mode == Mode::kKeep, matched_index).Document(tree.root, doc, &selected));
@@ -230,7 +231,7 @@ absl::StatusOr<std::string> ApplyProjectionTree(const ProjectionTree& tree, std:
     doc = selected;
   }
   std::string out;
-  Addition addition(evaluation);
+  Addition addition(evaluation, most_bytes);
   TERRANE_RETURN_IF_ERROR(addition.Document(tree.root, doc, &out));
   if (addition.nests() && !expression::HasLevels(out, kMaxNesting)) {
     return InvalidArgument("computed fields would make a document with more than ", kMaxNesting, " levels");

@@ -11,6 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "document/expression/expression.h"
+#include "document/limits.h"
 #include "document/value.h"
 
 namespace terrane::document {
@@ -78,6 +79,11 @@ absl::StatusOr<ProjectionTree> ParseProjectionTree(std::string_view bson, Projec
                                                    std::string_view subject);
 // Leaves out the paths.
 absl::StatusOr<ProjectionTree> MakeUnsetTree(const std::vector<std::string_view>& paths, std::string_view subject);
+
+// How large the result of a stage may be. A change event can be too large from the start; its pipeline may split it later.
+inline size_t MostBytesAfterStage(std::string_view input) {
+  return kMaxDocumentBytes + (input.size() > kMaxDocumentBytes ? input.size() : 0);
+}
 
 // The changed document. `evaluation` has begun with `doc`; null if the tree adds nothing. `matched_index` is for "a.$".
 absl::StatusOr<std::string> ApplyProjectionTree(const ProjectionTree& tree, std::string_view doc,

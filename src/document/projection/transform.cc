@@ -101,8 +101,8 @@ absl::StatusOr<std::string> Transform::Apply(std::string_view document, Evaluati
     return InvalidArgument(subject(), " needs an object as the new document, but the expression gives ",
                            *root ? TypeName((*root)->type()) : "nothing");
   }
-  if ((*root)->bytes().size() > kMaxDocumentBytes) {
-    return InvalidArgument(subject(), " would make a document larger than ", kMaxDocumentBytes >> 20, " MiB");
+  if (const size_t most = MostBytesAfterStage(document); (*root)->bytes().size() > most) {
+    return InvalidArgument(subject(), " would make a document larger than ", most >> 20, " MiB");
   }
   std::string replaced((*root)->AsDocument());
   SetMeta(MetaOf(document), &replaced);

@@ -1,4 +1,4 @@
-// The service ChangeSources, which proxies ask before each page of a change stream.
+// The service ChangeSources, which proxies ask before each page of a change stream. It also tells them when a collection changes.
 #pragma once
 
 #include <memory>

@@ -72,6 +72,11 @@ void LeaderTasks::OnLeaderStart(Term term) {
     if (!state.schema_changes().empty()) hybrid.ObserveOwn(state.schema_changes().back().hybrid_time());
   });
   hybrid.RunOnFromLog();
+  // The last leader may have closed times for change streams that this clock has not reached.
+  RecentCommands& recent = node_.machine().recent_commands();
+  recent.Forget();
+  recent.AssumeBefore(hybrid);
+  recent.Publish();
   // Shards send heartbeats only to the leader, so this node begins to listen now.
   node_.registry().Clear();
   node_.node_registry().Clear();

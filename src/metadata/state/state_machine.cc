@@ -47,6 +47,7 @@ absl::StatusOr<std::unique_ptr<MetadataStateMachine>> MetadataStateMachine::Open
   if (!snapshot.ok()) return snapshot.status();
   TERRANE_ASSIGN_OR_RETURN(machine->state_, State::FromProto(snapshot->state));
   machine->applied_ = snapshot->applied;
+  machine->recent_commands_.Forget();
   return machine;
 }
 
@@ -71,6 +72,7 @@ bool MetadataStateMachine::WaitUntil(MonotonicTime deadline, const std::function
 }
 
 void MetadataStateMachine::Interrupt() {
+  recent_commands_.Stop();
   std::unique_lock lock(mutex_);
   interrupted_ = true;
   changed_.notify_all();
@@ -132,6 +134,7 @@ absl::Status MetadataStateMachine::Apply(std::span<const replication::CommittedE
       }
       applied_ = batch[i].position;
       Applied applied = state_.Apply(*command);
+      recent_commands_.Note(state_, applied, command->hybrid_time());
       results[i].value = applied.result;
       if (applied.HasRoutes()) {
         v1::WatchEvent event = std::move(applied.delta);
@@ -142,6 +145,7 @@ absl::Status MetadataStateMachine::Apply(std::span<const replication::CommittedE
     }
     changed_.notify_all();
   }
+  recent_commands_.Publish();
   if (listener_ != nullptr && !all.empty()) listener_->OnApplied(all);
   return status;
 }
@@ -166,7 +170,10 @@ absl::Status MetadataStateMachine::InstallCheckpoint(const std::filesystem::path
   state_ = std::move(state);
   applied_ = snapshot.applied;
   hub_.Reset();
+  recent_commands_.Forget();
   changed_.notify_all();
+  lock.unlock();
+  recent_commands_.Publish();
   return absl::OkStatus();
 }
 

@@ -11,6 +11,7 @@
 
 #include "common/clock.h"
 #include "common/feature_level.h"
+#include "metadata/state/recent_commands.h"
 #include "metadata/state/snapshot_file.h"
 #include "metadata/state/state.h"
 #include "metadata/state/watch_hub.h"
@@ -48,8 +49,9 @@ class MetadataStateMachine : public replication::StateMachine {
   }
   // Waits until fn(const State&) returns true. Returns false at `deadline`, or if Interrupt was called.
   bool WaitUntil(MonotonicTime deadline, const std::function<bool(const State&)>& fn) const;
-  // Ends all running and later calls of WaitUntil.
+  // Ends all running and later calls of WaitUntil, and the waits for recent commands.
   void Interrupt();
+  RecentCommands& recent_commands() { return recent_commands_; }
 
   // Subscribes to changes of routes after revision `from` (WatchHub::Subscribe), and to changes of the shards' leaders.
   std::unique_ptr<WatchHub::Subscription> Subscribe(Revision from, std::function<void()> wake);
@@ -82,6 +84,7 @@ class MetadataStateMachine : public replication::StateMachine {
   StateListener* listener_ = nullptr;
   std::function<void(v1::WatchEvent*)> decorate_;
   WatchHub hub_;
+  RecentCommands recent_commands_;
   mutable std::shared_mutex mutex_;
   mutable std::condition_variable_any changed_;
   State state_;               // guarded by mutex_; only the apply thread changes it

@@ -11,6 +11,7 @@
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/collation.h"
+#include "proxy/changes/event_fragments.h"
 #include "proxy/schema_bson.h"
 #include "query/run.h"
 #include "rpc/status.h"
@@ -24,6 +25,8 @@ using CollectionName = v1::ChangeSourcesResponse::Name;
 
 constexpr int64_t kChangePageBytes = int64_t{4} << 20;
 constexpr int64_t kLeastShardPageBytes = int64_t{16} << 10;
+// An event has up to three documents: the old one, the new one and the description.
+constexpr size_t kLargestSplitEvent = 3 * document::kMaxDocumentBytes + (1 << 20);
 constexpr std::array<std::string_view, 8> kStagesOfChanges = {"$match", "$redact", "$project",     "$addFields",
                                                               "$set",   "$unset",  "$replaceRoot", "$replaceWith"};
 constexpr std::array<std::string_view, 4> kOperationTypes = {"insert", "update", "replace", "delete"};
@@ -58,7 +61,10 @@ class ChangeMerge {
   explicit ChangeMerge(const ChangeRound* round)
       : round_(*round),
         end_{round->until + 1, "", 0},
-        run_(round->pipeline, {.seed = round->until, .check = round->check},
+        run_(round->pipeline,
+             {.seed = round->until,
+              .check = round->check,
+              .max_result_bytes = round->splits_events ? kLargestSplitEvent : document::kMaxDocumentBytes},
              [this](std::string_view event) { passed_ = event; }) {}
 
   absl::StatusOr<v1::ReadChangesResponse> Merge(std::span<const v1::ShardChangesResponse> pages) {
@@ -71,11 +77,12 @@ class ChangeMerge {
               [](const PlacedChange& a, const PlacedChange& b) { return a.position < b.position; });
     for (const PlacedChange& change : changes_) {
       if (!(change.position < end_)) break;
-      if (change.position < round_.from) continue;
-      if (bytes_ < kChangePageBytes && (round_.limit == 0 || page_.events_size() < round_.limit)) {
+      if (change.position < round_.from.Whole()) continue;
+      if (HasRoom()) {
         const absl::Status added = change.of_name != nullptr     ? AddNameEvent(change)
                                    : change.of_schema != nullptr ? AddSchemaEvent(change)
                                                                  : AddDocumentEvent(change);
+        if (is_within_event_) break;
         if (added.ok()) continue;
         if (page_.events().empty()) return added;
       }
@@ -91,6 +98,10 @@ class ChangeMerge {
   }
 
  private:
+  bool HasRoom() const {
+    return bytes_ < kChangePageBytes && (round_.limit == 0 || page_.events_size() < round_.limit);
+  }
+
   void AddName(const CollectionName& name) {
     names_[name.collection_id()].push_back(&name);
     if (!name.dropped() && name.renamed_to().empty()) return;
@@ -164,7 +175,8 @@ class ChangeMerge {
     if (!has_before || !change.before().empty() || round_.pre_images != v1::ReadChangesRequest::REQUIRED ||
         page_.events_size() == delivered)
       return absl::OkStatus();
-    page_.mutable_events()->RemoveLast();
+    page_.mutable_events()->DeleteSubrange(delivered, page_.events_size() - delivered);
+    is_within_event_ = false;
     return rpc::WithReason(FailedPrecondition("the stream requires pre-images, but ", name->name(),
                                               " kept none when a document was changed"),
                            v1::ErrorDetail::NO_PRE_IMAGE);
@@ -209,11 +221,12 @@ class ChangeMerge {
   }
 
   absl::Status Deliver(const ChangePosition& position, uint32_t collection, std::string event) {
+    const uint32_t delivered = position < round_.from ? round_.from.fragments : 0;
     if (!round_.pipeline.steps().empty()) {
       passed_.clear();
       if (round_.check) TERRANE_RETURN_IF_ERROR(round_.check());
       TERRANE_RETURN_IF_ERROR(run_.Add(event));
-      if (passed_.empty()) return absl::OkStatus();
+      if (passed_.empty()) return delivered == 0 ? absl::OkStatus() : NotSplitAgain();
       const std::optional<document::ValueView> id = document::FindDirect(passed_, "_id");
       if (!id || !document::Equal(*id, *document::FindDirect(event, "_id"))) {
         return rpc::WithReason(
@@ -222,13 +235,39 @@ class ChangeMerge {
       }
       event = std::move(passed_);
     }
-    bytes_ += static_cast<int64_t>(event.size());
-    v1::ChangeEvent& added = *page_.add_events();
-    added.set_document(std::move(event));
-    added.set_resume_token(TokenOf(position.Next()));
-    added.set_time(position.time);
-    added.set_collection_id(collection);
+    if (!round_.splits_events || event.size() <= document::kMaxDocumentBytes) {
+      if (delivered != 0) return NotSplitAgain();
+      AddToPage({std::move(event), position.Next()}, collection);
+      return absl::OkStatus();
+    }
+    std::vector<EventFragment> fragments = SplitEvent(event, position);
+    if (delivered >= fragments.size()) return NotSplitAgain();
+    // A fragment fills a page.
+    EventFragment& fragment = fragments[delivered];
+    is_within_event_ = fragment.next.fragments != 0;
+    if (is_within_event_) {
+      end_ = fragment.next;
+      page_.set_ended(false);
+      page_.set_more(true);
+    }
+    AddToPage(std::move(fragment), collection);
     return absl::OkStatus();
+  }
+
+  static absl::Status NotSplitAgain() {
+    return rpc::WithReason(
+        FailedPrecondition("the resume token is that of a fragment, so the stream needs its earlier ",
+                           "options and pipeline, with ", kSplitStage),
+        v1::ErrorDetail::BAD_UPDATE);
+  }
+
+  void AddToPage(EventFragment event, uint32_t collection) {
+    bytes_ += static_cast<int64_t>(event.document.size());
+    v1::ChangeEvent& added = *page_.add_events();
+    added.set_document(std::move(event.document));
+    added.set_resume_token(TokenOf(event.next));
+    added.set_time(event.next.time);
+    added.set_collection_id(collection);
   }
 
   const ChangeRound& round_;
@@ -240,6 +279,7 @@ class ChangeMerge {
   query::Run run_;
   v1::ReadChangesResponse page_;
   int64_t bytes_ = 0;
+  bool is_within_event_ = false;  // the page ends with a fragment, and further ones follow
 };
 
 }  // namespace
@@ -253,7 +293,7 @@ absl::StatusOr<query::Pipeline> ParseChangePipeline(std::string_view stages, int
       continue;
     return InvalidArgument("stage ", name,
                            " is not allowed in a change stream; expected $match, $project, $addFields, ",
-                           "$set, $unset, $redact, $replaceRoot or $replaceWith");
+                           "$set, $unset, $redact, $replaceRoot, $replaceWith or ", kSplitStage);
   }
   return pipeline;
 }
@@ -278,6 +318,17 @@ v1::ShardChangesRequest RequestForShard(const ChangeRound& round, const std::str
 absl::StatusOr<v1::ReadChangesResponse> MergeChanges(const ChangeRound& round,
                                                      std::span<const v1::ShardChangesResponse> pages) {
   return ChangeMerge(&round).Merge(pages);
+}
+
+std::optional<uint64_t> QuietSince(const ChangeRound& round, std::span<const v1::ShardChangesResponse> pages) {
+  if (!round.sources.settled()) return std::nullopt;
+  // The pages lack the first changes of a time in which the stream stands.
+  uint64_t since = round.from.time + (ChangePosition{round.from.time, "", 0} < round.from ? 1 : 0);
+  for (const v1::ShardChangesResponse& page : pages) {
+    if (page.next_time() != 0) return std::nullopt;
+    for (const v1::ShardChange& change : page.changes()) since = std::max(since, change.time() + 1);
+  }
+  return since;
 }
 
 }  // namespace terrane::proxy

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -28,6 +29,7 @@ struct ChangeRound {
   bool expanded = false;
   int32_t limit = 0;  // of events; 0: none
   query::Pipeline pipeline;
+  bool splits_events = false;           // after the pipeline
   std::function<absl::Status()> check;  // as in query::RunSettings
   v1::ChangeSourcesResponse sources;
 };
@@ -39,5 +41,8 @@ v1::ShardChangesRequest RequestForShard(const ChangeRound& round, const std::str
 // pipeline; if it fails after some events, the page ends with these instead. kFailedPrecondition with BAD_UPDATE: it has changed the _id of an event.
 absl::StatusOr<v1::ReadChangesResponse> MergeChanges(const ChangeRound& round,
                                                      std::span<const v1::ShardChangesResponse> pages);
+
+// The time from which these pages show that the scope has no event, up to round.until. nullopt: they do not show that.
+std::optional<uint64_t> QuietSince(const ChangeRound& round, std::span<const v1::ShardChangesResponse> pages);
 
 }  // namespace terrane::proxy

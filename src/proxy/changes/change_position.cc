@@ -17,7 +17,7 @@ namespace {
 // Tokens of earlier versions lack this head, and sort before all that have it.
 constexpr std::string_view kTokenHead = "82";
 constexpr size_t kTokenHeadDigits = kTokenHead.size() + 16;
-// The other parts: format, time, shard, 00, number.
+// The other parts: format, time, shard, 00, number, and the fragments unless they are 0.
 constexpr std::string_view kTokenFormat = "01";
 constexpr size_t kTimeDigits = 16;
 constexpr size_t kNumberDigits = 8;
@@ -31,8 +31,9 @@ Number FromHexDigits(std::string_view digits) {
 }
 
 std::string TokenWithoutHead(const ChangePosition& position) {
-  return absl::StrFormat("%s%016x%s00%08x", ToAbsl(kTokenFormat), position.time, absl::BytesToHexString(position.shard),
-                         position.number);
+  return absl::StrFormat("%s%016x%s00%08x%s", ToAbsl(kTokenFormat), position.time,
+                         absl::BytesToHexString(position.shard), position.number,
+                         position.fragments == 0 ? "" : absl::StrFormat("%08x", position.fragments));
 }
 
 }  // namespace
@@ -49,17 +50,19 @@ absl::StatusOr<ChangePosition> ParseChangeToken(std::string_view whole) {
   ChangePosition position;
   if (token.size() >= kShortestToken && token.find_first_not_of("0123456789abcdef") == std::string_view::npos) {
     position.time = FromHexDigits<uint64_t>(token.substr(kTokenFormat.size(), kTimeDigits));
-    position.shard = BytesOfHex(token.substr(kTokenFormat.size() + kTimeDigits, token.size() - kShortestToken));
-    position.number = FromHexDigits<uint32_t>(token.substr(token.size() - kNumberDigits));
+    std::string_view rest = token.substr(kTokenFormat.size() + kTimeDigits);
+    size_t digits = 0;  // of the shard; no name contains a zero
+    while (digits + 2 <= rest.size() && rest.substr(digits, 2) != "00") digits += 2;
+    position.shard = BytesOfHex(rest.substr(0, digits));
+    rest.remove_prefix(std::min(digits + 2, rest.size()));
+    position.number = FromHexDigits<uint32_t>(rest.substr(0, kNumberDigits));
+    if (rest.size() > kNumberDigits)
+      position.fragments = FromHexDigits<uint32_t>(rest.substr(kNumberDigits, kNumberDigits));
   }
-  // As in MongoDB, zeros at the end change nothing. No name contains one.
-  if (const size_t end = position.shard.find('\0'); end != std::string::npos) {
-    const size_t length = whole.size() - 2 * (position.shard.size() - end);
-    if (whole.find_first_not_of('0', length) == std::string_view::npos)
-      return ParseChangeToken(whole.substr(0, length));
-    position.time = 0;
-  }
-  const bool is_exact = whole == (has_head ? TokenOf(position) : TokenWithoutHead(position));
+  // As in MongoDB, zeros at the end change nothing.
+  const std::string exact = has_head ? TokenOf(position) : TokenWithoutHead(position);
+  const bool is_exact = whole.starts_with(exact) && whole.size() % 2 == 0 &&
+                        whole.find_first_not_of('0', exact.size()) == std::string_view::npos;
   if (position.time != 0 && position.time < INT64_MAX && is_exact) return position;
   return InvalidArgument("resume token: expected the token of an event or an answer of a Terrane change stream");
 }

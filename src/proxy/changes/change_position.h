@@ -15,12 +15,14 @@ namespace terrane::proxy {
 
 struct ChangePosition {
   uint64_t time = 0;
-  std::string shard;    // empty: the metadata service, whose drops and renames come first
-  uint32_t number = 0;  // among the changes that this shard has made at this time
+  std::string shard;       // empty: the metadata service, whose drops and renames come first
+  uint32_t number = 0;     // among the changes that this shard has made at this time
+  uint32_t fragments = 0;  // of this change's event, which the stream has delivered already
 
+  ChangePosition Whole() const { return {time, shard, number}; }
   ChangePosition Next() const { return {time, shard, number + 1}; }
   friend bool operator<(const ChangePosition& a, const ChangePosition& b) {
-    return std::tie(a.time, a.shard, a.number) < std::tie(b.time, b.shard, b.number);
+    return std::tie(a.time, a.shard, a.number, a.fragments) < std::tie(b.time, b.shard, b.number, b.fragments);
   }
 };
 

@@ -9,6 +9,7 @@
 #include "document/extended_json.h"
 #include "document/utf8.h"
 #include "proxy/changes/change_merge.h"
+#include "proxy/changes/event_fragments.h"
 #include "proxy/read/find_plan.h"
 #include "proxy/route/shard_links.h"
 #include "rpc/leader_client.h"
@@ -22,6 +23,8 @@ using std::chrono::milliseconds;
 constexpr milliseconds kLongestWaitForEvents(60'000);
 constexpr milliseconds kFirstPauseOfStream(5);
 constexpr milliseconds kLongestPauseOfStream(100);
+// A stream moves on at least so often, because shards trim their oplogs and may be removed.
+constexpr milliseconds kLongestStandstill(1000);
 constexpr milliseconds kTimeForChangePage(3000);
 constexpr milliseconds kBetweenLooksAtLeader(100);
 // A new leader's clock may be ahead by the time that the old one has reserved.
@@ -56,8 +59,9 @@ absl::StatusOr<ChangeRound> RoundOf(const v1::ReadChangesRequest& request) {
   if (!request.resume_token().empty()) {
     TERRANE_ASSIGN_OR_RETURN(round.from, ParseChangeToken(request.resume_token()));
   }
-  const absl::StatusOr<std::string> stages = StagesOfStream(request);
+  absl::StatusOr<std::string> stages = StagesOfStream(request);
   if (!stages.ok()) return Annotate(stages.status(), "pipeline");
+  TERRANE_ASSIGN_OR_RETURN(round.splits_events, TakeSplitStage(&*stages));
   TERRANE_ASSIGN_OR_RETURN(round.pipeline, ParseChangePipeline(*stages, Clock::System()->Wall().count()));
   return round;
 }
@@ -114,13 +118,41 @@ class ChangeStreams::Reading : public std::enable_shared_from_this<Reading> {
     // Hybrid time would keep what a wrong clock says.
     if (!ClusterClock::OfProcess().Look().HasAnswer())
       return Failed(Unavailable("the metadata service has not answered this proxy yet"));
-    const absl::Status status = opens_ ? Open() : ReadPage();
+    const std::optional<ChangeWatch::News> news = std::exchange(news_, std::nullopt);
+    if (!news && !opens_ && !first_failure_ && AwaitNews()) return;
+    has_read_changes_ = false;
+    const absl::Status status = opens_ ? Open() : Follow(news.value_or(ChangeWatch::News()));
     if (!status.ok()) return Failed(status);
     first_failure_.reset();
     const bool has_news = !response_.events().empty() || response_.ended() || response_.resharded_time() != 0;
     if (opens_ || has_news || Now() >= wait_until_ || streams_.interrupted_ || UserNow() != user_)
       return done_(absl::OkStatus());
-    response_.more() ? Post() : PauseUntil(wait_until_);
+    if (response_.more()) return Post();
+    // The pipeline has dropped them. The pause keeps such a stream from reading each write by itself.
+    if (has_read_changes_) pause_ = kFirstPauseOfStream;
+    if (has_read_changes_ || !AwaitNews()) PauseUntil(wait_until_);
+  }
+
+  // False: the stream must read to find out.
+  bool AwaitNews() {
+    const std::chrono::nanoseconds left = std::min<std::chrono::nanoseconds>(wait_until_ - Now(), kLongestStandstill);
+    const auto then = [self = shared_from_this()](ChangeWatch::News news) {
+      self->news_ = news;
+      news.kind == ChangeWatch::News::Kind::kUnknown ? self->PauseUntil(self->wait_until_) : self->Post();
+    };
+    return left.count() > 0 && streams_.watch_.Await(round_->scope, round_->from.time, left, then);
+  }
+
+  absl::Status Follow(const ChangeWatch::News& news) {
+    if (news.kind == ChangeWatch::News::Kind::kQuiet) {
+      round_->from = {news.time + 1, "", 0};
+      return Stay();
+    }
+    if (!parts_.hybrid->ObserveForeign(round_->from.time)) return Stay();  // the stream begins in the future
+    // A shard need not log anything to close the time of its own change.
+    const bool is_told = news.time >= round_->from.time && parts_.hybrid->ObserveForeign(news.time);
+    round_->until = is_told ? news.time : parts_.hybrid->Next();
+    return ReadPage();
   }
 
   absl::Status StillWanted() const {
@@ -182,12 +214,13 @@ class ChangeStreams::Reading : public std::enable_shared_from_this<Reading> {
   }
 
   absl::Status ReadPage() {
-    if (!parts_.hybrid->ObserveForeign(round_->from.time)) return Stay();  // the stream begins in the future
-    round_->until = parts_.hybrid->Next();
     TERRANE_RETURN_IF_ERROR(AskSources());
     TERRANE_ASSIGN_OR_RETURN(const std::vector<v1::ShardChangesResponse> pages, AskShards());
     if (UserNow() != user_) return Stay();  // the guard decides again at the next call
     TERRANE_ASSIGN_OR_RETURN(response_, MergeChanges(*round_, pages));
+    has_read_changes_ = std::ranges::any_of(pages, [](const auto& page) { return !page.changes().empty(); });
+    if (const std::optional<uint64_t> since = QuietSince(*round_, pages); since && request_.max_wait_ms() > 0)
+      streams_.watch_.NoteQuiet(round_->scope, round_->sources, *since, round_->until);
     TERRANE_ASSIGN_OR_RETURN(round_->from, ParseChangeToken(response_.resume_token()));
     for (const v1::ChangeSourcesResponse::Name& name : round_->sources.names()) {
       if (!name.resharded() || response_.resharded_time() != 0) continue;
@@ -290,6 +323,8 @@ class ChangeStreams::Reading : public std::enable_shared_from_this<Reading> {
   std::optional<MonotonicTime> first_failure_;  // of the rounds that have failed in a row
   absl::Status last_failure_;
   milliseconds pause_ = kFirstPauseOfStream;
+  std::optional<ChangeWatch::News> news_;  // for the next step
+  bool has_read_changes_ = false;          // in this step
 };
 
 void ChangeStreams::Read(const frames::Call& call, const v1::ReadChangesRequest* request,

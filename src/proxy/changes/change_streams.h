@@ -1,11 +1,12 @@
 // Reads change streams. The proxy keeps nothing between two calls: the resume token says everything.
 //
 // For each page, the proxy
-//   1. chooses a time, the present
+//   1. chooses a time: the present, or that of a change of which it was told
 //   2. asks the metadata service for the shards and the names of the collections; what changes later gets a later time
 //   3. asks all these shards for their changes up to that time; each promises that no others will follow
 //   4. merges the answers (change_merge.h)
-// While there is no event, it repeats this after a pause.
+// While there is no event, it waits to be told of a change (change_watch.h). Servers of older versions tell nothing, so with
+// them it repeats these steps after a pause.
 #pragma once
 
 #include <atomic>
@@ -18,18 +19,14 @@
 #include "common/machine_cores.h"
 #include "common/timer.h"
 #include "frames/call.h"
+#include "proxy/changes/change_watch.h"
 #include "terrane/v1/changes.pb.h"
 
 namespace grpc {
 class Service;
 }
-namespace terrane::rpc {
-class LeaderClient;
-}
 
 namespace terrane::proxy {
-
-class ShardLinks;
 
 // Thread-safe.
 class ChangeStreams {
@@ -52,15 +49,22 @@ class ChangeStreams {
   std::unique_ptr<grpc::Service> MakeService();
 
   // Calls that wait for events answer soon, now and later.
-  void Interrupt() { interrupted_ = true; }
+  void Interrupt() {
+    interrupted_ = true;
+    watch_.Interrupt();
+  }
   // Blocks until no call runs. Stop the timer before.
-  void Stop() { workers_.Stop(); }
+  void Stop() {
+    watch_.Stop();
+    workers_.Stop();
+  }
 
  private:
   class Reading;
 
   const Parts parts_;
   std::atomic<bool> interrupted_{false};
+  ChangeWatch watch_{parts_.metadata, parts_.links, parts_.hybrid, parts_.timer};
   Executor workers_{"changes", ThreadsForBackground()};  // they wait for the metadata service and the shards
 };
 

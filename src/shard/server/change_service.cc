@@ -31,6 +31,7 @@ absl::Status AwaitLog(Start start) {
 absl::Status CloseTime(const Core& core, uint64_t time) {
   TERRANE_ASSIGN_OR_RETURN(const Term term, core.proposer->ServingTerm());
   TERRANE_RETURN_IF_ERROR(core.proposer->CheckKnows(kTransactionsLevel, "change streams"));
+  if (time <= core.applier->recent_changes().applied_time()) return absl::OkStatus();
   TERRANE_RETURN_IF_ERROR(core.proposer->ReadTime(time).status());
   TimeReservation& reservation = core.transactions->reservation();
   while (!reservation.Covers(term, time))
@@ -51,6 +52,22 @@ bool MayCountInPage(const v1::ShardChangesRequest* request, const Prepared& prep
   return prepared.time() <= request->until() && std::any_of(parts.begin(), parts.end(), is_wanted);
 }
 
+RecentChanges::Times WatchedIn(const v1::WatchChangesRequest& request) {
+  RecentChanges::Times after;
+  for (const auto& watched : request.collections()) after[watched.collection_id()] = watched.after();
+  return after;
+}
+
+absl::Status Report(const absl::StatusOr<RecentChanges::Times>& changed, v1::WatchChangesResponse* response) {
+  if (!changed.ok()) return changed.status();
+  for (const auto& [collection, time] : *changed) {
+    v1::WatchChangesResponse::Changed& one = *response->add_changed();
+    one.set_collection_id(collection);
+    one.set_time(time);
+  }
+  return absl::OkStatus();
+}
+
 class ShardChangeService final : public v1::ShardChanges::CallbackService {
  public:
   ShardChangeService(const Core* core, Executor* workers) : core_(*core), workers_(workers) {}
@@ -68,6 +85,22 @@ class ShardChangeService final : public v1::ShardChanges::CallbackService {
       };
       // Also when a stream opens: a backup then copies the documents, which must have all changes up to this time.
       if (!core_.transactions->AwaitUnlocked(std::bind_front(&MayCountInPage, request), later)) read();
+    });
+  }
+
+  grpc::ServerUnaryReactor* Watch(grpc::CallbackServerContext* context, const v1::WatchChangesRequest* request,
+                                  v1::WatchChangesResponse* response) override {
+    RecentChanges* const recent = &core_.applier->recent_changes();
+    if (request->until() != 0) {
+      return rpc::RunBlocking(context, workers_, [=, this](const rpc::Call&) -> absl::Status {
+        TERRANE_RETURN_IF_ERROR(CloseTime(core_, request->until()));
+        return Report(recent->ChangedAfter(WatchedIn(*request)), response);
+      });
+    }
+    return rpc::RunUnary(context, nullptr, [=](const rpc::Call& call, const rpc::Done& done) {
+      recent->Await(
+          request->caller(), WatchedIn(*request), [&call] { return call.cancelled(); },
+          [response, done](const absl::StatusOr<RecentChanges::Times>& changed) { done(Report(changed, response)); });
     });
   }
 

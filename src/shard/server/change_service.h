@@ -1,4 +1,5 @@
-// The service ShardChanges: gives proxies the changes up to a time, and promises that no others will follow.
+// The service ShardChanges: gives proxies the changes up to a time, and promises that no others will follow. It also tells
+// them when a collection changes.
 #pragma once
 
 #include <memory>

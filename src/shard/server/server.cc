@@ -164,6 +164,7 @@ class ShardServerImpl final : public ShardServer {
         {[this] { return Listen(); },
          [this] {
            if (server_) refuse_ = std::thread([this] { server_->Shutdown(kGrace); });
+           host_->core().applier->recent_changes().Stop();
            if (exports_) exports_->Stop();
            files_->Stop();  // the builder may wait for a file that no peer sends
            if (indexes_) indexes_->Stop();

@@ -39,6 +39,7 @@ absl::Status Applier::Load() {
   saved_hybrid_time_ = hybrid_time_;
   hybrid_->ObserveOwn(hybrid_time_);
   history_.Reset(hybrid_time_);
+  recent_changes_.Forget(hybrid_time_);
   ownership_.TakeChanges();
   TERRANE_ASSIGN_OR_RETURN(indexes_, Indexes::Load(*view, ownership_));
   indexes_.SetFeatureLevel(level);
@@ -82,6 +83,7 @@ absl::Status Applier::Apply(std::span<const CommittedEntry> batch, std::span<App
     done += count;
   }
   TERRANE_RETURN_IF_ERROR(Commit(batch.back().position));
+  recent_changes_.Publish(entry_time_);
   ScheduleDrops();
   history_.Expire(entry_time_);
   const Position keep = TrimPosition();
@@ -137,6 +139,9 @@ absl::Status Applier::ApplyInTurn(Position position, EntryEffects* effects, Appl
     TERRANE_RETURN_IF_ERROR(ApplyIngest(position, entry, result));
     return Commit(position);
   }
+  if (entry.has_write()) recent_changes_.Note(entry.write().collection_id(), entry_time_);
+  for (const v1::WriteEntry& part : entry.has_prepare() ? entry.prepare().parts() : entry.transaction().parts())
+    recent_changes_.Note(part.collection_id(), entry_time_);
   TERRANE_RETURN_IF_ERROR(ApplyEntry(position, effects, result));
   return batch_->SizeBytes() > options_.max_batch_bytes ? Commit(position) : absl::OkStatus();
 }

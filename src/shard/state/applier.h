@@ -40,6 +40,7 @@
 #include "shard/state/locks.h"
 #include "shard/state/obstacles.h"
 #include "shard/state/pending_segments.h"
+#include "shard/state/recent_changes.h"
 #include "storage/store.h"
 #include "terrane/v1/shard_log.pb.h"
 
@@ -88,6 +89,7 @@ class Applier : public replication::StateMachine {
   const History& history() const { return history_; }
   History& history() { return history_; }
   Locks& locks() { return locks_; }
+  RecentChanges& recent_changes() { return recent_changes_; }
   const std::string& shard() const { return options_.shard; }
   // The feature level to which the log was raised. No entry above it may be proposed.
   uint32_t feature_level() const { return feature_level_.load(std::memory_order_relaxed); }
@@ -223,6 +225,7 @@ class Applier : public replication::StateMachine {
   std::atomic<uint32_t> store_format_{1};
   History history_{options_.history_bytes, options_.want_history};
   Locks locks_;
+  RecentChanges recent_changes_;
   PendingSegments pending_segments_{store_};
   KeptViews kept_views_;
 

@@ -65,6 +65,7 @@ absl::Status Applier::ApplyResolve(Position position, EntryEffects* effects) {
   *oplog.mutable_parts() = prepared->entry().parts();
   std::vector<ChangeEffect> all;
   for (v1::WriteEntry& part : *oplog.mutable_parts()) {
+    recent_changes_.Note(part.collection_id(), std::max(entry_time_, oplog.commit_time()));
     const auto is_dropped = [&](const v1::Change& change) {
       return ownership_.At(CopyId(part.copy_id()), change.shard_key()) == nullptr;
     };
