@@ -28,16 +28,17 @@ from section_cpu import cpu, ranges, replicas  # noqa: E402
 from section_disk import disk  # noqa: E402
 from section_expiry import expiry  # noqa: E402
 from section_failover import failover  # noqa: E402
-from section_idle import idle, streams  # noqa: E402
+from section_idle import idle  # noqa: E402
 from section_large import large  # noqa: E402
 from section_memory import memory  # noqa: E402
 from section_move import LARGEST_MB, move  # noqa: E402
 from section_scans import scans  # noqa: E402
+from section_streams import streams  # noqa: E402
 from section_written import written  # noqa: E402
 
-WITH_BARS = (scans, disk, failover, copies, large, memory, move, cpu, replicas, written, expiry)
-WITHOUT_BARS = (ranges, idle, streams)
-ONLY_TERRANE = (copies, large, memory, replicas, expiry, streams)
+WITH_BARS = (scans, disk, failover, copies, large, memory, move, cpu, replicas, written, expiry, streams)
+WITHOUT_BARS = (ranges, idle)
+ONLY_TERRANE = (copies, large, memory, replicas, expiry)
 SECTIONS = {section.__name__: section for section in WITH_BARS + WITHOUT_BARS}
 
 

@@ -1,9 +1,8 @@
-"""The sections about clients that wait: `idle` and `streams`."""
+"""The section `idle`, about clients that wait."""
 import contextlib
 import resource
 import socket
 import struct
-import time
 from collections.abc import Iterator
 
 import bson
@@ -11,23 +10,14 @@ import pymongo
 from database import Database, Layout
 from mongodb_servers import ServerError
 from options import Options
-from process import Process
-from repetition import repeating
 from report import Report
+from section_streams import PERCENT, idle_streams, percents
 from sides import on_both
-from terrane_database import Terrane
 
 CONNECTIONS = 5000
 CONNECTIONS_AT_ONCE = 50
 OP_MSG = 2013
 INSERTS_AT_ONCE = 20_000
-PERCENT = "% of a core"
-
-
-def _percents(processes: list[Process], seconds: float) -> list[float]:
-    before, began = [process.cpu_us() for process in processes], time.monotonic()
-    time.sleep(seconds)
-    return [(process.cpu_us() - us) / (time.monotonic() - began) / 1e4 for process, us in zip(processes, before)]
 
 
 @contextlib.contextmanager
@@ -42,16 +32,6 @@ def _idle_connections(address: tuple[str, int]) -> Iterator[None]:
             if not all(connection.recv(4096) for connection in batch):
                 raise ServerError("the server closed a connection")
         yield
-
-
-@contextlib.contextmanager
-def _idle_streams(side: Database, count: int) -> Iterator[None]:
-    orders = side.connect(side.uri, maxPoolSize=count + 1).shop.orders
-    with contextlib.ExitStack() as stack:
-        opened = [stack.enter_context(orders.watch()) for _ in range(count)]
-        with repeating([stream.try_next for stream in opened]):
-            time.sleep(1)  # the threads connect
-            yield
 
 
 def _outlived_inserts(side: Database, most: int) -> tuple[int, str]:
@@ -72,7 +52,7 @@ def idle(options: Options, report: Report) -> None:
     """5,000 idle connections, 200 idle change streams, and an open transaction beside writes to another collection."""
     def work(side: Database) -> None:
         def busy(name: str) -> None:
-            report.versus(side, name, _percents([node], options.seconds or 3)[0], PERCENT)
+            report.versus(side, name, percents([node], options.seconds or 3)[0], PERCENT)
 
         node = side.replicas[0]
         side.orders.add(1000)
@@ -83,7 +63,7 @@ def idle(options: Options, report: Report) -> None:
             grown = max(node.status("VmRSS") - before, 0)
             report.versus(side, "memory for a connection", grown / CONNECTIONS, "KiB", f"{node.status('Threads')} threads")
             busy(f"{CONNECTIONS:,} idle connections")
-        with _idle_streams(side, 200):
+        with idle_streams(side, ["orders"] * 200):
             busy("200 idle change streams")
         inserts, end = _outlived_inserts(side, options.orders or 260_000)
         report.figure(side, "a transaction outlives", inserts, "inserts elsewhere", end)
@@ -91,18 +71,3 @@ def idle(options: Options, report: Report) -> None:
     most_files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
     on_both(options, Layout(tickets=options.tickets), work)
-
-
-def streams(options: Options, report: Report) -> None:
-    """What 20 idle change streams on an unsharded collection cost each of four shards. Only Terrane."""
-    def busy(name: str) -> None:
-        percents = zip(terrane.processes, _percents(terrane.processes, options.seconds or 5))
-        report.note(terrane, f"{name}, {PERCENT}: " + ", ".join(f"{process.directory.name} {used:.1f}" for process, used in percents))
-
-    with Terrane(options, Layout(shards=4)) as terrane:
-        terrane.client.admin.command("shardCollection", "other.spread", key={"_id": "hashed"})
-        terrane.orders.add(1000)
-        terrane.settle()
-        busy("no streams")
-        with _idle_streams(terrane, 20):
-            busy("20 streams")
