@@ -78,7 +78,7 @@ def are_told_of_changes_also_by_new_leaders(site: Site) -> None:
     orders = _on(cluster, "s1", "orders")
     with orders.watch(max_await_time_ms=LONG_WAIT_MS) as stream, concurrent.futures.ThreadPoolExecutor(1) as threads:
         def delay() -> float:
-            event = threads.submit(next, stream)
+            event = threads.submit(stream.next)
             written = orders.insert_one({}).inserted_id
             began = time.monotonic()
             assert event.result()["documentKey"]["_id"] == written
