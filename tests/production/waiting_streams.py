@@ -31,6 +31,7 @@ def _await_progress(stream: Any, seconds: int = 1) -> None:
 
 def need_only_their_shards(site: Site) -> None:
     cluster = Cluster(site, "--shards", "2", "--replicas", "1", secured=False)
+    cluster.run("balancer", "off")  # it would bring the two collections together
     orders, _ = _on(cluster, "s1", "orders"), _on(cluster, "s2", "other")
     with orders.watch(max_await_time_ms=50) as stream:
         _await_progress(stream, 2)  # past the last changes of the catalog
