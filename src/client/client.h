@@ -188,6 +188,7 @@ class Transaction;  // client/transaction.h
 struct TransactionOptions {
   std::chrono::milliseconds patience{120'000};  // no attempt begins later than this
   CallOptions call{};                           // `deadline` and `cancelled`, for each statement and for the commit
+  bool locks = false;                           // other writers cannot change what the transaction has written
 };
 
 // The documents of a find, one after the other. Not thread-safe. A broken stream is resumed after the last document.

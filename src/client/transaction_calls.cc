@@ -13,7 +13,8 @@ using TransactionsStub = v1::Transactions::StubInterface;
 // If the client turns to another proxy, that one does not know the transaction and answers kAborted.
 class TransactionCalls::AtProxy final : public Transaction {
  public:
-  AtProxy(TransactionCalls* calls, CallOptions options) : calls_(*calls), options_(std::move(options)) {
+  AtProxy(TransactionCalls* calls, CallOptions options, bool locks = false)
+      : calls_(*calls), options_(std::move(options)), locks_(locks) {
     std::lock_guard lock(calls_.mutex_);
     if (calls_.idle_.empty()) calls_.idle_.emplace_back().set_session(RandomId());
     id_ = std::move(calls_.idle_.back());
@@ -39,6 +40,7 @@ class TransactionCalls::AtProxy final : public Transaction {
     if (attempt_.ending) return FailedPrecondition("the commit of the transaction has begun");
     *request.mutable_transaction() = id_;
     request.set_index(attempt_.statements++);
+    if (locks_) request.set_locks(true);
     auto response = calls_.caller_.Call<v1::Transactions>(&TransactionsStub::Run, request, options_, Repeat::kNever);
     if (response.ok()) {
       attempt_.token = response->recovery_token();
@@ -89,6 +91,7 @@ class TransactionCalls::AtProxy final : public Transaction {
 
   TransactionCalls& calls_;
   const CallOptions options_;
+  const bool locks_;
   v1::RetryId id_;
   Progress attempt_;
 };
@@ -101,7 +104,7 @@ absl::Status TransactionCalls::Run(const std::function<absl::Status(Transaction&
                                    const TransactionOptions& options) {
   constexpr int kAttemptsWithoutPause = 3;  // after a conflict, the next attempt waits for its claims on the shard
   const MonotonicTime deadline = Clock::System()->Now() + rpc::BoundedWait(options.patience);
-  AtProxy transaction(this, options.call);
+  AtProxy transaction(this, options.call, options.locks);
   rpc::Backoff backoff;
   const auto pause = [&] {
     const auto length = backoff.Next(Clock::System()->Now(), deadline);

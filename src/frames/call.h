@@ -68,6 +68,12 @@ class Call {
   // Notes that the request was sent again or held. The client learns how often.
   void NoteResent() const { resent_.fetch_add(1, std::memory_order_relaxed); }
   int64_t resent() const { return resent_.load(std::memory_order_relaxed); }
+  // The hybrid time of the call's latest write. 0: it has written nothing, or no shard has said when.
+  void NoteWriteTime(uint64_t time) const {
+    uint64_t known = write_time_.load();
+    while (known < time && !write_time_.compare_exchange_weak(known, time)) continue;
+  }
+  uint64_t write_time() const { return write_time_.load(); }
   // What shards have read for the call.
   void AddWork(SearchWork work) const {
     std::lock_guard lock(work_mutex_);
@@ -124,6 +130,7 @@ class Call {
   const std::optional<std::chrono::milliseconds> step_timeout_;
   std::atomic<bool> cancelled_{false};
   mutable std::atomic<int64_t> resent_{0};
+  mutable std::atomic<uint64_t> write_time_{0};
   mutable std::mutex work_mutex_;
   mutable SearchWork work_;
   mutable std::shared_ptr<Attachment> attachment_;

@@ -34,6 +34,7 @@ class ShardFindAndModifyRequest;
 class ShardFindFirstRequest;
 class ShardGetRequest;
 class ShardInsertRequest;
+class ShardLocksRequest;
 class ShardModifyManyRequest;
 class ShardModifyRequest;
 class ShardModifyUnshardedRequest;
@@ -41,6 +42,7 @@ class ShardPrepareRequest;
 class ShardResolveRequest;
 class ShardScanRequest;
 class ShardSortedRequest;
+class ShardTimeRequest;
 class ShardWriteRequest;
 class StatementRequest;
 class UpdateManyRequest;
@@ -90,6 +92,10 @@ template <>
 inline constexpr uint16_t kMethodOf<v1::ShardResolveRequest> = 17;
 template <>
 inline constexpr uint16_t kMethodOf<v1::ShardWriteRequest> = 18;
+template <>
+inline constexpr uint16_t kMethodOf<v1::ShardLocksRequest> = 19;
+template <>
+inline constexpr uint16_t kMethodOf<v1::ShardTimeRequest> = 20;
 template <>
 inline constexpr uint16_t kMethodOf<v1::FindOneRequest> = 32;
 template <>

@@ -20,12 +20,11 @@ inline uint64_t HybridTimeOf(std::optional<ValueView> value) {
          std::min<uint64_t>(value->AsTimestamp() & UINT32_MAX, kHybridSecond - 1);
 }
 
-inline void AppendClusterTime(uint64_t time, Builder* reply) {
+inline void AppendClusterTime(uint64_t time, uint64_t of_operation, Builder* reply) {
   static const std::string unsigned_time =
       Object("hash", Value::Binary(std::string(20, '\0'), 0)).Append("keyId", int64_t{0}).Finish();
-  const Value timestamp = TimestampOf(time);
-  reply->Append("$clusterTime", Object("clusterTime", timestamp).AppendDocument("signature", unsigned_time));
-  reply->Append("operationTime", timestamp);
+  reply->Append("$clusterTime", Object("clusterTime", TimestampOf(time)).AppendDocument("signature", unsigned_time));
+  reply->Append("operationTime", TimestampOf(of_operation));
 }
 
 }  // namespace terrane::mongo

@@ -189,6 +189,7 @@ absl::Status Command::ReadCommonOptions() {
   if (arguments.status().ok()) TERRANE_RETURN_IF_ERROR(ReadTransaction());
   TERRANE_RETURN_IF_ERROR(
       ReadOptionsOf(arguments.Document("$readPreference"), arguments.Document("readConcern"), &read));
+  if (read.after_time() != 0) read.set_after_time(std::min(read.after_time(), shared.proxy.hybrid_clock->Latest()));
   const absl::StatusOr<v1::Durability> asked =
       DurabilityOf(arguments.Document("writeConcern"), transaction_id.has_value());
   if (!asked.ok() && CodeOf(asked.status()) == Code::kUnsatisfiableWriteConcern) {
@@ -284,7 +285,11 @@ std::string Command::Answer(absl::Status status) {
     if (!labels && fitting.size() > 0) labels = fitting.Finish();
   }
   if (labels) reply.AppendArray("errorLabels", *labels);
-  if (arguments.Any("lsid")) AppendClusterTime(std::max<uint64_t>(shared.proxy.hybrid_clock->Latest(), 1), &reply);
+  if (arguments.Any("lsid")) {
+    const uint64_t written = call_->write_time();
+    const uint64_t latest = std::max<uint64_t>({shared.proxy.hybrid_clock->Latest(), written, 1});
+    AppendClusterTime(latest, written != 0 ? written : latest, &reply);
+  }
   return reply.Finish();
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "mongo/arguments.h"
+#include "mongo/cluster_time.h"
 
 namespace terrane::mongo {
 
@@ -29,8 +30,11 @@ absl::Status ReadOptionsOf(std::string_view preference, std::string_view concern
     return Error(Code::kTypeMismatch, "readConcern.atClusterTime must be a timestamp");
   if (at && level != "snapshot")
     return Error(Code::kInvalidOptions, "readConcern.atClusterTime needs the level snapshot");
-  // A linearizable read sees every acknowledged write, whatever its time.
-  if (level == "linearizable" || of_concern.Any("afterClusterTime")) return absl::OkStatus();
+  if (const std::optional<ValueView> after = of_concern.Any("afterClusterTime"); after || level == "linearizable") {
+    read->set_whole_commits(true);
+    read->set_after_time(HybridTimeOf(after));
+    return absl::OkStatus();
+  }
   if (any_replica) {
     const int64_t seconds = of_preference.Any("maxStalenessSeconds").value_or(ValueView()).ToInt64().value_or(0);
     read->set_mode(v1::FOLLOWER);

@@ -24,7 +24,7 @@ Task Find(Command& command) {
   find.set_filter(FilterWithErrors(command, collation.InFilter(variables.InFilter(arguments.Document("filter")))));
   find.set_projection(variables.InProjection(arguments.Document("projection")));
   ReadFindOptions(arguments, &find);
-  if (command.read.mode() != v1::LINEARIZABLE) *find.mutable_read() = command.read;
+  if (command.read.mode() != v1::LINEARIZABLE || command.read.whole_commits()) *find.mutable_read() = command.read;
   CursorOptions options;
   options.single_batch = arguments.Flag("singleBatch");
   options.batch_size =

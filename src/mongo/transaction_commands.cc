@@ -23,7 +23,8 @@ absl::Status WithCommittedCode(absl::Status status) {
 
 Task RunInTransaction(Command& command, const std::function<Task()>& statement) {
   proxy::Transactions& transactions = *command.shared.proxy.transactions;
-  const auto found = command.starts_transaction ? transactions.Begin(*command.transaction_id, /*with_intents=*/true)
+  const v1::Locking locking = command.FollowsMongoDb() ? v1::LOCKS_FULLY : v1::LOCKS_BRIEFLY;
+  const auto found = command.starts_transaction ? transactions.Begin(*command.transaction_id, locking)
                                                 : transactions.Find(*command.transaction_id);
   if (!found.ok())
     co_return command.starts_transaction ? WithCode(found.status(), Code::kConflictingOperationInProgress)
@@ -65,9 +66,8 @@ Task CommitTransaction(Command& command) {
 
 Task AbortTransaction(Command& command) {
   TERRANE_CO_RETURN_IF_ERROR(ReadEndOfTransaction(command));
-  const absl::Status status = co_await UntilDone([&](frames::Done done) {
-    command.shared.proxy.transactions->Abort(command.call(), *command.transaction_id, std::move(done));
-  });
+  const absl::Status status = co_await UntilDone(
+      [&](frames::Done done) { command.shared.proxy.transactions->Abort(*command.transaction_id, std::move(done)); });
   command.shared.cursors.KillOfTransaction(command.session);
   co_return WithCommittedCode(status);
 }

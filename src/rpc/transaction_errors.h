@@ -36,6 +36,14 @@ inline absl::Status DocumentLocked() {
       v1::ErrorDetail::DOCUMENT_LOCKED);
 }
 
+// `lock` names the document or the unique value for its shard.
+inline absl::Status LockedByOpenTransaction(uint64_t lock) {
+  v1::ErrorDetail detail;
+  detail.set_reason(v1::ErrorDetail::DOCUMENT_LOCKED);
+  detail.set_claim(lock);
+  return WithDetail(Unavailable("an open transaction has locked the document, or one of its unique values"), detail);
+}
+
 inline absl::Status ChunkMoving() {
   return WithReason(Unavailable("a chunk of the transaction is moving"), v1::ErrorDetail::CHUNK_MOVING);
 }

@@ -5,11 +5,13 @@
 #include <functional>
 #include <memory>
 #include <span>
+#include <string>
 
 #include "absl/status/statusor.h"
 #include "common/clock.h"
 #include "ownership/ownership.h"
 #include "storage/store.h"
+#include "terrane/v1/shard.pb.h"
 #include "terrane/v1/shard_log.pb.h"
 #include "transfer/pacer.h"
 #include "transfer/peer_replicas.h"
@@ -28,6 +30,10 @@ struct ImportHost {
   // Takes over the source's hybrid time before an entry is proposed that depends on it (Proposer::TakeOverTime). Does
   // not block.
   std::function<absl::Status(uint64_t time)> take_over_time;
+  // Takes over the locks that open transactions have at the source (WriteLocks::TakeOver). Does not block. Null: the shard
+  // has no transactions.
+  std::function<void(CopyId, const terrane::v1::HandedLocks*)> take_over_locks;
+  std::string shard;  // this one's name, which the source passes on to the holders of those locks
   Clock* clock = Clock::System();
   // For hosts without threads, such as the simulator: waits until `ready` returns true or the time is over, and returns
   // what `ready` says. Null: the calling thread blocks.

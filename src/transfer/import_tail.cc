@@ -44,6 +44,7 @@ absl::Status ImportTail::Read(std::chrono::milliseconds wait, Position up_to, Pu
   request.set_wait_ms(static_cast<int32_t>(wait.count()));
   request.set_up_to(up_to.value());
   request.set_with_digest(purpose == Purpose::kCompare);
+  request.set_reader(host_->shard);
   absl::StatusOr<v1::OplogBatch> answer = purpose == Purpose::kComplete
                                               ? source_->ReadOplogOfLeader(request)
                                               : source_->ReadOplog(request, /*interruptible=*/purpose != Purpose::kTo);
@@ -66,6 +67,7 @@ absl::Status ImportTail::Read(std::chrono::milliseconds wait, Position up_to, Pu
       fence_time_ = entry.entry().hybrid_time();
     }
   }
+  TakeOverLocks(batch);
   const int before = pending_.changes_size();
   TERRANE_RETURN_IF_ERROR(TakeNeededChanges(*import_, &batch, &pending_));
   for (int i = before; i < pending_.changes_size(); ++i) pending_bytes_ += pending_.changes(i).ByteSizeLong();
@@ -158,16 +160,35 @@ absl::Status ImportTail::To(Position position) {
   return cursor_ < position ? Apply() : absl::OkStatus();
 }
 
-absl::Status ImportTail::LearnFenceTime(Position fence) {
-  if (fence_position_ == fence) return absl::OkStatus();
-  // An earlier ImportTail has read the fence, perhaps before a restart.
+absl::StatusOr<v1::OplogBatch> ImportTail::ReadFence(Position fence) {
   v1::ReadOplogRequest request;
   *request.mutable_move() = ToProto(move_);
   request.set_copy_id(import_->source_copy.value());
   *request.mutable_range() = ToProto(range_);
   request.set_after(fence.value() - 1);
   request.set_up_to(fence.value());
-  TERRANE_ASSIGN_OR_RETURN(const v1::OplogBatch batch, source_->ReadOplogOfLeader(request));
+  request.set_reader(host_->shard);
+  TERRANE_ASSIGN_OR_RETURN(v1::OplogBatch batch, source_->ReadOplogOfLeader(request));
+  TakeOverLocks(batch);
+  return batch;
+}
+
+void ImportTail::TakeOverLocks(const v1::OplogBatch& batch) {
+  if (!host_->take_over_locks || !batch.has_locks() || batch.entries().empty()) return;
+  host_->take_over_locks(copy_, &batch.locks());
+  fence_of_locks_ = Position(batch.entries().rbegin()->position());
+}
+
+void ImportTail::LearnLocks(Position fence) {
+  if (!host_->take_over_locks) return;
+  if (fence_of_locks_ != fence) ReadFence(fence).IgnoreError();  // a follower may have sent the fence
+  if (fence_of_locks_ != fence) host_->take_over_locks(copy_, nullptr);
+}
+
+absl::Status ImportTail::LearnFenceTime(Position fence) {
+  if (fence_position_ == fence) return absl::OkStatus();
+  // An earlier ImportTail has read the fence, perhaps before a restart.
+  TERRANE_ASSIGN_OR_RETURN(const v1::OplogBatch batch, ReadFence(fence));
   if (batch.entries_size() != 1 || !batch.entries(0).entry().has_fence()) {
     return FailedPrecondition("entry ", fence.value(), " of the source is not the fence of this chunk");
   }
@@ -197,6 +218,7 @@ absl::StatusOr<EntryResult> ImportTail::Complete(const v1::CompleteStep& step) {
     }
   }
   TERRANE_RETURN_IF_ERROR(LearnFenceTime(fence));
+  LearnLocks(fence);
   // No write of the source to this chunk is later than its fence.
   TERRANE_RETURN_IF_ERROR(host_->take_over_time(fence_time_));
   std::optional<PendingEntry> rest;

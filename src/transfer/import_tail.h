@@ -57,6 +57,10 @@ class ImportTail {
   terrane::v1::ShardEntry TakeBatch();
   absl::Status Apply();
   absl::Status LearnFenceTime(Position fence);
+  // Asks the source's leader for the fence alone.
+  absl::StatusOr<terrane::v1::OplogBatch> ReadFence(Position fence);
+  void TakeOverLocks(const terrane::v1::OplogBatch& batch);
+  void LearnLocks(Position fence);
 
   const ImportHost* const host_;
   ImportSource* const source_;
@@ -75,6 +79,7 @@ class ImportTail {
   TailPace pace_;
   Position fence_position_;  // position of the last fence that was read; its hybrid time follows
   uint64_t fence_time_ = 0;
+  Position fence_of_locks_;  // the last one that has brought the locks
   TailSpeed speed_;
 };
 

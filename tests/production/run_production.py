@@ -7,6 +7,7 @@ PACKAGES is the directory that tests/drivers/install.sh has filled. The test wor
 instance to look at the screenshots of the console. TEST_DOCUMENTS in the environment sets the size of the backup.
 """
 import contextlib
+import faulthandler
 import os
 import signal
 import sys
@@ -19,6 +20,7 @@ import archives
 import backups
 import blocked_queries
 import bulk_writes
+import causal_order
 import certificates
 import clocks
 import closed_database
@@ -69,6 +71,7 @@ import server_timestamps
 import split_events
 import streams
 import text_and_geo
+import transaction_locks
 import unequal_replicas
 import upgraded_writes
 import waiting_streams
@@ -100,6 +103,14 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "LargeDocumentsKeepEachVersionThroughMovesAndKills": large_documents.keep_each_version_through_moves_and_kills,
     "OrderedInsertsStopAtTheFirstError": ordered_inserts.stop_at_the_first_error,
     "OrderedInsertsHaveTheirEventsInOrder": ordered_inserts.have_their_events_in_order,
+    "LocksStopOtherWriters": transaction_locks.stop_other_writers,
+    "LocksOutlastMovesAndFailovers": transaction_locks.outlast_moves_and_failovers,
+    "LocksChargeEachInvoiceOnceWhileItMoves": transaction_locks.charge_each_invoice_once_while_it_moves,
+    "LocksEndWithTheirProxyOrSession": transaction_locks.end_with_their_proxy_or_session,
+    "LocksStopNoPlainWriteInAnUpgradedCluster": transaction_locks.stop_no_plain_write_in_an_upgraded_cluster,
+    "CausalTransactionsSeeWritesOfFasterClocks": causal_order.transactions_see_writes_of_faster_clocks,
+    "CausalReadsSeeNoHalfCommit": causal_order.reads_see_no_half_commit,
+    "CausalOperationTimeJoinsReadsAndStreams": causal_order.operation_time_joins_reads_and_streams,
     "WaitingStreamsNeedOnlyTheirShards": waiting_streams.need_only_their_shards,
     "WaitingStreamsFollowACollectionToOtherShards": waiting_streams.follow_a_collection_to_other_shards,
     "WaitingStreamsAreToldOfChangesAlsoByNewLeaders": waiting_streams.are_told_of_changes_also_by_new_leaders,
@@ -257,6 +268,7 @@ def give_up(*_: object) -> None:
 
 
 def main() -> None:
+    faulthandler.enable(sys.stdout)  # a driver's C code may crash
     signal.signal(signal.SIGALRM, give_up)
     with contextlib.ExitStack() as ends:
         if len(sys.argv) > 4:
@@ -276,3 +288,6 @@ def main() -> None:
 
 
 main()
+# Threads that close a driver may still run its C code, which is not safe while the interpreter ends.
+sys.stdout.flush()
+os._exit(0)

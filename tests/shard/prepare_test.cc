@@ -7,6 +7,7 @@
 #include "shard/jobs/collection_drop.h"
 #include "shard/jobs/reshard_steps.h"
 #include "shard/jobs/retention.h"
+#include "shard/read/causal_read.h"
 #include "shard/read/change_page.h"
 #include "shard/server/statistics.h"
 #include "shard/transaction/doubts.h"
@@ -195,6 +196,24 @@ TEST_F(PrepareTest, TheSearchOfAWriteWaitsForAPreparedDocumentThatMatches) {
   EXPECT_THAT(search(R"({"order": 8})"), ::testing::Each("0"));
   Resolve(1, time + 1);
   EXPECT_THAT(search(R"({"order": 7})"), ::testing::Each("1"));
+}
+
+TEST_F(PrepareTest, ACausalReadWaitsOnlyForAPreparedChangeOfItsResult) {
+  const uint64_t time = Prepare(1).value();
+  const auto await = [this](std::string_view filter) {
+    v1::ShardScanRequest scan;
+    *scan.mutable_route() = RouteTo();
+    scan.set_filter(Json(filter));
+    scan.mutable_read()->set_after_time(Now());
+    const auto done = std::make_shared<std::promise<absl::Status>>();
+    AwaitCauses(host_->core(), CausalRead::Of(scan), [done](const absl::Status& status) { done->set_value(status); });
+    return done->get_future().get();
+  };
+  EXPECT_EQ(rpc::ReasonOf(await(R"({"n": 1})")), Reason::DOCUMENT_LOCKED);
+  EXPECT_EQ(rpc::ReasonOf(await(R"({"n": 0})")), Reason::DOCUMENT_LOCKED);
+  EXPECT_EQ(await(R"({"n": 2})"), absl::OkStatus());
+  Resolve(1, time + 1);
+  EXPECT_EQ(await(R"({"n": 1})"), absl::OkStatus());
 }
 
 TEST_F(PrepareTest, ShowsALockInTheMetricsUntilItEnds) {

@@ -138,6 +138,8 @@ ImportTask::ImportTask(ShardReplica* replica, CopyId copy, const MoveRef& move, 
                           });
   };
   host_.take_over_time = [this](uint64_t time) { return replica_.TakeOverTime(time); };
+  host_.shard = replica_.shard();
+  host_.take_over_locks = [this](CopyId to, const v1::HandedLocks* locks) { replica_.TakeOverLocks(to, locks); };
   host_.await = [this](const std::function<bool()>& ready, std::chrono::nanoseconds timeout) {
     return Await(ready, timeout);
   };

@@ -97,6 +97,9 @@ void ShardReplica::Serve(uint16_t method, const google::protobuf::MessageLite& r
   if (const auto* statement = dynamic_cast<const v1::ShardEvaluateRequest*>(&request)) {
     if (!statement->claims().empty()) world().Probe("repeated transaction claimed documents");
   }
+  if (const auto* locks = dynamic_cast<const v1::ShardLocksRequest*>(&request)) {
+    if (!locks->lost().empty()) world().Probe("a proxy brought lost locks");
+  }
   if (method == frames::kMethodOf<v1::ShardGetRequest> && HasLease()) world().Probe("read under the lease");
   simulation::Serve(*this, methods_, method, request, timeout,
                     [this, reply = std::move(reply)](const absl::StatusOr<Message>& answer) {
@@ -222,6 +225,11 @@ absl::Status ShardReplica::TakeOverTime(uint64_t time) {
   absl::Status status = host_->proposer().TakeOverTime(time);
   if (!status.ok()) world().Probe("the source's clock was too far ahead");
   return status;
+}
+
+void ShardReplica::TakeOverLocks(CopyId copy, const v1::HandedLocks* locks) {
+  if (locks != nullptr && !locks->holders().empty()) world().Probe("a new owner took over locks");
+  host_->core().transactions->write_locks().TakeOver(copy, locks);
 }
 
 void ShardReplica::ReadIndex(std::function<void(absl::Status)> done) {

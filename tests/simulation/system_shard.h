@@ -66,6 +66,7 @@ class ShardReplica final : public RaftReplica {
   void ProposeEntry(v1::ShardEntry entry, std::function<void(absl::StatusOr<shard::EntryResult>)> done);
   // Proposer::TakeOverTime.
   absl::Status TakeOverTime(uint64_t time);
+  void TakeOverLocks(CopyId copy, const v1::HandedLocks* locks);
   void ReadIndex(std::function<void(absl::Status)> done) override;
   // What is wrong with the entries of the chunk's complete indexes; empty: nothing. (system_shard_indexes.cc)
   std::string CompareIndexes(const shard::OwnedChunk& chunk);

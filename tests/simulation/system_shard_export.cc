@@ -5,6 +5,7 @@
 #include "ownership/convert.h"
 #include "ownership/state_records.h"
 #include "rpc/status.h"
+#include "shard/transaction/transaction_path.h"
 #include "simulation/system.h"
 #include "simulation/system_shard.h"
 #include "transfer/export_reader.h"
@@ -94,6 +95,7 @@ void ShardReplica::ReadOplogUntil(const v1::ReadOplogRequest& request, Time end,
          const absl::Status status = shard::ExportOplog(
              *picture->view, request, kOplogScanBytes, [] { return false; }, &batch);
          if (!status.ok()) return reply(status);
+         host_->core().transactions->HandOverLocks(request, &batch);
          const bool enough = batch.entries_size() > 0 || (request.up_to() != 0 && batch.up_to() >= request.up_to()) ||
                              batch.up_to() < batch.applied();
          if (enough || world().now() >= end) return reply(std::move(batch));

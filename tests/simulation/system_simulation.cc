@@ -113,6 +113,8 @@ const std::vector<std::string>& Probes::Names() {
       "accounts summed in a transaction",
       "write conflict",
       "repeated transaction claimed documents",
+      "a new owner took over locks",
+      "a proxy brought lost locks",
       "snapshot unavailable",
       "snapshot too far ahead of a shard's clock",
       "no such transaction",

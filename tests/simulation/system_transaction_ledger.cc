@@ -1,6 +1,7 @@
 #include "simulation/system_transaction_ledger.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "simulation/system_documents.h"
@@ -180,11 +181,20 @@ TransactionLedger::Moment TransactionLedger::SnapshotOf(const TransactionRecord&
 
 void TransactionLedger::CheckFresh(const TransactionRecord& record, Moment moment) {
   if (record.statements.empty()) return;
+  std::set<std::string> names;
   const Statement& first = record.statements.front();
-  if (first.kind != Kind::kGet && !first.writes()) return;
-  for (const auto& [written, version] : versions_[first.name]) {
-    if (written <= moment || records_.at(version.writer).ended >= record.began) continue;
-    Fail(record, StrCat("misses ", version.writer, " in ", first.name, ", which was acknowledged before it began"));
+  if (first.kind == Kind::kGet || first.writes()) names.insert(first.name);
+  // Only a transaction tells its time, and keeps it for all that it reads.
+  for (const Statement& statement : record.statements) {
+    if (record.snapshot == 0) break;
+    if (statement.writes()) names.insert(statement.name);
+    for (const auto& [name, content] : statement.seen) names.insert(name);
+  }
+  for (const std::string& name : names) {
+    for (const auto& [written, version] : versions_[name]) {
+      if (written <= moment || records_.at(version.writer).ended >= record.began) continue;
+      Fail(record, StrCat("misses ", version.writer, " in ", name, ", which was acknowledged before it began"));
+    }
   }
 }
 

@@ -93,6 +93,7 @@ class TransactionClient {
       if (statement.kind == Statement::Kind::kAppend) statement.value = static_cast<int64_t>(++system_.next_value);
     }
     const Run run{current_, proxy};
+    locks_ = world_.Chance(400);
     if (plan_.form == Form::kTransaction) return RunStatement(run);
     if (!plan_.statements.front().writes()) return ReadPlainly(run);
     current_->statements = plan_.statements;
@@ -109,6 +110,7 @@ class TransactionClient {
     v1::StatementRequest request = statement.ToRequest();
     *request.mutable_transaction() = id_;
     request.set_index(std::ssize(before));
+    request.set_locks(locks_);
     Ask(run.proxy, request, kTimeout, [this, run, statement](const Answer& answer) mutable {
       if (!answer.ok()) return Refused(run, answer.status());
       const auto& response = static_cast<const v1::StatementResponse&>(**answer);
@@ -216,7 +218,13 @@ class TransactionClient {
 
   void Refused(const Run& run, const absl::Status& status) {
     constexpr TransactionOutcome kAborted = TransactionOutcome::kAborted;
-    if (rpc::IsUnanswered(status)) return End(run, kAborted, "statement not answered");
+    if (rpc::IsUnanswered(status)) {
+      // Its proxy may still renew its locks.
+      v1::AbortRequest request;
+      *request.mutable_transaction() = run.record->id;
+      Ask(run.proxy, request, kTimeout, [](const Answer&) {});
+      return End(run, kAborted, "statement not answered");
+    }
     switch (rpc::ReasonOf(status)) {
       case v1::ErrorDetail::WRITE_CONFLICT:
         return End(run, kAborted, "write conflict", /*repeat=*/world_.Chance(800));
@@ -244,8 +252,9 @@ class TransactionClient {
   World& world_;
   TransactionLedger& ledger_;
   const char busy_group_;
-  v1::RetryId id_;  // this field and the next: of the last transaction
+  v1::RetryId id_;  // this field and the next two: of the last transaction
   TransactionPlan plan_;
+  bool locks_ = false;
   TransactionRecord* current_ = nullptr;  // null between transactions
   bool goes_on_ = true;                   // after a transaction, with the next one
   bool went_on_ = false;                  // it has committed since the faults ended

@@ -23,6 +23,19 @@ TEST_F(SeveralShardsTest, ChangesBothShardsOrNone) {
   Run({"check"});
 }
 
+TEST_F(SeveralShardsTest, LocksWhatItWritesOnRequest) {
+  ASSERT_NO_FATAL_FAILURE(StartWithCounters());
+  const auto body = [this](client::Transaction& transaction) {
+    TERRANE_RETURN_IF_ERROR(IncrementBoth(transaction));
+    const auto other = second_->BeginTransaction().value();
+    EXPECT_EQ(rpc::ReasonOf(Increment(*other, "t.b")), v1::ErrorDetail::WRITE_CONFLICT);
+    return absl::OkStatus();
+  };
+  EXPECT_EQ(first_->RunTransaction(body, {.locks = true}), absl::OkStatus());
+  EXPECT_EQ(second_->RunTransaction(IncrementBoth), absl::OkStatus());
+  EXPECT_EQ(CounterOf(*second_, "t.b"), 2);
+}
+
 TEST_F(SeveralShardsTest, AbortsWhenTheProxyDiesBeforeTheCommit) {
   ASSERT_NO_FATAL_FAILURE(StartWithCounters());
   ASSERT_NO_FATAL_FAILURE(StopBeforeTheCommit());

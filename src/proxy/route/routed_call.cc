@@ -26,6 +26,7 @@ constexpr int kBrokenTogether = 2;
 constexpr std::chrono::milliseconds kLastMoment{50};
 
 constexpr std::chrono::seconds kTimeForAProbe(1);
+constexpr std::chrono::seconds kTimeAfterLock(10);
 
 // What the end of a read says about its replica.
 ReplicaChoice::Outcome OutcomeOfRead(const absl::Status& status, std::chrono::milliseconds max_staleness) {
@@ -65,6 +66,13 @@ void CallsInFlight::CancelAtOtherLeaders(const ShardLink* link, std::string_view
   }
 }
 
+bool CallsInFlight::BeginAbandoned() {
+  abandoned_.Begin();
+  if (!refuses_abandoned_ && !cancelled_) return true;
+  abandoned_.End();
+  return false;
+}
+
 void CallsInFlight::CancelAll() {
   cancelled_ = true;
   CancelRunning();
@@ -98,7 +106,7 @@ bool RoutedCall::IsUnwanted() {
 void RoutedCall::Evaluate(uint16_t method, const google::protobuf::MessageLite& request,
                           const routing::DocumentNames& names, google::protobuf::MessageLite* response,
                           std::function<void(absl::Status)> then) {
-  if (absl::Status over = evaluated_->Wrap(method, request, names, response); !over.ok()) return then(over);
+  if (absl::Status over = evaluated_->Wrap(route_, method, request, names, response); !over.ok()) return then(over);
   transmission_->Send(kEvaluate, evaluated_->request, &evaluated_->response, std::move(then));
 }
 
@@ -110,7 +118,7 @@ void RoutedCall::Attempt() {
   const MonotonicTime now = environment_->clock->Now();
   if (IsUnwanted()) return End(CallEnd::kAnswered, absl::CancelledError("the caller went away"));
   if (environment_->in_flight->ended()) return End(CallEnd::kAnswered, ShuttingDown());
-  if (now >= scope_.deadline) {
+  if (now >= deadline_) {
     if (last_error_.ok()) last_error_ = absl::DeadlineExceededError("the deadline is over");
     return End(CallEnd::kAnswered, last_error_);
   }
@@ -155,9 +163,8 @@ void RoutedCall::Send(MonotonicTime now) {
     own_stub_ = environment_->links->OwnConnection(endpoint_);
     if (own_stub_ == nullptr) return Pause();  // too many have one
   }
-  transmission_.emplace(
-      environment_->frames, link_, endpoint_, own_stub_.get(),
-      link_->replicated() ? std::min<MonotonicTime>(scope_.deadline, now + attempt_timeout_) : scope_.deadline);
+  transmission_.emplace(environment_->frames, link_, endpoint_, own_stub_.get(),
+                        link_->replicated() ? std::min<MonotonicTime>(deadline_, now + attempt_timeout_) : deadline_);
   environment_->in_flight->Add(&*transmission_, link_, AnyReplica() ? "" : endpoint_);
   Transmit(&*transmission_, route_,
            [self = shared_from_this()](absl::Status status) { self->Answered(std::move(status)); });
@@ -215,7 +222,10 @@ void RoutedCall::Answered(absl::Status status) {
     if (!AnyReplica()) link_->Answered(endpoint_);
     if (watch_ != nullptr) watch_->NoteWritten(route_.shard);
     const absl::StatusOr<bool> accepted = in_transaction() ? evaluated_->Accept(route_) : true;
-    if (std::lock_guard lock(caller_mutex_); !abandoned_ && scope_.caller != nullptr) scope_.caller->AddWork(Work());
+    if (std::lock_guard lock(caller_mutex_); !abandoned_ && scope_.caller != nullptr) {
+      scope_.caller->AddWork(Work());
+      scope_.caller->NoteWriteTime(WriteTime());
+    }
     return accepted.value_or(true) ? End(CallEnd::kAnswered, accepted.status()) : Attempt();
   }
   maybe_applied_ = maybe_applied_ || MayBeApplied(status, rpc::DetailOf(status));
@@ -230,7 +240,7 @@ void RoutedCall::Answered(absl::Status status) {
   if (cancelled) status = Unavailable("the request was interrupted: ", MessageOf(status));
   // The deadline has ended another wait for the same lock, and the earlier answer says more.
   if (absl::IsDeadlineExceeded(status) && rpc::ReasonOf(last_error_) == v1::ErrorDetail::DOCUMENT_LOCKED &&
-      environment_->clock->Now() + kLastMoment >= scope_.deadline) {
+      environment_->clock->Now() + kLastMoment >= deadline_) {
     return End(CallEnd::kAnswered, last_error_);
   }
   auto detail = rpc::DetailOf(status);
@@ -265,6 +275,9 @@ void RoutedCall::Answered(absl::Status status) {
         return End(CallEnd::kAnswered, status);
       return Pause();
     case NextMove::kSendAgain:
+      // An open transaction may keep its lock for a minute. So only the client's own deadline ends that wait.
+      if (write_ && detail->claim() != 0 && scope_.caller != nullptr && !scope_.caller->deadline())
+        deadline_ = std::max<MonotonicTime>(deadline_, environment_->clock->Now() + kTimeAfterLock);
       return AttemptAgain();
     case NextMove::kOtherReplica:
       last_error_ = Annotate(status, StrCat("shard ", route_.shard, " at ", endpoint_));
@@ -298,7 +311,7 @@ void RoutedCall::Answered(absl::Status status) {
 }
 
 HoldQueue::Request RoutedCall::HeldRequest() {
-  return {scope_.deadline, Bytes(), write_ || in_transaction(),
+  return {deadline_, Bytes(), write_ || in_transaction(),
           [self = shared_from_this()](const absl::Status& status) { self->Resume(status); }};
 }
 
@@ -343,14 +356,14 @@ void RoutedCall::Resume(const absl::Status& status) {
 }
 
 void RoutedCall::Refresh() {
-  environment_->refresher->Refresh(scope_.deadline, [self = shared_from_this()](const absl::Status& status) {
+  environment_->refresher->Refresh(deadline_, [self = shared_from_this()](const absl::Status& status) {
     if (!status.ok()) self->last_error_ = Annotate(self->last_error_, "the metadata service does not answer");
     self->Pause();
   });
 }
 
 void RoutedCall::Pause() {
-  const auto pause = backoff_.Next(environment_->clock->Now(), scope_.deadline);
+  const auto pause = backoff_.Next(environment_->clock->Now(), deadline_);
   if (!pause) return End(CallEnd::kAnswered, last_error_);
   environment_->timer->After(*pause, [self = shared_from_this()] { self->AttemptAgain(); });
 }

@@ -48,6 +48,9 @@ class CallsInFlight {
   bool ended() const { return cancelled_.load(std::memory_order_relaxed); }
   // The calls that no statement waits for. The proxy does, before it stops.
   CallCounter& abandoned() { return abandoned_; }
+  // Counts one more of those. False: RefuseAbandoned was called, so it must not begin.
+  bool BeginAbandoned();
+  void RefuseAbandoned() { refuses_abandoned_ = true; }
 
  private:
   static constexpr size_t kParts = 8;
@@ -62,6 +65,7 @@ class CallsInFlight {
   Part& PartOf(Transmission* one) { return parts_[reinterpret_cast<uintptr_t>(one) / 64 % kParts]; }
   std::array<Part, kParts> parts_;
   std::atomic<bool> cancelled_{false};
+  std::atomic<bool> refuses_abandoned_{false};
   CallCounter abandoned_{};
 };
 
@@ -139,6 +143,8 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   virtual int64_t Bytes() const = 0;
   // What the shard has read for its answer.
   virtual SearchWork Work() const = 0;
+  // As frames::Call::write_time.
+  virtual uint64_t WriteTime() const = 0;
   // Called exactly once, on a thread of gRPC, a loop, the timer or a worker. Must not block. The status can be shown to
   // applications.
   virtual void Ended(CallEnd end, absl::Status status) = 0;
@@ -172,6 +178,7 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
 
   const CallEnvironment* const environment_;
   const CallScope scope_;
+  MonotonicTime deadline_ = scope_.deadline;  // later while the call waits for an open transaction
   const uint64_t request_id_ = scope_.caller != nullptr ? scope_.caller->id() : 0;
   const bool has_transaction_ = scope_.caller != nullptr && scope_.caller->attachment() != nullptr;
   std::mutex caller_mutex_;  // for the next two, and while the caller of a read is used
@@ -226,6 +233,10 @@ inline constexpr ShardMethod<v1::ShardPrepareRequest, v1::ShardPrepareResponse> 
     &ShardStub::async_interface::Prepare;
 inline constexpr ShardMethod<v1::ShardResolveRequest, v1::ShardResolveResponse> kResolve =
     &ShardStub::async_interface::Resolve;
+inline constexpr ShardMethod<v1::ShardLocksRequest, v1::ShardLocksResponse> kKeepLocks =
+    &ShardStub::async_interface::KeepLocks;
+inline constexpr ShardMethod<v1::ShardTimeRequest, v1::ShardTimeResponse> kWrittenUntil =
+    &ShardStub::async_interface::WrittenUntil;
 inline constexpr ShardMethod<v1::CountCopiesRequest, v1::CountCopiesResponse> kCountCopies =
     &ShardStub::async_interface::CountCopies;
 
@@ -294,6 +305,10 @@ class ShardCall final : public RoutedCall {
   bool Fits(const routing::ChunkRoute& route) const override { return !fits || fits(route); }
   int64_t Bytes() const override { return request.ByteSizeLong(); }
   SearchWork Work() const override { return WorkFor(scope().collection, response); }
+  uint64_t WriteTime() const override {
+    if constexpr (requires { response.write_time(); }) return response.write_time();
+    return 0;
+  }
   void Ended(CallEnd end, absl::Status status) override {
     Then last = std::move(then);
     then = nullptr;

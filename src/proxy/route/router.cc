@@ -126,6 +126,8 @@ absl::Status CheckRead(const v1::ReadOptions& read) {
   if (read.max_staleness_ms() < 0) {
     return InvalidArgument("read.max_staleness_ms is ", read.max_staleness_ms(), "; it cannot be negative");
   }
+  if ((read.whole_commits() || read.after_time() != 0) && read.mode() == v1::FOLLOWER)
+    return InvalidArgument("read.whole_commits and read.after_time are not for reads of mode FOLLOWER");
   if (read.max_staleness_ms() > 0 && read.mode() != v1::FOLLOWER) {
     return InvalidArgument("read.max_staleness_ms is for reads of mode FOLLOWER only");
   }

@@ -44,6 +44,7 @@ void ProxyHost::Interrupt() {
 }
 
 void ProxyHost::Drain() {
+  in_flight_.RefuseAbandoned();
   if (in_flight_.abandoned().AwaitNone(std::chrono::seconds(0))) return;
   Interrupt();
   in_flight_.abandoned().AwaitNone(std::chrono::seconds(1));

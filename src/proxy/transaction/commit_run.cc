@@ -127,10 +127,6 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
   }
 
   void SendDecision() {
-    {
-      std::lock_guard lock(transaction_->mutex_);
-      transaction_->claimed_at_.reset();
-    }
     // With locks on other shards, the proxy continues when the client has gone.
     const auto commit = holders_.empty() ? NewCommitCall(environment_, &call_, token_, deadline_)
                                          : NewCommitCall(environment_, nullptr, token_,
@@ -147,6 +143,7 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
     commit->fits = Filling(home_, commit->request.mutable_parts());
     commit->then = [self = shared_from_this()](CallEnd end, absl::Status status, CommitCall& call) {
       if (end == CallEnd::kReplan) status = rpc::ChunkMoving();
+      if (status.ok()) self->call_.NoteWriteTime(call.response.write_time());
       if (status.ok()) return self->Decided(std::move(*call.response.mutable_outcome()));
       if (IsDropped(self->environment_, self->token_.collection_id())) status = PlacementIsGone();
       if (!call.maybe_applied()) return self->Refused(status);
@@ -158,7 +155,11 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
   // The stored outcome may be that of another attempt.
   void Decided(v1::RetryRecord outcome) {
     const v1::RetryId& winner = outcome.prepared().attempt();
-    if (winner.session() == attempt_.session() && winner.statement() == attempt_.statement()) holders_.clear();
+    if (winner.session() == attempt_.session() && winner.statement() == attempt_.statement()) {
+      holders_.insert(home_);
+      if (outcome.decision() == v1::RetryRecord::COMMITTED) transaction_->locks_->NoteCommitted(holders_);
+      holders_.clear();
+    }
     Withdraw([self = shared_from_this(), outcome = std::move(outcome)]() mutable {
       ApplyOutcome(self->environment_, std::move(outcome), self->deadline_,
                    [self](absl::StatusOr<v1::RetryRecord> applied) {
@@ -176,7 +177,7 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
         self->environment_.calls->timer->After(*pause, [self] { self->Attempt(); });
         return;
       }
-      self->transaction_->ReleaseClaims(self->call_, [self, refusal] {
+      self->transaction_->locks_->End([self, refusal] {
         self->then_(IsChunkMoving(refusal) ? rpc::SnapshotUnavailable(MessageOf(refusal)) : refusal, false);
       });
     });

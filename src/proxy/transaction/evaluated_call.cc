@@ -7,13 +7,29 @@
 #include "proxy/route/replaced.h"
 #include "proxy/route/too_old.h"
 #include "proxy/statement.h"
+#include "proxy/transaction/transactions.h"
 #include "proxy/write/shard_write.h"
 #include "rpc/transaction_errors.h"
 
 namespace terrane::proxy {
 
-absl::Status EvaluatedCall::Wrap(uint16_t method, const google::protobuf::MessageLite& inner,
-                                 const routing::DocumentNames& names, google::protobuf::MessageLite* result) {
+void EvaluatedCall::Begin(std::function<void()> then) {
+  transaction_.shard_calls_.Take([&transaction = transaction_, then = std::move(then)]() mutable {
+    std::unique_lock lock(transaction.mutex_);
+    const bool needs_times = std::exchange(transaction.needs_times_, false);
+    lock.unlock();
+    if (!needs_times) return then();
+    transaction.environment_.transactions->shard_times().Ask([&transaction, then = std::move(then)](const auto& times) {
+      if (const std::lock_guard again(transaction.mutex_); transaction.state_ == Transaction::State::kOpen)
+        transaction.freshness_.emplace(times);
+      then();
+    });
+  });
+}
+
+absl::Status EvaluatedCall::Wrap(const routing::ChunkRoute& route, uint16_t method,
+                                 const google::protobuf::MessageLite& inner, const routing::DocumentNames& names,
+                                 google::protobuf::MessageLite* result) {
   result_ = result;
   request.Clear();
   response.Clear();
@@ -26,6 +42,9 @@ absl::Status EvaluatedCall::Wrap(uint16_t method, const google::protobuf::Messag
   request.set_time(transaction_.time_);
   if (transaction_.time_ == 0) request.mutable_claims()->Add(transaction_.claims_.begin(), transaction_.claims_.end());
   request.set_claim_ms(static_cast<uint32_t>(transaction_.claim_length_.count()));
+  request.set_locking(transaction_.locking_);
+  if (transaction_.time_ == 0 && transaction_.freshness_) request.set_least_time(transaction_.freshness_->LeastTime());
+  if (MayLock()) transaction_.locks_->NoteShard(route.shard);
   const routing::DocumentNames all;
   transaction_.changes_.AddTo(collection_, with_all_own_ ? all : names, statement_->step, &request);
   return absl::OkStatus();
@@ -33,6 +52,7 @@ absl::Status EvaluatedCall::Wrap(uint16_t method, const google::protobuf::Messag
 
 absl::StatusOr<bool> EvaluatedCall::Accept(const routing::ChunkRoute& route) {
   if (!result_->ParseFromString(response.response())) return Internal("the shard's answer cannot be read");
+  if (MayLock()) transaction_.locks_->NoteShard(route.shard);  // the transaction may have ended meanwhile
   std::lock_guard lock(transaction_.mutex_);
   TERRANE_RETURN_IF_ERROR(transaction_.CheckOpen());
   const auto collides = [this](const v1::EvaluatedChange& change) {
@@ -44,7 +64,10 @@ absl::StatusOr<bool> EvaluatedCall::Accept(const routing::ChunkRoute& route) {
     return false;
   }
   transaction_.time_ = response.time();
-  if (!request.claims().empty()) transaction_.claimed_at_.emplace(collection_, route.range.min);
+  if (transaction_.freshness_ &&
+      !transaction_.freshness_->Holds(*transaction_.environment_.calls->table->Get(), collection_, route.shard,
+                                      response.written_until(), response.time()))
+    return rpc::SnapshotUnavailable("a shard did not answer when the transaction began, and may have later writes");
   TERRANE_RETURN_IF_ERROR(transaction_.FixNames());
   if (!response.changes().empty()) TERRANE_RETURN_IF_ERROR(AddChanges());
   return true;
@@ -60,11 +83,6 @@ absl::Status EvaluatedCall::AddChanges() {
   WriteSet& changes = transaction_.changes_;
   if (response.has_validated_revision()) changes.NoteValidation(collection_, response.validated_revision());
   for (v1::EvaluatedChange& change : *response.mutable_changes()) {
-    // A transaction with claims has priority.
-    if (!transaction_.intents_.Take(change.claim(), *transaction_.environment_.calls->clock) &&
-        !transaction_.claimed_at_) {
-      return rpc::WriteConflict("another open transaction has changed the same document", change.claim());
-    }
     transaction_.NoteClaim(change.claim());
     if (change.has_moved()) {
       changes.PassOnRetries(collection_, change);
@@ -72,6 +90,7 @@ absl::Status EvaluatedCall::AddChanges() {
     }
     changes.Put(collection_, &change);
   }
+  if (transaction_.locking_ == v1::LOCKS_FULLY) transaction_.locks_->BeginRenewals(transaction_.weak_from_this());
   transaction_.memory_.Force(static_cast<int64_t>(changes.MemoryBytes()));
   if (changes.bytes() <= kTransactionBytes && changes.documents() <= kTransactionDocuments) return absl::OkStatus();
   const std::string limit =

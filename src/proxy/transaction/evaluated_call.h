@@ -2,6 +2,7 @@
 // changes, and adds the changes of the answer to the transaction.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 
@@ -21,13 +22,10 @@ class EvaluatedCall {
         write_(write) {}
 
   // Calls `then` when the transaction's earlier calls have ended. End must follow.
-  template <typename Then>
-  void Begin(Then then) {
-    transaction_.shard_calls_.Take(std::move(then));
-  }
+  void Begin(std::function<void()> then);
   // Fills `request` for one attempt. Accept will fill `result`. An error: the transaction is over.
-  absl::Status Wrap(uint16_t method, const google::protobuf::MessageLite& inner, const routing::DocumentNames& names,
-                    google::protobuf::MessageLite* result);
+  absl::Status Wrap(const routing::ChunkRoute& route, uint16_t method, const google::protobuf::MessageLite& inner,
+                    const routing::DocumentNames& names, google::protobuf::MessageLite* result);
   // Takes the `response` from the owner of this route. False: send the request again.
   absl::StatusOr<bool> Accept(const routing::ChunkRoute& route);
   // Returns the status for the statement.
@@ -42,6 +40,8 @@ class EvaluatedCall {
  private:
   // REQUIRES: the transaction's mutex
   absl::Status AddChanges();
+  // Whether the shard may take locks for the request.
+  bool MayLock() const { return !request.claims().empty() || (write_ && request.locking() != v1::LOCKS_NOTHING); }
 
   const std::shared_ptr<InTransaction> statement_;
   Transaction& transaction_;

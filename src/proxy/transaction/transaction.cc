@@ -28,11 +28,13 @@ Transaction::Transaction(const StatementEnvironment* environment, Options option
     : environment_(*environment),
       id_(std::move(options.id)),
       began_(environment->calls->clock->Now()),
+      locking_(options.locking),
+      locks_(std::make_shared<LockKeeper>(environment->calls, id_)),
       commands_(environment->calls->timer),
       shard_calls_(environment->calls->timer),
       time_(options.time),
       memory_(options.memory),
-      intents_(options.intents),
+      needs_times_(options.is_fresh && options.time == 0),
       claims_(std::move(options.claims)),
       claim_length_(options.claim_length),
       contested_(std::move(options.contested)),
@@ -83,6 +85,22 @@ void Transaction::ClaimAt(const v1::Route& contested, frames::Done then) {
   get->Start();
 }
 
+std::optional<std::set<std::string>> Transaction::LockedShards() {
+  const auto map = environment_.calls->table->Get();
+  std::lock_guard lock(mutex_);
+  if (!CheckOpen().ok() && (state_ != State::kCommitting || has_tried_commit_)) return std::nullopt;
+  std::set<std::string> shards;
+  for (WriteSet::Stretch& stretch : changes_.PlacementIn(*map).value_or(WriteSet::Placement()))
+    shards.insert(std::move(stretch.shard));
+  return shards;
+}
+
+void Transaction::AddLocks(const std::string& shard, v1::ShardLocksRequest* request) {
+  const auto map = environment_.calls->table->Get();
+  std::lock_guard lock(mutex_);
+  changes_.AddLocksTo(*map, shard, request->mutable_lost());
+}
+
 void Transaction::StandForWrite(const v1::RetryRecord& record, bool replaces) {
   std::lock_guard lock(mutex_);
   changes_.AddRetry(record.SerializeAsString());
@@ -125,7 +143,9 @@ void Transaction::Close(State state, const absl::Status& why) {
   claim_length_ = 2 * std::chrono::ceil<std::chrono::milliseconds>(environment_.calls->clock->Now() - began_);
   if (const auto detail = rpc::DetailOf(why)) NoteClaim(detail->claim());
   changes_.Clear();
-  intents_.Release();
+  // The attempts of a batch have the same id, so a late end would take the claims of the next one.
+  if (locking_ != v1::LOCKS_NOTHING) locks_->EndSoon();
+  freshness_.reset();
   memory_.Force(0);
   names_.reset();
   opened_early_.clear();

@@ -1,4 +1,4 @@
-// A transaction at its proxy: the time of its snapshot and its changes. Shards store nothing for it before the commit.
+// A transaction at its proxy: the time of its snapshot and its changes. Shards have only its locks before the commit.
 //
 //   open --Commit--> committing --> committed
 //     +--any error, Abort--+-----> aborted
@@ -17,7 +17,8 @@
 #include "common/budget.h"
 #include "frames/call.h"
 #include "proxy/route/catalog.h"
-#include "proxy/transaction/intents.h"
+#include "proxy/transaction/freshness.h"
+#include "proxy/transaction/lock_keeper.h"
 #include "proxy/transaction/turns.h"
 #include "proxy/transaction/write_set.h"
 
@@ -43,14 +44,15 @@ struct InTransaction final : frames::Call::Attachment {
 };
 
 // Thread-safe; never blocks.
-class Transaction : public std::enable_shared_from_this<Transaction> {
+class Transaction final : public LockKeeper::Holder, public std::enable_shared_from_this<Transaction> {
  public:
   struct Options {
     v1::RetryId id;
     uint64_t time = 0;             // of the snapshot; 0: the first shard chooses it
     std::vector<uint64_t> claims;  // ClaimsForRepeat of the attempt before
     Budget* memory = nullptr;
-    Intents* intents = nullptr;
+    v1::Locking locking = v1::LOCKS_NOTHING;
+    bool is_fresh = true;  // a snapshot that a shard chooses has the acknowledged writes of all others too
     std::chrono::milliseconds claim_length{};  // 0: the least
     std::optional<v1::Route> contested{};      // range.min is a key of the shard that is to hold the claims
   };
@@ -83,14 +85,14 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   // else at the time of the snapshot.
   absl::Status NoteOpened(std::string_view name, const absl::StatusOr<std::shared_ptr<const OpenCollection>>& opened);
   // Aborts the transaction, if it is still open.
-  void Fail(const absl::Status& why);
+  void Fail(const absl::Status& why) override;
 
   // ---- the end (transaction_end.cc); `call` must live until `done` is called ------------------------------------------
 
   // After kUnavailable, kDeadlineExceeded and kCancelled the outcome is unknown; call it again.
   void Commit(const frames::Call& call, frames::Done done);
   // kFailedPrecondition: the commit has begun.
-  void Abort(const frames::Call& call, frames::Done done);
+  void Abort(frames::Done done);
 
   // ---- for batches, whose attempts all have the same id -------------------------------------------------------------
 
@@ -122,30 +124,35 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   void NoteClaim(uint64_t claim);
   v1::RecoveryToken Token() const;
 
+  std::optional<std::set<std::string>> LockedShards() override;
+  void AddLocks(const std::string& shard, v1::ShardLocksRequest* request) override;
   void ClaimAt(const v1::Route& contested, frames::Done then);
   // The steps of a commit, which has the turn of commands_.
   void CheckMissing(const frames::Call& call, frames::Done done);
   void Decide(const frames::Call& call, frames::Done done);
   void Refused(const frames::Call& call, const absl::Status& refusal, frames::Done done);
   absl::Status Conclude(absl::Status outcome);
-  void ReleaseClaims(const frames::Call& call, std::function<void()> then);
 
   const StatementEnvironment& environment_;
   const v1::RetryId id_;
   const MonotonicTime began_;
+  const v1::Locking locking_;
+  const std::shared_ptr<LockKeeper> locks_;
   Turns commands_;
   Turns shard_calls_;  // each one builds on the time and the changes of those before it
 
   mutable std::mutex mutex_;
   State state_ = State::kOpen;
-  absl::Status failure_;   // why it is aborted
-  bool in_doubt_ = false;  // a commit was sent, and its answer is unknown
+  absl::Status failure_;           // why it is aborted
+  bool in_doubt_ = false;          // a commit was sent, and its answer is unknown
+  bool has_tried_commit_ = false;  // another proxy may now decide, so the locks are left to their lease
   int64_t statements_ = 0;
   uint64_t time_;
   WriteSet changes_;
   Budget::Share memory_;
-  Intents::Holder intents_;
-  v1::RecoveryToken primary_;  // only collection and document; never changes once it has them
+  bool needs_times_;                    // of the shards, before the first call
+  std::optional<Freshness> freshness_;  // set when it has them
+  v1::RecoveryToken primary_;           // only collection and document; never changes once it has them
   // The names of collections when the time was chosen. Null before that, and after the end.
   std::shared_ptr<const routing::ChunkMap> names_;
   // What names meant to the statements before that. names_ must agree with it.
@@ -154,8 +161,7 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   std::set<std::string, std::less<>> missing_;
   bool missing_has_come_ = false;  // one of them has a collection now
   std::vector<uint64_t> claims_;   // the first call claims those of earlier attempts; then this attempt's are added
-  std::optional<std::pair<CollectionId, std::string>> claimed_at_;  // a key of the shard that holds claims
-  std::chrono::milliseconds claim_length_;                          // after the end: for the next try
+  std::chrono::milliseconds claim_length_;  // after the end: for the next try
   std::optional<v1::Route> contested_;
   const bool is_repeat_;
 };

@@ -78,7 +78,7 @@ void Transaction::Decide(const frames::Call& call, frames::Done done) {
   if (state_ == State::kCommitted || state_ == State::kAborted) {
     absl::Status answer = state_ == State::kCommitted ? absl::OkStatus() : open;
     lock.unlock();
-    return ReleaseClaims(call, [answer = std::move(answer), done = std::move(done)] { done(answer); });
+    return locks_->End([answer = std::move(answer), done = std::move(done)] { done(answer); });
   }
   state_ = State::kCommitting;
   lock.unlock();
@@ -88,6 +88,7 @@ void Transaction::Decide(const frames::Call& call, frames::Done done) {
                {
                  std::lock_guard lock(mutex_);
                  in_doubt_ = in_doubt_ || in_doubt;
+                 has_tried_commit_ = true;
                }
                if (!rpc::IsUnanswered(outcome.status())) return Refused(call, outcome.status(), done);
                done(rpc::WithReason(outcome.status(), v1::ErrorDetail::OUTCOME_UNKNOWN));
@@ -114,28 +115,13 @@ absl::Status Transaction::Conclude(absl::Status outcome) {
   return outcome;
 }
 
-void Transaction::Abort(const frames::Call& call, frames::Done done) {
+void Transaction::Abort(frames::Done done) {
   std::unique_lock lock(mutex_);
   absl::Status status = CheckOpen();
   if (status.ok()) Close(State::kAborted, Aborted("the client has asked for that"));
   lock.unlock();
-  ReleaseClaims(call, [status = std::move(status), done = std::move(done)] { done(status); });
-}
-
-void Transaction::ReleaseClaims(const frames::Call& call, std::function<void()> then) {
-  constexpr std::chrono::milliseconds kUntilTheyEndAnyway{100};
-  std::unique_lock lock(mutex_);
-  const auto place = std::exchange(claimed_at_, std::nullopt);
-  lock.unlock();
-  if (!place) return then();
-  v1::RecoveryToken token;
-  *token.mutable_transaction() = id_;
-  token.set_collection_id(place->first.value());
-  token.mutable_primary()->set_shard_key(place->second);
-  const auto release =
-      NewCommitCall(environment_, &call, token, environment_.calls->clock->Now() + kUntilTheyEndAnyway);
-  release->then = [then = std::move(then)](CallEnd, const absl::Status&, CommitCall&) { then(); };
-  release->Start();
+  if (absl::IsFailedPrecondition(status)) return done(status);
+  locks_->End([status = std::move(status), done = std::move(done)] { done(status); });
 }
 
 }  // namespace terrane::proxy

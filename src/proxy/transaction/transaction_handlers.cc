@@ -157,8 +157,10 @@ class TransactionService final : public v1::Transactions::CallbackService {
 void TransactionHandlers::Run(const frames::Call& call, const v1::StatementRequest* request,
                               v1::StatementResponse* response, frames::Done done) const {
   if (absl::Status bad = CheckTransactionId(request->transaction()); !bad.ok()) return done(bad);
-  const auto found = request->index() == 0 ? transactions_->Begin(request->transaction())
-                                           : transactions_->Find(request->transaction());
+  const auto found =
+      request->index() == 0
+          ? transactions_->Begin(request->transaction(), request->locks() ? v1::LOCKS_FULLY : v1::LOCKS_NOTHING)
+          : transactions_->Find(request->transaction());
   if (!found.ok()) return done(found.status());
   Transaction* const transaction = found->get();
   call.Attach(transaction->ForCall());  // keeps it alive
@@ -187,10 +189,10 @@ void TransactionHandlers::Commit(const frames::Call& call, const v1::CommitReque
   transactions_->Commit(call, request->transaction(), request->recovery_token(), std::move(done));
 }
 
-void TransactionHandlers::Abort(const frames::Call& call, const v1::AbortRequest* request, v1::AbortResponse*,
+void TransactionHandlers::Abort(const frames::Call&, const v1::AbortRequest* request, v1::AbortResponse*,
                                 frames::Done done) const {
   if (absl::Status bad = CheckTransactionId(request->transaction()); !bad.ok()) return done(bad);
-  transactions_->Abort(call, request->transaction(), std::move(done));
+  transactions_->Abort(request->transaction(), std::move(done));
 }
 
 void TransactionHandlers::AddTo(frames::Methods* methods) const {

@@ -46,12 +46,12 @@ std::shared_ptr<Turns> Transactions::TurnsOf(CollectionId collection, std::strin
   return turns;
 }
 
-absl::StatusOr<std::shared_ptr<Transaction>> Transactions::Begin(const v1::RetryId& id, bool with_intents) {
+absl::StatusOr<std::shared_ptr<Transaction>> Transactions::Begin(const v1::RetryId& id, v1::Locking locking) {
   std::unique_lock lock(mutex_);
   const auto [found, is_new] = by_session_.try_emplace(id.session());
   if (is_new) found->second = entries_.emplace(entries_.end());
   Entry& entry = *found->second;
-  Transaction::Options options{.id = id, .intents = with_intents ? &intents_ : nullptr};
+  Transaction::Options options{.id = id, .locking = locking};
   const std::shared_ptr<Transaction> before = entry.transaction;
   if (before != nullptr) {
     if (id.statement() == before->id().statement()) before->Fail(Aborted("its first statement has come twice"));
@@ -112,9 +112,9 @@ void Transactions::Recover(const frames::Call& call, const v1::RecoveryToken& to
                 [done = std::move(done)](const auto& outcome) { done(StatusOfOutcome(outcome)); });
 }
 
-void Transactions::Abort(const frames::Call& call, const v1::RetryId& id, frames::Done done) {
+void Transactions::Abort(const v1::RetryId& id, frames::Done done) {
   const absl::StatusOr<std::shared_ptr<Transaction>> known = Find(id);
-  known.ok() ? (*known)->Abort(call, std::move(done)) : done(known.status());
+  known.ok() ? (*known)->Abort(std::move(done)) : done(known.status());
 }
 
 void Transactions::EndSessions(std::optional<std::string_view> session) {

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "absl/container/flat_hash_map.h"
+#include "proxy/transaction/shard_times.h"
 #include "proxy/transaction/transaction.h"
 
 namespace terrane::proxy {
@@ -22,7 +23,7 @@ class Transactions {
       : environment_(*environment), memory_(most_bytes) {}
 
   // Aborts the session's open transaction. kFailedPrecondition: the session has used this number or a greater one.
-  absl::StatusOr<std::shared_ptr<Transaction>> Begin(const v1::RetryId& id, bool with_intents = false);
+  absl::StatusOr<std::shared_ptr<Transaction>> Begin(const v1::RetryId& id, v1::Locking locking = v1::LOCKS_NOTHING);
   // NO_SUCH_TRANSACTION if it is not known here.
   absl::StatusOr<std::shared_ptr<Transaction>> Find(const v1::RetryId& id);
   // A transaction that belongs to no session: a batch, or a single read at a time.
@@ -32,9 +33,11 @@ class Transactions {
 
   // As Transaction::Commit. Asks the shard that the token names if the transaction is not known here.
   void Commit(const frames::Call& call, const v1::RetryId& id, std::string_view token, frames::Done done);
-  void Abort(const frames::Call& call, const v1::RetryId& id, frames::Done done);
+  void Abort(const v1::RetryId& id, frames::Done done);
   // Aborts the open transaction of this session, or of all sessions for nullopt.
   void EndSessions(std::optional<std::string_view> session);
+
+  ShardTimes& shard_times() { return shard_times_; }
 
   // Call it after a statement, which may have taken memory.
   void Trim();
@@ -55,7 +58,7 @@ class Transactions {
 
   const StatementEnvironment& environment_;
   Budget memory_;  // for changes
-  Intents intents_;
+  ShardTimes shard_times_{&environment_};
   std::mutex mutex_;
   Entries entries_;  // the one that was idle longest comes first
   absl::flat_hash_map<std::string, Entries::iterator> by_session_;

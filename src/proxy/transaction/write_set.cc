@@ -12,7 +12,8 @@ void WriteSet::Put(CollectionId collection, v1::EvaluatedChange* change) {
     versions.pop_back();
   }
   bytes_ += change->document().size();
-  versions.push_back({++step_, std::move(*change->mutable_document())});
+  versions.push_back(
+      {++step_, std::move(*change->mutable_document()), "", {change->locks().begin(), change->locks().end()}});
   for (const uint64_t value : change->unique_values()) unique_values_[value] = &key;
 }
 
@@ -126,6 +127,17 @@ void WriteSet::AddTo(const routing::ChunkMap& map, std::string_view shard,
       change.set_id(std::get<2>(key));
       change.set_retry(record);
     }
+  }
+}
+
+void WriteSet::AddLocksTo(const routing::ChunkMap& map, std::string_view shard,
+                          google::protobuf::RepeatedPtrField<v1::CopyLocks>* locks) const {
+  for (const auto& [key, versions] : documents_) {
+    const routing::ChunkRoute* const route = map.Find(std::get<0>(key), std::get<1>(key));
+    if (route == nullptr || route->shard != shard) continue;
+    if (locks->empty() || locks->rbegin()->copy_id() != route->copy.value())
+      locks->Add()->set_copy_id(route->copy.value());
+    locks->rbegin()->mutable_names()->Add(versions.back().locks.begin(), versions.back().locks.end());
   }
 }
 

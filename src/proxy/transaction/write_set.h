@@ -66,13 +66,16 @@ class WriteSet {
   // Sets the changes on this shard, by chunk. REQUIRES: the map has a placement.
   void AddTo(const routing::ChunkMap& map, std::string_view shard,
              google::protobuf::RepeatedPtrField<v1::WriteEntry>* parts) const;
+  // The same for the locks of the changes. The map needs no placement.
+  void AddLocksTo(const routing::ChunkMap& map, std::string_view shard,
+                  google::protobuf::RepeatedPtrField<v1::CopyLocks>* locks) const;
   void Clear();
 
   size_t documents() const { return documents_.size(); }
   // Of the keys, and of all versions that are kept.
   size_t bytes() const { return bytes_; }
   // The same with this object's own structures.
-  size_t MemoryBytes() const { return bytes_ + documents_.size() * 192 + unique_values_.size() * 32; }
+  size_t MemoryBytes() const { return bytes_ + documents_.size() * 240 + unique_values_.size() * 32; }
 
  private:
   using Key = std::tuple<CollectionId, std::string, std::string>;  // with encoded shard key and id
@@ -85,6 +88,7 @@ class WriteSet {
     Step step = 0;
     std::string document;  // empty: deleted
     std::string retry{};   // of a statement of batch_
+    std::vector<uint64_t> locks{};
   };
 
   static void Describe(const Key& key, const Version& version, v1::Change* change);

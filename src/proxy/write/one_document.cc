@@ -114,8 +114,10 @@ Counts CountsOfOutcome(Counts outcome, const absl::Status& if_aborted) {
   return outcome.ok() && outcome->decision() != v1::RetryRecord::COMMITTED ? if_aborted : std::move(outcome);
 }
 
-Task<Counts> AttemptKeyless(const WriteContext& context, const Write& write, MonotonicTime give_up,
-                            OwnTransaction* own) {
+Task<Counts> AttemptKeyless(const WriteContext& context, const Write& write, MonotonicTime give_up, OwnTransaction* own,
+                            std::shared_ptr<Turns>* turn) {
+  constexpr int kQuickAttempts = 3;
+  int same_losses = 0;
   std::vector<uint64_t> claims;
   std::vector<uint64_t> lost;  // the claims of the attempt before
   while (true) {
@@ -145,8 +147,13 @@ Task<Counts> AttemptKeyless(const WriteContext& context, const Write& write, Mon
     // In a queue, the next attempt chooses another document. Claims help only if it is always the same one.
     claims = own->attempt().ClaimsForRepeat();
     if (std::exchange(lost, claims) != claims) claims.clear();
+    same_losses = claims.empty() ? 0 : same_losses + 1;
+    // An open transaction may have locked the document. Then the other writes need not wait behind this one.
+    const bool waits = same_losses >= kQuickAttempts;
+    if (waits && *turn != nullptr) std::exchange(*turn, nullptr)->Pass();
+    if (waits) give_up = context.NextDeadline();
     std::optional<std::chrono::nanoseconds> pause;
-    if (rpc::ReasonOf(error) == v1::ErrorDetail::WRITE_CONFLICT) pause = std::chrono::milliseconds(1);
+    if (rpc::ReasonOf(error) == v1::ErrorDetail::WRITE_CONFLICT && !waits) pause = std::chrono::milliseconds(1);
     const bool is_in_time = co_await own->Pause(give_up, pause);
     if (!is_in_time) co_return NotEndedInTime("the write", error);
   }
@@ -169,10 +176,10 @@ Task<Counts> ChangeKeyless(const WriteContext& context, Write write) {
     if (outcome.ok() ? outcome->decision() == v1::RetryRecord::COMMITTED : !is_forgotten) co_return outcome;
   }
   const MonotonicTime give_up = context.NextDeadline();
-  const auto turns = context.environment->transactions->TurnsOf(context.collection->id, write.statement.filter());
+  auto turns = context.environment->transactions->TurnsOf(context.collection->id, write.statement.filter());
   co_await Callback<bool>([&](auto then) { turns->Take([then] { then(true); }); });
-  Counts counts = co_await AttemptKeyless(context, write, give_up, &own);
-  turns->Pass();
+  Counts counts = co_await AttemptKeyless(context, write, give_up, &own, &turns);
+  if (turns != nullptr) turns->Pass();
   context.caller->AddWork(own.TakeWork());
   co_return counts;
 }
@@ -206,7 +213,7 @@ bool NeedsTransaction(const WriteContext& context, const Write& write, const abs
 
 Task<Counts> ChangeKey(const WriteContext& context, const Write& write, absl::Status refusal) {
   if (!routing::NamesShardKey(write.statement)) co_return co_await ChangeKeyless(context, write);
-  const MonotonicTime give_up = context.NextDeadline();
+  MonotonicTime give_up = context.NextDeadline();
   OwnTransaction own(context, PlaceOfOutcome(context, *context.collection, write.statement));
   std::vector<uint64_t> claims;
   // Otherwise the shard says that an earlier attempt has committed.
@@ -217,6 +224,7 @@ Task<Counts> ChangeKey(const WriteContext& context, const Write& write, absl::St
     if (outcome.ok()) co_return outcome;
     claims = own.attempt().ClaimsForRepeat();
     const absl::Status& error = outcome.status();
+    if (rpc::ReasonOf(error) == v1::ErrorDetail::WRITE_CONFLICT) give_up = context.NextDeadline();
     const bool is_in_time = co_await own.Pause(give_up);
     if (!is_in_time) co_return NotEndedInTime("the change of the shard key", error);
     // The plain update finds out whether this attempt or another one has committed after all.

@@ -17,6 +17,7 @@ class OwnTransaction {
  public:
   OwnTransaction(const WriteContext& context, v1::RecoveryToken place)
       : environment_(*context.environment),
+        caller_(*context.caller),
         call_(context.patient ? std::nullopt : std::optional(context.deadline), std::nullopt, &context.clock()),
         inside_(context),
         place_(std::move(place)),
@@ -30,8 +31,8 @@ class OwnTransaction {
 
   // Returns the context for the statements. `time`: as in Transaction::Options.
   const WriteContext& Begin(std::vector<uint64_t> claims, uint64_t time = 0) {
-    attempt_ =
-        environment_.transactions->Unlisted({.id = place_.transaction(), .time = time, .claims = std::move(claims)});
+    attempt_ = environment_.transactions->Unlisted(
+        {.id = place_.transaction(), .time = time, .claims = std::move(claims), .is_fresh = false});
     attempt_->SetPrimary(CollectionId(place_.collection_id()), place_.primary());
     call_.Attach(attempt_->ForCall());
     return inside_;
@@ -47,6 +48,7 @@ class OwnTransaction {
         });
       });
     }
+    caller_.NoteWriteTime(call_.write_time());
     if (!counts.ok()) attempt_->Fail(counts.status());
     co_return counts;
   }
@@ -74,6 +76,7 @@ class OwnTransaction {
 
  private:
   const StatementEnvironment& environment_;
+  const frames::Call& caller_;
   const frames::Call call_;  // other statements of a list use the client's call meanwhile
   WriteContext inside_;
   const v1::RecoveryToken place_;

@@ -14,33 +14,17 @@ namespace v1 = terrane::v1;
 
 namespace {
 
-constexpr std::chrono::seconds kTimeToCloseTime(2);
+constexpr std::chrono::seconds kTimeToCloseTime(4);  // for two entries in a row
 
-// Runs start(done), and waits for the status that `done` gets.
-template <typename Start>
-absl::Status AwaitLog(Start start) {
+// As TransactionPath::CloseTime, but blocks.
+absl::Status CloseTime(const Core& core, uint64_t time) {
+  TERRANE_RETURN_IF_ERROR(core.proposer->ServingTerm().status());
+  TERRANE_RETURN_IF_ERROR(core.proposer->CheckKnows(kTransactionsLevel, "change streams"));
   const auto ended = std::make_shared<std::promise<absl::Status>>();
   std::future<absl::Status> result = ended->get_future();
-  start([ended](const absl::Status& status) { ended->set_value(status); });
+  core.transactions->CloseTime(time, [ended](const absl::Status& status) { ended->set_value(status); });
   if (result.wait_for(kTimeToCloseTime) == std::future_status::ready) return result.get();
   return Unavailable("the log of this replica makes no progress");
-}
-
-// When this returns, the store has all entries up to `time`. No leader will log another one. The steps are those of a
-// transaction's read (evaluate.cc).
-absl::Status CloseTime(const Core& core, uint64_t time) {
-  TERRANE_ASSIGN_OR_RETURN(const Term term, core.proposer->ServingTerm());
-  TERRANE_RETURN_IF_ERROR(core.proposer->CheckKnows(kTransactionsLevel, "change streams"));
-  if (time <= core.applier->recent_changes().applied_time()) return absl::OkStatus();
-  TERRANE_RETURN_IF_ERROR(core.proposer->ReadTime(time).status());
-  TimeReservation& reservation = core.transactions->reservation();
-  while (!reservation.Covers(term, time))
-    TERRANE_RETURN_IF_ERROR(AwaitLog([&](auto done) { reservation.Extend(term, time, done); }));
-  TERRANE_RETURN_IF_ERROR(AwaitLog([&](auto done) {
-    if (!core.proposer->AwaitUpTo(time, [done] { done(absl::OkStatus()); })) done(absl::OkStatus());
-  }));
-  TERRANE_ASSIGN_OR_RETURN(const Term now, core.proposer->ServingTerm());
-  return now == term ? absl::OkStatus() : Unavailable("this replica has lost its leadership meanwhile");
 }
 
 // Whether the transaction may commit at a time of the page.

@@ -5,6 +5,7 @@
 #include "frames/methods.h"
 #include "rpc/transaction_errors.h"
 #include "rpc/unary.h"
+#include "shard/read/causal_read.h"
 #include "shard/transaction/transaction_path.h"
 #include "shard/write/write_brake.h"
 #include "terrane/v1/shard.grpc.pb.h"
@@ -41,10 +42,18 @@ bool ChangesPage(const Request& request) {
   return std::is_same_v<Request, v1::ShardModifyManyRequest>;
 }
 
-// Returns true if the request is a write that must wait for compactions. It then runs later.
+// Returns true if the request is a causal read that may have to wait, or a write that must wait for compactions. It then
+// runs later.
 template <typename Path, typename Method, typename Request, typename Response>
 bool IsDelayed(const Core& core, Path* path, Method method, const rpc::Call& call, const Request* request,
                Response* response, const DoneCallback& done) {
+  if constexpr (requires { request->read(); }) {
+    if (!MayHaveToWait(core, request->read())) return false;
+    AwaitCauses(core, CausalRead::Of(*request), [=, &core, &call](const absl::Status& status) {
+      status.ok() ? RunLater(core, path, method, call, request, response, done) : done(status);
+    });
+    return true;
+  }
   constexpr bool kWrites = std::is_same_v<Path, WritePath> || std::is_same_v<Request, v1::ShardCommitRequest>;
   if (!kWrites || !core.brake->IsOn()) return false;
   // With what a write stores beyond its request, roughly.
@@ -142,6 +151,14 @@ class DocumentService final : public v1::ShardDocuments::CallbackService {
                               v1::ShardResolveResponse* response) override {
     return Run(context, request, response, *core_.transactions, &TransactionPath::Resolve);
   }
+  ServerUnaryReactor* KeepLocks(CallbackServerContext* context, const v1::ShardLocksRequest* request,
+                                v1::ShardLocksResponse* response) override {
+    return RunAtOnce(context, request, response, &TransactionPath::KeepLocks);
+  }
+  ServerUnaryReactor* WrittenUntil(CallbackServerContext* context, const v1::ShardTimeRequest* request,
+                                   v1::ShardTimeResponse* response) override {
+    return RunAtOnce(context, request, response, &TransactionPath::WrittenUntil);
+  }
   ServerUnaryReactor* CountCopies(CallbackServerContext* context, const v1::CountCopiesRequest* request,
                                   v1::CountCopiesResponse* response) override {
     return rpc::RunBlocking(context, core_.executor, [=, this](const rpc::Call&) -> absl::Status {
@@ -158,6 +175,13 @@ class DocumentService final : public v1::ShardDocuments::CallbackService {
   }
 
  private:
+  template <typename Method, typename Request, typename Response>
+  ServerUnaryReactor* RunAtOnce(CallbackServerContext* context, const Request* request, Response* response,
+                                Method method) {
+    return rpc::RunUnary(context, nullptr, [=, this](const rpc::Call&, rpc::Done done) {
+      (core_.transactions->*method)({}, request, response, std::move(done));
+    });
+  }
   template <typename Path, typename Method, typename Request, typename Response>
   ServerUnaryReactor* Run(CallbackServerContext* context, const Request* request, Response* response, Path& path,
                           Method method) {
@@ -276,6 +300,15 @@ void AddDocumentMethods(const Core* core, ReadPath* reads, WritePath* writes, fr
       +[](const v1::ShardPrepareRequest& request) { return request.ByteSizeLong() <= kSmallBytes; });
   add(
       core->transactions, &TransactionPath::Resolve, +[](const v1::ShardResolveRequest&) { return true; });
+  // These concern no documents, so they do not count for the shard's latency.
+  const auto add_at_once = [&]<typename Request, typename Response>(
+                               void (TransactionPath::*method)(CallState, const Request*, Response*, DoneCallback)) {
+    methods->Add<Request, Response>([=](const rpc::Call&, const Request* request, Response* response, rpc::Done done) {
+      (core->transactions->*method)({}, request, response, std::move(done));
+    });
+  };
+  add_at_once(&TransactionPath::KeepLocks);
+  add_at_once(&TransactionPath::WrittenUntil);
 }
 
 }  // namespace terrane::shard

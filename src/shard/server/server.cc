@@ -61,6 +61,7 @@
 #include "shard/server/statistics.h"
 #include "shard/server/transaction_service.h"
 #include "shard/transaction/doubt_watch.h"
+#include "shard/transaction/transaction_path.h"
 #include "shard/write/write_brake.h"
 #include "storage/disk_watch.h"
 #include "storage/store_disk.h"
@@ -352,6 +353,8 @@ class ShardServerImpl final : public ShardServer {
     pacer_ = std::make_unique<Pacer>(&host_->core().counts->paced_us, [this] { return HealthOf(host_->core()); });
     options.host.pacer = host_->mutable_core()->pacer = pacer_.get();
     options.host.replay = std::bind_front(&ReadPath::Replay, &host_->reads());
+    options.host.shard = options_.shard;
+    options.host.take_over_locks = std::bind_front(&WriteLocks::TakeOver, &host_->core().transactions->write_locks());
     imports_ = std::make_unique<ImportManager>(std::move(options));
     return absl::OkStatus();
   }
@@ -451,13 +454,15 @@ class ShardServerImpl final : public ShardServer {
   absl::Status Listen() {
     statistics_ = std::make_unique<StatisticsCollector>(&host_->core(), options_.store_memory);
     splitter_ = std::make_unique<Splitter>(&host_->core());
-    exports_ = ExportService::Make({.store = &host_->store(),
-                                    .ownership = [this] { return host_->applier().View(); },
-                                    .follows = [this] { return Follows(); },
-                                    .committed = [this] { return Committed(); },
-                                    .pacer = pacer_.get(),
-                                    .samples = &host_->core().counts->samples,
-                                    .replay = std::bind_front(&ReadPath::Replay, &host_->reads())});
+    exports_ =
+        ExportService::Make({.store = &host_->store(),
+                             .ownership = [this] { return host_->applier().View(); },
+                             .follows = [this] { return Follows(); },
+                             .committed = [this] { return Committed(); },
+                             .add_locks = std::bind_front(&TransactionPath::HandOverLocks, host_->core().transactions),
+                             .pacer = pacer_.get(),
+                             .samples = &host_->core().counts->samples,
+                             .replay = std::bind_front(&ReadPath::Replay, &host_->reads())});
     services_.push_back(MakeDocumentService(&host_->core(), &host_->reads(), &host_->writes()));
     AddDocumentMethods(&host_->core(), &host_->reads(), &host_->writes(), &methods_);
     if (options_.listener == nullptr) loops_ = std::make_unique<frames::Loops>("shard-loop", rpc::LoopsOfServer());

@@ -26,6 +26,7 @@ absl::StatusOr<std::unique_ptr<ShardHost>> ShardHost::Open(Options options) {
   applier.on_leader_start = [host = host.get()](Term) {
     if (host->options_.before_leading) host->options_.before_leading();
     host->hybrid_->RunOnFromLog();
+    host->transactions_->write_locks().BeginTerm(host->applier_->history().IsOn(host->applier_->written_until()));
   };
   applier.on_serving = host->options_.on_serving;
   applier.on_leader_stop = host->options_.on_leader_stop;
@@ -84,7 +85,8 @@ void ShardHost::UseLog(replication::ReplicatedLog* log) {
 
 void ShardHost::Stop() {
   core_.store->Interrupt();
-  (timer_ != nullptr ? *timer_ : *options_.given_timer).Stop();  // ends all claims
+  transactions_->write_locks().Stop();
+  (timer_ != nullptr ? *timer_ : *options_.given_timer).Stop();
   // First the queued requests run until they end or propose an entry. Then the log answers the proposals.
   core_.executor->Stop();
   if (used_log_ != nullptr) used_log_->Stop();

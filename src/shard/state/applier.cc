@@ -40,6 +40,7 @@ absl::Status Applier::Load() {
   hybrid_->ObserveOwn(hybrid_time_);
   history_.Reset(hybrid_time_);
   recent_changes_.Forget(hybrid_time_);
+  written_until_ = hybrid_time_;
   ownership_.TakeChanges();
   TERRANE_ASSIGN_OR_RETURN(indexes_, Indexes::Load(*view, ownership_));
   indexes_.SetFeatureLevel(level);
@@ -139,6 +140,7 @@ absl::Status Applier::ApplyInTurn(Position position, EntryEffects* effects, Appl
     TERRANE_RETURN_IF_ERROR(ApplyIngest(position, entry, result));
     return Commit(position);
   }
+  if (!entry.has_reserve_time()) written_until_.store(entry_time_, std::memory_order_release);
   if (entry.has_write()) recent_changes_.Note(entry.write().collection_id(), entry_time_);
   for (const v1::WriteEntry& part : entry.has_prepare() ? entry.prepare().parts() : entry.transaction().parts())
     recent_changes_.Note(part.collection_id(), entry_time_);

@@ -89,6 +89,8 @@ class Applier : public replication::StateMachine {
   const History& history() const { return history_; }
   History& history() { return history_; }
   Locks& locks() { return locks_; }
+  // No applied entry has written anything at a later time.
+  uint64_t written_until() const { return written_until_.load(); }
   RecentChanges& recent_changes() { return recent_changes_; }
   const std::string& shard() const { return options_.shard; }
   // The feature level to which the log was raised. No entry above it may be proposed.
@@ -226,6 +228,7 @@ class Applier : public replication::StateMachine {
   History history_{options_.history_bytes, options_.want_history};
   Locks locks_;
   RecentChanges recent_changes_;
+  std::atomic<uint64_t> written_until_{0};
   PendingSegments pending_segments_{store_};
   KeptViews kept_views_;
 

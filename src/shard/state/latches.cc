@@ -11,12 +11,16 @@ namespace {
 enum class Kind : uint64_t { kDocument, kSelection, kStatement };
 
 LatchName Name(Kind kind, CopyId copy, std::string_view first, std::string_view second) {
-  const uint64_t hash = XXH3_64bits_withSeed(second.data(), second.size(),
-                                             XXH3_64bits_withSeed(first.data(), first.size(), copy.value()));
-  return (hash & ~uint64_t{3}) | static_cast<uint64_t>(kind);
+  const uint64_t hash = XXH3_64bits_withSeed(second.data(), second.size(), XXH3_64bits(first.data(), first.size()));
+  return ((hash & ~uint64_t{3}) | static_cast<uint64_t>(kind)) + PartOfCopy(copy);
 }
 
 }  // namespace
+
+uint64_t PartOfCopy(CopyId copy) {
+  constexpr uint64_t kSpread = 0x9E3779B97F4A7C14;  // leaves the two bits of the kind alone
+  return copy.value() * kSpread;
+}
 
 LatchName DocumentLatch(CopyId copy, std::string_view shard_key, std::string_view id) {
   return Name(Kind::kDocument, copy, shard_key, id);

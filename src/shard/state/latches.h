@@ -30,6 +30,8 @@ LatchName DocumentLatch(CopyId copy, std::string_view shard_key, std::string_vie
 // `among`: the shard key in which a write chooses, or its filter if it chooses in the whole collection.
 LatchName SelectionLatch(CopyId copy, std::string_view among);
 LatchName StatementLatch(CopyId copy, std::string_view session, int64_t statement);
+// Each name is this plus a number that is the same in all copies.
+uint64_t PartOfCopy(CopyId copy);
 
 // Thread-safe.
 class Latches {
@@ -50,12 +52,7 @@ class Latches {
     Hold& operator=(Hold&& other) noexcept;
     ~Hold() { Release(); }
     void Release();
-    // Takes over the latches of another Hold. This one must come from Acquire.
-    void Join(Hold other) {
-      if (std::exchange(other.latches_, nullptr) != nullptr)
-        names_.insert(names_.end(), other.names_.begin(), other.names_.end());
-    }
-    // In order, until Join is called.
+    // In order.
     const std::vector<LatchName>& names() const { return names_; }
 
    private:

@@ -99,7 +99,8 @@ absl::Status Proposer::CheckKnows(uint32_t feature_level, std::string_view what)
 }
 
 void Proposer::Propose(Term term, v1::ShardEntry entry, std::function<void(ProposeResult)> done,
-                       replication::ReplicatedLog::Early early, ValidatorChanges::Epoch validated) {
+                       replication::ReplicatedLog::Early early, ValidatorChanges::Epoch validated,
+                       uint64_t* entry_time) {
   if (!Knows(LevelOf(entry))) {
     ProposeResult refused;
     refused.term = term;
@@ -132,6 +133,8 @@ void Proposer::Propose(Term term, v1::ShardEntry entry, std::function<void(Propo
   }
   const uint64_t time = hybrid_->Next();
   AppendHybridTime(time, &bytes);
+  if (entry_time != nullptr) *entry_time = time;
+  if (!entry.has_reserve_time()) proposed_until_.store(time, std::memory_order_release);
   if (entry.has_reserve_time()) {
     reserved_until_ = std::max(reserved_until_, entry.reserve_time().until());
   } else if (time <= reserved_until_) {

@@ -1,6 +1,7 @@
 // Proposes entries for the shard's log and gives them hybrid times that grow along the log.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <functional>
 #include <mutex>
@@ -67,6 +68,8 @@ class Proposer {
   // False: all entries up to `time` are applied. Otherwise calls `then` on the apply thread when they are, or when this
   // replica no longer leads. The time must be reserved in this term (time_reservation.h).
   bool AwaitUpTo(uint64_t time, std::function<void()> then);
+  // No write that this shard has acknowledged has a later time.
+  uint64_t WrittenUntil() const { return std::max(proposed_until_.load(), applier_->written_until()); }
   // Whether an entry such as a fence is proposed, but not applied yet.
   bool GateMayChange() const { return gate_changes_ > 0; }
 
@@ -87,9 +90,10 @@ class Proposer {
   // answer, such as a fence or a write with a greater token.
   //
   // A write ends with kNotInLog if its collection gets a validator after `validated`. The proxy then sends it again.
+  // `entry_time` is set before `early` or `done` is called. It may be null.
   void Propose(Term term, terrane::v1::ShardEntry entry, std::function<void(replication::ProposeResult)> done,
                replication::ReplicatedLog::Early early = {},
-               ValidatorChanges::Epoch validated = ValidatorChanges::kLatest);
+               ValidatorChanges::Epoch validated = ValidatorChanges::kLatest, uint64_t* entry_time = nullptr);
 
   // Proposes an entry that changes the ownership, in the current term. Calls `done` once, on the apply thread or during
   // this call, with the result, which may be a refusal, or with the log's error as StatusOf() returns it. Does not
@@ -129,6 +133,7 @@ class Proposer {
   // in_flight_ has the entries up to this time. No transaction reads at a later time before another reservation is applied,
   // and with it all entries before it. Guarded by order_.
   uint64_t reserved_until_ = 0;
+  std::atomic<uint64_t> proposed_until_{0};  // the time of the last entry that is no reservation
   TimesInFlight in_flight_;
   ValidatorChanges validator_changes_;  // guarded by order_, as far as it needs a lock
 };

@@ -36,7 +36,10 @@ class CommitOperation : public TransactionWrite {
         response_(*response) {}
 
   void Start() {
-    if (!request_.has_outcome()) return End(absl::OkStatus());
+    if (!request_.has_outcome()) {
+      EndLocks();
+      return End(absl::OkStatus());
+    }
     Begin({DocumentLatch(copy(), request_.primary().shard_key(), request_.primary().id())});
   }
 
@@ -58,6 +61,7 @@ class CommitOperation : public TransactionWrite {
         return InvalidArgument("this retry id was used for another write. Take a new one for each write");
       }
       *response_.mutable_outcome() = *std::move(stored);
+      EndLocks();
       End(absl::OkStatus());
       return absl::OkStatus();
     }
@@ -77,6 +81,10 @@ class CommitOperation : public TransactionWrite {
       self->passage_.reset();
       if (const auto* time = std::any_cast<uint64_t>(&results[0].value))
         self->response_.mutable_outcome()->mutable_prepared()->set_commit_time(*time);
+      if (self->core_.proposer->StatusOf(results[0]).ok()) {
+        self->response_.set_write_time(self->entry_time_);
+        self->EndLocks();
+      }
       self->End(self->ForTransaction(self->core_.proposer->StatusOf(results[0])));
     };
     // Only the applier tells the time of the entry.
@@ -193,9 +201,6 @@ class AskOutcomeOperation : public WriteOperation {
 
 void TransactionPath::Commit(CallState call, const v1::ShardCommitRequest* request, v1::ShardCommitResponse* response,
                              DoneCallback done) {
-  // A commit that has to move to a worker half-way would lose its claim.
-  if (!call.may_block && !claims_.HeldBy(request->transaction()).empty())
-    return done(Aborted("this may need the disk"));
   std::make_shared<CommitOperation>(core_, std::move(call), request, response, std::move(done))->Start();
 }
 

@@ -1,10 +1,11 @@
 // Runs a read or write as a statement of a transaction. The steps, in this order:
-//   1. take the claims, so that the claimed documents do not change after the snapshot
+//   1. lock the claimed documents, so that they do not change after the snapshot
 //   2. move the clock to the transaction's time, so that all later entries have later times
 //   3. wait until the log has reserved that time, so that the same holds for later leaders
 //   4. wait for the entries with earlier times
 //   5. wait for the transactions that were prepared up to that time, because their commits may count before it
-//   6. run the request over the overlay
+//   6. run the request over the overlay, and lock what it changes
+//   7. wait for the writes of these documents that have begun before their locks, because they cause a conflict
 #include <algorithm>
 
 #include "common/error_kind.h"
@@ -82,16 +83,28 @@ class StatementRun : public std::enable_shared_from_this<StatementRun> {
     if (absl::Status old = core_.proposer->CheckKnows(kTransactionsLevel, "transactions"); !old.ok()) {
       return done_(absl::IsUnavailable(old) ? old : rpc::WithReason(old, v1::ErrorDetail::NOT_IN_TRANSACTION));
     }
+    response_.set_written_until(core_.proposer->WrittenUntil());
     if (request_.claims().empty()) return ChooseTime();
-    core_.transactions->claims().Claim(
-        request_.transaction(), {request_.claims().begin(), request_.claims().end()},
-        [self = shared_from_this()] { self->ChooseTime(); }, std::chrono::milliseconds(request_.claim_ms()));
+    locks().Claim(LockHolder::Of(request_.transaction()), claims(), std::chrono::milliseconds(request_.claim_ms()),
+                  [self = shared_from_this()] { self->OnWorker(&StatementRun::AwaitWritersOfClaims); });
   }
 
  private:
+  WriteLocks& locks() const { return core_.transactions->write_locks(); }
+  std::vector<LatchName> claims() const { return {request_.claims().begin(), request_.claims().end()}; }
+
+  void AwaitWritersOfClaims() {
+    core_.latches->Acquire(claims(), [self = shared_from_this()](Latches::Hold hold) {
+      hold.Release();
+      self->ChooseTime();
+    });
+  }
+
   void ChooseTime() {
     if (absl::Status late = call_.Check(*core_.clock); !late.ok()) return End(late);
     if (absl::Status deposed = core_.proposer->ServingTerm().status(); !deposed.ok()) return End(deposed);
+    // If it is too far ahead, the proxy finds out when the transaction needs the shard that it comes from.
+    if (request_.least_time() != 0) core_.proposer->ReadTime(request_.least_time()).IgnoreError();
     const absl::StatusOr<uint64_t> time = core_.proposer->ReadTime(request_.time());
     if (!time.ok()) return End(time.status());
     // A new transaction takes a time after the reservation's entry, which may have turned the history on. If the entry has
@@ -136,7 +149,16 @@ class StatementRun : public std::enable_shared_from_this<StatementRun> {
     call_.statement = &statement_.emplace(&core_, term_, time_, &request_, &response_);
     run_([self = shared_from_this()](absl::Status status) {
       if (!self->statement_->failure().ok()) status = self->statement_->failure();
-      self->End(std::move(status));
+      status.ok() ? self->AwaitWritersOfLocks() : self->End(std::move(status));
+    });
+  }
+
+  void AwaitWritersOfLocks() {
+    std::vector<LatchName> busy = statement_->BusyLatches();
+    if (busy.empty()) return End(absl::OkStatus());
+    core_.latches->Acquire(std::move(busy), [self = shared_from_this()](Latches::Hold hold) {
+      hold.Release();
+      self->End(self->statement_->CheckBusyDocuments());
     });
   }
 
@@ -151,8 +173,10 @@ class StatementRun : public std::enable_shared_from_this<StatementRun> {
     if (status.ok()) {
       response_.set_time(time_);
       result_->SerializeToString(response_.mutable_response());
+    } else if (rpc::ReasonOf(status) == v1::ErrorDetail::WRITE_CONFLICT) {
+      locks().End(LockHolder::Of(request_.transaction()));
     } else if (!request_.claims().empty() || rpc::MayRunAgain(status)) {
-      core_.transactions->claims().Take(request_.transaction()).Release();
+      locks().EndClaims(LockHolder::Of(request_.transaction()));
     }
     done_(std::move(status));
   }

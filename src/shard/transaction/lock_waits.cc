@@ -65,9 +65,13 @@ bool TransactionPath::AwaitMatches(CollectionId collection, std::span<const docu
   for (const SharedPrepared& prepared : *all) {
     if (MayMatch(*prepared, collection, filters, &tests)) matching.push_back(prepared);
   }
-  if (matching.empty()) return false;
-  auto blocks = [matching = std::move(matching)](const Prepared& prepared) {
-    return std::ranges::any_of(matching, [&](const SharedPrepared& one) { return one.get() == &prepared; });
+  return AwaitAll(std::move(matching), std::move(then));
+}
+
+bool TransactionPath::AwaitAll(PreparedList some, DoneCallback then) {
+  if (some.empty()) return false;
+  auto blocks = [some = std::move(some)](const Prepared& prepared) {
+    return std::ranges::any_of(some, [&](const SharedPrepared& one) { return one.get() == &prepared; });
   };
   return AwaitOnWorker(std::move(blocks), std::move(then));
 }

@@ -72,8 +72,6 @@ class PrepareOperation : public TransactionWrite {
 
 void TransactionPath::Prepare(CallState call, const v1::ShardPrepareRequest* request,
                               v1::ShardPrepareResponse* response, DoneCallback done) {
-  if (!call.may_block && !claims_.HeldBy(request->entry().transaction()).empty())
-    return done(Aborted("this may need the disk"));
   std::make_shared<PrepareOperation>(core_, std::move(call), request, response, std::move(done))->Start();
 }
 
@@ -83,8 +81,16 @@ void TransactionPath::Resolve(CallState, const v1::ShardResolveRequest* request,
                               DoneCallback done) {
   v1::ShardEntry entry;
   *entry.mutable_resolve() = request->entry();
-  core_->proposer->Propose(
-      std::move(entry), [done = std::move(done)](const absl::StatusOr<EntryResult>& result) { done(result.status()); });
+  // After an abort, the transaction may make another attempt. So it keeps the locks of its statements.
+  const auto commits = [&resolve = request->entry()](const Prepared& one) {
+    return resolve.commit_time() != 0 && one.Is(resolve.attempt());
+  };
+  auto applied = [this, committed = core_->applier->locks().Find(commits),
+                  done = std::move(done)](const absl::StatusOr<EntryResult>& result) {
+    if (committed != nullptr) write_locks_.End(LockHolder::Of(committed->entry().transaction()));
+    done(result.status());
+  };
+  core_->proposer->Propose(std::move(entry), std::move(applied));
 }
 
 void TransactionPath::ListPrepared(CallState, const v1::ListPreparedRequest*, v1::ListPreparedResponse* response,

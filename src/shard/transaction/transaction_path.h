@@ -6,9 +6,9 @@
 #include "document/filter.h"
 #include "shard/core.h"
 #include "shard/read/read_path.h"
-#include "shard/transaction/claims.h"
 #include "shard/transaction/closures.h"
 #include "shard/transaction/time_reservation.h"
+#include "shard/transaction/write_locks.h"
 #include "shard/write/write_path.h"
 
 namespace terrane::shard {
@@ -21,7 +21,7 @@ class TransactionPath {
         reads_(reads),
         writes_(writes),
         timer_(timer),
-        claims_(core->latches, core->clock, timer),
+        write_locks_(core->clock, timer),
         reservation_(core->proposer) {}
 
   // evaluate.cc
@@ -40,7 +40,21 @@ class TransactionPath {
   void ListPrepared(CallState call, const terrane::v1::ListPreparedRequest* request,
                     terrane::v1::ListPreparedResponse* response, DoneCallback done);
 
-  // ---- waiting for locks (lock_waits.cc) ----------------------------------------------------------------------------
+  // ---- the locks of open transactions (open_locks.cc) ---------------------------------------------------------------
+
+  void KeepLocks(CallState call, const terrane::v1::ShardLocksRequest* request,
+                 terrane::v1::ShardLocksResponse* response, DoneCallback done);
+  // For the source of a move: adds the chunk's locks to a batch that ends with the write fence.
+  void HandOverLocks(const terrane::v1::ReadOplogRequest& request, terrane::v1::OplogBatch* batch);
+
+  // ---- time (shard_time.cc) -----------------------------------------------------------------------------------------
+
+  void WrittenUntil(CallState call, const terrane::v1::ShardTimeRequest* request,
+                    terrane::v1::ShardTimeResponse* response, DoneCallback done);
+  // After OK, the store has all entries up to `time`, and no leader will log another one. `done` must not block.
+  void CloseTime(uint64_t time, DoneCallback done);
+
+  // ---- waiting for prepared transactions (lock_waits.cc) ------------------------------------------------------------
 
   // After this time a request is answered with DOCUMENT_LOCKED, well before its proxy would look for another leader.
   static constexpr std::chrono::milliseconds kLongestLockWait{500};
@@ -56,6 +70,8 @@ class TransactionPath {
   // The same for prepared transactions with a new document that one of the filters matches. Another shard may show its part
   // already, and the search of a write would miss this one.
   bool AwaitMatches(CollectionId collection, std::span<const document::Filter* const> filters, DoneCallback then);
+  // The same for these ones.
+  bool AwaitAll(PreparedList some, DoneCallback then);
   // The transactions that have a lock in this copy now.
   Locks::Condition PreparedByNow(CopyId copy) const;
   // How long the oldest lock of the chunk has stood; 0: there is none.
@@ -64,7 +80,7 @@ class TransactionPath {
   // for the old ones. Other writers continue meanwhile. After the outcome kLocked, call it again soon.
   void Fence(terrane::v1::ShardEntry entry, std::function<void(absl::StatusOr<EntryResult>)> done);
 
-  Claims& claims() { return claims_; }
+  WriteLocks& write_locks() { return write_locks_; }
   Closures& closures() { return closures_; }
   TimeReservation& reservation() { return reservation_; }
 
@@ -76,11 +92,18 @@ class TransactionPath {
   ReadPath* const reads_;
   WritePath* const writes_;
   Timer* const timer_;
-  Claims claims_;
+  WriteLocks write_locks_;
   Closures closures_;
   TimeReservation reservation_;
 };
 
+// The name under which a transaction locks these values of a unique index.
+inline LatchName LockOfValues(CopyId copy, const CopyIndex& index, std::string_view values) {
+  return DocumentLatch(copy, index.record.definition().name(), values);
+}
+
+// Adds where the document of a WRITE_CONFLICT lies, so that the proxy knows where to claim it.
+absl::Status WithPlace(const absl::Status& conflict, const Core& core, CopyId copy, const DocumentPlace& place);
 // WRITE_CONFLICT: the document is locked, or was written after `time`, even if it has the same content again.
 absl::Status CheckUnchanged(const Core& core, CopyId copy, const DocumentPlace& place, uint64_t time);
 

@@ -55,11 +55,8 @@ absl::Status TransactionStatement::CollectOne(v1::WriteEntry* write) {
   for (v1::Change& change : *write->mutable_changes()) {
     TERRANE_ASSIGN_OR_RETURN(const bool found, Complete(&change));
     if (!found) continue;
-    // The commit checks both again. Here they only save the rest of a transaction that cannot succeed.
-    const LatchName latch = DocumentLatch(copy_, change.shard_key(), change.id());
-    TERRANE_RETURN_IF_ERROR(CheckUnchanged(core_, copy_, {change.shard_key(), change.id()}, time_));
-    TERRANE_RETURN_IF_ERROR(core_.transactions->claims().CheckFree(request_.transaction(), latch));
     v1::EvaluatedChange* const collected = response_.add_changes();
+    TERRANE_RETURN_IF_ERROR(LockDocument(change, collected));
     if (change.deleted() && !change.document().empty()) {
       v1::Change& moved = *collected->mutable_moved();
       TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern pattern, PatternOf(core_, copy_));
@@ -71,10 +68,44 @@ absl::Status TransactionStatement::CollectOne(v1::WriteEntry* write) {
     collected->mutable_shard_key()->swap(*change.mutable_shard_key());
     collected->mutable_id()->swap(*change.mutable_id());
     collected->mutable_document()->swap(*change.mutable_document());
-    collected->set_claim(latch);
   }
   const auto indexes = core_.applier->IndexesOf(copy_);
   return indexes != nullptr && indexes->ChecksUnique() ? CheckUnique(first) : absl::OkStatus();
+}
+
+absl::Status TransactionStatement::Lock(LatchName name, v1::EvaluatedChange* collected) const {
+  if (request_.locking() == v1::LOCKS_FULLY) collected->add_locks(name - PartOfCopy(copy_));
+  return core_.transactions->write_locks().Take(LockHolder::Of(request_.transaction()), request_.locking(), copy_,
+                                                name);
+}
+
+// The lock comes first. Then each other write has ended, holds the latch, or will see the lock.
+absl::Status TransactionStatement::LockDocument(const v1::Change& change, v1::EvaluatedChange* collected) {
+  collected->set_claim(DocumentLatch(copy_, change.shard_key(), change.id()));
+  if (const absl::Status locked = Lock(collected->claim(), collected); !locked.ok())
+    return absl::IsAborted(locked) ? WithPlace(locked, core_, copy_, {change.shard_key(), change.id()}) : locked;
+  if (request_.locking() == v1::LOCKS_FULLY) {
+    if (core_.latches->Holds(collected->claim())) busy_.push_back({copy_, change.shard_key(), change.id()});
+    // The next owner may have taken over the locks without this one.
+    const std::shared_ptr<const Ownership> ownership = core_.applier->View();
+    const OwnedChunk* const chunk = ownership->At(copy_, change.shard_key());
+    if (chunk == nullptr || (chunk->state != ChunkState::kOwned && chunk->state != ChunkState::kComplete))
+      return rpc::ChunkMoving();
+  }
+  return CheckUnchanged(core_, copy_, {change.shard_key(), change.id()}, time_);
+}
+
+std::vector<LatchName> TransactionStatement::BusyLatches() const {
+  std::vector<LatchName> names;
+  names.reserve(busy_.size());
+  for (const BusyDocument& one : busy_) names.push_back(DocumentLatch(one.copy, one.shard_key, one.id));
+  return names;
+}
+
+absl::Status TransactionStatement::CheckBusyDocuments() const {
+  for (const BusyDocument& one : busy_)
+    TERRANE_RETURN_IF_ERROR(CheckUnchanged(core_, one.copy, {one.shard_key, one.id}, time_));
+  return absl::OkStatus();
 }
 
 // A repeated write without the shard key may meet the document under its new key first. It must find its record there too.
@@ -128,8 +159,10 @@ absl::Status TransactionStatement::CheckUnique(int first) {
         if (version != nullptr && latest_[holder].data() == version) return NoteDuplicate(index, values);
         holder = place;
         version = change.document().data();
-        TERRANE_RETURN_IF_ERROR(CheckNotStored(index, values));
-        change.add_unique_values(DocumentLatch(copy_, index.record.definition().name(), values));
+        TERRANE_ASSIGN_OR_RETURN(const bool is_new, CheckNotStored(index, values));
+        const LatchName name = LockOfValues(copy_, index, values);
+        change.add_unique_values(name);
+        if (is_new) TERRANE_RETURN_IF_ERROR(Lock(name, &change));
       }
     }
   }
@@ -137,8 +170,9 @@ absl::Status TransactionStatement::CheckUnique(int first) {
 }
 
 // Looks at the latest state, as the commit will.
-absl::Status TransactionStatement::CheckNotStored(const CopyIndex& index, const std::string& values) const {
+absl::StatusOr<bool> TransactionStatement::CheckNotStored(const CopyIndex& index, const std::string& values) const {
   const auto entry = stored_->IndexEntries(copy_, index.prefix(), RangeOfKey(values));
+  const bool is_new = !entry->Valid();
   for (; entry->Valid(); entry->Next()) {
     const DocumentPlace holder(entry->shard_key(), entry->id());
     if (latest_.contains(holder)) continue;
@@ -156,7 +190,8 @@ absl::Status TransactionStatement::CheckNotStored(const CopyIndex& index, const 
     }
     return rpc::WriteConflict(StrCat("another write has taken the same value in the ", index.Name()));
   }
-  return entry->status();
+  TERRANE_RETURN_IF_ERROR(entry->status());
+  return is_new;
 }
 
 absl::Status TransactionStatement::NoteDuplicate(const CopyIndex& index, std::string_view values) const {

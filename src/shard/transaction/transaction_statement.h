@@ -1,5 +1,5 @@
 // A read or write that runs as a statement of a transaction (CallState::statement). It reads the transaction's snapshot.
-// Its changes go back to the proxy instead of into the log. So it leaves nothing on the shard, and may be sent twice.
+// Its changes go back to the proxy instead of into the log. So it leaves only locks on the shard, and may be sent twice.
 #pragma once
 
 #include <map>
@@ -29,6 +29,9 @@ class TransactionStatement {
   std::vector<replication::ProposeResult> Collect(std::vector<terrane::v1::ShardEntry> entries);
   // An error of the whole statement, such as a conflict. The operation may have taken it for that of one document.
   const absl::Status& failure() const { return failure_; }
+  // Another write may have passed the lock of a document just before it was taken. Wait for these latches, and then check.
+  std::vector<LatchName> BusyLatches() const;
+  absl::Status CheckBusyDocuments() const;
   bool may_change_key() const { return request_.may_change_key(); }
 
   // The changes are checked against the schema of this revision. The first call counts.
@@ -39,13 +42,22 @@ class TransactionStatement {
  private:
   using UniqueValue = std::pair<uint32_t, std::string>;  // index, encoded values
 
+  struct BusyDocument {
+    CopyId copy;
+    std::string shard_key;
+    std::string id;
+  };
+
   absl::Status CollectOne(terrane::v1::WriteEntry* write);
+  absl::Status Lock(LatchName name, terrane::v1::EvaluatedChange* collected) const;
+  absl::Status LockDocument(const terrane::v1::Change& change, terrane::v1::EvaluatedChange* collected);
   absl::Status AddRetries(const terrane::v1::Change& left, terrane::v1::EvaluatedChange* collected) const;
   // Sets the document of a change that has matched it but left it as it was. False: the change has found nothing.
   absl::StatusOr<bool> Complete(terrane::v1::Change* change) const;
   // Checks the changes of the response from `first` on, and names their unique values.
   absl::Status CheckUnique(int first);
-  absl::Status CheckNotStored(const CopyIndex& index, const std::string& values) const;
+  // Returns whether the index lacks the values. Otherwise a document has them that this transaction has changed.
+  absl::StatusOr<bool> CheckNotStored(const CopyIndex& index, const std::string& values) const;
   absl::Status NoteDuplicate(const CopyIndex& index, std::string_view values) const;
 
   const Core& core_;
@@ -59,6 +71,7 @@ class TransactionStatement {
   View stored_;
   View overlay_;
   absl::Status failure_;
+  std::vector<BusyDocument> busy_;
   // Only with unique indexes:
   OwnChanges latest_;  // own_ and the collected changes
   // For each value, the version that has taken it last. The value is free again if latest_ has another version.

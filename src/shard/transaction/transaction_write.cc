@@ -16,7 +16,11 @@ void TransactionWrite::Begin(std::vector<LatchName> more) {
   if (!call_.may_block && AreOrderedWrites(changes_.parts)) return End(NeedsWorker());
   latches_ = std::move(more);
   if (absl::Status status = AdmitChanges(); !status.ok()) return End(status);
-  Latch();
+  const auto self = std::static_pointer_cast<TransactionWrite>(shared_from_this());
+  core_.latches->Acquire(std::move(latches_), [self](Latches::Hold hold) {
+    self->hold_ = std::move(hold);
+    if (absl::Status status = self->Decide(); !status.ok()) self->End(status);
+  });
 }
 
 absl::Status TransactionWrite::AdmitChanges() {
@@ -32,33 +36,7 @@ absl::Status TransactionWrite::AdmitChanges() {
   if (!changes_.of_several_shards) return core_.proposer->CheckKnows(kTransactionsLevel, "transactions");
   if (absl::Status old = core_.proposer->CheckKnows(kPrepareLevel, "changes on several shards"); !old.ok())
     return absl::IsUnavailable(old) ? old : rpc::WithReason(old, v1::ErrorDetail::NOT_IN_TRANSACTION);
-  // The holder of a claim may wait for a lock that this transaction has on another shard.
-  for (const LatchName name : latches_) TERRANE_RETURN_IF_ERROR(claims_.CheckFree(changes_.transaction, name));
   return absl::OkStatus();
-}
-
-// The claim keeps its time limit while this waits for the other latches. So a deadlock with a writer ends by itself.
-void TransactionWrite::Latch() {
-  std::vector<LatchName> claimed = claims_.HeldBy(changes_.transaction);
-  std::vector<LatchName> missing = latches_;
-  std::erase_if(missing, [&](LatchName name) { return std::ranges::binary_search(claimed, name); });
-  if (!claimed.empty() && std::ranges::any_of(missing, [this](LatchName name) { return core_.latches->Holds(name); })) {
-    // The holder may wait for a claimed document. Taking all latches in their order avoids the wait.
-    claims_.Take(changes_.transaction).Release();
-    return Latch();
-  }
-  const auto self = std::static_pointer_cast<TransactionWrite>(shared_from_this());
-  core_.latches->Acquire(std::move(missing), [self, claimed = std::move(claimed)](Latches::Hold hold) {
-    Latches::Hold claim = self->claims_.Take(self->changes_.transaction);
-    if (claim.names() != claimed) {  // it has ended meanwhile
-      claim.Release();
-      hold.Release();
-      return self->Latch();
-    }
-    hold.Join(std::move(claim));
-    self->hold_ = std::move(hold);
-    if (absl::Status status = self->Decide(); !status.ok()) self->End(status);
-  });
 }
 
 absl::Status TransactionWrite::CheckYoung() const {
@@ -69,6 +47,7 @@ absl::Status TransactionWrite::CheckYoung() const {
 
 absl::Status TransactionWrite::CheckParts() const {
   const auto ownership = core_.applier->View();
+  const LockHolder holder = LockHolder::Of(changes_.transaction);
   const bool are_ordered = AreOrderedWrites(changes_.parts);
   v1::RetryRecord first;
   const bool are_inserts =
@@ -79,6 +58,8 @@ absl::Status TransactionWrite::CheckParts() const {
     for (const v1::Change& change : part.changes()) {
       const Verdict verdict = ownership->CheckKey(route, change.shard_key(), /*write=*/true);
       if (!verdict.serves()) return ForTransaction(ToStatus(verdict, core_.shard));
+      TERRANE_RETURN_IF_ERROR(core_.transactions->write_locks().CheckCommit(
+          holder, DocumentLatch(route.copy, change.shard_key(), change.id())));
       if (are_inserts) continue;
       TERRANE_RETURN_IF_ERROR(CheckUnchanged(core_, route.copy, {change.shard_key(), change.id()}, changes_.time));
       if (!change.document().empty()) TERRANE_RETURN_IF_ERROR(CheckIndexable(indexes.get(), change.document()));
@@ -166,8 +147,12 @@ absl::Status TransactionWrite::ForTransaction(absl::Status refusal) const {
 void TransactionWrite::End(absl::Status status) {
   // A transaction with locks on other shards waits for no fence, because the same switch may wait for those locks.
   if (changes_.of_several_shards) status = ForTransaction(std::move(status));
-  claims_.Take(changes_.transaction).Release();
+  if (rpc::MayRunAgain(status)) EndLocks();
   Finish(std::move(status));
+}
+
+void TransactionWrite::EndLocks() const {
+  core_.transactions->write_locks().End(LockHolder::Of(changes_.transaction));
 }
 
 absl::Status CheckUnchanged(const Core& core, CopyId copy, const DocumentPlace& place, uint64_t time) {
@@ -177,9 +162,11 @@ absl::Status CheckUnchanged(const Core& core, CopyId copy, const DocumentPlace& 
     return rpc::WriteConflict("another transaction is committing a change of the same document", name);
   TERRANE_ASSIGN_OR_RETURN(const bool changed, core.applier->history().ChangedAfter(copy, place, time));
   if (!changed) return absl::OkStatus();
-  const absl::Status conflict =
-      rpc::WriteConflict("another write has changed a document since the transaction began", name);
-  // So the proxy knows where to claim it.
+  return WithPlace(rpc::WriteConflict("another write has changed a document since the transaction began", name), core,
+                   copy, place);
+}
+
+absl::Status WithPlace(const absl::Status& conflict, const Core& core, CopyId copy, const DocumentPlace& place) {
   v1::ErrorDetail detail = rpc::DetailOf(conflict).value_or(v1::ErrorDetail());
   constexpr size_t kLongestKey = 1024;
   const std::shared_ptr<const Ownership> ownership = core.applier->View();

@@ -1,5 +1,5 @@
-// What Commit and Prepare share. They latch all documents of a transaction and check them. They never wait for a lock: its
-// holder was prepared after this transaction had read, so only one of the two can commit. Private to the transaction path.
+// What Commit and Prepare share. They latch all documents of a transaction and check them. They never wait for a lock,
+// because only one of the two transactions can commit. Private to the transaction path.
 #pragma once
 
 #include <memory>
@@ -23,9 +23,7 @@ class TransactionWrite : public WriteOperation {
 
   TransactionWrite(const Core* core, CallState call, const terrane::v1::Route* route, const Changes& changes,
                    DoneCallback done)
-      : WriteOperation(core, std::move(call), route, std::move(done)),
-        changes_(changes),
-        claims_(core->transactions->claims()) {}
+      : WriteOperation(core, std::move(call), route, std::move(done)), changes_(changes) {}
 
   // Admits the request, and takes the latches of the changes and `more`. Then calls Decide.
   void Begin(std::vector<LatchName> more);
@@ -39,18 +37,18 @@ class TransactionWrite : public WriteOperation {
   Parts LoggedParts() const;
   // Turns the refusal of a write into that of a transaction.
   absl::Status ForTransaction(absl::Status refusal) const;
+  // The transaction keeps its locks, unless the status is a final refusal.
   void End(absl::Status status);
+  void EndLocks() const;
 
  private:
   bool WaitsForLocks() const override { return false; }
   absl::Status AdmitChanges();
-  void Latch();
   bool HasNewValidator(const terrane::v1::WriteEntry& part) const;
   absl::Status ValidateAgain(const terrane::v1::WriteEntry& part) const;
   absl::Status CheckOrderedWrites(const terrane::v1::WriteEntry& part, bool are_inserts) const;
 
   const Changes changes_;
-  Claims& claims_;
   std::vector<LatchName> latches_;
 };
 

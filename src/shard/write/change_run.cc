@@ -7,7 +7,9 @@
 #include "common/status.h"
 #include "routing/statement_keys.h"
 #include "rpc/status.h"
+#include "rpc/transaction_errors.h"
 #include "shard/state/unique_check.h"
+#include "shard/transaction/transaction_path.h"
 #include "shard/write/patches.h"
 
 namespace terrane::shard {
@@ -56,6 +58,7 @@ absl::Status CheckKind(const v1::RetryRecord& record, const v1::WriteStatement& 
 void Target::ClearResult() {
   is_done = false;
   entry.reset();
+  time = 0;
   if (is_settled) return;
   is_repeated = false;
   error = absl::OkStatus();
@@ -118,7 +121,11 @@ Task<> ChangeRun::Change(std::span<Target> targets) {
     const absl::Status first = core_.proposer->StatusOf(results[0]);
     absl::StatusOr<Turn> of_others = first.ok() ? Turn::kShared : Turn::kAlone;
     if (!first.ok() && !BlamesDocument(first)) of_others = first;
-    for (const WaitingGroups::Waiter& other : sharing) other.resume(of_others);
+    for (Target& target : targets) target.time = target.entry ? entry_time_ : 0;
+    for (const WaitingGroups::Waiter& other : sharing) {
+      other.target->time = entry_time_;
+      other.resume(of_others);
+    }
     if (results.size() > 1 || !has_several || !BlamesDocument(first)) co_return TakeResults(targets, results);
 
     // Nothing is changed, and the culprit is not known. So the first half tries alone.
@@ -156,6 +163,7 @@ absl::StatusOr<ChangeRun::Proposal> ChangeRun::Draft(std::span<Target> targets, 
     if (!target.is_done) target.ClearResult();
     if (!target.is_done || EndsWith(target)) break;
   }
+  if (drafting.locked != 0 && !targets[0].is_done) return rpc::LockedByOpenTransaction(drafting.locked);
   if (!waiting->empty() && targets[0].entry) AddChangesOf(view, targets[0], &drafting, waiting, sharing);
   Proposal proposal{ground.term, drafting.draft.TakeEntries()};
   TERRANE_RETURN_IF_ERROR(PrepareEntries(view, &proposal.entries));
@@ -283,6 +291,7 @@ bool ChangeRun::AddChange(Target* target, v1::Change change, std::optional<std::
   const auto may_find = [&](const Target* miss) { return MayFind(*miss, target->place.first, change.document()); };
   if (!change.document().empty() && std::ranges::any_of(drafting->misses, may_find)) return false;
   if (!records && change.document().empty() && !change.deleted()) return true;
+  if (!PassesLocks(*target, change, old, drafting)) return false;
 
   change.mutable_shard_key()->assign(target->place.first);
   change.mutable_id()->assign(target->place.second);
@@ -301,6 +310,31 @@ bool ChangeRun::AddChange(Target* target, v1::Change change, std::optional<std::
   target->changes_key = change.deleted() && !change.document().empty();
   target->entry = drafting->draft.Add(std::move(change), old);
   return target->entry.has_value();
+}
+
+// A write that leaves its document as it is does not wait.
+bool ChangeRun::PassesLocks(const Target& target, const v1::Change& change, std::optional<std::string_view> old,
+                            Drafting* drafting) const {
+  WriteLocks& locks = core_.transactions->write_locks();
+  if (call_.statement != nullptr || !locks.Any() || (change.document().empty() && !change.deleted())) return true;
+  const auto passes = [&](LatchName name) {
+    drafting->locked = locks.Pass(name) ? 0 : name;
+    return drafting->locked == 0;
+  };
+  // Writes that share an entry pass together.
+  const LatchName latch = DocumentLatch(copy(), target.place.first, target.place.second);
+  if (latch != drafting->passed && !passes(latch)) return false;
+  drafting->passed = latch;
+  const std::shared_ptr<const IndexesOfCopy> schema = core_.applier->IndexesOf(copy());
+  if (change.deleted() || schema == nullptr || !schema->ChecksUnique()) return true;
+  const DocumentVersions versions(old, change.document());
+  for (const CopyIndex& index : schema->indexes) {
+    if (!index.ChecksUnique() || index.Keeps(versions)) continue;
+    const auto entries = index.key->EntriesOf(change.document());
+    const auto is_free = [&](const std::string& values) { return passes(LockOfValues(copy(), index, values)); };
+    if (entries.ok() && !std::ranges::all_of(entries->values, is_free)) return false;
+  }
+  return true;
 }
 
 bool ChangeRun::EndsWith(const Target& target) const {

@@ -39,6 +39,7 @@ struct Target {
   bool has_vanished = false;  // its choice no longer holds
   bool changes_key = false;
   std::optional<size_t> entry;  // that has its change
+  uint64_t time = 0;            // of the last entry that was proposed with that one
   absl::Status error;
   terrane::v1::RetryRecord counts;
 
@@ -77,6 +78,8 @@ class ChangeRun : public WriteOperation {
   struct Drafting {
     ChangeDraft draft;
     std::vector<const Target*> misses;  // searches that leave no retry record
+    LatchName passed = 0;               // the last document that no open transaction has locked
+    LatchName locked = 0;               // what the last statement must wait for; 0: nothing
   };
 
   // Empty: the write joins no group.
@@ -91,6 +94,8 @@ class ChangeRun : public WriteOperation {
   absl::Status MakeInsert(Target* target, bool exists, terrane::v1::Change* change) const;
   bool AddChange(Target* target, terrane::v1::Change change, std::optional<std::string_view> old,
                  Drafting* drafting) const;
+  bool PassesLocks(const Target& target, const terrane::v1::Change& change, std::optional<std::string_view> old,
+                   Drafting* drafting) const;
   bool EndsWith(const Target& target) const;
   void AddChangesOf(const storage::ReadView& view, const Target& own, Drafting* drafting, WaitingGroups::Group* waiting,
                     WaitingGroups::Group* sharing) const;

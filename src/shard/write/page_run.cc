@@ -64,7 +64,8 @@ class RangeChange : public ChangeRun {
   }
 
   // After Run has succeeded. If a document has failed or must wait, the next page begins with it.
-  void Report(v1::RetryRecord* sum, v1::RangeProgress* progress) const {
+  void Report(v1::RetryRecord* sum, v1::RangeProgress* progress, v1::ShardWriteResponse* response) const {
+    response->set_write_time(std::max(response->write_time(), entry_time_));
     const auto done = static_cast<size_t>(std::ranges::find_if_not(targets_, HasSucceeded) - targets_.begin());
     const std::optional<Key> end = done < targets_.size() ? page_.matches[done - 1] : page_.last;
     for (const Target& target : std::span(targets_).first(done)) AddCounts(target.counts, sum);
@@ -197,7 +198,7 @@ class PageSearch : public WriteOperation {
     std::vector<absl::Status> answers(parts.size());
     for (size_t i = 0; i < parts.size(); ++i) {
       answers[i] = co_await running[i];
-      if (answers[i].ok()) parts[i]->Report(result.mutable_counts(), result.mutable_ranges(reached[i]));
+      if (answers[i].ok()) parts[i]->Report(result.mutable_counts(), result.mutable_ranges(reached[i]), &response_);
     }
     // Otherwise the statement would first change all later ranges.
     if (absl::IsInvalidArgument(answers[0]) || absl::IsAlreadyExists(answers[0]))

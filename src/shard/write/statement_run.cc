@@ -64,6 +64,7 @@ class ChunkStatements : public ChangeRun {
       if (target.is_done || target.entry) rpc::SetStatusOfPart(target.error, &result);
       if (!target.is_done || !target.error.ok()) continue;
       result.set_repeated(target.is_repeated);
+      response->set_write_time(std::max(response->write_time(), target.time));
       if (target.modification != nullptr) result.mutable_counts()->Swap(&target.counts);
     }
     return progress_ || std::ranges::any_of(targets_, &Target::is_done);

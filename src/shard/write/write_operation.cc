@@ -128,7 +128,8 @@ void WriteOperation::Propose(Term term, std::vector<v1::ShardEntry> entries,
         answers->then(std::move(answers->results));
       };
     }
-    core_.proposer->Propose(term, std::move(entries[i]), std::move(done), std::move(early), validator_epoch_);
+    core_.proposer->Propose(term, std::move(entries[i]), std::move(done), std::move(early), validator_epoch_,
+                            &entry_time_);
   }
 }
 
@@ -185,6 +186,8 @@ void WriteOperation::Finish(absl::Status status) {
 
 // The latches are released before. Otherwise two transactions and two writers could wait for each other across shards.
 void WriteOperation::AnswerWhenUnlocked(const absl::Status& locked) {
+  if (const LatchName lock = rpc::DetailOf(locked)->claim(); lock != 0)
+    return core_.transactions->write_locks().Await(lock, [self = shared_from_this(), locked] { self->Answer(locked); });
   // Without a blocker, the applier has refused a unique value.
   Locks::Condition blocks = core_.transactions->PreparedByNow(copy());
   if (blocker_ != nullptr) blocks = [blocker = blocker_](const Prepared& one) { return &one == blocker.get(); };

@@ -1,0 +1,84 @@
+#include "proxy/transaction/shard_times.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "proxy/route/background_call.h"
+#include "proxy/statement.h"
+
+namespace terrane::proxy {
+namespace {
+
+// A round waits twice as long as the slowest shard has last needed, within these bounds.
+constexpr std::chrono::nanoseconds kShortestRound = std::chrono::milliseconds(250);
+constexpr std::chrono::nanoseconds kLongestRound = std::chrono::seconds(1);
+
+}  // namespace
+
+void ShardTimes::Ask(Then then) {
+  // The only shard chooses the time itself.
+  if (auto map = environment_.calls->table->Get(); map->shards().size() < 2)
+    return then(std::make_shared<const TimesOfShards>(TimesOfShards{std::move(map)}));
+  std::unique_lock lock(mutex_);
+  waiting_.push_back(std::move(then));
+  if (running_ == nullptr) BeginRound(std::move(lock));
+}
+
+void ShardTimes::BeginRound(std::unique_lock<std::mutex> lock) {
+  const CallEnvironment* const calls = environment_.calls;
+  const auto round = running_ = std::make_shared<Round>(Round{{calls->table->Get()}, std::exchange(waiting_, {})});
+  std::vector<std::string> asked;
+  std::chrono::nanoseconds patience = kShortestRound;
+  for (const auto& [name, endpoints] : round->times.map->shards()) {
+    Shard& shard = shards_[name];
+    if (std::exchange(shard.is_asked, true)) continue;
+    asked.push_back(name);
+    if (shard.is_silent) continue;
+    round->awaited.insert(name);
+    patience = std::clamp(2 * shard.took, patience, kLongestRound);
+  }
+  const bool waits = !round->awaited.empty();
+  lock.unlock();
+  if (waits) {
+    const Timer::Id alarm = calls->timer->After(patience, [this, round] { EndRound(round); });
+    const std::lock_guard again(mutex_);
+    round->alarm = alarm;
+  }
+  for (const std::string& shard : asked) {
+    const auto answered = [this, round, shard,
+                           began = calls->clock->Now()](const absl::StatusOr<v1::ShardTimeResponse>& answer) {
+      // An older shard cannot tell, and never will.
+      absl::StatusOr<uint64_t> time = 0;
+      if (answer.ok()) time = answer->written_until();
+      if (!answer.ok() && !absl::IsUnimplemented(answer.status())) time = answer.status();
+      Answered(round, shard, time, environment_.calls->clock->Now() - began);
+    };
+    CallInBackground(calls, shard, kWrittenUntil, v1::ShardTimeRequest(), 2 * kLongestRound, answered);
+  }
+  if (!waits) EndRound(round);
+}
+
+void ShardTimes::Answered(const std::shared_ptr<Round>& round, const std::string& shard,
+                          const absl::StatusOr<uint64_t>& time, std::chrono::nanoseconds took) {
+  std::unique_lock lock(mutex_);
+  shards_[shard] = {.is_silent = !time.ok(), .took = took};
+  if (running_ != round) return;
+  if (time.ok()) round->times.written_until[shard] = *time;
+  if (round->awaited.erase(shard) == 0 || !round->awaited.empty()) return;
+  const Timer::Id alarm = round->alarm;
+  lock.unlock();
+  environment_.calls->timer->Cancel(alarm);
+  EndRound(round);
+}
+
+void ShardTimes::EndRound(const std::shared_ptr<Round>& round) {
+  std::unique_lock lock(mutex_);
+  if (running_ != round) return;
+  running_ = nullptr;
+  const auto times = std::make_shared<const TimesOfShards>(std::move(round->times));
+  const std::vector<Then> waiting = std::move(round->waiting);
+  waiting_.empty() ? lock.unlock() : BeginRound(std::move(lock));
+  for (const Then& then : waiting) then(times);
+}
+
+}  // namespace terrane::proxy

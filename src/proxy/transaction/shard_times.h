@@ -1,0 +1,58 @@
+// Asks all shards up to which time they have written. Transactions that begin at about the same time share the questions.
+#pragma once
+
+#include <chrono>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "common/timer.h"
+#include "proxy/transaction/freshness.h"
+
+namespace terrane::proxy {
+
+struct StatementEnvironment;
+
+// Thread-safe; never blocks. Stop the environment's timer before this object is destroyed.
+class ShardTimes {
+ public:
+  using Then = std::function<void(const std::shared_ptr<const TimesOfShards>&)>;
+
+  explicit ShardTimes(const StatementEnvironment* environment) : environment_(*environment) {}
+
+  // `then` gets answers to questions that are sent after this call. A shard that falls silent delays one round. Later ones
+  // do not wait for it until it has answered again.
+  void Ask(Then then);
+
+ private:
+  struct Round {
+    TimesOfShards times;
+    std::vector<Then> waiting;
+    std::set<std::string> awaited;
+    Timer::Id alarm = 0;
+  };
+  struct Shard {
+    bool is_asked = false;
+    bool is_silent = false;
+    std::chrono::nanoseconds took{0};  // its last answer
+  };
+
+  void BeginRound(std::unique_lock<std::mutex> lock);
+  void Answered(const std::shared_ptr<Round>& round, const std::string& shard, const absl::StatusOr<uint64_t>& time,
+                std::chrono::nanoseconds took);
+  // Does nothing if the round has ended.
+  void EndRound(const std::shared_ptr<Round>& round);
+
+  const StatementEnvironment& environment_;
+  std::mutex mutex_;
+  std::shared_ptr<Round> running_;
+  std::vector<Then> waiting_;  // for the next round
+  std::map<std::string, Shard> shards_;
+};
+
+}  // namespace terrane::proxy

@@ -1,0 +1,29 @@
+// The requests of proxies and moves about the locks of open transactions.
+#include <utility>
+
+#include "shard/transaction/transaction_path.h"
+
+namespace terrane::shard {
+namespace v1 = terrane::v1;
+
+void TransactionPath::KeepLocks(CallState, const v1::ShardLocksRequest* request, v1::ShardLocksResponse* response,
+                                DoneCallback done) {
+  const absl::Status leads = core_->proposer->ServingTerm().status();
+  if (leads.ok()) *response = write_locks_.Keep(*request);
+  done(leads);
+}
+
+// A statement looks for the fence after it has taken a lock. So none is granted after this.
+void TransactionPath::HandOverLocks(const v1::ReadOplogRequest& request, v1::OplogBatch* batch) {
+  if (batch->entries().empty() || !core_->proposer->ServingTerm().ok()) return;
+  const v1::PositionedEntry& last = *batch->entries().rbegin();
+  if (!last.entry().has_fence()) return;
+  const CopyId copy(request.copy_id());
+  const std::shared_ptr<const Ownership> ownership = core_->applier->View();
+  const OwnedChunk* const chunk = ownership->At(copy, request.range().min());
+  if (chunk == nullptr || chunk->state == ChunkState::kOwned || chunk->fence != Position(last.position())) return;
+  if (v1::HandedLocks handed; write_locks_.HandOver(copy, request.reader(), &handed))
+    *batch->mutable_locks() = std::move(handed);
+}
+
+}  // namespace terrane::shard

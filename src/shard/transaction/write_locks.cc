@@ -1,0 +1,143 @@
+#include "shard/transaction/write_locks.h"
+
+#include <utility>
+
+#include "common/transaction_limits.h"
+#include "rpc/transaction_errors.h"
+
+namespace terrane::shard {
+namespace v1 = terrane::v1;
+namespace {
+
+constexpr std::chrono::milliseconds kLockTick{20};
+constexpr std::chrono::milliseconds kTimeForRenewals = 3 * kLockRenewal;
+
+absl::Status LockedByAnother(LatchName name) {
+  return rpc::WriteConflict("another writer has locked the same document or unique value", name);
+}
+
+// The proxy repeats the statement after a pause.
+absl::Status NotLockedYet(std::string_view why) {
+  return rpc::WithReason(Unavailable(why), v1::ErrorDetail::CHUNK_MOVING);
+}
+
+}  // namespace
+
+void WriteLocks::Update(absl::FunctionRef<void(MonotonicTime)> change) {
+  std::vector<std::function<void()>> due;
+  std::unique_lock lock(mutex_);
+  change(clock_.Now());
+  if (has_stopped_) table_.Clear();
+  any_ = !table_.empty();
+  for (const LockTable::Ticket ticket : table_.TakeDue()) due.push_back(std::move(waiting_.extract(ticket).mapped()));
+  const bool needs_tick = !table_.empty() && !std::exchange(ticks_, true);
+  lock.unlock();
+  if (needs_tick) {
+    timer_.After(kLockTick, [this] {
+      Update([this](MonotonicTime now) {
+        ticks_ = false;
+        table_.Expire(now);
+      });
+    });
+  }
+  for (const auto& then : due) then();
+}
+
+absl::Status WriteLocks::Take(LockHolder holder, v1::Locking locking, CopyId copy, LatchName name) {
+  absl::Status status;
+  if (locking == v1::LOCKS_NOTHING && !Any()) return status;
+  Update([&](MonotonicTime now) {
+    if (locking == v1::LOCKS_FULLY && now < complete_from_) {
+      status = NotLockedYet("the shard waits until open transactions have renewed their locks");
+    } else if (locking != v1::LOCKS_NOTHING && table_.IsTurnOfWrites(name)) {
+      status = NotLockedYet("other writes have waited for the document");  // which may no longer match them
+    } else if (!table_.Take(holder, locking, copy, name, now)) {
+      status = LockedByAnother(name);
+    }
+  });
+  return status;
+}
+
+void WriteLocks::Claim(LockHolder holder, std::vector<LatchName> names, std::chrono::milliseconds length,
+                       std::function<void()> then) {
+  Update([&](MonotonicTime now) {
+    // A claim must not take a lock away either.
+    if (now < complete_from_) names.clear();
+    waiting_[++last_ticket_] = std::move(then);
+    table_.Claim(last_ticket_, holder, std::move(names), length, now);
+  });
+}
+
+absl::Status WriteLocks::CheckCommit(LockHolder holder, LatchName name) {
+  if (!Any()) return absl::OkStatus();
+  const std::lock_guard lock(mutex_);
+  return table_.MayCommit(holder, name) ? absl::OkStatus() : LockedByAnother(name);
+}
+
+void WriteLocks::EndClaims(LockHolder holder) {
+  if (Any()) Update([&](MonotonicTime now) { table_.EndClaims(holder, now); });
+}
+
+void WriteLocks::End(LockHolder holder) {
+  if (Any()) Update([&](MonotonicTime now) { table_.End(holder, now); });
+}
+
+bool WriteLocks::Pass(LatchName name) {
+  bool passes = true;
+  Update([&](MonotonicTime now) { passes = table_.Pass(name, now); });
+  return passes;
+}
+
+void WriteLocks::Await(LatchName name, std::function<void()> then) {
+  Update([&](MonotonicTime now) {
+    waiting_[++last_ticket_] = std::move(then);
+    table_.Await(last_ticket_, name, now);
+  });
+}
+
+void WriteLocks::Restore(LockHolder holder, CopyId copy, const Names& names, MonotonicTime now) {
+  for (const uint64_t name : names) table_.Take(holder, v1::LOCKS_FULLY, copy, name + PartOfCopy(copy), now);
+}
+
+v1::ShardLocksResponse WriteLocks::Keep(const v1::ShardLocksRequest& request) {
+  const LockHolder holder = LockHolder::Of(request.transaction());
+  v1::ShardLocksResponse response;
+  Update([&](MonotonicTime now) {
+    for (const std::string& shard : table_.HandedTo(holder)) response.add_handed_to(shard);
+    if (request.ends()) return table_.End(holder, now);
+    for (const v1::CopyLocks& lost : request.lost()) Restore(holder, CopyId(lost.copy_id()), lost.names(), now);
+    response.set_state(table_.Renew(holder, now, !request.lost().empty()));
+  });
+  return response;
+}
+
+bool WriteLocks::HandOver(CopyId copy, const std::string& shard, v1::HandedLocks* handed) {
+  const std::lock_guard lock(mutex_);
+  if (clock_.Now() < complete_from_) return false;
+  *handed = table_.HandOver(copy, shard);
+  return true;
+}
+
+void WriteLocks::TakeOver(CopyId copy, const v1::HandedLocks* handed) {
+  Update([&](MonotonicTime now) {
+    if (handed == nullptr) {
+      complete_from_ = now + kTimeForRenewals;
+      return table_.DoubtAll();
+    }
+    for (const v1::HandedLocks::Holder& one : handed->holders())
+      Restore({one.session(), one.number()}, copy, one.names(), now);
+  });
+}
+
+void WriteLocks::BeginTerm(bool after_transactions) {
+  Update([&](MonotonicTime now) {
+    table_.Clear();
+    if (after_transactions) complete_from_ = now + kTimeForRenewals;
+  });
+}
+
+void WriteLocks::Stop() {
+  Update([this](MonotonicTime) { has_stopped_ = true; });
+}
+
+}  // namespace terrane::shard
