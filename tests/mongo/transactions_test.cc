@@ -12,17 +12,18 @@ TEST_F(DriverTransactionsTest, LetsOnlyTheFirstOfTwoWritersOfADocumentCommit) {
   auto first = Begin(), second = WireTransaction(&other), third = Begin();
   EXPECT_EQ(first.Try(Setting(0, 0)), "ok");  // the value that it has
   EXPECT_EQ(second.Try(Setting(1, 7)), "ok");
-  EXPECT_EQ(second.Try(Setting(0, 7)), "ok");
+  EXPECT_EQ(second.Try(Setting(0, 7)), kConflict);
   EXPECT_EQ(third.Try("{'find': 'c'}"), "ok");
   EXPECT_EQ(first.Commit(), "ok");
-  EXPECT_EQ(second.Commit(), kConflict);
+  EXPECT_EQ(second.Commit(), kAborted);
   EXPECT_EQ(third.Try(Setting(0, 7)), kConflict);
   EXPECT_EQ(third.Commit(), kAborted);
   EXPECT_EQ(Stored("{'n': 7}"), 0);
 }
 
-TEST_F(DriverTransactionsTest, FailsTheStatementOfASecondWriterAtTheSameProxyUntilTheFirstSeemsForgotten) {
+TEST_F(DriverTransactionsTest, InAnUpgradedClusterFailsASecondWriterOnlyUntilTheFirstSeemsForgotten) {
   Start();
+  ASSERT_EQ(cluster_->Terrane({"settings", "set", "compatibility", "0.1"}).exit, 0);
   auto first = Begin();
   EXPECT_TRUE(
       testing::Await([&] { return first.Try(Setting(0, 1)) == "ok" && Begin().Try(Setting(0, 2)) == kConflict; }));
@@ -41,10 +42,10 @@ TEST_F(DriverTransactionsTest, TellsDuplicatesInTheSnapshotFromConflictsAboutUni
   EXPECT_EQ(stored.Commit(), kAborted);
   EXPECT_EQ(own.Try(Inserting("{'n': 4}")), "ok");
   EXPECT_EQ(own.Try(Inserting("{'n': 5}, {'n': 4}")), "writeError 11000");
-  EXPECT_EQ(early.Try(Inserting("{'n': 9}")), "ok");
+  EXPECT_EQ(early.Try(Inserting("{'n': 9}")), kConflict);
   EXPECT_EQ(late.Try("{'find': 'c'}"), "ok");
   EXPECT_EQ(swap.Commit(), "ok");
-  EXPECT_EQ(early.Commit(), kConflict);
+  EXPECT_EQ(early.Commit(), kAborted);
   EXPECT_EQ(late.Try(Inserting("{'n': 9}")), kConflict);
   EXPECT_EQ(Stored(), 4);
   EXPECT_EQ(cluster_->Terrane({"check"}).exit, 0);

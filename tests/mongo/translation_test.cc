@@ -41,7 +41,7 @@ TEST(TranslationTest, WeakensReadsAndWritesOnlyWhenAsked) {
   EXPECT_EQ(read("{}", "{'level': 'local'}"), "mode: LOCAL");
   EXPECT_EQ(read("{'mode': 'nearest', 'maxStalenessSeconds': 90, 'tags': []}", "{}"),
             "mode: FOLLOWER max_staleness_ms: 90000");
-  EXPECT_EQ(read("{'mode': 'secondary'}", "{'level': 'linearizable'}"), "");
+  EXPECT_EQ(read("{'mode': 'secondary'}", "{'level': 'linearizable'}"), "whole_commits: true");
   for (const char* concern : {"{'j': false}", "{'w': 'majority', 'wtimeout': 5}", "{'w': 2}"})
     EXPECT_EQ(*DurabilityOf(Bson(concern)), v1::MAJORITY);
   EXPECT_EQ(*DurabilityOf(Bson("{'w': 1}")), v1::LEADER);
