@@ -24,7 +24,7 @@ namespace terrane::shard {
 
 struct LockHolder {
   static LockHolder Of(const terrane::v1::RetryId& transaction);
-  auto operator<=>(const LockHolder&) const = default;
+  auto operator<=>(const LockHolder&) const = default;  // NOLINT(modernize-use-nullptr)
 
   uint64_t session = 0;  // a hash
   int64_t number = 0;
