@@ -1,4 +1,5 @@
 """Transactions and causal reads see what was acknowledged before them, and operationTime names the write."""
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
@@ -86,9 +87,10 @@ def operation_time_joins_reads_and_streams(site: Site) -> None:
         session.with_transaction(lambda inside: [one.update_one({"_id": "first"}, ADD, session=inside)
                                                  for one in (client.shop.noise, orders)])
 
-    writes = [lambda session: orders.update_one({"_id": "first"}, ADD, session=session), in_transaction,
-              lambda session: orders.update_many({"_id": {"$in": ["first"]}}, ADD, session=session),
-              lambda session: orders.bulk_write([UpdateOne({"n": {"$gte": 0}}, ADD)], session=session)]
+    writes: list[Callable[[Any], Any]] = [
+        lambda session: orders.update_one({"_id": "first"}, ADD, session=session), in_transaction,
+        lambda session: orders.update_many({"_id": {"$in": ["first"]}}, ADD, session=session),
+        lambda session: orders.bulk_write([UpdateOne({"n": {"$gte": 0}}, ADD)], session=session)]
     times, copies = [], []
     with orders.watch() as stream, ThreadPoolExecutor(4) as pool:
         running = [pool.submit(insert_until_stopped, collection) for collection in (orders, orders, orders, client.shop.noise)]
