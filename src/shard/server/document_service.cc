@@ -1,5 +1,7 @@
 #include "shard/server/document_service.h"
 
+#include <functional>
+
 #include "common/status.h"
 #include "document/work_meter.h"
 #include "frames/methods.h"
@@ -179,7 +181,7 @@ class DocumentService final : public v1::ShardDocuments::CallbackService {
   ServerUnaryReactor* RunAtOnce(CallbackServerContext* context, const Request* request, Response* response,
                                 Method method) {
     return rpc::RunUnary(context, nullptr, [=, this](const rpc::Call&, rpc::Done done) {
-      (core_.transactions->*method)({}, request, response, std::move(done));
+      std::invoke(method, core_.transactions, CallState(), request, response, std::move(done));
     });
   }
   template <typename Path, typename Method, typename Request, typename Response>
@@ -304,7 +306,7 @@ void AddDocumentMethods(const Core* core, ReadPath* reads, WritePath* writes, fr
   const auto add_at_once = [&]<typename Request, typename Response>(
                                void (TransactionPath::*method)(CallState, const Request*, Response*, DoneCallback)) {
     methods->Add<Request, Response>([=](const rpc::Call&, const Request* request, Response* response, rpc::Done done) {
-      (core->transactions->*method)({}, request, response, std::move(done));
+      std::invoke(method, core->transactions, CallState(), request, response, std::move(done));
     });
   };
   add_at_once(&TransactionPath::KeepLocks);
