@@ -10,7 +10,7 @@ namespace terrane::shard {
 void RecentChanges::Publish(uint64_t time) {
   if (noted_.empty()) return applied_time_.store(time);
   std::unique_lock lock(mutex_);
-  applied_time_ = time;  // under the lock, so that whoever sees this time also finds its changes
+  applied_time_ = time;  // under the lock, so that a reader of this time also finds its changes
   if (latest_.size() >= kMostCollections) {
     latest_.clear();
     unknown_until_ = std::max(unknown_until_, time);

@@ -1,7 +1,8 @@
 // The locks of open transactions, and who waits for them. Pure.
 //
 // A transaction locks a document when it writes it. A repeated one also claims the documents that it has lost: it waits for
-// their locks in order, before it takes its snapshot. Nobody else waits while holding a lock, so there are no deadlocks.
+// their locks in order, before it takes its snapshot. No other request waits for a lock while it holds one, so there
+// are no deadlocks.
 //
 // The commit is checked without these locks. So a lost one costs a repetition, but never makes data wrong.
 #pragma once
@@ -115,7 +116,7 @@ class LockTable {
   void EndWait(Ticket ticket, MonotonicTime now);
   void Drop(LockHolder holder, Part part, MonotonicTime now);
   bool WakeWrites(LatchName name, MonotonicTime now);
-  // Gives a lock that nobody holds any more to the next claim.
+  // Gives a free lock to the next claim.
   void PassOn(LatchName name, MonotonicTime now);
 
   absl::flat_hash_map<LatchName, Lock> locks_;
