@@ -85,18 +85,24 @@ absl::Status ImportDriver::Copy(const OwnedChunk& chunk) {
   }
   const MonotonicTime start = Clock::System()->Now();
   int64_t bytes = 0;
+  const auto note_rate = [&] {
+    const double seconds = std::chrono::duration<double>(Clock::System()->Now() - start).count();
+    const std::lock_guard lock(mutex_);
+    status_.set_mb_per_s(static_cast<double>(bytes) / 1e6 / std::max(seconds, 1e-6));
+  };
   absl::Status status;
   while (status.ok()) {
     absl::StatusOr<std::optional<ReadySegment>> segment = pipeline.Next();
     status = segment.status();
     if (!status.ok() || !segment->has_value()) break;
-    status = StoreSegment(**segment, move);
-    if (!status.ok()) break;
     const storage::ChunkDigest& digest = (*segment)->built.digest;
     bytes += digest.documents.bytes + digest.retries.bytes;
-    const double seconds = std::chrono::duration<double>(Clock::System()->Now() - start).count();
+    // The coordinator keeps the rate that it sees when the last segment is applied, which is before StoreSegment returns.
+    note_rate();
+    status = StoreSegment(**segment, move);
+    if (!status.ok()) break;
+    note_rate();
     std::lock_guard lock(mutex_);
-    status_.set_mb_per_s(static_cast<double>(bytes) / 1e6 / std::max(seconds, 1e-6));
     status_.set_bytes_total((*segment)->chunk_bytes);
     unstored_bytes_ -= digest.documents.bytes + digest.retries.bytes;
     failed_at_bytes_ = 0;
