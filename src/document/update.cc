@@ -5,6 +5,7 @@
 #include "document/backtracking_pattern.h"
 #include "document/builder.h"
 #include "document/update/update_plan.h"
+#include "document/update/written_paths.h"
 #include "document/validate.h"
 #include "document/work_meter.h"
 
@@ -44,7 +45,7 @@ absl::StatusOr<std::string> Replace(const std::string& replacement, std::string_
 }
 
 absl::StatusOr<std::string> Run(const UpdatePlan& plan, std::string_view old_doc, const UpdateSetting& setting,
-                                std::span<const std::string> kept) {
+                                std::span<const std::string> kept, std::string* written = nullptr) {
   std::string result;
   if (plan.is_replacement) {
     TERRANE_ASSIGN_OR_RETURN(result, Replace(plan.replacement, old_doc, kept));
@@ -59,9 +60,11 @@ absl::StatusOr<std::string> Run(const UpdatePlan& plan, std::string_view old_doc
     TERRANE_RETURN_IF_ERROR(applied);
     TERRANE_ASSIGN_OR_RETURN(result, tree.Write());
     TERRANE_RETURN_IF_ERROR(CheckId(FindDirect(old_doc, "_id"), result));
+    if (written != nullptr) *written = PathsOfOperators(*tree.root());
   }
   TERRANE_RETURN_IF_ERROR(
       Annotate(ValidateDocument(result, setting.insert ? std::string_view() : old_doc), "after the update"));
+  if (written != nullptr && !plan.stages.empty()) *written = PathsOfDifferences(old_doc, result);
   return result;
 }
 
@@ -140,12 +143,12 @@ absl::StatusOr<std::string> Update::Apply(std::string_view old_doc, int64_t wall
 }
 
 absl::StatusOr<std::string> Update::ApplyToMatch(const Filter& filter, std::string_view old_doc, int64_t wall_ms,
-                                                 std::span<const std::string> kept,
-                                                 const NextTimestamp& next_timestamp) const {
+                                                 std::span<const std::string> kept, const NextTimestamp& next_timestamp,
+                                                 std::string* written) const {
   return Metered([&]() -> absl::StatusOr<std::string> {
     UpdateSetting setting{.wall_ms = wall_ms, .next_timestamp = next_timestamp};
     if (plan_->uses_match) setting.matched = filter.MatchedIndex(old_doc);
-    return Run(*plan_, old_doc, setting, kept);
+    return Run(*plan_, old_doc, setting, kept, written);
   });
 }
 

@@ -59,9 +59,11 @@ class Update {
                                     std::span<const std::string> kept = {}) const;
   // The same for a document that `filter` matches. $ is the element that met it (Filter::MatchedIndex).
   // $currentDate takes timestamps from `next_timestamp`. Without it, they tell only the second of `wall_ms`.
+  // Sets `written` unless it is null or the update is a replacement (update/written_paths.h).
   absl::StatusOr<std::string> ApplyToMatch(const Filter& filter, std::string_view old_doc, int64_t wall_ms = 0,
                                            std::span<const std::string> kept = {},
-                                           const NextTimestamp& next_timestamp = nullptr) const;
+                                           const NextTimestamp& next_timestamp = nullptr,
+                                           std::string* written = nullptr) const;
 
   // Returns the document that an upsert inserts if nothing matches. It begins with the values that the filter sets by
   // equality. Then this update is applied, with $setOnInsert, and `_id` is moved to the front. If neither names an

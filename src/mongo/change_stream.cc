@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/feature_level.h"
 #include "document/limits.h"
 #include "mongo/admin.h"
 #include "mongo/cluster_time.h"
@@ -64,8 +65,12 @@ absl::StatusOr<v1::ReadChangesRequest> RequestOfStream(const Command& command, s
   v1::ReadChangesRequest request;
   ReadStartOfStream(options, &request);
   const std::string_view full = options.Text("fullDocument");
-  request.set_full_document(full == "updateLookup" || full == "whenAvailable" || full == "required");
-  if (!request.full_document() && !full.empty() && full != "default") {
+  request.set_each_write(command.FollowsMongoDb() &&
+                         command.shared.proxy.routes->Get()->feature_level() >= kVersion02Level);
+  const bool has_documents = full == "updateLookup" || full == "whenAvailable" || full == "required";
+  request.set_look_up(request.each_write() && full == "updateLookup");
+  request.set_full_document(has_documents && !request.look_up());
+  if (!has_documents && !full.empty() && full != "default") {
     options.Fail(Error(Code::kBadValue, "field '$changeStream.fullDocument' is '", full,
                        "'; expected default, updateLookup, whenAvailable or required"));
   }

@@ -75,6 +75,11 @@ void Command::ReadSession() {
   }
 }
 
+v1::WriteAuthor Command::Author() {
+  const ValueView id = FindDirect(arguments.Document("lsid"), "id").value_or(ValueView());
+  return proxy::AuthorOf(id.AsBinary(), user(), arguments.Count("txnNumber").value_or(0));
+}
+
 void Command::ReadTimes() {
   const std::string_view concern = arguments.Document("readConcern");
   // The clock ignores a time that is far ahead.

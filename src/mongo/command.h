@@ -84,6 +84,8 @@ class Command {
     transaction = std::move(joined);
     call_->Attach(transaction->ForCall());
   }
+  // Of its transaction.
+  v1::WriteAuthor Author();
   // Whether the cluster answers as MongoDB does where version 0.1 differs (common/compatibility.h).
   bool FollowsMongoDb() const { return shared.proxy.routes->Get()->compatibility() == Compatibility::kMongoDb; }
   // What the command is to a driver that decides about retries.

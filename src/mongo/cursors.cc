@@ -95,8 +95,7 @@ void Cursors::KillOfTransaction(std::string_view session) {
 void Cursors::Expire(MonotonicTime now) {
   RemoveIf([now](const Entry& entry) {
     const std::chrono::seconds limit = entry.cursor->never_expires ? kLongestIdleTime : kIdleTime;
-    return entry.idle_since &&
-           now - *entry.idle_since > (entry.cursor->snapshot != nullptr ? kTransactionLifetime : limit);
+    return entry.idle_since && now - *entry.idle_since > (entry.cursor->in_transaction ? kTransactionLifetime : limit);
   });
 }
 

@@ -230,7 +230,7 @@ Task EnterAndRun(Command& command, const KnownCommand* known, const std::optiona
     return RunAsStatement(command, known, std::move(admitted));
   if (!admitted.ok()) return Ended(std::move(admitted));
   if (command.snapshot_time)
-    command.Join(command.shared.proxy.transactions->Unlisted({.time = *command.snapshot_time}));
+    command.Join(command.shared.proxy.transactions->Unlisted({.time = *command.snapshot_time, .only_reads = true}));
   if (HasStrictWriteConcern(command))
     return RunWithWriteConcern(command, [&command, known] { return RunAdmitted(command, known); });
   return RunAdmitted(command, known);

@@ -55,12 +55,26 @@ StartCursor StartPipeline(Command& command, v1::AggregateRequest request) {
   };
 }
 
-// Returns false if the cursor has no more documents.
-bool StartRest(const Command& command, Cursor* cursor) {
+// Reads only `wanted` documents of the find, and leaves the others to StartRest.
+void StartPart(const Command& command, v1::FindRequest find, int64_t wanted, Cursor* cursor) {
+  cursor->rest.reset();
+  if (find.limit() == 0 || find.limit() > wanted) {
+    cursor->rest = find;
+    cursor->rest->clear_skip();
+    if (find.limit() != 0) cursor->rest->set_limit(find.limit() - wanted);
+    find.set_limit(wanted);
+  }
+  StartFind(command, std::move(find), cursor);
+}
+
+// Returns false if the cursor has no more documents. With small batches, a client expects each to be read when it asks for it.
+bool StartRest(const Command& command, int64_t batch_size, Cursor* cursor) {
+  constexpr int64_t kLeastBatchToReadAhead = 1000;
   std::optional<v1::FindRequest> rest = std::exchange(cursor->rest, std::nullopt);
   if (rest) rest->set_resume_token(cursor->results->TokenAtLimit());
   if (!rest || rest->resume_token().empty()) return false;
-  StartFind(command, *std::move(rest), cursor);
+  batch_size < kLeastBatchToReadAhead ? StartPart(command, *std::move(rest), std::max<int64_t>(batch_size, 1), cursor)
+                                      : StartFind(command, *std::move(rest), cursor);
   return true;
 }
 
@@ -104,7 +118,7 @@ Task FillBatch(Command& command, Cursor* cursor, Batch* batch) {
     if (!filled.ok() || *filled == Results::Filled::kFull) co_return filled.status();
     if (*filled == Results::Filled::kWaiting) {
       TERRANE_CO_RETURN_IF_ERROR(co_await AwaitPage(command, cursor));
-    } else if (!StartRest(command, cursor)) {
+    } else if (!StartRest(command, batch->most_documents, cursor)) {
       cursor->results.reset();
       co_return absl::OkStatus();
     }
@@ -182,18 +196,12 @@ bool MayBeView(const Command& command) {
 
 Task AnswerWithMatches(Command& command, const v1::FindRequest& find, const CursorOptions& options) {
   const StartCursor start = [&](Cursor* cursor) {
-    v1::FindRequest first = find;
-    const int64_t wanted = options.batch_size + 1;  // one more tells whether the cursor stays open
-                                                    // A sort without an index cannot resume, and neither can a view.
+    // A sort without an index cannot resume, and neither can a view.
+    const bool resumes = find.sort().empty() && !proxy::HintsOrder(find.search()) && !MayBeView(command) &&
+                         !SortsByDistance(find.filter());
     cursor->rest.reset();
-    if (find.sort().empty() && !proxy::HintsOrder(find.search()) && (find.limit() == 0 || find.limit() > wanted) &&
-        !MayBeView(command) && !SortsByDistance(find.filter())) {
-      first.set_limit(wanted);
-      cursor->rest = find;
-      cursor->rest->clear_skip();
-      if (find.limit() != 0) cursor->rest->set_limit(find.limit() - wanted);
-    }
-    StartFind(command, std::move(first), cursor);
+    // One more tells whether the cursor stays open.
+    resumes ? StartPart(command, find, options.batch_size + 1, cursor) : StartFind(command, find, cursor);
   };
   co_return co_await AnswerWithCursor(command, start, options);
 }

@@ -24,7 +24,7 @@ absl::Status WithCommittedCode(absl::Status status) {
 Task RunInTransaction(Command& command, const std::function<Task()>& statement) {
   proxy::Transactions& transactions = *command.shared.proxy.transactions;
   const v1::Locking locking = command.FollowsMongoDb() ? v1::LOCKS_FULLY : v1::LOCKS_BRIEFLY;
-  const auto found = command.starts_transaction ? transactions.Begin(*command.transaction_id, locking)
+  const auto found = command.starts_transaction ? transactions.Begin(*command.transaction_id, locking, command.Author())
                                                 : transactions.Find(*command.transaction_id);
   if (!found.ok())
     co_return command.starts_transaction ? WithCode(found.status(), Code::kConflictingOperationInProgress)

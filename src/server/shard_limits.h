@@ -30,8 +30,10 @@ inline void DefineShardLimits(CommandLine* line, shard::ShardServerOptions* opti
   line->Add("check-interval", &options->checks.interval,
             "Shortest rest between two rounds of these checks, and time between two comparisons of the replicas");
   line->AddBytes("history-bytes", &options->history_bytes,
-                 "Memory for old versions of documents, which transactions read");
+                 "Memory for old versions of documents, which snapshots read. The others go to the disk");
   options->history_bytes = ScaledBudget(options->history_bytes, int64_t{32} << 20);
+  line->Add("keep-snapshots", &options->keep_snapshots,
+            "How long a snapshot outside of a transaction can be read. It counts as at least 1m and at most 1h");
   line->Add("keep-changes", &options->keep_changes, "How far back change streams can resume");
   line->AddBytes("keep-changes-bytes", &options->keep_changes_bytes,
                  "Disk space for those changes; beyond it, the oldest ones are removed earlier");

@@ -68,6 +68,8 @@ struct Core {
   std::function<void(CopyId, const std::string& key)> check_first;
   // How long a retry record is kept.
   std::chrono::milliseconds retry_lifetime{std::chrono::minutes(30)};
+  // How long a snapshot without a transaction can be read.
+  std::chrono::milliseconds snapshot_lifetime = kUsualSnapshotLifetime;
 };
 
 // An operation calls CallState::Check once for this many documents.

@@ -15,6 +15,7 @@ namespace {
 
 constexpr const char* kFirst = "db-1";
 constexpr const char* kCreating = "creating";
+constexpr const char* kScratchPrefix = "scratch-";
 
 bool IsDatabaseName(const std::string& name) {
   return name.size() > 3 && name.starts_with("db-") &&
@@ -123,13 +124,17 @@ absl::StatusOr<std::filesystem::path> Layout::Import(const std::filesystem::path
   return next;
 }
 
+std::filesystem::path Layout::NextScratch() {
+  return directory_ / StrCat(kScratchPrefix, ++scratches_);
+}
+
 void Layout::RemoveLeftovers() const {
   absl::StatusOr<std::filesystem::path> current = Current();
   if (!current.ok()) return;
   std::error_code ignored;
   for (const auto& entry : std::filesystem::directory_iterator(directory_, ignored)) {
     std::string name = entry.path().filename().string();
-    if (entry.path() != *current && (IsDatabaseName(name) || name == kCreating)) {
+    if (entry.path() != *current && (IsDatabaseName(name) || name == kCreating || name.starts_with(kScratchPrefix))) {
       std::filesystem::remove_all(entry.path(), ignored);
     }
   }

@@ -1,6 +1,7 @@
 // Internal: the directory of a store, and which database in it is the current one.
 #pragma once
 
+#include <atomic>
 #include <filesystem>
 #include <memory>
 #include <string>
@@ -36,7 +37,10 @@ class Layout {
   // Links or copies the files of a checkpoint into the directory of a new database. Durable on return.
   absl::StatusOr<std::filesystem::path> Import(const std::filesystem::path& checkpoint) const;
 
-  // Removes databases that are not current, links of interrupted ingests, and incomplete files.
+  // The name for a new scratch table. Thread-safe.
+  std::filesystem::path NextScratch();
+
+  // Removes scratch tables, databases that are not current, links of interrupted ingests, and incomplete files.
   void RemoveLeftovers() const;
 
   std::filesystem::path segments() const { return directory_ / "segments"; }
@@ -47,6 +51,7 @@ class Layout {
  private:
   std::filesystem::path directory_;
   std::shared_ptr<StoreDisk> faults_;
+  std::atomic<uint64_t> scratches_{0};
 };
 
 }  // namespace terrane::storage

@@ -26,6 +26,7 @@
 #include "storage/janitor.h"
 #include "storage/layout.h"
 #include "storage/range_iterator.h"
+#include "storage/scratch_database.h"
 #include "storage/views.h"
 
 namespace terrane::storage {
@@ -106,6 +107,8 @@ class StoreImpl : public Store {
   std::shared_ptr<const ReadView> ViewForOneRead(CopyReferences references, Reach reach) override {
     return MakeReadView(Present(), std::move(references), reach, /*has_snapshot=*/false);
   }
+
+  absl::StatusOr<std::unique_ptr<Scratch>> NewScratch() override { return OpenScratch(layout_->NextScratch(), cache_); }
 
   Executor* ApplyHelpers() override { return Present()->apply_helpers(); }
 

@@ -8,6 +8,7 @@
 //   current        name of the database in use; replaced by renaming
 //   db-<n>/        the database; an installed checkpoint becomes db-<n+1>
 //   segments/      segment files that are being built, or are kept in case an entry must be applied again
+//   scratch-<n>/   a table that does not outlive its process (scratch.h)
 //
 // The first error in the background ends the process (StoreOptions::on_fatal). After a full disk, RocksDB would
 // continue by itself, and version 7.8 has bugs there. If damage (kDataLoss) is found while running, the owner can
@@ -34,6 +35,7 @@
 #include "storage/apply_batch.h"
 #include "storage/digest.h"
 #include "storage/read_view.h"
+#include "storage/scratch.h"
 #include "storage/segment.h"
 #include "storage/table_files.h"
 
@@ -213,6 +215,9 @@ class Store {
   // Receives the file from another replica. Only one receiver for each name at a time. Thread-safe.
   virtual absl::StatusOr<std::unique_ptr<SegmentReceiver>> ReceiveSegmentFile(const SegmentFile& file) = 0;
   virtual std::filesystem::path SegmentPath(std::string_view name) const = 0;
+
+  // An empty table on the same disk. Thread-safe.
+  virtual absl::StatusOr<std::unique_ptr<Scratch>> NewScratch() = 0;
 
   // ---- removal ----
   // Removes a whole copy, or the part of it in `range`. Commit the entry that made it unreadable before. The janitor

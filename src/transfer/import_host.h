@@ -30,7 +30,7 @@ struct ImportHost {
   // Takes over the source's hybrid time before an entry is proposed that depends on it (Proposer::TakeOverTime). Does
   // not block.
   std::function<absl::Status(uint64_t time)> take_over_time;
-  // Takes over the locks that open transactions have at the source (WriteLocks::TakeOver). Does not block. Null: the shard
+  // Takes over the locks that open transactions have at the source (TransactionPath). Does not block. Null: the shard
   // has no transactions.
   std::function<void(CopyId, const terrane::v1::HandedLocks*)> take_over_locks;
   std::string shard;  // this one's name, which the source passes on to the holders of those locks

@@ -20,10 +20,10 @@ def serves_debezium(client: Any) -> None:
                 {"$replaceRoot": {"newRoot": "$event"}}]
     client.store.others.insert_one({})
     client.store.items.update_one({"_id": 1}, {"$set": {"n": 1}})
-    client.store.items.delete_one({"_id": 1})
     with client.watch(pipeline, full_document="updateLookup", start_at_operation_time=start) as stream:
         update = next(event for event in stream if event["operationType"] != "insert")
     assert update["fullDocument"] == {"_id": 1, "n": 1} and update["updateDescription"]["updatedFields"] == {"n": 1}, update
+    client.store.items.delete_one({"_id": 1})
     with client.watch(pipeline, full_document="updateLookup", resume_after=update["_id"]) as stream:
         assert next(stream)["operationType"] == "delete"
 

@@ -20,7 +20,7 @@ def code_of(action: Callable[[], object]) -> Any:
 
 def resumes_when_proxies_are_killed(cluster: Cluster, client: Any) -> None:
     orders = client.shop.orders
-    with orders.watch([{"$match": {"operationType": "update"}}], full_document="updateLookup", batch_size=3) as stream:
+    with orders.watch([{"$match": {"operationType": "update"}}], full_document="required", batch_size=3) as stream:
         orders.insert_one({"_id": 1, "n": 0})
         for victim in ("p1", "p2"):
             for _ in range(10):

@@ -111,14 +111,14 @@ TEST_F(DriverTransactionsTest, AbortsWhenACollectionIsDroppedOrRenamedAfterTheSn
 }
 
 TEST_F(DriverTransactionsTest, RefusesWithoutALabelWhatNoRepetitionCanDo) {
-  Start();
+  Start({.shards = 1, .flags = {{local_cluster::Role::kProxy, {"--max-transaction-bytes=30MiB"}}}});
   Fill(10'001);
   const auto updating = [](int documents, size_t bytes) {
     return StrCat("{'update': 'c', 'updates': [{'q': {'_id': {'$lt': ", documents, "}}, 'u': {'$set': {'x': '",
                   std::string(bytes, 'x'), "'}}, 'multi': true}]}");
   };
-  EXPECT_EQ(Begin().Try(updating(10'001, 1)), "257");
-  EXPECT_EQ(Begin().Try(updating(21, 1 << 20)), "257");
+  EXPECT_EQ(Begin().Try(updating(10'001, 3200)), "257");
+  EXPECT_EQ(Begin().Try(updating(31, 1 << 20)), "257");
   EXPECT_EQ(Begin().Try("{'drop': 'c'}"), "263");
   EXPECT_EQ(Stored("{'x': {'$exists': true}}"), 0);
   auto largest = Begin();
@@ -128,7 +128,7 @@ TEST_F(DriverTransactionsTest, RefusesWithoutALabelWhatNoRepetitionCanDo) {
 }
 
 TEST_F(DriverTransactionsTest, CountsDocumentsThatItSetsToTheSameValueAgainstItsLimit) {
-  Start();
+  Start({.shards = 1, .flags = {{local_cluster::Role::kProxy, {"--max-transaction-bytes=30MiB"}}}});
   Fill(70);
   Do(StrCat("{'update': 'c', 'updates': [{'q': {}, 'multi': true, 'u': {'$set': {'x': '", std::string(1 << 20, 'x'),
             "'}}}]}"));

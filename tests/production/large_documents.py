@@ -16,7 +16,7 @@ def keep_each_version_through_moves_and_kills(site: Site) -> None:
     cart: dict[str, Any] = {"_id": 1, "n": 0, "lines": [{"sku": n, "note": rng.randbytes(200).hex()} for n in range(500)]}
     db.carts.insert_one(cart)
     cluster.run("backup", "create", "saved")
-    stream = db.carts.watch(full_document="updateLookup")
+    stream = db.carts.watch(full_document="required")
     versions = []
 
     def change() -> None:

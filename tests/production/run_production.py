@@ -43,6 +43,8 @@ import imported_files
 import installations
 import keyless
 import large_documents
+import large_transactions
+import long_snapshots
 import large_results
 import links
 import monitoring
@@ -72,6 +74,7 @@ import split_events
 import streams
 import text_and_geo
 import transaction_locks
+import write_events
 import unequal_replicas
 import upgraded_writes
 import waiting_streams
@@ -108,6 +111,15 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "LocksChargeEachInvoiceOnceWhileItMoves": transaction_locks.charge_each_invoice_once_while_it_moves,
     "LocksEndWithTheirProxyOrSession": transaction_locks.end_with_their_proxy_or_session,
     "LocksStopNoPlainWriteInAnUpgradedCluster": transaction_locks.stop_no_plain_write_in_an_upgraded_cluster,
+    "LocksMakeANewValidatorWait": transaction_locks.make_a_new_validator_wait,
+    "LargeTransactionsCommitInPieces": large_transactions.commit_in_pieces,
+    "LargeTransactionsSeeTheirChangesThroughMoves": large_transactions.see_their_changes_through_moves_and_failovers,
+    "LargeTransactionsEndWholeWhenTheirProxyDies": large_transactions.end_whole_when_their_proxy_dies,
+    "SnapshotsOutlastWritesMovesAndFailovers": long_snapshots.outlast_writes_moves_and_failovers,
+    "SnapshotsBeginOnAllShardsAtOnce": long_snapshots.begin_on_all_shards_at_once,
+    "EventsTellEachWriteOfATransaction": write_events.tell_each_write_of_a_transaction,
+    "EventsGiveEachPlainWriteItsOwnTime": write_events.give_each_plain_write_its_own_time,
+    "EventsLookUpThePresentDocument": write_events.look_up_the_present_document,
     "CausalTransactionsSeeWritesOfFasterClocks": causal_order.transactions_see_writes_of_faster_clocks,
     "CausalReadsSeeNoHalfCommit": causal_order.reads_see_no_half_commit,
     "CausalOperationTimeJoinsReadsAndStreams": causal_order.operation_time_joins_reads_and_streams,

@@ -151,6 +151,19 @@ def end_with_their_proxy_or_session(site: Site) -> None:
         cluster.run("cluster", "restart", "p2")
 
 
+def make_a_new_validator_wait(site: Site) -> None:
+    _, here, there = _start(site, "--replicas", "1")
+    with ThreadPoolExecutor() as pool:
+        with _locked(here, {"_id": 1}):
+            tightening = pool.submit(there.database.command, "collMod", "invoices", validator={"n": 0})
+            until = time.monotonic() + 1
+            wait_until(lambda: tightening.done() or time.monotonic() > until, "collMod has waited")
+            assert not tightening.done(), tightening.exception()
+        tightening.result()
+    assert here.count_documents({"n": 1}) == 1
+    expect_code(121, lambda: here.insert_one({"n": 1}))
+
+
 def stop_no_plain_write_in_an_upgraded_cluster(site: Site) -> None:
     cluster, _, _ = _start(site, "--replicas", "1")
     cluster.run("settings", "set", "compatibility", "0.1")

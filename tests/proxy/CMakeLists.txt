@@ -1,1 +1,1 @@
-terrane_test(proxy_test DEPS proxy support_faults)
+terrane_test(proxy_test DEPS proxy shard support_faults)

@@ -6,6 +6,7 @@
 
 #include "common/random.h"
 #include "document/builder.h"
+#include "shard/read/first_changes.h"
 
 namespace terrane::proxy {
 namespace {
@@ -45,24 +46,28 @@ bool IsDeleteOfTransaction(const ChangePosition& change) {
 }
 
 // Answers as a shard with these changes would, with a page of random length.
-v1::ShardChangesResponse PageOfShard(const std::vector<ChangePosition>& log, const v1::ShardChangesRequest& request,
+v1::ShardChangesResponse PageOfShard(const std::vector<ChangePosition>& log, v1::ShardChangesRequest request,
                                      Random* random) {
-  v1::ShardChangesResponse page;
-  const int64_t room = random->Between(1, 6);
+  request.set_most_bytes(random->Between(1, 80));
+  const bool is_older_version = random->OneIn(4);
+  if (is_older_version) request.clear_from_source();
+  shard::FirstChanges first(request);
   for (const ChangePosition& change : log) {
-    if (std::pair(change.time, change.number) < std::pair(request.from(), request.skip())) continue;
-    if (change.time > request.until()) break;
-    if (page.next_time() == 0 && page.changes_size() == room) {
-      page.set_next_time(change.time);
-      page.set_next_number(change.number);
-    }
-    if (page.next_time() != 0 && (change.time != page.next_time() || !IsDeleteOfTransaction(change))) continue;
-    v1::ShardChange& added = *page.add_changes();
+    const shard::FirstChanges::Place place(change.time, "", change.number);
+    const bool is_delete = IsDeleteOfTransaction(change);
+    if (!first.Wants(place, is_delete) || (is_delete && first.LeavesOutDelete(place))) continue;
+    v1::ShardChange added;
     added.set_time(change.time);
     added.set_number(change.number);
-    added.set_goes_first(IsDeleteOfTransaction(change));
+    added.set_goes_first(is_delete);
     added.set_collection_id(1);
     added.set_key(document::Builder().Finish());
+    first.Add(std::move(added));
+  }
+  v1::ShardChangesResponse page;
+  first.MoveTo(&page);
+  if (!is_older_version) {
+    EXPECT_LE(page.changes_size(), 2 * (request.most_bytes() / 10 + 1));
   }
   return page;
 }
@@ -80,7 +85,7 @@ TEST(ChangeMergeTest, DeliversEachChangeOnceWhateverThePagesAre) {
     for (uint64_t time = 1; time <= 30; ++time) {
       std::vector<ChangePosition> changes;
       for (const std::string& shard : round.sources.shards()) {
-        for (uint32_t number = 0; !random.OneIn(2); ++number)
+        for (uint32_t number = 0; !random.OneIn(time == 6 ? 20 : 2); ++number)
           changes.push_back(logs[shard].emplace_back(ChangePosition{time, shard, number}));
       }
       // A token of an earlier version can lie within such a time.

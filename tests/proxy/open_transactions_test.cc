@@ -17,6 +17,9 @@ class OpenTransactionsTest : public ::testing::Test {
     id.set_statement(number);
     return id;
   }
+  absl::StatusOr<std::shared_ptr<Transaction>> Begin(const v1::RetryId& id) {
+    return transactions_.Begin(id, v1::LOCKS_NOTHING, {});
+  }
   static absl::Status RunStatement(Transaction& transaction, std::optional<int64_t> index = std::nullopt) {
     absl::Status result = Internal("the statement waits");
     transaction.BeginStatement(
@@ -27,11 +30,11 @@ class OpenTransactionsTest : public ::testing::Test {
   terrane::testing::ManualTimer time_;
   const CallEnvironment calls_{.clock = &time_, .timer = &time_};
   const StatementEnvironment environment_{.calls = &calls_};
-  Transactions transactions_{&environment_, 1 << 20};
+  Transactions transactions_{&environment_, 1 << 20, {}};
 };
 
 TEST_F(OpenTransactionsTest, AbortsAfterAMinuteAndFreesTheTransactionWithoutFurtherRequests) {
-  const std::weak_ptr<Transaction> transaction = *transactions_.Begin(IdIn(1));
+  const std::weak_ptr<Transaction> transaction = *Begin(IdIn(1));
   time_.Advance(std::chrono::seconds(60));
   EXPECT_TRUE(RunStatement(*transaction.lock()).ok());
   time_.Advance(std::chrono::seconds(1));
@@ -44,7 +47,7 @@ TEST_F(OpenTransactionsTest, AbortsAfterAMinuteAndFreesTheTransactionWithoutFurt
 
 TEST_F(OpenTransactionsTest, ForgetsIdleTransactionsButNotOneInUseWhenItsMemoryIsFull) {
   for (int session = 0; session < 10'000; ++session) {
-    ASSERT_TRUE(transactions_.Begin(IdIn(session)).ok());
+    ASSERT_TRUE(Begin(IdIn(session)).ok());
     transactions_.Trim();
     ASSERT_TRUE(transactions_.Find(IdIn(0)).ok());
   }
@@ -53,9 +56,9 @@ TEST_F(OpenTransactionsTest, ForgetsIdleTransactionsButNotOneInUseWhenItsMemoryI
 }
 
 TEST_F(OpenTransactionsTest, AbortsWhenAStatementComesTwiceOrTheSessionBeginsAnother) {
-  const auto first = *transactions_.Begin(IdIn(1, 1));
-  EXPECT_TRUE(absl::IsFailedPrecondition(transactions_.Begin(IdIn(1, 1)).status()));
-  const auto second = *transactions_.Begin(IdIn(1, 2));
+  const auto first = *Begin(IdIn(1, 1));
+  EXPECT_TRUE(absl::IsFailedPrecondition(Begin(IdIn(1, 1)).status()));
+  const auto second = *Begin(IdIn(1, 2));
   EXPECT_TRUE(rpc::MayRunAgain(RunStatement(*first)));
   EXPECT_TRUE(RunStatement(*second, 0).ok());
   EXPECT_TRUE(RunStatement(*second, 1).ok());
@@ -64,7 +67,7 @@ TEST_F(OpenTransactionsTest, AbortsWhenAStatementComesTwiceOrTheSessionBeginsAno
 }
 
 TEST_F(OpenTransactionsTest, CommitsOnlyAfterTheRunningStatementHasEnded) {
-  const auto transaction = *transactions_.Begin(IdIn(1));
+  const auto transaction = *Begin(IdIn(1));
   transaction->BeginStatement(0, [](const absl::Status& open) { EXPECT_TRUE(open.ok()); });
   const frames::Call call(std::nullopt);
   std::optional<absl::Status> answer;

@@ -1,1 +1,1 @@
-terrane_test(shard_test DEPS shard transfer support_replication support_power)
+terrane_test(shard_test DEPS shard transfer support_replication support_power support_storage)

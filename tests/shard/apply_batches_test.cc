@@ -3,9 +3,9 @@
 
 #include <set>
 
+#include "common/byte_patch.h"
 #include "common/random.h"
 #include "indexes_fixture.h"
-#include "storage/byte_patch.h"
 
 namespace terrane::shard {
 namespace {
@@ -81,7 +81,7 @@ class ApplyBatchesTest : public IndexesTest {
     const auto old =
         (*host_->store().View(kCopy))->GetDocument(kCopy, change->shard_key(), change->id()).value_or(std::nullopt);
     if (!old || change->deleted()) return;
-    change->set_patch(storage::MakePatch(*old, change->document(), /*most_bytes=*/1000).value_or(""));
+    change->set_patch(MakePatch(*old, change->document(), /*most_bytes=*/1000).value_or(""));
     if (!change->patch().empty()) change->clear_document();
   }
 

@@ -1,133 +1,205 @@
-#include "shard/state/history.h"
+#include "shard/history/history.h"
 
 #include <gtest/gtest.h>
 
+#include <array>
+
+#include "common/error_kind.h"
 #include "common/hybrid_clock.h"
 #include "common/random.h"
 #include "common/strings.h"
 #include "rpc/status.h"
+#include "support/memory_store.h"
 
 namespace terrane::shard {
 namespace {
 
-constexpr CopyId kHistoryCopy{1};
+using std::chrono::minutes;
+using std::chrono::seconds;
+using storage::Reach;
 
-TEST(HistoryTest, GivesTheRightVersionOrAnErrorWithinItsMemory) {
+constexpr CollectionId kHistoryCollection{1};
+
+// The history of one shard.
+struct Owner {
+  explicit Owner(size_t most_bytes = History::kUsualBytes)
+      : history(&store, {.most_bytes = most_bytes, .on_wanted = [this] { ++wishes; }, .on_crowded = nullptr}) {}
+
+  void Record(std::string id, uint64_t time, std::string before, std::string shard_key = "k") {
+    history.Record({kHistoryCollection, std::move(shard_key), std::move(id), time, std::move(before)}, time);
+  }
+  void GetChunkFrom(const std::string& source, uint64_t time, const KeyRange& range = {}) {
+    history.NoteArrival(kHistoryCollection, range, time, Arrivals::Source{source, CopyId(1), Position(7)});
+  }
+  absl::StatusOr<SharedVersion> FirstAfter(std::string_view id, uint64_t time, Reach reach = Reach::kDisk) {
+    return history.FirstAfter(kHistoryCollection, {"k", id}, time, reach);
+  }
+  // The document, "unchanged" or "refused".
+  std::string At(std::string_view id, uint64_t time) {
+    const absl::StatusOr<SharedVersion> old = FirstAfter(id, time);
+    if (absl::IsUnavailable(old.status())) return "later";
+    return !old.ok() ? "refused" : *old == nullptr ? "unchanged" : (*old)->document;
+  }
+
+  int wishes = 0;
+  storage::MemoryStore store{{}};
+  History history;
+};
+
+TEST(HistoryTest, GivesEachOldVersionWithinItsMemory) {
   constexpr size_t kMostBytes = 20'000;
   Random random(1);
-  History history(kMostBytes);
-  history.TurnOn(1);
+  Owner owner(kMostBytes);
+  owner.history.TurnOn(1, minutes(5));
   std::vector<std::map<std::string, std::string>> states(1);  // by time
-  int old_versions = 0;
-  int errors = 0;
-  for (uint64_t now = 1; now < 3000; ++now) {
+  for (uint64_t now = 1; now < 2000; ++now) {
     auto state = states.back();
-    for (int changes = 0; changes < 2; ++changes) {
-      const std::string id = StrCat(random.Below(12));
-      history.Record(kHistoryCopy, {"k", id}, now, state[id].empty() ? std::nullopt : std::optional(state[id]));
-      state[id] = random.Below(4) == 0 ? "" : StrCat(now, std::string(random.Below(600), 'x'));
-    }
+    const std::string changed = StrCat(10 + random.Below(40));
+    owner.Record(changed, now, state[changed]);
+    state[changed] = random.Below(4) == 0 ? "" : StrCat(now, std::string(random.Below(600), 'x'));
     states.push_back(state);
-    ASSERT_LE(history.bytes(), kMostBytes);
+    ASSERT_LE(owner.history.bytes(), kMostBytes);
 
-    const uint64_t time = now - random.Below(std::min<uint64_t>(now, 50));
-    const std::string id = StrCat(random.Below(12));
-    const auto version = history.At(kHistoryCopy, {"k", id}, time);
-    if (!version.ok()) {
-      ASSERT_EQ(rpc::ReasonOf(version.status()), terrane::v1::ErrorDetail::SNAPSHOT_UNAVAILABLE);
-      ++errors;
-      continue;
+    const uint64_t time = now - random.Below(std::min<uint64_t>(now, 100));
+    const std::string id = StrCat(10 + random.Below(40));
+    const std::string old = owner.At(id, time);
+    ASSERT_EQ(old == "unchanged" ? state[id] : old, states[time][id]) << now;
+
+    const std::shared_ptr<Overlay> overlay = owner.history.OverlayAt(kHistoryCollection, time, Reach::kDisk).value();
+    const std::unique_ptr<Candidates> candidates = overlay->CandidatesOf(0).value();
+    if (candidates == nullptr) continue;
+    for (candidates->Seek({}); candidates->Valid(); candidates->Next()) {
+      const std::string one(candidates->place().id);
+      if (const Overlay::Version version = overlay->Find({"k", one}).value()) state[one] = *version;
     }
-    old_versions += *version ? 1 : 0;
-    ASSERT_EQ(!*version ? state[id] : **version == nullptr ? "" : ***version, states[time][id]) << now;
+    for (const auto& [one, document] : state) ASSERT_EQ(document, states[time][one]) << now;
   }
-  EXPECT_GT(old_versions, 300);
-  EXPECT_GT(errors, 300);
+  EXPECT_EQ(ErrorKindOf(owner.FirstAfter("10", 5, Reach::kMemory).status()), ErrorKind::kNeedsWorker);
 }
 
-TEST(HistoryTest, ATransactionOutlivesTheFoldOfItsChunk) {
-  constexpr CopyId kFolded{2};
-  History history;
-  history.TurnOn(1);
-  history.Record(kHistoryCopy, {"a", "1"}, 10, "first");
-  history.Record(kHistoryCopy, {"x", "1"}, 11, "of another chunk");
-  history.NoteLocalArrival(kFolded, {"a", "b"}, 20, kHistoryCopy);
-  history.Record(kFolded, {"a", "1"}, 30, "second");
-  EXPECT_EQ(***history.At(kFolded, {"a", "1"}, 5), "first");
-  EXPECT_EQ(***history.At(kFolded, {"a", "1"}, 15), "second");
-  EXPECT_FALSE(*history.ChangedAfter(kFolded, {"a", "2"}, 5));
-  EXPECT_FALSE(*history.ChangedAfter(kFolded, {"x", "1"}, 5));
-  std::string visited;
-  const auto visit = [&](const DocumentPlace&, const History::Version& old) { visited += *old + " "; };
-  ASSERT_TRUE(history.VisitAfter(kFolded, 5, visit).ok());
-  EXPECT_EQ(visited, "first second ");
+TEST(HistoryTest, KeepsNothingWhileNoSnapshotIsInUse) {
+  Owner owner;
+  EXPECT_FALSE(owner.history.IsOn(5));
+  owner.history.Miss(5);
+  owner.history.TurnOn(9, kTransactionLifetime);
+  EXPECT_EQ(owner.At("a", 4), "refused");
+  EXPECT_EQ(owner.At("a", 5), "unchanged");
+  owner.Record("a", 10, "old");
+  const uint64_t later = HybridSpan(minutes(11));
+  EXPECT_FALSE(owner.history.IsOn(later));
+  owner.history.Expire(later);
+  EXPECT_EQ(owner.history.bytes(), 0);
 }
 
-TEST(HistoryTest, KnowsWhatHasChangedAfterItHasDroppedTheVersions) {
-  History history(10'000);
-  history.TurnOn(1);
-  history.Record(kHistoryCopy, {"k", "large"}, 5, std::string(20'000, 'x'));
-  EXPECT_FALSE(history.At(kHistoryCopy, {"k", "large"}, 4).ok());
-  EXPECT_TRUE(history.ChangedAfter(kHistoryCopy, {"k", "large"}, 4).value_or(false));
-  EXPECT_FALSE(history.ChangedAfter(kHistoryCopy, {"k", "other"}, 4).value_or(true));
+TEST(HistoryTest, KeepsVersionsAsLongAsTheLongestSnapshotLasts) {
+  for (const minutes length : {minutes(1), minutes(5)}) {
+    Owner owner(1000);
+    owner.history.TurnOn(1, length);
+    owner.Record("a", 10, std::string(2000, 'x'));
+    owner.history.Tidy(HybridSpan(length - seconds(1)));
+    EXPECT_EQ(owner.At("a", 5).size(), 2000);
+    owner.history.Tidy(HybridSpan(length + seconds(1)));
+    EXPECT_EQ(owner.At("a", 5), "refused");
+    EXPECT_EQ(owner.At("a", 10), "unchanged");
+  }
 }
 
-TEST(HistoryTest, KeepsNothingWhileNoTransactionReads) {
-  History history;
-  history.Record(kHistoryCopy, {"k", "a"}, 5, "old");
-  EXPECT_EQ(history.bytes(), 0);
-  history.TurnOn(9);
-  EXPECT_FALSE(history.At(kHistoryCopy, {"k", "a"}, 4).ok());
-  EXPECT_TRUE(history.At(kHistoryCopy, {"k", "a"}, 5).ok());
-  history.Record(kHistoryCopy, {"k", "a"}, 10, "old");
-  EXPECT_GT(history.bytes(), 0);
-  const uint64_t later = HybridSpan(std::chrono::minutes(11));
-  history.Record(kHistoryCopy, {"k", "a"}, later, "old");
-  history.Expire(later);
-  EXPECT_EQ(history.bytes(), 0);
+class InheritanceTest : public ::testing::Test {
+ protected:
+  InheritanceTest() {
+    for (Owner& owner : owners_) owner.history.TurnOn(1, minutes(5));
+  }
+  // Returns how many old versions have travelled.
+  int PassOnAll() {
+    int versions = 0;
+    for (bool has_asked = true; std::exchange(has_asked, false);) {
+      for (Owner& owner : owners_) {
+        for (const Arrivals::Want& want : owner.history.Wanted()) {
+          const auto page = owners_.at(std::stoul(want.shard)).history.Export(want.request);
+          versions += page.ok() ? page->changes_size() : 0;
+          owner.history.Inherit(want, page);
+          has_asked = true;
+        }
+      }
+    }
+    return versions;
+  }
+  static uint64_t Second(int second) { return HybridSpan(seconds(second)); }
+
+  std::array<Owner, 2> owners_ = {Owner(4000), Owner(4000)};  // so there are several pages
+};
+
+TEST_F(InheritanceTest, AnOldSnapshotGetsOnlyItsVersionsFromAllFormerOwners) {
+  auto& [first, second] = owners_;
+  for (int at = 2; at < 30; ++at) {
+    for (const char* id : {"a", "b", "c"}) first.Record(id, Second(at), StrCat("before ", at));
+  }
+  first.Record("a", Second(30), "of another chunk", "z");
+  second.GetChunkFrom("0", Second(60), {"", "m"});
+  second.Record("d", Second(70), "at the second");
+  first.GetChunkFrom("1", Second(120), {"", "m"});
+  first.Record("d", Second(130), "back again");
+  EXPECT_EQ(first.wishes + second.wishes, 0);
+
+  EXPECT_EQ(first.At("d", Second(10)), "later");
+  EXPECT_EQ(PassOnAll(), 4 + 5);  // one each of a, b and c, and those of d
+  EXPECT_EQ(first.At("a", Second(10)), "before 11");
+  EXPECT_EQ(first.At("d", Second(10)), "at the second");
+  EXPECT_EQ(first.At("e", Second(10)), "unchanged");
+  EXPECT_EQ(first.At("d", Second(115)), "back again");
+  EXPECT_EQ(second.At("a", Second(20)), "later");
+  PassOnAll();
+  EXPECT_EQ(second.At("a", Second(20)), "before 21");
 }
 
-TEST(HistoryTest, AnswersForTimesBeforeAMoveWhenItHasInheritedTheOldVersions) {
-  History former;
-  former.TurnOn(1);
-  former.Record(kHistoryCopy, {"k", "large"}, 3, std::string(9 << 20, 'x'));
-  former.Record(kHistoryCopy, {"k", "a"}, 8, "first", /*commit_time=*/6);
-  former.Record(kHistoryCopy, {"z", "of another chunk"}, 9, std::string(9 << 20, 'x'));
-  int wishes = 0;
-  History history(History::kUsualBytes, [&wishes] { ++wishes; });
-  const CopyId copy(2);
-  history.TurnOn(1);
-  history.NoteArrival(copy, 20, History::Source{"s1", kHistoryCopy, {"", "m"}, Position(7)});
-  history.Record(copy, {"k", "a"}, 30, "second");
-  EXPECT_TRUE(history.Wanted().empty());
-  EXPECT_TRUE(absl::IsUnavailable(history.At(copy, {"k", "a"}, 5).status()));
-  ASSERT_EQ(wishes, 1);
-  const History::Want want = history.Wanted().at(0);
-  history.Inherit(want, former.Export(want.request));
-  EXPECT_EQ(**history.At(copy, {"k", "a"}, 5).value(), "first");
-  EXPECT_EQ(**history.At(copy, {"k", "a"}, 6).value(), "second");
-  EXPECT_FALSE(history.ChangedAfter(copy, {"k", "large"}, 3).value());
-  EXPECT_TRUE(absl::IsAborted(history.ChangedAfter(copy, {"k", "large"}, 2).status()));
-  history.Expire(UINT64_MAX / 2);
-  EXPECT_EQ(history.bytes(), 0);
+TEST_F(InheritanceTest, AGapBeforeTheSnapshotHidesNoVersionOfANeighbour) {
+  auto& [first, second] = owners_;
+  second.GetChunkFrom("0", Second(52), {"m", std::nullopt});
+  second.history.Miss(Second(53));
+  first.Record("a", Second(55), "old");
+  second.GetChunkFrom("0", Second(56), {"", "m"});
+  Owner third;
+  third.history.TurnOn(1, minutes(5));
+  third.GetChunkFrom("1", Second(58));
+  for (int round = 0; round < 5 && third.At("a", Second(54)) != "old"; ++round) {
+    for (const Arrivals::Want& want : third.history.Wanted())
+      third.history.Inherit(want, second.history.Export(want.request));
+    PassOnAll();
+  }
+  EXPECT_EQ(third.At("a", Second(54)), "old");
 }
 
-TEST(HistoryTest, RefusesTimesBeforeAMoveWhenTheFormerOwnerDoesNotAnswer) {
-  History history(History::kUsualBytes, [] {});
-  history.NoteArrival(CopyId(2), 20, History::Source{"s1", kHistoryCopy, {}, Position(7)});
-  EXPECT_TRUE(absl::IsUnavailable(history.At(CopyId(2), {"k", "a"}, 5).status()));
-  history.Inherit(history.Wanted().at(0), absl::UnavailableError("away"));
-  EXPECT_TRUE(absl::IsAborted(history.At(CopyId(2), {"k", "a"}, 5).status()));
+TEST_F(InheritanceTest, RecentSnapshotsShareOneTransfer) {
+  auto& [first, second] = owners_;
+  for (int at = 52; at < 60; ++at) first.Record("a", Second(at), StrCat("before ", at));
+  second.GetChunkFrom("0", Second(60));
+  EXPECT_EQ(second.At("a", Second(58)), "later");
+  EXPECT_EQ(PassOnAll(), 8);
+  for (int at = 51; at < 59; ++at) EXPECT_EQ(second.At("a", Second(at)), StrCat("before ", at + 1));
 }
 
-TEST(HistoryTest, RefusesTimesBeforeARestartOrTheArrivalOfACopy) {
-  History history;
-  history.Reset(10);
-  history.NoteArrival(CopyId(2), 20);
-  EXPECT_FALSE(history.ChangedAfter(kHistoryCopy, {"k", "a"}, 9).ok());
-  EXPECT_TRUE(history.ChangedAfter(kHistoryCopy, {"k", "a"}, 10).ok());
-  EXPECT_FALSE(history.ChangedAfter(CopyId(2), {"k", "a"}, 19).ok());
-  EXPECT_TRUE(history.ChangedAfter(CopyId(2), {"k", "a"}, 20).ok());
+TEST_F(InheritanceTest, ASnapshotFailsWhileTheFormerOwnerDoesNotAnswer) {
+  auto& [first, second] = owners_;
+  first.Record("a", 10, "old");
+  second.GetChunkFrom("0", 20);
+  EXPECT_EQ(second.At("a", 5), "later");
+  second.history.Inherit(second.history.Wanted().at(0), absl::UnavailableError("away"));
+  EXPECT_EQ(second.At("a", 5), "refused");
+  PassOnAll();
+  EXPECT_EQ(second.At("a", 5), "old");
+}
+
+TEST_F(InheritanceTest, ASnapshotFailsIfOneOwnerHasMissedChangesAfterIt) {
+  auto& [first, second] = owners_;
+  first.history.Miss(10);
+  second.history.Miss(15);
+  second.GetChunkFrom("0", 20);
+  EXPECT_EQ(second.At("a", 9), "later");
+  PassOnAll();
+  EXPECT_EQ(second.At("a", 9), "refused");
+  EXPECT_EQ(second.At("a", 10), "unchanged");
+  second.history.Miss(25);
+  EXPECT_EQ(second.At("a", 10), "refused");
 }
 
 }  // namespace

@@ -138,7 +138,7 @@ class PrepareTest : public IndexesTest {
     request.add_collections(kCollection.value());
     std::vector<int64_t> ids;
     for (v1::ShardChangesResponse page; request.from() != 0; page.Clear()) {
-      EXPECT_EQ(ReadChangePage(*host_->store().View(), request, &page), absl::OkStatus());
+      EXPECT_EQ(ReadChangePage(*host_->store().View(), request, "s1", nullptr, &page), absl::OkStatus());
       for (const v1::ShardChange& change : page.changes())
         ids.push_back(document::FindDirect(change.key(), "_id")->AsInt64());
       request.set_from(page.next_time());

@@ -126,6 +126,7 @@ struct SimulatedSystem {
   uint64_t index_permille = 0;
   uint64_t commit_fault_permille = 0;  // a commit reaches its shard late, or its answer is lost
   size_t history_bytes = shard::History::kUsualBytes;
+  TransactionSizes transaction_sizes;
   bool outcomes_expire = false;  // within the run
   Time think_max{30ms};
   Time fault_pause_max{500ms};

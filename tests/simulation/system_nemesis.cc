@@ -23,6 +23,7 @@ void SimulatedSystem::ChooseWeather() {
   }
   commit_fault_permille = world.Chance(400) ? world.random().Below(200) : 0;
   if (world.Chance(200)) history_bytes = 500 + world.random().Below(4000);
+  if (world.Chance(250)) transaction_sizes = {.whole = {1, SIZE_MAX}, .piece = {1, SIZE_MAX}, .sent_again = {0, 0}};
   outcomes_expire = world.Chance(200);
   if (world.Chance(300)) {
     // The clocks differ by more than a change of leader or owner takes.

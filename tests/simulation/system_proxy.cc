@@ -138,6 +138,7 @@ void Proxy::OnBoot() {
       .executor = executor_.get(),
       .timer = timer_.get(),
       .random = &world().random(),
+      .transaction_sizes = system_.transaction_sizes,
   });
   host_->Start(this, this);
   methods_ = {};

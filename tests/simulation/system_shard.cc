@@ -49,8 +49,8 @@ Position ShardReplica::OpenMachine() {
   options.given_store = &store_;
   options.given_executor = executor_.get();
   options.given_timer = timer_.get();
-  options.history_bytes = system_.history_bytes;
-  options.want_history = [this] { After(Time(0), [this] { InheritHistories(); }); };
+  options.history.most_bytes = system_.history_bytes;
+  options.history.on_wanted = [this] { After(Time(0), [this] { InheritHistories(); }); };
   if (system_.outcomes_expire) options.retry_lifetime = 800ms;
   auto host = shard::ShardHost::Open(std::move(options));
   if (!host.ok()) world().Fail(StrCat(name(), " does not open: ", host.status().ToString()));
@@ -229,7 +229,7 @@ absl::Status ShardReplica::TakeOverTime(uint64_t time) {
 
 void ShardReplica::TakeOverLocks(CopyId copy, const v1::HandedLocks* locks) {
   if (locks != nullptr && !locks->holders().empty()) world().Probe("a new owner took over locks");
-  host_->core().transactions->write_locks().TakeOver(copy, locks);
+  host_->core().transactions->TakeOverLocks(copy, locks);
 }
 
 void ShardReplica::ReadIndex(std::function<void(absl::Status)> done) {

@@ -117,7 +117,7 @@ void ShardReplica::ExpireOutcomesOfSeveralShards() {
 }
 
 void ShardReplica::InheritHistories() {
-  for (const shard::History::Want& want : applier()->history().Wanted()) {
+  for (const shard::Arrivals::Want& want : applier()->history().Wanted()) {
     CallShard<v1::ChunkHistory>(
         want.shard, "read history",
         [want](ShardReplica& other, auto reply) { reply(shard::ReadHistory(other.host_->core(), want.request)); },

@@ -120,6 +120,7 @@ const std::vector<std::string>& Probes::Names() {
       "no such transaction",
       "statement not answered",
       "commit changed several shards",
+      "commit had several pieces",
       "prepared part aborted",
       "proxy killed during a commit",
       "a lock met a leader change",

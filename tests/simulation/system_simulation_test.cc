@@ -53,13 +53,26 @@ TEST_P(SystemSimulation, HoldsItsPromisesAndEveryMoveEnds) {
         "index file ingested", "side records folded", "index step came late"}) {
     EXPECT_GT(probes.Count(name), 0u) << name;
   }
-  for (const char* name :
-       {"accounts summed in a transaction", "write conflict", "repeated transaction claimed documents",
-        "snapshot unavailable", "commit changed several shards", "prepared part aborted", "a lock met a leader change",
-        "request waited for a lock", "a shard in doubt heard of a commit", "a shard in doubt heard of an abort",
-        "a new owner inherited old versions", "commit changed several chunks", "commit recovered at another proxy",
-        "two commits at once", "shard stored an abort", "outcome forgotten", "batch committed",
-        "batch acknowledged again", "plain write among transactions"}) {
+  for (const char* name : {"accounts summed in a transaction",
+                           "write conflict",
+                           "repeated transaction claimed documents",
+                           "snapshot unavailable",
+                           "commit changed several shards",
+                           "prepared part aborted",
+                           "a lock met a leader change",
+                           "request waited for a lock",
+                           "a shard in doubt heard of a commit",
+                           "a shard in doubt heard of an abort",
+                           "a new owner inherited old versions",
+                           "commit changed several chunks",
+                           "commit recovered at another proxy",
+                           "two commits at once",
+                           "shard stored an abort",
+                           "outcome forgotten",
+                           "batch committed",
+                           "batch acknowledged again",
+                           "plain write among transactions",
+                           "commit had several pieces"}) {
     EXPECT_GT(probes.Count(name), 0u) << name;
   }
 }

@@ -45,9 +45,20 @@ void TransactionLedger::Told(TransactionRecord* record, TransactionOutcome outco
   }
 }
 
+std::vector<TransactionLedger::Parts::iterator> TransactionLedger::PiecesOf(const std::string& shard,
+                                                                            const v1::RetryId& attempt) {
+  std::vector<Parts::iterator> pieces;
+  const auto end = parts_.upper_bound({shard, attempt.session(), attempt.statement(), UINT32_MAX});
+  for (auto piece = parts_.lower_bound({shard, attempt.session(), attempt.statement(), 0}); piece != end; ++piece)
+    pieces.push_back(piece);
+  return pieces;
+}
+
 void TransactionLedger::Resolved(const std::string& shard, const v1::ResolveEntry& resolve) {
-  const auto part = parts_.extract({shard, resolve.attempt().session(), resolve.attempt().statement()});
-  if (!part) return;
+  const auto pieces = PiecesOf(shard, resolve.attempt());
+  if (pieces.empty()) return;
+  const auto part =
+      parts_.extract(*std::ranges::min_element(pieces, {}, [](const auto& one) { return one->second.time; }));
   if (resolve.commit_time() == 0) world_.Probe("prepared part aborted");
   if (resolve.commit_time() == part.mapped().commit_time) return;
   world_.Fail(StrCat(LabelOf(part.mapped().entry.transaction()), " is resolved on ", shard, " with time ",
@@ -58,13 +69,19 @@ void TransactionLedger::Applied(const std::string& shard, const v1::ShardEntry& 
   if (entry.has_resolve()) return Resolved(shard, entry.resolve());
   if (entry.has_prepare()) {
     const v1::RetryId& attempt = entry.prepare().attempt();
-    parts_.emplace(PartName(shard, attempt.session(), attempt.statement()), Part{entry.prepare(), entry.hybrid_time()});
+    parts_.emplace(PartName(shard, attempt.session(), attempt.statement(), entry.prepare().piece()),
+                   Part{entry.prepare(), entry.hybrid_time()});
     return;
   }
   Commit commit{.moment = {entry.hybrid_time(), 0}};
   v1::RetryRecord outcome;
   const auto collect = [&](const v1::WriteEntry& write) {
+    uint64_t own_time = entry.hybrid_time();
     for (const v1::Change& change : write.changes()) {
+      if (write.later_times() != 0) {
+        if (!commit.changes.empty()) Committed(outcome.id(), std::move(commit));
+        commit = {.moment = {own_time++, 0}};
+      }
       const std::string name = NameOf(change.shard_key());
       if (!IsOfTransactions(name)) continue;
       if (entry.has_write() && commit.changes.contains(name))
@@ -77,13 +94,18 @@ void TransactionLedger::Applied(const std::string& shard, const v1::ShardEntry& 
   for (const v1::WriteEntry& part : entry.transaction().parts()) collect(part);
   const v1::PreparedParts prepared = outcome.prepared();
   for (const std::string& holder : prepared.shards()) {
-    const auto part = parts_.find({holder, prepared.attempt().session(), prepared.attempt().statement()});
-    if (part == parts_.end())
+    const auto pieces = PiecesOf(holder, prepared.attempt());
+    if (pieces.empty() || pieces.back()->second.entry.more_follow() ||
+        pieces.size() != pieces.back()->second.entry.piece() + 1)
       return world_.Fail(StrCat(LabelOf(outcome.id()), " commits without its part on ", holder));
-    if (commit.moment.time <= part->second.time)
-      return world_.Fail(StrCat(LabelOf(outcome.id()), " commits before its Prepare"));
-    part->second.commit_time = commit.moment.time;
-    for (const v1::WriteEntry& write : part->second.entry.parts()) collect(write);
+    if (pieces.back()->second.entry.piece() > 0) world_.Probe("commit had several pieces");
+    for (const auto& named : pieces) {
+      Part& piece = named->second;
+      if (commit.moment.time <= piece.time)
+        return world_.Fail(StrCat(LabelOf(outcome.id()), " commits before its Prepare"));
+      piece.commit_time = commit.moment.time;
+      for (const v1::WriteEntry& write : piece.entry.parts()) collect(write);
+    }
   }
   if (outcome.has_prepared()) world_.Probe("commit changed several shards");
   if (outcome.decision() == v1::RetryRecord::ABORTED) world_.Probe("shard stored an abort");

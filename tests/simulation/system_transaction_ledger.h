@@ -69,9 +69,11 @@ class TransactionLedger {
     uint64_t time = 0;
     uint64_t commit_time = 0;  // 0: not committed so far
   };
-  using PartName = std::tuple<std::string, std::string, int64_t>;  // shard and attempt
+  using PartName = std::tuple<std::string, std::string, int64_t, uint32_t>;  // shard, attempt and piece
+  using Parts = std::map<PartName, Part>;
 
   void Fail(const TransactionRecord& record, std::string_view what);
+  std::vector<Parts::iterator> PiecesOf(const std::string& shard, const v1::RetryId& attempt);
   void Resolved(const std::string& shard, const v1::ResolveEntry& resolve);
   void Committed(const v1::RetryId& id, Commit commit);
   void CheckLists(const Contents& last);
@@ -87,7 +89,7 @@ class TransactionLedger {
   std::map<std::string, TransactionRecord> records_;           // by session and number
   std::multimap<std::string, Commit> commits_;                 // likewise
   std::map<std::string, std::map<Moment, Version>> versions_;  // by document
-  std::map<PartName, Part> parts_;                             // between Prepare and Resolve
+  Parts parts_;                                                // between Prepare and Resolve
 };
 
 }  // namespace terrane::simulation

@@ -15,6 +15,7 @@
 
 #include "storage/copy_references.h"
 #include "storage/store.h"
+#include "support/memory_scratch.h"
 
 namespace terrane::storage {
 
@@ -97,6 +98,7 @@ class MemoryStore : public Store {
   absl::StatusOr<std::unique_ptr<SegmentReceiver>> ReceiveSegmentFile(const SegmentFile& file) override {
     return absl::UnimplementedError("files of this store have no bytes: " + file.name);
   }
+  absl::StatusOr<std::unique_ptr<Scratch>> NewScratch() override { return std::make_unique<MemoryScratch>(); }
   std::filesystem::path SegmentPath(std::string_view name) const override { return std::filesystem::path(name); }
   void ScheduleDrop(CopyId copy, std::optional<KeyRange> range, std::function<void(absl::Status)> done) override;
   absl::Status TrimOplog(Position position) override;

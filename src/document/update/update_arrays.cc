@@ -58,15 +58,17 @@ void SortElements(const ElementOrder& order, Collation collation, UpdateTree* tr
   *elements = std::move(sorted);
 }
 
-void Push(const UpdateAction& action, UpdateTree* tree, Nodes* elements) {
+// Returns whether it has only appended to an array that had elements.
+bool Push(const UpdateAction& action, UpdateTree* tree, Nodes* elements) {
   int64_t size = static_cast<int64_t>(elements->size());
   int64_t place = action.position.value_or(size);
   place = std::clamp<int64_t>(place < 0 ? size + std::max(place, -size) : place, 0, size);
   Nodes added;
-  for (const Value& value : action.elements) added.push_back({.value = value});
+  for (const Value& value : action.elements) added.push_back({.value = value, .is_set = true});
   elements->insert(elements->begin() + place, added.begin(), added.end());
   if (action.sort) SortElements(*action.sort, action.collation, tree, elements);
-  if (!action.slice) return;
+  const bool appends = size > 0 && action.position.value_or(INT64_MAX) > size && !action.sort;
+  if (!action.slice) return appends;
   size = static_cast<int64_t>(elements->size());
   const int64_t slice = std::clamp(*action.slice, -size, size);
   if (slice >= 0) {
@@ -74,6 +76,7 @@ void Push(const UpdateAction& action, UpdateTree* tree, Nodes* elements) {
   } else {
     elements->erase(elements->begin(), elements->end() + slice);
   }
+  return appends && std::ssize(*elements) == size;
 }
 
 void AddToSet(const UpdateAction& action, UpdateTree* tree, Nodes* elements) {
@@ -95,9 +98,11 @@ void AddToSet(const UpdateAction& action, UpdateTree* tree, Nodes* elements) {
 
 void ChangeArray(const UpdateAction& action, UpdateTree* tree, Node* array) {
   Nodes& elements = UpdateTree::Elements(array);
+  array->is_set = true;
   switch (action.kind) {
     case UpdateAction::Kind::kPush:
-      return Push(action, tree, &elements);
+      array->is_set = !Push(action, tree, &elements);
+      return;
     case UpdateAction::Kind::kAddToSet:
       return AddToSet(action, tree, &elements);
     case UpdateAction::Kind::kPop:

@@ -139,9 +139,13 @@ std::vector<UpdateTree::Node>& UpdateTree::Elements(Node* array) {
 
 ValueView UpdateTree::Current(const Node& node) {
   if (!node.is_taken_apart) return node.value;
+  return kept_.emplace_back(node.value.type(), BytesOf(node)).view();
+}
+
+std::string UpdateTree::BytesOf(const Node& node) {
   std::string bytes;
   WriteNode(node, &bytes);
-  return kept_.emplace_back(node.value.type(), std::move(bytes)).view();
+  return bytes;
 }
 
 absl::StatusOr<std::string> UpdateTree::Write() const {

@@ -18,10 +18,12 @@ class UpdateTree {
  public:
   struct Node {
     std::string_view name;
-    ValueView value;              // out of date once the node is taken apart
-    bool is_taken_apart = false;  // containers only
-    bool is_removed = false;      // counts as missing; never set for elements of arrays
-    std::vector<Node> children;   // in order; elements of arrays get their names when they are written
+    ValueView value;               // out of date once the node is taken apart
+    bool is_taken_apart = false;   // containers only
+    bool is_removed = false;       // counts as missing; never set for elements of arrays
+    bool is_set = false;           // as a whole, so its children say nothing about what has changed
+    bool selects_several = false;  // $[] or $[x] has matched several of its elements
+    std::vector<Node> children;    // in order; elements of arrays get their names when they are written
   };
 
   // The bytes of `doc` and of all values that are assigned as views must outlive the tree. So must the names of nodes
@@ -39,7 +41,7 @@ class UpdateTree {
   // kInvalidArgument: the path leads through a value that cannot have such a child.
   absl::StatusOr<Node*> FindOrCreate(std::string_view path, std::string_view op, bool* created);
 
-  static void Assign(Node* node, ValueView value) { *node = Node{.name = node->name, .value = value}; }
+  static void Assign(Node* node, ValueView value) { *node = Node{.name = node->name, .value = value, .is_set = true}; }
   // The same, but the tree keeps the value.
   void AssignOwned(Node* node, Value value);
   // The elements of an array, for changing them.
@@ -51,6 +53,7 @@ class UpdateTree {
   }
   // Returns the current value. The tree keeps its bytes.
   ValueView Current(const Node& node);
+  static std::string BytesOf(const Node& node);
 
   // kInvalidArgument: it would be larger than a document may be. Many nodes can share one large value.
   absl::StatusOr<std::string> Write() const;

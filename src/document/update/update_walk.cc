@@ -197,6 +197,7 @@ class UpdateWalk {
       for (const auto& [name, path] : step.path->children) inner.push_back({.name = name, .path = path.get()});
     }
     std::vector<Node>& elements = UpdateTree::Elements(node);
+    size_t selected = 0;
     for (size_t i = 0; i < elements.size(); ++i) {
       // All filters see the element as it was before the update.
       const ValueView value = tree_->Current(elements[i]);
@@ -205,7 +206,9 @@ class UpdateWalk {
         return step.path->filter == nullptr || step.path->filter->Matches(value);
       });
       const Place at{.parent = &place, .name = {}, .index = i, .is_element = true};
-      if (!matching.empty()) TERRANE_RETURN_IF_ERROR(Visit(matching, at, &elements[i]));
+      if (matching.empty()) continue;
+      node->selects_several = ++selected > 1;
+      TERRANE_RETURN_IF_ERROR(Visit(matching, at, &elements[i]));
     }
     return absl::OkStatus();
   }

@@ -6,6 +6,7 @@
 #include <optional>
 #include <set>
 
+#include "absl/strings/numbers.h"
 #include "common/change_scope.h"
 #include "common/hybrid_clock.h"
 #include "common/status.h"
@@ -56,6 +57,14 @@ struct PlacedChange {
   const v1::SchemaChange* of_schema = nullptr;
 };
 
+// Of the shard's deletes at that time, the number of the first that is not behind `from`.
+uint32_t FirstDeleteOf(const std::string& shard, const ChangePosition& from) {
+  if (from.shard.starts_with(kTurnOfTheRest)) return UINT32_MAX;
+  if (!from.shard.starts_with(kTurnOfDeletes)) return 0;
+  const std::string reached = from.shard.substr(1);
+  return shard < reached ? UINT32_MAX : shard == reached ? from.number : 0;
+}
+
 class ChangeMerge {
  public:
   explicit ChangeMerge(const ChangeRound* round)
@@ -71,7 +80,7 @@ class ChangeMerge {
     for (const CollectionName& name : round_.sources.names()) AddName(name);
     for (const v1::SchemaChange& change : round_.sources.schemas())
       changes_.push_back({{change.hybrid_time(), "", kFirstSchemaEvent + change.number()}, nullptr, nullptr, &change});
-    FindTimesWithTurns(pages);
+    if (!round_.each_write) FindTimesWithTurns(pages);
     for (size_t i = 0; i < pages.size(); ++i) AddPage(round_.sources.shards(static_cast<int>(i)), pages[i]);
     std::sort(changes_.begin(), changes_.end(),
               [](const PlacedChange& a, const PlacedChange& b) { return a.position < b.position; });
@@ -133,6 +142,7 @@ class ChangeMerge {
   }
 
   ChangePosition PositionOf(const std::string& shard, const v1::ShardChange& change) const {
+    if (round_.each_write) return {change.time(), kEachWrite + change.source(), change.number()};
     if (change.batch() == 0 || !times_with_turns_.contains(change.time()))
       return PositionOf(change.time(), shard, change.number(), change.goes_first());
     return PositionOf(change.time(), StrCat(change.batch()), change.place(), /*goes_first=*/true);
@@ -142,7 +152,12 @@ class ChangeMerge {
     for (const v1::ShardChange& change : page.changes())
       changes_.push_back({PositionOf(shard, change), &change, nullptr});
     if (page.next_time() == 0) return;
-    end_ = std::min(end_, PositionOf(page.next_time(), shard, page.next_number(), /*goes_first=*/false));
+    end_ = std::min(end_, round_.each_write
+                              ? ChangePosition{page.next_time(), kEachWrite + page.next_source(), page.next_number()}
+                              : PositionOf(page.next_time(), shard, page.next_number(), /*goes_first=*/false));
+    uint32_t next_delete = 0;
+    if (!round_.each_write && absl::SimpleAtoi(page.next_source(), &next_delete))
+      end_ = std::min(end_, PositionOf(page.next_time(), shard, next_delete, /*goes_first=*/true));
     page_.set_more(true);
   }
 
@@ -162,7 +177,9 @@ class ChangeMerge {
       return absl::UnimplementedError("a shard is newer than this proxy");
     Builder event = BeginEvent(placed.position, kOperationTypes[static_cast<size_t>(change.kind())]);
     AddUuid(change.collection_id(), &event);
-    if (!change.document().empty()) event.AppendDocument("fullDocument", change.document());
+    if (!change.lsid().empty())
+      event.Append("txnNumber", change.transaction_number()).AppendDocument("lsid", change.lsid());
+    TERRANE_RETURN_IF_ERROR(AddFullDocument(change, &event));
     event.Append("ns", NamespaceOf(name->name())).AppendDocument("documentKey", change.key());
     if (!change.description().empty()) event.AppendDocument("updateDescription", change.description());
     const bool has_before =
@@ -180,6 +197,19 @@ class ChangeMerge {
     return rpc::WithReason(FailedPrecondition("the stream requires pre-images, but ", name->name(),
                                               " kept none when a document was changed"),
                            v1::ErrorDetail::NO_PRE_IMAGE);
+  }
+
+  absl::Status AddFullDocument(const v1::ShardChange& change, Builder* event) {
+    std::string found;
+    const CollectionName& last = *names_[change.collection_id()].back();
+    if (change.has_moved() && round_.look_up && (last.until() == 0 || last.resharded())) {
+      TERRANE_ASSIGN_OR_RETURN(found, round_.look_up(last.name(), change.key()));
+    }
+    const std::string& document = change.has_moved() ? found : change.document();
+    if (!document.empty()) event->AppendDocument("fullDocument", document);
+    if (document.empty() && round_.look_up && change.kind() == v1::ShardChange::UPDATE)
+      event->AppendNull("fullDocument");
+    return absl::OkStatus();
   }
 
   void AddUuid(uint32_t collection, Builder* event) const {
@@ -298,11 +328,29 @@ absl::StatusOr<query::Pipeline> ParseChangePipeline(std::string_view stages, int
   return pipeline;
 }
 
+bool ChooseOrder(bool each_write, ChangeRound* round) {
+  const std::string& place = round->from.shard;
+  round->each_write = place.empty() ? each_write : place.starts_with(kEachWrite);
+  if (round->each_write == each_write || round->until <= round->from.time) return false;
+  round->until = round->from.time;
+  return true;
+}
+
 v1::ShardChangesRequest RequestForShard(const ChangeRound& round, const std::string& shard) {
   v1::ShardChangesRequest request;
-  const std::string reached = round.from.shard.substr(round.from.shard.starts_with(kTurnOfTheRest) ? 1 : 0);
-  request.set_from(round.from.time + (shard < reached ? 1 : 0));
-  if (shard == reached) request.set_skip(round.from.number);
+  request.set_from(round.from.time);
+  if (!round.each_write) {
+    const std::string reached = round.from.shard.substr(round.from.shard.starts_with(kTurnOfTheRest) ? 1 : 0);
+    if (shard < reached) request.set_from(round.from.time + 1);
+    if (shard == reached) request.set_skip(round.from.number);
+    request.set_from_source(StrCat(request.from() == round.from.time ? FirstDeleteOf(shard, round.from) : 0));
+  } else if (!round.from.shard.empty()) {
+    request.set_from_source(round.from.shard.substr(1));
+    request.set_skip(round.from.number);
+  }
+  request.set_each_write(round.each_write);
+  request.set_look_up(round.look_up != nullptr);
+  request.set_expanded(round.expanded);
   request.set_until(round.until);
   for (const CollectionName& name : round.sources.names()) request.add_collections(name.collection_id());
   std::sort(request.mutable_collections()->begin(), request.mutable_collections()->end());

@@ -25,6 +25,10 @@ struct ChangeRound {
   ChangePosition from;
   uint64_t until = 0;  // at least from.time - 1
   bool full_document = false;
+  bool each_write = false;
+  // Set: events of updates have the present document. It is called for those whose shard no longer has it, with the name of
+  // the collection and the document's key. Empty: there is none.
+  std::function<absl::StatusOr<std::string>(const std::string&, std::string_view)> look_up;
   v1::ReadChangesRequest::PreImages pre_images = v1::ReadChangesRequest::OFF;
   bool expanded = false;
   int32_t limit = 0;  // of events; 0: none
@@ -33,6 +37,10 @@ struct ChangeRound {
   std::function<absl::Status()> check;  // as in query::RunSettings
   v1::ChangeSourcesResponse sources;
 };
+
+// A token within a time names the order of its events, so the stream must finish that time in the same order. Call it when
+// `from` and `until` are set. Returns whether it has made `until` earlier.
+bool ChooseOrder(bool each_write, ChangeRound* round);
 
 // The request for one of round.sources.shards().
 v1::ShardChangesRequest RequestForShard(const ChangeRound& round, const std::string& shard);

@@ -32,6 +32,8 @@ struct ChangePosition {
 // Ordered inserts that commit together are in the first turn too, as if their batch were one shard.
 inline constexpr char kTurnOfDeletes = '\x01';
 inline constexpr char kTurnOfTheRest = '\x02';
+// A stream with an event for each write has another order within a time. Its `shard` is this mark and ShardChange.source.
+inline constexpr char kEachWrite = '\x03';
 
 // The numbers of the events that a change of a name makes.
 inline constexpr uint32_t kNameEvent = 0;

@@ -6,10 +6,13 @@
 
 #include "access/operations.h"
 #include "common/cluster_clock.h"
+#include "common/feature_level.h"
+#include "document/builder.h"
 #include "document/extended_json.h"
 #include "document/utf8.h"
 #include "proxy/changes/change_merge.h"
 #include "proxy/changes/event_fragments.h"
+#include "proxy/document_handlers.h"
 #include "proxy/read/find_plan.h"
 #include "proxy/route/shard_links.h"
 #include "rpc/leader_client.h"
@@ -49,6 +52,8 @@ absl::StatusOr<ChangeRound> RoundOf(const v1::ReadChangesRequest& request) {
   if (request.start_time() >= INT64_MAX) return InvalidArgument("start_time: expected a hybrid time");
   if (request.start_time() != 0 && !request.resume_token().empty())
     return InvalidArgument("give either resume_token or start_time, not both");
+  if (request.look_up() && request.full_document())
+    return InvalidArgument("give either look_up or full_document, not both");
   ChangeRound round;
   round.scope = scope;
   round.full_document = request.full_document();
@@ -110,6 +115,7 @@ class ChangeStreams::Reading : public std::enable_shared_from_this<Reading> {
       if (!parsed.ok()) return done_(parsed.status());
       round_ = *std::move(parsed);
       round_->check = [this] { return StillWanted(); };
+      if (request_.look_up()) round_->look_up = std::bind_front(&Reading::LookUp, this);
       opens_ = round_->from.time == 0;
       wait_until_ = began_ + milliseconds(request_.max_wait_ms());
       deadline_ = call_.DeadlineOr(milliseconds(request_.max_wait_ms()) + parts_.default_deadline);
@@ -118,6 +124,7 @@ class ChangeStreams::Reading : public std::enable_shared_from_this<Reading> {
     // Hybrid time would keep what a wrong clock says.
     if (!ClusterClock::OfProcess().Look().HasAnswer())
       return Failed(Unavailable("the metadata service has not answered this proxy yet"));
+    if (absl::Status known = CheckLevel(); !known.ok()) return Failed(std::move(known));
     const std::optional<ChangeWatch::News> news = std::exchange(news_, std::nullopt);
     if (!news && !opens_ && !first_failure_ && AwaitNews()) return;
     has_read_changes_ = false;
@@ -131,6 +138,34 @@ class ChangeStreams::Reading : public std::enable_shared_from_this<Reading> {
     // The pipeline has dropped them. The pause keeps such a stream from reading each write by itself.
     if (has_read_changes_) pause_ = kFirstPauseOfStream;
     if (has_read_changes_ || !AwaitNews()) PauseUntil(wait_until_);
+  }
+
+  absl::Status CheckLevel() const {
+    if (!request_.each_write() && !request_.look_up()) return absl::OkStatus();
+    const auto routes = parts_.routes->Get();
+    if (routes->revision() == Revision(0)) return Unavailable("the metadata service has not answered this proxy yet");
+    if (routes->feature_level() >= kVersion02Level) return absl::OkStatus();
+    return FailedPrecondition("each_write and look_up need feature level ", kVersion02Level,
+                              ": run `terrane upgrade finish` when all processes have the new version");
+  }
+
+  // As ChangeRound::look_up. Blocks.
+  absl::StatusOr<std::string> LookUp(const std::string& collection, std::string_view key) const {
+    document::Builder filter;
+    for (const document::Field& field : document::Fields(key))
+      filter.Append(field.name, document::Builder().Append("$eq", field.value));
+    v1::FindOneRequest request;
+    v1::FindOneResponse response;
+    request.set_collection(collection);
+    request.set_filter(filter.Finish());
+    const frames::Call call(std::min<MonotonicTime>(deadline_, Now() + kTimeForChangePage), std::nullopt,
+                            Clock::System());
+    const auto answered = std::make_shared<std::promise<absl::Status>>();
+    std::future<absl::Status> answer = answered->get_future();
+    parts_.documents->FindOne(call, &request, &response,
+                              [answered](const absl::Status& status) { answered->set_value(status); });
+    if (absl::Status status = answer.get(); !status.ok() && !absl::IsNotFound(status)) return status;
+    return std::move(*response.mutable_document());
   }
 
   // False: the stream must read to find out.
@@ -214,10 +249,12 @@ class ChangeStreams::Reading : public std::enable_shared_from_this<Reading> {
   }
 
   absl::Status ReadPage() {
+    const bool is_cut = ChooseOrder(request_.each_write(), &*round_);
     TERRANE_RETURN_IF_ERROR(AskSources());
     TERRANE_ASSIGN_OR_RETURN(const std::vector<v1::ShardChangesResponse> pages, AskShards());
     if (UserNow() != user_) return Stay();  // the guard decides again at the next call
     TERRANE_ASSIGN_OR_RETURN(response_, MergeChanges(*round_, pages));
+    if (is_cut && !response_.ended()) response_.set_more(true);
     has_read_changes_ = std::ranges::any_of(pages, [](const auto& page) { return !page.changes().empty(); });
     if (const std::optional<uint64_t> since = QuietSince(*round_, pages); since && request_.max_wait_ms() > 0)
       streams_.watch_.NoteQuiet(round_->scope, round_->sources, *since, round_->until);

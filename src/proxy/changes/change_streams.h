@@ -20,6 +20,7 @@
 #include "common/timer.h"
 #include "frames/call.h"
 #include "proxy/changes/change_watch.h"
+#include "routing/route_table.h"
 #include "terrane/v1/changes.pb.h"
 
 namespace grpc {
@@ -28,6 +29,8 @@ class Service;
 
 namespace terrane::proxy {
 
+class DocumentHandlers;
+
 // Thread-safe.
 class ChangeStreams {
  public:
@@ -35,6 +38,8 @@ class ChangeStreams {
   struct Parts {
     rpc::LeaderClient* metadata = nullptr;  // its channels also reach the shards
     ShardLinks* links = nullptr;
+    const routing::RouteTable* routes = nullptr;
+    const DocumentHandlers* documents = nullptr;
     const access::UserDirectory* users = nullptr;
     HybridClock* hybrid = nullptr;
     Timer* timer = nullptr;

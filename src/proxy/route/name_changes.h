@@ -22,7 +22,7 @@ class NameChanges {
     const auto before = std::exchange(last_, map);
     if (before == nullptr) known_since_ = now;
     if (before == nullptr || before->revision() == map->revision()) return;
-    known_since_ = std::max<WallTime>(known_since_, now - 2 * kTransactionLifetime);
+    known_since_ = std::max<WallTime>(known_since_, now - 2 * kLongestSnapshotLifetime);
     if (changed_.size() > 2 * kept_) {
       std::erase_if(changed_, [this](const auto& change) { return change.second < known_since_; });
       kept_ = changed_.size();

@@ -248,6 +248,12 @@ void RoutedCall::Answered(absl::Status status) {
   const bool no_leader = detail && detail->reason() == v1::ErrorDetail::NOT_LEADER && detail->leader_endpoint().empty();
   if (no_leader && watch_ != nullptr && watch_->GivesUp(environment_->clock->Now() - began_))
     return End(CallEnd::kAnswered, status);
+  // An open transaction may keep its lock for a minute, and a shard may need as long to get the old versions for a
+  // snapshot. So only the client's own deadline ends these waits.
+  const auto wait_longer = [&] {
+    if (detail && detail->claim() != 0 && scope_.caller != nullptr && !scope_.caller->deadline())
+      deadline_ = std::max<MonotonicTime>(deadline_, environment_->clock->Now() + kTimeAfterLock);
+  };
   // All requests may be repeated: every write carries a RetryId (document_service.h), or is an insert whose caller knows
   // that an earlier attempt may have inserted the documents.
   switch (Decide(status, detail, /*repeatable=*/true, link_->replicated())) {
@@ -273,11 +279,10 @@ void RoutedCall::Answered(absl::Status status) {
     case NextMove::kPause:
       if (!waits_for_moves_ && detail->reason() == v1::ErrorDetail::CHUNK_MOVING)
         return End(CallEnd::kAnswered, status);
+      wait_longer();
       return Pause();
     case NextMove::kSendAgain:
-      // An open transaction may keep its lock for a minute. So only the client's own deadline ends that wait.
-      if (write_ && detail->claim() != 0 && scope_.caller != nullptr && !scope_.caller->deadline())
-        deadline_ = std::max<MonotonicTime>(deadline_, environment_->clock->Now() + kTimeAfterLock);
+      if (write_) wait_longer();
       return AttemptAgain();
     case NextMove::kOtherReplica:
       last_error_ = Annotate(status, StrCat("shard ", route_.shard, " at ", endpoint_));

@@ -25,7 +25,7 @@ class ProxyHost {
     HoldLimits holds;
     std::chrono::milliseconds default_deadline{10'000};  // for requests without a deadline
     int64_t max_pipeline_bytes = 1 << 30;                // of all running pipelines and sorts
-    int64_t max_transaction_bytes = 256 << 20;           // of all open transactions
+    int64_t max_transaction_bytes = 1 << 30;             // of all open transactions
     rpc::ChannelOptions channels;                        // to the shards
     int connections = 1;                                 // to each replica of a shard
     Clock* clock = Clock::System();
@@ -36,6 +36,7 @@ class ProxyHost {
     AdminHook administer = nullptr;
     Random* random = nullptr;                    // for simulations with one thread; null: the system's randomness
     std::function<void()> on_silence = nullptr;  // as in CallEnvironment
+    TransactionSizes transaction_sizes{};
   };
   explicit ProxyHost(Options options);
 
@@ -69,7 +70,7 @@ class ProxyHost {
   CallEnvironment calls_{};
   StatementEnvironment statements_{};
   const DocumentHandlers documents_{&statements_};
-  Transactions transactions_{&statements_, options_.max_transaction_bytes};
+  Transactions transactions_{&statements_, options_.max_transaction_bytes, options_.transaction_sizes};
   const TransactionHandlers transaction_handlers_{&statements_, &transactions_};
 };
 

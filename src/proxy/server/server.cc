@@ -298,6 +298,8 @@ class ProxyServerImpl final : public ProxyServer {
   access::Guard guard_;
   ChangeStreams changes_{{.metadata = &metadata_,
                           .links = host_.links(),
+                          .routes = host_.table(),
+                          .documents = host_.documents(),
                           .users = &guard_.users(),
                           .hybrid = &hybrid_,
                           .timer = &timer_,

@@ -38,7 +38,7 @@ struct ProxyServerOptions {
   // Memory for all running pipelines and sorts together.
   int64_t max_pipeline_bytes = 1 << 30;
   int64_t max_spill_bytes = int64_t{10} << 30;  // of their temporary files, which lie in `directory`
-  int64_t max_transaction_bytes = 256 << 20;
+  int64_t max_transaction_bytes = 1 << 30;
   access::RequestLimits limits;
   std::filesystem::path audit_log;  // empty: none
   // The handshake of TLS lets clients without a certificate in, but only so that they can log in with a password.

@@ -230,8 +230,8 @@ class AtomicBatch : public std::enable_shared_from_this<AtomicBatch> {
 void TransactionHandlers::Apply(const frames::Call& call, const v1::ApplyRequest* request, v1::ApplyResponse* response,
                                 frames::Done done) const {
   const auto operations = static_cast<size_t>(request->operations_size());
-  if (operations == 0 || operations > kTransactionDocuments) {
-    return done(InvalidArgument("there are ", operations, " operations; expected 1 to ", kTransactionDocuments));
+  if (operations == 0 || operations > kWholeCommitDocuments) {
+    return done(InvalidArgument("there are ", operations, " operations; expected 1 to ", kWholeCommitDocuments));
   }
   if (request->has_retry()) {
     if (absl::Status bad = CheckRetryId(request->retry()); !bad.ok()) return done(bad);

@@ -3,6 +3,8 @@
 //   2. That shard stores its changes together with the outcome. On one shard, this is the only step.
 //   3. The others get the outcome.
 //
+// A large transaction prepares on all shards, in pieces. So no log entry is large, and other writes get their turns.
+//
 // An attempt keeps each document with one shard. If a chunk moves, the proxy withdraws the attempt and begins another one.
 // It never withdraws an attempt whose Commit may be stored: then only the stored outcome ends the locks.
 #include <algorithm>
@@ -16,9 +18,10 @@
 namespace terrane::proxy {
 namespace {
 
-// After this time, the shards take the proxy for dead. A large transaction gets a millisecond more for each 4 KiB.
+// After this time, the shards take the proxy for dead. A large transaction gets more for its bytes and documents.
 constexpr std::chrono::milliseconds kPatienceWithCommit{2000};
 constexpr size_t kCommitBytesPerMs = 4096;
+constexpr size_t kCommitDocumentsPerMs = 16;
 
 absl::Status PlacementIsGone() {
   return rpc::SnapshotUnavailable(
@@ -49,23 +52,33 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
     std::unique_lock lock(transaction_->mutex_);
     token_ = transaction_->Token();
     placement_ = PlacementIn(*map);
-    patience_ = kPatienceWithCommit + std::chrono::milliseconds(transaction_->changes_.bytes() / kCommitBytesPerMs);
+    const WriteSet& changes = transaction_->changes_;
+    const TransactionSizes& sizes = transaction_->sizes_;
+    const bool is_large = transaction_->knows_version_02_ &&
+                          (changes.Exceeds(sizes.whole) || changes.bytes_of_writes() > sizes.whole.bytes);
+    patience_ = kPatienceWithCommit +
+                std::chrono::milliseconds((changes.bytes() + changes.bytes_of_writes()) / kCommitBytesPerMs +
+                                          changes.documents() / kCommitDocumentsPerMs);
+    if (placement_) pieces_ = changes.Divide(*placement_, is_large ? std::optional(sizes.piece) : std::nullopt);
     lock.unlock();
     const routing::ChunkRoute* const home =
         map->Find(CollectionId(token_.collection_id()), token_.primary().shard_key());
     if (!placement_ || home == nullptr) return then_(PlacementIsGone(), false);
+    if (is_large && !call_.deadline()) deadline_ = std::max<MonotonicTime>(deadline_, Now() + patience_);
     home_ = home->shard;
-    std::map<std::string, WriteSet::Stretch> others;
-    for (const WriteSet::Stretch& stretch : *placement_) {
-      if (call_.write_watch() != nullptr) call_.write_watch()->NoteWritten(stretch.shard);
-      if (stretch.shard != home_) others.emplace(stretch.shard, stretch);
+    at_home_.clear();
+    std::vector<std::string> others;
+    for (auto& [shard, pieces] : pieces_) {
+      if (call_.write_watch() != nullptr) call_.write_watch()->NoteWritten(shard);
+      if (is_large || shard != home_) others.push_back(shard);
+      if (!is_large && shard == home_) at_home_ = std::move(pieces.front());
     }
     holders_.clear();
     if (others.empty()) return SendDecision();
     attempt_ = environment_.session->Take(1);
     preparing_ = others.size();
     refusal_ = absl::OkStatus();
-    for (const auto& [shard, first] : others) SendPrepare(first);
+    for (const std::string& shard : others) SendPrepare(shard, 0);
   }
 
  private:
@@ -79,20 +92,28 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
                                                                 : transaction_->changes_.PlacementIn(map);
   }
 
-  // Gives a request the shard's changes with their present tokens, as long as no document has changed its shard.
-  CommitCall::FitsFn Filling(std::string shard, google::protobuf::RepeatedPtrField<v1::WriteEntry>* parts) {
-    return [this, shard = std::move(shard), parts](const routing::ChunkRoute& route) {
+  // Gives a request the changes of a piece with their present tokens, as long as no document has changed its shard.
+  CommitCall::FitsFn Filling(std::string shard, const WriteSet::Piece* piece,
+                             google::protobuf::RepeatedPtrField<v1::WriteEntry>* parts) {
+    return [this, shard = std::move(shard), piece, parts](const routing::ChunkRoute& route) {
       const auto map = environment_.calls->table->Get();
       std::lock_guard lock(transaction_->mutex_);
       if (route.shard != shard || PlacementIn(*map) != placement_) return false;
-      transaction_->changes_.AddTo(*map, shard, parts);
+      transaction_->changes_.AddTo(*map, *piece, parts);
       return true;
     };
   }
 
-  void SendPrepare(const WriteSet::Stretch& first) {
-    const auto prepare = std::make_shared<PrepareCall>(
-        environment_.calls, CallScope{first.collection, Now() + patience_}, first.shard_key, /*write=*/true, kPrepare);
+  void SendPrepare(const std::string& shard, size_t number) {
+    const std::vector<WriteSet::Piece>& pieces = pieces_.at(shard);
+    std::unique_lock lock(transaction_->mutex_);
+    const bool is_over = transaction_->state_ == Transaction::State::kAborted;
+    const WriteSet::Key first = is_over ? WriteSet::Key() : pieces[number].front()->first;
+    lock.unlock();
+    if (is_over) return Prepared(shard, number, PlacementIsGone(), 0, false);
+    const auto prepare =
+        std::make_shared<PrepareCall>(environment_.calls, CallScope{std::get<0>(first), Now() + patience_},
+                                      std::get<1>(first), /*write=*/true, kPrepare);
     prepare->DoNotWaitForMoves();
     prepare->Watch(call_.write_watch().get());
     prepare->request.set_time(token_.time());
@@ -103,26 +124,31 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
     entry.mutable_primary()->set_shard_key(token_.primary().shard_key());
     entry.mutable_primary()->set_id(token_.primary().id());
     entry.set_patience_ms(static_cast<uint32_t>(patience_.count()));
-    prepare->fits = Filling(first.shard, entry.mutable_parts());
-    prepare->then = [self = shared_from_this(), shard = first.shard](CallEnd end, const absl::Status& status,
-                                                                     PrepareCall& call) {
-      self->Prepared(shard, end == CallEnd::kReplan ? rpc::ChunkMoving() : status, call);
+    entry.set_piece(static_cast<uint32_t>(number));
+    entry.set_more_follow(number + 1 < pieces.size());
+    prepare->fits = Filling(shard, &pieces[number], entry.mutable_parts());
+    prepare->then = [self = shared_from_this(), shard, number](CallEnd end, const absl::Status& status,
+                                                               PrepareCall& call) {
+      self->Prepared(shard, number, end == CallEnd::kReplan ? rpc::ChunkMoving() : status, call.response.time(),
+                     call.maybe_applied());
     };
     prepare->Start();
   }
 
-  void Prepared(const std::string& shard, absl::Status status, const PrepareCall& call) {
+  void Prepared(const std::string& shard, size_t number, absl::Status status, uint64_t time, bool maybe_applied) {
     if (absl::IsNotFound(status)) status = PlacementIsGone();
     // Nothing is committed without this part, so the outcome is known.
     if (rpc::IsUnanswered(status) && !IsChunkMoving(status))
       status = rpc::SnapshotUnavailable(StrCat("shard ", shard, " has not prepared the commit: ", MessageOf(status)));
     std::unique_lock lock(mutex_);
-    if (status.ok() || call.maybe_applied()) holders_.insert(shard);
-    prepare_time_ = std::max(prepare_time_, call.response.time());
+    if (status.ok() || maybe_applied) holders_.insert(shard);
+    prepare_time_ = std::max(prepare_time_, time);
     if (!status.ok() && (refusal_.ok() || IsChunkMoving(refusal_)))
       refusal_ = NameTooOldShard(status, "transactions over several shards");
-    if (--preparing_ > 0) return;
+    const bool goes_on = refusal_.ok() && number + 1 < pieces_.at(shard).size();
+    if (!goes_on && --preparing_ > 0) return;
     lock.unlock();
+    if (goes_on) return SendPrepare(shard, number + 1);
     refusal_.ok() ? SendDecision() : Refused(refusal_);
   }
 
@@ -140,7 +166,7 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
       *outcome.mutable_prepared()->mutable_attempt() = attempt_;
       for (const std::string& shard : holders_) outcome.mutable_prepared()->add_shards(shard);
     }
-    commit->fits = Filling(home_, commit->request.mutable_parts());
+    commit->fits = Filling(home_, &at_home_, commit->request.mutable_parts());
     commit->then = [self = shared_from_this()](CallEnd end, absl::Status status, CommitCall& call) {
       if (end == CallEnd::kReplan) status = rpc::ChunkMoving();
       if (status.ok()) self->call_.NoteWriteTime(call.response.write_time());
@@ -195,7 +221,7 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
   const std::shared_ptr<Transaction> transaction_;
   const StatementEnvironment& environment_;
   const frames::Call& call_;
-  const MonotonicTime deadline_;
+  MonotonicTime deadline_;
   const v1::RetryRecord counts_;
   const Transaction::Decided then_;
   rpc::Backoff backoff_;
@@ -204,6 +230,8 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
   v1::RecoveryToken token_;
   std::optional<WriteSet::Placement> placement_;
   std::string home_;  // the shard of the primary document
+  std::map<std::string, std::vector<WriteSet::Piece>> pieces_;
+  WriteSet::Piece at_home_;  // what the commit itself changes
   v1::RetryId attempt_;
   std::chrono::milliseconds patience_{0};
   std::mutex mutex_;  // guards the next fields during step 1

@@ -19,11 +19,12 @@ void EvaluatedCall::Begin(std::function<void()> then) {
     const bool needs_times = std::exchange(transaction.needs_times_, false);
     lock.unlock();
     if (!needs_times) return then();
-    transaction.environment_.transactions->shard_times().Ask([&transaction, then = std::move(then)](const auto& times) {
-      if (const std::lock_guard again(transaction.mutex_); transaction.state_ == Transaction::State::kOpen)
-        transaction.freshness_.emplace(times);
-      then();
-    });
+    transaction.environment_.transactions->shard_times().Ask(
+        transaction.only_reads_, [&transaction, then = std::move(then)](const auto& times) {
+          if (const std::lock_guard again(transaction.mutex_); transaction.state_ == Transaction::State::kOpen)
+            transaction.freshness_.emplace(times);
+          then();
+        });
   });
 }
 
@@ -45,9 +46,27 @@ absl::Status EvaluatedCall::Wrap(const routing::ChunkRoute& route, uint16_t meth
   request.set_locking(transaction_.locking_);
   if (transaction_.time_ == 0 && transaction_.freshness_) request.set_least_time(transaction_.freshness_->LeastTime());
   if (MayLock()) transaction_.locks_->NoteShard(route.shard);
-  const routing::DocumentNames all;
-  transaction_.changes_.AddTo(collection_, with_all_own_ ? all : names, statement_->step, &request);
+  request.set_only_reads(transaction_.only_reads_);
+  AddOwnChanges(route.shard, names);
   return absl::OkStatus();
+}
+
+void EvaluatedCall::AddOwnChanges(const std::string& shard, const routing::DocumentNames& names) {
+  const WriteSet& changes = transaction_.changes_;
+  const WriteSet::Step step = statement_->step;
+  if (step == 0 || changes.LastStepOf(collection_) == 0) return;
+  if (!names.empty() && !with_all_own_) {
+    request.set_own_is_partial(true);
+    return changes.AddNamed(collection_, names, step, &request);
+  }
+  if (!transaction_.knows_version_02_ || !changes.Exceeds(transaction_.sizes_.sent_again)) {
+    changes.AddBetween(collection_, 0, step, nullptr, {SIZE_MAX, SIZE_MAX}, &request);
+    return;
+  }
+  const StatementEnvironment& environment = transaction_.environment_;
+  if (!transaction_.sent_) transaction_.sent_.emplace(NameOf(environment.session->Take(1)));
+  transaction_.sent_->AddTo(changes, {shard, collection_, step}, environment.calls->table->Get(),
+                            transaction_.sizes_.piece, &request);
 }
 
 absl::StatusOr<bool> EvaluatedCall::Accept(const routing::ChunkRoute& route) {
@@ -55,6 +74,10 @@ absl::StatusOr<bool> EvaluatedCall::Accept(const routing::ChunkRoute& route) {
   if (MayLock()) transaction_.locks_->NoteShard(route.shard);  // the transaction may have ended meanwhile
   std::lock_guard lock(transaction_.mutex_);
   TERRANE_RETURN_IF_ERROR(transaction_.CheckOpen());
+  if (request.has_kept() && transaction_.sent_) {
+    transaction_.sent_->NoteAnswer(request.kept(), !response.needs_all_own());
+    if (response.needs_all_own() || request.kept().more_follow()) return false;
+  }
   const auto collides = [this](const v1::EvaluatedChange& change) {
     return transaction_.changes_.MayCollide(collection_, change);
   };
@@ -81,6 +104,12 @@ absl::Status EvaluatedCall::AddChanges() {
     primary.mutable_primary()->set_id(response.changes(0).id());
   }
   WriteSet& changes = transaction_.changes_;
+  if (changes.documents() == 0) {
+    transaction_.knows_version_02_ = transaction_.environment_.calls->table->Get()->feature_level() >= kVersion02Level;
+    v1::WriteAuthor author = transaction_.author_;
+    author.set_name(NameOf(transaction_.id_));
+    if (transaction_.knows_version_02_) changes.TellWrites(std::move(author));
+  }
   if (response.has_validated_revision()) changes.NoteValidation(collection_, response.validated_revision());
   for (v1::EvaluatedChange& change : *response.mutable_changes()) {
     transaction_.NoteClaim(change.claim());
@@ -91,14 +120,7 @@ absl::Status EvaluatedCall::AddChanges() {
     changes.Put(collection_, &change);
   }
   if (transaction_.locking_ == v1::LOCKS_FULLY) transaction_.locks_->BeginRenewals(transaction_.weak_from_this());
-  transaction_.memory_.Force(static_cast<int64_t>(changes.MemoryBytes()));
-  if (changes.bytes() <= kTransactionBytes && changes.documents() <= kTransactionDocuments) return absl::OkStatus();
-  const std::string limit =
-      changes.bytes() > kTransactionBytes ? StrCat(kTransactionBytes >> 20, " MiB of") : StrCat(kTransactionDocuments);
-  return rpc::WithReason(
-      absl::ResourceExhaustedError(StrCat("the transaction changes more than ", limit,
-                                          " documents; nothing was written. Divide it into smaller ones")),
-      v1::ErrorDetail::TRANSACTION_TOO_LARGE);
+  return transaction_.CheckSize();
 }
 
 void EvaluatedCall::InsertUnderNewKey(const CallScope& scope, frames::Done done) {

@@ -15,18 +15,21 @@ constexpr std::chrono::nanoseconds kLongestRound = std::chrono::seconds(1);
 
 }  // namespace
 
-void ShardTimes::Ask(Then then) {
+void ShardTimes::Ask(bool only_reads, Then then) {
   // The only shard chooses the time itself.
   if (auto map = environment_.calls->table->Get(); map->shards().size() < 2)
     return then(std::make_shared<const TimesOfShards>(TimesOfShards{std::move(map)}));
   std::unique_lock lock(mutex_);
   waiting_.push_back(std::move(then));
+  only_reads_ = only_reads_ || only_reads;
   if (running_ == nullptr) BeginRound(std::move(lock));
 }
 
 void ShardTimes::BeginRound(std::unique_lock<std::mutex> lock) {
   const CallEnvironment* const calls = environment_.calls;
   const auto round = running_ = std::make_shared<Round>(Round{{calls->table->Get()}, std::exchange(waiting_, {})});
+  v1::ShardTimeRequest request;
+  request.set_only_reads(std::exchange(only_reads_, false));
   std::vector<std::string> asked;
   std::chrono::nanoseconds patience = kShortestRound;
   for (const auto& [name, endpoints] : round->times.map->shards()) {
@@ -53,7 +56,7 @@ void ShardTimes::BeginRound(std::unique_lock<std::mutex> lock) {
       if (!answer.ok() && !absl::IsUnimplemented(answer.status())) time = answer.status();
       Answered(round, shard, time, environment_.calls->clock->Now() - began);
     };
-    CallInBackground(calls, shard, kWrittenUntil, v1::ShardTimeRequest(), 2 * kLongestRound, answered);
+    CallInBackground(calls, shard, kWrittenUntil, request, 2 * kLongestRound, answered);
   }
   if (!waits) EndRound(round);
 }

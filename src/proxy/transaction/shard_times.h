@@ -27,7 +27,8 @@ class ShardTimes {
 
   // `then` gets answers to questions that are sent after this call. A shard that falls silent delays one round. Later ones
   // do not wait for it until it has answered again.
-  void Ask(Then then);
+  // `only_reads`: as in v1::ShardTimeRequest.
+  void Ask(bool only_reads, Then then);
 
  private:
   struct Round {
@@ -52,6 +53,7 @@ class ShardTimes {
   std::mutex mutex_;
   std::shared_ptr<Round> running_;
   std::vector<Then> waiting_;  // for the next round
+  bool only_reads_ = false;    // one of them has asked for that
   std::map<std::string, Shard> shards_;
 };
 

@@ -1,5 +1,7 @@
 #include "proxy/transaction/transaction.h"
 
+#include <xxhash.h>
+
 #include <algorithm>
 
 #include "common/hybrid_clock.h"
@@ -18,6 +20,10 @@ absl::Status NameHasChanged(std::string_view name) {
 
 }  // namespace
 
+uint64_t NameOf(const v1::RetryId& id) {
+  return XXH3_64bits_withSeed(id.session().data(), id.session().size(), static_cast<uint64_t>(id.statement()));
+}
+
 InTransaction::~InTransaction() {
   if (step == 0 || step == WriteSet::kLatest) return;
   std::lock_guard lock(transaction->mutex_);
@@ -29,6 +35,10 @@ Transaction::Transaction(const StatementEnvironment* environment, Options option
       id_(std::move(options.id)),
       began_(environment->calls->clock->Now()),
       locking_(options.locking),
+      only_reads_(options.only_reads),
+      author_(std::move(options.author)),
+      sizes_(options.sizes),
+      most_memory_(options.memory != nullptr ? static_cast<size_t>(options.memory->limit()) : SIZE_MAX),
       locks_(std::make_shared<LockKeeper>(environment->calls, id_)),
       commands_(environment->calls->timer),
       shard_calls_(environment->calls->timer),
@@ -127,8 +137,37 @@ void Transaction::SetPrimary(CollectionId collection, const v1::DocumentId& key)
   *primary_.mutable_primary() = key;
 }
 
+absl::Status Transaction::CheckSize() {
+  // With its last version, they fit into a log entry.
+  constexpr size_t kMostWritesOfADocument = size_t{24} << 20;
+  const auto refuse = [](const auto&... why) {
+    return rpc::WithReason(absl::ResourceExhaustedError(StrCat("the transaction ", why...,
+                                                               "; nothing was written. Divide it into smaller ones")),
+                           v1::ErrorDetail::TRANSACTION_TOO_LARGE);
+  };
+  const bool is_small = !changes_.Exceeds({kWholeCommitDocuments, kWholeCommitBytes});
+  const bool has_too_many_writes = changes_.most_bytes_of_writes() > kMostWritesOfADocument ||
+                                   changes_.bytes_of_writes() > std::min(kTransactionBytes, most_memory_ / 2);
+  if (has_too_many_writes && locking_ == v1::LOCKS_FULLY) {
+    return refuse("overwrites too much of what it has written: change streams need each version, which may take ",
+                  kMostWritesOfADocument >> 20, " MiB for one document and ",
+                  std::min(kTransactionBytes, most_memory_ / 2) >> 20, " MiB for all");
+  }
+  if (has_too_many_writes) changes_.ForgetWrites();  // version 0.1 has taken such a transaction
+  memory_.Force(static_cast<int64_t>(changes_.MemoryBytes()));
+  if (is_small) return absl::OkStatus();
+  const size_t most_documents = knows_version_02_ ? kTransactionDocuments : kWholeCommitDocuments;
+  if (changes_.documents() > most_documents) return refuse("changes more than ", most_documents, " documents");
+  if (!knows_version_02_) return refuse("changes more than ", kWholeCommitBytes >> 20, " MiB of documents");
+  if (changes_.document_bytes() > kTransactionBytes)
+    return refuse("changes more than ", kTransactionBytes >> 20, " MiB of documents");
+  if (changes_.MemoryBytes() > most_memory_)
+    return refuse("needs more than the proxy's ", most_memory_ >> 20, " MiB (max-transaction-bytes)");
+  return absl::OkStatus();
+}
+
 absl::Status Transaction::CheckOpen() {
-  if (state_ == State::kOpen && environment_.calls->clock->Now() - began_ > kTransactionLifetime) {
+  if (state_ == State::kOpen && !only_reads_ && environment_.calls->clock->Now() - began_ > kTransactionLifetime) {
     Close(State::kAborted, Aborted("it was open for more than ", kTransactionLifetime.count(), " s"));
   }
   if (state_ == State::kOpen) return absl::OkStatus();
@@ -143,6 +182,7 @@ void Transaction::Close(State state, const absl::Status& why) {
   claim_length_ = 2 * std::chrono::ceil<std::chrono::milliseconds>(environment_.calls->clock->Now() - began_);
   if (const auto detail = rpc::DetailOf(why)) NoteClaim(detail->claim());
   changes_.Clear();
+  sent_.reset();
   // The attempts of a batch have the same id, so a late end would take the claims of the next one.
   if (locking_ != v1::LOCKS_NOTHING) locks_->EndSoon();
   freshness_.reset();

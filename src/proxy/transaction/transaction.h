@@ -19,6 +19,7 @@
 #include "proxy/route/catalog.h"
 #include "proxy/transaction/freshness.h"
 #include "proxy/transaction/lock_keeper.h"
+#include "proxy/transaction/sent_changes.h"
 #include "proxy/transaction/turns.h"
 #include "proxy/transaction/write_set.h"
 
@@ -55,6 +56,9 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
     bool is_fresh = true;  // a snapshot that a shard chooses has the acknowledged writes of all others too
     std::chrono::milliseconds claim_length{};  // 0: the least
     std::optional<v1::Route> contested{};      // range.min is a key of the shard that is to hold the claims
+    bool only_reads = false;                   // a snapshot outside of a transaction; the shards limit its life
+    v1::WriteAuthor author{};                  // for change streams; it needs no name
+    TransactionSizes sizes{};
   };
   Transaction(const StatementEnvironment* environment, Options options);
 
@@ -117,7 +121,8 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
   friend struct InTransaction;
   enum class State { kOpen, kCommitting, kCommitted, kAborted };
 
-  // REQUIRES: mutex_, as do the next four.
+  // REQUIRES: mutex_, as do the next five.
+  absl::Status CheckSize();
   absl::Status CheckOpen();
   absl::Status FixNames();
   void Close(State state, const absl::Status& why);
@@ -137,6 +142,10 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
   const v1::RetryId id_;
   const MonotonicTime began_;
   const v1::Locking locking_;
+  const bool only_reads_;
+  const v1::WriteAuthor author_;
+  const TransactionSizes sizes_;
+  const size_t most_memory_;
   const std::shared_ptr<LockKeeper> locks_;
   Turns commands_;
   Turns shard_calls_;  // each one builds on the time and the changes of those before it
@@ -149,6 +158,8 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
   int64_t statements_ = 0;
   uint64_t time_;
   WriteSet changes_;
+  std::optional<SentChanges> sent_;  // set once it has become large
+  bool knows_version_02_ = false;    // the cluster had that feature level at the first change
   Budget::Share memory_;
   bool needs_times_;                    // of the shards, before the first call
   std::optional<Freshness> freshness_;  // set when it has them
@@ -165,6 +176,9 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
   std::optional<v1::Route> contested_;
   const bool is_repeat_;
 };
+
+// Tells the id from all others.
+uint64_t NameOf(const v1::RetryId& id);
 
 // Returns the outcome of a transaction. If the shard has none, it stores "aborted" first, so that a late commit fails.
 // All shards have applied a commit when it is returned.

@@ -3,6 +3,7 @@
 #include "proxy/document_handlers.h"
 #include "proxy/statement.h"
 #include "rpc/part_status.h"
+#include "rpc/scram.h"
 #include "terrane/v1/transactions.grpc.pb.h"
 
 namespace terrane::proxy {
@@ -157,10 +158,14 @@ class TransactionService final : public v1::Transactions::CallbackService {
 void TransactionHandlers::Run(const frames::Call& call, const v1::StatementRequest* request,
                               v1::StatementResponse* response, frames::Done done) const {
   if (absl::Status bad = CheckTransactionId(request->transaction()); !bad.ok()) return done(bad);
-  const auto found =
-      request->index() == 0
-          ? transactions_->Begin(request->transaction(), request->locks() ? v1::LOCKS_FULLY : v1::LOCKS_NOTHING)
-          : transactions_->Find(request->transaction());
+  const v1::RetryId& id = request->transaction();
+  // The session itself would let the reader of a stream take part in it.
+  const auto author = [&id] {
+    return AuthorOf(rpc::Sha256(id.session()).substr(0, id.session().size()), "", id.statement());
+  };
+  const auto found = request->index() == 0
+                         ? transactions_->Begin(id, request->locks() ? v1::LOCKS_FULLY : v1::LOCKS_NOTHING, author())
+                         : transactions_->Find(id);
   if (!found.ok()) return done(found.status());
   Transaction* const transaction = found->get();
   call.Attach(transaction->ForCall());  // keeps it alive

@@ -1,8 +1,10 @@
 #include "proxy/transaction/transactions.h"
 
 #include "common/transaction_limits.h"
+#include "document/builder.h"
 #include "document/key_encoding.h"
 #include "proxy/statement.h"
+#include "rpc/scram.h"
 #include "rpc/transaction_errors.h"
 
 namespace terrane::proxy {
@@ -29,7 +31,19 @@ absl::Status WrongRecoveryToken() {
 
 }  // namespace
 
+v1::WriteAuthor AuthorOf(std::string_view session, std::string_view user, int64_t number) {
+  constexpr uint8_t kUuidSubtype = 4;
+  v1::WriteAuthor author;
+  author.set_lsid(document::Builder()
+                      .Append("id", document::Value::Binary(session, kUuidSubtype))
+                      .Append("uid", document::Value::Binary(rpc::Sha256(user)))
+                      .Finish());
+  author.set_number(number);
+  return author;
+}
+
 std::shared_ptr<Transaction> Transactions::Unlisted(Transaction::Options options) {
+  options.sizes = sizes_;
   options.memory = &memory_;
   return std::make_shared<Transaction>(&environment_, std::move(options));
 }
@@ -46,12 +60,13 @@ std::shared_ptr<Turns> Transactions::TurnsOf(CollectionId collection, std::strin
   return turns;
 }
 
-absl::StatusOr<std::shared_ptr<Transaction>> Transactions::Begin(const v1::RetryId& id, v1::Locking locking) {
+absl::StatusOr<std::shared_ptr<Transaction>> Transactions::Begin(const v1::RetryId& id, v1::Locking locking,
+                                                                 v1::WriteAuthor author) {
   std::unique_lock lock(mutex_);
   const auto [found, is_new] = by_session_.try_emplace(id.session());
   if (is_new) found->second = entries_.emplace(entries_.end());
   Entry& entry = *found->second;
-  Transaction::Options options{.id = id, .locking = locking};
+  Transaction::Options options{.id = id, .locking = locking, .author = std::move(author)};
   const std::shared_ptr<Transaction> before = entry.transaction;
   if (before != nullptr) {
     if (id.statement() == before->id().statement()) before->Fail(Aborted("its first statement has come twice"));

@@ -14,16 +14,21 @@
 
 namespace terrane::proxy {
 
+// The session and number of a transaction, as MongoDB's events show them. `session` has 16 bytes.
+v1::WriteAuthor AuthorOf(std::string_view session, std::string_view user, int64_t number);
+
 // Thread-safe; never blocks. Calls must live until `done` is called.
 class Transactions {
  public:
   // Beyond `most_bytes`, the transactions that were idle longest are aborted. Stop the environment's timer before this object
   // is destroyed.
-  Transactions(const StatementEnvironment* environment, int64_t most_bytes)
-      : environment_(*environment), memory_(most_bytes) {}
+  Transactions(const StatementEnvironment* environment, int64_t most_bytes, TransactionSizes sizes)
+      : environment_(*environment), sizes_(sizes), memory_(most_bytes) {}
 
   // Aborts the session's open transaction. kFailedPrecondition: the session has used this number or a greater one.
-  absl::StatusOr<std::shared_ptr<Transaction>> Begin(const v1::RetryId& id, v1::Locking locking = v1::LOCKS_NOTHING);
+  // Change streams show `author`.
+  absl::StatusOr<std::shared_ptr<Transaction>> Begin(const v1::RetryId& id, v1::Locking locking,
+                                                     v1::WriteAuthor author);
   // NO_SUCH_TRANSACTION if it is not known here.
   absl::StatusOr<std::shared_ptr<Transaction>> Find(const v1::RetryId& id);
   // A transaction that belongs to no session: a batch, or a single read at a time.
@@ -57,6 +62,7 @@ class Transactions {
   void SweepLater();
 
   const StatementEnvironment& environment_;
+  const TransactionSizes sizes_;
   Budget memory_;  // for changes
   ShardTimes shard_times_{&environment_};
   std::mutex mutex_;

@@ -1,20 +1,53 @@
 #include "proxy/transaction/write_set.h"
 
 #include <algorithm>
+#include <iterator>
+
+#include "common/byte_patch.h"
 
 namespace terrane::proxy {
 
 void WriteSet::Put(CollectionId collection, v1::EvaluatedChange* change) {
-  auto& [key, versions] = *documents_.try_emplace({collection, change->shard_key(), change->id()}).first;
-  if (versions.empty()) bytes_ += change->shard_key().size() + change->id().size();
+  Entry& entry = *documents_.try_emplace({collection, change->shard_key(), change->id()}).first;
+  std::vector<Version>& versions = entry.second.versions;
+  ++step_;
+  if (author_ && change->has_step()) AddWrite(change, &entry.second);
+  if (versions.empty()) other_bytes_ += change->shard_key().size() + change->id().size();
   while (!versions.empty() && pinned_.lower_bound(versions.back().step) == pinned_.end()) {
-    bytes_ -= versions.back().document.size();
+    document_bytes_ -= versions.back().document.size();
+    steps_.erase({collection, versions.back().step});
     versions.pop_back();
   }
-  bytes_ += change->document().size();
+  document_bytes_ += change->document().size();
   versions.push_back(
-      {++step_, std::move(*change->mutable_document()), "", {change->locks().begin(), change->locks().end()}});
-  for (const uint64_t value : change->unique_values()) unique_values_[value] = &key;
+      {step_, std::move(*change->mutable_document()), "", {change->locks().begin(), change->locks().end()}});
+  steps_.emplace_hint(steps_.end(), std::pair(collection, step_), &entry);
+  for (const uint64_t value : change->unique_values()) unique_values_[value] = &entry.first;
+}
+
+// The write before it needs its document from now on. That is mostly similar to the new one.
+void WriteSet::AddWrite(v1::EvaluatedChange* change, Document* document) {
+  size_t bytes = sizeof(v1::WriteStep) + change->step().paths().size();
+  if (!document->writes.empty()) {
+    const std::string& before = document->versions.back().document;
+    std::optional<std::string> patch =
+        change->document().empty() ? std::nullopt : MakePatch(change->document(), before, before.size() / 2);
+    bytes += patch ? patch->size() : before.size();
+    patch ? document->writes.back().set_patch(*std::move(patch)) : document->writes.back().set_document(before);
+  }
+  document->writes.emplace_back(std::move(*change->mutable_step())).set_place(static_cast<uint32_t>(step_));
+  bytes_of_writes_ += bytes;
+  document->bytes_of_writes += bytes;
+  most_bytes_of_writes_ = std::max(most_bytes_of_writes_, document->bytes_of_writes);
+}
+
+void WriteSet::ForgetWrites() {
+  author_.reset();
+  for (auto& [key, document] : documents_) {
+    document.writes = {};
+    document.bytes_of_writes = 0;
+  }
+  bytes_of_writes_ = most_bytes_of_writes_ = 0;
 }
 
 bool WriteSet::SetOrder(CollectionId collection, uint64_t batch, std::vector<OrderedWrite> writes) {
@@ -23,22 +56,24 @@ bool WriteSet::SetOrder(CollectionId collection, uint64_t batch, std::vector<Ord
     const auto [document, is_new] =
         documents_.try_emplace({collection, std::string(write.shard_key), std::string(write.id)});
     if (is_new) {
-      document->second.push_back({0, std::string(write.inserted)});
-      bytes_ += write.shard_key.size() + write.id.size() + write.inserted.size();
+      document->second.versions.push_back({0, std::string(write.inserted)});
+      document_bytes_ += write.inserted.size();
+      other_bytes_ += write.shard_key.size() + write.id.size();
     }
-    Version& version = document->second.back();
+    Version& version = document->second.versions.back();
     if (is_new == write.inserted.empty() || !version.retry.empty()) return false;
-    bytes_ += write.retry.size();
+    other_bytes_ += write.retry.size();
     version.step = ++step_;
     version.retry = std::move(write.retry);
   }
+  steps_.clear();  // no statement follows
   return documents_.size() == writes.size();
 }
 
 void WriteSet::PassOnRetries(CollectionId collection, const v1::EvaluatedChange& change) {
   std::set<std::string>& records = retries_[{collection, change.moved().shard_key(), change.id()}];
   if (auto earlier = retries_.extract({collection, change.shard_key(), change.id()})) records.merge(earlier.mapped());
-  for (const std::string& record : change.retries()) bytes_ += records.insert(record).second ? record.size() : 0;
+  for (const std::string& record : change.retries()) other_bytes_ += records.insert(record).second ? record.size() : 0;
 }
 
 void WriteSet::NoteValidation(CollectionId collection, uint64_t revision) {
@@ -59,94 +94,50 @@ void WriteSet::Describe(const Key& key, const Version& version, v1::Change* chan
   version.document.empty() ? change->set_deleted(true) : change->set_document(version.document);
 }
 
-void WriteSet::AddTo(CollectionId collection, const routing::DocumentNames& names, Step step,
-                     v1::ShardEvaluateRequest* request) const {
-  const auto add = [&](const auto& document) {
-    const auto& [key, versions] = document;
-    const auto visible =
-        std::find_if(versions.rbegin(), versions.rend(), [step](const Version& one) { return one.step <= step; });
-    if (visible != versions.rend()) Describe(key, *visible, request->add_own());
-  };
-  const auto in_collection = [&](auto document) {
-    return document != documents_.end() && std::get<0>(document->first) == collection;
-  };
-  auto next = documents_.lower_bound(KeyView(collection, "", ""));
-  if (!in_collection(next)) return;
-  request->set_own_is_partial(!names.empty());
-  for (; names.empty() && in_collection(next); ++next) add(*next);
+WriteSet::Step WriteSet::LastStepOf(CollectionId collection) const {
+  const auto next = steps_.upper_bound({collection, kLatest});
+  return next != steps_.begin() && std::prev(next)->first.first == collection ? std::prev(next)->first.second : 0;
+}
+
+void WriteSet::AddNamed(CollectionId collection, const routing::DocumentNames& names, Step step,
+                        v1::ShardEvaluateRequest* request) const {
   std::set<const Key*> added;  // a bulk may name a document many times
   for (const auto& [shard_key, id] : names) {
     const auto named = documents_.find(KeyView(collection, shard_key, id));
-    if (named != documents_.end() && added.insert(&named->first).second) add(*named);
+    if (named == documents_.end() || !added.insert(&named->first).second) continue;
+    const std::vector<Version>& versions = named->second.versions;
+    const auto visible =
+        std::find_if(versions.rbegin(), versions.rend(), [step](const Version& one) { return one.step <= step; });
+    if (visible != versions.rend()) Describe(named->first, *visible, request->add_own());
   }
 }
 
-std::optional<WriteSet::Placement> WriteSet::PlacementIn(const routing::ChunkMap& map) const {
-  Placement placement;
-  for (const auto& [key, versions] : documents_) {
-    const auto& [collection, shard_key, id] = key;
-    const routing::ChunkRoute* const route = map.Find(collection, shard_key);
-    if (route == nullptr || map.FindFrozen(collection) != nullptr) return std::nullopt;
-    if (placement.empty() || placement.back().shard != route->shard)
-      placement.push_back({route->shard, collection, shard_key});
-    ++placement.back().documents;
+WriteSet::Step WriteSet::AddBetween(CollectionId collection, Step from, Step until,
+                                    const std::function<bool(std::string_view)>& is_wanted, TransactionSizes::Size most,
+                                    v1::ShardEvaluateRequest* request) const {
+  TransactionSizes::Size added;
+  for (auto next = steps_.upper_bound({collection, from});
+       next != steps_.end() && next->first <= std::pair(collection, until); ++next) {
+    const Step step = next->first.second;
+    if (added.documents >= most.documents || added.bytes >= most.bytes) return step - 1;
+    const auto& [key, document] = *next->second;
+    const auto version = std::ranges::lower_bound(document.versions, step, {}, &Version::step);
+    const bool is_replaced = version + 1 != document.versions.end() && (version + 1)->step <= until;
+    if (is_replaced || (is_wanted && !is_wanted(std::get<1>(key)))) continue;
+    Describe(key, *version, request->add_own());
+    ++added.documents;
+    added.bytes += version->document.size();
   }
-  return placement;
-}
-
-void WriteSet::AddTo(const routing::ChunkMap& map, std::string_view shard,
-                     google::protobuf::RepeatedPtrField<v1::WriteEntry>* parts) const {
-  parts->Clear();
-  const routing::ChunkRoute* last = nullptr;
-  v1::WriteEntry* part = nullptr;
-  for (const auto& [key, versions] : documents_) {
-    const routing::ChunkRoute* const route = map.Find(std::get<0>(key), std::get<1>(key));
-    if (route->shard != shard) continue;
-    if (std::exchange(last, route) != route) {
-      part = parts->Add();
-      part->set_collection_id(std::get<0>(key).value());
-      part->set_copy_id(route->copy.value());
-      part->set_token(route->token.value());
-      if (const auto validated = validated_.find(std::get<0>(key)); validated != validated_.end())
-        part->set_validated_revision(validated->second);
-    }
-    v1::Change* const last_version = part->add_changes();
-    Describe(key, versions.back(), last_version);
-    last_version->set_replaced(replaced_);
-    if (batch_ != 0) {
-      last_version->set_batch(batch_);
-      last_version->set_place(static_cast<uint32_t>(versions.back().step));
-      last_version->set_retry(versions.back().retry);
-      last_version->set_named(true);
-    }
-    const auto retries = retries_.find(key);
-    if (retries == retries_.end()) continue;
-    for (const std::string& record : retries->second) {
-      v1::Change& change = *part->add_changes();
-      change.set_shard_key(std::get<1>(key));
-      change.set_id(std::get<2>(key));
-      change.set_retry(record);
-    }
-  }
-}
-
-void WriteSet::AddLocksTo(const routing::ChunkMap& map, std::string_view shard,
-                          google::protobuf::RepeatedPtrField<v1::CopyLocks>* locks) const {
-  for (const auto& [key, versions] : documents_) {
-    const routing::ChunkRoute* const route = map.Find(std::get<0>(key), std::get<1>(key));
-    if (route == nullptr || route->shard != shard) continue;
-    if (locks->empty() || locks->rbegin()->copy_id() != route->copy.value())
-      locks->Add()->set_copy_id(route->copy.value());
-    locks->rbegin()->mutable_names()->Add(versions.back().locks.begin(), versions.back().locks.end());
-  }
+  return until;
 }
 
 void WriteSet::Clear() {
   unique_values_ = {};
   retries_.clear();
   validated_.clear();
+  steps_.clear();
   documents_.clear();
-  bytes_ = 0;
+  document_bytes_ = other_bytes_ = bytes_of_writes_ = most_bytes_of_writes_ = 0;
 }
 
 }  // namespace terrane::proxy

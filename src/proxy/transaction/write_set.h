@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -11,6 +12,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/statusor.h"
+#include "common/transaction_limits.h"
 #include "routing/chunk_map.h"
 #include "routing/named_documents.h"
 
@@ -22,12 +24,30 @@ class WriteSet {
   using Step = uint64_t;
   static constexpr Step kLatest = UINT64_MAX;
 
+  using Key = std::tuple<CollectionId, std::string, std::string>;  // with encoded shard key and id
+  struct Version {
+    Step step = 0;
+    std::string document;  // empty: deleted
+    std::string retry{};   // of a statement of batch_
+    std::vector<uint64_t> locks{};
+  };
+  struct Document {
+    std::vector<Version> versions;      // the oldest first; at least one
+    std::vector<v1::WriteStep> writes;  // for change streams
+    size_t bytes_of_writes = 0;
+  };
+  using Entry = std::pair<const Key, Document>;
+
   // Keeps what is visible now, until Unpin.
   Step Pin() { return *pinned_.insert(step_); }
   void Unpin(Step step) { pinned_.erase(pinned_.find(step)); }
 
   // Takes the document out of `change`.
   void Put(CollectionId collection, v1::EvaluatedChange* change);
+  // The commit will tell change streams each write. Call it before the first Put.
+  void TellWrites(v1::WriteAuthor author) { author_ = std::move(author); }
+  // The commit will tell only what has become of each document.
+  void ForgetWrites();
   // A statement of an ordered bulk (v1::Change::batch).
   struct OrderedWrite {
     std::string_view shard_key;
@@ -47,59 +67,84 @@ class WriteSet {
   void NoteValidation(CollectionId collection, uint64_t revision);
   // Change streams will show the changed documents as replaced.
   void MarkAsReplaced() { replaced_ = true; }
+  void Clear();
+
+  // ---- for statements -------------------------------------------------------------------------------------------------
+
   // Whether another document of this set has had one of the change's unique values.
   bool MayCollide(CollectionId collection, const v1::EvaluatedChange& change) const;
-  // Sets `own` and `own_is_partial`. Without `names`, the request gets all changes of the collection.
-  void AddTo(CollectionId collection, const routing::DocumentNames& names, Step step,
-             v1::ShardEvaluateRequest* request) const;
-  // Documents that follow each other and lie on one shard.
+  // The step of the collection's last change. 0: it has none.
+  Step LastStepOf(CollectionId collection) const;
+  // Adds these documents to `own`, as they were at the step.
+  void AddNamed(CollectionId collection, const routing::DocumentNames& names, Step step,
+                v1::ShardEvaluateRequest* request) const;
+  // Adds the changes after the step `from`, up to `until`, whose shard keys are wanted; null wants all. Of a document's, only the
+  // last. Returns the step that it has reached, which is `until` unless there are more than `most`.
+  Step AddBetween(CollectionId collection, Step from, Step until,
+                  const std::function<bool(std::string_view)>& is_wanted, TransactionSizes::Size most,
+                  v1::ShardEvaluateRequest* request) const;
+
+  // ---- for the commit (write_set_commit.cc) ---------------------------------------------------------------------------
+
+  // Documents that follow each other and lie on one shard, by the first of them.
   struct Stretch {
     std::string shard;
-    CollectionId collection;  // this field and the next: of the first document
-    std::string shard_key;
-    size_t documents = 0;
+    const Entry* first = nullptr;
     bool operator==(const Stretch&) const = default;
   };
   using Placement = std::vector<Stretch>;
   // nullopt: a collection is dropped or replaced.
   std::optional<Placement> PlacementIn(const routing::ChunkMap& map) const;
-  // Sets the changes on this shard, by chunk. REQUIRES: the map has a placement.
-  void AddTo(const routing::ChunkMap& map, std::string_view shard,
+  // The documents of one log entry. It is valid until Clear.
+  using Piece = std::vector<const Entry*>;
+  // By shard. With `most`, a shard may have several, and its deletes come first.
+  std::map<std::string, std::vector<Piece>> Divide(const Placement& placement,
+                                                   std::optional<TransactionSizes::Size> most) const;
+  // Sets the changes of the piece, by chunk. REQUIRES: the map has a placement.
+  void AddTo(const routing::ChunkMap& map, const Piece& piece,
              google::protobuf::RepeatedPtrField<v1::WriteEntry>* parts) const;
-  // The same for the locks of the changes. The map needs no placement.
+  // The locks of the changes on this shard, by copy. The map needs no placement.
   void AddLocksTo(const routing::ChunkMap& map, std::string_view shard,
                   google::protobuf::RepeatedPtrField<v1::CopyLocks>* locks) const;
-  void Clear();
 
   size_t documents() const { return documents_.size(); }
-  // Of the keys, and of all versions that are kept.
-  size_t bytes() const { return bytes_; }
-  // The same with this object's own structures.
-  size_t MemoryBytes() const { return bytes_ + documents_.size() * 240 + unique_values_.size() * 32; }
+  // Of all versions that are kept.
+  size_t document_bytes() const { return document_bytes_; }
+  // The same with keys and retry records.
+  size_t bytes() const { return document_bytes_ + other_bytes_; }
+  bool Exceeds(TransactionSizes::Size size) const { return documents() > size.documents || bytes() > size.bytes; }
+  // What it costs to tell each write: in all, and at most for one document.
+  size_t bytes_of_writes() const { return bytes_of_writes_; }
+  size_t most_bytes_of_writes() const { return most_bytes_of_writes_; }
+  // All that, with this object's own structures.
+  size_t MemoryBytes() const {
+    return bytes() + bytes_of_writes_ + documents_.size() * 320 + unique_values_.size() * 32;
+  }
 
  private:
-  using Key = std::tuple<CollectionId, std::string, std::string>;  // with encoded shard key and id
   using KeyView = std::tuple<CollectionId, std::string_view, std::string_view>;
   struct KeyOrder {
     using is_transparent = void;
     bool operator()(const KeyView& a, const KeyView& b) const { return a < b; }
   };
-  struct Version {
-    Step step = 0;
-    std::string document;  // empty: deleted
-    std::string retry{};   // of a statement of batch_
-    std::vector<uint64_t> locks{};
-  };
 
   static void Describe(const Key& key, const Version& version, v1::Change* change);
+  // Call it before the document gets its new version.
+  void AddWrite(v1::EvaluatedChange* change, Document* document);
+  void AddToCommit(const Entry& entry, v1::WriteEntry* part) const;
 
-  std::map<Key, std::vector<Version>, KeyOrder> documents_;  // the oldest version first; at least one
-  absl::flat_hash_map<uint64_t, const Key*> unique_values_;  // with the document that has taken each one last
+  std::map<Key, Document, KeyOrder> documents_;
+  std::map<std::pair<CollectionId, Step>, const Entry*> steps_;  // of the versions that statements have made
+  absl::flat_hash_map<uint64_t, const Key*> unique_values_;      // with the document that has taken each one last
   std::map<Key, std::set<std::string>> retries_;  // of documents that have changed their shard key, by the new one
   std::map<CollectionId, uint64_t> validated_;    // the least revision
   std::multiset<Step> pinned_;
+  std::optional<v1::WriteAuthor> author_;
   Step step_ = 0;
-  size_t bytes_ = 0;
+  size_t document_bytes_ = 0;
+  size_t other_bytes_ = 0;
+  size_t bytes_of_writes_ = 0;
+  size_t most_bytes_of_writes_ = 0;
   bool replaced_ = false;
   uint64_t batch_ = 0;
 };

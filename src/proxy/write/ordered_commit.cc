@@ -1,7 +1,5 @@
 #include "proxy/write/ordered_commit.h"
 
-#include <xxhash.h>
-
 #include <map>
 #include <set>
 #include <utility>
@@ -36,7 +34,7 @@ bool MayJoin(const WriteContext& context, const Write& first, const Write& write
 
 // The last bit is set, because 0 means no batch.
 uint64_t BatchOf(const v1::RetryId& id) {
-  return XXH3_64bits_withSeed(id.session().data(), id.session().size(), id.statement()) | 1U;
+  return NameOf(id) | 1U;
 }
 
 // Lets the shards compute the changes, chunk by chunk. False: a statement has failed, or has found nothing.

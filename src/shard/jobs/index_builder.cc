@@ -65,6 +65,8 @@ absl::StatusOr<v1::IndexesStatus> IndexBuilder::Set(const v1::SetIndexesStep& st
   std::shared_ptr<const IndexesOfCopy> known = core_.applier->IndexesOf(copy);
   if (MustSet(known.get(), entry)) {
     TERRANE_RETURN_IF_ERROR(CheckCanEnforce(entry));
+    if (core_.proposer->ChangesValidator(entry) && WaitsForWriters(entry))
+      return Unavailable("the new validator waits for open transactions");
     v1::ShardEntry logged;
     *logged.mutable_set_indexes() = entry;
     logged.mutable_set_indexes()->set_at_once(core_.proposer->Knows(kSortedIndexesLevel) &&
@@ -97,6 +99,20 @@ absl::StatusOr<v1::IndexesStatus> IndexBuilder::Set(const v1::SetIndexesStep& st
       status.set_documents_added(std::min(status.documents_added(), index.record.added()));
   }
   return status;
+}
+
+// Later transactions do not make it wait, and neither do slow ones. Their commits check their documents again.
+bool IndexBuilder::WaitsForWriters(const v1::SetIndexes& schema) {
+  constexpr std::chrono::seconds kLongestWaitForWriters(5);  // the command that waits has a deadline
+  const MonotonicTime now = core_.clock->Now();
+  const std::pair key(CopyId(schema.copy_id()), schema.schema_revision());
+  const std::vector<LockHolder> writers = core_.transactions->write_locks().WritersIn(key.first);
+  const std::lock_guard lock(mutex_);
+  auto& [since, awaited] = awaited_writers_.try_emplace(key, now, writers).first->second;
+  std::erase_if(awaited, [&writers](LockHolder holder) { return !std::ranges::binary_search(writers, holder); });
+  if (!awaited.empty() && now - since < kLongestWaitForWriters) return true;
+  awaited_writers_.erase(awaited_writers_.lower_bound({key.first, 0}), awaited_writers_.upper_bound(key));
+  return false;
 }
 
 v1::MovePace IndexBuilder::PaceFor(CopyId copy) {
@@ -191,6 +207,9 @@ absl::StatusOr<std::optional<v1::ShardEntry>> IndexBuilder::NextEntry(CopyId cop
     if (core_.transactions->LockedFor(copy, KeyRange()) > kLongLockOfABuild) return rpc::DocumentLocked();
     TERRANE_RETURN_IF_ERROR(core_.transactions->BlockUntilUnlocked(core_.transactions->PreparedByNow(copy)));
   }
+  // What was prepared before the index was checked has reserved no values, so a later Prepare may have taken the same.
+  if (indexes.Has(v1::CopyIndex::CHECKING))
+    TERRANE_RETURN_IF_ERROR(core_.transactions->BlockUntilUnlocked(core_.transactions->PreparedByNow(copy)));
   const auto worked = [&](size_t bytes) {
     const IdleWork takes_locks(false);
     if (core_.pacer != nullptr)

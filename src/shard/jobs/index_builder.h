@@ -16,6 +16,7 @@
 #include "shard/core.h"
 #include "shard/jobs/index_steps.h"
 #include "shard/periodic.h"
+#include "shard/transaction/lock_table.h"
 #include "terrane/v1/shard.pb.h"
 
 namespace terrane::shard {
@@ -54,6 +55,8 @@ class IndexBuilder {
     std::future<absl::Status> result;
   };
 
+  // Whether one of the transactions is still open that had written to the copy when this schema first came.
+  bool WaitsForWriters(const terrane::v1::SetIndexes& schema);
   void Run();
   // Returns false if the copy must wait.
   bool TakeTurn(CopyId copy);
@@ -81,6 +84,8 @@ class IndexBuilder {
   std::set<CopyId> sorting_;        // may have the memory of a sort
   std::mutex mutex_;
   std::map<CopyId, Report> reports_;
+  // By copy and revision: since when it waits, and for which transactions.
+  std::map<std::pair<CopyId, uint64_t>, std::pair<MonotonicTime, std::vector<LockHolder>>> awaited_writers_;
   std::unique_ptr<Periodic> loop_;
 };
 

@@ -1,13 +1,17 @@
 #include "shard/read/change_page.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 
+#include "absl/strings/str_format.h"
 #include "common/hybrid_clock.h"
 #include "common/status.h"
 #include "common/time_text.h"
 #include "shard/oplog_times.h"
+#include "shard/read/first_changes.h"
 #include "shard/state/change_notes.h"
+#include "shard/state/entry_times.h"
 #include "shard/state/late_resolves.h"
 
 namespace terrane::shard {
@@ -30,8 +34,8 @@ absl::Status CheckOplogReaches(const storage::ReadView& view, uint64_t time) {
                     " (see the settings keep-changes and keep-changes-bytes)");
 }
 
-uint64_t TimeOfChanges(const v1::OplogEntry& entry) {
-  return entry.commit_time() != 0 ? entry.commit_time() : entry.hybrid_time();
+EntryTimes TimesOf(const v1::OplogEntry& entry) {
+  return {entry.commit_time() != 0 ? entry.commit_time() : entry.hybrid_time(), entry.later_times()};
 }
 
 absl::Status ParseOplogEntry(std::string_view bytes, Position position, v1::OplogEntry* entry) {
@@ -39,72 +43,128 @@ absl::Status ParseOplogEntry(std::string_view bytes, Position position, v1::Oplo
   return DataLoss("oplog entry ", position.value(), " cannot be read");
 }
 
+// With `each_write`, the sources of one time are in this order: transactions that tell their writes, the deletes of those
+// that do not, and the rest. The first kind has the same name on all its shards.
+std::string SourceOfTransaction(uint64_t name) {
+  return absl::StrFormat("A%016x", name);
+}
+std::string SourceOnShard(std::string_view shard, bool goes_first) {
+  return StrCat(goes_first ? "B" : "C", shard);
+}
+
 class ChangePage {
  public:
-  ChangePage(const v1::ShardChangesRequest* request, v1::ShardChangesResponse* page)
-      : request_(*request), page_(*page) {}
+  ChangePage(const v1::ShardChangesRequest* request, std::string_view shard, const LookUpDocument* look_up)
+      : request_(*request), shard_(shard), look_up_(*look_up), first_(*request) {}
 
   bool ended() const { return ended_; }
+  void MoveTo(v1::ShardChangesResponse* page) { first_.MoveTo(page); }
 
   // Takes the entries in the order of the times at which they count, and those of one time in the order of the oplog.
-  absl::Status Add(v1::OplogEntry* entry, size_t bytes) {
-    const uint64_t time = TimeOfChanges(*entry);
-    if (!full() && time != time_ && scanned_ >= kMostScannedForChanges) page_.set_next_time(time);
+  absl::Status Add(const v1::OplogEntry& entry, size_t bytes) {
+    const uint64_t time = TimesOf(entry).first;
+    if (time > std::max(time_, request_.from()) && scanned_ >= kMostScannedForChanges) first_.EndBefore(time);
     scanned_ += bytes;
-    ended_ = full() && time != page_.next_time();
-    if (ended_ || entry->origin() != 0) return absl::OkStatus();
-    // Commits that other shards have decided can have the time of another entry.
-    if (std::exchange(time_, time) != time) number_ = 0;
-    first_number_ = number_;
-    TERRANE_RETURN_IF_ERROR(AddPart(entry, entry->collection_id(), entry->mutable_changes()));
-    for (v1::WriteEntry& part : *entry->mutable_parts())
-      TERRANE_RETURN_IF_ERROR(AddPart(entry, part.collection_id(), part.mutable_changes()));
-    return absl::OkStatus();
-  }
-
- private:
-  bool full() const { return page_.next_time() != 0; }
-
-  absl::Status AddPart(v1::OplogEntry* entry, uint32_t collection,
-                       google::protobuf::RepeatedPtrField<v1::Change>* changes) {
-    const bool wanted = std::binary_search(request_.collections().begin(), request_.collections().end(), collection);
-    const uint32_t skipped = time_ == request_.from() ? request_.skip() : 0;
-    for (v1::Change& change : *changes) {
-      const uint32_t number = number_++;
-      const bool goes_first = (change.deleted() || change.batch() != 0) && !entry->parts().empty();
-      if (!wanted || (full() && !goes_first) || number < skipped || (change.document().empty() && !change.deleted()))
-        continue;
-      if (number - first_number_ >= static_cast<uint32_t>(entry->notes_size())) {
-        return MakeStatus(absl::StatusCode::kOutOfRange, "an older version of Terrane has stored its changes of ",
-                          UtcText(WallOfHybrid(entry->hybrid_time())));
-      }
-      v1::ChangeNote* const note = entry->mutable_notes(static_cast<int>(number - first_number_));
-      if (note->kind() == v1::ChangeNote::NOTHING) continue;
-      if (!full() && bytes_ > 0 && bytes_ >= request_.most_bytes()) {
-        page_.set_next_time(time_);
-        page_.set_next_number(number);
-        if (!goes_first) continue;
-      }
-      v1::ShardChange* const out = page_.add_changes();
-      out->set_time(time_);
-      out->set_number(number);
-      out->set_goes_first(goes_first);
-      out->set_batch(change.batch());
-      out->set_place(change.place());
-      out->set_collection_id(collection);
-      TakeChange(&change, note, request_.full_document(), out);
-      if (request_.pre_images()) out->set_before(std::move(*note->mutable_before()));
-      bytes_ += static_cast<int64_t>(out->ByteSizeLong());
+    time_ = time;
+    ended_ = !first_.Reaches(time);
+    if (ended_ || entry.origin() != 0) return absl::OkStatus();
+    numbers_.erase(numbers_.begin(), numbers_.lower_bound(time));
+    int index = 0;
+    for (const v1::Change& change : entry.changes())
+      TERRANE_RETURN_IF_ERROR(AddChange({entry, nullptr, change, index++}));
+    for (const v1::WriteEntry& part : entry.parts()) {
+      for (const v1::Change& change : part.changes())
+        TERRANE_RETURN_IF_ERROR(AddChange({entry, &part, change, index++}));
     }
     return absl::OkStatus();
   }
 
+ private:
+  struct Logged {
+    uint32_t collection() const { return part != nullptr ? part->collection_id() : entry.collection_id(); }
+    CopyId copy() const { return CopyId(part != nullptr ? part->copy_id() : entry.copy_id()); }
+    const v1::ChangeNote& note() const { return entry.notes(index); }
+
+    const v1::OplogEntry& entry;
+    const v1::WriteEntry* part;  // null for a plain write
+    const v1::Change& change;
+    int index;  // in the entry
+  };
+
+  absl::Status AddChange(const Logged& logged) {
+    const v1::Change& change = logged.change;
+    const uint64_t time = TimesOf(logged.entry).OfChange(static_cast<size_t>(logged.index));
+    // Commits that other shards have decided can have the time of another change.
+    FirstChanges::Place place(time, "", numbers_[time]++);
+    if (!std::ranges::binary_search(request_.collections(), logged.collection()) ||
+        (change.document().empty() && !change.deleted()))
+      return absl::OkStatus();
+    const bool has_note = logged.index < logged.entry.notes_size();
+    if (request_.each_write() && has_note && logged.part != nullptr && logged.part->has_author())
+      return AddSteps(logged, time);
+    bool goes_first = (change.deleted() || change.batch() != 0) && logged.part != nullptr;
+    if (request_.each_write()) {
+      std::get<1>(place) = SourceOnShard(shard_, std::exchange(goes_first, false));
+      if (change.batch() != 0) place = {time, SourceOfTransaction(change.batch()), change.place()};
+    }
+    if (!first_.Wants(place, goes_first) || (goes_first && change.batch() == 0 && first_.LeavesOutDelete(place)))
+      return absl::OkStatus();
+    if (!has_note) {
+      return MakeStatus(absl::StatusCode::kOutOfRange, "an older version of Terrane has stored its changes of ",
+                        UtcText(WallOfHybrid(logged.entry.hybrid_time())));
+    }
+    const v1::ChangeNote& note = logged.note();
+    if (note.kind() == v1::ChangeNote::NOTHING) return absl::OkStatus();
+    const std::string_view paths = request_.each_write() ? note.paths() : std::string_view();
+    return AddWrite(logged, {note.kind(), change.document(), note.before(), paths}, std::move(place), goes_first);
+  }
+
+  absl::Status AddSteps(const Logged& logged, uint64_t time) {
+    const auto& steps = logged.note().steps();
+    FirstChanges::Place place(time, SourceOfTransaction(logged.part->author().name()), 0);
+    if (steps.empty()) return absl::OkStatus();
+    // Each page of a large transaction comes here for all its documents.
+    std::get<2>(place) = steps[0].place();
+    if (!first_.IsBeforePage(place) && !first_.Wants(place, false)) return absl::OkStatus();
+    absl::Status status;
+    TERRANE_RETURN_IF_ERROR(
+        VisitSteps(logged.note(), logged.change.document(), [&](const NotedWrite& write, uint32_t at) {
+          std::get<2>(place) = at;
+          if (first_.Wants(place, false)) status = AddWrite(logged, write, place, false);
+          return status.ok() && !first_.IsBeforePage(place);
+        }));
+    return status;
+  }
+
+  absl::Status AddWrite(const Logged& logged, const NotedWrite& write, FirstChanges::Place place, bool goes_first) {
+    v1::ShardChange out;
+    out.set_time(std::get<0>(place));
+    out.set_source(std::move(std::get<1>(place)));
+    out.set_number(std::get<2>(place));
+    out.set_goes_first(goes_first);
+    out.set_batch(logged.change.batch());
+    out.set_place(logged.change.place());
+    out.set_collection_id(logged.collection());
+    DescribeWrite(write, logged.note(), request_, &out);
+    if (request_.each_write() && logged.part != nullptr) {
+      out.set_lsid(logged.part->author().lsid());
+      out.set_transaction_number(logged.part->author().number());
+    }
+    if (request_.look_up() && out.kind() == v1::ShardChange::UPDATE) {
+      TERRANE_ASSIGN_OR_RETURN(std::optional<std::string> present, look_up_(logged.copy(), logged.change));
+      out.set_has_moved(!present);
+      out.set_document(std::move(present).value_or(""));
+    }
+    first_.Add(std::move(out));
+    return absl::OkStatus();
+  }
+
   const v1::ShardChangesRequest& request_;
-  v1::ShardChangesResponse& page_;
-  uint64_t time_ = 0;          // of the last entry
-  uint32_t first_number_ = 0;  // of its first change, among the changes at that time
-  uint32_t number_ = 0;        // of the next change
-  int64_t bytes_ = 0;
+  const std::string_view shard_;
+  const LookUpDocument& look_up_;
+  FirstChanges first_;
+  uint64_t time_ = 0;                     // of the last entry
+  std::map<uint64_t, uint32_t> numbers_;  // of the next change at each time from there on
   size_t scanned_ = 0;
   bool ended_ = false;
 };
@@ -123,7 +183,7 @@ class WaitingEntries {
       TERRANE_ASSIGN_OR_RETURN(const auto bytes, view_.GetOplog(position));
       if (!bytes) return absl::OutOfRangeError("its oplog was trimmed meanwhile");
       TERRANE_RETURN_IF_ERROR(ParseOplogEntry(*bytes, position, &entry));
-      TERRANE_RETURN_IF_ERROR(page_.Add(&entry, bytes->size()));
+      TERRANE_RETURN_IF_ERROR(page_.Add(entry, bytes->size()));
     }
     return absl::OkStatus();
   }
@@ -137,28 +197,33 @@ class WaitingEntries {
 }  // namespace
 
 absl::Status ReadChangePage(const storage::ReadView& view, const v1::ShardChangesRequest& request,
-                            v1::ShardChangesResponse* page) {
-  TERRANE_ASSIGN_OR_RETURN(const Position start, PositionOfTime(view, request.from()));
+                            std::string_view shard, const LookUpDocument& look_up, v1::ShardChangesResponse* page) {
+  TERRANE_ASSIGN_OR_RETURN(const Position next, PositionOfTime(view, request.from()));
+  // The entry before it may have later times.
+  const Position start =
+      std::max(Position(std::max<uint64_t>(next.value(), 1) - 1), std::min(next, view.FirstOplogPosition()));
   TERRANE_ASSIGN_OR_RETURN(const auto cursor, view.Oplog(start));
   // After the search, because the oplog may be trimmed at any moment.
   TERRANE_RETURN_IF_ERROR(CheckOplogReaches(view, request.from()));
-  ChangePage changes(&request, page);
+  ChangePage changes(&request, shard, &look_up);
   WaitingEntries waiting(&view, &changes);
-  const auto is_asked = [&request](uint64_t time) { return time >= request.from() && time <= request.until(); };
+  const auto is_asked = [&request](EntryTimes times) {
+    return times.last() >= request.from() && times.first <= request.until();
+  };
   TERRANE_ASSIGN_OR_RETURN(const v1::LateResolves late, ParseLateResolves(view.GetState(kLateResolvesRecord)));
   std::set<uint64_t> late_positions;
   for (const v1::LateResolves::Late& one : late.entries()) {
     late_positions.insert(one.position());
-    if (is_asked(one.commit_time())) waiting.Add(one.commit_time(), one.position());
+    if (is_asked({one.commit_time()})) waiting.Add(one.commit_time(), one.position());
   }
   for (v1::OplogEntry entry; cursor->Valid() && !changes.ended(); cursor->Next()) {
     TERRANE_RETURN_IF_ERROR(ParseOplogEntry(cursor->entry(), cursor->position(), &entry));
-    const uint64_t time = TimeOfChanges(entry);
+    const uint64_t time = TimesOf(entry).first;
     // The rest of the oplog counts at later times than this.
     const uint64_t passed = entry.prepared_since() != 0 ? entry.prepared_since() : entry.hybrid_time();
-    if (is_asked(time) && !late_positions.contains(cursor->position().value())) {
+    if (is_asked(TimesOf(entry)) && !late_positions.contains(cursor->position().value())) {
       if (time <= passed && !waiting.HasUpTo(time)) {
-        TERRANE_RETURN_IF_ERROR(changes.Add(&entry, cursor->entry().size()));
+        TERRANE_RETURN_IF_ERROR(changes.Add(entry, cursor->entry().size()));
       } else {
         waiting.Add(time, cursor->position().value());
       }
@@ -167,7 +232,9 @@ absl::Status ReadChangePage(const storage::ReadView& view, const v1::ShardChange
     if (passed >= request.until()) break;
   }
   TERRANE_RETURN_IF_ERROR(cursor->status());
-  return waiting.PassOnUpTo(request.until());
+  TERRANE_RETURN_IF_ERROR(waiting.PassOnUpTo(request.until()));
+  changes.MoveTo(page);
+  return absl::OkStatus();
 }
 
 }  // namespace terrane::shard

@@ -21,6 +21,13 @@ absl::StatusOr<document::ShardKeyPattern> PatternOf(const Core& core, CopyId cop
   return PatternOf(*core.applier->View(), copy);
 }
 
+absl::StatusOr<CollectionId> CollectionOf(const Core& core, CopyId copy) {
+  const std::shared_ptr<const Ownership> ownership = core.applier->View();
+  const auto chunks = ownership->OfCopy(copy);
+  if (chunks.empty()) return Unavailable("the copy is no longer on this shard");
+  return chunks.front()->collection;
+}
+
 absl::StatusOr<std::shared_ptr<const IndexesOfCopy>> IndexesIn(const Core& core, const storage::ReadView& view,
                                                                CopyId copy, std::optional<uint64_t> changes_before) {
   std::shared_ptr<const IndexesOfCopy> latest = core.applier->IndexesOf(copy);

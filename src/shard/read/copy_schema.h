@@ -15,6 +15,7 @@ namespace terrane::shard {
 // kUnavailable: the copy is no longer on this shard.
 absl::StatusOr<document::ShardKeyPattern> PatternOf(const Core& core, CopyId copy);
 absl::StatusOr<document::ShardKeyPattern> PatternOf(const Ownership& ownership, CopyId copy);
+absl::StatusOr<CollectionId> CollectionOf(const Core& core, CopyId copy);
 
 // The indexes as of the view; null if there are none. An index that was built or dropped since then lacks entries in the
 // view, or has them no more, so the latest state would not do. `changes_before`: Applier::IndexChanges before a leader took the

@@ -36,6 +36,22 @@ bool MayCountInPage(const v1::ShardChangesRequest* request, const Prepared& prep
   return prepared.time() <= request->until() && std::any_of(parts.begin(), parts.end(), is_wanted);
 }
 
+// As LookUpDocument.
+absl::StatusOr<std::optional<std::string>> PresentVersion(const Core* core, CopyId copy, const v1::Change& change) {
+  const auto is_owned = [&] {
+    const std::shared_ptr<const Ownership> ownership = core->applier->View();
+    const OwnedChunk* const chunk = ownership->At(copy, change.shard_key());
+    return chunk != nullptr && chunk->state == ChunkState::kOwned;
+  };
+  absl::StatusOr<storage::CopyReferences> held = core->store->Reference(copy);
+  if (!held.ok() || !is_owned()) return std::nullopt;
+  TERRANE_ASSIGN_OR_RETURN(std::optional<std::string> found,
+                           core->store->ViewForOneRead(*std::move(held), storage::Reach::kDisk)
+                               ->GetDocument(copy, change.shard_key(), change.id()));
+  if (!is_owned()) return std::nullopt;
+  return std::move(found).value_or("");
+}
+
 RecentChanges::Times WatchedIn(const v1::WatchChangesRequest& request) {
   RecentChanges::Times after;
   for (const auto& watched : request.collections()) after[watched.collection_id()] = watched.after();
@@ -92,7 +108,9 @@ class ShardChangeService final : public v1::ShardChanges::CallbackService {
   absl::Status ReadClosed(const v1::ShardChangesRequest& request, v1::ShardChangesResponse* response) const {
     TERRANE_ASSIGN_OR_RETURN(const uint64_t now, core_.proposer->ReadTime(0));
     response->set_now(now);
-    return request.from() == 0 ? absl::OkStatus() : ReadChangePage(*core_.store->View(), request, response);
+    if (request.from() == 0) return absl::OkStatus();
+    return ReadChangePage(*core_.store->View(), request, core_.shard, std::bind_front(&PresentVersion, &core_),
+                          response);
   }
 
   const Core& core_;

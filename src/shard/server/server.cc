@@ -40,6 +40,7 @@
 #include "shard/jobs/compactor.h"
 #include "shard/jobs/damage_recheck.h"
 #include "shard/jobs/expiry.h"
+#include "shard/jobs/history_keeper.h"
 #include "shard/jobs/imports.h"
 #include "shard/jobs/index_builder.h"
 #include "shard/jobs/outcome_watch.h"
@@ -178,7 +179,7 @@ class ShardServerImpl final : public ShardServer {
            outcomes_->Stop();
            others_.Cancel();
            doubts_->Stop();
-           inheritance_->Stop();
+           history_keeper_->Stop();
          }},
         {[this] { return StartUpkeep(); },
          [this] {
@@ -254,9 +255,13 @@ class ShardServerImpl final : public ShardServer {
     host.clock = &clock_;
     host.hybrid = hybrid_;
     host.before_leading = [this] { clock_.AwaitFirstAnswer(); };
-    host.history_bytes = static_cast<size_t>(options_.history_bytes);
-    host.want_history = [this] {
-      if (Periodic* inheritance = running_inheritance_.load()) inheritance->Poke();
+    host.snapshot_lifetime = options_.keep_snapshots;
+    host.history.most_bytes = static_cast<size_t>(options_.history_bytes);
+    host.history.on_wanted = [this] {
+      if (HistoryKeeper* keeper = running_history_keeper_.load()) keeper->OnWanted();
+    };
+    host.history.on_crowded = [this] {
+      if (HistoryKeeper* keeper = running_history_keeper_.load()) keeper->OnCrowded();
     };
     host.feature_level = options_.feature_level;
     host.leader_endpoint = [this] { return LeaderEndpoint(); };
@@ -354,7 +359,7 @@ class ShardServerImpl final : public ShardServer {
     options.host.pacer = host_->mutable_core()->pacer = pacer_.get();
     options.host.replay = std::bind_front(&ReadPath::Replay, &host_->reads());
     options.host.shard = options_.shard;
-    options.host.take_over_locks = std::bind_front(&WriteLocks::TakeOver, &host_->core().transactions->write_locks());
+    options.host.take_over_locks = std::bind_front(&TransactionPath::TakeOverLocks, host_->core().transactions);
     imports_ = std::make_unique<ImportManager>(std::move(options));
     return absl::OkStatus();
   }
@@ -547,17 +552,11 @@ class ShardServerImpl final : public ShardServer {
     outcomes_ = std::make_unique<OutcomeWatch>(&host_->core(), outcome_metadata_.get());
     running_outcomes_ = outcomes_.get();
     doubts_ = std::make_unique<DoubtWatch>(&host_->core(), &others_);
-    inheritance_ = std::make_unique<Periodic>(std::chrono::hours(1), [this] { InheritHistories(); });
-    running_inheritance_ = inheritance_.get();
+    history_keeper_ = std::make_unique<HistoryKeeper>(&host_->core(), &others_);
+    running_history_keeper_ = history_keeper_.get();
     attendance_ = std::make_unique<Attendance>(&host_->core(), metadata_.get(), statistics_.get(), std::move(options));
     running_attendance_ = attendance_.get();
     return absl::OkStatus();
-  }
-
-  void InheritHistories() {
-    History& history = host_->applier().history();
-    for (const History::Want& want : history.Wanted())
-      history.Inherit(want, others_.ReadHistory(want.shard, want.request));
   }
 
   absl::Status StartUpkeep() {
@@ -655,12 +654,12 @@ class ShardServerImpl final : public ShardServer {
   std::optional<rpc::ClockLink> clock_link_;
   std::unique_ptr<OutcomeWatch> outcomes_;
   std::unique_ptr<DoubtWatch> doubts_;
-  std::unique_ptr<Periodic> inheritance_;  // runs when a transaction needs the history of a chunk's former owner
+  std::unique_ptr<HistoryKeeper> history_keeper_;
   std::unique_ptr<Attendance> attendance_;
   // Null until these objects exist. The apply thread and requests use them, and both may run earlier.
   std::atomic<Attendance*> running_attendance_{nullptr};
   std::atomic<OutcomeWatch*> running_outcomes_{nullptr};
-  std::atomic<Periodic*> running_inheritance_{nullptr};
+  std::atomic<HistoryKeeper*> running_history_keeper_{nullptr};
   std::unique_ptr<Retention> retention_;
   std::unique_ptr<Expiry> expiry_;
   std::unique_ptr<Periodic> retention_loop_;

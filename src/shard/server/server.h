@@ -12,6 +12,7 @@
 #include "common/clock.h"
 #include "common/hybrid_clock.h"
 #include "common/store_memory.h"
+#include "common/transaction_limits.h"
 #include "replication/replicated_log.h"
 #include "rpc/credentials.h"
 #include "shard/jobs/check_pace.h"
@@ -51,7 +52,8 @@ struct ShardServerOptions {
   int64_t checkpoint_bytes_per_second = 64 << 20;
   int64_t keep_log_bytes = 0;  // for a member that lacks entries; 0: a tenth of the disk
   CheckSettings checks;
-  int64_t history_bytes = 64 << 20;  // for old versions of documents, which transactions read
+  int64_t history_bytes = 64 << 20;  // for old versions of documents, which snapshots read
+  std::chrono::milliseconds keep_snapshots = kUsualSnapshotLifetime;
   // The oplog keeps changes for this time, unless they need more bytes.
   std::chrono::milliseconds keep_changes{std::chrono::hours(1)};
   int64_t keep_changes_bytes = 1 << 30;

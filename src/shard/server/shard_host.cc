@@ -1,5 +1,6 @@
 #include "shard/server/shard_host.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/scheduler.h"
@@ -32,8 +33,7 @@ absl::StatusOr<std::unique_ptr<ShardHost>> ShardHost::Open(Options options) {
   applier.on_leader_stop = host->options_.on_leader_stop;
   applier.provide_files = host->options_.provide_files;
   applier.feature_level = host->options_.feature_level;
-  applier.history_bytes = host->options_.history_bytes;
-  applier.want_history = host->options_.want_history;
+  applier.history = host->options_.history;
   applier.may_add_in_background = host->options_.given_store == nullptr;
   TERRANE_ASSIGN_OR_RETURN(host->applier_, Applier::Open(std::move(applier), core.store, host->hybrid_));
   host->proposer_ = std::make_unique<Proposer>(host->hybrid_, host->applier_.get(), host->options_.leader_endpoint);
@@ -52,6 +52,8 @@ absl::StatusOr<std::unique_ptr<ShardHost>> ShardHost::Open(Options options) {
   core.writes_on_loops = &host->writes_on_loops_;
   core.counts = &host->counts_;
   core.retry_lifetime = host->options_.retry_lifetime;
+  core.snapshot_lifetime = std::clamp<std::chrono::milliseconds>(host->options_.snapshot_lifetime, kTransactionLifetime,
+                                                                 kLongestSnapshotLifetime);
   host->reads_ = std::make_unique<ReadPath>(&core);
   host->writes_ = std::make_unique<WritePath>(&core);
   Timer* timer = host->options_.given_timer;

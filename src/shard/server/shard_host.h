@@ -39,9 +39,9 @@ class ShardHost {
     storage::Store* given_store = nullptr;
     Executor* given_executor = nullptr;
     uint32_t feature_level = kFeatureLevel;
-    size_t history_bytes = History::kUsualBytes;
-    Timer* given_timer = nullptr;        // as given_executor
-    std::function<void()> want_history;  // as in History's constructor
+    History::Options history;
+    std::chrono::milliseconds snapshot_lifetime = kUsualSnapshotLifetime;
+    Timer* given_timer = nullptr;  // as given_executor
   };
 
   // Opens the store and loads the state. Returns the errors of storage::Store::Open.

@@ -37,6 +37,24 @@ class ShardTransactionService final : public v1::ShardTransactions::CallbackServ
   const Core& core_;
 };
 
+// It names no collection, and needs one page with all changes after the horizon.
+absl::StatusOr<v1::ChunkHistory> ExportToOlderShard(const Core& core, v1::ReadHistoryRequest request) {
+  const std::shared_ptr<const Ownership> ownership = core.applier->View();
+  const OwnedChunk* const chunk = ownership->At(CopyId(request.copy_id()), request.range().min());
+  if (chunk == nullptr) return NotFound("the copy is no longer on this shard");
+  request.set_collection_id(chunk->collection.value());
+  request.set_time(HybridSpan(core.proposer->LogWall() - Arrivals::kInheritedWhole));
+  request.set_all_after(request.time());
+  request.set_arrival(UINT64_MAX);
+  TERRANE_ASSIGN_OR_RETURN(v1::ChunkHistory page, core.applier->history().Export(request));
+  if (!page.resume().empty()) return absl::ResourceExhaustedError("the old versions do not fit into one page");
+  page.set_horizon(std::max(page.horizon(), request.time()));
+  for (v1::ChunkHistory::OldVersion& old : *page.mutable_changes()) old.set_entry_time(old.time());
+  std::sort(page.mutable_changes()->pointer_begin(), page.mutable_changes()->pointer_end(),
+            [](const auto* a, const auto* b) { return a->time() > b->time(); });
+  return page;
+}
+
 }  // namespace
 
 absl::StatusOr<v1::ChunkHistory> ReadHistory(const Core& core, const v1::ReadHistoryRequest& request) {
@@ -44,7 +62,7 @@ absl::StatusOr<v1::ChunkHistory> ReadHistory(const Core& core, const v1::ReadHis
   // A replica that has lost its leadership may not know it yet.
   if (core.store->AppliedPosition() < Position(request.fence()))
     return Unavailable("this replica has not applied the fence");
-  return core.applier->history().Export(request);
+  return request.collection_id() != 0 ? core.applier->history().Export(request) : ExportToOlderShard(core, request);
 }
 
 std::unique_ptr<grpc::Service> MakeTransactionService(const Core* core) {

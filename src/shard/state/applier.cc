@@ -38,7 +38,7 @@ absl::Status Applier::Load() {
   TERRANE_ASSIGN_OR_RETURN(hybrid_time_, LoadHybridTime(*view));
   saved_hybrid_time_ = hybrid_time_;
   hybrid_->ObserveOwn(hybrid_time_);
-  history_.Reset(hybrid_time_);
+  history_.Miss(hybrid_time_);
   recent_changes_.Forget(hybrid_time_);
   written_until_ = hybrid_time_;
   ownership_.TakeChanges();
@@ -133,8 +133,9 @@ absl::Status Applier::ApplyInTurn(Position position, EntryEffects* effects, Appl
       !entry.expire_retries().buckets().empty() || (entry.has_write() && !effects->is_computed)) {
     TERRANE_RETURN_IF_ERROR(Commit(before));
   }
-  hybrid_time_ = std::max(hybrid_time_, entry.hybrid_time());
-  entry_time_ = std::max(entry_time_, entry.hybrid_time());
+  const EntryTimes times{entry.hybrid_time(), entry.write().later_times()};
+  hybrid_time_ = std::max(hybrid_time_, times.last());
+  entry_time_ = std::max(entry_time_, times.last());
   hybrid_->ObserveOwn(entry_time_);
   if (ingests) {
     TERRANE_RETURN_IF_ERROR(ApplyIngest(position, entry, result));

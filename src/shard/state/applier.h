@@ -33,8 +33,9 @@
 #include "ownership/ownership.h"
 #include "ownership/state_records.h"
 #include "replication/state_machine.h"
+#include "shard/history/history.h"
 #include "shard/state/entry_effects.h"
-#include "shard/state/history.h"
+#include "shard/state/entry_times.h"
 #include "shard/state/indexes.h"
 #include "shard/state/kept_views.h"
 #include "shard/state/locks.h"
@@ -61,8 +62,7 @@ class Applier : public replication::StateMachine {
     std::function<absl::Status(CopyId, std::span<const storage::SegmentFile>)> provide_files;
     std::function<void(Term)> on_leader_stop;
     uint32_t feature_level = kFeatureLevel;  // of this program; other values are for tests
-    size_t history_bytes = History::kUsualBytes;
-    std::function<void()> want_history;  // as in History's constructor
+    History::Options history;
     bool may_add_in_background = false;  // segments, on a thread of its own
   };
 
@@ -86,7 +86,6 @@ class Applier : public replication::StateMachine {
   bool AddsInBackground() const { return options_.may_add_in_background && feature_level() >= kWayBackLevel; }
   const PendingSegments& pending_segments() const { return pending_segments_; }
   KeptViews& kept_views() { return kept_views_; }
-  const History& history() const { return history_; }
   History& history() { return history_; }
   Locks& locks() { return locks_; }
   // No applied entry has written anything at a later time.
@@ -144,7 +143,6 @@ class Applier : public replication::StateMachine {
   void ApplyReserveTime(Position position, const terrane::v1::ShardEntry& entry);
   void ApplyRaiseLevel(Position position, const terrane::v1::RaiseLevel& entry, replication::ApplyResult* result);
   void ApplyRelease(Position position, const terrane::v1::ShardEntry& entry, replication::ApplyResult* result);
-  std::optional<History::Source> FormerOwner(const terrane::v1::CompleteEntry& entry) const;
   void NoteArrival(const terrane::v1::CompleteEntry& entry);
   void ApplyComplete(Position position, const terrane::v1::CompleteEntry& entry, replication::ApplyResult* result);
 
@@ -178,6 +176,8 @@ class Applier : public replication::StateMachine {
   // apply_prepared.cc
   absl::Status ApplyPrepare(Position position, EntryEffects* effects, replication::ApplyResult* result);
   absl::Status ApplyResolve(Position position, EntryEffects* effects);
+  // For the last piece of an attempt, before it is added.
+  absl::Status CheckPieces(const Prepared& last) const;
   // For OplogEntry.prepared_since.
   uint64_t PreparedSince(uint64_t entry_time) const;
   absl::Status CheckNotLocked(const terrane::v1::WriteEntry& write) const;
@@ -202,8 +202,8 @@ class Applier : public replication::StateMachine {
   absl::Status ComputeNow(Position position, std::span<ChangeEffect> changes);
   // Turns a problem of ComputeEffects into an error of Apply.
   absl::Status ErrorOfEffects(Position position, const absl::Status& problem) const;
-  // Keeps the documents that the changes of clients replace. Call it before WriteChanges. `commit_time`: of prepared changes.
-  absl::Status RecordHistory(std::span<ChangeEffect> changes, uint64_t commit_time = 0);
+  // Keeps the documents that the changes of clients replace. Call it before WriteChanges.
+  absl::Status RecordHistory(std::span<ChangeEffect> changes, EntryTimes times);
   void WriteChanges(std::span<const ChangeEffect> changes);
   void WriteOplog(Position position, const terrane::v1::OplogEntry& entry);
   void WriteOplog(Position position, uint64_t hybrid_time, std::string* entry, uint64_t subject);
@@ -225,7 +225,7 @@ class Applier : public replication::StateMachine {
   const size_t cores_ = static_cast<size_t>(CoresForThisProcess());
   const size_t disk_threads_ = static_cast<size_t>(ThreadsForTheDisk());
   std::atomic<uint32_t> store_format_{1};
-  History history_{options_.history_bytes, options_.want_history};
+  History history_{store_, options_.history};
   Locks locks_;
   RecentChanges recent_changes_;
   std::atomic<uint64_t> written_until_{0};

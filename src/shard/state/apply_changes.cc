@@ -76,7 +76,8 @@ absl::Status Applier::ApplyWrite(Position position, EntryEffects* effects, Apply
 }
 
 absl::Status Applier::WriteEntryEffects(Position position, EntryEffects* effects) {
-  TERRANE_RETURN_IF_ERROR(RecordHistory(effects->changes));
+  const uint32_t later = effects->entry.write().later_times();
+  TERRANE_RETURN_IF_ERROR(RecordHistory(effects->changes, {entry_time_ - later, later}));
   WriteChanges(effects->changes);
   WriteOplog(position, effects->entry.hybrid_time(), &effects->oplog, effects->oplog_subject);
   return absl::OkStatus();
@@ -137,22 +138,32 @@ absl::Status Applier::ComputeNow(Position position, std::span<ChangeEffect> chan
   return ErrorOfEffects(position, problem);
 }
 
-absl::Status Applier::RecordHistory(std::span<ChangeEffect> changes, uint64_t commit_time) {
-  const bool is_on = history_.IsOn(entry_time_);
-  absl::flat_hash_map<std::pair<uint32_t, DocumentPlace>, const v1::Change*> earlier;
-  for (ChangeEffect& effect : changes) {
+absl::Status Applier::RecordHistory(std::span<ChangeEffect> changes, EntryTimes times) {
+  if (!history_.IsOn(entry_time_)) {
+    if (std::ranges::any_of(changes, [](const ChangeEffect& effect) { return WritesDocument(*effect.change); }))
+      history_.Miss(entry_time_);
+    return absl::OkStatus();
+  }
+  absl::flat_hash_map<std::pair<uint32_t, DocumentPlace>, size_t> last_changes;
+  const OwnedChunk* chunk = nullptr;
+  for (size_t i = 0; i < changes.size(); ++i) {
+    ChangeEffect& effect = changes[i];
     const v1::Change& change = *effect.change;
     if (!WritesDocument(change)) continue;
     const DocumentPlace place(change.shard_key(), change.id());
-    const v1::Change* const last =
-        is_on && changes.size() > 1 ? std::exchange(earlier[{effect.copy.value(), place}], &change) : nullptr;
-    if (is_on && effect.had_document && !effect.old && last != nullptr) {
-      effect.old = last->document();
-    } else if (is_on && effect.had_document && !effect.old) {
+    const size_t earlier =
+        changes.size() == 1 ? i
+                            : std::exchange(last_changes.try_emplace({effect.copy.value(), place}, i).first->second, i);
+    if (earlier != i && times.OfChange(earlier) == times.OfChange(i)) continue;
+    if (effect.had_document && !effect.old && earlier != i) {
+      effect.old = changes[earlier].change->document();
+    } else if (effect.had_document && !effect.old) {
       TERRANE_ASSIGN_OR_RETURN(effect.old, batch_->GetDocument(effect.copy, place.first, place.second));
     }
-    history_.Record(effect.copy, place, entry_time_, std::move(effect.old), commit_time);
-    if (!is_on) break;  // it only notes that it misses something
+    if (chunk == nullptr || chunk->copy != effect.copy) chunk = std::as_const(ownership_).At(effect.copy, place.first);
+    history_.Record(
+        {chunk->collection, change.shard_key(), change.id(), times.OfChange(i), std::move(effect.old).value_or("")},
+        entry_time_);
   }
   return absl::OkStatus();
 }

@@ -193,22 +193,13 @@ void Applier::ApplyRelease(Position position, const v1::ShardEntry& entry, Apply
   Answer(std::move(outcome), release.move(), result);
 }
 
-std::optional<History::Source> Applier::FormerOwner(const v1::CompleteEntry& entry) const {
-  // The copy of a merge has two.
-  const std::vector<const OwnedChunk*> chunks = ownership_.OfCopy(CopyId(entry.copy_id()));
-  if (feature_level() < kPrepareLevel || chunks.size() != 1 || !chunks[0]->import) return std::nullopt;
-  const Import& import = *chunks[0]->import;
-  return History::Source{import.source, import.source_copy, chunks[0]->range, Position(entry.fence())};
-}
-
 void Applier::NoteArrival(const v1::CompleteEntry& entry) {
-  const CopyId copy(entry.copy_id());
-  const OwnedChunk& chunk = *ownership_.FindImport(copy, MigrationId(entry.move().migration_id()));
-  if (chunk.import && chunk.import->source == options_.shard) {
-    history_.NoteLocalArrival(copy, chunk.range, entry_time_, chunk.import->source_copy);
-  } else {
-    history_.NoteArrival(copy, entry_time_, FormerOwner(entry));
-  }
+  const OwnedChunk& chunk = *ownership_.FindImport(CopyId(entry.copy_id()), MigrationId(entry.move().migration_id()));
+  if (chunk.import && chunk.import->source == options_.shard) return;
+  std::optional<Arrivals::Source> source;
+  if (chunk.import && feature_level() >= kPrepareLevel)
+    source = Arrivals::Source{chunk.import->source, chunk.import->source_copy, Position(entry.fence())};
+  history_.NoteArrival(chunk.collection, chunk.range, entry_time_, std::move(source));
 }
 
 void Applier::ApplyComplete(Position position, const v1::CompleteEntry& entry, ApplyResult* result) {
@@ -284,8 +275,10 @@ absl::Status Applier::ApplyIngest(Position position, const v1::ShardEntry& entry
 }
 
 void Applier::ApplyReserveTime(Position position, const v1::ShardEntry& entry) {
-  hybrid_time_ = std::max(hybrid_time_, entry.reserve_time().until());
-  history_.TurnOn(entry_time_);
+  const v1::ReserveTime& reserve = entry.reserve_time();
+  hybrid_time_ = std::max(hybrid_time_, reserve.until());
+  if (!reserve.has_history_ms()) history_.TurnOn(entry_time_, kTransactionLifetime);
+  if (reserve.history_ms() != 0) history_.TurnOn(entry_time_, std::chrono::milliseconds(reserve.history_ms()));
   // The oldest entry of the oplog tells change streams how far back it is complete, also if no client writes.
   v1::OplogEntry mark;
   mark.set_hybrid_time(entry.hybrid_time());

@@ -36,8 +36,7 @@ void AddUniqueValues(const IndexesOfCopy& indexes, const v1::WriteEntry& part, v
 absl::Status Applier::ApplyPrepare(Position position, EntryEffects* effects, ApplyResult* result) {
   v1::ShardEntry* const entry = &effects->entry;
   const v1::PrepareEntry& prepare = entry->prepare();
-  if (const auto before =
-          FindPrepared(prepared_.list(), [&](const Prepared& one) { return one.Is(prepare.attempt()); })) {
+  if (const auto before = FindPrepared(prepared_.list(), [&](const Prepared& one) { return one.IsPiece(prepare); })) {
     result->value = before->time();
     return absl::OkStatus();
   }
@@ -48,10 +47,32 @@ absl::Status Applier::ApplyPrepare(Position position, EntryEffects* effects, App
     if (const IndexesOfCopy* indexes = indexes_.Find(CopyId(part.copy_id()))) AddUniqueValues(*indexes, part, &record);
   }
   std::sort(record.mutable_unique_values()->begin(), record.mutable_unique_values()->end());
+  for (const UniqueCheck& check : effects->unique)
+    record.mutable_holders()->Add(check.holders.begin(), check.holders.end());
   record.set_time(entry->hybrid_time());
   record.mutable_entry()->Swap(entry->mutable_prepare());
-  prepared_.Add(std::move(record), batch_.get());
+  auto piece = std::make_shared<const Prepared>(std::move(record));
+  if (piece->entry().piece() > 0 && !piece->entry().more_follow()) result->status = CheckPieces(*piece);
+  if (!result->status.ok()) return absl::OkStatus();
+  prepared_.Add(std::move(piece), batch_.get());
   result->value = entry->hybrid_time();
+  return absl::OkStatus();
+}
+
+absl::Status Applier::CheckPieces(const Prepared& last) const {
+  std::vector<const Prepared*> pieces = {&last};
+  for (const SharedPrepared& one : prepared_.list()) {
+    if (one->Is(last.entry().attempt())) pieces.push_back(one.get());
+  }
+  if (pieces.size() != last.entry().piece() + 1)
+    return rpc::SnapshotUnavailable("the commit took so long that a shard has given up waiting for it");
+  const auto is_changed = [&pieces](LatchName holder) {
+    return std::ranges::any_of(pieces, [holder](const Prepared* piece) { return piece->Locks(holder); });
+  };
+  for (const Prepared* const piece : pieces) {
+    if (!std::ranges::all_of(piece->record().holders(), is_changed))
+      return rpc::WriteConflict("another document has taken a value of a unique index");
+  }
   return absl::OkStatus();
 }
 
@@ -76,7 +97,7 @@ absl::Status Applier::ApplyResolve(Position position, EntryEffects* effects) {
   }
   TERRANE_RETURN_IF_ERROR(ComputeNow(position, all));
   AddUniqueNames(indexes_, all, &effects->names);
-  TERRANE_RETURN_IF_ERROR(RecordHistory(all, oplog.commit_time()));
+  TERRANE_RETURN_IF_ERROR(RecordHistory(all, {oplog.commit_time()}));
   WriteChanges(all);
   for (const ChangeEffect& effect : all) {
     effects->names.push_back(effect.name);

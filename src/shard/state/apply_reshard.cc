@@ -29,11 +29,8 @@ absl::Status Applier::ApplyReshard(Position position, v1::ReshardEntry* entry, r
         TERRANE_RETURN_IF_ERROR(FillChange(position, CopyId(part.copy_id()), &change, filling));
     }
   }
-  if (outcome.outcome == Outcome::kApplied && entry->kind() == v1::ReshardEntry::SEAL) {
-    for (const OwnedChunk* chunk : ownership_.All()) {
-      if (chunk->collection == collection) history_.NoteArrival(chunk->copy, entry_time_);
-    }
-  }
+  if (outcome.outcome == Outcome::kApplied && entry->kind() == v1::ReshardEntry::SEAL)
+    history_.NoteArrival(collection, KeyRange(), entry_time_, std::nullopt);
   result->status = ToStatus(outcome, FromProto(entry->move()));
   result->value = std::move(outcome);
   return absl::OkStatus();

@@ -7,11 +7,11 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
+#include "common/byte_patch.h"
 #include "common/status.h"
 #include "document/shard_key.h"
 #include "shard/state/change_notes.h"
 #include "shard/state/latches.h"
-#include "storage/byte_patch.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -59,9 +59,11 @@ std::string KeyUnder(const absl::StatusOr<document::ShardKeyPattern>& pattern, s
 }
 
 void Describe(const OwnedChunk& chunk, const IndexesOfCopy* schema, const std::optional<std::string>& old,
-              const v1::Change& change, v1::ChangeNote* note) {
-  FillNote(change, old, chunk.shard_key, note);
-  if (old && schema != nullptr && schema->options.pre_images()) note->set_before(*old);
+              v1::Change& change, v1::ChangeNote* note) {
+  FillNote(&change, old, chunk.shard_key, note);
+  const bool has_pre_images = schema != nullptr && schema->options.pre_images();
+  if (old && has_pre_images) note->set_before(*old);
+  note->set_has_pre_images(has_pre_images && !note->steps().empty());
   if (!old || chunk.next_shard_key.empty()) return;
   const absl::StatusOr<document::ShardKeyPattern> next = document::ShardKeyPattern::Parse(chunk.next_shard_key);
   std::string key = KeyUnder(next, *old);
@@ -78,7 +80,7 @@ absl::Status ComputeForDocument(const EffectSource& source, const EarlierChanges
     TERRANE_ASSIGN_OR_RETURN(old, source.batch->GetDocument(effect->copy, place.first, place.second));
   }
   if (!change.patch().empty()) {
-    std::optional<std::string> patched = storage::ApplyPatch(old ? *old : std::string_view(), change.patch());
+    std::optional<std::string> patched = ApplyPatch(old ? *old : std::string_view(), change.patch());
     if (!patched) return Aborted("a patch does not fit its document");
     source.held_bytes += patched->size();
     change.set_document(*std::move(patched));

@@ -2,9 +2,12 @@
 
 #include <utility>
 
+#include "common/byte_patch.h"
+#include "common/status.h"
 #include "document/builder.h"
 #include "document/shard_key.h"
 #include "document/update/update_description.h"
+#include "document/update/written_paths.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -29,10 +32,8 @@ std::string DocumentKeyOf(std::string_view bson, std::string_view pattern) {
   return key.Finish();
 }
 
-}  // namespace
-
-void FillNote(const v1::Change& change, const std::optional<std::string>& old, std::string_view pattern,
-              v1::ChangeNote* note) {
+void NoteDifference(const v1::Change& change, const std::optional<std::string>& old, std::string_view pattern,
+                    v1::ChangeNote* note) {
   if (change.deleted()) {
     if (!old) return;
     note->set_kind(v1::ChangeNote::DELETE);
@@ -47,15 +48,65 @@ void FillNote(const v1::Change& change, const std::optional<std::string>& old, s
   if (description) note->set_description(*std::move(description));
 }
 
-void TakeChange(v1::Change* change, v1::ChangeNote* note, bool full_document, v1::ShardChange* out) {
-  out->set_key(note->key().empty() ? DocumentKeyOf(change->document(), "") : std::move(*note->mutable_key()));
-  out->set_kind(note->kind() == v1::ChangeNote::INSERT    ? v1::ShardChange::INSERT
-                : note->kind() == v1::ChangeNote::UPDATE  ? v1::ShardChange::UPDATE
-                : note->kind() == v1::ChangeNote::REPLACE ? v1::ShardChange::REPLACE
-                                                          : v1::ShardChange::DELETE);
-  out->set_description(std::move(*note->mutable_description()));
-  if (full_document || out->kind() != v1::ShardChange::UPDATE)
-    out->set_document(std::move(*change->mutable_document()));
+}  // namespace
+
+void FillNote(v1::Change* change, const std::optional<std::string>& old, std::string_view pattern,
+              v1::ChangeNote* note) {
+  NoteDifference(*change, old, pattern, note);
+  if (!change->paths().empty()) note->set_allocated_paths(change->release_paths());
+  note->mutable_steps()->Swap(change->mutable_steps());
+  if (note->steps_size() < 2) return;
+  // The first step may be a delete, and the steps may have undone each other.
+  std::string_view any = change->document();
+  for (const v1::WriteStep& step : note->steps()) any = step.document().empty() ? any : step.document();
+  note->set_key(DocumentKeyOf(old ? *old : any, pattern));
+}
+
+void DescribeWrite(const NotedWrite& write, const v1::ChangeNote& note, const v1::ShardChangesRequest& request,
+                   v1::ShardChange* out) {
+  // Steps can have equal keys of different types, like 3 and 3.0.
+  const std::string_view keyed = note.key().empty() && write.keyed.empty() ? write.document : write.keyed;
+  out->set_key(keyed.empty() ? note.key() : DocumentKeyOf(keyed, note.key()));
+  v1::ChangeNote::Kind kind = write.kind;
+  if (!write.paths.empty())
+    kind = document::IsReplacement(write.paths) ? v1::ChangeNote::REPLACE : v1::ChangeNote::UPDATE;
+  out->set_kind(kind == v1::ChangeNote::INSERT    ? v1::ShardChange::INSERT
+                : kind == v1::ChangeNote::UPDATE  ? v1::ShardChange::UPDATE
+                : kind == v1::ChangeNote::REPLACE ? v1::ShardChange::REPLACE
+                                                  : v1::ShardChange::DELETE);
+  if (kind == v1::ChangeNote::UPDATE) {
+    out->set_description(write.paths.empty()
+                             ? note.description()
+                             : document::DescribePaths(write.paths, write.document, request.expanded()));
+  }
+  if (request.full_document() || kind != v1::ChangeNote::UPDATE) out->set_document(std::string(write.document));
+  if (request.pre_images()) out->set_before(std::string(write.before));
+}
+
+absl::Status VisitSteps(const v1::ChangeNote& note, std::string_view document,
+                        absl::FunctionRef<bool(const NotedWrite&, uint32_t)> visit) {
+  std::string patched;  // `document` may refer to it
+  for (int i = note.steps_size() - 1; i >= 0; --i) {
+    const v1::WriteStep& step = note.steps(i);
+    std::optional<std::string> made;
+    std::string_view before = i == 0 ? note.before() : note.steps(i - 1).document();
+    if (i > 0 && !note.steps(i - 1).patch().empty()) {
+      made = ApplyPatch(document, note.steps(i - 1).patch());
+      if (!made) return Internal("a step of a transaction does not fit the next one");
+      before = *made;
+    }
+    // A shard that had not taken over the feature level yet has told no paths.
+    const bool lacks_paths = step.kind() == v1::ChangeNote::UPDATE && step.paths().empty();
+    const NotedWrite write{lacks_paths ? v1::ChangeNote::REPLACE : step.kind(), document,
+                           note.has_pre_images() ? before : "", step.paths(), document.empty() ? before : document};
+    if (!visit(write, step.place())) break;
+    if (made) {
+      patched = *std::move(made);
+      before = patched;
+    }
+    document = before;
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace terrane::shard

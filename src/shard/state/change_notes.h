@@ -5,17 +5,32 @@
 #include <string>
 #include <string_view>
 
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
 #include "terrane/v1/changes.pb.h"
 #include "terrane/v1/shard_log.pb.h"
 
 namespace terrane::shard {
 
-// `old` is the document before the change, and `pattern` the collection's shard key.
-void FillNote(const terrane::v1::Change& change, const std::optional<std::string>& old, std::string_view pattern,
+// `old` is the document before the change, and `pattern` the collection's shard key. Takes paths and steps out of the change.
+void FillNote(terrane::v1::Change* change, const std::optional<std::string>& old, std::string_view pattern,
               terrane::v1::ChangeNote* note);
 
-// Moves kind, key, document and description into `out`. The note must say that something has changed.
-void TakeChange(terrane::v1::Change* change, terrane::v1::ChangeNote* note, bool full_document,
-                terrane::v1::ShardChange* out);
+// One write to a document, as a stream is to show it.
+struct NotedWrite {
+  terrane::v1::ChangeNote::Kind kind = terrane::v1::ChangeNote::NOTHING;
+  std::string_view document;
+  std::string_view before;   // empty: there is no pre-image
+  std::string_view paths;    // empty: the note's description counts
+  std::string_view keyed{};  // a version with the key as this write has it. Empty: the note's key counts
+};
+
+// Sets kind, key, document, description and pre-image. The write must have changed something.
+void DescribeWrite(const NotedWrite& write, const terrane::v1::ChangeNote& note,
+                   const terrane::v1::ShardChangesRequest& request, terrane::v1::ShardChange* out);
+
+// Visits the steps of the note from the last one back, until `visit` returns false. `document` is that of the change.
+absl::Status VisitSteps(const terrane::v1::ChangeNote& note, std::string_view document,
+                        absl::FunctionRef<bool(const NotedWrite&, uint32_t place)> visit);
 
 }  // namespace terrane::shard

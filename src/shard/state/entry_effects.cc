@@ -66,6 +66,7 @@ std::string SerializeWithChanges(v1::ShardEntry* entry, v1::OplogEntry* oplog) {
     }
   };
   oplog->set_hybrid_time(entry->hybrid_time());
+  oplog->set_later_times(entry->write().later_times());
   oplog->set_collection_id(entry->write().collection_id());
   oplog->set_copy_id(entry->write().copy_id());
   exchange();
@@ -101,7 +102,8 @@ absl::Status Compute(const EffectSource& source, EntryEffects* effects) {
   AddUniqueNames(*source.indexes, effects->changes, &effects->names);
   // A unique index contains the shard key, so equal values cannot lie in two parts.
   for (const v1::WriteEntry* const part : parts) {
-    TERRANE_ASSIGN_OR_RETURN(UniqueCheck check, CheckUniqueValues(source, *part));
+    TERRANE_ASSIGN_OR_RETURN(UniqueCheck check,
+                             CheckUniqueValues(source, *part, IsOneOfSeveralPieces(entry.prepare())));
     for (const std::string& name : check.values) effects->names.push_back(HashOfName(name));
     effects->unique.push_back(std::move(check));
   }

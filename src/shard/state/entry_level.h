@@ -20,6 +20,16 @@ inline bool AreOrderedWrites(const google::protobuf::RepeatedPtrField<terrane::v
   return !parts.empty() && !parts[0].changes().empty() && parts[0].changes(0).batch() != 0;
 }
 
+inline bool IsOneOfSeveralPieces(const terrane::v1::PrepareEntry& entry) {
+  return entry.piece() > 0 || entry.more_follow();
+}
+
+// Whether the changes say how they were written.
+inline bool TellsWrites(const terrane::v1::WriteEntry& write) {
+  return write.has_author() || write.later_times() != 0 ||
+         std::ranges::any_of(write.changes(), [](const auto& change) { return !change.paths().empty(); });
+}
+
 // The compiler warns if a new kind is missing here.
 inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
   using Entry = terrane::v1::ShardEntry;
@@ -48,9 +58,12 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
     case Entry::kReserveTime:
       return kTransactionsLevel;
     case Entry::kTransaction:
+      if (std::ranges::any_of(entry.transaction().parts(), TellsWrites)) return kVersion02Level;
       if (AreOrderedWrites(entry.transaction().parts())) return kOrderedInsertsLevel;
       return entry.transaction().has_prepared() ? kPrepareLevel : kTransactionsLevel;
     case Entry::kPrepare:
+      if (IsOneOfSeveralPieces(entry.prepare()) || std::ranges::any_of(entry.prepare().parts(), TellsWrites))
+        return kVersion02Level;
       return AreOrderedWrites(entry.prepare().parts()) ? kOrderedInsertsLevel : kPrepareLevel;
     case Entry::kResolve:
       return kPrepareLevel;
@@ -63,6 +76,7 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
       if (entry.prepare_copy().shared()) return kPlacementLevel;
       return entry.prepare_copy().standby() ? kWayBackLevel : kFirstFeatureLevel;
     case Entry::kWrite:
+      if (TellsWrites(entry.write())) return kVersion02Level;
       if (HasPatches(entry.write())) return kPatchesLevel;
       return entry.write().writer() != 0 ? kWriteGateLevel : kFirstFeatureLevel;
     case Entry::kBeginIndexBuild:

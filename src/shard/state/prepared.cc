@@ -79,11 +79,11 @@ absl::StatusOr<PreparedStore> PreparedStore::Load(const storage::ReadView& view)
   return store;
 }
 
-void PreparedStore::Add(v1::PreparedRecord record, storage::ApplyBatch* batch) {
+void PreparedStore::Add(SharedPrepared prepared, storage::ApplyBatch* batch) {
   const auto slot = static_cast<size_t>(std::ranges::find(slots_, nullptr) - slots_.begin());
   if (slot == slots_.size()) slots_.push_back(nullptr);
-  batch->PutState(PreparedRecordName(slot), record.SerializeAsString());
-  slots_[slot] = list_.emplace_back(std::make_shared<const Prepared>(std::move(record))).get();
+  batch->PutState(PreparedRecordName(slot), prepared->record().SerializeAsString());
+  slots_[slot] = list_.emplace_back(std::move(prepared)).get();
   changed_ = true;
 }
 

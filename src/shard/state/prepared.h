@@ -33,18 +33,22 @@ using CopyRange = std::pair<CopyId, KeyRange>;
 // The chunks that must have no lock when this entry is applied. Most entries have none.
 std::vector<CopyRange> ChunksClosedBy(const terrane::v1::ShardEntry& entry);
 
-// Immutable.
+// One piece of a part. Most parts have only one. Immutable.
 class Prepared {
  public:
   explicit Prepared(terrane::v1::PreparedRecord record);
   Prepared(const Prepared&) = delete;
 
+  const terrane::v1::PreparedRecord& record() const { return record_; }
   const terrane::v1::PrepareEntry& entry() const { return record_.entry(); }
   // Of the PrepareEntry. The commit gets a later time.
   uint64_t time() const { return record_.time(); }
   size_t bytes() const { return bytes_; }
 
   bool Is(const terrane::v1::RetryId& attempt) const { return IsSameId(entry().attempt(), attempt); }
+  bool IsPiece(const terrane::v1::PrepareEntry& other) const {
+    return entry().piece() == other.piece() && Is(other.attempt());
+  }
   // A lock has the name of the document's latch.
   bool Locks(LatchName document) const;
   bool LocksIn(CopyId copy, const KeyRange& range) const;
@@ -78,8 +82,8 @@ class PreparedStore {
 
   // The oldest first.
   const PreparedList& list() const { return list_; }
-  void Add(terrane::v1::PreparedRecord record, storage::ApplyBatch* batch);
-  // Returns null if the attempt is not prepared here.
+  void Add(SharedPrepared prepared, storage::ApplyBatch* batch);
+  // Removes the first piece. Returns null if the attempt is not prepared here.
   SharedPrepared Remove(const terrane::v1::RetryId& attempt, storage::ApplyBatch* batch);
   // Whether the list has changed since the last call.
   bool TakeChanged() { return std::exchange(changed_, false); }

@@ -110,6 +110,8 @@ void Proposer::Propose(Term term, v1::ShardEntry entry, std::function<void(Propo
     return done(std::move(refused));
   }
   entry.clear_hybrid_time();
+  if (entry.write().changes_size() > 1 && Knows(kVersion02Level))
+    entry.mutable_write()->set_later_times(static_cast<uint32_t>(entry.write().changes_size() - 1));
   std::string bytes;
   bytes.reserve(entry.ByteSizeLong() + 12);
   entry.AppendToString(&bytes);
@@ -133,8 +135,10 @@ void Proposer::Propose(Term term, v1::ShardEntry entry, std::function<void(Propo
   }
   const uint64_t time = hybrid_->Next();
   AppendHybridTime(time, &bytes);
-  if (entry_time != nullptr) *entry_time = time;
-  if (!entry.has_reserve_time()) proposed_until_.store(time, std::memory_order_release);
+  const uint64_t last_time = time + entry.write().later_times();
+  if (last_time != time) hybrid_->ObserveOwn(last_time);
+  if (entry_time != nullptr) *entry_time = last_time;
+  if (!entry.has_reserve_time()) proposed_until_.store(last_time, std::memory_order_release);
   if (entry.has_reserve_time()) {
     reserved_until_ = std::max(reserved_until_, entry.reserve_time().until());
   } else if (time <= reserved_until_) {

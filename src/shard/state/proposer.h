@@ -82,6 +82,7 @@ class Proposer {
   uint64_t NextTime() { return hybrid_->Next(); }
   // A write takes it before it looks at a validator, and passes it to Propose.
   ValidatorChanges::Epoch ValidatorEpoch() const { return validator_changes_.Now(); }
+  bool ChangesValidator(const terrane::v1::SetIndexes& schema) const;
 
   // Proposes an entry and sets its hybrid_time. `done` is called once, on the apply thread (see
   // ReplicatedLog::Propose), or during this call if the shard's feature level is too low for the entry.
@@ -90,7 +91,7 @@ class Proposer {
   // answer, such as a fence or a write with a greater token.
   //
   // A write ends with kNotInLog if its collection gets a validator after `validated`. The proxy then sends it again.
-  // `entry_time` is set before `early` or `done` is called. It may be null.
+  // `entry_time` gets the time of the last change before `early` or `done` is called. It may be null.
   void Propose(Term term, terrane::v1::ShardEntry entry, std::function<void(replication::ProposeResult)> done,
                replication::ReplicatedLog::Early early = {},
                ValidatorChanges::Epoch validated = ValidatorChanges::kLatest, uint64_t* entry_time = nullptr);
@@ -116,7 +117,6 @@ class Proposer {
   // Whether a unique index or the write gate may refuse the write when it is applied. Both change only by entries that
   // count as gate_changes_.
   bool MayBeRefused(const terrane::v1::WriteEntry& write) const;
-  bool ChangesValidator(const terrane::v1::SetIndexes& schema) const;
 
   HybridClock* const hybrid_;
   const Applier* const applier_;

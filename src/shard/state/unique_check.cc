@@ -22,11 +22,12 @@ struct Lookup {
   bool is_kept = false;  // the stored document has the same entries, so it duplicates no other stored one
   std::vector<std::string> values;
   std::optional<size_t> first_stored;  // of the values that a document outside of the write has
+  std::vector<uint64_t> holders;       // for a piece, in the place of first_stored
 };
 
 absl::StatusOr<std::vector<Lookup>> LookUp(const EffectSource& source, CopyId copy,
                                            const std::vector<const CopyIndex*>& unique, const Documents& documents,
-                                           const v1::Change& change) {
+                                           const v1::Change& change, bool is_piece) {
   std::optional<std::string> old;
   if (!change.added()) {
     TERRANE_ASSIGN_OR_RETURN(old, source.batch->GetDocument(copy, change.shard_key(), change.id()));
@@ -36,15 +37,16 @@ absl::StatusOr<std::vector<Lookup>> LookUp(const EffectSource& source, CopyId co
   for (const CopyIndex* const index : unique) {
     Lookup& lookup = lookups.emplace_back();
     lookup.is_kept = index->Keeps(versions);
-    if (lookup.is_kept && documents.size() == 1) continue;
+    if (lookup.is_kept && documents.size() == 1 && !is_piece) continue;
     auto entries = index->key->EntriesOf(change.document());
     lookup.is_indexable = entries.ok();
     if (entries.ok()) lookup.values = std::move(entries->values);
     for (size_t i = 0; i < lookup.values.size() && !lookup.is_kept && !lookup.first_stored; ++i) {
       TERRANE_ASSIGN_OR_RETURN(const auto others, source.batch->FindIndexed(copy, index->prefix(), lookup.values[i]));
       for (const auto& [shard_key, id] : others) {
-        if (!documents.contains({shard_key, id}) && source.ownership->At(copy, shard_key) != nullptr)
-          lookup.first_stored = i;
+        if (documents.contains({shard_key, id}) || source.ownership->At(copy, shard_key) == nullptr) continue;
+        if (is_piece) lookup.holders.push_back(DocumentLatch(copy, shard_key, id));
+        if (!is_piece) lookup.first_stored = i;
       }
     }
   }
@@ -53,7 +55,7 @@ absl::StatusOr<std::vector<Lookup>> LookUp(const EffectSource& source, CopyId co
 
 }  // namespace
 
-absl::StatusOr<UniqueCheck> CheckUniqueValues(const EffectSource& source, const v1::WriteEntry& write) {
+absl::StatusOr<UniqueCheck> CheckUniqueValues(const EffectSource& source, const v1::WriteEntry& write, bool is_piece) {
   const CopyId copy(write.copy_id());
   const IndexesOfCopy* const indexes = source.indexes->Find(copy);
   UniqueCheck check;
@@ -71,7 +73,8 @@ absl::StatusOr<UniqueCheck> CheckUniqueValues(const EffectSource& source, const 
     if (!change->document().empty()) stored.push_back(change);
   }
   std::vector<absl::StatusOr<std::vector<Lookup>>> lookups(stored.size());
-  source.ForEach(stored.size(), [&](size_t i) { lookups[i] = LookUp(source, copy, unique, documents, *stored[i]); });
+  source.ForEach(stored.size(),
+                 [&](size_t i) { lookups[i] = LookUp(source, copy, unique, documents, *stored[i], is_piece); });
   for (const auto& of_document : lookups) TERRANE_RETURN_IF_ERROR(of_document.status());
 
   for (size_t u = 0; u < unique.size(); ++u) {
@@ -83,10 +86,12 @@ absl::StatusOr<UniqueCheck> CheckUniqueValues(const EffectSource& source, const 
         check.refusal = CheckIndexable(indexes, stored[d]->document());
         return check;
       }
+      check.holders.insert(check.holders.end(), lookup.holders.begin(), lookup.holders.end());
       for (size_t i = 0; i < lookup.values.size(); ++i) {
         const bool is_twice = !taken.insert(lookup.values[i]).second;
         if (is_twice || lookup.first_stored == i) check.refusal = DuplicateValues(*unique[u], lookup.values[i]);
-        if (!lookup.is_kept) check.values.push_back(UniqueValueName(copy, unique[u]->id(), lookup.values[i]));
+        if (!lookup.is_kept || is_piece)
+          check.values.push_back(UniqueValueName(copy, unique[u]->id(), lookup.values[i]));
         if (!check.refusal.ok()) return check;
       }
     }

@@ -4,6 +4,7 @@
 
 #include "common/logging.h"
 #include "rpc/transaction_errors.h"
+#include "shard/transaction/transaction_path.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -43,10 +44,8 @@ bool DoubtWatch::IsStillTheOwner(const Doubt& doubt, const v1::FindShardResponse
 void DoubtWatch::Resolve(const v1::ResolveEntry& resolve) {
   LogInfo("shard", "resolves a transaction without its proxy",
           {{"outcome", resolve.commit_time() != 0 ? "committed" : "aborted"}});
-  v1::ShardEntry entry;
-  *entry.mutable_resolve() = resolve;
-  // If the entry is not applied, the next round asks again.
-  core_.proposer->Propose(std::move(entry), [](const absl::StatusOr<EntryResult>&) {});
+  // If it is not applied, the next round asks again.
+  core_.transactions->ResolveAll(resolve, [](const absl::Status&) {});
 }
 
 }  // namespace terrane::shard

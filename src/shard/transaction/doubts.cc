@@ -39,6 +39,8 @@ std::vector<Doubt> Doubts::Due(const PreparedList& prepared, MonotonicTime now, 
   for (const SharedPrepared& one : prepared) {
     const MonotonicTime since = still[one->time()] = first_seen_.try_emplace(one->time(), now).first->second;
     const auto age = std::max<std::chrono::nanoseconds>(now - since, log_wall - WallOfHybrid(one->time()));
+    const auto is_earlier_piece = [&one](const Doubt& other) { return other.prepared->Is(one->entry().attempt()); };
+    if (one->entry().piece() > 0 && std::ranges::any_of(due, is_earlier_piece)) continue;
     if (age >= kAskAfter) due.push_back({one, age >= std::chrono::milliseconds(one->entry().patience_ms())});
   }
   first_seen_ = std::move(still);

@@ -75,7 +75,8 @@ class StatementRun : public std::enable_shared_from_this<StatementRun> {
 
   void Start() {
     if (!run_) return done_(absl::UnimplementedError("this shard cannot run such a statement in a transaction"));
-    if (!call_.may_block && (named_.empty() || named_.size() > kFewNamed || !request_.claims().empty()))
+    if (!call_.may_block &&
+        (named_.empty() || named_.size() > kFewNamed || !request_.claims().empty() || request_.has_kept()))
       return done_(NeedsWorker());
     const absl::StatusOr<Term> term = core_.proposer->ServingTerm();
     if (!term.ok()) return done_(term.status());
@@ -83,6 +84,10 @@ class StatementRun : public std::enable_shared_from_this<StatementRun> {
     if (absl::Status old = core_.proposer->CheckKnows(kTransactionsLevel, "transactions"); !old.ok()) {
       return done_(absl::IsUnavailable(old) ? old : rpc::WithReason(old, v1::ErrorDetail::NOT_IN_TRANSACTION));
     }
+    own_ = core_.transactions->kept_changes().Take(request_);
+    response_.set_needs_all_own(own_ == nullptr);
+    if (own_ == nullptr || request_.kept().more_follow()) return End(absl::OkStatus());
+    core_.transactions->KeepHistory(core_.transactions->LengthOfSnapshot(request_.only_reads()));
     response_.set_written_until(core_.proposer->WrittenUntil());
     if (request_.claims().empty()) return ChooseTime();
     locks().Claim(LockHolder::Of(request_.transaction()), claims(), std::chrono::milliseconds(request_.claim_ms()),
@@ -107,8 +112,8 @@ class StatementRun : public std::enable_shared_from_this<StatementRun> {
     if (request_.least_time() != 0) core_.proposer->ReadTime(request_.least_time()).IgnoreError();
     const absl::StatusOr<uint64_t> time = core_.proposer->ReadTime(request_.time());
     if (!time.ok()) return End(time.status());
-    // A new transaction takes a time after the reservation's entry, which may have turned the history on. If the entry has
-    // taken longer than it reserves, the time from before it has to do.
+    // A new transaction takes a time after the reservation's entry. If the entry has taken longer than it reserves, the
+    // time from before it has to do.
     TimeReservation& reservation = core_.transactions->reservation();
     const bool covered = reservation.Covers(term_, *time);
     if (covered || time_ == 0) time_ = *time;
@@ -146,9 +151,10 @@ class StatementRun : public std::enable_shared_from_this<StatementRun> {
   }
 
   void Run() {
-    call_.statement = &statement_.emplace(&core_, term_, time_, &request_, &response_);
+    call_.statement = &statement_.emplace(&core_, term_, time_, own_, &request_, &response_);
     run_([self = shared_from_this()](absl::Status status) {
       if (!self->statement_->failure().ok()) status = self->statement_->failure();
+      if (status.ok()) status = self->core_.applier->history().CheckKept(self->time_);
       status.ok() ? self->AwaitWritersOfLocks() : self->End(std::move(status));
     });
   }
@@ -169,12 +175,13 @@ class StatementRun : public std::enable_shared_from_this<StatementRun> {
   }
 
   void End(absl::Status status) {
-    if (response_.needs_all_own()) return done_(absl::OkStatus());
+    core_.transactions->kept_changes().GiveBack(request_, std::move(own_), core_.clock->Now());
+    if (response_.needs_all_own() || request_.kept().more_follow()) return done_(absl::OkStatus());
     if (status.ok()) {
       response_.set_time(time_);
       result_->SerializeToString(response_.mutable_response());
     } else if (rpc::ReasonOf(status) == v1::ErrorDetail::WRITE_CONFLICT) {
-      locks().End(LockHolder::Of(request_.transaction()));
+      core_.transactions->EndOpen(LockHolder::Of(request_.transaction()));
     } else if (!request_.claims().empty() || rpc::MayRunAgain(status)) {
       locks().EndClaims(LockHolder::Of(request_.transaction()));
     }
@@ -193,6 +200,7 @@ class StatementRun : public std::enable_shared_from_this<StatementRun> {
   CopyId copy_;
   Term term_;
   uint64_t time_ = 0;
+  std::shared_ptr<MemoryOverlay> own_;
   std::optional<TransactionStatement> statement_;
 };
 

@@ -168,6 +168,18 @@ void LockTable::Await(Ticket ticket, LatchName name, MonotonicTime now) {
   queues_[name].writes.push_back(ticket);
 }
 
+std::vector<LockHolder> LockTable::WritersIn(CopyId copy) const {
+  const auto is_written = [&](LatchName name) {
+    const Lock& lock = locks_.at(name);
+    return lock.written == v1::LOCKS_FULLY && lock.copy == copy;
+  };
+  std::vector<LockHolder> writers;
+  for (const auto& [holder, holding] : holders_) {
+    if (std::ranges::any_of(holding.names, is_written)) writers.push_back(holder);
+  }
+  return writers;
+}
+
 v1::HandedLocks LockTable::HandOver(CopyId copy, const std::string& shard) {
   v1::HandedLocks handed;
   for (auto& [holder, holding] : holders_) {

@@ -66,6 +66,9 @@ class LockTable {
   // The ticket becomes due when the write should try again.
   void Await(Ticket ticket, LatchName name, MonotonicTime now);
 
+  // The transactions that have locked a write in this copy against all others.
+  std::vector<LockHolder> WritersIn(CopyId copy) const;
+
   // ---- moves ----
   terrane::v1::HandedLocks HandOver(CopyId copy, const std::string& shard);
   std::vector<std::string> HandedTo(LockHolder holder) const;

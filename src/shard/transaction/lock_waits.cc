@@ -85,9 +85,14 @@ bool TransactionPath::AwaitOnWorker(Locks::Condition blocks, DoneCallback then) 
 }
 
 Locks::Condition TransactionPath::PreparedByNow(CopyId copy) const {
+  std::vector<terrane::v1::RetryId> attempts;
   const std::shared_ptr<const PreparedList> all = core_->applier->locks().All();
-  return [copy, newest = all->empty() ? 0 : all->back()->time()](const Prepared& prepared) {
-    return prepared.time() <= newest && prepared.LocksIn(copy, KeyRange());
+  for (const SharedPrepared& prepared : *all) {
+    if (prepared->LocksIn(copy, KeyRange())) attempts.push_back(prepared->entry().attempt());
+  }
+  // Their later pieces count too.
+  return [attempts = std::move(attempts)](const Prepared& prepared) {
+    return std::ranges::any_of(attempts, [&prepared](const auto& attempt) { return prepared.Is(attempt); });
   };
 }
 

@@ -10,6 +10,7 @@ void TransactionPath::KeepLocks(CallState, const v1::ShardLocksRequest* request,
                                 DoneCallback done) {
   const absl::Status leads = core_->proposer->ServingTerm().status();
   if (leads.ok()) *response = write_locks_.Keep(*request);
+  if (request->ends()) kept_changes_.End(LockHolder::Of(request->transaction()));
   done(leads);
 }
 
@@ -22,8 +23,22 @@ void TransactionPath::HandOverLocks(const v1::ReadOplogRequest& request, v1::Opl
   const std::shared_ptr<const Ownership> ownership = core_->applier->View();
   const OwnedChunk* const chunk = ownership->At(copy, request.range().min());
   if (chunk == nullptr || chunk->state == ChunkState::kOwned || chunk->fence != Position(last.position())) return;
-  if (v1::HandedLocks handed; write_locks_.HandOver(copy, request.reader(), &handed))
-    *batch->mutable_locks() = std::move(handed);
+  v1::HandedLocks handed;
+  if (!write_locks_.HandOver(copy, request.reader(), &handed)) return;
+  const std::chrono::milliseconds length = core_->applier->history().LengthOfOpen(last.entry().hybrid_time());
+  handed.set_history_ms(static_cast<uint32_t>(length.count()));
+  *batch->mutable_locks() = std::move(handed);
+}
+
+void TransactionPath::TakeOverLocks(CopyId copy, const v1::HandedLocks* handed) {
+  write_locks_.TakeOver(copy, handed);
+  // This shard may be newer than a snapshot.
+  if (handed != nullptr && handed->history_ms() != 0) KeepHistory(std::chrono::milliseconds(handed->history_ms()));
+}
+
+void TransactionPath::EndOpen(LockHolder holder) {
+  write_locks_.End(holder);
+  kept_changes_.End(holder);
 }
 
 }  // namespace terrane::shard

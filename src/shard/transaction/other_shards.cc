@@ -10,6 +10,7 @@ namespace v1 = terrane::v1;
 namespace {
 
 constexpr std::chrono::milliseconds kTimeForOtherShard(500);
+constexpr std::chrono::milliseconds kTimeForHistory(3000);  // the other shard first writes its history to its disk
 
 }  // namespace
 
@@ -30,12 +31,12 @@ absl::StatusOr<Response> OtherShards::Call(const v1::FindShardResponse& shard, M
   lock.unlock();
   client.tracker().SetEndpoints(endpoints);
   Response response;
-  TERRANE_RETURN_IF_ERROR(client.Call(Clock::System()->Now() + kTimeForOtherShard,
-                                      [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext* context) {
-                                        response.Clear();
-                                        return (v1::ShardTransactions::NewStub(channel).get()->*method)(
-                                            context, request, &response);
-                                      }));
+  const auto time = std::is_same_v<Response, v1::ChunkHistory> ? kTimeForHistory : kTimeForOtherShard;
+  TERRANE_RETURN_IF_ERROR(client.Call(
+      Clock::System()->Now() + time, [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext* context) {
+        response.Clear();
+        return (v1::ShardTransactions::NewStub(channel).get()->*method)(context, request, &response);
+      }));
   return response;
 }
 

@@ -1,24 +1,23 @@
 // Shows a copy as a transaction sees it. All readers work with it as with a view of the store.
 #pragma once
 
-#include <map>
+#include <cstdint>
 #include <memory>
-#include <string_view>
 
-#include "shard/state/history.h"
+#include "shard/core.h"
+#include "shard/history/history.h"
 #include "storage/read_view.h"
 
 namespace terrane::shard {
 
-// What a transaction has made of documents. An empty one is deleted.
-using OwnChanges = std::map<DocumentPlace, std::string_view>;
+// The documents of the collection at `time`, for one view of the store, which has been taken before. It asks the history
+// only when it is used.
+std::shared_ptr<Overlay> OverlayOfSnapshot(History* history, CollectionId collection, uint64_t time,
+                                           storage::Reach reach);
 
-// Returns `stored` with the versions at `time` laid over it, and `own` over those. Indexes fit the documents. There are no
-// retry records. `stored` must contain all changes up to `time` of what is read.
-//
-// Use the view on one thread at a time, and only while `history` and `own` live. Reads fail with SNAPSHOT_UNAVAILABLE if the
-// history does not reach back. The first search costs time for each document of the overlay.
-std::shared_ptr<const storage::ReadView> OverlayView(std::shared_ptr<const storage::ReadView> stored, CopyId copy,
-                                                     const History* history, uint64_t time, const OwnChanges* own);
+// Returns `below` with the overlay's documents laid over it. Indexes fit the documents. There are no retry records. Use the
+// view on one thread at a time.
+std::shared_ptr<const storage::ReadView> OverlayView(const Core* core, std::shared_ptr<const storage::ReadView> below,
+                                                     CopyId copy, std::shared_ptr<Overlay> overlay);
 
 }  // namespace terrane::shard

@@ -3,6 +3,7 @@
 #include <any>
 
 #include "rpc/transaction_errors.h"
+#include "shard/state/entry_level.h"
 #include "shard/transaction/transaction_write.h"
 
 namespace terrane::shard {
@@ -13,7 +14,7 @@ namespace {
 
 // Each replica has the prepared changes in memory, and each write looks through their list.
 constexpr size_t kMostPrepared = 4096;
-constexpr size_t kMostPreparedBytes = size_t{256} << 20;
+constexpr size_t kMostPreparedBytes = 4 * kTransactionBytes;
 
 class PrepareOperation : public TransactionWrite {
  public:
@@ -41,14 +42,18 @@ class PrepareOperation : public TransactionWrite {
     TERRANE_ASSIGN_OR_RETURN(const Ground ground, Stand());
     const std::shared_ptr<const PreparedList> all = core_.applier->locks().All();
     // An attempt sends this shard the same documents each time.
-    if (const auto before = FindPrepared(*all, [this](const Prepared& one) { return one.Is(entry_.attempt()); })) {
+    if (const auto before = FindPrepared(*all, [this](const Prepared& one) { return one.IsPiece(entry_); })) {
       response_.set_time(before->time());
       End(absl::OkStatus());
       return absl::OkStatus();
     }
+    if (IsOneOfSeveralPieces(entry_))
+      TERRANE_RETURN_IF_ERROR(core_.proposer->CheckKnows(kVersion02Level, "large commits"));
     TERRANE_RETURN_IF_ERROR(CheckYoung());
     TERRANE_RETURN_IF_ERROR(CheckParts());
-    if (core_.transactions->closures().AwaitsFence(entry_, core_.clock->Now())) return rpc::ChunkMoving();
+    // A fence waits for the earlier pieces anyway.
+    if (entry_.piece() == 0 && core_.transactions->closures().AwaitsFence(entry_, core_.clock->Now()))
+      return rpc::ChunkMoving();
     size_t bytes = 0;
     for (const SharedPrepared& prepared : *all) bytes += prepared->bytes();
     if (all->size() >= kMostPrepared || bytes >= kMostPreparedBytes)
@@ -79,15 +84,23 @@ void TransactionPath::Prepare(CallState call, const v1::ShardPrepareRequest* req
 // applied entry proves that this replica leads, and that no Prepare is on its way through the log.
 void TransactionPath::Resolve(CallState, const v1::ShardResolveRequest* request, v1::ShardResolveResponse*,
                               DoneCallback done) {
+  ResolveAll(request->entry(), std::move(done));
+}
+
+void TransactionPath::ResolveAll(const v1::ResolveEntry& resolve, DoneCallback done) {
   v1::ShardEntry entry;
-  *entry.mutable_resolve() = request->entry();
-  // After an abort, the transaction may make another attempt. So it keeps the locks of its statements.
-  const auto commits = [&resolve = request->entry()](const Prepared& one) {
-    return resolve.commit_time() != 0 && one.Is(resolve.attempt());
-  };
-  auto applied = [this, committed = core_->applier->locks().Find(commits),
+  *entry.mutable_resolve() = resolve;
+  const auto is_piece = [attempt = resolve.attempt()](const Prepared& one) { return one.Is(attempt); };
+  auto applied = [this, resolve, is_piece, first = core_->applier->locks().Find(is_piece),
                   done = std::move(done)](const absl::StatusOr<EntryResult>& result) {
-    if (committed != nullptr) write_locks_.End(LockHolder::Of(committed->entry().transaction()));
+    // One piece after the other, so that other writes get their turns.
+    if (result.ok() && core_->applier->locks().Find(is_piece) != nullptr) {
+      if (!core_->executor->Post([this, resolve, done] { ResolveAll(resolve, done); }))
+        done(Unavailable("the server is overloaded or stopping"));
+      return;
+    }
+    // After an abort, the transaction may make another attempt. So it keeps the locks of its statements.
+    if (first != nullptr && resolve.commit_time() != 0) EndOpen(LockHolder::Of(first->entry().transaction()));
     done(result.status());
   };
   core_->proposer->Propose(std::move(entry), std::move(applied));

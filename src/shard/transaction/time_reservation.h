@@ -42,6 +42,7 @@ class TimeReservation {
     const uint64_t until = std::max(HybridSpan(proposer_.Present() + kLength), time + HybridSpan(2 * kRenewBefore));
     terrane::v1::ShardEntry entry;
     entry.mutable_reserve_time()->set_until(until);
+    entry.mutable_reserve_time()->set_history_ms(0);
     proposer_.Propose(term, std::move(entry), [this, term, until](const replication::ProposeResult& result) {
       Renewed(proposer_.StatusOf(result), term, until);
     });

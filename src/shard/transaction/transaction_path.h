@@ -7,6 +7,7 @@
 #include "shard/core.h"
 #include "shard/read/read_path.h"
 #include "shard/transaction/closures.h"
+#include "shard/transaction/kept_changes.h"
 #include "shard/transaction/time_reservation.h"
 #include "shard/transaction/write_locks.h"
 #include "shard/write/write_path.h"
@@ -37,6 +38,8 @@ class TransactionPath {
                terrane::v1::ShardPrepareResponse* response, DoneCallback done);
   void Resolve(CallState call, const terrane::v1::ShardResolveRequest* request,
                terrane::v1::ShardResolveResponse* response, DoneCallback done);
+  // Logs the outcome for each piece of the attempt.
+  void ResolveAll(const terrane::v1::ResolveEntry& resolve, DoneCallback done);
   void ListPrepared(CallState call, const terrane::v1::ListPreparedRequest* request,
                     terrane::v1::ListPreparedResponse* response, DoneCallback done);
 
@@ -46,11 +49,20 @@ class TransactionPath {
                  terrane::v1::ShardLocksResponse* response, DoneCallback done);
   // For the source of a move: adds the chunk's locks to a batch that ends with the write fence.
   void HandOverLocks(const terrane::v1::ReadOplogRequest& request, terrane::v1::OplogBatch* batch);
+  // For the target. Null: the source has not told them.
+  void TakeOverLocks(CopyId copy, const terrane::v1::HandedLocks* handed);
+  // Frees what this shard has for an open transaction.
+  void EndOpen(LockHolder holder);
 
   // ---- time (shard_time.cc) -----------------------------------------------------------------------------------------
 
   void WrittenUntil(CallState call, const terrane::v1::ShardTimeRequest* request,
                     terrane::v1::ShardTimeResponse* response, DoneCallback done);
+  // Makes all replicas keep the old versions that a snapshot needs which begins now.
+  void KeepHistory(std::chrono::milliseconds length);
+  std::chrono::milliseconds LengthOfSnapshot(bool only_reads) const {
+    return only_reads ? core_->snapshot_lifetime : kTransactionLifetime;
+  }
   // After OK, the store has all entries up to `time`, and no leader will log another one. `done` must not block.
   void CloseTime(uint64_t time, DoneCallback done);
 
@@ -81,6 +93,7 @@ class TransactionPath {
   void Fence(terrane::v1::ShardEntry entry, std::function<void(absl::StatusOr<EntryResult>)> done);
 
   WriteLocks& write_locks() { return write_locks_; }
+  KeptChanges& kept_changes() { return kept_changes_; }
   Closures& closures() { return closures_; }
   TimeReservation& reservation() { return reservation_; }
 
@@ -93,6 +106,7 @@ class TransactionPath {
   WritePath* const writes_;
   Timer* const timer_;
   WriteLocks write_locks_;
+  KeptChanges kept_changes_;
   Closures closures_;
   TimeReservation reservation_;
 };
@@ -105,6 +119,7 @@ inline LatchName LockOfValues(CopyId copy, const CopyIndex& index, std::string_v
 // Adds where the document of a WRITE_CONFLICT lies, so that the proxy knows where to claim it.
 absl::Status WithPlace(const absl::Status& conflict, const Core& core, CopyId copy, const DocumentPlace& place);
 // WRITE_CONFLICT: the document is locked, or was written after `time`, even if it has the same content again.
-absl::Status CheckUnchanged(const Core& core, CopyId copy, const DocumentPlace& place, uint64_t time);
+absl::Status CheckUnchanged(const Core& core, CopyId copy, const DocumentPlace& place, uint64_t time,
+                            storage::Reach reach);
 
 }  // namespace terrane::shard

@@ -12,24 +12,28 @@ namespace terrane::shard {
 namespace v1 = terrane::v1;
 
 TransactionStatement::TransactionStatement(const Core* core, Term term, uint64_t time,
-                                           const v1::ShardEvaluateRequest* request, v1::ShardEvaluateResponse* response)
+                                           std::shared_ptr<MemoryOverlay> own, const v1::ShardEvaluateRequest* request,
+                                           v1::ShardEvaluateResponse* response)
     : core_(*core),
       term_(term),
       time_(time),
       request_(*request),
       response_(*response),
-      prepared_(core->applier->locks().Any() ? core->applier->locks().All() : nullptr) {
-  for (const v1::Change& change : request_.own()) {
-    own_.emplace_hint(own_.end(), DocumentPlace(change.shard_key(), change.id()), change.document());
-  }
-}
+      prepared_(core->applier->locks().Any() ? core->applier->locks().All() : nullptr),
+      own_(std::move(own)) {}
 
 absl::StatusOr<TransactionStatement::View> TransactionStatement::Overlay(View stored, CopyId copy) {
   TERRANE_ASSIGN_OR_RETURN(const Term term, core_.proposer->ServingTerm());
   if (term != term_) return Unavailable("the leader changed during the request");
+  if (stored == stored_ && copy == copy_) return overlay_;
+  if (stored != stored_) {
+    TERRANE_ASSIGN_OR_RETURN(const CollectionId collection, CollectionOf(core_, copy));
+    snapshot_ = OverlayOfSnapshot(&core_.applier->history(), collection, time_, stored->reach());
+  }
   copy_ = copy;
   stored_ = std::move(stored);
-  overlay_ = OverlayView(stored_, copy, &core_.applier->history(), time_, &own_);
+  overlay_ = OverlayView(&core_, stored_, copy, snapshot_);
+  if (!own_->empty()) overlay_ = OverlayView(&core_, overlay_, copy, own_);
   return overlay_;
 }
 
@@ -44,6 +48,7 @@ std::vector<replication::ProposeResult> TransactionStatement::Collect(std::vecto
     results[i].status = status;
   }
   // An operation collects again only after a refusal of everything.
+  collected_.clear();
   latest_.clear();
   taken_.clear();
   if (!absl::IsAlreadyExists(status)) failure_.Update(status);
@@ -57,6 +62,8 @@ absl::Status TransactionStatement::CollectOne(v1::WriteEntry* write) {
     if (!found) continue;
     v1::EvaluatedChange* const collected = response_.add_changes();
     TERRANE_RETURN_IF_ERROR(LockDocument(change, collected));
+    collected_.insert(collected->claim());
+    if (!change.steps().empty()) collected->mutable_step()->Swap(change.mutable_steps(0));
     if (change.deleted() && !change.document().empty()) {
       v1::Change& moved = *collected->mutable_moved();
       TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern pattern, PatternOf(core_, copy_));
@@ -92,7 +99,7 @@ absl::Status TransactionStatement::LockDocument(const v1::Change& change, v1::Ev
     if (chunk == nullptr || (chunk->state != ChunkState::kOwned && chunk->state != ChunkState::kComplete))
       return rpc::ChunkMoving();
   }
-  return CheckUnchanged(core_, copy_, {change.shard_key(), change.id()}, time_);
+  return CheckUnchanged(core_, copy_, {change.shard_key(), change.id()}, time_, stored_->reach());
 }
 
 std::vector<LatchName> TransactionStatement::BusyLatches() const {
@@ -104,7 +111,7 @@ std::vector<LatchName> TransactionStatement::BusyLatches() const {
 
 absl::Status TransactionStatement::CheckBusyDocuments() const {
   for (const BusyDocument& one : busy_)
-    TERRANE_RETURN_IF_ERROR(CheckUnchanged(core_, one.copy, {one.shard_key, one.id}, time_));
+    TERRANE_RETURN_IF_ERROR(CheckUnchanged(core_, one.copy, {one.shard_key, one.id}, time_, storage::Reach::kDisk));
   return absl::OkStatus();
 }
 
@@ -123,9 +130,7 @@ absl::StatusOr<bool> TransactionStatement::Complete(v1::Change* change) const {
   if (change->deleted() || !change->document().empty()) return true;
   v1::RetryRecord counts;
   if (!counts.ParseFromString(change->retry()) || counts.matched() == 0) return false;
-  for (const v1::EvaluatedChange& earlier : response_.changes()) {
-    if (earlier.id() == change->id() && earlier.shard_key() == change->shard_key()) return false;
-  }
+  if (collected_.contains(DocumentLatch(copy_, change->shard_key(), change->id()))) return false;
   TERRANE_ASSIGN_OR_RETURN(auto document, overlay_->GetDocument(copy_, change->shard_key(), change->id()));
   if (!document) return Internal("a statement has matched a document that its snapshot does not have");
   change->set_document(*std::move(document));
@@ -140,25 +145,15 @@ absl::Status TransactionStatement::CheckUnique(int first) {
     return document.empty() || !index.ChecksUnique() ? none.values
                                                      : index.key->EntriesOf(document).value_or(none).values;
   };
-  if (latest_.empty()) {
-    latest_ = own_;
-    for (const auto& [place, document] : own_) {
-      for (const CopyIndex& index : indexes->indexes) {
-        for (const std::string& values : values_of(index, document))
-          taken_[{index.id(), values}] = {place, document.data()};
-      }
-    }
-  }
+  TERRANE_RETURN_IF_ERROR(own_->Index(*indexes).status());
   for (int i = first; i < response_.changes_size(); ++i) {
     v1::EvaluatedChange& change = *response_.mutable_changes(i);
     const DocumentPlace place(change.shard_key(), change.id());
     latest_[place] = change.document();
     for (const CopyIndex& index : indexes->indexes) {
       for (const std::string& values : values_of(index, change.document())) {
-        auto& [holder, version] = taken_[{index.id(), values}];
-        if (version != nullptr && latest_[holder].data() == version) return NoteDuplicate(index, values);
-        holder = place;
-        version = change.document().data();
+        if (HasTaken(index, values)) return NoteDuplicate(index, values);
+        taken_[{index.id(), values}] = {place, change.document().data()};
         TERRANE_ASSIGN_OR_RETURN(const bool is_new, CheckNotStored(index, values));
         const LatchName name = LockOfValues(copy_, index, values);
         change.add_unique_values(name);
@@ -169,13 +164,20 @@ absl::Status TransactionStatement::CheckUnique(int first) {
   return absl::OkStatus();
 }
 
+bool TransactionStatement::HasTaken(const CopyIndex& index, const std::string& values) const {
+  const auto taken = taken_.find({index.id(), values});
+  if (taken != taken_.end() && latest_.at(taken->second.first).data() == taken->second.second) return true;
+  return std::ranges::any_of(own_->HoldersOf(index.id(), values),
+                             [this](const DocumentPlace& holder) { return !latest_.contains(holder); });
+}
+
 // Looks at the latest state, as the commit will.
 absl::StatusOr<bool> TransactionStatement::CheckNotStored(const CopyIndex& index, const std::string& values) const {
   const auto entry = stored_->IndexEntries(copy_, index.prefix(), RangeOfKey(values));
   const bool is_new = !entry->Valid();
   for (; entry->Valid(); entry->Next()) {
     const DocumentPlace holder(entry->shard_key(), entry->id());
-    if (latest_.contains(holder)) continue;
+    if (latest_.contains(holder) || own_->Has(holder)) continue;
     // The statement has waited only for the locks of its own documents. The holder may have given up the value by now.
     const auto locks = [name = DocumentLatch(copy_, holder.first, holder.second)](const Prepared& one) {
       return one.Locks(name);

@@ -7,7 +7,9 @@
 #include <string>
 #include <vector>
 
+#include "absl/container/flat_hash_set.h"
 #include "shard/core.h"
+#include "shard/history/memory_overlay.h"
 #include "shard/transaction/overlay_view.h"
 #include "terrane/v1/shard.pb.h"
 
@@ -19,8 +21,8 @@ class TransactionStatement {
   using View = std::shared_ptr<const storage::ReadView>;
 
   // The leader of `term` has reserved `time`, and has applied what was written before it.
-  TransactionStatement(const Core* core, Term term, uint64_t time, const terrane::v1::ShardEvaluateRequest* request,
-                       terrane::v1::ShardEvaluateResponse* response);
+  TransactionStatement(const Core* core, Term term, uint64_t time, std::shared_ptr<MemoryOverlay> own,
+                       const terrane::v1::ShardEvaluateRequest* request, terrane::v1::ShardEvaluateResponse* response);
 
   // Turns a view of the store into the transaction's.
   absl::StatusOr<View> Overlay(View stored, CopyId copy);
@@ -56,6 +58,8 @@ class TransactionStatement {
   absl::StatusOr<bool> Complete(terrane::v1::Change* change) const;
   // Checks the changes of the response from `first` on, and names their unique values.
   absl::Status CheckUnique(int first);
+  // Whether an earlier change of the transaction has these values, and still counts.
+  bool HasTaken(const CopyIndex& index, const std::string& values) const;
   // Returns whether the index lacks the values. Otherwise a document has them that this transaction has changed.
   absl::StatusOr<bool> CheckNotStored(const CopyIndex& index, const std::string& values) const;
   absl::Status NoteDuplicate(const CopyIndex& index, std::string_view values) const;
@@ -66,15 +70,17 @@ class TransactionStatement {
   const terrane::v1::ShardEvaluateRequest& request_;
   terrane::v1::ShardEvaluateResponse& response_;
   const std::shared_ptr<const PreparedList> prepared_;  // from before all views of this statement; null: none
-  OwnChanges own_;                                      // from before this statement
-  CopyId copy_;                                         // this field and the next two: of the last overlay
+  const std::shared_ptr<MemoryOverlay> own_;            // from before this statement
+  CopyId copy_;                                         // this field and the next three: of the last overlay
   View stored_;
+  std::shared_ptr<shard::Overlay> snapshot_;
   View overlay_;
   absl::Status failure_;
   std::vector<BusyDocument> busy_;
+  absl::flat_hash_set<LatchName> collected_;
   // Only with unique indexes:
-  OwnChanges latest_;  // own_ and the collected changes
-  // For each value, the version that has taken it last. The value is free again if latest_ has another version.
+  std::map<DocumentPlace, std::string_view> latest_;  // the collected changes
+  // For each of their values, the version that has taken it last. It is free again if latest_ has another version.
   std::map<UniqueValue, std::pair<DocumentPlace, const char*>> taken_;
 };
 

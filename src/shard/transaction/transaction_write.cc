@@ -5,6 +5,7 @@
 #include "common/error_kind.h"
 #include "common/transaction_limits.h"
 #include "rpc/transaction_errors.h"
+#include "shard/read/copy_schema.h"
 #include "shard/state/entry_level.h"
 #include "shard/write/document_check.h"
 
@@ -33,6 +34,8 @@ absl::Status TransactionWrite::AdmitChanges() {
   }
   TERRANE_RETURN_IF_ERROR(Admit(bytes));
   core_.counts->writes.fetch_add(1, std::memory_order_relaxed);
+  if (std::ranges::any_of(changes_.parts, TellsWrites))
+    TERRANE_RETURN_IF_ERROR(core_.proposer->CheckKnows(kVersion02Level, "the writes of a transaction"));
   if (!changes_.of_several_shards) return core_.proposer->CheckKnows(kTransactionsLevel, "transactions");
   if (absl::Status old = core_.proposer->CheckKnows(kPrepareLevel, "changes on several shards"); !old.ok())
     return absl::IsUnavailable(old) ? old : rpc::WithReason(old, v1::ErrorDetail::NOT_IN_TRANSACTION);
@@ -61,7 +64,8 @@ absl::Status TransactionWrite::CheckParts() const {
       TERRANE_RETURN_IF_ERROR(core_.transactions->write_locks().CheckCommit(
           holder, DocumentLatch(route.copy, change.shard_key(), change.id())));
       if (are_inserts) continue;
-      TERRANE_RETURN_IF_ERROR(CheckUnchanged(core_, route.copy, {change.shard_key(), change.id()}, changes_.time));
+      TERRANE_RETURN_IF_ERROR(
+          CheckUnchanged(core_, route.copy, {change.shard_key(), change.id()}, changes_.time, call_.reach()));
       if (!change.document().empty()) TERRANE_RETURN_IF_ERROR(CheckIndexable(indexes.get(), change.document()));
     }
     if (are_ordered) TERRANE_RETURN_IF_ERROR(CheckOrderedWrites(part, are_inserts));
@@ -152,16 +156,18 @@ void TransactionWrite::End(absl::Status status) {
 }
 
 void TransactionWrite::EndLocks() const {
-  core_.transactions->write_locks().End(LockHolder::Of(changes_.transaction));
+  core_.transactions->EndOpen(LockHolder::Of(changes_.transaction));
 }
 
-absl::Status CheckUnchanged(const Core& core, CopyId copy, const DocumentPlace& place, uint64_t time) {
+absl::Status CheckUnchanged(const Core& core, CopyId copy, const DocumentPlace& place, uint64_t time,
+                            storage::Reach reach) {
   const LatchName name = DocumentLatch(copy, place.first, place.second);
   // This comes first: when a lock has ended, the history has its change.
   if (core.applier->locks().Find([name](const Prepared& prepared) { return prepared.Locks(name); }))
     return rpc::WriteConflict("another transaction is committing a change of the same document", name);
-  TERRANE_ASSIGN_OR_RETURN(const bool changed, core.applier->history().ChangedAfter(copy, place, time));
-  if (!changed) return absl::OkStatus();
+  TERRANE_ASSIGN_OR_RETURN(const CollectionId collection, CollectionOf(core, copy));
+  TERRANE_ASSIGN_OR_RETURN(const SharedVersion old, core.applier->history().FirstAfter(collection, place, time, reach));
+  if (old == nullptr) return absl::OkStatus();
   return WithPlace(rpc::WriteConflict("another write has changed a document since the transaction began", name), core,
                    copy, place);
 }

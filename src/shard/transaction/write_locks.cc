@@ -95,6 +95,11 @@ void WriteLocks::Await(LatchName name, std::function<void()> then) {
   });
 }
 
+std::vector<LockHolder> WriteLocks::WritersIn(CopyId copy) {
+  const std::lock_guard lock(mutex_);
+  return table_.WritersIn(copy);
+}
+
 void WriteLocks::Restore(LockHolder holder, CopyId copy, const Names& names, MonotonicTime now) {
   for (const uint64_t name : names) table_.Take(holder, v1::LOCKS_FULLY, copy, name + PartOfCopy(copy), now);
 }

@@ -35,6 +35,7 @@ class WriteLocks {
   void End(LockHolder holder);
   bool Pass(LatchName name);
   void Await(LatchName name, std::function<void()> then);
+  std::vector<LockHolder> WritersIn(CopyId copy);
 
   terrane::v1::ShardLocksResponse Keep(const terrane::v1::ShardLocksRequest& request);
   // False: locks may be missing here.

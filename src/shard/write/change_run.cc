@@ -34,6 +34,17 @@ bool MayFind(const Target& search, std::string_view shard_key, std::optional<std
          search.modification->Matches(document).value_or(true);
 }
 
+// For the proxy, which collects the writes of a transaction. An upsert may leave its key before it has a document there.
+void AddStep(bool had_document, v1::Change* change) {
+  if (change->deleted() ? !had_document : change->document().empty()) return;
+  v1::WriteStep& step = *change->add_steps();
+  step.set_kind(change->deleted()    ? v1::ChangeNote::DELETE
+                : !had_document      ? v1::ChangeNote::INSERT
+                : change->replaced() ? v1::ChangeNote::REPLACE
+                                     : v1::ChangeNote::UPDATE);
+  if (step.kind() == v1::ChangeNote::UPDATE) step.mutable_paths()->swap(*change->mutable_paths());
+}
+
 absl::Status CheckKind(const v1::RetryRecord& record, const v1::WriteStatement& statement) {
   const bool inserts = statement.kind() == v1::WriteStatement::INSERT;
   const bool deletes = statement.kind() == v1::WriteStatement::DELETE;
@@ -112,6 +123,7 @@ Task<> ChangeRun::Change(std::span<Target> targets) {
       co_return is_page || std::ranges::any_of(targets, &Target::is_repeated) ? absl::OkStatus() : CheckOpen();
     }
 
+    const bool has_own_times = core_.proposer->Knows(kVersion02Level);
     const bool has_several = proposal->entries[0].write().changes_size() > 1;
     const std::vector<ProposeResult> results = co_await Callback<std::vector<ProposeResult>>([&](auto then) {
       // The others may want another durability.
@@ -121,9 +133,11 @@ Task<> ChangeRun::Change(std::span<Target> targets) {
     const absl::Status first = core_.proposer->StatusOf(results[0]);
     absl::StatusOr<Turn> of_others = first.ok() ? Turn::kShared : Turn::kAlone;
     if (!first.ok() && !BlamesDocument(first)) of_others = first;
-    for (Target& target : targets) target.time = target.entry ? entry_time_ : 0;
+    // Each write that shares the entry has added one change to it.
+    uint64_t time = entry_time_ - (has_own_times && first.ok() ? sharing.size() : 0);
+    for (Target& target : targets) target.time = target.entry ? time : 0;
     for (const WaitingGroups::Waiter& other : sharing) {
-      other.target->time = entry_time_;
+      other.target->time = std::min(++time, entry_time_);
       other.resume(of_others);
     }
     if (results.size() > 1 || !has_several || !BlamesDocument(first)) co_return TakeResults(targets, results);
@@ -307,6 +321,7 @@ bool ChangeRun::AddChange(Target* target, v1::Change change, std::optional<std::
     record_head_.SerializeToString(change.mutable_retry());
     target->counts.AppendToString(change.mutable_retry());
   }
+  if (call_.statement != nullptr) AddStep(old.has_value(), &change);
   target->changes_key = change.deleted() && !change.document().empty();
   target->entry = drafting->draft.Add(std::move(change), old);
   return target->entry.has_value();

@@ -39,7 +39,7 @@ struct Target {
   bool has_vanished = false;  // its choice no longer holds
   bool changes_key = false;
   std::optional<size_t> entry;  // that has its change
-  uint64_t time = 0;            // of the last entry that was proposed with that one
+  uint64_t time = 0;            // of the last change of its request
   absl::Status error;
   terrane::v1::RetryRecord counts;
 

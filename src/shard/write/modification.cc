@@ -44,6 +44,7 @@ absl::StatusOr<Modification> Modification::Parse(const Core& core, const CallSta
   result.check_ = DocumentCheck::Of(core, call, route);
   result.next_timestamp_ = TimestampsOf(core.proposer);
   result.fills_timestamps_ = route.fills_timestamps() && result.kind_ == v1::WriteStatement::REPLACE;
+  result.tells_paths_ = core.proposer->Knows(kVersion02Level);
   result.allows_missing_key_ = route.allows_missing_key() && core.proposer->Knows(kOptionsLevel);
   result.replaces_exactly_ = result.allows_missing_key_ && route.writer() != 0;
   const absl::StatusOr<document::Collation> collation = routing::CollationOf(statement);
@@ -110,9 +111,9 @@ absl::Status Modification::CheckShardKey(std::string_view document, std::string_
                          v1::ErrorDetail::SHARD_KEY_CHANGED);
 }
 
-absl::StatusOr<std::string> Modification::Apply(std::string_view document, std::string_view shard_key,
-                                                int64_t wall_ms) const {
-  auto changed = update_.ApplyToMatch(filter_, document, wall_ms, KeptPaths(), next_timestamp_);
+absl::StatusOr<std::string> Modification::Apply(std::string_view document, std::string_view shard_key, int64_t wall_ms,
+                                                std::string* paths) const {
+  auto changed = update_.ApplyToMatch(filter_, document, wall_ms, KeptPaths(), next_timestamp_, paths);
   if (!changed.ok()) return rpc::WithReason(changed.status(), v1::ErrorDetail::BAD_UPDATE);
   FillTimestamps(&*changed);
   if (may_change_shard_key_) {
@@ -165,12 +166,14 @@ absl::Status Modification::Change(std::string_view document, std::string_view sh
     change->set_deleted(true);
     return SetAnswer(document, std::nullopt, counts);
   }
-  TERRANE_ASSIGN_OR_RETURN(std::string changed, Apply(document, shard_key, wall_ms));
+  std::string paths;
+  TERRANE_ASSIGN_OR_RETURN(std::string changed, Apply(document, shard_key, wall_ms, tells_paths_ ? &paths : nullptr));
   TERRANE_RETURN_IF_ERROR(SetAnswer(document, changed, counts));
   if (changed == document) return absl::OkStatus();
   counts->set_modified(1);
   if (allows_key_change_ && !CheckShardKey(changed, shard_key).ok()) change->set_deleted(true);
   change->set_document(std::move(changed));
+  if (!paths.empty()) change->set_paths(std::move(paths));
   change->set_replaced(kind_ == v1::WriteStatement::REPLACE);
   return absl::OkStatus();
 }

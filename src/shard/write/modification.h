@@ -60,7 +60,8 @@ class Modification {
   absl::Status ParseUpdate(const terrane::v1::WriteStatement& statement);
   absl::Status ParseReturned(const terrane::v1::ReturnedDocument& returned);
   void AllowKeyChange(const Core& core, const CallState& call, CopyId copy);
-  absl::StatusOr<std::string> Apply(std::string_view document, std::string_view shard_key, int64_t wall_ms) const;
+  absl::StatusOr<std::string> Apply(std::string_view document, std::string_view shard_key, int64_t wall_ms,
+                                    std::string* paths) const;
   void FillTimestamps(std::string* bson) const;
   // The fields that a replacement gets from the old document or the filter, if it lacks them.
   std::span<const std::string> KeptPaths() const;
@@ -82,6 +83,7 @@ class Modification {
   bool allows_missing_key_ = false;
   bool replaces_exactly_ = false;  // the writer of a closed collection copies documents, so they gain no fields
   bool fills_timestamps_ = false;
+  bool tells_paths_ = false;
   document::NextTimestamp next_timestamp_;
   DocumentCheck check_;
   bool returns_ = false;

@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "common/byte_patch.h"
 #include "shard/state/indexes.h"
-#include "storage/byte_patch.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -30,7 +30,7 @@ void UsePatches(const storage::ReadView& view, CopyId copy, google::protobuf::Re
     std::optional<std::string> stored;
     if (is_first) stored = view.GetDocument(copy, change.shard_key(), change.id()).value_or(stored);
     if (stored) old = *stored;
-    auto patch = storage::MakePatch(old, change.document(), change.document().size() / kDocumentPerPatch);
+    auto patch = MakePatch(old, change.document(), change.document().size() / kDocumentPerPatch);
     if (!patch) continue;
     change.set_patch(*std::move(patch));
     patched.push_back(&change);

@@ -30,9 +30,9 @@ absl::StatusOr<AtomicInput> ReadAtomicInput(const WriteArguments& arguments) {
     if (one.collection().empty())
       return InvalidArgument("line ", line, ": the operation has no \"collection\", and --collection is not given");
     bytes += one.operation().ByteSizeLong();
-    if (input.operations.size() == kTransactionDocuments || bytes > kTransactionBytes) {
-      return InvalidArgument("line ", line, ": a transaction has at most ", Count(kTransactionDocuments),
-                             " operations and ", kTransactionBytes >> 20,
+    if (input.operations.size() == kWholeCommitDocuments || bytes > kWholeCommitBytes) {
+      return InvalidArgument("line ", line, ": a transaction has at most ", Count(kWholeCommitDocuments),
+                             " operations and ", kWholeCommitBytes >> 20,
                              " MiB. Divide the file, or use `terrane bulk`, which is not atomic");
     }
     input.operations.push_back(std::move(one));

@@ -33,6 +33,8 @@ absl::StatusOr<v1::ReadChangesRequest> FirstChangeRequest(const ChangeOptions& o
   request.set_full_document(options.full_document);
   if (options.pre_images) request.set_pre_images(v1::ReadChangesRequest::WHEN_AVAILABLE);
   request.set_expanded(options.expanded);
+  request.set_each_write(options.each_write);
+  request.set_look_up(options.look_up);
   request.set_max_wait_ms(options.until_now ? 0 : kWaitForEvents.count());
   if (!options.since.empty()) {
     TERRANE_ASSIGN_OR_RETURN(const uint64_t time, StartTimeOf(options.since));

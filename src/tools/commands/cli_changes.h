@@ -11,7 +11,7 @@ namespace terrane::tools {
 struct ChangeOptions {
   std::string scope, pipeline, since;
   bool full_document = false, until_now = false, relaxed = false, canonical = false;
-  bool pre_images = false, expanded = false;
+  bool pre_images = false, expanded = false, each_write = false, look_up = false;
 
   bool IsCanonical() const { return canonical && !relaxed; }
 };

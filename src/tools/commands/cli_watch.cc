@@ -75,6 +75,9 @@ void AddWatchCommand(Command& root, Cli& cli) {
   command.Add("--pipeline", &options->pipeline, "Stages that filter or change each event, such as $match");
   command.Add("--full-document", &options->full_document, "Events of updates carry the whole new document");
   command.Add("--pre-images", &options->pre_images, "Events carry the old document, if the collection keeps it");
+  command.Add("--each-write", &options->each_write,
+              "Show each write of a transaction, and the paths that an update has set, as MongoDB does");
+  command.Add("--look-up", &options->look_up, "Events of updates carry the document as it is now");
   command.Add("--expanded", &options->expanded, "Also show new collections, indexes, options and shard keys");
   command.Add("--since", &options->since, "Begin in the past: 10m, or 2026-01-31T12:00:00Z");
   command.Add("--resume-after", &options->resume_after, "Begin after the event with this token (_id._data)");

@@ -12,7 +12,7 @@
 #include <string>
 #include <string_view>
 
-namespace terrane::storage {
+namespace terrane {
 
 // nullopt: no patch of at most `most_bytes` was found. It finds changed, added and removed parts, but no moved ones.
 std::optional<std::string> MakePatch(std::string_view base, std::string_view result, size_t most_bytes);
@@ -20,4 +20,4 @@ std::optional<std::string> MakePatch(std::string_view base, std::string_view res
 // nullopt: the patch is damaged, or was made for another base.
 std::optional<std::string> ApplyPatch(std::string_view base, std::string_view patch);
 
-}  // namespace terrane::storage
+}  // namespace terrane

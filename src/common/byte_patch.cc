@@ -1,4 +1,4 @@
-#include "storage/byte_patch.h"
+#include "common/byte_patch.h"
 
 #include <xxhash.h>
 
@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <cstring>
 
-namespace terrane::storage {
+namespace terrane {
 namespace {
 
 static_assert(std::endian::native == std::endian::little);
@@ -136,4 +136,4 @@ std::optional<std::string> ApplyPatch(std::string_view base, std::string_view pa
   return result;
 }
 
-}  // namespace terrane::storage
+}  // namespace terrane

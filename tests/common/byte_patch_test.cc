@@ -1,11 +1,11 @@
-#include "storage/byte_patch.h"
+#include "common/byte_patch.h"
 
 #include <gtest/gtest.h>
 
 #include "common/random.h"
 #include "common/strings.h"
 
-namespace terrane::storage {
+namespace terrane {
 namespace {
 
 // Like an array of similar objects.
@@ -66,4 +66,4 @@ TEST(BytePatchTest, RefusesAnotherBaseAndACutPatch) {
 }
 
 }  // namespace
-}  // namespace terrane::storage
+}  // namespace terrane

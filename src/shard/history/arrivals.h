@@ -1,0 +1,87 @@
+// The chunks that have come from other shards, and which of their old versions this shard has inherited. Pure.
+//
+// A new owner asks when the first snapshot needs it. So a move costs nothing if no snapshot is open across it. It gets all
+// changes of the last seconds, which serve the usual transactions together. For an older snapshot it gets only the versions
+// of that time, so no more than the chunk's size.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "common/ids.h"
+#include "common/key_range.h"
+#include "terrane/v1/shard.pb.h"
+
+namespace terrane::shard {
+
+class Arrivals {
+ public:
+  static constexpr std::chrono::seconds kInheritedWhole{10};
+
+  // The former owner of a chunk.
+  struct Source {
+    std::string shard;
+    CopyId copy;
+    Position fence;
+  };
+  // A page that a snapshot waits for.
+  struct Want {
+    std::string shard;
+    terrane::v1::ReadHistoryRequest request;
+  };
+  struct Question {
+    CollectionId collection;
+    const KeyRange& range;
+    uint64_t time = 0;
+    uint64_t before = UINT64_MAX;  // later arrivals do not count
+  };
+  struct Answer {
+    uint64_t horizon = 0;  // changes up to this time may be missing
+    bool is_wanted = false;
+    bool must_wait = false;  // for what is wanted
+  };
+
+  // Times never decrease. Without a source, nothing can be inherited.
+  void Add(CollectionId collection, const KeyRange& range, uint64_t time, std::optional<Source> source);
+  // Forgets the arrivals before `time`. Returns the time of the last of them, or 0.
+  uint64_t ForgetBefore(uint64_t time);
+  // Whether a chunk of the collection has come after `time`.
+  bool AnyAfter(CollectionId collection, uint64_t time) const;
+
+  // How far back the history of the range reaches for a snapshot. This shard has its own changes after `own_horizon`.
+  Answer Ask(const Question& question, uint64_t own_horizon);
+  std::vector<Want> Wanted(uint64_t page_bytes) const;
+  // The page is stored. CHUNK_MOVING changes nothing. After another error, snapshots fail until a page has come.
+  void NoteAnswer(const Want& want, const absl::StatusOr<terrane::v1::ChunkHistory>& page);
+
+ private:
+  struct Arrival {
+    uint64_t AllAfter() const;
+    bool Serves(uint64_t snapshot) const {
+      return snapshot >= AllAfter() ? !inherited.empty() : inherited.contains(snapshot);
+    }
+
+    KeyRange range;
+    uint64_t time = 0;
+    std::optional<Source> source;
+    uint64_t horizon = 0;
+    std::set<uint64_t> inherited;  // this field and the next: times of requests
+    std::vector<uint64_t> wanted;
+    std::string resume;  // of the first wanted one
+    bool has_failed = false;
+  };
+
+  static void AskOne(Arrival* arrival, uint64_t snapshot, Answer* answer);
+
+  std::map<CollectionId, std::deque<Arrival>> arrivals_;  // the oldest first; none is empty
+  uint64_t oldest_ = UINT64_MAX;
+};
+
+}  // namespace terrane::shard

@@ -1,0 +1,134 @@
+// The recent changes, each with the document that it has replaced. Snapshots learn here what a document was at their time,
+// and whether it has changed since. If the history does not know, it says so; it never guesses.
+//
+// The newest changes are in memory, and the others on disk (disk_history.h). Those of a chunk from before its move are with
+// its former owner (arrivals.h). Nothing is kept while no snapshot is in use, and nothing survives the process.
+//
+// The applier records a change before the store shows it. A reader asks after it has taken its view of the store. So
+// each change in the view is in the history too. Replicas may have different histories, because no entry depends on one.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/status/statusor.h"
+#include "common/transaction_limits.h"
+#include "shard/history/arrivals.h"
+#include "shard/history/disk_history.h"
+#include "storage/store.h"
+
+namespace terrane::shard {
+
+// Thread-safe. Uses no clock: all times are hybrid times. Errors are SNAPSHOT_UNAVAILABLE, or CHUNK_MOVING while the
+// history of a former owner is on its way. With Reach::kMemory, they may be NeedsWorker().
+class History {
+ public:
+  static constexpr size_t kUsualBytes = size_t{64} << 20;
+
+  struct Options {
+    size_t most_bytes = kUsualBytes;  // of memory
+    // Called when Wanted() has something. Null: nothing is inherited. It must not block, like the next one.
+    std::function<void()> on_wanted;
+    // Called when Tidy should run soon. Otherwise Record has to wait for the disk. May be null.
+    std::function<void()> on_crowded;
+  };
+  // `store` must outlive this object.
+  History(storage::Store* store, Options options) : store_(*store), options_(std::move(options)) {}
+
+  // A snapshot begins at about `time`, and may be read for `length`.
+  void TurnOn(uint64_t time, std::chrono::milliseconds length);
+  // The greatest length for which TurnOn has provided at this time. 0: none.
+  std::chrono::milliseconds LengthAt(uint64_t time) const;
+  // The same for snapshots that have begun before.
+  std::chrono::milliseconds LengthOfOpen(uint64_t time) const;
+  // Whether changes of this time are to be recorded.
+  bool IsOn(uint64_t time) const;
+  // Moves changes to the disk, and frees what no snapshot needs at `time` or later. Blocks.
+  void Tidy(uint64_t time);
+  size_t bytes() const;
+
+  // ---- for the applier; times of entries never decrease ---------------------------------------------------------------
+
+  // Changes up to `time` are not recorded.
+  void Miss(uint64_t time);
+  // A change may count at an earlier time than that of its entry. Of a document's changes at one time, record the first.
+  void Record(OldVersion version, uint64_t entry_time);
+  // A move has brought the range from another shard.
+  void NoteArrival(CollectionId collection, const KeyRange& range, uint64_t time,
+                   std::optional<Arrivals::Source> source);
+  // The part of Tidy that does not block.
+  void Expire(uint64_t time);
+
+  // ---- for snapshots --------------------------------------------------------------------------------------------------
+
+  // The first change after `time`, which has the document of that time. Null: there is none.
+  absl::StatusOr<SharedVersion> FirstAfter(CollectionId collection, const DocumentPlace& place, uint64_t time,
+                                           storage::Reach reach);
+  // All documents of the collection that have changed after `time`. Call CheckKept when it has been read.
+  absl::StatusOr<std::shared_ptr<Overlay>> OverlayAt(CollectionId collection, uint64_t time, storage::Reach reach);
+  absl::Status CheckKept(uint64_t time) const;
+
+  // ---- between the owners of a chunk (history_transfer.cc); the last two block ----------------------------------------
+
+  std::vector<Arrivals::Want> Wanted() const;
+  // For the former owner.
+  absl::StatusOr<terrane::v1::ChunkHistory> Export(const terrane::v1::ReadHistoryRequest& request);
+  void Inherit(const Arrivals::Want& want, absl::StatusOr<terrane::v1::ChunkHistory> page);
+
+ private:
+  using Number = uint64_t;  // of a change; grows by one with each
+  struct Change {
+    SharedVersion version;
+    uint64_t entry_time = 0;
+    Number previous = 0;        // the change before it whose document has the same hash; less than first_: none is kept
+    uint64_t bytes_before = 0;  // recorded_bytes_ at that time
+  };
+
+  // REQUIRES: mutex_, as do the next ones.
+  Number End() const { return first_ + changes_.size(); }
+  size_t BytesFrom(Number number) const;
+  void ForgetOldest();
+  absl::StatusOr<uint64_t> HorizonOf(const Arrivals::Question& question);
+  absl::Status CheckReaches(CollectionId collection, const KeyRange& range, uint64_t time);
+  SharedVersion FirstInMemory(CollectionId collection, const DocumentPlace& place, uint64_t time) const;
+
+  // nullopt: there are more than `most`, or some are only on disk.
+  absl::StatusOr<std::optional<std::vector<SharedVersion>>> AllInMemory(CollectionId collection, uint64_t time,
+                                                                        size_t most);
+  // Writes the oldest changes to the disk, until those that it lacks have no more than so many bytes.
+  absl::Status Spill(size_t kept_bytes);
+  // REQUIRES: disk_mutex_, as does the next one.
+  absl::Status AddToDisk(std::span<const SharedVersion> versions);
+  void DropDisk();
+
+  storage::Store& store_;
+  const Options options_;
+  std::mutex disk_mutex_;  // held while the disk changes; comes before mutex_
+  mutable std::mutex mutex_;
+  uint64_t on_until_ = 0;
+  uint64_t needed_until_ = 0;  // a snapshot may be open until then; later, memory is enough
+  uint64_t long_until_ = 0;    // the same for those that last longer than a transaction
+  std::chrono::milliseconds long_length_{0};
+  uint64_t horizon_ = 0;          // this shard's own changes after this time are kept
+  uint64_t dropped_until_ = 0;    // the disk may have lost changes up to this time, also inherited ones
+  uint64_t only_disk_until_ = 0;  // memory lacks changes up to this time that the disk has
+  std::deque<Change> changes_;    // in the order of their entries
+  Number first_ = 1;              // of changes_.front()
+  Number spilled_ = 1;            // the disk has the changes before this one; at least first_
+  uint64_t recorded_bytes_ = 0;
+  absl::flat_hash_map<uint64_t, Number> newest_;  // by the hash of a document's key
+  bool is_crowded_ = false;                       // on_crowded has been called since the last Tidy
+  Arrivals arrivals_;
+  std::shared_ptr<DiskHistory> disk_;  // null: it is not needed
+};
+
+}  // namespace terrane::shard

@@ -1,0 +1,126 @@
+#include "storage/scratch_database.h"
+
+#include <rocksdb/compaction_filter.h>
+#include <rocksdb/db.h>
+#include <rocksdb/table.h>
+
+#include <array>
+#include <atomic>
+#include <cstring>
+#include <utility>
+
+#include "common/status.h"
+#include "storage/database.h"
+
+namespace terrane::storage {
+namespace {
+
+// A stored value begins with the stamp.
+constexpr size_t kStampBytes = sizeof(uint64_t);
+constexpr size_t kScratchBufferBytes = size_t{16} << 20;
+
+class OldStamps final : public rocksdb::CompactionFilter {
+ public:
+  bool Filter(int /*level*/, const rocksdb::Slice& /*key*/, const rocksdb::Slice& value, std::string* /*changed*/,
+              bool* /*is_changed*/) const override {
+    uint64_t stamp = 0;
+    std::memcpy(&stamp, value.data(), kStampBytes);
+    return stamp < first_kept.load();
+  }
+  const char* Name() const override { return "terrane.OldStamps"; }
+
+  std::atomic<uint64_t> first_kept{0};
+};
+
+class ScratchIterator final : public ScratchCursor {
+ public:
+  explicit ScratchIterator(rocksdb::DB* database) : records_(database->NewIterator({})) {}
+
+  void Seek(std::string_view key) override { records_->Seek(ToSlice(key)); }
+  void SeekBefore(std::string_view key) override {
+    const std::string bound(key);  // it may be the cursor's own key
+    records_->SeekForPrev(bound);
+    if (Valid() && this->key() == bound) records_->Prev();
+  }
+  void Next() override { records_->Next(); }
+  bool Valid() const override { return records_->Valid(); }
+  absl::Status status() const override {
+    // Not kDataLoss, after which a replica would replace its store.
+    return records_->status().ok() ? absl::OkStatus() : Internal("scratch table: ", records_->status().ToString());
+  }
+  std::string_view key() const override { return records_->key().ToStringView(); }
+  std::string_view value() const override { return records_->value().ToStringView().substr(kStampBytes); }
+
+ private:
+  const std::unique_ptr<rocksdb::Iterator> records_;
+};
+
+class ScratchDatabase final : public Scratch {
+ public:
+  explicit ScratchDatabase(std::filesystem::path directory) : directory_(std::move(directory)) {}
+  ScratchDatabase(const ScratchDatabase&) = delete;
+  ~ScratchDatabase() override {
+    database_.reset();
+    std::error_code ignored;
+    std::filesystem::remove_all(directory_, ignored);
+  }
+
+  absl::Status Open(const std::shared_ptr<rocksdb::Cache>& cache) {
+    rocksdb::BlockBasedTableOptions tables;
+    tables.block_cache = cache;
+    tables.cache_index_and_filter_blocks = true;
+    rocksdb::Options options;
+    options.create_if_missing = true;
+    options.error_if_exists = true;
+    options.avoid_flush_during_shutdown = true;
+    options.info_log_level = rocksdb::InfoLogLevel::HEADER_LEVEL;
+    options.stats_dump_period_sec = options.stats_persist_period_sec = 0;
+    options.max_file_opening_threads = 1;
+    options.write_buffer_size = kScratchBufferBytes;
+    options.compression = rocksdb::kLZ4Compression;
+    // Records live for minutes, so it matters most that they are seldom rewritten.
+    options.compaction_style = rocksdb::kCompactionStyleUniversal;
+    options.level0_file_num_compaction_trigger = 8;
+    options.compaction_filter = &old_stamps_;
+    options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(tables));
+    rocksdb::DB* opened = nullptr;
+    const rocksdb::Status status = rocksdb::DB::Open(options, directory_.string(), &opened);
+    database_.reset(opened);
+    return FromRocks(status, directory_.string());
+  }
+
+  absl::Status Put(std::span<const ScratchRecord> records) override {
+    rocksdb::WriteBatch batch;
+    for (const ScratchRecord& record : records) {
+      const rocksdb::Slice key(record.key);
+      const std::array<rocksdb::Slice, 2> value = {
+          rocksdb::Slice(reinterpret_cast<const char*>(&record.stamp), kStampBytes), record.value};
+      batch.Put({&key, 1}, {value.data(), value.size()}).PermitUncheckedError();
+    }
+    rocksdb::WriteOptions options;
+    options.disableWAL = true;
+    return FromRocks(database_->Write(options, &batch), directory_.string());
+  }
+
+  std::unique_ptr<ScratchCursor> NewCursor() const override {
+    return std::make_unique<ScratchIterator>(database_.get());
+  }
+
+  void ForgetBefore(uint64_t stamp) override { old_stamps_.first_kept = stamp; }
+
+ private:
+  const std::filesystem::path directory_;
+  OldStamps old_stamps_;
+  std::unique_ptr<rocksdb::DB> database_;
+};
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<Scratch>> OpenScratch(std::filesystem::path directory,
+                                                     const std::shared_ptr<rocksdb::Cache>& cache) {
+  auto scratch = std::make_unique<ScratchDatabase>(std::move(directory));
+  TERRANE_RETURN_IF_ERROR(scratch->Open(cache));
+  return scratch;
+}
+
+}  // namespace terrane::storage

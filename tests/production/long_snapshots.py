@@ -1,0 +1,71 @@
+"""A snapshot stays exact, whatever others write, and wherever its chunk moves."""
+import random
+import sys
+from typing import Any
+
+from site_of_test import SOURCE, Cluster, Site
+
+sys.path.append(str(SOURCE / "tests/support"))
+from snapshot_reads import Snapshot  # noqa: E402
+
+ITEMS = 3000
+
+
+def _expect_same(snapshot: Snapshot, first: list[Any], dice: random.Random) -> None:
+    price = dice.randrange(100)
+    assert snapshot.find({"_id": price}) == [first[price]]
+    assert sorted(snapshot.find({"tags": price}), key=lambda item: item["_id"]) == [item for item in first if price in item["tags"]]
+    for direction in 1, -1:
+        found = snapshot.find({"price": {"$gte": price, "$lt": price + 20}}, sort={"price": direction})
+        assert [item["price"] for item in found] == sorted(item["price"] for item in found)[::direction]
+        assert sorted(found, key=lambda item: item["_id"]) == [item for item in first if price <= item["price"] < price + 20]
+        assert snapshot.find(sort={"_id": direction}) == first[::direction]
+
+
+def outlast_writes_moves_and_failovers(site: Site) -> None:
+    cluster = Cluster(site, "--shards", "2", "--replicas", "3", secured=False)
+    cluster.run("balancer", "off")
+    cluster.restart_with("shard", "--history-bytes=256KiB")
+    items, dice = cluster.mongo().shop.items, random.Random(1)
+    items.create_index("price")
+    items.insert_many({"_id": number, "price": number % 100, "tags": [number % 7, number % 90], "text": "x" * 200} for number in range(ITEMS))
+
+    def disturb() -> None:
+        """In the end, no document has an array any more."""
+        items.update_many({}, {"$inc": {"price": 7}, "$set": {"tags": dice.randrange(100)}})
+        items.delete_many({"price": dice.randrange(100)})
+        items.insert_many({"price": dice.randrange(100)} for _ in range(50))
+
+    snapshot = Snapshot(items)
+    first = snapshot.find()
+    for step in "", "index", "move", "step-down", "move", "":
+        disturb()
+        if step == "index":
+            items.create_index("tags")
+        elif step == "move":
+            cluster.move("shop.items")
+        elif step == "step-down":
+            cluster.run("shard", "step-down", cluster.ask("chunk", "list", "shop.items")["chunks"][0]["chunk"]["shard"])
+        _expect_same(snapshot, first, dice)
+    assert list(cluster.directory.glob("s1-a/**/scratch-*")), "the old versions are on disk"
+    cluster.run("cluster", "kill", "s1-a")
+    cluster.run("cluster", "restart", "s1-a")
+    assert not list(cluster.directory.glob("s1-a/**/scratch-*"))
+
+
+def begin_on_all_shards_at_once(site: Site) -> None:
+    """Also the first one, and on a shard that is added later."""
+    cluster = Cluster(site, "--shards", "2", "--replicas", "1", secured=False)
+    cluster.run("balancer", "off")
+    client = cluster.mongo()
+    client.admin.command("shardCollection", "shop.items", key={"_id": "hashed"})
+    items = client.shop.items
+    items.insert_many({"_id": number, "n": 0} for number in range(20))
+    snapshot = Snapshot(items)
+    assert snapshot.find({"_id": 1})
+    items.update_many({}, {"$inc": {"n": 1}})
+    cluster.run("shard", "add")
+    chunk = cluster.ask("chunk", "list", "shop.items")["chunks"][0]["chunk"]
+    cluster.run("chunk", "move", "shop.items", "--chunk", chunk["range"]["min"], "--to", "s3", "--wait")
+    items.update_many({}, {"$inc": {"n": 1}})
+    assert len(snapshot.find({"n": 0})) == 20
