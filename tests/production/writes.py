@@ -1,6 +1,7 @@
 """Writes have one effect, as many copies as they ask for, and none by mistake."""
 import base64
 import concurrent.futures
+import os
 import signal
 import threading
 import time
@@ -29,9 +30,13 @@ def obeys_write_concerns(site: Site) -> None:
         with client.start_session() as session, session.start_transaction(write_concern=WriteConcern(**concern)):
             client.shop.orders.insert_one({"_id": name}, session=session)
 
+    def freeze(node: Any) -> None:
+        node.process.send_signal(signal.SIGSTOP)
+        os.waitpid(node.process.pid, os.WUNTRACED)  # its threads run on for a moment
+
     insert("all", w=3)
     insert("more than all", w=9)
-    nodes[2].process.send_signal(signal.SIGSTOP)
+    freeze(nodes[2])
     insert("two", w=2, wtimeout=5000)
     for write in (insert, commit):
         try:
@@ -39,7 +44,7 @@ def obeys_write_concerns(site: Site) -> None:
             raise AssertionError("three copies are acknowledged, and two exist")
         except WTimeoutError as error:
             assert "2 of the 3 voters" in str(error) and client.shop.orders.find_one(write.__name__)
-    nodes[1].process.send_signal(signal.SIGSTOP)
+    freeze(nodes[1])
     began = time.monotonic()
     expect_code(64, lambda: insert("no majority", w="majority", wtimeout=500))
     print(f"without a majority, the error came after {time.monotonic() - began:.1f} s")
