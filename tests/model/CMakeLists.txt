@@ -29,6 +29,13 @@ foreach(mistake EARLY_COMMIT_TIME OWN_TIME NO_OBSERVE READ_PASSES VOLATILE_LOCK 
 endforeach()
 model_test(CommitFinds_NO_ASK commit endless M_NO_ASK)
 
+model_test(PiecesAreSafe pieces safe)
+model_test(PiecesEnd pieces ends)
+foreach(mistake TRUSTS_LOCKS DECIDES_EARLY ONE_RESOLVE READS_BETWEEN FENCES_BETWEEN NO_HOLDERS)
+  model_test(PiecesFind_${mistake} pieces unsafe M_${mistake})
+endforeach()
+model_test(PiecesFind_NO_LEASE pieces endless M_NO_LEASE)
+
 model_test(FoldIsSafe fold safe)
 foreach(mistake EARLY LONE_ABORT LONE_DROP)
   model_test(FoldFinds_${mistake} fold unsafe M_${mistake})
