@@ -13,6 +13,7 @@ import tempfile
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
+import events
 import known
 import recordings
 import searches
@@ -33,7 +34,7 @@ RECORDED_COMMANDS = 2500
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--terrane", required=True, type=Path, metavar="PROGRAM", help="the terrane program; ./dev compare gives it")
-    parser.add_argument("--commands", type=int, metavar="N", help="how many to generate (default 5000; 20000 with --work, --writes)")
+    parser.add_argument("--commands", type=int, metavar="N", help="how many to generate (default 5000; 20000 with --work, --writes, --events)")
     parser.add_argument("--seed", type=int, default=1, help="the same seed gives the same commands (default 1)")
     parser.add_argument("--layouts", nargs="+", choices=LAYOUTS, default=USUAL_LAYOUTS, help="shard keys to use in turn (default all)")
     parser.add_argument("--replay", type=Path, metavar="FILE", help="run the cases of this file instead, one on each line")
@@ -46,13 +47,15 @@ def parse_arguments() -> argparse.Namespace:
                         "how many keys and documents they read; --save gets those that read too much")
     ending.add_argument("--searches", action="store_true", help="send so many text searches and so many geo searches instead")
     ending.add_argument("--writes", action="store_true", help="send the same writes alone, in bulks and in transactions instead")
+    ending.add_argument("--events", action="store_true", help="compare the change events of writes instead")
     arguments = parser.parse_args()
-    if (arguments.searches or arguments.writes) and (arguments.replay or arguments.save or arguments.layouts is not USUAL_LAYOUTS):
-        parser.error("--searches and --writes take only --commands and --seed")
+    has_own_cases = arguments.searches or arguments.writes or arguments.events
+    if has_own_cases and (arguments.replay or arguments.save or arguments.layouts is not USUAL_LAYOUTS):
+        parser.error("--searches, --writes and --events take only --commands and --seed")
     if arguments.work and (arguments.replay or arguments.layouts is not USUAL_LAYOUTS):
         parser.error("--work takes neither --replay nor --layouts")
     if arguments.commands is None:
-        arguments.commands = 20000 if arguments.work or arguments.writes else 5000
+        arguments.commands = 20000 if arguments.work or arguments.writes or arguments.events else 5000
     if arguments.commands < 1:
         parser.error(f"--commands is {arguments.commands}, but must be at least 1")
     if not arguments.terrane.is_file() or not os.access(arguments.terrane, os.X_OK):
@@ -132,6 +135,8 @@ def main() -> int:
             return searches.run(arguments.terrane, arguments.seed, arguments.commands)
         if arguments.writes:
             return write_forms.run(arguments.terrane, arguments.seed, arguments.commands)
+        if arguments.events:
+            return events.run(arguments.terrane, arguments.seed, arguments.commands)
         if arguments.work:
             return work.run(arguments.terrane, arguments.seed, arguments.commands, arguments.save)
         cases = enumerate(cases_in(arguments.replay)) if arguments.replay else generated_cases(arguments)
