@@ -44,7 +44,7 @@ class Cluster:
             self.uri, self.namespaces = started["mongo_uri"], started.get("namespaces", "")
             if {"power", *NEED_PRELOAD} & {*self.faults}:
                 self.equip_replicas()
-            if "clock" in self.faults:
+            if self.proxies > 1:
                 self.restart_shards_with([f"--test-clock-jump={CLOCK_FILE}"])
         except BaseException:
             self.__exit__()

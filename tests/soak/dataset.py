@@ -10,7 +10,8 @@ SHARDS = ["s1", "s2", "s3"]
 ACCOUNTS, BALANCE, GROUP, GROUPS, ITEMS, STILL, SPREAD = 30, 100, 40, 4, 150, 3000, 50
 STUCK_SECONDS = 90
 KEYS: list[Doc] = [{"a": 1}, {"a": "hashed"}, {"_id": 1}, {"_id": "hashed"}, {"b": 1, "a": 1}]
-SHARDED = ["accounts", "ledger", "counters", "items", "still", "seats", "expiring", "products", "members"]
+SHARDED = ["accounts", "ledger", "counters", "items", "still", "seats", "expiring", "products", "members", "lists", "rows", "invoices",
+           "outbox"]
 UNSHARDED = ["names", "sums", "report", "log"]
 CASELESS = {"locale": "en", "strength": 2}
 MEMBER_SCHEMA = {"required": ["team", "tickets"], "properties": {"rank": {"bsonType": "int", "minimum": 0}}}
@@ -19,7 +20,7 @@ OPTIONS = {"members": ["--validator", {"$jsonSchema": MEMBER_SCHEMA}, "--collati
 INDEXES: list[tuple[str, Doc]] = [
     ("items", {"x": 1}), ("items", {"tags": 1}), ("items", {"x": -1, "tags": 1}), ("still", {"rank": 1}),
     ("still", {"tags": 1}), ("accounts", {"balance": 1}), ("counters", {"group": 1, "n": 1}),
-    ("products", {"tags": 1}), ("products", {"price": -1, "tags": 1}),
+    ("products", {"tags": 1}), ("products", {"price": -1, "tags": 1}), ("lists", {"length": 1}),
 ]
 
 

@@ -59,6 +59,11 @@ class Faults:
         else:
             self.sicken(kind, process, processes, random)
 
+    def set_clocks_apart(self, random: Random) -> None:
+        for process in self.cluster.processes():
+            if process["role"] in ROLES["clock"]:
+                self.jump(process["name"], random.randint(-100, 100))
+
     def jump(self, name: str, milliseconds: int) -> None:
         self.run.note(f"the clock of {name} jumps to {milliseconds} ms")
         with (self.cluster.directory / name / CLOCK_FILE).open("r+b") as file, mmap.mmap(file.fileno(), 8) as shared:

@@ -10,7 +10,7 @@ from cluster import findings_in
 from dataset import Doc, GROUP, GROUPS, INDEXES, KEYS, SHARDED, SHARDS, STILL, STUCK_SECONDS, UNSHARDED, key_of
 from run import Run
 
-FAVORITES = ["accounts", "counters", "items", "still", "products", "products", "members", "members"]
+FAVORITES = ["accounts", "counters", "items", "still", "products", "products", "members", "members", "lists", "lists", "invoices"]
 
 
 class Operator:
@@ -78,6 +78,7 @@ class Operator:
         elif kind == "reshard" and name in SHARDED:
             new = random.choice([k for k in (KEYS[:2] if name == "seats" else KEYS) if not entry or k != entry["key"]])
             self.run.reshardings[name] += 1
+            self.run.resharded_until[name] = time.monotonic() + STUCK_SECONDS
             missing = ["--allow-missing-key"] if name == "members" else []
             if not self.do(kind, "collection", "reshard", full, "--shard-key", new, "--chunks", 3, "--background", *missing):
                 self.run.reshardings[name] -= 1

@@ -26,7 +26,7 @@ DOCUMENTED = [
 ]
 CHECKS = ["bank", "ledger", "counter", "many", "unique", "index", "cursor", "ttl", "output", "stream", "backup",
           "crash", "error", "stuck", "keyless", "missing key", "validator", "special index", "view", "pre-image", "capped",
-          "status"]
+          "status", "lists", "real time", "rows", "lock", "outbox", "snapshot"]
 
 
 def difference(seen: Iterable[Any], right: Iterable[Any]) -> str:
@@ -47,7 +47,8 @@ class Run:
 
     def __init__(self, cluster: Cluster, options: argparse.Namespace) -> None:
         self.cluster, self.options = cluster, options
-        self.db, self.db_without_retries = cluster.connect(), cluster.connect(retryWrites=False)
+        self.clients: list[Any] = []
+        self.db, self.db_without_retries = self.connect(), self.connect(retryWrites=False)
         self.began = time.monotonic()
         self.stop = threading.Event()
         self.lock = threading.Lock()
@@ -57,10 +58,20 @@ class Run:
         self.unplanted = set(CHECKS if options.plant else [])
         self.disturbed_until = 0.0
         self.reshardings: Counter[str] = Counter()
+        self.resharded_until: dict[str, float] = {}
         self.drains_until = 0.0
         self.pause = 0.1
         self.pids = [process["pid"] for process in cluster.processes()]
         self.ticks: dict[tuple[int, str], int] = {}
+
+    def connect(self, **options: Any) -> Any:
+        """The database, through a new client."""
+        db = self.cluster.connect(**options)
+        self.clients.append(db.client)
+        return db
+
+    def may_be_resharded(self, name: str, since: float) -> bool:
+        return since < self.resharded_until.get(name, 0)
 
     def note(self, text: str) -> None:
         with self.lock, (self.cluster.directory.parent / "journal").open("a") as journal:

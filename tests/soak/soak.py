@@ -26,8 +26,10 @@ from cluster import NEED_NETWORK, Cluster
 from dataset import (ACCOUNTS, BALANCE, Doc, Dump, GROUP, GROUPS, INDEXES, KEYS, OPTIONS, SHARDED, STILL, STUCK_SECONDS,
                      UNSHARDED, key_of, still_document)
 from faults import FAULTS, NEED_PEERS, Faults
+from lists import Lists, Rows
 from members import Members, PreImages
 from operations import Operator
+from payments import Invoices, Outbox, report
 from products import Products
 from run import CHECKS, Run
 from stream import Stream
@@ -96,7 +98,12 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
         counters = [Counters(run, group, run.db_without_retries if group == 1 else run.db) for group in range(GROUPS)]
         renewed: set[int] = set()
         products, members, log = Products(run), Members(run), CappedLog(run)
+        lists, rows, invoices, outbox = Lists(run), Rows(run), Invoices(run), Outbox(run)
+        faults = Faults(run, operator)
+        faults.set_clocks_apart(Random(options.seed))
         fill(run, products, log)
+        lists.fill()
+        invoices.fill()
         pre_images = PreImages(run, members)
         members.fill(Random(options.seed))
         declared = options_of(run.db)
@@ -109,11 +116,14 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
             (counters[2].step_by_key, 0.1), (counters[3].step_by_key, 0.1),
             (items.step, 1), (products.step, 2), (partial(read_slowly, run), 1), (partial(read_slowly, run), 1),
             (partial(write_output, run), 15), (partial(write_expiring, run, renewed), 1),
-            (lambda _: stream.read(), 1), (operator.step, 1), (operator.step, 1), (operator.drain, 1), (Faults(run, operator).step, 1),
-            (members.step, 2), (lambda _: pre_images.read(), 10), (log.step, 1)]
+            (lambda _: stream.read(), 1), (operator.step, 1), (operator.step, 1), (operator.drain, 1), (faults.step, 1),
+            (members.step, 2), (lambda _: pre_images.read(), 10), (log.step, 1), (rows.insert, 4), (rows.upsert, 1), (rows.upsert, 1),
+            (outbox.step, 2), (partial(report, run), 1)]
         threads = [run.repeat(f"thread {n}", bound(step), slowness)
                    for n, (step, slowness) in enumerate(steps)]
         threads += [run.repeat(f"racer {n}", unique.racer, 0.2) for n in range(3)]
+        threads += [run.repeat(f"appender {n}", lists.client, 0.3) for n in range(3)]
+        threads += [run.repeat(f"charger {n}", invoices.worker, 1) for n in range(2)]
         try:
             cores = run.pace()
         finally:  # a thread could start a server again after the cluster has stopped
@@ -130,6 +140,9 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
         stream.read_to_end()
         data, indexes = dump(run, run.db), indexes_of(run.db)
         bank.finish(data)
+        lists.check(data["lists"].values())
+        rows.check(data["rows"].values())
+        outbox.check(stream.events)
         for group in counters:
             group.check([d for d in data["counters"].values() if d["group"] == group.group], "at the end")
         items.check(data["items"].values(), items.model.values(), "at the end")
@@ -146,8 +159,8 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
         cluster.ask("backup", "create", operator.archive)
         bases = cluster.ask("backup", "list", operator.archive)["bases"]
         operator.check_alive()
-        run.db.client.close()
-        run.db_without_retries.client.close()
+        for client in run.clients:
+            client.close()
 
     # The last moment must equal the cluster. One from the busy time must equal the stream up to there.
     spans = [(base["from_ms"], min(base["until_ms"], busy_until_ms)) for base in bases if base["finished"]]

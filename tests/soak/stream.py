@@ -18,7 +18,7 @@ class Stream:
             self.token = stream.resume_token
 
     def read(self) -> None:
-        with self.run.request("watch"), self.run.db.watch(resume_after=self.token, full_document="updateLookup",
+        with self.run.request("watch"), self.run.db.watch(resume_after=self.token, full_document="required",
                                                           max_await_time_ms=100) as stream:
             until = time.monotonic() + 3
             while time.monotonic() < until:
@@ -37,6 +37,9 @@ class Stream:
                 break
         times = [event["clusterTime"] for event in self.events]
         self.run.expect(times == sorted(times), "stream", "time runs backwards")
+        plain = [(event["ns"]["coll"], event["documentKey"]["_id"], event["clusterTime"].time, event["clusterTime"].inc)
+                 for event in self.events if event["operationType"] == "update" and "lsid" not in event]
+        self.run.expect(len(set(plain)) == len(plain), "stream", "two plain writes of a document have the same time")
 
     def rebuild(self, until: datetime | None = None) -> Dump:
         data: Dump = defaultdict(dict)
