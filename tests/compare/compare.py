@@ -34,7 +34,8 @@ RECORDED_COMMANDS = 2500
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--terrane", required=True, type=Path, metavar="PROGRAM", help="the terrane program; ./dev compare gives it")
-    parser.add_argument("--commands", type=int, metavar="N", help="how many to generate (default 5000; 20000 with --work, --writes, --events)")
+    parser.add_argument("--commands", type=int, metavar="N",
+                        help="how many to generate (default 5000; 20000 with --work, --writes, --events)")
     parser.add_argument("--seed", type=int, default=1, help="the same seed gives the same commands (default 1)")
     parser.add_argument("--layouts", nargs="+", choices=LAYOUTS, default=USUAL_LAYOUTS, help="shard keys to use in turn (default all)")
     parser.add_argument("--replay", type=Path, metavar="FILE", help="run the cases of this file instead, one on each line")

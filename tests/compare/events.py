@@ -154,7 +154,8 @@ def compare(commands: list[Document], in_transaction: bool, theirs: Watched, our
 def run(program: Path, seed: int, count: int) -> int:
     kinds: Counter[str] = Counter()
     with terrane_uri(program) as our_uri, mongodb_uri(replicas=1) as their_uri, contextlib.ExitStack() as stack:
-        here, there = (stack.enter_context(contextlib.closing(Connection(*server))) for server in (("Terrane", our_uri), ("MongoDB", their_uri)))
+        servers = ("Terrane", our_uri), ("MongoDB", their_uri)
+        here, there = (stack.enter_context(contextlib.closing(Connection(*server))) for server in servers)
         theirs, unsharded, sharded = Watched(there, "events"), Watched(here, "unsharded"), Watched(here, "sharded")
         here.require("admin", {"shardCollection": f"sharded.{COLLECTION}", "key": {"_id": "hashed"}})
         sharded.events()

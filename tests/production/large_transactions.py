@@ -2,6 +2,7 @@
 import random
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from operator import itemgetter
 from typing import Any
 
 from pymongo import UpdateOne
@@ -69,7 +70,8 @@ def see_their_changes_through_moves_and_failovers(site: Site) -> None:
     model = {number: number % 50 for number in range(2000)}
     items.insert_many({"_id": number, "sku": sku} for number, sku in model.items())
     disturbances: list[Callable[[], Any]] = [
-        lambda: None, lambda: cluster.move("shop.items"), lambda: cluster.run("shard", "step-down", "s1"), lambda: cluster.move("shop.items")]
+        lambda: None, lambda: cluster.move("shop.items"), lambda: cluster.run("shard", "step-down", "s1"),
+        lambda: cluster.move("shop.items")]
     with shop.client.start_session() as session, session.start_transaction():
         for disturb in disturbances:
             disturb()
@@ -86,7 +88,7 @@ def see_their_changes_through_moves_and_failovers(site: Site) -> None:
             assert sorted((item["_id"], item["sku"]) for item in [*seen, *cursor]) == before, "a cursor sees no later change"
             found = [(item["sku"], item["_id"]) for item in items.find({"sku": {"$gt": 10}}, session=session).sort("sku", -1)]
             assert sorted(found) == sorted((sku, number) for number, sku in model.items() if sku > 10)
-            assert found == sorted(found, key=lambda item: -item[0])
+            assert found == sorted(found, key=itemgetter(0), reverse=True)
     assert {item["_id"]: item["sku"] for item in items.find()} == model
 
 

@@ -1,6 +1,7 @@
 """A snapshot stays exact, whatever others write, and wherever its chunk moves."""
 import random
 import sys
+from operator import itemgetter
 from typing import Any
 
 from site_of_test import SOURCE, Cluster, Site
@@ -14,11 +15,11 @@ ITEMS = 3000
 def _expect_same(snapshot: Snapshot, first: list[Any], dice: random.Random) -> None:
     price = dice.randrange(100)
     assert snapshot.find({"_id": price}) == [first[price]]
-    assert sorted(snapshot.find({"tags": price}), key=lambda item: item["_id"]) == [item for item in first if price in item["tags"]]
+    assert sorted(snapshot.find({"tags": price}), key=itemgetter("_id")) == [item for item in first if price in item["tags"]]
     for direction in 1, -1:
         found = snapshot.find({"price": {"$gte": price, "$lt": price + 20}}, sort={"price": direction})
         assert [item["price"] for item in found] == sorted(item["price"] for item in found)[::direction]
-        assert sorted(found, key=lambda item: item["_id"]) == [item for item in first if price <= item["price"] < price + 20]
+        assert sorted(found, key=itemgetter("_id")) == [item for item in first if price <= item["price"] < price + 20]
         assert snapshot.find(sort={"_id": direction}) == first[::direction]
 
 
@@ -28,7 +29,8 @@ def outlast_writes_moves_and_failovers(site: Site) -> None:
     cluster.restart_with("shard", "--history-bytes=256KiB")
     items, dice = cluster.mongo().shop.items, random.Random(1)
     items.create_index("price")
-    items.insert_many({"_id": number, "price": number % 100, "tags": [number % 7, number % 90], "text": "x" * 200} for number in range(ITEMS))
+    items.insert_many({"_id": number, "price": number % 100, "tags": [number % 7, number % 90], "text": "x" * 200}
+                      for number in range(ITEMS))
 
     def disturb() -> None:
         """In the end, no document has an array any more."""

@@ -81,7 +81,8 @@ class Lists:
             self.history.append(operation)
             if random.random() < 0.4:
                 query = {"_id": {"$in": list(numbers)}, "length": {"$gte": 0}}
-                operation.reads = [(one["_id"], one["values"]) for one in db.lists.find(query, session=session, batch_size=4).sort("length")]
+                found = db.lists.find(query, session=session, batch_size=4).sort("length")
+                operation.reads = [(one["_id"], one["values"]) for one in found]
                 self.run.expect_same([number for number, _ in operation.reads], numbers, "cursor", "the lists of a snapshot")
                 return
             for number in random.sample(numbers, 2):

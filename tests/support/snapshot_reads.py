@@ -10,7 +10,8 @@ class Snapshot:
     def find(self, query: dict[str, Any] | None = None, **options: Any) -> list[Any]:
         database, name = self._collection.database, self._collection.name
         with database.client.start_session(causal_consistency=False) as session:
-            cursor = database.command({"find": name, "filter": query or {}, "readConcern": self._concern, **options}, session=session)["cursor"]
+            find = {"find": name, "filter": query or {}, "readConcern": self._concern, **options}
+            cursor = database.command(find, session=session)["cursor"]
             self._concern["atClusterTime"] = cursor["atClusterTime"]
             documents = list(cursor["firstBatch"])
             while cursor["id"]:
