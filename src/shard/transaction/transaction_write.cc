@@ -34,8 +34,10 @@ absl::Status TransactionWrite::AdmitChanges() {
   }
   TERRANE_RETURN_IF_ERROR(Admit(bytes));
   core_.counts->writes.fetch_add(1, std::memory_order_relaxed);
-  if (std::ranges::any_of(changes_.parts, TellsWrites))
-    TERRANE_RETURN_IF_ERROR(core_.proposer->CheckKnows(kVersion02Level, "the writes of a transaction"));
+  // The proxy has heard of the level before this shard, and tries again after a pause.
+  if (std::ranges::any_of(changes_.parts, TellsWrites) && !core_.proposer->Knows(kVersion02Level))
+    return rpc::WithReason(Unavailable("the shard has not taken over the feature level yet"),
+                           v1::ErrorDetail::CHUNK_MOVING);
   if (!changes_.of_several_shards) return core_.proposer->CheckKnows(kTransactionsLevel, "transactions");
   if (absl::Status old = core_.proposer->CheckKnows(kPrepareLevel, "changes on several shards"); !old.ok())
     return absl::IsUnavailable(old) ? old : rpc::WithReason(old, v1::ErrorDetail::NOT_IN_TRANSACTION);
