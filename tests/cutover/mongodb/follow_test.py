@@ -268,6 +268,9 @@ class Follow(MongodbCase):
         self.open_terrane()
         self.ours.orders.update_one({"_id": 7}, {"$set": {"total": -1}})
         self.ours.orders.drop_index("code_1")
+        # On a busy machine, the log so far has the reads of the copy as slow queries.
+        server_log = self.rig.servers.members["rs"][0].log
+        earlier = server_log.read_bytes().rfind(b"\n") + 1
         self.theirs.command("profile", 2, slowms=-1)
         self.addCleanup(self.theirs.command, "profile", 0, slowms=100)
         orders = self.rig.source.shop.orders
@@ -285,7 +288,7 @@ class Follow(MongodbCase):
         self.theirs.written.drop()
 
         log = self.rig.folder / "mongod.log.gz"
-        log.write_bytes(gzip.compress(self.rig.servers.members["rs"][0].log.read_bytes()))
+        log.write_bytes(gzip.compress(server_log.read_bytes()[earlier:]))
         for words in (target, (*target, "--log", str(log))):
             done = self.rig.run("cutover", "shadow", str(self.rig.file), "--json", *words, code=1)
             shapes = [json.loads(line) for line in done.stdout.splitlines()]
