@@ -80,7 +80,8 @@ class Watched:
         for event in events:
             event["clusterTime"] = len(times)
             if "lsid" in event:
-                event["lsid"]["id"] = event["lsid"]["id"]["$binary"]["base64"] == self.session["id"]["$binary"]["base64"]
+                is_own = event["lsid"]["id"]["$binary"]["base64"] == self.session["id"]["$binary"]["base64"]
+                event["lsid"] = {**event["lsid"], "id": is_own}
                 event["txnNumber"] = event["txnNumber"] == long(self.transactions)
             for name in "_id", "wallTime", "collectionUUID", "ns":
                 event[name] = next(iter(event[name]))
