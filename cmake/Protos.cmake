@@ -3,7 +3,9 @@
 # gRPC stubs of files that have a service.
 function(terrane_protos directory)
   find_program(GRPC_CPP_PLUGIN grpc_cpp_plugin REQUIRED)
-  file(MAKE_DIRECTORY ${directory})
+  # A file that stays the same keeps its time, so a change rebuilds only what includes it.
+  set(fresh ${directory}/fresh)
+  file(MAKE_DIRECTORY ${fresh} ${directory}/terrane/v1)
   set(messages)
   set(services)
   foreach(proto ${ARGN})
@@ -16,11 +18,13 @@ function(terrane_protos directory)
     if(has_service)
       list(APPEND outputs ${output}.grpc.pb.cc ${output}.grpc.pb.h)
       list(APPEND services ${output}.grpc.pb.cc)
-      set(grpc_args --plugin=protoc-gen-grpc=${GRPC_CPP_PLUGIN} --grpc_out=${directory})
+      set(grpc_args --plugin=protoc-gen-grpc=${GRPC_CPP_PLUGIN} --grpc_out=${fresh})
     endif()
+    string(REPLACE ${directory} ${fresh} fresh_outputs "${outputs}")
     add_custom_command(
       OUTPUT ${outputs}
-      COMMAND protobuf::protoc -I ${TERRANE_PROTO_ROOT} --cpp_out=${directory} ${grpc_args} ${proto}
+      COMMAND protobuf::protoc -I ${TERRANE_PROTO_ROOT} --cpp_out=${fresh} ${grpc_args} ${proto}
+      COMMAND ${CMAKE_COMMAND} -E copy_if_different ${fresh_outputs} ${directory}/terrane/v1
       DEPENDS ${ARGN}
       COMMENT "protoc ${stem}.proto")
   endforeach()

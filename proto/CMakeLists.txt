@@ -16,6 +16,9 @@ terrane_whole(proto_services)
 foreach(target proto proto_services)
   set_target_properties(${target} PROPERTIES OUTPUT_NAME terrane_${target})
   target_compile_options(${target} PRIVATE -w -g0 $<$<CONFIG:Release>:-O1>)
+  if(TERRANE_SANITIZE MATCHES undefined)  # protoc's code would take half of the build
+    target_compile_options(${target} PRIVATE -fno-sanitize=undefined)
+  endif()
 endforeach()
 # The messages of each request.
 foreach(stem common documents shard shard_log transactions)
