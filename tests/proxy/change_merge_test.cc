@@ -50,7 +50,7 @@ v1::ShardChangesResponse PageOfShard(const std::vector<ChangePosition>& log, v1:
                                      Random* random) {
   request.set_most_bytes(random->Between(1, 80));
   const bool is_older_version = random->OneIn(4);
-  if (is_older_version) request.clear_from_source();
+  if (is_older_version) request.clear_first_delete();
   shard::FirstChanges first(request);
   for (const ChangePosition& change : log) {
     const shard::FirstChanges::Place place(change.time, "", change.number);

@@ -6,7 +6,6 @@
 #include <optional>
 #include <set>
 
-#include "absl/strings/numbers.h"
 #include "common/change_scope.h"
 #include "common/hybrid_clock.h"
 #include "common/status.h"
@@ -155,9 +154,8 @@ class ChangeMerge {
     end_ = std::min(end_, round_.each_write
                               ? ChangePosition{page.next_time(), kEachWrite + page.next_source(), page.next_number()}
                               : PositionOf(page.next_time(), shard, page.next_number(), /*goes_first=*/false));
-    uint32_t next_delete = 0;
-    if (!round_.each_write && absl::SimpleAtoi(page.next_source(), &next_delete))
-      end_ = std::min(end_, PositionOf(page.next_time(), shard, next_delete, /*goes_first=*/true));
+    if (page.has_next_delete())
+      end_ = std::min(end_, PositionOf(page.next_time(), shard, page.next_delete(), /*goes_first=*/true));
     page_.set_more(true);
   }
 
@@ -343,7 +341,7 @@ v1::ShardChangesRequest RequestForShard(const ChangeRound& round, const std::str
     const std::string reached = round.from.shard.substr(round.from.shard.starts_with(kTurnOfTheRest) ? 1 : 0);
     if (shard < reached) request.set_from(round.from.time + 1);
     if (shard == reached) request.set_skip(round.from.number);
-    request.set_from_source(StrCat(request.from() == round.from.time ? FirstDeleteOf(shard, round.from) : 0));
+    request.set_first_delete(request.from() == round.from.time ? FirstDeleteOf(shard, round.from) : 0);
   } else if (!round.from.shard.empty()) {
     request.set_from_source(round.from.shard.substr(1));
     request.set_skip(round.from.number);

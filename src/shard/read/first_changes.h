@@ -10,7 +10,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/numbers.h"
 #include "terrane/v1/changes.pb.h"
 
 namespace terrane::shard {
@@ -23,9 +22,7 @@ class FirstChanges {
       : from_(request.from(), request.from_source(), request.skip()),
         until_(request.until()),
         most_bytes_(request.most_bytes()) {
-    if (request.each_write()) return;
-    std::get<1>(from_).clear();
-    if (uint32_t number = 0; absl::SimpleAtoi(request.from_source(), &number)) first_delete_ = number;
+    if (request.has_first_delete()) first_delete_ = request.first_delete();
   }
 
   bool IsBeforePage(const Place& place) const { return place < from_; }
@@ -69,7 +66,8 @@ class FirstChanges {
       if (change.time() == end_time()) *page->add_changes() = std::move(change);
     }
     page->set_next_time(end_time());
-    page->set_next_source(next_delete_ ? std::to_string(*next_delete_) : std::get<1>(*end_));
+    page->set_next_source(std::get<1>(*end_));
+    if (next_delete_) page->set_next_delete(*next_delete_);
     page->set_next_number(std::get<2>(*end_));
   }
 
