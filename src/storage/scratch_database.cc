@@ -18,6 +18,7 @@ namespace {
 // A stored value begins with the stamp.
 constexpr size_t kStampBytes = sizeof(uint64_t);
 constexpr size_t kScratchBufferBytes = size_t{16} << 20;
+constexpr size_t kLeastBytesKeptApart = 1024;
 
 class OldStamps final : public rocksdb::CompactionFilter {
  public:
@@ -81,6 +82,10 @@ class ScratchDatabase final : public Scratch {
     // Records live for minutes, so it matters most that they are seldom rewritten.
     options.compaction_style = rocksdb::kCompactionStyleUniversal;
     options.level0_file_num_compaction_trigger = 8;
+    // A seek reads a block of each file. With large values apart from their keys, it reads only the value that it finds.
+    options.enable_blob_files = true;
+    options.min_blob_size = kLeastBytesKeptApart;
+    options.blob_compression_type = rocksdb::kLZ4Compression;
     options.compaction_filter = &old_stamps_;
     options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(tables));
     rocksdb::DB* opened = nullptr;

@@ -73,6 +73,33 @@ TEST_F(ProxyServerTest, AGroupOfUnknownOutcomeMakesTheClientSendTheInsertAgain) 
   EXPECT_EQ(status.code(), absl::StatusCode::kDeadlineExceeded) << status;
 }
 
+TEST_F(ProxyServerTest, AReadWaitsForOldVersionsBeyondTheDefaultDeadline) {
+  ProxyServerOptions options;
+  options.default_deadline = 300ms;
+  StartProxy(options);
+  ASSERT_TRUE(Insert({"a"}).ok());
+  {
+    std::lock_guard lock(world_.mutex);
+    a_.refuse.assign(10'000, rpc::WithReason(absl::UnavailableError("not yet"), ErrorDetail::CHUNK_MOVING));
+    a_.requests = 0;
+  }
+  auto read = std::async(std::launch::async, [this] {
+    grpc::ClientContext without_deadline;
+    v1::FindOneResponse response;
+    return rpc::FromGrpc(stub_->FindOne(&without_deadline, FindOneRequest(Id("a")), &response));
+  });
+  EXPECT_TRUE(::terrane::testing::Await([this] {
+    std::lock_guard lock(world_.mutex);
+    return a_.requests > 0;
+  }));
+  EXPECT_FALSE(Update(Id("a"), Inc(), false, 2 * options.default_deadline).ok());
+  {
+    std::lock_guard lock(world_.mutex);
+    a_.refuse.clear();
+  }
+  EXPECT_EQ(read.get(), absl::OkStatus());
+}
+
 TEST_F(ProxyServerTest, LimitSkipAndResumeTokens) {
   ASSERT_TRUE(Insert({"a", "b", "c", "n", "o", "p"}).ok());
   v1::FindRequest request = FindRequest();

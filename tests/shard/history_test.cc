@@ -50,9 +50,9 @@ TEST(HistoryTest, GivesEachOldVersionWithinItsMemory) {
   constexpr size_t kMostBytes = 20'000;
   Random random(1);
   Owner owner(kMostBytes);
-  owner.history.TurnOn(1, minutes(5));
   std::vector<std::map<std::string, std::string>> states(1);  // by time
   for (uint64_t now = 1; now < 2000; ++now) {
+    if (now == 20) owner.history.TurnOn(now, minutes(5));
     auto state = states.back();
     const std::string changed = StrCat(10 + random.Below(40));
     owner.Record(changed, now, state[changed]);
@@ -60,6 +60,7 @@ TEST(HistoryTest, GivesEachOldVersionWithinItsMemory) {
     states.push_back(state);
     ASSERT_LE(owner.history.bytes(), kMostBytes);
 
+    if (now < 20) continue;
     const uint64_t time = now - random.Below(std::min<uint64_t>(now, 100));
     const std::string id = StrCat(10 + random.Below(40));
     const std::string old = owner.At(id, time);
@@ -77,18 +78,28 @@ TEST(HistoryTest, GivesEachOldVersionWithinItsMemory) {
   EXPECT_EQ(ErrorKindOf(owner.FirstAfter("10", 5, Reach::kMemory).status()), ErrorKind::kNeedsWorker);
 }
 
-TEST(HistoryTest, KeepsNothingWhileNoSnapshotIsInUse) {
-  Owner owner;
-  EXPECT_FALSE(owner.history.IsOn(5));
-  owner.history.Miss(5);
-  owner.history.TurnOn(9, kTransactionLifetime);
+TEST(HistoryTest, KeepsWhatFitsIntoMemoryWhileNoSnapshotIsInUse) {
+  Owner owner(6000);
+  for (uint64_t time = 1; time <= 30; ++time) owner.Record(time % 2 == 0 ? "a" : "b", time, StrCat("before ", time));
   EXPECT_EQ(owner.At("a", 4), "refused");
-  EXPECT_EQ(owner.At("a", 5), "unchanged");
-  owner.Record("a", 10, "old");
-  const uint64_t later = HybridSpan(minutes(11));
-  EXPECT_FALSE(owner.history.IsOn(later));
-  owner.history.Expire(later);
+  owner.history.TurnOn(30, minutes(5));
+  owner.Record("a", 31, "before 31");
+  EXPECT_EQ(owner.At("a", 24), "before 26");
+  EXPECT_EQ(owner.At("b", 24), "before 25");
+  EXPECT_EQ(owner.At("b", 29), "unchanged");
+  EXPECT_EQ(owner.At("a", 30), "before 31");
+  owner.history.Expire(HybridSpan(minutes(11)));
   EXPECT_EQ(owner.history.bytes(), 0);
+}
+
+TEST(HistoryTest, WritesNothingToTheDiskThatIsOlderThanAllTransactions) {
+  Owner owner(3000);
+  for (uint64_t time = 1; time <= 30; ++time) owner.Record("a", time, "old");
+  owner.history.Expire(30);
+  owner.history.TurnOn(30, kTransactionLifetime);
+  for (uint64_t time = 31; time <= 40; ++time) owner.Record("a", time, StrCat("before ", time));
+  EXPECT_EQ(owner.FirstAfter("a", 30, Reach::kMemory).value()->document, "before 31");
+  EXPECT_EQ(owner.At("a", 29), "refused");
 }
 
 TEST(HistoryTest, KeepsVersionsAsLongAsTheLongestSnapshotLasts) {
@@ -102,6 +113,24 @@ TEST(HistoryTest, KeepsVersionsAsLongAsTheLongestSnapshotLasts) {
     EXPECT_EQ(owner.At("a", 5), "refused");
     EXPECT_EQ(owner.At("a", 10), "unchanged");
   }
+}
+
+TEST(HistoryTest, FindsOldVersionsOnBothSidesOfAMoveThatNoSnapshotWasOpenFor) {
+  Owner first, second;
+  const uint64_t later = HybridSpan(minutes(2));
+  first.Record("a", 10, "at the first");
+  second.history.Miss(15);
+  second.GetChunkFrom("0", later - 10);
+  second.Record("b", later - 5, "at the second");
+  first.history.Tidy(later);
+  second.history.TurnOn(later, minutes(5));
+  EXPECT_EQ(second.At("b", 5), "later");
+  const Arrivals::Want want = second.history.Wanted().at(0);
+  second.history.Inherit(want, first.history.Export(want.request));
+  EXPECT_EQ(second.At("a", 5), "at the first");
+  EXPECT_EQ(second.At("b", 5), "at the second");
+  first.history.Tidy(later + 1);
+  EXPECT_EQ(first.At("a", 5), "at the first");
 }
 
 class InheritanceTest : public ::testing::Test {

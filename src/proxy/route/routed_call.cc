@@ -249,9 +249,12 @@ void RoutedCall::Answered(absl::Status status) {
   if (no_leader && watch_ != nullptr && watch_->GivesUp(environment_->clock->Now() - began_))
     return End(CallEnd::kAnswered, status);
   // An open transaction may keep its lock for a minute, and a shard may need as long to get the old versions for a
-  // snapshot. So only the client's own deadline ends these waits.
+  // snapshot. So only the client's own deadline, or the end of the snapshot, ends these waits.
   const auto wait_longer = [&] {
-    if (detail && detail->claim() != 0 && scope_.caller != nullptr && !scope_.caller->deadline())
+    const bool waits_for_versions =
+        detail && detail->reason() == v1::ErrorDetail::CHUNK_MOVING && (!write_ || in_transaction());
+    if ((waits_for_versions || (detail && detail->claim() != 0)) && scope_.caller != nullptr &&
+        !scope_.caller->deadline())
       deadline_ = std::max<MonotonicTime>(deadline_, environment_->clock->Now() + kTimeAfterLock);
   };
   // All requests may be repeated: every write carries a RetryId (document_service.h), or is an insert whose caller knows

@@ -17,7 +17,7 @@ namespace {
 
 // TurnOn provides for the snapshots that begin within this time.
 constexpr std::chrono::seconds kTurnedOnAhead{30};
-// Memory is cheap, and serves snapshots at times that no shard was told in advance.
+// Snapshots come in series, and a shard may miss the beginning of one.
 constexpr std::chrono::minutes kOnAfterASnapshot{10};
 constexpr size_t kBytesOfAChange = 224;  // beside its texts
 constexpr size_t kSpilledAtOnce = size_t{1} << 20;
@@ -27,6 +27,10 @@ constexpr uint64_t kReadAtOnce = 256;  // changes that a reader visits while the
 
 uint64_t HashOf(CollectionId collection, const DocumentPlace& place) {
   return DocumentLatch(CopyId(collection.value()), place.first, place.second);
+}
+
+uint64_t Before(uint64_t time, std::chrono::milliseconds length) {
+  return time - std::min(time, HybridSpan(length));
 }
 
 // Old versions give way before the writes of clients do.
@@ -83,12 +87,18 @@ void History::Miss(uint64_t time) {
 }
 
 void History::Record(OldVersion version, uint64_t entry_time) {
-  const uint64_t hash = HashOf(version.collection, version.place());
   const size_t bytes = kBytesOfAChange + version.bytes();
   auto shared = std::make_shared<const OldVersion>(std::move(version));
   std::unique_lock lock(mutex_);
-  const Number previous = std::exchange(newest_[hash], End());
-  changes_.push_back({std::move(shared), entry_time, previous, recorded_bytes_});
+  const bool is_hashed = entry_time <= on_until_;
+  Number previous = 0;
+  if (is_hashed) {
+    previous = std::exchange(newest_[HashOf(shared->collection, shared->place())], End());
+  } else {
+    unhashed_until_ = std::max(unhashed_until_, shared->time);
+    unhashed_end_ = End() + 1;
+  }
+  changes_.push_back({std::move(shared), entry_time, previous, recorded_bytes_, is_hashed});
   recorded_bytes_ += bytes;
   const size_t most = options_.most_bytes;
   if (entry_time <= needed_until_ && BytesFrom(spilled_) > most) {
@@ -97,7 +107,8 @@ void History::Record(OldVersion version, uint64_t entry_time) {
     lock.lock();
     if (!spilled.ok()) needed_until_ = long_until_ = 0;  // the next snapshot tries the disk again
   }
-  while (BytesFrom(first_) > most) ForgetOldest();
+  // The first snapshot finds room, so that the applier need not wait for the disk.
+  while (BytesFrom(first_) > (entry_time <= needed_until_ ? most : most / 2)) ForgetOldest();
   if (entry_time <= needed_until_ && BytesFrom(spilled_) > most - most / 4 && options_.on_crowded &&
       !std::exchange(is_crowded_, true))
     options_.on_crowded();
@@ -105,13 +116,20 @@ void History::Record(OldVersion version, uint64_t entry_time) {
 
 void History::ForgetOldest() {
   const OldVersion& oldest = *changes_.front().version;
-  const auto newest = newest_.find(HashOf(oldest.collection, oldest.place()));
-  if (newest->second == first_) newest_.erase(newest);
+  if (changes_.front().is_hashed) {
+    const auto newest = newest_.find(HashOf(oldest.collection, oldest.place()));
+    if (newest->second == first_) newest_.erase(newest);
+    if (newest_.empty()) newest_.rehash(0);
+  }
   uint64_t& missing_until = first_ < spilled_ ? only_disk_until_ : horizon_;
   missing_until = std::max(missing_until, oldest.time);
   changes_.pop_front();
   spilled_ = std::max(spilled_, ++first_);
-  if (changes_.empty()) newest_.rehash(0);
+}
+
+uint64_t History::FirstNeeded() const {
+  return now_ <= long_until_ ? Before(now_, long_length_)
+                             : std::max(Before(now_, kTransactionLifetime), unhashed_until_);
 }
 
 void History::NoteArrival(CollectionId collection, const KeyRange& range, uint64_t time,
@@ -122,11 +140,12 @@ void History::NoteArrival(CollectionId collection, const KeyRange& range, uint64
 
 void History::Expire(uint64_t time) {
   const std::lock_guard lock(mutex_);
-  const uint64_t first_kept =
-      time - std::min(time, HybridSpan(time <= long_until_ ? long_length_ : kTransactionLifetime));
-  while (!changes_.empty() && changes_.front().version->time < first_kept) ForgetOldest();
+  now_ = std::max(now_, time);
+  const uint64_t first_kept = Before(time, time <= long_until_ ? long_length_ : kTransactionLifetime);
+  const uint64_t first_in_memory = std::min(first_kept, Before(time, kUsualSnapshotLifetime));
+  while (!changes_.empty() && changes_.front().version->time < first_in_memory) ForgetOldest();
   // A shard may hear of a long snapshot only after the arrival. Its former owner then still has what that needs.
-  horizon_ = std::max(horizon_, arrivals_.ForgetBefore(time - std::min(time, HybridSpan(kLongestSnapshotLifetime))));
+  horizon_ = std::max(horizon_, arrivals_.ForgetBefore(Before(time, kLongestSnapshotLifetime)));
   if (disk_ == nullptr) return;
   dropped_until_ = std::max(dropped_until_, std::min(first_kept, disk_->latest()));
   disk_->ForgetBefore(dropped_until_);
@@ -146,8 +165,16 @@ void History::Tidy(uint64_t time) {
   if (is_unneeded || (has_disk && IsShortOfSpace(store_))) DropDisk();
 }
 
-absl::Status History::Spill(size_t kept_bytes) {
+absl::Status History::Spill(size_t kept_bytes, uint64_t asked) {
   std::unique_lock lock(mutex_);
+  if (const uint64_t first_needed = FirstNeeded(); asked >= first_needed) {
+    while (!changes_.empty() && changes_.front().version->time <= first_needed) {
+      ForgetOldest();
+      if (first_ % kReadAtOnce != 0) continue;
+      lock.unlock();
+      lock.lock();
+    }
+  }
   const uint64_t until = recorded_bytes_ - std::min<uint64_t>(recorded_bytes_, kept_bytes);
   lock.unlock();
   while (true) {
@@ -227,9 +254,18 @@ SharedVersion History::FirstInMemory(CollectionId collection, const DocumentPlac
 absl::StatusOr<SharedVersion> History::FirstAfter(CollectionId collection, const DocumentPlace& place, uint64_t time,
                                                   storage::Reach reach) {
   std::unique_lock lock(mutex_);
-  const bool has_arrivals = arrivals_.AnyAfter(collection, time);
-  TERRANE_RETURN_IF_ERROR(CheckReaches(collection, has_arrivals ? RangeOfKey(place.first) : KeyRange(), time));
-  const bool needs_disk = time < only_disk_until_ && disk_ != nullptr;
+  const auto reaches = [&] {
+    return CheckReaches(collection, arrivals_.AnyAfter(collection, time) ? RangeOfKey(place.first) : KeyRange(), time);
+  };
+  TERRANE_RETURN_IF_ERROR(reaches());
+  if (time < unhashed_until_ && spilled_ < unhashed_end_) {
+    if (reach == storage::Reach::kMemory) return NeedsWorker();
+    lock.unlock();
+    TERRANE_RETURN_IF_ERROR(Spill(0, time));
+    lock.lock();
+    TERRANE_RETURN_IF_ERROR(reaches());
+  }
+  const bool needs_disk = time < std::max(only_disk_until_, unhashed_until_) && disk_ != nullptr;
   if (needs_disk && reach == storage::Reach::kMemory) return NeedsWorker();
   SharedVersion first = FirstInMemory(collection, place, time);
   if (!needs_disk) return first;
@@ -267,7 +303,7 @@ absl::StatusOr<std::shared_ptr<Overlay>> History::OverlayAt(CollectionId collect
   TERRANE_ASSIGN_OR_RETURN(auto all, AllInMemory(collection, time, kMostSortedChanges));
   if (!all) {
     if (reach == storage::Reach::kMemory) return NeedsWorker();
-    const absl::Status spilled = Spill(0);
+    const absl::Status spilled = Spill(0, time);
     if (spilled.ok()) {
       const std::lock_guard lock(mutex_);
       TERRANE_RETURN_IF_ERROR(CheckReaches(collection, KeyRange(), time));

@@ -2,7 +2,10 @@
 // and whether it has changed since. If the history does not know, it says so; it never guesses.
 //
 // The newest changes are in memory, and the others on disk (disk_history.h). Those of a chunk from before its move are with
-// its former owner (arrivals.h). Nothing is kept while no snapshot is in use, and nothing survives the process.
+// its former owner (arrivals.h). Nothing survives the process.
+//
+// While no snapshot is in use, changes stay only as long as half of the memory has room, and get no entry in its hash table. So they cost
+// writes little. A snapshot that names such a past time moves them to the disk, and reads them there.
 //
 // The applier records a change before the store shows it. A reader asks after it has taken its view of the store. So
 // each change in the view is in the history too. Replicas may have different histories, because no entry depends on one.
@@ -50,7 +53,7 @@ class History {
   std::chrono::milliseconds LengthAt(uint64_t time) const;
   // The same for snapshots that have begun before.
   std::chrono::milliseconds LengthOfOpen(uint64_t time) const;
-  // Whether changes of this time are to be recorded.
+  // Whether snapshots were in use shortly before this time.
   bool IsOn(uint64_t time) const;
   // Moves changes to the disk, and frees what no snapshot needs at `time` or later. Blocks.
   void Tidy(uint64_t time);
@@ -58,7 +61,7 @@ class History {
 
   // ---- for the applier; times of entries never decrease ---------------------------------------------------------------
 
-  // Changes up to `time` are not recorded.
+  // Changes up to `time` were not recorded.
   void Miss(uint64_t time);
   // A change may count at an earlier time than that of its entry. Of a document's changes at one time, record the first.
   void Record(OldVersion version, uint64_t entry_time);
@@ -91,12 +94,15 @@ class History {
     uint64_t entry_time = 0;
     Number previous = 0;        // the change before it whose document has the same hash; less than first_: none is kept
     uint64_t bytes_before = 0;  // recorded_bytes_ at that time
+    bool is_hashed = false;
   };
 
   // REQUIRES: mutex_, as do the next ones.
   Number End() const { return first_ + changes_.size(); }
   size_t BytesFrom(Number number) const;
   void ForgetOldest();
+  // No open snapshot that this shard has heard of has an earlier time.
+  uint64_t FirstNeeded() const;
   absl::StatusOr<uint64_t> HorizonOf(const Arrivals::Question& question);
   absl::Status CheckReaches(CollectionId collection, const KeyRange& range, uint64_t time);
   SharedVersion FirstInMemory(CollectionId collection, const DocumentPlace& place, uint64_t time) const;
@@ -105,7 +111,8 @@ class History {
   absl::StatusOr<std::optional<std::vector<SharedVersion>>> AllInMemory(CollectionId collection, uint64_t time,
                                                                         size_t most);
   // Writes the oldest changes to the disk, until those that it lacks have no more than so many bytes.
-  absl::Status Spill(size_t kept_bytes);
+  // It forgets those that no open snapshot needs, unless `asked` is a time that needs them.
+  absl::Status Spill(size_t kept_bytes, uint64_t asked = UINT64_MAX);
   // REQUIRES: disk_mutex_, as does the next one.
   absl::Status AddToDisk(std::span<const SharedVersion> versions);
   void DropDisk();
@@ -114,6 +121,7 @@ class History {
   const Options options_;
   std::mutex disk_mutex_;  // held while the disk changes; comes before mutex_
   mutable std::mutex mutex_;
+  uint64_t now_ = 0;  // the latest time of Expire
   uint64_t on_until_ = 0;
   uint64_t needed_until_ = 0;  // a snapshot may be open until then; later, memory is enough
   uint64_t long_until_ = 0;    // the same for those that last longer than a transaction
@@ -121,6 +129,8 @@ class History {
   uint64_t horizon_ = 0;          // this shard's own changes after this time are kept
   uint64_t dropped_until_ = 0;    // the disk may have lost changes up to this time, also inherited ones
   uint64_t only_disk_until_ = 0;  // memory lacks changes up to this time that the disk has
+  uint64_t unhashed_until_ = 0;   // newest_ lacks changes up to this time
+  Number unhashed_end_ = 0;       // those come before this one
   std::deque<Change> changes_;    // in the order of their entries
   Number first_ = 1;              // of changes_.front()
   Number spilled_ = 1;            // the disk has the changes before this one; at least first_

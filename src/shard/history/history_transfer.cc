@@ -16,8 +16,14 @@ std::vector<Arrivals::Want> History::Wanted() const {
 absl::StatusOr<v1::ChunkHistory> History::Export(const v1::ReadHistoryRequest& request) {
   const KeyRange range = FromProto(request.range());
   const Arrivals::Question question{CollectionId(request.collection_id()), range, request.time(), request.arrival()};
-  TERRANE_RETURN_IF_ERROR(Spill(0));
   std::unique_lock lock(mutex_);
+  const bool is_unheard_of = request.time() < FirstNeeded();
+  const uint64_t now = now_;
+  const auto length = std::max<std::chrono::milliseconds>(long_length_, kUsualSnapshotLifetime);
+  lock.unlock();
+  if (is_unheard_of) TurnOn(now, length);  // otherwise the disk would lose what it is about to get
+  TERRANE_RETURN_IF_ERROR(Spill(0, request.time()));
+  lock.lock();
   TERRANE_ASSIGN_OR_RETURN(const uint64_t horizon, HorizonOf(question));
   const std::shared_ptr<DiskHistory> disk = disk_;
   lock.unlock();

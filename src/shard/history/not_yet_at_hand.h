@@ -9,13 +9,9 @@
 
 namespace terrane::shard {
 
-// That work takes as long as the versions are many. With a claim, a proxy repeats the request beyond its default deadline,
-// as it does for a lock.
+// The proxy repeats the request, as for any other part of a move.
 inline absl::Status NotYetAtHand(std::string_view why) {
-  terrane::v1::ErrorDetail detail;
-  detail.set_reason(terrane::v1::ErrorDetail::CHUNK_MOVING);
-  detail.set_claim(1);
-  return rpc::WithDetail(Unavailable(why), detail);
+  return rpc::WithReason(Unavailable(why), terrane::v1::ErrorDetail::CHUNK_MOVING);
 }
 
 }  // namespace terrane::shard

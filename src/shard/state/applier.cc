@@ -97,7 +97,6 @@ EffectSource Applier::Source() const {
           .ownership = &ownership_,
           .indexes = &indexes_,
           .feature_level = feature_level(),
-          .keeps_old_versions = history_.IsOn(entry_time_),
           .helpers = store_->ApplyHelpers(),
           .threads = is_disk_slow ? disk_threads_ : cores_,
           .is_disk_slow = is_disk_slow};

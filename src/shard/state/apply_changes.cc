@@ -139,12 +139,8 @@ absl::Status Applier::ComputeNow(Position position, std::span<ChangeEffect> chan
 }
 
 absl::Status Applier::RecordHistory(std::span<ChangeEffect> changes, EntryTimes times) {
-  if (!history_.IsOn(entry_time_)) {
-    if (std::ranges::any_of(changes, [](const ChangeEffect& effect) { return WritesDocument(*effect.change); }))
-      history_.Miss(entry_time_);
-    return absl::OkStatus();
-  }
-  absl::flat_hash_map<std::pair<uint32_t, DocumentPlace>, size_t> last_changes;
+  absl::flat_hash_map<std::pair<uint32_t, DocumentPlace>, size_t> last_changes(changes.size() == 1 ? 0
+                                                                                                   : changes.size());
   const OwnedChunk* chunk = nullptr;
   for (size_t i = 0; i < changes.size(); ++i) {
     ChangeEffect& effect = changes[i];

@@ -95,8 +95,7 @@ absl::Status ComputeForDocument(const EffectSource& source, const EarlierChanges
   const OwnedChunk* const chunk = effect->note != nullptr ? source.ownership->At(effect->copy, place.first) : nullptr;
   if (chunk != nullptr) Describe(*chunk, schema, old, change, effect->note);
   effect->had_document = old.has_value();
-  if (old && chunk != nullptr && source.keeps_old_versions &&
-      (source.held_bytes += old->size()) <= EffectSource::kMostHeldBytes)
+  if (old && chunk != nullptr && (source.held_bytes += old->size()) <= EffectSource::kMostHeldBytes)
     effect->old = std::move(old);
   return absl::OkStatus();
 }

@@ -35,8 +35,7 @@ struct EffectSource {
   const Ownership* ownership = nullptr;
   const Indexes* indexes = nullptr;
   uint32_t feature_level = 0;
-  bool keeps_old_versions = false;  // for the history
-  Executor* helpers = nullptr;      // null: there are none
+  Executor* helpers = nullptr;  // null: there are none
   size_t threads = 1;
   bool is_disk_slow = false;
   mutable std::atomic<size_t> held_bytes{0};

@@ -47,8 +47,7 @@ class PrepareOperation : public TransactionWrite {
       End(absl::OkStatus());
       return absl::OkStatus();
     }
-    // The proxy has heard of the level before this shard, and tries again after a pause.
-    if (IsOneOfSeveralPieces(entry_) && !core_.proposer->Knows(kVersion02Level)) return rpc::ChunkMoving();
+    if (IsOneOfSeveralPieces(entry_) && !core_.proposer->Knows(kVersion02Level)) return LevelIsComing();
     TERRANE_RETURN_IF_ERROR(CheckYoung());
     TERRANE_RETURN_IF_ERROR(CheckParts());
     // A fence waits for the earlier pieces anyway.

@@ -24,6 +24,11 @@ void TransactionWrite::Begin(std::vector<LatchName> more) {
   });
 }
 
+absl::Status LevelIsComing() {
+  return rpc::WithReason(Unavailable("the shard has not taken over the feature level yet"),
+                         v1::ErrorDetail::CHUNK_MOVING);
+}
+
 absl::Status TransactionWrite::AdmitChanges() {
   size_t bytes = 0;
   for (const v1::WriteEntry& part : changes_.parts) {
@@ -34,10 +39,8 @@ absl::Status TransactionWrite::AdmitChanges() {
   }
   TERRANE_RETURN_IF_ERROR(Admit(bytes));
   core_.counts->writes.fetch_add(1, std::memory_order_relaxed);
-  // The proxy has heard of the level before this shard, and tries again after a pause.
   if (std::ranges::any_of(changes_.parts, TellsWrites) && !core_.proposer->Knows(kVersion02Level))
-    return rpc::WithReason(Unavailable("the shard has not taken over the feature level yet"),
-                           v1::ErrorDetail::CHUNK_MOVING);
+    return LevelIsComing();
   if (!changes_.of_several_shards) return core_.proposer->CheckKnows(kTransactionsLevel, "transactions");
   if (absl::Status old = core_.proposer->CheckKnows(kPrepareLevel, "changes on several shards"); !old.ok())
     return absl::IsUnavailable(old) ? old : rpc::WithReason(old, v1::ErrorDetail::NOT_IN_TRANSACTION);

@@ -52,4 +52,7 @@ class TransactionWrite : public WriteOperation {
   std::vector<LatchName> latches_;
 };
 
+// The proxy has heard of a feature level before this shard. After this answer, it tries again.
+absl::Status LevelIsComing();
+
 }  // namespace terrane::shard
