@@ -35,6 +35,8 @@ Task RunInTransaction(Command& command, const std::function<Task()>& statement) 
   if (!status.ok()) co_return WithCommittedCode(status);
   command.Join(*found);
   status = co_await statement();
+  if (status.ok() && transaction.time() == 0)
+    status = co_await UntilDone([&](frames::Done done) { transaction.SettleTime(std::move(done)); });
   // The client has not got the recovery token, so it could not ask another proxy for the outcome of a commit.
   if (command.cancelled()) status.Update(absl::CancelledError("the client went away during a statement"));
   status = transaction.EndStatement(status);

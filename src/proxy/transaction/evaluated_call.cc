@@ -19,12 +19,15 @@ void EvaluatedCall::Begin(std::function<void()> then) {
     const bool needs_times = std::exchange(transaction.needs_times_, false);
     lock.unlock();
     if (!needs_times) return then();
-    transaction.environment_.transactions->shard_times().Ask(
-        transaction.only_reads_, [&transaction, then = std::move(then)](const auto& times) {
-          if (const std::lock_guard again(transaction.mutex_); transaction.state_ == Transaction::State::kOpen)
-            transaction.freshness_.emplace(times);
-          then();
-        });
+    auto take = [&transaction, then = std::move(then)](const std::shared_ptr<const TimesOfShards>& times) {
+      if (const std::lock_guard again(transaction.mutex_); transaction.state_ == Transaction::State::kOpen)
+        transaction.freshness_.emplace(times);
+      then();
+    };
+    // The only shard chooses the time itself.
+    if (auto map = transaction.environment_.calls->table->Get(); map->shards().size() < 2)
+      return take(std::make_shared<const TimesOfShards>(TimesOfShards{std::move(map)}));
+    transaction.environment_.transactions->shard_times().Ask(transaction.only_reads_, std::move(take));
   });
 }
 

@@ -16,9 +16,6 @@ constexpr std::chrono::nanoseconds kLongestRound = std::chrono::seconds(1);
 }  // namespace
 
 void ShardTimes::Ask(bool only_reads, Then then) {
-  // The only shard chooses the time itself.
-  if (auto map = environment_.calls->table->Get(); map->shards().size() < 2)
-    return then(std::make_shared<const TimesOfShards>(TimesOfShards{std::move(map)}));
   std::unique_lock lock(mutex_);
   waiting_.push_back(std::move(then));
   only_reads_ = only_reads_ || only_reads;

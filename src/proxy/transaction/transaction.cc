@@ -4,10 +4,12 @@
 
 #include <algorithm>
 
+#include "common/feature_level.h"
 #include "common/hybrid_clock.h"
 #include "common/transaction_limits.h"
 #include "proxy/route/routed_call.h"
 #include "proxy/statement.h"
+#include "proxy/transaction/transactions.h"
 #include "rpc/transaction_errors.h"
 
 namespace terrane::proxy {
@@ -214,6 +216,30 @@ void Transaction::BeginStatement(std::optional<int64_t> index, frames::Done then
     if (!status.ok()) commands_.Pass();
     then(std::move(status));
   });
+}
+
+void Transaction::SettleTime(frames::Done then) {
+  // So a shard whose clock is a little behind still gives later writes later times.
+  static constexpr std::chrono::milliseconds kBeforeThePresent{250};
+  std::unique_lock lock(mutex_);
+  // Claims must come before the snapshot, and older shards do not tell their times.
+  const bool is_left_to_a_shard = !needs_times_ || !claims_.empty() || state_ != State::kOpen ||
+                                  environment_.calls->table->Get()->feature_level() < kVersion02Level;
+  lock.unlock();
+  if (is_left_to_a_shard) return then(absl::OkStatus());
+  environment_.transactions->shard_times().Ask(
+      only_reads_, [this, self = shared_from_this(), then = std::move(then)](const auto& times) {
+        const WallTime present =
+            environment_.hybrid != nullptr ? environment_.hybrid->Present() : environment_.calls->clock->Wall();
+        std::unique_lock again(mutex_);
+        absl::Status names;
+        if (state_ == State::kOpen && !times->written_until.empty() && std::exchange(needs_times_, false)) {
+          time_ = std::max(freshness_.emplace(times).LeastTime(), HybridSpan(present - kBeforeThePresent));
+          names = FixNames();
+        }
+        again.unlock();
+        then(std::move(names));
+      });
 }
 
 absl::Status Transaction::EndStatement(absl::Status status) {

@@ -77,10 +77,12 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
   // Calls `then` when the commands before have ended. If it gets OK, run the statement and call EndStatement. `index`, if it
   // is given, must be the number of statements so far.
   void BeginStatement(std::optional<int64_t> index, frames::Done then);
+  // Call it before EndStatement. If no statement has reached a shard, it chooses the time of the snapshot.
+  void SettleTime(frames::Done then);
   // An error aborts the transaction. Returns what the client must hear: a statement reports some errors for single
   // documents, although they concern the whole transaction.
   absl::Status EndStatement(absl::Status status);
-  // For the calls of a statement. Those of a cursor see no later changes.
+  // For the calls of a statement. Those of a cursor see no later changes, until it asks again.
   std::shared_ptr<InTransaction> ForCall() {
     return std::make_shared<InTransaction>(shared_from_this(), WriteSet::kLatest);
   }

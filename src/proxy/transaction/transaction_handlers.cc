@@ -171,13 +171,16 @@ void TransactionHandlers::Run(const frames::Call& call, const v1::StatementReque
   call.Attach(transaction->ForCall());  // keeps it alive
   transaction->BeginStatement(request->index(), [=, this, &call, done = std::move(done)](absl::Status open) mutable {
     if (!open.ok()) return done(std::move(open));
-    RunStatement(environment_, call, *request, response, [=, this, &call, done = std::move(done)](absl::Status status) {
-      status.Update(FirstFailedPart(*response));
+    frames::Done end = [=, this, &call, done = std::move(done)](absl::Status status) {
       if (call.cancelled()) status.Update(absl::CancelledError("the client went away during a statement"));
       status = transaction->EndStatement(std::move(status));
       response->set_recovery_token(transaction->RecoveryToken());
       transactions_->Trim();
       done(std::move(status));
+    };
+    RunStatement(environment_, call, *request, response, [=, end = std::move(end)](absl::Status status) mutable {
+      status.Update(FirstFailedPart(*response));
+      status.ok() ? transaction->SettleTime(std::move(end)) : end(std::move(status));
     });
   });
 }
