@@ -67,15 +67,44 @@ void StartPart(const Command& command, v1::FindRequest find, int64_t wanted, Cur
   StartFind(command, std::move(find), cursor);
 }
 
-// Returns false if the cursor has no more documents. With small batches, a client expects each to be read when it asks for it.
-bool StartRest(const Command& command, int64_t batch_size, Cursor* cursor) {
+// Without an index, each part would sort all again. So the sort begins anew, and gives all documents from this batch on.
+void StartWholeSort(const Command& command, Cursor* cursor, Batch* batch) {
+  v1::FindRequest find = cursor->results->find;
+  const int64_t given = find.limit() - std::ssize(batch->documents);
+  const int64_t later = std::exchange(cursor->rest, std::nullopt).value_or(v1::FindRequest()).limit();
+  find.set_skip(find.skip() + given);
+  find.set_limit(later == 0 ? 0 : later + std::ssize(batch->documents));
+  batch->documents.clear();
+  batch->bytes = 0;
+  cursor->follows_own_writes = false;
+  StartFind(command, std::move(find), cursor);
+}
+
+enum class Rest { kNone, kStarted, kLeftToNextBatch };
+
+// With small batches, a client expects each to be read when it asks for it.
+Rest StartRest(const Command& command, Cursor* cursor, Batch* batch) {
   constexpr int64_t kLeastBatchToReadAhead = 1000;
-  std::optional<v1::FindRequest> rest = std::exchange(cursor->rest, std::nullopt);
-  if (rest) rest->set_resume_token(cursor->results->TokenAtLimit());
-  if (!rest || rest->resume_token().empty()) return false;
-  batch_size < kLeastBatchToReadAhead ? StartPart(command, *std::move(rest), std::max<int64_t>(batch_size, 1), cursor)
-                                      : StartFind(command, *std::move(rest), cursor);
-  return true;
+  const std::optional<std::string> token = cursor->results->TokenAtLimit();
+  if (!cursor->rest || !token) return Rest::kNone;
+  const bool is_first_sorted_part = !cursor->rest->sort().empty() && cursor->rest->resume_token().empty();
+  if (is_first_sorted_part && (token->empty() || cursor->has_sorted)) {
+    StartWholeSort(command, cursor, batch);
+    return Rest::kStarted;
+  }
+  if (token->empty()) return Rest::kNone;
+  int64_t wanted = std::max<int64_t>(batch->most_documents, 1);
+  if (cursor->follows_own_writes) {
+    wanted = batch->most_documents - std::ssize(batch->documents);
+    if (wanted == 0) return Rest::kLeftToNextBatch;
+    cursor->snapshot = command.transaction->ForCursor();
+  }
+  v1::FindRequest rest = *std::exchange(cursor->rest, std::nullopt);
+  rest.set_resume_token(*token);
+  const bool reads_ahead =
+      cursor->follows_own_writes ? batch->most_documents == INT64_MAX : wanted >= kLeastBatchToReadAhead;
+  reads_ahead ? StartFind(command, std::move(rest), cursor) : StartPart(command, std::move(rest), wanted, cursor);
+  return Rest::kStarted;
 }
 
 Task AwaitPage(Command& command, Cursor* cursor) {
@@ -113,13 +142,15 @@ Task FillBatch(Command& command, Cursor* cursor, Batch* batch) {
   while (true) {
     if (batch->may_be_short && budget.used() > budget.limit() / 2) batch->most_bytes = kSmallBatchBytes;
     const absl::StatusOr<Results::Filled> filled = cursor->results->Fill(batch);
-    command.call().AddWork(cursor->results->call().TakeWork());
+    SearchWork work = cursor->results->call().TakeWork();
+    cursor->has_sorted = cursor->has_sorted || work.sorts;
+    command.call().AddWork(std::move(work));
     TERRANE_CO_RETURN_IF_ERROR(ReserveAnswer(batch->bytes, &memory));
     if (!filled.ok() || *filled == Results::Filled::kFull) co_return filled.status();
     if (*filled == Results::Filled::kWaiting) {
       TERRANE_CO_RETURN_IF_ERROR(co_await AwaitPage(command, cursor));
-    } else if (!StartRest(command, batch->most_documents, cursor)) {
-      cursor->results.reset();
+    } else if (const Rest rest = StartRest(command, cursor, batch); rest != Rest::kStarted) {
+      if (rest == Rest::kNone) cursor->results.reset();
       co_return absl::OkStatus();
     }
   }
@@ -196,12 +227,15 @@ bool MayBeView(const Command& command) {
 
 Task AnswerWithMatches(Command& command, const v1::FindRequest& find, const CursorOptions& options) {
   const StartCursor start = [&](Cursor* cursor) {
-    // A sort without an index cannot resume, and neither can a view.
-    const bool resumes = find.sort().empty() && !proxy::HintsOrder(find.search()) && !MayBeView(command) &&
-                         !SortsByDistance(find.filter());
     cursor->rest.reset();
-    // One more tells whether the cursor stays open.
-    resumes ? StartPart(command, find, options.batch_size + 1, cursor) : StartFind(command, find, cursor);
+    const bool may_resume = !proxy::HintsOrder(find.search()) && !MayBeView(command) && !SortsByDistance(find.filter());
+    cursor->follows_own_writes =
+        may_resume && command.transaction_id && command.FollowsMongoDb() && !options.single_batch;
+    if (cursor->follows_own_writes) return StartPart(command, find, std::max<int64_t>(options.batch_size, 1), cursor);
+    // Only a snapshot can begin a sort again if that turns out to have no index. One more document tells whether the cursor
+    // stays open.
+    may_resume&& find.sort().empty() ? StartPart(command, find, options.batch_size + 1, cursor)
+                                     : StartFind(command, find, cursor);
   };
   co_return co_await AnswerWithCursor(command, start, options);
 }

@@ -68,9 +68,9 @@ void Results::Abandon(absl::Status why) {
   if (waiter) waiter(absl::OkStatus());
 }
 
-std::string Results::TokenAtLimit() {
+std::optional<std::string> Results::TokenAtLimit() {
   std::lock_guard lock(mutex_);
-  return received_ == find.limit() ? token_ : std::string();
+  return received_ == find.limit() ? std::optional(token_) : std::nullopt;
 }
 
 bool Results::Keep(v1::FindResponse* response, const std::function<void(bool)>& taken) {

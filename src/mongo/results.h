@@ -5,6 +5,7 @@
 #include <deque>
 #include <functional>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -46,8 +47,8 @@ class Results final : public proxy::FindStream {
   void WhenMore(frames::Done done);
   // Ends the statement and frees the documents.
   void Abandon(absl::Status why);
-  // After kEnded: the resume token, if the find has ended at its limit. Empty: there are no more matches.
-  std::string TokenAtLimit();
+  // After kEnded: the resume token, if the find has ended at its limit. Empty: it has no more matches, or cannot resume.
+  std::optional<std::string> TokenAtLimit();
 
   const frames::Call& call() const override { return call_; }
   void WriteThen(v1::FindResponse page, std::function<void(bool)> then) override;

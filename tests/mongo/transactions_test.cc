@@ -70,29 +70,72 @@ TEST_F(DriverTransactionsTest, FindsTheOutcomeAtAnotherProxyAfterItsCollectionHa
   EXPECT_EQ(committed.Commit(&other), "251");  // a driver must not run it again
 }
 
-TEST_F(DriverTransactionsTest, HidesLaterOwnChangesFromACursorAndClosesItAtTheEnd) {
+TEST_F(DriverTransactionsTest, ShowsOwnChangesInTheLaterBatchesOfAFindUnlessItHasSortedAll) {
+  Start();
+  Fill(8);
+  const auto ids = [this](std::string_view options, int first_batch = 2) {
+    auto transaction = Begin();
+    std::string answer = transaction.Call(StrCat("{'find': 'c', 'batchSize': ", first_batch, options, "}"));
+    EXPECT_EQ(transaction.Try("{'delete': 'c', 'deletes': [{'q': {'_id': {'$in': [2, 5]}}, 'limit': 0}]}"), "ok");
+    EXPECT_EQ(transaction.Try(Setting(9, 9)), "ok");
+    std::string all;
+    for (const char* batch = "cursor.firstBatch";; batch = "cursor.nextBatch") {
+      for (const Field& one : Fields(document::FindField(answer, batch).value().bytes()))
+        StrAppend(&all, NumberAt(one.value.bytes(), "_id"));
+      const int64_t cursor = NumberAt(answer, "cursor.id");
+      if (cursor == 0) break;
+      answer =
+          transaction.Call(StrCat("{'getMore': {'$numberLong': '", cursor, "'}, 'collection': 'c', 'batchSize': 2}"));
+    }
+    EXPECT_EQ(transaction.Try("{'abortTransaction': 1, '$db': 'admin'}"), "ok");
+    return all;
+  };
+  EXPECT_EQ(ids(""), "0134679");
+  EXPECT_EQ(ids(", 'sort': {'_id': -1}"), "764310");
+  EXPECT_EQ(ids(", 'sort': {'_id': 1}, 'skip': 1, 'limit': 5"), "12346");
+  for (const int first_batch : {0, 2}) EXPECT_EQ(ids(", 'sort': {'absent': 1, '_id': 1}", first_batch), "01234567");
+  EXPECT_EQ(ids(", 'sort': {'absent': 1, '_id': 1}, 'skip': 1, 'limit': 5"), "12345");
+}
+
+TEST_F(DriverTransactionsTest, InAnUpgradedClusterHidesLaterOwnChangesFromACursorAndClosesItAtTheEnd) {
   Start();
   Fill(10);
-  auto transaction = Begin();
-  EXPECT_EQ(transaction.Try(Setting(5, 111)), "ok");
-  const int64_t cursor = NumberAt(transaction.Call("{'find': 'c', 'batchSize': 1}"), "cursor.id");
-  const std::string more = StrCat("{'getMore': {'$numberLong': '", cursor, "'}, 'collection': 'c', 'batchSize': 6}");
-  EXPECT_EQ(transaction.Try(Setting(5, 222)), "ok");
-  EXPECT_EQ(NumberAt(client_->Call(more), "code"), 72);
-  EXPECT_THAT(Json(transaction.Call(more)), HasSubstr("'n': 111"));
-  EXPECT_EQ(transaction.Commit(), "ok");
-  EXPECT_EQ(NumberAt(client_->Call(more), "code"), 43);
+  ASSERT_EQ(cluster_->Terrane({"settings", "set", "compatibility", "0.1"}).exit, 0);
+  EXPECT_TRUE(testing::Await([&] {
+    auto transaction = Begin();
+    EXPECT_EQ(transaction.Try(Setting(5, 111)), "ok");
+    const int64_t cursor = NumberAt(transaction.Call("{'find': 'c', 'batchSize': 1}"), "cursor.id");
+    const std::string more = StrCat("{'getMore': {'$numberLong': '", cursor, "'}, 'collection': 'c', 'batchSize': 6}");
+    EXPECT_EQ(transaction.Try(Setting(5, 222)), "ok");
+    EXPECT_EQ(NumberAt(client_->Call(more), "code"), 72);
+    const bool hides = Json(transaction.Call(more)).find("'n': 111") != std::string::npos;
+    EXPECT_EQ(transaction.Commit(), "ok");
+    EXPECT_EQ(NumberAt(client_->Call(more), "code"), 43);
+    return hides;
+  }));
   EXPECT_EQ(Stored("{'n': 222}"), 1);
 }
 
-TEST_F(DriverTransactionsTest, AbortsWhenACollectionThatItHasReadAsMissingGetsDocuments) {
+TEST_F(DriverTransactionsTest, TakesItsSnapshotAtAFirstStatementThatNeedsNoShard) {
+  Start();
+  for (const char* first : {"{'find': 'missing'}", "{'find': 'c', 'filter': {'_id': {'$in': []}}}"}) {
+    Do(Setting(1, 111));
+    auto transaction = Begin();
+    EXPECT_EQ(transaction.Try(first), "ok");
+    Do(Setting(1, 222));
+    EXPECT_THAT(Json(transaction.Call("{'find': 'c'}")), HasSubstr("'n': 111")) << first;
+    EXPECT_EQ(transaction.Commit(), "ok");
+  }
+}
+
+TEST_F(DriverTransactionsTest, ConflictsWhenACollectionThatItHasReadAsMissingGetsItsDocument) {
   Start();
   auto first = Begin(), second = Begin(), third = Begin();
   for (auto* transaction : {&first, &second, &third}) EXPECT_EQ(transaction->Try("{'find': 'c'}"), "ok");
   EXPECT_EQ(first.Try(Setting(1, 1)), "ok");
   EXPECT_EQ(first.Commit(), "ok");
-  EXPECT_EQ(second.Try(Setting(1, 2)), "ok");
-  EXPECT_EQ(second.Commit(), kAborted);
+  EXPECT_THAT(Json(second.Call("{'find': 'c'}")), HasSubstr("'firstBatch': []"));
+  EXPECT_EQ(second.Try(Setting(1, 2)), kConflict);
   EXPECT_EQ(third.Try(Inserting("{'_id': 1}")), kConflict);
 }
 
@@ -136,6 +179,24 @@ TEST_F(DriverTransactionsTest, CountsDocumentsThatItSetsToTheSameValueAgainstIts
   for (int id = 0; id < 70; ++id)
     StrAppend(&updates, id == 0 ? "" : ", ", "{'q': {'_id': ", id, "}, 'u': {'$inc': {'n': 0}}}");
   EXPECT_EQ(Begin().Try(StrCat("{'update': 'c', 'updates': [", updates, "]}")), "257");
+}
+
+TEST_F(DriverTransactionsTest, ReadsAtTheTimeOfAWriteAlthoughNoSnapshotWasInUse) {
+  Start({.shards = 2});
+  Fill(3);
+  const std::string written = client_->Call(
+      "{'update': 'c', 'updates': [{'q': {'_id': 1}, 'u': {'n': 111}}], "
+      "'lsid': {'id': {'$binary': {'base64': 'AAAAAAAAAAAAAAAAAAAAAA==', 'subType': '04'}}}}");
+  const std::string concern =
+      Json(Object("level", "snapshot").Append("atClusterTime", FindDirect(written, "operationTime").value()).Finish());
+  Do(Setting(1, 222));
+  const bool on_first = cluster_->client().ListChunks("t.c")->chunks(0).chunk().shard() == "s1";
+  for (const bool moves : {false, true}) {
+    if (moves) Do(StrCat("{'moveCollection': 't.c', '$db': 'admin', 'toShard': '", on_first ? "s2" : "s1", "'}"));
+    for (const char* filter : {"{'_id': 1}", "{'n': {'$gt': 100}}"})
+      EXPECT_THAT(Run(StrCat("{'find': 'c', 'filter': ", filter, ", 'readConcern': ", concern, "}")),
+                  HasSubstr("'n': 111"));
+  }
 }
 
 TEST_F(DriverTransactionsTest, ReadsAtTheTimeOfAnEarlierSnapshot) {
