@@ -109,18 +109,21 @@ def without_what_stays(events: list[Document]) -> list[Document]:
     return kept
 
 
+def by_document(events: list[Document]) -> list[Document]:
+    return sorted(events, key=lambda event: text_of(event["documentKey"]))
+
+
 def kind_of_difference(theirs: list[Document], ours: list[Document], commands: list[Document]) -> str:
     """Empty if there is none."""
     if text_of(theirs) == text_of(ours):
         return ""
-    theirs = without_what_stays(theirs)
+    theirs, ours = without_what_stays(theirs), without_what_stays(ours)
     if text_of(theirs) == text_of(ours):
         return "field that stays"
     statements = [one for command in commands for one in command.get("updates", command.get("deletes", []))]
     is_unordered = any(command.get("ordered") is False for command in commands)
     if is_unordered or any(one.get("multi") or one.get("limit") == 0 for one in statements):
-        by_document = [sorted(events, key=lambda event: text_of(event["documentKey"])) for events in (theirs, ours)]
-        if text_of(by_document[0]) == text_of(by_document[1]):
+        if text_of(by_document(theirs)) == text_of(by_document(ours)):
             return "order of matches"
     return "unknown"
 
@@ -145,7 +148,6 @@ def compare(commands: list[Document], in_transaction: bool, theirs: Watched, our
     elif kind := kind_of_difference(expected, seen, commands):
         kinds[kind] += 1
         if kind not in KNOWN:
-            expected = without_what_stays(expected)
             texts = [set(map(text_of, events)) for events in (expected, seen)]
             only = [[event for event in events if text_of(event) not in other][:1] or events
                     for events, other in ((expected, texts[1]), (seen, texts[0]))]
