@@ -30,6 +30,7 @@ for part in "$@"; do
       run ./dev test -L planted
       run tests/mutation/traps.py
       run tests/simulation/planted_system.sh
+      run tests/soak/planted.sh
       for folder in search cutover compare; do
         run env "PATH=$PATH${TERRANE_MONGODB:+:$TERRANE_MONGODB}" "tests/$folder/planted_mistakes.py" build/release
       done

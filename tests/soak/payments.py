@@ -94,8 +94,8 @@ def report(run: Run, random: Random) -> None:
 
     def excuse(text: str) -> bool:
         """Old versions do not outlast their process, or a shard that leaves the cluster (transactions.md)."""
-        return "run the transaction again" in text and (began < max(run.disturbed_until + SECONDS_TO_KEEP_VERSIONS, run.drains_until)
-                                                        or run.may_be_resharded("accounts", began))
+        return "snapshot is no longer" in text and (began < max(run.disturbed_until + SECONDS_TO_KEEP_VERSIONS, run.drains_until)
+                                                    or run.may_be_resharded("accounts", began))
 
     with run.request("snapshot", excuse) as outcome:
         first = snapshot.find()
