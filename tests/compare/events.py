@@ -1,7 +1,6 @@
 """Sends the same writes to MongoDB and Terrane, in and outside of transactions, and compares their change events."""
 import base64
 import contextlib
-import copy
 import itertools
 import json
 import uuid
@@ -26,8 +25,8 @@ KNOWN = {
     "other documents": "The writes themselves have left other documents. That is so if one of several matches fails, because "
                        "Terrane takes them in the order of _id. `./dev compare` judges the writes.",
     "order of matches": "One statement has changed several documents. Terrane takes them in the order of _id, shard by shard.",
-    "field that stays": "An operator such as $sort or $rename has left a field as it was. MongoDB names it all the same. If the "
-                        "whole document stays, Terrane has no event.",
+    "field that stays": "An operator such as $sort, $rename or $unset has left a field or an element as it was. MongoDB names it "
+                        "all the same. If the whole document stays, Terrane has no event.",
 }
 
 
@@ -98,12 +97,23 @@ def without_what_stays(events: list[Document]) -> list[Document]:
             value = fields[name]
         return text(value)
 
+    def changes(before: Document, path: str, value: Any) -> Iterator[tuple[str, Any]]:
+        old = value_at(before, path)
+        # MongoDB names a whole array if $[] has unset two elements, also if one of them was null already.
+        if isinstance(value, list) and set(map(text, value)) == {"null"} and old.startswith("[") and len(json.loads(old)) == len(value):
+            for index, element in enumerate(value):
+                yield from changes(before, f"{path}.{index}", element)
+        elif old != text(value):
+            yield path, value
+
     kept = []
-    for event in copy.deepcopy(events):
-        before, fields = event.get("fullDocumentBeforeChange"), event.get("updateDescription", {}).get("updatedFields", {})
-        for path in [path for path, value in fields.items() if value_at(before, path) == text(value)]:
-            del fields[path]
-            event["updateDescription"]["disambiguatedPaths"].pop(path, None)
+    for event in events:  # equal parts of several events are one object
+        before, description = event.get("fullDocumentBeforeChange", {}), event.get("updateDescription")
+        if description:
+            fields = dict(change for path, value in description["updatedFields"].items() for change in changes(before, path, value))
+            stay = description["updatedFields"].keys() - fields.keys()
+            explained = {path: parts for path, parts in description["disambiguatedPaths"].items() if path not in stay}
+            event = {**event, "updateDescription": {**description, "updatedFields": fields, "disambiguatedPaths": explained}}
         if text(before) != text(event.get("fullDocument")):
             kept.append(event)
     return kept
