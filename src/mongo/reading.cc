@@ -234,8 +234,8 @@ Task AnswerWithMatches(Command& command, const v1::FindRequest& find, const Curs
     if (cursor->follows_own_writes) return StartPart(command, find, std::max<int64_t>(options.batch_size, 1), cursor);
     // Only a snapshot can begin a sort again if that turns out to have no index. One more document tells whether the cursor
     // stays open.
-    may_resume&& find.sort().empty() ? StartPart(command, find, options.batch_size + 1, cursor)
-                                     : StartFind(command, find, cursor);
+    const bool resumes = may_resume && find.sort().empty();
+    resumes ? StartPart(command, find, options.batch_size + 1, cursor) : StartFind(command, find, cursor);
   };
   co_return co_await AnswerWithCursor(command, start, options);
 }
