@@ -9,13 +9,14 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass, field
+from operator import attrgetter
 from random import Random
 from typing import Any
 
 from pymongo import UpdateOne
 from pymongo.errors import BulkWriteError, DuplicateKeyError, OperationFailure
 
-from dataset import Doc, Step, key_of
+from dataset import SHARDED, Doc, Step, key_of
 from run import Run
 
 LISTS = 6
@@ -45,6 +46,31 @@ class Lists:
     def client(self, random: Random) -> Step:
         db = self.run.connect()
         return lambda: random.choice([self.alone, self.alone, self.in_transaction])(db, random)
+
+    def relay(self, random: Random) -> Step:
+        """Right after an append through one proxy, a transaction reads it through the other. Any shard may choose its time."""
+        def through(end: int) -> Any:
+            return self.run.connect(server_selector=lambda proxies: sorted(proxies, key=attrgetter("address"))[::end][:1])
+
+        proxies = [through(1), through(-1)]
+
+        def step() -> None:
+            number, (here, there) = random.choice(self.present()), random.sample(proxies, 2)
+            self.history.append(append := Operation())
+            with self.run.request("relayed append"):
+                here.lists.update_one(key_of(number), self.append(append, number))
+                append.ended = time.monotonic()
+            self.history.append(read := Operation())
+
+            def work(session: Any) -> Any:
+                there[random.choice(SHARDED)].find_one(key_of(random.randrange(100)), session=session)
+                return there.lists.find_one(key_of(number), session=session)["values"]
+
+            with self.run.request("relayed read"), there.client.start_session() as session:
+                read.reads = [(number, session.with_transaction(work))]
+                read.ended = time.monotonic()
+
+        return step
 
     def present(self) -> range:
         first = LISTS * min(int(time.monotonic() - self.run.began) // SECONDS_OF_LISTS, self.rounds - 1)

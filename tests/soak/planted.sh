@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Shows that the soak finds mistakes in a shard. The first line of each patch in planted/ names the check that must fail.
+# Shows that the soak finds mistakes in a shard or a proxy. The first line of each patch in planted/ names the check that must fail.
 # It is part of `./dev test --long`.
 #
 # usage: planted.sh [PATCH...]    environment: TRAFFIC (90 seconds)
@@ -20,8 +20,8 @@ for patch in "${patches[@]}"; do
   name=$(basename "$patch" .patch)
   check=$(sed -n '1s/^check: //p' "$patch")
   mkdir "$work/$name"
-  cp bin/terrane{,-meta,-proxy} "$work/$name"
-  build_patched terrane-shard "$patch" "$work/$name"
+  cp bin/terrane{,-meta,-proxy,-shard} "$work/$name"
+  build_patched "terrane-$(sed -n 's|^+++ b/src/\([a-z]*\)/.*|\1|p' "$patch" | head -1)" "$patch" "$work/$name"
   /usr/bin/python3 -B "$root/tests/soak/soak.py" --terrane "$work/$name/terrane" --seconds "${TRAFFIC:-90}" --dir "$work" \
     --faults >"$work/$name.log" 2>&1 || true
   if finding=$(grep -m1 " s $check: " "$work/$name.log"); then

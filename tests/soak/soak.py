@@ -123,6 +123,7 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
                    for n, (step, slowness) in enumerate(steps)]
         threads += [run.repeat(f"racer {n}", unique.racer, 0.2) for n in range(3)]
         threads += [run.repeat(f"appender {n}", lists.client, 0.3) for n in range(3)]
+        threads.append(run.repeat("relay", lists.relay, 0.1))
         threads += [run.repeat(f"charger {n}", invoices.worker, 1) for n in range(2)]
         try:
             cores = run.pace()
