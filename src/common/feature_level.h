@@ -68,6 +68,7 @@ inline constexpr uint32_t kVersion02Level = 20;
 
 // The first level with this format of index entries.
 inline uint32_t LevelOfIndexFormat(uint32_t format) {
+  if (format > 3) return kVersion02Level;
   return format > 2 ? kTextAndGeoLevel : format > 1 ? kOptionsLevel : 3;
 }
 

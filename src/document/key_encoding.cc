@@ -434,6 +434,14 @@ absl::StatusOr<Value> DecodeKey(std::string_view* rest) {
   return value;
 }
 
+std::optional<double> DoubleOfKey(std::string_view encoded) {
+  constexpr size_t kExactBytes = 10;
+  if (encoded.size() == 1 && encoded[0] == kZeroTag) return 0.0;
+  if (encoded.size() != kExactBytes || (encoded[0] != kPositiveTag && encoded[0] != kNegativeTag)) return std::nullopt;
+  const auto bits = LoadBig<uint64_t>(encoded.substr(1));
+  return encoded[0] == kPositiveTag ? std::bit_cast<double>(bits) : -std::bit_cast<double>(~bits);
+}
+
 absl::StatusOr<size_t> KeySize(std::string_view bytes) {
   std::string_view rest = bytes;
   absl::StatusOr<Value> value = DecodeKey(&rest);
@@ -460,6 +468,7 @@ size_t TrustedKeySize(std::string_view bytes, bool inverted) {
     case kBoolTag:
       return at_most(2);
     case kDateTag:
+    case kTimestampTag:
       return at_most(9);
     default:
       std::string plain(bytes.size(), '\0');

@@ -90,7 +90,7 @@ TEST_F(RankedTest, ByDistance) {
 }
 
 TEST_F(RankedTest, EntriesOfFormat3NeverChange) {
-  ASSERT_EQ(document::kNewestIndexFormat, 3U) << "add a test for the new format";
+  ASSERT_EQ(document::kNewestIndexFormat, 4U) << "add a test for the new format";
   EXPECT_EQ(EntriesInHex(R"({"t": "text"})", R"({"t": "The Cats"})"), "206361740001ecc00fffffffffffffff ");
   EXPECT_EQ(EntriesInHex(R"({"a": "2dsphere"})", R"({"a": [0, 0]})"), "541000000000000001 ");
   EXPECT_EQ(EntriesInHex(R"({"a": "2d"})", R"({"a": [[-180, -180], [0, 0]]})"),

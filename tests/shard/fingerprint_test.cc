@@ -13,7 +13,7 @@ TEST(FingerprintTest, RefusesAnIndexOfAnotherIcuByName) {
   index.set_name("by_name");
   index.set_key(document::Builder().Append("name", 1).Finish());
   index.set_collation(document::Builder().Append("locale", "sv").Finish());
-  index.set_format(document::kNewestIndexFormat);
+  index.set_format(document::kSearchIndexFormat);
   index.set_fingerprint(document::IndexKey::Of(index)->collation().Fingerprint());
   EXPECT_TRUE(ParseIndexes(record.SerializeAsString()).ok());
   index.set_fingerprint(index.fingerprint() + 1);
@@ -28,7 +28,7 @@ TEST(FingerprintTest, ChecksIndexesWithoutACollation) {
     v1::SetIndexes schema;
     v1::Index& index = *schema.add_indexes();
     index.set_key(document::Builder().Append("a", kind).Finish());
-    index.set_format(document::kNewestIndexFormat);
+    index.set_format(document::kSearchIndexFormat);
     index.set_fingerprint(document::IndexKey::Of(index)->Fingerprint());
     EXPECT_TRUE(CheckLibraries(schema).ok());
     index.set_fingerprint(index.fingerprint() + 1);

@@ -6,6 +6,7 @@
 #include "common/error_kind.h"
 #include "common/status.h"
 #include "document/index/index_key.h"
+#include "document/index/long_values.h"
 #include "document/key_encoding.h"
 #include "document/update/update_tree.h"
 
@@ -76,6 +77,26 @@ class IndexKey::Entry {
  public:
   Entry(const IndexKey* index, Entries* out) : index_(*index), out_(*out) {}
 
+  // Before AddDocument: lets `whole` get the encoding of this shortened value.
+  void Seek(std::string_view shortened, std::string* whole) {
+    sought_ = shortened;
+    whole_ = whole;
+  }
+
+  absl::Status AddDocument(std::string_view document) {
+    FieldPlaces places;
+    for (const Part& part : index_.parts_) places.emplace_back(document, part.path);
+    if (index_.kind_ == Kind::kWildcard) return AddWildcard(places, document);
+    if (index_.kind_ == Kind::kText) return AddTerms(places, document);
+    return index_.kind_ == Kind::kGeo ? AddCells(places, document) : Add(places);
+  }
+
+ private:
+  struct CellsOfPart {
+    size_t part = 0;
+    std::vector<Cell> cells;
+  };
+
   absl::Status Add(FieldPlaces& places) {
     const FieldPlace* in_array = nullptr;
     for (FieldPlace& place : places) {
@@ -128,7 +149,7 @@ class IndexKey::Entry {
     term.value = score.value = ValueView();
     TERRANE_RETURN_IF_ERROR(WalkWithoutArrays(places));
     TERRANE_ASSIGN_OR_RETURN(const std::vector<ScoredTerm> terms, text_library->terms_of(index_.text_, document));
-    if (terms.size() > kMaxIndexEntries)
+    if (terms.size() > kMaxIndexEntries && !index_.takes_large_)
       return Invalid(ErrorKind::kIndexEntryTooLarge, "the text fields have more than ", kMaxIndexEntries,
                      " different words");
     out_.values.reserve(terms.size());
@@ -158,12 +179,6 @@ class IndexKey::Entry {
     }
     return has_cells ? AddCombinations(places, all) : absl::OkStatus();
   }
-
- private:
-  struct CellsOfPart {
-    size_t part = 0;
-    std::vector<Cell> cells;
-  };
 
   absl::Status AddCombinations(FieldPlaces& places, std::span<const CellsOfPart> left) {
     if (left.empty()) return Add(places);
@@ -206,7 +221,11 @@ class IndexKey::Entry {
     std::string values;
     for (size_t i = 0; i < places.size(); ++i) {
       const Kind kind = i == index_.special_part_ ? index_.kind_ : Kind::kPlain;
-      if (kind == Kind::kWildcard) AppendKey(Value::String(wildcard_path), &values);
+      if (kind == Kind::kWildcard) {
+        const size_t path = values.size();
+        AppendKey(Value::String(wildcard_path), &values);
+        if (index_.takes_large_) ShortenValue(path, &values);
+      }
       const size_t begin = values.size();
       const ValueView value = places[i].value.value_or(ValueView());
       if (kind == Kind::kHashed) {
@@ -214,22 +233,40 @@ class IndexKey::Entry {
       } else {
         (kind == Kind::kPlain ? index_.collation_ : Collation()).AppendKey(value, &values);
       }
-      if (values.size() > kMaxIndexedBytes) {
-        return Invalid(ErrorKind::kIndexEntryTooLarge, "the value of field '", index_.parts_[i].path,
-                       "' is too long for an index: with it, an entry ", "has ", values.size(),
-                       " bytes, and the limit is ", kMaxIndexedBytes);
-      }
+      if (index_.kind_ == Kind::kPlain) out_.types |= TypesOfValue(value, i);
+      if (values.size() > kMaxIndexedBytes) TERRANE_RETURN_IF_ERROR(TakeLongValue(i, begin, &values));
       if (!index_.parts_[i].descending) continue;
       for (char& byte : std::span(values).subspan(begin)) byte = static_cast<char>(~byte);
     }
+    return Keep(std::move(values));
+  }
+
+  absl::Status TakeLongValue(size_t part, size_t begin, std::string* values) {
+    if (!index_.takes_large_) {
+      return Invalid(ErrorKind::kIndexEntryTooLarge, "the value of field '", index_.parts_[part].path,
+                     "' is too long for an index: with it, an entry has ", values->size(), " bytes, and the limit is ",
+                     kMaxIndexedBytes, " until `terrane upgrade finish`");
+    }
+    is_large_ = true;
+    const std::string whole = whole_ != nullptr ? values->substr(begin) : "";
+    ShortenValue(begin, values);
+    if (whole_ != nullptr && std::string_view(*values).substr(begin) == sought_) *whole_ = whole;
+    return absl::OkStatus();
+  }
+
+  absl::Status Keep(std::string values) {
     if (out_.values.size() == kMaxIndexEntries) {
-      return Invalid(ErrorKind::kIndexEntryTooLarge, "the array of an indexed field has more than ", kMaxIndexEntries,
-                     " elements");
+      // The cells of several locations multiply, so MongoDB has this limit for them too.
+      if (!index_.takes_large_ || index_.kind_ == Kind::kGeo) {
+        return Invalid(ErrorKind::kIndexEntryTooLarge, "the array of an indexed field has more than ", kMaxIndexEntries,
+                       " elements");
+      }
+      is_large_ = true;
     }
     bytes_ += values.size();
-    if (index_.max_entries_bytes_ != 0 && bytes_ > index_.max_entries_bytes_) {
-      return Invalid(ErrorKind::kIndexEntryTooLarge, "the index entries of the document take more than ",
-                     index_.max_entries_bytes_ >> 20,
+    const size_t most = index_.max_entries_bytes_ == 0 && is_large_ ? kMaxEntriesBytes : index_.max_entries_bytes_;
+    if (most != 0 && bytes_ > most) {
+      return Invalid(ErrorKind::kIndexEntryTooLarge, "the index entries of the document take more than ", most >> 20,
                      " MiB, because each element of an array repeats the other fields of ", index_.default_name_);
     }
     out_.values.push_back(std::move(values));
@@ -239,6 +276,9 @@ class IndexKey::Entry {
   const IndexKey& index_;
   Entries& out_;
   size_t bytes_ = 0;
+  bool is_large_ = false;
+  std::string_view sought_;
+  std::string* whole_ = nullptr;
 };
 
 bool IndexKey::MayRead(const Field& field) const {
@@ -263,18 +303,20 @@ bool IndexKey::SeesNoChange(const ChangedFields& changed) const {
 absl::StatusOr<IndexKey::Entries> IndexKey::EntriesOf(std::string_view document) const {
   Entries entries;
   if (filter_ && !filter_->Matches(document)) return entries;
-  FieldPlaces places;
-  for (const Part& part : parts_) places.emplace_back(document, part.path);
-  Entry entry(this, &entries);
-  TERRANE_RETURN_IF_ERROR(kind_ == Kind::kWildcard ? entry.AddWildcard(places, document)
-                          : kind_ == Kind::kText   ? entry.AddTerms(places, document)
-                          : kind_ == Kind::kGeo    ? entry.AddCells(places, document)
-                                                   : entry.Add(places));
+  TERRANE_RETURN_IF_ERROR(Entry(this, &entries).AddDocument(document));
   if (entries.values.size() > 1) {
     std::ranges::sort(entries.values);
     entries.values.erase(std::unique(entries.values.begin(), entries.values.end()), entries.values.end());
   }
   return entries;
+}
+
+std::string IndexKey::WholeValue(std::string_view document, std::string_view shortened) const {
+  Entries entries;
+  Entry entry(this, &entries);
+  std::string whole;
+  entry.Seek(shortened, &whole);
+  return entry.AddDocument(document).ok() ? whole : "";
 }
 
 }  // namespace terrane::document

@@ -9,7 +9,9 @@
 #include "document/builder.h"
 #include "document/extended_json.h"
 #include "document/filter/filter_node.h"
+#include "document/index/long_values.h"
 #include "document/key_encoding.h"
+#include "document/reference.h"
 #include "document/search/ranked_filter.h"
 #include "document/shard_key.h"
 #include "document/update/update_tree.h"
@@ -61,7 +63,7 @@ absl::Status CheckPartialOperator(const Field& op, uint32_t* format) {
     return no ? NotInPartialFilter("{$exists: false}") : absl::OkStatus();
   }
   if (IsRegionOperator(op.name)) {
-    *format = kNewestIndexFormat;
+    *format = kSearchIndexFormat;
     return absl::OkStatus();
   }
   const bool compares =
@@ -94,6 +96,16 @@ absl::Status CheckPartialFilter(std::string_view filter, uint32_t* format) {
   return absl::OkStatus();
 }
 
+bool NamesReference(std::string_view bson) {
+  for (const Field& field : Fields(bson)) {
+    for (const absl::string_view component : absl::StrSplit(ToAbsl(field.name), '.')) {
+      if (IsFieldOfReference({component.data(), component.size()})) return true;
+    }
+    if (field.value.type() == Type::kDocument && NamesReference(field.value.AsDocument())) return true;
+  }
+  return false;
+}
+
 // Sort keys and shortened texts are not UTF-8.
 Value WithReadableTexts(ValueView value, bool has_sort_keys) {
   if (value.type() == Type::kString && (has_sort_keys || !IsUtf8(value.AsString())))
@@ -112,7 +124,8 @@ absl::Status CheckIndexPath(std::string_view path) {
   for (const absl::string_view part : absl::StrSplit(ToAbsl(path), '.')) {
     const std::string_view component(part.data(), part.size());
     if (component.empty()) return InvalidArgument("index field '", path, "' has an empty component");
-    if (component[0] == '$') return InvalidArgument("index field '", path, "' has a component that begins with $");
+    if (IsReservedInPath(component, static_cast<size_t>(component.data() - path.data())))
+      return InvalidArgument("index field '", path, "' has a component that begins with $");
   }
   return absl::OkStatus();
 }
@@ -183,6 +196,7 @@ absl::StatusOr<IndexKey> IndexKey::Parse(std::string_view key, bool sparse, std:
   }
   index.listed_key_ = key;
   TERRANE_RETURN_IF_ERROR(index.SetSearchOptions(search_options));
+  index.has_references_ = NamesReference(key) || NamesReference(wildcard_projection) || NamesReference(search_options);
   for (const Part& part : index.parts_) index.NoteRead(part.path);
   for (const auto& [path, weight] : index.text_.weights) index.NoteRead(path);
   if (index.kind_ == Kind::kText) index.NoteRead(index.text_.language_field);
@@ -210,12 +224,16 @@ Value IndexKey::Hashed(ValueView value) {
 std::string IndexKey::Decode(std::string_view values) const {
   Builder described;
   const auto take = [&](std::string_view name, bool descending, bool has_sort_keys) {
-    std::string bytes(values);
+    std::string bytes(values.substr(0, StoredValueSize(values, descending)));
+    values.remove_prefix(bytes.size());
     for (char& byte : bytes) byte = descending ? static_cast<char>(~byte) : byte;
     std::string_view rest = bytes;
     const absl::StatusOr<Value> value = DecodeKey(&rest);
-    if (value.ok()) described.Append(name, WithReadableTexts(*value, has_sort_keys));
-    values.remove_prefix(values.size() - (value.ok() ? rest.size() : 0));
+    if (bytes.size() > kWholeValueBytes) {
+      described.Append(name, "(a value of more than 16 KiB)");
+    } else if (value.ok()) {
+      described.Append(name, WithReadableTexts(*value, has_sort_keys));
+    }
   };
   for (const Part& part : parts_) {
     if (WildcardPaths::IsWildcard(part.path)) take("$_path", /*descending=*/false, /*has_sort_keys=*/false);

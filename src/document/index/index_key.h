@@ -22,6 +22,10 @@
 // - Text fields together are two values, a term and its score, once for each term. The other fields must not have arrays.
 // - A geo field is the number of a cell, as a timestamp, once for each cell that covers its locations.
 //
+// Format 4 has paths into references, such as "author.$id".
+//
+// From feature level 20 on, all formats take large documents: any number of entries, and values of any length (long_values.h).
+//
 // Immutable after Parse, thread-safe, never blocks.
 #pragma once
 
@@ -36,6 +40,7 @@
 #include "document/changed_fields.h"
 #include "document/collation.h"
 #include "document/filter.h"
+#include "document/index/value_types.h"
 #include "document/index/wildcard_paths.h"
 #include "document/search/geo_library.h"
 #include "document/search/text_library.h"
@@ -45,11 +50,13 @@ namespace terrane::document {
 
 inline constexpr uint32_t kIndexFormat = 1;
 inline constexpr uint32_t kOptionsIndexFormat = 2;
-inline constexpr uint32_t kNewestIndexFormat = 3;
-// Limits for one document and one index.
+inline constexpr uint32_t kSearchIndexFormat = 3;
+inline constexpr uint32_t kNewestIndexFormat = 4;
+// For one document and one index, below feature level 20.
 inline constexpr size_t kMaxIndexedBytes = size_t{16} * 1024;  // of one entry's values
 inline constexpr size_t kMaxIndexEntries = 100'000;
-// Of all those entries. An index stores this limit, because older ones have none, and all replicas must agree.
+// Of all those entries. An index stores this limit, because all replicas must agree, and older indexes have none within the
+// two limits above.
 inline constexpr uint32_t kMaxEntriesBytes = uint32_t{64} << 20;
 inline constexpr size_t kSecondArrayBit = 16;  // see Entries
 
@@ -88,15 +95,16 @@ class IndexKey {
     index->set_search_options(listed_options_);
   }
 
-  // Call it before the key is shared. 0: no limit.
+  // Call these two before the key is shared. 0: no limit.
   void LimitEntries(size_t bytes) { max_entries_bytes_ = bytes; }
+  void RefuseLargeDocuments() { takes_large_ = false; }
 
   const std::vector<Part>& parts() const { return parts_; }
   bool sparse() const { return sparse_; }
   const std::optional<Filter>& filter() const { return filter_; }
   Collation collation() const { return collation_; }
   // The first format that has all this.
-  uint32_t format() const { return format_; }
+  uint32_t format() const { return has_references_ ? kNewestIndexFormat : format_; }
   enum class Kind { kPlain, kHashed, kWildcard, kText, kGeo };
   Kind kind() const { return kind_; }
   // The first part that is not plain.
@@ -124,9 +132,12 @@ class IndexKey {
     // fields than that has only the first kind. A wildcard index has the bits of WildcardPaths. The bit of a geo
     // field says that it has a cell that is no leaf.
     uint32_t array_fields = 0;
+    ValueTypes types = 0;  // only of a plain index
   };
   // kInvalidArgument: the document cannot be indexed; the message names the field.
   absl::StatusOr<Entries> EntriesOf(std::string_view document) const;
+  // The encoding that a shortened value in an entry of this document stands for. Neither is inverted. Empty: there is none.
+  std::string WholeValue(std::string_view document, std::string_view shortened) const;
   // True if EntriesOf is certain to be the same for both versions. Much cheaper than that.
   bool SeesNoChange(const ChangedFields& changed) const;
 
@@ -146,7 +157,9 @@ class IndexKey {
   bool sparse_ = false;
   std::optional<Filter> filter_;
   Collation collation_;
-  uint32_t format_ = kIndexFormat;
+  uint32_t format_ = kIndexFormat;  // apart from references
+  bool has_references_ = false;
+  bool takes_large_ = true;
   Kind kind_ = Kind::kPlain;
   size_t special_part_ = 0;
   size_t max_entries_bytes_ = kMaxEntriesBytes;

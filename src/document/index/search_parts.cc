@@ -131,7 +131,7 @@ absl::Status IndexKey::AddTextPart(std::string_view path) {
 absl::Status IndexKey::SetSearchOptions(std::string_view options) {
   TERRANE_RETURN_IF_ERROR(CheckSearchOptions(options, kind_));
   if (derived_parts_ == 0) return absl::OkStatus();
-  format_ = kNewestIndexFormat;
+  format_ = kSearchIndexFormat;
   sparse_ = false;  // only words and locations decide whether a document has entries
   const bool is_text = kind_ == Kind::kText;
   if (!collation_.is_simple() && (is_text || grid_.is_flat))
@@ -164,7 +164,7 @@ std::optional<size_t> IndexKey::GeoPartOf(std::string_view path) const {
 
 uint64_t IndexKey::Fingerprint() const {
   if (kind_ == Kind::kText && text_library != nullptr) return text_library->fingerprint();
-  const bool has_geometry = format_ == kNewestIndexFormat;  // in its key or its filter
+  const bool has_geometry = format_ == kSearchIndexFormat;  // in its key or its filter
   return collation_.Fingerprint() ^ (has_geometry && geo_library != nullptr ? geo_library->fingerprint() : 0);
 }
 
