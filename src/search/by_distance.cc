@@ -103,7 +103,7 @@ class DistanceScan final : public Operator {
   // 0 for an entry that has a location only in another part.
   uint64_t CellOfEntry() const {
     std::string_view values = input_->values();
-    values.remove_prefix(FirstParts(values, scan_.parts, part_).size());
+    values.remove_prefix(FirstStoredParts(values, scan_.parts, part_).size());
     const document::Value value = document::DecodeKey(&values).value_or(document::Value());
     return value.type() == document::Type::kTimestamp ? value.view().AsTimestamp() : 0;
   }

@@ -87,7 +87,7 @@ class ScoreScan final : public Operator {
   // A score is positive, so its encoding is a tag and the bits of the double. All are inverted.
   double ScoreOfEntry() const {
     const std::string_view values = input_->values();
-    const size_t begin = FirstParts(values, scan_.parts, scan_.ranked_part.value_or(0) + 1).size();
+    const size_t begin = FirstStoredParts(values, scan_.parts, scan_.ranked_part.value_or(0) + 1).size();
     uint64_t bits = 0;
     for (const char byte : values.substr(begin + 1, sizeof(bits))) bits = bits << 8 | static_cast<uint8_t>(byte);
     return std::bit_cast<double>(~bits);

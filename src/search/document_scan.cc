@@ -189,6 +189,7 @@ std::unique_ptr<EntryReader> ReadRange(Context* context, const Stream& stream) {
 std::unique_ptr<Operator> Read(Context* context, const Stream& stream) {
   const auto& named = stream.scan.named;
   if (named && stream.sorted_parts == 0) return std::make_unique<NamedDocuments>(context, stream, *named);
+  if (stream.scan.index != nullptr && stream.sorted_parts > 0) return ReadEntriesInOrder(context, stream);
   return ReadRange(context, stream);
 }
 

@@ -1,7 +1,9 @@
 // The operators that read all entries in their bounds before they give a row.
 #include <algorithm>
 
+#include "document/index/long_values.h"
 #include "document/key_encoding.h"
+#include "document/limits.h"
 #include "search/key_set.h"
 #include "search/operators.h"
 
@@ -10,6 +12,11 @@ namespace {
 
 bool IsAfter(const PlaceView& place, const Place* after) {
   return after == nullptr || Compare(place, after->view(), false) > 0;
+}
+
+// Whole documents would not fit into memory.
+std::string_view CoveredOf(const Scan& scan, const Row& row) {
+  return scan.index != nullptr ? row.document : std::string_view();
 }
 
 // The scans of a branch take turns. The first one that ends has served it.
@@ -21,8 +28,8 @@ class GatherKeys final : public Operator {
 
   Step Next() override {
     if (branch_ < plan_.branches.size()) return Collect();
-    if (keys_.Take(&row_.place)) {
-      --context_.gathered;
+    if (keys_.Take(&row_)) {
+      if (row_.document.empty()) --context_.gathered;
       ++returned_;
       return Step::kRow;
     }
@@ -50,25 +57,23 @@ class GatherKeys final : public Operator {
 
  private:
   struct Rival {
+    const Scan* scan;
     std::unique_ptr<Operator> input;
     KeySet keys;
-    int64_t rows = 0;
+    int64_t rows = 0;  // that lack their documents
+    size_t covered_bytes = 0;
     int64_t cost = 0;
   };
 
   Step Collect() {
     if (rivals_.empty()) {
-      for (const SharedScan& scan : plan_.branches[branch_]) rivals_.push_back({Read(&context_, {*scan})});
+      for (const SharedScan& scan : plan_.branches[branch_]) rivals_.push_back({scan.get(), Read(&context_, {*scan})});
       gathered_before_ = context_.gathered;
     }
     Rival& rival = *std::ranges::min_element(rivals_, {}, &Rival::cost);
     const Step step = rival.input->Next();
     rival.cost += kEntryCost;
-    if (step == Step::kRow && IsAfter(rival.input->row().place, after_)) {
-      rival.keys.Add(rival.input->row().place);
-      rival.cost += kFetchCost;
-      ++rival.rows;
-    }
+    if (step == Step::kRow && IsAfter(rival.input->row().place, after_)) Keep(&rival);
     context_.gathered = gathered_before_ + rival.rows;
     if (step != Step::kEnd) return step == Step::kFailed ? step : Step::kBusy;
     keys_.Add(std::move(rival.keys));
@@ -76,6 +81,19 @@ class GatherKeys final : public Operator {
     rivals_.clear();
     if (++branch_ == plan_.branches.size()) context_.has_gathered = true;
     return Step::kBusy;
+  }
+
+  void Keep(Rival* rival) {
+    const Row& row = rival->input->row();
+    const std::string_view covered = CoveredOf(*rival->scan, row);
+    rival->keys.Add(row.place, covered);
+    rival->cost += covered.empty() ? kFetchCost : kEntryCost;
+    if (covered.empty()) {
+      ++rival->rows;
+      return;
+    }
+    rival->covered_bytes += covered.size() + row.place.shard_key.size() + row.place.id.size();
+    context_.repeated += static_cast<int64_t>(4 * rival->covered_bytes / KeySet::kMostBytes);
   }
 
   Context& context_;
@@ -102,7 +120,7 @@ class DistinctScan final : public Operator {
   }
 
   Step Next() override {
-    if (context_.has_gathered) return keys_.Take(&row_.place) ? Step::kRow : Step::kEnd;
+    if (context_.has_gathered) return keys_.Take(&row_) ? Step::kRow : Step::kEnd;
     const Step step = input_->Next();
     if (step == Step::kRow && IsAfter(input_->row().place, context_.after_key())) return Consider();
     context_.has_gathered = step == Step::kEnd;
@@ -118,10 +136,16 @@ class DistinctScan final : public Operator {
   // All values must fit into one page.
   static constexpr size_t kMostValueBytes = size_t{8} << 20;
   static constexpr size_t kBytesBesideValue = 64;
+  static constexpr size_t kLongestValue = document::kMaxDocumentBytes;
+
+  std::string_view FirstValues(size_t count) const {
+    const std::string_view all = input_->values();
+    return scan_.index != nullptr ? FirstStoredParts(all, scan_.parts, count) : FirstParts(all, scan_.parts, count);
+  }
 
   Step Consider() {
-    const std::string_view values = FirstParts(input_->values(), scan_.parts, part_ + 1);
-    const std::string_view value = values.substr(FirstParts(values, scan_.parts, part_).size());
+    const std::string_view values = FirstValues(part_ + 1);
+    const std::string_view value = values.substr(FirstValues(part_).size());
     // An entry up to null may be that of a missing field or of an empty array.
     const bool is_doubtful = context_.plans.query.needs == Query::Needs::kDistinctElements &&
                              (scan_.parts[part_].descending ? value >= missing_ : value <= missing_);
@@ -134,9 +158,12 @@ class DistinctScan final : public Operator {
       has_value = !is_doubtful || (field && !field->IsContainer());
       if (!has_value && !scan_.HasArrays(part_)) return Step::kBusy;
     }
-    keys_.Add(input_->row().place);
-    ++context_.gathered;
-    bytes_ += values.size() + kBytesBesideValue;
+    const std::string_view covered = CoveredOf(scan_, input_->row());
+    keys_.Add(input_->row().place, covered);
+    if (covered.empty()) ++context_.gathered;
+    // A shortened value may be of any size.
+    const bool is_shortened = scan_.index != nullptr && value.size() > document::kWholeValueBytes;
+    bytes_ += (is_shortened ? kLongestValue : values.size()) + kBytesBesideValue;
     if (has_value) input_->SkipEqual(values.size());
     return bytes_ > kMostValueBytes || keys_.ceiling() ? Step::kStuck : Step::kBusy;
   }

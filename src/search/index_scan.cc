@@ -3,6 +3,7 @@
 
 #include "common/strings.h"
 #include "document/filter/filter_node.h"
+#include "document/index/long_values.h"
 #include "document/key_encoding.h"
 #include "search/operators.h"
 
@@ -54,6 +55,8 @@ class IndexScan final : public EntryReader {
   Step Look() {
     if (!cursor_->Valid()) return context_.EndWith(std::exchange(cursor_, nullptr)->status());
     CountEntry();
+    row_.document = {};
+    is_untested_ = false;
     row_.place.shard_key = cursor_->shard_key();
     row_.place.id = cursor_->id();
     if (stream_.sorted_parts > 0) SetFields();
@@ -66,11 +69,26 @@ class IndexScan final : public EntryReader {
       return range == nullptr ? Step::kEnd : Step::kBusy;
     }
     if (checks_ids_ && !Contains(context_.plans.documents->ids, row_.place.id)) return Step::kPassed;
+    if (is_untested_ && !DocumentMatches()) return context_.status.ok() ? Step::kPassed : Step::kFailed;
+    if (cover_ != nullptr && cover_->Build(values(), &covered_)) {
+      row_.document = covered_;
+      ++context_.covered;
+    }
     ++returned_;
     return Step::kRow;
   }
 
-  bool in_key_order() const { return stream_.fixed_parts == scan_.parts.size(); }
+  // Not by the fetcher, which may hold the document of another row.
+  bool DocumentMatches() {
+    const Source& source = context_.source;
+    const auto document = source.view->GetDocument(source.copy, row_.place.shard_key, row_.place.id);
+    ++context_.scanned;
+    context_.status.Update(document.status());
+    const std::optional<std::string> found = document.value_or(std::nullopt);
+    return found && context_.Matches(*found);
+  }
+
+  bool in_key_order() const { return stream_.fixed_parts == scan_.parts.size() && !stream_.backward; }
 
   void CountEntry() {
     ++entries_;
@@ -82,12 +100,19 @@ class IndexScan final : public EntryReader {
     const Source& source = context_.source;
     if (source.ranges.empty() || std::ranges::any_of(scan_.stored, &Intervals::empty)) return false;
     checks_ids_ = context_.plans.documents->ids != AllValues();
-    cursor_ = source.view->IndexEntries(source.copy, scan_.index->prefix, Hull(), stream_.backward);
+    cover_ = context_.plans.CoverOf(scan_.index);
+    const KeyRange hull = Hull().Intersect(scan_.index->span);
+    if (hull.Empty()) return false;
+    cursor_ = source.view->IndexEntries(source.copy, scan_.index->prefix, hull, stream_.backward);
     if (stream_.after == nullptr) return true;
     const Place& after = *stream_.after;
-    const std::string_view fields = FirstParts(after.fields, context_.plans.order.fields.parts(), stream_.sorted_parts);
+    const auto order = std::span(context_.plans.order.fields.parts()).subspan(stream_.first_field);
+    std::string_view fields = FirstParts(after.fields, order, stream_.sorted_parts);
+    // Any entry that begins like a long value may come after it.
+    const std::optional<LongPart> long_part = FirstLongPart(fields, order);
+    if (long_part) fields = fields.substr(0, long_part->offset + document::kWholeValueBytes);
     const std::string values = StrCat(stream_.prefix, stream_.backward ? Inverted(fields) : std::string(fields));
-    if (stream_.has_order) {
+    if (stream_.has_order && !long_part) {
       cursor_->SeekAfter(values, after.shard_key, after.id);
     } else {
       cursor_->Seek(stream_.backward ? document::PrefixEnd(values).value_or("\xFF") : values, "");
@@ -111,7 +136,8 @@ class IndexScan final : public EntryReader {
 
   void Move() {
     if (next_range_ != nullptr) return cursor_->Seek(stream_.prefix, std::exchange(next_range_, nullptr)->min);
-    if (const std::string& served = context_.served_value; !served.empty() && row_.place.fields.starts_with(served))
+    const std::string& served = context_.served_value;
+    if (!served.empty() && stream_.first_field == 0 && row_.place.fields.starts_with(served))
       SkipEqual(stream_.prefix.size() + served.size());
     cursor_->Next();  // costs a tenth of a seek, and is often enough
     if (!std::exchange(has_target_, false) || !cursor_->Valid() || (values() < target_) == stream_.backward) return;
@@ -121,7 +147,8 @@ class IndexScan final : public EntryReader {
 
   void SetFields() {
     const std::string_view rest = values().substr(stream_.prefix.size());
-    row_.place.fields = FirstParts(rest, std::span(scan_.parts).subspan(stream_.fixed_parts), stream_.sorted_parts);
+    row_.place.fields =
+        FirstStoredParts(rest, std::span(scan_.parts).subspan(stream_.fixed_parts), stream_.sorted_parts);
     if (!stream_.backward) return;
     fields_ = row_.place.fields;
     for (char& byte : fields_) byte = static_cast<char>(~byte);
@@ -149,7 +176,7 @@ class IndexScan final : public EntryReader {
         has_target_ = true;
         return false;
       }
-      const size_t size = next->point ? next->min.size() : document::TrustedKeySize(rest, scan_.parts[i].descending);
+      const size_t size = next->point ? next->min.size() : document::StoredValueSize(rest, scan_.parts[i].descending);
       offset += size;
       if (scan_.bounds[i].tests.empty() || Passes(i, rest.substr(0, size))) continue;
       Leave(all.substr(0, offset));
@@ -158,7 +185,11 @@ class IndexScan final : public EntryReader {
     return true;
   }
 
-  bool Passes(size_t part, std::string_view encoded) const {
+  bool Passes(size_t part, std::string_view encoded) {
+    if (encoded.size() > document::kWholeValueBytes) {
+      is_untested_ = true;
+      return true;
+    }
     const std::string inverted = scan_.parts[part].descending ? Inverted(encoded) : "";
     if (!inverted.empty()) encoded = inverted;
     const absl::StatusOr<document::Value> value = document::DecodeKey(&encoded);
@@ -173,6 +204,9 @@ class IndexScan final : public EntryReader {
   std::unique_ptr<storage::IndexCursor> cursor_;
   size_t checked_parts_ = 0;
   bool checks_ids_ = false;
+  bool is_untested_ = false;  // the entry has a shortened value, so its document must decide
+  const Cover* cover_ = nullptr;
+  std::string covered_;
   // Where the next step seeks to: values, or a range of shard keys.
   std::string target_;
   bool has_target_ = false;

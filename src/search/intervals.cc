@@ -52,6 +52,8 @@ std::pair<std::string, bool> BoundText(const std::string& bound) {
     std::string text = value.ok() && fits(document::EncodeKey(*value)) ? document::ToRelaxedJson(value->view()) : "";
     return document::IsUtf8(text) ? text : absl::CHexEscape(text);  // a sort key
   };
+  constexpr size_t kLongestShown = 1024;
+  if (bound.size() > kLongestShown) return {"(a long value)", false};
   if (bound == AllValues()[0].max) return {"MaxKey", true};
   if (bound == ValuesOfType(Type::kDouble).max) return {"inf.0", true};
   if (bound == EndOfPrefix(ValuesOfType(Type::kDouble).min)) return {"-inf.0", false};

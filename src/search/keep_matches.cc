@@ -9,7 +9,7 @@ namespace {
 class MatchFilter final : public Operator {
  public:
   MatchFilter(Context* context, const Plan& plan, std::unique_ptr<Operator> input)
-      : context_(*context), input_(std::move(input)), exact_(plan.exact) {
+      : context_(*context), input_(std::move(input)), exact_(plan.exact), covered_(plan.covered) {
     for (const Streams& streams : plan.streams) {
       for (size_t i = 0; i < plan.sorted_parts; ++i) {
         if (streams.scan->HasArrays(streams.fixed_parts + i))
@@ -45,11 +45,12 @@ class MatchFilter final : public Operator {
   void Foresee(size_t most, const Foreseen& add) override { input_->Foresee(most, add); }
 
   void Explain(v1::PlanStage* stage) const override {
-    if (fetches_) {
+    const bool fetches = fetches_ && (!covered_ || context_.fetcher.fetched() > 0);
+    if (fetches) {
       stage->set_name("FETCH");
       stage->set_documents(context_.fetcher.fetched());
     }
-    input_->Explain(fetches_ ? stage->add_inputs() : stage);
+    input_->Explain(fetches ? stage->add_inputs() : stage);
     stage->set_returned(returned_);
   }
 
@@ -57,6 +58,7 @@ class MatchFilter final : public Operator {
   Context& context_;
   const std::unique_ptr<Operator> input_;
   const bool exact_;
+  const bool covered_;
   bool fetches_ = false;
   bool serves_values_ = false;
   // Set: a document has an entry for each element, but only one place in this order.

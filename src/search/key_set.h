@@ -1,4 +1,5 @@
-// Internal: collects the keys of documents, and gives them in key order, each once.
+// Internal: collects the keys of documents, and gives them in key order, each once. If an index covers the query, a key comes
+// with what stands for its document.
 #pragma once
 
 #include <algorithm>
@@ -12,12 +13,15 @@ namespace terrane::search {
 
 class KeySet {
  public:
+  static constexpr size_t kMostBytes = size_t{16} << 20;
+
   // If memory is short, only the least keys are kept.
-  void Add(const PlaceView& place) {
+  void Add(const PlaceView& place, std::string_view document) {
     if (ceiling_ && Compare(place, ceiling_->view(), false) > 0) return;
     keys_.push_back({static_cast<uint32_t>(bytes_.size()), static_cast<uint32_t>(place.shard_key.size()),
-                     static_cast<uint32_t>(place.shard_key.size() + place.id.size())});
-    bytes_.append(place.shard_key).append(place.id);
+                     static_cast<uint32_t>(place.shard_key.size() + place.id.size()),
+                     static_cast<uint32_t>(document.size())});
+    bytes_.append(place.shard_key).append(place.id).append(document);
     if (bytes_.size() + keys_.size() * sizeof(Key) > kMostBytes) KeepHalf();
   }
   void Add(KeySet other) {
@@ -26,17 +30,18 @@ class KeySet {
       return;
     }
     if (other.ceiling_) Lower(*other.ceiling_);
-    for (const Key& key : other.keys_) Add(other.PlaceOf(key));
+    for (const Key& key : other.keys_) Add(other.PlaceOf(key), other.DocumentOf(key));
   }
   // Set: keys after this one are missing.
   const std::optional<Place>& ceiling() const { return ceiling_; }
 
   // After the last Add. False: none is left. A page often takes few of many, so they are sorted bit by bit.
-  bool Take(PlaceView* place) {
+  bool Take(Row* row) {
     for (; taken_ < keys_.size(); ++taken_) {
       if (taken_ == sorted_) SortMore();
       if (taken_ > 0 && BytesOf(keys_[taken_]) == BytesOf(keys_[taken_ - 1])) continue;
-      *place = PlaceOf(keys_[taken_++]);
+      row->document = DocumentOf(keys_[taken_]);
+      row->place = PlaceOf(keys_[taken_++]);
       return true;
     }
     return false;
@@ -45,20 +50,23 @@ class KeySet {
   void Peek(size_t most, const Operator::Foreseen& add) {
     for (size_t i = taken_; i < std::min(keys_.size(), taken_ + most); ++i) {
       if (i == sorted_) SortMore();
-      add(PlaceOf(keys_[i]));
+      if (keys_[i].document_size == 0) add(PlaceOf(keys_[i]));
     }
   }
 
  private:
-  static constexpr size_t kMostBytes = size_t{16} << 20;
   struct Key {
     uint32_t offset;
     uint32_t shard_key_size;
     uint32_t size;
+    uint32_t document_size;  // it follows
   };
 
   // No shard key is the beginning of another one, so these bytes have the key order.
   std::string_view BytesOf(const Key& key) const { return {&bytes_[key.offset], key.size}; }
+  std::string_view DocumentOf(const Key& key) const {
+    return std::string_view(bytes_).substr(key.offset + key.size, key.document_size);
+  }
   PlaceView PlaceOf(const Key& key) const {
     return {"", BytesOf(key).substr(0, key.shard_key_size), BytesOf(key).substr(key.shard_key_size)};
   }
@@ -77,8 +85,9 @@ class KeySet {
     ceiling_.emplace().Assign(PlaceOf(keys_.back()));
     std::string kept;
     for (Key& key : keys_) {
-      kept.append(BytesOf(key));
-      key.offset = static_cast<uint32_t>(kept.size() - key.size);
+      const auto offset = static_cast<uint32_t>(kept.size());
+      kept.append(BytesOf(key)).append(DocumentOf(key));
+      key.offset = offset;
     }
     bytes_ = std::move(kept);
   }

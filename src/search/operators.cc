@@ -4,6 +4,7 @@
 
 #include "common/status.h"
 #include "document/backtracking_pattern.h"
+#include "document/index/long_values.h"
 #include "document/key_encoding.h"
 #include "document/work_meter.h"
 
@@ -47,6 +48,24 @@ std::string_view FirstParts(std::string_view key, std::span<const document::Sort
   size_t size = 0;
   for (size_t i = 0; i < count; ++i) size += document::TrustedKeySize(key.substr(size), parts[i].descending);
   return key.substr(0, size);
+}
+
+std::string_view FirstStoredParts(std::string_view values, std::span<const document::SortOrder::Part> parts,
+                                  size_t count) {
+  if (count >= parts.size()) return values;
+  size_t size = 0;
+  for (size_t i = 0; i < count; ++i) size += document::StoredValueSize(values.substr(size), parts[i].descending);
+  return values.substr(0, size);
+}
+
+std::optional<LongPart> FirstLongPart(std::string_view key, std::span<const document::SortOrder::Part> parts) {
+  for (LongPart part; part.number < parts.size() && key.size() - part.offset > document::kWholeValueBytes;
+       ++part.number) {
+    const size_t size = document::StoredValueSize(key.substr(part.offset), parts[part.number].descending);
+    if (size > document::kWholeValueBytes) return part;
+    part.offset += size;
+  }
+  return std::nullopt;
 }
 
 document::SortOrder FirstParts(const document::SortOrder& order, size_t count) {
@@ -99,8 +118,11 @@ void ExplainScan(const Stream& stream, v1::PlanStage* stage) {
     bounds.set_field(scan.parts[i].path);
     const Intervals& values = scan.bounds[i].values;
     if (i < stream.fixed_parts && !scan.hashed) {
-      const std::string_view own =
-          FirstParts(stream.prefix, scan.parts, i + 1).substr(FirstParts(stream.prefix, scan.parts, i).size());
+      const auto first = [&](size_t count) {
+        return scan.index != nullptr ? FirstStoredParts(stream.prefix, scan.parts, count)
+                                     : FirstParts(stream.prefix, scan.parts, count);
+      };
+      const std::string_view own = first(i + 1).substr(first(i).size());
       bounds.add_intervals(
           ToString({.min = scan.parts[i].descending ? Inverted(own) : std::string(own), .point = true}));
       continue;

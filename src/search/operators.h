@@ -1,6 +1,8 @@
 // Internal: the operators of a plan. They read nothing before their first step.
 #pragma once
 
+#include <span>
+
 #include "search/executor.h"
 
 namespace terrane::search {
@@ -58,7 +60,9 @@ struct Context {
   // For the costs.
   int64_t entries = 0;
   int64_t scanned = 0;   // documents
-  int64_t gathered = 0;  // keys whose rows are still to come
+  int64_t gathered = 0;  // keys whose rows are still to come, and lack their documents
+  int64_t covered = 0;   // entries that stand for their documents
+  int64_t repeated = 0;  // times that further passes of a gather will read such entries
   bool has_gathered = false;
 };
 
@@ -72,6 +76,7 @@ struct Stream {
   // It begins after this place if it has the order, and else with the first row whose fields are the same.
   const Place* after = nullptr;
   bool has_order = false;
+  size_t first_field = 0;  // of the order, with which the fields of its rows and of `after` begin
 };
 
 class EntryReader : public Operator {
@@ -83,6 +88,8 @@ class EntryReader : public Operator {
 };
 
 std::unique_ptr<EntryReader> ReadEntries(Context* context, const Stream& stream);
+// The same for a stream with sorted parts. Its rows have the whole values, and their order, where entries are shortened.
+std::unique_ptr<Operator> ReadEntriesInOrder(Context* context, const Stream& stream);
 // Of an index, or of the documents. Their values are their shard keys.
 std::unique_ptr<EntryReader> ReadRange(Context* context, const Stream& stream);
 // The same, but it looks up the documents that the filter names.
@@ -106,6 +113,15 @@ std::unique_ptr<Operator> SortRuns(Context* context, std::unique_ptr<Operator> i
 
 // The beginning of `key`, which has the encodings of these parts, up to part number `count`.
 std::string_view FirstParts(std::string_view key, std::span<const document::SortOrder::Part> parts, size_t count);
+// The same for the values of an entry.
+std::string_view FirstStoredParts(std::string_view values, std::span<const document::SortOrder::Part> parts,
+                                  size_t count);
+// Where the first of these parts begins that is too long for an entry, and its number. `key` may have it whole or shortened.
+struct LongPart {
+  size_t offset = 0;
+  size_t number = 0;
+};
+std::optional<LongPart> FirstLongPart(std::string_view key, std::span<const document::SortOrder::Part> parts);
 document::SortOrder FirstParts(const document::SortOrder& order, size_t count);
 // Both lists are in order and disjoint. `few` should be the shorter one.
 std::vector<KeyRange> CommonKeys(const std::vector<KeyRange>& few, const std::vector<KeyRange>& many);

@@ -9,6 +9,7 @@
 
 #include "common/key_range.h"
 #include "search/conditions.h"
+#include "search/cover.h"
 #include "search/listed_or.h"
 #include "search/query.h"
 
@@ -65,6 +66,7 @@ struct Plan {
   // It sorts the matches that are equal in the first `sorted_parts` fields of the order.
   bool sorts = false;
   size_t sorted_parts = 0;
+  bool covered = false;  // all its scans are of indexes that cover the query
 };
 
 // Candidates refer to the other fields, so this never moves.
@@ -76,9 +78,14 @@ struct Plans {
   SharedScan documents;            // every plan keeps to its keys and ids
   std::vector<Plan> candidates;    // at least one
   std::optional<ListedOr> listed;  // decides the filter faster
+  std::vector<Cover> covers;
 
   // Whether some plan has the order without a sort. Otherwise each page would sort again.
   bool HasOrder() const;
+  // Whether some plan reads only a part of an index, and has the order without a look at arrays.
+  bool HasOrderOfIndex() const;
+  // Null: the index does not cover the query.
+  const Cover* CoverOf(const Index* index) const;
 };
 
 std::shared_ptr<const Plans> MakePlans(Query query, Schema schema);

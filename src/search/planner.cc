@@ -45,17 +45,22 @@ bool IsRanked(const SharedScan& scan) {
 class Planner {
  public:
   explicit Planner(Plans* plans)
-      : plans_(*plans), query_(plans->query), schema_(plans->schema), filter_(ConditionsOf(query_.filter)) {}
+      : plans_(*plans),
+        query_(plans->query),
+        schema_(plans->schema),
+        filter_(ConditionsOf(query_.filter)),
+        read_(PathsReadBy(query_)) {}
 
   void Run() {
     const Conditions conditions = PointersTo(filter_);
-    plans_.documents = ScanOfDocuments(schema_.shard_key, conditions, plans_.collation);
+    plans_.documents = ScanOfWantedDocuments(conditions);
     std::vector<SharedScan> scans = ScansOf(conditions, plans_.documents);
     if (scans.empty()) scans.push_back(plans_.documents);  // the forced index cannot serve the filter
     // To find the words of a document costs far more than the trials assume.
     if (std::ranges::any_of(scans, IsRanked) && !document::HasNear(query_.filter))
       std::erase_if(scans, [](const SharedScan& scan) { return !IsRanked(scan) && !scan->named; });
     plans_.order = query_.order ? *query_.order : OrderOfTies(scans);
+    FindCovers();
     std::ranges::stable_sort(scans, std::greater(), [](const SharedScan& scan) { return Promise(*scan); });
     if (AddRanked(scans)) return;
     for (const SharedScan& scan : scans) AddDistinct(scan);
@@ -70,11 +75,42 @@ class Planner {
  private:
   bool sorted() const { return !query_.sort.parts().empty(); }
 
+  SharedScan ScanOfWantedDocuments(Conditions conditions) const {
+    if (schema_.ids == KeyRange()) return ScanOfDocuments(schema_.shard_key, conditions, plans_.collation);
+    const Interval ids{schema_.ids.min, schema_.ids.max.value_or(AllValues()[0].max)};
+    const Condition wanted{.path = "_id", .single = Bounds{.values = Intersection(AllValues(), {ids}), .exact = true}};
+    // These bounds are bytes, whatever the collation of the filter is.
+    if (!plans_.collation.is_simple()) conditions.clear();
+    conditions.push_back(&wanted);
+    auto scan = std::make_shared<Scan>(*ScanOfDocuments(schema_.shard_key, conditions, {}));
+    if (!plans_.collation.is_simple()) {
+      scan->exact = false;
+      scan->unordered = UINT32_MAX;
+    }
+    return scan;
+  }
+
+  void FindCovers() {
+    if (!read_) return;
+    std::vector<std::string> paths = *read_;
+    for (const document::SortOrder::Part& part : plans_.order.fields.parts()) paths.push_back(part.path);
+    for (const Index& index : schema_.indexes) {
+      if (std::optional<Cover> cover = Cover::Of(index, paths)) plans_.covers.push_back(*std::move(cover));
+    }
+  }
+
+  bool IsCovered(const SharedScan& scan) const { return plans_.CoverOf(scan->index) != nullptr; }
+  // If all matches are read at once, all entries of an index may cost less than all documents.
+  bool MayReadWhole(const Index& index) const {
+    return read_ && !read_->empty() && query_.limit == 0 && query_.page_bytes == 0 && !sorted() &&
+           Cover::Of(index, *read_).has_value();
+  }
+
   bool MayServe(const Index& index, const Conditions& conditions) const {
     const std::string& first = index.key->parts()[0].path;
     return schema_.forced || index.key->kind() == document::IndexKey::Kind::kWildcard || index.key->sparse() ||
            index.key->derived_parts() != 0 || index.key->filter() || Names(conditions, first) ||
-           first == query_.distinct || (sorted() && first == query_.sort.parts()[0].path);
+           first == query_.distinct || (sorted() && first == query_.sort.parts()[0].path) || MayReadWhole(index);
   }
 
   std::vector<SharedScan> ScansOf(const Conditions& conditions, SharedScan documents) const {
@@ -110,11 +146,12 @@ class Planner {
   }
 
   Plan StreamPlan(std::vector<Streams> streams) const {
-    Plan plan{.streams = std::move(streams), .exact = !query_.filter.has_expressions(), .helps = true};
+    Plan plan{.streams = std::move(streams), .exact = !query_.filter.has_expressions(), .helps = true, .covered = true};
     plan.sorted_parts = plans_.order.fields.parts().size();
     for (const Streams& one : plan.streams) {
       plan.exact = plan.exact && NeedsNoFilter(*one.scan);
       plan.helps = plan.helps && one.scan->helps;
+      plan.covered = plan.covered && IsCovered(one.scan);
       plan.sorts = plan.sorts || !one.has_order;
       plan.sorted_parts = std::min(plan.sorted_parts, one.sorted_parts);
     }
@@ -125,6 +162,9 @@ class Planner {
     Plan plan{.kind = kind, .branches = std::move(branches), .helps = true, .sorts = sorted()};
     plan.exact = !query_.filter.has_expressions() && std::ranges::all_of(plan.branches, [](const auto& branch) {
       return std::ranges::all_of(branch, [](const SharedScan& scan) { return NeedsNoFilter(*scan); });
+    });
+    plan.covered = std::ranges::all_of(plan.branches, [this](const auto& branch) {
+      return std::ranges::all_of(branch, [this](const SharedScan& scan) { return IsCovered(scan); });
     });
     return plan;
   }
@@ -158,7 +198,10 @@ class Planner {
       if (streams->scan == scan) return;
     }
     if (scan->index == nullptr) return candidates.push_back(StreamPlan({{.scan = scan, .has_order = false}}));
-    if (!scan->helps && !schema_.forced) return;
+    if (!scan->helps && !schema_.forced) {
+      if (MayReadWhole(*scan->index)) candidates.emplace_back(GatherPlan({{scan}})).helps = false;
+      return;
+    }
     bool counts = query_.needs == Query::Needs::kCount && query_.limit == 0 && scan->exact;
     for (size_t i = 0; i < scan->parts.size(); ++i) {  // a document must have only one entry in the bounds
       counts = counts && (!scan->HasArrays(i) || (scan->stored[i].size() == 1 && scan->stored[i][0].point));
@@ -178,7 +221,7 @@ class Planner {
   }
 
   void AddUnions(const Conditions& conditions) {
-    if (schema_.indexes.empty() && schema_.shard_key.by_insertion()) return;
+    if ((schema_.indexes.empty() && schema_.shard_key.by_insertion()) || schema_.ids != KeyRange()) return;
     size_t unions = 0;
     for (const Condition* any : conditions) {
       Branches branches;
@@ -246,6 +289,7 @@ class Planner {
   const Query& query_;
   const Schema& schema_;
   const Conjunction filter_;
+  const std::optional<std::vector<std::string>> read_;
   size_t copied_intervals_ = 0;
 };
 
@@ -253,6 +297,24 @@ class Planner {
 
 bool Plans::HasOrder() const {
   return !std::ranges::all_of(candidates, &Plan::sorts);
+}
+
+bool Plans::HasOrderOfIndex() const {
+  const auto is_plain = [](const Streams& streams) {
+    const Scan& scan = *streams.scan;
+    for (size_t i = streams.fixed_parts; i < scan.parts.size(); ++i) {
+      if (scan.HasArrays(i)) return false;
+    }
+    return scan.index != nullptr && scan.helps;
+  };
+  return std::ranges::any_of(candidates, [&](const Plan& plan) {
+    return plan.kind == Plan::Kind::kStream && !plan.sorts && std::ranges::all_of(plan.streams, is_plain);
+  });
+}
+
+const Cover* Plans::CoverOf(const Index* index) const {
+  const auto found = std::ranges::find(covers, index, &Cover::index);
+  return found == covers.end() ? nullptr : &*found;
 }
 
 std::shared_ptr<const Plans> MakePlans(Query query, Schema schema) {

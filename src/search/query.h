@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "common/key_range.h"
 #include "document/filter.h"
 #include "document/index/index_key.h"
 #include "document/shard_key.h"
@@ -39,20 +40,25 @@ struct Query {
   // A sort keeps at most so much. Then the search is stuck, and a new one must continue it.
   int64_t sort_bytes = int64_t{16} << 20;
   bool keeps_failures = false;  // a document for which $expr fails is a match
+  // Set: the caller reads only these paths of a match, in any order. So an index entry may stand for the document.
+  std::optional<std::vector<std::string>> fields;
 };
 
 struct Index {
   std::string name;
   uint32_t prefix = 0;  // in the store
   std::shared_ptr<const document::IndexKey> key;
-  uint32_t array_fields = 0;  // as in IndexKey::Entries, for all documents together
-  uint32_t id = 0;            // of its definition
+  uint32_t array_fields = 0;                              // as in IndexKey::Entries, for all documents together
+  uint32_t id = 0;                                        // of its definition
+  document::ValueTypes types = document::kAnyValueTypes;  // like array_fields
+  KeyRange span;  // only entries with such values count; for `min` and `max`, in a forced index
 };
 
 struct Schema {
   document::ShardKeyPattern shard_key;
   std::vector<Index> indexes;  // that the query may use
   bool forced = false;         // it must use the only one, even if that lacks documents
+  KeyRange ids;                // only documents with such an `_id` count; like Index::span
 };
 
 }  // namespace terrane::search

@@ -91,7 +91,10 @@ bool IsTight(const Scan& scan) {
 }
 
 Intervals StoredValues(const Scan& scan, size_t part) {
-  return scan.parts[part].descending ? Inverted(scan.bounds[part].values) : scan.bounds[part].values;
+  const Intervals& whole = scan.bounds[part].values;
+  Intervals values = HasLongBounds(whole) ? WithShortenedValues(whole) : whole;
+  if (scan.parts[part].descending) return Inverted(values);
+  return values;
 }
 
 std::vector<std::string> Combined(const std::vector<std::string>& prefixes, const Intervals& points) {
@@ -185,10 +188,12 @@ void AddScans(const Scan& empty, const Conditions& conditions, document::Collati
     if (key.collation() != asked) scan->unordered |= PartsWithText(*scan);
     // $exists allows all values of the first field, but the scan can still jump to the bounds of the others.
     const bool jumps = scan->bounds[0].present && std::ranges::any_of(scan->bounds, &Bounds::narrows);
-    scan->helps = empty.helps || scan->bounds[0].narrows() || jumps || filter || key.sparse();
+    scan->helps =
+        empty.helps || scan->bounds[0].narrows() || jumps || filter || key.sparse() || empty.index->span != KeyRange();
     bool has_entries = forced || !key.sparse();
     for (size_t i = 0; i < scan->parts.size(); ++i) {
       scan->stored.push_back(StoredValues(*scan, i));
+      scan->exact = scan->exact && !HasLongBounds(scan->bounds[i].values);
       has_entries = has_entries || HasField(*scan, i, conditions);
     }
     if (key.kind() == document::IndexKey::Kind::kWildcard) has_entries = scan->bounds[key.special_part() + 1].present;
@@ -318,6 +323,8 @@ bool MeetsAllElements(const Scan& scan, size_t part) {
 std::optional<Streams> StreamsOf(SharedScan scan, const TotalOrder& order) {
   const auto& wanted = order.fields.parts();
   if (wanted.empty() && scan->index == nullptr) return Streams{.scan = std::move(scan)};
+  // The element that gives a document its place may lie outside of the span.
+  if (!wanted.empty() && scan->array_fields != 0 && scan->index->span != KeyRange()) return std::nullopt;
   Streams streams;
   size_t& first = streams.fixed_parts;
   for (; first < scan->parts.size() && (wanted.empty() || scan->parts[first].path != wanted[0].path); ++first) {

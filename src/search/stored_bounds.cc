@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "document/filter/filter_node.h"
+#include "document/index/long_values.h"
 #include "document/key_encoding.h"
 
 namespace terrane::search {
@@ -102,6 +103,27 @@ Conjunction ForIndex(const Conditions& conditions, document::Collation asked, co
     if (key.kind() == kWildcard && one.path == wildcard_path) ChangeBounds(one, ShortenBounds);
   }
   return all;
+}
+
+bool HasLongBounds(const Intervals& values) {
+  return std::ranges::any_of(values, [](const Interval& one) {
+    return std::max(one.min.size(), one.max.size()) > document::kWholeValueBytes;
+  });
+}
+
+Intervals WithShortenedValues(const Intervals& values) {
+  std::vector<Interval> stored = values;
+  for (Interval& one : stored) {
+    if (one.point) {
+      document::ShortenValue(0, &one.min);
+      one.max = document::PrefixEnd(one.min).value_or(one.max);
+      continue;
+    }
+    one.min.resize(std::min(one.min.size(), document::kWholeValueBytes));
+    if (one.max.size() > document::kWholeValueBytes)
+      one.max = document::PrefixEnd(one.max.substr(0, document::kWholeValueBytes)).value_or(one.max);
+  }
+  return Union(std::move(stored));
 }
 
 std::optional<Bounds> DerivedBounds(const document::FilterNode& node, const Index& index, size_t part) {

@@ -16,6 +16,11 @@ Conjunction ForCollation(const Conditions& conditions, document::Collation asked
 Conjunction ForIndex(const Conditions& conditions, document::Collation asked, const document::IndexKey& key,
                      std::string_view wildcard_path);
 
+// Whether some bound is longer than what an index stores of a value.
+bool HasLongBounds(const Intervals& values);
+// Where an index has the entries of these values. Other values may have entries there too.
+Intervals WithShortenedValues(const Intervals& values);
+
 // The terms or cells that a text or geo operator allows in a part of the index. nullopt: the index cannot serve it.
 std::optional<Bounds> DerivedBounds(const document::FilterNode& node, const Index& index, size_t part);
 Interval IntervalOf(document::CellRange cells);

@@ -37,8 +37,23 @@ std::unique_ptr<Operator> AccessOf(Context* context, const Plan& plan) {
   return MergeOf(std::move(inputs), context->plans.order.descending_keys);
 }
 
-int64_t CostOf(const Context& work) {
-  return kEntryCost * work.entries + kScanCost * work.scanned + kFetchCost * work.fetcher.fetched();
+// The costs are those of small documents. Beside large ones, entries that stand for them are so many times cheaper.
+int64_t AdvantageOfCover(const Plan& plan, const CopySize& size) {
+  constexpr int64_t kSmallDocumentBytes = 512;
+  return plan.covered ? 1 + size.bytes / (size.documents + 1) / kSmallDocumentBytes : 1;
+}
+
+int64_t CostOf(const Context& work, int64_t advantage) {
+  return kEntryCost * (work.entries + work.covered + work.repeated) / advantage + kScanCost * work.scanned +
+         kFetchCost * work.fetcher.fetched();
+}
+
+// Of a plan that has no bounds.
+int64_t WholeCostOf(const Plan& plan, bool reads_documents, const CopySize& size) {
+  constexpr int64_t kEntriesOfAPass = 100'000;
+  if (!plan.covered) return size.documents * (reads_documents ? kScanCost : kEntryCost + kFetchCost);
+  const int64_t passes = plan.kind == Plan::Kind::kGather ? size.documents / kEntriesOfAPass : 0;
+  return size.documents * kEntryCost * (2 + std::min<int64_t>(passes, 1000)) / AdvantageOfCover(plan, size);
 }
 
 }  // namespace
@@ -63,7 +78,7 @@ Operator& Trial::Root() {
 
 void Trial::Foresee(size_t most, const Operator::Foreseen& add) {
   for (size_t i = given_; i < kept_.size() && most > 0; ++i) {
-    if (!kept_[i].document.empty()) break;  // then none lacks its document
+    if (!kept_[i].document.empty()) break;  // then hardly any lacks its document
     add(kept_[i].place.view());
     --most;
   }
@@ -107,14 +122,17 @@ int64_t Trial::Cost(const CopySize* size) const {
   const int64_t to_fetch =
       unfetched_ + (wanted_ > 0 ? std::min(context_.gathered, wanted_ - found) : context_.gathered);
   if (sorts_all()) {
-    const int64_t sorted = reads_all_documents() ? all.documents : to_fetch + probed_.scanned;
-    if (sorted > kMostSortedDocuments || sorted * (all.bytes / (all.documents + 1)) > kMostSortedBytes)
+    const int64_t sorted =
+        reads_all_documents() ? all.documents : to_fetch + probed_.scanned + context_.covered + probed_.covered;
+    const int64_t fetched = sorted - context_.covered - probed_.covered;
+    if (sorted > kMostSortedDocuments || fetched * (all.bytes / (all.documents + 1)) > kMostSortedBytes)
       return kHopeless;
   }
-  int64_t cost = CostOf(context_) + CostOf(probed_);
+  const int64_t advantage = AdvantageOfCover(plan_, all);
+  int64_t cost = CostOf(context_, advantage) + CostOf(probed_, advantage);
   if (!plan_.exact || context_.plans.query.needs != Query::Needs::kCount) cost += kFetchCost * to_fetch;
   if (plan_.helps) return cost;
-  const int64_t whole = all.documents * (reads_all_documents() ? kScanCost : kEntryCost + kFetchCost);
+  const int64_t whole = WholeCostOf(plan_, reads_all_documents(), all);
   if (wanted_ == 0) {
     cost = std::max(cost, whole);
   } else if (!has_ended_) {

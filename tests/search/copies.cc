@@ -27,6 +27,7 @@ Copy NewCopy(storage::Store* store, Schema schema, const std::vector<std::string
   const CopyId copy(static_cast<uint32_t>(store->AppliedPosition().value() + 1));
   const auto batch = store->NewBatch();
   CopySize size{.documents = std::ssize(documents)};
+  for (Index& index : schema.indexes) index.types = 0;
   for (const std::string& document : documents) {
     const std::string shard_key = schema.shard_key.EncodeFromDocument(document).value();
     const std::string id = document::EncodeIdFromDocument(document).value();
@@ -36,6 +37,7 @@ Copy NewCopy(storage::Store* store, Schema schema, const std::vector<std::string
       const document::IndexKey::Entries entries = index.key->EntriesOf(document).value();
       for (const std::string& values : entries.values) batch->PutIndexEntry(copy, index.prefix, values, shard_key, id);
       if (!entries.values.empty()) index.array_fields |= entries.array_fields;
+      index.types |= entries.types;
     }
   }
   EXPECT_TRUE(batch->Commit(Position(copy.value())).ok());

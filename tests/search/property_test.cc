@@ -81,7 +81,8 @@ std::string KindOf(const Plan& plan) {
 
 class RandomCollection {
  public:
-  RandomCollection(uint64_t seed, storage::Store* store, Tally* tally) : draw_(seed), random_(~seed), tally_(*tally) {
+  RandomCollection(uint64_t seed, storage::Store* store, Tally* tally)
+      : draw_(seed), random_(~seed), for_fields_(seed), tally_(*tally) {
     for (int tries = random_.OneIn(10) ? 300 : 40; tries > 0; --tries) Insert(document::Doc(draw_.Document()));
     for (const size_t copies : {1U, 1U, 2U, 3U}) AddLayout(store, copies);
   }
@@ -90,6 +91,7 @@ class RandomCollection {
     const RandomSearches::Request request = draw_.NextRequest();
     if (!document::Filter::Parse(document::Doc(request.filter)).ok()) return;
     DrawQuery(request);
+    DrawFields();
     SCOPED_TRACE(StrCat("filter ", request.filter, "\nsort ", query_.sort.ToString(), ", limit ", query_.limit,
                         ", distinct '", query_.distinct, "', shard key ", draw_.schema().shard_key.ToString(),
                         hint_ ? ", with a hint" : ""));
@@ -181,6 +183,30 @@ class RandomCollection {
       hint_.reset();
   }
 
+  void DrawFields() {
+    if (for_fields_.OneIn(2) || query_.needs == Query::Needs::kCount) return;
+    std::vector<std::string>& fields = query_.fields.emplace();
+    if (!query_.distinct.empty()) return fields.push_back(query_.distinct);
+    const std::vector<Index>& indexes = draw_.schema().indexes;
+    for (const document::SortOrder::Part& part : indexes[for_fields_.Below(indexes.size())].key->parts()) {
+      if (!for_fields_.OneIn(3)) fields.push_back(part.path);
+    }
+  }
+
+  // What stands for a document must have its very bytes in the fields of the query.
+  std::string WholeDocumentOf(const Row& row) {
+    std::string given(DocumentOf(row).value());
+    const std::string& whole = documents_[{std::string(row.place.shard_key), std::string(row.place.id)}];
+    if (!query_.fields || given == whole) return given;
+    ++tally_["covered"];
+    for (const std::string& path : *query_.fields) {
+      const auto ours = document::FindField(given, path), stored = document::FindField(whole, path);
+      EXPECT_TRUE(ours && stored && ours->type() == stored->type() && ours->bytes() == stored->bytes())
+          << path << " in " << ToRelaxedJson(given) << " for " << ToRelaxedJson(whole);
+    }
+    return whole;
+  }
+
   // The first copy decides the order of ties. Others may still lack an index.
   void MakeAllPlans() {
     for (Layout& layout : layouts_) {
@@ -252,7 +278,7 @@ class RandomCollection {
         return false;
       }
       *after = std::move(place);
-      if (step == Step::kRow) found->emplace_back(DocumentOf(page_->row()).value());
+      if (step == Step::kRow) found->push_back(WholeDocumentOf(page_->row()));
       --places;
     }
     return !IsEnough(*found);
@@ -321,11 +347,13 @@ class RandomCollection {
     }
     ASSERT_EQ(DistinctOf(query_, work.documents), DistinctOf(query_, expected))
         << work.plans.chosen(0).ShortDebugString();
+    if (query_.fields) return;
     for (const std::string& one : work.documents) ASSERT_EQ(std::ranges::count(expected, one), 1) << ToRelaxedJson(one);
   }
 
   RandomSearches draw_;
   Random random_;
+  Random for_fields_;
   Tally& tally_;
   std::map<std::pair<std::string, std::string>, std::string> documents_;  // by shard key and id
   std::vector<Layout> layouts_;                                           // the first is one chunk
@@ -350,7 +378,7 @@ void CheckCollections(uint64_t first, uint64_t usual, storage::Store* store) {
   if (seeds < usual || testing::Test::HasFailure()) return;
   for (const char* kind :
        {"count", "distinct", "union", "gather", "merge of scans", "merge of values", "sort of ties", "sort", "index",
-        "index backward", "documents", "documents backward", "stuck", "firsts", "listed"})
+        "index backward", "documents", "documents backward", "stuck", "firsts", "listed", "covered"})
     EXPECT_GT(tally[kind], static_cast<int64_t>(seeds / 50)) << "too few plans with matches: " << kind;
 }
 
@@ -360,6 +388,10 @@ TEST(PropertyTest, EveryPlanGivesTheAnswerOfAScan) {
 
 TEST(PropertyTest, AlsoWithCollationsAndAllKindsOfIndexes) {
   CheckCollections(kFirstSpecialSeed, 250, nullptr);
+}
+
+TEST(PropertyTest, AlsoWithValuesThatAreTooLongForAnEntry) {
+  CheckCollections(kFirstLongSeed, 30, nullptr);
 }
 
 TEST(PropertyTest, AlsoWithTheCursorsOfRocksDb) {

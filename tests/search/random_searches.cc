@@ -4,6 +4,7 @@
 
 #include "common/strings.h"
 #include "copies.h"
+#include "document/index/long_values.h"
 
 namespace terrane::search {
 namespace {
@@ -22,7 +23,7 @@ RandomSearches::RandomSearches(uint64_t seed)
     : random_(seed),
       has_items_(random_.OneIn(3)),
       has_arrays_(!random_.OneIn(3)),
-      has_special_indexes_(seed >= kFirstSpecialSeed) {
+      has_special_indexes_(seed >= kFirstSpecialSeed && (seed < kFirstLongSeed || seed % 2 == 0)) {
   odd_values_ = {
       "null",
       OneOf({"1.0", "2.5", "0", "-0.0", "-1", "255", R"({"$numberDecimal": "2"})", R"({"$numberDecimal": "2.1"})"}),
@@ -38,6 +39,13 @@ RandomSearches::RandomSearches(uint64_t seed)
     const std::string longer(document::kWildcardValueBytes, 'x');
     for (const std::string& text : {std::string("X"), std::string("x"), std::string("Y"), longer + "x", longer + "y"})
       odd_values_.push_back(StrCat("\"", text, "\""));
+  }
+  if (seed >= kFirstLongSeed) {
+    // The encoding of a text has three more bytes, so the first one just fits.
+    const std::string longer(document::kWholeValueBytes - 3, 'x');
+    for (const char* const end : {"", "x", "xxxx", "xxxxa", "xxxxY", "xxxxy", "xxxxz", "y1234"})
+      odd_values_.push_back(StrCat("\"", longer, end, "\""));
+    odd_values_.push_back(Only("c", StrCat("\"", longer, "\"")));
   }
   std::vector<Index> indexes;
   for (int64_t i = random_.Between(1, 4); i > 0; --i) {

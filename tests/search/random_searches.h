@@ -13,6 +13,8 @@ namespace terrane::search {
 
 // From this seed on, indexes are collated, hashed, wildcards, on positions, or have any partial filter.
 inline constexpr uint64_t kFirstSpecialSeed = 2'000'000;
+// From this seed on, some values are too long for an index entry. Every other seed has those indexes.
+inline constexpr uint64_t kFirstLongSeed = 3'000'000;
 
 class RandomSearches {
  public:
