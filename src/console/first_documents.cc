@@ -28,11 +28,11 @@ class ShownDocuments final : public proxy::FindStream {
 
   const frames::Call& call() const override { return call_; }
   void Cancel() { call_.MarkCancelled(); }
-  void WriteThen(v1::FindResponse page, std::function<void(bool)> then) override {
+  void WriteThen(proxy::FoundPage page, std::function<void(bool)> then) override {
     Take(page);
     then(true);
   }
-  void WriteAndFinish(v1::FindResponse page, absl::Status status) override {
+  void WriteAndFinish(proxy::FoundPage page, absl::Status status) override {
     Take(page);
     Finish(std::move(status));
   }
@@ -48,9 +48,9 @@ class ShownDocuments final : public proxy::FindStream {
   std::promise<absl::StatusOr<std::string>> result;
 
  private:
-  void Take(const v1::FindResponse& page) {
+  void Take(const proxy::FoundPage& page) {
     std::lock_guard lock(mutex_);
-    for (const std::string& document : page.documents()) {
+    for (const std::string_view document : page.documents) {
       more_ = shown_.size() == kShownDocuments;
       if (!more_) shown_.Add(workload::Excerpt(document, kShownBytes));
     }

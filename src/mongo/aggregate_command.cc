@@ -116,7 +116,7 @@ Task Aggregate(Command& command) {
   const std::string given = Variables(command.variables, &arguments).InPipeline(arguments.Array("pipeline"));
   CursorOptions options = ReadCursorOptions(command);
   options.may_use_disk = MayUseDisk(arguments);
-  options.search = ReadSearchOptions(arguments);
+  options.search = ReadSearchOptions(command, arguments);
   command.ReadBypass();
   const AskedCollation collation = ReadCollation(arguments);
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());

@@ -12,16 +12,17 @@ namespace terrane::mongo {
 namespace {
 
 // A write is explained as the find for its documents.
-absl::Status ReadExplainedFind(std::string_view name, Arguments& explained, Variables& variables,
-                               v1::FindRequest* find) {
+absl::Status ReadExplainedFind(const Command& command, std::string_view name, Arguments& explained,
+                               Variables& variables, v1::FindRequest* find) {
   const auto read = [&](Arguments& from, std::string_view filter) {
     find->set_filter(ReadCollation(from).InFilter(variables.InFilter(from.Document(filter))));
     find->set_sort(ReadSort(from));
-    *find->mutable_search() = ReadSearchOptions(from);
+    *find->mutable_search() = ReadSearchOptions(command, from);
   };
   if (name == "find") {
     read(explained, "filter");
-    ReadFindOptions(explained, find);
+    ReadFindOptions(command, explained, find);
+    find->set_projection(variables.InProjection(explained.Document("projection")));
   } else if (name == "findAndModify" || name == "findandmodify") {
     read(explained, "query");
     find->set_limit(1);
@@ -31,6 +32,7 @@ absl::Status ReadExplainedFind(std::string_view name, Arguments& explained, Vari
     Arguments statement(name, statements.front());
     read(statement, "q");
     find->set_limit(name == "delete" ? statement.Count("limit").value_or(0) : statement.Flag("multi") ? 0 : 1);
+    if (find->limit() == 0) find->mutable_search()->clear_in_index_order();
     explained.Fail(statement.status());
   } else {
     return Error(Code::kCommandNotSupported, "cannot explain the command '", name, "'");
@@ -43,11 +45,11 @@ absl::StatusOr<std::string> ReadExplained(const Command& command, std::string_vi
                                           v1::ExplainRequest* request) {
   Variables variables(command.variables, &explained);
   if (name != "aggregate" && name != "count" && name != "distinct") {
-    TERRANE_RETURN_IF_ERROR(ReadExplainedFind(name, explained, variables, request->mutable_find()));
+    TERRANE_RETURN_IF_ERROR(ReadExplainedFind(command, name, explained, variables, request->mutable_find()));
     return request->find().filter();
   }
   v1::AggregateRequest& aggregate = *request->mutable_aggregate();
-  *aggregate.mutable_search() = ReadSearchOptions(explained);
+  *aggregate.mutable_search() = ReadSearchOptions(command, explained);
   aggregate.set_allow_disk_use(true);
   std::string stages;
   if (name == "aggregate") {
@@ -93,8 +95,10 @@ Task Explain(Command& command) {
   const absl::StatusOr<std::string> filter = ReadExplained(command, first.name, explained, &request);
   if (!filter.ok()) co_return filter.status();
   TERRANE_CO_RETURN_IF_ERROR(command.RequireForContent(request));
-  if (request.has_find())
+  if (request.has_find()) {
+    TERRANE_CO_RETURN_IF_ERROR(co_await OpenForBounds(command, request.mutable_find()));
     TERRANE_CO_RETURN_IF_ERROR(co_await OpenForNaturalOrder(command, request.mutable_find()->mutable_sort()));
+  }
   ExplainedRun run{command.collection, *filter};
   const absl::Status status = co_await command.Call(&proxy::DocumentHandlers::Explain, request, &run.plans);
   if (!status.ok() && !IsMissingCollection(status)) co_return status;

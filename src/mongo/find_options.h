@@ -15,9 +15,11 @@ std::string ReadSort(Arguments& arguments);
 std::string SortOfHint(Arguments& arguments);
 
 // From the field `hint`. It never fails, and the shards ignore an index that they do not know.
-v1::SearchOptions ReadSearchOptions(Arguments& arguments);
-// The same for the command find, which refuses an unknown name. Also reads sort, skip and limit.
-void ReadFindOptions(Arguments& arguments, v1::FindRequest* find);
+v1::SearchOptions ReadSearchOptions(const Command& command, Arguments& arguments);
+// The same for the command find, which refuses an unknown name. Also reads sort, skip, limit, min and max.
+void ReadFindOptions(const Command& command, Arguments& arguments, v1::FindRequest* find);
+// Then: if the hint of `min` and `max` names the shard key, makes them a range of keys.
+Task OpenForBounds(Command& command, v1::FindRequest* find);
 // Skip and limit of the command count.
 void ReadCountOptions(Arguments& arguments, v1::FindRequest* find);
 

@@ -23,7 +23,7 @@ Task Find(Command& command) {
   const AskedCollation collation = ReadCollation(arguments);
   find.set_filter(FilterWithErrors(command, collation.InFilter(variables.InFilter(arguments.Document("filter")))));
   find.set_projection(variables.InProjection(arguments.Document("projection")));
-  ReadFindOptions(arguments, &find);
+  ReadFindOptions(command, arguments, &find);
   if (command.read.mode() != v1::LINEARIZABLE || command.read.whole_commits()) *find.mutable_read() = command.read;
   CursorOptions options;
   options.single_batch = arguments.Flag("singleBatch");
@@ -33,9 +33,10 @@ Task Find(Command& command) {
   arguments.Ignore({"allowPartialResults", "oplogReplay"});
   const bool tails = arguments.Flag("tailable"), awaits = arguments.Flag("awaitData");
   if (awaits && !tails) arguments.Fail(Error(Code::kFailedToParse, "awaitData needs tailable"));
-  arguments.Refuse({"min", "max", "returnKey", "showRecordId"});
+  arguments.Refuse({"returnKey", "showRecordId"});
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
   if (tails) co_return co_await AnswerWithTail(command, find, options, awaits);
+  if (!find.search().hint_key().empty()) TERRANE_CO_RETURN_IF_ERROR(co_await OpenForBounds(command, &find));
   if (!find.sort().empty()) TERRANE_CO_RETURN_IF_ERROR(co_await OpenForNaturalOrder(command, find.mutable_sort()));
   co_return co_await AnswerWithFind(command, find, options);
 }
@@ -75,7 +76,7 @@ Task Count(Command& command) {
   v1::FindRequest find;
   find.set_filter(ReadCollation(arguments).InFilter(arguments.Document("query")));
   ReadCountOptions(arguments, &find);
-  const CursorOptions options{.search = ReadSearchOptions(arguments)};
+  const CursorOptions options{.search = ReadSearchOptions(command, arguments)};
   arguments.Ignore({"fields"});
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
   // A $match takes $near only in this form.
@@ -95,7 +96,7 @@ Task Distinct(Command& command) {
   const absl::StatusOr<std::string> pipeline =
       proxy::DistinctPipeline(arguments.Text("key"), arguments.Document("query"));
   arguments.Fail(pipeline.status());
-  CursorOptions options{.search = ReadSearchOptions(arguments)};
+  CursorOptions options{.search = ReadSearchOptions(command, arguments)};
   options.search.set_distinct(std::string(arguments.Text("key")));
   const AskedCollation collation = ReadCollation(arguments);
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());

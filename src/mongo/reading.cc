@@ -1,6 +1,9 @@
 #include "mongo/reading.h"
 
+#include <array>
+#include <charconv>
 #include <utility>
+#include <vector>
 
 #include "common/error_kind.h"
 #include "document/bytes.h"
@@ -74,8 +77,7 @@ void StartWholeSort(const Command& command, Cursor* cursor, Batch* batch) {
   const int64_t later = std::exchange(cursor->rest, std::nullopt).value_or(v1::FindRequest()).limit();
   find.set_skip(find.skip() + given);
   find.set_limit(later == 0 ? 0 : later + std::ssize(batch->documents));
-  batch->documents.clear();
-  batch->bytes = 0;
+  batch->Clear();
   cursor->follows_own_writes = false;
   StartFind(command, std::move(find), cursor);
 }
@@ -164,8 +166,7 @@ Task FillFirstBatch(Command& command, const StartCursor& start, Cursor* cursor, 
     const absl::Status status = co_await FillBatch(command, cursor, batch);
     if (!WasReplaced(command, status)) co_return status;
     cursor->results->Abandon(status);
-    batch->documents.clear();
-    batch->bytes = 0;
+    batch->Clear();
   }
 }
 
@@ -203,6 +204,7 @@ Task AnswerWithFirstMatch(Command& command, const v1::FindRequest& find) {
   request.set_projection(find.projection());
   if (find.has_read()) *request.mutable_read() = find.read();
   request.set_in_steps(true);
+  if (find.search().in_index_order()) *request.mutable_search() = find.search();
   while (true) {
     v1::FindOneResponse response;
     const absl::Status status = co_await command.Call(&proxy::DocumentHandlers::FindOne, request, &response);
@@ -210,9 +212,8 @@ Task AnswerWithFirstMatch(Command& command, const v1::FindRequest& find) {
     if (status.ok() && response.resume_token().empty()) {
       Budget::Share memory(&command.shared.answer_memory);
       TERRANE_CO_RETURN_IF_ERROR(ReserveAnswer(response.document().size(), &memory));
-      Documents found;
-      if (response.found()) found.push_back(std::move(*response.mutable_document()));
-      AppendBatch(command, "firstBatch", found, 0);
+      const std::string_view found = response.document();
+      AppendBatch(command, "firstBatch", std::span(&found, response.found() ? 1 : 0), 0);
       co_return status;
     }
     request.set_resume_token(response.resume_token());
@@ -270,11 +271,15 @@ Task ReadUnstored(Command& command, std::string_view pipeline, Documents* result
 }  // namespace
 
 void AppendBatch(Command& command, std::string_view name, const Documents& documents, int64_t id) {
+  AppendBatch(command, name, std::vector<std::string_view>(documents.begin(), documents.end()), id);
+}
+
+void AppendBatch(Command& command, std::string_view name, std::span<const std::string_view> documents, int64_t id) {
   const auto head = [](Type type, std::string_view field, std::string* out) {
     document::AppendElementHead(static_cast<uint8_t>(type), field, out);
   };
   size_t bytes = command.collection.size() + 96;
-  for (const std::string& one : documents) bytes += one.size() + 10;
+  for (const std::string_view one : documents) bytes += one.size() + 10;
   std::string& cursor = command.first_field;
   cursor.reserve(bytes);
   head(Type::kDocument, "cursor", &cursor);
@@ -282,8 +287,9 @@ void AppendBatch(Command& command, std::string_view name, const Documents& docum
   head(Type::kArray, name, &cursor);
   const size_t array = document::OpenDocument(&cursor);
   for (size_t i = 0; i < documents.size(); ++i) {
-    head(Type::kDocument, std::to_string(i), &cursor);
-    cursor += documents[i];
+    std::array<char, 24> element{static_cast<char>(Type::kDocument)};  // the name ends with one of the zeros
+    const char* const end = std::to_chars(&element[1], &element.back(), i).ptr + 1;
+    cursor.append(element.data(), static_cast<size_t>(end - element.data())).append(documents[i]);
   }
   document::CloseDocument(array, &cursor);
   head(Type::kInt64, "id", &cursor);
@@ -359,8 +365,8 @@ Task AnswerWithPipelineOver(Command& command, Documents& documents, std::string_
 
 Task AnswerWithDocuments(Command& command, Documents& documents, const CursorOptions& options) {
   const StartCursor start = [&](Cursor* cursor) {
-    v1::FindResponse page;
-    for (std::string& one : documents) page.add_documents(std::move(one));
+    proxy::FoundPage page;
+    for (const std::string& one : std::exchange(documents, {})) page.documents.Add(one);
     NewResults(command, cursor).WriteAndFinish(std::move(page), absl::OkStatus());
   };
   co_return co_await AnswerWithCursor(command, start, options);
@@ -411,7 +417,7 @@ Task ReadAll(Command& command, std::string_view pipeline, const CursorOptions& o
     co_return Error(Code::kBsonObjectTooLarge, "the result of ", command.name,
                     " has more than 16 MiB; use an aggregation with $group");
   }
-  *results = std::move(batch.documents);
+  results->assign(batch.documents.begin(), batch.documents.end());
   co_return status;
 }
 

@@ -4,6 +4,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string_view>
 
 #include "mongo/command.h"
@@ -40,6 +41,7 @@ Task ReadAll(Command& command, std::string_view pipeline, const CursorOptions& o
 Value SnapshotTimeOf(const Command& command);
 
 // Sets the field `cursor` of the answer. `name`: firstBatch or nextBatch.
+void AppendBatch(Command& command, std::string_view name, std::span<const std::string_view> documents, int64_t id);
 void AppendBatch(Command& command, std::string_view name, const Documents& documents, int64_t id);
 
 }  // namespace terrane::mongo

@@ -20,15 +20,16 @@ absl::StatusOr<Results::Filled> Results::Fill(Batch* batch) {
   if (!error_.ok()) return error_;
   while (!pages_.empty() && !full()) {
     Page& page = pages_.front();
-    std::string& document = *page.response.mutable_documents(page.next);
+    const std::string_view document = (*page.documents)[page.next];
     if (!batch->documents.empty() && batch->bytes + document.size() > batch->most_bytes) {
       bytes_ahead_ = static_cast<int64_t>(batch->most_bytes);
       break;
     }
     batch->bytes += document.size() + kElementBytes;
-    bytes_ -= static_cast<int64_t>(document.size());
-    batch->documents.push_back(std::move(document));
-    if (++page.next < page.response.documents_size()) continue;
+    batch->documents.push_back(document);
+    if (batch->pages.empty() || batch->pages.back() != page.documents) batch->pages.push_back(page.documents);
+    if (++page.next < page.documents->size()) continue;
+    bytes_ -= static_cast<int64_t>(page.documents->bytes());
     if (page.taken) taken.push_back(std::move(page.taken));
     pages_.pop_front();
   }
@@ -73,17 +74,17 @@ std::optional<std::string> Results::TokenAtLimit() {
   return received_ == find.limit() ? std::optional(token_) : std::nullopt;
 }
 
-bool Results::Keep(v1::FindResponse* response, const std::function<void(bool)>& taken) {
-  if (!error_.ok() || response->documents().empty()) return false;
-  for (const std::string& document : response->documents()) bytes_ += static_cast<int64_t>(document.size());
+bool Results::Keep(proxy::FoundPage* page, const std::function<void(bool)>& taken) {
+  if (!error_.ok() || page->documents.empty()) return false;
+  bytes_ += static_cast<int64_t>(page->documents.bytes());
   memory_.Force(bytes_);
-  received_ += response->documents_size();
-  token_ = response->resume_token();
-  pages_.push_back({std::move(*response), taken});
+  received_ += std::ssize(page->documents);
+  token_ = std::move(page->resume_token);
+  pages_.push_back({std::make_shared<const PackedStrings>(std::move(page->documents)), taken});
   return true;
 }
 
-void Results::WriteThen(v1::FindResponse page, std::function<void(bool)> then) {
+void Results::WriteThen(proxy::FoundPage page, std::function<void(bool)> then) {
   std::unique_lock lock(mutex_);
   const bool goes_on = WantsMore();
   if (!Keep(&page, goes_on ? nullptr : then)) {
@@ -97,7 +98,7 @@ void Results::WriteThen(v1::FindResponse page, std::function<void(bool)> then) {
   if (goes_on) then(true);
 }
 
-void Results::WriteAndFinish(v1::FindResponse page, absl::Status status) {
+void Results::WriteAndFinish(proxy::FoundPage page, absl::Status status) {
   std::unique_lock lock(mutex_);
   if (running_ == nullptr) return;
   error_.Update(std::move(status));

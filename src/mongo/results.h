@@ -4,14 +4,17 @@
 
 #include <deque>
 #include <functional>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "common/budget.h"
 #include "common/call_counter.h"
+#include "common/packed_strings.h"
 #include "mongo/bson.h"
 #include "proxy/read/find_stream.h"
 
@@ -22,8 +25,15 @@ struct Batch {
   int64_t most_documents = INT64_MAX;
   size_t most_bytes = size_t{16} << 20;  // the first document may have more
   bool may_be_short = true;              // the client fetches the rest later
-  Documents documents;
+  std::vector<std::string_view> documents;
+  std::vector<std::shared_ptr<const PackedStrings>> pages;  // in which they lie
   size_t bytes = 0;
+
+  void Clear() {
+    documents.clear();
+    pages.clear();
+    bytes = 0;
+  }
 };
 
 // Thread-safe.
@@ -41,7 +51,7 @@ class Results final : public proxy::FindStream {
     kWaiting,  // the next page has not arrived
     kEnded,    // the batch has the last document
   };
-  // Moves documents into the batch. An error is that of the statement, or the reason given to Abandon.
+  // Adds documents to the batch. An error is that of the statement, or the reason given to Abandon.
   absl::StatusOr<Filled> Fill(Batch* batch);
   // Calls `done` when Fill no longer returns kWaiting. One caller at a time.
   void WhenMore(frames::Done done);
@@ -51,18 +61,18 @@ class Results final : public proxy::FindStream {
   std::optional<std::string> TokenAtLimit();
 
   const frames::Call& call() const override { return call_; }
-  void WriteThen(v1::FindResponse page, std::function<void(bool)> then) override;
-  void WriteAndFinish(v1::FindResponse page, absl::Status status) override;
+  void WriteThen(proxy::FoundPage page, std::function<void(bool)> then) override;
+  void WriteAndFinish(proxy::FoundPage page, absl::Status status) override;
   void Finish(absl::Status status) override { WriteAndFinish({}, std::move(status)); }
 
  private:
   struct Page {
-    v1::FindResponse response;
+    std::shared_ptr<const PackedStrings> documents;
     std::function<void(bool)> taken;  // null: the statement does not wait for it
-    int next = 0;                     // the first document that is still here; there is at least one
+    size_t next = 0;                  // the first document that is still here; there is at least one
   };
   // REQUIRES: mutex_. Returns false if the page is not needed.
-  bool Keep(v1::FindResponse* response, const std::function<void(bool)>& taken);
+  bool Keep(proxy::FoundPage* page, const std::function<void(bool)>& taken);
   // REQUIRES: mutex_.
   bool WantsMore() const { return bytes_ < bytes_ahead_ && budget_.used() < budget_.limit() / 4; }
 

@@ -36,10 +36,10 @@ class Tail {
   Task Fill(Command& command, int64_t batch_size, Documents* batch) {
     for (bool more = true;
          more && left_ > 0 && (ready_.empty() || (std::ssize(ready_) < batch_size && bytes_ < kPageBytes));) {
-      v1::FindResponse page;
+      proxy::FoundPage page;
       TERRANE_CO_RETURN_IF_ERROR(co_await ReadPage(command, &page));
-      if (page.documents().empty()) break;
-      more = page.documents_size() == kPageDocuments || page.ByteSizeLong() > kPageBytes / 2;
+      if (page.documents.empty()) break;
+      more = std::ssize(page.documents) == kPageDocuments || page.documents.bytes() > kPageBytes / 2;
       if (!last_.empty()) TERRANE_CO_RETURN_IF_ERROR(co_await CheckNoneIsLost(command));
       const std::function<absl::Status()> take = [&] { return Take(page); };
       TERRANE_CO_RETURN_IF_ERROR(co_await command.OnWorker(take));
@@ -59,10 +59,10 @@ class Tail {
   static constexpr size_t kPageBytes = size_t{1} << 20;
   static constexpr size_t kBytesOfElement = 10;
 
-  Task ReadPage(Command& command, v1::FindResponse* page) const {
+  Task ReadPage(Command& command, proxy::FoundPage* page) const {
     co_return co_await UntilDone([&](const frames::Done& done) {
-      const auto take = [page, done](const absl::Status& status, v1::FindResponse& all) {
-        page->Swap(&all);
+      const auto take = [page, done](const absl::Status& status, proxy::FoundPage& all) {
+        *page = std::move(all);
         done(status);
       };
       command.shared.proxy.documents->Find(&next_,
@@ -83,17 +83,17 @@ class Tail {
                     "the document at the place of this cursor has fallen out of the capped collection");
   }
 
-  absl::Status Take(const v1::FindResponse& page) {
+  absl::Status Take(const proxy::FoundPage& page) {
     document::Evaluation evaluation(now_ms_, Random::SystemSeed(), collation_);
-    for (const std::string& one : page.documents()) {
+    for (const std::string_view one : page.documents) {
       TERRANE_ASSIGN_OR_RETURN(const bool matches, filter_.Selects(one));
       if (!matches || left_ == 0 || skip_-- > 0) continue;
       TERRANE_ASSIGN_OR_RETURN(std::string projected, projection_.parsed.Apply(one, filter_, &evaluation));
       bytes_ += ready_.emplace_back(std::move(projected)).size();
       --left_;
     }
-    last_ = Object("_id", Object("$eq", FindDirect(*page.documents().rbegin(), "_id").value_or(ValueView()))).Finish();
-    next_.set_resume_token(page.resume_token());
+    last_ = Object("_id", Object("$eq", FindDirect(page.documents.back(), "_id").value_or(ValueView()))).Finish();
+    next_.set_resume_token(page.resume_token);
     return absl::OkStatus();
   }
 

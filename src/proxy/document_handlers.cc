@@ -24,8 +24,8 @@ class Gathering final : public FindStream {
   Gathering(const Call* call, v1::DocumentFormat format, v1::DistinctResponse* response, Done done)
       : call_(*call), format_(format), response_(*response), done_(std::move(done)) {}
   const Call& call() const override { return call_; }
-  void WriteThen(v1::FindResponse page, std::function<void(bool)> then) override { then(Take(&page)); }
-  void WriteAndFinish(v1::FindResponse page, absl::Status status) override {
+  void WriteThen(FoundPage page, std::function<void(bool)> then) override { then(Take(&page)); }
+  void WriteAndFinish(FoundPage page, absl::Status status) override {
     if (status.ok()) Take(&page);
     Finish(std::move(status));
   }
@@ -40,11 +40,11 @@ class Gathering final : public FindStream {
 
  private:
   static constexpr size_t kMostBytes = 16 << 20;
-  bool Take(v1::FindResponse* page) {
-    for (std::string& value : *page->mutable_documents()) {
+  bool Take(FoundPage* page) {
+    for (const std::string_view value : page->documents) {
       bytes_ += value.size();
       if (bytes_ > kMostBytes) return false;
-      *response_.add_values() = InFormat(format_, std::move(value));
+      *response_.add_values() = InFormat(format_, std::string(value));
     }
     return true;
   }
@@ -73,10 +73,10 @@ class EndingStream final : public FindStream {
  public:
   EndingStream(std::shared_ptr<FindStream> to, Done done) : to_(std::move(to)), done_(std::move(done)) {}
   const Call& call() const override { return to_->call(); }
-  void WriteThen(v1::FindResponse page, std::function<void(bool)> then) override {
+  void WriteThen(FoundPage page, std::function<void(bool)> then) override {
     to_->WriteThen(std::move(page), std::move(then));
   }
-  void WriteAndFinish(v1::FindResponse page, absl::Status status) override {
+  void WriteAndFinish(FoundPage page, absl::Status status) override {
     status.ok() ? to_->WriteAndFinish(std::move(page), std::move(status)) : Finish(std::move(status));
   }
   void Finish(absl::Status status) override { done_(std::move(status)); }

@@ -45,7 +45,8 @@ struct SortedRead {
   std::string filter;
   bool keeps_failures = false;  // also the documents for which $expr fails
   int64_t now_ms = 0;
-  std::string sort;  // empty: by the hinted index
+  std::string sort;       // empty: by the hinted index, or as preferred
+  std::string preferred;  // from FlowHost::PreferredOrder
   int64_t skip = 0;
   int64_t limit = 0;       // 0: none
   std::string projection;  // empty: whole documents
@@ -77,6 +78,8 @@ class FlowHost {
   }
   // Whether the documents should come in the order of a hinted index.
   virtual bool HasHintedOrder(const std::string& /*collection*/) const { return false; }
+  // For a read without a sort and a hint: the order of the index that suits its filter. Empty: the key order.
+  virtual std::string PreferredOrder(const std::string& /*collection*/, const SortedRead& /*read*/) const { return ""; }
   // For explain: what runs here after the last Read or ReadSorted.
   virtual void NoteMerge(const std::string& /*collection*/, const Pipeline& /*merge*/) {}
   // Only for choosing the cheaper of two ways to the same results.

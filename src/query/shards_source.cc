@@ -26,6 +26,16 @@ std::unique_ptr<Source> OpenInKeyOrder(const Pipeline& pipeline, const std::stri
   return PipeThrough(split.merge, state->host->Read(collection, split.shard), state);
 }
 
+// For a pipeline that does not begin with a sort. Shards that group or sort do better in key order.
+bool TakesOrderOfIndex(const Pipeline& pipeline, const std::string& collection, const FlowHost& host,
+                       SortedRead* read) {
+  if (host.HasHintedOrder(collection)) return !NeedsOf(pipeline.SplitForShards().shard).ignores_order;
+  if (FirstMatchesOf(pipeline).steps == 0) return false;
+  const Needs needs = NeedsOf(pipeline.SplitForShards().shard);
+  if (needs.streams && needs.sample == 0) read->preferred = host.PreferredOrder(collection, *read);
+  return !read->preferred.empty();
+}
+
 // Lets the shards give the order. If they cannot, the pipeline sorts.
 class ShardsOrder final : public Source {
  public:
@@ -60,16 +70,14 @@ std::unique_ptr<Source> OpenOnShards(const Pipeline& pipeline, const std::string
   const std::span<const Step> steps = pipeline.steps();
   FirstMatches matches = FirstMatchesOf(pipeline);
   const Sort* const sort = matches.steps < steps.size() ? steps[matches.steps].As<Sort>() : nullptr;
-  const bool wants_order = sort != nullptr || (state->host->HasHintedOrder(collection) &&
-                                               !NeedsOf(pipeline.SplitForShards().shard).ignores_order);
   // Shards sort by the collation of the filter.
-  matches.filter = pipeline.collation().InFilter(matches.filter);
-  if (!wants_order || document::Collation::OfFilter(matches.filter) != pipeline.collation())
-    return OpenInKeyOrder(pipeline, collection, state);
-  SortedRead read{.filter = std::move(matches.filter),
+  SortedRead read{.filter = pipeline.collation().InFilter(matches.filter),
                   .keeps_failures = matches.has_expressions,
                   .now_ms = pipeline.now_ms(),
                   .sort = sort != nullptr ? sort->order.ToBson() : ""};
+  if (document::Collation::OfFilter(read.filter) != pipeline.collation() ||
+      (sort == nullptr && !TakesOrderOfIndex(pipeline, collection, *state->host, &read)))
+    return OpenInKeyOrder(pipeline, collection, state);
   std::span<const Step> later = steps.subspan(matches.steps + (sort != nullptr ? 1 : 0));
   if (!later.empty()) read.distinct = FieldOfFirsts(later[0]);
   if (!matches.has_expressions && !later.empty() && later[0].As<Skip>() != nullptr) {

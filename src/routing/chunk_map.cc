@@ -19,6 +19,14 @@ ShardEndpoints FromShard(const v1::Shard& shard) {
   return endpoints;
 }
 
+std::shared_ptr<const std::vector<v1::Index>> VisibleIndexes(const v1::Collection& collection) {
+  std::vector<v1::Index> visible;
+  for (const v1::Index& index : collection.indexes()) {
+    if (!index.hidden() && index.state() != v1::Index::FAILED) visible.push_back(index);
+  }
+  return visible.empty() ? nullptr : std::make_shared<const std::vector<v1::Index>>(std::move(visible));
+}
+
 // The routes of `old` that have a greater token than `fresh` anywhere in their range.
 std::vector<ChunkRoute> Ahead(const ChunkRoutes& old, const ChunkRoutes& fresh) {
   std::vector<ChunkRoute> ahead;
@@ -168,6 +176,7 @@ std::shared_ptr<const ChunkMap> ChunkMap::With(const v1::WatchEvent& event) cons
     collection.unsharded = message.unsharded();
     collection.epoch = message.epoch();
     if (message.has_options()) collection.options = std::make_shared<v1::CollectionOptions>(message.options());
+    collection.indexes = VisibleIndexes(message);
     collection.replaces = CollectionId(message.replaces());
     collection.keeps_replaced = message.resharding().stage() == v1::Resharding::SWITCHED ||
                                 message.resharding().stage() == v1::Resharding::KEEPING_OLD;

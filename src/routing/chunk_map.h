@@ -27,7 +27,8 @@ struct CollectionRoutes {
   uint64_t epoch = 0;
   CollectionId replaces;        // the collection that gave way to this one, which has another shard key
   bool keeps_replaced = false;  // the shards still have that one, as it was at the switch
-  std::shared_ptr<const v1::CollectionOptions> options;  // null: none
+  std::shared_ptr<const v1::CollectionOptions> options;   // null: none
+  std::shared_ptr<const std::vector<v1::Index>> indexes;  // that queries may use, now or soon; null: none
   ChunkRoutes chunks;
 };
 

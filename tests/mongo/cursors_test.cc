@@ -8,9 +8,9 @@
 namespace terrane::mongo {
 namespace {
 
-v1::FindResponse PageOf(int documents) {
-  v1::FindResponse page;
-  for (int i = 0; i < documents; ++i) page.add_documents(Object("_id", i).Finish());
+proxy::FoundPage PageOf(int documents) {
+  proxy::FoundPage page;
+  for (int i = 0; i < documents; ++i) page.documents.Add(Object("_id", i).Finish());
   return page;
 }
 

@@ -54,11 +54,11 @@ RangeAnswer AnswerWithLetters(const RangeBatch& batch, Random& random) {
       if (answer.skipped < batch.skip) {
         ++answer.skipped;
       } else {
-        *answer.documents.Add() = letter;
+        answer.documents.Add(letter);
         range.set_documents(range.documents() + 1);
         answer.place_ends.Add(answer.places.append(range.resume()).size());
       }
-      is_full = random.OneIn(5) || (batch.limit > 0 && answer.documents.size() == batch.limit);
+      is_full = random.OneIn(5) || (batch.limit > 0 && std::ssize(answer.documents) == batch.limit);
     }
     range.set_done(!is_full);
   }
@@ -81,7 +81,7 @@ TEST(RangeSlotsTest, GivesEachDocumentOnceAndSaysWhereToContinue) {
     std::string given;
     for (bool is_last = false; !is_last;) {
       if (const std::optional<RangePage> page = slots.Take()) {
-        for (const std::string& letter : page->documents) given += letter;
+        for (const std::string_view letter : page->documents) given += letter;
         is_last = page->is_last;
         std::string rest;
         WalkPiece from = page->rest.value_or(WalkPiece{{"~"}});

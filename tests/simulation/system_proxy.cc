@@ -100,11 +100,11 @@ class Proxy::Pages final : public proxy::FindStream {
   const v1::FindRequest* request() const { return &request_; }
 
   const frames::Call& call() const override { return call_; }
-  void WriteThen(v1::FindResponse page, std::function<void(bool)> then) override {
+  void WriteThen(proxy::FoundPage page, std::function<void(bool)> then) override {
     Take(page);
     proxy_.timer_->After(proxy_.world().Between(0ms, 2ms), [then = std::move(then)] { then(true); });
   }
-  void WriteAndFinish(v1::FindResponse page, absl::Status status) override {
+  void WriteAndFinish(proxy::FoundPage page, absl::Status status) override {
     Take(page);
     Finish(std::move(status));
   }
@@ -115,8 +115,8 @@ class Proxy::Pages final : public proxy::FindStream {
   }
 
  private:
-  void Take(const v1::FindResponse& page) {
-    documents_.insert(documents_.end(), page.documents().begin(), page.documents().end());
+  void Take(const proxy::FoundPage& page) {
+    for (const std::string_view document : page.documents) documents_.emplace_back(document);
   }
 
   const v1::FindRequest request_;

@@ -170,7 +170,7 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
       has_merged_ = !pipeline_.output()->replaces_collection;
       writer_->Write(std::exchange(unwritten_, {}), UntilWritten());
       if (!waits_for_writer_) context_.strand->StepAgain();
-    } else if (flow_ && !answer_.documents().empty()) {
+    } else if (flow_ && !answer_.documents.empty()) {
       Answer();
     } else if (flow_) {
       reads_->Continue();
@@ -201,7 +201,7 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
     if (writer_ != nullptr) {
       unwritten_.push_back(std::move(result));
     } else {
-      *answer_.add_documents() = InFormat(format_, std::move(result));
+      answer_.documents.Add(InFormat(format_, std::move(result)));
     }
     return absl::OkStatus();
   }
@@ -212,7 +212,7 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
     last_answer_ = Now();
     waits_for_client_ = true;
     const auto write = [this](std::function<void(bool)> written) {
-      stream_->WriteThen(std::exchange(answer_, v1::FindResponse()), std::move(written));
+      stream_->WriteThen(std::exchange(answer_, FoundPage()), std::move(written));
     };
     window_->Write(write, context_.strand->Await([this](bool ok) {
       waits_for_client_ = false;
@@ -245,7 +245,7 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
   std::unique_ptr<PipelineWriter> writer_;               // null: the results go to the client
   std::string_view stage_;                               // of the writer
   // The results that are not handed over yet.
-  v1::FindResponse answer_;
+  FoundPage answer_;
   std::vector<std::string> unwritten_;
   int64_t bytes_ = 0;
   bool waits_for_client_ = false;

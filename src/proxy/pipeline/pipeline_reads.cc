@@ -6,6 +6,7 @@
 
 #include "access/roles.h"
 #include "common/error_kind.h"
+#include "proxy/read/find_plan.h"
 #include "proxy/read/find_stream.h"
 #include "proxy/read/plan_collector.h"
 #include "proxy/read/sorted_walk.h"
@@ -22,11 +23,9 @@ namespace {
 constexpr std::chrono::milliseconds kPipelineTurn{20};
 constexpr int64_t kQuickInputBytes = 32 << 10;
 
-int64_t InputBytesOf(const PageDocuments& page) {
+int64_t InputBytesOf(const PackedStrings& page) {
   constexpr int64_t kBytesBeside = 128;  // the fixed cost of a page or document
-  int64_t bytes = kBytesBeside;
-  for (const std::string& document : page) bytes += kBytesBeside + std::ssize(document);
-  return bytes;
+  return kBytesBeside * (1 + std::ssize(page)) + static_cast<int64_t>(page.bytes());
 }
 
 }  // namespace
@@ -39,8 +38,8 @@ struct PipelineReads::Reading {
   std::shared_ptr<RangeWalk> range_walk;
   std::shared_ptr<SortedWalk> sorted_walk;
   bool awaits_page = false;
-  PageDocuments page;
-  int next = 0;                     // in the page
+  PackedStrings page;
+  size_t next = 0;                  // in the page
   std::optional<absl::Status> end;  // set: no page follows
   bool is_requested = false;
   bool is_abandoned = false;
@@ -59,7 +58,7 @@ class PipelineReads::Reader final : public query::Source {
   absl::StatusOr<query::Pulled> Pull(std::string* document) override {
     Reading& reading = *reading_;
     if (reading.next < reading.page.size()) {
-      *document = std::move(reading.page[reading.next++]);
+      document->assign(reading.page[reading.next++]);
       return query::Pulled::kDocument;
     }
     if (reading.end) {
@@ -106,6 +105,15 @@ absl::StatusOr<std::optional<query::View>> PipelineReads::ViewOf(const std::stri
 
 bool PipelineReads::HasHintedOrder(const std::string& collection) const {
   return collection.empty() && HintsOrder(context_.search);
+}
+
+std::string PipelineReads::PreferredOrder(const std::string& collection, const query::SortedRead& read) const {
+  const OpenCollection* const own = context_.statement.collection.get();
+  if (!collection.empty() || !context_.search.in_index_order() || own == nullptr || own->definitions == nullptr)
+    return "";
+  // The read reports a wrong filter.
+  const absl::StatusOr<FilterPlan> keys = PlanFilter(own->pattern, read.filter, read.now_ms);
+  return keys.ok() ? proxy::PreferredOrder(*own, context_.search, *keys) : "";
 }
 
 void PipelineReads::NoteMerge(const std::string& collection, const query::Pipeline& merge) {
@@ -171,6 +179,7 @@ v1::SearchOptions PipelineReads::OptionsFor(const std::string& collection) const
   v1::SearchOptions options = collection == source_ ? context_.search : v1::SearchOptions();
   if (!source_.empty()) options.clear_distinct();
   options.set_of_driver(context_.search.of_driver());
+  options.set_in_index_order(context_.search.in_index_order());
   return options;
 }
 
@@ -205,6 +214,7 @@ absl::Status PipelineReads::WalkSorted(const StatementContext& statement, const 
   request.set_projection(read.projection);
   // $sort keeps ties in key order. Drivers do not expect that.
   if (!context_.search.of_driver()) request.mutable_order()->set_fields(read.sort);
+  if (!read.preferred.empty()) PreferOrder(read.preferred, &request);
   *request.mutable_read() = context_.read;
   *request.mutable_search() = OptionsFor(reading->collection);
   request.mutable_search()->set_distinct(read.distinct);

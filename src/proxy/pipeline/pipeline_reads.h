@@ -22,6 +22,7 @@ class PipelineReads final : public query::FlowHost {
   absl::StatusOr<std::optional<query::View>> ViewOf(const std::string& collection,
                                                     const query::Pipeline& reader) override;
   bool HasHintedOrder(const std::string& collection) const override;
+  std::string PreferredOrder(const std::string& collection, const query::SortedRead& read) const override;
   void NoteMerge(const std::string& collection, const query::Pipeline& merge) override;
   MonotonicTime Now() const override { return context_.statement.clock().Now(); }
   bool WantsPause() override;

@@ -30,13 +30,13 @@ class ExplainingStream final : public FindStream {
   ExplainingStream(const StatementContext& context, v1::ExplainResponse* response, frames::Done done)
       : call_(*context.caller), plans_(context.plans), response_(*response), done_(std::move(done)) {}
   const frames::Call& call() const override { return call_; }
-  void WriteThen(v1::FindResponse page, std::function<void(bool)> then) override {
-    results_ += page.documents_size();
+  void WriteThen(FoundPage page, std::function<void(bool)> then) override {
+    results_ += std::ssize(page.documents);
     then(true);
   }
-  void WriteAndFinish(v1::FindResponse page, absl::Status status) override {
+  void WriteAndFinish(FoundPage page, absl::Status status) override {
     response_ = plans_->Take();
-    response_.set_matches(results_ + page.documents_size());
+    response_.set_matches(results_ + std::ssize(page.documents));
     done_(std::move(status));
   }
   void Finish(absl::Status status) override { WriteAndFinish({}, std::move(status)); }

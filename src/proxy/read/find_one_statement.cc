@@ -37,7 +37,7 @@ void Get(FindOne find, FindPlan plan) {
 
 void SearchOn(FindOne find, const std::shared_ptr<RangeWalk>& walk, int64_t now_ms) {
   walk->Next([find = std::move(find), walk, now_ms](absl::StatusOr<RangePage> page) {
-    if (page.ok() && !page->documents.empty()) find.Found(std::move(page->documents[0]));
+    if (page.ok() && !page->documents.empty()) find.Found(std::string(page->documents[0]));
     if (!page.ok() || page->is_last) return find.done(page.status());
     if (!find.request->in_steps() || find.context.clock().Now() < find.context.began + kSignOfLife)
       return SearchOn(find, walk, now_ms);
@@ -53,6 +53,7 @@ void Search(FindOne find, FindPlan plan) {
   request.set_projection(std::move(plan.projection));
   request.set_limit(1);
   *request.mutable_read() = find.request->read();
+  if (find.request->has_search()) *request.mutable_search() = find.request->search();
   const auto deadline = [at = find.context.deadline] { return at; };
   const auto walk = OpenScan(find.context, deadline, find.request->resume_token(), std::move(request), &plan.keys);
   if (!walk.ok()) return find.done(walk.status());
@@ -66,7 +67,9 @@ void RunFindOne(StatementContext context, const v1::FindOneRequest& request, v1:
     return done(std::move(gone));
   absl::StatusOr<FindPlan> plan = PlanFind(context, request);
   if (!plan.ok()) return done(plan.status());
-  if (plan->keys.has_near) return FindOneByFind(context, request, response, std::move(done));
+  const bool has_order =
+      request.resume_token().empty() && !PreferredOrder(*context.collection, request.search(), plan->keys).empty();
+  if (plan->keys.has_near || has_order) return FindOneByFind(context, request, response, std::move(done));
   FindOne find{std::move(context), &request, response, std::move(done)};
   // A filter that names a single document needs one read and no walk. With a resume token it needs a walk, because the
   // search may already be past the document.

@@ -144,8 +144,13 @@ absl::StatusOr<std::shared_ptr<RangeWalk>> OpenScan(const StatementContext& cont
                          });
 }
 
+bool IsSortedToken(const std::string& token) {
+  v1::ShardSortedRequest place;
+  return !token.empty() && place.ParseFromString(token) && place.has_order() && place.has_after();
+}
+
 absl::Status ResumeSorted(const std::string& token, CollectionId collection, v1::ShardSortedRequest* request) {
-  const auto sort = document::SortOrder::Parse(request->sort());
+  const auto sort = request->sort().empty() ? document::SortOrder() : document::SortOrder::Parse(request->sort());
   if (!sort.ok()) return rpc::WithReason(sort.status(), v1::ErrorDetail::BAD_FILTER);
   if (token.empty()) return absl::OkStatus();
   v1::ShardSortedRequest place;
@@ -164,6 +169,24 @@ absl::Status ResumeSorted(const std::string& token, CollectionId collection, v1:
 
 std::string InFormat(v1::DocumentFormat format, std::string document) {
   return format == v1::EXTENDED_JSON ? document::ToRelaxedJson(document) : std::move(document);
+}
+
+PackedStrings InFormat(v1::DocumentFormat format, PackedStrings documents) {
+  if (format != v1::EXTENDED_JSON) return documents;
+  PackedStrings texts;
+  for (const std::string_view one : documents) texts.Add(document::ToRelaxedJson(one));
+  return texts;
+}
+
+std::string PreferredOrder(const OpenCollection& collection, const v1::SearchOptions& search, const FilterPlan& keys) {
+  const bool has_hint = !search.hint_name().empty() || !search.hint_key().empty();
+  if (!search.in_index_order() || has_hint || !keys.parsed) return "";
+  return collection.PreferredOrder(*keys.parsed);
+}
+
+void PreferOrder(const std::string& order, v1::ShardSortedRequest* request) {
+  request->mutable_order()->set_fields(order);
+  request->set_prefers_order(true);
 }
 
 }  // namespace terrane::proxy

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "common/packed_strings.h"
 #include "document/projection.h"
 #include "proxy/route/range_walk.h"
 #include "proxy/route/replaced.h"
@@ -58,11 +59,17 @@ void GetDocument(const StatementContext& context, FindPlan plan, const v1::ReadO
 absl::StatusOr<std::shared_ptr<RangeWalk>> OpenScan(const StatementContext& context,
                                                     std::function<MonotonicTime()> deadline, const std::string& token,
                                                     v1::ShardScanRequest request, FilterPlan* keys);
-// Checks the sort of the request, and lets it continue after a SortedWalk::Token unless that is empty.
+bool IsSortedToken(const std::string& token);
+// Checks the sort of the request, if it has one, and lets it continue after a SortedWalk::Token unless that is empty.
 absl::Status ResumeSorted(const std::string& token, CollectionId collection, v1::ShardSortedRequest* request);
 
 // Converts a document from a shard to the client's format.
 std::string InFormat(v1::DocumentFormat format, std::string document);
+PackedStrings InFormat(v1::DocumentFormat format, PackedStrings documents);
+
+// For a request without a sort: as OpenCollection::PreferredOrder, if its options allow that.
+std::string PreferredOrder(const OpenCollection& collection, const v1::SearchOptions& search, const FilterPlan& keys);
+void PreferOrder(const std::string& order, v1::ShardSortedRequest* request);
 
 // A search that began before a resharding continues in the old collection. `Token` is the message in a resume token.
 template <typename Token>

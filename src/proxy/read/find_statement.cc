@@ -1,4 +1,4 @@
-// Find. The shards give the matches in key order or in that of the sort. If they cannot sort, a pipeline does.
+// Find. The shards give the matches in key order, or in that of the sort or an index. If they cannot sort, a pipeline does.
 #include <memory>
 #include <string>
 #include <utility>
@@ -13,6 +13,7 @@
 #include "proxy/read/read_statements.h"
 #include "proxy/read/sorted_walk.h"
 #include "query/needs.h"
+#include "routing/range_proto.h"
 
 namespace terrane::proxy {
 namespace {
@@ -35,14 +36,18 @@ class FindStatement : public std::enable_shared_from_this<FindStatement> {
     if (request_.ordered() && !request_.sort().empty())
       return InvalidArgument("a find cannot have both `sort` and `ordered`");
     TERRANE_ASSIGN_OR_RETURN(plan_, PlanFind(context_, request_));
+    if (request_.search().has_keys()) plan_.keys.KeepOnly(routing::FromProto(request_.search().keys()));
     if (!request_.ordered()) {
       TERRANE_ASSIGN_OR_RETURN(sort_, PlanSort(request_.format(), request_.sort(), plan_.filter, plan_.keys));
     }
     if (!sort_.empty()) return ReadSorted();
     if (context_.collection->is_view()) return AsPipeline();
     // With a resume token, the search may already be past the only document.
-    if (!request_.resume_token().empty()) return Scan();
+    if (!request_.resume_token().empty())
+      return request_.search().in_index_order() && IsSortedToken(request_.resume_token()) ? ReadSorted() : Scan();
     if (HintsOrder(request_.search())) return plan_.keys.full_key() ? Scan() : ReadSorted();
+    preferred_ = PreferredOrder(*context_.collection, request_.search(), plan_.keys);
+    if (!preferred_.empty()) return ReadSorted();
     if (!plan_.keys.full_key() || request_.skip() > 0 || context_.plans != nullptr) return Scan();
     Get();
     return absl::OkStatus();
@@ -52,9 +57,9 @@ class FindStatement : public std::enable_shared_from_this<FindStatement> {
     GetDocument(context_, std::move(plan_), request_.read(),
                 [self = shared_from_this()](const absl::Status& status, v1::ShardGetResponse& answer) {
                   if (!status.ok() || !answer.found()) return self->stream_->Finish(status);
-                  v1::FindResponse response;
-                  *response.add_documents() = InFormat(self->request_.format(), std::move(*answer.mutable_document()));
-                  self->stream_->WriteAndFinish(std::move(response), absl::OkStatus());
+                  FoundPage found;
+                  found.documents.Add(InFormat(self->request_.format(), std::move(*answer.mutable_document())));
+                  self->stream_->WriteAndFinish(std::move(found), absl::OkStatus());
                 });
   }
 
@@ -81,11 +86,11 @@ class FindStatement : public std::enable_shared_from_this<FindStatement> {
 
   absl::Status ReadSorted() {
     auto request = ShardRequest<v1::ShardSortedRequest>();
-    if (!sort_.empty()) {
-      request.set_sort(sort_);
-      TERRANE_RETURN_IF_ERROR(ResumeSorted(request_.resume_token(), context_.collection->id, &request));
-      if (context_.collection->is_view() || !context_.ShardsCanSort(plan_.filter)) return AsPipeline();
-    }
+    request.set_sort(sort_);
+    if (!preferred_.empty()) PreferOrder(preferred_, &request);
+    TERRANE_RETURN_IF_ERROR(ResumeSorted(request_.resume_token(), context_.collection->id, &request));
+    if (!sort_.empty() && (context_.collection->is_view() || !context_.ShardsCanSort(plan_.filter)))
+      return AsPipeline();
     sorted_ = std::make_shared<SortedWalk>(context_, PageDeadline(context_, stream_->call()), plan_.keys.ranges,
                                            std::move(request));
     Next();
@@ -144,11 +149,7 @@ class FindStatement : public std::enable_shared_from_this<FindStatement> {
     // skipped, because a resume token does not contain how many are left to skip.
     if (page.documents.empty() && !page.is_last && (page.skips || now - last_written_ <= kSignOfLife)) return Next();
     last_written_ = now;
-    v1::FindResponse response;
-    response.mutable_documents()->Swap(&page.documents);
-    for (std::string& document : *response.mutable_documents())
-      document = InFormat(request_.format(), std::move(document));
-    response.set_resume_token(std::move(token));
+    FoundPage response{InFormat(request_.format(), std::move(page.documents)), std::move(token)};
     if (page.is_last) return stream_->WriteAndFinish(std::move(response), absl::OkStatus());
     if (window_ == nullptr) window_ = std::make_shared<PageWindow>(kPagesInFlight);
     window_->Write(
@@ -164,7 +165,8 @@ class FindStatement : public std::enable_shared_from_this<FindStatement> {
   const v1::FindRequest request_;
   const std::shared_ptr<FindStream> stream_;
   FindPlan plan_;
-  std::string sort_;  // BSON
+  std::string sort_;       // BSON
+  std::string preferred_;  // the same, if the order is only that of an index
   std::shared_ptr<RangeWalk> scan_;
   std::shared_ptr<SortedWalk> sorted_;
   std::shared_ptr<PageWindow> window_;
@@ -174,12 +176,9 @@ class FindStatement : public std::enable_shared_from_this<FindStatement> {
 }  // namespace
 
 void RunFind(StatementContext context, const v1::FindRequest& request, std::shared_ptr<FindStream> stream) {
-  // The token of a find with $near is that of a sort.
-  const bool is_near = !request.resume_token().empty() && !request.ordered() &&
-                       PlanFind(context, request).value_or(FindPlan()).keys.has_near;
-  const absl::Status gone = request.sort().empty() && !is_near
-                                ? FollowToken<v1::ShardScanRequest>(request.resume_token(), &context)
-                                : FollowToken<v1::ShardSortedRequest>(request.resume_token(), &context);
+  const absl::Status gone = IsSortedToken(request.resume_token())
+                                ? FollowToken<v1::ShardSortedRequest>(request.resume_token(), &context)
+                                : FollowToken<v1::ShardScanRequest>(request.resume_token(), &context);
   if (!gone.ok()) return stream->Finish(gone);
   std::make_shared<FindStatement>(std::move(context), request, std::move(stream))->Run();
 }

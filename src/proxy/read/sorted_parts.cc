@@ -69,13 +69,4 @@ bool SetOthers(const routing::ChunkMap& map, CollectionId collection, const Sort
   return true;
 }
 
-bool ComesBefore(const v1::SortedPlace& a, const v1::SortedPlace& b, bool descending_keys) {
-  if (const int fields = a.fields().compare(b.fields()); fields != 0) return fields < 0;
-  const auto less = [](const v1::DocumentId& x, const v1::DocumentId& y) {
-    const int keys = x.shard_key().compare(y.shard_key());
-    return keys != 0 ? keys < 0 : x.id() < y.id();
-  };
-  return descending_keys ? less(b.key(), a.key()) : less(a.key(), b.key());
-}
-
 }  // namespace terrane::proxy

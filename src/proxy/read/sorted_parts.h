@@ -1,13 +1,13 @@
 // The parts of a search in order: each covers the chunks of one shard, and one request can read from all of them. Pure.
 #pragma once
 
-#include <deque>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "common/ids.h"
 #include "common/key_range.h"
+#include "proxy/read/placed_documents.h"
 #include "routing/chunk_map.h"
 #include "terrane/v1/shard.pb.h"
 
@@ -18,10 +18,10 @@ struct SortedPart {
   std::vector<routing::ChunkRoute> chunks;
   // Its documents have these shard keys; in order and disjoint. After a merge, other parts have the rest of the chunk.
   std::vector<KeyRange> keys;
-  std::optional<v1::SortedPlace> after;      // everything up to here was read
-  bool done = false;                         // nothing is left to read
-  std::deque<v1::SortedDocument> documents;  // read but not sent, in order
-  size_t last_page = 0;                      // how many documents the last page had
+  std::optional<v1::SortedPlace> after;  // everything up to here was read
+  bool done = false;                     // nothing is left to read
+  PlacedDocuments documents;             // read but not sent, in order
+  size_t last_page = 0;                  // how many documents the last page had
   // The last request must be sent again: to the new owners of the chunks, or without the refused ones.
   enum class Again { kNo, kNewOwners, kAlone } again = Again::kNo;
   std::vector<int> refused;  // as in ShardSortedResponse
@@ -40,7 +40,5 @@ std::vector<SortedPart> Divided(const routing::ChunkMap& map, CollectionId colle
 // gives the request the routes of the others.
 bool SetOthers(const routing::ChunkMap& map, CollectionId collection, const SortedPart& part,
                const routing::ChunkRoute& first, v1::ShardSortedRequest* request);
-
-bool ComesBefore(const v1::SortedPlace& a, const v1::SortedPlace& b, bool descending_keys);
 
 }  // namespace terrane::proxy

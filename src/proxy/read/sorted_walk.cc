@@ -21,8 +21,7 @@ bool IsMissing(const SortedPart& part) {
 int64_t BytesOfWholeSorts(const std::vector<SortedPart>& parts) {
   int64_t all = 0;
   for (const SortedPart& part : parts) {
-    int64_t bytes = 0;  // without the last document, which may exceed any page
-    for (size_t i = 1; i < part.documents.size(); ++i) bytes += std::ssize(part.documents[i - 1].document());
+    const auto bytes = static_cast<int64_t>(part.documents.bytes_before_last());
     if (bytes > 2 * kSortedAnswerBytes) all += bytes;
   }
   return all;
@@ -39,6 +38,7 @@ SortedWalk::SortedWalk(StatementContext context, std::function<MonotonicTime()> 
       limit_(request_.limit() > INT64_MAX - skip_ ? 0 : request_.limit()),  // no collection has so many documents
       parts_(SortedPartsOf(*Map(), context_.collection->id, ranges)),
       continues_(request_.has_after()) {
+  request_.set_packs(true);
   if (request_.has_after()) last_ = request_.after();
   for (SortedPart& part : parts_) part.after = last_;
 }
@@ -98,17 +98,17 @@ void SortedWalk::Take(CallEnd how, const absl::Status& status, v1::ShardSortedRe
     return;
   }
   if (context_.plans != nullptr) context_.plans->Add(page->plans(), page->no_order());
+  absl::Status damage;
   if (status.ok() && !page->no_order()) {
     continues_ = true;
     if (page->skipped() > 0) skip_ -= std::min(skip_, page->skipped());  // it is the only part
     part->done = page->done();
-    part->last_page = static_cast<size_t>(page->documents_size());
+    part->last_page = static_cast<size_t>(page->documents_size() + page->place_ends_size() / 3);
     if (page->has_reached()) part->after = std::move(*page->mutable_reached());
-    for (v1::SortedDocument& document : *page->mutable_documents()) {
-      if (part->Has(document.place().key().shard_key())) part->documents.push_back(std::move(document));
-    }
+    damage = part->documents.Add(page, [part](std::string_view shard_key) { return part->Has(shard_key); });
   }
   std::lock_guard lock(mutex_);
+  error_.Update(damage);
   const bool is_too_old =
       absl::IsUnimplemented(status) || (request_.sort().empty() && !last_ && absl::IsInvalidArgument(status));
   if (is_too_old || page->no_order()) {
@@ -160,28 +160,37 @@ SortedPage SortedWalk::Merge() {
     if (!part.documents.empty()) heap.push_back(&part);
   }
   const auto later = [this](const SortedPart* a, const SortedPart* b) {
-    return ComesBefore(b->documents.front().place(), a->documents.front().place(), request_.order().descending_keys());
+    return ComesBefore(b->documents.first_place(), a->documents.first_place(), request_.order().descending_keys());
   };
   std::ranges::make_heap(heap, later);
-  for (int64_t bytes = 0; !page.is_last && !heap.empty() && bytes < kSortedAnswerBytes;) {
+  std::optional<SortedPlaceView> last;
+  while (!page.is_last && !heap.empty() && page.documents.bytes() < size_t{kSortedAnswerBytes}) {
     std::ranges::pop_heap(heap, later);
     SortedPart& part = *heap.back();
-    v1::SortedDocument& next = part.documents.front();
     if (skip_ > 0) {
       --skip_;
     } else {
-      bytes += std::ssize(next.document());
-      *page.documents.Add() = std::move(*next.mutable_document());
-      last_ = std::move(*next.mutable_place());
+      page.documents.Add(part.documents.first());
+      last = part.documents.first_place();
       page.is_last = limit_ > 0 && --limit_ == 0;
     }
-    part.documents.pop_front();
+    part.documents.Pop();
     if (IsMissing(part)) break;
     if (part.documents.empty()) {
       heap.pop_back();
     } else {
       std::ranges::push_heap(heap, later);
     }
+  }
+  if (last) {
+    v1::SortedPlace& place = last_.emplace();
+    place.mutable_fields()->assign(last->fields);
+    place.mutable_key()->mutable_shard_key()->assign(last->shard_key);
+    place.mutable_key()->mutable_id()->assign(last->id);
+  }
+  // Memory of pages that are merged is free while the client takes its time.
+  for (SortedPart& part : parts_) {
+    if (part.documents.empty()) part.documents = {};
   }
   page.is_last = page.is_last || heap.empty();
   page.skips = skip_ > 0;

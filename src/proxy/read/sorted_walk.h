@@ -7,14 +7,14 @@
 #include <optional>
 #include <vector>
 
+#include "common/packed_strings.h"
 #include "proxy/read/sorted_parts.h"
-#include "proxy/route/range_slots.h"
 #include "proxy/statement.h"
 
 namespace terrane::proxy {
 
 struct SortedPage {
-  PageDocuments documents;
+  PackedStrings documents;
   bool is_last = false;
   bool skips = false;     // documents are still to be skipped
   bool no_order = false;  // only for the first page: the caller must sort

@@ -16,9 +16,10 @@ void FindOneByFind(const StatementContext& context, const v1::FindOneRequest& re
   find.set_projection(request.projection());
   find.set_limit(1);
   *find.mutable_read() = request.read();
-  auto take = [response, done = std::move(done)](const absl::Status& status, v1::FindResponse& all) {
-    response->set_found(!all.documents().empty());
-    if (response->found()) response->set_document(std::move(*all.mutable_documents(0)));
+  if (request.has_search()) *find.mutable_search() = request.search();
+  auto take = [response, done = std::move(done)](const absl::Status& status, FoundPage& all) {
+    response->set_found(!all.documents.empty());
+    if (response->found()) response->set_document(std::string(all.documents[0]));
     done(status);
   };
   RunFind(context, find, std::make_shared<CollectedStream>(context.caller, std::move(take)));
@@ -35,8 +36,8 @@ void CountInView(const StatementContext& context, const v1::CountRequest& reques
   count.set_pipeline(stages.Add(document::Builder().Append("$count", "n")).Finish());
   count.set_allow_disk_use(true);
   *count.mutable_read() = request.read();
-  auto take = [response, done = std::move(done)](const absl::Status& status, v1::FindResponse& all) {
-    for (const std::string& result : all.documents())
+  auto take = [response, done = std::move(done)](const absl::Status& status, FoundPage& all) {
+    for (const std::string_view result : all.documents)
       response->set_count(document::Fields(result).begin()->value.AsInt64());
     done(status);
   };

@@ -1,6 +1,7 @@
 #include "proxy/route/catalog.h"
 
 #include <mutex>
+#include <span>
 #include <string>
 #include <utility>
 
@@ -8,6 +9,7 @@
 #include "common/feature_level.h"
 #include "common/status.h"
 #include "common/suggest.h"
+#include "document/index/index_order.h"
 #include "document/validate.h"
 #include "proxy/route/router.h"
 
@@ -30,6 +32,14 @@ absl::StatusOr<std::shared_ptr<const OpenCollection>> OpenRoutes(const routing::
   collection->options = routes.options;
   TERRANE_ASSIGN_OR_RETURN(collection->collation,
                            document::Collation::FromBson(routes.options ? routes.options->collation() : ""));
+  collection->definitions = routes.indexes;
+  for (const v1::Index& index : routes.indexes != nullptr ? *routes.indexes : std::span<const v1::Index>()) {
+    // Shards report an index that cannot be parsed.
+    absl::StatusOr<document::IndexKey> key = document::IndexKey::Of(index);
+    if (!key.ok() || key->kind() != document::IndexKey::Kind::kPlain) continue;
+    auto& list = index.state() == v1::Index::READY ? collection->ready_indexes : collection->building_indexes;
+    list.push_back(std::make_shared<const document::IndexKey>(*std::move(key)));
+  }
   if (may_waive_key) {
     auto waived = std::make_shared<OpenCollection>(*collection);
     waived->needs_key = false;
@@ -39,6 +49,12 @@ absl::StatusOr<std::shared_ptr<const OpenCollection>> OpenRoutes(const routing::
 }
 
 }  // namespace
+
+std::string OpenCollection::PreferredOrder(const document::Filter& filter) const {
+  document::SortOrder order = document::OrderOfBestIndex(filter, pattern, ready_indexes);
+  if (order.parts().empty()) order = document::OrderOfBestIndex(filter, pattern, building_indexes);
+  return order.parts().empty() ? "" : order.ToBson();
+}
 
 absl::StatusOr<std::string> OpenCollection::FilterOf(v1::DocumentFormat format, std::string_view filter) const {
   absl::StatusOr<std::string> bson = ToBson(format, filter, "filter", v1::ErrorDetail::BAD_FILTER);
@@ -82,7 +98,7 @@ absl::StatusOr<std::shared_ptr<const OpenCollection>> Catalog::Known(std::string
     std::shared_lock lock(mutex_);
     auto it = open_.find(routes->id);
     if (it != open_.end() && it->second->unsharded == routes->unsharded && it->second->options == routes->options &&
-        (it->second->without_key != nullptr) == may_waive_key)
+        it->second->definitions == routes->indexes && (it->second->without_key != nullptr) == may_waive_key)
       return it->second;
   }
   TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<const OpenCollection> collection, OpenRoutes(*routes, may_waive_key));

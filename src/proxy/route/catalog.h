@@ -6,11 +6,13 @@
 #include <memory>
 #include <shared_mutex>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "common/clock.h"
 #include "common/ids.h"
 #include "document/collation.h"
+#include "document/index/index_key.h"
 #include "document/shard_key.h"
 #include "proxy/route/route_refresher.h"
 #include "routing/route_table.h"
@@ -28,6 +30,13 @@ struct OpenCollection {
   // The same for calls that waive the shard key. Null: the feature level does not allow that yet.
   std::shared_ptr<const OpenCollection> without_key{};
 
+  // From CollectionRoutes::indexes, the plain ones. The proxy may hear a moment late that a build has ended.
+  std::shared_ptr<const std::vector<v1::Index>> definitions{};
+  std::vector<std::shared_ptr<const document::IndexKey>> ready_indexes{};
+  std::vector<std::shared_ptr<const document::IndexKey>> building_indexes{};
+
+  // For a request without a sort and a hint: the order of the index that suits its filter best, as BSON. Empty: the key order.
+  std::string PreferredOrder(const document::Filter& filter) const;
   bool is_view() const { return options != nullptr && options->has_view_on(); }
   // The filter of a request as BSON, with the collation of the collection unless it names one. Errors have BAD_FILTER.
   absl::StatusOr<std::string> FilterOf(v1::DocumentFormat format, std::string_view filter) const;
@@ -60,7 +69,7 @@ class Catalog {
   RouteRefresher* const refresher_;
   std::shared_mutex mutex_;
   // By id, because ids are never used again and shard keys never change. An entry is replaced when its collection is
-  // sharded or gets other options. Entries of dropped collections stay; they are few and small.
+  // sharded or gets other options or indexes. Entries of dropped collections stay; they are few and small.
   std::map<CollectionId, std::shared_ptr<const OpenCollection>> open_;
 };
 

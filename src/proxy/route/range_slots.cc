@@ -117,12 +117,14 @@ void RangeSlots::Reopen(const RangeBatch& batch) {
 
 absl::Status RangeSlots::Answered(const RangeBatch& batch, RangeAnswer whole) {
   Reopen(batch);
+  if (whole.is_damaged) return Internal("the shard's page is not a list of documents");
   const auto answer = std::make_shared<RangeAnswer>(std::move(whole));
+  const auto documents = static_cast<int>(answer->documents.size());
   if (answer->ranges.empty()) {
     // An older shard names no places, so there could be no resume token if the limit is reached within its page.
     batch.slots[0]->only_first = !batch.is_first && batch.limit > 0 && !answer->documents.empty();
     if (batch.slots[0]->only_first) return absl::OkStatus();
-    answer->ranges.Add()->set_documents(answer->documents.size());
+    answer->ranges.Add()->set_documents(documents);
   }
   answer->ranges[0].set_done(answer->done);
   answer->ranges[0].set_resume(std::move(answer->resume));
@@ -131,7 +133,7 @@ absl::Status RangeSlots::Answered(const RangeBatch& batch, RangeAnswer whole) {
   for (int i = 0; i < answer->ranges.size() && i < std::ssize(batch.slots); ++i) {
     const v1::RangeProgress& progress = answer->ranges[i];
     if (i > 0 && !progress.done() && progress.resume().empty()) continue;
-    if (progress.documents() < 0 || progress.documents() > answer->documents.size() - next) break;
+    if (progress.documents() < 0 || progress.documents() > documents - next) break;
     auto ready = batch.slots[i];
     if (!progress.done()) {
       ready = slots_.insert(ready, *ready);
@@ -140,32 +142,47 @@ absl::Status RangeSlots::Answered(const RangeBatch& batch, RangeAnswer whole) {
     }
     ready->is_taken = true;
     ready->answer = answer;
-    for (ready->next = next, ready->end = next + progress.documents(); next < ready->end; ++next)
-      ready->bytes += std::ssize(answer->documents[next]);
+    ready->next = next;
+    next = ready->end = next + progress.documents();
+    ready->bytes = std::ssize(answer->documents.Slice(ready->next, ready->end));
   }
-  return next == answer->documents.size() ? absl::OkStatus() : Internal("the shard's documents do not fit its ranges");
+  return next == documents ? absl::OkStatus() : Internal("the shard's documents do not fit its ranges");
+}
+
+// Takes what the limit and the size of a page allow. An older shard names no places, so its page is not cut by size.
+void RangeSlots::TakeDocuments(RangeSlot* slot, RangePage* page) {
+  PackedStrings& all = slot->answer->documents;
+  const auto skipped = static_cast<int>(std::min<int64_t>(left_.skip, slot->end - slot->next));
+  left_.skip -= skipped;
+  const int first = slot->next + skipped;
+  const int most =
+      left_.limit > 0 ? first + static_cast<int>(std::min<int64_t>(left_.limit, slot->end - first)) : slot->end;
+  const auto has_room = [&](int end) {
+    return end > slot->answer->place_ends.size() ||
+           page->documents.bytes() + all.Slice(first, end).size() < size_t{kRangePageBytes};
+  };
+  for (slot->next = first; slot->next < most && has_room(slot->next);) ++slot->next;
+  if (left_.limit > 0) {
+    left_.limit -= slot->next - first;
+    page->is_last = left_.limit == 0;
+  }
+  if (page->documents.empty() && first == 0 && slot->next == std::ssize(all)) {
+    page->documents = std::exchange(all, {});
+  } else {
+    page->documents.Add(all, first, slot->next);
+  }
 }
 
 std::optional<RangePage> RangeSlots::Take() {
   if (!slots_.empty() && slots_.front().answer == nullptr) return std::nullopt;
   RangePage page;
-  for (int64_t bytes = 0; !slots_.empty() && slots_.front().answer != nullptr; slots_.pop_front()) {
+  for (; !slots_.empty() && slots_.front().answer != nullptr; slots_.pop_front()) {
     RangeSlot& slot = slots_.front();
-    RangeAnswer& answer = *slot.answer;
-    const int first = slot.next;
-    const auto may_cut = [&] { return slot.next == first || slot.next <= answer.place_ends.size(); };
-    while (slot.next < slot.end && !page.is_last && (bytes < kRangePageBytes || !may_cut())) {
-      std::string& document = answer.documents[slot.next++];
-      if (left_.skip > 0) {
-        --left_.skip;
-        continue;
-      }
-      bytes += std::ssize(document);
-      *page.documents.Add() = std::move(document);
-      page.is_last = left_.limit > 0 && --left_.limit == 0;
-    }
     if (slot.next == slot.end) continue;
-    if (slot.next > first && may_cut()) {
+    if (page.is_last || page.documents.bytes() >= size_t{kRangePageBytes}) break;
+    TakeDocuments(&slot, &page);
+    if (slot.next == slot.end) continue;
+    if (const RangeAnswer& answer = *slot.answer; slot.next <= answer.place_ends.size()) {
       const std::string_view places = std::string_view(answer.places).substr(0, answer.place_ends[slot.next - 1]);
       ResumeAfter(places.substr(std::min<size_t>(places.size(), slot.next > 1 ? answer.place_ends[slot.next - 2] : 0)),
                   &slot.piece);

@@ -7,20 +7,20 @@
 #include <string>
 #include <vector>
 
+#include "common/packed_strings.h"
 #include "proxy/route/walk_piece.h"
 #include "routing/chunk_map.h"
 #include "terrane/v1/shard.pb.h"
 
 namespace terrane::proxy {
 
-using PageDocuments = google::protobuf::RepeatedPtrField<std::string>;
-
 // The fields of a shard's answer.
 struct RangeAnswer {
   bool done = false;
   std::string resume;
   google::protobuf::RepeatedPtrField<v1::RangeProgress> ranges;
-  PageDocuments documents;
+  PackedStrings documents;
+  bool is_damaged = false;  // the documents cannot be told apart
   std::string places;
   google::protobuf::RepeatedField<uint32_t> place_ends;
   int64_t skipped = 0;
@@ -52,7 +52,7 @@ struct RangeBatch {
 };
 
 struct RangePage {
-  PageDocuments documents;
+  PackedStrings documents;
   bool is_last = false;
   bool skips = false;             // documents are still to be skipped
   std::optional<WalkPiece> rest;  // where another walk would continue; nullopt: nothing is left
@@ -80,6 +80,7 @@ class RangeSlots {
  private:
   using Slot = std::list<RangeSlot>::iterator;
   void FitToChunk(Slot slot, const KeyRange& chunk);
+  void TakeDocuments(RangeSlot* slot, RangePage* page);
   void SetLimits(size_t shards, RangeBatch* batch) const;
 
   std::list<RangeSlot> slots_;  // in key order

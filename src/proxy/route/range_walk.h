@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -92,6 +93,7 @@ class RangeWalkOf final : public RangeWalk {
     routing::ToProto(first.range, request.mutable_range());
     request.set_resume(first.resume);
     request.mutable_others()->Swap(&batch->others);
+    if constexpr (kHasDocuments) request.set_packs(true);
     if constexpr (kScans) {
       request.set_skip(batch->skip);
       request.set_limit(batch->limit);
@@ -110,7 +112,12 @@ class RangeWalkOf final : public RangeWalk {
   RangeAnswer Read(Response& response) const {
     RangeAnswer answer{.done = response.done(), .resume = std::move(*response.mutable_resume())};
     answer.ranges.Swap(response.mutable_ranges());
-    if constexpr (kHasDocuments) answer.documents.Swap(response.mutable_documents());
+    if constexpr (kHasDocuments) {
+      std::optional<PackedStrings> packed = PackedStrings::OfSized(std::move(*response.mutable_packed()));
+      answer.is_damaged = !packed;
+      answer.documents = std::move(packed).value_or(PackedStrings());
+      for (const std::string& of_older_shard : response.documents()) answer.documents.Add(of_older_shard);
+    }
     if constexpr (kScans) {
       answer.places = std::move(*response.mutable_places());
       answer.place_ends.Swap(response.mutable_place_ends());

@@ -91,6 +91,16 @@ size_t Distance(std::string_view a, std::string_view b) {
 
 }  // namespace
 
+void FilterPlan::KeepOnly(const KeyRange& keys) {
+  const std::vector<KeyRange> all = std::exchange(ranges, {});
+  const std::vector<std::shared_ptr<const std::string>> filters = std::exchange(range_filters, {});
+  for (size_t i = 0; i < all.size(); ++i) {
+    if (!all[i].Overlaps(keys)) continue;
+    ranges.push_back(all[i].Intersect(keys));
+    if (!filters.empty()) range_filters.push_back(filters[i]);
+  }
+}
+
 absl::StatusOr<FilterPlan> PlanFilter(const document::ShardKeyPattern& pattern, std::string_view filter,
                                       std::optional<int64_t> now_ms) {
   FilterPlan plan;
@@ -115,6 +125,7 @@ absl::StatusOr<FilterPlan> PlanFilter(const document::ShardKeyPattern& pattern, 
   plan.has_near = document::HasNear(*parsed);
   if (!plan.full_key() || !OnlyKeys(filter, pattern)) plan.filter = filter;
   if (plan.ranges.size() > 1) plan.range_filters = FiltersOf(plan.ranges, pattern, *parsed, filter);
+  plan.parsed = *std::move(parsed);
   return plan;
 }
 

@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "common/key_range.h"
+#include "document/filter.h"
 #include "document/shard_key.h"
 #include "terrane/v1/common.pb.h"
 
@@ -25,9 +26,12 @@ struct FilterPlan {
   std::vector<std::shared_ptr<const std::string>> range_filters;
   bool has_expressions = false;  // the filter contains $expr
   bool has_near = false;
+  std::optional<document::Filter> parsed;  // nullopt: the filter is empty, or only an `_id`
 
   // Whether the filter names a single document.
   bool full_key() const { return shard_key && id; }
+  // Narrows the ranges.
+  void KeepOnly(const KeyRange& keys);
 };
 
 // Errors have the reason BAD_FILTER. `now_ms` is $$NOW in the filter; without it, $$NOW and $rand are refused.

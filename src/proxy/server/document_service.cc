@@ -12,15 +12,22 @@
 namespace terrane::proxy {
 namespace {
 
+v1::FindResponse Unpacked(FoundPage page) {
+  v1::FindResponse response;
+  for (const std::string_view document : page.documents) response.add_documents(document.data(), document.size());
+  response.set_resume_token(std::move(page.resume_token));
+  return response;
+}
+
 class GrpcFindStream final : public FindStream {
  public:
   explicit GrpcFindStream(std::shared_ptr<rpc::ServerStream<v1::FindResponse>> stream) : stream_(std::move(stream)) {}
   const frames::Call& call() const override { return stream_->call(); }
-  void WriteThen(v1::FindResponse page, std::function<void(bool)> then) override {
-    stream_->WriteThen(std::move(page), std::move(then));
+  void WriteThen(FoundPage page, std::function<void(bool)> then) override {
+    stream_->WriteThen(Unpacked(std::move(page)), std::move(then));
   }
-  void WriteAndFinish(v1::FindResponse page, absl::Status status) override {
-    stream_->WriteAndFinish(std::move(page), std::move(status));
+  void WriteAndFinish(FoundPage page, absl::Status status) override {
+    stream_->WriteAndFinish(Unpacked(std::move(page)), std::move(status));
   }
   void Finish(absl::Status status) override { stream_->Finish(std::move(status)); }
 

@@ -19,8 +19,8 @@ class AllPages final : public FindStream {
   }
 
   const frames::Call& call() const override { return call_; }
-  void WriteThen(v1::FindResponse page, std::function<void(bool)> then) override { then(Take(&page)); }
-  void WriteAndFinish(v1::FindResponse page, absl::Status status) override {
+  void WriteThen(FoundPage page, std::function<void(bool)> then) override { then(Take(&page)); }
+  void WriteAndFinish(FoundPage page, absl::Status status) override {
     if (status.ok()) Take(&page);
     Finish(std::move(status));
   }
@@ -34,15 +34,15 @@ class AllPages final : public FindStream {
   }
 
  private:
-  bool Take(v1::FindResponse* page) {
+  bool Take(FoundPage* page) {
     if (finished_ || too_large_) return false;
-    for (std::string& document : *page->mutable_documents()) {
+    for (const std::string_view document : page->documents) {
       bytes_ += document.size();
       too_large_ = bytes_ > (size_t{16} << 20) && !response_.documents().empty();
       if (too_large_) return false;
-      response_.add_documents(std::move(document));
+      response_.add_documents(document.data(), document.size());
     }
-    if (!page->resume_token().empty()) response_.set_resume_token(page->resume_token());
+    if (!page->resume_token.empty()) response_.set_resume_token(page->resume_token);
     return true;
   }
 

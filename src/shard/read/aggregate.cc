@@ -7,6 +7,7 @@
 #include "query/needs.h"
 #include "query/run.h"
 #include "shard/read/count.h"
+#include "shard/read/page_documents.h"
 #include "shard/read/read_path.h"
 #include "shard/read/request_query.h"
 #include "shard/read/sample.h"
@@ -54,7 +55,7 @@ class PipelinePage {
   void AddResult(std::string_view document) {
     result_bytes_ += std::ssize(document);
     if (result_bytes_ > query::kMostResultsAtOnce) return;
-    response_.add_documents(document.data(), document.size());
+    AddToPage(document, kUsualPageBytes, response_.mutable_packed());
     v1::RangeProgress& range = *response_.mutable_ranges(static_cast<int>(range_));
     range.set_documents(range.documents() + 1);
   }
@@ -156,6 +157,7 @@ void ReadPath::Aggregate(const CallState& call, const v1::ShardAggregateRequest*
     TERRANE_RETURN_IF_ERROR(
         PipelinePage(core_, &call, std::move(pipeline), *request, response).Fill(std::move(wanted)));
     ReportFirstRange(response);
+    if (!request->packs()) Unpack(response);
     return absl::OkStatus();
   });
 }

@@ -55,8 +55,8 @@ absl::Status SetUsableIndexes(const IndexesOfCopy* indexes, std::string_view hin
   });
   const auto add = [&](const CopyIndex& index) {
     if (index.HasAll() && !index.record.definition().hidden())
-      schema->indexes.push_back(
-          {index.record.definition().name(), index.prefix(), index.key, index.array_fields(), index.id()});
+      schema->indexes.push_back({index.record.definition().name(), index.prefix(), index.key, index.array_fields(),
+                                 index.id(), index.types()});
   };
   if (hinted != all.end() && hinted->HasAll()) {
     add(*hinted);

@@ -1,12 +1,16 @@
 #include "shard/read/first_match.h"
 
 #include <algorithm>
+#include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "common/status.h"
+#include "document/index/index_order.h"
 #include "document/search/ranked_filter.h"
 #include "document/work_meter.h"
+#include "shard/read/copy_schema.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -46,14 +50,45 @@ absl::StatusOr<bool> FindFirstByIndex(const Core& core, const CallState& call, S
   return found || sorted->done();
 }
 
+// The order in which a find would give the matches. Without parts: the key order.
+absl::StatusOr<document::SortOrder> PreferredOrder(const Core& core, const SearchRequest& request) {
+  const SearchedRange& first = request.ranges[0];
+  TERRANE_ASSIGN_OR_RETURN(const auto indexes, IndexesIn(core, *first.view, first.copy, request.index_changes));
+  if (indexes == nullptr) return document::SortOrder();
+  search::Schema schema;
+  TERRANE_RETURN_IF_ERROR(SetUsableIndexes(indexes.get(), request.hint, *request.options, &schema));
+  std::vector<std::shared_ptr<const document::IndexKey>> keys;
+  keys.reserve(schema.indexes.size());
+  for (search::Index& index : schema.indexes) keys.push_back(std::move(index.key));
+  const absl::StatusOr<document::ShardKeyPattern> pattern = PatternOf(core, first.copy);
+  return pattern.ok() ? document::OrderOfBestIndex(request.query.filter, *pattern, keys) : document::SortOrder();
+}
+
+// Like FindFirstByIndex, for a request without a sort.
+absl::StatusOr<bool> FindFirstInPreferredOrder(const Core& core, const CallState& call, const SearchRequest& unsorted,
+                                               v1::ShardFindFirstResponse* page) {
+  TERRANE_ASSIGN_OR_RETURN(const document::SortOrder order, PreferredOrder(core, unsorted));
+  if (order.parts().empty()) return false;
+  SearchRequest request = unsorted;
+  request.query.sort = order;
+  request.query.order = search::TotalOrder{order};
+  request.query.limit = 1;
+  TERRANE_ASSIGN_OR_RETURN(const auto sorted, ShardSearch::Open(core, call, std::move(request)));
+  if (!sorted->has_order_of_index()) return false;
+  TERRANE_ASSIGN_OR_RETURN(const bool found, OfferNextMatch(*sorted, {}, page));
+  sorted->ReportWork(page->mutable_work());
+  return found || sorted->done();
+}
+
 }  // namespace
 
 absl::Status FindFirstMatch(const Core& core, const CallState& call, SearchRequest request,
                             v1::ShardFindFirstResponse* page) {
   const SearchedRanges ranges = request.ranges;
   const bool by_key = request.query.sort.parts().empty();
-  if (!by_key && !request.after) {
-    TERRANE_ASSIGN_OR_RETURN(const bool is_known, FindFirstByIndex(core, call, request, page));
+  if ((!by_key || request.options->in_index_order()) && !request.after) {
+    TERRANE_ASSIGN_OR_RETURN(const bool is_known, by_key ? FindFirstInPreferredOrder(core, call, request, page)
+                                                         : FindFirstByIndex(core, call, request, page));
     if (is_known) {
       ReportAllDone(ranges, page);
       return absl::OkStatus();

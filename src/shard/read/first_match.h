@@ -8,7 +8,7 @@
 namespace terrane::shard {
 
 // Searches one page in the order of the query's sort, or of the keys. Among ties it takes the least key, or for a driver
-// what an index has first. `page` may come with the first match of earlier pages. A range is reported as done if nothing
+// what an index has first; with SearchOptions::in_index_order also without a sort. `page` may come with the first match of earlier pages. A range is reported as done if nothing
 // that is left of it can come before the match.
 absl::Status FindFirstMatch(const Core& core, const CallState& call, SearchRequest request,
                             terrane::v1::ShardFindFirstResponse* page);

@@ -49,6 +49,31 @@ absl::StatusOr<std::string> Project(const document::Projection& projection, std:
   return result;
 }
 
+absl::StatusOr<std::string_view> Project(const document::Projection& projection, std::string_view document,
+                                         const document::Filter& filter, document::Evaluation* evaluation,
+                                         std::string* buffer) {
+  if (projection.keeps_everything() && !document::WantsMeta(filter)) return document;
+  TERRANE_ASSIGN_OR_RETURN(*buffer, Project(projection, document, filter, evaluation));
+  return *buffer;
+}
+
+std::optional<std::vector<std::string>> PathsOfProjection(std::string_view projection,
+                                                          const terrane::v1::SearchOptions& options) {
+  if (projection.empty()) return std::nullopt;
+  std::vector<std::string> paths;
+  bool names_id = false;
+  for (const document::Field& field : document::Fields(projection)) {
+    const bool is_flag = field.value.type() == document::Type::kBool || field.value.IsNumber();
+    const bool is_kept = is_flag && document::IsTrue(field.value);
+    if (!is_flag || field.name.ends_with('$') || (!is_kept && field.name != "_id")) return std::nullopt;
+    names_id = names_id || field.name == "_id";
+    if (is_kept) paths.emplace_back(field.name);
+  }
+  if (paths.empty()) return std::nullopt;
+  if (!names_id) paths.emplace_back("_id");
+  return paths.size() == 1 || options.in_index_order() ? std::optional(std::move(paths)) : std::nullopt;
+}
+
 absl::Status BindFilter(const IndexesOfCopy* indexes, document::Filter* filter) {
   if (document::RankingOf(*filter) == nullptr) return absl::OkStatus();
   std::vector<const document::IndexKey*> keys;

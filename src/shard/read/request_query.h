@@ -3,8 +3,10 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "document/collation.h"
@@ -31,6 +33,14 @@ int64_t PageBytes(int64_t requested);
 // computed.
 absl::StatusOr<std::string> Project(const document::Projection& projection, std::string_view document,
                                     const document::Filter& filter, document::Evaluation* evaluation);
+// The same without a copy of a whole document. The result may refer to `buffer`.
+absl::StatusOr<std::string_view> Project(const document::Projection& projection, std::string_view document,
+                                         const document::Filter& filter, document::Evaluation* evaluation,
+                                         std::string* buffer);
+
+// For search::Query::fields: the paths that a valid projection keeps. nullopt: it does more, or their order matters.
+std::optional<std::vector<std::string>> PathsOfProjection(std::string_view projection,
+                                                          const terrane::v1::SearchOptions& options);
 
 // As Filter::BoundTo. `indexes` may be null.
 absl::Status BindFilter(const IndexesOfCopy* indexes, document::Filter* filter);

@@ -4,6 +4,7 @@
 
 #include "common/crc32c.h"
 #include "common/status.h"
+#include "shard/read/page_documents.h"
 #include "shard/read/read_path.h"
 #include "shard/read/request_query.h"
 
@@ -30,6 +31,7 @@ absl::Status ScanPage(const Core& core, const CallState& call, const v1::ShardSc
   if (request.limit() > 0 && request.limit() <= INT64_MAX - request.skip())
     wanted.query.limit = request.skip() + request.limit();
   wanted.hint = request.hint();
+  wanted.query.fields = PathsOfProjection(request.projection(), *wanted.options);
   for (size_t i = 0; i < wanted.ranges.size(); ++i) {
     response->add_ranges();
     // The documents to skip may be those of a range that is missing.
@@ -38,6 +40,7 @@ absl::Status ScanPage(const Core& core, const CallState& call, const v1::ShardSc
   TERRANE_ASSIGN_OR_RETURN(const auto search, ShardSearch::Open(core, call, std::move(wanted)));
   const search::Plans& plans = search->plans();
   if (plans.candidates.size() > 1 || plans.candidates[0].streams.empty()) room = plans.query.page_bytes;
+  std::string projected;
   while (true) {
     TERRANE_ASSIGN_OR_RETURN(const bool found, search->Next());
     if (!found) break;
@@ -47,15 +50,15 @@ absl::Status ScanPage(const Core& core, const CallState& call, const v1::ShardSc
     }
     TERRANE_ASSIGN_OR_RETURN(const std::string_view document, search->Document());
     if (document.empty()) continue;
-    std::string& added = *response->add_documents();
-    TERRANE_ASSIGN_OR_RETURN(added, Project(projection, document, plans.query.filter, &evaluation));
+    TERRANE_ASSIGN_OR_RETURN(const std::string_view added,
+                             Project(projection, document, plans.query.filter, &evaluation, &projected));
+    AddToPage(added, room, response->mutable_packed());
     const search::PlaceView& place = search->match().place;
     routing::AppendResume(place.shard_key, place.id, response->mutable_places());
     response->add_place_ends(static_cast<uint32_t>(response->places().size()));
     v1::RangeProgress& range = *response->mutable_ranges(static_cast<int>(search->range()));
     range.set_documents(range.documents() + 1);
-    room -= std::ssize(added);
-    if (room <= 0 || response->documents_size() == request.limit() ||
+    if (std::ssize(response->packed()) >= room || response->place_ends_size() == request.limit() ||
         std::ssize(response->places()) > 4 * kUsualPageBytes)
       search->EndPage();
   }
@@ -67,6 +70,7 @@ absl::Status ScanPage(const Core& core, const CallState& call, const v1::ShardSc
     response->mutable_place_ends()->RemoveLast();
   }
   if (request.search().explain()) search->Explain(response->mutable_plans());
+  if (!request.packs()) Unpack(response);
   return absl::OkStatus();
 }
 
@@ -89,7 +93,8 @@ std::optional<uint32_t> ReadPath::Replay(const View& view, CopyId copy, const v1
     request.mutable_route()->set_copy_id(copy.value());
     return ReadOne(view, request, &response).ok() ? std::optional(Crc32c(response.document())) : std::nullopt;
   }
-  const v1::ShardScanRequest& request = read.scan();
+  v1::ShardScanRequest request = read.scan();
+  request.clear_packs();
   v1::ShardScanResponse response;
   const auto range = RequestedRange(request.route(), request.has_range() ? &request.range() : nullptr, "");
   const CallState call{core_->clock->Now() + std::chrono::milliseconds(50), nullptr};

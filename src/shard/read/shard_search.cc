@@ -7,7 +7,9 @@
 #include "common/error_kind.h"
 #include "common/status.h"
 #include "ownership/state_records.h"
+#include "routing/range_proto.h"
 #include "shard/read/copy_schema.h"
+#include "shard/read/index_span.h"
 #include "shard/read/request_query.h"
 #include "shard/request_gate.h"
 
@@ -27,7 +29,7 @@ bool PlanAlike(const IndexesOfCopy* a, const IndexesOfCopy* b) {
   return a->schema_revision == b->schema_revision &&
          std::ranges::equal(a->indexes, b->indexes, [](const CopyIndex& x, const CopyIndex& y) {
            return x.id() == y.id() && x.HasAll() == y.HasAll() && x.prefix() == y.prefix() &&
-                  x.array_fields() == y.array_fields();
+                  x.array_fields() == y.array_fields() && x.types() == y.types();
          });
 }
 
@@ -88,6 +90,8 @@ absl::Status ShardSearch::PlanCopies() {
   search::Query& query = request_.query;
   const int64_t copies = std::ssize(copies_);
   query.keeps_failures = query.keeps_failures || request_.options->keeps_failures();
+  // The indexes have not noted the types in old versions, or in a transaction's own changes.
+  if (call_.statement != nullptr) query.fields.reset();
   query.sort_bytes /= (copies + 3) / 4;
   if (!query.sort.parts().empty()) query.page_bytes = (query.page_bytes + copies - 1) / copies;
   TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern pattern, PatternIn(core_, request_.ranges[0]));
@@ -100,11 +104,13 @@ absl::Status ShardSearch::PlanCopies() {
     if (alike == known.end()) {
       search::Schema schema{pattern};
       TERRANE_RETURN_IF_ERROR(SetUsableIndexes(indexes.get(), request_.hint, *request_.options, &schema));
+      TERRANE_RETURN_IF_ERROR(SetSpan(*request_.options, &schema));
       if (!known.empty()) query.order = known[0].second->order;
       search::Query bound = query;
       TERRANE_RETURN_IF_ERROR(BindFilter(indexes.get(), &bound.filter));
       alike = known.emplace(alike, indexes, search::MakePlans(std::move(bound), std::move(schema)));
       has_order_ = has_order_ && alike->second->HasOrder();
+      has_order_of_index_ = has_order_of_index_ && alike->second->HasOrderOfIndex();
     }
     copy.plans = alike->second;
   }
@@ -132,6 +138,10 @@ void ShardSearch::OpenCopy(Copy* copy) {
     return sum.size;
   };
   if (!std::ranges::is_sorted(copy->keys, {}, &KeyRange::min)) std::ranges::sort(copy->keys, {}, &KeyRange::min);
+  if (request_.options->has_keys()) {
+    for (KeyRange& keys : copy->keys) keys = keys.Intersect(routing::FromProto(request_.options->keys()));
+    std::erase_if(copy->keys, [](const KeyRange& keys) { return keys.Empty(); });
+  }
   auto opened =
       search::Search::Open(copy->plans, {first->view, first->copy, std::move(copy->keys), request_.after, size});
   if (has_hurried_) opened->Hurry();

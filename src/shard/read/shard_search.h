@@ -50,7 +50,9 @@ struct SearchRequest {
   // Whether an empty filter matches just what the store has in the ranges.
   bool ReadsWholeRanges(const CallState& call) const {
     const std::string& name = options->hint_name();
-    return !after && call.statement == nullptr && options->hint_key().empty() && (name.empty() || name == "_id_");
+    const bool has_bounds = !options->min().empty() || !options->max().empty() || options->has_keys();
+    return !after && call.statement == nullptr && options->hint_key().empty() && (name.empty() || name == "_id_") &&
+           !has_bounds;
   }
 };
 
@@ -90,6 +92,8 @@ class ShardSearch {
   const search::Plan* chosen() const { return copies_.front().search->chosen(); }
   // Whether all copies can give the order without a sort.
   bool has_order() const { return has_order_; }
+  // As Plans::HasOrderOfIndex, for all copies.
+  bool has_order_of_index() const { return has_order_of_index_; }
 
  private:
   struct Copy {
@@ -132,6 +136,7 @@ class ShardSearch {
   int64_t rows_ = 0;
   bool has_hurried_ = false;
   bool has_order_ = true;
+  bool has_order_of_index_ = true;
   bool is_full_ = false;
   bool done_ = false;
 };

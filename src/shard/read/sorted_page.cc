@@ -5,6 +5,7 @@
 
 #include "common/status.h"
 #include "shard/read/copy_schema.h"
+#include "shard/read/page_documents.h"
 #include "shard/read/read_path.h"
 #include "shard/read/request_query.h"
 
@@ -15,11 +16,30 @@ namespace {
 
 // Without an index, the answer must be whole. It may be so many times as large as a page.
 constexpr int64_t kPagesOfWholeSort = 16;
+constexpr int64_t kBytesBesidePlace = 12;  // in a message
 
 void SetPlace(const search::PlaceView& place, v1::SortedPlace* message) {
   message->mutable_fields()->assign(place.fields);
   message->mutable_key()->mutable_shard_key()->assign(place.shard_key);
   message->mutable_key()->mutable_id()->assign(place.id);
+}
+
+void AddPlace(const search::PlaceView& place, v1::ShardSortedResponse* response) {
+  for (const std::string_view part : {place.fields, place.shard_key, place.id})
+    response->add_place_ends(static_cast<uint32_t>(response->mutable_places()->append(part).size()));
+}
+
+void UnpackWithPlaces(v1::ShardSortedResponse* response) {
+  const PackedStrings documents = TakePacked(response->mutable_packed());
+  const PackedStrings places = PackedStrings::WithEnds(std::exchange(*response->mutable_places(), ""),
+                                                       {response->place_ends().begin(), response->place_ends().end()})
+                                   .value_or(PackedStrings());
+  response->clear_place_ends();
+  for (size_t i = 0; i < documents.size(); ++i) {
+    v1::SortedDocument& added = *response->add_documents();
+    SetPlace({places[3 * i], places[3 * i + 1], places[3 * i + 2]}, added.mutable_place());
+    added.mutable_document()->assign(documents[i]);
+  }
 }
 
 // A driver that names an index and no sort expects the order of that index. With arrays, it is no order of documents.
@@ -53,6 +73,39 @@ absl::Status ReadSortedQuery(const Core& core, const v1::ShardSortedRequest& req
   return absl::OkStatus();
 }
 
+// Returns whether the page has reached the limit.
+absl::StatusOr<bool> FillSortedPage(const v1::ShardSortedRequest& request, const document::Projection& projection,
+                                    ShardSearch* search, v1::ShardSortedResponse* response) {
+  // $rand gives other numbers in each page, but the same ones when a page is repeated.
+  const std::hash<std::string_view> hash;
+  document::Evaluation evaluation(
+      request.now_ms(),
+      hash(request.after().key().id()) ^ hash(request.after().fields()) ^ static_cast<uint64_t>(request.now_ms()),
+      search->plans().collation);
+  const int64_t page_bytes = PageBytes(request.page_bytes());
+  bool has_enough = false;
+  std::string projected;
+  for (int64_t documents = 0;;) {
+    TERRANE_ASSIGN_OR_RETURN(const bool found, search->Next());
+    if (!found) return has_enough;
+    if (response->skipped() < request.skip()) {
+      response->set_skipped(response->skipped() + 1);
+      continue;
+    }
+    TERRANE_ASSIGN_OR_RETURN(const std::string_view document, search->Document());
+    if (document.empty()) continue;
+    TERRANE_ASSIGN_OR_RETURN(const std::string_view added,
+                             Project(projection, document, search->plans().query.filter, &evaluation, &projected));
+    AddToPage(added, page_bytes, response->mutable_packed());
+    AddPlace(search->match().place, response);
+    has_enough = response->skipped() + ++documents == request.limit();
+    const int64_t bytes =
+        std::ssize(response->packed()) + std::ssize(response->places()) + kBytesBesidePlace * documents;
+    const bool has_sorted = !search->has_order() || (search->chosen() != nullptr && search->chosen()->sorts);
+    if (has_enough || bytes >= (has_sorted ? PageBytes(kPagesOfWholeSort * page_bytes) : page_bytes)) search->EndPage();
+  }
+}
+
 absl::Status SortedPage(const Core& core, const CallState& call, const v1::ShardSortedRequest& request,
                         SearchRequest wanted, v1::ShardSortedResponse* response) {
   TERRANE_RETURN_IF_ERROR(ReadSortedQuery(core, request, &wanted));
@@ -61,33 +114,11 @@ absl::Status SortedPage(const Core& core, const CallState& call, const v1::Shard
   const auto collation = document::Collation::OfFilter(request.filter());
   TERRANE_ASSIGN_OR_RETURN(const document::Projection projection,
                            ParseProjection(request.projection(), request.now_ms(), collation));
-  // $rand gives other numbers in each page, but the same ones when a page is repeated.
-  const std::hash<std::string_view> hash;
-  document::Evaluation evaluation(
-      request.now_ms(),
-      hash(request.after().key().id()) ^ hash(request.after().fields()) ^ static_cast<uint64_t>(request.now_ms()),
-      collation);
+  wanted.query.fields = PathsOfProjection(request.projection(), request.search());
   TERRANE_ASSIGN_OR_RETURN(const auto search, ShardSearch::Open(core, call, std::move(wanted)));
-  const int64_t page_bytes = PageBytes(request.page_bytes());
-  bool has_enough = false;
-  for (int64_t bytes = 0;;) {
-    TERRANE_ASSIGN_OR_RETURN(const bool found, search->Next());
-    if (!found) break;
-    if (response->skipped() < request.skip()) {
-      response->set_skipped(response->skipped() + 1);
-      continue;
-    }
-    TERRANE_ASSIGN_OR_RETURN(const std::string_view document, search->Document());
-    if (document.empty()) continue;
-    v1::SortedDocument& added = *response->add_documents();
-    SetPlace(search->match().place, added.mutable_place());
-    TERRANE_ASSIGN_OR_RETURN(*added.mutable_document(),
-                             Project(projection, document, search->plans().query.filter, &evaluation));
-    bytes += static_cast<int64_t>(added.ByteSizeLong());
-    has_enough = response->skipped() + response->documents_size() == request.limit();
-    const bool has_sorted = !search->has_order() || (search->chosen() != nullptr && search->chosen()->sorts);
-    if (has_enough || bytes >= (has_sorted ? PageBytes(kPagesOfWholeSort * page_bytes) : page_bytes)) search->EndPage();
-  }
+  response->set_no_order(request.prefers_order() && !request.has_after() && !search->has_order_of_index());
+  if (response->no_order()) return absl::OkStatus();
+  TERRANE_ASSIGN_OR_RETURN(const bool has_enough, FillSortedPage(request, projection, search.get(), response));
   // Sorting again for each page would give a document twice if it changes. Only a client's token leaves no other way.
   const std::optional<search::Place>& reached = search->reached();
   if (search->done()) {
@@ -106,6 +137,7 @@ absl::Status SortedPage(const Core& core, const CallState& call, const v1::Shard
     response->mutable_work()->set_sorts(true);
   }
   if (request.search().explain()) search->Explain(response->mutable_plans());
+  if (!request.packs()) UnpackWithPlaces(response);
   return absl::OkStatus();
 }
 
