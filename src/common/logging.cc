@@ -10,6 +10,7 @@
 #include "absl/strings/str_format.h"
 #include "common/process_record.h"
 #include "common/status.h"
+#include "common/utf8.h"
 
 namespace terrane {
 namespace {
@@ -61,6 +62,7 @@ void AppendText(std::string_view text, std::string* line) {
     line->append(text);
     return;
   }
+  const size_t begin = line->size();
   line->push_back('"');
   for (char c : text) {
     if (c == '"' || c == '\\') {
@@ -75,6 +77,7 @@ void AppendText(std::string_view text, std::string* line) {
     }
   }
   line->push_back('"');
+  if (!IsUtf8(text)) line->replace(begin, std::string::npos, EscapeBrokenUtf8(line->substr(begin)));
 }
 
 struct Appender {

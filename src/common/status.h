@@ -23,10 +23,14 @@ inline std::string_view MessageOf(const absl::Status& status) {
   return FromAbsl(status.message());
 }
 
-// A status with StrCat(args...) as its message.
+// Bytes of the message that are not UTF-8 are written as \xc3. Messages quote names and texts of documents, and a protobuf
+// message or log entry with such a byte in a string could not be parsed.
+absl::Status StatusWithText(absl::StatusCode code, std::string message);
+
+// The same with StrCat(args...) as the message.
 template <typename... Args>
 absl::Status MakeStatus(absl::StatusCode code, Args&&... args) {
-  return absl::Status(code, StrCat(std::forward<Args>(args)...));
+  return StatusWithText(code, StrCat(std::forward<Args>(args)...));
 }
 
 template <typename... Args>

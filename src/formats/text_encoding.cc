@@ -11,6 +11,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_format.h"
 #include "common/status.h"
+#include "common/utf8.h"
 
 namespace terrane::formats {
 namespace {
@@ -169,24 +170,6 @@ class TextSource : public ByteSource {
   size_t at_ = 0;
 };
 
-// Length of the well-formed character at the front (Unicode's table 3-7), 0 if there is none.
-size_t CharacterAt(std::string_view text) {
-  const auto byte = [text](size_t i) { return i < text.size() ? static_cast<unsigned char>(text[i]) : 0; };
-  const auto follows = [&](size_t i) { return (byte(i) & 0xc0) == 0x80; };
-  const unsigned char first = byte(0);
-  if (first < 0x80) return 1;
-  if (first >= 0xc2 && first <= 0xdf) return follows(1) ? 2 : 0;
-  if (first >= 0xe0 && first <= 0xef) {
-    if ((first == 0xe0 && byte(1) < 0xa0) || (first == 0xed && byte(1) > 0x9f)) return 0;
-    return follows(1) && follows(2) ? 3 : 0;
-  }
-  if (first >= 0xf0 && first <= 0xf4) {
-    if ((first == 0xf0 && byte(1) < 0x90) || (first == 0xf4 && byte(1) > 0x8f)) return 0;
-    return follows(1) && follows(2) && follows(3) ? 4 : 0;
-  }
-  return 0;
-}
-
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<ByteSource>> ToUtf8(std::unique_ptr<ByteSource> source, const std::string& encoding) {
@@ -203,7 +186,7 @@ absl::StatusOr<std::unique_ptr<ByteSource>> ToUtf8(std::unique_ptr<ByteSource> s
 
 absl::Status CheckUtf8(std::string_view text, int64_t line, int64_t column) {
   while (!text.empty()) {
-    const size_t length = CharacterAt(text);
+    const size_t length = Utf8Length(text);
     if (length == 0) {
       const std::string place = StrCat("line ", line, " column ", column);
       if (text.starts_with(kUnreadable)) return InvalidArgument(place, ": unreadable in the encoding of the file");
@@ -222,7 +205,7 @@ std::string GuessText(std::string_view text) {
   Converter converter("WINDOWS-1252");
   std::string out;
   while (!text.empty()) {
-    if (const size_t length = CharacterAt(text); length > 0) {
+    if (const size_t length = Utf8Length(text); length > 0) {
       out.append(text.substr(0, length));
       text.remove_prefix(length);
       continue;

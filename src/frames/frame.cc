@@ -4,6 +4,7 @@
 #include <string>
 
 #include "common/status.h"
+#include "common/utf8.h"
 #include "terrane/v1/frames.pb.h"
 
 namespace terrane::frames {
@@ -54,7 +55,7 @@ std::optional<Header> TakeHeader(const char* from) {
 std::string EncodeError(const absl::Status& status) {
   v1::FrameError error;
   error.set_code(static_cast<int>(status.code()));
-  error.set_message(std::string(MessageOf(status)));
+  error.set_message(EscapeBrokenUtf8(std::string(MessageOf(status))));
   status.ForEachPayload([&](absl::string_view url, const absl::Cord& value) {
     v1::FrameError::Detail* detail = error.add_details();
     detail->set_url(std::string(url));

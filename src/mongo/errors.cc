@@ -32,8 +32,7 @@ constexpr std::string_view kWordsOfChangedId =
 
 // Drivers refuse an answer with a string that is not UTF-8.
 std::string Presentable(std::string_view message) {
-  message = document::Utf8Prefix(message, kLongestMessage);
-  return document::IsUtf8(message) ? std::string(message) : absl::CHexEscape(ToAbsl(message));
+  return EscapeBrokenUtf8(std::string(document::Utf8Prefix(message, kLongestMessage)));
 }
 
 // Applications search this text, so it is MongoDB's to the letter.

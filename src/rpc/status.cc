@@ -4,6 +4,7 @@
 
 #include "common/error_kind.h"
 #include "common/status.h"
+#include "common/utf8.h"
 #include "frames/errors.h"
 #include "terrane/v1/rpc_status.pb.h"
 
@@ -16,41 +17,13 @@ constexpr size_t kMaxTextBytes = 1024;
 constexpr size_t kMaxDetailBytes = 2048;
 constexpr std::string_view kCut = " ..";
 
-// Length of the UTF-8 character at the start of `s`; 0 if there is none.
-size_t Utf8Length(std::string_view s) {
-  const auto byte = [s](size_t i) { return static_cast<unsigned char>(s[i]); };
-  const unsigned char first = byte(0);
-  size_t length = first < 0x80                    ? 1
-                  : first >= 0xC2 && first < 0xE0 ? 2
-                  : first >= 0xE0 && first < 0xF0 ? 3
-                  : first >= 0xF0 && first < 0xF5 ? 4
-                                                  : 0;
-  if (length == 0 || length > s.size()) return 0;
-  for (size_t i = 1; i < length; ++i) {
-    if ((byte(i) & 0xC0) != 0x80) return 0;
-  }
-  if (length > 2) {  // overlong forms, surrogates, beyond U+10FFFF
-    const unsigned char second = byte(1);
-    if ((first == 0xE0 && second < 0xA0) || (first == 0xED && second > 0x9F) || (first == 0xF0 && second < 0x90) ||
-        (first == 0xF4 && second > 0x8F)) {
-      return 0;
-    }
-  }
-  return length;
-}
-
 // Valid UTF-8 of at most kMaxTextBytes.
 std::string CleanMessage(std::string_view message) {
-  std::string clean;
-  size_t cut = 0;  // the last character boundary that leaves room for kCut
-  while (!message.empty()) {
-    const size_t length = Utf8Length(message);
-    clean.append(length == 0 ? "?" : message.substr(0, length));
-    message.remove_prefix(std::max<size_t>(length, 1));
-    if (clean.size() > kMaxTextBytes) return clean.substr(0, cut).append(kCut);
-    if (clean.size() + kCut.size() <= kMaxTextBytes) cut = clean.size();
-  }
-  return clean;
+  std::string clean = EscapeBrokenUtf8(std::string(message.substr(0, 2 * kMaxTextBytes)));
+  if (clean.size() <= kMaxTextBytes) return clean;
+  size_t cut = kMaxTextBytes - kCut.size();
+  while (Utf8Length(std::string_view(clean).substr(cut)) == 0) --cut;
+  return clean.substr(0, cut).append(kCut);
 }
 
 constexpr std::string_view kRefused = ": connection refused";

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/escaping.h"
 #include "common/strings.h"
 #include "document/extended_json.h"
 #include "document/filter/expression_errors.h"
@@ -161,8 +160,7 @@ std::string ShapeOf(std::string_view filter, bool json) {
 
 std::string Excerpt(std::string_view text, size_t longest) {
   const std::string_view begin = document::Utf8Prefix(text, longest);
-  return StrCat(document::IsUtf8(begin) ? std::string(begin) : absl::CHexEscape(ToAbsl(begin)),
-                begin.size() < text.size() ? "..." : "");
+  return StrCat(EscapeBrokenUtf8(std::string(begin)), begin.size() < text.size() ? "..." : "");
 }
 
 }  // namespace terrane::workload

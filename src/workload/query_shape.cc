@@ -72,7 +72,8 @@ std::string TextOfCollation(const Query& query) {
 }
 
 void AddPath(const std::string& path, Paths* paths) {
-  if (paths->size() < kMostPaths && path.size() <= kLongestPath && std::ranges::count(*paths, path) == 0)
+  if (paths->size() < kMostPaths && path.size() <= kLongestPath && IsUtf8(path) &&
+      std::ranges::count(*paths, path) == 0)
     paths->Add(std::string(path));
 }
 
@@ -153,7 +154,7 @@ class ConditionReader {
 void ReadOrder(std::string_view sort, v1::QueryShape* shape) {
   for (const Field& field : Fields(sort)) {
     if (!field.value.IsNumber() || field.name.starts_with('$') || field.name.size() > kLongestPath ||
-        shape->order_size() == kMostPaths)
+        !IsUtf8(field.name) || shape->order_size() == kMostPaths)
       return shape->clear_order();
     v1::QueryShape::SortField& added = *shape->add_order();
     added.set_path(std::string(field.name));

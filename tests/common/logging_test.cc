@@ -35,6 +35,7 @@ TEST(LoggingTest, TextIsQuotedSoThatALineStaysOneLine) {
   EXPECT_EQ(Line({"why", "two words"}), " why=\"two words\"");
   EXPECT_EQ(Line({"why", ""}), " why=\"\"");
   EXPECT_EQ(Line({"why", "a \"b\"\nc\x01"}), " why=\"a \\\"b\\\"\\nc\\x01\"");
+  EXPECT_EQ(Line({"name", "\xc3\xa4\xc3"}), " name=\"\xc3\xa4\\xc3\"");
   EXPECT_EQ(Line({"status", absl::NotFoundError("no shard s9")}), " status=\"NOT_FOUND: no shard s9\"");
 }
 

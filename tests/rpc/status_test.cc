@@ -32,7 +32,7 @@ TEST(StatusTest, TrailersStaySmallAndUtf8) {
   EXPECT_LE(wire.error_message().size(), 1024u);
   EXPECT_LE(wire.error_details().size(), 3500u);
   EXPECT_EQ(DetailOf(FromGrpc(wire))->route().token(), 7u);
-  EXPECT_EQ(ToGrpc(InvalidArgument("a\xff\xc3\xa4")).error_message(), "a?\xc3\xa4");
+  EXPECT_EQ(ToGrpc(absl::InvalidArgumentError("a\xff\xc3\xa4")).error_message(), "a\\xff\xc3\xa4");
 }
 
 TEST(StatusTest, CutsMessagesBetweenCharacters) {

@@ -1,6 +1,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "document/builder.h"
 #include "document/extended_json.h"
 #include "workload/filter_shape.h"
 #include "workload/index_advice.h"
@@ -22,6 +23,15 @@ TEST(FilterShapeTest, ShowsNamesButNoValues) {
   EXPECT_EQ(ShapeOf("{secret", true), "(not readable)");
   EXPECT_EQ(Excerpt("a\u00e4b", 2), "a...");
   EXPECT_EQ(Excerpt("a\xff"), "a\\xff");
+}
+
+TEST(QueryShapeTest, CanBeParsedIfANameIsNotUtf8) {
+  const std::string fields = document::Builder().Append("a", 1).Append("\xff", 1).Finish();
+  v1::QueryShape parsed;
+  ASSERT_TRUE(parsed.ParseFromString(
+      ShapeOf(Query{.operation = "find", .collection = "shop.orders", .filter = fields, .sort = fields})
+          .SerializeAsString()));
+  EXPECT_THAT(parsed.conditions().equal(), ElementsAre("a"));
 }
 
 Query FindOf(std::string_view filter, std::string_view sort = "") {
