@@ -4,6 +4,7 @@
 
 #include "document/pipeline_target.h"
 #include "mongo/commands.h"
+#include "mongo/file_md5_command.h"
 #include "mongo/rights.h"
 #include "mongo/variables.h"
 #include "mongo/write_concern.h"
@@ -72,6 +73,7 @@ constexpr KnownCommand kKnownCommands[] = {
     {"collMod", CollMod, OnCollection(action::kCollMod), kStable},
     {"validate", Validate, OnCollection(action::kValidate), kReads},
     {"dataSize", DataSize, OnNamed(action::kFind), kReads},
+    {"filemd5", FileMd5, kUser, kReads},  // it checks the right to read the chunks
     {"enableSharding", AtOnce<EnableSharding>, OnNamed(action::kEnableSharding)},
     {"shardCollection", ShardCollection, OnNamed(action::kEnableSharding)},
     {"reshardCollection", ReshardCollection, OnNamed(action::kReshardCollection)},

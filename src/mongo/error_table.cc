@@ -94,6 +94,7 @@ std::span<const ErrorRow> ErrorTable() {
       {Code::kUserWritesBlocked, "UserWritesBlocked", {Detail::WRITES_CLOSED}},
       {Code::kQueryRejected, "QueryRejectedByQuerySettings", {Detail::QUERY_BLOCKED}},
       {Code::kOverloaded, "IngressRequestRateLimitExceeded", {Detail::OVERLOADED}, Repeat::kCommand},
+      {Code::kChunksOutOfOrder, ""},
       {Code::kBsonObjectTooLarge, "BSONObjectTooLarge", {Kind::kDocumentTooLarge, Detail::DOCUMENT_TOO_LARGE}},
       {Code::kDuplicateKey, "DuplicateKey", {Detail::DUPLICATE_KEY}},
       {Code::kInterrupted, "Interrupted", {Detail::ENDED_BY_OPERATOR}},
@@ -107,9 +108,11 @@ std::span<const ErrorRow> ErrorTable() {
       {Code::kMissingField, "", {Kind::kMissingField}},
       {Code::kUnknownField, "", {Kind::kUnknownField}},
       {Code::kUnknownTimeZone, "", {Kind::kUnknownTimeZone}},
+      {Code::kChunkWithoutData, ""},
       {Code::kRoleExists, "", {Detail::ROLE_EXISTS}},
       {Code::kUserExists, "", {Detail::USER_EXISTS}},
       {Code::kCostlyPattern, "", {Kind::kCostlyPattern}},
+      {Code::kConstantsWithoutStages, ""},
   };
   return rows;
 }

@@ -93,6 +93,7 @@ enum class Code : int32_t {
   kUserWritesBlocked = 371,
   kQueryRejected = 411,
   kOverloaded = 462,
+  kChunksOutOfOrder = 10040,
   kBsonObjectTooLarge = 10334,
   kDuplicateKey = 11000,
   kInterrupted = 11601,
@@ -107,9 +108,11 @@ enum class Code : int32_t {
   kMissingField = 40414,
   kUnknownField = 40415,
   kUnknownTimeZone = 40485,
+  kChunkWithoutData = 50849,
   kRoleExists = 51002,
   kUserExists = 51003,
   kCostlyPattern = 51156,
+  kConstantsWithoutStages = 51198,
 };
 
 // What a driver may run again after an error.

@@ -65,7 +65,7 @@ MONGO: dict[str, list[tuple[str, Any]]] = {
     "a login": [("listDatabases listCommands getParameter getLog getDefaultRWConcern startSession refreshSessions killSessions "
                  "killCursors usersInfo currentOp killOp commitTransaction abortTransaction updateUser rolesInfo", 1)],
     "read:shop": [("find aggregate count distinct explain listCollections listIndexes dbStats collStats", "none"),
-                  ("getMore", Int64(1)), ("dataSize", "shop.none")],
+                  ("getMore", Int64(1)), ("dataSize", "shop.none"), ("filemd5", 1)],
     "readWrite:shop": [("insert update delete findAndModify create collMod drop createIndexes dropIndexes dropDatabase", ""),
                        ("renameCollection", "shop.none"), ("bulkWrite", 1)],
     "admin:shop": [("enableSharding", "shop"), ("profile", -1), ("compact validate", "none"),
