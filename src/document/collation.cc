@@ -30,7 +30,7 @@ absl::StatusOr<Collation> Collation::Parse(ValueView spec) {
 
 absl::StatusOr<Collation> Collation::FromBson(std::string_view spec) {
   if (spec.empty()) return Collation();
-  TERRANE_RETURN_IF_ERROR(Annotate(ValidateStructure(spec), "collation"));
+  TERRANE_RETURN_IF_ERROR(Annotate(ValidateStrictStructure(spec), "collation"));
   return Parse({Type::kDocument, spec});
 }
 

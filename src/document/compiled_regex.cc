@@ -6,6 +6,7 @@
 #include <list>
 
 #include "common/status.h"
+#include "common/utf8.h"
 #include "document/work_meter.h"
 
 namespace terrane::document {
@@ -69,6 +70,7 @@ absl::StatusOr<std::shared_ptr<const CompiledRegex>> CompiledRegex::Of(std::stri
   const bool is_stored = WorkScope::Is(WorkKind::kStored);
   if (!is_stored && pattern.size() > kMaxPatternBytes)
     return InvalidArgument("it has ", pattern.size(), " bytes, the limit is ", kMaxPatternBytes);
+  if (!IsUtf8(pattern)) return InvalidArgument("it is not UTF-8");
   static auto& recent = *new RecentPatterns;
   std::string key = StrCat(is_stored ? "s" : "r", options.size(), "/", options, pattern);
   if (std::shared_ptr<const CompiledRegex> known = recent.Find(key)) return known;
@@ -138,7 +140,12 @@ std::optional<bool> CompiledRegex::MatchesQuickly(std::string_view text) const {
   return quick_.cut->MatchesQuickly(text.substr(0, text.size() - 1));
 }
 
+// PCRE2 refuses a text that is not UTF-8, while RE2 searches its valid parts. The answer must not depend on which one runs.
 bool CompiledRegex::Matches(std::string_view text) const {
+  return EitherLibraryMatches(text) && IsUtf8(text);
+}
+
+bool CompiledRegex::EitherLibraryMatches(std::string_view text) const {
   WorkMeter::Check();
   if (const std::optional<bool> matches = MatchesQuickly(text)) return *matches;
   if (!UsesLinear()) return !backtracking_->Find(text, 0).empty();
@@ -153,6 +160,7 @@ bool CompiledRegex::Matches(std::string_view text) const {
 }
 
 std::vector<std::string_view> CompiledRegex::Find(std::string_view text, size_t from) const {
+  if (from == 0 && !IsUtf8(text)) return {};
   if (!UsesLinear()) return backtracking_->Find(text, from);
   if (const auto instead = groups().backtracking.value_or(nullptr)) return instead->Find(text, from);
   std::optional<std::string_view> match = FindLinear(*linear_.whole, text, from);

@@ -34,8 +34,9 @@ class CompiledRegex {
   bool is_plain() const { return translated_.has_value(); }
   bool may_give_up() const { return backtracking_ != nullptr; }
 
+  // As in MongoDB, nothing matches a text that is not UTF-8.
   bool Matches(std::string_view text) const;
-  // As BacktrackingPattern::Find.
+  // As BacktrackingPattern::Find. REQUIRES: `from` is 0, or a search from 0 has found a match.
   std::vector<std::string_view> Find(std::string_view text, size_t from) const;
   // Fails if Find cannot tell what the groups capture.
   absl::Status CheckGroups() const;
@@ -58,6 +59,7 @@ class CompiledRegex {
   const Forms<re2::RE2>& linear() const;
   const Groups& groups() const;
   bool UsesLinear() const;
+  bool EitherLibraryMatches(std::string_view text) const;
   std::optional<bool> MatchesQuickly(std::string_view text) const;
 
   const std::string pattern_;

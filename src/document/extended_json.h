@@ -31,7 +31,7 @@ enum class JsonMode {
   kUpdate,
 };
 
-// Reads one document. The result passes ValidateStructure; for kDocument also ValidateDocument. kInvalidArgument names
+// Reads one document. The result passes ValidateStrictStructure; for kDocument also ValidateStrictDocument. An error names
 // line and column, both counted from 1, and what was expected: `not JSON at column 29: NaN (write {"$numberDouble":
 // "NaN"})`. The line is left out if the text has only one. `first_column` > 0 means that the text is part of a file and
 // begins at this column; then the line is always named.
@@ -48,8 +48,9 @@ absl::StatusOr<Value> ValueFromJson(std::string_view json, JsonMode mode = JsonM
 // other types.
 std::string ToRelaxedJson(std::string_view bson);
 std::string ToRelaxedJson(ValueView value);
-// Exact JSON: DocumentFromJson returns the same bytes. Extended JSON cannot express two things: the payload of a NaN,
-// and a document that looks like a wrapper. The options of regular expressions are put into alphabetical order.
+// Exact JSON: DocumentFromJson returns the same bytes. Extended JSON cannot express the payload of a NaN, a document that
+// looks like a wrapper, and what ValidateStrictDocument refuses. The options of regular expressions are put into
+// alphabetical order. In both forms, U+FFFD stands for each byte that is not UTF-8.
 std::string ToCanonicalJson(std::string_view bson);
 std::string ToCanonicalJson(ValueView value);
 

@@ -10,6 +10,10 @@ namespace terrane::document {
 inline constexpr size_t kMaxDocumentBytes = 16 * 1024 * 1024;
 
 // Levels of nested documents and arrays. The document itself is level 1.
-inline constexpr int kMaxNesting = 100;
+inline constexpr int kMaxNesting = 180;
+// Of filters, updates and pipelines, which wrap such documents.
+inline constexpr int kMaxRequestNesting = 200;
+// Where ValidateStrictStructure applies, as for JSON.
+inline constexpr int kMaxStrictNesting = 100;
 
 }  // namespace terrane::document

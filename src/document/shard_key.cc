@@ -13,6 +13,7 @@
 #include "document/filter/condition_range.h"
 #include "document/filter/filter_node.h"
 #include "document/key_encoding.h"
+#include "document/reference.h"
 #include "document/validate.h"
 
 namespace terrane::document {
@@ -32,7 +33,8 @@ absl::Status CheckPath(std::string_view path, const std::vector<std::string>& ea
   for (size_t start = 0; start <= path.size();) {
     size_t dot = std::min(path.find('.', start), path.size());
     if (dot == start) return InvalidArgument("shard key path '", path, "' has an empty component");
-    if (path[start] == '$') return InvalidArgument("shard key path '", path, "' has a component that begins with $");
+    if (IsReservedInPath(path.substr(start, dot - start), start))
+      return InvalidArgument("shard key path '", path, "' has a component that begins with $");
     start = dot + 1;
   }
   for (const std::string& other : earlier) {
@@ -127,7 +129,7 @@ ShardKeyPattern::ShardKeyPattern()
     : spec_(Builder().Append("_id", "hashed").Finish()), paths_({"_id"}), hashed_(true) {}
 
 absl::StatusOr<ShardKeyPattern> ShardKeyPattern::Parse(std::string_view spec) {
-  TERRANE_RETURN_IF_ERROR(ValidateStructure(spec));
+  TERRANE_RETURN_IF_ERROR(ValidateStrictStructure(spec));
   ShardKeyPattern pattern;
   pattern.spec_ = std::string(spec);
   pattern.paths_.clear();

@@ -18,16 +18,13 @@ constexpr size_t kMaxSortFields = 32;
 
 using SortParts = std::vector<SortOrder::Part>;
 
-absl::Status CheckSortPath(std::string_view path, const SortParts& earlier) {
+absl::Status CheckSortPath(std::string_view path) {
   for (size_t start = 0; start <= path.size();) {
     const size_t dot = std::min(path.find('.', start), path.size());
     if (dot == start) return InvalidArgument("sort path '", path, "' has an empty component");
-    if (IsReservedInPath(path.substr(start, dot - start), start))
+    if (path[start] == '$' && !IsFieldOfReference(path.substr(start, dot - start)))
       return InvalidArgument("sort path '", path, "' has a component that begins with $");
     start = dot + 1;
-  }
-  if (std::ranges::find(earlier, path, &SortOrder::Part::path) != earlier.end()) {
-    return InvalidArgument("sort path '", path, "' is there twice");
   }
   return absl::OkStatus();
 }
@@ -158,7 +155,7 @@ class ArraySortKey {
 
 }  // namespace
 
-absl::StatusOr<SortOrder> SortOrder::Parse(std::string_view bson) {
+absl::StatusOr<SortOrder> SortOrder::Parse(std::string_view bson, Repeated repeated) {
   TERRANE_RETURN_IF_ERROR(Annotate(ValidateStructure(bson), "sort order"));
   SortOrder order;
   for (const Field& field : Fields(bson)) {
@@ -173,10 +170,14 @@ absl::StatusOr<SortOrder> SortOrder::Parse(std::string_view bson) {
         order.parts_.push_back({.path = std::move(path), .descending = true});
       continue;
     }
-    TERRANE_RETURN_IF_ERROR(CheckSortPath(field.name, order.parts_));
+    TERRANE_RETURN_IF_ERROR(CheckSortPath(field.name));
     const int64_t direction = field.value.ToInt64().value_or(0);
     if (direction != 1 && direction != -1) return InvalidArgument("sort field '", field.name, "' must be 1 or -1");
-    order.parts_.push_back({.path = std::string(field.name), .descending = direction == -1});
+    if (const auto earlier = std::ranges::find(order.parts_, field.name, &Part::path); earlier == order.parts_.end()) {
+      order.parts_.push_back({.path = std::string(field.name), .descending = direction == -1});
+    } else if (repeated == Repeated::kLastDirection) {
+      earlier->descending = direction == -1;
+    }
   }
   if (order.parts_.empty()) return InvalidArgument("a sort order needs at least one field");
   return order;

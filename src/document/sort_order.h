@@ -30,9 +30,13 @@ class SortOrder {
     friend bool operator==(const Part&, const Part&) = default;
   };
 
+  // A path that is there twice keeps its first place. In MongoDB's stages $sort and $setWindowFields it has its last
+  // direction.
+  enum class Repeated { kFirstDirection, kLastDirection };
+
   // `bson` is {a: 1, "b.c": -1}. kInvalidArgument names the field: there is no field or more than 32, a value is neither
-  // 1 nor -1, a part of a path is empty or reserved (reference.h), or a path is there twice.
-  static absl::StatusOr<SortOrder> Parse(std::string_view bson);
+  // 1 nor -1, or a part of a path is empty, or begins with $ and is no field of a reference (reference.h).
+  static absl::StatusOr<SortOrder> Parse(std::string_view bson, Repeated repeated = Repeated::kFirstDirection);
   SortOrder() = default;
   explicit SortOrder(std::vector<Part> parts) : parts_(std::move(parts)) {}
 

@@ -1,5 +1,7 @@
 #include "document/update.h"
 
+#include <utility>
+
 #include "common/error_kind.h"
 #include "common/status.h"
 #include "document/backtracking_pattern.h"
@@ -19,6 +21,23 @@ absl::Status CheckId(std::optional<ValueView> old_id, std::string_view doc) {
   return Invalid(ErrorKind::kChangedId, "the update would change the field '_id', which is immutable");
 }
 
+// Puts `id` in front, in the place of the document's first `_id`.
+std::string WithIdInFront(ValueView id, std::string_view doc) {
+  Builder out;
+  out.Append("_id", id);
+  bool is_replaced = false;
+  for (const Field& field : Fields(doc)) {
+    if (field.name != "_id" || std::exchange(is_replaced, true)) out.AppendElement(field.element);
+  }
+  return out.Finish();
+}
+
+// If operators remove `_id`, a second one with an equal value must not take over: it may not be the first field.
+absl::Status CheckIdOfTree(std::string_view old_doc, const UpdateTree::Node& root, std::string_view result) {
+  const bool is_removed = !root.children.empty() && root.children[0].name == "_id" && root.children[0].is_removed;
+  return CheckId(FindDirect(old_doc, "_id"), is_removed ? std::string_view() : result);
+}
+
 // Returns the replacement with the old `_id` in front. Fields at the paths `kept` come from the old document if the
 // replacement does not have them.
 absl::StatusOr<std::string> Replace(const std::string& replacement, std::string_view old_doc,
@@ -26,12 +45,7 @@ absl::StatusOr<std::string> Replace(const std::string& replacement, std::string_
   std::string result = replacement;
   if (std::optional<ValueView> old_id = FindDirect(old_doc, "_id")) {
     if (FindDirect(result, "_id")) TERRANE_RETURN_IF_ERROR(CheckId(old_id, result));
-    Builder out;
-    out.Append("_id", *old_id);
-    for (const Field& field : Fields(replacement)) {
-      if (field.name != "_id") out.AppendElement(field.element);
-    }
-    result = out.Finish();
+    result = WithIdInFront(*old_id, replacement);
   }
   UpdateTree tree(result);
   for (const std::string& path : kept) {
@@ -59,7 +73,7 @@ absl::StatusOr<std::string> Run(const UpdatePlan& plan, std::string_view old_doc
     TERRANE_RETURN_IF_ERROR(watch.status());
     TERRANE_RETURN_IF_ERROR(applied);
     TERRANE_ASSIGN_OR_RETURN(result, tree.Write());
-    TERRANE_RETURN_IF_ERROR(CheckId(FindDirect(old_doc, "_id"), result));
+    TERRANE_RETURN_IF_ERROR(CheckIdOfTree(old_doc, *tree.root(), result));
     if (written != nullptr) *written = PathsOfOperators(*tree.root());
   }
   TERRANE_RETURN_IF_ERROR(
@@ -70,13 +84,7 @@ absl::StatusOr<std::string> Run(const UpdatePlan& plan, std::string_view old_doc
 
 std::string MoveIdToFront(const std::string& doc) {
   std::optional<ValueView> id = FindDirect(doc, "_id");
-  if (!id) return doc;
-  Builder out;
-  out.Append("_id", *id);
-  for (const Field& field : Fields(doc)) {
-    if (field.name != "_id") out.AppendElement(field.element);
-  }
-  return out.Finish();
+  return id ? WithIdInFront(*id, doc) : doc;
 }
 
 }  // namespace

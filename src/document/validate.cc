@@ -25,14 +25,9 @@ struct Level {
   size_t next_index = 0;
 };
 
-// Up to this many names are compared in pairs; more are sorted.
-constexpr size_t kFewNames = 16;
-
-// What the checks of a document to store need to know of its own fields.
-struct TopLevel {
-  using Names = absl::InlinedVector<std::string_view, kFewNames>;
-  Names names;
-  std::optional<Type> id;  // the type of `_id`
+struct WalkRules {
+  size_t most_levels;
+  bool is_strict = false;
 };
 
 bool IsArrayKey(std::string_view name, size_t index) {
@@ -42,11 +37,9 @@ bool IsArrayKey(std::string_view name, size_t index) {
 
 class Walk {
  public:
-  // `top` may be null.
-  explicit Walk(TopLevel* top, size_t most_levels = kMaxNesting) : top_(top), most_levels_(most_levels) {}
+  explicit Walk(WalkRules rules) : rules_(rules) {}
 
   absl::Status Run(std::string_view bson, std::string_view known = {}) {
-    end_ = bson.data() + bson.size();
     TERRANE_RETURN_IF_ERROR(Enter(bson, "", false, known));
     while (!levels_.empty()) {
       if (levels_.back().rest.empty()) {
@@ -65,16 +58,14 @@ class Walk {
     for (size_t i = 1; i < levels_.size(); ++i) StrAppend(&path, levels_[i].name, ".");
     StrAppend(&path, name);
     constexpr size_t kShown = 200;
-    if (path.size() > kShown) path = StrCat(path.substr(0, kShown), "...");
-    // Messages are sent as text, so they must not contain names that are not UTF-8.
-    if (!IsUtf8(path)) path = "(a name that is not UTF-8)";
+    if (path.size() > kShown) path = StrCat(Utf8Prefix(path, kShown), "...");
     return InvalidArgument(path.empty() && levels_.size() <= 1 ? "document: " : StrCat("field '", path, "': "),
                            std::forward<Args>(args)...);
   }
 
   // `bytes` are those of the document or array: length, content, NUL.
   absl::Status Enter(std::string_view bytes, std::string_view name, bool is_array, std::string_view known = {}) {
-    if (levels_.size() >= most_levels_) return Fail(name, "nested deeper than ", kMaxNesting, " levels");
+    if (levels_.size() >= rules_.most_levels) return Fail(name, "nested deeper than ", rules_.most_levels, " levels");
     if (bytes.size() < 5 || LoadLittle<uint32_t>(bytes) != bytes.size()) {
       return Fail(name, "length ", LoadLittle<uint32_t>(bytes), " does not agree with its ", bytes.size(), " bytes");
     }
@@ -84,16 +75,7 @@ class Walk {
     return absl::OkStatus();
   }
 
-  // Most texts are short and ASCII. The bytes after one may be read, as far as the document goes.
-  [[gnu::always_inline]] bool IsText(std::string_view text) const {
-    constexpr uint64_t kHighBits = 0x8080808080808080;
-    const size_t whole = text.size() / sizeof(kHighBits) * sizeof(kHighBits);
-    const std::string_view readable(text.data(), static_cast<size_t>(end_ - text.data()));
-    if (readable.size() < whole + sizeof(kHighBits)) return IsUtf8(text);
-    uint64_t bits = LoadLittle<uint64_t>(readable, whole) & ((uint64_t{1} << 8 * (text.size() - whole)) - 1);
-    for (size_t at = 0; at < whole; at += sizeof(kHighBits)) bits |= LoadLittle<uint64_t>(readable, at);
-    return (bits & kHighBits) == 0 || IsUtf8(text);
-  }
+  bool IsText(std::string_view text) const { return !rules_.is_strict || IsUtf8(text); }
 
   // Takes the first known element if it has this name. Returns its value if it has this type too.
   static std::string_view TakeKnown(Level* level, Type type, std::string_view name) {
@@ -120,12 +102,8 @@ class Walk {
       if (TypeName(type) == "unknown") return Fail(name, "unknown BSON type ", static_cast<int>(type_byte));
       return Fail(name, TypeName(type), " does not fit into the ", after.size(), " bytes that are left");
     }
-    if (level.is_array && !IsArrayKey(name, level.next_index++)) {
+    if (rules_.is_strict && level.is_array && !IsArrayKey(name, level.next_index++)) {
       return Fail(name, "array keys must be 0, 1, 2, ..., expected ", level.next_index - 1);
-    }
-    if (top_ != nullptr && levels_.size() == 1) {
-      top_->names.push_back(name);
-      if (name == "_id") top_->id = type;
     }
     level.rest = {after.data() + size, after.size() - size};
     const std::string_view value(after.data(), size);
@@ -147,12 +125,13 @@ class Walk {
         if (bytes[0] != 0 && bytes[0] != 1) return Fail(name, "bool is neither 0 nor 1");
         return absl::OkStatus();
       case Type::kBinary:
-        if (value.BinarySubtype() == 2 && (bytes.size() < 9 || LoadLittle<uint32_t>(bytes, 5) != bytes.size() - 9)) {
+        if (rules_.is_strict && value.BinarySubtype() == kOldBinarySubtype &&
+            (bytes.size() < 9 || LoadLittle<uint32_t>(bytes, 5) != bytes.size() - 9)) {
           return Fail(name, "binData of subtype 2 has a wrong inner length");
         }
         return absl::OkStatus();
       case Type::kRegex:
-        if (!IsUtf8(bytes)) return Fail(name, "regex is not UTF-8");
+        if (!IsText(bytes)) return Fail(name, "regex is not UTF-8");
         return absl::OkStatus();
       case Type::kDocument:
       case Type::kArray:
@@ -175,49 +154,76 @@ class Walk {
     return absl::OkStatus();
   }
 
-  TopLevel* const top_;
-  const size_t most_levels_;
-  const char* end_ = nullptr;  // of the whole document
+  const WalkRules rules_;
   absl::InlinedVector<Level, 8> levels_;
 };
-
-absl::Status CheckNames(TopLevel::Names names) {
-  bool twice_among_few = false;
-  for (auto name = names.begin(); name != names.end() && names.size() <= kFewNames; ++name) {
-    twice_among_few = twice_among_few || std::find(names.begin(), name, *name) != name;
-  }
-  if (names.size() <= kFewNames && !twice_among_few) return absl::OkStatus();
-  std::sort(names.begin(), names.end());
-  auto twice = std::adjacent_find(names.begin(), names.end());
-  if (twice != names.end()) return InvalidArgument("field '", *twice, "' appears twice");
-  return absl::OkStatus();
-}
 
 absl::Status CheckSize(std::string_view bson) {
   if (bson.size() <= kMaxDocumentBytes) return absl::OkStatus();
   return InvalidArgument("document has ", bson.size(), " bytes, the limit is ", kMaxDocumentBytes);
 }
 
+absl::Status ValidateToStore(std::string_view bson, WalkRules rules, std::string_view known) {
+  TERRANE_RETURN_IF_ERROR(WithKind(CheckSize(bson), ErrorKind::kDocumentTooLarge));
+  TERRANE_RETURN_IF_ERROR(Walk(rules).Run(bson, known));
+  const Type id = FindDirect(bson, "_id").value_or(ValueView()).type();
+  if (id != Type::kArray && id != Type::kRegex && id != Type::kUndefined) return absl::OkStatus();
+  return Invalid(ErrorKind::kInvalidId, "field '_id': must not be of type ", TypeName(id));
+}
+
 }  // namespace
 
 absl::Status ValidateStructure(std::string_view bson) {
   TERRANE_RETURN_IF_ERROR(CheckSize(bson));
-  return Walk(nullptr).Run(bson);
+  return Walk({kMaxRequestNesting}).Run(bson);
 }
 
 absl::Status ValidateEnvelope(std::string_view bson) {
-  return Walk(nullptr, kMaxNesting + 20).Run(bson);
+  return Walk({kMaxRequestNesting + 20}).Run(bson);
 }
 
 absl::Status ValidateDocument(std::string_view bson, std::string_view known) {
-  TERRANE_RETURN_IF_ERROR(WithKind(CheckSize(bson), ErrorKind::kDocumentTooLarge));
-  TopLevel top;
-  TERRANE_RETURN_IF_ERROR(Walk(&top).Run(bson, known));
-  TERRANE_RETURN_IF_ERROR(CheckNames(std::move(top.names)));
-  if (top.id == Type::kArray || top.id == Type::kRegex || top.id == Type::kUndefined) {
-    return Invalid(ErrorKind::kInvalidId, "field '_id': must not be of type ", TypeName(*top.id));
+  return ValidateToStore(bson, {kMaxNesting}, known);
+}
+
+absl::Status ValidateStrictStructure(std::string_view bson) {
+  TERRANE_RETURN_IF_ERROR(CheckSize(bson));
+  return Walk({kMaxStrictNesting, /*is_strict=*/true}).Run(bson);
+}
+
+absl::Status ValidateStrictDocument(std::string_view bson) {
+  TERRANE_RETURN_IF_ERROR(ValidateToStore(bson, {kMaxStrictNesting, /*is_strict=*/true}, {}));
+  const std::optional<std::string_view> twice = RepeatedName(bson);
+  return twice ? InvalidArgument("field '", *twice, "' appears twice") : absl::OkStatus();
+}
+
+absl::Status ValidateForOlderVersions(std::string_view bson) {
+  const absl::Status status = ValidateStrictDocument(bson);
+  if (status.ok()) return absl::OkStatus();
+  return InvalidArgument(MessageOf(status), "; the cluster stores such documents after `terrane upgrade finish`");
+}
+
+bool HasOnlyUtf8(ValueView value) {
+  if (value.type() == Type::kString || value.type() == Type::kSymbol) return IsUtf8(value.AsString());
+  if (!value.IsContainer()) return true;
+  for (const Field& field : Fields(value.AsDocument())) {
+    if (!IsUtf8(field.name) || !HasOnlyUtf8(field.value)) return false;
   }
-  return absl::OkStatus();
+  return true;
+}
+
+std::optional<std::string_view> RepeatedName(std::string_view bson) {
+  // Up to this many names are compared in pairs; more are sorted.
+  constexpr size_t kFewNames = 16;
+  absl::InlinedVector<std::string_view, kFewNames> names;
+  for (const Field& field : Fields(bson)) {
+    if (names.size() < kFewNames && std::ranges::find(names, field.name) != names.end()) return field.name;
+    names.push_back(field.name);
+  }
+  if (names.size() <= kFewNames) return std::nullopt;
+  std::ranges::sort(names);
+  const auto* const twice = std::ranges::adjacent_find(names);
+  return twice != names.end() ? std::optional(*twice) : std::nullopt;
 }
 
 }  // namespace terrane::document

@@ -78,7 +78,7 @@ absl::StatusOr<CsvColumns> CsvColumns::Parse(const std::vector<CsvCell>& header,
   const std::vector<std::optional<Value>> values(columns.columns_.size(), Value::Int32(0));
   Builder example;
   Append(columns.fields_, /*is_array=*/false, values, &example);
-  if (absl::Status status = document::ValidateDocument(example.Finish()); !status.ok()) {
+  if (absl::Status status = document::ValidateStrictDocument(example.Finish()); !status.ok()) {
     return Annotate(status, "the header");
   }
   return columns;
@@ -223,7 +223,7 @@ absl::StatusOr<std::string> CsvColumns::ToBson(const std::vector<CsvCell>& row, 
   Builder builder;
   Append(fields_, /*is_array=*/false, values, &builder);
   std::string bson = builder.Finish();
-  TERRANE_RETURN_IF_ERROR(document::ValidateDocument(bson));
+  TERRANE_RETURN_IF_ERROR(document::ValidateStrictDocument(bson));
   return bson;
 }
 

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "common/status.h"
+#include "common/utf8.h"
 #include "formats/csv_columns.h"
 #include "formats/document_writer.h"
 #include "formats/text_encoding.h"
@@ -127,8 +128,11 @@ class CsvWriter : public DocumentWriter {
 
   void WriteRow(std::string_view bson) {
     std::vector<CsvCell> cells(columns_.size());
+    std::vector<bool> is_filled(columns_.size());
     for (const document::Field& field : document::Fields(bson)) {
       const size_t column = by_name_.find(std::string(field.name))->second;
+      if (is_filled[column]) continue;  // of several fields with one name, the first counts
+      is_filled[column] = true;
       cells[column] = *WriteCell(field.value, types_[columns_[column].type], options_.decimal_comma);
     }
     WriteCells(cells);
@@ -140,6 +144,7 @@ class CsvWriter : public DocumentWriter {
       if (column != order_[0]) row_.push_back(options_.separator);
       AppendCell(cells[column], options_.separator, &row_);
     }
+    row_ = ReplaceBrokenUtf8(std::move(row_));
     out_ << row_ << "\n";
   }
 

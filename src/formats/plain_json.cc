@@ -32,7 +32,7 @@ class Writer {
   Writer(bool escapes, std::string* out) : escapes_(escapes), out_(*out) {}
 
   bool Document(const dom::object& object, int level) {
-    if (level > document::kMaxNesting) return false;
+    if (level > document::kMaxStrictNesting) return false;
     const size_t start = Open();
     for (const auto [name, value] : object) {
       if (name.starts_with('$') || (escapes_ && name.find('\0') != name.npos)) return false;
@@ -62,7 +62,7 @@ class Writer {
   }
 
   bool Array(const dom::array& array, int level) {
-    if (level > document::kMaxNesting) return false;
+    if (level > document::kMaxStrictNesting) return false;
     const size_t start = Open();
     size_t index = 0;
     for (const dom::element value : array) {

@@ -51,7 +51,7 @@ bool TargetRefuses(const absl::Status& status) {
 
 // "_id 7: REASON". The position in the source names a document only if its `_id` cannot be read.
 std::string RefusalText(const RefusedDocument& refused) {
-  const absl::StatusOr<std::string> bson = document::DocumentFromJson(refused.text);
+  const absl::StatusOr<std::string> bson = document::DocumentFromJson(refused.text, document::JsonMode::kQuery);
   const std::optional<document::ValueView> id = bson.ok() ? document::FindDirect(*bson, "_id") : std::nullopt;
   if (!id) return refused.why;
   return StrCat("_id ", document::ToRelaxedJson(*id), refused.why.substr(refused.place.ToString().size()));

@@ -6,6 +6,7 @@
 #include "access/needs.h"
 #include "common/collection_name.h"
 #include "common/polling.h"
+#include "common/utf8.h"
 #include "mongo/cluster_time.h"
 #include "mongo/concerns.h"
 #include "rpc/scram.h"
@@ -210,10 +211,10 @@ absl::Status Command::ReadCommonOptions() {
 
 absl::Status CheckNamespace(std::string_view name) {
   const size_t dot = name.find('.');
-  if (dot != 0 && dot != name.npos && dot + 1 < name.size() && name.size() <= kMaxCollectionNameBytes)
+  if (dot != 0 && dot != name.npos && dot + 1 < name.size() && name.size() <= kMaxCollectionNameBytes && IsUtf8(name))
     return absl::OkStatus();
   return Error(Code::kInvalidNamespace, "Invalid namespace specified '", name.substr(0, 2 * kMaxCollectionNameBytes),
-               "'; expected database.collection, with at most ", kMaxCollectionNameBytes, " bytes");
+               "'; expected database.collection, with at most ", kMaxCollectionNameBytes, " bytes of UTF-8");
 }
 
 void Command::ReadCollection() {

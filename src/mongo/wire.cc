@@ -1,5 +1,8 @@
 #include "mongo/wire.h"
 
+#include <algorithm>
+#include <optional>
+
 #include "common/crc32c.h"
 #include "document/bytes.h"
 #include "document/utf8.h"
@@ -47,13 +50,41 @@ void CheckBson(std::string_view bson, Request* request) {
   }
 }
 
+// These fields of commands and statements hold documents, or values to compare with them.
+constexpr std::string_view kFieldsWithData[] = {
+    "filter",    "query",        "q",        "u",    "c",          "documents", "document", "update", "updateMods",
+    "constants", "arrayFilters", "pipeline", "sort", "projection", "fields",    "let",      "min",    "max",
+    "find",      "middle",       "bounds",   "o",    "o2"};
+
+// All other texts may be names, which travel in strings of protobuf. Returns the path of one that is not UTF-8.
+std::optional<std::string> FindBrokenName(std::string_view bson) {
+  for (const Field& field : Fields(bson)) {
+    if (!IsUtf8(field.name)) return std::string(field.name);
+    if (field.name == "filemd5" || field.name == "comment") continue;
+    if (!field.value.IsContainer()) {
+      if (!document::HasOnlyUtf8(field.value)) return std::string(field.name);
+    } else if (std::ranges::find(kFieldsWithData, field.name) == std::end(kFieldsWithData)) {
+      if (const auto inner = FindBrokenName(field.value.AsDocument())) return StrCat(field.name, ".", *inner);
+    }
+  }
+  return std::nullopt;
+}
+
+// For a command or a statement.
+void CheckBsonAndNames(std::string_view bson, Request* request) {
+  CheckBson(bson, request);
+  if (!request->problem.ok()) return;
+  if (const std::optional<std::string> path = FindBrokenName(bson))
+    request->problem = Error(Code::kInvalidBson, "field '", *path, "' is not UTF-8");
+}
+
 absl::Status ReadSequence(std::string_view rest, Request* request) {
   if (request->sequences.size() == kMostSequences) return InvalidArgument("the message has too many sections");
   Sequence& sequence = request->sequences.emplace_back();
   TERRANE_ASSIGN_OR_RETURN(sequence.name, TakeName(&rest));
   while (!rest.empty() && request->problem.ok()) {
     TERRANE_ASSIGN_OR_RETURN(sequence.documents.emplace_back(), TakeSized(&rest));
-    CheckBson(sequence.documents.back(), request);
+    (sequence.name == "documents" ? CheckBson : CheckBsonAndNames)(sequence.documents.back(), request);
     if (sequence.documents.size() > kMaxStatements) {
       request->problem = Error(Code::kInvalidLength, sequence.name, " has more than ", kMaxStatements, " elements");
     }
@@ -85,7 +116,7 @@ absl::Status ReadMsg(std::string_view message, Request* request) {
     }
   }
   if (request->command.empty()) return InvalidArgument("the message has no command");
-  CheckBson(request->command, request);
+  CheckBsonAndNames(request->command, request);
   if (!request->problem.ok()) return absl::OkStatus();
   if (const auto database = FindDirect(request->command, "$db"); database && database->type() == Type::kString) {
     request->database = database->AsString();
@@ -102,7 +133,7 @@ absl::Status ReadQuery(std::string_view message, Request* request) {
   TERRANE_ASSIGN_OR_RETURN(const std::string_view name, TakeName(&rest));
   rest.remove_prefix(std::min<size_t>(rest.size(), 8));  // how many to skip and to return
   TERRANE_ASSIGN_OR_RETURN(request->command, TakeSized(&rest));
-  CheckBson(request->command, request);
+  CheckBsonAndNames(request->command, request);
   if (!name.ends_with(kCommands)) {
     request->problem = Error(Code::kUnsupportedOpQueryCommand, "OP_QUERY can only carry commands; use a newer driver");
   }

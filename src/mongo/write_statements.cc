@@ -25,8 +25,9 @@ std::string ReadSelection(Arguments& statement, std::string_view field, Variable
 Change ReadChangeWithConstants(Arguments& statement, const UpdateFields& fields, Variables& variables) {
   if (!statement.IsSet(fields.constants)) return ReadChange(statement, fields.change, variables);
   if (statement.Any(fields.change).value_or(ValueView()).type() != Type::kArray) {
-    statement.Fail(InvalidArgument("'", fields.constants, "' is for an update with stages"));
-    return {};
+    Change change = ReadChange(statement, fields.change, variables);
+    change.mistake = Error(Code::kConstantsWithoutStages, "'", fields.constants, "' is for an update with stages");
+    return change;
   }
   Variables own(statement.Document(fields.constants), &statement);
   Change change = ReadChange(statement, fields.change, own);

@@ -32,10 +32,16 @@ const std::string& FilterOf(const Statement& statement) {
                                    : statement.remove().filter();
 }
 
-// A filter would take such a field for an operator, so it could not name the document.
 absl::Status CheckId(const Statement& statement) {
-  const std::optional<ValueView> id = FindDirect(statement.insert(), "_id");
+  std::optional<ValueView> id;
+  for (const Field& field : Fields(statement.insert())) {
+    if (field.name != "_id") continue;
+    // Only a replacement can give MongoDB such a document.
+    if (id) return Error(Code::kBadValue, "can't have multiple _id fields in one document");
+    id = field.value;
+  }
   if (!id || id->type() != Type::kDocument) return absl::OkStatus();
+  // A filter would take such a field for an operator, so it could not name the document.
   for (const Field& field : Fields(id->AsDocument())) {
     if (!field.name.starts_with('$') || document::IsFieldOfReference(field.name)) continue;
     return Error(Code::kDollarPrefixedFieldName, "_id fields may not contain '$'-prefixed fields: ", field.name);

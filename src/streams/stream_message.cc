@@ -6,6 +6,7 @@
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
+#include "document/validate.h"
 
 namespace terrane::tools {
 namespace {
@@ -40,6 +41,14 @@ std::string WithTokenFirst(std::string_view event) {
   return ordered.Finish();
 }
 
+// JSON loses bytes that are not UTF-8. Two documents must not get one key, because Kafka may keep only its last message.
+document::Value DistinctKey(document::ValueView key) {
+  if (key.type() != document::Type::kDocument || document::HasOnlyUtf8(key)) return document::Value(key);
+  document::Builder exact;
+  for (const document::Field& field : document::Fields(key.AsDocument())) exact.AppendElement(field.element);
+  return document::Value::Document(exact.Append("bson", document::Value::Binary(key.bytes())).Finish());
+}
+
 }  // namespace
 
 std::string LineOfEvent(std::string_view event, bool canonical) {
@@ -70,12 +79,13 @@ absl::StatusOr<KafkaMessage> MessageOfEvent(std::string_view event, bool canonic
   const auto key = document::FindDirect(event, message.is_for_all_partitions ? "_id" : "documentKey");
   if (!key) return FailedPrecondition("--pipeline: for Kafka, events must keep documentKey and operationType");
   // The key is always relaxed, so that --canonical does not send a document to another partition.
-  message.key = document::ToRelaxedJson(*key);
+  const document::Value distinct = DistinctKey(*key);
+  message.key = document::ToRelaxedJson(distinct.view());
   if (key_with_collection && !message.is_for_all_partitions) {
     const auto collection = document::FindDirect(event, "ns");
     if (!collection) return FailedPrecondition("--pipeline: for --key-with-collection, events must keep ns");
     message.key =
-        document::ToRelaxedJson(document::Builder().Append("ns", *collection).Append("documentKey", *key).Finish());
+        document::ToRelaxedJson(document::Builder().Append("ns", *collection).Append("documentKey", distinct).Finish());
   }
   message.value = LineOfEvent(event, canonical);
   message.is_shortened = message.key.size() + message.value.size() > most_bytes;

@@ -66,8 +66,10 @@ std::string TermOf(std::string_view word, const Language& language, Exactness ex
   }
   const std::string lower = Folded(word, language, {.accents = true});
   if (language.IsStopWord(lower)) return "";
-  return Folded(language.Stem(exactness.letter_case ? word : lower), language,
-                {.letter_case = true, .accents = exactness.accents});
+  // Folded also mends what is not UTF-8, which the stemmer could not read.
+  const std::string stem =
+      language.Stem(exactness.letter_case ? Folded(word, language, {.letter_case = true, .accents = true}) : lower);
+  return Folded(stem, language, {.letter_case = true, .accents = exactness.accents});
 }
 
 // Most words of a text are frequent ones, and a stem takes ten times as long as a look into this table.

@@ -155,7 +155,7 @@ TEST(ExpressionTest, ResultsHaveALimit) {
       {"{}", R"({"$range": [0, 2000000000]})",
        "expression operator $range would make the results for one document larger than 64 MiB"},
       {"{}", R"({"$reduce": {"input": {"$range": [0, 200]}, "initialValue": 1, "in": ["$$value"]}})",
-       "expression would make a value with more than 100 levels"},
+       "expression would make a value with more than 180 levels"},
       {"{}", R"({"$map": {"input": {"$range": [0, 30]}, "in": {"$range": [0, 1000000]}}})",
        "expression operator $map would make the results for one document larger than 64 MiB"},
       {"{}", R"({"$let": {"vars": {"r": {"$range": [0, 10000]}}, "in": {"$size": {"$filter": {"input": "$$r", "as": "x",

@@ -21,7 +21,7 @@ std::string WithLongPath(std::string_view json) {
 }
 
 TEST(LongPathsTest, RefusesThoseThatWouldMakeATree) {
-  const auto too_deep = testing::HasSubstr("is deeper than 100 levels");
+  const auto too_deep = testing::HasSubstr("is deeper than 180 levels");
   for (const char* projection : {R"({"PATH": 1})", R"({"PATH": 0})", R"({"PATH": "$b"})", R"({"b": {"PATH": 1}})",
                                  R"({"PATH": {"$slice": 1}})", R"({"PATH.$": 1})"}) {
     EXPECT_THAT(ErrorOf(Projection::Parse(WithLongPath(projection))), too_deep) << projection;

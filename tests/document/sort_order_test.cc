@@ -54,8 +54,6 @@ TEST(SortOrderTest, ParsesAndSaysWhatIsWrong) {
        }) {
     EXPECT_EQ(ErrorOf(SortOrder::Parse(Doc(spec))), message) << spec;
   }
-  EXPECT_EQ(ErrorOf(SortOrder::Parse(Builder().Append("a", 1).Append("a", -1).Finish())),
-            "sort path 'a' is there twice");
   EXPECT_EQ(ErrorOf(SortOrder::Parse("xx")), "sort order: document: length 0 does not agree with its 2 bytes");
 }
 

@@ -113,8 +113,8 @@ TEST(TransformTest, DocumentsHaveALimit) {
       {"{}", R"({"$set": {"a": {"$range": [0, 2000000]}}})",
        "stage $set: field 'a' would make the document larger than 16 MiB"},
       {R"({"a": {"b": 1}})",
-       R"({"$set": {"a.b": {"$reduce": {"input": {"$range": [0, 99]}, "initialValue": 1, "in": ["$$value"]}}}})",
-       "stage $set: computed fields would make a document with more than 100 levels"},
+       R"({"$set": {"a.b": {"$reduce": {"input": {"$range": [0, 179]}, "initialValue": 1, "in": ["$$value"]}}}})",
+       "stage $set: computed fields would make a document with more than 180 levels"},
   });
 }
 

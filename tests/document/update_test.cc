@@ -287,8 +287,8 @@ TEST(UpdateTest, RefusesByName) {
   });
   EXPECT_EQ(ErrorOf(Update::Parse("xx")), "update: document: length 0 does not agree with its 2 bytes");
   std::string path = "a";
-  for (int i = 0; i < 100; ++i) path += ".a";
-  EXPECT_EQ(Outcome("{}", StrCat(R"({"$set": {")", path, R"(": 1}})")), "$set: path is deeper than 100 levels");
+  for (int i = 0; i < 180; ++i) path += ".a";
+  EXPECT_EQ(Outcome("{}", StrCat(R"({"$set": {")", path, R"(": 1}})")), "$set: path is deeper than 180 levels");
 }
 
 TEST(UpdateTest, IdIsImmutable) {
@@ -310,7 +310,7 @@ TEST(UpdateTest, ReplacementKeepsTheIdInFront) {
       {R"({"_id": 1, "a": 1})", R"({"b": 2, "_id": 1.0})", R"({"_id": 1, "b": 2})"},
       {R"({"_id": 1, "a": 1})", R"({})", R"({"_id": 1})"},
       {R"({"a": 1})", R"({"b": 2})", R"({"b": 2})"},
-      {R"({"_id": 1})", R"({"a": 1, "a": 2})", "replacement document: field 'a' appears twice"},
+      {R"({"_id": 1})", R"({"a": 1, "a": 2})", R"({"_id": 1, "a": 1, "a": 2})"},
   });
   EXPECT_TRUE(Update::Parse(Doc(R"({"b": 2})"))->is_replacement());
   EXPECT_TRUE(Update::Parse(Doc(R"({})"))->is_replacement());
@@ -356,10 +356,10 @@ TEST(UpdateTest, T18_TheLimitsHoldForTheResult) {
   std::string value = "1";
   for (int i = 0; i < 60; ++i) value = StrCat(R"({"x": )", value, "}");
   std::string path = "a";
-  for (int i = 0; i < 38; ++i) path += ".b";
+  for (int i = 0; i < 118; ++i) path += ".b";
   EXPECT_EQ(Outcome("{}", StrCat(R"({"$set": {")", path, R"(": )", value, "}}")).substr(0, 1), "{");
   EXPECT_THAT(Outcome("{}", StrCat(R"({"$set": {")", path, R"(.c.d": )", value, "}}")),
-              testing::HasSubstr("nested deeper than 100 levels"));
+              testing::HasSubstr("nested deeper than 180 levels"));
 }
 
 // Each place in front of a new element is worth many times its bytes while the document is apart, so it must not come

@@ -32,6 +32,9 @@ std::string Bytes(std::initializer_list<int> bytes) {
 std::string Structure(std::string_view bson) {
   return ErrorOf(ValidateStructure(bson));
 }
+std::string Strict(std::string_view bson) {
+  return ErrorOf(ValidateStrictStructure(bson));
+}
 std::string Document(std::string_view bson) {
   return ErrorOf(ValidateDocument(bson));
 }
@@ -81,10 +84,10 @@ TEST(ValidateTest, LengthsMustFit) {
   EXPECT_EQ(Structure(Raw(Bytes({0x0B, 'a', 0, 'x', 0, 'i'}))),
             "field 'a': regex does not fit into the 3 bytes that are left");
   EXPECT_EQ(Structure(Raw(Bytes({0x0B, 'a', 0, 'x'}))), "field 'a': regex does not fit into the 1 bytes that are left");
-  EXPECT_EQ(Structure(Raw(Bytes({0x05, 'a', 0, 4, 0, 0, 0, 2, 0, 0, 0, 1}))),
+  EXPECT_EQ(Strict(Raw(Bytes({0x05, 'a', 0, 4, 0, 0, 0, 2, 0, 0, 0, 1}))),
             "field 'a': binData of subtype 2 has a wrong inner length");
-  EXPECT_EQ(Structure(Raw(Bytes({0x05, 'a', 0, 5, 0, 0, 0, 2, 1, 0, 0, 0, 9}))), "OK");
-  EXPECT_EQ(Structure(Raw(Bytes({0x05, 'a', 0, 2, 0, 0, 0, 2, 1, 0}))),
+  EXPECT_EQ(Strict(Raw(Bytes({0x05, 'a', 0, 5, 0, 0, 0, 2, 1, 0, 0, 0, 9}))), "OK");
+  EXPECT_EQ(Strict(Raw(Bytes({0x05, 'a', 0, 2, 0, 0, 0, 2, 1, 0}))),
             "field 'a': binData of subtype 2 has a wrong inner length");
   EXPECT_EQ(Structure(Raw(Bytes({0x0C, 'a', 0, 2, 0, 0, 0, 'x', 0, 1, 2}))),
             "field 'a': dbPointer does not fit into the 8 bytes that are left");
@@ -102,18 +105,18 @@ TEST(ValidateTest, ContentsMustBeWhatTheirTypeSays) {
   EXPECT_EQ(Structure(Raw(Bytes({0x08, 'a', 0, 2}))), "field 'a': bool is neither 0 nor 1");
   EXPECT_EQ(Structure(Raw(Bytes({0x44, 'a', 0}))), "field 'a': unknown BSON type 68");
   EXPECT_EQ(Structure(Raw(Bytes({0x00, 'a', 0}))), "field 'a': unknown BSON type 0");
-  EXPECT_EQ(Structure(Raw(Bytes({0x0A, 0xFF, 0}))), "field '(a name that is not UTF-8)': the name is not UTF-8");
-  EXPECT_EQ(Structure(Builder().Append("a", "x\xFFy").Finish()), "field 'a': string is not UTF-8");
-  EXPECT_EQ(Structure(Builder().Append("a", "123456789012345\xC3").Finish()), "field 'a': string is not UTF-8");
-  EXPECT_EQ(Structure(Builder().Append("a", "12345678\xC3\xA4").Finish()), "OK");
-  EXPECT_EQ(Structure(Builder().Append("a", "\xED\xA0\x80").Finish()),
+  EXPECT_EQ(Strict(Raw(Bytes({0x0A, 0xFF, 0}))), "field '\\xff': the name is not UTF-8");
+  EXPECT_EQ(Strict(Builder().Append("a", "x\xFFy").Finish()), "field 'a': string is not UTF-8");
+  EXPECT_EQ(Strict(Builder().Append("a", "123456789012345\xC3").Finish()), "field 'a': string is not UTF-8");
+  EXPECT_EQ(Strict(Builder().Append("a", "12345678\xC3\xA4").Finish()), "OK");
+  EXPECT_EQ(Strict(Builder().Append("a", "\xED\xA0\x80").Finish()),
             "field 'a': string is not UTF-8");  // a surrogate
-  EXPECT_EQ(Structure(Builder().Append("a", "\xC0\x80").Finish()),
+  EXPECT_EQ(Strict(Builder().Append("a", "\xC0\x80").Finish()),
             "field 'a': string is not UTF-8");  // too long a form
-  EXPECT_EQ(Structure(Builder().Append("a", "\xF4\x90\x80\x80").Finish()),
+  EXPECT_EQ(Strict(Builder().Append("a", "\xF4\x90\x80\x80").Finish()),
             "field 'a': string is not UTF-8");  // beyond U+10FFFF
   EXPECT_EQ(Structure(Builder().Append("a", std::string("x\0y", 3)).Finish()), "OK");
-  EXPECT_EQ(Structure(Builder().Append("a", Value::Regex("\xFF", "")).Finish()), "field 'a': regex is not UTF-8");
+  EXPECT_EQ(Strict(Builder().Append("a", Value::Regex("\xFF", "")).Finish()), "field 'a': regex is not UTF-8");
 }
 
 // Every code point and every sequence of up to two bytes, against what Unicode's table of well-formed sequences says.
@@ -145,27 +148,29 @@ TEST(ValidateTest, Utf8IsExactlyUnicodesTable) {
 TEST(ValidateTest, MessagesNameThePath) {
   std::string inner = Builder().Append("name", "\xFF").Finish();
   std::string doc = Builder().Append("items", ArrayBuilder().Add(1).AddDocument(inner)).Finish();
-  EXPECT_EQ(Structure(doc), "field 'items.1.name': string is not UTF-8");
+  EXPECT_EQ(Strict(doc), "field 'items.1.name': string is not UTF-8");
   std::string name(500, 'n');
-  EXPECT_EQ(Structure(Builder().Append(name, "\xFF").Finish()),
+  EXPECT_EQ(Strict(Builder().Append(name, "\xFF").Finish()),
             StrCat("field '", name.substr(0, 200), "...': string is not UTF-8"));
 }
 
 TEST(ValidateTest, ArrayKeysCountFromZero) {
   auto array = [](const Builder& elements) { return Builder().AppendArray("a", elements.Finish()).Finish(); };
-  EXPECT_EQ(Structure(array(Builder().Append("0", 1).Append("1", 1))), "OK");
-  EXPECT_EQ(Structure(array(Builder().Append("1", 1))), "field 'a.1': array keys must be 0, 1, 2, ..., expected 0");
-  EXPECT_EQ(Structure(array(Builder().Append("0", 1).Append("0", 1))),
+  EXPECT_EQ(Strict(array(Builder().Append("0", 1).Append("1", 1))), "OK");
+  EXPECT_EQ(Strict(array(Builder().Append("1", 1))), "field 'a.1': array keys must be 0, 1, 2, ..., expected 0");
+  EXPECT_EQ(Strict(array(Builder().Append("0", 1).Append("0", 1))),
             "field 'a.0': array keys must be 0, 1, 2, ..., expected 1");
-  EXPECT_EQ(Structure(array(Builder().Append("00", 1))), "field 'a.00': array keys must be 0, 1, 2, ..., expected 0");
+  EXPECT_EQ(Strict(array(Builder().Append("00", 1))), "field 'a.00': array keys must be 0, 1, 2, ..., expected 0");
 }
 
 TEST(ValidateTest, NestingEndsAtTheLimitHoweverDeep) {
-  EXPECT_EQ(Structure(Nested(kMaxNesting)), "OK");
-  EXPECT_THAT(Structure(Nested(kMaxNesting + 1)), HasSubstr("nested deeper than 100 levels"));
+  EXPECT_EQ(Structure(Nested(200)), "OK");
+  EXPECT_THAT(Structure(Nested(201)), HasSubstr("nested deeper than 200 levels"));
+  EXPECT_EQ(Strict(Nested(100)), "OK");
+  EXPECT_THAT(Strict(Nested(101)), HasSubstr("nested deeper than 100 levels"));
   EXPECT_EQ(Document(Builder().AppendArray("a", Nested(kMaxNesting - 1, 4)).Finish()), "OK");
   EXPECT_THAT(Document(Builder().AppendArray("a", Nested(kMaxNesting, 4)).Finish()),
-              HasSubstr("nested deeper than 100 levels"));
+              HasSubstr("nested deeper than 180 levels"));
   // What crashes libbson 1.23: 100,000 levels, 800 KB. The levels are written from the inside: lengths by hand.
   constexpr uint32_t kLevels = 100'000;
   std::string deep;
@@ -175,8 +180,8 @@ TEST(ValidateTest, NestingEndsAtTheLimitHoweverDeep) {
     if (i + 1 < kLevels) deep += std::string("\3a\0", 3);
   }
   deep.append(kLevels, '\0');
-  EXPECT_THAT(Structure(deep), HasSubstr("nested deeper than 100 levels"));
-  EXPECT_THAT(ErrorOf(Update::Parse(deep)), HasSubstr("nested deeper than 100 levels"));
+  EXPECT_THAT(Structure(deep), HasSubstr("nested deeper than 200 levels"));
+  EXPECT_THAT(ErrorOf(Update::Parse(deep)), HasSubstr("nested deeper than 200 levels"));
 }
 
 TEST(ValidateTest, T18_SizeEndsAtTheLimit) {
@@ -187,11 +192,29 @@ TEST(ValidateTest, T18_SizeEndsAtTheLimit) {
   EXPECT_EQ(Document(more), "document has 16777217 bytes, the limit is 16777216");
 }
 
-TEST(ValidateTest, StoredDocumentsHaveEachTopLevelNameOnce) {
-  std::string doc = Builder().Append("b", 1).Append("a", 1).Append("b", 2).Finish();
-  EXPECT_EQ(Structure(doc), "OK");
-  EXPECT_EQ(Document(doc), "field 'b' appears twice");
-  EXPECT_EQ(Document(Builder().Append("a", Builder().Append("x", 1).Append("x", 1)).Finish()), "OK");
+TEST(ValidateTest, StrictDocumentsHaveEachTopLevelNameOnce) {
+  for (const int between : {0, 14, 15, 40}) {
+    Builder fields = Builder().Append("b", 1);
+    for (int i = 0; i < between; ++i) fields.Append(StrCat("a", i), i);
+    EXPECT_EQ(ErrorOf(ValidateStrictDocument(fields.Finish())), "OK");
+    EXPECT_EQ(ErrorOf(ValidateStrictDocument(fields.Append("b", 2).Finish())), "field 'b' appears twice");
+    EXPECT_EQ(Strict(fields.Finish()), "OK");
+  }
+  EXPECT_EQ(ErrorOf(ValidateStrictDocument(Doc(R"({"a": {"x": 1, "x": 1}})"))), "OK");
+}
+
+TEST(ValidateTest, AcceptsWhatMongoDbStoresButNotForOlderVersions) {
+  for (const std::string& doc :
+       {Builder().Append("a", "caf\xC3").Finish(), Builder().Append("\xFF", 1).Finish(),
+        Builder().Append("_id", "\xFF").Finish(), Builder().Append("a", Value::Regex("\xFF", "")).Finish(),
+        Doc(R"({"a": 1, "a": 2})"), Doc(R"({"_id": 1, "_id": 2})"),
+        Builder().AppendArray("a", Doc(R"({"x": 1})")).Finish(),
+        Builder().Append("a", Value::Binary("abc", kOldBinarySubtype)).Finish(), Nested(180)}) {
+    EXPECT_EQ(Document(doc), "OK");
+    EXPECT_EQ(Structure(doc), "OK");
+    EXPECT_THAT(ErrorOf(ValidateForOlderVersions(doc)), HasSubstr("upgrade finish")) << ToRelaxedJson(doc);
+  }
+  EXPECT_EQ(ErrorOf(ValidateForOlderVersions(Nested(100))), "OK");
 }
 
 TEST(ValidateTest, AKnownVersionHidesNoDamage) {
@@ -233,17 +256,15 @@ TEST(ValidateTest, DamagedDocumentsAreRefusedWhereLibbsonRefusesThem) {
   for (int i = 0; i < 30'000; ++i) {
     std::string doc = whole;
     for (size_t n = 1 + random() % 2; n > 0; --n) doc[4 + random() % (doc.size() - 4)] = static_cast<char>(random());
-    bool ok = ValidateDocument(doc).ok();
+    bool ok = ValidateStrictDocument(doc).ok();
     bson_t bson;
     bool theirs =
         bson_init_static(&bson, reinterpret_cast<const uint8_t*>(doc.data()), doc.size()) &&
         bson_validate(&bson, static_cast<bson_validate_flags_t>(BSON_VALIDATE_UTF8 | BSON_VALIDATE_UTF8_ALLOW_NULL),
                       nullptr);
     ASSERT_TRUE(!ok || theirs) << "change " << i;
-    if (!ok) continue;
-    ++accepted;
-    // What was accepted can be written and read.
-    ToRelaxedJson(doc);
+    accepted += ok ? 1 : 0;
+    ASSERT_TRUE(!ValidateDocument(doc).ok() || IsUtf8(ToRelaxedJson(doc))) << "change " << i;
   }
   EXPECT_GT(accepted, 300);
 }

@@ -127,6 +127,11 @@ std::vector<std::string> Documents(std::string_view json) {
   return document::DocumentsFromJson(json).value();
 }
 
+TEST(WriteCsvTest, WritesUtf8AndTheFirstOfRepeatedFields) {
+  EXPECT_EQ(Write({document::Builder().Append("\xff", "caf\xc3").Append("n", 1).Append("n", 2).Finish()}),
+            "\uFFFD:string,n:int\ncaf\uFFFD,1\n");
+}
+
 TEST(WriteCsvTest, WritesAColumnForEachFieldWithItsType) {
   EXPECT_EQ(
       Write(Documents(R"([{"_id": 1, "zip": "01067", "total": 1.5}, {"_id": 2, "name": "a,b", "total": 2, "x": []},

@@ -388,7 +388,7 @@ TEST(FuzzTest, Validators) {
         {});
     if (!validator.ok()) return false;
     const std::string document = draw.Document();
-    EXPECT_TRUE(validator->Accepts(document, kNow).value() || !validator->WhyNot(document, kNow).empty());
+    EXPECT_TRUE(validator->Accepts(document, kNow).value() || !validator->WhyNot(document, kNow)->text.empty());
     return true;
   });
 }

@@ -77,10 +77,11 @@ TEST_F(ComparisonTest, ExcusesOnlyDocumentsThatATtlIndexMayHaveDeleted) {
                            Pair(Difference::kExpired, R"({"_id": 5})")));
 }
 
-TEST_F(ComparisonTest, NamesSourceDocumentsThatAreNotUtf8) {
+TEST_F(ComparisonTest, NamesSourceDocumentsThatAreDamaged) {
+  const document::Value bad(document::Type::kBool, "\2");
   Comparison comparison({}, {}, SmallTable());
-  ASSERT_TRUE(comparison.AddSource(document::Builder().Append("_id", 1).Append("a", "\xff").Finish()).ok());
-  ASSERT_TRUE(comparison.AddSource(document::Builder().Append("_id", "\xff").Finish()).ok());
+  ASSERT_TRUE(comparison.AddSource(document::Builder().Append("_id", 1).Append("a", bad).Finish()).ok());
+  ASSERT_TRUE(comparison.AddSource(document::Builder().Append("_id", bad).Finish()).ok());
   EXPECT_THAT(Differences(comparison, {}, {}),
               UnorderedElementsAre(Pair(Difference::kMissing, R"({"_id": 1})"),
                                    Pair(Difference::kMissing, HasSubstr("invalid_bson"))));

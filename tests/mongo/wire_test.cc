@@ -47,6 +47,21 @@ TEST(WireTest, KeepsTheConnectionWhenOnlyTheContentIsWrong) {
   EXPECT_EQ(CodeOf(ParseRequest(OpQuery("t.c", Bson("{}")))->problem), Code::kUnsupportedOpQueryCommand);
 }
 
+TEST(WireTest, NeedsUtf8InNamesButNotInData) {
+  const auto problem = [](Builder command, const std::string& sequence = "") {
+    return ParseRequest(OpMsg('\0' + command.Append("$db", "t").Finish() + sequence))->problem;
+  };
+  const Builder broken = Object("\xff", "\xfe");
+  EXPECT_TRUE(problem(Object("find", "c").Append("filter", broken)).ok());
+  EXPECT_TRUE(problem(Object("insert", "c"), SequenceSection("documents", broken.Finish())).ok());
+  EXPECT_TRUE(problem(Object("update", "c"), SequenceSection("updates", Object("u", broken).Finish())).ok());
+  EXPECT_EQ(MessageOf(problem(Object("update", "\xff"))), "field 'update' is not UTF-8");
+  EXPECT_EQ(MessageOf(problem(Object("update", "c"), SequenceSection("updates", Object("hint", "\xff").Finish()))),
+            "field 'hint' is not UTF-8");
+  EXPECT_EQ(MessageOf(problem(Object("shardCollection", "t.c").Append("key", broken))),
+            "field 'key.\\xff' is not UTF-8");
+}
+
 TEST(WireTest, AnswersAQueryWithAReply) {
   const std::string message = OpQuery("admin.$cmd", Bson("{'$query': {'ismaster': 1}, '$readPreference': {}}"));
   const auto request = ParseRequest(message);

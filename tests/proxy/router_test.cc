@@ -36,7 +36,9 @@ TEST(PlanFilterTest, ALoneIdHasTheSameKeysAsAComparison) {
       EXPECT_EQ(std::tie(lone.shard_key, lone.id, lone.ranges),
                 std::tie(compared.shard_key, compared.id, compared.ranges));
     }
-    EXPECT_FALSE(PlanFilter(pattern, Builder().Append("_id", "not UTF-8: \xff").Finish()).ok());
+    std::string unended = Builder().Append("_id", "no NUL").Finish();
+    unended[unended.size() - 2] = 'x';
+    EXPECT_FALSE(PlanFilter(pattern, unended).ok());
   }
 }
 

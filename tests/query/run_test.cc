@@ -101,9 +101,9 @@ TEST(RunTest, AResultIsNoLargerThanADocument) {
   EXPECT_TRUE(RunOver(pipeline, {documents[0], documents[1]}).ok());
 
   std::string deeper = "[";
-  for (int i = 0; i < 60; ++i) deeper += R"({"$group": {"_id": null, "a": {"$push": "$$ROOT"}}}, )";
+  for (int i = 0; i < 110; ++i) deeper += R"({"$group": {"_id": null, "a": {"$push": "$$ROOT"}}}, )";
   EXPECT_THAT(ToText(RunOver(ParsePipeline(deeper + R"({"$limit": 1}])").value(), {Builder().Finish()})),
-              HasSubstr("nested deeper than 100 levels"));
+              HasSubstr("nested deeper than"));
 }
 
 TEST(RunTest, EachRunHasItsOwnRandomNumbers) {

@@ -6,6 +6,7 @@
 
 #include "common/process.h"
 #include "common/status.h"
+#include "document/builder.h"
 #include "document/extended_json.h"
 #include "streams/kafka_settings.h"
 #include "streams/stream_address.h"
@@ -133,6 +134,17 @@ TEST(KafkaSettingsTest, NamesTheWrongLineButNoValue) {
     EXPECT_THAT(error, HasSubstr("line 2")) << line;
     EXPECT_THAT(error, Not(HasSubstr("secret")));
   }
+}
+
+TEST(StreamMessageTest, KeysDifferIfIdsDifferOnlyInBrokenBytes) {
+  const auto key_of = [](std::string_view id) {
+    const auto event =
+        document::Builder().Append("_id", 1).Append("documentKey", document::Builder().Append("_id", id));
+    return MessageOfEvent(event.Finish(), /*canonical=*/false, 1000, /*key_with_collection=*/false)->key;
+  };
+  EXPECT_EQ(key_of("caf"), R"({"_id": "caf"})");
+  EXPECT_THAT(key_of("caf\xe8"), testing::StartsWith("{\"_id\": \"caf\uFFFD\", \"bson\": "));
+  EXPECT_NE(key_of("caf\xe8"), key_of("caf\xe9"));
 }
 
 TEST(StreamMessageTest, PutsTheCollectionIntoTheKeyOnRequest) {

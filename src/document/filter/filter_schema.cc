@@ -1,4 +1,6 @@
 // $jsonSchema: draft 4 of JSON Schema with MongoDB's changes. Each keyword becomes a test of a value.
+#include "document/filter/filter_schema.h"
+
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -375,13 +377,17 @@ Parsed ParseKeyword(const Keyword& keyword) {
 }  // namespace json_schema
 }  // namespace
 
+absl::StatusOr<ValueTest> ParseSchemaKeyword(std::string_view name, ValueView operand, std::string_view schema) {
+  return json_schema::ParseKeyword({name, operand, schema});
+}
+
 absl::StatusOr<ValueTest> ParseJsonSchema(ValueView schema) {
   TERRANE_RETURN_IF_ERROR(json_schema::Needs(Type::kDocument, schema));
   json_schema::Tests tests;
   std::set<std::string_view> seen;
   for (const Field& field : Fields(schema.AsDocument())) {
     if (!seen.insert(field.name).second) return json_schema::Malformed("has ", field.name, " twice");
-    absl::StatusOr<ValueTest> test = json_schema::ParseKeyword({field.name, field.value, schema.AsDocument()});
+    absl::StatusOr<ValueTest> test = ParseSchemaKeyword(field.name, field.value, schema.AsDocument());
     if (!test.ok()) return Annotate(test.status(), field.name);
     tests.push_back(*std::move(test));
   }

@@ -17,7 +17,7 @@ namespace {
 
 using TokenKind = JsonToken::Kind;
 
-// Writes the values of a token list as BSON. Recursive, but the tokens are nested at most kMaxNesting + 3 levels deep.
+// Writes the values of a token list as BSON. Recursive, but the tokens are nested at most kMaxStrictNesting + 3 levels deep.
 class Reader {
  public:
   Reader(const JsonTokens& json, JsonMode mode)
@@ -172,7 +172,7 @@ absl::StatusOr<std::string> FinishDocument(const JsonTokens& json, size_t object
   }
   std::string out;
   TERRANE_RETURN_IF_ERROR(Reader(json, mode).Document(object, &out));
-  absl::Status valid = mode == JsonMode::kDocument ? ValidateDocument(out) : ValidateStructure(out);
+  absl::Status valid = mode == JsonMode::kDocument ? ValidateStrictDocument(out) : ValidateStrictStructure(out);
   if (!valid.ok()) return json.ErrorAt(token.offset, MessageOf(valid));
   return out;
 }
@@ -218,7 +218,7 @@ absl::StatusOr<Value> ValueFromJson(std::string_view text, JsonMode mode) {
   AppendElementHead(static_cast<uint8_t>(type), "value", &document);
   document += bytes;
   CloseDocument(start, &document);
-  TERRANE_RETURN_IF_ERROR(ValidateStructure(document));
+  TERRANE_RETURN_IF_ERROR(ValidateStrictStructure(document));
   return Value(type, std::move(bytes));
 }
 

@@ -14,7 +14,7 @@ namespace {
 
 constexpr size_t kMaxTextBytes = 512 * 1024 * 1024;
 // Wrappers can be nested: {"$dbPointer": {"$id": {"$oid": ..}}}.
-constexpr size_t kMaxJsonNesting = kMaxNesting + 3;
+constexpr size_t kMaxJsonNesting = kMaxStrictNesting + 3;
 
 bool IsSpace(char c) {
   return c == ' ' || c == '\t' || c == '\n' || c == '\r';
@@ -184,7 +184,7 @@ absl::Status JsonTokens::ReadValue() {
   }
   size_t offset = position_ + std::min(result.Offset(), text_.size() - position_);
   if (result.Code() == rapidjson::kParseErrorTermination && handler.too_deep()) {
-    return ErrorAt(offset, StrCat("nested deeper than ", kMaxNesting, " levels"));
+    return ErrorAt(offset, StrCat("nested deeper than ", kMaxStrictNesting, " levels"));
   }
   // RapidJSON has no separate error for control characters.
   bool control = result.Code() == rapidjson::kParseErrorStringEscapeInvalid && offset < text_.size() &&

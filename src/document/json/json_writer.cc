@@ -4,6 +4,7 @@
 
 #include "absl/strings/escaping.h"
 #include "common/strings.h"
+#include "common/utf8.h"
 #include "document/bytes.h"
 #include "document/extended_json.h"
 #include "document/json/json_dates.h"
@@ -124,7 +125,7 @@ class Writer {
     }
   }
 
-  std::string Take() { return std::move(out_); }
+  std::string Take() { return ReplaceBrokenUtf8(std::move(out_)); }
 
  private:
   void Array(std::string_view bson) {

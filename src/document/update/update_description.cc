@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "document/builder.h"
+#include "document/validate.h"
 #include "document/value.h"
 
 namespace terrane::document {
@@ -14,16 +15,37 @@ constexpr size_t kSlackOfValue = 64;
 constexpr size_t kSlackOfDocument = 4096;
 constexpr size_t kBytesOfDifference = 8;
 
+// A path can name only the first of several fields with one name.
+class FirstFields {
+ public:
+  explicit FirstFields(std::string_view object) : object_(object) {}
+
+  // Few fields are looked up, which is cheaper than comparing all names. For more, any repetition counts.
+  bool Contains(const Field& field) {
+    constexpr int kFewLookups = 4;
+    if (++lookups_ <= kFewLookups) return FindDirect(object_, field.name)->bytes().data() == field.value.bytes().data();
+    if (lookups_ == kFewLookups + 1) has_repetition_ = RepeatedName(object_).has_value();
+    return !has_repetition_;
+  }
+
+ private:
+  const std::string_view object_;
+  int lookups_ = 0;
+  bool has_repetition_ = false;
+};
+
 class Differences {
  public:
   // False: paths cannot describe the change, or need more than `limit` bytes together with the earlier ones.
   bool OfObjects(std::string_view before, std::string_view after, size_t limit) {
     std::vector<std::string_view> removed;
+    FirstFields first_before(before);
+    FirstFields first_after(after);
     Fields::Iterator next = Fields(after).begin();
     for (const Field& old : Fields(before)) {
       const bool stays = next != std::default_sentinel && next->name == old.name;
       if (!stays || next->element != old.element) {
-        if (!FitsInPath(old.name)) return false;
+        if (!FitsInPath(old.name) || !first_before.Contains(old)) return false;
         if (stays) {
           OfValues(old.name, old.value, next->value);
         } else {
@@ -38,6 +60,7 @@ class Differences {
     for (; next != std::default_sentinel; ++next) {
       // A field that seems both removed and added has changed its place.
       if (!FitsInPath(next->name) || std::binary_search(removed.begin(), removed.end(), next->name)) return false;
+      if (!first_after.Contains(*next)) return false;
       Set(next->name, next->value);
       if (bytes_ > limit) return false;
     }

@@ -112,7 +112,8 @@ class UpdateWalk {
 
   absl::Status Change(const PathNode& path, const Place& place, Node* node) {
     const UpdateAction& action = *path.action;
-    if (!IsActive(action)) return absl::OkStatus();
+    // The source of a $rename has gone, so this is a later field with its name.
+    if (path.is_source || !IsActive(action)) return absl::OkStatus();
     if (action.kind == UpdateAction::Kind::kRename) return Rename(path, place, node);
     if (action.kind != UpdateAction::Kind::kUnset) {
       const absl::Status status = ChangeValue(action, setting_, tree_, node);

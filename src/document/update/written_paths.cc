@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "document/builder.h"
+#include "document/validate.h"
 
 namespace terrane::document {
 namespace {
@@ -68,6 +69,11 @@ constexpr size_t kBytesOfSection = 3 + kEmptyDocumentBytes;
 
 Difference OfObjects(std::string_view before, std::string_view after) {
   Difference difference;
+  // A path can name only the first of several fields.
+  if (RepeatedName(before) || RepeatedName(after)) {
+    difference.bytes += after.size();
+    return difference;
+  }
   bool has_updates = false;
   bool has_removals = false;
   std::optional<std::unordered_set<std::string_view>> remaining;

@@ -97,7 +97,7 @@ class ListRun {
       retry = retry_;
       retry->set_statement(number);
     }
-    outcomes_[index].status = PlanWrite({*context_.collection, format, now_ms_}, listed, retry, write);
+    outcomes_[index].status = PlanWrite({*context_.collection, format, now_ms_, feature_level_}, listed, retry, write);
   }
 
   // A resharding has replaced the collection. Statements that have ended do not run again: one that has found nothing might
@@ -274,6 +274,7 @@ class ListRun {
   const WriteList& list_;
   WriteAnswer& answer_;
   const int64_t now_ms_ = context_.NowMs();
+  const uint32_t feature_level_ = context_.Map()->feature_level();
   MonotonicTime answer_by_;
   v1::RetryId retry_;  // of the first statement
   size_t first_ = 0;   // the index of the window's first statement

@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "common/feature_level.h"
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/limits.h"
@@ -35,12 +36,15 @@ std::string WithIdFirst(std::string_view bson, const std::optional<v1::RetryId>&
 }  // namespace
 
 absl::StatusOr<NewDocument> MakeNewDocument(const OpenCollection& collection, v1::DocumentFormat format,
-                                            std::string_view document, const std::optional<v1::RetryId>& retry) {
+                                            std::string_view document, const std::optional<v1::RetryId>& retry,
+                                            uint32_t feature_level) {
   TERRANE_ASSIGN_OR_RETURN(std::string bson, ToBson(format, document, "document", v1::ErrorDetail::BAD_DOCUMENT));
   if (absl::Status bad = document::ValidateDocument(bson); !bad.ok()) {
     return rpc::WithReason(bad, bson.size() > document::kMaxDocumentBytes ? v1::ErrorDetail::DOCUMENT_TOO_LARGE
                                                                           : v1::ErrorDetail::BAD_DOCUMENT);
   }
+  if (feature_level < kVersion02Level)
+    TERRANE_RETURN_IF_ERROR(rpc::WithReason(document::ValidateForOlderVersions(bson), v1::ErrorDetail::BAD_DOCUMENT));
   const document::Fields::Iterator first = document::Fields(bson).begin();
   const bool begins_with_id = first != std::default_sentinel && first->name == "_id";
   if (!begins_with_id) bson = WithIdFirst(bson, retry);

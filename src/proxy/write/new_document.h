@@ -23,7 +23,8 @@ struct NewDocument {
 // a RetryId, the ObjectId follows from it, so that a repeated write creates the same document. kInvalidArgument with
 // BAD_DOCUMENT, DOCUMENT_TOO_LARGE or SHARD_KEY_MISSING.
 absl::StatusOr<NewDocument> MakeNewDocument(const OpenCollection& collection, v1::DocumentFormat format,
-                                            std::string_view document, const std::optional<v1::RetryId>& retry);
+                                            std::string_view document, const std::optional<v1::RetryId>& retry,
+                                            uint32_t feature_level);
 
 void SetInsert(NewDocument made, v1::WriteStatement* statement);
 

@@ -4,6 +4,7 @@
 
 #include "common/hybrid_clock.h"
 #include "document/builder.h"
+#include "document/expression/expression.h"
 #include "document/object_id.h"
 #include "document/server_timestamps.h"
 #include "proxy/read/find_plan.h"
@@ -64,7 +65,8 @@ absl::StatusOr<Upserted> MakeUpserted(const WriteContext& context, const v1::Wri
     return document::TimestampOf(HybridSpan(WallTime(now_ms)));
   };
   TERRANE_ASSIGN_OR_RETURN(const std::string bson, update.ApplyAsUpsert(filter, now_ms, key_paths, stand_in));
-  TERRANE_ASSIGN_OR_RETURN(upserted.made, MakeNewDocument(*context.collection, v1::BSON, bson, std::nullopt));
+  TERRANE_ASSIGN_OR_RETURN(upserted.made, MakeNewDocument(*context.collection, v1::BSON, bson, std::nullopt,
+                                                          context.Map()->feature_level()));
   upserted.has_new_id = !document::FindDirect(bson, "_id");
   upserted.counts.set_upserted_id(IdOf(upserted.made.document));
   if (statement.has_returned()) upserted.counts.mutable_answer()->set_found(statement.returned().after());

@@ -101,8 +101,8 @@ absl::Status PlanWrite(const Planning& planning, const ListedStatement& listed, 
   v1::WriteStatement& statement = write->statement;
   statement.set_kind(listed.kind);
   if (write->inserts()) {
-    TERRANE_ASSIGN_OR_RETURN(NewDocument made,
-                             MakeNewDocument(planning.collection, planning.format, listed.update, retry));
+    TERRANE_ASSIGN_OR_RETURN(NewDocument made, MakeNewDocument(planning.collection, planning.format, listed.update,
+                                                               retry, planning.feature_level));
     SetInsert(std::move(made), &statement);
     return absl::OkStatus();
   }

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include "common/feature_level.h"
 #include "proxy/route/catalog.h"
 #include "proxy/route/router.h"
 #include "proxy/write/write_list.h"
@@ -27,6 +28,7 @@ struct Planning {
   const OpenCollection& collection;
   v1::DocumentFormat format;
   int64_t now_ms;  // $$NOW
+  uint32_t feature_level = kFeatureLevel;
 };
 
 // A new document without _id gets one that follows from `retry`, if there is one. kInvalidArgument: a part of the statement is

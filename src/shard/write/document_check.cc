@@ -37,9 +37,10 @@ absl::Status DocumentCheck::Check(std::string_view document, std::optional<std::
     TERRANE_ASSIGN_OR_RETURN(const bool was_valid, schema->validator->Accepts(*old, now_ms));
     if (!was_valid) return absl::OkStatus();
   }
-  const std::string why = schema->validator->WhyNot(document, now_ms);
+  TERRANE_ASSIGN_OR_RETURN(const document::BrokenRules why, schema->validator->WhyNot(document, now_ms));
   if (schema->options.validation_action() == v1::CollectionOptions::WARN) {
-    LogWarn("shard", "a document does not match the validator", {{"collection", schema->collection}, {"why", why}});
+    LogWarn("shard", "a document does not match the validator",
+            {{"collection", schema->collection}, {"why", why.text}});
     return absl::OkStatus();
   }
   constexpr size_t kLongestId = 1024;
@@ -48,7 +49,7 @@ absl::Status DocumentCheck::Check(std::string_view document, std::optional<std::
   if (const auto id = document::FindDirect(document, "_id"); id && id->bytes().size() <= kLongestId)
     detail.set_invalid_id(document::Builder().Append("_id", *id).Finish());
   // Applications search for MongoDB's words.
-  return rpc::WithDetail(InvalidArgument("Document failed validation: ", why), detail);
+  return rpc::WithDetail(InvalidArgument("Document failed validation: ", why.text), detail);
 }
 
 }  // namespace terrane::shard

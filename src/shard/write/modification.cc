@@ -9,6 +9,7 @@
 #include "document/object_id.h"
 #include "document/search/ranked_filter.h"
 #include "document/server_timestamps.h"
+#include "document/validate.h"
 #include "routing/write_options.h"
 #include "rpc/status.h"
 #include "shard/read/copy_schema.h"
@@ -44,7 +45,7 @@ absl::StatusOr<Modification> Modification::Parse(const Core& core, const CallSta
   result.check_ = DocumentCheck::Of(core, call, route);
   result.next_timestamp_ = TimestampsOf(core.proposer);
   result.fills_timestamps_ = route.fills_timestamps() && result.kind_ == v1::WriteStatement::REPLACE;
-  result.tells_paths_ = core.proposer->Knows(kVersion02Level);
+  result.knows_version_02_ = core.proposer->CheckKnows(kVersion02Level, "some documents");
   result.allows_missing_key_ = route.allows_missing_key() && core.proposer->Knows(kOptionsLevel);
   result.replaces_exactly_ = result.allows_missing_key_ && route.writer() != 0;
   const absl::StatusOr<document::Collation> collation = routing::CollationOf(statement);
@@ -111,6 +112,13 @@ absl::Status Modification::CheckShardKey(std::string_view document, std::string_
                          v1::ErrorDetail::SHARD_KEY_CHANGED);
 }
 
+absl::Status Modification::CheckForReplicas(std::string_view document) const {
+  if (knows_version_02_.ok()) return absl::OkStatus();
+  const absl::Status status = document::ValidateForOlderVersions(document);
+  if (!status.ok() && absl::IsUnavailable(knows_version_02_)) return knows_version_02_;
+  return rpc::WithReason(Annotate(status, "after the update"), v1::ErrorDetail::BAD_UPDATE);
+}
+
 absl::StatusOr<std::string> Modification::Apply(std::string_view document, std::string_view shard_key, int64_t wall_ms,
                                                 std::string* paths) const {
   auto changed = update_.ApplyToMatch(filter_, document, wall_ms, KeptPaths(), next_timestamp_, paths);
@@ -125,6 +133,7 @@ absl::StatusOr<std::string> Modification::Apply(std::string_view document, std::
     }
     if (!allows_key_change_) TERRANE_RETURN_IF_ERROR(status);
   }
+  TERRANE_RETURN_IF_ERROR(CheckForReplicas(*changed));
   TERRANE_RETURN_IF_ERROR(check_.Check(*changed, document));
   return changed;
 }
@@ -167,7 +176,8 @@ absl::Status Modification::Change(std::string_view document, std::string_view sh
     return SetAnswer(document, std::nullopt, counts);
   }
   std::string paths;
-  TERRANE_ASSIGN_OR_RETURN(std::string changed, Apply(document, shard_key, wall_ms, tells_paths_ ? &paths : nullptr));
+  TERRANE_ASSIGN_OR_RETURN(std::string changed,
+                           Apply(document, shard_key, wall_ms, knows_version_02_.ok() ? &paths : nullptr));
   TERRANE_RETURN_IF_ERROR(SetAnswer(document, changed, counts));
   if (changed == document) return absl::OkStatus();
   counts->set_modified(1);
@@ -187,6 +197,7 @@ absl::StatusOr<std::string> Modification::Upsert(std::optional<std::string_view>
     const absl::Status key = CheckShardKey(document, *shard_key);
     if (!allows_key_change_ || rpc::ReasonOf(key) != v1::ErrorDetail::SHARD_KEY_CHANGED) TERRANE_RETURN_IF_ERROR(key);
   }
+  TERRANE_RETURN_IF_ERROR(CheckForReplicas(document));
   TERRANE_RETURN_IF_ERROR(check_.Check(document));
   return document;
 }

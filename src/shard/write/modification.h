@@ -66,6 +66,8 @@ class Modification {
   // The fields that a replacement gets from the old document or the filter, if it lacks them.
   std::span<const std::string> KeptPaths() const;
   absl::Status CheckShardKey(std::string_view document, std::string_view shard_key) const;
+  // Fails if a replica of an older version could not handle the document. The proxy checks those of inserts.
+  absl::Status CheckForReplicas(std::string_view document) const;
   // `before` or `after` is nullopt if there is no such document.
   absl::Status SetAnswer(std::optional<std::string_view> before, std::optional<std::string_view> after,
                          terrane::v1::RetryRecord* counts) const;
@@ -83,7 +85,7 @@ class Modification {
   bool allows_missing_key_ = false;
   bool replaces_exactly_ = false;  // the writer of a closed collection copies documents, so they gain no fields
   bool fills_timestamps_ = false;
-  bool tells_paths_ = false;
+  absl::Status knows_version_02_;  // as Proposer::CheckKnows
   document::NextTimestamp next_timestamp_;
   DocumentCheck check_;
   bool returns_ = false;
