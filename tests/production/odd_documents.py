@@ -67,7 +67,7 @@ def check_searches(odd: Any) -> None:
     assert stored(odd, {"text": {"$regex": "hello"}}) == []
     assert stored(odd, {"one": 1}) == ODD[2:3] and stored(odd, {"one": 2}) == []
     for document in ODD[0], ODD[1], ODD[6]:
-        assert stored(odd, Raw(document)) == [document]
+        assert stored(odd, {"$and": [Raw(document)]}) == [document]
     blocked = Raw(edited({"$set": {"na?e.x": 1}}, b"?", b"\xff"))
     reply = odd.database.command("update", odd.name, updates=[{"q": {"_id": 2}, "u": blocked}])
     assert "na\\xffe" in reply["writeErrors"][0]["errmsg"]
