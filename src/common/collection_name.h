@@ -4,6 +4,7 @@
 #include <string>
 
 #include "common/status.h"
+#include "common/utf8.h"
 
 namespace terrane {
 
@@ -19,6 +20,7 @@ inline absl::Status CheckCollectionName(const std::string& name) {
     return InvalidArgument("a collection's name has at most ", kMaxCollectionNameBytes, " bytes, this one has ",
                            name.size());
   }
+  if (!IsUtf8(name)) return InvalidArgument("a collection's name must be UTF-8");
   for (size_t i = 0; i < name.size(); ++i) {
     const auto c = static_cast<unsigned char>(name[i]);
     if (c == '$' || c == 0) return InvalidArgument("a collection's name must not contain $ or NUL");

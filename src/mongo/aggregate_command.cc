@@ -29,7 +29,7 @@ absl::StatusOr<std::string> TranslateStages(std::string_view given, Field* repor
       return Error(Code::kBadValue, "A pipeline stage specification object must contain exactly one field.");
     }
     if (IsReportStage(stage.name)) {
-      if (element.name != "0")
+      if (stages.size() > 0 || !report->name.empty())
         return Error(Code::kBadValue, stage.name, " is only valid as the first stage in a pipeline");
       *report = stage;
     } else if (std::find(known.begin(), known.end(), stage.name) != known.end()) {

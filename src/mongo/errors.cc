@@ -93,8 +93,10 @@ void AppendError(const absl::Status& error, std::string_view collection, std::st
   if (code == Code::kWriteConcernFailed) out->Append("errInfo", Object("wtimeout", true));
   std::optional<v1::ErrorDetail> detail = rpc::DetailOf(error);
   if (detail && code == Code::kDocumentValidationFailure) {
+    if (detail->broken_rules().empty())
+      detail->set_broken_rules(Object("reason", Presentable(MessageOf(error))).Finish());
     out->Append("errInfo", Object("failingDocumentId", FirstField(detail->invalid_id()).value)
-                               .Append("details", Object("reason", Presentable(MessageOf(error)))));
+                               .AppendDocument("details", detail->broken_rules()));
   }
   if (!detail || detail->reason() != v1::ErrorDetail::DUPLICATE_KEY) {
     out->Append("errmsg", Presentable(StrCat(MessageOf(error),

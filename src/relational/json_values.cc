@@ -25,7 +25,7 @@ using document::Value;
 using document::ValueView;
 
 // The document and an embedded row lie around the value.
-constexpr size_t kDeepestJson = document::kMaxNesting - 3;
+constexpr size_t kDeepestJson = document::kMaxStrictNesting - 3;
 
 class JsonHandler : public rapidjson::BaseReaderHandler<rapidjson::UTF8<>, JsonHandler> {
  public:

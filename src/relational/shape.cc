@@ -267,7 +267,7 @@ absl::StatusOr<std::string> Shape::Document(const RowSet& rows, int64_t* zero_da
   std::string bson = fields.Finish();
   if (bson.size() > document::kMaxDocumentBytes)
     return InvalidArgument(root.table.name.table, ": the document would be larger than 16 MiB");
-  if (const absl::Status valid = document::ValidateDocument(bson); !valid.ok())
+  if (const absl::Status valid = document::ValidateStrictDocument(bson); !valid.ok())
     return Annotate(valid, root.table.name.table);
   return bson;
 }

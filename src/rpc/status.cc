@@ -103,6 +103,7 @@ grpc::Status ToGrpc(const absl::Status& status) {
   std::string message = CleanMessage(MessageOf(status));
   auto detail = DetailOf(status);
   if (!detail) return grpc::Status(code, message);
+  if (detail->ByteSizeLong() > kMaxDetailBytes) detail->clear_broken_rules();
   if (detail->has_duplicate() && detail->ByteSizeLong() > kMaxDetailBytes) {
     detail->mutable_duplicate()->clear_key();
     detail->mutable_duplicate()->clear_values();

@@ -49,8 +49,11 @@ std::string EndOfPrefix(std::string_view prefix) {
 std::pair<std::string, bool> BoundText(const std::string& bound) {
   const auto decoded = [](std::string_view bytes, const auto& fits) -> std::string {
     const absl::StatusOr<Value> value = document::DecodeKey(&bytes);
-    std::string text = value.ok() && fits(document::EncodeKey(*value)) ? document::ToRelaxedJson(value->view()) : "";
-    return document::IsUtf8(text) ? text : absl::CHexEscape(text);  // a sort key
+    if (!value.ok() || !fits(document::EncodeKey(*value))) return "";
+    if (value->type() != Type::kString) return document::ToRelaxedJson(value->view());
+    // It may be a sort key.
+    const std::string_view text = value->view().AsString();
+    return IsUtf8(text) ? document::ToRelaxedJson(value->view()) : StrCat("\"", absl::CHexEscape(ToAbsl(text)), "\"");
   };
   constexpr size_t kLongestShown = 1024;
   if (bound.size() > kLongestShown) return {"(a long value)", false};

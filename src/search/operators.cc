@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/status.h"
+#include "common/utf8.h"
 #include "document/backtracking_pattern.h"
 #include "document/index/long_values.h"
 #include "document/key_encoding.h"
@@ -115,7 +116,7 @@ void ExplainScan(const Stream& stream, v1::PlanStage* stage) {
   }
   for (size_t i = 0; i < scan.parts.size(); ++i) {
     v1::PlanStage::Bounds& bounds = *stage->add_bounds();
-    bounds.set_field(scan.parts[i].path);
+    bounds.set_field(EscapeBrokenUtf8(scan.parts[i].path));
     const Intervals& values = scan.bounds[i].values;
     if (i < stream.fixed_parts && !scan.hashed) {
       const auto first = [&](size_t count) {

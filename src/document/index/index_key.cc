@@ -169,7 +169,7 @@ absl::Status IndexKey::AddPart(const Field& field, std::string_view wildcard_pro
 absl::StatusOr<IndexKey> IndexKey::Parse(std::string_view key, bool sparse, std::string_view filter,
                                          std::string_view collation, std::string_view wildcard_projection,
                                          std::string_view search_options) {
-  TERRANE_RETURN_IF_ERROR(Annotate(ValidateStructure(key), "index key"));
+  TERRANE_RETURN_IF_ERROR(Annotate(ValidateStrictStructure(key), "index key"));
   IndexKey index;
   index.sparse_ = sparse;
   TERRANE_ASSIGN_OR_RETURN(index.collation_, Collation::FromBson(collation));
@@ -189,7 +189,7 @@ absl::StatusOr<IndexKey> IndexKey::Parse(std::string_view key, bool sparse, std:
     return InvalidArgument("wildcardProjection is for an index with the field \"$**\"");
   }
   if (!filter.empty()) {
-    TERRANE_RETURN_IF_ERROR(Annotate(ValidateStructure(filter), "filter"));
+    TERRANE_RETURN_IF_ERROR(Annotate(ValidateStrictStructure(filter), "filter"));
     const WorkScope stored(WorkKind::kStored);
     TERRANE_ASSIGN_OR_RETURN(index.filter_, Filter::Parse(index.collation_.InFilter(filter)));
     TERRANE_RETURN_IF_ERROR(CheckPartialFilter(filter, &index.format_));

@@ -79,7 +79,7 @@ absl::Status ReadGridOptions(std::string_view options, Grid* grid, Builder* list
 }
 
 absl::Status CheckSearchOptions(std::string_view options, IndexKey::Kind kind) {
-  if (!options.empty()) TERRANE_RETURN_IF_ERROR(Annotate(ValidateStructure(options), "search options"));
+  if (!options.empty()) TERRANE_RETURN_IF_ERROR(Annotate(ValidateStrictStructure(options), "search options"));
   for (const Field& option : Fields(options)) {
     if (!IsSearchOption(option.name)) return InvalidArgument("an index has no search option '", option.name, "'");
     if (option.name == "weights" && kind != IndexKey::Kind::kText)

@@ -1,6 +1,7 @@
 #include "document/index/wildcard_paths.h"
 
 #include <algorithm>
+#include <set>
 
 #include "common/status.h"
 #include "document/builder.h"
@@ -39,7 +40,11 @@ class WildcardPaths::Walk {
       : paths_(*paths), collation_(collation), add_(*add), array_bits_(*array_bits) {}
 
   absl::Status AddFields(std::string_view document, const std::string& prefix) {
+    // A filter sees only the first field of a name.
+    const bool repeats = RepeatedName(document).has_value();
+    std::set<std::string_view> seen;
     for (const Field& field : Fields(document)) {
+      if (repeats && !seen.insert(field.name).second) continue;
       if (field.name.empty() || field.name.find('.') != field.name.npos) continue;  // no covered path names it
       if (prefix.empty() && !paths_.MayCoverWithin(field.name)) continue;
       const std::string path = StrCat(prefix, field.name);
@@ -80,7 +85,7 @@ absl::StatusOr<WildcardPaths> WildcardPaths::Parse(std::string_view wildcard, st
     paths.included_.emplace_back(wildcard.substr(0, dot));
   }
   if (projection.empty()) return paths;
-  TERRANE_RETURN_IF_ERROR(Annotate(ValidateStructure(projection), "wildcardProjection"));
+  TERRANE_RETURN_IF_ERROR(Annotate(ValidateStrictStructure(projection), "wildcardProjection"));
   TERRANE_RETURN_IF_ERROR(paths.AddProjection(projection, ""));
   if (!paths.included_.empty() && !paths.excluded_.empty())
     return InvalidArgument("wildcardProjection includes '", paths.included_[0], "', so it cannot exclude '",

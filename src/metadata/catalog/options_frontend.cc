@@ -5,6 +5,7 @@
 #include "common/random.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
+#include "document/validate.h"
 #include "document/validator.h"
 #include "metadata/catalog/collection_backend.h"
 #include "metadata/catalog/collection_changes.h"
@@ -38,6 +39,7 @@ absl::Status CompleteView(const v1::Collection& present, v1::CollectionOptions* 
     if (!array.ok()) return Annotate(array.status(), "pipeline");
     stages = array->view().AsDocument();
   }
+  TERRANE_RETURN_IF_ERROR(Annotate(document::ValidateStrictStructure(stages), "pipeline"));
   TERRANE_ASSIGN_OR_RETURN(const query::Pipeline pipeline, query::Pipeline::Parse(stages, /*now_ms=*/1));
   if (pipeline.output() != nullptr || query::Pipeline::NamesCollation(stages))
     return Invalid(ErrorKind::kNotForViews, "the pipeline of a view cannot have $out, $merge or $collation");

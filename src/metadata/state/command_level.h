@@ -3,9 +3,12 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <string>
+#include <string_view>
 
 #include "common/certificate_setting.h"
 #include "common/feature_level.h"
+#include "document/value.h"
 #include "terrane/v1/metadata_state.pb.h"
 
 namespace terrane::metadata {
@@ -14,6 +17,13 @@ namespace terrane::metadata {
 inline uint32_t LevelOf(const v1::MetadataCommand& command) {
   using Command = v1::MetadataCommand;
   if (command.create_user().user().name().size() > kLongestCommonName) return kVersion02Level;
+  // Older programs cannot read a shard key with a field of a reference, such as {"src.$id": 1}.
+  for (const std::string* key : {&command.create_collection().shard_key(), &command.shard_collection().shard_key(),
+                                 &command.start_resharding().wanted().new_key()}) {
+    for (const document::Field& field : document::Fields(*key)) {
+      if (field.name.find(".$") != std::string_view::npos) return kVersion02Level;
+    }
+  }
   for (const auto* roles :
        {&command.create_user().user().roles(), &command.update_user().grant(), &command.update_user().revoke()}) {
     if (std::ranges::count(*roles, v1::UserRole::NAMED, &v1::UserRole::kind) > 0) return kRolesLevel;

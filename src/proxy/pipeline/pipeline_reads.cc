@@ -6,6 +6,7 @@
 
 #include "access/roles.h"
 #include "common/error_kind.h"
+#include "common/utf8.h"
 #include "proxy/read/find_plan.h"
 #include "proxy/read/find_stream.h"
 #include "proxy/read/plan_collector.h"
@@ -217,7 +218,7 @@ absl::Status PipelineReads::WalkSorted(const StatementContext& statement, const 
   if (!read.preferred.empty()) PreferOrder(read.preferred, &request);
   *request.mutable_read() = context_.read;
   *request.mutable_search() = OptionsFor(reading->collection);
-  request.mutable_search()->set_distinct(read.distinct);
+  if (IsUtf8(read.distinct)) request.mutable_search()->set_distinct(read.distinct);
   request.mutable_search()->set_keeps_failures(read.keeps_failures);
   reading->sorted_walk = std::make_shared<SortedWalk>(statement, context_.deadline, keys.ranges, std::move(request));
   return absl::OkStatus();

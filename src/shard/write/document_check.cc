@@ -48,6 +48,7 @@ absl::Status DocumentCheck::Check(std::string_view document, std::optional<std::
   detail.set_reason(v1::ErrorDetail::INVALID_DOCUMENT);
   if (const auto id = document::FindDirect(document, "_id"); id && id->bytes().size() <= kLongestId)
     detail.set_invalid_id(document::Builder().Append("_id", *id).Finish());
+  detail.set_broken_rules(why.details);
   // Applications search for MongoDB's words.
   return rpc::WithDetail(InvalidArgument("Document failed validation: ", why.text), detail);
 }
