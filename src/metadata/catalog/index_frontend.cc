@@ -5,6 +5,7 @@
 #include "common/feature_level.h"
 #include "common/random.h"
 #include "common/status.h"
+#include "document/collection_kind.h"
 #include "document/extended_json.h"
 #include "document/index/index_key.h"
 #include "document/shard_key.h"
@@ -20,7 +21,10 @@ namespace {
 
 constexpr std::chrono::seconds kDropPatience(3);
 constexpr std::chrono::milliseconds kShortBuild(10);
-constexpr size_t kMaxIndexName = 120;
+// The default name that a driver makes of 32 fields with 1,000 bytes each still fits.
+constexpr size_t kMaxIndexName = size_t{32} << 10;
+// Of a name that the server chooses. With another length, a repeated request would no longer find its index.
+constexpr size_t kMaxChosenIndexName = 120;
 constexpr int kMaxIndexes = 64;  // of a collection; each costs every write a little
 
 std::optional<v1::Collection> Find(Node& node, const std::string& name) {
@@ -88,7 +92,10 @@ absl::StatusOr<v1::Index> CompleteIndex(v1::Index index) {
   index.set_collation(key.collation().ToBson());
   index.set_fingerprint(key.Fingerprint());
   key.Normalize(&index);
-  if (index.unique() && key.kind() != document::IndexKey::Kind::kPlain && key.derived_parts() == 0)
+  if (index.unique() && index.prepare_unique())
+    return InvalidArgument("an index is unique or is prepared for that, not both");
+  if ((index.unique() || index.prepare_unique()) && key.kind() != document::IndexKey::Kind::kPlain &&
+      key.derived_parts() == 0)
     return InvalidArgument("a hashed or wildcard index cannot be unique");
   if (index.has_expire_after_seconds()) {
     if (key.parts().size() != 1 || key.kind() == document::IndexKey::Kind::kWildcard)
@@ -98,7 +105,7 @@ absl::StatusOr<v1::Index> CompleteIndex(v1::Index index) {
       return InvalidArgument("expire_after_seconds must not be above ", INT32_MAX, " (68 years)");
     }
   }
-  if (index.name().empty()) index.set_name(std::string(document::Utf8Prefix(key.DefaultName(), kMaxIndexName)));
+  if (index.name().empty()) index.set_name(std::string(document::Utf8Prefix(key.DefaultName(), kMaxChosenIndexName)));
   if (index.name().size() > kMaxIndexName) {
     return InvalidArgument("the name of an index has at most ", kMaxIndexName, " bytes");
   }
@@ -112,7 +119,7 @@ absl::StatusOr<v1::Index> CompleteIndex(v1::Index index) {
 }
 
 absl::Status CheckUnique(const v1::Collection& collection, const v1::Index& index) {
-  if (!index.unique() || collection.unsharded()) return absl::OkStatus();
+  if ((!index.unique() && !index.prepare_unique()) || collection.unsharded()) return absl::OkStatus();
   if (!index.collation().empty()) {
     return InvalidArgument(
         "a unique index of a sharded collection must have the collation simple: texts that are equal in another one "
@@ -159,8 +166,13 @@ absl::StatusOr<v1::CreateIndexResponse> CreateIndex(Node& node, rpc::ChannelPool
   TERRANE_RETURN_IF_ERROR(CheckUnique(*collection, index));
   const bool known =
       std::ranges::any_of(collection->indexes(), [&](const v1::Index& one) { return one.name() == index.name(); });
-  // The MongoDB port adds `_id_` by itself.
-  const auto counts = [](const v1::Index& one) { return one.name() != "_id_"; };
+  // Nobody has asked for `_id_` and `_time_`.
+  const auto counts = [&](const v1::Index& one) {
+    return one.name() != "_id_" && !document::IsTimeIndex(collection->options(), one.name());
+  };
+  if (counts(index) && index.name() == collection->options().clustered_index())
+    return rpc::WithReason(absl::AlreadyExistsError(StrCat("the clustered index has the name ", index.name())),
+                           v1::ErrorDetail::INDEX_CONFLICT);
   if (!known && counts(index) && std::ranges::count_if(collection->indexes(), counts) >= kMaxIndexes) {
     return FailedPrecondition(request.collection(), " has ", kMaxIndexes, " indexes, which is the limit");
   }
@@ -201,6 +213,11 @@ absl::StatusOr<v1::ListIndexesResponse> ListIndexes(Node& node, const IndexBacke
   if (!collection) return NoSuchCollection(node, request.collection());
   const std::optional<IndexProgress> progress = backend.Progress(CollectionId(collection->id()));
   v1::ListIndexesResponse response;
+  if (const v1::CollectionOptions& options = collection->options(); document::HasKind(options)) {
+    *response.mutable_kind() = document::KindOf(options);
+    if (options.has_expire_after_seconds())
+      response.mutable_kind()->set_expire_after_seconds(options.expire_after_seconds());
+  }
   for (const v1::Index& index : collection->indexes()) {
     v1::IndexInfo* info = response.add_indexes();
     *info->mutable_index() = index;

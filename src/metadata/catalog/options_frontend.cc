@@ -4,16 +4,21 @@
 #include "common/error_kind.h"
 #include "common/random.h"
 #include "document/builder.h"
+#include "document/collection_kind.h"
 #include "document/extended_json.h"
 #include "document/validate.h"
 #include "document/validator.h"
 #include "metadata/catalog/collection_backend.h"
 #include "metadata/catalog/collection_changes.h"
 #include "metadata/catalog/collection_frontend.h"
+#include "metadata/catalog/collection_list.h"
+#include "metadata/catalog/duplicate_search.h"
 #include "metadata/catalog/index_backend.h"
 #include "metadata/catalog/index_frontend.h"
+#include "metadata/catalog/kind_options.h"
 #include "metadata/node.h"
 #include "query/pipeline.h"
+#include "rpc/status.h"
 
 namespace terrane::metadata {
 
@@ -75,6 +80,7 @@ absl::Status CompleteOptions(const v1::Collection& present, bool creates, v1::Co
   options->DiscardUnknownFields();
   options->clear_reads();
   TERRANE_RETURN_IF_ERROR(CheckOptionsFit(creates ? *options : old, *options));
+  TERRANE_RETURN_IF_ERROR(CompleteKind(old, options));
   if (options->has_collation()) {
     TERRANE_ASSIGN_OR_RETURN(const std::string spec, ReadObject(options->collation(), "collation"));
     TERRANE_ASSIGN_OR_RETURN(const document::Collation collation, document::Collation::FromBson(spec));
@@ -93,15 +99,89 @@ absl::Status CompleteOptions(const v1::Collection& present, bool creates, v1::Co
   return options->has_view_on() || options->has_pipeline() ? CompleteView(present, options) : absl::OkStatus();
 }
 
+absl::Status CheckUniqueChange(const v1::Collection& present, v1::Index index, const v1::IndexChange& change) {
+  if (index.state() != v1::Index::READY) return FailedPrecondition("the index ", index.name(), " is not ready");
+  if (index.unique() || (!change.unique() && !change.prepare_unique())) return absl::OkStatus();
+  if (change.unique() && !index.prepare_unique())
+    return OptionConflict("an index can become unique only after prepareUnique, which refuses new duplicates");
+  index.set_prepare_unique(true);
+  TERRANE_RETURN_IF_ERROR(CheckUnique(present, index));
+  return CompleteIndex(std::move(index)).status();
+}
+
 absl::Status CheckIndexChange(const v1::Collection& present, const v1::IndexChange& change) {
-  if (!change.has_hidden() && !change.has_expire_after_seconds())
-    return OptionConflict("a change of an index needs hidden or an expiry");
-  if (change.name() == "_id_") return InvalidArgument("the index _id_ cannot be hidden, and cannot expire documents");
+  const bool is_about_unique = change.has_prepare_unique() || change.has_unique();
+  if (!change.has_hidden() && !change.has_expire_after_seconds() && !is_about_unique)
+    return OptionConflict("a change of an index needs hidden or an expiry, or a change of unique");
+  if (change.name() == "_id_" || document::IsTimeIndex(present.options(), change.name()))
+    return InvalidArgument("the index ", change.name(), " cannot be hidden, expire documents or change otherwise");
+  if (change.has_unique() && !change.unique() && change.prepare_unique())
+    return OptionConflict("an index cannot stop being unique and be prepared for it in one change");
   const auto found = std::ranges::find(present.indexes(), change.name(), &v1::Index::name);
-  if (found == present.indexes().end() || !change.has_expire_after_seconds()) return absl::OkStatus();
+  if (found == present.indexes().end()) return absl::OkStatus();
+  if (is_about_unique) TERRANE_RETURN_IF_ERROR(CheckUniqueChange(present, *found, change));
+  if (!change.has_expire_after_seconds()) return absl::OkStatus();
   v1::Index changed = *found;
   changed.set_expire_after_seconds(change.expire_after_seconds());
   return WithKind(CompleteIndex(std::move(changed)).status(), ErrorKind::kConflictingOptions);
+}
+
+absl::StatusOr<v1::Collection> PresentCollection(Node& node, const std::string& name, MonotonicTime deadline) {
+  TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
+  v1::Collection present = node.Read([&](const State& state) {
+    const State::CollectionEntry* const entry = state.FindCollection(name);
+    return entry == nullptr ? v1::Collection() : entry->record;
+  });
+  if (present.id() == 0) return NoSuchCollection(node, name);
+  return present;
+}
+
+// Answers like a dry run.
+absl::StatusOr<v1::ConfigureCollectionResponse> SearchBeforeUnique(Node& node,
+                                                                   const v1::ConfigureCollectionRequest& request,
+                                                                   MonotonicTime deadline) {
+  constexpr std::chrono::seconds kLongestDryRun(1);
+  if (request.create() || !request.index().unique())
+    return OptionConflict("a dry run is for a change that makes an index unique");
+  v1::ConfigureCollectionResponse response;
+  TERRANE_ASSIGN_OR_RETURN(*response.mutable_collection(), PresentCollection(node, request.name(), deadline));
+  const v1::Collection& present = response.collection();
+  TERRANE_RETURN_IF_ERROR(CheckIndexChange(present, request.index()));
+  const auto index = std::ranges::find(present.indexes(), request.index().name(), &v1::Index::name);
+  if (index == present.indexes().end())
+    return rpc::WithReason(NotFound(request.name(), " has no index ", request.index().name()),
+                           v1::ErrorDetail::NO_SUCH_INDEX);
+  if (index->unique()) return response;
+  const MonotonicTime until =
+      request.dry_run() ? std::min<MonotonicTime>(deadline, node.clock()->Now() + kLongestDryRun) : deadline;
+  const std::string id = request.request_id().empty() ? NewUniqueBytes() : request.request_id();
+  const std::optional<std::vector<std::string>> duplicates = SearchDuplicates(node, present, index->id(), id, until);
+  response.set_searching(!duplicates);
+  if (duplicates) response.mutable_duplicates()->Add(duplicates->begin(), duplicates->end());
+  return response;
+}
+
+absl::Status RefuseDuplicates(const v1::ConfigureCollectionResponse& search) {
+  if (search.searching())
+    return Unavailable("the search for duplicates goes on; repeat the call with the same request_id");
+  if (search.duplicates().empty()) return absl::OkStatus();
+  return FailedPrecondition(
+      "the index cannot become unique, because documents have the same value, such as those with "
+      "the _ids ",
+      document::ToRelaxedJson(document::Value::Array(search.duplicates(0))));
+}
+
+absl::Status RefuseKindWithDocuments(Node& node, const v1::Collection& present, MonotonicTime deadline) {
+  v1::ListCollectionsRequest request;
+  request.set_database(std::string(DatabaseOf(present.name())));
+  request.set_search(present.name());
+  TERRANE_ASSIGN_OR_RETURN(const v1::ListCollectionsResponse list, ListCollections(node, request, deadline));
+  for (const v1::CollectionInfo& info : list.collections()) {
+    if (info.collection().id() != present.id()) continue;
+    if (info.documents() > 0) return OptionConflict("only an empty collection can become a time series or clustered");
+    if (info.unknown_chunks() > 0) return Unavailable("a shard of ", present.name(), " does not answer");
+  }
+  return absl::OkStatus();
 }
 
 template <typename Command>
@@ -110,6 +190,9 @@ absl::Status SetOptionsOfCommand(const v1::Collection& present, const v1::Config
   v1::CollectionOptions options = request.options();
   TERRANE_RETURN_IF_ERROR(CompleteOptions(present, request.create(), &options));
   if (options.ByteSizeLong() > 0) *command->mutable_options() = options;
+  TERRANE_ASSIGN_OR_RETURN(const std::vector<v1::Index> of_time,
+                           TimeIndexesFor(present.options(), options, request.meta_index()));
+  command->mutable_time_indexes()->Add(of_time.begin(), of_time.end());
   const bool is_view = options.has_view_on() || present.options().has_view_on();
   if (is_view || (!options.has_collation() && !(request.create() && options.has_capped_bytes())))
     return absl::OkStatus();
@@ -143,19 +226,16 @@ absl::StatusOr<v1::Collection> CreateWithOptions(Node& node, CollectionBackend& 
 }
 
 absl::StatusOr<v1::Collection> ChangeOptions(Node& node, const IndexBackend& backend,
-                                             const v1::ConfigureCollectionRequest& request, MonotonicTime deadline) {
+                                             const v1::ConfigureCollectionRequest& request, uint64_t searched_revision,
+                                             MonotonicTime deadline) {
   std::unique_lock one_at_a_time(node.sharding_mutex());
-  TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
-  const v1::Collection present = node.Read([&](const State& state) {
-    const State::CollectionEntry* const entry = state.FindCollection(request.name());
-    return entry == nullptr ? v1::Collection() : entry->record;
-  });
-  if (present.id() == 0) return NoSuchCollection(node, request.name());
+  TERRANE_ASSIGN_OR_RETURN(const v1::Collection present, PresentCollection(node, request.name(), deadline));
   v1::MetadataCommand command;
   command.set_request_id(request.request_id().empty() ? NewUniqueBytes() : request.request_id());
   auto& configure = *command.mutable_configure_collection();
   configure.set_name(request.name());
   configure.set_writer(request.writer());
+  configure.set_searched_revision(searched_revision);
 
   TERRANE_RETURN_IF_ERROR(SetOptionsOfCommand(present, request, &configure));
 
@@ -164,6 +244,8 @@ absl::StatusOr<v1::Collection> ChangeOptions(Node& node, const IndexBackend& bac
     if (digest.documents().count() > 0)
       return OptionConflict("the collection has documents, whose _id could become equal with a collation");
   }
+  if (document::HasKind(configure.options()) && !document::HasKind(present.options()))
+    TERRANE_RETURN_IF_ERROR(RefuseKindWithDocuments(node, present, deadline));
   if (request.has_index())
     TERRANE_RETURN_IF_ERROR(CheckIndexChange(present, *configure.mutable_index() = request.index()));
   if (!configure.has_options() && !configure.has_index() && request.writer() == 0) return present;
@@ -185,9 +267,16 @@ absl::StatusOr<v1::ConfigureCollectionResponse> ConfigureCollection(Node& node, 
                                                                     MonotonicTime deadline) {
   TERRANE_RETURN_IF_ERROR(CheckCollectionName(request.name()));
   v1::ConfigureCollectionResponse response;
+  if (request.dry_run() || request.index().unique()) {
+    TERRANE_ASSIGN_OR_RETURN(response, SearchBeforeUnique(node, request, deadline));
+    if (request.dry_run()) return response;
+    TERRANE_RETURN_IF_ERROR(RefuseDuplicates(response));
+  }
+  const uint64_t searched_revision = response.collection().schema_revision();
   TERRANE_ASSIGN_OR_RETURN(*response.mutable_collection(),
-                           request.create() ? CreateWithOptions(node, backend, request, deadline)
-                                            : ChangeOptions(node, backend.indexes(), request, deadline));
+                           request.create()
+                               ? CreateWithOptions(node, backend, request, deadline)
+                               : ChangeOptions(node, backend.indexes(), request, searched_revision, deadline));
   return response;
 }
 

@@ -1,6 +1,8 @@
 // Commands for the definitions of indexes. The shards build them (index_backend.h).
 #include <algorithm>
 
+#include "common/feature_level.h"
+#include "document/collection_kind.h"
 #include "document/value.h"
 #include "metadata/state/transition.h"
 
@@ -35,6 +37,39 @@ v1::SchemaChange ChangeOfIndex(const v1::Index& index) {
 
 }  // namespace
 
+absl::Status Transition::RefuseTwin(const v1::Collection& collection, const v1::Index& index) {
+  for (const v1::Index& known : collection.indexes()) {
+    if (known.name() == index.name() || document::IsTimeIndex(collection.options(), known.name())) continue;
+    const bool does_more = known.unique() != index.unique() && state_.feature_level() >= kVersion02Level;
+    if (does_more || !SameEntries(known, index)) continue;
+    return Refuse(absl::StatusCode::kAlreadyExists, v1::ErrorDetail::INDEX_CONFLICT,
+                  StrCat(collection.name(), " has an index with this key, ", known.name(), ", and other options"));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Transition::ChangeIndex(const v1::MetadataCommand::ConfigureCollection& command,
+                                     v1::Collection* collection) {
+  const v1::IndexChange& change = command.index();
+  const auto index = std::ranges::find(*collection->mutable_indexes(), change.name(), &v1::Index::name);
+  if (index == collection->mutable_indexes()->end())
+    return Refuse(absl::StatusCode::kNotFound, v1::ErrorDetail::NO_SUCH_INDEX,
+                  StrCat(collection->name(), " has no index ", change.name()));
+  if (change.has_hidden()) index->set_hidden(change.hidden());
+  if (change.has_expire_after_seconds()) index->set_expire_after_seconds(change.expire_after_seconds());
+  if (change.has_unique() && change.unique() != index->unique()) {
+    // The shards have refused new duplicates since before the search. Any change in between may have interrupted that.
+    if (change.unique() && (!index->prepare_unique() || command.searched_revision() != collection->schema_revision()))
+      return Refuse(absl::StatusCode::kAborted, v1::ErrorDetail::UNKNOWN,
+                    StrCat(collection->name(), " was changed during the search for duplicates; try again"));
+    index->set_unique(change.unique());
+    index->clear_prepare_unique();
+    TERRANE_RETURN_IF_ERROR(RefuseTwin(*collection, *index));
+  }
+  if (change.has_prepare_unique() && !index->unique()) index->set_prepare_unique(change.prepare_unique());
+  return absl::OkStatus();
+}
+
 absl::Status Transition::Apply(const v1::MetadataCommand::CreateIndex& command) {
   TERRANE_ASSIGN_OR_RETURN(State::CollectionEntry * entry, ReadyCollection(command.collection()));
   v1::Collection& record = entry->record;
@@ -44,7 +79,10 @@ absl::Status Transition::Apply(const v1::MetadataCommand::CreateIndex& command) 
                   StrCat(record.name(), " is being sharded; create the index afterwards"));
   }
   for (const v1::Index& known : record.indexes()) {
-    if (SameDefinition(known, command.index())) {
+    // Restores and $out ask for all indexes that a collection had. This one came with the options.
+    const bool is_of_time = document::IsTimeIndex(record.options(), known.name()) &&
+                            known.name() == command.index().name() && known.key() == command.index().key();
+    if (is_of_time || SameDefinition(known, command.index())) {
       *out_.result.mutable_collection() = record;
       *out_.result.mutable_index() = known;
       return absl::OkStatus();
@@ -54,13 +92,12 @@ absl::Status Transition::Apply(const v1::MetadataCommand::CreateIndex& command) 
           absl::StatusCode::kAlreadyExists, v1::ErrorDetail::INDEX_CONFLICT,
           StrCat(record.name(), " has the text index ", known.name(), ", and a collection can have only one"));
     }
-    if (known.name() == command.index().name() || SameEntries(known, command.index())) {
+    if (known.name() == command.index().name()) {
       return Refuse(absl::StatusCode::kAlreadyExists, v1::ErrorDetail::INDEX_CONFLICT,
-                    known.name() == command.index().name()
-                        ? StrCat(record.name(), " has another index with the name ", known.name())
-                        : StrCat(record.name(), " has an index with this key, ", known.name(), ", and other options"));
+                    StrCat(record.name(), " has another index with the name ", known.name()));
     }
   }
+  TERRANE_RETURN_IF_ERROR(RefuseTwin(record, command.index()));
   TERRANE_RETURN_IF_ERROR(RefuseWhileResharded(record, "create the index"));
   const uint64_t revision = Change();
   const v1::Index* const index = &AddIndex(command.index(), &record);
@@ -84,6 +121,10 @@ absl::Status Transition::Apply(const v1::MetadataCommand::DropIndex& command) {
       (record.options().has_capped_bytes() || !index->collation().empty())) {
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
                   StrCat(record.name(), " needs the index _id_ to keep `_id` unique"));
+  }
+  if (document::IsTimeIndex(record.options(), index->name())) {
+    return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
+                  StrCat(record.name(), " is a time series, so it keeps the index ", index->name()));
   }
   TERRANE_RETURN_IF_ERROR(RefuseWhileResharded(record, "drop the index"));
   const uint64_t revision = Change();

@@ -2,9 +2,31 @@
 #include <algorithm>
 #include <set>
 
+#include "document/collection_kind.h"
 #include "metadata/state/transition.h"
 
 namespace terrane::metadata {
+namespace {
+
+void MergeOptions(const v1::CollectionOptions& changed, v1::CollectionOptions* options) {
+  if (changed.has_view_on()) options->clear_reads();
+  if (changed.has_time_series()) options->clear_time_series();
+  options->MergeFrom(changed);
+  if (options->expire_after_seconds() == document::kNoExpiry) options->clear_expire_after_seconds();
+}
+
+// False if the command was made for a collection of another kind.
+bool KeepsKind(const v1::MetadataCommand::ConfigureCollection& command, const v1::CollectionOptions& old,
+               const v1::CollectionOptions& next) {
+  if (next.has_view_on() != old.has_view_on() || next.has_capped_bytes() != old.has_capped_bytes()) return false;
+  if (!document::HasKind(next)) return !next.has_expire_after_seconds() && command.time_indexes().empty();
+  if (next.has_view_on() || next.has_capped_bytes() || (next.has_time_series() && next.has_clustered_index()))
+    return false;
+  return old.has_time_series() ? document::HaveSameFields(old.time_series(), next.time_series())
+                               : next.has_time_series() != command.time_indexes().empty();
+}
+
+}  // namespace
 
 absl::Status Transition::RefuseView(const v1::Collection& collection, std::string_view refused) {
   if (!collection.options().has_view_on()) return absl::OkStatus();
@@ -77,10 +99,8 @@ absl::Status Transition::Apply(const v1::MetadataCommand::ConfigureCollection& c
   TERRANE_ASSIGN_OR_RETURN(State::CollectionEntry* const entry, ReadyCollection(command.name()));
   if (command.writer() != 0) TERRANE_RETURN_IF_ERROR(CheckWriter(entry->record, command.writer()));
   v1::Collection next = *out_.result.mutable_collection() = entry->record;
-  if (command.options().has_view_on()) next.mutable_options()->clear_reads();
-  if (command.has_options()) next.mutable_options()->MergeFrom(command.options());
-  if (next.options().has_view_on() != entry->record.options().has_view_on() ||
-      next.options().has_capped_bytes() != entry->record.options().has_capped_bytes()) {
+  if (command.has_options()) MergeOptions(command.options(), next.mutable_options());
+  if (!KeepsKind(command, entry->record.options(), next.options())) {
     return Refuse(absl::StatusCode::kAborted, v1::ErrorDetail::UNKNOWN,
                   StrCat("another collection has taken the name ", next.name(), " meanwhile"));
   }
@@ -91,14 +111,16 @@ absl::Status Transition::Apply(const v1::MetadataCommand::ConfigureCollection& c
       indexes.erase(old);
     AddIndex(command.id_index(), &next).set_unique(next.unsharded());
   }
-  if (const v1::IndexChange& change = command.index(); command.has_index()) {
-    const auto index = std::ranges::find(indexes, change.name(), &v1::Index::name);
-    if (index == indexes.end())
-      return Refuse(absl::StatusCode::kNotFound, v1::ErrorDetail::NO_SUCH_INDEX,
-                    StrCat(next.name(), " has no index ", change.name()));
-    if (change.has_hidden()) index->set_hidden(change.hidden());
-    if (change.has_expire_after_seconds()) index->set_expire_after_seconds(change.expire_after_seconds());
+  for (const v1::Index& index : command.time_indexes()) {
+    const auto old = std::ranges::find(indexes, index.name(), &v1::Index::name);
+    if (index.name() == document::kTimeIndexName) {
+      if (old != indexes.end()) indexes.erase(old);
+    } else if (old != indexes.end() || std::ranges::count(indexes, index.key(), &v1::Index::key) > 0) {
+      continue;
+    }
+    AddIndex(index, &next);
   }
+  if (command.has_index()) TERRANE_RETURN_IF_ERROR(ChangeIndex(command, &next));
   if (next.SerializeAsString() == entry->record.SerializeAsString()) return absl::OkStatus();
   TERRANE_RETURN_IF_ERROR(RefuseWhileResharded(next, "change its options"));
   if (ReplacementOf(next.id()) != 0)
@@ -116,7 +138,9 @@ absl::Status Transition::Apply(const v1::MetadataCommand::ConfigureCollection& c
 
 void Transition::NoteSchemaChange(const v1::Collection& collection, v1::SchemaChange::Kind kind,
                                   v1::SchemaChange change) {
-  if (state_.feature_level() < kOptionsLevel || change.index().name() == "_id_") return;
+  if (state_.feature_level() < kOptionsLevel || change.index().name() == "_id_" ||
+      document::IsTimeIndex(collection.options(), change.index().name()))
+    return;
   std::deque<v1::SchemaChange>& changes = state_.schema_changes_;
   const bool follows = !changes.empty() && changes.back().hybrid_time() >= hybrid_time_;
   change.set_hybrid_time(follows ? changes.back().hybrid_time() : hybrid_time_);

@@ -32,6 +32,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::CreateUnsharded& comma
   if (command.options().has_capped_bytes())
     record.set_shard_key(document::Builder().Append(document::kInsertionField, 1).Finish());
   if (command.has_id_index()) AddIndex(command.id_index(), &record).set_state(v1::Index::READY);
+  for (const v1::Index& index : command.time_indexes()) AddIndex(index, &record).set_state(v1::Index::READY);
   NoteSchemaChange(record, v1::SchemaChange::CREATE);
   *out_.result.mutable_collection() = record;
   return absl::OkStatus();

@@ -8,10 +8,23 @@
 
 #include "common/certificate_setting.h"
 #include "common/feature_level.h"
+#include "document/collection_kind.h"
 #include "document/value.h"
 #include "terrane/v1/metadata_state.pb.h"
 
 namespace terrane::metadata {
+
+inline constexpr size_t kLongestIndexNameOfVersion01 = 120;
+
+// Whether the command has options or indexes that only version 0.2 knows.
+inline bool HasSchemaOfVersion02(const v1::MetadataCommand& command) {
+  const v1::Index& index = command.create_index().index();
+  const v1::MetadataCommand::ConfigureCollection& configure = command.configure_collection();
+  return index.has_max_entries_bytes() || index.prepare_unique() ||
+         index.name().size() > kLongestIndexNameOfVersion01 || configure.index().has_prepare_unique() ||
+         configure.index().has_unique() || document::HasKindOrExpiry(configure.options()) ||
+         document::HasKindOrExpiry(command.create_unsharded().options());
+}
 
 // The compiler warns if a new kind is missing here.
 inline uint32_t LevelOf(const v1::MetadataCommand& command) {
@@ -24,6 +37,7 @@ inline uint32_t LevelOf(const v1::MetadataCommand& command) {
       if (field.name.find(".$") != std::string_view::npos) return kVersion02Level;
     }
   }
+  if (HasSchemaOfVersion02(command)) return kVersion02Level;
   for (const auto* roles :
        {&command.create_user().user().roles(), &command.update_user().grant(), &command.update_user().revoke()}) {
     if (std::ranges::count(*roles, v1::UserRole::NAMED, &v1::UserRole::kind) > 0) return kRolesLevel;
@@ -55,7 +69,6 @@ inline uint32_t LevelOf(const v1::MetadataCommand& command) {
     case Command::kCreateUnsharded:
       return command.create_unsharded().has_options() ? kOptionsLevel : 3;
     case Command::kCreateIndex:
-      if (command.create_index().index().has_max_entries_bytes()) return kVersion02Level;
       return LevelOfIndexFormat(command.create_index().index().format());
     case Command::kConfigureCollection:
       return kOptionsLevel;

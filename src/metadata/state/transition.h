@@ -47,6 +47,9 @@ class Transition {
   // For a collection that is sharded from now on. Returns whether it has changed.
   static bool RelaxIdIndex(v1::Collection* collection);
   static v1::Index& AddIndex(const v1::Index& index, v1::Collection* collection);
+  // Refuses an index that would do the same as another one of the collection.
+  absl::Status RefuseTwin(const v1::Collection& collection, const v1::Index& index);
+  absl::Status ChangeIndex(const v1::MetadataCommand::ConfigureCollection& command, v1::Collection* collection);
   void NoteSchemaChange(const v1::Collection& collection, v1::SchemaChange::Kind kind, v1::SchemaChange change = {});
 
   // apply_write_gate.cc
