@@ -2,11 +2,14 @@
 
 #include <future>
 #include <memory>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "common/logging.h"
 #include "common/status.h"
 #include "document/builder.h"
+#include "document/collection_kind.h"
 #include "ownership/convert.h"
 #include "routing/write_options.h"
 
@@ -15,15 +18,37 @@ namespace v1 = terrane::v1;
 
 namespace {
 
-// Only documents that are in the index expire.
-std::string FilterOfExpired(const CopyIndex& index, WallTime now) {
-  using document::Builder;
-  const v1::Index& definition = index.record.definition();
-  const auto before = document::Value::Date(now.count() - definition.expire_after_seconds() * 1000);
-  document::ArrayBuilder conditions;
-  conditions.Add(Builder().Append(index.key->parts()[0].path, Builder().Append("$lte", before)));
-  if (!definition.filter().empty()) conditions.AddDocument(definition.filter());
-  return index.key->collation().InFilter(Builder().Append("$and", conditions).Finish());
+struct ExpiryRule {
+  std::string name;    // for the log
+  std::string filter;  // of the expired documents
+};
+
+document::Builder OlderThan(std::string_view path, int64_t seconds, WallTime now) {
+  const auto before = document::Value::Date(now.count() - seconds * 1000);
+  return document::Builder().Append(path, document::Builder().Append("$lte", before));
+}
+
+std::vector<ExpiryRule> ExpiryRules(const IndexesOfCopy& schema, WallTime now) {
+  std::vector<ExpiryRule> rules;
+  // The planner finds these documents by the index `_time_`, or by the order or the index of `_id`.
+  if (const v1::CollectionOptions& options = schema.options; options.has_expire_after_seconds()) {
+    const document::Collation collation =
+        document::Collation::FromBson(options.collation()).value_or(document::Collation());
+    const std::string_view field = document::ExpiringField(options);
+    rules.push_back(
+        {std::string(field), collation.InFilter(OlderThan(field, options.expire_after_seconds(), now).Finish())});
+  }
+  for (const CopyIndex& index : schema.indexes) {
+    const v1::Index& definition = index.record.definition();
+    if (!definition.has_expire_after_seconds() || !index.HasAll()) continue;
+    document::ArrayBuilder conditions;
+    conditions.Add(OlderThan(index.key->parts()[0].path, definition.expire_after_seconds(), now));
+    // Only documents that are in the index expire.
+    if (!definition.filter().empty()) conditions.AddDocument(definition.filter());
+    rules.push_back(
+        {definition.name(), index.key->collation().InFilter(document::Builder().Append("$and", conditions).Finish())});
+  }
+  return rules;
 }
 
 }  // namespace
@@ -36,16 +61,14 @@ void Expiry::Run(WallTime now, const std::function<bool()>& stopping) {
     // The old collection of a resharding decides what expires, until the switch.
     if (ownership->FillingOf(indexes->collection) != nullptr) continue;
     if (indexes->write_gate.closed()) continue;
-    for (const CopyIndex& index : indexes->indexes) {
-      if (!index.record.definition().has_expire_after_seconds() || !index.HasAll()) continue;
-      const std::string filter = FilterOfExpired(index, now);
+    for (const ExpiryRule& rule : ExpiryRules(*indexes, now)) {
       for (const OwnedChunk* chunk : ownership->OfCopy(copy)) {
         if (chunk->state != ChunkState::kOwned || stopping()) continue;
-        const absl::Status status = Expire(*chunk, filter, stopping);
+        const absl::Status status = Expire(*chunk, rule.filter, stopping);
         if (status.ok() || absl::IsUnavailable(status) || absl::IsAborted(status))
           continue;  // the next round tries again
         LogWarn("shard", "could not delete expired documents; trying again later",
-                {{"copy", copy}, {"index", index.record.definition().name()}, {"status", status}});
+                {{"copy", copy}, {"index", rule.name}, {"status", status}});
       }
     }
   }

@@ -1,4 +1,4 @@
-// Deletes documents whose time is over, as an index with expire_after_seconds says.
+// Deletes documents whose time is over, as the expire_after_seconds of an index or a collection says.
 #pragma once
 
 #include <functional>

@@ -82,6 +82,7 @@ absl::StatusOr<v1::IndexesStatus> IndexBuilder::Set(const v1::SetIndexesStep& st
   v1::IndexesStatus status = StatusOfIndexes(known.get(), entry);
   status.set_documents(SizeOfCopy(*core_.store, *core_.applier->View(), copy).count);
   status.set_documents_added(status.documents());
+  if (step.has_search() && !searches_.Ask(step, &status)) loop_->Poke();
   if (status.settled()) return status;
   std::lock_guard lock(mutex_);
   Report& report = reports_[copy];
@@ -122,6 +123,13 @@ v1::MovePace IndexBuilder::PaceFor(CopyId copy) {
   return reports_[copy].pace.value_or(usual);
 }
 
+bool IndexBuilder::Govern(size_t bytes, const v1::MovePace& pace, std::string* waiting) {
+  if (core_.pacer != nullptr)
+    *waiting =
+        core_.pacer->Pace(static_cast<int64_t>(bytes), Pacer::Side::kTarget, pace, [this] { return stopping_.load(); });
+  return !MustEnd();
+}
+
 void IndexBuilder::Run() {
   YieldToRequests();
   for (bool worked = true; worked;) {
@@ -140,7 +148,10 @@ void IndexBuilder::Run() {
       std::lock_guard lock(mutex_);
       std::erase_if(reports_, is_over);
     }
-    worked = false;
+    worked = searches_.RunOne([this](CopyId copy, size_t bytes) {
+      std::string waiting;
+      return Govern(bytes, PaceFor(copy), &waiting);
+    });
     for (const CopyId copy : due) worked = TakeTurn(copy) || worked;
   }
 }
@@ -212,10 +223,7 @@ absl::StatusOr<std::optional<v1::ShardEntry>> IndexBuilder::NextEntry(CopyId cop
     TERRANE_RETURN_IF_ERROR(core_.transactions->BlockUntilUnlocked(core_.transactions->PreparedByNow(copy)));
   const auto worked = [&](size_t bytes) {
     const IdleWork takes_locks(false);
-    if (core_.pacer != nullptr)
-      *waiting = core_.pacer->Pace(static_cast<int64_t>(bytes), Pacer::Side::kTarget, pace,
-                                   [this] { return stopping_.load(); });
-    return !MustEnd();
+    return Govern(bytes, pace, waiting);
   };
   const auto ownership = core_.applier->View();
   const IdleWork work;

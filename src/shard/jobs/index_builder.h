@@ -14,6 +14,7 @@
 
 #include "absl/status/statusor.h"
 #include "shard/core.h"
+#include "shard/jobs/duplicate_searches.h"
 #include "shard/jobs/index_steps.h"
 #include "shard/periodic.h"
 #include "shard/transaction/lock_table.h"
@@ -33,7 +34,8 @@ class IndexBuilder {
   ~IndexBuilder();
   void Stop();
 
-  // Gives the copy these indexes, unless it knows them, and says how far they are. Waits for a log entry.
+  // Gives the copy these indexes, unless it knows them, and says how far they are and what the step's search has
+  // found. Waits for a log entry.
   absl::StatusOr<terrane::v1::IndexesStatus> Set(const terrane::v1::SetIndexesStep& step);
 
  private:
@@ -72,6 +74,8 @@ class IndexBuilder {
   void RunAside(Build* build, std::function<absl::Status()> work);
   absl::Status Log(terrane::v1::ShardEntry entry, CopyId copy);
   terrane::v1::MovePace PaceFor(CopyId copy);
+  // Waits as the governor says, which tells why in `waiting`. Returns whether the work may go on.
+  bool Govern(size_t bytes, const terrane::v1::MovePace& pace, std::string* waiting);
   bool MustEnd() const;
 
   const Core& core_;
@@ -86,6 +90,7 @@ class IndexBuilder {
   std::map<CopyId, Report> reports_;
   // By copy and revision: since when it waits, and for which transactions.
   std::map<std::pair<CopyId, uint64_t>, std::pair<MonotonicTime, std::vector<LockHolder>>> awaited_writers_;
+  DuplicateSearches searches_{&core_};
   std::unique_ptr<Periodic> loop_;
 };
 

@@ -6,6 +6,7 @@
 
 #include "common/status.h"
 #include "ownership/state_records.h"
+#include "shard/jobs/equal_values.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -49,28 +50,20 @@ absl::StatusOr<v1::ShardEntry> NextRange(const storage::ReadView& view, CopyId c
 // equal value.
 absl::StatusOr<v1::ShardEntry> Check(const storage::ReadView& view, const Ownership& ownership, CopyId copy,
                                      const CopyIndex& index, const IndexSteps::Worked& worked) {
-  constexpr size_t kEntriesOfASlice = 10'000;
-  constexpr size_t kBytesOfASlice = 100'000;
   v1::ShardEntry entry;
   v1::EndIndexCheck* end = entry.mutable_end_index_check();
   end->set_copy_id(copy.value());
   end->set_index(index.id());
-  std::string last;
-  bool any = false;
-  auto cursor = view.IndexEntries(copy, index.prefix(), KeyRange());
-  for (size_t visited = 1; cursor->Valid(); cursor->Next(), ++visited) {
-    if (visited % kEntriesOfASlice == 0 && !worked(kBytesOfASlice)) return absl::CancelledError("stopping");
-    // The owner checks the keys of a released chunk or a standby, whose documents may be outdated.
-    const OwnedChunk* const chunk = ownership.At(copy, cursor->shard_key());
-    if (chunk == nullptr || chunk->moved_to.token() != 0) continue;
-    if (any && cursor->values() == last) {
-      end->set_problem(WhyNotUnique(index, last));
-      return entry;
-    }
-    any = true;
-    last = cursor->values();
-  }
-  TERRANE_RETURN_IF_ERROR(cursor->status());
+  // The owner checks the keys of a released chunk or a standby, whose documents may be outdated.
+  const auto counts = [&](std::string_view shard_key) {
+    const OwnedChunk* const chunk = ownership.At(copy, shard_key);
+    return chunk != nullptr && chunk->moved_to.token() == 0;
+  };
+  const auto fail = [&](const EntryPlace&, const EntryPlace& second) {
+    end->set_problem(WhyNotUnique(index, second.values));
+    return false;
+  };
+  TERRANE_RETURN_IF_ERROR(FindEqualValues(view, copy, index, {counts, worked, fail}));
   return entry;
 }
 

@@ -5,6 +5,7 @@
 #include <cstdint>
 
 #include "common/feature_level.h"
+#include "document/collection_kind.h"
 #include "terrane/v1/shard_log.pb.h"
 
 namespace terrane::shard {
@@ -28,6 +29,11 @@ inline bool IsOneOfSeveralPieces(const terrane::v1::PrepareEntry& entry) {
 inline bool TellsWrites(const terrane::v1::WriteEntry& write) {
   return write.has_author() || write.later_times() != 0 ||
          std::ranges::any_of(write.changes(), [](const auto& change) { return !change.paths().empty(); });
+}
+
+inline bool HasSchemaOfVersion02(const terrane::v1::SetIndexes& schema) {
+  return document::HasKindOrExpiry(schema.options()) ||
+         std::ranges::any_of(schema.indexes(), &terrane::v1::Index::prepare_unique);
 }
 
 // The compiler warns if a new kind is missing here.
@@ -70,6 +76,7 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
     case Entry::kPin:
       return entry.pin().keep_from() != 0 ? kWayBackLevel : kFirstFeatureLevel;
     case Entry::kCreateChunk:
+      if (HasSchemaOfVersion02(entry.create_chunk().schema())) return kVersion02Level;
       if (entry.create_chunk().has_schema()) return kOptionsLevel;
       return entry.create_chunk().lost() != 0 ? kPlacementLevel : kFirstFeatureLevel;
     case Entry::kPrepareCopy:
@@ -84,6 +91,7 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
     case Entry::kRepairIndexes:
       return kSortedIndexesLevel;
     case Entry::kSetIndexes:
+      if (HasSchemaOfVersion02(entry.set_indexes())) return kVersion02Level;
       if (const auto& all = entry.set_indexes().indexes(); !all.empty()) {
         if (std::ranges::any_of(all, &terrane::v1::Index::has_max_entries_bytes)) return kVersion02Level;
         const uint32_t format = std::ranges::max_element(all, {}, &terrane::v1::Index::format)->format();

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "common/error_kind.h"
 #include "common/feature_level.h"
 #include "common/status.h"
+#include "document/collection_kind.h"
 #include "document/extended_json.h"
 #include "document/key_encoding.h"
 #include "ownership/ownership_result.h"
@@ -113,6 +115,11 @@ void CopyIndex::AddEdits(const DocumentPlace& place, const DocumentVersions& ver
   if (!KnowsArrays(after.array_fields)) edits->push_back({kNoteArrays, id(), after.array_fields, ""});
 }
 
+std::vector<std::string> CopyIndex::ToleratedValues(std::optional<std::string_view> stored) const {
+  if (!stored || !MayHaveDuplicates()) return {};
+  return key->EntriesOf(*stored).value_or(document::IndexKey::Entries()).values;
+}
+
 void CopyIndex::AddArrays(uint32_t fields) {
   if (KnowsArrays(fields)) return;
   fields |= array_fields();
@@ -127,6 +134,22 @@ std::string CopyIndex::Name() const {
 const CopyIndex* IndexesOfCopy::Find(uint32_t id) const {
   const auto found = std::ranges::find(indexes, id, &CopyIndex::id);
   return found == indexes.end() ? nullptr : &*found;
+}
+
+absl::StatusOr<const CopyIndex*> IndexesOfCopy::FindByKey(document::ValueView key, bool needs_one) const {
+  const CopyIndex* found = nullptr;
+  for (const CopyIndex& index : indexes) {
+    const v1::Index& definition = index.record.definition();
+    if (!document::Equal(key, {document::Type::kDocument, definition.key()}) || definition.hidden() ||
+        !index.HasAll() || document::IsTimeIndex(options, definition.name()))
+      continue;
+    if (found != nullptr)
+      return Invalid(ErrorKind::kMissingIndex, "hint: several indexes have this key, such as ",
+                     found->record.definition().name(), " and ", definition.name(), "; hint by name");
+    found = &index;
+    if (!needs_one) break;
+  }
+  return found;
 }
 
 bool IndexesOfCopy::Has(v1::CopyIndex::State state) const {
@@ -435,6 +458,14 @@ bool Indexes::Save(const Ownership& ownership, storage::ApplyBatch* batch) {
 absl::Status CheckIndexable(const IndexesOfCopy* indexes, std::string_view document,
                             std::optional<std::string_view> old, bool skips_id_index) {
   if (indexes == nullptr || indexes->indexes.empty()) return absl::OkStatus();
+  if (indexes->options.has_time_series()) {
+    const std::string& field = indexes->options.time_series().time_field();
+    // Applications search for MongoDB's words.
+    if (document::FindDirect(document, field).value_or(document::ValueView()).type() != document::Type::kDate)
+      return rpc::WithReason(
+          InvalidArgument("'", field, "' must be present and contain a valid BSON UTC datetime value"),
+          v1::ErrorDetail::BAD_DOCUMENT);
+  }
   const DocumentVersions versions(old, document);
   for (const CopyIndex& index : indexes->indexes) {
     if (skips_id_index && index.record.definition().name() == "_id_" && !index.record.definition().unique()) continue;

@@ -15,6 +15,8 @@
 //   the next documents, as each replica has them. A write maintains only the entries of documents up to `reached`.
 // - From CHECKING on, a write that would give two documents equal values in a unique index is refused when it is applied,
 //   on all replicas alike. So only documents from before can have equal values; the leader searches for them.
+// - An index with `prepare_unique` refuses the same writes, but it may have equal values from before, so it skips CHECKING.
+//   It stays COMPLETE when it becomes unique, because the search has run by then (jobs/duplicate_searches.h).
 #pragma once
 
 #include <compare>
@@ -103,7 +105,11 @@ struct CopyIndex {
   bool HasAll() const {
     return record.state() == terrane::v1::CopyIndex::CHECKING || record.state() == terrane::v1::CopyIndex::COMPLETE;
   }
-  bool ChecksUnique() const { return record.definition().unique() && HasAll(); }
+  bool ChecksUnique() const { return (record.definition().unique() || MayHaveDuplicates()) && HasAll(); }
+  // Then only the values that a write adds to a document are checked.
+  bool MayHaveDuplicates() const { return record.definition().prepare_unique(); }
+  // The sorted values of a stored document that a new version of it may share with other documents.
+  std::vector<std::string> ToleratedValues(std::optional<std::string_view> stored) const;
   // Bit i is set if field i may be or lie in an array in some document. Bits beyond the last field mean nothing.
   uint32_t array_fields() const { return ArrayFieldsOf(record); }
   bool KnowsArrays(uint32_t fields) const { return (fields & ~array_fields()) == 0; }
@@ -134,6 +140,8 @@ struct IndexesOfCopy {
 
   // Null: there is none with this id.
   const CopyIndex* Find(uint32_t id) const;
+  // For a hint. Null: no visible index has this key. kInvalidArgument if `needs_one` is set and several have it.
+  absl::StatusOr<const CopyIndex*> FindByKey(document::ValueView key, bool needs_one) const;
   bool Has(terrane::v1::CopyIndex::State state) const;
   bool ChecksUnique() const;
   // Whether nothing is left to be built or checked.
@@ -233,7 +241,8 @@ std::string NameOfDocument(const DocumentPlace& place);
 std::string WhyNotIndexable(const DocumentPlace& place, const absl::Status& status);
 std::string WhyNotUnique(const CopyIndex& index, std::string_view values);
 
-// OK if the document can get entries in all indexes of the copy. INVALID_ARGUMENT with NOT_INDEXABLE. `indexes` may be null.
+// OK if the document can get entries in all indexes of the copy. INVALID_ARGUMENT with NOT_INDEXABLE, or with BAD_DOCUMENT
+// for a measurement without its time. `indexes` may be null.
 // `skips_id_index`: except in the index _id_, unless that is unique.
 absl::Status CheckIndexable(const IndexesOfCopy* indexes, std::string_view document,
                             std::optional<std::string_view> old = std::nullopt, bool skips_id_index = false);

@@ -1,9 +1,10 @@
 #include "shard/state/unique_check.h"
 
+#include <algorithm>
 #include <map>
 #include <utility>
 
-#include "absl/container/flat_hash_set.h"
+#include "absl/container/flat_hash_map.h"
 #include "common/feature_level.h"
 #include "common/status.h"
 #include "shard/state/change_effects.h"
@@ -21,8 +22,11 @@ struct Lookup {
   bool is_indexable = true;
   bool is_kept = false;  // the stored document has the same entries, so it duplicates no other stored one
   std::vector<std::string> values;
+  std::vector<std::string> tolerated;
   std::optional<size_t> first_stored;  // of the values that a document outside of the write has
   std::vector<uint64_t> holders;       // for a piece, in the place of first_stored
+
+  bool IsTolerated(size_t i) const { return std::ranges::binary_search(tolerated, values[i]); }
 };
 
 absl::StatusOr<std::vector<Lookup>> LookUp(const EffectSource& source, CopyId copy,
@@ -41,7 +45,9 @@ absl::StatusOr<std::vector<Lookup>> LookUp(const EffectSource& source, CopyId co
     auto entries = index->key->EntriesOf(change.document());
     lookup.is_indexable = entries.ok();
     if (entries.ok()) lookup.values = std::move(entries->values);
+    lookup.tolerated = index->ToleratedValues(old);
     for (size_t i = 0; i < lookup.values.size() && !lookup.is_kept && !lookup.first_stored; ++i) {
+      if (lookup.IsTolerated(i)) continue;
       TERRANE_ASSIGN_OR_RETURN(const auto others, source.batch->FindIndexed(copy, index->prefix(), lookup.values[i]));
       for (const auto& [shard_key, id] : others) {
         if (documents.contains({shard_key, id}) || source.ownership->At(copy, shard_key) == nullptr) continue;
@@ -78,7 +84,7 @@ absl::StatusOr<UniqueCheck> CheckUniqueValues(const EffectSource& source, const 
   for (const auto& of_document : lookups) TERRANE_RETURN_IF_ERROR(of_document.status());
 
   for (size_t u = 0; u < unique.size(); ++u) {
-    absl::flat_hash_set<std::string_view> taken;
+    absl::flat_hash_map<std::string_view, bool> taken;  // true: by a document that may share the value
     for (size_t d = 0; d < stored.size(); ++d) {
       const Lookup& lookup = (*lookups[d])[u];
       // The leader has checked the document before it knew the index. Below that level, the index fails.
@@ -88,9 +94,11 @@ absl::StatusOr<UniqueCheck> CheckUniqueValues(const EffectSource& source, const 
       }
       check.holders.insert(check.holders.end(), lookup.holders.begin(), lookup.holders.end());
       for (size_t i = 0; i < lookup.values.size(); ++i) {
-        const bool is_twice = !taken.insert(lookup.values[i]).second;
+        const bool is_tolerated = lookup.IsTolerated(i);
+        const auto [first, is_first] = taken.try_emplace(lookup.values[i], is_tolerated);
+        const bool is_twice = !is_first && !(is_tolerated && first->second);
         if (is_twice || lookup.first_stored == i) check.refusal = DuplicateValues(*unique[u], lookup.values[i]);
-        if (!lookup.is_kept || is_piece)
+        if ((!lookup.is_kept && !is_tolerated) || is_piece)
           check.values.push_back(UniqueValueName(copy, unique[u]->id(), lookup.values[i]));
         if (!check.refusal.ok()) return check;
       }
