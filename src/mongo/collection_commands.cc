@@ -1,4 +1,5 @@
 // drop, dropDatabase, renameCollection and listCollections.
+#include "document/collection_kind.h"
 #include "mongo/admin.h"
 #include "mongo/commands.h"
 #include "mongo/config_collections.h"
@@ -8,6 +9,14 @@
 #include "mongo/reading.h"
 
 namespace terrane::mongo {
+namespace {
+
+std::string_view TypeOfCollection(const v1::CollectionOptions& options) {
+  if (options.has_view_on()) return "view";
+  return options.has_time_series() ? "timeseries" : "collection";
+}
+
+}  // namespace
 
 Task Drop(Command& command) {
   command.ReadCollection();
@@ -87,13 +96,14 @@ Task ListCollections(Command& command) {
     const routing::CollectionRoutes& routes = *map->FindCollection(name);
     const v1::CollectionOptions& own =
         routes.options != nullptr ? *routes.options : v1::CollectionOptions::default_instance();
-    Builder entry = Object("name", name.substr(command.request.database.size() + 1))
-                        .Append("type", own.has_view_on() ? "view" : "collection");
+    Builder entry =
+        Object("name", name.substr(command.request.database.size() + 1)).Append("type", TypeOfCollection(own));
     if (!name_only) {
       Builder info = Object("readOnly", own.has_view_on());
       if (!own.has_view_on()) info.Append("uuid", proxy::UuidOf(routes.id));
       entry.Append("options", proxy::OptionsOf(own)).Append("info", info);
-      if (!own.has_view_on()) entry.AppendDocument("idIndex", SpecOf(IdIndex(own.collation())));
+      if (!own.has_view_on() && !document::HasKind(own))
+        entry.AppendDocument("idIndex", SpecOf(IdIndex(own.collation())));
     }
     listed.push_back(entry.Finish());
   }

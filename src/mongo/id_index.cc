@@ -48,6 +48,11 @@ Task DropIdIndex(Command& command) {
   co_return absl::IsNotFound(status) || absl::IsFailedPrecondition(status) ? absl::OkStatus() : status;
 }
 
+// Another index has this key or name, a resharding runs, or the collection is gone.
+bool CannotHaveIdIndex(const absl::Status& status) {
+  return absl::IsAlreadyExists(status) || absl::IsFailedPrecondition(status) || absl::IsNotFound(status);
+}
+
 bool NeedsIdIndex(const proxy::OpenCollection& collection) {
   return !collection.unsharded && (!collection.collation.is_simple() || collection.pattern.hashed() ||
                                    collection.pattern.paths().front() != "_id");
@@ -80,9 +85,7 @@ Task CreateOrDropIdIndex(Command& command, bool waits) {
 
 Task FitIdIndex(Command& command, bool waits) {
   const absl::Status status = co_await CreateOrDropIdIndex(command, waits);
-  // Another index has this key or name, a resharding runs, or the collection is gone.
-  const bool cannot = absl::IsAlreadyExists(status) || absl::IsFailedPrecondition(status) || absl::IsNotFound(status);
-  co_return cannot ? absl::OkStatus() : status;
+  co_return CannotHaveIdIndex(status) ? absl::OkStatus() : status;
 }
 
 bool LongIdWrites::Concern(const v1::BulkOperation& statement) const {
@@ -97,13 +100,16 @@ bool LongIdWrites::Concern(const v1::BulkOperation& statement) const {
 Task LongIdWrites::Before(const v1::BulkOperation& statement) {
   // Older shards mind the index in every statement.
   if (command_.shared.proxy.routes->Get()->feature_level() < kVersion02Level) co_return co_await Drop();
-  if (command_.transaction != nullptr) co_return absl::OkStatus();
   v1::ListIndexesRequest request;
   v1::ListIndexesResponse response;
   request.set_collection(command_.collection);
   TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command_, request, &response));
-  const auto gives_way = [](const v1::IndexInfo& info) { return IsIdIndex(info.index()) && !info.index().unique(); };
+  const auto gives_way = [](const v1::IndexInfo& info) {
+    return IsIdIndex(info.index()) && !info.index().unique() &&
+           LevelOfIndexFormat(info.index().format()) < kVersion02Level;
+  };
   may_have_index_ = std::ranges::any_of(response.indexes(), gives_way);
+  if (command_.transaction != nullptr) co_return absl::OkStatus();
   // Lasting conflicts mean that the statement meets a document, and so inserts none.
   constexpr int kTrials = 20;
   for (int trial = 0; may_have_index_ && trial < kTrials; ++trial) {
@@ -140,7 +146,13 @@ Task LongIdWrites::Try(const v1::BulkOperation& statement, bool* inserts) {
 Task LongIdWrites::Drop() {
   TERRANE_CO_RETURN_IF_ERROR(co_await DropIdIndex(command_));
   may_have_index_ = false;
-  co_return absl::OkStatus();
+  if (command_.shared.proxy.routes->Get()->feature_level() < kVersion02Level) co_return absl::OkStatus();
+  v1::CreateIndexRequest request;
+  v1::CreateIndexResponse response;
+  request.set_collection(command_.collection);
+  *request.mutable_index() = IdIndex();
+  const absl::Status status = co_await CallAdmin(command_, request, &response);
+  co_return CannotHaveIdIndex(status) ? absl::OkStatus() : status;
 }
 
 std::optional<v1::BulkOperation> UpsertOfLongId(const v1::FindAndModifyRequest& request) {

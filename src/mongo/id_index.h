@@ -12,8 +12,9 @@ namespace terrane::mongo {
 // have it. `waits`: until it is built.
 Task FitIdIndex(Command& command, bool waits = true);
 
-// An `_id` may be longer than a value of an index. Nobody has asked for this index, so it gives way to such a write. But it
-// stays if the write is refused for another reason. One object serves the writes of one command to command.collection.
+// An `_id` may be longer than a value of an index from before feature level 20. Nobody has asked for this index, so it gives
+// way to such a write, and from that level on is built again in a format that takes any length. But it stays if the write is
+// refused for another reason. One object serves the writes of one command to command.collection.
 class LongIdWrites {
  public:
   explicit LongIdWrites(Command* command) : command_(*command) {}

@@ -1,8 +1,10 @@
 // createIndexes, listIndexes and dropIndexes. MongoDB has no failed indexes, so drivers do not see them.
 #include <algorithm>
 
+#include "document/collection_kind.h"
 #include "document/extended_json.h"
 #include "mongo/admin.h"
+#include "mongo/collection_kinds.h"
 #include "mongo/commands.h"
 #include "mongo/id_index.h"
 #include "mongo/index_specs.h"
@@ -23,6 +25,19 @@ const v1::Index* IndexNamed(const Indexes& indexes, std::string_view name) {
   const auto found =
       std::find_if(indexes.begin(), indexes.end(), [&](const v1::Index& index) { return index.name() == name; });
   return found == indexes.end() ? nullptr : &*found;
+}
+
+// MongoDB counts no index on `_id` where the documents are in its order, or have none.
+int32_t CountOfIndexes(const Indexes& indexes, const v1::CollectionOptions& options) {
+  return static_cast<int32_t>(indexes.size()) - (document::HasKind(options) ? 1 : 0);
+}
+
+// Tools repeat the index that a clustered collection lists. It cannot be added to another one.
+absl::Status CheckClustered(const Command& command, const std::vector<std::string_view>& specs) {
+  const auto is_clustered = [](std::string_view spec) { return Arguments("index", spec).Flag("clustered"); };
+  if (std::ranges::none_of(specs, is_clustered) || KnownOptions(command)->has_clustered_index())
+    return absl::OkStatus();
+  return Error(Code::kInvalidOptions, "only the command create makes a clustered index");
 }
 
 Task DropNamed(Command& command, const std::vector<std::string>& names) {
@@ -66,6 +81,7 @@ Task Register(Command& command, const Indexes& present, Indexes& wanted, std::ve
     // An older metadata service would ignore it.
     if (!index.collation().empty() && command.shared.proxy.routes->Get()->feature_level() < kOptionsLevel)
       co_return Error(Code::kNotImplemented, "an index with a collation needs `terrane upgrade finish`");
+    if (index.prepare_unique()) TERRANE_CO_RETURN_IF_ERROR(NeedsVersion02(command, "prepareUnique"));
     if (index.collation() == usual) request.mutable_index()->clear_collation();
     // Drivers differ in the types of numbers in a filter.
     if (namesake != nullptr && SameKey(SpecOf(*namesake), SpecOf(index))) continue;
@@ -158,8 +174,9 @@ Task BuildIndexes(Command& command, Indexes& present, const Indexes& asked) {
     if (!IsRetryable(CodeOf(status)) && !dropped) TERRANE_CO_RETURN_IF_ERROR(co_await DropNamed(command, added));
     co_return status;
   }
-  command.reply.Append("numIndexesBefore", static_cast<int32_t>(present.size()));
-  command.reply.Append("numIndexesAfter", static_cast<int32_t>(present.size() + added.size()));
+  const int32_t before = CountOfIndexes(present, *KnownOptions(command));
+  command.reply.Append("numIndexesBefore", before)
+      .Append("numIndexesAfter", before + static_cast<int32_t>(added.size()));
   if (added.empty()) command.reply.Append("note", "all indexes already exist");
   co_return status;
 }
@@ -184,7 +201,7 @@ absl::Status ChooseIndexes(const Indexes& present, ValueView chosen, std::vector
     ++found;
   }
   if (all || found == 1) return absl::OkStatus();
-  if (found > 1) return Error(Code::kBadValue, found, " indexes have this key; name one of them");
+  if (found > 1) return Error(Code::kAmbiguousIndexKeyPattern, found, " indexes have this key; name one of them");
   return by_name ? Error(Code::kIndexNotFound, "index not found with name [", chosen.AsString(), "]")
                  : Error(Code::kIndexNotFound, "can't find index with key: ", document::ToRelaxedJson(chosen));
 }
@@ -211,6 +228,7 @@ Task CreateIndexes(Command& command) {
     Indexes present;
     bool is_new = false;
     absl::Status status = co_await OpenForIndexes(command, &present, &is_new);
+    if (status.ok()) status = CheckClustered(command, specs);
     if (status.ok() && command.transaction != nullptr) status = co_await CheckInTransaction(command, present, wanted);
     if (status.ok() && std::ranges::any_of(wanted, IsIdIndex)) status = co_await FitIdIndex(command);
     if (status.ok()) status = co_await BuildIndexes(command, present, wanted);
@@ -226,12 +244,14 @@ Task ListIndexes(Command& command) {
   command.arguments.Refuse({"includeBuildUUIDs", "includeIndexBuildInfo"});
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   Indexes present;
-  const absl::Status status = co_await FetchIndexes(command, &present);
+  v1::CollectionOptions kind;
+  const absl::Status status = co_await FetchIndexes(command, &present, &kind);
   if (IsMissingCollection(status)) co_return Error(Code::kNamespaceNotFound, "ns does not exist: ", command.collection);
   TERRANE_CO_RETURN_IF_ERROR(status);
   Documents specs;
   for (const v1::Index& index : present) {
-    if (!HasFailed(index)) specs.push_back(SpecOf(index));
+    std::string spec = &index == &present.front() ? SpecOfIdIndex(index, kind) : SpecOf(index);
+    if (!HasFailed(index) && !spec.empty()) specs.push_back(std::move(spec));
   }
   co_return co_await AnswerWithDocuments(command, specs, options);
 }
@@ -241,12 +261,13 @@ Task DropIndexes(Command& command) {
   command.arguments.Require("index");
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   Indexes present;
-  const absl::Status status = co_await FetchIndexes(command, &present);
+  v1::CollectionOptions kind;
+  const absl::Status status = co_await FetchIndexes(command, &present, &kind);
   if (IsMissingCollection(status)) co_return Error(Code::kNamespaceNotFound, "ns not found ", command.collection);
   TERRANE_CO_RETURN_IF_ERROR(status);
   std::vector<std::string> names;
   TERRANE_CO_RETURN_IF_ERROR(ChooseIndexes(present, *command.arguments.Any("index"), &names));
-  command.reply.Append("nIndexesWas", static_cast<int32_t>(present.size()));
+  command.reply.Append("nIndexesWas", CountOfIndexes(present, kind));
   co_return co_await DropNamed(command, names);
 }
 

@@ -1,5 +1,6 @@
 #include "mongo/index_specs.h"
 
+#include "document/collection_kind.h"
 #include "document/index/index_key.h"
 #include "mongo/admin.h"
 #include "mongo/collations.h"
@@ -60,7 +61,8 @@ absl::StatusOr<v1::Index> ReadSpec(std::string_view spec, bool ignore_unknown_op
   if (const auto seconds = FindDirect(spec, "expireAfterSeconds"); seconds && seconds->type() == Type::kNull)
     fields.Fail(Error(Code::kCannotCreateIndex, "expireAfterSeconds must be a number, not null"));
   fields.Ignore({"v", "ns", "background", "dropDups", "storageEngine"});
-  fields.Refuse({"prepareUnique"});
+  index.set_prepare_unique(fields.Flag("prepareUnique"));
+  const bool is_clustered = fields.Flag("clustered");
   if (fields.IsSet("wildcardProjection"))
     index.set_wildcard_projection(std::string(fields.Document("wildcardProjection")));
   if (const auto collation = ReadCollation(fields).named)
@@ -68,14 +70,15 @@ absl::StatusOr<v1::Index> ReadSpec(std::string_view spec, bool ignore_unknown_op
   ReadSearchPart(spec, fields, &index);
   TERRANE_RETURN_IF_ERROR(ignore_unknown_options ? fields.status() : fields.Finish());
   if (index.key() == IdIndex().key()) {
-    if (!index.has_expire_after_seconds() && !index.unique()) return IdIndex(index.collation());
+    if (is_clustered || (!index.has_expire_after_seconds() && !index.unique())) return IdIndex(index.collation());
     return Error(Code::kCannotCreateIndex, "the options unique and expireAfterSeconds are not valid for an _id index");
   }
+  if (is_clustered) return Error(Code::kInvalidIndexSpecificationOption, "a clustered index has the key {_id: 1}");
   if (index.name() == "*") return Error(Code::kCannotCreateIndex, "the index name '*' is not valid");
   return index;
 }
 
-Task FetchIndexes(Command& command, std::vector<v1::Index>* indexes) {
+Task FetchIndexes(Command& command, std::vector<v1::Index>* indexes, v1::CollectionOptions* kind) {
   v1::ListIndexesRequest request;
   v1::ListIndexesResponse response;
   request.set_collection(command.collection);
@@ -86,10 +89,11 @@ Task FetchIndexes(Command& command, std::vector<v1::Index>* indexes) {
     if (IsIdIndex(info.index())) {
       indexes->front().set_id(info.index().id());
       indexes->front().set_collation(info.index().collation());
-    } else {
+    } else if (!document::IsTimeIndex(response.kind(), info.index().name())) {
       indexes->push_back(info.index());
     }
   }
+  if (kind != nullptr) *kind = response.kind();
   co_return absl::OkStatus();
 }
 

@@ -23,7 +23,8 @@ bool SameKey(std::string_view a, std::string_view b);
 // Without a collation, it is to get that of the collection.
 absl::StatusOr<v1::Index> ReadSpec(std::string_view spec, bool ignore_unknown_options);
 
-// The indexes of command.collection in every state, beginning with IdIndex().
-Task FetchIndexes(Command& command, std::vector<v1::Index>* indexes);
+// The indexes of command.collection in every state, beginning with IdIndex(), and without the one that a time series
+// keeps for itself. `kind`: as in ListIndexesResponse.
+Task FetchIndexes(Command& command, std::vector<v1::Index>* indexes, v1::CollectionOptions* kind = nullptr);
 
 }  // namespace terrane::mongo

@@ -4,14 +4,18 @@
 #include <span>
 
 #include "common/collection_name.h"
+#include "document/collection_kind.h"
 #include "mongo/admin.h"
 #include "mongo/collations.h"
+#include "mongo/collection_kinds.h"
 #include "mongo/commands.h"
 #include "mongo/index_specs.h"
 
 namespace terrane::mongo {
 
 namespace {
+
+constexpr std::string_view kKindsOfCollections = "a time series or clustered collection";
 
 // nullopt: the field is missing.
 template <typename Choice>
@@ -73,6 +77,69 @@ void ReadPreImages(Arguments& arguments, v1::CollectionOptions* options) {
   arguments.Fail(images.Finish());
 }
 
+// `may_end`: the value may be "off".
+void ReadExpiry(Arguments& arguments, bool may_end, v1::CollectionOptions* options) {
+  constexpr std::string_view kName = "expireAfterSeconds";
+  const bool is_text = may_end && arguments.Any(kName).value_or(ValueView()).type() == Type::kString;
+  const std::optional<int64_t> seconds = is_text ? document::kNoExpiry : ReadTruncated(arguments, kName);
+  if (!seconds) return;
+  if (is_text ? arguments.Text(kName) != "off" : *seconds < 0)
+    arguments.Fail(Error(Code::kInvalidOptions, kName, " must be 0 or more", may_end ? ", or \"off\"" : ""));
+  options->set_expire_after_seconds(*seconds);
+}
+
+void ReadBucketChange(Arguments& arguments, v1::CollectionOptions* options) {
+  if (!arguments.Any("timeseries")) return;
+  const auto series = document::TimeSeriesOf(arguments.Document("timeseries"), /*is_change=*/true);
+  arguments.Fail(series.status());
+  if (series.ok()) *options->mutable_time_series() = *series;
+}
+
+void ReadUniqueChange(Arguments& fields, v1::IndexChange* change) {
+  if (fields.Any("prepareUnique")) change->set_prepare_unique(fields.Flag("prepareUnique"));
+  if (fields.Any("unique") && fields.Any("forceNonUnique"))
+    fields.Fail(Error(Code::kInvalidOptions, "collMod.index has unique or forceNonUnique, not both"));
+  for (const std::string_view name : {"unique", "forceNonUnique"}) {
+    if (!fields.Any(name)) continue;
+    if (!fields.Flag(name)) fields.Fail(Error(Code::kBadValue, "field 'collMod.index.", name, "' must be true"));
+    change->set_unique(name == "unique");
+  }
+}
+
+void TellOfIndexChange(const v1::Index& index, const v1::IndexChange& change, Builder* reply) {
+  if (change.has_expire_after_seconds()) {
+    if (index.has_expire_after_seconds()) reply->Append("expireAfterSeconds_old", index.expire_after_seconds());
+    reply->Append("expireAfterSeconds_new", change.expire_after_seconds());
+  }
+  if (change.has_hidden() && change.hidden() != index.hidden())
+    reply->Append("hidden_old", index.hidden()).Append("hidden_new", change.hidden());
+  if (change.has_unique() && change.unique() != index.unique()) {
+    reply->Append(change.unique() ? "unique_new" : "forceNonUnique_new", true);
+  } else if (change.has_prepare_unique() && !index.unique() && change.prepare_unique() != index.prepare_unique()) {
+    reply->Append("prepareUnique_old", index.prepare_unique()).Append("prepareUnique_new", change.prepare_unique());
+  }
+}
+
+// Gives the request its id, by which the change finds the result of this search.
+Task RefuseDuplicates(Command& command, v1::ConfigureCollectionRequest& request) {
+  v1::ConfigureCollectionResponse response;
+  request.set_dry_run(true);
+  TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, request, &response));
+  while (response.searching()) {
+    TERRANE_CO_RETURN_IF_ERROR(co_await command.PauseBeforeAskingAgain());
+    response.Clear();
+    TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, request, &response));
+  }
+  request.clear_dry_run();
+  if (response.duplicates().empty()) co_return absl::OkStatus();
+  ArrayBuilder violations;
+  for (const std::string& ids : response.duplicates()) violations.Add(Builder().AppendArray("ids", ids));
+  co_return WithFields(
+      Error(Code::kCannotConvertIndexToUnique,
+            "Cannot convert the index to unique. The field violations names the conflicting documents"),
+      Object("violations", violations));
+}
+
 // Options that would have no effect are not checked.
 v1::CollectionOptions ReadNewOptions(Command& command) {
   Arguments& arguments = command.arguments;
@@ -88,20 +155,27 @@ v1::CollectionOptions ReadNewOptions(Command& command) {
   }
   if (const auto collation = ReadCollation(arguments).named; collation && !collation->is_simple())
     options.set_collation(collation->ToBson());
-  arguments.Refuse({"clusteredIndex", "timeseries", "expireAfterSeconds", "encryptedFields"});
+  ReadTimeSeries(arguments, &options);
+  ReadClusteredIndex(arguments, &options);
+  ReadExpiry(arguments, /*may_end=*/false, &options);
+  if (document::HasKindOrExpiry(options)) arguments.Fail(NeedsVersion02(command, kKindsOfCollections));
+  arguments.Refuse({"encryptedFields"});
   arguments.Ignore({"size", "max", "validationLevel", "validationAction", "storageEngine", "indexOptionDefaults",
                     "idIndex", "autoIndexId", "flags"});
   return options;
 }
 
-absl::Status ReadIndexChange(Command& command, const std::vector<v1::Index>& indexes, v1::IndexChange* change) {
+absl::Status ReadIndexChange(Command& command, const std::vector<v1::Index>& indexes, bool is_dry_run,
+                             v1::IndexChange* change) {
   Arguments fields("collMod.index", command.arguments.Document("index"));
   const std::string_view name = fields.Text("name"), key = fields.Document("keyPattern");
   if (fields.Any("hidden")) change->set_hidden(fields.Flag("hidden"));
   if (const auto seconds = ReadTruncated(fields, "expireAfterSeconds"))
     change->set_expire_after_seconds(std::min<int64_t>(*seconds, INT32_MAX));
-  fields.Refuse({"unique", "prepareUnique", "forceNonUnique"});
+  ReadUniqueChange(fields, change);
   TERRANE_RETURN_IF_ERROR(fields.Finish());
+  if (change->has_unique() || change->has_prepare_unique())
+    TERRANE_RETURN_IF_ERROR(NeedsVersion02(command, "a change of unique"));
   if (fields.Any("name").has_value() == fields.Any("keyPattern").has_value())
     return Error(Code::kInvalidOptions, "collMod.index needs either name or keyPattern");
   const auto is_meant = [&](const v1::Index& index) {
@@ -110,15 +184,9 @@ absl::Status ReadIndexChange(Command& command, const std::vector<v1::Index>& ind
   const auto index = std::ranges::find_if(indexes, is_meant);
   if (index == indexes.end()) return Error(Code::kIndexNotFound, "cannot find this index of ", command.collection);
   if (std::ranges::count_if(indexes, is_meant) > 1)
-    return Error(Code::kBadValue, "several indexes have this key; name one of them");
+    return Error(Code::kAmbiguousIndexKeyPattern, "several indexes have this key; name one of them");
   change->set_name(index->name());
-  if (change->has_expire_after_seconds()) {
-    if (index->has_expire_after_seconds())
-      command.reply.Append("expireAfterSeconds_old", index->expire_after_seconds());
-    command.reply.Append("expireAfterSeconds_new", change->expire_after_seconds());
-  }
-  if (change->has_hidden() && change->hidden() != index->hidden())
-    command.reply.Append("hidden_old", index->hidden()).Append("hidden_new", change->hidden());
+  if (!is_dry_run) TellOfIndexChange(*index, *change, &command.reply);
   return absl::OkStatus();
 }
 
@@ -131,6 +199,7 @@ Task Create(Command& command) {
   request.set_name(command.collection);
   request.set_create(true);
   *request.mutable_options() = ReadNewOptions(command);
+  request.set_meta_index(request.options().has_time_series());
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   TERRANE_CO_RETURN_IF_ERROR(CheckNewName(command.collection));
   TERRANE_CO_RETURN_IF_ERROR(WithCode(CheckCollectionName(command.collection), Code::kInvalidNamespace));
@@ -160,8 +229,11 @@ Task CollMod(Command& command) {
   ReadCap(arguments, "cappedSize", "cappedMax", &options);
   if (arguments.Any("changeStreamPreAndPostImages")) ReadPreImages(arguments, &options);
   arguments.Document("index");
-  arguments.Refuse({"timeseries", "expireAfterSeconds", "dryRun"});
+  ReadBucketChange(arguments, &options);
+  ReadExpiry(arguments, /*may_end=*/true, &options);
+  const bool is_dry_run = arguments.Flag("dryRun");
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
+  if (document::HasKindOrExpiry(options)) TERRANE_CO_RETURN_IF_ERROR(NeedsVersion02(command, kKindsOfCollections));
   if (validates) {  // MongoDB lists both from now on
     TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
     const auto old = KnownOptions(command);
@@ -171,8 +243,12 @@ Task CollMod(Command& command) {
   if (arguments.Any("index")) {
     std::vector<v1::Index> indexes;
     TERRANE_CO_RETURN_IF_ERROR(co_await FetchIndexes(command, &indexes));
-    TERRANE_CO_RETURN_IF_ERROR(ReadIndexChange(command, indexes, request.mutable_index()));
+    TERRANE_CO_RETURN_IF_ERROR(ReadIndexChange(command, indexes, is_dry_run, request.mutable_index()));
   }
+  if (is_dry_run && !request.index().unique())
+    co_return Error(Code::kInvalidOptions, "dryRun needs a change of an index with unique: true");
+  if (request.index().unique()) TERRANE_CO_RETURN_IF_ERROR(co_await RefuseDuplicates(command, request));
+  if (is_dry_run) co_return absl::OkStatus();
   co_return co_await ChangeCollections(command, request, &response);
 }
 

@@ -1,6 +1,7 @@
 // The commands of mongosh's `sh`. They split and move the real chunks.
 #include "mongo/admin.h"
 #include "mongo/chunk_bounds.h"
+#include "mongo/collection_kinds.h"
 #include "mongo/commands.h"
 #include "mongo/config_collections.h"
 #include "mongo/id_index.h"
@@ -125,6 +126,22 @@ Task CreateOrShard(Command& command, v1::CreateCollectionRequest& create) {
   co_return co_await Reshard(command, create);
 }
 
+// A collection that exists must be this time series, or be empty.
+Task ShardTimeSeries(Command& command, v1::CreateCollectionRequest& create, const v1::CollectionOptions& kind) {
+  TERRANE_CO_RETURN_IF_ERROR(NeedsVersion02(command, "a time series"));
+  v1::CreateCollectionResponse created;
+  const absl::Status creation = co_await CallAdmin(command, create, &created);
+  if (!creation.ok() && !absl::IsAlreadyExists(creation)) co_return creation;
+  v1::ConfigureCollectionRequest request;
+  v1::ConfigureCollectionResponse response;
+  request.set_name(command.collection);
+  request.set_meta_index(true);
+  *request.mutable_options() = kind;
+  TERRANE_CO_RETURN_IF_ERROR(co_await ChangeCollections(command, request, &response));
+  if (creation.ok()) co_return absl::OkStatus();
+  co_return co_await CreateOrShard(command, create);
+}
+
 bool IsKnownAsSharded(const Command& command) {
   const auto map = command.shared.proxy.routes->Get();
   const auto* const routes = map->FindCollection(command.collection);
@@ -175,12 +192,15 @@ Task AbortReshardCollection(Command& command) {
 
 Task ShardCollection(Command& command) {
   v1::CreateCollectionRequest create = ReadNewKey(command);
-  command.arguments.Refuse({"timeseries", "presplitHashedZones"});
+  v1::CollectionOptions kind;
+  ReadTimeSeries(command.arguments, &kind);
+  command.arguments.Refuse({"presplitHashedZones"});
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   command.reply.Append("collectionsharded", command.collection);
   // Applications repeat this command when they start. That must not wait for the index of a large collection.
   const bool is_repeated = IsKnownAsSharded(command);
-  TERRANE_CO_RETURN_IF_ERROR(co_await CreateOrShard(command, create));
+  Task sharding = kind.has_time_series() ? ShardTimeSeries(command, create, kind) : CreateOrShard(command, create);
+  TERRANE_CO_RETURN_IF_ERROR(co_await std::move(sharding));
   co_return co_await FitIdIndex(command, /*waits=*/!is_repeated);
 }
 

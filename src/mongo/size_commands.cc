@@ -33,6 +33,7 @@ Task MeasureDatabases(Command& command, std::string_view only, std::map<std::str
     ++size.collections;
     size.indexes +=
         1 + info.collection().indexes_size() - std::ranges::count_if(info.collection().indexes(), IsIdIndex);
+    if (info.collection().options().has_time_series()) size.indexes -= 2;  // drivers see neither `_id_` nor `_time_`
     size.documents += info.documents();
     size.bytes += info.bytes();
     size.Add(info.disk_use());

@@ -9,6 +9,8 @@ Task MeasureCollection(Command& command, CollectionSizes* sizes) {
   TERRANE_CO_RETURN_IF_ERROR(co_await FetchIndexes(command, &sizes->indexes));
   std::erase_if(sizes->indexes, [](const v1::Index& index) { return index.state() == v1::Index::FAILED; });
   sizes->options = *KnownOptions(command);
+  if (sizes->options.has_time_series()) sizes->indexes.erase(sizes->indexes.begin());
+  if (sizes->options.has_clustered_index()) sizes->indexes.front().set_name(sizes->options.clustered_index());
   v1::ListChunksRequest request;
   v1::ListChunksResponse response;
   request.set_collection(command.collection);
@@ -46,6 +48,11 @@ Builder StorageStats(const Size& size, const CollectionSizes& all, int64_t scale
   if (all.options.has_capped_bytes())
     stats.Append("max", Narrow(all.options.capped_documents()))
         .Append("maxSize", Narrow(all.options.capped_bytes() / scale));
+  // Tools know a time series by this field. Each measurement counts as a bucket.
+  if (all.options.has_time_series())
+    stats.Append("timeseries", Object("bucketCount", Narrow(size.documents))
+                                   .Append("avgBucketSize", Narrow(size.Average()))
+                                   .Append("numMeasurementsCommitted", Narrow(size.documents)));
   stats.Append("nindexes", static_cast<int32_t>(indexes.size()))
       .Append("indexSizes", index_sizes)
       .Append("totalIndexSize", Narrow(size.index_bytes / scale));
