@@ -27,21 +27,33 @@ void AddCatalogEntries(const v1::Catalog& catalog, CatalogEntries* entries) {
   entries->merge(added);
 }
 
-// The indexes that are missing in `next` may have been dropped before the moment.
+// The indexes that are missing in `next` may have been dropped before the moment, and others may have lost `unique`.
 void DoubtDroppedIndexes(const v1::Collection& next, v1::Collection* collection, std::vector<std::string>* warnings) {
   google::protobuf::RepeatedPtrField<v1::Index> indexes;
   indexes.Swap(collection->mutable_indexes());
   for (v1::Index& index : indexes) {
-    const bool stays = std::any_of(next.indexes().begin(), next.indexes().end(),
-                                   [&](const v1::Index& other) { return other.id() == index.id(); });
+    const auto later = std::ranges::find(next.indexes(), index.id(), &v1::Index::id);
+    const bool stays = later != next.indexes().end();
     if (!stays && index.has_expire_after_seconds()) {
       warnings->push_back(StrCat("the TTL index ", index.name(), " of ", collection->name(),
                                  " is left out, because it was dropped shortly before or after this moment"));
       continue;
     }
-    if (!stays && index.state() == v1::Index::READY) index.set_state(v1::Index::BUILDING);
+    const bool is_in_doubt = !stays || (index.unique() && !later->unique());
+    if (is_in_doubt && index.state() == v1::Index::READY) index.set_state(v1::Index::BUILDING);
     *collection->add_indexes() = std::move(index);
   }
+}
+
+// The collection's expiry may have ended or grown before the moment.
+void DoubtExpiry(const v1::CollectionOptions& next, v1::Collection* collection, std::vector<std::string>* warnings) {
+  const v1::CollectionOptions& options = collection->options();
+  if (!options.has_expire_after_seconds() ||
+      (next.has_expire_after_seconds() && next.expire_after_seconds() <= options.expire_after_seconds()))
+    return;
+  warnings->push_back(StrCat("the expiry of ", collection->name(),
+                             " is left out, because it was changed shortly before or after this moment"));
+  collection->mutable_options()->clear_expire_after_seconds();
 }
 
 // Any key with the fields of `key` tells the same documents apart as the real one did.
@@ -118,7 +130,10 @@ v1::ArchivedCatalog CatalogAtMoment::Finish(const std::vector<v1::ArchivedCatalo
     collection = *entry.collection;
     collection.set_name(known.name);
     for (const v1::Chunk* chunk : entry.chunks) *catalog.add_chunks() = *chunk;
-    if (old && next.contains(id)) DoubtDroppedIndexes(*next.at(id).collection, &collection, warnings);
+    if (old && next.contains(id)) {
+      DoubtDroppedIndexes(*next.at(id).collection, &collection, warnings);
+      DoubtExpiry(next.at(id).collection->options(), &collection, warnings);
+    }
     // The indexes are from after the moment, or the collection was dropped and nothing tells what happened before.
     if (!old || (!later.empty() && !next.contains(id))) {
       for (v1::Index& index : *collection.mutable_indexes()) {

@@ -92,6 +92,11 @@ void WarnOfNeighbours(const RestoredPart& part, const v1::Catalog& present, cons
 
 void HoldExpiry(v1::Catalog* catalog, std::vector<std::string>* warnings) {
   for (v1::Collection& collection : *catalog->mutable_collections()) {
+    if (collection.options().has_expire_after_seconds()) {
+      warnings->push_back(StrCat("expiry is held. To let it go on: terrane collection set ", collection.name(),
+                                 " --expire-after ", collection.options().expire_after_seconds(), "s"));
+      collection.mutable_options()->clear_expire_after_seconds();
+    }
     for (v1::Index& index : *collection.mutable_indexes()) {
       if (!index.has_expire_after_seconds()) continue;
       warnings->push_back(StrCat("expiry is held. To let it go on: terrane index set ", collection.name(), " ",

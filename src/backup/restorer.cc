@@ -15,6 +15,7 @@
 #include "common/compatibility.h"
 #include "common/plural.h"
 #include "common/units.h"
+#include "document/collection_kind.h"
 #include "terrane/v1/placement.pb.h"
 
 namespace terrane::tools {
@@ -165,9 +166,10 @@ class Restorer {
     return client_.Administer(request, &response, settings_.call);
   }
 
-  // Validator and cap come last. Until then, they must not refuse or remove any document of the backup.
+  // Validator, expiry and cap come last. Until then, they must not refuse or remove any document of the backup.
   static v1::CollectionOptions FirstOptions(v1::CollectionOptions options) {
     options.clear_validator();
+    options.clear_expire_after_seconds();
     options.clear_capped_documents();
     if (options.has_capped_bytes()) options.set_capped_bytes(int64_t{1} << 50);
     return options;
@@ -198,6 +200,8 @@ class Restorer {
 
   absl::Status RestoreDocuments(const v1::Collection& collection) {
     TERRANE_RETURN_IF_ERROR(Create(collection));
+    if (document::HasKind(collection.options()))
+      TERRANE_RETURN_IF_ERROR(Configure(collection.name(), document::KindOf(collection.options()), /*create=*/false));
     const bool is_capped = collection.options().has_capped_bytes();
     const auto files = [&] {
       std::vector<BackupFileReader> readers;
@@ -396,6 +400,8 @@ void FitZonesToShards(const RestoreLayout::TagsOfShards& shards, RestorePlan* pl
 
 void WarnOfExpiry(RestorePlan* plan) {
   for (const v1::Collection& collection : plan->catalog.catalog().collections()) {
+    if (collection.options().has_expire_after_seconds())
+      plan->warnings.push_back(collection.name() + " deletes what has expired since; --hold-expiry would keep that");
     for (const v1::Index& index : collection.indexes()) {
       if (!index.has_expire_after_seconds()) continue;
       plan->warnings.push_back(StrCat("the TTL index ", index.name(), " of ", collection.name(),

@@ -2,6 +2,7 @@
 
 #include "client/bulk.h"
 #include "client/caller.h"
+#include "client/collection_options.h"
 #include "client/conversions.h"
 #include "client/cursor.h"
 #include "client/session.h"
@@ -221,6 +222,7 @@ class GrpcClient : public Client {
     return CallOnce(&CollectionsStub::StubInterface::Shard, std::move(request), options);
   }
   absl::StatusOr<v1::CreateIndexResponse> CreateIndex(v1::CreateIndexRequest request, CallOptions options) override {
+    if (request.index().prepare_unique()) TERRANE_RETURN_IF_ERROR(CheckKnowsNewOptions(*this, options));
     return CallOnce(&CollectionsStub::StubInterface::CreateIndex, std::move(request), options);
   }
   absl::Status DropIndex(v1::DropIndexRequest request, CallOptions options) override {

@@ -93,9 +93,7 @@ def refused_writes_keep_the_index_on_id(site: Site) -> None:
     assert has_index()
     for write in writes:
         write(long)
-        assert not has_index() and items.delete_one(long).deleted_count == 1
-        items.create_index("_id")
-        assert has_index()
+        assert has_index() and items.delete_one(long).deleted_count == 1
     cluster.run("collection", "close", "shop.items")
     assert refusal(lambda: items.insert_one(long)) and has_index()
 

@@ -153,7 +153,7 @@ def sharded_collections_get_an_index_on_id(site: Site) -> None:
         admin("shardCollection", "shop.late", key={"tenant": 1})
         assert stored("late")
         write()
-        assert shop.late.count_documents({"_id": {"$gt": "x"}}) == 1 and not stored("late")
+        assert shop.late.count_documents({"_id": {"$gt": "x"}}) == 1 and stored("late")
         shop.late.drop()
     shop.long.insert_one(long)
     admin("shardCollection", "shop.long", key={"tenant": 1})

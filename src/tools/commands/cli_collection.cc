@@ -4,8 +4,10 @@
 
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "client/collection_options.h"
 #include "common/process.h"
 #include "common/units.h"
+#include "document/collection_kind.h"
 #include "document/shard_key_text.h"
 #include "document/validator.h"
 #include "tools/cli_command.h"
@@ -85,14 +87,21 @@ absl::StatusOr<int> CreateCollection(Cli& cli, const CreateOptions& options) {
   }
   v1::CreateCollectionRequest request;
   request.set_name(options.name);
-  TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern pattern, ParseShardKey(options.shard_key));
+  const bool is_in_order = options.shard_key.empty() && options.schema.has_clustered_index() && options.chunks == 0;
+  TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern pattern,
+                           ParseShardKey(is_in_order ? R"({"_id": 1})" : options.shard_key));
   request.set_shard_key(pattern.spec());
   TERRANE_RETURN_IF_ERROR(AddChunks(options, pattern, &request));
   // The options follow in a second request, so a mistake in them must stop the first.
   TERRANE_RETURN_IF_ERROR(Annotate(document::Collation::FromBson(options.schema.collation()).status(), "--collation"));
   if (!options.schema.validator().empty())
     TERRANE_RETURN_IF_ERROR(document::Validator::Parse(options.schema.validator(), {}).status());
+  if (options.schema.has_time_series())
+    TERRANE_RETURN_IF_ERROR(document::CheckTimeSeries(options.schema.time_series()));
+  if (options.schema.has_expire_after_seconds() && !document::HasKind(options.schema))
+    return InvalidArgument("--expire-after needs --time-field or --clustered; see also terrane index create");
   TERRANE_ASSIGN_OR_RETURN(std::unique_ptr<client::Client> client, cli.Connect());
+  if (document::HasKind(options.schema)) TERRANE_RETURN_IF_ERROR(client::CheckKnowsNewOptions(*client, cli.Call()));
   TERRANE_ASSIGN_OR_RETURN(const v1::CreateCollectionResponse response,
                            client->CreateCollection(std::move(request), cli.Call()));
   if (!has_options) return ShowCreated(cli, response);
@@ -231,6 +240,8 @@ absl::StatusOr<int> ShowCollection(Cli& cli, const CollectionOptions& options) {
                   Plural(info.chunks(), "chunk"), ", ",
                   info.collection().unsharded() ? "not sharded" : "shard key " + pattern.ToString(),
                   info.unknown_chunks() > 0 ? "; " + Silence(info) : ""));
+  if (document::HasKind(info.collection().options()))
+    cli.Line("  " + absl::StrJoin(OptionWords(info.collection().options()), "; "));
   for (const auto& [shard, share] : shares) {
     if (share.silent == share.chunks) {
       cli.Line(StrCat("  ", absl::StrFormat("%-6s", shard), " ", Plural(share.chunks, "chunk"),
