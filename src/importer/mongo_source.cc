@@ -5,7 +5,10 @@
 #include "common/status.h"
 #include "common/suggest.h"
 #include "document/builder.h"
+#include "document/collection_kind.h"
 #include "document/validate.h"
+#include "importer/measurements.h"
+#include "importer/mongo_connection.h"
 #include "importer/mongo_uri.h"
 #include "importer/mongoc_uri.h"
 
@@ -53,11 +56,13 @@ std::string SourceText(std::string_view entry, std::string_view name) {
 
 class MongocReader : public formats::DocumentReader {
  public:
-  MongocReader(MongocCursor cursor, int64_t skipped) : cursor_(std::move(cursor)), number_(skipped) {}
+  MongocReader(MongocCursor cursor, int64_t skipped, std::optional<v1::TimeSeries> series)
+      : cursor_(std::move(cursor)), series_(std::move(series)), number_(skipped) {}
 
   absl::StatusOr<std::optional<formats::FoundDocument>> Next() override {
-    TERRANE_ASSIGN_OR_RETURN(const std::optional<std::string_view> found, NextOfSource(cursor_.get()));
+    TERRANE_ASSIGN_OR_RETURN(std::optional<std::string_view> found, NextOfSource(cursor_.get()));
     if (!found) return std::nullopt;
+    if (series_ && document::ValidateStructure(*found).ok()) found = measurement_ = StoredMeasurement(*found, *series_);
     return formats::FoundDocument{.place = {.number = ++number_}, .text = *found};
   }
 
@@ -72,6 +77,8 @@ class MongocReader : public formats::DocumentReader {
 
  private:
   const MongocCursor cursor_;
+  const std::optional<v1::TimeSeries> series_;
+  std::string measurement_;  // the last one
   int64_t number_;
 };
 
@@ -115,7 +122,8 @@ class MongocSource : public MongoSource {
     const MongocDocument all{document::Builder()};
     const MongocDocument options(document::Builder().Append("skip", skip).Append("batchSize", kSourceBatchDocuments));
     MongocCursor cursor(Mongoc().collection_find_with_opts(Open(collection).get(), all.get(), options.get(), nullptr));
-    return std::make_unique<MongocReader>(std::move(cursor), skip);
+    const absl::StatusOr<v1::TimeSeries> series = document::TimeSeriesOf(DocumentAt(collection.options, "timeseries"));
+    return std::make_unique<MongocReader>(std::move(cursor), skip, series.ok() ? std::optional(*series) : std::nullopt);
   }
 
  private:

@@ -5,6 +5,7 @@
 
 #include "common/status.h"
 #include "document/builder.h"
+#include "document/collection_kind.h"
 #include "document/extended_json.h"
 #include "document/index/index_key.h"
 
@@ -25,7 +26,7 @@ bool IsText(document::ValueView value, std::string_view text) {
 // False for options that are only about storage, or are details of another option that is reported.
 bool OptionMatters(const document::Field& option) {
   static const std::set<std::string_view> harmless = {
-      "v",    "ns",  "background", "dropDups",    "storageEngine",   "indexOptionDefaults", "clusteredIndex",
+      "v",    "ns",  "background", "dropDups",    "storageEngine",   "indexOptionDefaults",
       "size", "max", "flags",      "autoIndexId", "validationLevel", "validationAction"};
   if (option.name == "expireAfterSeconds") return true;
   return !harmless.contains(option.name) && OptionIsSet(option.value);
@@ -71,6 +72,8 @@ TranslatedIndex TranslateIndex(std::string_view spec) {
       TranslateIndexKey(field.value.AsDocument(), &out);
     } else if (field.name == "unique") {
       index.set_unique(OptionIsSet(field.value));
+    } else if (field.name == "prepareUnique") {
+      index.set_prepare_unique(OptionIsSet(field.value));
     } else if (field.name == "sparse") {
       index.set_sparse(OptionIsSet(field.value));
     } else if (field.name == "hidden") {
@@ -96,7 +99,23 @@ TranslatedIndex TranslateIndex(std::string_view spec) {
   return out;
 }
 
-// False: Terrane has no such option.
+// Takes the options of a time series or a clustered collection.
+void TranslateKind(std::string_view all, v1::CollectionOptions* out) {
+  const auto option = [all](std::string_view path) {
+    return document::FindField(all, path).value_or(document::ValueView());
+  };
+  if (const document::ValueView spec = option("timeseries"); spec.IsContainer()) {
+    const absl::StatusOr<v1::TimeSeries> series = document::TimeSeriesOf(spec.AsDocument());
+    if (series.ok()) *out->mutable_time_series() = *series;
+  } else if (option("clusteredIndex").IsContainer() && !OptionIsSet(option("capped"))) {
+    const document::ValueView name = option("clusteredIndex.name");
+    out->set_clustered_index(name.type() == document::Type::kString ? std::string(name.AsString()) : "_id_");
+  }
+  const std::optional<int64_t> seconds = option("expireAfterSeconds").ToInt64();
+  if (seconds && document::HasKind(*out)) out->set_expire_after_seconds(*seconds);
+}
+
+// False: Terrane has no such option. TranslateKind has run.
 bool TranslateOption(const document::Field& option, std::string_view all, v1::CollectionOptions* out) {
   const auto beside = [all](std::string_view path) {
     return document::FindField(all, path).value_or(document::ValueView());
@@ -119,7 +138,9 @@ bool TranslateOption(const document::Field& option, std::string_view all, v1::Co
   } else if (option.name == "changeStreamPreAndPostImages") {
     out->set_pre_images(OptionIsSet(beside("changeStreamPreAndPostImages.enabled")));
   } else {
-    return false;
+    return (option.name == "timeseries" && out->has_time_series()) ||
+           (option.name == "clusteredIndex" && out->has_clustered_index()) ||
+           (option.name == "expireAfterSeconds" && out->has_expire_after_seconds());
   }
   return true;
 }
@@ -128,6 +149,7 @@ bool TranslateOption(const document::Field& option, std::string_view all, v1::Co
 
 SourceSchema TranslateSchema(std::string_view options, const std::vector<std::string>& indexes) {
   SourceSchema schema;
+  TranslateKind(options, &schema.options);
   for (const document::Field& option : document::Fields(options)) {
     if (!OptionMatters(option) || TranslateOption(option, options, &schema.options)) continue;
     schema.not_copied.push_back(StrCat("option ", option.name, ": ", EffectOfLacking(option.name)));
@@ -149,12 +171,20 @@ SourceSchema TranslateSchema(std::string_view options, const std::vector<std::st
   return schema;
 }
 
+std::vector<v1::Index> WithExpiryAsIndex(std::vector<v1::Index> indexes, const v1::CollectionOptions& options) {
+  if (!options.has_expire_after_seconds()) return indexes;
+  v1::Index& index = indexes.emplace_back();
+  index.set_key(document::Builder().Append(document::ExpiringField(options), 1).Finish());
+  index.set_expire_after_seconds(options.expire_after_seconds());
+  return indexes;
+}
+
 bool IndexesAgree(const v1::Index& a, const v1::Index& b) {
   return document::Equal(document::Value::Document(a.key()), document::Value::Document(b.key())) &&
          a.filter() == b.filter() && a.collation() == b.collation() &&
          a.wildcard_projection() == b.wildcard_projection() && a.search_options() == b.search_options() &&
-         a.unique() == b.unique() && a.sparse() == b.sparse() && a.hidden() == b.hidden() &&
-         a.has_expire_after_seconds() == b.has_expire_after_seconds() &&
+         a.unique() == b.unique() && a.prepare_unique() == b.prepare_unique() && a.sparse() == b.sparse() &&
+         a.hidden() == b.hidden() && a.has_expire_after_seconds() == b.has_expire_after_seconds() &&
          a.expire_after_seconds() == b.expire_after_seconds();
 }
 

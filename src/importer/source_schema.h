@@ -18,6 +18,9 @@ struct SourceSchema {
 // `options` comes from listCollections, `indexes` from listIndexes. All are valid BSON.
 SourceSchema TranslateSchema(std::string_view options, const std::vector<std::string>& indexes);
 
+// Adds an index that would delete the same documents as the expiry of the collection.
+std::vector<v1::Index> WithExpiryAsIndex(std::vector<v1::Index> indexes, const v1::CollectionOptions& options);
+
 // The names may differ.
 bool IndexesAgree(const v1::Index& a, const v1::Index& b);
 

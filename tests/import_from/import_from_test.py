@@ -61,6 +61,20 @@ class Copying(TwoDatabases):
         self.copy.drop_index("by_mail")
         self.assertIn("not copied  index by_mail", self.run_import("--compare-only", code=1))
 
+    def test_copies_time_series_and_clustered_collections(self) -> None:
+        theirs, ours = self.source.mongo.shop, self.target.mongo.shop
+        theirs.command("create", "orders", timeseries={"timeField": "at", "metaField": "till"}, expireAfterSeconds=3600)
+        theirs.command("create", "days", clusteredIndex={"key": {"_id": 1}, "unique": True, "name": "day"})
+        theirs.orders.insert_many([{"sum": i, "till": i % 3, "at": datetime.datetime(2200, 1, 1, 0, i)} for i in range(10)])
+        theirs.days.insert_one({"_id": 1})
+        self.target.run("collection", "create", "shop.orders", "--shard-key", '{"till": "hashed"}')
+        for _ in range(2):
+            self.assertNotIn("note", self.run_import())
+        for name in "orders", "days":
+            self.assertEqual((ours[name].options(), ours[name].index_information()),
+                             (theirs[name].options(), theirs[name].index_information()))
+            self.assertCountEqual(ours[name].find(), theirs[name].find())
+
     def test_names_collections_and_indexes_that_only_the_target_has(self) -> None:
         self.original.insert_one({})
         self.copy.create_index("seen", expireAfterSeconds=0)

@@ -44,6 +44,21 @@ TEST(SourceSchema, NamesWhatTerraneLacks) {
   EXPECT_THAT(document::ToRelaxedJson(schema.indexes[1].collation()), StartsWith(R"({"locale": "de")"));
 }
 
+TEST(SourceSchema, KeepsTimeSeriesAndClusteredCollections) {
+  const SourceSchema series = SchemaOfJson(
+      R"({"expireAfterSeconds": 9, "timeseries": {"timeField": "t", "granularity": "hours", "bucketMaxSpanSeconds": 2592000}})",
+      {});
+  EXPECT_THAT(series.not_copied, IsEmpty());
+  EXPECT_EQ(series.options.time_series().granularity(), v1::TimeSeries::HOURS);
+  EXPECT_EQ(document::ToRelaxedJson(WithExpiryAsIndex({}, series.options).at(0).key()), R"({"t": 1})");
+  const SourceSchema clustered =
+      SchemaOfJson(R"({"clusteredIndex": {"v": 2, "key": {"_id": 1}, "name": "n", "unique": true}})",
+                   {R"({"key": {"_id": 1}, "name": "n", "unique": true, "clustered": true})"});
+  EXPECT_THAT(clustered.not_copied, IsEmpty());
+  EXPECT_THAT(clustered.indexes, IsEmpty());
+  EXPECT_EQ(clustered.options.clustered_index(), "n");
+}
+
 TEST(SourceSchema, KeepsAHashedIndex) {
   const SourceSchema schema = SchemaOfJson("{}", {R"({"key": {"a": "hashed"}, "name": "a_hashed"})"});
   EXPECT_THAT(schema.not_copied, IsEmpty());

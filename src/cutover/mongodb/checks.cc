@@ -8,9 +8,11 @@
 #include "common/plural.h"
 #include "common/suggest.h"
 #include "cutover/mongodb/changes.h"
+#include "cutover/mongodb/mongodb_side.h"
 #include "cutover/mongodb/schema_mirror.h"
 #include "cutover/mongodb/terrane_side.h"
 #include "cutover/mongodb/users.h"
+#include "document/collection_kind.h"
 #include "document/extended_json.h"
 
 namespace terrane::cutover::mongodb {
@@ -238,6 +240,8 @@ absl::StatusOr<Findings> CheckLeaveOut(const Deployment& mongodb, client::Client
       for (const Lack& lack : schema.lacks) known.push_back(lack.entry);
       for (const v1::Index& index : schema.indexes) known.push_back(StrCat(name, " index ", index.name()));
       if (!schema.shard_key.empty()) known.push_back(name + " shard key");
+      if (schema.options.has_clustered_index()) known.push_back(name + " option clusteredIndex");
+      if (schema.options.has_expire_after_seconds()) known.push_back(name + " option expireAfterSeconds");
       if (!schema.options.validator().empty()) known.push_back(name + " option validator");
     }
   }
@@ -263,7 +267,31 @@ absl::StatusOr<Findings> CheckTerrane(client::Client& terrane, const Plan& plan,
                      "upgrade all nodes, and run `terrane upgrade finish`"}};
   if (!state.CopiesToTerrane()) return Findings();
   TERRANE_ASSIGN_OR_RETURN(const Catalog present, MakeTerraneSide(terrane, plan, /*tool=*/0)->ReadCatalog());
-  return FindingsOfTerrane(source, present, state);
+  Findings findings = FindingsOfTerrane(source, present, state);
+  for (const auto& [name, schema] : source) {
+    if (status.feature_level() < kVersion02Level &&
+        (document::HasKind(schema.options) || std::ranges::any_of(schema.indexes, &v1::Index::prepare_unique)))
+      findings.push_back(NeedsNewerTerrane(name));
+  }
+  return findings;
+}
+
+Findings NotesOnTimeSeries(const Deployment& mongodb, const Plan& plan, const Catalog& catalog) {
+  const MonotonicTime end = Clock::System()->Now() + std::chrono::seconds(10);
+  MongodbSide side(mongodb, plan);
+  Findings notes;
+  for (const auto& [name, schema] : catalog) {
+    if (!schema.is_time_series()) continue;
+    const absl::StatusOr<int64_t> newest =
+        Clock::System()->Now() < end ? side.CountNewest(schema) : absl::DeadlineExceededError("");
+    notes.push_back({.text = StrCat(name,
+                                    " is a time series. The pause of the switch lasts until the tool has compared all "
+                                    "measurements near the time of its last writes: those of ",
+                                    tools::Count(document::GranularityOf(schema.options.time_series()).span_seconds),
+                                    " s", newest.ok() ? ", now " + tools::Plural(*newest, "measurement") : ""),
+                     .remedy = "to keep the pause short, stop its writers just before the switch"});
+  }
+  return notes;
 }
 
 }  // namespace
@@ -313,6 +341,7 @@ absl::StatusOr<Findings> CheckPlan(const Deployment& mongodb, client::Client* te
   for (const auto& [name, schema] : catalog) {
     for (const Lack& lack : schema.lacks) findings.push_back(lack.AsFinding());
   }
+  Append(NotesOnTimeSeries(mongodb, plan, catalog), &findings);
   if (terrane != nullptr) {
     TERRANE_ASSIGN_OR_RETURN(const Findings of_terrane, CheckTerrane(*terrane, plan, catalog, state));
     Append(of_terrane, &findings);

@@ -9,7 +9,7 @@ namespace terrane::cutover::mongodb {
 using document::Builder;
 
 absl::StatusOr<Deployment> Deployment::Of(MongoConnection& connection) {
-  constexpr int64_t kWireVersionOf6 = 17;
+  constexpr int64_t kWireVersionOf6 = 17, kWireVersionOf7 = 21;
   TERRANE_ASSIGN_OR_RETURN(const std::string hello, connection.Command("admin", Builder().Append("isMaster", 1)));
   const bool is_sharded = TextAt(hello, "msg") == "isdbgrid";
   TERRANE_ASSIGN_OR_RETURN(const std::string build, connection.Command("admin", Builder().Append("buildInfo", 1)));
@@ -22,7 +22,7 @@ absl::StatusOr<Deployment> Deployment::Of(MongoConnection& connection) {
     return FailedPrecondition(
         "MongoDB is a standalone server, which has no oplog. Start it with --replSet rs, and run "
         "rs.initiate(); one member is enough");
-  return Deployment{connection, is_sharded};
+  return Deployment{connection, is_sharded, NumberAt(hello, "maxWireVersion") >= kWireVersionOf7};
 }
 
 absl::StatusOr<std::vector<std::string>> Deployment::Databases() const {
@@ -65,11 +65,17 @@ absl::StatusOr<Catalog> Deployment::ReadCatalog(const Plan& plan) const {
     if (!plan.CoversDatabase(database)) continue;
     TERRANE_ASSIGN_OR_RETURN(const std::vector<std::string> entries,
                              connection.ReadAll(database, Builder().Append("listCollections", 1)));
+    std::map<std::string_view, std::string_view> by_name;
+    for (const std::string& entry : entries) by_name[TextAt(entry, "name")] = entry;
     for (const std::string& entry : entries) {
       const std::string name = StrCat(database, ".", TextAt(entry, "name"));
       if (!plan.Covers(name)) continue;
-      MongodbCollection collection{database, entry, {}, sharding[name], with_zones.contains(name)};
-      if (TextAt(entry, "type") == "collection" && !TextAt(entry, "name").starts_with("system.")) {
+      const bool is_series = TextAt(entry, "type") == "timeseries";
+      const std::string stored = StrCat(is_series ? kBucketsPrefix : "", TextAt(entry, "name"));
+      const std::string sharded = StrCat(database, ".", stored);
+      MongodbCollection collection{database, entry, {}, sharding[sharded], with_zones.contains(sharded)};
+      if (is_series && shows_buckets && by_name.contains(stored)) collection.buckets = by_name[stored];
+      if (TextAt(entry, "type") != "view" && !TextAt(entry, "name").starts_with("system.")) {
         auto indexes = connection.ReadAll(
             database, Builder().Append("listIndexes", TextAt(entry, "name")).Append("includeBuildUUIDs", true));
         // It may have another name by now, and then no other collection must be taken for dropped.

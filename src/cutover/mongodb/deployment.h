@@ -20,6 +20,7 @@ using tools::TextAt;
 struct Deployment {
   MongoConnection& connection;
   bool is_sharded = false;
+  bool shows_buckets = false;  // its change streams can name the changed buckets of time series
 
   // kFailedPrecondition: it has no change streams or is too old. The message has the remedy.
   static absl::StatusOr<Deployment> Of(MongoConnection& connection);

@@ -29,6 +29,12 @@ class MongodbSide final : public Side {
   absl::StatusOr<std::optional<Documents>> Read(const Schema& schema, Content content,
                                                 std::span<const document::Value> ids) override;
 
+  // mongodb_series.cc
+  absl::Status ScanSorted(const Schema& schema, const std::string& filter, const std::string& sort, int64_t limit,
+                          const Take& take) override;
+  // The measurements that may share a bucket with the newest one. Gives up after some seconds.
+  absl::StatusOr<int64_t> CountNewest(const Schema& schema);
+
   // mongodb_writes.cc
   absl::Status Write(const Schema& schema, std::vector<DocumentWrite>* writes) override;
   absl::Status Create(const Schema& like) override;
@@ -43,6 +49,10 @@ class MongodbSide final : public Side {
  private:
   document::Builder Find(const Schema& schema, Content content) const;
   absl::Status WritePart(const Schema& schema, std::span<DocumentWrite* const> part);
+  absl::Status WriteMeasurements(const Schema& schema, std::vector<DocumentWrite>* writes);
+  absl::Status SendMeasurements(const Schema& schema, std::span<DocumentWrite* const> part);
+  // Adds the fields of collMod for a time series or a clustered collection.
+  static void AppendChangesOfKind(const v1::CollectionOptions& changed, document::Builder* command);
   absl::Status Define(std::string_view database, const document::Builder& command);
 
   const Deployment mongodb_;

@@ -2,6 +2,7 @@
 
 #include <future>
 
+#include "cutover/mongodb/series_copier.h"
 #include "cutover/side_by_side.h"
 
 namespace terrane::cutover::mongodb {
@@ -58,8 +59,22 @@ absl::StatusOr<std::vector<Passes::Task>> Passes::Tasks() {
   return tasks;
 }
 
+absl::Status Passes::WorkOnSeries(MonotonicTime end, Task* task) {
+  Range& range = task->range;
+  TimeSpan rest;
+  if (range.from.type() == document::Type::kDate) rest.first = range.from.view().AsDateMs();
+  if (range.until.type() == document::Type::kDate) rest.last = Later(range.until.view().AsDateMs(), -1);
+  SeriesCopier::Outcome outcome;
+  TERRANE_ASSIGN_OR_RETURN(task->is_done, SeriesCopier(task->copier).Equalize(&rest, end, &outcome));
+  range.from = document::Value::Date(rest.first);
+  task->count = outcome.count;
+  task->problems = std::move(outcome.problems);
+  return absl::OkStatus();
+}
+
 absl::Status Passes::Work(MonotonicTime end, Task* task) {
   const Copier& copier = task->copier;
+  if (copier.from.is_time_series()) return WorkOnSeries(end, task);
   const bool reads_origin = task->progress->step == PassStep::kRows;
   // Only inserts in their order give a capped collection its order.
   if (copier.to.is_capped()) {
@@ -110,7 +125,8 @@ void Passes::Record(const std::vector<Task>& tasks) {
     const bool is_last_of_collection = i + 1 == tasks.size() || tasks[i + 1].progress != &progress;
     if (!is_last_of_collection || !progress.ranges.empty()) continue;
     // What was empty has no document that the changes have not named.
-    const bool checks_target = progress.step == PassStep::kRows && !progress.was_empty && !task.copier.to.is_capped();
+    const bool checks_target = progress.step == PassStep::kRows && !progress.was_empty && !task.copier.to.is_capped() &&
+                               !task.copier.from.is_time_series();
     progress.estimate = progress.rows;
     progress.step = checks_target ? PassStep::kDocuments : PassStep::kDone;
     if (!checks_target && progress.again) progress.Restart(progress.reason);

@@ -34,6 +34,8 @@ class Passes {
   absl::StatusOr<std::vector<Task>> Tasks();
   absl::Status Begin(const Copier& copier, Progress* progress) const;
   static absl::Status Work(MonotonicTime end, Task* task);
+  // Its ranges are times, and one step reads both sides.
+  static absl::Status WorkOnSeries(MonotonicTime end, Task* task);
   absl::Status RunTasks(std::vector<Task>* tasks, MonotonicTime end);
   static void Record(const std::vector<Task>& tasks);
 

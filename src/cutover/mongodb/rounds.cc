@@ -94,6 +94,8 @@ absl::StatusOr<bool> Rounds::Run() {
     TERRANE_ASSIGN_OR_RETURN(const bool has_all_of_terrane, ReadTerrane());
     is_complete = is_complete && has_all_of_terrane;
   }
+  TERRANE_ASSIGN_OR_RETURN(const bool has_series, CopySeries(is_complete));
+  is_complete = is_complete && has_series;
   TellOfNews();
   const bool had_passes = state_.HasPasses();
   TERRANE_RETURN_IF_ERROR(passes_.TakeTurn());
@@ -133,13 +135,13 @@ absl::StatusOr<bool> Rounds::ReadMongodb() {
   mongodb_side_.ReadAfter(marker.time);
   if (!has_mirrored_) TERRANE_RETURN_IF_ERROR(LookAtSchema());
   for (const MonotonicTime end = Clock::System()->Now() + kTimeForChanges; Clock::System()->Now() < end;) {
-    const absl::StatusOr<Changes> changes = changes_.Read(state_.source_token);
+    const absl::StatusOr<Changes> changes = changes_.Read(PositionIn(/*of_mongodb=*/true));
     if (absl::IsOutOfRange(changes.status()))
       return LosePosition(&state_.source_token, "MongoDB's oplog has passed the tool");
     TERRANE_RETURN_IF_ERROR(changes.status());
     mongodb_side_.ReadAfter(changes->time);
     TERRANE_RETURN_IF_ERROR(Apply(*changes, /*of_mongodb=*/true));
-    state_.source_token = changes->token;
+    Advance(/*of_mongodb=*/true, changes->token);
     if (changes->marker >= marker.number || changes->reached >= marker.time) return true;
   }
   return false;
@@ -147,15 +149,52 @@ absl::StatusOr<bool> Rounds::ReadMongodb() {
 
 absl::StatusOr<bool> Rounds::ReadTerrane() {
   for (const MonotonicTime end = Clock::System()->Now() + kTimeForChanges; Clock::System()->Now() < end;) {
-    const absl::StatusOr<Changes> changes = ReadTerraneChanges(client_, plan_, state_.token);
+    const absl::StatusOr<Changes> changes = ReadTerraneChanges(client_, plan_, PositionIn(/*of_mongodb=*/false));
     if (absl::IsOutOfRange(changes.status())) return LosePosition(&state_.token, "Terrane no longer has its changes");
     TERRANE_RETURN_IF_ERROR(changes.status());
     if (state_.token.empty()) TERRANE_RETURN_IF_ERROR(LookAtSchema());
     TERRANE_RETURN_IF_ERROR(Apply(*changes, /*of_mongodb=*/false));
-    state_.token = changes->token;
+    Advance(/*of_mongodb=*/false, changes->token);
     if (!changes->more) return true;
   }
   return false;
+}
+
+const std::string& Rounds::PositionIn(bool of_mongodb) const {
+  if (read_until_ && of_mongodb == state_.CopiesToTerrane()) return *read_until_;
+  return of_mongodb ? state_.source_token : state_.token;
+}
+
+void Rounds::Advance(bool of_mongodb, const std::string& token) {
+  if (!series_.empty() && of_mongodb == state_.CopiesToTerrane()) {
+    read_until_ = token;
+  } else {
+    (of_mongodb ? state_.source_token : state_.token) = token;
+  }
+}
+
+// Many changes concern the same times, so they are collected first.
+absl::StatusOr<bool> Rounds::CopySeries(bool has_read_all) {
+  constexpr std::chrono::seconds kLongestCollectingOfChanges(30);
+  const MonotonicTime start = Clock::System()->Now();
+  if (series_.empty()) {
+    next_series_ = std::max(next_series_, start);
+    return true;
+  }
+  const bool is_due =
+      has_read_all ? state_.IsClosed() || start >= next_series_ : start >= next_series_ + kLongestCollectingOfChanges;
+  if (!is_due) return false;
+  for (auto& [name, changes] : series_) {
+    const std::optional<Copier> copier = CopierOf(name);
+    if (copier && copier->from.is_time_series())
+      TERRANE_RETURN_IF_ERROR(changes.Copy(*copier, &state_.collections[name]));
+  }
+  series_.clear();
+  if (const std::optional<std::string> token = std::exchange(read_until_, std::nullopt))
+    Advance(state_.CopiesToTerrane(), *token);
+  // The open side rests as long as it has worked.
+  next_series_ = 2 * Clock::System()->Now() - start;
+  return true;
 }
 
 void Rounds::ExpectSilence(int64_t time) {
@@ -176,8 +215,8 @@ absl::Status Rounds::Apply(const Changes& changes, bool of_mongodb) {
   absl::flat_hash_set<std::pair<std::string_view, std::string>> seen;
   for (const Change& change : changes.documents) {
     const Schema* const schema = side.Find(change.collection);
-    // No transaction can write to a capped collection, so the tool's own writes look like those of others.
-    if (is_foreign && (schema == nullptr || schema->is_capped())) continue;
+    // No transaction can write to these, so the tool's own writes look like those of others.
+    if (is_foreign && (schema == nullptr || schema->is_capped() || schema->is_time_series())) continue;
     const bool is_by_server = schema != nullptr && change.is_delete && schema->expires();
     if (is_foreign && !is_by_server) {
       ++state_.foreign_writes;
@@ -185,11 +224,15 @@ absl::Status Rounds::Apply(const Changes& changes, bool of_mongodb) {
     } else if (state_.phase == Phase::kSwitching && change.time > silent_after_ && !is_by_server) {
       late_write_ = Describe(change);
     }
-    if (seen.emplace(change.collection, document::EncodeKey(change.id)).second)
+    if (schema != nullptr && schema->is_time_series()) {
+      SeriesChanges& of_series = series_[change.collection];
+      of_mongodb ? of_series.AddBucket(change.id) : of_series.AddMeasurement(change);
+    } else if (seen.emplace(change.collection, document::EncodeKey(change.id)).second) {
       by_collection[change.collection].push_back(change.id);
+    }
   }
   for (const auto& [name, ids] : by_collection) {
-    if (const std::optional<Copier> copier = CopierOf(name); copier && is_foreign)
+    if (const std::optional<Copier> copier = CopierOf(name); copier && is_foreign && !copier->from.is_time_series())
       TERRANE_RETURN_IF_ERROR(KeepForeignWrites(*copier, ids));
     TERRANE_RETURN_IF_ERROR(Sync(name, ids));
   }
@@ -219,6 +262,11 @@ absl::Status Rounds::KeepForeignWrites(const Copier& copier, const Ids& ids) {
 absl::Status Rounds::Sync(const std::string& name, const Ids& ids) {
   const std::optional<Copier> copier = CopierOf(name);
   if (!copier || copier->from.is_view()) return absl::OkStatus();
+  if (copier->from.is_time_series()) {  // then they are the names of problems
+    SeriesChanges changes;
+    for (const document::Value& id : ids) changes.AddTime(SeriesCopier(*copier).TimeOfName(id));
+    return changes.Copy(*copier, &state_.collections[name]);
+  }
   Copier::Problems problems;
   TERRANE_RETURN_IF_ERROR(copier->Sync(ids, &problems));
   Progress& progress = state_.collections[name];

@@ -10,6 +10,7 @@
 #include "cutover/mongodb/mongodb_side.h"
 #include "cutover/mongodb/passes.h"
 #include "cutover/mongodb/schema_mirror.h"
+#include "cutover/mongodb/series_changes.h"
 
 namespace terrane::cutover::mongodb {
 
@@ -40,6 +41,11 @@ class Rounds {
   absl::StatusOr<bool> ReadTerrane();
   absl::Status LosePosition(std::string* token, const std::string& why);
   absl::Status Apply(const Changes& changes, bool of_mongodb);
+  // A stream goes on from where it was read. But the state keeps its position until the changes of time series are copied.
+  const std::string& PositionIn(bool of_mongodb) const;
+  void Advance(bool of_mongodb, const std::string& token);
+  // Returns whether they are copied. `has_read_all`: the streams have no further changes.
+  absl::StatusOr<bool> CopySeries(bool has_read_all);
   absl::Status KeepForeignWrites(const Copier& copier, const Ids& ids);
   absl::Status Sync(const std::string& name, const Ids& ids);
   absl::Status Mirror(bool reads_mongodb);
@@ -56,6 +62,9 @@ class Rounds {
   KnownSide mongodb_{mongodb_side_}, terrane_{*terrane_side_};
   MongodbChanges changes_;
   Passes passes_;
+  std::map<std::string, SeriesChanges> series_;  // by collection; not copied yet
+  std::optional<std::string> read_until_;        // in the stream of the open side, if that is ahead of the state
+  MonotonicTime next_series_{};
   bool has_mirrored_ = false;
   MonotonicTime next_retry_{}, next_mirror_{}, next_mongodb_catalog_{};
   int64_t silent_after_ = 0;

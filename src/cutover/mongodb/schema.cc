@@ -5,6 +5,7 @@
 #include "common/collection_name.h"
 #include "common/status.h"
 #include "document/builder.h"
+#include "document/collection_kind.h"
 #include "document/extended_json.h"
 #include "document/schema_specs.h"
 #include "document/shard_key.h"
@@ -42,15 +43,39 @@ void CheckOptions(Schema* schema) {
   }
 }
 
+// MongoDB shards the buckets of a time series, whose fields have other names.
+std::string KeyOfMeasurements(std::string_view key_of_buckets, const v1::TimeSeries& series) {
+  constexpr std::string_view kMeta = "meta", kLeast = "control.min.";
+  document::Builder key;
+  for (const document::Field& field : document::Fields(key_of_buckets)) {
+    std::string name(field.name);
+    if (name == kMeta || name.starts_with(StrCat(kMeta, "."))) {
+      name.replace(0, kMeta.size(), series.meta_field());
+    } else if (name.starts_with(kLeast)) {
+      name.erase(0, kLeast.size());
+    }
+    key.Append(name, field.value);
+  }
+  return key.Finish();
+}
+
 void TakeShardKey(const MongodbCollection& source, Schema* schema) {
   // From version 8.0 on, an unsharded collection that was moved has an entry too.
   if (tools::NumberAt(source.sharding, "unsplittable") != 0) return;
   schema->shard_key = DocumentAt(source.sharding, "key");
   if (schema->shard_key.empty()) return;
+  if (schema->is_time_series()) schema->shard_key = KeyOfMeasurements(schema->shard_key, schema->options.time_series());
   const auto pattern = document::ShardKeyPattern::Parse(schema->shard_key);
   if (pattern.ok()) schema->copied_shard_key = pattern->spec();
   if (!pattern.ok()) AddLack("shard key", MessageOf(pattern.status()), schema);
   if (source.has_zones) AddLack("zones", "they name shards of MongoDB. `terrane zone` sets those of Terrane", schema);
+}
+
+void CheckSeries(const MongodbCollection& collection, Schema* schema) {
+  if (collection.buckets.empty())
+    return AddLack("", "the tool cannot follow a time series of this MongoDB; it needs version 7.0 or 8.0", schema);
+  const auto series = document::TimeSeriesOf(DocumentAt(collection.entry, "options.timeseries"));
+  if (!series.ok()) AddLack("", MessageOf(series.status()), schema);
 }
 
 // Gives equal collections equal options.
@@ -63,6 +88,8 @@ void Complete(const Plan& plan, Schema* schema) {
   if (is_left_out("shard key")) schema->copied_shard_key.clear();
   v1::CollectionOptions& options = schema->options;
   options.clear_reads();
+  if (is_left_out("option clusteredIndex")) options.clear_clustered_index();
+  if (is_left_out("option expireAfterSeconds") || !document::HasKind(options)) options.clear_expire_after_seconds();
   if (options.collation().empty()) options.clear_collation();
   if (schema->is_view()) {
     if (options.pipeline().empty()) options.set_pipeline(document::Builder().Finish());
@@ -93,7 +120,7 @@ Finding Lack::AsFinding() const {
 }
 
 bool Schema::expires() const {
-  return std::ranges::any_of(indexes, &v1::Index::has_expire_after_seconds);
+  return options.has_expire_after_seconds() || std::ranges::any_of(indexes, &v1::Index::has_expire_after_seconds);
 }
 
 std::string_view Schema::database() const {
@@ -107,11 +134,12 @@ std::string_view Schema::collection() const {
 Schema SchemaOf(const MongodbCollection& collection, const Plan& plan) {
   Schema schema{.name = StrCat(collection.database, ".", TextAt(collection.entry, "name"))};
   const document::Value name = document::Value::String(schema.name);  // a view has no UUID
-  schema.id = static_cast<int64_t>(
-      document::HashValue(document::FindField(collection.entry, "info.uuid").value_or(name.view())) | 1);
+  const std::string& stored = collection.buckets.empty() ? collection.entry : collection.buckets;
+  schema.id =
+      static_cast<int64_t>(document::HashValue(document::FindField(stored, "info.uuid").value_or(name.view())) | 1);
   const absl::Status is_named_well = CheckCollectionName(schema.name);
   if (!is_named_well.ok()) AddLack("", MessageOf(is_named_well), &schema);
-  if (TextAt(collection.entry, "type") == "timeseries") AddLack("", "Terrane has no time series collections", &schema);
+  if (TextAt(collection.entry, "type") == "timeseries") CheckSeries(collection, &schema);
   if (schema.collection().starts_with("system.")) AddLack("", "Terrane has no system collections", &schema);
   if (schema.is_refused) return schema;
 
@@ -130,8 +158,6 @@ Schema SchemaOf(const MongodbCollection& collection, const Plan& plan) {
     const size_t colon = sentence.find(": ");
     AddLack(sentence.substr(0, colon), sentence.substr(colon + 2), &schema);
   }
-  if (document::FindDirect(options, "clusteredIndex"))
-    AddLack("option clusteredIndex", "the collection becomes an ordinary one", &schema);
   CheckOptions(&schema);
   TakeShardKey(collection, &schema);
   Complete(plan, &schema);
@@ -149,14 +175,22 @@ Schema SchemaOf(const v1::CollectionInfo& collection, const Plan& plan) {
   for (const v1::Index& index : record.indexes()) {
     const bool is_of_id = index.name() == document::IdIndex().name();
     schema.has_id_index = schema.has_id_index || is_of_id;
-    if (!is_of_id) schema.indexes.push_back(index);
+    if (!is_of_id && !document::IsTimeIndex(record.options(), index.name())) schema.indexes.push_back(index);
   }
   Complete(plan, &schema);
   return schema;
 }
 
 bool HaveSameKind(const Schema& a, const Schema& b) {
-  return a.is_view() == b.is_view() && a.is_capped() == b.is_capped() && a.options.collation() == b.options.collation();
+  return a.is_view() == b.is_view() && a.is_capped() == b.is_capped() &&
+         a.options.collation() == b.options.collation() && a.options.clustered_index() == b.options.clustered_index() &&
+         document::HaveSameFields(a.options.time_series(), b.options.time_series());
+}
+
+bool HasFinerBuckets(const Schema& wanted, const Schema& present) {
+  const document::Granularity want = document::GranularityOf(wanted.options.time_series());
+  const document::Granularity have = document::GranularityOf(present.options.time_series());
+  return want.span_seconds < have.span_seconds || want.rounding_seconds < have.rounding_seconds;
 }
 
 v1::CollectionOptions ChangedOptions(const Schema& wanted, const Schema& present) {
@@ -175,6 +209,14 @@ v1::CollectionOptions ChangedOptions(const Schema& wanted, const Schema& present
   if (want.pre_images() != have.pre_images()) changed.set_pre_images(want.pre_images());
   if (want.capped_bytes() != have.capped_bytes()) changed.set_capped_bytes(want.capped_bytes());
   if (want.capped_documents() != have.capped_documents()) changed.set_capped_documents(want.capped_documents());
+  if (want.has_time_series() &&
+      document::SpecOf(want.time_series()).Finish() != document::SpecOf(have.time_series()).Finish())
+    *changed.mutable_time_series() = want.time_series();
+  if (want.has_clustered_index() && !have.has_clustered_index()) changed.set_clustered_index(want.clustered_index());
+  const auto expiry = [](const v1::CollectionOptions& options) {
+    return options.has_expire_after_seconds() ? options.expire_after_seconds() : document::kNoExpiry;
+  };
+  if (expiry(want) != expiry(have)) changed.set_expire_after_seconds(expiry(want));
   return changed;
 }
 

@@ -37,6 +37,7 @@ struct Schema {
 
   bool is_view() const { return options.has_view_on(); }
   bool is_capped() const { return options.has_capped_bytes(); }
+  bool is_time_series() const { return options.has_time_series(); }
   // Filters then take "Ulm" for "ulm", but the shard key does not.
   bool collates_shard_key() const { return options.has_collation() && !shard_key.empty(); }
   bool expires() const;
@@ -53,7 +54,11 @@ struct MongodbCollection {
   std::vector<std::string> indexes;  // of listIndexes, with includeBuildUUIDs
   std::string sharding;              // of config.collections; may be empty
   bool has_zones = false;
+  std::string buckets;  // of a time series: their entry in listCollections. Empty: the tool cannot follow them
 };
+
+// The collections in which MongoDB keeps time series begin with this.
+inline constexpr std::string_view kBucketsPrefix = "system.buckets.";
 
 // Both omit what the plan leaves out.
 Schema SchemaOf(const MongodbCollection& collection, const Plan& plan);
@@ -61,6 +66,8 @@ Schema SchemaOf(const v1::CollectionInfo& collection, const Plan& plan);
 
 // Whether one can become the other without being created anew.
 bool HaveSameKind(const Schema& a, const Schema& b);
+// Whether MongoDB would refuse to give `present` the buckets of `wanted`.
+bool HasFinerBuckets(const Schema& wanted, const Schema& present);
 // The options of `wanted` that `present` has otherwise.
 v1::CollectionOptions ChangedOptions(const Schema& wanted, const Schema& present);
 

@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "absl/strings/strip.h"
+#include "common/feature_level.h"
 #include "cutover/reopen.h"
+#include "document/collection_kind.h"
 #include "document/shard_key.h"
 
 namespace terrane::cutover::mongodb {
@@ -135,7 +137,7 @@ class Mirror {
   bool Fits(const Schema& from, const Schema& to, const Progress& progress) const {
     const bool has_new_key = to_terrane_ && progress.collection_id != 0 && from.copied_shard_key != to.shard_key &&
                              progress.fingerprint != FingerprintOfShardKey(from);
-    return HaveSameKind(from, to) && !has_new_key;
+    return HaveSameKind(from, to) && !has_new_key && (to_terrane_ || !HasFinerBuckets(from, to));
   }
 
   absl::Status DropCollections() {
@@ -164,7 +166,32 @@ class Mirror {
       TERRANE_ASSIGN_OR_RETURN(const bool is_created, Try(name, target_.side.Create(origin_.catalog.at(name))));
       if (is_created) created_.insert(name);
     }
-    return created_.empty() ? absl::OkStatus() : target_.Refresh();
+    if (created_.empty()) return absl::OkStatus();
+    TERRANE_RETURN_IF_ERROR(target_.Refresh());
+    for (const std::string& name : created_) {
+      const Schema* const to = target_.Find(name);
+      if (to != nullptr && to->is_refused) obstacles_.push_back(ObstacleOf(to->lacks.front().AsFinding()));
+    }
+    return to_terrane_ ? GiveKinds() : absl::OkStatus();
+  }
+
+  // A sharded collection becomes a time series or clustered in a second step, while it is still empty.
+  absl::Status GiveKinds() {
+    const auto lacks_kind = [this](const std::string& name) {
+      const Schema &from = origin_.catalog.at(name), *const to = target_.Find(name);
+      return document::HasKind(from.options) && to != nullptr && !document::HasKind(to->options);
+    };
+    if (std::ranges::none_of(created_, lacks_kind)) return absl::OkStatus();
+    for (const std::string& name : created_) {
+      if (!lacks_kind(name)) continue;
+      const v1::CollectionOptions kind = document::KindOf(origin_.catalog.at(name).options);
+      TERRANE_RETURN_IF_ERROR(Try(name, target_.side.Configure(*target_.Find(name), kind)).status());
+    }
+    TERRANE_RETURN_IF_ERROR(target_.Refresh());
+    for (const std::string& name : created_) {
+      if (lacks_kind(name)) obstacles_.push_back(ObstacleOf(NeedsNewerTerrane(name)));
+    }
+    return absl::OkStatus();
   }
 
   absl::Status Pair(const Schema& from, const Schema& to, Progress* progress) {
@@ -252,6 +279,12 @@ class Mirror {
 absl::Status MirrorSchema(const Plan& plan, const SessionParts& parts, KnownSide& mongodb, KnownSide& terrane,
                           std::vector<std::string>* obstacles) {
   return Mirror(plan, parts, mongodb, terrane, obstacles).Run();
+}
+
+Finding NeedsNewerTerrane(const std::string& name) {
+  const Finding lack =
+      Lack{name, StrCat("its options or indexes need feature level ", kVersion02Level, " in Terrane")}.AsFinding();
+  return {lack.level, lack.text, "upgrade all nodes and run `terrane upgrade finish`, or " + lack.remedy};
 }
 
 std::vector<Finding> FindingsOfTerrane(const Catalog& mongodb, const Catalog& terrane, const State& state) {

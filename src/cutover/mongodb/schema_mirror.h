@@ -37,6 +37,9 @@ struct KnownSide {
 absl::Status MirrorSchema(const Plan& plan, const SessionParts& parts, KnownSide& mongodb, KnownSide& terrane,
                           std::vector<std::string>* obstacles);
 
+// For a time series, a clustered collection, or one with an index that is prepared to become unique.
+Finding NeedsNewerTerrane(const std::string& name);
+
 // What Terrane has already, and a new cutover would mix up with the source's collections.
 std::vector<Finding> FindingsOfTerrane(const Catalog& mongodb, const Catalog& terrane, const State& state);
 

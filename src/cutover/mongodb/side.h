@@ -44,10 +44,14 @@ class Side {
   // range, and false soon after `end`. A capped collection comes in its order, and all in one call.
   virtual absl::StatusOr<bool> Scan(const Schema& schema, Content content, MonotonicTime end, Range* range,
                                     const Take& take) = 0;
+  // Gives `take` the documents in the order of `sort`. `limit` may be 0. An error of `take` ends the call.
+  virtual absl::Status ScanSorted(const Schema& schema, const std::string& filter, const std::string& sort,
+                                  int64_t limit, const Take& take) = 0;
   // In any order. Shards may each have a document with one `_id`. nullopt: they are larger than kMostReadBytes.
   virtual absl::StatusOr<std::optional<Documents>> Read(const Schema& schema, Content content,
                                                         std::span<const document::Value> ids) = 0;
   // Does the deletes first. Inserts into a capped collection keep their order. No validator applies.
+  // A time series gets only deletes and inserts, and both have their document.
   virtual absl::Status Write(const Schema& schema, std::vector<DocumentWrite>* writes) = 0;
 
   // Without indexes. `like` is of the other side.

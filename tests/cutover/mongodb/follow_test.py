@@ -147,32 +147,31 @@ class Follow(MongodbCase):
         self.theirs.command("collMod", "orders", validator={"$jsonSchema": {"properties": {"card": {"encrypt": {}}}}})
         script = {"$function": {"body": "function() { return 1 }", "args": [], "lang": "js"}}
         self.theirs.command("create", "scripted", viewOn="orders", pipeline=[{"$set": {"one": script}}])
-        self.theirs.command("create", "metrics", timeseries={"timeField": "at"})
         self.theirs.command("create", "clustered", clusteredIndex={"key": {"_id": 1}, "unique": True})
         self.theirs.clustered.insert_one({"_id": 5})
         self.theirs.taken.insert_one({})
         self.ours.taken.insert_one({})
         self.rig.admin.other.own.insert_one({})
-        entries = ["shop.clustered option clusteredIndex", "shop.metrics", "shop.orders option validator", "shop.scripted",
-                   "other.own", "shop.taken"]
+        entries = ["shop.orders option validator", "shop.scripted", "other.own", "shop.taken"]
         self.rig.write_plan(oplog_minutes=0)
         found = self.findings(code=1)
         self.assertEqual([json.loads(one["remedy"].split("add ")[1].split(" to ")[0]) for one in found if one["level"] == "before run"],
                          entries)
         self.assertIn("admin.root", str([one["text"] for one in found if one["level"] == "note"]))
         self.assertNotIn("terrane_cutover", self.rig.root.list_database_names() + self.rig.admin.list_database_names())
-        self.assertIn("shop.clustered option clusteredIndex", self.rig.cutover("run", code=1))
+        self.assertIn("shop.orders option validator", self.rig.cutover("run", code=1))
 
+        entries.append("shop.clustered option clusteredIndex")
         self.rig.write_plan(oplog_minutes=0, leave_out=[*entries, "shop.ordrs"])
         self.rig.file.write_text(self.rig.file.read_text(), encoding="utf-16")
         self.assertEqual([one["text"] for one in self.findings(code=0) if "leave_out" in one["text"]],
                          ['leave_out: there is no "shop.ordrs". Did you mean shop.orders?'])
         self.follow(leave_out=entries)
         self.assertEqual(sorted(self.ours.list_collection_names()), ["clustered", "orders", "taken"])
-        self.assertEqual((self.ours.clustered.find_one(), self.ours.orders.options()), ({"_id": 5}, {}))
-        self.theirs.command("create", "more_metrics", timeseries={"timeField": "at"})
+        self.assertEqual((self.ours.clustered.find_one(), self.ours.clustered.options(), self.ours.orders.options()), ({"_id": 5}, {}, {}))
+        self.theirs.command("create", "more", viewOn="orders", pipeline=[{"$set": {"one": script}}])
         self.rig.await_rounds()
-        self.assertIn("shop.more_metrics: Terrane has no time series", self.rig.cutover("switch", code=1))
+        self.assertIn("shop.more: the pipeline of this view", self.rig.cutover("switch", code=1))
 
     def test_plan_names_the_missing_rights_and_hides_the_password(self) -> None:
         self.theirs.orders.insert_one({})

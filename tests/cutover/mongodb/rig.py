@@ -11,6 +11,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+import bson
 import pymongo
 from bson.codec_options import CodecOptions
 from bson.raw_bson import RawBSONDocument
@@ -45,6 +46,14 @@ def _described(options: Any) -> dict[str, Any]:
     return kept | ({"collation": dict(kept["collation"], version=None)} if "collation" in kept else {})
 
 
+def _unordered(measurement: Any) -> bytes:
+    """MongoDB keeps no order of its fields. One without an `_id` gets a marked one in Terrane."""
+    fields = bson.decode(measurement.raw)
+    if isinstance(fields.get("_id"), bson.ObjectId) and fields["_id"].binary[4:6] == b"\xff\xff":
+        del fields["_id"]
+    return bytes(bson.encode(dict(sorted(fields.items()))))
+
+
 def _contents(client: Any, left_out: tuple[str, ...]) -> dict[str, Any]:
     """Options, indexes and a hash of the bytes of each document. A capped collection has its order too."""
     contents: dict[str, Any] = {}
@@ -61,7 +70,8 @@ def _contents(client: Any, left_out: tuple[str, ...]) -> dict[str, Any]:
             for index in client[database][entry["name"]].list_indexes():
                 if f"{name} index {index['name']}" not in left_out:
                     contents[f"{name} index {index['name']}"] = _described(index)
-            hashes = [hashlib.md5(document.raw).digest() for document in collection.find(batch_size=10_000)]
+            hashes = [hashlib.md5(_unordered(document) if "timeseries" in options else document.raw).digest()
+                      for document in collection.find(batch_size=10_000)]
             contents[name] = hashes if options.get("capped") else sorted(hashes)
     return contents
 
