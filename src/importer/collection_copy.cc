@@ -5,9 +5,11 @@
 #include <thread>
 
 #include "absl/strings/str_format.h"
+#include "client/collection_options.h"
 #include "common/clock.h"
 #include "common/plural.h"
 #include "common/polling.h"
+#include "document/collection_kind.h"
 #include "document/extended_json.h"
 #include "importer/comparison.h"
 #include "importer/source_schema.h"
@@ -78,6 +80,7 @@ class CollectionCopy {
       TERRANE_RETURN_IF_ERROR(SetOptions());
       return std::move(result_);
     }
+    TERRANE_RETURN_IF_ERROR(SetKind());
     const int64_t skip = GuessResumePosition();
     if (skip > 0) line_.Keep(StrCat(name_, ": resuming after ", Plural(skip, "document")));
     if (!options_.compare_only) TERRANE_RETURN_IF_ERROR(CopyDocuments(skip));
@@ -103,12 +106,23 @@ class CollectionCopy {
 
   absl::Status Configure(const v1::CollectionOptions& options, bool create) {
     v1::ConfigureCollectionRequest request;
-    v1::ConfigureCollectionResponse response;
     request.set_name(name_);
     request.set_create(create);
     *request.mutable_options() = options;
-    TERRANE_RETURN_IF_ERROR(target_.Administer(request, &response, Call()));
+    TERRANE_ASSIGN_OR_RETURN(const auto response, client::ConfigureCollection(target_, request, Call()));
     return UseShardKeyOf(response.collection());
+  }
+
+  // Only an empty collection becomes a time series or clustered.
+  absl::Status SetKind() {
+    if (options_.compare_only || !document::HasKind(wanted_)) return absl::OkStatus();
+    absl::Status status = Configure(document::KindOf(wanted_), /*create=*/false);
+    if (!TargetRefuses(status)) return status;
+    (wanted_.has_time_series() || wanted_.has_expire_after_seconds() ? result_.not_copied : result_.notes)
+        .push_back(
+            StrCat(wanted_.has_time_series() ? "option timeseries: " : "option clusteredIndex: ", MessageOf(status)));
+    document::ClearKindAndExpiry(&wanted_);
+    return absl::OkStatus();
   }
 
   // The validator comes after the documents, because older ones need not match it.
@@ -139,6 +153,7 @@ class CollectionCopy {
       stored_ = info.documents();
       for (const v1::Index& own : info.collection().indexes()) {
         if (own.name() == "_id_") continue;  // every collection of MongoDB has it
+        if (document::IsTimeIndex(info.collection().options(), own.name())) continue;
         if (std::ranges::any_of(indexes_, [&](const v1::Index& index) { return IndexesAgree(own, index); })) continue;
         result_.notes.push_back(StrCat("index ", own.name(), " is only here",
                                        own.has_expire_after_seconds() ? ", and deletes expired documents" : ""));
@@ -149,6 +164,7 @@ class CollectionCopy {
     if (v1::CollectionOptions first = wanted_;
         first.has_view_on() || first.has_capped_bytes() || first.has_collation()) {
       first.clear_validator();
+      document::ClearKindAndExpiry(&first);
       absl::Status status = Configure(first, /*create=*/true);
       result_.created = status.ok();
       if (!TargetRefuses(status)) return status;
@@ -281,7 +297,7 @@ class CollectionCopy {
   absl::Status Compare() {
     const char* const directory = std::getenv("TMPDIR");
     Comparison comparison(
-        shard_key_, indexes_,
+        shard_key_, WithExpiryAsIndex(indexes_, wanted_),
         TallyTable(directory != nullptr && *directory != '\0' ? directory : "/tmp", kComparisonMemory));
     TERRANE_RETURN_IF_ERROR(ReadBothSides(comparison));
     result_.compared = true;

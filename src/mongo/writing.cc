@@ -4,6 +4,7 @@
 #include <map>
 #include <span>
 
+#include "document/measurement.h"
 #include "document/reference.h"
 #include "document/update/update_request.h"
 #include "mongo/admin.h"
@@ -56,6 +57,10 @@ class Writer {
 
   bool finished() const { return next_ == statements_.size() || tally_.stopped(); }
 
+  void Use(const proxy::OpenCollection& collection) {
+    meta_field_ = collection.options != nullptr ? collection.options->time_series().meta_field() : "";
+  }
+
   // Runs one or more statements.
   Task Step() {
     const Statement& first = statements_[next_];
@@ -90,6 +95,14 @@ class Writer {
                           .ends_at_rename = true,
                           .is_timed = true};
     list.statements.reserve(part.size());
+    std::vector<Statement> measurements;
+    if (!meta_field_.empty()) {
+      measurements.assign(part.begin(), part.end());
+      for (Statement& one : measurements) {
+        if (one.has_insert()) one.set_insert(document::WithSortedMeta(one.insert(), meta_field_));
+      }
+      part = measurements;
+    }
     for (const Statement& statement : part) list.statements.push_back(proxy::StatementOf(statement));
     for (auto& [index, sort] : sorts) {
       FitNaturalOrder(command_, &sort);
@@ -165,7 +178,8 @@ class Writer {
   const std::span<const Statement> statements_;
   WriteTally& tally_;
   LongIdWrites long_ids_{&command_};
-  size_t next_ = 0;  // all statements before it are in the tally
+  std::string meta_field_;  // of a time series
+  size_t next_ = 0;         // all statements before it are in the tally
 };
 
 absl::Status CheckAllRepeatable(const Command& command, const proxy::OpenCollection& collection, const Writes& writes) {
@@ -193,6 +207,7 @@ Task RunWrites(Command& command, const Writes& writes, WriteTally* tally) {
   do {
     status = co_await Open(command, if_missing, &collection);
     if (!status.ok()) break;
+    writer.Use(*collection);
     status = CheckAllRepeatable(command, *collection, writes);
     while (status.ok() && !writer.finished()) status = co_await writer.Step();
   } while (HasGone(command, *collection, status));

@@ -27,12 +27,14 @@ Builder MatchOfDatabases(const Plan& plan) {
 }
 
 void AddEvent(std::string_view event, const Plan& plan, Changes* changes) {
-  std::string name = StrCat(TextAt(event, "ns.db"), ".", TextAt(event, "ns.coll"));
+  std::string_view collection = TextAt(event, "ns.coll");
+  if (collection.starts_with(kBucketsPrefix)) collection.remove_prefix(kBucketsPrefix.size());
+  std::string name = StrCat(TextAt(event, "ns.db"), ".", collection);
   const std::string_view operation = TextAt(event, "operationType");
   if (const std::optional<document::ValueView> id = document::FindField(event, "documentKey._id")) {
     if (!plan.Covers(name)) return;
-    changes->documents.push_back(
-        {std::move(name), document::Value(*id), operation == "delete", NumberAt(event, "clusterTime")});
+    changes->documents.push_back({std::move(name), document::Value(*id), operation == "delete",
+                                  NumberAt(event, "clusterTime"), operation == "insert"});
     return;
   }
   changes->of_schema = true;
@@ -69,6 +71,7 @@ absl::StatusOr<Changes> ReadTerraneChanges(client::Client& terrane, const Plan& 
 
 Builder MongodbChanges::OpeningCommand(const Stream& stream, const std::string& token) const {
   Builder options = Builder().Append("showExpandedEvents", true);
+  if (mongodb_.shows_buckets) options.Append("showSystemEvents", true);
   Builder match = Builder().Append("lsid.id", Builder().AppendArray("$nin", marker_.sessions()));
   if (stream.database.empty()) {
     options.Append("allChangesForCluster", true);

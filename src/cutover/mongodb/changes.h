@@ -14,9 +14,10 @@ namespace terrane::cutover::mongodb {
 
 struct Change {
   std::string collection;
-  document::Value id;
+  document::Value id;  // for a time series of MongoDB, that of a bucket
   bool is_delete = false;
   int64_t time = 0;  // of MongoDB's cluster
+  bool is_insert = false;
 };
 
 // One page of a stream, with only what the plan covers.

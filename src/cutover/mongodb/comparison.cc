@@ -7,6 +7,7 @@
 #include "cutover/mongodb/copier.h"
 #include "cutover/mongodb/mongodb_side.h"
 #include "cutover/mongodb/schema_mirror.h"
+#include "cutover/mongodb/series_copier.h"
 #include "cutover/mongodb/terrane_side.h"
 #include "document/key_encoding.h"
 
@@ -133,7 +134,9 @@ absl::Status CompareAll(const Deployment& mongodb, client::Client& terrane, cons
       TERRANE_ASSIGN_OR_RETURN(const int64_t estimate, mongodb_side.Estimate(*from));
       options.progress = hooks.begin(name, estimate);
       const Copier sides{mongodb_side, *from, *terrane_side, *to};
-      TERRANE_RETURN_IF_ERROR(Annotate(DocumentComparer(sides, options, &differences).Run(), name));
+      TERRANE_RETURN_IF_ERROR(Annotate(from->is_time_series() ? CompareSeries(sides, options, &differences)
+                                                              : DocumentComparer(sides, options, &differences).Run(),
+                                       name));
     }
     hooks.end(differences);
   }

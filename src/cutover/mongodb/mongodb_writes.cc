@@ -107,6 +107,7 @@ absl::Status MongodbSide::WritePart(const Schema& schema, std::span<DocumentWrit
 }
 
 absl::Status MongodbSide::Write(const Schema& schema, std::vector<DocumentWrite>* writes) {
+  if (schema.is_time_series()) return WriteMeasurements(schema, writes);
   std::vector<DocumentWrite*> part;
   size_t bytes = 0;
   for (const bool deletes : {true, false}) {
@@ -162,6 +163,7 @@ absl::Status MongodbSide::Configure(const Schema& schema, const v1::CollectionOp
     command.Append("changeStreamPreAndPostImages", Builder().Append("enabled", changed.pre_images()));
   if (changed.has_capped_bytes()) command.Append("cappedSize", changed.capped_bytes());
   if (changed.has_capped_documents()) command.Append("cappedMax", changed.capped_documents());
+  AppendChangesOfKind(changed, &command);
   return Define(schema.database(), command);
 }
 

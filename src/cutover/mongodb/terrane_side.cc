@@ -65,6 +65,18 @@ class TerraneSide final : public Side {
     return !pauses;
   }
 
+  absl::Status ScanSorted(const Schema& schema, const std::string& filter, const std::string& sort, int64_t limit,
+                          const Take& take) override {
+    v1::FindRequest request;
+    request.set_collection(schema.name);
+    request.set_filter(filter);
+    request.set_sort(sort);
+    request.set_limit(limit);
+    v1::FindResponse page;
+    const auto take_page = [&] { return take(DocumentViews(page.documents().begin(), page.documents().end())); };
+    return Checked(schema, client_.ReadStream(request, &page, take_page, {.deadline = kLongestTerraneScan}));
+  }
+
   absl::StatusOr<std::optional<Documents>> Read(const Schema& schema, Content content,
                                                 std::span<const document::Value> ids) override {
     const auto cursor = client_.Find(schema.name, {.filter = FilterOfIds(ids), .projection = ProjectionOf(content)});
