@@ -30,6 +30,11 @@ absl::StatusOr<PipelineTarget> TargetOf(const Field& stage) {
   PipelineTarget target;
   if (name.type() == Type::kString) target.collection = name.AsString();
   for (const Field& field : Fields(name.type() == Type::kDocument ? name.AsDocument() : std::string_view())) {
+    if (field.name == "timeseries" && stage.name == "$out") {
+      if (field.value.type() != Type::kDocument) return Invalid(ErrorKind::kWrongType, "timeseries must be an object");
+      target.time_series = field.value.AsDocument();
+      continue;
+    }
     if (field.name != "db" && field.name != "coll") return InvalidArgument("has no option '", field.name, "'");
     if (field.value.type() != Type::kString) return Invalid(ErrorKind::kWrongType, field.name, " must be a string");
     (field.name == "db" ? target.database : target.collection) = field.value.AsString();

@@ -14,6 +14,7 @@ namespace terrane::document {
 struct PipelineTarget {
   std::string database;  // empty: that of the pipeline's collection
   std::string collection;
+  std::string time_series;  // BSON: the option `timeseries` of $out; empty: none
 
   // database.collection, for a pipeline over the collection `source`.
   std::string FullName(std::string_view source) const;

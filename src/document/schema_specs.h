@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "document/builder.h"
+#include "document/collection_kind.h"
 #include "terrane/v1/metadata_state.pb.h"
 
 namespace terrane::document {
@@ -32,6 +33,7 @@ inline v1::Index IdIndex(const std::string& collation = "") {
 inline std::string SpecOf(const v1::Index& index) {
   Builder spec = Builder().Append("v", 2).AppendDocument("key", index.key()).Append("name", index.name());
   if (index.unique()) spec.Append("unique", true);
+  if (index.prepare_unique()) spec.Append("prepareUnique", true);
   if (index.sparse()) spec.Append("sparse", true);
   if (index.hidden()) spec.Append("hidden", true);
   if (!index.filter().empty()) spec.AppendDocument("partialFilterExpression", index.filter());
@@ -40,6 +42,12 @@ inline std::string SpecOf(const v1::Index& index) {
   for (const Field& option : Fields(index.search_options())) spec.AppendElement(option.element);
   if (!index.collation().empty()) spec.AppendDocument("collation", index.collation());
   return spec.Finish();
+}
+
+// What a clustered collection shows of its index on `_id`, both as an option and as an index.
+inline Builder ClusteredSpecOf(const v1::CollectionOptions& options) {
+  Builder spec = Builder().Append("v", 2).AppendDocument("key", IdIndex().key());
+  return spec.Append("name", options.clustered_index()).Append("unique", true);
 }
 
 inline Builder OptionsOf(const v1::CollectionOptions& options) {
@@ -54,6 +62,12 @@ inline Builder OptionsOf(const v1::CollectionOptions& options) {
     all.Append("validationAction", kValidationActions.at(options.validation_action()));
   if (!options.collation().empty()) all.AppendDocument("collation", options.collation());
   if (options.pre_images()) all.Append("changeStreamPreAndPostImages", Builder().Append("enabled", true));
+  if (options.has_clustered_index()) all.Append("clusteredIndex", ClusteredSpecOf(options));
+  if (options.has_expire_after_seconds()) {
+    const int64_t seconds = options.expire_after_seconds();
+    all.Append("expireAfterSeconds", seconds == kNoExpiry ? Value::String("off") : Value::Int64(seconds));
+  }
+  if (options.has_time_series()) all.Append("timeseries", SpecOf(options.time_series()));
   return all;
 }
 

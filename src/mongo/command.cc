@@ -8,6 +8,7 @@
 #include "common/polling.h"
 #include "common/utf8.h"
 #include "mongo/cluster_time.h"
+#include "mongo/collection_kinds.h"
 #include "mongo/concerns.h"
 #include "rpc/scram.h"
 
@@ -224,6 +225,7 @@ void Command::ReadCollection() {
   }
   collection = StrCat(request.database, ".", value.AsString());
   arguments.Fail(CheckNamespace(collection));
+  arguments.Fail(RefuseBuckets(*this));
 }
 
 std::vector<std::string_view> Command::Statements(std::string_view field, std::optional<std::string_view> other) {

@@ -14,6 +14,7 @@ namespace terrane::mongo {
 namespace {
 
 constexpr const char* kCodePayload = "terrane/mongo-code";
+constexpr const char* kFieldsPayload = "terrane/mongo-fields";
 constexpr size_t kLongestMessage = 2000;
 
 std::string NameOf(Code code) {
@@ -57,6 +58,11 @@ absl::Status WithCode(absl::Status status, Code code) {
   return status;
 }
 
+absl::Status WithFields(absl::Status error, const Builder& fields) {
+  error.SetPayload(kFieldsPayload, absl::Cord(fields.Finish()));
+  return error;
+}
+
 Code CodeOf(const absl::Status& error) {
   int32_t given = 0;
   const auto payload = error.GetPayload(kCodePayload);
@@ -91,6 +97,8 @@ void AppendError(const absl::Status& error, std::string_view collection, std::st
   const Code code = CodeOf(error);
   out->Append("code", static_cast<int32_t>(code)).Append("codeName", NameOf(code));
   if (code == Code::kWriteConcernFailed) out->Append("errInfo", Object("wtimeout", true));
+  const std::string fields(error.GetPayload(kFieldsPayload).value_or(absl::Cord()));
+  for (const Field& field : Fields(fields)) out->AppendElement(field.element);
   std::optional<v1::ErrorDetail> detail = rpc::DetailOf(error);
   if (detail && code == Code::kDocumentValidationFailure) {
     if (detail->broken_rules().empty())

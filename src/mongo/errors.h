@@ -17,6 +17,9 @@ absl::Status Error(Code code, Args&&... args) {
   return WithCode(InvalidArgument(std::forward<Args>(args)...), code);
 }
 
+// Returns the error with further fields for its answer.
+absl::Status WithFields(absl::Status error, const Builder& fields);
+
 // The code that WithCode gave to the error, or else the one that fits its kind or reason.
 Code CodeOf(const absl::Status& error);
 // Whether drivers may send a command again after this error.

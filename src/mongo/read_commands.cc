@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "document/search/meta.h"
+#include "mongo/admin.h"
 #include "mongo/collations.h"
 #include "mongo/commands.h"
 #include "mongo/expression_errors.h"
@@ -24,6 +25,10 @@ Task Find(Command& command) {
   find.set_filter(FilterWithErrors(command, collation.InFilter(variables.InFilter(arguments.Document("filter")))));
   find.set_projection(variables.InProjection(arguments.Document("projection")));
   ReadFindOptions(command, arguments, &find);
+  if (!find.hint().empty() && find.hint() == KnownOptions(command)->clustered_index()) {
+    find.clear_hint();
+    find.mutable_search()->set_hint_name("_id_");
+  }
   if (command.read.mode() != v1::LINEARIZABLE || command.read.whole_commits()) *find.mutable_read() = command.read;
   CursorOptions options;
   options.single_batch = arguments.Flag("singleBatch");

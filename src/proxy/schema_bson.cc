@@ -6,7 +6,8 @@ namespace terrane::proxy {
 
 document::Builder DescriptionOf(const v1::SchemaChange& change) {
   document::Builder all = OptionsOf(change.options());
-  if (change.kind() == v1::SchemaChange::CREATE && !change.options().has_view_on())
+  if (change.kind() == v1::SchemaChange::CREATE && !change.options().has_view_on() &&
+      !document::HasKind(change.options()))
     all.AppendDocument("idIndex", SpecOf(IdIndex(change.options().collation())));
   if (change.kind() != v1::SchemaChange::CREATE && change.options().has_pre_images() && !change.options().pre_images())
     all.Append("changeStreamPreAndPostImages", document::Builder().Append("enabled", false));
@@ -16,6 +17,8 @@ document::Builder DescriptionOf(const v1::SchemaChange& change) {
     document::Builder index = document::Builder().Append("name", changed.name());
     if (changed.has_expire_after_seconds()) index.Append("expireAfterSeconds", changed.expire_after_seconds());
     if (changed.has_hidden()) index.Append("hidden", changed.hidden());
+    if (changed.has_prepare_unique()) index.Append("prepareUnique", changed.prepare_unique());
+    if (changed.has_unique()) index.Append(changed.unique() ? "unique" : "forceNonUnique", true);
     all.Append("index", index);
   }
   return all;

@@ -107,6 +107,7 @@ grpc::Status ToGrpc(const absl::Status& status) {
   if (detail->has_duplicate() && detail->ByteSizeLong() > kMaxDetailBytes) {
     detail->mutable_duplicate()->clear_key();
     detail->mutable_duplicate()->clear_values();
+    detail->mutable_duplicate()->set_index(CleanMessage(detail->duplicate().index()));
   }
   if (detail->ByteSizeLong() > kMaxDetailBytes) detail->mutable_route()->clear_range();
   v1::RpcStatus rich;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "common/status.h"
+#include "document/collection_kind.h"
 #include "workload/blocks.h"
 #include "workload/durations.h"
 #include "workload/index_advice.h"
@@ -63,7 +64,8 @@ void AddProposals(v1::ListQueriesResponse* list, const std::function<const v1::C
 void AddUnused(const ClusterTally& sum, const v1::Collection& collection, v1::ListQueriesResponse* list) {
   constexpr int kMostUnused = 1000;
   for (const v1::Index& index : collection.indexes()) {
-    const bool works_alone = index.unique() || index.has_expire_after_seconds() || index.name() == "_id_";
+    const bool works_alone = index.unique() || index.prepare_unique() || index.has_expire_after_seconds() ||
+                             index.name() == "_id_" || document::IsTimeIndex(collection.options(), index.name());
     if (works_alone || index.hidden() || index.state() != v1::Index::READY ||
         sum.tally().uses().contains({collection.id(), index.id()}) || list->unused_size() >= kMostUnused)
       continue;

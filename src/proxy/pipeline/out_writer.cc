@@ -8,7 +8,10 @@
 #include <vector>
 
 #include "access/roles.h"
+#include "common/feature_level.h"
 #include "common/polling.h"
+#include "document/collection_kind.h"
+#include "document/measurement.h"
 #include "proxy/pipeline/pipeline_writer.h"
 #include "proxy/write/failed_index.h"
 #include "rpc/part_status.h"
@@ -21,7 +24,8 @@ class OutWriter final : public PipelineWriter {
  public:
   OutWriter(const PipelineContext* context, const query::Output& output)
       : PipelineWriter(context, output),
-        temporary_(StrCat(access::DatabaseIn(target_), ".tmp.agg_out.", NewUniqueId().substr(0, 16))) {}
+        temporary_(StrCat(access::DatabaseIn(target_), ".tmp.agg_out.", NewUniqueId().substr(0, 16))),
+        time_series_(output.target.time_series) {}
 
   void Open(const frames::Done& done) override {
     CheckTarget([this, done](const absl::Status& checked) {
@@ -35,6 +39,7 @@ class OutWriter final : public PipelineWriter {
         request.set_name(temporary_);
         request.set_create(true);
         *request.mutable_options() = *options_;
+        request.set_meta_index(is_new_series_);
         Administer<v1::ConfigureCollectionResponse>(request, [this, done](const absl::Status& status, const auto&) {
           status.ok() ? Create(temporary_, done) : done(status);
         });
@@ -44,7 +49,10 @@ class OutWriter final : public PipelineWriter {
 
   void Write(std::vector<std::string> results, const frames::Done& done) override {
     std::vector<v1::BulkOperation> inserts(results.size());
-    for (size_t i = 0; i < results.size(); ++i) inserts[i].set_insert(std::move(results[i]));
+    const std::string meta_field = options_ != nullptr ? options_->time_series().meta_field() : "";
+    for (size_t i = 0; i < results.size(); ++i)
+      inserts[i].set_insert(meta_field.empty() ? std::move(results[i])
+                                               : document::WithSortedMeta(results[i], meta_field));
     RunOperations(std::move(inserts), [done](absl::Status status, const std::vector<v1::BulkResult>& outcomes) {
       for (const v1::BulkResult& outcome : outcomes) {
         if (outcome.code() != 0) status.Update(rpc::StatusOfPart(outcome));
@@ -104,12 +112,31 @@ class OutWriter final : public PipelineWriter {
     const auto refreshed = [this, done](const absl::Status& status) {
       const auto map = context_.statement.environment->calls->table->Get();
       const routing::CollectionRoutes* const routes = map->FindCollection(target_);
+      if (status.ok() && !may_exist_ && !time_series_.empty()) {
+        if (const absl::Status taken = TakeTimeSeries(*map, routes); !taken.ok()) return done(taken);
+      }
       if (status.ok() && routes != nullptr && routes->options != nullptr && routes->unsharded)
         return done(TakeOptions(routes->options));
       if (!status.ok() || routes == nullptr || routes->unsharded) return done(status);
       done(FailedPrecondition(target_, " is sharded, and only an unsharded collection can be replaced; use $merge"));
     };
     context_.statement.environment->calls->refresher->Refresh(context_.deadline(), context_.strand->Await(refreshed));
+  }
+
+  // `routes` are those of the target; null: it does not exist.
+  absl::Status TakeTimeSeries(const routing::ChunkMap& map, const routing::CollectionRoutes* routes) {
+    v1::CollectionOptions options;
+    TERRANE_ASSIGN_OR_RETURN(*options.mutable_time_series(), document::TimeSeriesOf(time_series_));
+    if (map.feature_level() < kVersion02Level)
+      return FailedPrecondition("a time series needs `terrane upgrade finish`");
+    if (routes != nullptr) {
+      if (routes->options != nullptr && document::HaveSameFields(routes->options->time_series(), options.time_series()))
+        return absl::OkStatus();
+      return Invalid(ErrorKind::kConflictingOptions, target_, " exists, and is no time series with these fields");
+    }
+    options_ = std::make_shared<const v1::CollectionOptions>(std::move(options));
+    is_new_series_ = true;
+    return absl::OkStatus();
   }
 
   absl::Status TakeOptions(const std::shared_ptr<const v1::CollectionOptions>& options) {
@@ -184,6 +211,8 @@ class OutWriter final : public PipelineWriter {
   }
 
   const std::string temporary_;
+  const std::string time_series_;  // as in PipelineTarget
+  bool is_new_series_ = false;
   bool may_exist_ = false;                                // the temporary collection
   std::shared_ptr<const v1::CollectionOptions> options_;  // of the target at the beginning; null: none
   std::vector<v1::Index> indexes_;

@@ -49,9 +49,12 @@ absl::Status SetUsableIndexes(const IndexesOfCopy* indexes, std::string_view hin
   const document::ValueView key =
       has_key ? document::ValueView(document::Type::kDocument, options.hint_key()) : document::ValueView();
   const std::span<const CopyIndex> all = indexes != nullptr ? indexes->indexes : std::span<const CopyIndex>();
+  const CopyIndex* with_key = nullptr;
+  if (name.empty() && has_key && indexes != nullptr) {
+    TERRANE_ASSIGN_OR_RETURN(with_key, indexes->FindByKey(key, /*needs_one=*/options.of_driver()));
+  }
   const auto hinted = std::ranges::find_if(all, [&](const CopyIndex& index) {
-    return name.empty() ? has_key && document::Equal(key, {document::Type::kDocument, index.record.definition().key()})
-                        : index.record.definition().name() == name;
+    return name.empty() ? &index == with_key : index.record.definition().name() == name;
   });
   const auto add = [&](const CopyIndex& index) {
     if (index.HasAll() && !index.record.definition().hidden())

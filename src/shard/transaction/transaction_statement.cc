@@ -151,7 +151,13 @@ absl::Status TransactionStatement::CheckUnique(int first) {
     const DocumentPlace place(change.shard_key(), change.id());
     latest_[place] = change.document();
     for (const CopyIndex& index : indexes->indexes) {
+      std::optional<std::string> stored;
+      if (index.MayHaveDuplicates()) {
+        TERRANE_ASSIGN_OR_RETURN(stored, stored_->GetDocument(copy_, place.first, place.second));
+      }
+      const std::vector<std::string> tolerated = index.ToleratedValues(stored);
       for (const std::string& values : values_of(index, change.document())) {
+        if (std::ranges::binary_search(tolerated, values)) continue;
         if (HasTaken(index, values)) return NoteDuplicate(index, values);
         taken_[{index.id(), values}] = {place, change.document().data()};
         TERRANE_ASSIGN_OR_RETURN(const bool is_new, CheckNotStored(index, values));
