@@ -7,7 +7,7 @@
 namespace terrane {
 
 inline constexpr std::chrono::seconds kTransactionLifetime{60};
-// How long a snapshot without a transaction can be read, unless a shard is told otherwise.
+// How long a snapshot without a transaction can be read, unless a shard has another `keep-snapshots`.
 inline constexpr std::chrono::minutes kUsualSnapshotLifetime{5};
 inline constexpr std::chrono::minutes kLongestSnapshotLifetime{60};
 

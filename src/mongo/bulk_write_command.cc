@@ -59,6 +59,7 @@ absl::Status ReadBulkRuns(Command& command, std::vector<BulkRun>* runs) {
         runs->back().writes.statements[0].has_insert() != (verb == "insert")) {
       runs->emplace_back().collection = collections[place];
       runs->back().writes.first_index = index;
+      runs->back().writes.in_index_order = command.FollowsMongoDb();
     }
     TERRANE_RETURN_IF_ERROR(AddBulkOperation(verb, operation, variables, &runs->back().writes));
   }

@@ -57,10 +57,9 @@ std::string SortOfHint(Arguments& arguments) {
   return NaturalDirection(arguments.Any("hint")) < 0 ? Object(document::kInsertionField, -1).Finish() : std::string();
 }
 
-v1::SearchOptions ReadSearchOptions(const Command& command, Arguments& arguments) {
+v1::SearchOptions ReadHint(Arguments& arguments) {
   v1::SearchOptions options;
   options.set_of_driver(true);
-  options.set_in_index_order(command.FollowsMongoDb());
   const ValueView hint = arguments.Any("hint").value_or(ValueView());
   if (hint.type() == Type::kString) options.set_hint_name(std::string(hint.AsString()));
   if (hint.type() != Type::kDocument || hint.AsDocument() == kEmptyDocument) return options;
@@ -71,6 +70,12 @@ v1::SearchOptions ReadSearchOptions(const Command& command, Arguments& arguments
   } else {
     options.set_hint_key(std::string(hint.AsDocument()));
   }
+  return options;
+}
+
+v1::SearchOptions ReadSearchOptions(const Command& command, Arguments& arguments) {
+  v1::SearchOptions options = ReadHint(arguments);
+  options.set_in_index_order(command.FollowsMongoDb());
   return options;
 }
 

@@ -15,6 +15,8 @@ std::string ReadSort(Arguments& arguments);
 std::string SortOfHint(Arguments& arguments);
 
 // From the field `hint`. It never fails, and the shards ignore an index that they do not know.
+v1::SearchOptions ReadHint(Arguments& arguments);
+// The same with what the setting `compatibility` chooses.
 v1::SearchOptions ReadSearchOptions(const Command& command, Arguments& arguments);
 // The same for the command find, which refuses an unknown name. Also reads sort, skip, limit, min and max.
 void ReadFindOptions(const Command& command, Arguments& arguments, v1::FindRequest* find);

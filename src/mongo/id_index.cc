@@ -1,15 +1,10 @@
 #include "mongo/id_index.h"
 
-#include <algorithm>
-
 #include "common/feature_level.h"
 #include "document/index/index_key.h"
 #include "document/key_encoding.h"
 #include "mongo/admin.h"
 #include "mongo/index_specs.h"
-#include "proxy/transaction/transactions.h"
-#include "rpc/part_status.h"
-#include "rpc/transaction_errors.h"
 
 namespace terrane::mongo {
 namespace {
@@ -39,13 +34,12 @@ bool HasLongId(std::string_view bson) {
   return key.size() > document::kMaxIndexedBytes;
 }
 
-Task DropIdIndex(Command& command) {
-  v1::DropIndexRequest request;
-  v1::DropIndexResponse response;
-  request.set_collection(command.collection);
-  request.set_name(IdIndex().name());
-  const absl::Status status = co_await CallAdmin(command, request, &response);
-  co_return absl::IsNotFound(status) || absl::IsFailedPrecondition(status) ? absl::OkStatus() : status;
+bool InsertsLongId(const v1::BulkOperation& statement) {
+  if (const auto& update = statement.update(); update.upsert())
+    return HasLongId(update.filter()) || HasLongId(update.update());
+  if (const auto& replace = statement.replace(); replace.upsert())
+    return HasLongId(replace.filter()) || HasLongId(replace.replacement());
+  return HasLongId(statement.insert());
 }
 
 // Another index has this key or name, a resharding runs, or the collection is gone.
@@ -88,71 +82,17 @@ Task FitIdIndex(Command& command, bool waits) {
   co_return CannotHaveIdIndex(status) ? absl::OkStatus() : status;
 }
 
-bool LongIdWrites::Concern(const v1::BulkOperation& statement) const {
-  if (!may_have_index_) return false;
-  if (const auto& update = statement.update(); update.upsert())
-    return HasLongId(update.filter()) || HasLongId(update.update());
-  if (const auto& replace = statement.replace(); replace.upsert())
-    return HasLongId(replace.filter()) || HasLongId(replace.replacement());
-  return HasLongId(statement.insert());
+Task DropIdIndex(Command& command) {
+  v1::DropIndexRequest request;
+  v1::DropIndexResponse response;
+  request.set_collection(command.collection);
+  request.set_name(IdIndex().name());
+  const absl::Status status = co_await CallAdmin(command, request, &response);
+  co_return absl::IsNotFound(status) || absl::IsFailedPrecondition(status) ? absl::OkStatus() : status;
 }
 
-Task LongIdWrites::Before(const v1::BulkOperation& statement) {
-  // Older shards mind the index in every statement.
-  if (command_.shared.proxy.routes->Get()->feature_level() < kVersion02Level) co_return co_await Drop();
-  v1::ListIndexesRequest request;
-  v1::ListIndexesResponse response;
-  request.set_collection(command_.collection);
-  TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command_, request, &response));
-  const auto gives_way = [](const v1::IndexInfo& info) {
-    return IsIdIndex(info.index()) && !info.index().unique() &&
-           LevelOfIndexFormat(info.index().format()) < kVersion02Level;
-  };
-  may_have_index_ = std::ranges::any_of(response.indexes(), gives_way);
-  if (command_.transaction != nullptr) co_return absl::OkStatus();
-  // Lasting conflicts mean that the statement meets a document, and so inserts none.
-  constexpr int kTrials = 20;
-  for (int trial = 0; may_have_index_ && trial < kTrials; ++trial) {
-    bool inserts = false;
-    const absl::Status status = co_await Try(statement, &inserts);
-    if (status.ok() && inserts) co_return co_await Drop();
-    if (!rpc::MayRunAgain(status)) co_return status;
-    TERRANE_CO_RETURN_IF_ERROR(co_await command_.PauseBeforeAskingAgain());
-  }
-  co_return absl::OkStatus();
-}
-
-Task LongIdWrites::AfterSuccess() {
-  return may_have_index_ && command_.transaction != nullptr ? Drop() : Ended(absl::OkStatus());
-}
-
-Task LongIdWrites::Try(const v1::BulkOperation& statement, bool* inserts) {
-  v1::BulkWriteRequest request;
-  v1::BulkWriteResponse response;
-  request.set_collection(command_.collection);
-  v1::BulkOperation& one = *request.add_operations() = statement;
-  if (one.has_update()) one.mutable_update()->clear_multi();
-  const std::shared_ptr<proxy::Transaction> trial = command_.shared.proxy.transactions->Unlisted({});
-  command_.call().Attach(trial->ForCall());
-  const absl::Status status = co_await command_.Call(&proxy::DocumentHandlers::BulkWrite, request, &response);
-  command_.call().Attach(nullptr);
-  trial->Fail(absl::CancelledError("it was only a trial"));
-  if (!status.ok() || response.results().empty()) co_return status;
-  const v1::BulkResult& result = response.results(0);
-  *inserts = one.has_insert() || !result.upserted_id().empty();
-  co_return result.code() == 0 ? absl::OkStatus() : rpc::StatusOfPart(result);
-}
-
-Task LongIdWrites::Drop() {
-  TERRANE_CO_RETURN_IF_ERROR(co_await DropIdIndex(command_));
-  may_have_index_ = false;
-  if (command_.shared.proxy.routes->Get()->feature_level() < kVersion02Level) co_return absl::OkStatus();
-  v1::CreateIndexRequest request;
-  v1::CreateIndexResponse response;
-  request.set_collection(command_.collection);
-  *request.mutable_index() = IdIndex();
-  const absl::Status status = co_await CallAdmin(command_, request, &response);
-  co_return CannotHaveIdIndex(status) ? absl::OkStatus() : status;
+bool MustDropIdIndex(const Command& command, const v1::BulkOperation& statement) {
+  return InsertsLongId(statement) && command.shared.proxy.routes->Get()->feature_level() < kVersion02Level;
 }
 
 std::optional<v1::BulkOperation> UpsertOfLongId(const v1::FindAndModifyRequest& request) {

@@ -38,7 +38,7 @@ Task WriteStatements(Command& command, std::string_view field,
   command.ReadCollection();
   Variables variables(command.variables, &command.arguments);
   const std::vector<std::string_view> given = command.Statements(field);
-  Writes writes;
+  Writes writes{.in_index_order = command.FollowsMongoDb()};
   writes.statements.reserve(given.size());
   for (const std::string_view one : given) TERRANE_CO_RETURN_IF_ERROR(read(one, variables, &writes));
   AskForErrors(command, &writes);
@@ -78,7 +78,7 @@ absl::Status ReadFindAndModify(Command& command, v1::FindAndModifyRequest* reque
     arguments.Fail(change.mistake);
     *(change.replaces ? request->mutable_replacement() : request->mutable_update()) = std::move(change.bson);
   }
-  *request->mutable_search() = ReadSearchOptions(arguments);
+  *request->mutable_search() = ReadSearchOptions(command, arguments);
   command.ReadTimestampBypass();
   command.ReadBypass();
   TERRANE_RETURN_IF_ERROR(arguments.Finish());
@@ -104,7 +104,6 @@ Task FindAndModify(Command& command) {
   v1::FindAndModifyResponse response;
   TERRANE_CO_RETURN_IF_ERROR(ReadFindAndModify(command, &request));
   const std::optional<v1::BulkOperation> long_id = UpsertOfLongId(request);
-  LongIdWrites long_ids(&command);
   const IfMissing if_missing = request.upsert() ? IfMissing::kCreate : IfMissing::kFail;
   absl::Status status;
   std::shared_ptr<const proxy::OpenCollection> collection;
@@ -113,14 +112,13 @@ Task FindAndModify(Command& command) {
     if (!status.ok()) break;
     if (!request.upsert()) TERRANE_CO_RETURN_IF_ERROR(CheckRepeatable(command, *collection, request.filter()));
     FitNaturalOrder(command, request.mutable_sort());
-    if (long_id) status = co_await long_ids.Before(*long_id);
+    if (long_id && MustDropIdIndex(command, *long_id)) status = co_await DropIdIndex(command);
     if (status.ok()) status = co_await command.Call(&proxy::DocumentHandlers::FindAndModify, request, &response);
   } while (HasGone(command, *collection, status));
   if (IsMissingCollection(status) && !request.upsert()) status = CheckChange(request.filter(), request.update());
   TERRANE_CO_RETURN_IF_ERROR(status);
 
   const bool upserted = !response.upserted_id().empty();
-  if (long_id && upserted) TERRANE_CO_RETURN_IF_ERROR(co_await long_ids.AfterSuccess());
   Builder outcome = Object("n", upserted || response.matched() + response.deleted() > 0 ? 1 : 0);
   if (!request.remove()) outcome.Append("updatedExisting", response.matched() > 0);
   if (upserted) outcome.Append("upserted", FirstField(response.upserted_id()).value);

@@ -16,7 +16,8 @@ void FailLast(const absl::Status& mistake, Writes* writes) {
 // Reads what updates and deletes have in common into the last statement. Returns the filter.
 std::string ReadSelection(Arguments& statement, std::string_view field, Variables& variables, Writes* writes) {
   statement.Require(field);
-  *writes->statements.back().mutable_search() = ReadSearchOptions(statement);
+  *writes->statements.back().mutable_search() = ReadHint(statement);
+  writes->statements.back().mutable_search()->set_in_index_order(writes->in_index_order);
   const absl::StatusOr<AskedCollation> collation = AskedCollation::Parse(statement.Document("collation"));
   FailLast(collation.status(), writes);
   return collation.value_or(AskedCollation()).InFilter(variables.InFilter(statement.Document(field)));

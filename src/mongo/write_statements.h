@@ -16,6 +16,7 @@ struct Writes {
   std::vector<v1::BulkOperation> statements;
   std::map<size_t, std::string> sorts;      // by the place of an update that has one
   std::map<size_t, absl::Status> mistakes;  // by the place of a statement that fails alone, when its turn comes
+  bool in_index_order = false;              // as in v1::SearchOptions, for the statements that are read next
   size_t first_index = 0;                   // in the command
 };
 

@@ -27,7 +27,6 @@ class WriteTally {
   // Whether no further statement may run.
   bool stopped() const { return ordered_ && errors_.size() > 0; }
 
-  size_t upserts() const { return upserted_.size(); }
   const absl::Status& first_error() const { return first_error_; }
   // Call it first, to get `outcomes` besides the sums.
   void KeepOutcomes(size_t statements) { outcomes_.resize(statements); }

@@ -65,7 +65,7 @@ class Writer {
   Task Step() {
     const Statement& first = statements_[next_];
     if (absl::Status wrong = MistakeOf(next_); !wrong.ok()) return Ended(EndOne(wrong));
-    return long_ids_.Concern(first) ? RunWithLongId(first) : Run(NextPart());
+    return MustDropIdIndex(command_, first) ? RunWithLongId() : Run(NextPart());
   }
 
   // Nothing matches, because the collection does not exist.
@@ -124,20 +124,17 @@ class Writer {
     co_return absl::OkStatus();
   }
 
-  Task RunWithLongId(const Statement& statement) {
-    const absl::Status tried = co_await long_ids_.Before(statement);
-    if (!tried.ok()) co_return EndOne(tried);
-    const size_t upserts = tally_.upserts();
-    TERRANE_CO_RETURN_IF_ERROR(co_await Run(statements_.subspan(next_, 1)));
-    if (tally_.stopped() || (!statement.has_insert() && tally_.upserts() == upserts)) co_return absl::OkStatus();
-    co_return co_await long_ids_.AfterSuccess();
+  Task RunWithLongId() {
+    const absl::Status dropped = co_await DropIdIndex(command_);
+    if (!dropped.ok()) co_return EndOne(dropped);
+    co_return co_await Run(statements_.subspan(next_, 1));
   }
 
   std::span<const Statement> NextPart() const {
     size_t end = next_ + 1;
     for (size_t bytes = 0; end < statements_.size() && end - next_ < kMostInOneCall; ++end) {
       bytes += statements_[end - 1].ByteSizeLong();
-      if (bytes >= kBytesInOneCall || !MistakeOf(end).ok() || long_ids_.Concern(statements_[end])) break;
+      if (bytes >= kBytesInOneCall || !MistakeOf(end).ok() || MustDropIdIndex(command_, statements_[end])) break;
     }
     return statements_.subspan(next_, end - next_);
   }
@@ -177,7 +174,6 @@ class Writer {
   const Writes& writes_;
   const std::span<const Statement> statements_;
   WriteTally& tally_;
-  LongIdWrites long_ids_{&command_};
   std::string meta_field_;  // of a time series
   size_t next_ = 0;         // all statements before it are in the tally
 };

@@ -35,7 +35,7 @@ TEST(LongValuesTest, AnOlderFeatureLevelRefusesThemAndLongArrays) {
   const std::string longer = Builder().Append("a", std::string(20'000, 'x')).Finish();
   EXPECT_EQ(index.EntriesOf(many).value().values.size(), 100'001U);
   EXPECT_TRUE(index.EntriesOf(longer).ok());
-  index.RefuseLargeDocuments();
+  index.TakeLargeDocuments(false);
   EXPECT_FALSE(index.EntriesOf(many).ok());
   EXPECT_FALSE(index.EntriesOf(longer).ok());
 }

@@ -40,17 +40,19 @@ import health_reports
 import host_names
 import hot_documents
 import imported_files
+import index_plans
 import installations
 import keyless
 import large_documents
-import large_transactions
-import long_snapshots
 import large_results
+import large_transactions
 import links
+import long_snapshots
 import monitoring
 import new_volumes
 import node_changes
 import node_fixture
+import odd_documents
 import ordered_changes
 import ordered_inserts
 import outside_servers
@@ -73,12 +75,14 @@ import server_timestamps
 import split_events
 import streams
 import text_and_geo
+import time_series
 import transaction_locks
-import write_events
 import unequal_replicas
+import unique_conversion
 import upgraded_writes
 import waiting_streams
 import wire_compression
+import write_events
 import writes
 from site_of_test import Site
 
@@ -192,6 +196,16 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "PatternsCompileCheaply": patterns.compile_cheaply,
     "PatternsLookAroundInLongTexts": patterns.look_around_in_long_texts,
     "BudgetsFollowTheMemoryLimit": resources.budgets_follow_the_memory_limit,
+    "IndexesGiveTheOrderWithoutASort": index_plans.give_the_order_without_a_sort,
+    "IndexesCoverQueriesWithExactTypes": index_plans.cover_queries_with_exact_types,
+    "IndexesObeyMinAndMax": index_plans.obey_min_and_max,
+    "IndexesHoldLongValuesAndReferences": index_plans.hold_long_values_and_references,
+    "OddDocumentsKeepTheirBytes": odd_documents.odd_documents_keep_their_bytes,
+    "OddRequestsWorkAsInMongodb": odd_documents.odd_requests_work_as_in_mongodb,
+    "TimeSeriesAnswerDriversAndExpire": time_series.answer_drivers_and_expire,
+    "TimeSeriesHoldWhereverTheDataGoes": time_series.hold_wherever_the_data_goes,
+    "ConvertsIndexesLikeMongodb": unique_conversion.answers_like_mongodb,
+    "ConversionLetsNoDuplicateIn": unique_conversion.lets_no_duplicate_in_through_moves_and_failovers,
     "SortsOnceWithoutAnIndex": reads.sorts_once_without_an_index,
     "SortsMoreThanFitsIntoMemory": reads.sorts_more_than_fits_into_memory,
     "ReadsOnlyWhatIndexesName": reads.reads_only_what_indexes_name,

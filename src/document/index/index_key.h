@@ -97,7 +97,7 @@ class IndexKey {
 
   // Call these two before the key is shared. 0: no limit.
   void LimitEntries(size_t bytes) { max_entries_bytes_ = bytes; }
-  void RefuseLargeDocuments() { takes_large_ = false; }
+  void TakeLargeDocuments(bool takes) { takes_large_ = takes; }  // by default it does
 
   const std::vector<Part>& parts() const { return parts_; }
   bool sparse() const { return sparse_; }

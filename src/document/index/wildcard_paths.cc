@@ -40,8 +40,8 @@ class WildcardPaths::Walk {
       : paths_(*paths), collation_(collation), add_(*add), array_bits_(*array_bits) {}
 
   absl::Status AddFields(std::string_view document, const std::string& prefix) {
-    // A filter sees only the first field of a name.
-    const bool repeats = RepeatedName(document).has_value();
+    // A filter sees only the first field of a name. Below the top level, stored entries already have the others.
+    const bool repeats = prefix.empty() && RepeatedName(document).has_value();
     std::set<std::string_view> seen;
     for (const Field& field : Fields(document)) {
       if (repeats && !seen.insert(field.name).second) continue;

@@ -20,7 +20,7 @@ namespace terrane::proxy {
 
 class WriteSet {
  public:
-  // Counts the changes so far. A cursor sees the step at which it was opened, so it never meets a document twice.
+  // Counts the changes so far. A read sees the changes up to its step.
   using Step = uint64_t;
   static constexpr Step kLatest = UINT64_MAX;
 

@@ -79,9 +79,10 @@ class IndexAudit {
     }
     for (const std::string& values : entries->values) {
       const EntryPlace place{values, document.shard_key(), document.id()};
-      if (!index->KnowsArrays(entries->array_fields)) {
+      if (!index->KnowsArrays(entries->array_fields) || !index->KnowsTypes(entries->types)) {
         Note(*index, place, v1::WrongIndexEntry::ARRAY_NOT_NOTED);
         index->AddArrays(entries->array_fields);
+        index->AddTypes(entries->types);
       }
       TERRANE_RETURN_IF_ERROR(Visit(*index, place, /*is_stored=*/false));
     }
@@ -123,7 +124,7 @@ class IndexAudit {
     if (found_.places_size() == kMostPlaces) return;
     const char* const how = kind == v1::WrongIndexEntry::MISSING   ? " lacks an entry of "
                             : kind == v1::WrongIndexEntry::SURPLUS ? " has a wrong entry for "
-                                                                   : " does not know of the array in ";
+                                                                   : " does not know of the array or type in ";
     Tell(StrCat("the ", index.Name(), how, NameOfDocument({place.shard_key, place.id}), ": ",
                 index.key->Describe(place.values)));
   }

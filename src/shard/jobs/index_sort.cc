@@ -63,6 +63,7 @@ v1::IndexBuildStep IndexSort::StepFor(const Target& target, v1::IndexBuildStep::
   *step.mutable_after() = target.now->record.done();
   step.set_arrays(target.array_fields != 0);
   step.set_array_fields(target.array_fields);
+  if (target.index.record.has_types()) step.set_types(target.types);
   step.set_problem(target.problem);
   return step;
 }
@@ -123,6 +124,7 @@ absl::Status IndexSort::AddDocument(const DocumentPlace& place, std::string_view
       continue;
     }
     target.array_fields |= entries->array_fields;
+    target.types |= entries->types;
     for (const std::string& values : entries->values) {
       TERRANE_RETURN_IF_ERROR(sorter_->Add({static_cast<uint8_t>(i), values, place.first, place.second}));
       slice->bytes += BytesOfEntry({values, place.first, place.second});

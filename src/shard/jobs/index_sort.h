@@ -54,6 +54,7 @@ class IndexSort {
     CopyIndex index;
     const CopyIndex* now = nullptr;  // during Advance; null: its build has ended
     uint32_t array_fields = 0;
+    document::ValueTypes types = 0;
     std::string problem;
     std::optional<terrane::v1::IndexBuildStep> last_file;
   };

@@ -51,7 +51,7 @@ absl::Status SetUsableIndexes(const IndexesOfCopy* indexes, std::string_view hin
   const std::span<const CopyIndex> all = indexes != nullptr ? indexes->indexes : std::span<const CopyIndex>();
   const CopyIndex* with_key = nullptr;
   if (name.empty() && has_key && indexes != nullptr) {
-    TERRANE_ASSIGN_OR_RETURN(with_key, indexes->FindByKey(key, /*needs_one=*/options.of_driver()));
+    TERRANE_ASSIGN_OR_RETURN(with_key, indexes->FindByKey(key, /*needs_one=*/options.in_index_order()));
   }
   const auto hinted = std::ranges::find_if(all, [&](const CopyIndex& index) {
     return name.empty() ? &index == with_key : index.record.definition().name() == name;

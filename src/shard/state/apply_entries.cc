@@ -167,7 +167,7 @@ void Applier::ApplyFence(Position position, const v1::ShardEntry& entry, ApplyRe
 
 void Applier::ApplyRaiseLevel(Position position, const v1::RaiseLevel& entry, ApplyResult* result) {
   if (entry.level() > feature_level()) {
-    indexes_.SetFeatureLevel(entry.level());
+    indexes_.RaiseFeatureLevel(entry.level());
     SaveFeatureLevel(entry.level(), batch_.get());
     // The store has it with the next Commit(). Only proposers read this value, and a proposal made too early is refused
     // in the same way on all replicas: none of them is older than this level.

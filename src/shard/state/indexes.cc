@@ -28,7 +28,7 @@ auto* FindIn(Copy* indexes, uint32_t id) {
 
 std::string_view LibrariesOf(const document::IndexKey& key) {
   if (key.kind() == document::IndexKey::Kind::kText) return "Snowball, its stop words or ICU";
-  return key.format() == document::kNewestIndexFormat ? "the geometry code or ICU" : "ICU";
+  return key.format() >= document::kSearchIndexFormat ? "the geometry code or ICU" : "ICU";
 }
 
 absl::StatusOr<CopyIndex> ParseIndex(const v1::CopyIndex& record) {
@@ -39,6 +39,7 @@ absl::StatusOr<CopyIndex> ParseIndex(const v1::CopyIndex& record) {
   }
   absl::StatusOr<document::IndexKey> key = document::IndexKey::Of(definition);
   if (key.ok()) key->LimitEntries(definition.max_entries_bytes());
+  if (key.ok() && !record.takes_large()) key->TakeLargeDocuments(false);
   if (key.ok() && key->Fingerprint() == definition.fingerprint())
     return CopyIndex{record, std::make_shared<const document::IndexKey>(*std::move(key))};
   const std::string why = key.ok() ? StrCat("was made with a version of ", LibrariesOf(*key),
@@ -112,7 +113,8 @@ void CopyIndex::AddEdits(const DocumentPlace& place, const DocumentVersions& ver
   for (std::string& values : after.values) {
     if (!std::ranges::binary_search(before.values, values)) edits->push_back({kAdd, id(), 0, std::move(values)});
   }
-  if (!KnowsArrays(after.array_fields)) edits->push_back({kNoteArrays, id(), after.array_fields, ""});
+  if (!KnowsArrays(after.array_fields) || !KnowsTypes(after.types))
+    edits->push_back({kNote, id(), after.array_fields, "", after.types});
 }
 
 std::vector<std::string> CopyIndex::ToleratedValues(std::optional<std::string_view> stored) const {
@@ -298,6 +300,8 @@ absl::StatusOr<EntryResult> Indexes::ApplySet(const v1::SetIndexes& entry, Posit
     const CopyIndex* const old = Find(copy, definition.id());
     v1::CopyIndex record;
     if (old != nullptr) record = old->record;
+    record.set_takes_large(feature_level_ >= kVersion02Level);
+    if (old == nullptr && feature_level_ >= kVersion02Level) record.set_types(0);
     *record.mutable_definition() = definition;
     absl::StatusOr<CopyIndex> index = ParseIndex(record);
     TERRANE_RETURN_IF_ERROR(index.status());
@@ -327,10 +331,26 @@ void Indexes::Fail(CopyId copy, uint32_t index, std::string why, storage::ApplyB
   failed.record.set_problem(std::move(why));
 }
 
-void Indexes::NoteArrays(CopyId copy, uint32_t index, uint32_t fields) {
-  if (fields == 0 || Find(copy, index)->KnowsArrays(fields)) return;
+void Indexes::NoteValues(CopyId copy, uint32_t index, uint32_t array_fields, document::ValueTypes types) {
+  if (const CopyIndex& known = *Find(copy, index); known.KnowsArrays(array_fields) && known.KnowsTypes(types)) return;
+  CopyIndex& noted = *FindIn(&Mutable(copy), index);
   // Below that level an older program may take over the store. It would keep the bits, and not add to them.
-  FindIn(&Mutable(copy), index)->AddArrays(feature_level_ >= kArrayFieldsLevel ? fields : kAllIndexFields);
+  if (array_fields != 0) noted.AddArrays(feature_level_ >= kArrayFieldsLevel ? array_fields : kAllIndexFields);
+  noted.AddTypes(types);
+}
+
+void Indexes::RaiseFeatureLevel(uint32_t level) {
+  const bool reaches_large = std::exchange(feature_level_, level) < kVersion02Level && level >= kVersion02Level;
+  if (!reaches_large) return;
+  for (const Map before = copies_; const auto& [copy, known] : before) {
+    if (known->indexes.empty()) continue;
+    for (CopyIndex& index : Mutable(copy).indexes) {
+      auto key = std::make_shared<document::IndexKey>(*index.key);
+      key->TakeLargeDocuments(true);
+      index.key = std::move(key);
+      index.record.set_takes_large(true);
+    }
+  }
 }
 
 EntryResult Indexes::ApplyEndCheck(const v1::EndIndexCheck& entry, Position position, storage::ApplyBatch* batch) {
@@ -394,7 +414,7 @@ void Indexes::Repair(CopyId copy, uint32_t index, const EntryPlace& place, std::
   document::IndexKey::Entries entries;
   if (document) entries = known->key->EntriesOf(*document).value_or(entries);
   SetIndexEntry(copy, *known, place, std::ranges::binary_search(entries.values, place.values), batch);
-  NoteArrays(copy, index, entries.array_fields);
+  NoteValues(copy, index, entries.array_fields, entries.types);
 }
 
 void Indexes::Edit(CopyId copy, const DocumentPlace& place, std::span<const IndexEdit> edits,
@@ -410,7 +430,7 @@ void Indexes::Edit(CopyId copy, const DocumentPlace& place, std::span<const Inde
     if (edit.kind == IndexEdit::Kind::kFail) {
       Fail(copy, edit.index, edit.text, batch);
     } else {
-      NoteArrays(copy, edit.index, edit.array_fields);
+      NoteValues(copy, edit.index, edit.array_fields, edit.types);
     }
     indexes = Find(copy);  // a change makes a new version
   }
@@ -456,7 +476,7 @@ bool Indexes::Save(const Ownership& ownership, storage::ApplyBatch* batch) {
 }
 
 absl::Status CheckIndexable(const IndexesOfCopy* indexes, std::string_view document,
-                            std::optional<std::string_view> old, bool skips_id_index) {
+                            std::optional<std::string_view> old) {
   if (indexes == nullptr || indexes->indexes.empty()) return absl::OkStatus();
   if (indexes->options.has_time_series()) {
     const std::string& field = indexes->options.time_series().time_field();
@@ -468,7 +488,6 @@ absl::Status CheckIndexable(const IndexesOfCopy* indexes, std::string_view docum
   }
   const DocumentVersions versions(old, document);
   for (const CopyIndex& index : indexes->indexes) {
-    if (skips_id_index && index.record.definition().name() == "_id_" && !index.record.definition().unique()) continue;
     if (index.record.state() == v1::CopyIndex::FAILED || index.Keeps(versions)) continue;
     const auto entries = index.key->EntriesOf(document);
     if (!entries.ok()) {

@@ -82,11 +82,12 @@ struct DocumentVersions {
 
 // One thing that a write to a document does to an index.
 struct IndexEdit {
-  enum class Kind : uint8_t { kRemove, kAdd, kNoteArrays, kFail };
+  enum class Kind : uint8_t { kRemove, kAdd, kNote, kFail };
   Kind kind = Kind::kAdd;
   uint32_t index = 0;
   uint32_t array_fields = 0;
   std::string text;  // the values of the entry, or why the index fails
+  document::ValueTypes types = 0;
 };
 
 struct CopyIndex {
@@ -114,6 +115,11 @@ struct CopyIndex {
   uint32_t array_fields() const { return ArrayFieldsOf(record); }
   bool KnowsArrays(uint32_t fields) const { return (fields & ~array_fields()) == 0; }
   void AddArrays(uint32_t fields);
+  document::ValueTypes types() const { return record.has_types() ? record.types() : document::kAnyValueTypes; }
+  bool KnowsTypes(document::ValueTypes some) const { return (some & ~types()) == 0; }
+  void AddTypes(document::ValueTypes some) {
+    if (!KnowsTypes(some)) record.set_types(record.types() | some);
+  }
   // Whether the index has the right entries for the new version already, because it has those of the old one.
   bool Keeps(const DocumentVersions& versions) const {
     return versions.changed && Is(terrane::v1::CopyIndex::COMPLETE) && key->SeesNoChange(*versions.changed);
@@ -178,6 +184,8 @@ class Indexes {
 
   // That of the log, as of the entry that is applied next.
   void SetFeatureLevel(uint32_t level) { feature_level_ = level; }
+  // For the entry that raises it. Existing indexes get what the level allows.
+  void RaiseFeatureLevel(uint32_t level);
 
   const Map& View() const { return copies_; }
   // Grows with each change of a definition or state.
@@ -224,7 +232,8 @@ class Indexes {
   // A new version of the copy's indexes, for changes.
   IndexesOfCopy& Mutable(CopyId copy);
   void Fail(CopyId copy, uint32_t index, std::string why, storage::ApplyBatch* batch);
-  void NoteArrays(CopyId copy, uint32_t index, uint32_t fields);
+  // For the planner.
+  void NoteValues(CopyId copy, uint32_t index, uint32_t array_fields, document::ValueTypes types);
   // Removes entries, side records and progress.
   void Clear(CopyId copy, CopyIndex* index, storage::ApplyBatch* batch);
 
@@ -243,9 +252,8 @@ std::string WhyNotUnique(const CopyIndex& index, std::string_view values);
 
 // OK if the document can get entries in all indexes of the copy. INVALID_ARGUMENT with NOT_INDEXABLE, or with BAD_DOCUMENT
 // for a measurement without its time. `indexes` may be null.
-// `skips_id_index`: except in the index _id_, unless that is unique.
 absl::Status CheckIndexable(const IndexesOfCopy* indexes, std::string_view document,
-                            std::optional<std::string_view> old = std::nullopt, bool skips_id_index = false);
+                            std::optional<std::string_view> old = std::nullopt);
 
 // Why two documents cannot both have these values in a unique index. ALREADY_EXISTS with DUPLICATE_KEY.
 absl::Status DuplicateValues(const CopyIndex& index, std::string_view values);

@@ -89,7 +89,7 @@ absl::Status Indexes::ApplyStep(const v1::IndexBuildStep& step, const storage::R
     Fail(copy, step.index(), step.problem(), batch);
     return absl::OkStatus();
   }
-  NoteArrays(copy, step.index(), ArrayFieldsOf(step));
+  NoteValues(copy, step.index(), ArrayFieldsOf(step), step.types());
   CopyIndex& index = *std::ranges::find(Mutable(copy).indexes, step.index(), &CopyIndex::id);
   if (step.kind() == v1::IndexBuildStep::FOLD) TERRANE_RETURN_IF_ERROR(FoldSideRecords(view, index, step, batch));
   index.record.clear_done();

@@ -4,28 +4,20 @@
 #include "document/builder.h"
 #include "document/work_meter.h"
 #include "rpc/status.h"
-#include "shard/state/write_gate.h"
 #include "shard/transaction/transaction_statement.h"
 
 namespace terrane::shard {
 
 DocumentCheck DocumentCheck::Of(const Core& core, const CallState& call, const v1::Route& route) {
   DocumentCheck check{core.applier->IndexesOf(CopyId(route.copy_id())), route.skips_validator(), core.clock};
-  if (call.statement == nullptr) return check;
-  check.skips_id_index = route.allows_missing_key();  // as all routes of drivers do
-  if (!check.skips_validator)
+  if (call.statement != nullptr && !check.skips_validator)
     call.statement->NoteValidation(check.schema == nullptr ? 0 : check.schema->schema_revision);
   return check;
 }
 
 absl::Status DocumentCheck::Check(std::string_view document, std::optional<std::string_view> old) const {
   // A compound index repeats its other fields for each element of an array.
-  TERRANE_RETURN_IF_ERROR(
-      document::Metered([&] { return CheckIndexable(schema.get(), document, old, skips_id_index); }));
-  // The commit would be refused, so the index must stay.
-  if (skips_id_index && schema != nullptr && schema->write_gate.closed() &&
-      !CheckIndexable(schema.get(), document, old).ok())
-    return CheckWriteGate(schema.get(), /*writer=*/0);
+  TERRANE_RETURN_IF_ERROR(document::Metered([&] { return CheckIndexable(schema.get(), document, old); }));
   if (schema == nullptr || skips_validator || old == document) return absl::OkStatus();
   if (schema->validator == nullptr)
     return schema->options.validation_action() == v1::CollectionOptions::WARN ? absl::OkStatus()

@@ -20,8 +20,6 @@ struct DocumentCheck {
   std::shared_ptr<const IndexesOfCopy> schema;  // null: there is none
   bool skips_validator = false;
   const Clock* clock = nullptr;
-  // The gateway drops that index between a driver's statement and its commit, which checks again (mongo/id_index.h).
-  bool skips_id_index = false;
 };
 
 }  // namespace terrane::shard
