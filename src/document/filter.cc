@@ -8,6 +8,7 @@
 #include "common/status.h"
 #include "document/filter/expression_errors.h"
 #include "document/filter/filter_node.h"
+#include "document/filter/sorted_values.h"
 #include "document/reference.h"
 #include "document/search/ranked_filter.h"
 #include "document/validate.h"
@@ -49,13 +50,13 @@ std::string TypeOf(ValueView value) {
 }
 
 void SortValues(FilterNode* in) {
-  const auto less = [](const Value& a, const Value& b) { return Compare(a, b) < 0; };
-  if (!std::ranges::is_sorted(in->values, less)) std::ranges::sort(in->values, less);
+  in->values = SortedCopiesOf(std::vector<ValueView>(in->values.begin(), in->values.end()));
 }
 
 absl::StatusOr<NodePtr> ParseIn(std::string_view path, std::string_view op, ValueView operand) {
   if (operand.type() != Type::kArray) return Wrong(path, op, "needs an array: ", TypeOf(operand));
   NodePtr node = MakeNode(Kind::kIn, path);
+  std::vector<ValueView> values;
   for (const Field& field : Fields(operand.AsDocument())) {
     if (field.value.type() == Type::kRegex) {
       TERRANE_ASSIGN_OR_RETURN(NodePtr regex,
@@ -64,10 +65,10 @@ absl::StatusOr<NodePtr> ParseIn(std::string_view path, std::string_view op, Valu
     } else if (HoldsOperators(field.value)) {
       return Wrong(path, op, R"(cannot hold operators; a regular expression is written {"$regularExpression": ..})");
     } else {
-      node->values.emplace_back(field.value);
+      values.push_back(field.value);
     }
   }
-  SortValues(node.get());
+  node->values = SortedCopiesOf(values);
   return node;
 }
 

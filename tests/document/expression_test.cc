@@ -4,6 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "common/error_kind.h"
+#include "document/filter.h"
 #include "expressions.h"
 
 namespace terrane::document {
@@ -151,28 +153,78 @@ TEST(ExpressionTest, ResultsHaveALimit) {
       // 2^30 bytes
       {"{}",
        R"({"$reduce": {"input": {"$range": [0, 30]}, "initialValue": "a", "in": {"$concat": ["$$value", "$$value"]}}})",
-       "expression operator $concat would make the results for one document larger than 64 MiB"},
+       "expression operator $concat would make the results for one document larger than 256 MiB"},
       {"{}", R"({"$range": [0, 2000000000]})",
-       "expression operator $range would make the results for one document larger than 64 MiB"},
+       "expression operator $range would make the results for one document larger than 256 MiB"},
       {"{}", R"({"$reduce": {"input": {"$range": [0, 200]}, "initialValue": 1, "in": ["$$value"]}})",
        "expression would make a value with more than 180 levels"},
-      {"{}", R"({"$map": {"input": {"$range": [0, 30]}, "in": {"$range": [0, 1000000]}}})",
-       "expression operator $map would make the results for one document larger than 64 MiB"},
-      {"{}", R"({"$let": {"vars": {"r": {"$range": [0, 10000]}}, "in": {"$size": {"$filter": {"input": "$$r", "as": "x",
-        "cond": {"$anyElementTrue": [{"$filter": {"input": "$$r", "as": "y", "cond": false}}]}}}}}})",
-       "expression operator $filter is part of an expression that visits more than 10000000 elements for one document"},
+      {"{}", R"({"$map": {"input": {"$range": [0, 300]}, "in": {"$range": [0, 90000]}}})",
+       "expression operator $map would make the results for one document larger than 256 MiB"},
+      // A long value has its levels in a table.
+      {"{}", R"({"$reduce": {"input": {"$range": [0, 180]}, "initialValue": {"$range": [0, 500]},
+        "in": {"a": "$$value"}}})",
+       "expression would make a value with more than 180 levels"},
+      {"{}", R"({"$type": {"$reduce": {"input": {"$range": [0, 179]}, "initialValue": {"$range": [0, 500]},
+        "in": {"a": "$$value"}}}})",
+       R"("object")"},
   });
+}
+
+TEST(ExpressionTest, LongLoopsLeaveTheThreadOfALoopAndEndAtLast) {
+  const Expression pairs = *Expression::Parse(Val(R"({"$let": {"vars": {"r": {"$range": [0, "$n"]}},
+    "in": {"$size": {"$filter": {"input": "$$r", "cond": {"$filter": {"input": "$$r", "cond": false}}}}}}})"));
+  const auto outcome = [&pairs](std::string_view json, int64_t earlier_steps) {
+    const std::string doc = Doc(json);
+    Evaluation evaluation(kNow);
+    evaluation.Begin(doc);
+    evaluation.Step(earlier_steps);
+    return pairs.Evaluate(&evaluation).status();
+  };
+  EXPECT_EQ(ErrorOf(outcome(R"({"n": 400})", 100'000'000)), "OK");
+  EXPECT_EQ(ErrorOf(outcome(R"({"n": 400})", kMaxSteps - 100)),
+            "expression operator $filter is part of an expression that visits more than 1000000000 elements for one "
+            "document");
+  const WorkScope on_loop(WorkKind::kOnLoop);
+  EXPECT_EQ(ErrorOf(outcome(R"({"n": 100})", 0)), "OK");
+  EXPECT_EQ(ErrorKindOf(outcome(R"({"n": 400})", 0)), ErrorKind::kNeedsWorker);
+}
+
+TEST(ExpressionTest, ValuesMayBeLargerThanADocumentAndEarlierOnesAreFreed) {
+  // 24 MB, which twelve operators copy one after the other.
+  std::string names =
+      R"({"$map": {"input": {"$range": [0, 400]}, "in": {"$concat": ["$text", {"$toString": "$$this"}]}}})";
+  for (int i = 0; i < 12; ++i) names = StrCat(R"({"$concatArrays": [)", names, R"(, ["x"]]})");
+  const std::string doc = StrCat(R"({"text": ")", std::string(60'000, 't'), R"("})");
+  EXPECT_EQ(Outcome(doc, StrCat(R"({"$size": {"$setUnion": )", names, "}}")), ToCanonicalJson(Value::Int32(401)));
+}
+
+TEST(ExpressionTest, PathsLeadIntoReferences) {
+  const char* doc = R"({"a": {"$ref": "c", "$id": 5, "$db": "d"}, "l": [{"$ref": "c", "$id": 6}]})";
+  Check({
+      {doc, R"(["$a.$ref", "$a.$id", "$a.$db", "$l.$id", "$$ROOT.a.$id"])", R"(["c", 5, "d", [6], 5])"},
+      {doc, R"({"$map": {"input": "$l", "in": "$$this.$id"}})", "[6]"},
+      {doc, R"({"$let": {"vars": {"v": "$a"}, "in": "$$v.$ref"}})", R"("c")"},
+      {doc, R"({"x": 1, "$id": "$a.$id"})", R"({"x": 1, "$id": 5})"},
+      {doc, R"("$$ROOT.$id")", "missing"},
+      {doc, R"("$$ROOT.$x")",
+       "expression: the path '$$ROOT.$x' has a component that begins with $; $getField reads such fields"},
+  });
+  for (const char* filter : {R"({"a.$id": 5, "l.$ref": "c"})", R"({"l": {"$elemMatch": {"$id": 6}}})",
+                             R"({"$expr": {"$eq": ["$a.$db", "d"]}})"}) {
+    EXPECT_TRUE(Filter::Parse(Doc(filter))->Matches(Doc(doc))) << filter;
+  }
 }
 
 TEST(ExpressionTest, LoopsFreeWhatARoundHasComputed) {
   Check({
-      // Each round makes an array that is one longer: 200 MB in all.
+      // Each round makes an array that is one longer: 310 MB in all.
       {"{}",
-       R"({"$size": {"$reduce": {"input": {"$range": [0, 6000]}, "initialValue": [],
-          "in": {"$concatArrays": ["$$value", ["$$this"]]}}}})",
-       "6000"},
-      {"{}", R"({"$sum": {"$map": {"input": {"$range": [0, 200]}, "in": {"$size": {"$range": [0, 50000]}}}}})",
-       "10000000"},
+       R"({"$size": {"$reduce": {"input": {"$range": [0, 8000]}, "initialValue": [],
+          "in": {"$concatArrays": ["$$value", [{"$size": "$$value"}]]}}}})",
+       "8000"},
+      {"{}", R"({"$sum": {"$map": {"input": {"$range": [0, 600]},
+          "in": {"$size": {"$concatArrays": [{"$range": [0, 50000]}, ["$$this"]]}}}}})",
+       "30000600"},
   });
 }
 

@@ -61,8 +61,8 @@ TEST(ExpressionTextsTest, TextsAreReplaced) {
        "expression operator $replaceOne needs a string as find, not a value of type int"},
       {R"({"a": "aaaaaaaaaaaaaaaa"})",
        R"({"$reduce": {"input": {"$range": [0, 9]}, "initialValue": "$a",
-          "in": {"$replaceAll": {"input": "$$value", "find": "a", "replacement": "$a"}}}})",
-       "expression operator $replaceAll would make the results for one document larger than 64 MiB"},
+          "in": {"$replaceAll": {"input": "$$value", "find": "a", "replacement": "$$value"}}}})",
+       "expression operator $replaceAll would make the results for one document larger than 256 MiB"},
   });
 }
 

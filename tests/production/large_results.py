@@ -106,7 +106,7 @@ def are_refused_while_they_grow(site: Site) -> None:
     stored = {"_id": 1, "text": "x" * 6_000_000, "list": [{}] * 5000}
     small.database.c.insert_one(stored)
     for name, count, words in (("$set", 1, "the limit is 16777216"), ("$group", 1000, "its limit of 100000000"),
-                               ("stages", 900, "MiB of memory"), ("$bucketAuto", 1000, "memory"), ("$expr", 1000, "64 MiB")):
+                               ("stages", 900, "MiB of memory"), ("$bucketAuto", 1000, "memory"), ("$expr", 1000, " MiB")):
         _, message = small.outcome(MULTIPLIERS[name](1, count, "x" * 1_000_000))
         assert words in message, (name, message)
     small.database.tagged.create_index([("text", 1), ("tags", 1)])

@@ -1,9 +1,18 @@
 #include "document/expression/expression.h"
 
+#include "document/bytes.h"
+#include "document/expression/expression_constants.h"
 #include "document/expression/expression_node.h"
+#include "document/expression/plain_numbers.h"
 #include "document/search/meta.h"
 
 namespace terrane::document {
+
+struct expression::Tree {
+  NodePtr root;
+  std::unique_ptr<ConstantsOfTree> constants;  // perhaps null
+  std::optional<std::vector<std::string>> fields;
+};
 
 ValueView Evaluation::root() {
   if (MetaOf(document_).empty()) return {Type::kDocument, document_};
@@ -13,13 +22,36 @@ ValueView Evaluation::root() {
   return {Type::kDocument, plain};
 }
 
+int Evaluation::Compare(ValueView a, ValueView b) {
+  ++work_;
+  if (!Collation::MayHaveText(a) || !Collation::MayHaveText(b)) return CompareQuickly(a, b);
+  has_compared_texts_ = true;
+  return collation_.Compare(a, b);
+}
+
+const std::string& Evaluation::KeyOf(ValueView value) {
+  ++work_;
+  key_.clear();
+  if (const std::optional<int64_t> whole = WholeValueOf(value)) {
+    key_.push_back('\0');  // no encoding begins so
+    AppendLittle(*whole, &key_);
+  } else {
+    has_compared_texts_ = has_compared_texts_ || Collation::MayHaveText(value);
+    collation_.AppendKey(value, &key_);
+  }
+  return key_;
+}
+
 absl::StatusOr<Expression> Expression::Parse(ValueView spec, std::vector<std::string> variables) {
   expression::NodeParser parser(/*fold=*/true, std::move(variables));
-  TERRANE_ASSIGN_OR_RETURN(expression::NodePtr root, parser.Parse(spec));
+  auto tree = std::make_shared<expression::Tree>();
+  TERRANE_ASSIGN_OR_RETURN(tree->root, parser.Parse(spec));
+  tree->constants = expression::ConstantsOfTree::Of(&tree->root);
+  tree->fields = parser.fields();
   Expression expression;
-  expression.root_ = std::move(root);
-  expression.fields_ = std::make_shared<const std::optional<std::vector<std::string>>>(parser.fields());
+  expression.tree_ = std::move(tree);
   expression.depends_on_statement_ = parser.depends_on_statement();
+  expression.uses_random_ = parser.uses_random();
   return expression;
 }
 
@@ -30,16 +62,24 @@ std::vector<std::string_view> Expression::Operators() {
 }
 
 absl::StatusOr<std::optional<ValueView>> Expression::Evaluate(Evaluation* evaluation) const {
-  return (*root_)(evaluation);
+  evaluation->constants_ = nullptr;
+  if (tree_->constants != nullptr) {
+    TERRANE_ASSIGN_OR_RETURN(evaluation->constants_, tree_->constants->For(evaluation->collation()));
+  }
+  return (*tree_->root)(evaluation);
+}
+
+const std::optional<std::vector<std::string>>& Expression::fields() const {
+  return tree_->fields;
 }
 
 bool Expression::is_constant() const {
-  return expression::NodeParser::IsConstant(*root_);
+  return expression::NodeParser::IsConstant(*tree_->root);
 }
 
 std::optional<ValueView> Expression::constant() const {
-  if (!root_->constant) return std::nullopt;
-  return root_->constant->view();
+  if (!tree_->root->constant) return std::nullopt;
+  return tree_->root->constant->view();
 }
 
 bool IsTrue(std::optional<ValueView> value) {

@@ -11,7 +11,8 @@
 // blocks, except that the first use of a time zone by its name reads that zone's file.
 //
 // Limits, beyond which an evaluation ends with an error: all values that it holds at a time have kMaxResultBytes, a
-// value has kMaxNesting levels (limits.h), and $map, $filter, $reduce and their like visit kMaxSteps elements.
+// value has kMaxNesting levels (limits.h), and $map, $filter and $reduce visit kMaxSteps elements. On the thread of a
+// loop (work_meter.h), it ends with ErrorKind::kNeedsWorker after kStepsOnLoop.
 #pragma once
 
 #include <cstdint>
@@ -25,13 +26,23 @@
 #include "common/random.h"
 #include "document/collation.h"
 #include "document/expression/expression_memory.h"
+#include "document/expression/field_finder.h"
 #include "document/limits.h"
 #include "document/value.h"
+#include "document/work_meter.h"
 
 namespace terrane::document {
 
-inline constexpr size_t kMaxResultBytes = 4 * kMaxDocumentBytes;
-inline constexpr int64_t kMaxSteps = 10'000'000;
+// MongoDB computes arrays of 100 MiB. An operator holds its operands and its result at once.
+inline constexpr size_t kMaxResultBytes = 16 * kMaxDocumentBytes;
+inline constexpr int64_t kMaxSteps = 1'000'000'000;
+inline constexpr int64_t kStepsOnLoop = 100'000;
+
+namespace expression {
+class Constants;
+struct Prepared;
+struct Tree;
+}  // namespace expression
 
 // What the expressions of one statement see of a document, and the memory of their results.
 class Evaluation {
@@ -43,6 +54,7 @@ class Evaluation {
   // $$ROOT and $$CURRENT: a validated document, which must live until the next Begin. Ends the life of earlier results.
   void Begin(std::string_view document) {
     document_ = document;
+    fields_.Clear();
     root_.reset();
     steps_ = 0;
     memory_.Clear();
@@ -52,22 +64,46 @@ class Evaluation {
   ValueView Keep(ValueView value) { return {value.type(), memory_.Copy(value.bytes())}; }
   ValueView Keep(Value value) { return Keep(value.view()); }
 
+  // How many elements and fields the operators have passed, compared, hashed or written one by one.
+  int64_t work() const { return work_; }
+
   // For the operators.
   std::string_view document() const { return document_; }
+  std::optional<ValueView> FieldOfDocument(std::string_view name) { return fields_.Find(document_, name); }
   // Without the field of search/meta.h.
   ValueView root();
   int64_t now_ms() const { return now_ms_; }
   Collation collation() const { return collation_; }
-  int Compare(ValueView a, ValueView b) {
-    has_compared_texts_ = has_compared_texts_ || (Collation::MayHaveText(a) && Collation::MayHaveText(b));
-    return collation_.Compare(a, b);
-  }
+  int Compare(ValueView a, ValueView b);
+  // The same for values that Compare finds equal, and only for them. Valid until the next call.
+  const std::string& KeyOf(ValueView value);
   // Whether another collation might have given another result.
   bool has_compared_texts() const { return has_compared_texts_; }
   Random& random() { return random_; }
   ExpressionMemory& memory() { return memory_; }
-  // Counts a step of a loop. False: there were too many for one document.
-  bool Step() { return ++steps_ <= kMaxSteps; }
+  void CountWork(int64_t elements) { work_ += elements; }
+  // Counts rounds of a loop. False: there were too many for one document, or for this thread.
+  bool Step(int64_t rounds = 1) {
+    steps_ += rounds;
+    return steps_ <= kStepsOnLoop || (steps_ <= kMaxSteps && !WorkScope::Is(WorkKind::kOnLoop));
+  }
+  // Lives while a loop runs, which may read the same values again and again (container_tables.h).
+  class Loop {
+   public:
+    explicit Loop(Evaluation* evaluation) : evaluation_(evaluation) { ++evaluation_->loops_; }
+    ~Loop() {
+      if (--evaluation_->loops_ == 0) evaluation_->memory_.tables().clear();
+    }
+    Loop(const Loop&) = delete;
+
+   private:
+    Evaluation* const evaluation_;
+  };
+  bool is_in_loop() const { return loops_ > 0; }
+  // Of the running expression; perhaps null.
+  const expression::Constants* constants() const { return constants_; }
+  // The regular expression that was last compiled from operands that are not constant.
+  std::shared_ptr<const expression::Prepared>& last_regex() { return last_regex_; }
   // Variables of $let, $map and others. Parse gives each its number.
   std::optional<ValueView>& variable(size_t number) {
     if (number >= variables_.size()) variables_.resize(number + 1);
@@ -75,18 +111,24 @@ class Evaluation {
   }
 
  private:
+  friend class Expression;
+
   std::string_view document_;
+  FieldFinder fields_;
   std::optional<std::string> root_;
   const int64_t now_ms_;
   const Collation collation_;
   bool has_compared_texts_ = false;
+  int loops_ = 0;
   int64_t steps_ = 0;
+  int64_t work_ = 0;
+  const expression::Constants* constants_ = nullptr;
+  std::shared_ptr<const expression::Prepared> last_regex_;
+  std::string key_;
   Random random_;
   ExpressionMemory memory_;
   std::vector<std::optional<ValueView>> variables_;
 };
-
-struct ExpressionNode;
 
 class Expression {
  public:
@@ -107,14 +149,15 @@ class Expression {
   std::optional<ValueView> constant() const;
 
   // The names of the top-level fields that it reads, in alphabetical order. nullopt: it needs the whole document.
-  const std::optional<std::vector<std::string>>& fields() const { return *fields_; }
+  const std::optional<std::vector<std::string>>& fields() const;
   // Whether it reads $$NOW or uses $rand, so that its value depends on more than the document.
   bool depends_on_statement() const { return depends_on_statement_; }
+  bool uses_random() const { return uses_random_; }
 
  private:
-  std::shared_ptr<const ExpressionNode> root_;
-  std::shared_ptr<const std::optional<std::vector<std::string>>> fields_;
+  std::shared_ptr<const expression::Tree> tree_;
   bool depends_on_statement_ = false;
+  bool uses_random_ = false;
 };
 
 // Whether $and, $cond and $match on an expression take the value as true: not missing, null, undefined, false or 0.

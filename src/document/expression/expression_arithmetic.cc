@@ -6,6 +6,7 @@
 #include "document/expression/expression_decimal.h"
 #include "document/expression/expression_functions.h"
 #include "document/expression/expression_sum.h"
+#include "document/expression/plain_numbers.h"
 
 namespace terrane::document::expression {
 namespace {
@@ -49,9 +50,12 @@ Result SubtractFromDate(const Call& call) {
 
 Result AddAll(const Call& call) {
   // Two small numbers are the most frequent case.
-  if (call.size() == 2 && call[0] && call[1] && call[0]->type() == call[1]->type()) {
-    if (call[0]->type() == Type::kDouble) return call.Double(call[0]->AsDouble() + call[1]->AsDouble());
-    if (call[0]->type() == Type::kInt32) return call.IntOrLong(call[0]->AsInt64() + call[1]->AsInt64());
+  if (call.size() == 2 && call[0] && call[1]) {
+    if (call[0]->type() == Type::kDouble && call[1]->type() == Type::kDouble)
+      return call.Double(call[0]->AsDouble() + call[1]->AsDouble());
+    const std::optional<int64_t> a = AsInteger(*call[0]), b = AsInteger(*call[1]);
+    if (int64_t whole = 0; a && b && !__builtin_add_overflow(*a, *b, &whole))
+      return AnyOfType(call, Type::kInt64) ? call.Int64(whole) : call.IntOrLong(whole);
   }
   NumberSum sum;
   bool has_date = false;

@@ -1,7 +1,11 @@
 // Operators on arrays.
 #include <algorithm>
+#include <iterator>
+#include <numeric>
 
+#include "document/expression/container_tables.h"
 #include "document/expression/expression_functions.h"
+#include "document/expression/plain_numbers.h"
 
 namespace terrane::document::expression {
 namespace {
@@ -26,7 +30,7 @@ absl::Status NeedArray(const Call& call, const Operand& value) {
 }
 
 absl::StatusOr<int64_t> WholeNumber(const Call& call, const Operand& value, std::string_view what) {
-  const std::optional<int64_t> number = value ? value->ToInt64() : std::nullopt;
+  const std::optional<int64_t> number = value ? WholeValueOf(*value) : std::nullopt;
   const bool fits =
       number && *number >= std::numeric_limits<int32_t>::min() && *number <= std::numeric_limits<int32_t>::max();
   if (!fits) return call.Wrong("needs a whole number of 32 bits as ", what);
@@ -35,44 +39,51 @@ absl::StatusOr<int64_t> WholeNumber(const Call& call, const Operand& value, std:
 
 Result WriteArray(const Call& call, std::span<const ValueView> elements) {
   ContainerWriter out(call, Type::kArray);
-  for (const ValueView element : elements) out.Add(element);
+  for (const ValueView element : elements) out.AddPart(element);
   return out.Finish();
 }
 
-Result ElementAt(const Call& call, int64_t index) {
-  if (index < 0) {
-    const std::vector<ValueView> elements = ElementsOf(*call[0]);
-    index += static_cast<int64_t>(elements.size());
-    return index < 0 ? Call::Missing() : Result(elements[static_cast<size_t>(index)]);
+// Up to `count` elements from an index on.
+Result WriteSlice(const Call& call, std::string_view array, int64_t begin, int64_t count) {
+  ContainerWriter out(call, Type::kArray);
+  for (auto element = ElementsFromIndex(array, begin, call.evaluation());
+       element != std::default_sentinel && out.size() < count && out.ok(); ++element) {
+    out.AddPart(element->value);
   }
-  for (const Field& element : Fields(call[0]->AsDocument())) {
-    if (index-- == 0) return element.value;
-  }
-  return Call::Missing();
+  return out.Finish();
 }
 
-// For the operators with {n: .., input: ..}.
-struct Some {
-  size_t n;
-  std::vector<ValueView> elements;
-};
-absl::StatusOr<Some> ReadSome(const Call& call) {
-  const std::optional<int64_t> n = call[0] ? call[0]->ToInt64() : std::nullopt;
+// Where the last elements begin.
+int64_t IndexOfLast(const Call& call, std::string_view array, int64_t count) {
+  return std::max(CountOf(array, call.evaluation()) - count, int64_t{0});
+}
+
+Result ElementAt(const Call& call, int64_t index) {
+  const std::string_view array = call[0]->AsDocument();
+  if (index < 0) index += CountOf(array, call.evaluation());
+  if (index < 0) return Call::Missing();
+  const auto element = ElementsFromIndex(array, index, call.evaluation());
+  return element == std::default_sentinel ? Call::Missing() : Result(element->value);
+}
+
+// For the operators with {n: .., input: ..}. Returns n.
+absl::StatusOr<int64_t> ReadSome(const Call& call) {
+  const std::optional<int64_t> n = call[0] ? WholeValueOf(*call[0]) : std::nullopt;
   if (!n || *n < 1) return call.Wrong("needs a whole number from 1 on as n");
   TERRANE_RETURN_IF_ERROR(NeedArray(call, call[1]));
-  return Some{.n = static_cast<size_t>(*n), .elements = ElementsOf(*call[1])};
+  return *n;
 }
 
 Result Extremes(const Call& call, bool greatest) {
-  TERRANE_ASSIGN_OR_RETURN(Some some, ReadSome(call));
-  std::erase_if(some.elements, [](ValueView element) { return IsNullish(element); });
-  const size_t n = std::min(some.n, some.elements.size());
-  std::ranges::partial_sort(some.elements, some.elements.begin() + static_cast<int64_t>(n),
-                            [&call, greatest](ValueView a, ValueView b) {
-                              const int order = call.Compare(a, b);
-                              return greatest ? order > 0 : order < 0;
-                            });
-  return WriteArray(call, std::span(some.elements).first(n));
+  TERRANE_ASSIGN_OR_RETURN(const int64_t wanted, ReadSome(call));
+  std::vector<ValueView> elements = ElementsOf(*call[1]);
+  std::erase_if(elements, [](ValueView element) { return IsNullish(element); });
+  const int64_t n = std::min<int64_t>(wanted, std::ssize(elements));
+  std::ranges::partial_sort(elements, elements.begin() + n, [&call, greatest](ValueView a, ValueView b) {
+    const int order = call.Compare(a, b);
+    return greatest ? order > 0 : order < 0;
+  });
+  return WriteArray(call, std::span(elements).first(static_cast<size_t>(n)));
 }
 
 // A part of the order of $sortArray.
@@ -110,6 +121,12 @@ ValueView SortKey(ValueView element, std::string_view path) {
   return FindField(element.AsDocument(), path).value_or(ValueView());
 }
 
+// A missing value equals undefined. -1: it is not there.
+int64_t IndexIn(const Call& call, ValueView array, const Operand& value, int64_t begin, int64_t end) {
+  const ValueView wanted = value.value_or(ValueView(Type::kUndefined, ""));
+  return IndexOfValue(array.AsDocument(), wanted, begin, end, call.evaluation()).value_or(-1);
+}
+
 }  // namespace
 
 Result ArrayElemAt(const Call& call) {
@@ -130,17 +147,12 @@ Result Last(const Call& call) {
 
 Result Size(const Call& call) {
   TERRANE_RETURN_IF_ERROR(NeedArray(call, call[0]));
-  int64_t size = 0;
-  for ([[maybe_unused]] const Field& element : Fields(call[0]->AsDocument())) ++size;
-  return call.IntOrLong(size);
+  return call.IntOrLong(CountOf(call[0]->AsDocument(), call.evaluation()));
 }
 
 Result In(const Call& call) {
   TERRANE_RETURN_IF_ERROR(NeedArray(call, call[1]));
-  for (const Field& element : Fields(call[1]->AsDocument())) {
-    if (call.Compare(call[0], element.value) == 0) return Call::Bool(true);
-  }
-  return Call::Bool(false);
+  return Call::Bool(IndexIn(call, *call[1], call[0], 0, std::numeric_limits<int64_t>::max()) >= 0);
 }
 
 Result IsArrayValue(const Call& call) {
@@ -152,10 +164,15 @@ Result ConcatArrays(const Call& call) {
     if (std::optional<Result> other = UnlessArray(call, i)) return *std::move(other);
   }
   ContainerWriter out(call, Type::kArray);
-  for (const Operand& array : call.operands()) {
+  if (call.size() == 0) return out.Finish();
+  const std::span<const Operand> others = call.operands().subspan(1);
+  size_t more = 0;
+  for (const Operand& array : others) more += array->bytes().size();
+  out.BeginWith(call[0]->AsDocument(), more + more / 4);  // the indexes get longer
+  for (const Operand& array : others) {
     for (const Field& element : Fields(array->AsDocument())) {
-      out.Add(element.value);
-      if (!out.ok()) break;
+      out.AddPart(element.value);
+      if (!out.ok()) return out.status();
     }
   }
   return out.Finish();
@@ -164,22 +181,15 @@ Result ConcatArrays(const Call& call) {
 Result Slice(const Call& call) {
   if (std::ranges::any_of(call.operands(), IsNullish)) return Call::Null();
   TERRANE_RETURN_IF_ERROR(NeedArray(call, call[0]));
-  const std::vector<ValueView> elements = ElementsOf(*call[0]);
-  const auto size = static_cast<int64_t>(elements.size());
+  const std::string_view array = call[0]->AsDocument();
   TERRANE_ASSIGN_OR_RETURN(const int64_t first,
                            WholeNumber(call, call[1], call.size() == 2 ? "the count" : "the start"));
+  const int64_t begin = first < 0 ? IndexOfLast(call, array, -first) : first;
   // With two operands, the second one is the count: the first ones, or the last ones if it is negative.
-  int64_t begin = std::clamp(first < 0 ? size + first : first, int64_t{0}, size);
-  int64_t count = size;
-  if (call.size() == 3) {
-    TERRANE_ASSIGN_OR_RETURN(count, WholeNumber(call, call[2], "the count"));
-    if (count < 1) return call.Wrong("needs a positive count after the start");
-  } else if (first >= 0) {
-    begin = 0;
-    count = first;
-  }
-  count = std::min(count, size - begin);
-  return WriteArray(call, std::span(elements).subspan(static_cast<size_t>(begin), static_cast<size_t>(count)));
+  if (call.size() == 2) return first < 0 ? WriteSlice(call, array, begin, -first) : WriteSlice(call, array, 0, first);
+  TERRANE_ASSIGN_OR_RETURN(const int64_t count, WholeNumber(call, call[2], "the count"));
+  if (count < 1) return call.Wrong("needs a positive count after the start");
+  return WriteSlice(call, array, begin, count);
 }
 
 Result ReverseArray(const Call& call) {
@@ -197,10 +207,12 @@ Result Range(const Call& call) {
     TERRANE_ASSIGN_OR_RETURN(step, WholeNumber(call, call[2], "the step"));
   }
   if (step == 0) return call.Wrong("needs a step other than 0");
+  constexpr int64_t kLeastBytesOfInt = 7;
+  if ((end - at) / step * kLeastBytesOfInt > static_cast<int64_t>(call.room())) return call.TooLarge();
   ContainerWriter out(call, Type::kArray);
   for (; out.ok() && (step > 0 ? at < end : at > end); at += step) {
     const int32_t number = static_cast<int32_t>(at);
-    out.Add(ValueView(Type::kInt32, {reinterpret_cast<const char*>(&number), sizeof(number)}));
+    out.AddPart(ValueView(Type::kInt32, {reinterpret_cast<const char*>(&number), sizeof(number)}));
   }
   return out.Finish();
 }
@@ -216,13 +228,7 @@ Result IndexOfArray(const Call& call) {
     TERRANE_ASSIGN_OR_RETURN(end, WholeNumber(call, call[3], "the end"));
   }
   if (begin < 0 || end < 0) return call.Wrong("needs a start and an end from 0 on");
-  int64_t index = 0;
-  for (const Field& element : Fields(call[0]->AsDocument())) {
-    if (index >= end) break;
-    if (index >= begin && call.Compare(call[1], element.value) == 0) return call.IntOrLong(index);
-    ++index;
-  }
-  return call.Int32(-1);
+  return call.IntOrLong(IndexIn(call, *call[0], call[1], begin, end));
 }
 
 Result Zip(const Call& call) {
@@ -262,24 +268,41 @@ Result Zip(const Call& call) {
 Result SortArray(const Call& call) {
   if (std::optional<Result> other = UnlessArray(call, 0)) return *std::move(other);
   TERRANE_ASSIGN_OR_RETURN(const std::vector<SortField> fields, ReadSortFields(call));
-  std::vector<ValueView> elements = ElementsOf(*call[0]);
-  std::ranges::stable_sort(elements, [&call, &fields](ValueView a, ValueView b) {
+  const std::vector<ValueView> elements = ElementsOf(*call[0]);
+  const Collation collation = call.evaluation()->collation();
+  std::vector<ValueView> keys;  // of each element, for each field
+  std::vector<Value> folded;
+  if (!collation.is_simple()) folded.reserve(elements.size() * fields.size());
+  for (const ValueView element : elements) {
     for (const SortField& field : fields) {
-      const int order = call.Compare(SortKey(a, field.path), SortKey(b, field.path));
-      if (order != 0) return field.descending ? order > 0 : order < 0;
+      WorkMeter::Check();
+      const ValueView key = SortKey(element, field.path);
+      keys.push_back(collation.Affects(key) ? folded.emplace_back(collation.Fold(key)).view() : key);
+    }
+  }
+  std::vector<size_t> order(elements.size());
+  std::iota(order.begin(), order.end(), size_t{0});
+  std::ranges::stable_sort(order, [&](size_t a, size_t b) {
+    for (size_t i = 0; i < fields.size(); ++i) {
+      const ValueView left = keys[a * fields.size() + i], right = keys[b * fields.size() + i];
+      // The evaluation notes whether a collation would have mattered.
+      const int sign = collation.is_simple() ? call.evaluation()->Compare(left, right) : CompareQuickly(left, right);
+      if (sign != 0) return fields[i].descending ? sign > 0 : sign < 0;
     }
     return false;
   });
-  return WriteArray(call, elements);
+  ContainerWriter out(call, Type::kArray);
+  for (const size_t i : order) out.AddPart(elements[i]);
+  return out.Finish();
 }
 
 Result FirstN(const Call& call) {
-  TERRANE_ASSIGN_OR_RETURN(const Some some, ReadSome(call));
-  return WriteArray(call, std::span(some.elements).first(std::min(some.n, some.elements.size())));
+  TERRANE_ASSIGN_OR_RETURN(const int64_t n, ReadSome(call));
+  return WriteSlice(call, call[1]->AsDocument(), 0, n);
 }
 Result LastN(const Call& call) {
-  TERRANE_ASSIGN_OR_RETURN(const Some some, ReadSome(call));
-  return WriteArray(call, std::span(some.elements).last(std::min(some.n, some.elements.size())));
+  TERRANE_ASSIGN_OR_RETURN(const int64_t n, ReadSome(call));
+  return WriteSlice(call, call[1]->AsDocument(), IndexOfLast(call, call[1]->AsDocument(), n), n);
 }
 Result MaxN(const Call& call) {
   return Extremes(call, true);

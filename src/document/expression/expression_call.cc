@@ -1,21 +1,24 @@
 // What the functions of operators use: results, errors, writing arrays and objects.
+#include <algorithm>
 #include <charconv>
+#include <cstring>
 
 #include "document/bytes.h"
+#include "document/expression/container_tables.h"
 #include "document/expression/expression_node.h"
 
 namespace terrane::document::expression {
 namespace {
 
-std::string StringBytes(std::string_view text) {
-  std::string bytes;
-  bytes.reserve(text.size() + 5);
-  AppendLittle<uint32_t>(static_cast<uint32_t>(text.size() + 1), &bytes);
-  bytes.append(text).push_back('\0');
-  return bytes;
-}
+// Each level takes a type, the end of a name, a length and an end. So a shorter value fits into any container.
+constexpr size_t kLeastBytesTooDeep = 5 + 7 * size_t{kMaxNesting - 1};
 
 }  // namespace
+
+Operand FreeAllBut(const ExpressionMemory::Mark& mark, const Operand& value, Evaluation* evaluation) {
+  const std::string_view bytes = evaluation->memory().FreeAllBut(mark, value ? value->bytes() : "");
+  return value ? Operand(ValueView(value->type(), bytes)) : Operand();
+}
 
 bool HasLevels(std::string_view container, int most) {
   if (most == 0) return false;
@@ -41,10 +44,29 @@ absl::Status Call::TooLarge() const {
 
 Result Call::String(std::string_view text) const {
   if (text.size() + 5 > room()) return TooLarge();
-  return Operand(ValueView(Type::kString, evaluation_->memory().Adopt(StringBytes(text))));
+  std::string bytes;
+  bytes.reserve(text.size() + 5);
+  AppendLittle<uint32_t>(static_cast<uint32_t>(text.size() + 1), &bytes);
+  bytes.append(text).push_back('\0');
+  return Operand(ValueView(Type::kString, evaluation_->memory().Adopt(std::move(bytes))));
+}
+
+Result Call::Joined(std::span<const Operand> strings) const {
+  size_t size = 0;
+  for (const Operand& one : strings) size += one->AsString().size();
+  if (size + 5 > room()) return TooLarge();
+  std::string bytes;
+  bytes.reserve(size + 5);
+  WorkMeter::Check();  // while the memory is still untouched
+  AppendLittle<uint32_t>(static_cast<uint32_t>(size + 1), &bytes);
+  for (const Operand& one : strings) bytes.append(one->AsString());
+  bytes.push_back('\0');
+  return Operand(ValueView(Type::kString, evaluation_->memory().Adopt(std::move(bytes))));
 }
 
 ContainerWriter::ContainerWriter(const Call& call, Type type) : call_(call), type_(type) {
+  constexpr size_t kUsualBytes = 127;
+  bytes_.reserve(kUsualBytes);
   OpenDocument(&bytes_);
 }
 
@@ -65,18 +87,60 @@ bool ContainerWriter::Fits(size_t bytes) {
   call_.evaluation()->memory().CountOutside(counted);
   counted_ += counted;
   ++size_;
+  call_.evaluation()->CountWork(1);
   return true;
 }
 
+void ContainerWriter::CheckLevels(ValueView value) {
+  if (!value.IsContainer() || value.bytes().size() < kLeastBytesTooDeep || !ok()) return;
+  too_deep_ = LevelsOf(value, call_.evaluation()) >= kMaxNesting;
+}
+
 void ContainerWriter::Add(const Operand& value) {
-  Add(NextIndex(), value.value_or(ValueView()));
+  if (value) CheckLevels(*value);
+  AddPart(value.value_or(ValueView()));
 }
 
 void ContainerWriter::Add(std::string_view name, ValueView value) {
+  CheckLevels(value);
+  AddPart(name, value);
+}
+
+void ContainerWriter::AddPart(ValueView value) {
+  // Most elements are short. One call appends such an element in half the time of four.
+  constexpr size_t kShortBytes = 32;
+  const std::string_view bytes = value.bytes();
+  char element[sizeof(index_) + 2 + kShortBytes];
+  element[0] = static_cast<char>(value.type());
+  char* end = std::to_chars(element + 1, element + 1 + sizeof(index_), size_).ptr;
+  if (!Fits(static_cast<size_t>(end - element - 1) + bytes.size())) return;
+  WorkMeter::Check();
+  *end++ = '\0';
+  const size_t together = bytes.size() <= kShortBytes ? bytes.size() : 0;
+  if (together > 0) std::memcpy(end, bytes.data(), together);
+  bytes_.append(element, static_cast<size_t>(end - element) + together);
+  if (together < bytes.size()) bytes_.append(bytes);
+}
+
+void ContainerWriter::AddPart(std::string_view name, ValueView value) {
   if (!Fits(name.size() + value.bytes().size())) return;
-  if (value.IsContainer() && !HasLevels(value.AsDocument(), kMaxNesting - 1)) too_deep_ = true;
   AppendElementHead(static_cast<uint8_t>(value.type()), name, &bytes_);
+  if (value.IsContainer() && value.bytes().size() >= ExpressionMemory::kLongBytes) {
+    // Or else the fields that follow would copy it again.
+    if (bytes_.size() < value.bytes().size()) bytes_.reserve(bytes_.size() + value.bytes().size() * 9 / 8);
+    if (auto tables = TablesOfLoop(value.bytes(), call_.evaluation()))
+      tables_at_.emplace_back(bytes_.size(), std::move(tables));
+  }
   bytes_.append(value.bytes());
+}
+
+void ContainerWriter::BeginWith(std::string_view array, size_t more) {
+  if (!Fits(array.size())) return;
+  bytes_.reserve(array.size() + std::min(more, call_.room()));
+  WorkMeter::Check();
+  bytes_.assign(array.substr(0, array.size() - 1));
+  size_ = CountOf(array, call_.evaluation());
+  first_tables_ = TablesOfLoop(array, call_.evaluation());
 }
 
 void ContainerWriter::AddString(std::string_view text) {
@@ -99,7 +163,15 @@ absl::Status ContainerWriter::status() const {
 Result ContainerWriter::Finish() {
   TERRANE_RETURN_IF_ERROR(status());
   CloseDocument(0, &bytes_);
-  return Operand(ValueView(type_, call_.evaluation()->memory().Adopt(std::move(bytes_))));
+  Evaluation* evaluation = call_.evaluation();
+  const std::string_view result = evaluation->memory().Adopt(std::move(bytes_));
+  PassTables(std::move(first_tables_), result, evaluation);
+  for (auto& [start, tables] : tables_at_) {
+    const std::string_view part = result.substr(start, LoadLittle<uint32_t>(result, start));
+    // A later field may have taken them on to a longer array.
+    if (tables->bytes() == part.size()) PassTables(std::move(tables), part, evaluation);
+  }
+  return Operand(ValueView(type_, result));
 }
 
 }  // namespace terrane::document::expression

@@ -1,52 +1,29 @@
 // Operators that compare and decide.
-#include <algorithm>
-
 #include "document/expression/expression_functions.h"
 
 namespace terrane::document::expression {
-namespace {
-
-// The same order as Compare, without the way through CanonicalNumber for the most frequent types.
-int CompareFast(const Call& call) {
-  const Operand& a = call[0];
-  const Operand& b = call[1];
-  const auto plain = [](const Operand& value) {
-    return value && (value->type() == Type::kDouble || value->type() == Type::kInt32);
-  };
-  if (!plain(a) || !plain(b)) return call.Compare(a, b);
-  const auto number = [](ValueView value) {
-    return value.type() == Type::kDouble ? value.AsDouble() : static_cast<double>(value.AsInt32());
-  };
-  const double left = number(*a);
-  const double right = number(*b);
-  if (left < right) return -1;
-  if (left > right) return 1;
-  return left == right ? 0 : call.Compare(a, b);  // NaN
-}
-
-}  // namespace
 
 Result Cmp(const Call& call) {
-  const int order = CompareFast(call);
+  const int order = call.Compare(call[0], call[1]);
   return call.Int32(order < 0 ? -1 : order > 0 ? 1 : 0);
 }
 Result Eq(const Call& call) {
-  return Call::Bool(CompareFast(call) == 0);
+  return Call::Bool(call.Compare(call[0], call[1]) == 0);
 }
 Result Ne(const Call& call) {
-  return Call::Bool(CompareFast(call) != 0);
+  return Call::Bool(call.Compare(call[0], call[1]) != 0);
 }
 Result Gt(const Call& call) {
-  return Call::Bool(CompareFast(call) > 0);
+  return Call::Bool(call.Compare(call[0], call[1]) > 0);
 }
 Result Gte(const Call& call) {
-  return Call::Bool(CompareFast(call) >= 0);
+  return Call::Bool(call.Compare(call[0], call[1]) >= 0);
 }
 Result Lt(const Call& call) {
-  return Call::Bool(CompareFast(call) < 0);
+  return Call::Bool(call.Compare(call[0], call[1]) < 0);
 }
 Result Lte(const Call& call) {
-  return Call::Bool(CompareFast(call) <= 0);
+  return Call::Bool(call.Compare(call[0], call[1]) <= 0);
 }
 Result Not(const Call& call) {
   return Call::Bool(!IsTrue(call[0]));
@@ -77,14 +54,19 @@ Result IfNull(const ExpressionNode& node, Evaluation* evaluation) {
 }
 
 // For $cond and $switch: condition, value, condition, value, ..., value for all other cases.
-Result Cond(const ExpressionNode& node, Evaluation* evaluation) {
+absl::StatusOr<const ExpressionNode*> ChooseBranch(const ExpressionNode& node, Evaluation* evaluation) {
   size_t i = 0;
   for (; i + 1 < node.operands.size(); i += 2) {
     TERRANE_ASSIGN_OR_RETURN(const Operand condition, (*node.operands[i])(evaluation));
-    if (IsTrue(condition)) return (*node.operands[i + 1])(evaluation);
+    if (IsTrue(condition)) return node.operands[i + 1].get();
   }
-  if (i < node.operands.size()) return (*node.operands[i])(evaluation);
+  if (i < node.operands.size()) return node.operands[i].get();
   return Call(node, evaluation).Wrong("has no branch for this document and no default");
+}
+
+Result Cond(const ExpressionNode& node, Evaluation* evaluation) {
+  TERRANE_ASSIGN_OR_RETURN(const ExpressionNode* branch, ChooseBranch(node, evaluation));
+  return (*branch)(evaluation);
 }
 
 absl::StatusOr<NodePtr> ParseSwitch(NodeParser& parser, const Operator& op, ValueView operand) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 
 #include "common/error_kind.h"
 #include "document/bytes.h"
@@ -56,6 +57,19 @@ LocalTime ToLocal(int64_t ms, const TimeZone& zone) {
   const bool before = ms % kMsOfSecond < 0;
   const int64_t rest = ms % kMsOfSecond + (before ? kMsOfSecond : 0);
   const int64_t seconds = ms / kMsOfSecond - (before ? 1 : 0);
+  // The years of std::chrono end at 32767. Abseil counts through the years one by one.
+  constexpr int64_t kNearSeconds = 900'000'000'000;
+  static const TimeZone utc;
+  if (zone.rules == utc.rules && seconds > -kNearSeconds && seconds < kNearSeconds) {
+    const std::chrono::sys_seconds moment{std::chrono::seconds(seconds + zone.offset)};
+    const auto midnight = std::chrono::floor<std::chrono::days>(moment);
+    const std::chrono::year_month_day day(midnight);
+    const std::chrono::hh_mm_ss time(moment - midnight);
+    const absl::CivilSecond second(static_cast<int>(day.year()), static_cast<unsigned>(day.month()),
+                                   static_cast<unsigned>(day.day()), time.hours().count(), time.minutes().count(),
+                                   time.seconds().count());
+    return {.second = second, .millisecond = static_cast<int>(rest), .offset = zone.offset};
+  }
   const absl::TimeZone::CivilInfo info = zone.rules.At(absl::FromUnixSeconds(seconds + zone.offset));
   return {.second = info.cs, .millisecond = static_cast<int>(rest), .offset = info.offset + zone.offset};
 }

@@ -18,6 +18,8 @@ Result And(const ExpressionNode& node, Evaluation* evaluation);
 Result Or(const ExpressionNode& node, Evaluation* evaluation);
 Result IfNull(const ExpressionNode& node, Evaluation* evaluation);
 Result Cond(const ExpressionNode& node, Evaluation* evaluation);
+// Its first half.
+absl::StatusOr<const ExpressionNode*> ChooseBranch(const ExpressionNode& node, Evaluation* evaluation);
 absl::StatusOr<NodePtr> ParseSwitch(NodeParser& parser, const Operator& op, ValueView operand);
 
 // expression_arithmetic.cc
@@ -122,6 +124,8 @@ Result MinN(const Call& call);
 absl::StatusOr<NodePtr> ParseLet(NodeParser& parser, const Operator& op, ValueView operand);
 absl::StatusOr<NodePtr> ParseMap(NodeParser& parser, const Operator& op, ValueView operand);
 absl::StatusOr<NodePtr> ParseFilterOfArray(NodeParser& parser, const Operator& op, ValueView operand);
+
+// expression_reduce.cc
 absl::StatusOr<NodePtr> ParseReduce(NodeParser& parser, const Operator& op, ValueView operand);
 
 // expression_sets.cc

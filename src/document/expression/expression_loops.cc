@@ -1,5 +1,6 @@
-// Operators that evaluate a part for each element of an array, and $let. What a round has computed is freed after it,
-// except for its result.
+// $map, $filter and $let. What a round has computed is freed after it, except for its result.
+#include "document/expression/expression_loops.h"
+
 #include "absl/container/inlined_vector.h"
 #include "common/error_kind.h"
 #include "document/expression/expression_functions.h"
@@ -7,32 +8,11 @@
 namespace terrane::document::expression {
 namespace {
 
-absl::Status TooManySteps(const Call& call) {
-  return call.Wrong("is part of an expression that visits more than ", kMaxSteps, " elements for one document");
-}
-
-// Operands: the values of the variables, then the part that uses them.
-Result EvaluateLet(const ExpressionNode& node, Evaluation* evaluation) {
-  absl::InlinedVector<Operand, 4> values;
-  for (size_t i = 0; i + 1 < node.operands.size(); ++i) {
-    TERRANE_ASSIGN_OR_RETURN(values.emplace_back(), (*node.operands[i])(evaluation));
-  }
-  // Only now, because the values themselves may use variables with the same numbers.
-  for (size_t i = 0; i < values.size(); ++i) evaluation->variable(node.variable + i) = values[i];
-  return (*node.operands.back())(evaluation);
-}
-
-// nullopt: the value is an array. Otherwise the result: null or an error.
-std::optional<Result> UnlessLoopable(const Call& call, const Operand& input) {
-  if (IsNullish(input)) return Call::Null();
-  if (!IsArray(input)) return call.Wrong("needs an array as input, not a value of type ", TypeText(input));
-  return std::nullopt;
-}
-
 Result EvaluateMap(const ExpressionNode& node, Evaluation* evaluation) {
   const Call call(node, evaluation);
   TERRANE_ASSIGN_OR_RETURN(const Operand input, (*node.operands[0])(evaluation));
   if (std::optional<Result> other = UnlessLoopable(call, input)) return *std::move(other);
+  const Evaluation::Loop loop(evaluation);
   ContainerWriter out(call, Type::kArray);
   for (const Field& element : Fields(input->AsDocument())) {
     if (!evaluation->Step()) return TooManySteps(call);
@@ -57,6 +37,7 @@ Result EvaluateFilter(const ExpressionNode& node, Evaluation* evaluation) {
     if (!IsNullish(value)) limit = value->ToInt64().value_or(0);
     if (limit < 1) return call.Wrong("needs a whole number from 1 on as limit");
   }
+  const Evaluation::Loop loop(evaluation);
   ContainerWriter out(call, Type::kArray);
   for (const Field& element : Fields(input->AsDocument())) {
     if (out.size() >= limit || !out.ok()) break;
@@ -66,31 +47,9 @@ Result EvaluateFilter(const ExpressionNode& node, Evaluation* evaluation) {
     TERRANE_ASSIGN_OR_RETURN(const Operand condition, (*node.operands[1])(evaluation));
     const bool kept = IsTrue(condition);
     evaluation->memory().Free(mark);
-    if (kept) out.Add(element.value);
+    if (kept) out.AddPart(element.value);
   }
   return out.Finish();
-}
-
-// Operands: input, first value, the part that computes the next one.
-Result EvaluateReduce(const ExpressionNode& node, Evaluation* evaluation) {
-  constexpr size_t kCleanUpAfter = size_t{1} << 20;
-  const Call call(node, evaluation);
-  TERRANE_ASSIGN_OR_RETURN(const Operand input, (*node.operands[0])(evaluation));
-  if (std::optional<Result> other = UnlessLoopable(call, input)) return *std::move(other);
-  TERRANE_ASSIGN_OR_RETURN(Operand value, (*node.operands[1])(evaluation));
-  ExpressionMemory& memory = evaluation->memory();
-  const ExpressionMemory::Mark mark = memory.mark();
-  for (const Field& element : Fields(input->AsDocument())) {
-    if (!evaluation->Step()) return TooManySteps(call);
-    evaluation->variable(node.variable) = element.value;
-    evaluation->variable(node.variable + 1) = value;
-    TERRANE_ASSIGN_OR_RETURN(value, (*node.operands[2])(evaluation));
-    if (memory.mark().bytes - mark.bytes < kCleanUpAfter) continue;
-    const Value copy(value.value_or(ValueView()));
-    memory.Free(mark);
-    if (value) value = evaluation->Keep(copy);
-  }
-  return value;
 }
 
 // The name of the loop's variable; "this" by default.
@@ -101,7 +60,38 @@ absl::StatusOr<std::string_view> NameOf(const Operator& op, const std::optional<
                  TypeName(spec->type()));
 }
 
-// Parses a part in which the variables have a meaning, and adds it to the node.
+absl::Status ParseOperand(NodeParser& parser, ValueView spec, ExpressionNode* node) {
+  return ParseWithVariables(parser, {}, spec, node);
+}
+
+}  // namespace
+
+std::optional<Result> UnlessLoopable(const Call& call, const Operand& input) {
+  if (IsNullish(input)) return Call::Null();
+  if (!IsArray(input)) return call.Wrong("needs an array as input, not a value of type ", TypeText(input));
+  return std::nullopt;
+}
+
+absl::Status TooManySteps(const Call& call) {
+  if (WorkScope::Is(WorkKind::kOnLoop)) return NeedsWorker();
+  return call.Wrong("is part of an expression that visits more than ", kMaxSteps, " elements for one document");
+}
+
+absl::Status BindVariables(const ExpressionNode& let, Evaluation* evaluation) {
+  absl::InlinedVector<Operand, 4> values;
+  for (size_t i = 0; i + 1 < let.operands.size(); ++i) {
+    TERRANE_ASSIGN_OR_RETURN(values.emplace_back(), (*let.operands[i])(evaluation));
+  }
+  // Only now, because the values themselves may use variables with the same numbers.
+  for (size_t i = 0; i < values.size(); ++i) evaluation->variable(let.variable + i) = values[i];
+  return absl::OkStatus();
+}
+
+Result EvaluateLet(const ExpressionNode& node, Evaluation* evaluation) {
+  TERRANE_RETURN_IF_ERROR(BindVariables(node, evaluation));
+  return (*node.operands.back())(evaluation);
+}
+
 absl::Status ParseWithVariables(NodeParser& parser, std::initializer_list<std::string_view> names, ValueView spec,
                                 ExpressionNode* node) {
   for (const std::string_view name : names) {
@@ -113,12 +103,6 @@ absl::Status ParseWithVariables(NodeParser& parser, std::initializer_list<std::s
   parser.Forget(names.size());
   return absl::OkStatus();
 }
-
-absl::Status ParseOperand(NodeParser& parser, ValueView spec, ExpressionNode* node) {
-  return ParseWithVariables(parser, {}, spec, node);
-}
-
-}  // namespace
 
 absl::StatusOr<NodePtr> ParseLet(NodeParser& parser, const Operator& op, ValueView operand) {
   NodePtr node = NodeParser::Make(EvaluateLet, &op);
@@ -157,15 +141,6 @@ absl::StatusOr<NodePtr> ParseFilterOfArray(NodeParser& parser, const Operator& o
   } else {
     node->operands.emplace_back();
   }
-  return parser.Fold(std::move(node));
-}
-
-absl::StatusOr<NodePtr> ParseReduce(NodeParser& parser, const Operator& op, ValueView operand) {
-  NodePtr node = NodeParser::Make(EvaluateReduce, &op);
-  TERRANE_ASSIGN_OR_RETURN(const auto specs, parser.Named(op, operand));
-  TERRANE_RETURN_IF_ERROR(ParseOperand(parser, *specs[0], node.get()));
-  TERRANE_RETURN_IF_ERROR(ParseOperand(parser, *specs[1], node.get()));
-  TERRANE_RETURN_IF_ERROR(ParseWithVariables(parser, {"this", "value"}, *specs[2], node.get()));
   return parser.Fold(std::move(node));
 }
 

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -12,42 +13,56 @@
 
 namespace terrane::document {
 
+namespace expression {
+class ContainerTables;
+}
+
 class ExpressionMemory {
  public:
+  // A value of this size has an allocation of its own.
+  static constexpr size_t kLongBytes = 512;
+
   ExpressionMemory() = default;
   ExpressionMemory(const ExpressionMemory&) = delete;
   ExpressionMemory& operator=(const ExpressionMemory&) = delete;
 
   // A copy that does not move until it is freed.
   std::string_view Copy(std::string_view bytes) {
-    if (bytes.size() > kBlockBytes / 4) return Adopt(std::string(bytes));
+    if (bytes.size() >= kLongBytes) return Adopt(std::string(bytes));
     char* to = Allocate(bytes.size());
     if (!bytes.empty()) std::memcpy(to, bytes.data(), bytes.size());
     return {to, bytes.size()};
   }
 
-  // The same without copying large texts.
+  // The same without copying long values.
   std::string_view Adopt(std::string bytes) {
-    if (bytes.size() <= kBlockBytes / 4) return Copy(bytes);
+    if (bytes.size() < kLongBytes) return Copy(bytes);
     bytes_ += bytes.size();
-    return large_.emplace_back(std::move(bytes));
+    return long_.emplace_back(std::move(bytes));
   }
 
-  // Frees what is allocated after the mark.
   struct Mark {
     size_t block = 0;
     size_t used = 0;
-    size_t large = 0;
+    size_t longs = 0;
     size_t bytes = 0;
   };
-  Mark mark() const { return {.block = block_, .used = used_, .large = large_.size(), .bytes = bytes_}; }
+  Mark mark() const { return {.block = block_, .used = used_, .longs = long_.size(), .bytes = bytes_}; }
+  size_t BytesSince(const Mark& mark) const { return bytes_ - mark.bytes; }
+  // Frees what is allocated after the mark.
   void Free(const Mark& mark) {
+    if (long_.size() > mark.longs) FreeLong(mark.longs);
     block_ = mark.block;
     used_ = mark.used;
-    large_.resize(mark.large);
     bytes_ = mark.bytes;
   }
+  // The same, except for these bytes, which may lie anywhere. Returns where they are now.
+  std::string_view FreeAllBut(const Mark& mark, std::string_view kept);
   void Clear() { Free({}); }
+
+  // Of long arrays and objects, by their addresses (container_tables.h). Those in this memory go when it is freed.
+  using Tables = std::map<const char*, std::shared_ptr<expression::ContainerTables>>;
+  Tables& tables() { return tables_; }
 
   // Counts bytes that a writer holds outside of this memory, until it takes them back with a negative number.
   void CountOutside(int64_t bytes) { outside_ += bytes; }
@@ -55,12 +70,11 @@ class ExpressionMemory {
   size_t bytes() const { return bytes_ + static_cast<size_t>(outside_); }
 
  private:
-  static constexpr size_t kFirstBytes = 256;
-  static constexpr size_t kBlockBytes = size_t{64} << 10;
+  static constexpr size_t kBlockBytes = size_t{16} << 10;
 
   char* Allocate(size_t size) {
     // Block 0 is part of this object, so that a few numbers need no allocation.
-    if (used_ + size > (block_ == 0 ? kFirstBytes : kBlockBytes)) {
+    if (used_ + size > (block_ == 0 ? sizeof(first_) : kBlockBytes)) {
       if (block_ == blocks_.size()) blocks_.push_back(std::make_unique_for_overwrite<char[]>(kBlockBytes));
       ++block_;
       used_ = 0;
@@ -70,11 +84,13 @@ class ExpressionMemory {
     bytes_ += size;
     return at;
   }
+  void FreeLong(size_t from);
 
-  char first_[kFirstBytes];
+  char first_[kLongBytes];
   std::vector<std::unique_ptr<char[]>> blocks_;  // the blocks from 1 on
   // A text of this size does not move when the vector grows.
-  std::vector<std::string> large_;
+  std::vector<std::string> long_;
+  Tables tables_;
   size_t block_ = 0;
   size_t used_ = 0;
   size_t bytes_ = 0;

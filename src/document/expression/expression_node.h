@@ -12,6 +12,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -35,6 +36,11 @@ struct Prepared {
   virtual ~Prepared() = default;
 };
 
+// Less waits for the end of the round or of the document.
+inline constexpr size_t kBytesWorthFreeing = size_t{64} << 10;
+// Frees what was computed since the mark, except for the value. Returns where that is now.
+Operand FreeAllBut(const ExpressionMemory::Mark& mark, const Operand& value, Evaluation* evaluation);
+
 }  // namespace expression
 
 struct ExpressionNode {
@@ -47,10 +53,15 @@ struct ExpressionNode {
   size_t variable = 0;                                    // the number of a variable; for loops, of the first one
   std::optional<Value> constant;                          // of a constant; nullopt: missing
   std::shared_ptr<const expression::Prepared> prepared;
+  bool is_closed = false;  // it reads neither the document nor the statement, and no variables but its own
 
   expression::Result operator()(Evaluation* evaluation) const {
     WorkMeter::Check();
-    return evaluate(*this, evaluation);
+    const ExpressionMemory::Mark mark = evaluation->memory().mark();
+    expression::Result result = evaluate(*this, evaluation);
+    if (evaluation->memory().BytesSince(mark) >= expression::kBytesWorthFreeing && result.ok())
+      *result = expression::FreeAllBut(mark, *result, evaluation);
+    return result;
   }
 };
 
@@ -154,6 +165,8 @@ class Call {
   }
   Result Date(int64_t ms) const { return Fixed(Type::kDate, ms); }
   Result String(std::string_view text) const;
+  // Of these strings, one after the other.
+  Result Joined(std::span<const Operand> strings) const;
   Result Keep(const Value& value) const { return Operand(evaluation_->Keep(value.view())); }
 
   // "expression operator $add needs numbers".
@@ -197,6 +210,11 @@ class ContainerWriter {
   void Add(const Operand& value);
   // A field of an object.
   void Add(std::string_view name, ValueView value);
+  // The same for what comes from within another array or object, and so cannot have too many levels.
+  void AddPart(ValueView value);
+  void AddPart(std::string_view name, ValueView value);
+  // Before all others: the elements of an array, copied as a whole. `more` bytes are likely to follow.
+  void BeginWith(std::string_view array, size_t more);
   void AddString(std::string_view text);
   void AddString(std::string_view name, std::string_view text);
 
@@ -209,6 +227,7 @@ class ContainerWriter {
  private:
   std::string_view NextIndex();
   bool Fits(size_t bytes);
+  void CheckLevels(ValueView value);
 
   const Call call_;
   const Type type_;
@@ -218,13 +237,17 @@ class ContainerWriter {
   bool too_deep_ = false;
   char index_[20];
   std::string bytes_;
+  // Tables that go on to the result, or to parts of it. A value that grows from round to round is then never walked.
+  std::shared_ptr<ContainerTables> first_tables_;
+  std::vector<std::pair<size_t, std::shared_ptr<ContainerTables>>> tables_at_;
 };
 
 // Parses the parts of an expression. Knows the variables in scope, and collects what the expression reads.
 class NodeParser {
  public:
-  // `fold` computes constant parts once. Only tests leave it out.
+  // `fold` computes constant parts once, and lets $reduce gather its pieces. Only tests leave it out.
   explicit NodeParser(bool fold, std::vector<std::string> variables = {}) : fold_(fold), scope_(std::move(variables)) {}
+  bool folds() const { return fold_; }
 
   absl::StatusOr<NodePtr> Parse(ValueView spec);
   // Parses the operands of an operator without a parser of its own.
@@ -247,14 +270,28 @@ class NodeParser {
   static NodePtr Make(ExpressionNode::Evaluate evaluate, const Operator* op = nullptr);
   static NodePtr Constant(std::optional<Value> value);
   static bool IsConstant(const ExpressionNode& node);
+  // "$$name", perhaps with a path.
+  static bool IsVariable(const ExpressionNode& node);
 
-  // For an operator whose value depends on more than the document.
-  void DependOnStatement() { depends_on_statement_ = true; }
+  // For $rand.
+  void UseRandom() {
+    uses_random_ = depends_on_statement_ = true;
+    outermost_read_ = kOutside;
+  }
   // What the parsed expressions read: see Expression.
   std::optional<std::vector<std::string>> fields() const;
   bool depends_on_statement() const { return depends_on_statement_; }
+  bool uses_random() const { return uses_random_; }
 
  private:
+  static constexpr int64_t kOutside = -1;
+  static constexpr int64_t kNothing = std::numeric_limits<int64_t>::max();
+
+  absl::StatusOr<NodePtr> ParseNode(ValueView spec);
+  // Lets the node read the innermost variable with this name. False: there is none.
+  bool ReadVariable(std::string_view name, ExpressionNode* node);
+  // Lets the node read its path in the document.
+  void ReadDocument(ExpressionNode* node);
   absl::StatusOr<NodePtr> ParsePath(std::string_view text);
   absl::StatusOr<NodePtr> ParseVariable(std::string_view text);
   absl::StatusOr<NodePtr> ParseObject(std::string_view bson);
@@ -264,7 +301,10 @@ class NodeParser {
   const bool fold_;
   std::vector<std::string> scope_;
   std::vector<std::string> fields_;
+  // The least number of a variable that the part at hand has read; kOutside for the document and the statement.
+  int64_t outermost_read_ = kNothing;
   bool whole_document_ = false;
+  bool uses_random_ = false;
   bool depends_on_statement_ = false;
 };
 

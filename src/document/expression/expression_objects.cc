@@ -1,6 +1,7 @@
 // Operators on objects, and $literal.
 #include "absl/container/flat_hash_map.h"
 #include "document/builder.h"
+#include "document/expression/container_tables.h"
 #include "document/expression/expression_functions.h"
 #include "document/search/meta.h"
 
@@ -21,7 +22,7 @@ class Merged {
 
   Result Write(const Call& call) const {
     ContainerWriter out(call, Type::kDocument);
-    for (const auto& [name, value] : fields_) out.Add(name, value);
+    for (const auto& [name, value] : fields_) out.AddPart(name, value);
     return out.Finish();
   }
 
@@ -67,7 +68,7 @@ Result ChangeField(const Call& call, const Operand& input, const Operand& value)
   bool done = false;
   for (const Field& field : Fields(input->AsDocument())) {
     if (field.name != name) {
-      out.Add(field.name, field.value);
+      out.AddPart(field.name, field.value);
     } else if (value && !done) {
       out.Add(name, *value);
       done = true;
@@ -136,7 +137,7 @@ absl::StatusOr<NodePtr> ParseGetField(NodeParser& parser, const Operator& op, Va
 Result GetField(const Call& call) {
   TERRANE_ASSIGN_OR_RETURN(const std::string_view name, FieldName(call));
   if (!IsDocument(call[1])) return call[1] && IsNullish(call[1]) ? Call::Null() : Call::Missing();
-  return FindDirect(call[1]->AsDocument(), name);
+  return FindMember(call[1]->AsDocument(), name, call.evaluation());
 }
 
 Result SetField(const Call& call) {

@@ -1,16 +1,19 @@
 // Parses expressions: operators, objects, arrays, constants. Paths and variables are in expression_path.cc.
 #include <algorithm>
+#include <array>
+#include <utility>
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/container/inlined_vector.h"
 #include "common/error_kind.h"
 #include "document/expression/expression_node.h"
+#include "document/reference.h"
 #include "document/work_meter.h"
 
 namespace terrane::document::expression {
 namespace {
 
-// Constant parts up to this size are computed once. Larger ones would waste memory while nothing is evaluated.
+// The parser keeps constant parts up to this size. Larger ones would waste memory while nothing is evaluated.
 constexpr size_t kMaxFoldedBytes = size_t{1} << 20;
 
 Result EvaluateConstant(const ExpressionNode& node, Evaluation* /*evaluation*/) {
@@ -20,6 +23,28 @@ Result EvaluateConstant(const ExpressionNode& node, Evaluation* /*evaluation*/) 
 
 Result EvaluateCall(const ExpressionNode& node, Evaluation* evaluation) {
   return EvaluateFirst(node, evaluation, node.operands.size(), node.op->function);
+}
+
+// The same for a number of operands that most calls have.
+template <size_t count>
+Result EvaluateShortCall(const ExpressionNode& node, Evaluation* evaluation) {
+  std::array<Operand, count> operands;
+  for (size_t i = 0; i < count; ++i) {
+    const ExpressionNode* operand = node.operands[i].get();
+    if (operand == nullptr) continue;
+    if (operand->constant) {
+      operands[i] = operand->constant->view();
+    } else {
+      TERRANE_ASSIGN_OR_RETURN(operands[i], (*operand)(evaluation));
+    }
+  }
+  return node.op->function(Call(node, evaluation, operands));
+}
+
+ExpressionNode::Evaluate EvaluationOfCall(size_t operands) {
+  if (operands == 1) return EvaluateShortCall<1>;
+  if (operands == 2) return EvaluateShortCall<2>;
+  return operands == 3 ? EvaluateShortCall<3> : EvaluateCall;
 }
 
 Result EvaluateObject(const ExpressionNode& node, Evaluation* evaluation) {
@@ -65,6 +90,15 @@ bool BeginsWithOperator(std::string_view bson) {
   return first != std::default_sentinel && first->name.starts_with('$');
 }
 
+// A long list of values then needs no node for each.
+bool HoldsOnlyPlainValues(std::string_view array) {
+  for (const Field& element : Fields(array)) {
+    const ValueView value = element.value;
+    if (value.IsContainer() || (value.type() == Type::kString && value.AsString().starts_with('$'))) return false;
+  }
+  return true;
+}
+
 std::string Expected(const Operator& op) {
   const auto operands = [](size_t n) { return StrCat(n, n == 1 ? " operand" : " operands"); };
   if (op.most == Operator::kAny) return StrCat("at least ", operands(op.least));
@@ -100,7 +134,7 @@ bool NodeParser::IsConstant(const ExpressionNode& node) {
   return node.evaluate == EvaluateConstant;
 }
 
-// An error stays where it is: perhaps the part is never evaluated. The collation is not known yet.
+// An error stays where it is: perhaps the part is never evaluated. What this leaves is for expression_constants.h.
 NodePtr NodeParser::Fold(NodePtr node) const {
   const bool constant = std::ranges::all_of(
       node->operands, [](const NodePtr& operand) { return operand == nullptr || IsConstant(*operand); });
@@ -114,6 +148,14 @@ NodePtr NodeParser::Fold(NodePtr node) const {
 
 absl::StatusOr<NodePtr> NodeParser::Parse(ValueView spec) {
   WorkMeter::Check();
+  const int64_t before = std::exchange(outermost_read_, kNothing);
+  TERRANE_ASSIGN_OR_RETURN(NodePtr node, ParseNode(spec));
+  node->is_closed = outermost_read_ >= std::ssize(scope_);
+  outermost_read_ = std::min(outermost_read_, before);
+  return node;
+}
+
+absl::StatusOr<NodePtr> NodeParser::ParseNode(ValueView spec) {
   if (spec.type() == Type::kString && spec.AsString().starts_with('$')) return ParsePath(spec.AsString());
   if (spec.type() == Type::kArray) return ParseArray(spec.AsDocument());
   if (spec.type() != Type::kDocument) return Constant(Value(spec));
@@ -128,7 +170,8 @@ absl::StatusOr<NodePtr> NodeParser::ParseObject(std::string_view bson) {
       return InvalidArgument("expression: the field name '", field.name, "' ", what);
     };
     if (field.name.empty()) return wrong("is empty");
-    if (field.name.starts_with('$')) return wrong("begins with $: an operator must be the only field of its object");
+    if (field.name.starts_with('$') && !IsFieldOfReference(field.name))
+      return wrong("begins with $: an operator must be the only field of its object");
     if (field.name.find('.') != field.name.npos) return wrong("contains a dot: nest objects instead");
     if (!names.insert(field.name).second) return wrong("is there twice");
     TERRANE_ASSIGN_OR_RETURN(NodePtr value, Parse(field.value));
@@ -139,6 +182,7 @@ absl::StatusOr<NodePtr> NodeParser::ParseObject(std::string_view bson) {
 }
 
 absl::StatusOr<NodePtr> NodeParser::ParseArray(std::string_view bson) {
+  if (fold_ && HoldsOnlyPlainValues(bson)) return Constant(Value::Array(bson));
   NodePtr node = Make(EvaluateArray);
   for (const Field& element : Fields(bson)) {
     TERRANE_ASSIGN_OR_RETURN(NodePtr value, Parse(element.value));
@@ -162,7 +206,7 @@ absl::StatusOr<NodePtr> NodeParser::ParseOperator(std::string_view bson) {
 }
 
 absl::StatusOr<NodePtr> NodeParser::ParseCall(const Operator& op, ValueView operand) {
-  NodePtr node = Make(op.evaluate != nullptr ? op.evaluate : EvaluateCall, &op);
+  NodePtr node = Make(op.evaluate, &op);
   const bool named = !op.names.empty() &&
                      (op.most == 0 || (operand.type() == Type::kDocument && !BeginsWithOperator(operand.AsDocument())));
   if (named) {
@@ -186,6 +230,7 @@ absl::StatusOr<NodePtr> NodeParser::ParseCall(const Operator& op, ValueView oper
     // The function finds named operands at their places, even if the list is shorter.
     if (!op.names.empty()) node->operands.resize(SplitNames(op.names).size());
   }
+  if (op.evaluate == nullptr) node->evaluate = EvaluationOfCall(node->operands.size());
   if (op.prepare != nullptr) TERRANE_RETURN_IF_ERROR(op.prepare(node.get()));
   return Fold(std::move(node));
 }

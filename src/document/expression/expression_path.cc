@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "common/error_kind.h"
+#include "document/expression/container_tables.h"
 #include "document/expression/expression_node.h"
 #include "document/reference.h"
 #include "document/search/meta.h"
@@ -15,7 +16,7 @@ Result Walk(const ExpressionNode& node, Evaluation* evaluation, ValueView value,
   for (; i < node.names.size(); ++i) {
     if (value.type() == Type::kArray) break;
     if (value.type() != Type::kDocument) return Operand();
-    const Operand next = FindDirect(value.AsDocument(), node.names[i]);
+    const Operand next = FindMember(value.AsDocument(), node.names[i], evaluation);
     if (!next) return Operand();
     value = *next;
   }
@@ -24,7 +25,7 @@ Result Walk(const ExpressionNode& node, Evaluation* evaluation, ValueView value,
   for (const Field& element : Fields(value.AsDocument())) {
     if (element.value.type() != Type::kDocument) continue;
     TERRANE_ASSIGN_OR_RETURN(const Operand found, Walk(node, evaluation, element.value, i));
-    if (found) out.Add(found);
+    if (found) out.AddPart(*found);
   }
   return out.Finish();
 }
@@ -35,7 +36,7 @@ Result EvaluatePath(const ExpressionNode& node, Evaluation* evaluation) {
 }
 
 Result EvaluateField(const ExpressionNode& node, Evaluation* evaluation) {
-  return FindDirect(evaluation->document(), node.names[0]);
+  return evaluation->FieldOfDocument(node.names[0]);
 }
 
 Result EvaluateVariable(const ExpressionNode& node, Evaluation* evaluation) {
@@ -48,15 +49,17 @@ Result EvaluateNow(const ExpressionNode& node, Evaluation* evaluation) {
   return Call(node, evaluation).Date(evaluation->now_ms());
 }
 
-// Appends the components of a path. `text` is the whole reference, for messages.
-absl::Status SplitPath(std::string_view path, std::string_view text, std::vector<std::string>* names) {
+// Appends the components of the path, which begins at `from` in the reference.
+absl::Status SplitPath(std::string_view text, size_t from, std::vector<std::string>* names) {
+  const std::string_view path = text.substr(from);
   const auto wrong = [&](std::string_view what) { return InvalidArgument("expression: the path '", text, "' ", what); };
   if (path.find('\0') != path.npos) return wrong("contains NUL");
   for (size_t start = 0; start <= path.size();) {
     const size_t dot = std::min(path.find('.', start), path.size());
     const std::string_view name = path.substr(start, dot - start);
     if (name.empty()) return wrong("has an empty component; write {$literal: ..} for a text that begins with $");
-    if (IsReservedInPath(name, start)) return wrong("has a component that begins with $; $getField reads such fields");
+    if (IsReservedInPath(name, from + start - 1))
+      return wrong("has a component that begins with $; $getField reads such fields");
     names->emplace_back(name);
     start = dot + 1;
   }
@@ -71,43 +74,52 @@ bool IsVariableName(std::string_view name) {
 
 }  // namespace
 
+bool NodeParser::IsVariable(const ExpressionNode& node) {
+  return node.evaluate == EvaluateVariable;
+}
+
+bool NodeParser::ReadVariable(std::string_view name, ExpressionNode* node) {
+  const auto variable = std::ranges::find(scope_.rbegin(), scope_.rend(), name);
+  if (variable == scope_.rend()) return false;
+  node->evaluate = EvaluateVariable;
+  node->variable = static_cast<size_t>(scope_.rend() - variable) - 1;
+  outermost_read_ = std::min(outermost_read_, static_cast<int64_t>(node->variable));
+  return true;
+}
+
+void NodeParser::ReadDocument(ExpressionNode* node) {
+  node->evaluate = node->names.size() == 1 ? EvaluateField : EvaluatePath;
+  outermost_read_ = kOutside;
+  // No projection can name a field like $id alone.
+  if (node->names.empty() || node->names[0].starts_with('$')) {
+    whole_document_ = true;
+  } else {
+    fields_.push_back(node->names[0]);
+  }
+}
+
 absl::StatusOr<NodePtr> NodeParser::ParsePath(std::string_view text) {
   if (text.starts_with("$$")) return ParseVariable(text);
-  NodePtr node = Make(EvaluatePath);
-  TERRANE_RETURN_IF_ERROR(SplitPath(text.substr(1), text, &node->names));
+  NodePtr node = Make(nullptr);
+  TERRANE_RETURN_IF_ERROR(SplitPath(text, 1, &node->names));
   // $let can give $$CURRENT another value, and "$a" means "$$CURRENT.a".
-  const auto current = std::ranges::find(scope_.rbegin(), scope_.rend(), "CURRENT");
-  if (current != scope_.rend()) {
-    node->evaluate = EvaluateVariable;
-    node->variable = static_cast<size_t>(scope_.rend() - current) - 1;
-    return node;
-  }
-  fields_.push_back(node->names[0]);
-  if (node->names.size() == 1) node->evaluate = EvaluateField;
+  if (!ReadVariable("CURRENT", node.get())) ReadDocument(node.get());
   return node;
 }
 
 absl::StatusOr<NodePtr> NodeParser::ParseVariable(std::string_view text) {
   const size_t dot = text.find('.');
   const std::string_view name = text.substr(2, dot == text.npos ? text.npos : dot - 2);
-  NodePtr node = Make(EvaluateVariable);
-  if (dot != text.npos) TERRANE_RETURN_IF_ERROR(SplitPath(text.substr(dot + 1), text, &node->names));
-  const auto variable = std::ranges::find(scope_.rbegin(), scope_.rend(), name);
-  if (variable != scope_.rend()) {
-    node->variable = static_cast<size_t>(scope_.rend() - variable) - 1;
-    return node;
-  }
+  NodePtr node = Make(nullptr);
+  if (dot != text.npos) TERRANE_RETURN_IF_ERROR(SplitPath(text, dot + 1, &node->names));
+  if (ReadVariable(name, node.get())) return node;
   if (name == "ROOT" || name == "CURRENT") {
-    node->evaluate = EvaluatePath;
-    if (node->names.empty()) {
-      whole_document_ = true;
-    } else {
-      fields_.push_back(node->names[0]);
-    }
+    ReadDocument(node.get());
     return node;
   }
   if (name == "NOW") {
     depends_on_statement_ = true;
+    outermost_read_ = kOutside;
     // A date has no fields.
     return node->names.empty() ? Make(EvaluateNow) : Constant(std::nullopt);
   }

@@ -13,7 +13,16 @@ using RegexPtr = std::shared_ptr<const CompiledRegex>;
 struct PreparedRegex : Prepared {
   explicit PreparedRegex(RegexPtr compiled) : regex(std::move(compiled)) {}
   RegexPtr regex;
+  // For Evaluation::last_regex: what it was compiled from.
+  const Operator* op = nullptr;
+  Value pattern;
+  Value options;
 };
+
+bool HasBytesOf(ValueView known, const Operand& operand) {
+  const ValueView value = operand.value_or(ValueView());
+  return known.type() == value.type() && known.bytes() == value.bytes();
+}
 
 // Null: the expression or its options are null.
 absl::StatusOr<RegexPtr> CompileOperands(const Call& call, const Operand& pattern, const Operand& options) {
@@ -40,12 +49,24 @@ absl::StatusOr<RegexPtr> CompileOperands(const Call& call, const Operand& patter
 }
 
 // The regular expression of the call. Null: the result is that for null.
-absl::StatusOr<RegexPtr> RegexOf(const Call& call) {
+absl::StatusOr<const CompiledRegex*> RegexOf(const Call& call) {
   if (!IsNullish(call[0]) && !IsString(call[0])) {
     return call.Wrong("needs a string as input, not a value of type ", TypeText(call[0]));
   }
-  if (call.node().prepared) return static_cast<const PreparedRegex&>(*call.node().prepared).regex;
-  return CompileOperands(call, call[1], call[2]);
+  if (call.node().prepared) return static_cast<const PreparedRegex&>(*call.node().prepared).regex.get();
+  const auto* last = static_cast<const PreparedRegex*>(call.evaluation()->last_regex().get());
+  if (last != nullptr && last->op == call.node().op && HasBytesOf(last->pattern, call[1]) &&
+      HasBytesOf(last->options, call[2])) {
+    return last->regex.get();
+  }
+  TERRANE_ASSIGN_OR_RETURN(RegexPtr regex, CompileOperands(call, call[1], call[2]));
+  if (regex == nullptr) return nullptr;
+  const auto next = std::make_shared<PreparedRegex>(std::move(regex));
+  next->op = call.node().op;
+  next->pattern = Value(*call[1]);
+  next->options = Value(call[2].value_or(ValueView()));
+  call.evaluation()->last_regex() = next;
+  return next->regex.get();
 }
 
 // Finds matches one after the other and counts code points on the way.
@@ -111,7 +132,7 @@ absl::Status PrepareRegex(ExpressionNode* node) {
 }
 
 Result RegexMatch(const Call& call) {
-  TERRANE_ASSIGN_OR_RETURN(const RegexPtr regex, RegexOf(call));
+  TERRANE_ASSIGN_OR_RETURN(const CompiledRegex* regex, RegexOf(call));
   if (regex == nullptr || IsNullish(call[0])) return Call::Bool(false);
   const PatternWatch watch;
   const bool matches = regex->Matches(call[0]->AsString());
@@ -120,14 +141,14 @@ Result RegexMatch(const Call& call) {
 }
 
 Result RegexFind(const Call& call) {
-  TERRANE_ASSIGN_OR_RETURN(const RegexPtr regex, RegexOf(call));
+  TERRANE_ASSIGN_OR_RETURN(const CompiledRegex* regex, RegexOf(call));
   if (regex == nullptr || IsNullish(call[0])) return Call::Null();
   TERRANE_ASSIGN_OR_RETURN(const Operand found, Search(call, *regex, call[0]->AsString()).Next());
   return found ? Result(found) : Call::Null();
 }
 
 Result RegexFindAll(const Call& call) {
-  TERRANE_ASSIGN_OR_RETURN(const RegexPtr regex, RegexOf(call));
+  TERRANE_ASSIGN_OR_RETURN(const CompiledRegex* regex, RegexOf(call));
   ContainerWriter out(call, Type::kArray);
   if (regex == nullptr || IsNullish(call[0])) return out.Finish();
   Search search(call, *regex, call[0]->AsString());

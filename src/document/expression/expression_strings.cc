@@ -5,6 +5,7 @@
 #include "document/expression/expression_decimal.h"
 #include "document/expression/expression_functions.h"
 #include "document/expression/expression_text.h"
+#include "document/expression/plain_numbers.h"
 
 namespace terrane::document::expression {
 namespace {
@@ -12,11 +13,11 @@ namespace {
 constexpr std::string_view kNeedsString = "needs a string, not a value of type ";
 
 // The text of any value that $toLower and others take; "" for null and missing.
-absl::StatusOr<std::string> Coerced(const Call& call, const Operand& value) {
-  if (IsNullish(value)) return std::string();
-  const bool takes = IsString(value) || value->IsNumber() || value->type() == Type::kDate;
-  if (!takes) return call.Wrong("cannot make a string of a value of type ", TypeText(value));
-  return *ToText(*value);
+absl::StatusOr<std::string_view> Coerced(const Call& call, const Operand& value) {
+  if (IsNullish(value)) return std::string_view();
+  if (IsString(value)) return value->AsString();
+  if (value->IsNumber() || value->type() == Type::kDate) return call.evaluation()->memory().Copy(*ToText(*value));
+  return call.Wrong("cannot make a string of a value of type ", TypeText(value));
 }
 
 char Lower(char c) {
@@ -26,15 +27,17 @@ char Upper(char c) {
   return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
 }
 
-Result ChangeLetters(const Call& call, char (*change)(char)) {
-  TERRANE_ASSIGN_OR_RETURN(std::string text, Coerced(call, call[0]));
-  std::ranges::transform(text, text.begin(), change);
+template <char (*change)(char)>
+Result ChangeLetters(const Call& call) {
+  TERRANE_ASSIGN_OR_RETURN(const std::string_view given, Coerced(call, call[0]));
+  std::string text(given);
+  for (char& c : text) c = change(c);
   return call.String(text);
 }
 
 // A position or length: a whole number that is not negative.
 absl::StatusOr<size_t> Position(const Call& call, const Operand& value, std::string_view what) {
-  const std::optional<int64_t> number = value ? value->ToInt64() : std::nullopt;
+  const std::optional<int64_t> number = value ? WholeValueOf(*value) : std::nullopt;
   if (!number || *number < 0) return call.Wrong("needs a whole number from 0 on as the ", what);
   return static_cast<size_t>(*number);
 }
@@ -45,7 +48,7 @@ std::optional<int64_t> CoercedNumber(const Operand& value) {
   if (value->type() == Type::kDouble) return Value::Double(std::trunc(value->AsDouble())).view().ToInt64();
   if (value->type() == Type::kDecimal128 && IsFinite(value->AsDecimal128()))
     return ToWhole(RoundTo(value->AsDecimal128(), 0, Rounding::kHalfEven));
-  return value->ToInt64();
+  return WholeValueOf(*value);
 }
 
 struct IndexRange {
@@ -99,6 +102,7 @@ constexpr std::string_view kWhiteSpace[] = {std::string_view("\0", 1),
                                             "\xE2\x80\x88",
                                             "\xE2\x80\x89",
                                             "\xE2\x80\x8A"};
+static_assert(std::ranges::is_sorted(kWhiteSpace));
 
 std::vector<std::string_view> CodePoints(std::string_view text) {
   std::vector<std::string_view> points;
@@ -113,14 +117,14 @@ std::vector<std::string_view> CodePoints(std::string_view text) {
 Result TrimSides(const Call& call, bool left, bool right) {
   if (IsNullish(call[0])) return Call::Null();
   if (!IsString(call[0])) return call.Wrong("needs a string as input, not a value of type ", TypeText(call[0]));
-  std::vector<std::string_view> chars(std::begin(kWhiteSpace), std::end(kWhiteSpace));
+  std::vector<std::string_view> given;
+  std::span<const std::string_view> chars = kWhiteSpace;
   if (call.Has(1)) {
     if (IsNullish(call[1])) return Call::Null();
     if (!IsString(call[1])) return call.Wrong("needs a string as chars, not a value of type ", TypeText(call[1]));
-    chars = CodePoints(call[1]->AsString());
-    std::ranges::sort(chars);
-  } else {
-    std::ranges::sort(chars);
+    given = CodePoints(call[1]->AsString());
+    std::ranges::sort(given);
+    chars = given;
   }
   const auto removed = [&chars](std::string_view point) { return std::ranges::binary_search(chars, point); };
   std::string_view text = call[0]->AsString();
@@ -153,29 +157,26 @@ std::optional<Result> UnlessReplaceable(const Call& call) {
 }  // namespace
 
 Result Concat(const Call& call) {
-  std::string out;
   for (const Operand& value : call.operands()) {
     if (IsNullish(value)) return Call::Null();
     if (!IsString(value)) return call.Wrong("needs strings, not a value of type ", TypeText(value));
-    if (out.size() + value->AsString().size() > call.room()) return call.TooLarge();
-    out.append(value->AsString());
   }
-  return call.String(out);
+  return call.Joined(call.operands());
 }
 
 Result ToLower(const Call& call) {
-  return ChangeLetters(call, Lower);
+  return ChangeLetters<Lower>(call);
 }
 Result ToUpper(const Call& call) {
-  return ChangeLetters(call, Upper);
+  return ChangeLetters<Upper>(call);
 }
 
 Result StrCaseCmp(const Call& call) {
-  TERRANE_ASSIGN_OR_RETURN(std::string a, Coerced(call, call[0]));
-  TERRANE_ASSIGN_OR_RETURN(std::string b, Coerced(call, call[1]));
-  std::ranges::transform(a, a.begin(), Upper);
-  std::ranges::transform(b, b.begin(), Upper);
-  const int order = a.compare(b);
+  TERRANE_ASSIGN_OR_RETURN(const std::string_view a, Coerced(call, call[0]));
+  TERRANE_ASSIGN_OR_RETURN(const std::string_view b, Coerced(call, call[1]));
+  const auto order = std::lexicographical_compare_three_way(a.begin(), a.end(), b.begin(), b.end(), [](char x, char y) {
+    return static_cast<uint8_t>(Upper(x)) <=> static_cast<uint8_t>(Upper(y));
+  });
   return call.Int32(order < 0 ? -1 : order > 0 ? 1 : 0);
 }
 
@@ -189,23 +190,22 @@ Result StrLenCp(const Call& call) {
 }
 
 Result SubstrCp(const Call& call) {
-  TERRANE_ASSIGN_OR_RETURN(const std::string text, Coerced(call, call[0]));
+  TERRANE_ASSIGN_OR_RETURN(const std::string_view text, Coerced(call, call[0]));
   TERRANE_ASSIGN_OR_RETURN(const size_t start, Position(call, call[1], "start"));
   TERRANE_ASSIGN_OR_RETURN(const size_t length, Position(call, call[2], "length"));
-  const std::string_view rest = std::string_view(text).substr(ByteOfCodePoint(text, start));
+  const std::string_view rest = text.substr(ByteOfCodePoint(text, start));
   return call.String(rest.substr(0, ByteOfCodePoint(rest, length)));
 }
 
 Result SubstrBytes(const Call& call) {
-  TERRANE_ASSIGN_OR_RETURN(const std::string text, Coerced(call, call[0]));
+  TERRANE_ASSIGN_OR_RETURN(const std::string_view text, Coerced(call, call[0]));
   const std::optional<int64_t> first = CoercedNumber(call[1]), length = CoercedNumber(call[2]);
   if (!first || *first < 0) return call.Wrong("needs a whole number from 0 on as the start");
   if (!length) return call.Wrong("needs a whole number as the length");
   const auto start = static_cast<size_t>(*first);
   if (start >= text.size()) return call.String("");
   // A negative length means the rest of the string.
-  const std::string_view part =
-      std::string_view(text).substr(start, *length < 0 ? std::string_view::npos : static_cast<size_t>(*length));
+  const std::string_view part = text.substr(start, *length < 0 ? std::string_view::npos : static_cast<size_t>(*length));
   const size_t end = start + part.size();
   if (IsContinuation(text[start]) || (end < text.size() && IsContinuation(text[end]))) {
     return call.Wrong("would cut a character of several bytes; $substrCP counts characters");
@@ -227,8 +227,9 @@ Result IndexOfCp(const Call& call) {
   if (text.empty()) return call.Int32(range.begin == 0 && call[1]->AsString().empty() ? 0 : -1);
   // Unlike in $indexOfBytes, only the first character of a match must lie in the range.
   const size_t found = FindText(text, call[1]->AsString(), ByteOfCodePoint(text, range.begin));
-  if (found >= ByteOfCodePoint(text, range.end)) return call.Int32(-1);
-  return call.IntOrLong(static_cast<int64_t>(CountCodePoints(text.substr(0, found))));
+  if (found >= text.size()) return call.Int32(-1);
+  const size_t index = CountCodePoints(text.substr(0, found));
+  return call.IntOrLong(index < range.end ? static_cast<int64_t>(index) : -1);
 }
 
 Result Split(const Call& call) {

@@ -1,12 +1,12 @@
 #include "document/expression/expression_text.h"
 
-#include <algorithm>
 #include <charconv>
 #include <cmath>
 #include <cstring>
 
 #include "absl/strings/escaping.h"
 #include "common/strings.h"
+#include "document/bytes.h"
 #include "document/expression/expression_dates.h"
 
 namespace terrane::document::expression {
@@ -23,6 +23,14 @@ std::string DoubleToText(double value) {
       std::to_chars(text, std::end(text), value, plain ? std::chars_format::fixed : std::chars_format::scientific).ptr};
 }
 
+// Among the eight bytes from `at` on.
+size_t CodePointsInWord(std::string_view text, size_t at) {
+  constexpr uint64_t kOnes = 0x0101010101010101;
+  const auto word = LoadLittle<uint64_t>(text, at);
+  const uint64_t beginnings = (~word >> 7U | word >> 6U) & kOnes;
+  return beginnings * kOnes >> 56U;
+}
+
 }  // namespace
 
 bool IsContinuation(char c) {
@@ -37,11 +45,17 @@ size_t FindText(std::string_view text, std::string_view wanted, size_t from) {
 }
 
 size_t CountCodePoints(std::string_view text) {
-  return static_cast<size_t>(std::ranges::count_if(text, [](char c) { return !IsContinuation(c); }));
+  size_t count = 0, i = 0;
+  for (; i + sizeof(uint64_t) <= text.size(); i += sizeof(uint64_t)) count += CodePointsInWord(text, i);
+  for (; i < text.size(); ++i) count += IsContinuation(text[i]) ? 0 : 1;
+  return count;
 }
 
 size_t ByteOfCodePoint(std::string_view text, size_t n) {
-  for (size_t i = 0; i < text.size(); ++i) {
+  size_t i = 0;
+  for (; n >= sizeof(uint64_t) && i + sizeof(uint64_t) <= text.size(); i += sizeof(uint64_t))
+    n -= CodePointsInWord(text, i);
+  for (; i < text.size(); ++i) {
     if (!IsContinuation(text[i]) && n-- == 0) return i;
   }
   return text.size();

@@ -166,6 +166,7 @@ struct Conversion {
 Result ConvertInput(const Call& call, const Conversion& conversion, std::optional<size_t> on_error = std::nullopt) {
   if (IsNullish(call[0])) return Call::Null();
   const auto& [to, format, subtype] = conversion;
+  if (to == Type::kString && call[0]->type() == to) return call[0];
   const bool is_binary = call[0]->type() == Type::kBinary;
   const absl::StatusOr<Value> converted = is_binary && to == Type::kString ? TextOfBinary(*call[0], format)
                                           : (is_binary || IsString(call[0])) && to == Type::kBinary
@@ -280,7 +281,7 @@ Result BsonSize(const Call& call) {
 absl::StatusOr<NodePtr> ParseRand(NodeParser& parser, const Operator& op, ValueView operand) {
   const bool empty = operand.IsContainer() && Fields(operand.AsDocument()).begin() == std::default_sentinel;
   if (!empty) return InvalidArgument("expression operator $rand takes no operands: write {$rand: {}}");
-  parser.DependOnStatement();
+  parser.UseRandom();
   return NodeParser::Make(EvaluateRand, &op);
 }
 

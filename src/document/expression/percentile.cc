@@ -26,10 +26,15 @@ absl::StatusOr<std::vector<double>> ReadFractions(ValueView p) {
 
 Value Percentiles(std::vector<double> numbers, const std::vector<double>& fractions, bool as_array) {
   std::erase_if(numbers, [](double number) { return std::isnan(number); });
-  std::ranges::sort(numbers);
-  const auto at = [&numbers](double fraction) {
+  // Selecting one number takes about as long as a quarter of a sort.
+  const bool sorts = fractions.size() > 4;
+  if (sorts) std::ranges::sort(numbers);
+  const auto at = [&numbers, sorts](double fraction) {
+    if (numbers.empty()) return Value();
     const double rank = std::max(std::ceil(fraction * static_cast<double>(numbers.size())), 1.0);
-    return numbers.empty() ? Value() : Value::Double(numbers[static_cast<size_t>(rank) - 1]);
+    const auto place = numbers.begin() + static_cast<std::ptrdiff_t>(rank) - 1;
+    if (!sorts) std::ranges::nth_element(numbers, place);
+    return Value::Double(*place);
   };
   if (!as_array) return at(fractions.front());
   ArrayBuilder all;

@@ -3,6 +3,8 @@
 #include <cmath>
 #include <functional>
 
+#include "document/expression/field_finder.h"
+#include "document/expression/plain_numbers.h"
 #include "document/filter/filter_node.h"
 #include "document/number.h"
 
@@ -13,8 +15,7 @@ using Kind = FilterNode::Kind;
 
 bool IsNaN(ValueView value) {
   if (value.type() == Type::kDouble) return std::isnan(value.AsDouble());
-  static const Value not_a_number = Value::Double(std::nan(""));
-  return value.type() == Type::kDecimal128 && Compare(value, not_a_number) == 0;
+  return value.type() == Type::kDecimal128 && TakeApart(value.AsDecimal128()).kind == DecimalParts::Kind::kNaN;
 }
 
 bool Includes(Kind kind, int order) {
@@ -36,6 +37,7 @@ bool Includes(Kind kind, int order) {
 
 // Compares two values. They must have the same type rank, except that MinKey and MaxKey compare with everything.
 bool Holds(Kind kind, ValueView value, ValueView operand) {
+  if (const std::optional<int> order = OrderOfPlainNumbers(value, operand)) return Includes(kind, *order);
   if (TypeRank(value.type()) != TypeRank(operand.type())) {
     bool any_rank = operand.type() == Type::kMinKey || operand.type() == Type::kMaxKey;
     return any_rank && Includes(kind, Compare(value, operand));
@@ -46,7 +48,7 @@ bool Holds(Kind kind, ValueView value, ValueView operand) {
 }
 
 bool Less(ValueView a, ValueView b) {
-  return Compare(a, b) < 0;
+  return CompareQuickly(a, b) < 0;
 }
 
 bool HasType(const FilterNode& node, ValueView value) {
@@ -61,7 +63,7 @@ std::optional<int64_t> Truncate(ValueView value) {
     if (number >= -0x1p63 && number < 0x1p63) return static_cast<int64_t>(number);
     return std::nullopt;
   }
-  if (value.type() != Type::kDecimal128) return value.ToInt64();
+  if (value.type() != Type::kDecimal128) return AsInteger(value);
   DecimalParts parts = TakeApart(value.AsDecimal128());
   if (parts.kind != DecimalParts::Kind::kFinite) return std::nullopt;
   for (; parts.exponent < 0 && parts.coefficient > 0; ++parts.exponent) parts.coefficient /= 10;
@@ -77,10 +79,11 @@ bool ModMatches(const FilterNode& node, ValueView value) {
   return (node.divisor == -1 ? 0 : *whole % node.divisor) == node.number;
 }
 
-size_t CountElements(std::string_view array) {
-  size_t count = 0;
-  for ([[maybe_unused]] const Field& field : Fields(array)) ++count;
-  return count;
+bool HasSize(std::string_view array, int64_t size) {
+  for ([[maybe_unused]] const Field& field : Fields(array)) {
+    if (--size < 0) return false;
+  }
+  return size == 0;
 }
 
 // Whether an element meets the conditions of $elemMatch.
@@ -132,8 +135,7 @@ bool ConditionHolds(const FilterNode& node, std::optional<ValueView> value) {
     case Kind::kMod:
       return value && ModMatches(node, *value);
     case Kind::kSize:
-      return value && value->type() == Type::kArray &&
-             CountElements(value->AsDocument()) == static_cast<uint64_t>(node.number);
+      return value && value->type() == Type::kArray && HasSize(value->AsDocument(), node.number);
     case Kind::kElementMatches:
     case Kind::kDocumentMatches:
       return value && value->type() == Type::kArray && ElementsMatch(node, value->AsDocument());
@@ -197,15 +199,19 @@ bool InArray(const FilterNode& node, std::string_view array, std::string_view pa
   return false;
 }
 
-bool InDocument(const FilterNode& node, std::string_view doc, std::string_view path) {
-  size_t dot = path.find('.');
-  std::optional<ValueView> value = FindDirect(doc, path.substr(0, dot));
+// `value` is the field that the path names first.
+bool InField(const FilterNode& node, std::optional<ValueView> value, std::string_view path, size_t dot) {
   if (!value) return ConditionHolds(node, std::nullopt);
   if (dot == path.npos) return AtLeaf(node, *value);
   std::string_view rest = path.substr(dot + 1);
   if (value->type() == Type::kDocument) return InDocument(node, value->AsDocument(), rest);
   if (value->type() == Type::kArray) return InArray(node, value->AsDocument(), rest);
   return ConditionHolds(node, std::nullopt);
+}
+
+bool InDocument(const FilterNode& node, std::string_view doc, std::string_view path) {
+  const size_t dot = path.find('.');
+  return InField(node, FindDirect(doc, path.substr(0, dot)), path, dot);
 }
 
 // Whether a condition holds, and the index of the element that meets it.
@@ -296,20 +302,33 @@ bool Combine(const FilterNode& node, Matches matches) {
   return any == (node.kind == Kind::kOr);
 }
 
-}  // namespace
-
-bool MatchesDocument(const FilterNode& node, std::string_view doc) {
+// `fields` is null for a condition that stands alone, which has nothing to gain from it.
+bool MatchesFields(const FilterNode& node, std::string_view doc, FieldFinder* fields) {
   if (node.is_logical()) {
-    return Combine(node, [&](const FilterNode& child) { return MatchesDocument(child, doc); });
+    const auto all = [&](FieldFinder* finder) {
+      return Combine(node, [&](const FilterNode& child) { return MatchesFields(child, doc, finder); });
+    };
+    if (fields != nullptr || node.children.size() < 2) return all(fields);
+    FieldFinder shared;
+    return all(&shared);
   }
   if (node.kind == Kind::kSchema || node.kind == Kind::kText || node.kind == Kind::kNear)
     return node.test && node.test({Type::kDocument, doc});
+  const size_t dot = node.path.find('.');
+  const std::string_view name = std::string_view(node.path).substr(0, dot);
+  const std::optional<ValueView> value = fields != nullptr ? fields->Find(doc, name) : FindDirect(doc, name);
   // $exists: false holds if there is no value at all. It does not hold because one of several values is missing.
   if (node.kind == Kind::kExists && node.number == 0) {
-    FilterNode exists{.kind = Kind::kExists, .number = 1};
-    return !InDocument(exists, doc, node.path);
+    static const auto& exists = *new FilterNode{.kind = Kind::kExists, .number = 1};
+    return !InField(exists, value, node.path, dot);
   }
-  return InDocument(node, doc, node.path);
+  return InField(node, value, node.path, dot);
+}
+
+}  // namespace
+
+bool MatchesDocument(const FilterNode& node, std::string_view doc) {
+  return MatchesFields(node, doc, nullptr);
 }
 
 std::optional<size_t> Filter::MatchedIndex(std::string_view doc) const {
@@ -323,8 +342,8 @@ bool Filter::MayMatchElement(std::string_view field) const {
 absl::StatusOr<bool> CheckDocument(const FilterNode& node, std::string_view doc) {
   if (node.kind == Kind::kExpression) {
     // $rand depends on the document, so that a repeated request matches the same ones.
-    Evaluation evaluation(node.number, std::hash<std::string_view>()(doc) ^ static_cast<uint64_t>(node.number),
-                          node.collation);
+    const uint64_t seed = node.expression->uses_random() ? std::hash<std::string_view>()(doc) : 0;
+    Evaluation evaluation(node.number, seed ^ static_cast<uint64_t>(node.number), node.collation);
     evaluation.Begin(doc);
     const absl::StatusOr<std::optional<ValueView>> value = node.expression->Evaluate(&evaluation);
     if (!value.ok()) return value.status();
