@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "common/error_kind.h"
+#include "document/builder.h"
 #include "document/filter.h"
 #include "expressions.h"
 
@@ -160,14 +161,32 @@ TEST(ExpressionTest, ResultsHaveALimit) {
        "expression would make a value with more than 180 levels"},
       {"{}", R"({"$map": {"input": {"$range": [0, 300]}, "in": {"$range": [0, 90000]}}})",
        "expression operator $map would make the results for one document larger than 256 MiB"},
-      // A long value has its levels in a table.
-      {"{}", R"({"$reduce": {"input": {"$range": [0, 180]}, "initialValue": {"$range": [0, 500]},
-        "in": {"a": "$$value"}}})",
-       "expression would make a value with more than 180 levels"},
-      {"{}", R"({"$type": {"$reduce": {"input": {"$range": [0, 179]}, "initialValue": {"$range": [0, 500]},
-        "in": {"a": "$$value"}}}})",
-       R"("object")"},
   });
+}
+
+TEST(ExpressionTest, TheLevelsOfALongValueAreCountedExactly) {
+  const auto wrapped = [](int times) {
+    return Outcome(StrCat(R"({"n": )", times, "}"), R"({"$type": {"$reduce": {"input": {"$range": [0, "$n"]},
+      "initialValue": {"$range": [0, 500]}, "in": {"a": "$$value"}}}})");
+  };
+  EXPECT_EQ(wrapped(kMaxNesting - 1), R"("object")");
+  EXPECT_EQ(wrapped(kMaxNesting), StrCat("expression would make a value with more than ", kMaxNesting, " levels"));
+}
+
+TEST(ExpressionTest, ComputedArraysAreNumberedWhateverNamesTheirOperandsHave) {
+  Builder odd;
+  for (int i = 0; i < 100; ++i) odd.Append(i == 50 ? "050" : StrCat(i), i);
+  const std::string pair = Builder().Append("x", "name").Append("x", 1).Finish();
+  const std::string doc = Builder().AppendArray("a", odd.Finish()).AppendArray("pair", pair).Finish();
+  const auto bytes_of = [&doc](std::string_view spec) {
+    const Expression expression = *Expression::Parse(Val(spec));
+    Evaluation evaluation(kNow);
+    evaluation.Begin(doc);
+    return std::string(expression.Evaluate(&evaluation).value().value().bytes());
+  };
+  EXPECT_EQ(bytes_of(R"({"$map": {"input": [1, 2, 3], "in": {"$concatArrays": ["$a", [100]]}}})"),
+            bytes_of(R"({"$map": {"input": [1, 2, 3], "in": {"$range": [0, 101]}}})"));
+  EXPECT_EQ(bytes_of(R"({"$arrayToObject": [["$pair"]]})"), Doc(R"({"name": 1})"));
 }
 
 TEST(ExpressionTest, LongLoopsLeaveTheThreadOfALoopAndEndAtLast) {
@@ -182,7 +201,7 @@ TEST(ExpressionTest, LongLoopsLeaveTheThreadOfALoopAndEndAtLast) {
   };
   EXPECT_EQ(ErrorOf(outcome(R"({"n": 400})", 100'000'000)), "OK");
   EXPECT_EQ(ErrorOf(outcome(R"({"n": 400})", kMaxSteps - 100)),
-            "expression operator $filter is part of an expression that visits more than 1000000000 elements for one "
+            "expression operator $filter is part of an expression that visits more than 100000000 elements for one "
             "document");
   const WorkScope on_loop(WorkKind::kOnLoop);
   EXPECT_EQ(ErrorOf(outcome(R"({"n": 100})", 0)), "OK");

@@ -49,11 +49,21 @@ int LevelsOfPart(ValueView value, Evaluation* evaluation) {
 
 }  // namespace
 
+bool IsNameOfIndex(std::string_view name, size_t index) {
+  size_t end = name.size();
+  do {
+    if (end == 0 || name[--end] != static_cast<char>('0' + index % 10)) return false;
+    index /= 10;
+  } while (index > 0);
+  return end == 0;
+}
+
 void ElementStarts::CatchUp(std::string_view array, Evaluation* evaluation) {
-  const size_t known = starts.size();
-  for (size_t start = starts.back(); PassElements(array, 1, &start) == 1;)
-    starts.push_back(static_cast<uint32_t>(start));
-  evaluation->CountWork(static_cast<int64_t>(starts.size() - known));
+  for (auto element = ElementsFrom(array, starts.back()); element != std::default_sentinel; ++element) {
+    evaluation->CountWork(1);
+    is_numbered = is_numbered && IsNameOfIndex(element->name, starts.size() - 1);
+    starts.push_back(starts.back() + static_cast<uint32_t>(element->element.size()));
+  }
 }
 
 void ValueSet::CatchUp(std::string_view array, Evaluation* evaluation) {
@@ -120,6 +130,17 @@ int64_t CountOf(std::string_view array, Evaluation* evaluation) {
     return std::ranges::lower_bound(table->starts, array.size() - 1) - table->starts.begin();
   size_t start = kFirstElement;
   const int64_t count = PassElements(array, std::ssize(array), &start);
+  evaluation->CountWork(count);
+  return count;
+}
+
+std::optional<int64_t> CountIfNumbered(std::string_view array, Evaluation* evaluation) {
+  if (const auto* table = TableOf<ElementStarts>(array, evaluation, Fit::kOrLonger))
+    return table->is_numbered ? std::optional(CountOf(array, evaluation)) : std::nullopt;
+  int64_t count = 0;
+  for (const Field& element : Fields(array)) {
+    if (!IsNameOfIndex(element.name, static_cast<size_t>(count++))) return std::nullopt;
+  }
   evaluation->CountWork(count);
   return count;
 }

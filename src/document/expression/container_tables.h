@@ -31,6 +31,8 @@ inline Fields::Iterator ElementsFrom(std::string_view container, size_t start) {
   return Fields::Iterator(container.substr(start, container.size() - start - 1));
 }
 
+bool IsNameOfIndex(std::string_view name, size_t index);
+
 // A table holds offsets, so it also serves a copy of its container. CatchUp reads the elements that it has not seen yet,
 // also after an exception. kWalksBefore is about what building costs, in walks.
 
@@ -40,6 +42,7 @@ struct ElementStarts {
   void CatchUp(std::string_view array, Evaluation* evaluation);
 
   std::vector<uint32_t> starts = {kFirstElement};  // and where the last one ends
+  bool is_numbered = true;                         // each element has its index as its name
 };
 
 // The different values of an array, as the collation sees them.
@@ -136,6 +139,8 @@ std::optional<ValueView> FindMember(std::string_view object, std::string_view na
 // How many levels the value has; 0 if it is no container.
 int LevelsOf(ValueView value, Evaluation* evaluation);
 int64_t CountOf(std::string_view array, Evaluation* evaluation);
+// The same, but nullopt if an element has another name than its index. Computed arrays have no such names.
+std::optional<int64_t> CountIfNumbered(std::string_view array, Evaluation* evaluation);
 // The elements from this index on; none if there are not so many.
 Fields::Iterator ElementsFromIndex(std::string_view array, int64_t index, Evaluation* evaluation);
 // Of the first element in [begin, end) that equals the value.

@@ -35,7 +35,7 @@ namespace terrane::document {
 
 // MongoDB computes arrays of 100 MiB. An operator holds its operands and its result at once.
 inline constexpr size_t kMaxResultBytes = 16 * kMaxDocumentBytes;
-inline constexpr int64_t kMaxSteps = 1'000'000'000;
+inline constexpr int64_t kMaxSteps = 100'000'000;  // some seconds, in which no deadline is checked
 inline constexpr int64_t kStepsOnLoop = 100'000;
 
 namespace expression {

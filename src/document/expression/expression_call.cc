@@ -107,7 +107,7 @@ void ContainerWriter::Add(std::string_view name, ValueView value) {
 }
 
 void ContainerWriter::AddPart(ValueView value) {
-  // Most elements are short. One call appends such an element in half the time of four.
+  // Most elements are short. One call appends all of such an element.
   constexpr size_t kShortBytes = 32;
   const std::string_view bytes = value.bytes();
   char element[sizeof(index_) + 2 + kShortBytes];
@@ -135,11 +135,16 @@ void ContainerWriter::AddPart(std::string_view name, ValueView value) {
 }
 
 void ContainerWriter::BeginWith(std::string_view array, size_t more) {
+  const std::optional<int64_t> count = CountIfNumbered(array, call_.evaluation());
+  if (!count) {
+    for (const Field& element : Fields(array)) AddPart(element.value);
+    return;
+  }
   if (!Fits(array.size())) return;
   bytes_.reserve(array.size() + std::min(more, call_.room()));
   WorkMeter::Check();
   bytes_.assign(array.substr(0, array.size() - 1));
-  size_ = CountOf(array, call_.evaluation());
+  size_ = *count;
   first_tables_ = TablesOfLoop(array, call_.evaluation());
 }
 

@@ -57,7 +57,7 @@ LocalTime ToLocal(int64_t ms, const TimeZone& zone) {
   const bool before = ms % kMsOfSecond < 0;
   const int64_t rest = ms % kMsOfSecond + (before ? kMsOfSecond : 0);
   const int64_t seconds = ms / kMsOfSecond - (before ? 1 : 0);
-  // The years of std::chrono end at 32767. Abseil counts through the years one by one.
+  // UTC needs no search among rules. The years of std::chrono end at 32767.
   constexpr int64_t kNearSeconds = 900'000'000'000;
   static const TimeZone utc;
   if (zone.rules == utc.rules && seconds > -kNearSeconds && seconds < kNearSeconds) {

@@ -45,9 +45,11 @@ absl::Status AddElement(const Call& call, ValueView element, bool objects, Merge
   Operand value;
   size_t size = 0;
   if (element.type() == wanted) {
-    key = FindDirect(element.AsDocument(), objects ? "k" : "0");
-    value = FindDirect(element.AsDocument(), objects ? "v" : "1");
-    for ([[maybe_unused]] const Field& field : Fields(element.AsDocument())) ++size;
+    for (const Field& field : Fields(element.AsDocument())) {
+      if (objects ? field.name == "k" : size == 0) key = field.value;
+      if (objects ? field.name == "v" : size == 1) value = field.value;
+      ++size;
+    }
   }
   if (size == 2 && key && value) return AddPair(call, key, value, out);
   return call.Wrong("needs elements that are all like [\"name\", value], or all like {k: \"name\", v: value}");

@@ -6,6 +6,7 @@
 #include "absl/container/flat_hash_set.h"
 #include "absl/container/inlined_vector.h"
 #include "common/error_kind.h"
+#include "document/expression/container_tables.h"
 #include "document/expression/expression_node.h"
 #include "document/reference.h"
 #include "document/work_meter.h"
@@ -92,7 +93,9 @@ bool BeginsWithOperator(std::string_view bson) {
 
 // A long list of values then needs no node for each.
 bool HoldsOnlyPlainValues(std::string_view array) {
+  size_t index = 0;
   for (const Field& element : Fields(array)) {
+    if (!IsNameOfIndex(element.name, index++)) return false;
     const ValueView value = element.value;
     if (value.IsContainer() || (value.type() == Type::kString && value.AsString().starts_with('$'))) return false;
   }

@@ -26,7 +26,7 @@ absl::StatusOr<std::vector<double>> ReadFractions(ValueView p) {
 
 Value Percentiles(std::vector<double> numbers, const std::vector<double>& fractions, bool as_array) {
   std::erase_if(numbers, [](double number) { return std::isnan(number); });
-  // Selecting one number takes about as long as a quarter of a sort.
+  // Selecting takes linear time for each fraction.
   const bool sorts = fractions.size() > 4;
   if (sorts) std::ranges::sort(numbers);
   const auto at = [&numbers, sorts](double fraction) {
