@@ -1,6 +1,8 @@
 #include "query/sorter.h"
 
 #include <algorithm>
+#include <array>
+#include <memory>
 #include <utility>
 
 #include "common/status.h"
@@ -9,16 +11,9 @@
 namespace terrane::query {
 namespace {
 
-constexpr size_t kSpillWriteBytes = size_t{256} << 10;
-constexpr int64_t kSpillReadBytes = int64_t{32} << 10;
-
 bool ComesBefore(const Sorter::Entry& a, const Sorter::Entry& b) {
   const int order = a.key.compare(b.key);
   return order != 0 ? order < 0 : a.place < b.place;
-}
-
-bool ComesAfter(const Sorter::Entry& a, const Sorter::Entry& b) {
-  return ComesBefore(b, a);
 }
 
 int64_t MemoryOf(const Sorter::Entry& entry) {
@@ -42,97 +37,71 @@ absl::Status Sorter::Add(std::string key, std::string_view value) {
   return state_->CheckMemory(label_);
 }
 
+std::vector<Sorter::Reference> Sorter::Sorted() {
+  std::string_view shared = entries_.empty() ? std::string_view() : entries_.front().key;
+  for (const Entry& entry : entries_)
+    shared = std::string_view(shared.begin(), std::ranges::mismatch(shared, entry.key).in1);
+  std::vector<Reference> references;
+  references.reserve(entries_.size());
+  for (Entry& entry : entries_) {
+    std::array<char, sizeof(uint64_t)> word{};
+    entry.key.copy(word.data(), word.size(), shared.size());
+    references.push_back({.word = document::LoadBig<uint64_t>({word.data(), word.size()}), .entry = &entry});
+  }
+  std::ranges::sort(references, [](const Reference& a, const Reference& b) {
+    return a.word != b.word ? a.word < b.word : ComesBefore(*a.entry, *b.entry);
+  });
+  return references;
+}
+
 absl::Status Sorter::Spill() {
-  if (entries_.empty()) return absl::OkStatus();
-  if (file_ == nullptr) {
-    absl::StatusOr<std::unique_ptr<SpillFile>> file = state_->spill->NewFile();
-    if (!file.ok()) return Annotate(file.status(), label_);
-    file_ = *std::move(file);
+  return entries_.empty() ? absl::OkStatus() : Annotate(WriteRun(), label_);
+}
+
+absl::Status Sorter::WriteRun() {
+  if (!runs_) {
+    TERRANE_ASSIGN_OR_RETURN(std::unique_ptr<SpillFile> file, state_->spill->NewFile());
+    // So the merge of 12,000 runs takes an eighth of the memory.
+    const auto memory = static_cast<size_t>(state_->max_memory_bytes);
+    runs_.emplace(std::move(file), SortedRuns::Settings{.name = "a temporary file",
+                                                        .block_bytes = std::max<size_t>(memory / 100'000, 64),
+                                                        .merge_bytes = memory / 8});
   }
-  std::ranges::sort(entries_, ComesBefore);
-  const int64_t begin = sequences_.empty() ? 0 : sequences_.back().end;
-  Sequence sequence{.offset = begin, .end = begin};
-  std::string bytes;
-  for (const Entry& entry : entries_) {
-    document::AppendLittle(static_cast<uint32_t>(entry.key.size()), &bytes);
-    document::AppendLittle(static_cast<uint32_t>(entry.value.size()), &bytes);
-    bytes.append(entry.key).append(entry.value);
-    if (bytes.size() < kSpillWriteBytes && &entry != &entries_.back()) continue;
-    TERRANE_RETURN_IF_ERROR(Annotate(file_->Append(bytes), label_));
-    sequence.end += static_cast<int64_t>(bytes.size());
-    bytes.clear();
-  }
-  sequences_.push_back(std::move(sequence));
+  for (const Reference& one : Sorted()) TERRANE_RETURN_IF_ERROR(runs_->Add(one.entry->key, one.entry->value));
   entries_ = std::vector<Entry>();
   held_.Set(0);
-  return absl::OkStatus();
+  return runs_->EndRun();
 }
 
 absl::StatusOr<Sorter::Entry*> Sorter::Next() {
   if (!std::exchange(is_read_, true)) TERRANE_RETURN_IF_ERROR(BeginReading());
-  if (file_ != nullptr) return NextOfFile();
-  if (entries_.empty()) return nullptr;
-  current_ = std::move(entries_.back());
-  entries_.pop_back();
+  if (runs_) return NextOfFile();
+  if (unread_.empty()) return nullptr;
+  // Unlike an assignment, this leaves no buffer behind in the list.
+  Entry next = std::move(*unread_.back().entry);
+  std::swap(current_, next);
+  unread_.pop_back();
   held_.Add(-MemoryOf(current_));
   return &current_;
 }
 
 absl::Status Sorter::BeginReading() {
-  if (file_ == nullptr) {
-    std::ranges::sort(entries_, ComesAfter);
-    return absl::OkStatus();
+  if (runs_) {
+    TERRANE_RETURN_IF_ERROR(Spill());
+    return Annotate(runs_->BeginMerge(), label_);
   }
-  TERRANE_RETURN_IF_ERROR(Spill());
-  for (size_t i = 0; i < sequences_.size(); ++i) TERRANE_RETURN_IF_ERROR(Advance(i));
+  unread_ = Sorted();
+  std::ranges::reverse(unread_);
   return absl::OkStatus();
 }
 
 absl::StatusOr<Sorter::Entry*> Sorter::NextOfFile() {
-  if (heap_.empty()) return nullptr;
-  std::ranges::pop_heap(heap_, Later());
-  const size_t index = heap_.back();
-  heap_.pop_back();
-  Sequence& sequence = sequences_[index];
-  current_.key = std::exchange(sequence.key, {});
-  held_.Add(-static_cast<int64_t>(current_.key.size()));
-  TERRANE_RETURN_IF_ERROR(Read(&sequence, sequence.value_size, &current_.value));
-  TERRANE_RETURN_IF_ERROR(Advance(index));
+  if (!runs_->Valid()) return nullptr;
+  current_.key = runs_->key();
+  TERRANE_RETURN_IF_ERROR(Annotate(runs_->Next(&current_.value), label_));
+  held_.Set(static_cast<int64_t>(runs_->held_bytes()));
+  TERRANE_RETURN_IF_ERROR(state_->CheckMemory(label_));
   return &current_;
-}
-
-absl::Status Sorter::Advance(size_t index) {
-  Sequence& sequence = sequences_[index];
-  if (sequence.offset == sequence.end && sequence.taken == sequence.buffer.size()) return absl::OkStatus();
-  std::string sizes;
-  TERRANE_RETURN_IF_ERROR(Read(&sequence, 2 * sizeof(uint32_t), &sizes));
-  sequence.value_size = document::LoadLittle<uint32_t>(sizes, sizeof(uint32_t));
-  TERRANE_RETURN_IF_ERROR(Read(&sequence, document::LoadLittle<uint32_t>(sizes), &sequence.key));
-  held_.Add(static_cast<int64_t>(sequence.key.size()));
-  heap_.push_back(index);
-  std::ranges::push_heap(heap_, Later());
-  return state_->CheckMemory(label_);
-}
-
-absl::Status Sorter::Read(Sequence* sequence, size_t size, std::string* out) {
-  out->clear();
-  while (out->size() < size) {
-    if (sequence->taken == sequence->buffer.size()) {
-      // All buffers together take at most an eighth of the memory.
-      const int64_t share = state_->max_memory_bytes / 8 / static_cast<int64_t>(sequences_.size()) + 1;
-      const int64_t bytes = std::min({kSpillReadBytes, share, sequence->end - sequence->offset});
-      if (bytes == 0) return DataLoss(label_, ": a temporary file is damaged");
-      held_.Add(bytes - static_cast<int64_t>(sequence->buffer.size()));
-      sequence->buffer.resize(static_cast<size_t>(bytes));
-      TERRANE_RETURN_IF_ERROR(Annotate(file_->Read(sequence->offset, sequence->buffer), label_));
-      sequence->offset += bytes;
-      sequence->taken = 0;
-    }
-    const size_t part = std::min(size - out->size(), sequence->buffer.size() - sequence->taken);
-    out->append(sequence->buffer, sequence->taken, part);
-    sequence->taken += part;
-  }
-  return absl::OkStatus();
 }
 
 }  // namespace terrane::query

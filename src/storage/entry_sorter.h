@@ -5,11 +5,13 @@
 #include <cstdint>
 #include <filesystem>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "common/sorted_runs.h"
 
 namespace terrane::storage {
 
@@ -28,7 +30,6 @@ class EntrySorter {
   // The merge needs 8 KiB for each run, so 16 MiB are enough for about 20 GB. `check_room` is asked before each run.
   EntrySorter(std::filesystem::path directory, size_t memory, CheckRoom check_room)
       : directory_(std::move(directory)), memory_(memory), check_room_(std::move(check_room)) {}
-  ~EntrySorter();
   EntrySorter(const EntrySorter&) = delete;
   EntrySorter& operator=(const EntrySorter&) = delete;
 
@@ -48,25 +49,12 @@ class EntrySorter {
     uint32_t offset = 0;
     uint32_t size = 0;
   };
-  // A sorted part of the file. Each record follows its size there. The bytes are cut into blocks with checksums.
-  struct Run {
-    int64_t offset = 0;  // of the first byte that is not in the buffer
-    int64_t end = 0;
-    std::string buffer;
-    size_t taken = 0;         // of the buffer
-    std::string_view record;  // empty: the run has ended
-  };
 
   std::string_view RecordOf(const Reference& reference) const { return {&arena_[reference.offset], reference.size}; }
   // Sorted references point all over the arena, so a loop asks for a later record in advance.
   void PrefetchAfter(const Reference& reference) const;
   void Sort();
   absl::Status Spill();
-  absl::Status Write(std::string_view bytes);
-  // Reads blocks until the buffer has so many bytes.
-  absl::Status Fill(Run* run, size_t needed) const;
-  absl::Status Advance(Run* run) const;
-  absl::Status Failure(std::string_view action) const;
 
   const std::filesystem::path directory_;
   const size_t memory_;
@@ -74,11 +62,8 @@ class EntrySorter {
   std::string arena_;
   size_t used_ = 0;  // of the arena
   std::vector<Reference> references_;
-  size_t next_ = 0;  // of references_, if there is no file
-  int file_ = -1;
-  int64_t file_bytes_ = 0;
-  std::vector<Run> runs_;
-  std::vector<Run*> heap_;  // the run with the least record is in front
+  size_t next_ = 0;                 // of references_, if there is no file
+  std::optional<SortedRuns> runs_;  // nullopt: there is no file
   std::string_view current_;
 };
 
