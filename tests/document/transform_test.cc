@@ -118,16 +118,30 @@ TEST(TransformTest, DocumentsHaveALimit) {
   });
 }
 
-TEST(TransformTest, ReadsOnlyTheFieldsThatItNames) {
-  const auto fields = [](std::string_view stage) {
+TEST(TransformTest, NeedsOnlyTheFieldsThatItReadsOrPassesOn) {
+  const auto needs = [](std::string_view stage, const FieldSet& later) {
     const std::string spec = Doc(stage);
-    return Transform::Parse(Fields(spec).begin()->name, Fields(spec).begin()->value)->fields();
+    const FieldSet fields = Transform::Parse(Fields(spec).begin()->name, Fields(spec).begin()->value)->Needs(later);
+    return fields.is_all() ? std::vector<std::string>{"all"} : fields.names();
   };
   using Names = std::vector<std::string>;
-  EXPECT_EQ(fields(R"({"$project": {"a.b": 1, "x": {"$add": ["$c.d", 1]}}})"), (Names{"_id", "a", "c"}));
-  EXPECT_EQ(fields(R"({"$project": {"a": 0}})"), std::nullopt);
-  EXPECT_EQ(fields(R"({"$set": {"a": 0}})"), std::nullopt);
-  EXPECT_EQ(fields(R"({"$replaceWith": {"x": "$a"}})"), Names{"a"});
+  const FieldSet all = FieldSet::All(), x = FieldSet().AddPath("x");
+  EXPECT_EQ(needs(R"({"$project": {"a.b": 1, "x": {"$add": ["$c.d", 1]}}})", all), (Names{"_id", "a", "c"}));
+  EXPECT_EQ(needs(R"({"$project": {"a.b": 1, "x": {"$add": ["$c.d", 1]}}})", x), Names{"c"});
+  EXPECT_EQ(needs(R"({"$project": {"a": 0}})", all), Names{"all"});
+  EXPECT_EQ(needs(R"({"$set": {"a": "$b"}})", x), (Names{"b", "x"}));
+  EXPECT_EQ(needs(R"({"$set": {"a": "$$ROOT"}})", x), Names{"all"});
+  EXPECT_EQ(needs(R"({"$replaceWith": {"x": "$a"}})", all), Names{"a"});
+}
+
+TEST(TransformTest, TakesTheFieldsOfReferences) {
+  constexpr const char* kLinked = R"({"a": {"$ref": "c", "$id": 3}})";
+  Check({
+      {kLinked, R"({"$project": {"a": {"$id": 1}}})", R"({"a": {"$id": 3}})"},
+      {kLinked, R"({"$set": {"a.$db": "d"}})", R"({"a": {"$ref": "c", "$id": 3, "$db": "d"}})"},
+      {R"({"x": 1, "$id": 3})", R"({"$unset": "$id"})", R"({"x": 1})"},
+      {kLinked, R"({"$unset": "a.$other"})", "stage $unset: '$other' in 'a.$other' is not supported"},
+  });
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 // Changes documents as projections and stages say.
 #include <algorithm>
 
+#include "absl/container/inlined_vector.h"
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/bytes.h"
@@ -141,7 +142,7 @@ class Addition {
 
   absl::Status Document(const ProjectionNode& node, std::string_view bson, std::string* out) {
     const size_t start = OpenDocument(out);
-    std::vector<bool> done(node.children.size());
+    absl::InlinedVector<bool, 32> done(node.children.size());
     for (const Field& field : Fields(bson)) {
       const ProjectionNode* child = node.Child(field.name);
       if (child == nullptr || !child->adds) {
@@ -159,10 +160,11 @@ class Addition {
     return absl::OkStatus();
   }
 
-  // Whether an array or object was added, so that the result may have too many levels.
-  bool nests() const { return nests_; }
-
  private:
+  static absl::Status TooDeep() {
+    return InvalidArgument("computed fields would make a document with more than ", kMaxNesting, " levels");
+  }
+
   absl::Status Child(const ProjectionNode& node, const std::optional<ValueView>& old, std::string* out) {
     if (node.kind == NodeKind::kInner) {
       const ValueView value = old.value_or(ValueView());
@@ -173,7 +175,7 @@ class Addition {
     TERRANE_ASSIGN_OR_RETURN(const std::optional<ValueView> value,
                              node.expression ? node.expression->Evaluate(evaluation_) : FirstElement(node));
     if (!value) return absl::OkStatus();
-    nests_ |= value->IsContainer();
+    if (value->IsContainer() && !expression::HasLevels(value->AsDocument(), kMaxNesting - level_)) return TooDeep();
     AppendHead(*value, node.name, out);
     out->append(value->bytes());
     // The same value can be added to each element of an array.
@@ -183,13 +185,17 @@ class Addition {
 
   // Adds the fields below the node to a value, or to each element of an array. They replace other values.
   absl::Status Inside(const ProjectionNode& node, ValueView value, std::string* out) {
-    nests_ = true;
-    if (value.type() != Type::kArray) {
-      static const std::string empty = Builder().Finish();
-      return Document(node, value.type() == Type::kDocument ? value.AsDocument() : std::string_view(empty), out);
-    }
+    if (++level_ > kMaxNesting) return TooDeep();
+    static const std::string empty = Builder().Finish();
+    const std::string_view bson = value.IsContainer() ? value.AsDocument() : std::string_view(empty);
+    absl::Status status = value.type() == Type::kArray ? Array(node, bson, out) : Document(node, bson, out);
+    --level_;
+    return status;
+  }
+
+  absl::Status Array(const ProjectionNode& node, std::string_view bson, std::string* out) {
     const size_t start = OpenDocument(out);
-    for (const Field& element : Fields(value.AsDocument())) {
+    for (const Field& element : Fields(bson)) {
       const bool is_array = element.value.type() == Type::kArray;
       AppendElementHead(static_cast<uint8_t>(is_array ? Type::kArray : Type::kDocument), element.name, out);
       TERRANE_RETURN_IF_ERROR(Inside(node, element.value, out));
@@ -216,27 +222,24 @@ class Addition {
 
   Evaluation* const evaluation_;
   const size_t most_bytes_;
-  bool nests_ = false;
+  int level_ = 1;  // of the container that is being written
 };
 
 }  // namespace
 
-absl::StatusOr<std::string> ApplyProjectionTree(const ProjectionTree& tree, std::string_view doc,
-                                                Evaluation* evaluation, std::optional<size_t> matched_index) {
-  const size_t most_bytes = MostBytesAfterStage(doc);
+absl::Status ApplyProjectionTree(const ProjectionTree& tree, std::string_view doc, const ProjectionOptions& options,
+                                 Evaluation* evaluation, std::string* out) {
+  constexpr size_t kUsualAddition = 64;
+  out->clear();
   std::string selected;
   if (tree.mode != Mode::kAdd) {
-    TERRANE_RETURN_IF_ERROR(Selection(tree.mode == Mode::kKeep, matched_index).Document(tree.root, doc, &selected));
-    if (!tree.root.adds) return selected;
+    Selection selection(tree.mode == Mode::kKeep, options.matched_index);
+    if (!tree.root.adds) return selection.Document(tree.root, doc, out);
+    TERRANE_RETURN_IF_ERROR(selection.Document(tree.root, doc, &selected));
     doc = selected;
   }
-  std::string out;
-  Addition addition(evaluation, most_bytes);
-  TERRANE_RETURN_IF_ERROR(addition.Document(tree.root, doc, &out));
-  if (addition.nests() && !expression::HasLevels(out, kMaxNesting)) {
-    return InvalidArgument("computed fields would make a document with more than ", kMaxNesting, " levels");
-  }
-  return out;
+  out->reserve(doc.size() + kUsualAddition);
+  return Addition(evaluation, options.most_bytes).Document(tree.root, doc, out);
 }
 
 }  // namespace terrane::document

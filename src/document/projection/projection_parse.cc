@@ -1,7 +1,6 @@
 // Parses projections and the stages that are like them.
 #include <algorithm>
 #include <limits>
-#include <set>
 
 #include "common/error_kind.h"
 #include "common/status.h"
@@ -46,7 +45,7 @@ class ProjectionParser {
       const size_t dot = std::min(path.find('.', start), path.size());
       const std::string_view component = path.substr(start, dot - start);
       if (component.empty()) return InvalidArgument(subject_, " path '", path, "' has an empty component");
-      if (IsReservedInPath(component, start))
+      if (component.starts_with('$') && !IsFieldOfReference(component))
         return InvalidArgument(subject_, ": '", component, "' in '", path, "' is not supported");
       if (node->kind != NodeKind::kInner) return InvalidArgument(subject_, " path '", path, "' lies in another one");
       ProjectionNode* child = const_cast<ProjectionNode*>(node->Child(component));
@@ -79,7 +78,7 @@ class ProjectionParser {
       if (style_ != ProjectionStyle::kAddFields && (value.type() == Type::kBool || value.IsNumber())) {
         const bool keep = value.type() == Type::kBool ? value.AsBool() : !Equal(value, Value::Int32(0));
         TERRANE_RETURN_IF_ERROR(ParseFlag(path, keep));
-      } else if (value.type() == Type::kDocument && !FirstName(value).starts_with('$') && !SetsEmptyObject(value)) {
+      } else if (HoldsPaths(value)) {
         if (FirstName(value).empty()) return Wrong(path, " needs 1 or 0, not a value of type object");
         TERRANE_RETURN_IF_ERROR(ParseFields(value.AsDocument(), path + "."));
       } else {
@@ -89,8 +88,12 @@ class ProjectionParser {
     return absl::OkStatus();
   }
 
-  bool SetsEmptyObject(ValueView object) const {
-    return style_ == ProjectionStyle::kAddFields && Fields(object.AsDocument()).begin() == std::default_sentinel;
+  // Whether the value is an object with the rest of paths, and no expression.
+  bool HoldsPaths(ValueView value) const {
+    if (value.type() != Type::kDocument) return false;
+    const std::string_view first = FirstName(value);
+    if (style_ != ProjectionStyle::kAddFields) return !first.starts_with('$') || IsFieldOfReference(first);
+    return !first.starts_with('$') && Fields(value.AsDocument()).begin() != std::default_sentinel;
   }
 
   absl::Status Decide(std::string_view path, bool keep) {
@@ -213,8 +216,9 @@ void ForEachExpression(const ProjectionNode& node, Visit visit) {
 }  // namespace
 
 const ProjectionNode* ProjectionNode::Child(std::string_view wanted) const {
+  if ((sizes_ & BitOfSize(wanted)) == 0) return nullptr;
   if (!places_.empty()) {
-    const auto place = places_.find(std::string(wanted));
+    const auto place = places_.find(wanted);
     return place == places_.end() ? nullptr : &children[place->second];
   }
   const auto child = std::ranges::find(children, wanted, &ProjectionNode::name);
@@ -226,27 +230,16 @@ ProjectionNode& ProjectionNode::AddChild(std::string_view child_name) {
   constexpr size_t kFew = 16;
   ProjectionNode& child = children.emplace_back();
   child.name = std::string(child_name);
+  sizes_ |= BitOfSize(child_name);
   if (children.size() < kFew) return child;
   for (size_t i = places_.size(); i < children.size(); ++i) places_.emplace(children[i].name, i);
   return child;
 }
 
-std::optional<std::vector<std::string>> ProjectionTree::fields() const {
-  if (mode != Mode::kKeep) return std::nullopt;
-  std::set<std::string> names;
-  bool all = false;
-  for (const ProjectionNode& child : root.children) {
-    if (child.kind != NodeKind::kExpression) names.insert(child.name);
-  }
-  ForEachExpression(root, [&](const Expression& expression) {
-    if (!expression.fields()) {
-      all = true;
-    } else {
-      names.insert(expression.fields()->begin(), expression.fields()->end());
-    }
-  });
-  if (all) return std::nullopt;
-  return std::vector<std::string>(names.begin(), names.end());
+FieldSet ProjectionTree::ReadFields() const {
+  FieldSet fields;
+  ForEachExpression(root, [&](const Expression& expression) { fields.Add(expression); });
+  return fields;
 }
 
 bool ProjectionTree::depends_on_statement() const {

@@ -2,6 +2,9 @@
 // document. First the tree selects fields, then it adds computed ones.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -12,6 +15,7 @@
 #include "absl/status/statusor.h"
 #include "document/expression/expression.h"
 #include "document/limits.h"
+#include "document/projection/field_set.h"
 #include "document/value.h"
 
 namespace terrane::document {
@@ -50,7 +54,13 @@ class ProjectionNode {
   ProjectionNode& AddChild(std::string_view child_name);
 
  private:
-  std::unordered_map<std::string, size_t> places_;  // of the children, if they are many
+  struct NameHash : std::hash<std::string_view> {
+    using is_transparent = void;
+  };
+  static uint64_t BitOfSize(std::string_view name) { return uint64_t{1} << (name.size() % 64); }
+
+  uint64_t sizes_ = 0;  // of the children's names, so that most other names need no comparison
+  std::unordered_map<std::string, size_t, NameHash, std::equal_to<>> places_;  // of the children, if they are many
 };
 
 struct ProjectionTree {
@@ -62,8 +72,8 @@ struct ProjectionTree {
   ProjectionNode root;
   Mode mode = Mode::kLeaveOut;
 
-  // The names of the top-level fields that the result depends on, in alphabetical order. nullopt: all.
-  std::optional<std::vector<std::string>> fields() const;
+  // What the expressions read.
+  FieldSet ReadFields() const;
   // Whether an expression reads $$NOW or uses $rand.
   bool depends_on_statement() const;
 };
@@ -80,13 +90,17 @@ absl::StatusOr<ProjectionTree> ParseProjectionTree(std::string_view bson, Projec
 // Leaves out the paths.
 absl::StatusOr<ProjectionTree> MakeUnsetTree(const std::vector<std::string_view>& paths, std::string_view subject);
 
-// How large the result of a stage may be. A change event can be too large from the start; its pipeline may split it later.
-inline size_t MostBytesAfterStage(std::string_view input) {
+// How large a document with computed fields may be, if it is stored or sent. One that is too large already may still change.
+inline size_t MostBytesOfResult(std::string_view input) {
   return kMaxDocumentBytes + (input.size() > kMaxDocumentBytes ? input.size() : 0);
 }
 
-// The changed document. `evaluation` has begun with `doc`; null if the tree adds nothing. `matched_index` is for "a.$".
-absl::StatusOr<std::string> ApplyProjectionTree(const ProjectionTree& tree, std::string_view doc,
-                                                Evaluation* evaluation, std::optional<size_t> matched_index);
+struct ProjectionOptions {
+  size_t most_bytes = 0;                // of a result with computed fields
+  std::optional<size_t> matched_index;  // for "a.$"
+};
+// Sets `out` to the changed document. `evaluation` has begun with `doc`.
+absl::Status ApplyProjectionTree(const ProjectionTree& tree, std::string_view doc, const ProjectionOptions& options,
+                                 Evaluation* evaluation, std::string* out);
 
 }  // namespace terrane::document

@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
+#include <utility>
+#include <vector>
 
 #include "common/status.h"
 #include "document/limits.h"
@@ -16,6 +19,8 @@ struct TransformNode {
   ProjectionTree tree;
   // $replaceRoot and $replaceWith: the new document. Then the tree is not used.
   std::optional<Expression> root;
+  FieldSet read;  // by the expressions
+  FieldSet named;
 };
 
 namespace {
@@ -68,7 +73,8 @@ absl::StatusOr<Transform> Transform::Parse(std::string_view stage, ValueView ope
   Transform transform;
   if (stage.starts_with("$replace")) {
     TERRANE_ASSIGN_OR_RETURN(node->root, ParseRoot(stage, operand));
-    transform.fields_ = node->root->fields();
+    node->read.Add(*node->root);
+    node->named = FieldSet::All();
   } else {
     if (stage == "$unset") {
       TERRANE_ASSIGN_OR_RETURN(node->tree, ParseUnset(operand));
@@ -80,20 +86,29 @@ absl::StatusOr<Transform> Transform::Parse(std::string_view stage, ValueView ope
       const ProjectionStyle style = stage == "$project" ? ProjectionStyle::kProject : ProjectionStyle::kAddFields;
       TERRANE_ASSIGN_OR_RETURN(node->tree, ParseProjectionTree(operand.AsDocument(), style, StrCat("stage ", stage)));
     }
-    transform.fields_ = node->tree.fields();
+    node->read = node->tree.ReadFields();
+    for (const ProjectionNode& field : node->tree.root.children) node->named.AddPath(field.name);
   }
   transform.root_ = std::move(node);
   return transform;
 }
 
 absl::StatusOr<std::string> Transform::Apply(std::string_view document, Evaluation* evaluation) const {
+  std::string result;
+  TERRANE_RETURN_IF_ERROR(Apply(document, MostBytesOfResult(document), evaluation, &result));
+  return result;
+}
+
+absl::Status Transform::Apply(std::string_view document, size_t most_bytes, Evaluation* evaluation,
+                              std::string* out) const {
   WorkMeter::Check();
   evaluation->Begin(document);
   const auto subject = [this] { return StrCat("stage ", root_->stage); };
   if (!root_->root) {
-    absl::StatusOr<std::string> result = ApplyProjectionTree(root_->tree, document, evaluation, std::nullopt);
-    if (result.ok()) SetMeta(MetaOf(document), &*result);
-    return result.ok() ? std::move(result) : Annotate(result.status(), subject());
+    const absl::Status status = ApplyProjectionTree(root_->tree, document, {.most_bytes = most_bytes}, evaluation, out);
+    if (!status.ok()) return Annotate(status, subject());
+    SetMeta(MetaOf(document), out);
+    return absl::OkStatus();
   }
   const absl::StatusOr<std::optional<ValueView>> root = root_->root->Evaluate(evaluation);
   if (!root.ok()) return Annotate(root.status(), subject());
@@ -101,12 +116,34 @@ absl::StatusOr<std::string> Transform::Apply(std::string_view document, Evaluati
     return InvalidArgument(subject(), " needs an object as the new document, but the expression gives ",
                            *root ? TypeName((*root)->type()) : "nothing");
   }
-  if (const size_t most = MostBytesAfterStage(document); (*root)->bytes().size() > most) {
-    return InvalidArgument(subject(), " would make a document larger than ", most >> 20, " MiB");
+  if ((*root)->bytes().size() > most_bytes) {
+    return InvalidArgument(subject(), " would make a document larger than ", most_bytes >> 20, " MiB");
   }
-  std::string replaced((*root)->AsDocument());
-  SetMeta(MetaOf(document), &replaced);
-  return replaced;
+  out->assign((*root)->AsDocument());
+  SetMeta(MetaOf(document), out);
+  return absl::OkStatus();
+}
+
+FieldSet Transform::Needs(const FieldSet& later) const {
+  FieldSet needs = root_->read;
+  // Also a field that is set anew is needed, because it keeps its place.
+  if (passes_others()) return needs.Add(later);
+  for (const ProjectionNode& field : root_->tree.root.children) {
+    if (field.kind != ProjectionNode::Kind::kExpression && later.Has(field.name)) needs.AddPath(field.name);
+  }
+  return needs;
+}
+
+const FieldSet& Transform::named() const {
+  return root_->named;
+}
+
+bool Transform::passes_others() const {
+  return !root_->root && root_->tree.mode != ProjectionTree::Mode::kKeep;
+}
+
+bool Transform::computes() const {
+  return root_->root || root_->tree.root.adds;
 }
 
 }  // namespace terrane::document

@@ -3,14 +3,14 @@
 // Immutable after Parse, cheap to copy, thread-safe, never blocks.
 #pragma once
 
+#include <cstddef>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "absl/status/statusor.h"
 #include "document/expression/expression.h"
+#include "document/projection/field_set.h"
 #include "document/value.h"
 
 namespace terrane::document {
@@ -27,13 +27,20 @@ class Transform {
 
   // Returns the new document. It has at most kMaxDocumentBytes and kMaxNesting levels. Calls evaluation->Begin.
   absl::StatusOr<std::string> Apply(std::string_view document, Evaluation* evaluation) const;
+  // The same with another limit of size. `document` must not lie in `out`.
+  absl::Status Apply(std::string_view document, size_t most_bytes, Evaluation* evaluation, std::string* out) const;
 
-  // The names of the top-level fields that it reads, in alphabetical order. nullopt: it needs the whole document.
-  const std::optional<std::vector<std::string>>& fields() const { return fields_; }
+  // The fields that it needs in order to give the fields `later`, and to fail as it would with all.
+  FieldSet Needs(const FieldSet& later) const;
+  // The fields that it keeps, leaves out or sets. All for $replaceRoot and $replaceWith.
+  const FieldSet& named() const;
+  // Whether the other fields stay as they are. Otherwise they go.
+  bool passes_others() const;
+  // Whether it has expressions, which can fail.
+  bool computes() const;
 
  private:
   std::shared_ptr<const TransformNode> root_;
-  std::optional<std::vector<std::string>> fields_;
 };
 
 }  // namespace terrane::document
